@@ -6,12 +6,14 @@ import (
 	"net"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
@@ -51,7 +53,7 @@ unit, and start the service. Run it as root.
 
 With NAME, the DNS name of this server, it founds a cluster and prints the
 command that logs you in. With --join, it adds this server to a cluster; get the
-token from "token create NAME --role node".
+token from "token create --role node".
 
 Repeating it changes only what its flags name. Flags after -- go to the node,
 and replace those given there before.
@@ -75,6 +77,7 @@ CA.`,
 	fl.StringVar(&o.timing, "timing", "", "lan or slow, for a new cluster (default lan)")
 	fl.StringVar(&o.acme, "acme", "",
 		"`URL` of the ACME directory, or off (default: that of Let's Encrypt)")
+	fl.Lookup("acme").NoOptDefVal = acme.DefaultDirectory
 	fl.StringVar(&o.web, "web", "", "`address` for visitors (default "+defaultWeb+")")
 	fl.StringVar(&o.redirect, "web-redirect", "",
 		"`address` for plain HTTP, or off (default: port 80 of --web)")
@@ -116,13 +119,17 @@ func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join stri
 			return fmt.Errorf("after --: %s is not a flag of node", cli.Shown(node.Flags().Arg(0)))
 		}
 	}
+	// Like that of node, --acme may stand alone. So a value after a space arrives as an argument.
+	isValue := func(arg string) bool { return arg == "off" || strings.HasPrefix(arg, "https://") }
+	if i := slices.IndexFunc(args, isValue); i >= 0 && o.acme == acme.DefaultDirectory {
+		o.acme, args = args[i], slices.Concat(args[:i], args[i+1:])
+	}
 	switch {
 	case join != "" && len(args) == 0:
 		if o.token, err = secure.ParseAccessToken(join); err != nil {
 			return fmt.Errorf("--join: %w", err)
 		}
-		for _, name := range []string{"backup", "backup-key-file", "shards", "timing", "acme",
-			"rename"} {
+		for _, name := range []string{"backup-key-file", "rename"} {
 			if c.Flags().Changed(name) {
 				return fmt.Errorf("--join takes --%s from the cluster; leave that out", name)
 			}

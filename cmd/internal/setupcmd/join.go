@@ -25,7 +25,9 @@ func (s *setup) needsEnrolment() bool { return s.token != nil && s.token.ID() !=
 
 // checkCluster refuses a token of another cluster than the data's.
 func (s *setup) checkCluster() error {
-	if !s.hasData || !s.needsEnrolment() {
+	if !s.needsEnrolment() {
+		return s.checkShared(s.Flags)
+	} else if !s.hasData {
 		return nil
 	}
 	rest, _ := os.ReadFile(filepath.Join(s.tlsDir(), "ca.crt"))
@@ -35,6 +37,18 @@ func (s *setup) checkCluster() error {
 		}
 	}
 	return s.refuseData()
+}
+
+// checkShared refuses flags that contradict those of the cluster. A script may repeat them.
+func (s *setup) checkShared(flags map[string]string) error {
+	const differs = "--%s differs from the cluster's, which --join takes; leave that out"
+	switch {
+	case s.acme != "" && s.acme != cmp.Or(flags["acme"], "off"):
+		return fmt.Errorf(differs, "acme")
+	case s.backupURL != "" && s.backupURL != flags["backup"]:
+		return fmt.Errorf(differs, "backup")
+	}
+	return nil
 }
 
 func (s *setup) refuseData() error {
@@ -83,6 +97,9 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 	if _, ok := given.Flags["workers"]; ok && hook.Workers == nil {
 		return errors.New("the cluster runs Workers, and this program cannot; install the " +
 			"program of the other servers")
+	}
+	if err := s.checkShared(given.Flags); err != nil {
+		return err
 	}
 	source, err := reachMember(ctx, given.Gossip)
 	if err != nil {

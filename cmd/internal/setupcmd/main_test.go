@@ -1,10 +1,7 @@
 package setupcmd_test
 
 import (
-	"context"
-	"fmt"
 	"io/fs"
-	"log"
 	"maps"
 	"os"
 	"path/filepath"
@@ -13,27 +10,16 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/tokens"
-	"github.com/ringfence/ringfence/transport/client"
 )
 
 func TestMain(m *testing.M) {
 	if cmdtest.BecomeProgram() {
-		if os.Args[1] == "test-token" { // for a test that cannot reach the node's namespaces
-			token, err := createNodeToken("127.0.0.1:7420", "/etc/ringfence/tls", os.Args[2])
-			if err != nil {
-				log.Fatal(err)
-			}
-			fmt.Print(token)
-			return
-		}
 		cmd.Main()
 	}
 	os.Exit(m.Run())
@@ -105,7 +91,7 @@ func (s *server) read(name string) string {
 func (s *server) setup(args ...string) cmdtest.Outcome {
 	common := []string{"setup", "--dir", s.dir, "--listen", s.Listen, "--web", s.Web}
 	if !slices.Contains(args, "--join") {
-		common = append(common, "--acme", "off")
+		common = append(common, "--acme=off")
 	}
 	return cmdtest.Run(s.t, append(common, args...)...)
 }
@@ -145,25 +131,7 @@ func (s *server) readStatus() (status ops.Status) {
 
 func (s *server) createNodeToken(name string) string {
 	s.t.Helper()
-	token, err := createNodeToken(s.Listen, s.path("tls"), name)
-	check(s.t, err)
-	return token
-}
-
-func createNodeToken(addr, tls, name string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	cl, err := client.Dial(ctx, []string{addr}, &client.Options{TLS: tls})
-	if err != nil {
-		return "", err
-	}
-	defer cl.Close()
-	token, _, err := tokens.Create(ctx, cl, []string{addr},
-		tokens.Spec{Name: name, Role: "node", Life: tokens.NodeTime})
-	if err != nil {
-		return "", err
-	}
-	return token.Reveal(), nil
+	return strings.TrimSpace(succeeds(s.t, s.run("token", "create", name, "--role", "node")).Stdout)
 }
 
 // keepFiles returns a function that fails if a file outside the data has been written since.

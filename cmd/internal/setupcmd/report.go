@@ -97,7 +97,7 @@ func (s *setup) printAdvice() {
 	if s.members == 2 {
 		s.warn("with two servers, the failure of either one stops both; add a third")
 	}
-	if s.members > 1 && isDirectory(s.backupURL) { // only a join can check that
+	if s.members > 1 && s.token == nil && isDirectory(s.backupURL) { // only a join can check that
 		s.warn("every server must mount the same %s, or the backup is split and cannot be restored",
 			s.backupURL)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 )
@@ -114,25 +115,28 @@ func (s *settings) listPorts() []port {
 
 // formatCommand returns the node's command line.
 func (s *settings) formatCommand(l layout) []string {
-	args := []string{s.Program, "node", "--data=" + l.data, "--no-bootstrap",
-		"--listen=" + s.Listen, "--advertise-listen=" + s.Advertise, "--http=" + s.formatHTTP(),
-		"--tls=" + l.tlsDir(), "--tls-renew", "--admin-token-file=" + l.tokenFile(),
-		"--web=" + s.Web, "--log-level=info"}
+	args := []string{s.Program, "node", "--data", l.data, "--no-bootstrap",
+		"--listen", s.Listen, "--advertise-listen", s.Advertise, "--http", s.formatHTTP(),
+		"--tls", l.tlsDir(), "--tls-renew", "--admin-token-file", l.tokenFile(),
+		"--log-level", "info", "--web", s.Web}
 	if s.Redirect != "" {
-		args = append(args, "--web-redirect="+s.Redirect)
+		args = append(args, "--web-redirect", s.Redirect)
 	}
 	if len(s.Join) > 0 {
-		args = append(args, "--join="+strings.Join(s.Join, ","))
+		args = append(args, "--join", strings.Join(s.Join, ","))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
-		if value := s.Flags[name]; value == "" || value == "true" {
+		switch value := s.Flags[name]; {
+		case value == "" || value == "true" || value == acme.DefaultDirectory:
 			args = append(args, "--"+name)
-		} else {
+		case name == "acme" || value == "false": // an optional value needs the =
 			args = append(args, "--"+name+"="+value)
+		default:
+			args = append(args, "--"+name, value)
 		}
 	}
 	if s.backup() != "" && !s.PlainBackup {
-		args = append(args, "--backup-key-file="+l.keyFile())
+		args = append(args, "--backup-key-file", l.keyFile())
 	}
 	return append(args, s.NodeArgs...)
 }

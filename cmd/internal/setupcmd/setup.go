@@ -127,6 +127,10 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	if s.nodeArgs != nil {
 		s.NodeArgs = append([]string(nil), s.nodeArgs...)
 	}
+	if !s.founds() &&
+		(s.shardsSet && s.shards != s.Shards || s.timing != "" && s.timing != s.Timing) {
+		s.warn("--shards and --timing count only when a cluster is founded")
+	}
 	if s.Program, err = s.machine.chooseProgram(s.Program); err != nil {
 		return err
 	} else if s.token != nil {
@@ -139,8 +143,6 @@ func (s *setup) decide(ctx context.Context) (err error) {
 			"another cluster, move %s and %s away", s.data, s.config, s.unit)
 	case s.founds():
 		s.Shards, s.Timing = s.shards, s.timing
-	case s.shardsSet && s.shards != s.Shards || s.timing != "" && s.timing != s.Timing:
-		s.warn("--shards and --timing count only when a cluster is founded")
 	}
 	if was := s.name(); was != "" && was != s.host && !s.founds() {
 		if !s.renames {

@@ -26,7 +26,7 @@ func TestSetupFoundsAClusterWithTheMarkAndAToken(t *testing.T) {
 	_, gossip, _ := net.SplitHostPort(s.Gossip)
 	says(t, out, "Setup writes", s.path("ringfence.service"), "firewall", gossip, "24 shards",
 		"rotate the CA", " "+strings.Join(s.readArgs(), " ")+"\n", "--tls "+s.path("tls"))
-	says(t, s.read("ringfence.service"), " --workers", " --fetch-allow=public", "--http="+s.HTTP)
+	says(t, s.read("ringfence.service"), " --workers", " --fetch-allow public", "--http "+s.HTTP)
 	says(t, s.read("server.json"), s.Listen, s.path("tls"))
 	for _, name := range []string{"tls/ca.key", "tls/tls.key", "token", "backup.key", "node.env",
 		"setup.json", "server.json"} {
@@ -82,8 +82,8 @@ func TestRepetitionChangesOnlyWhatItNames(t *testing.T) {
 	ca, key := s.read("tls/ca.crt"), s.read("backup.key")
 	o := succeeds(t, cmdtest.Run(t, "setup", "localhost", "--dir", s.dir, "--backup", backup))
 	says(t, o.Stdout, "Copy "+s.path("backup.key"))
-	says(t, s.read("ringfence.service"), "--backup="+backup, "--backup-key-file=", "--zone a",
-		"--listen="+s.Listen)
+	says(t, s.read("ringfence.service"), "--backup "+backup, "--backup-key-file ", "--zone a",
+		"--listen "+s.Listen)
 	if ca != s.read("tls/ca.crt") || key != s.read("backup.key") || loginLine.MatchString(o.Stdout) {
 		t.Error("it has made new keys")
 	}
@@ -95,7 +95,7 @@ func TestRepetitionChangesOnlyWhatItNames(t *testing.T) {
 	if strings.Contains(o.Stderr, "--shards") {
 		t.Errorf("it warns of the number that the cluster has: %s", o.Stderr)
 	}
-	says(t, s.read("ringfence.service"), "--backup="+backup+" ")
+	says(t, s.read("ringfence.service"), "--backup "+backup+" ")
 
 	edited := s.read("ringfence.service") + "# mine\n"
 	check(t, os.WriteFile(s.path("ringfence.service"), []byte(edited), 0o644))
@@ -108,6 +108,15 @@ func TestRepetitionChangesOnlyWhatItNames(t *testing.T) {
 	if strings.Contains(s.read("ringfence.service"), "--zone") {
 		t.Error("-- keeps the node's flags")
 	}
+}
+
+func TestACMEAloneReturnsToLetsEncrypt(t *testing.T) {
+	t.Parallel()
+	s, staging := newServer(t), "https://127.0.0.1:1/dir"
+	s.found("--acme", staging, "--web-redirect", "off")
+	says(t, s.read("ringfence.service"), " --acme="+staging+" ")
+	s.found("--acme")
+	says(t, s.read("ringfence.service"), " --acme ")
 }
 
 func TestSetupOverwritesNothingOfOthers(t *testing.T) {
@@ -163,11 +172,11 @@ func TestSetupRefusesMistakes(t *testing.T) {
 		"TOKEN":                           "put --join before it",
 		"localhost --join TOKEN":          "or else --join",
 		"--join TOKENx":                   "cut off or mistyped",
-		"--join TOKEN --shards 3":         "takes --shards from the cluster",
+		"--join TOKEN --rename":           "takes --rename from the cluster",
 		"localhost --shards 0":            "--shards 0",
 		"localhost --web 443":             "want HOST:PORT",
 		"localhost --advertise 0.0.0.0":   "--advertise",
-		"localhost --acme ca.test":        "want a URL",
+		"localhost --acme=ca.test":        "want a URL",
 		"localhost --backup ftp://a/b":    "not supported",
 		"localhost -- --no-such-flag":     "after --",
 		"localhost -- --zone a forgotten": "is not a flag of node",
@@ -197,11 +206,14 @@ func TestSecondServerGetsTheClustersSettings(t *testing.T) {
 	check(t, os.Remove(backup))
 	check(t, os.Rename(backup+".real", backup))
 
-	o := succeeds(t, b.setup("--join", token))
-	says(t, o.Stderr, "two servers")
-	says(t, b.read("ringfence.service"), "--join="+a.Gossip, "--console-host=localhost",
-		" --workers", "--fetch-allow=public,10.0.5.0/24", "--backup="+backup,
-		"--backup-key-file="+b.path("backup.key"))
+	// A script may give every server the same flags.
+	fails(t, b.setup("--join", token, "--acme"), "--acme differs from the cluster's")
+	fails(t, b.setup("--join", token, "--backup", t.TempDir()), "--backup differs")
+	o := succeeds(t, b.setup("--join", token, "--acme=off", "--backup", backup, "--shards", "4"))
+	says(t, o.Stderr, "two servers", "only when a cluster is founded")
+	says(t, b.read("ringfence.service"), "--join "+a.Gossip, "--console-host localhost",
+		" --workers", "--fetch-allow public,10.0.5.0/24", "--backup "+backup,
+		"--backup-key-file "+b.path("backup.key"))
 	for _, name := range []string{"token", "backup.key", "tls/ca.key"} {
 		if a.read(name) != b.read(name) {
 			t.Errorf("%s differs", name)

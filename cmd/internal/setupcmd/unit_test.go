@@ -31,7 +31,7 @@ func TestUnitHasTheHardeningOfTheSuppliedOne(t *testing.T) {
 func TestUnitQuotesWhatSystemdWouldExpand(t *testing.T) {
 	s := &settings{Flags: map[string]string{"backup": `/mnt/a b/100%/$HOME"`}}
 	unit, err := formatUnit(s, testLayout)
-	if want := ` "--backup=/mnt/a b/100%%/$$HOME\"" `; err != nil || !strings.Contains(unit, want) {
+	if want := ` --backup "/mnt/a b/100%%/$$HOME\"" `; err != nil || !strings.Contains(unit, want) {
 		t.Errorf("want %s, got %v:\n%s", want, err, unit)
 	}
 	s.Flags["backup"] = "/mnt\nUser=root"
