@@ -5,8 +5,11 @@ import (
 	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +17,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -404,5 +408,70 @@ func TestConcurrentTokensAreAllKept(t *testing.T) {
 	if l, err := tokens.Read(t.Context(), n.Client(), []string{n.Addr()}); err != nil ||
 		len(l.Tokens) != creators || l.Tokens[0].Hash != nil {
 		t.Errorf("got %+v, %v", l, err)
+	}
+}
+
+// TestRotationEndsTokens: whoever has stolen a server may have created tokens. The new fingerprint
+// is public, so only the nodes can refuse them.
+func TestRotationEndsTokens(t *testing.T) {
+	t.Parallel()
+	cfg := quietConfig(t, t.TempDir())
+	cfg.TLS, cfg.Shards = makeSigningDir(t), 4
+	n := launch(t, cfg)
+	waitServing(t, n)
+	spec := tokens.Spec{Name: "ann", Role: tcp.RoleAdmin}
+	token := createToken(t, n, spec)
+	session := askConsole(n.Console(), "login", `{"token":"`+token.Reveal()+`"}`, "")
+	cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
+
+	mustDo(t, os.CopyFS(cfg.TLS+"/new", os.DirFS(makeSigningDir(t))))
+	for _, name := range []string{"ca.crt", "ca.key", "tls.crt", "tls.key"} {
+		mustDo(t, os.Rename(cfg.TLS+"/new/"+name, cfg.TLS+"/"+name))
+	}
+	for until := time.Now().Add(time.Minute); n.security.files.Fingerprint() ==
+		token.Fingerprint; time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(until) {
+			t.Fatal("the node does not load the new CA")
+		}
+	}
+	token.Fingerprint = n.security.files.Fingerprint()
+	if _, err := logIn(t, n, token); err == nil || !strings.Contains(err.Error(), "rotated") {
+		t.Errorf("it logs in with the new fingerprint: %v", err)
+	}
+	for _, header := range []string{"Authorization: Bearer " + token.Reveal(), "Cookie: " + cookie} {
+		if w := askConsole(n.Console(), "status", "{}", header); w.Code != http.StatusUnauthorized {
+			t.Errorf("it uses the console with %.13q: %d", header, w.Code)
+		}
+	}
+	revokeToken(t, n, spec.Name)
+	_, err := logIn(t, n, createToken(t, n, spec))
+	mustDo(t, err)
+}
+
+// TestStoredListOpensNoSession: backups and data directories have the list.
+func TestStoredListOpensNoSession(t *testing.T) {
+	t.Parallel()
+	n := launchSigning(t)
+	token := createToken(t, n, tokens.Spec{Name: "ann", Role: tcp.RoleAdmin})
+	session := askConsole(n.Console(), "login", `{"token":"`+token.Reveal()+`"}`, "")
+	cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
+	stored := n.tokens.Find(token.ID())
+	sign := func(key []byte, until, proof string) string {
+		m := hmac.New(sha256.New, key)
+		m.Write([]byte("console " + until))
+		return fmt.Sprintf("ringfence_token=%s.%s.%x%s", stored.ID, until, m.Sum(nil), proof)
+	}
+	const later = "99999999999"
+	proof := cookie[strings.LastIndex(cookie, "."):]
+	for given, want := range map[string]int{
+		cookie:                             http.StatusOK,
+		sign(stored.Hash, later, ""):       http.StatusUnauthorized,
+		sign(stored.Hash, later, proof):    http.StatusUnauthorized, // to prolong a session
+		sign(stored.SessionKey, later, ""): http.StatusUnauthorized,
+		sign(stored.SessionKey, later, "."+hex.EncodeToString(stored.Hash)): http.StatusUnauthorized,
+	} {
+		if w := askConsole(n.Console(), "status", "{}", "Cookie: "+given); w.Code != want {
+			t.Errorf("%s: got %d, want %d", given, w.Code, want)
+		}
 	}
 }

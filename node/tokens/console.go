@@ -2,7 +2,6 @@ package tokens
 
 import (
 	"errors"
-	"time"
 
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -42,7 +41,7 @@ func (s *Service) FindValid(id string) (*Token, error) {
 	if t == nil || t.Role == tcp.RoleNode {
 		return nil, errUnknown
 	}
-	if err := t.check(time.Now()); err != nil {
+	if err := s.checkToken(t); err != nil {
 		return nil, err
 	}
 	return t, nil

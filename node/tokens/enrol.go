@@ -68,7 +68,9 @@ func (s *Service) authenticate(id string, hash []byte) (*Token, error) {
 		return nil, errTooMany
 	}
 	s.refresh() // so that the next command after `token revoke` fails
-	s.refreshFor(id)
+	if err := s.refreshFor(id); err != nil {
+		return nil, err
+	}
 	return s.verify(id, hash)
 }
 
@@ -82,7 +84,7 @@ func (s *Service) verify(id string, hash []byte) (*Token, error) {
 	if t == nil {
 		return nil, errUnknown
 	}
-	if err := t.check(time.Now()); err != nil {
+	if err := s.checkToken(t); err != nil {
 		return nil, err
 	}
 	return t, nil

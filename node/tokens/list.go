@@ -56,6 +56,9 @@ type Token struct {
 	// These never leave the nodes.
 	Hash []byte `json:"hash,omitempty"` // of the secret
 	Key  []byte `json:"key,omitempty"`  // the public key that has used a node's token
+	// SessionKey signs the cookies of the console, so that their holder cannot prolong them.
+	SessionKey []byte `json:"session_key,omitempty"`
+	Authority  []byte `json:"authority,omitempty"` // the fingerprint that the token was made with
 }
 
 // Revocation refuses all certificates with a role and a name that were issued by hand.
@@ -257,7 +260,8 @@ func (l *List) reserve(id, store string) error {
 func (l *List) Redact() *List {
 	out := &List{l.Revision, append([]Token{}, l.Tokens...), append([]Revocation{}, l.Revoked...)}
 	for i := range out.Tokens {
-		out.Tokens[i].Hash, out.Tokens[i].Key = nil, nil
+		t := &out.Tokens[i]
+		t.Hash, t.Key, t.SessionKey, t.Authority = nil, nil, nil, nil
 	}
 	return out
 }

@@ -2,6 +2,7 @@ package tokens
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -66,16 +67,19 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	if q.Life < 0 || q.Role == tcp.RoleNode && (q.Life == 0 || q.Life > NodeTime) {
 		return nil, errors.New("a token with the role node lasts at most an hour")
 	}
-	if s.cfg.Files != nil {
-		if err := s.cfg.Files.CheckSigning(); err != nil {
-			return nil, err
-		}
+	if s.cfg.Files == nil {
+		return nil, errNoTLS
+	}
+	if err := s.cfg.Files.CheckSigning(); err != nil {
+		return nil, err
 	}
 	by := access.FindPeer(ctx).Principal
 	if by.Role == "" { // this process asks
-		by = s.findOwnPrincipal()
+		by = s.cfg.Files.Identity().Principal
 	}
-	t := Token{ID: q.ID, Name: q.Name, Role: q.Role, Workers: q.Workers, Hash: q.Hash}
+	fingerprint := s.cfg.Files.Fingerprint()
+	t := Token{ID: q.ID, Name: q.Name, Role: q.Role, Workers: q.Workers, Hash: q.Hash,
+		SessionKey: []byte(rand.Text()), Authority: fingerprint[:]}
 	if q.Life > 0 {
 		t.Expires = readClock().Add(q.Life)
 	}
@@ -91,16 +95,8 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 		return nil, err
 	}
 	s.cfg.NoteChange(ctx, "token create", describe(t.Principal()))
-	fingerprint := s.cfg.Files.Fingerprint()
 	r.Addr, r.Fingerprint = s.cfg.Addr, fingerprint[:]
 	return &r, nil
-}
-
-func (s *Service) findOwnPrincipal() tcp.Principal {
-	if s.cfg.Files == nil {
-		return tcp.Principal{}
-	}
-	return s.cfg.Files.Identity().Principal
 }
 
 func readClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }

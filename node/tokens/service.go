@@ -2,6 +2,7 @@ package tokens
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ const (
 	listKey    = "tokens" // in the object vault.Cluster
 	listRecord = "tokens" // in the node's data directory
 )
+
+var errNoTLS = errors.New("tokens and revocations need a cluster with --tls")
 
 // Records are small values in a node's data directory.
 type Records interface {
@@ -116,8 +119,9 @@ func (s *Service) getList() *List {
 }
 
 // refresh tries to read the list. Concurrent calls share one read, which may have begun earlier.
-func (s *Service) refresh() {
-	_, _, _ = s.reading.Do("", func() (any, error) { // a failure shows as an old s.read
+// It reports whether the read has succeeded.
+func (s *Service) refresh() bool {
+	_, err, _ := s.reading.Do("", func() (any, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), pollTime)
 		defer cancel()
 		s.mu.Lock()
@@ -129,20 +133,28 @@ func (s *Service) refresh() {
 		}
 		return nil, err
 	})
+	return err == nil
 }
 
 // Refresh tries to read all changes that were complete when it was called.
-func (s *Service) Refresh() {
+// It reports whether it has.
+func (s *Service) Refresh() bool {
 	s.refresh()
-	s.refresh() // the first read may have begun before the last change
+	return s.refresh() // the first read may have begun before the last change
 }
 
-// refreshFor reads the list if it lacks a token, which another node may just have created.
-func (s *Service) refreshFor(id string) {
-	if s.getList().find(id) == nil {
-		s.Refresh()
+// refreshFor reads the list if it lacks a token, which another node may just have created. If that
+// fails, the token must not count as unknown: its holder would give up.
+func (s *Service) refreshFor(id string) error {
+	if s.getList().find(id) != nil || s.Refresh() || s.getList().find(id) != nil {
+		return nil
 	}
+	_, err := s.getRecent()
+	return cmp.Or(err, errUnread)
 }
+
+var errUnread = transport.Refuse(transport.CodeBusy, "cannot accept tokens: this node cannot "+
+	"read their list; if this persists, run `doctor` as root on a server")
 
 // adopt takes an entry that was the newest at a time. It has no Value if it is the known one.
 func (s *Service) adopt(e *vault.Entry, at time.Time) (err error) {
@@ -168,7 +180,7 @@ func (s *Service) adopt(e *vault.Entry, at time.Time) (err error) {
 // that it changes.
 func (s *Service) update(ctx context.Context, change func(*List) error) error {
 	if s.cfg.Files == nil {
-		return errors.New("tokens and revocations need a cluster with --tls")
+		return errNoTLS
 	}
 	if err := s.cfg.CheckMembers(); err != nil {
 		return err
@@ -206,8 +218,7 @@ func (s *Service) getRecent() (*List, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read.IsZero() || time.Since(s.read) > StaleTime {
-		return nil, transport.Refuse(transport.CodeBusy, "cannot accept tokens: this node cannot "+
-			"read their list; if this persists, run `doctor` as root on a server")
+		return nil, errUnread
 	}
 	return s.list, nil
 }
@@ -215,19 +226,34 @@ func (s *Service) getRecent() (*List, error) {
 // Admit returns a *transport.Refused unless the holder of a valid certificate may connect.
 func (s *Service) Admit(who tcp.Principal) error {
 	if who.Token != "" {
-		s.refreshFor(who.Token)
+		if err := s.refreshFor(who.Token); err != nil {
+			return err
+		}
 	}
 	return s.check(who)
 }
 
-func (s *Service) check(who tcp.Principal) (err error) {
-	l := s.getList()
-	if who.Token != "" {
-		if l, err = s.getRecent(); err != nil {
-			return err
-		}
+func (s *Service) check(who tcp.Principal) error {
+	if who.Token == "" {
+		return s.getList().admit(who, time.Now())
 	}
-	return l.admit(who, time.Now())
+	l, err := s.getRecent()
+	if err == nil {
+		err = l.admit(who, time.Now())
+	}
+	if err != nil {
+		return err
+	}
+	return s.checkToken(l.find(who.Token))
+}
+
+// checkToken returns an error unless a token of the list may be used. It ends with its authority: a
+// thief of a server may have created it, and could put the new fingerprint into its text.
+func (s *Service) checkToken(t *Token) error {
+	if err := t.check(time.Now()); err != nil || s.cfg.Files.Trusts(t.Authority) {
+		return err
+	}
+	return forbid("the token %s has ended when the CA was rotated; %s", t.Name, askAgain)
 }
 
 // Find returns the token with an ID, or nil. The caller must not change it.

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -26,11 +27,12 @@ import (
 // rig is a node whose vault answers with the list that a test gives it.
 type rig struct {
 	*Service
-	list     atomic.Pointer[List] // nil: nobody answers
-	hasOld   atomic.Bool
-	records  sync.Map
-	cutOff   sync.Map // the principals that were disconnected
-	watching []tcp.Principal
+	list      atomic.Pointer[List] // nil: nobody answers
+	hasOld    atomic.Bool
+	records   sync.Map
+	cutOff    sync.Map // the principals that were disconnected
+	watching  []tcp.Principal
+	authority [32]byte // of all tokens
 }
 
 func (r *rig) Request(context.Context, string, string, []byte) ([]byte, error) {
@@ -38,7 +40,12 @@ func (r *rig) Request(context.Context, string, string, []byte) ([]byte, error) {
 	if l == nil {
 		return nil, transport.Refuse(transport.CodeBusy, "no majority")
 	}
-	b, _ := json.Marshal(l)
+	signed := *l
+	signed.Tokens = slices.Clone(l.Tokens)
+	for i := range signed.Tokens {
+		signed.Tokens[i].Authority = r.authority[:]
+	}
+	b, _ := json.Marshal(signed)
 	return msgpack.Marshal(map[string]any{"entry": vault.Entry{Value: b, Version: l.Revision}})
 }
 
@@ -75,6 +82,7 @@ func (r *rig) start(t *testing.T) (stop func()) {
 	if err := errors.Join(err, err2, err3); err != nil {
 		t.Fatal(err)
 	}
+	r.authority = files.Fingerprint()
 	ctx, cancel := context.WithCancel(t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() { s.Follow(ctx) })
@@ -155,6 +163,33 @@ func TestStrangersDoNotUseUpEnrolments(t *testing.T) {
 					MaxEnrolments)
 			}
 			time.Sleep(time.Second)
+		}
+	})
+}
+
+func TestNewTokenIsNotUnknownWhileTheListIsOutOfReach(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ann, r := makeToken("ann", tcp.RoleAdmin), new(rig)
+		r.list.Store(&List{Revision: 1})
+		defer r.start(t)()
+		key, _ := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+		try := func() []error {
+			_, err := r.Enrol(&secure.Applicant{From: new(net.TCPAddr), ID: ann.ID, Hash: ann.Hash,
+				PublicKey: key.Public()})
+			return []error{err, r.Admit(ann.Principal())}
+		}
+		for _, err := range try() {
+			wantError(t, err, "does not know the token")
+		}
+		r.list.Store(nil) // another node has added it, and the shard has lost its owner
+		for _, err := range try() {
+			if !transport.Transient(err) {
+				t.Errorf("its holder gives up: %v", err)
+			}
+		}
+		r.list.Store(&List{Revision: 2, Tokens: []Token{ann}})
+		if err := errors.Join(try()...); err != nil {
+			t.Error(err)
 		}
 	})
 }

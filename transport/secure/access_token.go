@@ -38,11 +38,18 @@ func (t *AccessToken) ID() string { return hex.EncodeToString(t.id[:]) }
 // Hash returns what the cluster stores in place of the secret.
 func (t *AccessToken) Hash() []byte { return hashSecret(t.secret[:]) }
 
-// The secret is random and long, so a slow hash would add nothing.
-func hashSecret(secret []byte) []byte {
-	sum := sha256.Sum256(secret)
+// Proof returns what shows that a browser has had the token. It buys no certificate, and cannot be
+// computed from the Hash, which backups have.
+func (t *AccessToken) Proof() []byte { return HashProof(t.secret[:]) }
+
+// HashProof returns the Hash of the token with a Proof. The secret is random and long, so a slow
+// hash would add nothing.
+func HashProof(proof []byte) []byte {
+	sum := sha256.Sum256(proof)
 	return sum[:]
 }
+
+func hashSecret(secret []byte) []byte { return HashProof(HashProof(secret)) }
 
 // String names the token without its secret, so that it cannot get into a log by accident.
 func (t *AccessToken) String() string { return "token " + t.ID() }

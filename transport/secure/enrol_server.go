@@ -82,6 +82,12 @@ func answerEnrolment(c *tls.Conn, enrol Enroller) error {
 // Fingerprint returns the fingerprint that tokens for this node need.
 func (f *Files) Fingerprint() [sha256.Size]byte { return sha256.Sum256(f.current().root.Raw) }
 
+// Trusts reports whether ca.crt has the authority with a fingerprint.
+func (f *Files) Trusts(fingerprint []byte) bool {
+	return slices.ContainsFunc(f.current().fingerprints,
+		func(own []byte) bool { return slices.Equal(own, fingerprint) })
+}
+
 func (f *Files) dir() string { return filepath.Dir(f.paths[0]) }
 
 // CheckSigning returns an error unless Sign can work.

@@ -2,6 +2,7 @@ package secure
 
 import (
 	"context"
+	"crypto/sha256"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -76,6 +77,7 @@ type credentials struct {
 	pair
 	id             Identity
 	authorities    *x509.CertPool
+	fingerprints   [][]byte          // of the authorities
 	root           *x509.Certificate // the one among them that the certificate comes from
 	roles          roles
 	own, authority State
@@ -90,6 +92,8 @@ func parse(files []file) (*credentials, error) {
 	}
 	for _, one := range authorities {
 		c.authorities.AddCert(one)
+		sum := sha256.Sum256(one.Raw)
+		c.fingerprints = append(c.fingerprints, sum[:])
 	}
 	if c.pair, err = parsePair(certificate, key); err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // sessionTime is how long a console login lasts.
@@ -64,7 +65,8 @@ func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 			answerRefusal(w, err)
 			return
 		}
-		c.Name, c.Value = nameTokenCookie(r), signSession(t, until)
+		secret, _ := secure.ParseAccessToken(given) // FindByText has just done so
+		c.Name, c.Value = nameTokenCookie(r), signSession(t, until, secret.Proof())
 	case g.token == "" || !g.isToken(given):
 		answerProblem(w, http.StatusUnauthorized, errToken)
 		return

@@ -40,11 +40,13 @@ func nameTokenCookie(r *http.Request) string {
 }
 
 // signSession returns the value of a token's cookie. It is valid on all nodes, ends with the token,
-// and cannot buy a certificate.
-func signSession(t *tokens.Token, until string) string {
-	m := hmac.New(sha256.New, t.Hash)
+// and cannot buy a certificate. It has the token's proof, or whoever reads the list of tokens in a
+// backup could make one.
+func signSession(t *tokens.Token, until string, proof []byte) string {
+	m := hmac.New(sha256.New, t.SessionKey)
 	m.Write([]byte("console " + until))
-	return t.ID + "." + until + "." + hex.EncodeToString(m.Sum(nil))
+	return t.ID + "." + until + "." + hex.EncodeToString(m.Sum(nil)) + "." +
+		hex.EncodeToString(proof)
 }
 
 // findSession returns the token of a request's cookie. Without one, it returns nil and no error.
@@ -61,7 +63,9 @@ func (g *guard) findSession(r *http.Request) (*tokens.Token, error) {
 			continue
 		}
 		t, err := g.tokens.FindValid(id)
-		if err == nil && hmac.Equal([]byte(c.Value), []byte(signSession(t, until))) {
+		proof, _ := hex.DecodeString(rest[strings.LastIndex(rest, ".")+1:])
+		if err == nil && hmac.Equal(secure.HashProof(proof), t.Hash) &&
+			hmac.Equal([]byte(c.Value), []byte(signSession(t, until, proof))) {
 			return t, nil
 		}
 		if transport.CodeOf(err) == transport.CodeBusy { // other errors would name the token
