@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
@@ -64,8 +65,8 @@ func TestLoginBindsAContextToItsDirectory(t *testing.T) {
 	l.run("shop", "", "login "+ann[:60], shell.ExitUsage, "copy all of it")
 	l.run("shop", "", "login "+ann, 0, "as admin/ann", "--context 127.0.0.1")
 	l.run("wiki", viewer, "login", 0, "--context viewer@127.0.0.1")
-	saved, _ := filepath.Glob(filepath.Join(l.home, ".config/ringfence/*"))
-	more, _ := filepath.Glob(filepath.Join(l.home, "Library/*/ringfence/*"))
+	saved, _ := filepath.Glob(filepath.Join(l.home, ".config/ringfence/contexts*"))
+	more, _ := filepath.Glob(filepath.Join(l.home, "Library/*/ringfence/contexts*"))
 	if info, err := os.Stat(strings.Join(append(saved, more...), "")); err != nil ||
 		info.Mode() != 0o600 {
 		t.Errorf("the contexts are in %v: %v, %v", saved, info, err)
@@ -145,4 +146,18 @@ func TestRestoreListsTheTokensThatItRevives(t *testing.T) {
 			t.Errorf("it lists a token that stays revoked:\n%s", out)
 		}
 	}
+}
+
+func TestConcurrentLoginsAreAllKept(t *testing.T) {
+	t.Parallel()
+	_, root := startSigningNode(t)
+	l := laptop{t, t.TempDir()}
+	token, _ := l.run("", "", "token create ann --role admin"+root, 0)
+	names := strings.Fields("one two three four five six")
+	var wg sync.WaitGroup
+	for _, name := range names {
+		wg.Go(func() { l.run(name, token, "login --context "+name, 0) })
+	}
+	wg.Wait()
+	l.run("", "", "logout", shell.ExitError, names...)
 }

@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/transport/saved"
 )
@@ -41,8 +43,8 @@ func Read() (*File, error) {
 		return f, nil
 	}
 	b, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) && !exists(path) {
-		return f, nil // a service may run with the home of another user
+	if err != nil && !exists(path) {
+		return f, nil // a service may run with the home of another user, or with /dev/null
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot read the saved logins: %w", err)
 	}
@@ -59,16 +61,37 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// Write replaces the user's file. Only the user can read it.
-func (f *File) Write() error {
+// lockTime is how long Update waits for other commands.
+const lockTime = 5 * time.Second
+
+// Update changes the user's file. It holds a lock, or one of two logins would be lost, and its
+// directory would use the context of a parent.
+func Update(change func(*File)) error {
 	path, err := FindPath()
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(path), 0o700)
 	}
-	var temporary *os.File
-	if err == nil {
-		temporary, err = os.CreateTemp(filepath.Dir(path), "contexts.*") // with mode 0600
+	if err != nil {
+		return fmt.Errorf("cannot save the login: %w", err)
 	}
+	// A file system without locks must not keep its user from logging in.
+	for began := time.Now(); time.Since(began) < lockTime; time.Sleep(10 * time.Millisecond) {
+		if lock, err := vfs.Default.Lock(filepath.Join(filepath.Dir(path), ".lock")); err == nil {
+			defer lock.Close()
+			break
+		}
+	}
+	f, err := Read()
+	if err != nil {
+		return err
+	}
+	change(f)
+	return f.write(path)
+}
+
+// write replaces the user's file. Only the user can read it.
+func (f *File) write(path string) error {
+	temporary, err := os.CreateTemp(filepath.Dir(path), "contexts.*") // with mode 0600
 	if err != nil {
 		return fmt.Errorf("cannot save the login: %w", err)
 	}

@@ -63,13 +63,15 @@ In CI, set ` + shell.LoginEnv + ` to the token instead.`,
 		defer cl.Close()
 		info, _ := cl.DescribeToken()
 		dir := contexts.FindDirectory()
-		if next.Holder, next.Name = info.Role+"/"+info.Name, name; name == "" {
-			host, _, _ := net.SplitHostPort(next.Servers[0])
-			next.Name = all.ChooseName(next, dir, host, info.Name+"@"+host,
-				info.Name+"@"+next.Servers[0])
-		}
-		all.Bind(next, dir)
-		if err := all.Write(); err != nil {
+		err = contexts.Update(func(all *contexts.File) {
+			if next.Holder, next.Name = info.Role+"/"+info.Name, name; name == "" {
+				host, _, _ := net.SplitHostPort(next.Servers[0])
+				next.Name = all.ChooseName(next, dir, host, info.Name+"@"+host,
+					info.Name+"@"+next.Servers[0])
+			}
+			all.Bind(next, dir)
+		})
+		if err != nil {
 			return err
 		}
 		return writeLogin(a, &next, info, dir, *asJSON)
@@ -154,8 +156,7 @@ token itself stays valid: to end it, use "token revoke".`,
 			return err
 		}
 		removed := *found
-		all.Remove(removed.Name)
-		if err := all.Write(); err != nil {
+		if err := contexts.Update(func(f *contexts.File) { f.Remove(removed.Name) }); err != nil {
 			return err
 		}
 		if *asJSON {
