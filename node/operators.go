@@ -46,8 +46,8 @@ func (n *Node) openOperators() (err error) {
 	hasData := func(ctx context.Context, id actor.ID) (bool, error) {
 		return n.admin.HasData(ctx, id) // which does not exist yet
 	}
-	n.operators = operators{
-		&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable, HasData: hasData}, log}
+	n.operators = operators{&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable,
+		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log}
 	n.workers.Protect(n.operators, n.cfg.ConsoleHost)
 	return nil
 }

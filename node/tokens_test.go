@@ -475,3 +475,31 @@ func TestStoredListOpensNoSession(t *testing.T) {
 		}
 	}
 }
+
+// TestConsoleCallsNoReservedMethod: the node makes the call, and its certificate may send these.
+func TestConsoleCallsNoReservedMethod(t *testing.T) {
+	t.Parallel()
+	n := launchSigning(t)
+	token := createToken(t, n, tokens.Spec{Name: "app", Role: tcp.RoleClient})
+	for _, method := range []string{"socket.open", "message.Increment"} {
+		w := askConsole(n.Console(), "call", `{"object":"Counter/a","method":"`+method+`"}`,
+			"Authorization: Bearer "+token.Reveal())
+		if w.Code != http.StatusForbidden {
+			t.Errorf("%s: %d %s", method, w.Code, w.Body)
+		}
+	}
+}
+
+func TestDeployerTailsNoGoClass(t *testing.T) {
+	t.Parallel()
+	n := launchSigning(t)
+	class := n.workers.ListGoClasses()[0]
+	token := createToken(t, n,
+		tokens.Spec{Name: "ci", Role: tcp.RoleDeployer, Workers: []string{class, "shop"}})
+	ctx := access.WithPeer(t.Context(),
+		access.Peer{Principal: n.tokens.Find(token.ID()).Principal()})
+	_, shows, err := n.operators.LimitTail(ctx, nil)
+	if mustDo(t, err); shows(class) || !shows("shop") {
+		t.Errorf("it shows %s: %v, and shop: %v", class, shows(class), shows("shop"))
+	}
+}

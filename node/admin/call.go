@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -62,6 +63,12 @@ func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 	id, err := actor.ParseID(q.Object)
 	if err != nil {
 		return nil, err
+	}
+	// The call goes out with this node's certificate, which may also send socket events and messages.
+	if right := access.Method(q.Method); right != access.Use {
+		if err := checkRight(ctx, transport.Clip(q.Method), right); err != nil {
+			return nil, err
+		}
 	}
 	// A program may send fields that the method does not know. A person who does so has mistyped
 	// one.

@@ -28,6 +28,9 @@ type Guard interface {
 // must be called before the first request.
 func (s *Service) Protect(g Guard, consoleHost string) { s.guard, s.consoleHost = g, consoleHost }
 
+// ListGoClasses returns the names of this node's classes in Go. The caller must not change them.
+func (s *Service) ListGoClasses() []string { return s.self.Classes }
+
 // ReadTable returns the table that this node runs, which the caller must not change. With fresh, it
 // has all deployments that were complete when the call began.
 func (s *Service) ReadTable(ctx context.Context, fresh bool) (*plan.Table, error) {

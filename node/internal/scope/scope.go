@@ -21,6 +21,8 @@ type Guard struct {
 	ReadTable func(ctx context.Context, fresh bool) (*plan.Table, error)
 	// HasData reports whether an object has stored anything.
 	HasData func(context.Context, actor.ID) (bool, error)
+	// GoClasses are this node's. The events of a Worker with such a name cannot be told from theirs.
+	GoClasses []string
 }
 
 // FindScope returns nil unless the sender is a deployer. g may be nil.
@@ -144,7 +146,8 @@ func (g *Guard) LimitTail(ctx context.Context,
 	if err != nil {
 		return nil, nil, err
 	}
-	names := t.ListTailed(s)
+	names := slices.DeleteFunc(t.ListTailed(s),
+		func(name string) bool { return slices.Contains(g.GoClasses, name) })
 	for _, o := range objects {
 		if name, _, _ := strings.Cut(o, "/"); !slices.Contains(names, name) {
 			return nil, nil, forbid("the token is for %s, not for %.100s",
