@@ -64,7 +64,7 @@ func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The call goes out with this node's certificate, which may also send socket events and messages.
+	// The call goes out with this node's certificate, which may use reserved methods too.
 	if right := access.Method(q.Method); right != access.Use {
 		if err := checkRight(ctx, transport.Clip(q.Method), right); err != nil {
 			return nil, err
