@@ -78,7 +78,8 @@ func (v *version) configuration() []any {
 	if v.Assets != nil {
 		assets = v.Assets.Binding
 	}
-	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets, v.listExternal()}
+	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets,
+		append(v.listExternal(), v.listLocal()...)}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -41,7 +42,7 @@ func inherited(key string) bool {
 	case "logfwdr", "site", "wasm_modules", "text_blobs", "data_blobs":
 		return true
 	}
-	return !slices.Contains(unsupported, key)
+	return !slices.Contains(unsupported, key) && localReaders[binding.Kind(key)] == nil
 }
 
 var workerName = regexp.MustCompile(`^[a-zA-Z0-9_][a-zA-Z0-9_-]*$`)
@@ -81,6 +82,8 @@ func (p *Project) configure(keys *value) {
 		switch {
 		case v.empty() || slices.Contains(working, v.key) || slices.Contains(ignored, v.key):
 		case p.redirected && slices.Contains(generated, v.key):
+		case localReaders[binding.Kind(v.key)] != nil:
+			localReaders[binding.Kind(v.key)](p, v, names)
 		case slices.Contains(unsupported, v.key):
 			p.readMissing(v.key, v, names)
 		default:

@@ -234,6 +234,9 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	if err := d.fitSettings(ctx, u, o); err != nil {
 		return err
 	}
+	if err := d.checkLocal(ctx, u, o); err != nil {
+		return err
+	}
 	u, err = d.fitFormat(ctx, u, o)
 	if err != nil {
 		return err

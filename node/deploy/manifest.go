@@ -35,6 +35,7 @@ type manifest struct {
 	Assets    *manifestAssets            `json:"assets,omitempty"`
 	CPUMillis int64                      `json:"cpu_ms,omitempty"`
 	External  []binding.Binding          `json:"external,omitempty"` // see fitFormat
+	Local     []binding.Binding          `json:"local,omitempty"`    // see addLocal
 
 	// A process of 0.2.0 ignores these two, and still runs the version: see warnOfCompat.
 	Date  string   `json:"compatibility_date,omitempty"`
@@ -133,7 +134,7 @@ func (u *Upload) varBytes() (n int) {
 	for name, v := range u.Vars {
 		n += len(name) + len(v)
 	}
-	for _, b := range u.External {
+	for _, b := range slices.Concat(u.External, u.Local) {
 		n += len(b.Props)
 	}
 	return n
@@ -145,8 +146,9 @@ func (u *Upload) pack() (*packed, error) {
 	}
 	p := &packed{files: map[string][]byte{}}
 	m := manifest{Code: p.add(u.Code), Vars: u.Vars, Required: u.Required, Bindings: u.Bindings,
-		Missing: u.Missing, CPUMillis: u.CPU.Milliseconds(), Migrations: u.Migrations,
-		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
+		Missing: addLocal(u.Missing, u.Local), Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
+		Migrations: u.Migrations,
+		Declared:   u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
 	m.Intl = m.Date == "" && mentionsIntl(u.Code)
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
@@ -180,8 +182,9 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 	if err != nil {
 		return nil, err
 	}
-	p := &program.Program{Vars: m.Vars, Missing: m.Missing, Assets: (*program.Assets)(m.Assets),
-		CPU: time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings(),
+	p := &program.Program{Vars: m.Vars, Missing: m.listMissing(), Local: m.Local,
+		Assets: (*program.Assets)(m.Assets),
+		CPU:    time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings(),
 		External: m.External}
 	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
 		p.Map, err = a.file(ctx, m.Map)
@@ -204,8 +207,9 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 		return content
 	}
 	u := &Upload{Worker: worker, Code: get(m.Code), Map: get(m.Map), Vars: m.Vars,
-		Required: m.Required, Bindings: m.Bindings, Missing: m.Missing, Migrations: m.Migrations,
-		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
+		Required: m.Required, Bindings: m.Bindings, Missing: m.listMissing(), Local: m.Local,
+		Migrations: m.Migrations,
+		Declared:   m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
 		Compat: m.settings(), External: m.External, ExportNames: v.Exports}
 	if b := get(m.Sources); b != nil {
 		err = json.Unmarshal(b, &u.Sources)

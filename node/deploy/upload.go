@@ -22,6 +22,7 @@ type Upload struct {
 	Bindings map[string]string // class_name by the name in env
 	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
 	External []binding.Binding // the bindings to targets outside the Worker
+	Local    []binding.Binding // the bindings that each process provides by itself
 	// PrefersPrivate says that the project asks for no address. It is not part of the version.
 	PrefersPrivate bool
 	// Routes are the project's, for plan.ParseRoute. They are not part of the version.
@@ -88,7 +89,7 @@ type Input struct {
 func (u *Upload) Trial() *program.Program {
 	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
 		Vars: u.Vars, Compat: u.Compat, External: u.External, Bindings: map[string]string{},
-		Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU}
+		Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU, Local: u.Local}
 	maps.Copy(p.Bindings, u.Bindings)
 	for _, b := range u.External {
 		if b.Kind == binding.Object { // the top level of the code may make IDs

@@ -29,6 +29,8 @@ type Program struct {
 	// External are the bindings to targets outside the Worker. One to a class is also in Bindings,
 	// unless that class is not deployed.
 	External []binding.Binding
+	// Local are the bindings that each process provides by itself.
+	Local []binding.Binding
 	// HidesIntl leaves the global Intl undefined, for a version that 0.2.0 stored. Its libraries
 	// would otherwise give up working fallbacks and polyfills for a partial Intl.
 	HidesIntl bool

@@ -23,6 +23,8 @@ type Answer = [status: number, statusText: string, lines: string, body: Data | n
   encoded: boolean, socket: unknown, context?: number, length?: number]
 type Entrypoint = [exported: string, jsonProps: string]
 type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
+  [name: string, kind: "local", local: [module: string, props: string]] |
+  [name: string, kind: "missing", what: string] |
   [name: string, kind: "store", store: [module: string, cls: string, key: string, props: string]]
 /** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */
 type PayloadBody = [content: string | Bytes | number | null, rest: number | null, length: number]

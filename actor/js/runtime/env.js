@@ -27,6 +27,8 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
   for (const [name, kind, detail] of external) {
     if (kind === "service") env[name] = load("./services.js").bindService(name)
     if (kind === "absent") env[name] = load("./services.js").bindAbsent(detail)
+    if (kind === "local") env[name] = load(detail[0]).bind(name, JSON.parse(detail[1]))
+    if (kind === "missing") env[name] = refused(`The binding ${name} (${detail})`)
     if (kind === "store") {
       const [module, cls, key, props] = detail, { Store } = load("./store.js")
       env[name] = load(module).bind(new Store(cls, key), JSON.parse(props))

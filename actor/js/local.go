@@ -1,0 +1,24 @@
+package js
+
+import (
+	"cmp"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+)
+
+// localModules has the module of runtime for each kind of local binding. It exports
+// bind(name, props), and loads only for a Worker that has such a binding.
+var localModules = map[binding.Kind]string{}
+
+// listLocal returns the local bindings, in the form of listExternal. One of a kind that this
+// version does not know is missing.
+func (v *version) listLocal() (all []any) {
+	for _, b := range v.Local {
+		if module := localModules[b.Kind]; module != "" {
+			all = append(all, []any{b.Name, "local", []any{module, cmp.Or(b.Props, "{}")}})
+		} else {
+			all = append(all, []any{b.Name, "missing", string(b.Kind)})
+		}
+	}
+	return all
+}

@@ -1,0 +1,55 @@
+package deploy
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// A process before 0.4.0 does not know local bindings. So a manifest also lists them as missing:
+// there, each use then throws with the reason, where the name would otherwise be undefined.
+
+// addLocal returns missing with the local bindings.
+func addLocal(missing map[string]string, local []binding.Binding) map[string]string {
+	if len(local) == 0 {
+		return missing
+	}
+	all := map[string]string{}
+	maps.Copy(all, missing)
+	for _, b := range local {
+		all[b.Name] = string(b.Kind)
+	}
+	return all
+}
+
+// listMissing returns the bindings that this version lacks too.
+func (m *manifest) listMissing() map[string]string {
+	missing := maps.Clone(m.Missing)
+	for _, b := range m.Local {
+		delete(missing, b.Name)
+	}
+	return missing
+}
+
+// checkLocal refuses local bindings while a process lacks them, as that version would.
+func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) error {
+	if len(u.Local) == 0 {
+		return nil
+	}
+	outdated, _, err := d.findOutdated(ctx, plan.Format)
+	if err != nil || len(outdated) == 0 {
+		return err
+	}
+	why := fmt.Sprintf("%s needs 0.4.0 on all nodes and gateways, but %s", u.Local[0].Describe(),
+		strings.Join(outdated, ", and "))
+	if !o.AllowMissing {
+		return fmt.Errorf("%s; update or remove each one, or pass --allow-missing to let each use "+
+			"throw there", why)
+	}
+	d.result.Warnings = append(d.result.Warnings, why+"; each use throws there")
+	return nil
+}
