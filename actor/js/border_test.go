@@ -175,6 +175,9 @@ func listEntryModules() []string {
 	for _, module := range storeModules {
 		all = append(all, "runtime"+strings.TrimPrefix(module, "."))
 	}
+	for _, module := range localModules {
+		all = append(all, "runtime"+strings.TrimPrefix(module, "."))
+	}
 	lazy := regexp.MustCompile(`(?:load\(|defineLazily\([^"]*)"\./([\w-]+\.js)"`)
 	for _, m := range runtimeModules() {
 		for _, match := range lazy.FindAllSubmatch(m.Source, -1) {

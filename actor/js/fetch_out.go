@@ -32,6 +32,10 @@ func fetchFuncs() map[string]stepFunc {
 // Otherwise an owner that is cut off could tell the world of a write that is lost, or act at the
 // same time as its successor.
 func (s *step) fetch(a engine.Args) (any, error) {
+	return s.fetchOver(s.traceTransport(a.Text(3)), a)
+}
+
+func (s *step) fetchOver(transport http.RoundTripper, a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
@@ -41,7 +45,7 @@ func (s *step) fetch(a engine.Args) (any, error) {
 	} else if err != nil {
 		return nil, engine.Throw("TypeError", "Fetch API cannot load: %s", a.Text(3))
 	}
-	l, transport := s.in.newInlet(a.Int(1)), s.traceTransport(a.Text(3))
+	l := s.in.newInlet(a.Int(1))
 	var op operation
 	from, err := l.attachRequestBody(req, a.Any(5))
 	if err == nil {

@@ -37,6 +37,7 @@ func stepFuncs() []map[string]stepFunc {
 		storageFuncs,
 		callFuncs(),
 		fetchFuncs(),
+		localFuncs(),
 		inletFuncs,
 		pipeFuncs,
 		workerFuncs,

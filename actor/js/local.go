@@ -8,7 +8,18 @@ import (
 
 // localModules has the module of runtime for each kind of local binding. It exports
 // bind(name, props), and loads only for a Worker that has such a binding.
-var localModules = map[binding.Kind]string{}
+var localModules = map[binding.Kind]string{
+	binding.AI:        "./ai.js",
+	binding.RateLimit: "./ratelimit.js",
+}
+
+// localFuncs returns the functions of those modules. It cannot be a variable: see fetchFuncs.
+func localFuncs() map[string]stepFunc {
+	return map[string]stepFunc{
+		"allowRate": (*step).allowRate,
+		"fetchAI":   (*step).fetchAI,
+	}
+}
 
 // listLocal returns the local bindings, in the form of listExternal. One of a kind that this
 // version does not know is missing.

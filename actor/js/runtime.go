@@ -14,11 +14,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/ai"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
 	"github.com/ringfence/ringfence/actor/js/internal/body"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/js/internal/place"
+	"github.com/ringfence/ringfence/actor/js/internal/ratelimit"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
 )
@@ -40,7 +42,8 @@ type Config struct {
 	Logger   *slog.Logger
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
-	FetchAllow  *egress.Rules // the addresses that fetch may reach
+	FetchAllow  *egress.Rules     // the addresses that fetch may reach
+	AI          *program.AIServer // nil: each run of env.AI throws
 	// Budget is how many bytes all isolates and their data in flight may use. The default follows
 	// the memory that the process may use.
 	Budget int
@@ -57,6 +60,8 @@ type Config struct {
 type Runtime struct {
 	cfg       Config
 	transport *fetchTransport
+	ai        *ai.Transport
+	rates     ratelimit.Counters
 	files     *assets.Cache
 	traffic   traffic.Meter
 	budget    *budget.Budget
@@ -109,7 +114,7 @@ func New(cfg Config) *Runtime {
 		place.ChooseWidth(runtime.GOMAXPROCS(0), b.Limit(), max(cfg.Memory, DefaultMemory)))
 	files := newAssetReader(cfg.Source, b).cache
 	rt := &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
-		budget: b, born: time.Now(), suspects: newSuspects(),
+		ai: newAITransport(cfg.AI, b), budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
 	rt.stopRelief = b.OnPressure(rt.relievePressure)
 	return rt
@@ -204,6 +209,9 @@ func (rt *Runtime) Close() {
 	rt.cutAllWork()
 	rt.stopRelief()
 	defer rt.transport.CloseIdleConnections()
+	if t, ok := rt.ai.Next.(*fetchTransport); ok {
+		defer t.CloseIdleConnections()
+	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	rt.closed = true

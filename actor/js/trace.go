@@ -70,7 +70,7 @@ func (s *step) traceTransport(address string) http.RoundTripper {
 		return iso.rt.transport
 	}
 	server, _, _ := splitURL(address)
-	return &tracedTrip{iso: iso, parent: parent,
+	return &tracedTrip{iso: iso, parent: parent, next: iso.rt.transport,
 		hidesHost: !strings.HasPrefix(iso.version.redactor.Replace(address), server)}
 }
 
@@ -78,6 +78,7 @@ func (s *step) traceTransport(address string) http.RoundTripper {
 type tracedTrip struct {
 	iso       *isolate
 	parent    *tracing.Context
+	next      http.RoundTripper
 	hidesHost bool // the host is part of a secret
 }
 
@@ -91,7 +92,7 @@ func (t *tracedTrip) RoundTrip(req *http.Request) (*http.Response, error) {
 	if req.Header["Traceparent"] == nil && req.Header["Tracestate"] == nil {
 		c.SetHeader(req.Header)
 	}
-	resp, err := t.iso.rt.transport.RoundTrip(req)
+	resp, err := t.next.RoundTrip(req)
 	if err != nil {
 		span.Finish(0, err)
 		return nil, err

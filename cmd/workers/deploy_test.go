@@ -106,7 +106,7 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	const config = "name = 'links'\nmain = 'index.js'\ncompatibility_date = '2026-06-01'\n"
-	save(t, dir, files{"wrangler.toml": config + "ai = { binding = 'AI' }",
+	save(t, dir, files{"wrangler.toml": config + "browser = { binding = 'AI' }",
 		"index.js": `export default { fetch() {
 			try { return new HTMLRewriter() } catch { return new Response("caught") } } }`})
 	const use = `index.js:2:\d+: HTMLRewriter is not supported`

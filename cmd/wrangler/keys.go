@@ -26,10 +26,10 @@ var (
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
-	unsupported = strings.Fields(`ai workflows containers worker_loaders send_email vectorize
+	unsupported = strings.Fields(`workflows containers worker_loaders send_email vectorize
 		ai_search ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
 		version_metadata unsafe mtls_certificates tail_consumers streaming_tail_consumers
-		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship ratelimits
+		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship
 		vpc_services vpc_networks logfwdr site wasm_modules text_blobs data_blobs agent_memory`)
 )
 
@@ -134,6 +134,8 @@ func (p *Project) readMissing(kind string, v *value, names bindingNames) {
 		for _, m := range t {
 			p.missBinding(m, kind, names.add(m, m.key))
 		}
+	case kind == "unsafe" && t != nil && v.get("type") != nil && v.get("type").is == "ratelimit":
+		p.readRateLimit(v, names)
 	case t != nil && v.get("binding") != nil:
 		p.missBinding(v, kind, names.add(v, v.need("binding")))
 	case t != nil && v.get("name") != nil && kind != "containers":

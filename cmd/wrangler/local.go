@@ -8,7 +8,10 @@ import (
 
 // localReaders has the function that reads the key of each kind of local binding. The value is not
 // empty. An environment inherits none of these keys.
-var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){}
+var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){
+	binding.AI:        (*Project).readAI,
+	binding.RateLimit: (*Project).readRateLimits,
+}
 
 // bindLocal adds a local binding, with props as its settings. props may be nil.
 func (p *Project) bindLocal(kind binding.Kind, name string, props any) {

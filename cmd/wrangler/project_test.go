@@ -176,6 +176,10 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		{jsonc, config(`"vars": []`), ":2:1: vars must be an object"},
 		{jsonc, config(`"rules": [null, 3]`), ":2:17: rules[1] must be an object"},
 		{jsonc, config(`"limits": {"cpu_ms": "5"}`), ":2:12: limits.cpu_ms must be a number"},
+		{jsonc, config(`"ratelimits": [{"name": "A", "namespace_id": "1"}]`),
+			"needs namespace_id, simple"},
+		{jsonc, config(`"ratelimits": [{"name": "A", "namespace_id": "1",
+			"simple": {"limit": 1, "period": 5}}]`), "must be 10 or 60"},
 		{jsonc, config(`"vars": {"A": 1}, "ai": {"binding": "A"}`), "A is also used at"},
 		{jsonc, config(`"assets": {"directory": "dist"}`), "run the project's build"},
 		{jsonc, config(`"assets": {"binding": "A"}`), "run the project's build"},
@@ -225,7 +229,7 @@ func TestEnvironments(t *testing.T) {
 func TestMissingAndUnknownKeys(t *testing.T) {
 	enter(t, files{"public/_headers": "", "wrangler.jsonc": config(`"colour": "red", "shape": [],
 		"observability": {"enabled": true}, "d1_databases": [], "assets": {"directory": "public"},
-		"kv_namespaces": [{"binding": "KV", "id": "1"}], "ai": {"binding": "AI"},
+		"kv_namespaces": [{"binding": "KV", "id": "1"}], "browser": {"binding": "WEB"},
 		"queues": {"producers": [{"binding": "Q", "queue": "q"}], "consumers": [{"queue": "q"}]},
 		"triggers": {"crons": ["* * * * *"]}, "containers": [{"name": "c", "class_name": "C"}],
 		"durable_objects": {"bindings": [{"name": "FAR", "class_name": "F", "script_name": "b"},
@@ -233,9 +237,9 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 	p, u := build(t, Options{})
 	same(t, MissingHandlers(program.Exports{Handlers: []string{"email", "scheduled"}}),
 		[]string{"the handler email"})
-	same(t, u.Missing, map[string]string{"AI": "ai"})
+	same(t, u.Missing, map[string]string{"WEB": "browser"})
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
-	same(t, p.Missing, []string{"the binding AI (ai)", "containers"})
+	same(t, p.Missing, []string{"the binding WEB (browser)", "containers"})
 	same(t, p.Warnings, []string{"wrangler.jsonc:2:1: the key colour has no effect in Ringfence"})
 }
 
@@ -304,7 +308,7 @@ func FuzzConfiguration(f *testing.F) {
 	f.Add(fullJSON, false)
 	f.Add(fullTOML, true)
 	f.Add(config(`"unsafe": {"bindings": [{"name": 1}], "x": 2},
-		"env": {"e": {"ai": [[3]]}}`), false)
+		"env": {"e": {"browser": [[3]]}}`), false)
 	f.Fuzz(func(t *testing.T, text string, isTOML bool) {
 		d, p := &document{text: []byte(text)}, &Project{o: Options{Env: "e"}}
 		if isTOML {

@@ -10,7 +10,7 @@ import (
 // Each line that must be reported ends with "//: " and the name.
 var unsupportedProject = files{
 	"wrangler.jsonc": `{"name": "w", "main": "src/index.ts",
-		"ai": {"binding": "AI"}} //: the binding AI (ai)`,
+		"browser": {"binding": "AI"}} //: the binding AI (browser)`,
 	"src/index.ts": `import crypto, { setEngine as use, createHash, setFips } from "node:crypto"
 		import * as all from "node:crypto"
 		import { RpcStub, RpcTarget, env } from "cloudflare:workers"
@@ -35,8 +35,8 @@ var unsupportedProject = files{
 			request.list = [...Math.absent()] //: Math.absent
 			exec() //: node:child_process.exec
 			new Child() //: node:child_process.Child
-			env.AI.run() //: the binding AI (ai)
-			this.env.AI.run() //: the binding AI (ai)
+			env.AI.run() //: the binding AI (browser)
+			this.env.AI.run() //: the binding AI (browser)
 			const { secureHeapUsed: late } = await import("node:crypto")
 			late() //: node:crypto.secureHeapUsed
 			void (await import("crypto")).setFips() //: node:crypto.setFips

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -40,6 +41,7 @@ func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) erro
 	if len(u.Local) == 0 {
 		return nil
 	}
+	d.warnOfAI(u)
 	outdated, _, err := d.findOutdated(ctx, plan.Format)
 	if err != nil || len(outdated) == 0 {
 		return err
@@ -52,4 +54,25 @@ func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) erro
 	}
 	d.result.Warnings = append(d.result.Warnings, why+"; each use throws there")
 	return nil
+}
+
+// hasAI reports whether env.AI has a server in this process. f may be nil.
+func (f *Follower) hasAI() bool {
+	if f == nil {
+		return false
+	}
+	e, ok := f.engine.(interface{ HasAI() bool })
+	return ok && e.HasAI()
+}
+
+// warnOfAI only warns, since many projects have the binding for one feature among others.
+func (d *deployment) warnOfAI(u *Upload) {
+	at := slices.IndexFunc(d.members, func(m member) bool { return !m.Silent && !m.AI })
+	for _, b := range u.Local {
+		if b.Kind == binding.AI && at >= 0 {
+			d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("%s has no server at %s, so "+
+				"each run throws; pass --ai-server and --ai-model to node, gateway or dev",
+				b.Describe(), d.members[at].Addr))
+		}
+	}
 }

@@ -54,6 +54,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
 			reserved...)}
 	s.self.ACME = f != nil && f.acme
+	s.self.AI = f.hasAI()
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
 }

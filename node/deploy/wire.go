@@ -106,6 +106,7 @@ type member struct {
 	Updates  bool     `json:"updates,omitempty"`  // it is known to honour plan.Settings
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
+	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

@@ -34,6 +34,7 @@ type devOptions struct {
 	asJSON   bool
 	web      nodecmd.WebFlags
 	fetch    nodecmd.FetchFlag
+	ai       nodecmd.AIFlags
 	from     node.From
 	yes      bool
 
@@ -74,11 +75,12 @@ copied too, without its secrets.`,
 		"print events as JSON lines, and the rest on stderr")
 	o.web.AddOrigins(c)
 	o.fetch.Add(c)
+	o.ai.Add(c)
 	o.addFrom(c)
 	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(nodecmd.CheckLocal(c, 1, o.basePort), o.web.CheckOrigins(c),
-			o.fetch.Check(c)); err != nil {
+			o.fetch.Check(c), o.ai.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
@@ -104,7 +105,8 @@ type Config struct {
 	Dev        bool    // cron triggers fire only by request
 	SkipCopied bool    // a queue that is copied from a cluster delivers none of its old messages
 	FetchAllow *egress.Rules
-	Proxies    []netip.Prefix // --trusted-proxies
+	AI         *program.AIServer // nil: none
+	Proxies    []netip.Prefix    // --trusted-proxies
 	Logger     *slog.Logger
 	Secrets    *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 }

@@ -28,6 +28,7 @@ func NewUp(a *shell.App) *cobra.Command {
 	var web WebFlags
 	var backup backupcmd.Flags
 	var fetch FetchFlag
+	var ai AIFlags
 	var encrypt bool
 	var timing string
 	c := &cobra.Command{
@@ -53,9 +54,10 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 	web.AddOrigins(c)
 	backup.Add(c)
 	fetch.Add(c)
+	ai.Add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(CheckLocal(c, o.Nodes, o.BasePort),
-			web.CheckOrigins(c), backup.Check(c), fetch.Check(c)); err != nil {
+			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), ai.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -70,7 +72,9 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		}
 		o.Flags = append(o.Flags, backup.Args()...)
 		if hook.Workers != nil {
-			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args())
+			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args(), ai.Args())
+		} else if ai.Server != nil {
+			return fmt.Errorf("--ai-server: %w", hook.ErrNotLinked)
 		} else if fetch.Rules != nil {
 			return fmt.Errorf("--fetch-allow: %w", hook.ErrNotLinked)
 		}

@@ -26,6 +26,7 @@ type workersFlags struct {
 	memory  int
 	budget  int
 	fetch   FetchFlag
+	ai      AIFlags
 	proxies proxiesFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
@@ -40,11 +41,12 @@ func (f *workersFlags) add(c *cobra.Command) {
 	c.Flags().IntVar(&f.budget, "workers-budget", 0, "with --workers: `bytes` for all isolates "+
 		"and their data in flight (default: from the memory limits)")
 	f.fetch.Add(c)
+	f.ai.Add(c)
 	f.proxies.add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
-	if err := cmp.Or(f.fetch.Check(c), f.proxies.check(c)); err != nil {
+	if err := cmp.Or(f.fetch.Check(c), f.ai.Check(c), f.proxies.check(c)); err != nil {
 		return err
 	}
 	switch {
@@ -54,6 +56,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return shell.Usagef(c, "--workers-budget needs --workers")
 	case !f.on && c.Flags().Changed("fetch-allow"):
 		return shell.Usagef(c, "--fetch-allow needs --workers")
+	case !f.on && f.ai.Server != nil:
+		return shell.Usagef(c, "--ai-server needs --workers")
 	case !f.on && c.Flags().Changed("trusted-proxies"):
 		return shell.Usagef(c, "--trusted-proxies needs --workers")
 	case f.memory < leastIsolateMemory:
@@ -88,7 +92,7 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
-		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges,
+		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
 		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
 
