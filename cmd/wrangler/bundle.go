@@ -26,8 +26,9 @@ type bundler struct {
 	unenv   string // its directory; empty: not installed
 	streams string // the same of readable-stream
 
-	mu     sync.Mutex
-	inputs map[string]deploy.Input // all that was loaded, by name
+	mu       sync.Mutex
+	inputs   map[string]deploy.Input // all that was loaded, by name
+	packages packageFiles
 }
 
 func (p *Project) bundleCode(u *deploy.Upload) (err error) {
@@ -39,7 +40,8 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 		}
 		return fmt.Errorf("%s: there is no file %s; %s", p.main.place(), shown(entry), remedy)
 	}
-	b := &bundler{p: p, c: p.code, unenv: findUnenv(p.home), inputs: map[string]deploy.Input{}}
+	b := &bundler{p: p, c: p.code, unenv: findUnenv(p.home), inputs: map[string]deploy.Input{},
+		packages: packageFiles{}}
 	if b.unenv != "" {
 		b.c.Unenv = b.name(b.unenv) + "/"
 	}
@@ -81,7 +83,7 @@ func (b *bundler) options(entry string) api.BuildOptions {
 			func(a api.OnResolveArgs) (api.OnResolveResult, error) { return b.resolve(build, a) })
 		build.OnLoad(api.OnLoadOptions{Filter: "."}, b.load)
 	})
-	o.Tsconfig = b.c.tsconfig
+	o.Tsconfig, o.Loader = b.c.tsconfig, jsxEverywhere
 	return o
 }
 
@@ -214,6 +216,7 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 }
 
 // load reads each file once, so that Sources has what the bundle has, even if the file changes.
+// Only a file that may be disabled is read again, by the bundler.
 func (b *bundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	name := shimPrefix + a.Path
 	if a.Namespace == "file" {
@@ -224,14 +227,21 @@ func (b *bundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	b.mu.Lock()
 	in, known := b.inputs[name]
 	b.mu.Unlock()
+	leave := b.mayBeDisabled(name, a)
 	if !known {
 		var err error
 		if in, err = b.read(name, a); err != nil {
+			if leave {
+				err = nil // the bundler reports it, unless the file is disabled
+			}
 			return api.OnLoadResult{}, err
 		}
 		b.mu.Lock()
 		b.inputs[name] = in
 		b.mu.Unlock()
+	}
+	if leave && loadsAlike(name, in) && hasSize(a.Path, len(in.Content)) {
+		return api.OnLoadResult{}, nil
 	}
 	r, err := loaded(b.shown(name), in.Loader, in.Content)
 	if a.Namespace == shimSpace {
@@ -305,6 +315,7 @@ func (b *bundler) noteFiles() {
 // advise says what to do about each import that was not found.
 func (b *bundler) advise(messages []api.Message) []api.Message {
 	for i, m := range messages {
+		messages[i].Text = b.rewordRefusal(m.Text)
 		quoted, ok := strings.CutPrefix(m.Text, "Could not resolve ")
 		path, err := strconv.Unquote(quoted)
 		if !ok || err != nil || path == "" {

@@ -137,6 +137,24 @@ func TestBundles(t *testing.T) {
 			files: files{"node_modules/p/package.json": `{"browser": {"os": false}}`,
 				"node_modules/p/index.js": `let fs = "none"; try { fs = require("fs") } catch {}
 					module.exports = [typeof Buffer, fs, typeof require("os")]`}},
+		"files that the key browser disables": {want: "0,0,0,0,0,0,0,0,ran,0",
+			code: `import p from "p"; import q from "q"; import * as m from "p/server.mjs"
+				import own from "./own.js"
+				result = [...p, m].map(m => Object.keys(m).length)
+				result.push(q.ran, Object.keys(own).length)`,
+			files: files{"package.json": `{"browser": {"./src/own.js": false}}`,
+				"src/own.js": `exports.ran = "ran"`,
+				"node_modules/p/package.json": `{"browser": {"./util.inspect.js": false, "q": false,
+					"./server.js": false, "./server.mjs": false, "./gone.js": false,
+					"./a.node": false}}`,
+				"node_modules/p/index.js": `module.exports = [require("./util.inspect"),
+					require("./server.js"), require("./server"), require("./gone.js"), require("q"),
+					require("./a.node"), require("./server.mjs")]`,
+				"node_modules/p/util.inspect.js": `exports.ran = "ran"`,
+				"node_modules/p/server.js":       `exports.ran = require("not-installed")`,
+				"node_modules/p/server.mjs":      `export const ran = "ran"`,
+				"node_modules/p/a.node":          "\x7fELF",
+				"node_modules/q/index.js":        `exports.ran = "ran"; () => <a/>`}},
 		"package.json": {want: "object,1,",
 			code: `import old from "./old.cjs"; import { a } from "p"
 			result = [typeof old, a, globalThis.effect]`,

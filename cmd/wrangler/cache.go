@@ -47,7 +47,7 @@ func (c *Cache) bundle(b *bundler, key string) *output {
 	if c == nil || c.options != key {
 		return nil
 	}
-	c.current.inputs = b.inputs
+	c.current.inputs, c.current.packages = b.inputs, b.packages
 	r := c.context.Rebuild()
 	if len(r.Errors) > 0 {
 		return nil

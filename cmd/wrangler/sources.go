@@ -23,7 +23,6 @@ const disabledPrefix = "(disabled):"
 func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
 	s := &deploy.Sources{Entry: b.name(entry), Inputs: map[string]deploy.Input{},
 		ReadOnly: b.p.redirected || b.p.command.line != "", ForOldNodes: b.p.LowerAwait}
-	packages := packageFiles{}
 	for _, key := range slices.Sorted(maps.Keys(out.meta.Inputs)) {
 		name := b.loadedAs(key)
 		in, ok := b.inputs[name]
@@ -36,7 +35,7 @@ func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
 			continue
 		}
 		file := from(b.p.dir, name)
-		pkg := packages.of(filepath.Dir(file))
+		pkg := b.packages.of(filepath.Dir(file))
 		if pkg.isPure(file) {
 			b.c.Pure = append(b.c.Pure, name)
 		}
@@ -79,6 +78,7 @@ type packageFile struct {
 	dir         string
 	Type        string
 	SideEffects any
+	Browser     any
 }
 
 // packageFiles has the package.json that applies in each directory.

@@ -31,7 +31,7 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	scratch := *p // the bundler's warnings were given already
 	scratch.Warnings, scratch.Files = nil, nil
 	b := &bundler{p: &scratch, c: p.bundled.c, unenv: p.bundled.unenv,
-		inputs: maps.Clone(p.bundled.inputs)}
+		inputs: maps.Clone(p.bundled.inputs), packages: p.bundled.packages}
 	entry := from(p.dir, p.main.text())
 	mentions, err := b.findMentions(entry)
 	if err != nil {
