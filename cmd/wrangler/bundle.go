@@ -67,7 +67,6 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	}
 	p.bundled = b
 	p.warnOfBcrypt(out)
-	b.warnOfURLPattern(out)
 	u.Code, u.Map = out.code, out.sourceMap
 	u.ExportNames = out.meta.Outputs["worker.js"].Exports
 	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),

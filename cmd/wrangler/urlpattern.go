@@ -1,16 +1,15 @@
 package wrangler
 
 import (
-	"bytes"
 	"encoding/json"
 	"os"
-	"regexp"
 	"strconv"
 	"strings"
 )
 
-// The global URLPattern comes from a package of the project. Its versions before 10 follow an
-// older draft of the standard, and match other URLs.
+// A project that has this package keeps it as its URLPattern, in place of the runtime's, so that
+// its versions also run on members of 0.3.0. Versions of the package before 10 follow an older
+// draft of the standard, and match other URLs.
 const (
 	urlPatternPackage = "urlpattern-polyfill"
 	urlPatternMajor   = 10
@@ -25,10 +24,6 @@ const lazyURLPattern = `const set = value => {
 Object.defineProperty(globalThis, "URLPattern", { configurable: true, set,
   get: () => set(require("` + urlPatternPackage + `/urlpattern").URLPattern) })`
 
-// Code that tests for URLPattern, or has its own, runs without the package.
-var bringsURLPattern = regexp.MustCompile(
-	`(typeof|var|let|const|class|function) URLPattern\b|\.URLPattern (\?\?|\|\|)?= `)
-
 // addsURLPattern reports whether a bundle names URLPattern, and the package is installed.
 func (b *bundler) addsURLPattern(out *output) bool {
 	if !hasWord(out.code, "URLPattern") {
@@ -42,12 +37,4 @@ func (b *bundler) addsURLPattern(out *output) bool {
 	major, _, _ := strings.Cut(manifest.Version, ".")
 	n, err := strconv.Atoi(major)
 	return err == nil && n >= urlPatternMajor
-}
-
-func (b *bundler) warnOfURLPattern(out *output) {
-	if !b.c.URLPattern && bytes.Contains(out.code, []byte("new URLPattern(")) &&
-		!bringsURLPattern.Match(out.code) {
-		b.p.Warnings = append(b.p.Warnings, "the code uses URLPattern, which needs a package; "+
-			"run `npm install "+urlPatternPackage+"@"+strconv.Itoa(urlPatternMajor)+"`")
-	}
 }

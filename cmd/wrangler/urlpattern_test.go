@@ -23,8 +23,10 @@ func TestURLPatternComesFromTheProject(t *testing.T) {
 		return p, u
 	}
 	for _, changed := range []files{nil, {dir + "package.json": `{"version": "8.0.2"}`}} {
-		p, _ := bundle(changed)
-		says(t, p.Warnings, "run `npm install urlpattern-polyfill@10`")
+		p, u := bundle(changed)
+		same(t, p.Warnings, []string(nil))
+		_, err := tryLoad(t, u)
+		says(t, err, "undefined,,undefined") // the runtime's
 	}
 	for range 2 { // the second bundle comes from the cache
 		p, u := bundle(files{dir + "package.json": `{"version": "10.1.0"}`, dir + "urlpattern.js": `

@@ -64,6 +64,7 @@ defineLazily(globalThis, "./compression.js", "CompressionStream", "Decompression
 defineLazily(globalThis, "./caches.js", "caches", "Cache", "CacheStorage")
 defineLazily(globalThis, "./channel.js", "MessageChannel", "MessagePort")
 defineLazily(globalThis, "./crypto.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto")
+defineLazily(globalThis, "./urlpattern.js", "URLPattern")
 defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
 if (flags.enable_nodejs_global_timers) {
   defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")
