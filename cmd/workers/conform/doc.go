@@ -41,7 +41,8 @@
 //
 // Each directory of testdata/apps with a transcript is a small app on a library or framework. Its
 // drive.mjs uses the library's own client, and prints the transcript. The file failing.txt lists
-// the apps that still lack a feature.
+// the apps that still lack a feature, and TestManualListsResultsOfPackages holds the manual's table
+// to both. The directories without a transcript serve the tests of recipes_test.go.
 //
 // Four apps also have a disturb.mjs. They share three nodes and a gateway, and are in the middle
 // of their work during a deployment, a new secret, and SIGTERM and SIGKILL for their owner.
