@@ -1,0 +1,63 @@
+package conform
+
+import (
+	"encoding/json"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+)
+
+// subjects has the package that an app tries, and the part of it, unless the app has its name.
+var subjects = map[string]string{
+	"agents-chat":      "@cloudflare/ai-chat",
+	"agents-mcp":       "agents: MCP",
+	"agents-state":     "agents: state, schedules",
+	"agents-subagents": "agents: sub-agents, workflows",
+	"automerge":        "@automerge/automerge",
+	"drizzle":          "drizzle-orm",
+	"oauth-provider":   "@cloudflare/workers-oauth-provider",
+	"sentry":           "@sentry/cloudflare",
+	"tldraw":           "@tldraw/sync-core",
+}
+
+// TestManualListsResultsOfPackages writes the table from the files that TestApps holds true.
+func TestManualListsResultsOfPackages(t *testing.T) {
+	var pinned struct{ Dependencies map[string]string }
+	must(t, json.Unmarshal(read(t, "testdata/apps/package.json"), &pinned))
+	reasons := map[string]string{}
+	for _, e := range parseTranscript(string(read(t, "testdata/apps/failing.txt"))) {
+		app, reason, _ := strings.Cut(e.command, " | ")
+		reasons[app] = reason
+	}
+	files, err := filepath.Glob("testdata/apps/*/transcript.txt")
+	must(t, err)
+	var same, failing []string
+	for _, file := range files {
+		app := filepath.Base(filepath.Dir(file))
+		name, part, _ := strings.Cut(subjects[app], ": ")
+		if name == "" {
+			name = app
+		}
+		if pinned.Dependencies[name] == "" {
+			t.Errorf("subjects does not name the package of %s", app)
+		}
+		label := fmt.Sprintf("`%s@%s`", name, pinned.Dependencies[name])
+		if part != "" {
+			label += " (" + part + ")"
+		}
+		if reasons[app] == "" {
+			same = append(same, label)
+		} else {
+			failing = append(failing, fmt.Sprintf("| %s | **fails**: %s |\n", label, reasons[app]))
+		}
+	}
+	want := "| packages | result |\n|---|---|\n| " + strings.Join(same, ", ") +
+		" | the same answers, and `deploy` accepts the app |\n" + strings.Join(failing, "")
+	got := pagetest.FindPart(t, pagetest.Read(t, "../README.md"), "packages")
+	if strings.TrimSpace(got) != strings.TrimSpace(want) {
+		t.Errorf("the table of packages in cmd/workers/README.md must be:\n%s", want)
+	}
+}
