@@ -64,6 +64,8 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["hasModule"] = hasModule
 	all["hidesIntl"] = iso.version.hidesIntl
 	all["nameVersion"] = iso.version.nameVersion
+	all["listClasses"] = iso.version.listClasses
+	all["refusesExports"] = iso.version.refusesExports
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -53,6 +52,7 @@ type serviceUse struct {
 	binding.Binding
 	caller     *instance
 	target     *program.Program
+	isLoopback bool
 	depth      int
 	versionKey string
 	counted    atomic.Bool // as an error of the target
@@ -67,15 +67,13 @@ func (u *serviceUse) release() { u.account.Release(u.charge) }
 // Without a versionKey it inherits one, so a visitor or an object stays on one side of a split.
 func (s *step) openService(name, versionKey string, size int) (*serviceUse, error) {
 	in, rt, own := s.in, s.in.iso.rt, s.in.iso.version.Program
-	i := slices.IndexFunc(own.External, func(b binding.Binding) bool {
-		return b.Kind == binding.Service && b.Name == name
-	})
-	if i < 0 {
+	b, isLoopback, ok := findService(own, name)
+	if !ok {
 		return nil, engine.Throw("TypeError", "%s is not a service binding", name)
 	}
-	u := &serviceUse{Binding: own.External[i], caller: in, depth: 1,
+	u := &serviceUse{Binding: b, isLoopback: isLoopback, caller: in, depth: 1,
 		versionKey: cmp.Or(versionKey, in.findVersionKey()),
-		account:    &in.calls, charge: serviceOverhead + size}
+		account:    &in.calls, charge: serviceOverhead + size + len(name)}
 	if outer := in.findServiceUse(); outer != nil {
 		u.depth, u.account = outer.depth+1, outer.account
 	}

@@ -57,7 +57,7 @@ type Response struct {
 // The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
 // to objects have the values of ctx.
 func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) (*Response, error) {
-	hasAssets := p.Assets != nil && (req.service == nil || req.service.nameExport() == "default")
+	hasAssets := p.Assets != nil && req.service.reachesAssets()
 	if a := p.Assets; hasAssets && (len(p.Code) == 0 ||
 		!assets.LoadRules(a).WorkerFirst(a, routedRequest(p, req))) {
 		return rt.asset(ctx, a, req)
@@ -81,6 +81,7 @@ func (rt *Runtime) Fetch(ctx context.Context, p *program.Program, req *Request) 
 		req.service.describeEntrypoint(), req.CF)
 	if err != nil {
 		r.abortSignal(ctx)
+		r.tellWatchers()
 		r.keepUpload(ctx)
 		return nil, in.described(err)
 	}
@@ -142,6 +143,13 @@ var workerFuncs = map[string]stepFunc{
 	"linger": func(s *step, _ engine.Args) (any, error) {
 		if r := s.in.request; r != nil {
 			r.lingers.Store(true)
+		}
+		return nil, nil
+	},
+	// watchRequest asks for the handler "abandon" if the response fails.
+	"watchRequest": func(s *step, _ engine.Args) (any, error) {
+		if r := s.in.request; r != nil {
+			r.watched.Store(true)
 		}
 		return nil, nil
 	},

@@ -26,6 +26,7 @@ type request struct {
 	upload  *inlet                      // nil unless the request's body is still arriving
 	asset   atomic.Pointer[servedAsset] // that it has fetched last
 	lingers atomic.Bool
+	watched atomic.Bool // see tellWatchers
 	holds   atomic.Int32
 	stalled bool // see hangs
 
@@ -186,6 +187,14 @@ func (r *request) finish() {
 	}()
 }
 
+// tellWatchers tells the servers of node:http that the client has left, or that the handler has
+// failed or hung. Without their close events, a module would keep such responses forever.
+func (r *request) tellWatchers() {
+	if r.watched.Swap(false) {
+		_, _ = r.call(r.ctx, "abandon") // it fails only if the request has ended
+	}
+}
+
 // serveHolds runs callbacks while the request's stream or socket is open.
 func (r *request) serveHolds() error {
 	if r.holds.Load() == 0 {
@@ -195,6 +204,7 @@ func (r *request) serveHolds() error {
 	err := r.drive(r.ctx, nil)
 	for ; err == errHung; err = r.drive(r.ctx, nil) {
 		r.pipe.finish(errHung) // its reader then lets go
+		r.tellWatchers()
 	}
 	if err == nil {
 		w.end()

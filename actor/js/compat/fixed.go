@@ -91,6 +91,7 @@ var alwaysOn = []flag{
 		opposite: "cache_option_overrides_cache_control", since: "2026-11-17"},
 	{name: "pipe_to_backward_propagation", opposite: "no_pipe_to_backward_propagation",
 		since: "2026-11-17"},
+	{name: "enable_nodejs_http_server_modules", opposite: "disable_nodejs_http_server_modules"},
 	{name: "nodejs_als", opposite: "no_nodejs_als"},
 }
 
@@ -103,7 +104,6 @@ var alwaysOff = []flag{
 	{name: "bind_asynclocalstorage_snapshot_to_request",
 		opposite: "do_not_bind_asynclocalstorage_snapshot_to-request", since: "2025-06-16",
 		signs: "AsyncLocalStorage.snapshot AsyncLocalStorage.bind"},
-	{name: "enable_ctx_exports", opposite: "disable_ctx_exports", since: "2025-11-17"},
 	{name: "enable_global_performance_classes", opposite: "disable_global_performance_classes",
 		parent: "nodejs_compat", parentSince: "2026-03-17"},
 	{name: "new_module_registry", opposite: "legacy_module_registry", since: "2026-11-17",

@@ -34,6 +34,9 @@ type Program struct {
 	// HidesIntl leaves the global Intl undefined, for a version that 0.2.0 stored. Its libraries
 	// would otherwise give up working fallbacks and polyfills for a partial Intl.
 	HidesIntl bool
+	// RefusesExports keeps the stand-in for ctx.exports where the flags ask for undefined, for a
+	// version that 0.3.0 stored. Its code may read members of ctx.exports without a test.
+	RefusesExports bool
 }
 
 // Class is a class of objects.

@@ -21,7 +21,8 @@ type Sent = [method: string, url: string, lines: string, body: string | Bytes | 
 type Incoming = Data | [inlet: number, length: number] | null
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
   encoded: boolean, socket: unknown, context?: number, length?: number]
-type Entrypoint = [exported: string, jsonProps: string]
+/** props is JSON, or "=" and a structured clone in base64. */
+type Entrypoint = [exported: string, props: string]
 type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
   [name: string, kind: "local", local: [module: string, props: string]] |
   [name: string, kind: "missing", what: string] |
@@ -55,6 +56,8 @@ export interface Host {
   listFlags(): string
   hidesIntl(): boolean
   nameVersion(): string
+  listClasses(): [exported: string, cls: string][]
+  refusesExports(): boolean
   now(): number
   setTimer(id: number, ms: number, repeats: boolean): void
   weakenTimer(id: number): void
@@ -115,6 +118,7 @@ export interface Host {
   writePipe(pipe: number, chunk: string | Bytes): boolean
   endPipe(pipe: number, ...failure: [] | Thrown): void
   linger(): void
+  watchRequest(): void
   decideMessage(context: number, index: number, retry: boolean, delaySeconds: number): void
   declineRetry(context: number): void
   encodeMessage(value: Tree): ArrayBuffer
@@ -264,6 +268,7 @@ export interface Handlers {
     oldest: number) => Promise<void>
   pump: (c: Context, pipe: number, resumes: boolean) => void
   disconnect: (c: Context) => void
+  abandon: (c: Context) => void
   linger: (c: Context) => Promise<void>
   socketUpgraded: (c: Context, name: number | null, link: number, oldest: number) => void
   socketUnwanted: (c: Context, name: number, why: string) => never

@@ -1,7 +1,9 @@
 // The receiving side of a service binding. This module loads at its first use.
 import { refuseMissing } from "./call.js"
 import { env, exported } from "./env.js"
+import { host } from "./host.js"
 import { DurableObject, WorkerEntrypoint } from "./objects.js"
+import { unpack } from "./values.js"
 
 /**
  * Returns the object that has the handlers of an export. A class gets a new instance each time.
@@ -10,7 +12,10 @@ import { DurableObject, WorkerEntrypoint } from "./objects.js"
  */
 export function openEntrypoint([name, props], ctx) {
   const found = exported[name]
-  if (props) ctx.props = JSON.parse(props)
+  if (props) {
+    ctx.props = props[0] !== "=" ? JSON.parse(props)
+      : unpack(host.decodeMessage(host.bytesFromText(props.slice(1), "base64")))
+  }
   if (Object(found) !== found || found.prototype instanceof DurableObject) {
     throw refuseMissing(`The Worker has no entrypoint named "${name}".`)
   }

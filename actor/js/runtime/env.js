@@ -12,6 +12,7 @@ export const env = {}
 
 /** The namespace of the bundle, once it has run. @type {Record<string, any>} */
 export let exported = {}
+let hasRun = false
 
 /** Fills env before the bundle runs. @type {import("./border.js").Exports["configure"]} */
 export function configure(vars, secrets, bindings, missing, virtualTime, assets, external) {
@@ -52,11 +53,21 @@ export function refused(name) {
   })
 }
 
+/** Returns what cloudflare:workers has as exports. It is empty while the bundle runs. */
+export const findLoopbacks = () => hasRun ? load("./exports.js").loopbacks : {}
+
+/** Returns ctx.exports. */
+export function findExports() {
+  if (flags.enable_ctx_exports) return findLoopbacks()
+  return host.refusesExports() ? refused("ctx.exports") : undefined
+}
+
 const handlerNames = ["email", "fetch", "queue", "scheduled", "tail"]
 
 /** @type {import("./border.js").Exports["loaded"]} */
 export function loaded(namespace) {
   exported = namespace
+  hasRun = true
   const main = namespace.default
   const holder = typeof main === "function" && !main.fetch ? main.prototype : main
   return [

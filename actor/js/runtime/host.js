@@ -27,6 +27,8 @@ export class Context {
   sockets
   /** Set for a request with a signal. @type {{ disconnect(): void } | undefined} */
   client
+  /** Who must learn that its response has failed. @type {Set<{ leave(): void }> | undefined} */
+  watchers
 
   /** @param {number} number */
   constructor(number) {

@@ -1,6 +1,6 @@
 // Durable Objects: their state, their constructor, their methods and their alarm.
 import { refuseMissing } from "./call.js"
-import { env, exported, refused, waitUntil } from "./env.js"
+import { env, exported, findExports, refused, waitUntil } from "./env.js"
 import { handlers, host } from "./host.js"
 import { DurableObjectId } from "./namespace.js"
 import { DurableObjectStorage, section } from "./storage.js"
@@ -50,7 +50,7 @@ export class DurableObjectState {
   }
 
   get exports() {
-    return refused("ctx.exports")
+    return findExports()
   }
 
   get facets() {

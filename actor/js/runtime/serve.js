@@ -1,6 +1,6 @@
 // Runs the fetch of the Worker and of objects, and sends their responses.
 import { chunkBytes, lengthOf, sourceOf } from "./body.js"
-import { env, exported, refused } from "./env.js"
+import { env, exported, findExports } from "./env.js"
 import { upgrades } from "./fetch-exchange.js"
 import { flags } from "./flags.js"
 import { describeWithCauses, handlers, host, nextNumber, report } from "./host.js"
@@ -132,7 +132,7 @@ class ExecutionContext {
   passThroughOnException() {}
 
   get exports() {
-    return refused("ctx.exports")
+    return findExports()
   }
 
   get [Symbol.toStringTag]() {
@@ -178,6 +178,8 @@ handlers.queue = (context, queue, deliveries, count, bytes, oldest) => load("./t
   .runQueue(context, new ExecutionContext(context), queue, deliveries, { count, bytes, oldest })
 
 handlers.disconnect = ({ client }) => client?.disconnect()
+
+handlers.abandon = ({ watchers }) => watchers?.forEach((watcher) => watcher.leave())
 
 handlers.linger = async ({ waiting }) => {
   while (waiting?.size) await Promise.all(waiting)

@@ -86,10 +86,15 @@ const addMembers = (binding, findMember) => new Proxy(binding, {
     ? Reflect.get(binding, name) : findMember(name),
 })
 
-/** @param {string} name */
-export function bindService(name) {
+/**
+ * @param {string} name
+ * @param {Function} [call] makes the binding callable
+ */
+export function bindService(name, call) {
+  for (const own of ["name", "length"]) if (call) Reflect.deleteProperty(call, own)
+  const fetcher = call ? Object.setPrototypeOf(call, Fetcher.prototype) : new Fetcher()
   const target = { cls: "", key: name, plain: false, Exchange: ServiceExchange }
-  const service = addMembers(new Fetcher(), (member) => bindMember(target, member))
+  const service = addMembers(fetcher, (member) => bindMember(target, member))
   targets.set(service, target)
   return service
 }

@@ -1,4 +1,4 @@
-import { env, refused, waitUntil } from "../env.js"
+import { env, findLoopbacks, refused, waitUntil } from "../env.js"
 import { DurableObject, WorkerEntrypoint } from "../objects.js"
 import { refusedFunction } from "./refused.js"
 
@@ -18,7 +18,13 @@ export const withEnvAndExports = refusedFunction("withEnvAndExports")
 export const abortIsolate = refusedFunction("abortIsolate")
 export const restore = refusedFunction("restore")
 export const cache = refused("cache")
-export const exports = refused("exports")
+
+export const exports = new Proxy({}, {
+  get: (_, name) => Reflect.get(findLoopbacks(), name),
+  has: (_, name) => Reflect.has(findLoopbacks(), name),
+  ownKeys: () => Reflect.ownKeys(findLoopbacks()),
+  getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(findLoopbacks(), name),
+})
 
 /** Libraries test whether it is there. */
 export const tracing = undefined

@@ -1,5 +1,6 @@
 // Replacements for single functions of unenv that answer wrongly. cmd/wrangler lists them.
 import { host } from "../host.js"
+import { load } from "../lazy.js"
 import { refusedFunction } from "./refused.js"
 
 /** @param {unknown} text */
@@ -15,3 +16,7 @@ export const domainToASCII = (domain) =>
 
 export const serialize = refusedFunction("v8.serialize")
 export const deserialize = refusedFunction("v8.deserialize")
+
+/** @param {object} unenv @param {unknown} [streams] */
+export const completeHTTP = (unenv, streams) =>
+  load("./modules/node-http.js").completeHTTP(unenv, streams)

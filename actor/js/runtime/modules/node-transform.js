@@ -38,6 +38,7 @@ class Pump {
   outputEnded = false
   ended = false
   destroyed = false
+  readOnly = false // see SmallReadable
 
   /** @param {any} stream */
   constructor(stream) {
@@ -107,12 +108,12 @@ class Pump {
       this.ended = true
       stream.emit("end")
     }
-    if (this.finished && (this.ended || this.writeOnly)) stream.destroy()
+    if ((this.finished || this.readOnly) && (this.ended || this.writeOnly)) stream.destroy()
   }
 }
 
 /** @param {any} stream @returns {Pump} */
-function getPump(stream) {
+export function getPump(stream) {
   if (!stream[stateKey]) {
     define(stream, stateKey, new Pump(stream))
     // The stream keeps these methods even if a later require("stream") replaces its base class.

@@ -1,0 +1,49 @@
+package js
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// A loopback is a service binding of ctx.exports. No table has it, so its name says all: a line
+// feed, the props, another line feed, and the export. runtime/exports.js makes such names.
+
+// findService returns the service binding with a name.
+func findService(own *program.Program, name string) (b binding.Binding, isLoopback, ok bool) {
+	if rest, found := strings.CutPrefix(name, "\n"); found {
+		props, export, _ := strings.Cut(rest, "\n")
+		return binding.Binding{Kind: binding.Service, Name: "ctx.exports." + export,
+			Target: own.Worker, Export: export, Props: props}, true, true
+	}
+	i := slices.IndexFunc(own.External, func(b binding.Binding) bool {
+		return b.Kind == binding.Service && b.Name == name
+	})
+	if i < 0 {
+		return b, false, false
+	}
+	return own.External[i], false, true
+}
+
+// listClasses returns the export and the name in the cluster of each class that the version serves.
+func (v *version) listClasses(engine.Args) (any, error) {
+	all := []any{}
+	for _, name := range slices.Sorted(maps.Keys(v.Classes)) {
+		if export := v.Classes[name].Export; export != "" {
+			all = append(all, []any{export, name})
+		}
+	}
+	return all, nil
+}
+
+func (v *version) refusesExports(engine.Args) (any, error) { return v.RefusesExports, nil }
+
+// reachesAssets reports whether the assets may answer a request. A loopback always runs the code.
+// u may be nil.
+func (u *serviceUse) reachesAssets() bool {
+	return u == nil || !u.isLoopback && u.nameExport() == "default"
+}
