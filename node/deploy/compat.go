@@ -18,6 +18,11 @@ func (m *manifest) settings() compat.Settings {
 
 func mentionsIntl(code []byte) bool { return bytes.Contains(code, []byte("Intl")) }
 
+// hidesExports reports whether code may read ctx.exports under settings that leave it undefined.
+func hidesExports(s compat.Settings, code []byte) bool {
+	return !s.Has("enable_ctx_exports") && bytes.Contains(code, []byte("exports"))
+}
+
 // warnOfCompat names what the date and flags of u change. A version that 0.2.0 stored has neither,
 // so even an unchanged project can behave differently after its next deployment.
 func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {

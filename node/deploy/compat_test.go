@@ -92,3 +92,39 @@ func TestOnlyVersionsStoredBeforeIntlHideIt(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyEarlierVersionsKeepTheStandInForExports(t *testing.T) {
+	code := []byte("ctx.exports")
+	packed, err := (&Upload{Code: code, Compat: compat.Settings{Date: "2025-01-01"}}).pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const earlier = `{"code":%q,"compatibility_date":%q}`
+	for stored, want := range map[string]bool{string(packed.files[packed.manifest]): false,
+		fmt.Sprintf(earlier, hashOf(code), "2025-01-01"): true,
+		fmt.Sprintf(earlier, hashOf(code), "2026-01-01"): false} {
+		last, next := code, []byte(stored)
+		s := senderFunc(func(string) (*response, error) {
+			last, next = next, last
+			return &response{Data: last, Size: len(last)}, nil
+		})
+		p, err := (&asker{sender: s}).code(t.Context(), hashOf([]byte(stored)))
+		if err != nil || p.RefusesExports != want {
+			t.Errorf("%s runs as %+v, %v", stored, p, err)
+		}
+	}
+}
+
+func TestOlderMemberGetsNoNodeServerSilently(t *testing.T) {
+	s := senderFunc(func(string) (*response, error) { return &response{}, nil })
+	d := &deployment{asker: asker{sender: s}, members: []member{{Node: "b"}}}
+	u := &Upload{Code: []byte(`import { handleAsNodeRequest } from "cloudflare:node";`)}
+	err := d.checkLocal(t.Context(), u, &Options{})
+	if !strings.Contains(fmt.Sprint(err), "cloudflare:node needs 0.4.0") {
+		t.Errorf("got %v", err)
+	}
+	err = d.checkLocal(t.Context(), u, &Options{AllowMissing: true})
+	if err != nil || len(d.result.Warnings) != 1 {
+		t.Errorf("got %v, and the warnings %q", err, d.result.Warnings)
+	}
+}

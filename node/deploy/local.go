@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -36,9 +37,21 @@ func (m *manifest) listMissing() map[string]string {
 	return missing
 }
 
+// describeNewFeature names something in u that a process before 0.4.0 refuses, or returns "".
+func describeNewFeature(u *Upload) string {
+	switch {
+	case len(u.Local) > 0:
+		return u.Local[0].Describe()
+	case bytes.Contains(u.Code, []byte(` from "cloudflare:node"`)):
+		return "the module cloudflare:node"
+	}
+	return ""
+}
+
 // checkLocal refuses local bindings while a process lacks them, as that version would.
 func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) error {
-	if len(u.Local) == 0 {
+	feature := describeNewFeature(u)
+	if feature == "" {
 		return nil
 	}
 	d.warnOfAI(u)
@@ -46,7 +59,7 @@ func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) erro
 	if err != nil || len(outdated) == 0 {
 		return err
 	}
-	why := fmt.Sprintf("%s needs 0.4.0 on all nodes and gateways, but %s", u.Local[0].Describe(),
+	why := fmt.Sprintf("%s needs 0.4.0 on all nodes and gateways, but %s", feature,
 		strings.Join(outdated, ", and "))
 	if !o.AllowMissing {
 		return fmt.Errorf("%s; update or remove each one, or pass --allow-missing to let each use "+

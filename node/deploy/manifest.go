@@ -42,6 +42,8 @@ type manifest struct {
 	Flags []string `json:"compatibility_flags,omitempty"`
 	// Intl tells a new version without a date from one that 0.2.0 stored: see Program.HidesIntl.
 	Intl bool `json:"intl,omitempty"`
+	// HidesExports tells a new version from one that 0.3.0 stored: see Program.RefusesExports.
+	HidesExports bool `json:"hides_exports,omitempty"`
 
 	Migrations []plan.Migration         `json:"migrations,omitempty"`
 	Declared   map[string]plan.Declared `json:"declared,omitempty"`
@@ -150,6 +152,7 @@ func (u *Upload) pack() (*packed, error) {
 		Migrations: u.Migrations,
 		Declared:   u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
 	m.Intl = m.Date == "" && mentionsIntl(u.Code)
+	m.HidesExports = hidesExports(u.Compat, u.Code)
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
 		b, err := json.Marshal(u.Sources)
@@ -190,6 +193,7 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 		p.Map, err = a.file(ctx, m.Map)
 	}
 	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)
+	p.RefusesExports = !m.HidesExports && hidesExports(p.Compat, p.Code)
 	return p, err
 }
 
