@@ -153,12 +153,13 @@ func (b *bundler) check(out *output) error {
 			"write `export default { fetch }`", b.p.main.place())
 	}
 	var found []string
-	if bytes.Contains(out.code, []byte("makeStreamStandIn()")) {
+	if bytes.Contains(out.code, []byte("makeStreamStandIn()")) && out.importsStreams() {
 		found = append(found, needsStreams)
 	}
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
 			if isOwn(name) && slices.Contains(program.Builtin, i.Path) &&
+				i.Path != "cloudflare:node" &&
 				i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") {
 				found = append(found, fmt.Sprintf(
 					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))

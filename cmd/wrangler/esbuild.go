@@ -88,7 +88,10 @@ type output struct {
 
 type metafile struct {
 	Inputs  map[string]struct{ Imports []metaImport }
-	Outputs map[string]struct{ Exports []string }
+	Outputs map[string]struct {
+		Exports    []string
+		EntryPoint string
+	}
 }
 
 type metaImport struct {

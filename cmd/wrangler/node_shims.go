@@ -83,6 +83,10 @@ export const { finished, pipeline } = promises`,
 	"package/node:_stream_transform":   exportStreamClass("Transform"),
 	"package/node:_stream_writable":    exportStreamClass("Writable"),
 
+	"package/node:http":  `import streams from "node:stream"` + completeHTTP,
+	"stand-in/node:http": "const streams = undefined" + completeHTTP,
+	"empty/node:http":    "export default {}",
+
 	"override/node:net": overrideExports("node:net", "isIP, isIPv4, isIPv6"),
 	"override/node:url": overrideExports("node:url", "domainToASCII"),
 	"override/node:v8":  overrideExports("node:v8", "deserialize, serialize"),
@@ -107,7 +111,9 @@ func (b *bundler) resolveNodeShim(a api.OnResolveArgs) (r api.OnResolveResult, o
 	switch override := "override/" + module; {
 	case b.p.LowerAwait:
 		return r, false
-	case module == "node:stream" && b.streams == "":
+	case module == "node:http" && isHTTPShim(a):
+		return shim("empty", module), unenvFile(b.unenv, module) == ""
+	case (module == "node:stream" || module == "node:http") && b.streams == "":
 		kind = "stand-in"
 	case nodeShims[override] != "" && a.Importer != override && unenvFile(b.unenv, module) != "":
 		kind = "override"

@@ -22,6 +22,19 @@ app.get("/stream", (_, response) => {
   response.write("one ")
   setTimeout(() => response.end("two"), 20)
 })
+app.post("/form", express.urlencoded({ extended: true }), (request, response) => {
+  response.json(request.body)
+})
+app.post("/upload", async (request, response) => {
+  let size = 0
+  for await (const chunk of request) size += chunk.length
+  response.json(size)
+})
+app.get("/events", (request, response) => {
+  response.type("text/event-stream").flushHeaders()
+  const timer = setInterval(() => response.write("data: tick\n\n"), 10)
+  request.on("close", () => clearInterval(timer))
+})
 app.use((error, _, response, next) => {
   if (!error.status) return next(error)
   response.status(error.status).json(error.type)
