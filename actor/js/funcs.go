@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/compress"
 	"github.com/ringfence/ringfence/actor/js/internal/crypto"
 	"github.com/ringfence/ringfence/actor/js/internal/intl"
+	"github.com/ringfence/ringfence/actor/js/internal/rewrite"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/internal/webapi"
 )
@@ -74,6 +75,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	maps.Copy(all, compress.Funcs(findVM))
 	maps.Copy(all, crypto.CostlyFuncs(findVM))
 	maps.Copy(all, charset.Funcs(func() error { return iso.vm.Check() }))
+	maps.Copy(all, rewrite.Funcs(func() error { return iso.vm.Check() }))
 	all["pbkdf2"] = crypto.InterruptiblePBKDF2(func() error { return iso.vm.Check() })
 	for _, funcs := range stepFuncs() {
 		for name, f := range funcs {

@@ -16,7 +16,7 @@ func TestCaughtRefusalsAreLoggedOnceAndBounded(t *testing.T) {
 		try { new EventSource("") } catch {}
 		export class Box extends DurableObject {
 			async use() {
-				try { new HTMLRewriter() } catch {}
+				try { new Error("Gadget is not supported by Ringfence") } catch {}
 				try { throw new Error("[unenv] fs.open is not implemented yet!") } catch {}
 				try { throw new Error("the user is not known") } catch {}
 				for (let i = 0; i < 6; i++) {
@@ -32,13 +32,13 @@ func TestCaughtRefusalsAreLoggedOnceAndBounded(t *testing.T) {
 	for i := range 4 {
 		w.Call(fmt.Sprint("Box/", i), "use", nil)
 	}
-	for text, want := range map[string]int{"EventSource is not": 1, "HTMLRewriter is not": 1,
+	for text, want := range map[string]int{"EventSource is not": 1, "Gadget is not": 1,
 		"fs.open is not": 1, "the user": 0, hush: 0, "[secret KEY]": 4} {
 		if got := strings.Count(w.Log(), text); got != want {
 			t.Errorf("the log has %q %d times, want %d:\n%s", text, got, want, w.Log())
 		}
 	}
-	want := regexp.MustCompile(`^.*EventSource.*\nWorker test at worker.js:5:\d+: HTMLRewriter ` +
+	want := regexp.MustCompile(`^.*EventSource.*\nWorker test at worker.js:5:\d+: Gadget ` +
 		`is not supported by Ringfence\n.*fs.open.*\n.* "…" is not supported.*$`)
 	if got := strings.Join(w.Runtime.Isolates().Unsupported, "\n"); !want.MatchString(got) {
 		t.Errorf("doctor gets:\n%s", got)

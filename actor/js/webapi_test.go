@@ -19,7 +19,7 @@ func TestWebAPIs(t *testing.T) {
 		return string(b)
 	}
 	for _, name := range strings.Fields("events encoding url streams blob language refused " +
-		"byob node websocket caches urlpattern") {
+		"byob node websocket caches urlpattern rewriter") {
 		code := read("check") + read(name) + `
 			import { DurableObject } from "cloudflare:workers"
 			export class Test extends DurableObject { run() { return failures() } }`

@@ -108,8 +108,8 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 	const config = "name = 'links'\nmain = 'index.js'\ncompatibility_date = '2026-06-01'\n"
 	save(t, dir, files{"wrangler.toml": config + "browser = { binding = 'AI' }",
 		"index.js": `export default { fetch() {
-			try { return new HTMLRewriter() } catch { return new Response("caught") } } }`})
-	const use = `index.js:2:\d+: HTMLRewriter is not supported`
+			try { return new EventSource() } catch { return new Response("caught") } } }`})
+	const use = `index.js:2:\d+: EventSource is not supported`
 	startDev(t, dir).find(use)
 	c := startCluster(t, dir, 1, false, "slow")
 	c.refuses("deploy", "--dry-run").says(use, `wrangler.toml:4:\d+: the binding AI`)
@@ -127,7 +127,7 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 
 	save(t, dir, files{"index.js": `export default { fetch: () => new Response("plain") }`})
 	c.does("deploy")
-	if out := c.does("doctor").out; strings.Contains(out, "HTMLRewriter") {
+	if out := c.does("doctor").out; strings.Contains(out, "EventSource") {
 		t.Errorf("doctor still names the replaced code:\n%s", out)
 	}
 }

@@ -23,10 +23,10 @@ var unsupportedProject = files{
 		import { required } from "./required.cjs"
 		class Stub extends RpcStub {} //: cloudflare:workers.RpcStub
 		function neverCalled() { setFips() }
-		export default { async fetch(request: HTMLRewriter, bindings) {
-			new HTMLRewriter().on("a", {}) //: HTMLRewriter
-			new globalThis.HTMLRewriter //: HTMLRewriter
-			console.log("é new HTMLRewriter() env.AI", request.HTMLRewriter) // new HTMLRewriter()
+		export default { async fetch(request: EventSource, bindings) {
+			new EventSource().close() //: EventSource
+			new globalThis.EventSource //: EventSource
+			console.log("é new EventSource() env.AI", request.EventSource) // new EventSource()
 			use() //: node:crypto.setEngine
 			crypto.setEngine() //: node:crypto.setEngine
 			request.wrap(all.setFips) //: node:crypto.setFips
@@ -41,15 +41,15 @@ var unsupportedProject = files{
 			late() //: node:crypto.secureHeapUsed
 			void (await import("crypto")).setFips() //: node:crypto.setFips
 			request.wrap(await import("crypto")).own()
-			new EventSource(process.env.URL.trim(), process.browser, globalThis.own.call())
+			new PerformanceObserver(process.env.URL.trim(), process.browser, globalThis.own.call())
 			return [createHash("md5"), new RpcTarget(), works(), guarded, required, unused, Stub]
 		} }`,
-	"src/guarded.js": `export function guarded(HTMLRewriter) {
+	"src/guarded.js": `export function guarded(EventSource) {
 			if (typeof WebAssembly !== "undefined") WebAssembly.compile()
 			if ("a" in performance) performance.a()
 			if (performance.b) performance.b()
 			performance.c?.()
-			return new HTMLRewriter()
+			return new EventSource()
 		}`,
 	"src/required.cjs": `const whole = require("crypto")
 		exports.required = [() => {
@@ -61,8 +61,8 @@ var unsupportedProject = files{
 		}]`,
 	"node_modules/modern/package.json": `{"type": "module"}`,
 	"node_modules/modern/index.js":     `export function named() {}; export default named`,
-	"node_modules/library/index.js": `globalThis.EventSource = class {}
-		export const unused = () => new HTMLRewriter()`,
+	"node_modules/library/index.js": `globalThis.PerformanceObserver = class {}
+		export const unused = () => new EventSource()`,
 	"node_modules/unenv/dist/runtime/node/child_process.mjs": `export const works = () => {},
 		exec = Object.assign(() => {}, { __unenv__: true }),
 		Child = (name => class { constructor() { throw ` + "`[unenv] ${name} is not`" + ` } })()`,

@@ -62,7 +62,8 @@ func TestSuggestedFlagsEndTheWarnings(t *testing.T) {
 
 func TestTablesAreConsistent(t *testing.T) {
 	for _, f := range known {
-		if f.opposite == "" && f.name != "r2_list_honor_include" { // workerd has none for it
+		if f.opposite == "" && f.name != "r2_list_honor_include" && // workerd has none for these
+			f.name != "html_rewriter_treats_esi_include_as_void_tag" {
 			t.Errorf("%s has no opposite", f.name)
 		}
 		if *byName[f.name] != f || max(f.since, f.parentSince) > LatestDate ||

@@ -18,6 +18,8 @@ func (s Settings) ListChanges(old Settings) (changes []Change) {
 	for _, f := range honoured {
 		switch on := s.applies(f.name); {
 		case on == old.applies(f.name):
+		case on && f.opposite == "" && f.since == "":
+			changes = append(changes, Change{f.ifOn, "flags without " + f.name})
 		case on:
 			changes = append(changes, Change{f.ifOn, cmp.Or(f.opposite, "a date before "+f.since)})
 		default:

@@ -35,6 +35,9 @@ type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuf
 type Native = { native: never }
 type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
 
+export type TokenField = "name" | "namespace" | "text" | "last" | "removed" | "doctype" |
+  "attribute" | "attributes"
+
 /** A message of a queue. Its type says whether text or data has the body. */
 export type Delivery = [id: string, sent: number, attempts: number, type: string, text: string,
   data: ArrayBuffer | null]
@@ -232,6 +235,21 @@ export interface Host {
   closeCodec(codec: Native): void
   hasRoom(bytes: number): boolean
   crc32(data: Bytes, start: number): number
+
+  checkSelector(selector: string): void
+  openRewriter(charset: string, rules: [kind: number, selector: string | null][],
+    esiIsVoid: boolean): Native
+  closeRewriter(rewriter: Native): void
+  writeHTML(rewriter: Native, input: Bytes, last: boolean): void
+  /** The low three bits are an action of internal/rewrite, and the others its argument. */
+  advanceHTML(rewriter: Native): number
+  insertHTML(rewriter: Native, content: Bytes, last: boolean): void
+  takeHTML(rewriter: Native): ArrayBuffer
+  readToken(rewriter: Native, field: TokenField, attribute: string): any
+  changeToken(rewriter: Native, what: string, first: string, second: string): void
+  /** A number as content names a stream. */
+  editToken(rewriter: Native, method: string, content: string | number, html: boolean): void
+  watchEndTag(rewriter: Native): number
 }
 
 /** What Go calls: the exports of main.js. */

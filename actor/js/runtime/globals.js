@@ -61,6 +61,7 @@ install({
 })
 defineLazily(globalThis, "./streams-byob.js", "ReadableStreamBYOBReader")
 defineLazily(globalThis, "./compression.js", "CompressionStream", "DecompressionStream")
+defineLazily(globalThis, "./html-rewriter.js", "HTMLRewriter")
 defineLazily(globalThis, "./caches.js", "caches", "Cache", "CacheStorage")
 defineLazily(globalThis, "./channel.js", "MessageChannel", "MessagePort")
 defineLazily(globalThis, "./crypto.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto")

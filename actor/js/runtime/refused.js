@@ -6,7 +6,7 @@ import { markRefused, unsupported } from "./host.js"
 /** @type {Record<string, unknown>} */
 export const refused = {}
 
-for (const name of ["EventSource", "HTMLRewriter"]) {
+for (const name of ["EventSource"]) {
   refused[name] = Object.defineProperty(class {
     constructor() {
       throw unsupported(name)

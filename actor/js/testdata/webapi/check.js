@@ -1,5 +1,6 @@
 // Runs before each other file of this folder. The expectations hold in workerd too, except those of
-// refused.js, and the moment of a pull: workerd refills a queue later than the standard says.
+// refused.js and rewriter.js, and the moment of a pull: workerd refills a queue later than the
+// standard says.
 
 const tests = []
 export const test = (name, fn) => tests.push([name, fn])

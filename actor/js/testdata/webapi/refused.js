@@ -1,9 +1,9 @@
-/* global test, is, thrown, HTMLRewriter */
+/* global test, is, thrown */
 
 test("use throws", async () => {
-  class Mine extends HTMLRewriter {}
+  class Mine extends EventSource {}
   for (const [use, want] of [
-    [() => new Mine(), "Error: HTMLRewriter"],
+    [() => new Mine(), "Error: EventSource"],
     [() => new EventSource("http://a/"), "Error: EventSource"],
   ]) {
     is(await thrown(use), `${want} is not supported by Ringfence`)
