@@ -83,6 +83,8 @@ type VM struct {
 
 	length      lib.TJSAtom
 	arrayBuffer lib.TJSClassID
+
+	constructError uintptr // the code of the constructors of errors
 }
 
 // vms lets a callback find its VM, because the engine must keep no pointer into Go's heap.
@@ -136,6 +138,7 @@ func (vm *VM) start() {
 	lib.XJS_SetContextOpaque(tls, vm.cx, vm.id)
 	vm.withText("length", func(p uintptr) { vm.length = lib.XJS_NewAtom(tls, vm.cx, p) })
 	vm.arrayBuffer = lib.XJS_GetClassID(tls, vm.toJS([]byte{}))
+	vm.installStackHeads()
 	host := lib.XJS_NewObject(tls, vm.cx)
 	vm.installHooks(host)
 	vm.installBorrowFuncs(host)

@@ -1,6 +1,6 @@
 // In V8 a stack begins with the error's name and message, and programs log or send only the stack.
-// In QuickJS it has only the frames. So the constructors of errors are replaced; errors that the
-// engine itself throws stay as they are. This module must load before any that extends Error.
+// In QuickJS it has only the frames. So the constructors of errors are replaced; engine/stack.go
+// repairs the engine's own errors. This module must load before any that extends Error.
 
 const scope = /** @type {any} */ (globalThis)
 const { defineProperty, setPrototypeOf } = Object, textOf = Error.prototype.toString
@@ -31,22 +31,6 @@ for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "Refer
   defineProperty(prototype, "constructor", { value: Made })
   scope[name] = Made
 }
-
-// Of the engine's own errors, programs catch and show this one most.
-const { parse } = JSON
-JSON.parse = {
-  /** @param {string} text @param {any} reviver */
-  parse(text, reviver) {
-    try {
-      return parse(text, reviver)
-    } catch (error) {
-      if (error instanceof SyntaxError && `${error.stack}`.startsWith("    at ")) {
-        error.stack = `${error}\n${error.stack}`.trimEnd()
-      }
-      throw error
-    }
-  },
-}.parse
 
 // Recursion that is too deep is a RangeError in V8.
 const { prototype: internal } = scope.InternalError
