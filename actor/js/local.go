@@ -2,6 +2,7 @@ package js
 
 import (
 	"cmp"
+	"encoding/json"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 )
@@ -11,6 +12,8 @@ import (
 var localModules = map[binding.Kind]string{
 	binding.AI:        "./ai.js",
 	binding.RateLimit: "./ratelimit.js",
+
+	binding.VersionMetadata: "./version.js",
 }
 
 // localFuncs returns the functions of those modules. It cannot be a variable: see fetchFuncs.
@@ -25,6 +28,9 @@ func localFuncs() map[string]stepFunc {
 // version does not know is missing.
 func (v *version) listLocal() (all []any) {
 	for _, b := range v.Local {
+		if b.Kind == binding.VersionMetadata {
+			b.Props = v.encodeMetadata()
+		}
 		if module := localModules[b.Kind]; module != "" {
 			all = append(all, []any{b.Name, "local", []any{module, cmp.Or(b.Props, "{}")}})
 		} else {
@@ -32,4 +38,11 @@ func (v *version) listLocal() (all []any) {
 		}
 	}
 	return all
+}
+
+// encodeMetadata returns the value of a version_metadata binding. A version has no tag here.
+func (v *version) encodeMetadata() string {
+	text, _ := json.Marshal(map[string]string{"id": v.Version, "tag": "", // strings cannot fail
+		"timestamp": v.Created.UTC().Format("2006-01-02T15:04:05.000Z")})
+	return string(text)
 }

@@ -28,7 +28,7 @@ var (
 	// unsupported are the keys of bindings and events that Ringfence lacks.
 	unsupported = strings.Fields(`workflows containers worker_loaders send_email vectorize
 		ai_search ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
-		version_metadata unsafe mtls_certificates tail_consumers streaming_tail_consumers
+		unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship
 		vpc_services vpc_networks logfwdr site wasm_modules text_blobs data_blobs agent_memory`)
 )

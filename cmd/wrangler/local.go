@@ -11,6 +11,8 @@ import (
 var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){
 	binding.AI:        (*Project).readAI,
 	binding.RateLimit: (*Project).readRateLimits,
+
+	binding.VersionMetadata: (*Project).readVersionMetadata,
 }
 
 // bindLocal adds a local binding, with props as its settings. props may be nil.

@@ -90,6 +90,7 @@ func (u *Upload) Trial() *program.Program {
 	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
 		Vars: u.Vars, Compat: u.Compat, External: u.External, Bindings: map[string]string{},
 		Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU, Local: u.Local}
+	p.Created = time.Now()
 	maps.Copy(p.Bindings, u.Bindings)
 	for _, b := range u.External {
 		if b.Kind == binding.Object { // the top level of the code may make IDs

@@ -60,8 +60,9 @@ type programKey struct {
 
 func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
 	sum := sha256.New() // %q prints maps sorted, and keeps bytes that are not UTF-8
-	fmt.Fprintf(sum, "%q %q %q %#v %#v", w.Name, w.Secrets, v.Bindings, classesOf(v, n),
-		v.External)
+	// A version keeps its At when it is deployed again, so that resets no object.
+	fmt.Fprintf(sum, "%q %q %q %#v %#v %d", w.Name, w.Secrets, v.Bindings, classesOf(v, n),
+		v.External, v.At)
 	return programKey{v.Manifest, [sha256.Size]byte(sum.Sum(nil))}
 }
 
@@ -100,6 +101,7 @@ func (f *Follower) build(ctx context.Context, w *plan.Worker, n plan.Names,
 				return fmt.Errorf("version %s of %s: %w", v.ID, w.Name, err)
 			}
 			p.Worker, p.Version, p.Secrets = w.Name, v.ID, w.Secrets
+			p.Created = time.UnixMilli(v.At)
 			p.Bindings, p.Classes = v.Bindings, classesOf(v, n)
 			maps.DeleteFunc(p.Vars, func(name string, _ json.RawMessage) bool {
 				_, hidden := w.Secrets[name]

@@ -14,6 +14,7 @@ import (
 // other code or another secret make another Program.
 type Program struct {
 	Worker, Version string
+	Created         time.Time // when the version was first deployed
 	// Code is one ES module. It imports only the modules that Builtin names.
 	Code []byte
 	Map  []byte // the source map of Code; nil: none
