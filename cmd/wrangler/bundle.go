@@ -65,7 +65,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 	if err := b.check(out); err != nil {
 		return err
 	}
-	p.bundled = b
+	p.bundled, p.wasmImports = b, b.listWasmImports(out)
 	p.warnOfBcrypt(out)
 	u.Code, u.Map = out.code, out.sourceMap
 	u.ExportNames = out.meta.Outputs["worker.js"].Exports

@@ -71,6 +71,8 @@ type Project struct {
 
 	missingAt []Use    // the entries of Missing that the configuration has
 	bundled   *bundler // of the last Bundle; nil without code
+
+	wasmImports []Use // of the last Bundle
 }
 
 const (

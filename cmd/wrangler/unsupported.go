@@ -23,7 +23,8 @@ type Use struct {
 // Worker's code, and return its exception. The runtime itself thus says what it lacks, and no list
 // can get out of date.
 //
-// Packages are not searched: most of them name APIs that they never use in a Worker.
+// Packages are searched only for imports of WebAssembly: most of them name APIs that they never
+// use in a Worker.
 func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	if p.bundled == nil {
 		return p.missingAt, nil
@@ -33,9 +34,10 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	b := &bundler{p: &scratch, c: p.bundled.c, unenv: p.bundled.unenv,
 		inputs: maps.Clone(p.bundled.inputs), packages: p.bundled.packages}
 	entry := from(p.dir, p.main.text())
+	uses := slices.Concat(p.missingAt, p.wasmImports)
 	mentions, err := b.findMentions(entry)
 	if err != nil {
-		return p.missingAt, err
+		return uses, err
 	}
 	gaps, err := b.probe(mentions, "", load)
 	found := selectUnsupported(mentions, gaps)
@@ -45,7 +47,6 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 			found = selectUnsupported(mentions, gaps)
 		}
 	}
-	uses := slices.Clone(p.missingAt)
 	for _, m := range found {
 		if m.isBinding {
 			m.path = describeBinding(m.path, p.upload.Missing[m.path])
