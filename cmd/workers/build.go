@@ -55,12 +55,8 @@ func (linked) Build(ctx context.Context, which hook.Project,
 			return wrangler.MissingHandlers(exports)
 		}
 	default:
-		secrets := map[string]string{}
-		for _, name := range b.Upload.Required {
-			secrets[name] = "not known before the deployment"
-		}
-		var exports program.Exports
-		if exports, b.LoadErr = try(ctx, b.Upload, secrets, nil); b.LoadErr == nil {
+		exports := loadForDeploy(ctx, p, b)
+		if b.LoadErr == nil {
 			b.Upload.Exports = exports
 			p.Warnings = append(p.Warnings, listUnhandledTriggers(b.Upload.External, exports)...)
 		}

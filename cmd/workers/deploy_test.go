@@ -115,7 +115,9 @@ func TestUnsupportedAPIsAreNamedBeforeAndAfterDeployment(t *testing.T) {
 	c.refuses("deploy", "--dry-run").says(use, `wrangler.toml:4:\d+: the binding AI`)
 
 	save(t, dir, files{"wrangler.toml": strings.Replace(config, "2026", "2025", 1)})
-	c.does("deploy", "--dry-run").says("deleteAll keeps the alarm")
+	if r := c.does("deploy", "--dry-run"); strings.Contains(r.out+r.errors, "deleteAll") {
+		t.Error("a project that replaces no version is compared with one")
+	}
 	c.does("deploy", "--dry-run", "--json").says(`"delete_all_deletes_alarm": *"deleteAll keeps`)
 
 	save(t, dir, files{"wrangler.toml": config})

@@ -15,11 +15,7 @@ func (linked) Rebundle(ctx context.Context, u *deploy.Upload,
 	if err != nil {
 		return nil, err
 	}
-	secrets := map[string]string{}
-	for _, name := range u.Required {
-		secrets[name] = "not known before the deployment"
-	}
-	if next.Exports, err = try(ctx, next, secrets, nil); err != nil {
+	if next.Exports, err = try(ctx, next, makePlaceholders(u), nil); err != nil {
 		next.Exports = u.Exports
 	}
 	return next, nil

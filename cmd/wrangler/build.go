@@ -51,8 +51,10 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 
 // MissingHandlers names the handlers that Ringfence never calls, as Project.Missing would.
 func MissingHandlers(e program.Exports) (missing []string) {
-	if slices.Contains(e.Handlers, "email") {
-		missing = append(missing, "the handler email")
+	for _, name := range []string{"email", "tail"} {
+		if slices.Contains(e.Handlers, name) {
+			missing = append(missing, "the handler "+name)
+		}
 	}
 	return missing
 }

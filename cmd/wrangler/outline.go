@@ -12,7 +12,7 @@ type Outline struct {
 	Worker   string
 	Bindings map[string]string // as in deploy.Upload
 	External []binding.Binding
-	// Auxiliary are the Wrangler files of the other Workers that Vite has built, for Options.Dev.
+	// Auxiliary are the Wrangler files of the other Workers that Vite has built.
 	Auxiliary []string
 	Databases []binding.Database
 }
@@ -24,12 +24,8 @@ func (p *Project) Outline() *Outline {
 
 // readAuxiliary reads Vite's auxiliaryWorkers, whose paths begin in dir.
 func (p *Project) readAuxiliary(workers *value, dir string) {
-	if p.o.Dev {
-		for _, w := range workers.list() {
-			p.auxiliary = append(p.auxiliary, from(dir, w.need("configPath")))
-		}
-	} else if !workers.empty() {
-		p.warn(workers, "auxiliaryWorkers are left out; deploy each with --config")
+	for _, w := range workers.list() {
+		p.auxiliary = append(p.auxiliary, from(dir, w.need("configPath")))
 	}
 }
 

@@ -32,7 +32,8 @@ func locate(code []byte, text string) string {
 	for _, mark := range []string{`"`, "'", "`"} {
 		if before, _, ok := bytes.Cut(code, []byte(mark+text+mark)); ok {
 			line := before[bytes.LastIndexByte(before, '\n')+1:]
-			return fmt.Sprintf(":%d:%d", bytes.Count(before, []byte("\n"))+1, utf8.RuneCount(line)+1)
+			return fmt.Sprintf(":%d:%d", bytes.Count(before, []byte("\n"))+1,
+				utf8.RuneCount(line)+1)
 		}
 	}
 	return ""

@@ -40,6 +40,13 @@ type Options struct {
 	Keep []string
 	// Secrets, if not nil, replace all secrets of the Worker.
 	Secrets map[string]string
+
+	// Together says that the command deploys other Workers too, of which Following come after this
+	// one. If this one is unchanged, it stays at 100 %.
+	Together  bool
+	Following []string
+	// Auxiliary gives a new Worker 100 %, and only its routes. It excludes Hosts and Routes.
+	Auxiliary bool
 }
 
 // Result describes a deployment that is complete.
@@ -224,6 +231,9 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	followsFile := o.Hosts == nil // before fitAddress names one
+	if err := d.fitAuxiliary(ctx, u, o); err != nil {
+		return err
+	}
 	routes, err := d.fitRoutes(ctx, u, o)
 	if err != nil {
 		return err
@@ -241,15 +251,45 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	if err != nil {
 		return err
 	}
-	var missing []string
-	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
-		missing = append(missing, fmt.Sprintf("%s (%s)", name, u.Missing[name]))
+	if err := d.describeCode(u, o, routes, followsFile); err != nil {
+		return err
 	}
-	if list := strings.Join(missing, ", "); list != "" && !o.AllowMissing && !o.Dev {
+	if err := d.fitPercent(ctx, o); err != nil {
+		return err
+	}
+	code := d.change.Code
+	if err := d.sendFiles(ctx); err != nil {
+		return err
+	}
+	d.warnOfCompat(ctx, u)
+	d.warnOfAssetRules(u)
+	code.Empty, err = d.emptyClasses(ctx, code.Exports)
+	return err
+}
+
+// checkMissing refuses the bindings that Ringfence lacks, or warns of them.
+func (d *deployment) checkMissing(u *Upload, o *Options) error {
+	var missing, refused []string
+	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
+		what := fmt.Sprintf("%s (%s)", name, u.Missing[name])
+		if missing = append(missing, what); u.Missing[name] != string(binding.Images) {
+			refused = append(refused, what)
+		}
+	}
+	if len(refused) > 0 && !o.AllowMissing && !o.Dev {
 		return fmt.Errorf("it needs what Ringfence does not have: %s; remove that, or pass "+
-			"--allow-missing to let each use throw", list)
-	} else if list != "" {
-		d.result.Warnings = append(d.result.Warnings, "not supported, and each use throws: "+list)
+			"--allow-missing to let each use throw", strings.Join(refused, ", "))
+	} else if len(missing) > 0 {
+		d.result.Warnings = append(d.result.Warnings,
+			"not supported, and each use throws: "+strings.Join(missing, ", "))
+	}
+	return nil
+}
+
+// describeCode packs u, and sets the Code of the change. It asks no cluster.
+func (d *deployment) describeCode(u *Upload, o *Options, routes []string, followsFile bool) error {
+	if err := d.checkMissing(u, o); err != nil {
+		return err
 	}
 	p, err := u.pack()
 	if err != nil {
@@ -263,6 +303,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
 		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
+	code.Following = o.Following
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())
 	}
@@ -279,16 +320,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	code.GoClasses = slices.Compact(slices.Sorted(slices.Values(code.GoClasses)))
 	code.Reserved = slices.Compact(slices.Sorted(slices.Values(code.Reserved)))
 	d.change.Code = code
-	if err := d.change.Check(); err != nil {
-		return err
-	}
-	if err := d.sendFiles(ctx); err != nil {
-		return err
-	}
-	d.warnOfCompat(ctx, u)
-	d.warnOfAssetRules(u)
-	code.Empty, err = d.emptyClasses(ctx, code.Exports)
-	return err
+	return d.change.Check()
 }
 
 func (d *deployment) sendFiles(ctx context.Context) error {

@@ -8,3 +8,7 @@ const (
 	RateLimit       Kind = "ratelimits"
 	AI              Kind = "ai"
 )
+
+// Images is a kind that Ringfence lacks. It stops no deployment, because frameworks add it to
+// projects that never use it.
+const Images Kind = "images"

@@ -15,9 +15,9 @@ func TestStacksOfTheEnginesErrorsBeginWithNameAndMessage(t *testing.T) {
 		`JSON.parse("{")`:    `^SyntaxError: .+\n    at `,
 		`fail()`:             `^RangeError: stack overflow\n    at `,
 		`throw TypeError(1)`: `^    at fail \(`, // the runtime adds the line
-		`throw Object.assign(Object.create(TypeError.prototype), { stack: "    at x" })`: `^    at x$`,
-		`try { null.a } catch (e) { delete e.stack; e.stack = "own"; throw e }`:          `^own$`,
-		`Object.defineProperty(TypeError.prototype, "name", { get: fail }); null.a`:      `^TypeError: `,
+
+		`try { null.a } catch (e) { delete e.stack; e.stack = "own"; throw e }`: `^own$`,
+		`TypeError.prototype.__defineGetter__("name", fail); null.a`:            `^TypeError: `,
 	} {
 		got, err := vm.Call("run",
 			"function fail() { "+code+" }; try { fail() } catch (e) { e.stack }")

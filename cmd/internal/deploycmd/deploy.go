@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -59,6 +58,10 @@ is older than 0.4.0; --routes returns to the file. The most specific route wins.
 A new Worker with workers_dev = false, no routes and no --host is private,
 except while no other Worker has an address in a cluster not founded by setup.
 
+The auxiliaryWorkers of a Vite build are deployed too, each before the Workers
+that bind it. All are checked first. --host and --routes are for the entry
+Worker; a new auxiliary one gets only its routes, or is private.
+
 Deployments may run in parallel. Of two that change the same Worker's code, the
 later one fails.`,
 		Example: fmt.Sprintf("  %[1]s deploy --percent 10 --message 'new prices'\n  %[1]s deploy",
@@ -89,42 +92,80 @@ later one fails.`,
 			return err
 		}
 		f.project.Output = a.Err
-		built, err := hook.Workers.Build(c.Context(), f.project, nil)
-		uses, warnings := FindUnsupported(c.Context(), built, f.dryRun)
-		printWarnings(a, slices.Concat(built.Warnings, warnings))
-		if err := checkBuilt(a, built, err, &f); err != nil {
-			return err
+		f.options.By, f.options.Message = whoAmI(), f.message
+		parts, err := buildParts(c.Context(), a, &f)
+		if err == nil && (f.dryRun || len(parts) > 1) {
+			err = rehearse(a, parts, f.dryRun)
 		}
-		if f.dryRun {
-			return writeDryRun(a, built, uses, f.asJSON)
+		switch {
+		case err != nil:
+			return err
+		case f.dryRun:
+			return writeDryRun(a, parts, f.asJSON)
 		}
 		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err
 		}
 		defer done()
-		f.options.By, f.options.Message = whoAmI(), f.message
-		upload := built.Upload
+		if err := f.prepareParts(ctx, a, c, cl, parts); err != nil {
+			return err
+		}
+		return f.deployParts(ctx, a, cl, parts)
+	}
+	return c
+}
+
+// prepareParts takes all steps that may refuse a deployment before the first one changes anything.
+func (f *deployFlags) prepareParts(ctx context.Context, a *shell.App, c *cobra.Command,
+	cl *client.Client, parts []*part) (err error) {
+	for _, p := range parts {
 		if _, hasToken := cl.DescribeToken(); !hasToken {
 			// older members make a cluster refuse those
 			checkHolds := ops.New(cl, f.Servers, f.Timeout).CheckHolds
-			if upload, err = chooseUpload(ctx, a, checkHolds, built); err != nil {
+			if p.Upload, err = chooseUpload(ctx, a, checkHolds, p.Built); err != nil {
 				return err
 			}
 		}
-		if err := confirmLeaving(ctx, a, c, cl, &f, upload); err != nil {
+		if err := confirmLeaving(ctx, a, c, cl, f, p.Upload); err != nil {
 			return err
 		}
-		result, err := deploy.Deploy(ctx, cl, upload, f.options)
-		if err != nil {
+	}
+	for _, p := range parts[1:] { // the first is checked by its deployment
+		o := p.options
+		o.Following = listNames(parts) // none of them is deployed yet
+		if err := deploy.Try(ctx, cl, p.Upload, o); err != nil {
 			return showStack(a, err)
 		}
-		if len(result.Stores) > 0 {
-			printWarnings(a, hook.Workers.CheckStores(ctx, cl, built.Outline))
-		}
-		return writeDeployed(a, "Deployed "+result.Worker, result, &f.workerFlags)
 	}
-	return c
+	return nil
+}
+
+func (f *deployFlags) deployParts(ctx context.Context, a *shell.App, cl *client.Client,
+	parts []*part) error {
+	var reports []deployedReport
+	for i, p := range parts {
+		r, err := deploy.Deploy(ctx, cl, p.Upload, p.options)
+		if err != nil {
+			return explainHalfWay(showStack(a, err), parts, i)
+		}
+		if len(r.Stores) > 0 {
+			p.warn(a, hook.Workers.CheckStores(ctx, cl, p.Outline))
+		}
+		p.warn(a, r.Warnings)
+		r.Warnings = nil
+		if reports = append(reports, newDeployedReport(r)); f.asJSON {
+			warnOfResult(a, r)
+		} else if err := writeDeployed(a, "Deployed "+r.Worker, r, &f.workerFlags); err != nil {
+			return err
+		}
+	}
+	if !f.asJSON {
+		return nil
+	}
+	entry, auxiliary := nestReports(parts, reports)
+	entry.Auxiliary = auxiliary
+	return shell.WriteJSON(a.Out, entry)
 }
 
 func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
@@ -198,12 +239,10 @@ func explainMissing(missing []string) string {
 }
 
 // checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
-func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) error {
-	if err == nil && f.dryRun && built.LoadErr != nil {
-		err = built.LoadErr // otherwise the nodes decide, which have the secrets
-		printWarnings(a,
-			[]string{"a dry run has no secrets; if the code needs some while it loads, " +
-				"list them in secrets.required, which gives each a placeholder"})
+func checkBuilt(ctx context.Context, a *shell.App, p *part, err error, f *deployFlags) error {
+	if err == nil && f.dryRun {
+		err = p.LoadErr // otherwise the nodes decide, which have the secrets
+		p.warn(a, p.CheckSecrets(ctx))
 	}
 	if err != nil {
 		if text := strings.TrimSpace(err.Error()); strings.Contains(text, "\n") {
@@ -213,63 +252,22 @@ func checkBuilt(a *shell.App, built *hook.Built, err error, f *deployFlags) erro
 		}
 		return fmt.Errorf("cannot deploy the project: %w", err)
 	}
-	if err := built.Upload.Check(); err != nil {
-		return fmt.Errorf("cannot deploy %s: %w", built.Upload.Worker, err)
+	if err := p.Upload.Check(); err != nil {
+		return fmt.Errorf("cannot deploy %s: %w", p.Upload.Worker, err)
 	}
-	switch {
-	case len(built.Missing) == 0:
-	case !f.options.AllowMissing:
-		return fmt.Errorf("cannot deploy %s: %s", built.Upload.Worker,
-			explainMissing(built.Missing))
-	case f.dryRun:
-		printWarnings(a, []string{"not supported, and each use throws: " +
-			strings.Join(built.Missing, ", ")})
-	default:
-		printWarnings(a, MissingWarnings(built.Missing))
+	refused := slices.DeleteFunc(slices.Clone(p.Missing), isHarmless)
+	if len(refused) > 0 && !f.options.AllowMissing {
+		return fmt.Errorf("cannot deploy %s: %s", p.Upload.Worker, explainMissing(refused))
 	}
+	p.warn(a, MissingWarnings(p.Missing))
 	return nil
 }
 
-func writeDryRun(a *shell.App, built *hook.Built, uses []hook.Use, asJSON bool) error {
-	u := built.Upload
-	out := struct {
-		Worker  string   `json:"worker"`
-		Bytes   int      `json:"bytes"`
-		Assets  int      `json:"assets"`
-		Exports []string `json:"exports"`
-		Missing []string `json:"missing"`
-
-		Unsupported []hook.Use `json:"unsupported"`
-		// DateChanges has the effect of the date and flags, by the flag that undoes it.
-		DateChanges map[string]string `json:"date_changes"`
-		Stores      map[string]string `json:"stores"`
-	}{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
-		Missing: orEmpty(built.Missing), Unsupported: append([]hook.Use{}, uses...),
-		DateChanges: map[string]string{}, Stores: binding.MapStores(u.External)}
-	if u.Assets != nil {
-		out.Assets = len(u.Assets.Files)
-	}
-	var changes strings.Builder
-	for _, c := range u.Compat.ListChanges(compat.Settings{}) { // a dry run asks no cluster
-		out.DateChanges[c.Undo] = c.Effect
-		fmt.Fprintf(&changes, "  %s (%s)\n", c.Effect, c.Undo)
-	}
-	if asJSON {
-		return shell.WriteJSON(a.Out, out)
-	}
-	if changes.Len() > 0 {
-		fmt.Fprintf(a.Out, "Compared with a version without a date, such as one that 0.2.0 "+
-			"deployed (each flag undoes its change):\n%s", &changes)
-	}
-	WriteStores(a.Out, out.Stores, nil)
-	if len(uses) > 0 {
-		fmt.Fprintf(a.Out, "%s may fail at run time: it uses unsupported features in %s.\n",
-			out.Worker, shell.Plural(len(uses), "place"))
-	}
-	_, err := fmt.Fprintf(a.Out,
-		"%s loads: its bundle has %s, and it has %s. Nothing is deployed.\n",
-		out.Worker, shell.Plural(out.Bytes, "byte"), shell.Plural(out.Assets, "asset"))
-	return err
+// isHarmless reports whether an entry of Built.Missing stops no deployment. Frameworks generate
+// these, so the user could not remove them.
+func isHarmless(what string) bool {
+	return strings.HasPrefix(what, "the handler ") ||
+		strings.HasSuffix(what, " ("+string(binding.Images)+")")
 }
 
 // NewRollback returns the command rollback.

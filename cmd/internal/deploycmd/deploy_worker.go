@@ -139,24 +139,33 @@ func warnOfResult(a *shell.App, r *deploy.Result) {
 	}
 }
 
+// deployedReport is the JSON of a deployment that is complete.
+type deployedReport struct {
+	Worker  string            `json:"worker"`
+	Version string            `json:"version"`
+	Split   plan.Split        `json:"split"`
+	Number  uint64            `json:"number"`
+	Classes map[string]string `json:"classes"`
+	Deleted []string          `json:"deleted"`
+	Without []string          `json:"without"`
+	Private bool              `json:"private"`
+	Hosts   []string          `json:"hosts"`
+	Stores  map[string]string `json:"stores"`
+	Delay   float64           `json:"max_delay"` // seconds
+
+	Auxiliary []deployedReport `json:"auxiliary,omitempty"`
+}
+
+func newDeployedReport(r *deploy.Result) deployedReport {
+	return deployedReport{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted),
+		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), nil}
+}
+
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
 func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) error {
 	warnOfResult(a, r)
 	if f.asJSON {
-		return shell.WriteJSON(a.Out, struct {
-			Worker  string            `json:"worker"`
-			Version string            `json:"version"`
-			Split   plan.Split        `json:"split"`
-			Number  uint64            `json:"number"`
-			Classes map[string]string `json:"classes"`
-			Deleted []string          `json:"deleted"`
-			Without []string          `json:"without"`
-			Private bool              `json:"private"`
-			Hosts   []string          `json:"hosts"`
-			Stores  map[string]string `json:"stores"`
-			Delay   float64           `json:"max_delay"` // seconds
-		}{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted), orEmpty(r.Without),
-			r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay)})
+		return shell.WriteJSON(a.Out, newDeployedReport(r))
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)

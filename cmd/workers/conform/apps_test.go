@@ -124,11 +124,16 @@ func driveUnderWrangler(t *testing.T, dir string) []string {
 	return driveApp(t, dir, start(), start)
 }
 
+var wasmWarning = regexp.MustCompile(`Warning: .*: WebAssembly \(.*`)
+
 // findFaultsOfRingfence returns why `deploy` refuses an app, and what goes wrong under `dev`.
 func findFaultsOfRingfence(t *testing.T, dir string, want []byte) (faults []string) {
 	check := newRingfence(t, dir)
 	if check.makeCommand([]string{"deploy", "--dry-run"}).Run() != nil {
 		faults = append(faults, "deploy: "+strings.Join(strings.Fields(check.log.String()), " "))
+	}
+	for _, warning := range wasmWarning.FindAllString(check.log.String(), -1) {
+		faults = append(faults, "dry run: "+warning)
 	}
 	const broken = `[Bb]uild failed`
 	server, data := newRingfence(t, dir), t.TempDir()

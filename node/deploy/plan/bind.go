@@ -65,10 +65,16 @@ func (d *draft) bindExternal(code *Code, v *Version) error {
 			return fmt.Errorf("this node does not know bindings of the kind %.40q; update it",
 				b.Kind)
 		case b.Kind == binding.Object:
-			errs = append(errs, d.bindClass(b, v, code.AllowMissing || d.dev))
+			mayBeOpen := code.AllowMissing || d.dev || d.isFollowing(b) || d.isUnknown(b)
+			errs = append(errs, d.bindClass(b, v, mayBeOpen))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// isFollowing reports whether the same command deploys the target of a binding next.
+func (d *draft) isFollowing(b binding.Binding) bool {
+	return d.c.Code != nil && slices.Contains(d.c.Code.Following, b.Target)
 }
 
 func (d *draft) bindClass(b binding.Binding, v *Version, allowMissing bool) error {
@@ -157,6 +163,9 @@ func (d *draft) checkTargets(v *Version) error {
 		absent := d.findWorker(b.Target).stable() == nil
 		switch gap := d.describeGap(b, v); {
 		case gap == "", absent && slices.Contains(d.Keep, b.Target): // dev deploys that one next
+		case d.isFollowing(b):
+		case d.isUnknown(b):
+			d.warnOfUnknown(b)
 		case v.Bindings[b.Name] != "":
 			return fmt.Errorf("the binding %s of version %s names class %s, which the Worker %s "+
 				"has deleted since; deploy that code with today's bindings instead", b.Name, v.ID,

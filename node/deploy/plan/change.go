@@ -54,6 +54,8 @@ type Change struct {
 	Scope  *Scope `json:"-"` // of the sender
 	// ConsoleHost is the name that no Worker may claim, or "".
 	ConsoleHost string `json:"-"`
+
+	offline bool // see Rehearse
 }
 
 // Code describes a version whose files are uploaded.
@@ -70,6 +72,9 @@ type Code struct {
 	ExportNames []string          `json:"export_names,omitempty"` // see Version.Exports
 	// AllowMissing lets a binding name a class that is not deployed.
 	AllowMissing bool `json:"allow_missing,omitempty"`
+	// Following are the Workers that the same command deploys next. A binding to one may be open
+	// until then. 0.3.0 ignores it.
+	Following []string `json:"following,omitempty"`
 	// PrefersPrivate makes a new Worker without Hosts private, once another one has an address.
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
 
@@ -257,6 +262,10 @@ func (d *draft) deploy(code *Code) error {
 	if err := d.setAddress(code); err != nil {
 		return err
 	}
+	if d.c.offline {
+		d.Warnings = nil // those about the address depend on the other Workers
+		code = d.assumeGoClasses(code)
+	}
 	migrated, err := d.migrate(code, &v)
 	if err != nil {
 		return err
@@ -359,6 +368,11 @@ func (d *draft) checkSecrets() error {
 		var errs []error
 		for _, name := range v.Required {
 			if _, set := w.Secrets[name]; set {
+				continue
+			}
+			if d.c.offline {
+				d.warn("the deployment fails unless the cluster has the secret %s; set it with "+
+					"secret put %[1]s", name)
 				continue
 			}
 			remedy := "set it with secret put " + name

@@ -112,9 +112,12 @@ func (m *migrator) apply(e *Migration) error {
 		errs = append(errs, m.transfer(class))
 	}
 	for _, class := range e.Deleted {
-		if !m.delete(class) {
+		if m.assumeClass(class, "deletes"); !m.delete(class) {
 			errs = append(errs, m.refuse("there is no class %s to delete; take it out", class))
 		}
+	}
+	for _, class := range keys(e.Renamed) {
+		m.assumeClass(class, "renames")
 	}
 	errs = append(errs, m.rename(e.Renamed))
 	for _, class := range e.New {
@@ -209,7 +212,11 @@ func (m *migrator) addBound() error {
 			continue
 		}
 		toGo := !m.exports(class) && slices.Contains(m.code.GoClasses, class)
-		if slices.Contains(m.deleted, class) && !toGo {
+		isDeleted := slices.Contains(m.deleted, class) && !toGo
+		if isDeleted && m.c.offline && len(m.code.Migrations) > 0 {
+			m.warn("class %s is deleted, but the binding %s names it; the deployment fails unless "+
+				"the cluster has applied that migration", class, binding)
+		} else if isDeleted {
 			if err := m.refuse("class %s is deleted, but the binding %s names it; remove the "+
 				"binding too", class, binding); err != nil {
 				return err
@@ -256,6 +263,10 @@ func (m *migrator) served() (map[string]string, error) {
 // gone judges a class that the code does not export.
 func (m *migrator) gone(class, name string) error {
 	switch {
+	case m.c.offline && !m.isBound(class):
+		m.warn("the code does not export class %s, which the Wrangler file declares; the "+
+			"deployment fails unless the cluster has that class, without objects", class)
+		return nil
 	case name == "" || m.Names.Classes[name].Export != class:
 		return m.refuse("the code does not export class %s, which the Wrangler file declares; "+
 			"export it from the main module", class)
