@@ -129,8 +129,15 @@ func convertEvent(c *completion) object {
 
 // readError returns the message of a server's error in JSON, or "" if it is none.
 func readError(body []byte) string {
-	var r struct{ Error json.RawMessage }
-	if json.Unmarshal(body, &r) != nil || !(object{"": r.Error}).has("") {
+	var r struct {
+		Error  json.RawMessage
+		Object string
+	}
+	if json.Unmarshal(body, &r) != nil {
+		return ""
+	} else if r.Object == "error" && r.Error == nil { // vLLM may not wrap it
+		r.Error = body
+	} else if !(object{"": r.Error}).has("") {
 		return ""
 	}
 	var inner struct{ Message string }

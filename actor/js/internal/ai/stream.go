@@ -56,21 +56,34 @@ const done = "[DONE]"
 // off must fail, or half an answer would pass for a whole one.
 func (s *stream) readEvent() ([]byte, error) {
 	if !s.lines.Scan() {
-		if s.finished && s.lines.Err() == nil {
+		switch err := s.lines.Err(); {
+		case errors.Is(err, bufio.ErrTooLong):
+			return nil, fmt.Errorf("the AI server has sent an event of over %d MiB; run the "+
+				"model without stream", maxEvent>>20)
+		case err == nil && s.finished:
 			return []byte(done), io.EOF
+		default:
+			return nil, cmp.Or(err, errCutOff)
 		}
-		return nil, cmp.Or(s.lines.Err(), errCutOff)
 	}
 	data, isData := bytes.CutPrefix(s.lines.Bytes(), []byte("data:"))
+	if cause, isError := bytes.CutPrefix(s.lines.Bytes(), []byte("error:")); isError {
+		// llama.cpp has a field of its own, and then ends the stream as if all were well.
+		return nil, s.describeFailure(cmp.Or(readError(fmt.Appendf(nil, `{"error":%s}`, cause)),
+			string(cause)))
+	}
 	var c completion
 	switch data = bytes.TrimSpace(data); {
+	case readError(data) != "": // some proxies pass it on without a field
+		return nil, s.describeFailure(readError(data))
 	case !isData || len(data) == 0:
 		return nil, nil
 	case string(data) == done:
 		return data, io.EOF
-	case readError(data) != "":
-		return nil, errors.New("the AI server has failed: " + s.hideKey(readError(data)))
 	case json.Unmarshal(data, &c) != nil:
+		if !s.lines.Scan() {
+			return nil, cmp.Or(s.lines.Err(), errCutOff)
+		}
 		return nil, errFormat
 	}
 	s.finished = s.finished || len(c.Choices) > 0 && c.Choices[0].FinishReason != ""
@@ -78,4 +91,8 @@ func (s *stream) readEvent() ([]byte, error) {
 		return data, nil
 	}
 	return json.Marshal(convertEvent(&c))
+}
+
+func (s *stream) describeFailure(cause string) error {
+	return fmt.Errorf("the AI server has failed: %.500s", s.hideKey(cause))
 }
