@@ -25,6 +25,7 @@ type stream struct {
 
 	rest     []byte // of the current event
 	finished bool   // the model has said why it stops
+	calls    numbering
 	err      error
 }
 
@@ -87,7 +88,7 @@ func (s *stream) readEvent() ([]byte, error) {
 		return nil, errFormat
 	}
 	s.finished = s.finished || len(c.Choices) > 0 && c.Choices[0].FinishReason != ""
-	if s.keepsFormat {
+	if data = s.calls.repairEvent(data, &c); s.keepsFormat {
 		return data, nil
 	}
 	return json.Marshal(convertEvent(&c))
