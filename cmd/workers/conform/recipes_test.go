@@ -64,15 +64,23 @@ func TestAppsAreTestedWithVitest(t *testing.T) {
 			expect(() => runInDurableObject()).toThrow("only SELF.fetch")
 		})
 		test("a path is no host", async () => {
-			const response = await SELF.fetch(new Request("https://example.com//a.invalid"))
+			const response = await SELF.fetch(new Request("https://example.com//a.invalid"),
+				{ method: "POST", body: new Response("a stream").body })
 			expect((await response.json()).page).toBe("/a.invalid")
 		})`)
+	// Vitest runs no hook of this file, so nothing would stop its dev.
+	writeFile(t, dir, "test/c.test.js", strings.Replace(readRecipe(t, "spec"), "test(",
+		"test.skip(", 1))
 	vitest := newNode(t, dir, *appPackages, findTool("vitest"))
 	c := vitest.makeCommand([]string{"run", "--testTimeout=60000"})
 	// Ringfence is no child of this test here, and would end at once if it watched for that.
-	c.Env = append(c.Env, asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"), local.ParentEnv+"=")
+	c.Env = append(c.Env, asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"), local.ParentEnv+"=",
+		"TMPDIR="+bin)
 	must(t, c.Run())
 	vitest.find(`Tests +(4 passed)`)
+	if left, _ := filepath.Glob(filepath.Join(bin, "ringfence-test-*")); left != nil {
+		t.Errorf("a dev was not stopped: %s", left)
+	}
 }
 
 func TestAppsStreamToolCallsThroughAI(t *testing.T) {
