@@ -9,6 +9,9 @@ import { expose, isObject, wellFormed } from "./webidl.js"
 
 /** @typedef {import("./urlpattern-parts.js").Parts} Parts */
 
+/** Most components are this one, and routers build their patterns anew for each request. */
+const wildcard = new Component("*", (text) => text)
+
 /**
  * Converts the first argument of the constructor or a method, and checks it against the base URL.
  * @param {unknown} input
@@ -41,7 +44,8 @@ function compileParts(parts, ignoreCase) {
    * @param {ConstructorParameters<typeof Component>[2]} [options]
    */
   const compile = (name, encode, options) => {
-    components[name] = new Component(parts[name] ?? "*", encode, options)
+    const pattern = parts[name] ?? "*"
+    components[name] = pattern === "*" ? wildcard : new Component(pattern, encode, options)
   }
   if (parts.port && parts.port === USUAL_PORTS[parts.protocol]) parts.port = ""
   compile("protocol", encoders.protocol)
