@@ -102,7 +102,7 @@ export interface Host {
   fetch(op: Op<Answer | string>, inlet: number,
     ...request: [...Sent, keepEncoded: boolean, follows: boolean]): void
   fetchAI(...args: Parameters<Host["fetch"]>): void
-  allowRate(namespace: string, key: string, limit: number, seconds: number): boolean
+  allowRate(namespace: string, key: string, delta: number, limit: number, seconds: number): boolean
   fetchAsset(...args: Parameters<Host["fetch"]>): void
   fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
     request: [...Sent, cf?: string], stub: number): void

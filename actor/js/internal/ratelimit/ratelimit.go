@@ -2,6 +2,7 @@ package ratelimit
 
 import (
 	"hash/maphash"
+	"math"
 	"sync"
 	"time"
 )
@@ -28,8 +29,9 @@ type window struct {
 	shared []uint32          // nil until counts is full
 }
 
-// Allow counts a call, and reports whether it is within the limit. The period must be positive.
-func (c *Counters) Allow(namespace, key string, limit uint32, period time.Duration,
+// Allow reports whether the key is still below the limit, and if so adds delta to its count. The
+// period must be positive.
+func (c *Counters) Allow(namespace, key string, delta, limit uint32, period time.Duration,
 	now time.Time) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,13 +43,13 @@ func (c *Counters) Allow(namespace, key string, limit uint32, period time.Durati
 		}
 		c.windows[period] = w
 	}
-	return w.allow(maphash.Comparable(w.seed, [2]string{namespace, key}), limit)
+	return w.allow(maphash.Comparable(w.seed, [2]string{namespace, key}), delta, limit)
 }
 
-func (w *window) allow(hash uint64, limit uint32) bool {
+func (w *window) allow(hash uint64, delta, limit uint32) bool {
 	if n, known := w.counts[hash]; known || len(w.counts) < maxKeys {
 		if n < limit {
-			w.counts[hash]++
+			w.counts[hash] = addDelta(n, delta)
 		}
 		return n < limit
 	}
@@ -58,6 +60,9 @@ func (w *window) allow(hash uint64, limit uint32) bool {
 	if *n >= limit {
 		return false
 	}
-	*n++
+	*n = addDelta(*n, delta)
 	return true
 }
+
+// addDelta stops at the largest count. One that wrapped around would lift the limit.
+func addDelta(n, delta uint32) uint32 { return n + min(delta, math.MaxUint32-n) }

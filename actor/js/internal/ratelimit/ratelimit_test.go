@@ -11,7 +11,7 @@ func TestAFloodOfKeysLiftsNoLimit(t *testing.T) {
 	now := time.Unix(600, 0)
 	count := func(key string) (allowed int) {
 		for range 20 {
-			if c.Allow("1001", key, 10, time.Minute, now) {
+			if c.Allow("1001", key, 1, 10, time.Minute, now) {
 				allowed++
 			}
 		}
@@ -21,7 +21,7 @@ func TestAFloodOfKeysLiftsNoLimit(t *testing.T) {
 		t.Errorf("allowed %d, want 10", n)
 	}
 	for i := range 3 * maxKeys {
-		c.Allow("1001", strconv.Itoa(i), 10, time.Minute, now)
+		c.Allow("1001", strconv.Itoa(i), 1, 10, time.Minute, now)
 	}
 	if early, late := count("early"), count("late"); early != 0 || late > 10 || late == 0 ||
 		len(c.windows[time.Minute].counts) != maxKeys {
