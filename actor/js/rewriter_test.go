@@ -45,8 +45,8 @@ export class Test extends DurableObject {
     return n
   }
   async match() {
-    const rewriter = new HTMLRewriter().on("[a],".repeat(100_000) + "b", { element() {} })
-    await rewriter.transform(new Response("<i></i>".repeat(9000))).text()
+    const rewriter = new HTMLRewriter().on(":not([a])".repeat(100_000), { element() {} })
+    await rewriter.transform(new Response("<i" + " b".repeat(60_000) + ">")).text()
   }
 }`
 

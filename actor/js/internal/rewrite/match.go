@@ -12,11 +12,13 @@ type candidate struct {
 	namespace     namespace
 	charset       charset
 	index, ofType int // from 1
+	// check enforces the limit of CPU time. After its error no test passes.
+	check func() error
 }
 
 func (c *candidate) matches(part compound) bool {
 	for i := range part.tests {
-		if !c.passes(&part.tests[i]) {
+		if c.check() != nil || !c.passes(&part.tests[i]) {
 			return false
 		}
 	}

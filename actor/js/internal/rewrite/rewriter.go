@@ -164,7 +164,7 @@ func (r *rewriter) openElement() error {
 		return nil
 	}
 	matched, err := r.stack.push(&candidate{name: name, tag: &t.tag, namespace: t.namespace,
-		charset: r.charset}, r.scanner.check)
+		charset: r.charset, check: r.scanner.check})
 	if err != nil {
 		return err
 	}

@@ -67,7 +67,7 @@ func (s *stack) addSelector(list []compound, rule int) {
 }
 
 // push opens an element, and returns the parts that it matches.
-func (s *stack) push(c *candidate, check func() error) ([]int32, error) {
+func (s *stack) push(c *candidate) ([]int32, error) {
 	if len(s.frames) > maxDepth {
 		return nil, errDeep
 	}
@@ -87,9 +87,6 @@ func (s *stack) push(c *candidate, check func() error) ([]int32, error) {
 		if reached && c.matches(p.compound) {
 			s.matched = append(s.matched, int32(i))
 		}
-		if err := check(); err != nil {
-			return nil, err
-		}
 	}
 	for _, i := range s.matched[start:] {
 		s.parts[i].open++
@@ -102,7 +99,7 @@ func (s *stack) push(c *candidate, check func() error) ([]int32, error) {
 	}
 	name.count++
 	s.frames = append(s.frames, frame{name: name, matched: int32(start)})
-	return s.matched[start:], nil
+	return s.matched[start:], c.check()
 }
 
 func (s *stack) countType(name string) int {
