@@ -169,9 +169,10 @@ export class DocumentEnd extends Token {
 expose(AttributesIterator, Node, Element, EndTag, Comment, Text, Doctype, DocumentEnd)
 
 /**
- * As in workerd, a token's accessors are its own, so that JSON.stringify and console.log show them.
+ * A token's accessors are its own, so that JSON.stringify and console.log show them. They have the
+ * order that they have in workerd.
  * @type {Map<Function, PropertyDescriptorMap>}
  */
 const properties = new Map([Element, EndTag, Comment, Text, Doctype].map((type) => [type,
   Object.fromEntries(Object.entries(Object.getOwnPropertyDescriptors(type.prototype))
-    .filter(([, property]) => property.get))]))
+    .filter(([, property]) => property.get).reverse())]))

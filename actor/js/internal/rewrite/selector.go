@@ -125,6 +125,8 @@ func (p *parser) readCompound(depth int) (c compound, ok bool) {
 			if t = (test{op: "=", name: "id", value: p.readName()}); t.value == "" {
 				p.fail(errEmpty)
 			}
+		case len(p.rest) > 1 && p.rest[0] == '.' && isDigit(p.rest[1]): // a number, to CSS
+			return c, len(p.rest) < before
 		case p.skip("."):
 			if t = (test{op: "~=", name: "class", value: p.readName()}); t.value == "" {
 				p.failHere(errClass)
