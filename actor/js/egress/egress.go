@@ -11,10 +11,12 @@ import (
 // Rules are the value of --fetch-allow. A nil *Rules allows all addresses but link-local ones.
 type Rules struct {
 	public bool
-	ranges []netip.Prefix
+	ranges []netip.Prefix // on all ports
+	ports  []portRange
 }
 
-// Parse reads a list of "public", ranges and addresses, or the single word "none".
+// Parse reads a list of "public", ranges and addresses, or the single word "none". A range or an
+// address may have a port.
 func Parse(list []string) (*Rules, error) {
 	const remedy = "give public, ranges such as 10.0.0.0/8, or none"
 	if len(list) == 0 {
@@ -30,14 +32,19 @@ func Parse(list []string) (*Rules, error) {
 		case "public":
 			r.public = true
 		default:
-			p, err := parseRange(entry)
+			text, port := cutPort(entry)
+			p, err := parseRange(text)
 			if err != nil {
 				return nil, fmt.Errorf("%.60q is not an IP address or range; %s", entry, remedy)
 			}
-			if err := checkRange(entry, p); err != nil {
+			if err := checkRange(text, p); err != nil {
 				return nil, err
 			}
-			r.ranges = append(r.ranges, p)
+			if port == 0 {
+				r.ranges = append(r.ranges, p)
+			} else {
+				r.ports = append(r.ports, portRange{p, port})
+			}
 		}
 	}
 	return r, nil
@@ -68,9 +75,11 @@ func checkRange(entry string, p netip.Prefix) error {
 }
 
 // AllowsNothing reports whether r is "none".
-func (r *Rules) AllowsNothing() bool { return r != nil && !r.public && len(r.ranges) == 0 }
+func (r *Rules) AllowsNothing() bool {
+	return r != nil && !r.public && len(r.ranges)+len(r.ports) == 0
+}
 
-// Allows reports whether a Worker may connect to a.
+// Allows reports whether a Worker may connect to a, on all ports.
 //
 // Clouds serve a machine's credentials at a link-local address. So only a range that is link-local
 // itself allows one: 0.0.0.0/0 does not name it.

@@ -52,7 +52,7 @@ func TestRulesAllowOnlyTheirAddresses(t *testing.T) {
 
 func TestParseRefusesMistakes(t *testing.T) {
 	for _, list := range [][]string{{}, {""}, {"public", ""}, {"none", "public"}, {"private"},
-		{"example.com"}, {"10.0.0.0/33"}, {"10.0.0.1:80"}, {"10/8"}, {"fe80::1%eth0"},
+		{"example.com"}, {"10.0.0.0/33"}, {"10.0.0.1:http"}, {"10/8"}, {"fe80::1%eth0"},
 		{"0.0.0.0"}, {"::"}, {"public", "64:ff9b::/96"}, {"::ffff:0:0/96"}} {
 		if _, err := Parse(list); err == nil {
 			t.Errorf("%q is accepted", list)
