@@ -3,6 +3,7 @@ package redact
 import (
 	"cmp"
 	"maps"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -120,10 +121,30 @@ func listSecrets(workers []Worker) (all []secret) {
 	for _, w := range workers {
 		for name, value := range w.Secrets {
 			all = append(all, secret{w.Name, name, value})
+			for _, password := range findPasswords(value) {
+				all = append(all, secret{w.Name, name, password})
+			}
 		}
 	}
 	slices.SortFunc(all, compareSecrets)
 	return slices.Compact(all)
+}
+
+// findPasswords returns the password of a database's connection string, as it is written and as it
+// is meant. Hyperdrive and the drivers take the string apart, so code logs the password alone.
+func findPasswords(value string) []string {
+	if !strings.HasPrefix(value, "postgres") && !strings.HasPrefix(value, "mysql") {
+		return nil
+	}
+	u, err := url.Parse(strings.TrimSpace(value))
+	if err != nil {
+		return nil
+	}
+	password, _ := u.User.Password()
+	if password = cmp.Or(password, u.Query().Get("password")); password == "" {
+		return nil
+	}
+	return []string{password, url.UserPassword("", password).String()[1:]}
 }
 
 func compareSecrets(a, b secret) int {
