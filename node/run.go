@@ -46,6 +46,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	defer g.Close()
 	n.self.GossipAddr = g.Addr()
+	defer n.holdPorts()()
 	n.known.gossip.Store(g)
 	p := peers.New(peers.Config{
 		Node:         n.self.ID,

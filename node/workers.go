@@ -11,6 +11,8 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/ports"
 )
 
 // Tail returns the records that `tail` reads. It is for package cmd, whose web port adds the
@@ -20,6 +22,27 @@ func (n *Node) Tail() *tail.Hub { return n.host.Tail() }
 // ClockIsFar reports whether the node's clock is so far from the members' median that it expires
 // nothing.
 func (n *Node) ClockIsFar() bool { return n.known.clockIsFar() }
+
+// CopiedFrom returns the client of the cluster that Config.From names, or nil. It is for package
+// cmd, and ends with the node.
+func (n *Node) CopiedFrom() *client.Client {
+	if n.overlay == nil {
+		return nil
+	}
+	return n.overlay.Client()
+}
+
+// holdPorts keeps the sockets of Workers away from the node's ports: see package ports.
+func (n *Node) holdPorts() (release func()) {
+	if n.cfg.Machine != nil {
+		return func() {}
+	}
+	addrs := []string{n.ln.Addr().String(), n.cfg.Gossip, n.self.GossipAddr}
+	if n.httpLn != nil {
+		addrs = append(addrs, n.httpLn.Addr().String())
+	}
+	return ports.Hold(addrs...)
+}
 
 // isFamily reports whether a class serves those of Workers, and not its own name.
 func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family != nil }

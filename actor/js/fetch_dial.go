@@ -22,6 +22,17 @@ type fetchDialer struct {
 // dialAllowed connects to one of a host's allowed addresses. It returns a refusedAddress only if
 // the host has none.
 func (d fetchDialer) dialAllowed(ctx context.Context, network, address string) (net.Conn, error) {
+	return d.dialChecked(ctx, network, address, func(to netip.AddrPort) error {
+		if !d.rules.AllowsFetch(to) {
+			return refusedAddress{address, d.rules.SuggestRemedy(to.Addr())}
+		}
+		return nil
+	})
+}
+
+// dialChecked is dialAllowed with another check of each address.
+func (d fetchDialer) dialChecked(ctx context.Context, network, address string,
+	check func(netip.AddrPort) error) (net.Conn, error) {
 	if d.rules.AllowsNothing() { // even a lookup would carry data out
 		return nil, refusedAddress{address, "replace none in --fetch-allow"}
 	}
@@ -33,8 +44,8 @@ func (d fetchDialer) dialAllowed(ctx context.Context, network, address string) (
 			if err != nil {
 				return err
 			}
-			if !d.rules.Allows(to.Addr()) {
-				return refusedAddress{address, d.rules.SuggestRemedy(to.Addr())}
+			if err := check(to); err != nil {
+				return err
 			}
 			tried.Store(true)
 			return nil

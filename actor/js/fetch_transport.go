@@ -2,6 +2,7 @@ package js
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -22,7 +23,7 @@ const (
 	connectionBytes = 32 << 10
 )
 
-// fetchTransport is the only way from JavaScript to the network. It ignores HTTP_PROXY, because a
+// fetchTransport sends the HTTP requests of JavaScript. It ignores HTTP_PROXY, because a
 // proxy would connect to addresses that the rules have not seen.
 type fetchTransport struct {
 	*http.Transport
@@ -68,6 +69,12 @@ func (t *fetchTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 // them take the files and the memory that the node needs for its data.
 func (t *fetchTransport) dialCounted(ctx context.Context, network, address string) (net.Conn,
 	error) {
+	return t.count(ctx, address, func() (net.Conn, error) { return t.dial(ctx, network, address) })
+}
+
+// count counts the connection that dial opens, until it is closed.
+func (t *fetchTransport) count(ctx context.Context, address string,
+	dial func() (net.Conn, error)) (net.Conn, error) {
 	if err := t.memory.Wait(ctx, connectionBytes); err != nil {
 		return nil, err
 	}
@@ -81,7 +88,7 @@ func (t *fetchTransport) dialCounted(ctx context.Context, network, address strin
 			"process's limit of open files; send fewer requests at once, or raise that limit",
 			address, t.maxOpen)
 	}
-	c, err := t.dial(ctx, network, address)
+	c, err := dial()
 	if err != nil {
 		release()
 		return nil, err
@@ -97,4 +104,12 @@ type countedConn struct {
 func (c *countedConn) Close() error {
 	defer c.release()
 	return c.Conn.Close()
+}
+
+// CloseWrite ends only the sending half.
+func (c *countedConn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return errors.ErrUnsupported
 }

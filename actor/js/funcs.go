@@ -48,6 +48,7 @@ func stepFuncs() []map[string]stepFunc {
 		hibernationFuncs,
 		workerSocketFuncs,
 		clientSocketFuncs,
+		tcpFuncs,
 	}
 }
 
@@ -67,6 +68,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["nameVersion"] = iso.version.nameVersion
 	all["listClasses"] = iso.version.listClasses
 	all["refusesExports"] = iso.version.refusesExports
+	all["describeHyperdrive"] = iso.version.describeHyperdrive
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

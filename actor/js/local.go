@@ -10,8 +10,9 @@ import (
 // localModules has the module of runtime for each kind of local binding. It exports
 // bind(name, props), and loads only for a Worker that has such a binding.
 var localModules = map[binding.Kind]string{
-	binding.AI:        "./ai.js",
-	binding.RateLimit: "./ratelimit.js",
+	binding.AI:         "./ai.js",
+	binding.Hyperdrive: "./hyperdrive.js",
+	binding.RateLimit:  "./ratelimit.js",
 
 	binding.VersionMetadata: "./version.js",
 }

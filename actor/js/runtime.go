@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"net/netip"
 	"runtime"
 	"slices"
 	"sync"
@@ -42,8 +43,13 @@ type Config struct {
 	Logger   *slog.Logger
 	// ShowSecrets leaves the values of secrets in logs and errors, as a developer expects.
 	ShowSecrets bool
-	FetchAllow  *egress.Rules     // the addresses that fetch may reach
-	AI          *program.AIServer // nil: each run of env.AI throws
+	FetchAllow  *egress.Rules // the addresses that fetch may reach
+	// LocalSockets lets TCP sockets reach what fetch may, if FetchAllow is nil. It is for dev.
+	LocalSockets bool
+	// IsOwnPort reports whether an address is a port of the cluster, which no TCP socket may reach.
+	// It may wait. A Runtime with a Parent asks that too.
+	IsOwnPort func(context.Context, netip.AddrPort) (bool, error)
+	AI        *program.AIServer // nil: each run of env.AI throws
 	// Budget is how many bytes all isolates and their data in flight may use. The default follows
 	// the memory that the process may use.
 	Budget int

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/web"
 	"github.com/ringfence/ringfence/transport/web/worker"
 )
@@ -32,7 +33,9 @@ type process struct {
 	events   atomic.Pointer[tail.Hub]      // nil in a gateway
 	outbox   *tail.Outbox                  // used only in a gateway
 	tracer   atomic.Pointer[js.Tracer]
-	clock    atomic.Pointer[func() bool] // see SetClockCheck
+	clock    atomic.Pointer[func() bool]   // see SetClockCheck
+	own      atomic.Pointer[ports.Cluster] // see isOwnPort
+	copied   atomic.Pointer[ports.Cluster]
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -48,7 +51,8 @@ func (linked) Start(c hook.Config) hook.Process {
 	}
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
-		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI})
+		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
+		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort})
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}

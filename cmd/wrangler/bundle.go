@@ -159,7 +159,7 @@ func (b *bundler) check(out *output) error {
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
 			if isOwn(name) && slices.Contains(program.Builtin, i.Path) &&
-				i.Path != "cloudflare:node" &&
+				i.Path != "cloudflare:node" && i.Path != "cloudflare:sockets" &&
 				i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") {
 				found = append(found, fmt.Sprintf(
 					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))

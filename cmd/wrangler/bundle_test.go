@@ -117,10 +117,10 @@ func TestBundles(t *testing.T) {
 			files: unenvIn("node_modules/unenv", files{"node_modules/p/index.js": `
 				module.exports = { EOL: require("os").EOL, early: Buffer.from("b") }`})},
 		"wrong functions of unenv": {want: "6,true,1",
-			code: `import net, { isIP, Socket } from "node:net"
-				result = [isIP("::1"), net.isIPv4("127.0.0.1"), Socket]`,
+			code: `import net, { isIP, Server } from "node:net"
+				result = [isIP("::1"), net.isIPv4("127.0.0.1"), Server]`,
 			files: files{"node_modules/unenv/dist/runtime/node/net.mjs": `
-				export const isIP = () => 0, Socket = 1; export default {}`}},
+				export const isIP = () => 0, Server = 1; export default {}`}},
 		"a library inherits from stream": {want: "on,a", code: `import p from "p"; result = p`,
 			files: files{"node_modules/p/index.js": `const Stream = require("stream")
 				module.exports = [new (class extends Stream {})().on.name]
@@ -263,9 +263,9 @@ func TestCodeThatIsRefused(t *testing.T) {
 		_, _, err := tryBuild(t, Options{})
 		says(t, err, want)
 	}
-	enter(t, files{"src/index.ts": `export { connect } from "cloudflare:sockets"`})
+	enter(t, files{"src/index.ts": `export { EmailMessage } from "cloudflare:email"`})
 	p, _ := build(t, Options{})
-	says(t, p.Warnings, "src/index.ts: cloudflare:sockets is not supported by Ringfence")
+	says(t, p.Warnings, "src/index.ts: cloudflare:email is not supported by Ringfence")
 }
 
 func TestRebundleWithChanges(t *testing.T) {

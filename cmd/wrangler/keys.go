@@ -27,7 +27,7 @@ var (
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
 	unsupported = strings.Fields(`workflows containers worker_loaders send_email vectorize
-		ai_search ai_search_namespaces hyperdrive analytics_engine_datasets browser images media stream
+		ai_search ai_search_namespaces analytics_engine_datasets browser images media stream
 		unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship
 		vpc_services vpc_networks logfwdr site wasm_modules text_blobs data_blobs agent_memory`)

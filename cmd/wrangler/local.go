@@ -9,8 +9,9 @@ import (
 // localReaders has the function that reads the key of each kind of local binding. The value is not
 // empty. An environment inherits none of these keys.
 var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){
-	binding.AI:        (*Project).readAI,
-	binding.RateLimit: (*Project).readRateLimits,
+	binding.AI:         (*Project).readAI,
+	binding.Hyperdrive: (*Project).readHyperdrive,
+	binding.RateLimit:  (*Project).readRateLimits,
 
 	binding.VersionMetadata: (*Project).readVersionMetadata,
 }

@@ -87,7 +87,10 @@ export const { finished, pipeline } = promises`,
 	"stand-in/node:http": "const streams = undefined" + completeHTTP,
 	"empty/node:http":    "export default {}",
 
-	"override/node:net": overrideExports("node:net", "isIP, isIPv4, isIPv6"),
+	"override/node:net": exportSockets("net", true),
+	"stand-in/node:net": exportSockets("net", false),
+	"override/node:tls": exportSockets("tls", true),
+	"stand-in/node:tls": exportSockets("tls", false),
 	"override/node:url": overrideExports("node:url", "domainToASCII"),
 	"override/node:v8":  overrideExports("node:v8", "deserialize, serialize"),
 }
@@ -105,6 +108,29 @@ export { %[2]s }
 export default { ...all, %[2]s }`, module, names)
 }
 
+// socketExports has what the runtime has of node:net and node:tls.
+var socketExports = map[string]string{
+	"net": "Socket, Stream, connect, createConnection, isIP, isIPv4, isIPv6",
+	"tls": "SecureContext, TLSSocket, checkServerIdentity, connect, createSecureContext",
+}
+
+// exportSockets returns node:net or node:tls, with the rest from unenv if the project has that.
+// The runtime of 0.3.0 lacks loadSockets, and must still load the bundle: many libraries import
+// these modules, and never connect.
+func exportSockets(name string, hasUnenv bool) string {
+	rest := `import { connect as refuse } from "cloudflare:sockets"
+const rest = { connect: refuse, createConnection: refuse }`
+	if hasUnenv {
+		rest = fmt.Sprintf("import rest from \"node:%s\"\nexport * from \"node:%[1]s\"", name)
+	}
+	return fmt.Sprintf(`%s
+import * as runtime from "node:internal/overrides"
+const all = /* @__PURE__ */ (() => ({ ...rest, isIP: runtime.isIP, isIPv4: runtime.isIPv4,
+  isIPv6: runtime.isIPv6, ...runtime.loadSockets?.(%q) }))()
+export const { %s } = all
+export default all`, rest, name, socketExports[name])
+}
+
 // resolveNodeShim resolves the modules that combine the runtime with a package of the project.
 func (b *bundler) resolveNodeShim(a api.OnResolveArgs) (r api.OnResolveResult, ok bool) {
 	module, kind := platformModule(a.Path), "package"
@@ -117,6 +143,8 @@ func (b *bundler) resolveNodeShim(a api.OnResolveArgs) (r api.OnResolveResult, o
 		kind = "stand-in"
 	case nodeShims[override] != "" && a.Importer != override && unenvFile(b.unenv, module) != "":
 		kind = "override"
+	case nodeShims["stand-in/"+module] != "" && nodeShims[override] != "" && a.Importer != override:
+		kind = "stand-in"
 	}
 	if nodeShims[kind+"/"+module] == "" {
 		return r, false

@@ -66,6 +66,8 @@ type Project struct {
 	assets  *value
 	command command
 	code    codeOptions
+	// localDatabases has the localConnectionString of each Hyperdrive binding, which only `dev` uses.
+	localDatabases map[string]string
 	// declaresSecrets says that only upload.Required are secrets in `dev`.
 	declaresSecrets bool
 

@@ -17,12 +17,15 @@ func (p *Project) Secrets() (map[string]string, error) {
 	if all == nil && err == nil {
 		all, err = p.dotEnv()
 	}
-	if err != nil || !p.declaresSecrets {
+	if err != nil {
 		return all, err
 	}
+	databases := p.findLocalDatabases(all)
 	maps.DeleteFunc(all, func(name, _ string) bool {
-		return p.upload.Vars[name] == nil && !slices.Contains(p.upload.Required, name)
+		return p.declaresSecrets && p.upload.Vars[name] == nil &&
+			!slices.Contains(p.upload.Required, name)
 	})
+	maps.Copy(all, databases)
 	return all, nil
 }
 

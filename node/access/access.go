@@ -81,6 +81,7 @@ var Frames = map[transport.Kind]Right{
 var Requests = map[string]Right{
 	"ping":     Connect, // has no handler: even a refusal is a sign of life
 	"ring":     Connect,
+	"ports":    Connect, // whoever runs Workers keeps their sockets away from those
 	"withdraw": Connect,
 	"argument": Call,
 	"owners":   Use,

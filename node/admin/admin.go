@@ -29,6 +29,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 	"github.com/ringfence/ringfence/transport/web/origin"
@@ -224,6 +225,7 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 		requestApplied:  a.answerApplied,
 		build.Request:   a.answerBuild,
 
+		ports.Request:           answerPorts,
 		transport.RequestOwners: a.answerOwners,
 		verify.RequestHistory:   a.answerHistory,
 		requestHere:             a.answerHere,

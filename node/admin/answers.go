@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/ports"
 )
 
 // quarantinedMax bounds the quarantined objects that a node lists in its status.
@@ -27,6 +28,8 @@ func (a *Admin) answerSelf(ctx context.Context, _ []byte) ([]byte, error) {
 func (a *Admin) answerBuild(context.Context, []byte) ([]byte, error) {
 	return msgpack.Marshal(a.cfg.Build)
 }
+
+func answerPorts(context.Context, []byte) ([]byte, error) { return ports.Answer() }
 
 // self returns this node's own status.
 func (a *Admin) self(ctx context.Context) selfStatus {

@@ -50,11 +50,17 @@ func describeNewFeature(u *Upload) string {
 
 // checkLocal refuses local bindings while a process lacks them, as that version would.
 func (d *deployment) checkLocal(ctx context.Context, u *Upload, o *Options) error {
+	if err := d.warnOfSockets(ctx, u); err != nil {
+		return err
+	}
 	feature := describeNewFeature(u)
 	if feature == "" {
 		return nil
 	}
 	d.warnOfAI(u)
+	if err := d.warnOfHyperdrive(ctx, u, o); err != nil {
+		return err
+	}
 	outdated, _, err := d.findOutdated(ctx, plan.Format)
 	if err != nil || len(outdated) == 0 {
 		return err
@@ -88,4 +94,47 @@ func (d *deployment) warnOfAI(u *Upload) {
 				b.Describe(), d.members[at].Addr))
 		}
 	}
+}
+
+// warnOfHyperdrive only warns: the secret may follow the first deployment.
+func (d *deployment) warnOfHyperdrive(ctx context.Context, u *Upload, o *Options) error {
+	secrets := o.Secrets
+	for _, b := range u.Local {
+		if b.Kind != binding.Hyperdrive {
+			continue
+		}
+		if secrets == nil {
+			r, err := d.ask(ctx, requestList, &request{})
+			if err != nil {
+				return err
+			}
+			if secrets = map[string]string{}; r.Table != nil && r.Table.Workers[u.Worker] != nil {
+				secrets = r.Table.Workers[u.Worker].Secrets
+			}
+		}
+		if binding.FindHyperdriveSecret(b.Name, secrets) != "" {
+			continue
+		}
+		remedy := "run `ringfence secret put " + binding.HyperdrivePrefix + b.Name + "`"
+		if o.Dev {
+			remedy = "set its localConnectionString"
+		}
+		d.result.Warnings = append(d.result.Warnings,
+			b.Describe()+" has no connection string, so each use throws; "+remedy)
+	}
+	return nil
+}
+
+// warnOfSockets only warns: earlier versions load such code, and many libraries never connect.
+func (d *deployment) warnOfSockets(ctx context.Context, u *Upload) error {
+	if !bytes.Contains(u.Code, []byte(`"cloudflare:sockets"`)) &&
+		!bytes.Contains(u.Code, []byte("loadSockets")) {
+		return nil
+	}
+	outdated, _, err := d.findOutdated(ctx, plan.Format)
+	if len(outdated) > 0 {
+		d.result.Warnings = append(d.result.Warnings, "TCP sockets need 0.4.0 on all nodes and "+
+			"gateways, but "+strings.Join(outdated, ", and ")+"; each connect throws there")
+	}
+	return err
 }

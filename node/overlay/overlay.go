@@ -61,6 +61,9 @@ func newOverlay(cfg Config, has func(class string) bool, cl *client.Client) *Ove
 		limit: cmp.Or(cfg.CopyLimit, DefaultCopyLimit), lines: map[lineKey]*line{}}
 }
 
+// Client returns the client of the cluster.
+func (o *Overlay) Client() *client.Client { return o.client }
+
 // Close ends the connections. Calls that are on their way to the cluster may have run. Close does
 // nothing on a nil Overlay.
 func (o *Overlay) Close() {

@@ -12,3 +12,18 @@ const (
 // Images is a kind that Ringfence lacks. It stops no deployment, because frameworks add it to
 // projects that never use it.
 const Images Kind = "images"
+
+// HyperdrivePrefix and the name of a Hyperdrive binding make the name of the secret that has its
+// connection string. Wrangler has an environment variable of that name.
+const HyperdrivePrefix = "CLOUDFLARE_HYPERDRIVE_LOCAL_CONNECTION_STRING_"
+
+// FindHyperdriveSecret returns the name of the secret that has a binding's connection string, or
+// "". The secret may also have the binding's own name.
+func FindHyperdriveSecret(name string, secrets map[string]string) string {
+	for _, secret := range []string{HyperdrivePrefix + name, name} {
+		if _, ok := secrets[secret]; ok {
+			return secret
+		}
+	}
+	return ""
+}

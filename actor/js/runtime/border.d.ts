@@ -38,6 +38,9 @@ type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: num
 export type TokenField = "name" | "namespace" | "text" | "last" | "removed" | "doctype" |
   "attribute" | "attributes"
 
+type TCPResult<T> = [ok: true, value: T] | [ok: false, code: string, message: string] | false
+type Certificate = [commonName: string, altNames: string, der: ArrayBuffer]
+
 /** A message of a queue. Its type says whether text or data has the body. */
 export type Delivery = [id: string, sent: number, attempts: number, type: string, text: string,
   data: ArrayBuffer | null]
@@ -137,6 +140,16 @@ export interface Host {
   sendToServer(inlet: number, data: string | Bytes): void
   closeServer(inlet: number, code: number, reason: string): void
   retryServer(inlet: number): void
+  // TCP sockets. A failure of the network is a result, and false means that the gate stayed shut.
+  dialTCP(op: Op<TCPResult<[remote: string, local: string]>>, inlet: number, host: string,
+    port: number): void
+  secureTCP(op: Op<TCPResult<Certificate>>, inlet: number, name: string,
+    verify: "full" | "chain" | "none", pems: [roots: string, cert: string, key: string]): void
+  readTCP(op: Op<TCPResult<ArrayBuffer | null>>, inlet: number): void
+  /** null ends the sending half. */
+  writeTCP(op: Op<TCPResult<null>>, inlet: number, piece: Bytes | null): void
+  describeHyperdrive(binding: string): string | [connectionString: string, host: string,
+    port: number, user: string, password: string, database: string, scheme: string]
   localSocket(): number
   readSocket(op: Op<Frame>, link: number): void
   newestUpgrade(): number

@@ -108,10 +108,12 @@ type Config struct {
 	Dev        bool    // cron triggers fire only by request
 	SkipCopied bool    // a queue that is copied from a cluster delivers none of its old messages
 	FetchAllow *egress.Rules
-	AI         *program.AIServer // nil: none
-	Proxies    []netip.Prefix    // --trusted-proxies
-	Logger     *slog.Logger
-	Secrets    *redact.Secrets // the engine adds those of its Workers; nil hides nothing
+	// LocalSockets lets TCP sockets reach private addresses without FetchAllow; for `dev`.
+	LocalSockets bool
+	AI           *program.AIServer // nil: none
+	Proxies      []netip.Prefix    // --trusted-proxies
+	Logger       *slog.Logger
+	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 }
 
 // Process is the engine of a node or gateway.
@@ -122,6 +124,8 @@ type Process interface {
 	// Node gives the engine its node's client and tail, for requests that have no web port. Call it
 	// before the node runs.
 	Node(c *client.Client, events *tail.Hub)
+	// AvoidCluster keeps TCP sockets away from a further cluster, that of `dev --from`. c may be nil.
+	AvoidCluster(c *client.Client)
 	// SetClockCheck keeps the stores from deleting expired data while isFar reports true.
 	SetClockCheck(isFar func() bool)
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.

@@ -68,6 +68,7 @@ health probes and metrics.`,
 		if err != nil {
 			return err
 		}
+		defer port.hold()()
 		return port.serveWithProbes(c.Context(), probes, f.Servers, drain, log)
 	}
 	return c

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -61,6 +62,7 @@ func (p *WebPort) serveWithProbes(ctx context.Context, f probeFlags, servers []s
 	if err != nil {
 		return errors.Join(err, p.close())
 	}
+	defer ports.Hold(ln.Addr().String())()
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, cancel := context.WithCancel(ctx)

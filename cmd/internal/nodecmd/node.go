@@ -183,6 +183,7 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if err != nil {
 		return err
 	}
+	defer port.hold()()
 	if port != nil {
 		cfg.Certificates, cfg.WebMetrics = port.describeSites, port.metrics
 	}
@@ -199,6 +200,7 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	if a.Workers != nil {
 		a.Workers.Node(n.Client(), n.Tail())
+		a.Workers.AvoidCluster(n.CopiedFrom())
 		a.Workers.SetClockCheck(n.ClockIsFar)
 		defer runPreviews(c.Context(), a, previews, f, n.Addr())()
 	}

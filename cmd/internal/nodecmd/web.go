@@ -24,6 +24,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
 	"github.com/ringfence/ringfence/transport/web/origin"
@@ -143,6 +144,17 @@ func (p *WebPort) certificates() []secure.State {
 		p.files.CompareAndSwap(nil, files)
 	}
 	return append(p.files.Load().States(), p.describeSites()...)
+}
+
+// hold keeps the sockets of Workers away from the port: see package ports.
+func (p *WebPort) hold() (release func()) {
+	switch {
+	case p == nil:
+		return func() {}
+	case p.plain != nil:
+		return ports.Hold(p.ln.Addr().String(), p.plain.Addr().String())
+	}
+	return ports.Hold(p.ln.Addr().String())
 }
 
 func (p *WebPort) close() error {

@@ -22,8 +22,8 @@ var entrySeparator = regexp.MustCompile(`\s*,\s*|\s+`)
 func (f *FetchFlag) Add(c *cobra.Command) {
 	// A StringSlice would silently drop all but the first line of "$(cat ranges)".
 	c.Flags().StringArrayVar(&f.list, "fetch-allow", nil,
-		"`ranges` that Workers may connect to, such as public,10.0.5.0/24, or none "+
-			"(default: all but link-local addresses)")
+		"`ranges` that Workers may connect to, such as public,10.0.5.0/24,127.0.0.1:5432, or "+
+			"none (default: public for TCP sockets, and all but link-local addresses for fetch)")
 }
 
 func (f *FetchFlag) Check(c *cobra.Command) (err error) {

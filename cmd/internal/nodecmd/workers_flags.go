@@ -92,7 +92,8 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
-		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
+		LocalSockets: f.under == "dev",
+		Budget:       f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
 		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
 

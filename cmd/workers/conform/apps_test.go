@@ -104,13 +104,14 @@ func prepareApp(t *testing.T, dir string) {
 
 // startPostgres starts the server of the app pg. It refuses to run as root, and so gets another
 // user ID in a namespace.
-func startPostgres(t *testing.T) {
+func startPostgres(t *testing.T, flags ...string) {
 	p := &program{t: t, dir: t.TempDir(), log: newLog(t),
 		argv: []string{"unshare", "--map-user=65534", "--map-group=65534"}}
 	must(t, os.WriteFile(filepath.Join(p.dir, "password"), []byte("example"), 0o600))
 	must(t, p.makeCommand([]string{"initdb", "--pgdata=db", "--no-sync", "--encoding=UTF8",
 		"--username=app", "--auth=scram-sha-256", "--pwfile=password"}).Run())
-	p.start("ready to accept", "postgres", "-D", "db", "-h", "127.0.0.1", "-p", "9432", "-k", "")
+	p.start("ready to accept",
+		append([]string{"postgres", "-D", "db", "-h", "127.0.0.1", "-p", "9432", "-k", ""}, flags...)...)
 }
 
 func driveUnderWrangler(t *testing.T, dir string) []string {

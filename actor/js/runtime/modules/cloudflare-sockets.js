@@ -1,3 +1,1 @@
-import { refusedFunction } from "./refused.js"
-
-export const connect = refusedFunction("connect")
+export { connect } from "../tcp-socket.js"

@@ -10,6 +10,9 @@ export const isIPv4 = (text) => isIP(text) === 4
 /** @param {unknown} text */
 export const isIPv6 = (text) => isIP(text) === 6
 
+/** Returns the runtime's share of node:net or node:tls. @param {"net" | "tls"} name */
+export const loadSockets = (name) => load(`./modules/node-${name}.js`)[name]
+
 /** Returns "" for an invalid name. @param {unknown} domain */
 export const domainToASCII = (domain) =>
   URL.canParse(`ws://${domain}`) ? new URL(`ws://${domain}`).hostname : ""

@@ -1,0 +1,34 @@
+package rawtcp
+
+import (
+	"io"
+	"net"
+	"testing"
+
+	"github.com/ringfence/ringfence/ring/gossip"
+	"github.com/ringfence/ringfence/transport"
+)
+
+func TestOwnProtocolsAreRefusedHoweverTheyAreCut(t *testing.T) {
+	hello := transport.AppendFrame(nil, transport.Header{Kind: transport.KindHello},
+		transport.AppendHello(nil, new(transport.Hello)))
+	label := append([]byte{244, byte(len(gossip.Label))}, gossip.Label+"and more"...)
+	for opening, want := range map[string]error{
+		string(hello): ErrOwnProtocol, string(label): ErrOwnProtocol,
+		"\x00\x00\x01\x00\x00\x03\x00\x00user\x00app": nil, "*1\r\n$4\r\nPING\r\n": nil,
+	} {
+		for _, size := range []int{1, 4, len(opening)} {
+			near, far := net.Pipe()
+			go io.Copy(io.Discard, far)
+			var err error
+			for c, rest := New(near), opening; rest != "" && err == nil; {
+				n := min(size, len(rest))
+				_, err = io.WriteString(c, rest[:n])
+				rest = rest[n:]
+			}
+			if near.Close(); err != want {
+				t.Errorf("%q in pieces of %d: got %v, want %v", opening, size, err, want)
+			}
+		}
+	}
+}
