@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -177,6 +178,7 @@ func findConstants(t *testing.T, pattern string) (values []string) {
 func TestReferenceHasEveryVariable(t *testing.T) {
 	used := []string{"GOMEMLIMIT", "TMPDIR"} // Go reads these
 	used = append(used, strings.Trim(findConstants(t, "^envVariable$")[0], `"`))
+	used = append(used, binding.HyperdrivePrefix+"<BINDING>")
 	own := regexp.MustCompile(`^.(RINGFENCE_[A-Z_]+)(=|.$)`)
 	inspectCommands(t, func(n ast.Node) {
 		switch n := n.(type) {
