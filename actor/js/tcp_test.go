@@ -21,7 +21,9 @@ import (
 
 const tcpCode = `import { DurableObject } from "cloudflare:workers"
 import { connect } from "cloudflare:sockets"
+import { loadSockets } from "node:internal/overrides"
 const shared = {}
+globalThis.net = loadSockets("net")
 export class Test extends DurableObject {
   async run(body) {
     const run = new (async () => {}).constructor("connect", "ctx", "env", "shared", body)
@@ -90,6 +92,56 @@ func TestASocketBelongsToItsInstance(t *testing.T) {
 	w.Call("Test/a", "run", "ctx.abort()")
 	if got := []string{<-lines, <-lines}; !slices.Equal(got, []string{"a", "EOF"}) {
 		t.Errorf("the server has got %q", got)
+	}
+}
+
+func TestAbortEndsASocketWhoseServerDoesNotRead(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	w := jstest.NewWith(t, js.Config{LocalSockets: true}, jstest.NewProgram(tcpCode))
+	wantRun(t, w, "Test/a", fmt.Sprintf(`const s = connect(%q), w = s.writable.getWriter()
+		await s.opened
+		w.write(new Uint8Array(16 << 20)).catch(() => {})
+		return Promise.race([w.abort().then(() => s.closed).catch(() => "ended"),
+			scheduler.wait(3000)])`, ln.Addr()), "ended")
+}
+
+// dialNode returns code that connects the net.Socket s.
+func dialNode(at string) string {
+	host, port, _ := net.SplitHostPort(at)
+	return fmt.Sprintf("const s = net.connect(%s, %q); await new Promise(r => s.on('connect', r));",
+		port, host)
+}
+
+func TestANodeSocketSendsItsLastWordsBeforeItIsDestroyed(t *testing.T) {
+	at, lines := listenForLines(t)
+	w := jstest.NewWith(t, js.Config{LocalSockets: true}, jstest.NewProgram(tcpCode))
+	for _, method := range []string{"write", "end"} {
+		wantRun(t, w, "Test/a", dialNode(at)+"s."+method+`("QUIT\n"); s.destroy()`, "undefined")
+		if got := <-lines; got != "QUIT" {
+			t.Errorf("after %s, the server has got %q", method, got)
+		} else if got := <-lines; got != "EOF" {
+			t.Errorf("after %s and QUIT, the server has got %q", method, got)
+		}
+	}
+}
+
+func TestANodeSocketActsAsADuplex(t *testing.T) {
+	at, _ := listenForLines(t)
+	w := jstest.NewWith(t, js.Config{LocalSockets: true}, jstest.NewProgram(tcpCode))
+	for _, c := range [][2]string{
+		{`s.end((e) => done(e.message)).on("error", () => {}).destroy(Error("lost"))`, "lost"},
+		{`s.end("a", (error) => done(error ?? "sent"))`, "sent"},
+		{`const to = new net.Socket(); s.pipe(to); s.unpipe(to).unshift("back")
+			done([s.isPaused(), s.read(), to.destroyed])`, "true,back,false"},
+		{`new net.Socket({ signal: AbortSignal.abort() }).on("error", (e) => done(e.code))`,
+			"ABORT_ERR"},
+	} {
+		wantRun(t, w, "Test/a",
+			dialNode(at)+"return new Promise((done) => { setTimeout(done, 3000);"+c[0]+"})", c[1])
 	}
 }
 

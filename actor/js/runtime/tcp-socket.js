@@ -70,7 +70,11 @@ class Socket {
     /** @type {Promise<unknown>[]} */
     const results = []
     this.#writable = new WritableStream({
-      start: (/** @type {any} */ controller) => { this.#sink = controller },
+      start: (/** @type {any} */ controller) => {
+        this.#sink = controller
+        // abort waits for the current write, which never ends if the server does not read.
+        controller.signal.addEventListener("abort", () => connection.close())
+      },
       write: () => results.shift(),
       close: () => this.#endWriting(),
       abort: (/** @type {unknown} */ reason) => { this.#fail(reason) },

@@ -4,11 +4,15 @@ import { nextTick } from "../process.js"
 import { Connection, TCPError } from "../tcp.js"
 import { Buffer } from "./node-buffer.js"
 import { abortError, nodeError, wrongType } from "./node-errors.js"
+import { pipesKey, SmallReadable } from "./node-readable.js"
 import { SmallStream } from "./node-transform.js"
 
 /** @typedef {import("./node-errors.js").Fn} Fn */
 
 const HIGH_WATER = 64 * 1024
+
+/** How many milliseconds a destroyed socket has for its last writes. */
+const FLUSH_TIME = 5000
 
 export const linkKey = Symbol("link")
 
@@ -16,6 +20,7 @@ export const linkKey = Symbol("link")
 export class Link {
   /** @type {Connection | undefined} */ connection
   /** @type {{bytes: Uint8Array, callback?: Fn}[]} */ queue = []
+  /** The callbacks of end. @type {Fn[]} */ enders = []
   /** @type {any} */ timer
   hostname = ""
   queued = 0 // bytes, including those being sent
@@ -88,6 +93,7 @@ export class Link {
       this.finished = batch.length === 0
       this.touch()
       for (const { callback } of batch) if (callback) nextTick(callback, null)
+      if (this.finished) this.callEnders(null)
       if (this.finished) nextTick(() => socket.emit("finish"))
       if (this.finished && socket.readableEnded) nextTick(() => socket.destroy())
       if (this.needsDrain && this.queued === 0) {
@@ -99,6 +105,27 @@ export class Link {
       this.queue.unshift(...batch)
       this.fail(error)
     })
+  }
+
+  /** @param {unknown} error */
+  callEnders(error) {
+    for (const callback of this.enders.splice(0)) nextTick(callback, error)
+  }
+
+  /**
+   * Closes after the last writes. Node gives a small write to the kernel at once, so programs
+   * destroy a socket right after one.
+   */
+  flushAndClose() {
+    const connection = /** @type {Connection} */ (this.connection), batch = this.queue.splice(0)
+    const timer = setTimeout(() => connection.close(), FLUSH_TIME)
+    const finish = (/** @type {unknown} */ error) => {
+      clearTimeout(timer)
+      connection.close()
+      for (const { callback } of batch) if (callback) nextTick(callback, error)
+    }
+    connection.write(Buffer.concat(batch.map((write) => write.bytes)))
+      .then(() => finish(null), finish)
   }
 }
 
@@ -138,15 +165,20 @@ export function dial(socket, options) {
 export const Socket = /** @type {Fn} */ (function Socket(options) {
   if (!(this instanceof Socket)) return Reflect.construct(Socket, [options])
   const self = /** @type {any} */ (this), link = new Link(self)
-  Object.defineProperty(self, linkKey, { value: link })
+  Object.defineProperties(self, { [linkKey]: { value: link }, [pipesKey]: { value: new Map() } })
   Object.assign(self, { allowHalfOpen: !!options?.allowHalfOpen, connecting: false, bytesRead: 0,
     bytesWritten: 0 })
   self.once("end", () => link.finished ? self.destroy() : self.allowHalfOpen || self.end())
-  options?.signal?.addEventListener("abort", () => self.destroy(abortError(options.signal.reason)))
+  const abort = () => self.destroy(abortError(options.signal.reason))
+  if (options?.signal?.aborted) nextTick(abort) // after connect, so that its connection closes
+  else options?.signal?.addEventListener("abort", abort)
   return self
 })
 
 Object.setPrototypeOf(Socket.prototype, SmallStream.prototype)
+for (const name of ["isPaused", "pipe", "unpipe", "unshift"]) {
+  Socket.prototype[name] = SmallReadable.prototype[name]
+}
 
 // SmallStream serves the reading side only. Its writes would wait for its reader.
 Object.assign(Socket.prototype, /** @type {Record<string, Fn>} */ ({
@@ -181,7 +213,7 @@ Object.assign(Socket.prototype, /** @type {Record<string, Fn>} */ ({
     const link = this[linkKey], callback = typeof args.at(-1) === "function" && args.pop()
     if (args[0] != null) this.write(args[0], args[1])
     if (callback && (link.finished || this.destroyed)) nextTick(callback)
-    else if (callback) this.once("finish", callback)
+    else if (callback) link.enders.push(callback)
     link.ending = true
     link.send()
     return this
@@ -206,11 +238,13 @@ Object.assign(Socket.prototype, /** @type {Record<string, Fn>} */ ({
   _read() { this[linkKey].read() },
   _destroy(error, done) {
     const link = /** @type {Link} */ (this[linkKey])
+    if (!error && link.open && link.queued > 0 && link.queued < HIGH_WATER) link.flushAndClose()
+    else link.connection?.close()
     link.open = this.connecting = false
-    link.connection?.close()
     clearTimeout(link.timer)
     const lost = error ?? nodeError(Error, "ERR_STREAM_DESTROYED", "The stream was destroyed")
     for (const { callback } of link.queue.splice(0)) if (callback) nextTick(callback, lost)
+    link.callEnders(lost)
     link.failed = !!error
     done(error)
   },

@@ -5,7 +5,9 @@ import { getPump, SmallStream } from "./node-transform.js"
 
 /** @typedef {import("./node-errors.js").Fn} Fn */
 
-const small = SmallStream.prototype, pipesKey = Symbol("pipes")
+export const pipesKey = Symbol("pipes")
+
+const small = SmallStream.prototype
 
 /** Asks for data. A subclass must ignore _read while it owes a push. @param {any} stream */
 function fill(stream) {
