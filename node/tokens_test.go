@@ -204,7 +204,7 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 	ofDeployer := strings.Fields(`ping ring withdraw owners tail errors storage pages workers.list
 		workers.members workers.put workers.announce workers.progress workers.switch workers.abort
 		worker-list worker-traffic worker-day worker-files worker-patch worker-diff worker-deploy
-		worker-rollback workers.compat`)
+		worker-rollback workers.compat ports`)
 	ofReader := strings.Fields("runs worker-list worker-traffic worker-day")
 	for _, role := range []string{tcp.RoleAdmin, tcp.RoleDeployer, tcp.RoleReader, tcp.RoleClient} {
 		spec := tokens.Spec{Name: role, Role: role}
