@@ -77,7 +77,8 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 // instance's context and args, and the wait for its result.
 func (in *instance) handler(name string, args ...any) (callback, *wait) {
 	w := &wait{number: int(in.iso.numbers.Add(1)), done: make(chan struct{})}
-	return callback{export: "event", args: append([]any{in.number, w.number, name}, args...)}, w
+	all := append(make([]any, 0, 3+len(args)), in.number, w.number, name)
+	return callback{export: "event", args: append(all, args...)}, w
 }
 
 // abandon forgets a wait that nobody needs any more.
