@@ -21,7 +21,7 @@ func (s *Service) FindByText(text string) (*Token, error) {
 		return nil, errUnknown
 	}
 	t, err := s.verify(secret.ID(), secret.Hash())
-	if errors.Is(err, errUnknown) {
+	if errors.Is(err, errUnknown) || errors.Is(err, errUnread) {
 		t, err = s.authenticate(secret.ID(), secret.Hash())
 	}
 	if err == nil && t.Role == tcp.RoleNode {

@@ -145,8 +145,14 @@ func (s *Service) Refresh() bool {
 
 // refreshFor reads the list if it lacks a token, which another node may just have created. If that
 // fails, the token must not count as unknown: its holder would give up.
+//
+// It also reads if it never has. A node knows the tokens that it has created since its start, and
+// would refuse them until its next poll.
 func (s *Service) refreshFor(id string) error {
-	if s.getList().find(id) != nil || s.Refresh() || s.getList().find(id) != nil {
+	s.mu.Lock()
+	known := !s.read.IsZero() && s.list.find(id) != nil
+	s.mu.Unlock()
+	if known || s.Refresh() || s.getList().find(id) != nil {
 		return nil
 	}
 	_, err := s.getRecent()
