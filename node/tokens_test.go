@@ -411,7 +411,7 @@ func TestConcurrentTokensAreAllKept(t *testing.T) {
 	}
 }
 
-// TestRotationEndsTokens: whoever has stolen a server may have created tokens. The new fingerprint
+// TestRotationEndsTokens: the thief of a server may have created tokens. The new fingerprint
 // is public, so only the nodes can refuse them.
 func TestRotationEndsTokens(t *testing.T) {
 	t.Parallel()

@@ -179,7 +179,7 @@ func TestDeployTakesTheAuxiliaryWorkersOfVite(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 
-	// Only what has changed is split.
+	// Only a changed Worker is split.
 	save(t, dir, files{"back/w.js": mallCode + "globalThis.changed = true"})
 	var all struct {
 		Hosts     []string

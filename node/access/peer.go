@@ -6,7 +6,7 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Peer is who has sent a request to this node, by a certificate or a token. Unlike actor.Caller, it
+// Peer is the sender of a request, known by a certificate or a token. Unlike actor.Caller, it
 // is never a claim, and is not forwarded. It is zero for a request of this process.
 type Peer struct {
 	tcp.Principal        // zero without TLS

@@ -14,7 +14,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Guard knows who has sent the request of a context.
+// Guard knows the sender of a context's request.
 type Guard interface {
 	// FindScope returns nil unless the sender is a deployer.
 	FindScope(context.Context) *plan.Scope

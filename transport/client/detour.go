@@ -106,7 +106,7 @@ func (c *Client) dialLastResort(ctx context.Context, m member, hello transport.H
 	return conn, nil
 }
 
-// dialAt connects to an address without a detour, and notes who has answered.
+// dialAt connects to an address without a detour, and notes the node that answers.
 func (c *Client) dialAt(ctx context.Context, addr string, hello transport.Hello,
 	opts tcp.DialOptions) (*tcp.Conn, error) {
 	conn, err := tcp.Dial(ctx, addr, hello, opts)

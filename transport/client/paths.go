@@ -17,7 +17,7 @@ const declineTime = 5 * time.Second
 // is ready.
 type pathTable struct {
 	mu       sync.Mutex
-	answered map[string]ring.NodeID // who has last answered at an address
+	answered map[string]ring.NodeID // the last node to answer at an address
 	declined map[string]time.Time   // when an address has last declined to relay
 	detours  map[member]*detour
 	best     string // the entrance of the last detour, if that has worked

@@ -68,7 +68,7 @@ func Enrol(ctx context.Context, nc net.Conn, t *AccessToken, key *ecdsa.PrivateK
 	_ = nc.SetDeadline(time.Now().Add(enrolTime))
 	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
 	// The handshake proves that this side has the key. A key in the request would prove nothing,
-	// and whoever has seen a node's certificate could repeat its enrolment with a used token.
+	// and a peer that saw a node's certificate could repeat its enrolment with a used token.
 	own, err := sign(new(x509.Certificate), nil, &key.PublicKey, key, time.Hour)
 	if err != nil {
 		return nil, err

@@ -87,7 +87,7 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	text, err := m.issuer.Load().order(locked, h.name)
 	if err == nil {
 		return m.keepCertificate(ctx, h, &record{PEM: text, pair: parsePair(text)})
-	} else if locked.Err() != nil { // whoever has the lock now goes on
+	} else if locked.Err() != nil { // the lock's new holder goes on
 		return nil
 	}
 	failed := old.addFailure(err, deployment)

@@ -58,7 +58,7 @@ func (s *setup) decideBackup(ctx context.Context) error {
 	return s.checkBucket(ctx)
 }
 
-// checkBucket also keeps a new cluster from the backup of another one. Whoever has that backup
+// checkBucket also keeps a new cluster from the backup of another one. That backup's owner
 // wants its data, and would get an empty cluster under the old name.
 func (s *setup) checkBucket(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, bucketTime)

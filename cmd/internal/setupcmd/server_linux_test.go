@@ -48,7 +48,7 @@ func newMachine(t *testing.T) machine {
 	}
 	for _, tool := range []string{"ip", "nsenter", "setpriv", "systemd-analyze"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
+			t.Skipf("needs a program that is not installed: %v", err)
 		}
 	}
 	dir := t.TempDir()

@@ -35,7 +35,7 @@ type rewriter struct {
 	output     output
 
 	token    token
-	ahead    lexeme // what has ended a text, while the handlers get its last chunk
+	ahead    lexeme // the lexeme after a text, while the handlers get its last chunk
 	inText   bool   // handlers have got chunks of a text, but not the last
 	removing int    // how many open elements have lost their content
 	ended    bool
