@@ -147,9 +147,13 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 		t.Errorf("it has changed\n%s\nto\n%s", before, after)
 	}
 
-	// Root needs no flags. doctor fails, because the CA is down.
+	// Root needs no flags. setup does not wait for the first order, which fails: the CA is down.
 	says(t, a.must("$R status"), "198.51.100.1:7420")
-	says(t, a.must("$R doctor || true"), "ops.test", "the CA does not answer")
+	cmdtest.Eventually(t, "doctor names the failed order", func() bool {
+		out = a.must("$R doctor || true")
+		return strings.Contains(out, "the CA does not answer")
+	})
+	says(t, out, "ops.test")
 	const create = "$R token create --role node 2> /dev/null"
 	out = b.must("/mnt/private/shop setup --timeout 1m --join " + a.must(create))
 	t.Log(out)
