@@ -60,6 +60,8 @@ type Config struct {
 	NodeObjects func(actor.ID) actor.Ref
 	// Trace observes requests through service bindings. Default: their lines go to Logger.
 	Trace Tracer
+	// NodeJS is the path of the program that runs Workers on V8. Default: node on the PATH.
+	NodeJS string
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.

@@ -38,7 +38,20 @@ type Program struct {
 	// RefusesExports keeps the stand-in for ctx.exports where the flags ask for undefined, for a
 	// version that 0.3.0 stored. Its code may read members of ctx.exports without a test.
 	RefusesExports bool
+	Engine         Engine
+	// Wasm has the WebAssembly modules that Code imports, by the names in its imports. The default
+	// export of each is a WebAssembly.Module. Only V8 has them.
+	Wasm map[string][]byte
 }
+
+// Engine names a JavaScript engine. The empty name means QuickJS.
+type Engine string
+
+// The engines.
+const (
+	QuickJS Engine = "quickjs" // within the process
+	V8      Engine = "v8"      // in child processes of Node.js
+)
 
 // Class is a class of objects.
 type Class struct {
