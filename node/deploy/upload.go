@@ -16,6 +16,10 @@ type Upload struct {
 	Worker string
 	Code   []byte // one ES module
 	Map    []byte // its source map; nil: none
+	// Engine runs the version. Empty keeps that of the Worker, which is QuickJS for a new one.
+	Engine program.Engine
+	// Wasm has the WebAssembly modules, by the names under which Code imports them. They need V8.
+	Wasm map[string][]byte
 
 	Vars     map[string]json.RawMessage
 	Required []string          // the secrets that must be set
@@ -90,7 +94,7 @@ func (u *Upload) Trial() *program.Program {
 	p := &program.Program{Worker: u.Worker, Version: "trial", Code: u.Code, Map: u.Map,
 		Vars: u.Vars, Compat: u.Compat, External: u.External, Bindings: map[string]string{},
 		Classes: map[string]program.Class{}, Missing: u.Missing, CPU: u.CPU, Local: u.Local}
-	p.Created = time.Now()
+	p.Created, p.Engine, p.Wasm = time.Now(), u.Engine, u.Wasm
 	maps.Copy(p.Bindings, u.Bindings)
 	for _, b := range u.External {
 		if b.Kind == binding.Object { // the top level of the code may make IDs
