@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -47,6 +48,9 @@ type Project struct {
 	// LowerAwait, if the caller sets it, makes a bundle that nodes of 0.2.0 can run too: it lowers
 	// `await` for AsyncLocalStorage, and takes the modules that they lack from unenv.
 	LowerAwait bool
+	// Engine is the engine that the user has chosen, now or earlier, if the caller sets it. Without
+	// a choice, a static import of WebAssembly selects V8. Upload.Engine has the result.
+	Engine program.Engine
 
 	o          Options
 	home       string // the user's directory of the project
