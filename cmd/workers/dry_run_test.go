@@ -45,7 +45,7 @@ func TestDryRunRefusesOnlyWhatNoClusterTakes(t *testing.T) {
 		{keys: `"secrets": {"required": ["KEY"]}`, says: "secret put KEY"},
 		{flags: "--percent 10", says: "--percent fails unless"},
 		{code: "export const load = () =>\nimport('./a.wasm?module')",
-			says: `(?s)w.js:2:8: WebAssembly \(./a.wasm\?module\) is not supported`},
+			says: `(?s)w.js:2:8: WebAssembly \(./a.wasm\?module\) is not .*use --engine v8`},
 		{code: `export { load } from "p"`, says: `node_modules/p/index.js:1:\d+: WebAssembly`},
 	} {
 		c := &cluster{t: t, project: t.TempDir()}

@@ -34,10 +34,10 @@ func (b *bundler) mayBeDisabled(name string, a api.OnLoadArgs) bool {
 }
 
 // loadsAlike reports whether the bundler by itself would load or refuse a file as `loaded` does.
-func loadsAlike(name string, in deploy.Input) bool {
+func (c *codeOptions) loadsAlike(name string, in deploy.Input) bool {
 	ext := path.Ext(name)
-	return ext != "" && in.Loader == extensionLoaders[ext] &&
-		slices.Contains([]string{"jsx", "ts", "tsx", "json", "wasm", ""}, in.Loader)
+	return ext != "" && in.Loader == extensionLoaders[ext] && (in.Loader == "wasm" && !c.Wasm ||
+		slices.Contains([]string{"jsx", "ts", "tsx", "json", ""}, in.Loader))
 }
 
 // hasSize tells a file that was read as it is from one that was converted from UTF-16.
@@ -54,7 +54,7 @@ var jsxEverywhere = map[string]api.Loader{
 func (b *bundler) rewordRefusal(text string) string {
 	if _, key, ok := strings.Cut(text, `" files: `); ok && strings.HasPrefix(text, "No loader ") {
 		name := b.loadedAs(key)
-		if _, err := loaded(b.shown(name), b.c.loaderOf(name), nil); err != nil {
+		if _, err := b.c.loaded(b.shown(name), b.c.loaderOf(name), nil); err != nil {
 			return err.Error()
 		}
 	}

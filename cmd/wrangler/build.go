@@ -27,6 +27,7 @@ const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(requ
 // MissingHandlers.
 func (p *Project) Bundle() (*deploy.Upload, error) {
 	u := p.upload
+	u.Engine = p.Engine
 	var codeErr, assetsErr error
 	if p.assets != nil {
 		a := *u.Assets

@@ -31,7 +31,18 @@ type bundler struct {
 	packages packageFiles
 }
 
-func (p *Project) bundleCode(u *deploy.Upload) (err error) {
+// bundleCode bundles for V8 only if that was chosen, or if the bundle for QuickJS is refused for
+// its WebAssembly. So a Worker that runs on QuickJS never changes its engine by itself.
+func (p *Project) bundleCode(u *deploy.Upload) error {
+	err := p.bundleForEngine(u)
+	if err != nil && u.Engine == "" && strings.Contains(err.Error(), needsV8) {
+		u.Engine = program.V8
+		return p.bundleForEngine(u)
+	}
+	return err
+}
+
+func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 	entry := from(p.dir, p.main.text())
 	if !p.looksFor(entry) {
 		remedy := "correct main, or run the project's build"
@@ -46,7 +57,7 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 		b.c.Unenv = b.name(b.unenv) + "/"
 	}
 	b.streams = findStreams(p.dir)
-	b.c.KeepsAwait = !p.LowerAwait
+	b.c.KeepsAwait, b.c.Wasm = !p.LowerAwait, u.Engine == program.V8
 	b.readTSConfig(entry)
 	// Windows also corrects the case of letters here. The bundler would keep that of main, and
 	// Sources.Entry must be the name of an input.
@@ -66,8 +77,11 @@ func (p *Project) bundleCode(u *deploy.Upload) (err error) {
 		return err
 	}
 	p.bundled, p.wasmImports = b, b.listWasmImports(out)
-	p.warnOfBcrypt(out)
-	u.Code, u.Map = out.code, out.sourceMap
+	if u.Engine != program.V8 {
+		p.warnOfSmallCPU()
+		p.warnOfBcrypt(out)
+	}
+	u.Code, u.Map, u.Wasm = out.code, out.sourceMap, collectWasm(b.inputs, out.code)
 	u.ExportNames = out.meta.Outputs["worker.js"].Exports
 	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),
 		func(name string) bool { return name == "default" })
@@ -198,7 +212,7 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 	if r, ok := b.resolveNodeShim(a); ok {
 		return r, nil
 	}
-	if r, ok, err := resolveOwn(a, b.p.LowerAwait); ok {
+	if r, ok, err := b.c.resolveOwn(a, b.p.LowerAwait); ok {
 		return r, err
 	}
 	if module := platformModule(a.Path); module != "" {
@@ -207,6 +221,9 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 			return shim("require", module), nil
 		}
 		return api.OnResolveResult{Path: file, SideEffects: api.SideEffectsFalse}, nil
+	}
+	if file := b.findBareWasm(a); file != "" {
+		return api.OnResolveResult{Path: file}, nil
 	}
 	// Modules that are uploaded as they are name each other without "./".
 	if b.c.noBundle && a.Path[0] != '.' && isFile(filepath.Join(a.ResolveDir, a.Path)) {
@@ -240,10 +257,10 @@ func (b *bundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 		b.inputs[name] = in
 		b.mu.Unlock()
 	}
-	if leave && loadsAlike(name, in) && hasSize(a.Path, len(in.Content)) {
+	if leave && b.c.loadsAlike(name, in) && hasSize(a.Path, len(in.Content)) {
 		return api.OnLoadResult{}, nil
 	}
-	r, err := loaded(b.shown(name), in.Loader, in.Content)
+	r, err := b.c.loaded(b.shown(name), in.Loader, in.Content)
 	if a.Namespace == shimSpace {
 		r.ResolveDir = b.p.dir
 	}
@@ -255,7 +272,8 @@ func (b *bundler) read(name string, a api.OnLoadArgs) (in deploy.Input, err erro
 		return deploy.Input{Loader: "js", Content: []byte(shimText(a.Path))}, nil
 	}
 	in = deploy.Input{Loader: b.c.loaderOf(name), Own: isOwn(name)}
-	if in.Content, err = os.ReadFile(a.Path); err != nil || in.Loader == "data" {
+	in.Content, err = os.ReadFile(a.Path)
+	if err != nil || in.Loader == "data" || in.Loader == "wasm" {
 		return in, err
 	}
 	if string(in.Content[:min(len(bom), len(in.Content))]) == bom {
@@ -329,6 +347,8 @@ func (b *bundler) advise(messages []api.Message) []api.Message {
 			why = "it is not supported by Ringfence"
 		case path[0] == '.' || path[0] == '/':
 			why = "there is no such file"
+		case !b.c.Wasm && isBareWasm(path): // findBareWasm may find it
+			why = needsV8
 		case strings.HasPrefix(path, "virtual:"):
 			why = "a Vite plugin generates it; run the project's build first"
 		case findUp(b.p.home, "node_modules/"+packageOf(path)) != "":

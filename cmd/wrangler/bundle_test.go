@@ -254,12 +254,11 @@ func TestCodeThatIsRefused(t *testing.T) {
 		`import "virtual:routes"`:  "run the project's build first",
 		`import "node:repl"`:       `1:8: cannot import "node:repl": it comes from the package`,
 		`import "cloudflare:test"`: "1:8: cloudflare:test is not supported by Ringfence",
-		`import "./a.wasm?module"`: "1:8: cannot import src/a.wasm: WebAssembly is not supported",
 		`import "./a.md"`:          "add it to rules",
 
 		`addEventListener("fetch", f => f)`: "service workers is not supported by Ringfence",
 	} {
-		enter(t, files{"src/index.ts": code, "src/a.wasm": "", "src/a.md": ""})
+		enter(t, files{"src/index.ts": code, "src/a.md": ""})
 		_, _, err := tryBuild(t, Options{})
 		says(t, err, want)
 	}

@@ -41,6 +41,8 @@ type codeOptions struct {
 	URLPattern bool `json:"url_pattern,omitempty"`
 	// NewModules says that only nodes of 0.3.0 or later can run the version, and so its edits.
 	NewModules bool `json:"new_modules,omitempty"`
+	// Wasm makes imports of WebAssembly real, which needs V8: see wasm.go.
+	Wasm bool `json:"wasm,omitempty"`
 	// KeepsAwait is false in a bundle for nodes of 0.2.0: see withoutAwait.
 	KeepsAwait bool `json:"-"`
 
@@ -175,14 +177,16 @@ export default bytes.buffer`
 const bom = "\ufeff"
 
 // loaded returns an input as the bundler takes it.
-func loaded(name, loader string, content []byte) (api.OnLoadResult, error) {
+func (c *codeOptions) loaded(name, loader string, content []byte) (api.OnLoadResult, error) {
 	text := strings.TrimPrefix(string(content), bom)
 	switch loader {
 	case "data":
 		text, loader = fmt.Sprintf(dataModule, base64.StdEncoding.EncodeToString(content)), "js"
 	case "wasm":
-		return api.OnLoadResult{}, fmt.Errorf(
-			"cannot import %s: WebAssembly is not supported by Ringfence", name)
+		if !c.Wasm {
+			return api.OnLoadResult{}, fmt.Errorf("cannot import %s: %s", name, needsV8)
+		}
+		text, loader = "export { default } from "+quote(nameWasm(content)), "js"
 	}
 	if _, ok := loaders[loader]; !ok {
 		return api.OnLoadResult{}, fmt.Errorf(

@@ -205,8 +205,7 @@ func (p *Project) readLimits(v *value) {
 	if err != nil || ms < 0 || ms > maxCPU {
 		v.fail("%s must be a number of milliseconds, %d at most", v.path, maxCPU)
 	}
-	p.upload.CPU = time.Duration(ms * float64(time.Millisecond))
-	p.warnOfSmallCPU(v)
+	p.cpu, p.upload.CPU = v, time.Duration(ms*float64(time.Millisecond))
 }
 
 func (p *Project) readAssets(v *value, names bindingNames) {

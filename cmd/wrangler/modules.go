@@ -98,7 +98,8 @@ func shimText(path string) string {
 
 // resolveOwn resolves the modules that the runtime has, and those that it refuses. Libraries try
 // import() and require() to learn what there is, so these fail only when they run.
-func resolveOwn(a api.OnResolveArgs, oldNodes bool) (r api.OnResolveResult, ok bool, err error) {
+func (c *codeOptions) resolveOwn(a api.OnResolveArgs,
+	oldNodes bool) (r api.OnResolveResult, ok bool, err error) {
 	module := platformModule(a.Path)
 	late := a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall
 	switch builtin := isBuiltin(module, oldNodes); {
@@ -111,7 +112,9 @@ func resolveOwn(a api.OnResolveArgs, oldNodes bool) (r api.OnResolveResult, ok b
 			SideEffects: api.SideEffectsFalse}, true, nil
 	case late && strings.HasPrefix(module, "cloudflare:"):
 		return shim("refused", module), true, nil
-	case late && strings.HasSuffix(strings.TrimSuffix(a.Path, "?module"), ".wasm"):
+	case c.Wasm && strings.HasPrefix(a.Path, wasmPrefix):
+		return api.OnResolveResult{Path: a.Path, External: true}, true, nil
+	case !c.Wasm && late && strings.HasSuffix(strings.TrimSuffix(a.Path, "?module"), ".wasm"):
 		return shim("refused", "WebAssembly"), true, nil
 	case strings.HasPrefix(module, "cloudflare:"):
 		return r, true, fmt.Errorf("%s is not supported by Ringfence", module)

@@ -68,6 +68,7 @@ type Project struct {
 	main    *value
 	date    *value
 	assets  *value
+	cpu     *value
 	command command
 	code    codeOptions
 	// localDatabases has the localConnectionString of each Hyperdrive binding, which only `dev` uses.

@@ -35,9 +35,9 @@ type rebundler struct {
 	inputs map[string]deploy.Input
 }
 
-// Rebundle returns u with other Code, Map and Sources: those of its Sources with some changes.
-// A name that is new adds a file, and nil removes one. It reads no file, so the code can import
-// only the modules of packages that it imported before, and none by a pattern, as
+// Rebundle returns u with other Code, Map, Wasm and Sources: those of its Sources with some
+// changes. A name that is new adds a file, and nil removes one. It reads no file, so the code can
+// import only the modules of packages that it imported before, and none by a pattern, as
 // import(`./${name}.js`) does. The result has no Exports.
 func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, error) {
 	s := u.Sources
@@ -83,6 +83,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 	next, sources := *u, *s
 	sources.Inputs = b.inputs
 	next.Code, next.Sources, next.Exports = out.code, &sources, deploy.Upload{}.Exports
+	next.Wasm = collectWasm(b.inputs, out.code)
 	next.ExportNames = out.meta.Outputs["worker.js"].Exports
 	next.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
 	next.Map = bytes.ReplaceAll(next.Map, []byte(moduleMark), nil)
@@ -119,7 +120,7 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		if to := b.c.Alias[a.Path]; platformModule(to) != "" {
 			a.Path = to
 		}
-		r, ok, err := resolveOwn(a, !b.c.KeepsAwait && !b.c.NewModules)
+		r, ok, err := b.c.resolveOwn(a, !b.c.KeepsAwait && !b.c.NewModules)
 		if ok && r.Namespace != shimSpace {
 			return r, err
 		}
@@ -186,5 +187,5 @@ func (b *rebundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	if !in.Own {
 		in.Loader = cmp.Or(in.Loader, "js")
 	}
-	return loaded(name, in.Loader, in.Content)
+	return b.c.loaded(name, in.Loader, in.Content)
 }

@@ -10,10 +10,11 @@ import (
 // V8, for the slowest libraries.
 const smallCPU = 5 * time.Second
 
-func (p *Project) warnOfSmallCPU(v *value) {
+func (p *Project) warnOfSmallCPU() {
 	if limit := p.upload.CPU; limit > 0 && limit < smallCPU {
-		p.warn(v, "%s allows only %v, and computing can take 100 times as long in Ringfence as "+
-			"in V8; raise it to at least %d, or remove it", v.path, limit, smallCPU.Milliseconds())
+		p.warn(p.cpu, "%s allows only %v, and computing can take 100 times as long on QuickJS as "+
+			"on V8; raise it to at least %d, remove it, or use --engine v8", p.cpu.path, limit,
+			smallCPU.Milliseconds())
 	}
 }
 
@@ -39,7 +40,7 @@ func (out *output) findBcrypt() string {
 func (p *Project) warnOfBcrypt(out *output) {
 	if name := out.findBcrypt(); name != "" {
 		p.Warnings = append(p.Warnings, "the code uses "+name+", which takes seconds of CPU time "+
-			"for each password in Ringfence, and delays other requests; use PBKDF2 of "+
-			"crypto.subtle, or a Go class for existing hashes")
+			"for each password on QuickJS, and delays other requests; use --engine v8, or PBKDF2 "+
+			"of crypto.subtle")
 	}
 }

@@ -1,6 +1,10 @@
 package wrangler
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+)
 
 func TestWarnsOfBcrypt(t *testing.T) {
 	for code, want := range map[string]string{
@@ -35,5 +39,8 @@ func checkWarning(t *testing.T, want string) {
 		same(t, p.Warnings, []string(nil))
 	} else {
 		says(t, p.Warnings, want)
+		says(t, p.Warnings, "use --engine v8")
+		p, _ = bundleFor(t, program.V8)
+		same(t, p.Warnings, []string(nil))
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -208,13 +209,23 @@ func FindUnsupported(ctx context.Context, built *hook.Built,
 	uses, err := built.FindUnsupported(ctx)
 	for _, use := range uses {
 		if all || !slices.Contains(built.Missing, use.Name) {
-			warnings = append(warnings, use.Place+": "+use.Name+" is not supported by Ringfence")
+			warnings = append(warnings, use.Place+": "+use.Name+" is not supported by Ringfence"+
+				suggestV8(built.Upload.Engine, use.Name))
 		}
 	}
 	if err != nil {
 		warnings = append(warnings, "cannot search the code for unsupported APIs: "+err.Error())
 	}
 	return uses, warnings
+}
+
+// suggestV8 returns the end of a warning about an API that only QuickJS lacks, or "".
+func suggestV8(engine program.Engine, name string) string {
+	if engine != program.V8 &&
+		(strings.HasPrefix(name, "WebAssembly") || strings.HasPrefix(name, "Intl.")) {
+		return " on QuickJS; use --engine v8"
+	}
+	return ""
 }
 
 // explainMissing returns the causes and remedies for the entries of Built.Missing. A cron trigger
