@@ -377,6 +377,19 @@ need_node22() {
   exit 1
 }
 
+# need_node26 puts a Node.js that can run V8 first on the PATH. NODE_MAJOR=24 takes the oldest.
+need_node26() {
+  local major=${NODE_MAJOR:-26} spec
+  PATH=$cache/node$major/bin:$PATH
+  [ -x "$cache/node$major/bin/node" ] && hash -r && return
+  spec=$([ "$major" = 24 ] && echo 24.16 || echo "$major")
+  micromamba create -y -q -p "$cache/node$major" -c conda-forge "nodejs=$spec" >/dev/null 2>&1 &&
+    hash -r && return
+  node -e 'process.exit(parseInt(process.versions.node) < 25 ? 1 : 0)' 2>/dev/null && return
+  echo "cannot install Node $major: put it or micromamba on the PATH"
+  exit 1
+}
+
 # need_packages KIND DIR installs the packages of the conformance tests of a kind, without running
 # their scripts. They stay in DIR, with their lock file, until package.json changes.
 need_packages() {

@@ -42,6 +42,9 @@ func (s *step) room(a engine.Args) (any, error) {
 	return s.waitsForRoom, nil
 }
 
+// hasRoom is the result of a write. It saves a child the round trip of room.
+func (s *step) hasRoom() bool { return s.waitsForRoom == 0 && !s.sc.needsRoom() }
+
 func (sc *scope) needsRoom() bool { return !sc.inTx && sc.event.written.crowded() }
 
 // beginBatch notes that the event's batch is being submitted.

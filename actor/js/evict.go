@@ -31,6 +31,13 @@ func (o *object) pin() *object {
 	if o.pins.count++; o.pins.count == 1 {
 		in = o.in
 	}
+	if in != nil && in.iso.isLost() { // the event gets a new instance, and need not fail
+		o.pins.mu.Unlock()
+		o.rt.mu.Lock()
+		defer o.rt.mu.Unlock()
+		o.rt.discardLost(in.iso.version)
+		return o
+	}
 	moves := in != nil && (in.moves.Load() || in.iso.draining.Load()) && !in.stays.Load() &&
 		in.isIdle()
 	o.pins.mu.Unlock()

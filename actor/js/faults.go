@@ -67,6 +67,12 @@ func (iso *isolate) listSuspects(err error) (suspects []actor.ID) {
 // noteBreak records that a step of in has broken the isolate, and keeps the culprit apart from now
 // on. Call it with the isolate's lock held.
 func (iso *isolate) noteBreak(in *instance, err error) {
+	if errors.Is(err, engine.ErrLost) {
+		iso.rt.mu.Lock()
+		defer iso.rt.mu.Unlock()
+		iso.noteLoss()
+		return
+	}
 	rt, v, culprit := iso.rt, iso.version, iso.findCulprit(in, err)
 	iso.culprit.Store(culprit)
 	name := "many instances together"

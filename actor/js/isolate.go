@@ -77,18 +77,25 @@ func (iso *isolate) load() error {
 		return context.Cause(iso.life)
 	}
 	v := iso.version
-	vm, err := engine.New(engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
+	cfg := engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
 		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
 		Module: findModule, Failure: failureOf, Route: iso.route,
 		Resized: iso.chargeBudget,
-		Stopped: func() bool { return iso.life.Err() != nil }},
-		runtimeModule("main.js"))
+		Stopped: func() bool { return iso.life.Err() != nil }}
+	var vm *engine.VM
+	err := iso.chooseEngine(&cfg)
+	if err == nil {
+		vm, err = engine.New(cfg, runtimeModule("main.js"))
+	}
 	var exports any
 	if iso.vm = vm; err == nil {
 		err = vm.Step(loadTime, "configure", v.configuration()...)
 	}
 	if err == nil {
 		exports, err = vm.Import(loadTime, v.module, "loaded")
+	}
+	if err == nil && v.isOnV8() { // the base must not include garbage
+		err = vm.Collect()
 	}
 	iso.rt.noteLoad(v, err)
 	if err != nil {
@@ -102,6 +109,7 @@ func (iso *isolate) load() error {
 	lists := engine.Args(exports.([]any))
 	iso.exports = program.Exports{Classes: texts(lists.List(0)), Handlers: texts(lists.List(1))}
 	iso.memory.base.Store(int64(iso.noteSize()))
+	iso.steppedAt.Store(int64(iso.rt.readClock()))
 	iso.loaded.Store(true)
 	return nil
 }
@@ -152,7 +160,10 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 		iso.breakOff(err)
 		return err
 	}
-	iso.addShare(s.in, iso.noteSize())
+	change := iso.noteSize()
+	if iso.addShare(s.in, change); change < 0 {
+		iso.scaleShares()
+	}
 	if spent := iso.vm.Spent(); spent >= place.LongStep {
 		s.in.noteLongStep(spent)
 	}
@@ -199,7 +210,7 @@ func (iso *isolate) dropLeft() {
 	for _, number := range numbers {
 		iso.vm.Abandon(number.(int))
 	}
-	_, _ = iso.vm.Call("drop", numbers) // if the VM breaks, its next use says so
+	iso.vm.Post("drop", numbers)
 	iso.memory.garbage.Add(-min(int64(-iso.noteSize()), iso.memory.garbage.Load()))
 }
 

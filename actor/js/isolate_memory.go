@@ -18,6 +18,7 @@ type isolateMemory struct {
 	collecting atomic.Bool  // a goroutine of collectSoon has not finished
 
 	charged       int // to the budget
+	overhead      int // of a child, which is charged too
 	before, limit int // the size before the step, and the step's limit
 }
 
@@ -112,6 +113,7 @@ func (iso *isolate) collectGarbage() {
 	garbage := m.garbage.Load()
 	_ = iso.vm.Collect() // if the VM breaks, its next use says so
 	iso.noteSize()
+	iso.scaleShares()
 	m.garbage.Add(-garbage)
 	m.lowest.Store(m.used.Load())
 	if iso.readHeap().HasLeaked() && !iso.draining.Load() {

@@ -68,7 +68,7 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 			own++
 		}
 	}
-	if own >= maxOwn {
+	if own >= maxOwn || v.isOnV8() && (own >= maxOwnChildren || rt.hasManyChildren()) {
 		return group{apart: true, lane: lane}
 	}
 	return group{apart: true, owner: o.id}
@@ -83,6 +83,9 @@ func (rt *Runtime) acquire(p *program.Program, o *object, req *Request) (*isolat
 		return nil, errClosed
 	}
 	v := rt.version(p)
+	if v.isOnV8() {
+		rt.discardLost(v)
+	}
 	iso := rt.chooseIsolate(v, rt.findGroup(v, o, req))
 	iso.users++
 	return iso, nil
@@ -109,7 +112,7 @@ func (rt *Runtime) chooseIsolate(v *version, g group) *isolate {
 		}
 	}
 	i := place.Choose(all, width, true)
-	if i < 0 && rt.budget.Room() <= base {
+	if i < 0 && (rt.budget.Room() <= base || v.isOnV8() && !rt.hasRoomForChild(base)) {
 		i = place.Choose(all, width, false)
 	}
 	if i >= 0 {
@@ -117,6 +120,9 @@ func (rt *Runtime) chooseIsolate(v *version, g group) *isolate {
 	}
 	iso := newIsolate(rt, v, g)
 	iso.temporary = lasting >= width || g.apart && !g.worker
+	if v.isOnV8() {
+		rt.admitChild()
+	}
 	v.isolates = append(v.isolates, iso)
 	return iso
 }

@@ -71,6 +71,9 @@ func newStacks(sourceMap []byte) *stacks {
 
 var position = regexp.MustCompile(`\b` + regexp.QuoteMeta(bundleName) + `:(\d+):(\d+)`)
 
+// nodeFrame matches a frame of Node.js, or of a built-in function of V8.
+var nodeFrame = regexp.MustCompile(`[ (]node:[\w/]+:\d+:\d+\)?$|\(<anonymous>\)$`)
+
 // maxFrames is how many lines of a stack are shown.
 const maxFrames = 30
 
@@ -81,7 +84,7 @@ func (s *stacks) mapped(stack string) string {
 		line = strings.TrimRight(line, "\n")
 		isFrame := strings.HasPrefix(line, "    at ")
 		if isFrame && (strings.Contains(line, runtimePrefix) || strings.HasSuffix(line,
-			"(native)")) {
+			"(native)") || nodeFrame.MatchString(line)) {
 			continue
 		}
 		if lines = append(lines, position.ReplaceAllStringFunc(line,

@@ -92,6 +92,7 @@ type Runtime struct {
 	versions map[*program.Program]*version
 	kept     map[*program.Program]bool // nil: all
 	closed   bool
+	sweeper  *time.Timer // see sweepChildren; nil while there is no child
 	broken   uint64
 	fresh    map[int]uint64 // for each shard, the token under which the table was last read
 }
@@ -222,7 +223,9 @@ func (rt *Runtime) Close() {
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.closed = true
+	if rt.closed = true; rt.sweeper != nil {
+		rt.sweeper.Stop()
+	}
 	for _, v := range rt.versions {
 		rt.sweep(v)
 	}

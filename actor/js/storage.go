@@ -86,7 +86,7 @@ func (s *step) put(a engine.Args) (any, error) {
 		}
 		s.wrote(pairs.Text(i), len(b))
 		if len(pairs) == 2 {
-			return nil, s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
+			return s.hasRoom(), s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
 		}
 		if entries == nil {
 			entries = make(map[string]any, len(pairs)/2)

@@ -1,6 +1,29 @@
 package js
 
-import "github.com/ringfence/ringfence/actor/js/internal/v8"
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/internal/v8"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// An isolate on V8 is a child process. This file has what follows from that: a child costs far more
+// than an isolate of QuickJS, it can be killed, and its heap counts garbage.
+
+// Limits of children.
+const (
+	// maxChildren is the number from which instances share the isolates that exist. A version that
+	// has none for them still gets one.
+	maxChildren    = 64
+	maxOwnChildren = 8 // see maxOwn
+	childSize      = 16 << 20
+	childIdleTime  = 5 * time.Minute // without an instance
+	childSweepTime = 10 * time.Second
+)
 
 // FindV8 returns the version of the Node.js that runs Workers on V8, or an error that says what to
 // install. Its first call starts a process, and so does the first after the program has changed.
@@ -10,4 +33,141 @@ func (rt *Runtime) FindV8() (version string, _ error) {
 		return "", err
 	}
 	return n.Version, nil
+}
+
+func (v *version) isOnV8() bool { return v.Engine == program.V8 }
+
+// chooseEngine never falls back to QuickJS: the Worker may rely on V8.
+func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
+	v := iso.version
+	switch v.Engine {
+	case "", program.QuickJS:
+		return nil
+	case program.V8:
+	default:
+		return fmt.Errorf("this process does not have the engine %q; update it", v.Engine)
+	}
+	cfg.Module = func(from, name string) *engine.Module {
+		if code, ok := v.Wasm[name]; ok {
+			return &engine.Module{Name: name, Source: code, Wasm: true}
+		}
+		return findModule(from, name)
+	}
+	cfg.Occupied = func(overhead int) {
+		iso.rt.budget.Add(budget.Isolates, overhead-iso.memory.overhead)
+		iso.memory.overhead = overhead
+	}
+	cfg.Crowded = iso.isCrowded
+	cfg.V8, err = v8.Find(iso.rt.cfg.NodeJS)
+	return err
+}
+
+// isCrowded reports whether a heap of this size would leave the budget short of room. Garbage must
+// not make it refuse work, so the child then collects after each considerable growth.
+func (iso *isolate) isCrowded(used int) bool {
+	b, m := iso.rt.budget, &iso.memory
+	return b.Room()-(used-m.charged) < b.Limit()/8 && used-int(m.lowest.Load()) > minGarbage/2
+}
+
+// scaleShares follows a collection on V8. That frees the garbage of all instances, which their
+// shares still count. Call it with the isolate's lock held.
+func (iso *isolate) scaleShares() {
+	if !iso.version.isOnV8() {
+		return
+	}
+	h := iso.readHeap()
+	live := max(h.Used-h.Base, 0)
+	if h.Shares <= live+minGarbage/16 {
+		return
+	}
+	for _, in := range iso.listInstances() {
+		share := float64(in.share.Load())
+		iso.addShare(in, int(share*float64(live)/float64(h.Shares)-share))
+	}
+}
+
+// isLost reports whether the isolate's child has ended, and nothing has noticed that yet.
+func (iso *isolate) isLost() bool {
+	return iso.version.isOnV8() && iso.loaded.Load() && iso.vm.IsLost() &&
+		iso.stepping.Load() == nil && iso.life.Err() == nil
+}
+
+// sweepChildren closes the children that are lost or have long been unused.
+func (rt *Runtime) sweepChildren() {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for _, v := range rt.versions {
+		rt.discardLost(v)
+	}
+	all := rt.listChildren()
+	for _, iso := range all {
+		if iso.users == 0 && rt.readClock()-time.Duration(iso.steppedAt.Load()) > childIdleTime {
+			iso.discard()
+		}
+	}
+	if len(all) == 0 || rt.closed {
+		rt.sweeper = nil
+	} else {
+		rt.sweeper.Reset(childSweepTime)
+	}
+}
+
+// The remaining functions must be called with Runtime.mu held.
+
+func (rt *Runtime) listChildren() (all []*isolate) {
+	for _, v := range rt.versions {
+		if v.isOnV8() {
+			all = append(all, v.isolates...)
+		}
+	}
+	return all
+}
+
+func (rt *Runtime) hasManyChildren() bool { return len(rt.listChildren()) >= maxChildren }
+
+func (rt *Runtime) hasRoomForChild(base int) bool {
+	return rt.budget.Room() > base+2*childSize && !rt.hasManyChildren()
+}
+
+// admitChild precedes a new child. If there are many, it closes the one that is unused longest.
+func (rt *Runtime) admitChild() {
+	if rt.sweeper == nil {
+		rt.sweeper = time.AfterFunc(childSweepTime, rt.sweepChildren)
+	}
+	all := rt.listChildren()
+	if len(all) < maxChildren {
+		return
+	}
+	var oldest *isolate
+	for _, iso := range all {
+		if iso.users == 0 && (oldest == nil || iso.steppedAt.Load() < oldest.steppedAt.Load()) {
+			oldest = iso
+		}
+	}
+	if oldest != nil {
+		oldest.discard()
+	}
+}
+
+// discardLost closes the isolates whose children have ended between two steps. Otherwise the next
+// event of each would fail.
+func (rt *Runtime) discardLost(v *version) {
+	for {
+		i := slices.IndexFunc(v.isolates, (*isolate).isLost)
+		if i < 0 {
+			return
+		}
+		iso := v.isolates[i]
+		iso.noteLoss()
+		iso.end(engine.ErrLost)
+		iso.discard()
+	}
+}
+
+// noteLoss records that a child was killed. No object is to blame for that.
+func (iso *isolate) noteLoss() {
+	iso.rt.broken++
+	iso.rt.cfg.Logger.Error("the process of an isolate was killed",
+		"effect", "its objects are reset", "worker", iso.version.Worker,
+		"advice", "if the kernel did that for lack of memory, lower --workers-budget")
 }

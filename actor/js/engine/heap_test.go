@@ -65,6 +65,7 @@ func TestTailsReturnToTheSystem(t *testing.T) {
 }
 
 func TestResizedFollowsTheHeap(t *testing.T) {
+	needQuickJS(t)
 	vm, _ := newVM(t)
 	reported := 0
 	vm.cfg.Resized = func(used int) { reported = used }

@@ -15,6 +15,7 @@ func importSource(vm *VM, name, source string) error {
 
 // A frame at 1:1 means that the compiler has scanned back to the start of the module for the class.
 func TestClassInitializersHaveTheirOwnPosition(t *testing.T) {
+	needQuickJS(t)
 	vm, _ := newVM(t)
 	for i, class := range []string{
 		`class A { static { null.x } }`,
@@ -37,6 +38,7 @@ func TestClassInitializersHaveTheirOwnPosition(t *testing.T) {
 }
 
 func TestLocatingInitializersChangesNothingElse(t *testing.T) {
+	needQuickJS(t)
 	vm, _ := newVM(t)
 	const class = "class A { x = () => 1; static { class B { #y = 2 } } }"
 	for n := 1; n < len(class); n++ {

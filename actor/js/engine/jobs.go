@@ -73,6 +73,10 @@ func (vm *VM) Orphaned() bool { return vm.now.Owner == nobody }
 
 // Resume makes the parked continuations of o ready. A Func calls it in a step of o's instance.
 func (vm *VM) Resume(o Owner) {
+	if vm.child != nil {
+		vm.queue(opResume, o.Instance, o.Scope)
+		return
+	}
 	rest := slices.DeleteFunc(vm.parked[o.Instance], func(j job) bool {
 		if j.Owner == o {
 			vm.ready = append(vm.ready, j)
@@ -86,6 +90,10 @@ func (vm *VM) Resume(o Owner) {
 
 // Abandon lets the next step run the parked continuations of an instance as orphans.
 func (vm *VM) Abandon(instance int) {
+	if vm.child != nil {
+		vm.queue(opAbandon, instance)
+		return
+	}
 	for _, j := range vm.parked[instance] {
 		j.Owner = nobody
 		vm.ready = append(vm.ready, j)

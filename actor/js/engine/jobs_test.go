@@ -17,6 +17,7 @@ type owned struct {
 func newOwned(t testing.TB) *owned {
 	o := &owned{t: t, route: Park}
 	vm, err := New(Config{Memory: 16 << 20, Route: func(Owner) Route { return o.route },
+		V8: findTestEngine(t),
 		Funcs: map[string]Func{"note": func(a Args) (any, error) {
 			o.notes = append(o.notes, fmt.Sprint(o.now.Instance, " ", a.Any(0)))
 			return nil, nil

@@ -53,24 +53,38 @@ func realloc(_ *libc.TLS, state, p uintptr, n lib.Tsize_t) uintptr {
 		vm.collectAt = min(vm.collectAt, lib.Tsize_t(used+max((vm.cfg.Memory-used)/2, 1<<20)))
 		at[lib.TJSRuntime](vm.rt).Fmalloc_gc_threshold = vm.collectAt
 	}
-	if max(used-vm.reported, vm.reported-used) >= reportEvery {
-		vm.reportSize()
-	}
+	vm.reportChange()
 	return p
 }
 
 // noteCollection detects a garbage collection by the threshold that the engine sets after it.
 func (vm *VM) noteCollection() {
+	if vm.child != nil {
+		return
+	}
 	if next := at[lib.TJSRuntime](vm.rt).Fmalloc_gc_threshold; next != vm.collectAt {
 		vm.collectAt, vm.watch.collected = next, true
 	}
 }
 
+func (vm *VM) reportChange() {
+	if used := vm.mem.used; max(used-vm.reported, vm.reported-used) >= reportEvery ||
+		vm.child != nil && vm.findOverhead() != vm.overhead {
+		vm.reportSize()
+	}
+}
+
 func (vm *VM) reportSize() {
+	if now := vm.findOverhead(); now != vm.overhead {
+		if vm.overhead = now; vm.cfg.Occupied != nil {
+			vm.cfg.Occupied(now)
+		}
+	}
 	if vm.reported = vm.mem.used; vm.cfg.Resized != nil {
 		vm.cfg.Resized(vm.reported)
 	}
 }
 
-// SetMemory changes Config.Memory. If the VM uses more, its next allocation breaks it.
+// SetMemory changes Config.Memory. If the VM uses more, its next allocation breaks it; on V8,
+// the end of its next step does.
 func (vm *VM) SetMemory(bytes int) { vm.cfg.Memory = bytes }

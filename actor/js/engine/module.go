@@ -15,6 +15,7 @@ import (
 type Module struct {
 	Name   string // unique in a VM; stacks show it
 	Source []byte
+	Wasm   bool // Source is WebAssembly, which is the default export. Only V8 has that
 
 	compiled atomic.Pointer[[]byte]
 }
@@ -22,6 +23,10 @@ type Module struct {
 // Import runs a module, and then calls an export of the main module with its namespace. If that
 // takes more CPU time than limit, the VM breaks.
 func (vm *VM) Import(limit time.Duration, m *Module, export string) (result any, err error) {
+	if vm.child != nil {
+		vm.modules[m.Name] = m
+		return vm.runInChild(limit, opImport, m.Name, export)
+	}
 	vm.beginStep(limit)
 	defer vm.endStep()
 	err = vm.guard(func() error {

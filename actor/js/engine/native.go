@@ -19,7 +19,7 @@ type Native struct {
 	Free func()
 
 	vm  *VM
-	key uintptr // in natives.open. Its remainder by len(vms.all) is the VM's id
+	key uintptr // in natives.open. On QuickJS, its remainder by len(vms.all) is the VM's id
 }
 
 type natives struct {
@@ -73,7 +73,11 @@ func (vm *VM) findSlack() int { return vm.cfg.Memory / 16 }
 // HasRoom reports whether n more bytes fit the memory limit. It may collect garbage.
 func (vm *VM) HasRoom(n int) bool {
 	slack := vm.findSlack()
-	if n > vm.cfg.Memory-vm.mem.used-slack {
+	switch {
+	case n <= vm.cfg.Memory-vm.mem.used-slack:
+	case vm.child != nil:
+		_ = vm.collectChild() // if the VM breaks, the Func's result is ignored
+	default:
 		lib.XJS_RunGC(vm.tls, vm.rt)
 	}
 	return n <= vm.cfg.Memory-vm.mem.used-slack
@@ -83,7 +87,10 @@ func (vm *VM) HasRoom(n int) bool {
 func (vm *VM) Unreserve(n int) { vm.countOutside(-n) }
 
 func (vm *VM) countOutside(n int) {
-	vm.mem.used += n
+	if vm.mem.used += n; vm.child != nil {
+		vm.reportChange()
+		return
+	}
 	vm.mem.peak += n // trimming the heap would not free these bytes
 	state := &at[lib.TJSRuntime](vm.rt).Fmalloc_ctx.Fmalloc_state
 	free(vm.tls, uintptr(unsafe.Pointer(state)), 0) // publishes the size
@@ -95,15 +102,18 @@ func (vm *VM) nativeToJS(n *Native) value {
 		vm.defineNativeClass()
 	}
 	all.count++
-	n.vm, n.key = vm, all.count*uintptr(len(vms.all))+vm.id
-	all.open[n.key] = n
+	vm.keepNative(n, all.count*uintptr(len(vms.all))+vm.id)
+	v := lib.XJS_NewObjectClass(vm.tls, vm.cx, int32(all.class))
+	lib.XJS_SetOpaque(vm.tls, v, n.key)
+	return v
+}
+
+func (vm *VM) keepNative(n *Native, key uintptr) {
+	n.vm, n.key, vm.natives.open[key] = vm, key, n
 	if !vm.HasRoom(n.Size - vm.findSlack()) { // it may use the slack, as any object does
 		panic(ErrMemory)
 	}
 	vm.countOutside(n.Size)
-	v := lib.XJS_NewObjectClass(vm.tls, vm.cx, int32(all.class))
-	lib.XJS_SetOpaque(vm.tls, v, n.key)
-	return v
 }
 
 func (vm *VM) defineNativeClass() {

@@ -6,6 +6,7 @@ import (
 )
 
 func TestStacksOfTheEnginesErrorsBeginWithNameAndMessage(t *testing.T) {
+	needQuickJS(t)
 	vm, _ := newVM(t)
 	for code, want := range map[string]string{
 		`null.total`:         `^TypeError: cannot read property 'total' of null\n    at fail \(`,
@@ -28,6 +29,7 @@ func TestStacksOfTheEnginesErrorsBeginWithNameAndMessage(t *testing.T) {
 }
 
 func TestErrorsStayOrdinaryObjects(t *testing.T) {
+	needQuickJS(t)
 	vm, _ := newVM(t)
 	got, err := vm.Call("run", `let e
 		for (let i = 0; i < 200_000; i++) try { null.a } catch (thrown) { e = thrown } // no leak

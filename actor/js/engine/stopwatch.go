@@ -31,6 +31,16 @@ type stopwatch struct {
 	collected, excused bool
 }
 
+func (w *stopwatch) isStepping() bool { return w.steps.Load()%2 == 1 }
+
+// readCPU returns the clock of the step's thread, together with that of the VM's child.
+func (vm *VM) readCPU() time.Duration {
+	if vm.child != nil {
+		return readThreadClock() + vm.child.ReadCPU()
+	}
+	return readThreadClock()
+}
+
 func (vm *VM) beginStep(limit time.Duration) {
 	w := &vm.watch
 	w.limit, w.spent, w.polled, w.excused = limit, 0, false, false
@@ -50,7 +60,7 @@ func (vm *VM) endStep() {
 		w.measuring = false
 		runtime.UnlockOSThread()
 	}
-	if vm.mem.peak-vm.mem.used > maxFreeBytes && vm.broken == nil {
+	if vm.mem.peak-vm.mem.used > maxFreeBytes && vm.broken == nil && vm.child == nil {
 		vm.trimHeap()
 	}
 }
@@ -62,10 +72,10 @@ func (vm *VM) Spent() time.Duration { return vm.watch.spent }
 // Measure starts to count the step's CPU time, unless that has begun. A slow Func that cannot call
 // Check calls it first.
 func (vm *VM) Measure() {
-	if w := &vm.watch; !w.measuring && w.steps.Load()%2 == 1 {
+	if w := &vm.watch; !w.measuring && w.isStepping() {
 		runtime.LockOSThread()
 		vm.noteCollection()
-		w.measuring, w.collected, w.last = true, false, readThreadClock()
+		w.measuring, w.collected, w.last = true, false, vm.readCPU()
 	}
 }
 
@@ -77,7 +87,7 @@ func (vm *VM) Pause() (resume func()) {
 		return func() {}
 	}
 	vm.readClock()
-	return func() { w.last = readThreadClock() }
+	return func() { w.last = vm.readCPU() }
 }
 
 // Check lets a slow Func ask whether to give up. It is cheap, and must run on the step's goroutine.
@@ -103,6 +113,8 @@ func (vm *VM) checkLimits() {
 	case vm.broken != nil:
 	case vm.cfg.Stopped != nil && vm.cfg.Stopped():
 		vm.broken = errClosed
+	case vm.child != nil && vm.child.isTooLarge():
+		vm.broken = ErrMemory
 	case !w.measuring:
 		vm.Measure()
 	default:
@@ -113,11 +125,11 @@ func (vm *VM) checkLimits() {
 }
 
 func (vm *VM) readClock() {
-	w, now := &vm.watch, readThreadClock()
+	w, now := &vm.watch, vm.readCPU()
 	if vm.noteCollection(); w.collected && !w.excused {
 		w.excused = true
 	} else {
-		w.spent += now - w.last
+		w.spent += max(now-w.last, 0) // the clock of a child ends with it
 	}
 	w.last = now
 }

@@ -10,7 +10,7 @@ import (
 
 func newVMWithFunc(t testing.TB, f func()) *VM {
 	t.Helper()
-	vm, err := New(Config{Memory: 64 << 20,
+	vm, err := New(Config{Memory: 64 << 20, V8: findTestEngine(t),
 		Module: func(_, _ string) *Module { return testLibrary },
 		Funcs:  map[string]Func{"f": func(Args) (any, error) { f(); return nil, nil }}}, testMain)
 	if err != nil {
@@ -49,6 +49,7 @@ func TestWaitingIsNoCPUTime(t *testing.T) {
 }
 
 func TestOnlyTheFirstCollectionIsFree(t *testing.T) {
+	needQuickJS(t)
 	var vm *VM
 	var spent []time.Duration
 	vm = newVMWithFunc(t, func() {

@@ -9,6 +9,8 @@ import (
 
 	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
+
+	"github.com/ringfence/ringfence/actor/js/internal/v8"
 )
 
 // Func is a Go function that JavaScript calls. Its error is thrown.
@@ -39,6 +41,14 @@ type Config struct {
 	// Route decides on a continuation that becomes ready in a step of another instance. It must not
 	// enter the VM. If it is nil, all are adopted.
 	Route func(Owner) Route
+
+	// V8, unless it is nil, runs the VM in a child process. The rest applies only to that.
+	V8 *v8.Node
+	// Occupied, unless it is nil, gets the bytes that the child needs besides its heap whenever
+	// they have changed, and 0 from Close.
+	Occupied func(overhead int)
+	// Crowded, unless it is nil, says whether garbage must go before Resized gets a larger size.
+	Crowded func(used int) bool
 }
 
 // Errors after which a VM is broken. Every later call fails with the same.
@@ -46,6 +56,7 @@ var (
 	ErrBroken = errors.New("the isolate is broken")
 	ErrMemory = fmt.Errorf("%w: it has exceeded its memory limit", ErrBroken)
 	ErrTime   = fmt.Errorf("%w: a step has exceeded its time limit", ErrBroken)
+	ErrLost   = fmt.Errorf("%w: its process was killed", ErrBroken) // from outside
 	errClosed = fmt.Errorf("%w: it is closed", ErrBroken)
 )
 
@@ -57,14 +68,17 @@ func (e *Exception) Error() string { return e.Text }
 // VM is one engine with its heap. It is not safe for concurrent use, but may change goroutines.
 type VM struct {
 	cfg    Config
-	tls    *libc.TLS
+	child  *child    // nil for QuickJS
+	tls    *libc.TLS // nil for V8
 	rt, cx uintptr
 	id     uintptr // its place in vms
 	broken error
+	closed bool
 	deep   bool // see TakeDeep
 
 	mem       heap
 	reported  int         // to Config.Resized
+	overhead  int         // as reported to Config.Occupied
 	collectAt lib.Tsize_t // the size of the heap at which the engine collects garbage
 	copied    int         // bytes of the value that is crossing into Go
 	watch     stopwatch
@@ -102,9 +116,12 @@ func New(cfg Config, main *Module) (*VM, error) {
 	if !vm.register() {
 		return nil, fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
 	}
-	useUTC()
-	vm.tls = libc.NewTLS()
 	err := vm.guard(func() (err error) {
+		if cfg.V8 != nil {
+			return vm.startChild(main)
+		}
+		useUTC()
+		vm.tls = libc.NewTLS()
 		vm.start()
 		vm.main, err = vm.evaluate(main)
 		return err
@@ -179,6 +196,9 @@ func (vm *VM) guard(fn func() error) (err error) {
 // Call calls an export of the main module. A Func may use it. The error is an *Exception, or the VM
 // is broken.
 func (vm *VM) Call(export string, args ...any) (result any, err error) {
+	if vm.child != nil {
+		return vm.ask(opCall, export, args)
+	}
 	err = vm.guard(func() error {
 		v := vm.call(export, args)
 		if v.Ftag == lib.EJS_TAG_EXCEPTION {
@@ -193,6 +213,11 @@ func (vm *VM) Call(export string, args ...any) (result any, err error) {
 
 // Step is Call, followed by all promise jobs. If their CPU time exceeds limit, the VM breaks.
 func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
+	if vm.child != nil {
+		_, err := vm.runInChild(limit, opStep, vm.owner.Instance, vm.owner.Scope, vm.label, export,
+			args)
+		return err
+	}
 	vm.beginStep(limit)
 	defer vm.endStep()
 	return vm.guard(func() error {
@@ -330,12 +355,16 @@ func (vm *VM) describe(thrown value) *Exception {
 	return e
 }
 
-// Used returns how many bytes the engine has allocated.
+// Used returns how many bytes the engine has allocated. V8 does not count its youngest objects.
 func (vm *VM) Used() int { return vm.mem.used }
 
 // Collect frees cycles of garbage, and returns free memory to the system.
 func (vm *VM) Collect() error {
 	return vm.guard(func() error {
+		if vm.child != nil {
+			defer vm.reportChange()
+			return vm.collectChild()
+		}
 		lib.XJS_RunGC(vm.tls, vm.rt)
 		vm.trimHeap()
 		return nil
@@ -344,10 +373,10 @@ func (vm *VM) Collect() error {
 
 // Close frees all memory. It runs no code of the engine.
 func (vm *VM) Close() {
-	if vm.tls == nil {
+	if vm.closed {
 		return
 	}
-	if vm.broken == nil {
+	if vm.closed = true; vm.broken == nil {
 		vm.broken = errClosed
 	}
 	vms.Lock()
@@ -355,7 +384,11 @@ func (vm *VM) Close() {
 	vms.Unlock()
 	vm.freeNatives()
 	_ = vm.mem.Close() // it only unmaps what it has mapped
-	vm.tls.Close()
+	if vm.child != nil {
+		vm.child.Close()
+	} else if vm.tls != nil {
+		vm.tls.Close()
+	}
 	vm.tls, vm.mem = nil, heap{}
 	vm.reportSize()
 }

@@ -3,10 +3,13 @@ package engine
 import (
 	"errors"
 	"math"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/js/internal/v8"
 )
 
 var (
@@ -22,10 +25,30 @@ export const names = (namespace) => Object.keys(namespace)
 `)}
 )
 
+// findTestEngine returns nil for QuickJS. With RINGFENCE_TEST_ENGINE=v8, the tests run on V8.
+func findTestEngine(t testing.TB) *v8.Node {
+	t.Helper()
+	if os.Getenv("RINGFENCE_TEST_ENGINE") != "v8" {
+		return nil
+	}
+	n, err := v8.Find("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}
+
+func needQuickJS(t testing.TB) {
+	t.Helper()
+	if findTestEngine(t) != nil {
+		t.Skip("it tests the binding of QuickJS")
+	}
+}
+
 func newVM(t *testing.T) (vm *VM, notes *[]string) {
 	t.Helper()
 	notes = new([]string)
-	vm, err := New(Config{Memory: 16 << 20,
+	vm, err := New(Config{Memory: 16 << 20, V8: findTestEngine(t),
 		Failure: func(err error) []any { return []any{err.Error()} },
 		Module: func(_, name string) *Module {
 			return map[string]*Module{"library.js": testLibrary}[name]
@@ -83,12 +106,12 @@ func TestOnlyUnhandledRejectionsAreReported(t *testing.T) {
 func TestLimitsBreakOnlyTheirVM(t *testing.T) {
 	other, _ := newVM(t)
 	for code, want := range map[string]error{
-		`for (;;) try { for (;;); } catch {}`:                 ErrTime,
-		`(function f() { Promise.resolve().then(f) })()`:      ErrTime,
-		`/(a+)+b/.test("a".repeat(99))`:                       ErrTime,
-		`try { __host.nest("for (;;);") } catch {}`:           ErrTime,
-		`const a = []; for (;;) a.push(new ArrayBuffer(1e6))`: ErrMemory,
-		`try { new ArrayBuffer(1e9) } catch {}`:               ErrMemory,
+		`for (;;) try { for (;;); } catch {}`:                  ErrTime,
+		`(function f() { Promise.resolve().then(f) })()`:       ErrTime,
+		`/(a+)+b/.test("a".repeat(99))`:                        ErrTime,
+		`try { __host.nest("for (;;);") } catch {}`:            ErrTime,
+		`const a = []; for (;;) a.push(new ArrayBuffer(1e6))`:  ErrMemory,
+		`try { globalThis.a = new ArrayBuffer(1e8) } catch {}`: ErrMemory,
 	} {
 		vm, _ := newVM(t)
 		limit := time.Millisecond

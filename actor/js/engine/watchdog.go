@@ -69,7 +69,9 @@ func alertLongSteps() (busy bool) {
 			}
 			// The engine polls when this counter reaches 0. Its own decrement may overwrite the
 			// store, which only delays the poll by a round.
-			atomic.StoreInt32(&at[lib.TJSContext](vm.cx).Finterrupt_counter, 0)
+			if vm.cx != 0 {
+				atomic.StoreInt32(&at[lib.TJSContext](vm.cx).Finterrupt_counter, 0)
+			}
 		}
 	}
 	return busy

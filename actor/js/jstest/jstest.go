@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -81,10 +82,11 @@ func (s *Source) File(_ context.Context, hash string) ([]byte, error) {
 }
 
 // NewProgram returns a Program of a module, which binds the classes that it exports and the Go
-// classes.
+// classes. RINGFENCE_TEST_ENGINE names its engine, so that one set of tests serves both.
 func NewProgram(code string, goClasses ...actor.Class) *program.Program {
 	p := &program.Program{Worker: "test", Version: "1", Code: []byte(code),
-		Bindings: map[string]string{}, Classes: map[string]program.Class{}}
+		Bindings: map[string]string{}, Classes: map[string]program.Class{},
+		Engine: program.Engine(os.Getenv("RINGFENCE_TEST_ENGINE"))}
 	for _, rest := range strings.Split(code, "export class ")[1:] {
 		name := strings.Fields(rest)[0]
 		p.Bindings[name], p.Classes[name] = name, program.Class{Export: name, Secret: []byte(name)}

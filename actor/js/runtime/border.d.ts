@@ -84,7 +84,8 @@ export interface Host {
   dropClaim(claim: number): void
 
   get(context: number, key: string): [Tree] | null
-  put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
+  /** true says that room would return 0. */
+  put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): boolean | null
   delete(context: number, keys: string[]): number
   list(context: number, start: string, end: string, prefix: string, reverse: boolean,
     limit: number): Tree[]
@@ -171,7 +172,7 @@ export interface Host {
   decodeAttachment(attachment: Bytes): Tree
 
   encodeText(text: string): ArrayBuffer
-  encodePrefix(text: string, size: number): [bytes: ArrayBuffer, read: number]
+  encodeInto(text: string, target: Uint8Array): [read: number, written: number]
   decodeText(bytes: Bytes, keepBOM: boolean, fatal: false): string
   decodeText(bytes: Bytes, keepBOM: boolean, fatal: boolean): string | null
   openCharacter(bytes: Bytes): number

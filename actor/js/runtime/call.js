@@ -108,7 +108,7 @@ function Pending() {}
 Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
   get: (plain, name) =>
     typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name] : pipelined,
-}), { constructor: { value: Promise, writable: true } })
+}), { constructor: { ...Object.getOwnPropertyDescriptor(Promise.prototype, "constructor") } })
 
 /**
  * Calls a method. It does without call, whose further promises would double the time.

@@ -67,10 +67,8 @@ export class TextEncoder {
     if (!(target instanceof Uint8Array)) {
       throw badArgument("TextEncoder", "encodeInto", 2, "Uint8Array")
     }
-    // Each unit needs a byte or more. Without the cut, filling small buffers takes quadratic time.
-    const [bytes, read] = host.encodePrefix(text.slice(0, target.length + 1), target.length)
-    if (read > 0) target.set(new Uint8Array(bytes))
-    return { read, written: bytes.byteLength }
+    const counts = host.encodeInto(text, target)
+    return { read: counts[0], written: counts[1] }
   }
 }
 

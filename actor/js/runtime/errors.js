@@ -5,15 +5,32 @@
 const scope = /** @type {any} */ (globalThis)
 const { defineProperty, setPrototypeOf } = Object, textOf = Error.prototype.toString
 
+export const isV8 = scope.InternalError === undefined
+
 /** host.js sets note, which gets the refusals of stand-ins in the bundle, such as unenv's. */
 export const refusals = { note: (/** @type {Error} */ error) => error }
 
 const REFUSAL = /^(\[unenv\] [\w.]+ is not implemented|[\w.:/]+ is not supported by Ringfence)/
 
+/** @param {Error} error @param {unknown} message */
+function noteRefusal(error, message) {
+  if (typeof message === "string" && message.length < 300 && message.includes(" is not ") &&
+    REFUSAL.test(message)) refusals.note(error)
+}
+
 for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "ReferenceError",
   "SyntaxError", "TypeError", "URIError"]) {
   const Native = scope[name], { prototype } = Native
-  const Made = function (/** @type {unknown[]} */ ...args) {
+  if (isV8 && name !== "Error") { // only Error is replaced, to see refusals
+    setPrototypeOf(Native, Error)
+    continue
+  }
+  /** @type {Function} */
+  const Made = isV8 ? function (/** @type {unknown[]} */ ...args) {
+    const error = Reflect.construct(Native, args, new.target ?? Made)
+    noteRefusal(error, args[0])
+    return error
+  } : function (/** @type {unknown[]} */ ...args) {
     const error = new Native(...args), frames = `${error.stack}`
     if (new.target && new.target !== Made) setPrototypeOf(error, new.target.prototype)
     let head = name
@@ -21,20 +38,23 @@ for (const name of ["Error", "AggregateError", "EvalError", "RangeError", "Refer
       head = textOf.call(error)
     } catch { /* a getter needs fields that the constructor has yet to set */ }
     error.stack = head + frames.slice(frames.indexOf("\n")).trimEnd() // without this frame
-    const message = args[0]
-    if (typeof message === "string" && message.length < 300 && message.includes(" is not ") &&
-      REFUSAL.test(message)) refusals.note(error)
+    noteRefusal(error, args[0])
     return error
   }
   Object.defineProperties(Made, Object.getOwnPropertyDescriptors(Native))
+  if (isV8) { // it reads the limit from its own constructor
+    defineProperty(Made, "stackTraceLimit",
+      { get: () => Native.stackTraceLimit, set: (limit) => { Native.stackTraceLimit = limit } })
+  }
   if (name !== "Error") setPrototypeOf(Made, Error)
   defineProperty(prototype, "constructor", { value: Made })
   scope[name] = Made
 }
 
-// Recursion that is too deep is a RangeError in V8.
-const { prototype: internal } = scope.InternalError
-setPrototypeOf(internal, RangeError.prototype)
-delete internal.name
-delete internal.constructor
-delete scope.InternalError
+if (!isV8) { // recursion that is too deep is a RangeError in V8
+  const { prototype: internal } = scope.InternalError
+  setPrototypeOf(internal, RangeError.prototype)
+  delete internal.name
+  delete internal.constructor
+  delete scope.InternalError
+}

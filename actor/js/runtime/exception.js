@@ -37,11 +37,12 @@ export class DOMException extends Error {
    */
   constructor(message = "", name = "Error") {
     super()
+    const frames = `${this.stack}`.replace(/.*/, "") // V8 writes the first line at the first read
     name = `${name}`
     this.code = legacy.findIndex((row) => row[0] === name) + 1
     this.name = name
     this.message = `${message}`
-    this.stack = Error.prototype.toString.call(this) + `${this.stack}`.slice("Error".length)
+    this.stack = Error.prototype.toString.call(this) + frames
   }
 }
 

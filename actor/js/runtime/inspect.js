@@ -78,6 +78,7 @@ function showText(text, w) {
 /** @param {any} value @returns {string | null} */
 function className(value) {
   for (let at = getPrototypeOf(value); at !== null; at = getPrototypeOf(at)) {
+    if (at === Promise.prototype) return "Promise" // on V8, its constructor is a getter
     const name = getOwnPropertyDescriptor(at, "constructor")?.value?.name
     if (name) return String(name)
   }

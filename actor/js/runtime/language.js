@@ -1,19 +1,22 @@
 // What V8 has and this QuickJS lacks. It must load first: other modules use Symbol.dispose.
+import { isV8 } from "./errors.js"
 import { host } from "./host.js"
 import { defineLazily, load } from "./lazy.js"
 
 /**
- * Adds methods as the engine would: for-in does not list them.
+ * Adds methods as the engine would: for-in does not list them. V8 keeps its own.
  * @param {object} target
  * @param {Record<PropertyKey, any> & ThisType<any>} members
  */
 function add(target, members) {
+  if (isV8) return
   for (const key of Reflect.ownKeys(members)) {
     Object.defineProperty(target, key, { value: members[key], writable: true, configurable: true })
   }
 }
 
-export const dispose = Symbol("Symbol.dispose"), asyncDispose = Symbol("Symbol.asyncDispose")
+export const dispose = isV8 ? Symbol.dispose : Symbol("Symbol.dispose")
+export const asyncDispose = isV8 ? Symbol.asyncDispose : Symbol("Symbol.asyncDispose")
 Object.defineProperties(Symbol, {
   dispose: { value: dispose },
   asyncDispose: { value: asyncDispose },
@@ -56,7 +59,7 @@ add(Array, {
   },
 })
 
-if (!host.hidesIntl()) defineLazily(globalThis, "./intl.js", "Intl")
+if (!isV8 && !host.hidesIntl()) defineLazily(globalThis, "./intl.js", "Intl")
 
 /** @returns {typeof import("./intl.js")} */
 const loadIntl = () => load("./intl.js")

@@ -12,6 +12,7 @@ import (
 var Funcs = map[string]engine.BorrowFunc{
 	"measureText":  measureText,
 	"writeText":    writeText,
+	"encodeInto":   encodeInto,
 	"readText":     readText,
 	"isEncoded":    isEncoded,
 	"compareBytes": func(a engine.Args) any { return bytes.Compare(a.Bytes(0), a.Bytes(1)) },
@@ -41,7 +42,7 @@ func swapBytes(a engine.Args) any {
 
 func findIPVersion(a engine.Args) any {
 	var text [256]byte // more than an address and the name of a zone need
-	n := writeUTF8(text[:], a.Units(0))
+	_, n := writeUTF8(text[:], a.Units(0))
 	switch addr, err := netip.ParseAddr(string(text[:n])); {
 	case err != nil || n != a.Units(0).Len():
 		return 0

@@ -136,7 +136,8 @@ func writeText(a engine.Args) any {
 	text, to := a.Units(0), a.Bytes(2)
 	switch string(a.Units(1).Data) {
 	case "utf8":
-		return writeUTF8(to, text)
+		_, n := writeUTF8(to, text)
+		return n
 	case "hex":
 		return writeHex(to, text)
 	case "base64", "base64url":
@@ -158,18 +159,25 @@ func writeText(a engine.Args) any {
 	return n
 }
 
-func writeUTF8(to []byte, text engine.Units) (n int) {
+func encodeInto(a engine.Args) any {
+	read, written := writeUTF8(a.Bytes(1), a.Units(0))
+	return []any{read, written}
+}
+
+// writeUTF8 writes the whole characters that fit, and counts their units and bytes.
+func writeUTF8(to []byte, text engine.Units) (read, n int) {
 	if !text.Wide && isASCII(text.Data[:min(len(text.Data), len(to))]) {
-		return copy(to, text.Data)
+		n = copy(to, text.Data)
+		return n, n
 	}
-	for i := 0; i < text.Len(); {
-		r := runeAt(text, i)
+	for read < text.Len() {
+		r := runeAt(text, read)
 		if n+utf8.RuneLen(r) > len(to) {
 			break
 		}
-		n, i = n+utf8.EncodeRune(to[n:], r), i+utf16.RuneLen(r)
+		n, read = n+utf8.EncodeRune(to[n:], r), read+utf16.RuneLen(r)
 	}
-	return n
+	return read, n
 }
 
 const (

@@ -8,7 +8,6 @@ import "github.com/ringfence/ringfence/actor/js/engine"
 // Funcs are the functions that JavaScript calls. runtime/border.d.ts has their signatures.
 var Funcs = map[string]engine.Func{
 	"encodeText":    encodeText,
-	"encodePrefix":  encodePrefix,
 	"decodeText":    decodeText,
 	"openCharacter": openCharacter,
 	"atob":          atob,

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -36,20 +35,6 @@ func textOf(b []byte) string {
 }
 
 func encodeText(a engine.Args) (any, error) { return []byte(wellFormed(a.Text(0))), nil }
-
-// encodePrefix returns the whole characters that fit size bytes, and their length in UTF-16.
-func encodePrefix(a engine.Args) (any, error) {
-	text, size := wellFormed(a.Text(0)), a.Int(1)
-	end, units := 0, 0
-	for _, r := range text {
-		if end+utf8.RuneLen(r) > size {
-			break
-		}
-		end += utf8.RuneLen(r)
-		units += utf16.RuneLen(r)
-	}
-	return []any{[]byte(text[:end]), units}, nil
-}
 
 func decodeText(a engine.Args) (any, error) {
 	b := a.Bytes(0)

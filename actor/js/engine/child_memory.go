@@ -1,0 +1,81 @@
+package engine
+
+// A child reports the size of its heap after each order. That includes garbage, so Go orders a
+// collection before it lets the size have a consequence. Within a step only the size of the whole
+// process is checked, against a higher limit.
+
+// childOverhead is about the private memory of a child with an empty heap.
+const childOverhead = 16 << 20
+
+// dataCheckEvery is the number of short steps after which the size of the process is checked. It
+// shows what the heap hides, such as the memory of a WebAssembly module that exports none.
+const dataCheckEvery = 64
+
+// childMemory has the sizes of a child, in bytes.
+type childMemory struct {
+	limit       int // Config.Memory at the start
+	heap, young int // as last reported
+	live        int // the VM's size after the last collection
+	baseData    int // the data size after the start; 0 before, or if the system does not tell
+	unchecked   int // steps since the last check of the data size
+}
+
+// findMaxData returns by how much the process may grow. A step may use twice the limit; the rest is
+// for young objects, garbage and compiled code.
+func (m *childMemory) findMaxData() int { return 2*m.limit + 128<<20 }
+
+// limitData also sets the kernel's limit, for what happens between two checks.
+func (c *child) limitData() {
+	if c.baseData = c.ReadDataSize(); c.baseData > 0 {
+		c.LimitDataSize(c.baseData + 3*c.findMaxData())
+	}
+}
+
+func (c *child) isTooLarge() bool {
+	c.unchecked = 0
+	return c.baseData > 0 && c.ReadDataSize()-c.baseData > c.findMaxData()
+}
+
+func (vm *VM) noteHeap(heap, young int) {
+	c := vm.child
+	vm.mem.used += heap - c.heap
+	c.heap, c.young, c.live = heap, young, min(c.live, vm.mem.used)
+}
+
+// settleHeap follows each step. It returns the error of a broken VM.
+func (vm *VM) settleHeap() error {
+	return vm.guard(func() error {
+		c, used := vm.child, vm.mem.used
+		// V8 by itself would let garbage fill half of its limit.
+		due := used > c.live+max(c.live/2, c.limit/4) || used > vm.cfg.Memory ||
+			used > c.live+reportEvery && vm.cfg.Crowded != nil && vm.cfg.Crowded(used)
+		if c.unchecked++; due || c.unchecked >= dataCheckEvery && c.isTooLarge() {
+			if err := vm.collectChild(); err != nil {
+				return err
+			}
+			if vm.mem.used > vm.cfg.Memory || c.isTooLarge() {
+				panic(ErrMemory)
+			}
+		}
+		vm.reportChange()
+		return nil
+	})
+}
+
+func (vm *VM) collectChild() error {
+	result, err := vm.ask(opCollect)
+	unused, _ := result.([]any)
+	for i := range unused {
+		vm.natives.open[uintptr(Args(unused).Int(i))].Close()
+	}
+	vm.child.live = vm.mem.used
+	return err
+}
+
+// findOverhead returns the bytes that the VM occupies besides its heap.
+func (vm *VM) findOverhead() int {
+	if vm.child == nil || vm.closed {
+		return 0
+	}
+	return childOverhead + vm.child.young
+}

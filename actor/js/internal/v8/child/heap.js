@@ -1,0 +1,97 @@
+// The size of the heap, and WebAssembly, whose memory V8 does not count.
+import { measureFrames } from "./frames.js"
+import { collect as collectAll, measureHeap, measureYoung } from "./node.js"
+import { defineMethods } from "./promises.js"
+
+const { Instance, Memory, Module } = WebAssembly, { WeakRef } = globalThis
+const { construct } = Reflect
+
+/** @type {Set<WeakRef<WebAssembly.Memory>>} */
+const memories = new Set()
+
+/** @type {WeakSet<WebAssembly.Memory>} */
+const counted = new WeakSet()
+
+/** @param {unknown} memory */
+function count(memory) {
+  if (!(memory instanceof Memory) || counted.has(memory)) return
+  counted.add(memory)
+  memories.add(new WeakRef(memory))
+}
+
+/**
+ * Replaces a class of WebAssembly by one that shows each new object to made.
+ * @param {string} name @param {(object: any) => void} made
+ */
+function watchClass(name, made) {
+  const Class = /** @type {any} */ (WebAssembly)[name]
+  const Watched = new Proxy(Class, {
+    construct(_, args, target) {
+      const object = construct(Class, args, target === Watched ? Class : target)
+      made(object)
+      return object
+    },
+  })
+  defineMethods(Class.prototype, { constructor: Watched })
+  defineMethods(WebAssembly, { [name]: Watched })
+}
+
+// A memory that its module does not export stays hidden. Only the process's limit bounds it.
+watchClass("Memory", count)
+watchClass("Instance", (instance) => Object.values(instance.exports).forEach(count))
+
+const { Instance: WatchedInstance } = /** @type {{ Instance: typeof Instance }} */ (WebAssembly)
+
+// V8 would compile on another thread, and so settle the promise outside its step.
+defineMethods(WebAssembly, {
+  async compile(/** @type {BufferSource} */ bytes) { return new Module(bytes) },
+  /** @param {any} source @param {WebAssembly.Imports} [imports] */
+  async instantiate(source, imports = undefined) {
+    if (source instanceof Module) return new WatchedInstance(source, imports)
+    const module = new Module(source)
+    return { module, instance: new WatchedInstance(module, imports) }
+  },
+})
+
+// The first two need a Response of Node. The others would wait outside a step, or block one.
+for (const [target, name] of /** @type {[object, string][]} */ ([
+  [WebAssembly, "compileStreaming"], [WebAssembly, "instantiateStreaming"],
+  [WebAssembly, "Suspending"], [WebAssembly, "promising"],
+  [Atomics, "wait"], [Atomics, "waitAsync"]])) Reflect.deleteProperty(target, name)
+
+function measureWasm() {
+  let bytes = 0
+  for (const reference of memories) {
+    const memory = reference.deref()
+    if (memory === undefined) memories.delete(reference)
+    else bytes += memory.buffer.byteLength
+  }
+  return bytes
+}
+
+/** By how many bytes the heap changes before its young objects are measured again. */
+const GRAIN = 128 << 10
+
+let all = 0, old = 0, young = 0, empty = 0
+
+/**
+ * Returns the bytes of the heap, and those that are resident for young objects. Young objects are
+ * not a part of the heap: most are garbage, which is no instance's share.
+ */
+export function measure(exactly = false) {
+  const now = measureHeap() - measureFrames()
+  if (exactly || Math.abs(now - all) >= GRAIN) {
+    const { used, resident } = measureYoung()
+    all = now
+    old = Math.max(now - used - empty, 0)
+    young = resident
+  }
+  return [memories.size > 0 ? old + measureWasm() : old, young]
+}
+
+export function collect() {
+  collectAll()
+  measure(true)
+}
+
+empty = measure(true)[0] // Node's own objects

@@ -1,0 +1,105 @@
+// The functions that the child answers itself, because a round trip to Go takes far longer than
+// their work. Each has a twin in Go, and TestV8AnswersAsGoDoes compares the two.
+import { toBytes } from "./frames.js"
+import * as node from "./node.js"
+
+const { ArrayBuffer, Uint8Array } = globalThis
+
+const NOTHING = node.viewBytes(new ArrayBuffer(0), 0, 0)
+
+/** Returns a Buffer of Node on the same memory. @param {any} value */
+function view(value) {
+  const bytes = toBytes(value)
+  return bytes.length > 0 ? node.viewBytes(bytes.buffer, bytes.byteOffset, bytes.length) : NOTHING
+}
+
+/** Copies bytes of Node's context. @param {Uint8Array} bytes */
+function copyBytes(bytes) {
+  const copy = new ArrayBuffer(bytes.length)
+  view(copy).set(bytes)
+  return copy
+}
+
+/** @param {(text: string) => string} convert */
+const orNull = (convert) => (/** @type {string} */ text) => {
+  try {
+    return convert(text)
+  } catch {
+    return null
+  }
+}
+
+/** These work on the Worker's own memory, and so could not cross. */
+export const borrowing = {
+  measureText: node.measureText,
+  /** @param {string} text @param {BufferEncoding} encoding @param {Uint8Array} target */
+  writeText: (text, encoding, target) => view(target).write(text, encoding),
+  /** @param {Uint8Array} bytes @param {BufferEncoding} encoding */
+  readText: (bytes, encoding) => view(bytes).toString(encoding),
+  /** @param {string} text @param {Uint8Array} target */
+  encodeInto(text, target) {
+    const { read, written } = node.encodeInto(text, target)
+    return [read, written]
+  },
+  /** @param {Uint8Array} bytes @param {string} encoding */
+  isEncoded: (bytes, encoding) => (encoding === "ascii" ? node.isASCII : node.isUTF8)(view(bytes)),
+  /** @param {Uint8Array} a @param {Uint8Array} b */
+  compareBytes: (a, b) => node.compareBytes(toBytes(a), toBytes(b)),
+  /** @param {Uint8Array} bytes @param {Uint8Array} wanted @param {number} from */
+  findBytes: (bytes, wanted, from, backward = false) =>
+    view(bytes)[backward ? "lastIndexOf" : "indexOf"](view(wanted), Math.max(from, 0)),
+  /** @param {Uint8Array} bytes @param {number} size */
+  swapBytes(bytes, size) {
+    view(bytes)[size === 2 ? "swap16" : size === 4 ? "swap32" : "swap64"]()
+  },
+}
+
+/** The part of a URL from which Go's limits could apply: see internal/webapi/url.go. */
+const LONG_URL = 8000
+
+/** @type {Record<string, string>} */
+const hashes = { "MD5": "md5", "SHA-1": "sha1", "SHA-256": "sha256", "SHA-512": "sha512" }
+
+/**
+ * Returns the functions that are the same in any step. They leave unusual arguments to Go.
+ * @param {Record<string, Function>} go
+ */
+export const makePure = (go) => ({
+  /** @param {string} text */
+  encodeText(text) {
+    const bytes = new ArrayBuffer(node.measureText(text, "utf8"))
+    node.encodeInto(text, new Uint8Array(bytes))
+    return bytes
+  },
+  /** @param {Uint8Array} bytes @param {boolean} keepBOM @param {boolean} fatal */
+  decodeText(bytes, keepBOM, fatal) {
+    const buffer = view(bytes)
+    if (fatal && !node.isUTF8(buffer)) return null
+    const text = buffer.toString()
+    return !keepBOM && text.charCodeAt(0) === 0xfeff ? text.slice(1) : text
+  },
+  atob: orNull(node.atob),
+  btoa: orNull(node.btoa),
+  /** @param {string} url @param {string | null} base */
+  parseURL(url, base) {
+    if (url.length > LONG_URL || (base?.length ?? 0) > LONG_URL) return go.parseURL(url, base)
+    const u = node.parseURL(url, base ?? undefined)
+    return u && [u.href, u.protocol, u.username, u.password, u.hostname, u.port, u.pathname,
+      u.search, u.hash]
+  },
+  /** @param {unknown} query */
+  parseQuery(query) {
+    // Node loses characters beyond ASCII beside an invalid escape.
+    if (typeof query !== "string" || /[^ -~]/.test(query)) return go.parseQuery(query)
+    const flat = node.parseQuery("?" + query), entries = []
+    for (let i = 0; i < flat.length; i += 2) entries.push([flat[i], flat[i + 1]])
+    return entries
+  },
+  /** @param {[string, string][]} entries */
+  formatQuery: (entries) => node.formatQuery(entries.map((e) => e[0]), entries.map((e) => e[1])),
+  /** @param {string} name @param {unknown} state @param {Uint8Array} [data] */
+  hashSum: (name, state, data) => state === null && data && Object.hasOwn(hashes, name)
+    ? copyBytes(node.hash(hashes[name], view(data))) : go.hashSum(name, state, data),
+  /** @param {string} cls @param {string} name */
+  keyOfName: (cls, name) => /^[\w.:@-]{1,100}$/.test(name) ? name : go.keyOfName(cls, name),
+})

@@ -1,0 +1,70 @@
+// Functions of a step that need no reply from Go while nothing can refuse them.
+import { toBytes } from "./frames.js"
+import { compareBytes, fillRandom, makeUUID } from "./node.js"
+
+/** Go refuses no messages of a step below these sizes: see socket.go and budget.Small. */
+const FREE_BYTES = 256 << 10, REPEATED_BYTES = 32 << 20, ACTION = 48
+
+const MAX_RANDOM = 1 << 16, MAX_NAMES = 1000
+
+/** The last message of the step, and at least the bytes that Go counts. @type {any} */
+let last, sent = 0
+
+/** The count of calls at which Go has said that the batch has room. */
+let roomAt = -1
+
+export function endShortcuts() {
+  last = undefined
+  sent = 0
+  roomAt = -1
+}
+
+/**
+ * @param {Record<string, Function>} go waits for the reply
+ * @param {Record<string, Function>} post does not
+ * @param {{ isAllowed(): boolean, countCalls(): number }} border
+ */
+export function makeShortcuts(go, post, { isAllowed, countCalls }) {
+  /** @type {Map<string, boolean>} */
+  const methods = new Map()
+
+  /** @param {number} link */
+  function repeat(link) {
+    if (last === undefined || (sent += ACTION) > REPEATED_BYTES || !isAllowed()) return false
+    post.socketRepeat(link)
+    return true
+  }
+
+  return {
+    socketRepeat: (/** @type {number} */ link) => repeat(link) || go.socketRepeat(link),
+    /** @param {number} link @param {string | Uint8Array} data */
+    socketSend(link, data) {
+      const bytes = typeof data === "string" ? null : toBytes(data)
+      if (bytes && typeof last === "object" && compareBytes(bytes, last) === 0 && repeat(link)) {
+        return
+      }
+      sent += ACTION + (bytes?.length ?? 3 * data.length)
+      ;(sent <= FREE_BYTES && isAllowed() ? post : go).socketSend(link, data)
+      last = bytes ? new Uint8Array(bytes) : data
+    },
+    put(/** @type {unknown[]} */ ...args) {
+      roomAt = go.put(...args) ? countCalls() : -1
+    },
+    /** @param {number} context @param {number} operation @param {boolean} insists */
+    room: (context, operation, insists) =>
+      roomAt === countCalls() && !insists ? 0 : go.room(context, operation, insists),
+    /** @param {string} name */
+    namesCall(name) {
+      if (methods.size > MAX_NAMES) methods.clear()
+      return methods.get(name) ?? methods.set(name, go.namesCall(name)).get(name)
+    },
+    /** @param {number} size */
+    randomBytes(size) {
+      if (!(size >= 0 && size <= MAX_RANDOM && isAllowed())) return go.randomBytes(size)
+      const bytes = new ArrayBuffer(size)
+      fillRandom(new Uint8Array(bytes))
+      return bytes
+    },
+    randomUUID: () => isAllowed() ? makeUUID() : go.randomUUID(),
+  }
+}
