@@ -1,91 +1,95 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	_ "embed"
-	"errors"
 	"fmt"
-	"hash/crc32"
-	"os"
-	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/cmd/wrangler"
-	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/bench/internal/parallel"
 )
 
-//go:embed workerd/compute.js
-var computeJS []byte
-
-//go:embed workerd/compute.capnp
-var computeConfig string
-
-var computePackages = []string{"bcryptjs@3.0.2", "hono@5.0.5", "react@19.2.1", "react-dom@19.2.1",
-	"yjs@13.6.27", "zod@4.1.13"}
-
-// computation is a function of compute.js.
-type computation struct {
-	name, what string
-	batch      int // repetitions in one request, so that HTTP does not count
-	body       string
-}
-
-var computations = []computation{
-	{"hono", "a request through Hono and Zod, ten items, including HTTP", 1,
-		"[" + strings.Repeat(`{"name":"tea","count":2},`, 9) + `{"name":"cup","count":1}]`},
-	{"json", "parse and write 100 KB of JSON", 30, ""},
-	{"update", "Yjs: make one update, and apply it", 1000, ""},
-	{"load", "Yjs: load a document with 10,000 entries", 2, ""},
-	{"react", "React: `renderToString` of 200 rows", 30, ""},
-	{"bcrypt", "bcryptjs: one hash at cost 10", 1, ""},
-	{"pbkdf2", "`crypto.subtle`: PBKDF2 with SHA-256, 100,000 rounds", 2, ""},
-}
-
-// computed has the median CPU time of one computation, in milliseconds.
+// computed has the median CPU time of one computation, in milliseconds, or else the private memory
+// of an isolate. An engine that was not measured has zero.
 type computed struct {
 	Work      string  `json:"work"`
-	Ringfence float64 `json:"ringfence_ms"`
-	Workerd   float64 `json:"workerd_ms"`
+	Ringfence float64 `json:"ringfence_ms,omitzero"` // on QuickJS
+	V8        float64 `json:"v8_ms,omitzero"`
+	Workerd   float64 `json:"workerd_ms,omitzero"`
+
+	QuickJSMiB float64 `json:"ringfence_mib,omitzero"`
+	V8MiB      float64 `json:"v8_mib,omitzero"`
+}
+
+func newComputed(work string, ms map[string]float64) computed {
+	return computed{Work: work, Ringfence: ms[onQuickJS], V8: ms[onV8], Workerd: ms[onWorkerd]}
 }
 
 func computeTable(rows []computed, m bench.Machine) string {
-	t := markdown("CPU time in ms|Ringfence|workerd|ratio", 1)
-	for _, r := range rows {
-		t += line(r.Work, number(r.Ringfence), number(r.Workerd), number(r.Ringfence/r.Workerd))
+	divide := func(a, b float64) string {
+		if a == 0 || b == 0 {
+			return "–"
+		}
+		return number(a / b)
 	}
-	return t + fmt.Sprintf("\nRingfence %s and workerd %s on %d CPUs (%s), with\n%s.\n", m.Version,
-		workerdVersion, m.CPUs, m.CPU, strings.Join(computePackages, ", "))
+	t := markdown("CPU time in ms|QuickJS|V8|workerd|V8 ÷ QuickJS|V8 ÷ workerd", 1)
+	for _, r := range rows {
+		quickJS, v8 := cmp.Or(r.Ringfence, r.QuickJSMiB), cmp.Or(r.V8, r.V8MiB)
+		t += line(r.Work, divide(quickJS, 1), divide(v8, 1), divide(r.Workerd, 1),
+			divide(v8, quickJS), divide(v8, r.Workerd))
+	}
+	return t + fmt.Sprintf("\nRingfence %s and workerd %s on %d CPUs (%s), with\n%s,\n%s.\n",
+		m.Version, workerdVersion, m.CPUs, m.CPU, strings.Join(computePackages[:4], ", "),
+		strings.Join(computePackages[4:], ", "))
 }
 
-// measureComputing runs the same bundle in workerd and in one node.
+// measureComputing runs the chosen rows on the chosen engines.
 func measureComputing(ctx context.Context, o *options, e env) (rows []computed, _ error) {
-	e.shards = 2 // an idle node uses CPU time for each shard
+	for _, p := range projects {
+		p.rows = slices.DeleteFunc(slices.Clone(p.rows),
+			func(c computation) bool { return !slices.Contains(o.rows, c.name) })
+		more, err := p.measure(ctx, o, e)
+		if err != nil {
+			return nil, err
+		}
+		rows = append(rows, more...)
+	}
+	if !slices.Contains(o.rows, isolateRow) {
+		return rows, nil
+	}
+	more, err := measureNewIsolates(ctx, o, e)
+	return append(rows, more...), err
+}
+
+func (p project) measure(ctx context.Context, o *options, e env) (rows []computed, _ error) {
+	if len(p.rows) == 0 {
+		return nil, nil
+	}
 	starting, cancel := context.WithTimeout(ctx, startTime+2*installTime)
 	defer cancel()
-	u, err := bundleComputations(starting, e)
+	u, err := p.bundle(starting, e)
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := serveInWorkerd(starting, e, computeConfig, u.Code)
-	if err != nil {
-		return nil, err
+	var servers []*engineServer
+	for _, engine := range o.engines {
+		if p.wasm && engine == onQuickJS {
+			continue
+		}
+		s, err := p.serve(starting, e, engine, *u)
+		if err != nil {
+			return nil, fmt.Errorf("cannot run %s on %s: %w", p.name, engine, err)
+		}
+		defer s.close()
+		servers = append(servers, s)
 	}
-	defer theirs.close()
-	r, err := startRingfenceNodes(starting, e, 1)
-	if err != nil {
-		return nil, err
-	}
-	defer r.close()
-	if _, err := deploy.Deploy(starting, r.cl, u, deploy.Options{By: "peers"}); err != nil {
-		return nil, err
-	}
-	r.worker = newWorkerd(r.web[0])
-	r.worker.processes = r.processes
-	for _, c := range computations {
-		row, err := c.compare(ctx, o, r.worker, theirs)
+	for _, c := range p.rows {
+		row, err := c.compare(ctx, o, servers)
 		if err != nil {
 			return nil, fmt.Errorf("cannot measure %s: %w", c.name, err)
 		}
@@ -94,59 +98,98 @@ func measureComputing(ctx context.Context, o *options, e env) (rows []computed, 
 	return rows, nil
 }
 
-func bundleComputations(ctx context.Context, e env) (*deploy.Upload, error) {
-	id := fmt.Sprintf("%08x", crc32.ChecksumIEEE(fmt.Append(nil, computePackages)))
-	dir, _, err := fromNPM(ctx, e, "libraries", id, ".package-lock.json", computePackages...)
-	if err != nil {
-		return nil, err
+// compare measures the servers in turn, so that changes on the machine affect all. Round 0 is the
+// warm-up. Every answer must equal the first.
+func (c computation) compare(ctx context.Context, o *options, servers []*engineServer) (computed, error) {
+	var first *string
+	figures := map[string][]float64{}
+	for round := range o.runs + 1 {
+		for _, s := range servers {
+			least := o.duration
+			switch {
+			case s.engine == onQuickJS && c.slow && round != 1:
+				continue
+			case s.engine == onQuickJS && round == 0: // it compiles nothing later
+				least = min(o.warmup, o.duration)
+			case round == 0:
+				least = o.warmup * time.Duration(max(1, c.warmups))
+			}
+			ms, err := c.measure(ctx, s, least, func(answer string) error {
+				if first = cmp.Or(first, &answer); answer != *first {
+					return fmt.Errorf("the result is %.100q, but was %.100q on %s", answer, *first,
+						servers[0].engine)
+				}
+				return nil
+			})
+			if err != nil {
+				return computed{}, fmt.Errorf("on %s: %w", s.engine, err)
+			}
+			if round > 0 {
+				figures[s.engine] = append(figures[s.engine], ms)
+			}
+		}
 	}
-	const config = `{"name": "compute", "main": "compute.js", "compatibility_date": "2026-01-01",
-		"limits": {"cpu_ms": 300000}, "define": {"process.env.NODE_ENV": "\"production\""}}`
-	if err := errors.Join(os.WriteFile(filepath.Join(dir, "compute.js"), computeJS, 0o644),
-		os.WriteFile(filepath.Join(dir, "wrangler.json"), []byte(config), 0o644)); err != nil {
-		return nil, err
+	medians := map[string]float64{}
+	for _, s := range servers {
+		medians[s.engine] = findMedian(figures[s.engine])
+		o.say("%s on %s: %.3g ms", c.name, s.engine, figures[s.engine])
 	}
-	p, err := wrangler.Read(wrangler.Options{Dir: dir})
-	if err != nil {
-		return nil, err
-	}
-	return p.Bundle()
+	return newComputed(c.what, medians), nil
 }
 
-// compare measures both systems, and checks that their results are equal.
-func (c computation) compare(ctx context.Context, o *options, ours, theirs *workerd) (computed,
-	error) {
-	var results [2]string
-	times, err := measureInTurn(o, func(system int, least time.Duration) (ms float64, err error) {
-		ms, results[system], err = c.measure(ctx, []*workerd{ours, theirs}[system], least)
-		if err == nil && system == 1 && results[0] != results[1] {
-			err = fmt.Errorf("the result is %q, but %q in workerd", results[0], results[1])
-		}
-		return ms, err
-	})
-	if err != nil {
-		return computed{}, err
-	}
-	o.say("%s: both return %.60s", c.name, results[0])
-	return computed{c.what, times[0], times[1]}, nil
-}
+// cpuPeriod is the time between readings of a server's CPU time. A reading after each request would
+// let the server fall asleep in between, which costs it more.
+const cpuPeriod = 50 * time.Millisecond
 
 // measure repeats c until the server has used more than the least CPU time. It returns the
 // milliseconds of one repetition.
-func (c computation) measure(ctx context.Context, w *workerd, least time.Duration) (ms float64,
-	result string, _ error) {
-	before, err := w.cpu()
+func (c computation) measure(ctx context.Context, s *engineServer, least time.Duration,
+	check func(answer string) error) (float64, error) {
+	before, err := s.cpu()
 	if err != nil {
-		return 0, "", err
+		return 0, err
 	}
-	for n := c.batch; ; n += c.batch {
-		b, err := w.call(ctx, c.name, strconv.Itoa(c.batch), []byte(c.body))
+	if s.counts == nil {
+		s.counts = make([]int64, c.callers)
+	}
+	var requests atomic.Int64
+	var enough atomic.Bool
+	callers := max(1, c.callers)
+	err = parallel.Do(ctx, callers, callers, func(ctx context.Context, caller int) error {
+		for read := time.Now(); !enough.Load(); requests.Add(1) {
+			if err := c.request(ctx, s, caller, check); err != nil {
+				return err
+			}
+			if caller == 0 && time.Since(read) > cpuPeriod {
+				now, err := s.cpu()
+				if err != nil {
+					return err
+				}
+				read = time.Now()
+				enough.Store(now-before > least)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	after, err := s.cpu()
+	return 1000 * (after - before).Seconds() / float64(requests.Load()) / float64(c.batch), err
+}
+
+func (c computation) request(ctx context.Context, s *engineServer, caller int,
+	check func(answer string) error) error {
+	if c.callers == 0 {
+		answer, err := s.call(ctx, c.name, strconv.Itoa(c.batch), []byte(c.body))
 		if err != nil {
-			return 0, "", err
+			return err
 		}
-		now, err := w.cpu()
-		if used := now - before; err != nil || used > least {
-			return 1000 * used.Seconds() / float64(n), string(b), err
-		}
+		return check(string(answer))
 	}
+	n, err := s.number(ctx, strconv.Itoa(caller), "increment")
+	if s.counts[caller]++; err == nil && n != s.counts[caller] {
+		return fmt.Errorf("a counter is %d after %d increments", n, s.counts[caller])
+	}
+	return err
 }

@@ -72,6 +72,9 @@ type options struct {
 	compute   bool
 	stores    bool
 
+	engines, rows []string // of --compute
+	nodeJS        string
+
 	duration, warmup time.Duration
 }
 
@@ -81,9 +84,11 @@ func parse(args []string) (*options, error) {
 	var duration, warmup time.Duration
 	var short, noInstall bool
 	f := pflag.NewFlagSet("peers", pflag.ContinueOnError)
-	f.StringSliceVar(&names, "systems", nil, "only these: "+strings.Join(namesOf(systems()), ", "))
+	f.StringSliceVar(&names, "systems", nil, "only these: "+strings.Join(namesOf(systems()), ", ")+
+		"; with --compute: "+strings.Join(computeEngines, ", "))
 	f.StringSliceVar(&loads, "workloads", nil,
-		"only these: "+strings.Join(namesOfWorkloads(workloads()), ", "))
+		"only these: "+strings.Join(namesOfWorkloads(workloads()), ", ")+
+			"; with --compute: "+strings.Join(listComputeRows(), ", "))
 	f.IntVar(&o.runs, "runs", 3,
 		"number of rounds; each restarts every system and runs every workload")
 	f.DurationVar(&duration, "duration", 3*time.Second, "how long to measure each workload")
@@ -105,7 +110,9 @@ func parse(args []string) (*options, error) {
 	f.StringVar(&o.page, "write", "",
 		"also measure Ringfence alone, and write the tables and the plot of this `page`")
 	f.BoolVar(&o.compute, "compute", false,
-		"measure the CPU time of JavaScript libraries instead, on one node and in workerd")
+		"measure the CPU time of JavaScript instead, on QuickJS, on V8 and in workerd")
+	f.StringVar(&o.nodeJS, "nodejs", "",
+		"the `path` of Node.js, for --compute on V8 (default: node on the PATH)")
 	f.BoolVar(&o.stores, "stores", false,
 		"measure KV and D1 instead, on three nodes and under Wrangler")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
@@ -116,19 +123,27 @@ func parse(args []string) (*options, error) {
 		return nil, usageError{err}
 	}
 	o.install = !noInstall
+	var defaults map[string]string
 	if short {
-		for name, v := range map[string]string{"runs": "1", "duration": "1s", "warmup": "500ms"} {
-			if !f.Changed(name) {
-				if err := f.Set(name, v); err != nil {
-					return nil, err
-				}
+		defaults = map[string]string{"runs": "1", "duration": "1s", "warmup": "500ms"}
+	} else if o.compute {
+		defaults = map[string]string{"duration": "700ms", "warmup": "3s"}
+	}
+	for name, v := range defaults {
+		if !f.Changed(name) {
+			if err := f.Set(name, v); err != nil {
+				return nil, err
 			}
 		}
 	}
 	o.duration, o.warmup = duration, warmup
 	switch {
-	case o.compute && slices.ContainsFunc([]string{"systems", "workloads", "shards"}, f.Changed):
-		return nil, usageError{errors.New("--compute takes no --systems, --workloads or --shards")}
+	case o.compute && f.Changed("shards"):
+		return nil, usageError{errors.New("--compute takes no --shards")}
+	case o.compute && o.page != "" && len(names)+len(loads) > 0:
+		return nil, usageError{errors.New("--compute --write takes no --systems or --workloads")}
+	case !o.compute && o.nodeJS != "":
+		return nil, usageError{errors.New("--nodejs needs --compute")}
 	case o.stores && slices.ContainsFunc([]string{"systems", "workloads", "compute"}, f.Changed):
 		return nil, usageError{errors.New("--stores takes no --systems, --workloads or --compute")}
 	case f.NArg() > 0:
@@ -148,7 +163,26 @@ func parse(args []string) (*options, error) {
 			),
 		}
 	}
+	if o.compute {
+		var noEngine, noRow error
+		o.engines, noEngine = chooseNames("system", names, computeEngines)
+		o.rows, noRow = chooseNames("workload", loads, listComputeRows())
+		return o, errors.Join(noEngine, noRow, o.place())
+	}
 	return o, errors.Join(o.choose(names, loads, duration, warmup), o.place())
+}
+
+// chooseNames returns the names of all that are wanted; if none is, all.
+func chooseNames(kind string, wanted, all []string) ([]string, error) {
+	for _, name := range wanted {
+		if !slices.Contains(all, name) {
+			return nil, usageError{fmt.Errorf("unknown %s %q: want one of %s", kind, name,
+				strings.Join(all, ", "))}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all), func(name string) bool {
+		return len(wanted) > 0 && !slices.Contains(wanted, name)
+	}), nil
 }
 
 // choose finds the named systems and workloads; without names, all.

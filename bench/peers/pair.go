@@ -34,7 +34,8 @@ func comparePair[Row any](ctx context.Context, o *options, part string,
 		return err
 	}
 	defer log.Close()
-	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: o.shards}
+	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: o.shards,
+		nodeJS: o.nodeJS}
 	if e.dir, err = os.MkdirTemp(o.dir, "ringfence-peers-"); err != nil {
 		return err
 	}
@@ -77,8 +78,12 @@ func measureInTurn(o *options,
 		}
 	}
 	for system, all := range figures {
-		sorted := slices.Sorted(slices.Values(all[1:]))
-		medians[system] = (sorted[(o.runs-1)/2] + sorted[o.runs/2]) / 2
+		medians[system] = findMedian(all[1:])
 	}
 	return medians, nil
+}
+
+func findMedian(figures []float64) float64 {
+	sorted := slices.Sorted(slices.Values(figures))
+	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }

@@ -18,25 +18,88 @@ func boundToParent() *syscall.SysProcAttr {
 // userHZ is the unit of /proc/PID/stat on every platform of Linux that Go runs on.
 const userHZ = 100
 
-// cpuOf returns the processor time of a process, user and system.
+// cpuOf returns the processor time of a process and all its descendants, user and system. It
+// includes descendants that have ended.
 func cpuOf(pid int) (time.Duration, error) {
+	for {
+		tree, err := listTree(pid)
+		if err != nil {
+			return 0, err
+		}
+		// The time of a child moves to its parent when the parent waits for it. If that happens
+		// between the two readings, the child counts twice or not at all.
+		root, err := readStat(pid)
+		if err != nil {
+			return 0, err
+		}
+		if root.reaped != tree[0].reaped {
+			continue
+		}
+		var ticks int
+		for _, p := range tree {
+			ticks += p.own + p.reaped
+		}
+		return time.Duration(ticks) * time.Second / userHZ, nil
+	}
+}
+
+// readPrivateMemory returns the resident bytes of a process and its descendants that no file backs.
+func readPrivateMemory(pid int) (sum int, _ error) {
+	tree, err := listTree(pid)
+	for _, p := range tree {
+		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
+		_, rest, _ := bytes.Cut(status, []byte("RssAnon:"))
+		var kib int
+		_, _ = fmt.Sscan(string(rest), &kib) // a process that has ended has none
+		sum += kib << 10
+	}
+	return sum, err
+}
+
+// stat describes a process.
+type stat struct {
+	pid, parent int
+	own, reaped int // ticks: its own, and those of the children that it has waited for
+}
+
+// listTree returns a process, followed by its descendants.
+func listTree(pid int) ([]stat, error) {
+	root, err := readStat(pid)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := os.ReadDir("/proc")
+	children := map[int][]stat{}
+	for _, e := range entries {
+		if id, err := strconv.Atoi(e.Name()); err == nil {
+			if p, err := readStat(id); err == nil { // otherwise it has ended
+				children[p.parent] = append(children[p.parent], p)
+			}
+		}
+	}
+	tree := []stat{root}
+	for i := 0; i < len(tree); i++ {
+		tree = append(tree, children[tree[i].pid]...)
+	}
+	return tree, err
+}
+
+func readStat(pid int) (stat, error) {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
-		return 0, err
+		return stat{}, err
 	}
-	// The second field, the name in brackets, may hold spaces; utime and stime are the 12th and
-	// 13th after it.
+	// The second field, the name in brackets, may hold spaces. After it, ppid is the 2nd, and
+	// utime, stime, cutime and cstime are the 12th to 15th.
 	f := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-	if len(f) < 13 {
-		return 0, fmt.Errorf("/proc/%d/stat has %d fields after the name, want 13", pid, len(f))
+	if len(f) < 15 {
+		return stat{}, fmt.Errorf("/proc/%d/stat has %d fields after the name, want 15", pid, len(f))
 	}
-	var ticks int64
-	for _, s := range f[11:13] {
-		n, err := strconv.ParseInt(string(s), 10, 64)
-		if err != nil {
-			return 0, fmt.Errorf("/proc/%d/stat: %w", pid, err)
+	var n [5]int
+	for i, field := range []int{1, 11, 12, 13, 14} {
+		if n[i], err = strconv.Atoi(string(f[field])); err != nil {
+			return stat{}, fmt.Errorf("/proc/%d/stat: %w", pid, err)
 		}
-		ticks += n
 	}
-	return time.Duration(ticks) * time.Second / userHZ, nil
+	return stat{pid: pid, parent: n[0], own: n[1] + n[2], reaped: n[3] + n[4]}, nil
 }

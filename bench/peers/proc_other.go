@@ -13,3 +13,6 @@ func boundToParent() *syscall.SysProcAttr { return &syscall.SysProcAttr{} }
 
 // cpuOf is not known here.
 func cpuOf(int) (time.Duration, error) { return 0, nil }
+
+// readPrivateMemory is not known here.
+func readPrivateMemory(int) (int, error) { return 0, nil }

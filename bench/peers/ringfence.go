@@ -67,6 +67,7 @@ type ringfence struct {
 	processes
 	cl    *client.Client
 	web   []string
+	http  []string
 	rooms int // number of drives with a room
 	// worker is the client of workerd, at the first node. It is nil before the deployment.
 	worker *workerd
@@ -94,21 +95,26 @@ func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err e
 			}
 		}
 	}
-	r := &ringfence{web: web}
+	r := &ringfence{web: web, http: http}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, r.close())
 		}
 	}()
 	for i := range n {
-		p, err := e.family.start(
-			"ringfence node "+strconv.Itoa(i+1), "serving at", e.log, self, ringfenceCommand,
+		args := []string{
+			ringfenceCommand,
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
 			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
 			"--web-bench", "--workers", "--join",
 			strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
 			strconv.Itoa(e.shards),
-		)
+		}
+		if e.nodeJS != "" {
+			args = append(args, "--nodejs", e.nodeJS)
+		}
+		p, err := e.family.start("ringfence node "+strconv.Itoa(i+1), "serving at", e.log, self,
+			args...)
 		if err != nil {
 			return nil, err
 		}

@@ -32,6 +32,7 @@ type env struct {
 	log     io.Writer // output of its processes
 	family  *family   // starts processes
 	shards  int       // shards of Ringfence's cluster
+	nodeJS  string    // the --nodejs of its nodes; empty: their default
 }
 
 // cluster is a running system.

@@ -46,6 +46,7 @@ func workerdSystem() *system {
 type workerd struct {
 	processes
 	base   string
+	host   string // the Host header; empty: that of base
 	client *http.Client
 	fresh  int // number of drives with objects of their own
 	orders int // rows in the large database
@@ -123,6 +124,7 @@ func (w *workerd) call(ctx context.Context, key, method string, body []byte) ([]
 	if err != nil {
 		return nil, err
 	}
+	req.Host = w.host
 	res, err := w.client.Do(req)
 	if err != nil {
 		return nil, err
@@ -133,7 +135,7 @@ func (w *workerd) call(ctx context.Context, key, method string, body []byte) ([]
 		return nil, err
 	}
 	if res.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("workerd answers %s", res.Status)
+		return nil, fmt.Errorf("the Worker answers %s: %.200q", res.Status, b)
 	}
 	return b, nil
 }

@@ -1,0 +1,93 @@
+package main
+
+import (
+	_ "embed"
+	"strings"
+)
+
+var (
+	//go:embed workerd/compute.js
+	computeJS []byte
+	//go:embed workerd/resvg.js
+	resvgJS []byte
+	//go:embed workerd/requests.js
+	requestsJS []byte
+)
+
+var computePackages = []string{"@resvg/resvg-wasm@2.6.2", "bcryptjs@3.0.2", "hono@5.0.5",
+	"react@19.2.1", "react-dom@19.2.1", "yjs@13.6.27", "zod@4.1.13"}
+
+// The engines, which are the columns of --compute.
+const (
+	onQuickJS = "quickjs"
+	onV8      = "v8"
+	onWorkerd = "workerd"
+)
+
+var computeEngines = []string{onQuickJS, onV8, onWorkerd}
+
+// project is a Worker of --compute. Each gets new servers.
+type project struct {
+	name    string
+	code    []byte
+	classes map[string]string // by the name in env
+	wasm    bool
+	rows    []computation
+}
+
+// computation is a row of --compute, and a path of its Worker.
+type computation struct {
+	name, what string
+	batch      int // repetitions in one request, so that HTTP does not count
+	body       string
+	// warmups multiplies --warmup. V8 compiles a function only after many calls, so a row needs
+	// longer if it calls each function once per request. Zero means one.
+	warmups int
+	// slow gives QuickJS a single repetition, because that takes seconds.
+	slow bool
+	// callers, unless it is zero, is the number of concurrent callers, each with its own counter.
+	callers int
+}
+
+var counterProject = project{name: "counter", code: workerJS,
+	classes: map[string]string{"counters": "Counter"},
+	rows: []computation{{name: "counter", what: "request: increment a counter, 32 at a time",
+		batch: 1, warmups: 3, callers: 32}}}
+
+var projects = []project{
+	{name: "libraries", code: computeJS, rows: []computation{
+		{name: "hono", what: "a request through Hono and Zod, ten items, including HTTP", batch: 1,
+			warmups: 2,
+			body: "[" + strings.Repeat(`{"name":"tea","count":2},`, 9) +
+				`{"name":"cup","count":1}]`},
+		{name: "json", what: "parse and write 100 KB of JSON", batch: 30},
+		{name: "update", what: "Yjs: make one update, and apply it", batch: 1000},
+		{name: "load", what: "Yjs: load a document with 10,000 entries", batch: 2},
+		{name: "react", what: "React: `renderToString` of 200 rows", batch: 30},
+		{name: "bcrypt", what: "bcryptjs: one hash at cost 10", batch: 1, slow: true},
+		{name: "pbkdf2", what: "`crypto.subtle`: PBKDF2 with SHA-256, 100,000 rounds", batch: 2},
+	}},
+	{name: "resvg", code: resvgJS, wasm: true, rows: []computation{
+		{name: "resvg", what: "WebAssembly: resvg makes a PNG", batch: 1},
+	}},
+	{name: "requests", code: requestsJS, classes: map[string]string{"Doc": "Doc"},
+		rows: []computation{
+			{name: "page", what: "request: SQL in an object, then React", batch: 1, warmups: 3},
+			{name: "edit", what: "request: an object loads, edits and saves a Yjs document",
+				batch: 1, warmups: 2},
+			{name: "reads", what: "request: an object reads its storage 100 times", batch: 1},
+		}},
+	counterProject,
+}
+
+// isolateRow names the two rows on new isolates.
+const isolateRow = "isolate"
+
+func listComputeRows() (names []string) {
+	for _, p := range projects {
+		for _, c := range p.rows {
+			names = append(names, c.name)
+		}
+	}
+	return append(names, isolateRow)
+}
