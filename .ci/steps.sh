@@ -14,6 +14,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need minutes, other programs or old commits.
 own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
+own_step+='|TestV8Rollout' # TestSoak above also matches TestSoakV8
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
@@ -288,6 +289,16 @@ step_rollout() {
 }
 
 step_soak() { must_run slow_test ./cmd/workers -run '^TestSoak$'; }
+
+step_rollout_v8() {
+  need_node26
+  must_run slow_test ./cmd/workers -run '^TestV8RolloutUnderKills$'
+}
+
+step_soak_v8() {
+  need_node26
+  must_run slow_test ./cmd/workers -run '^TestSoakV8$'
+}
 
 step_js() {
   need 'command -v npm' npm

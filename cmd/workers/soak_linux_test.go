@@ -41,33 +41,49 @@ const soakProject = `{
 // nodeMiB is the memory of each node's imagined container.
 const nodeMiB = 1024
 
-// culprits has the keys of the objects that break their isolates.
-var culprits = []string{"leaker", "looper"}
+// culprit is an object that breaks its isolates, by a leak or else by a loop.
+type culprit struct {
+	key, operation string
+	leaks          bool
+}
+
+var culprits = []culprit{{"leaker", "leak", true}, {"looper", "loop", false}}
 
 // Three nodes serve more objects than fit into their memory, with uploads, long polls, streams and
 // deployments, while one object leaks and one loops.
 func TestSoak(t *testing.T) {
-	dir, breaks := t.TempDir(), new(breakLog)
+	dir := t.TempDir()
 	save(t, dir, files{"worker.js": soakWorker, "wrangler.json": soakProject})
+	s := startSoak(t, dir, culprits)
+	s.runLoad(*soakTime)
+	s.checkRestart()
+}
+
+// startSoak starts the nodes, and deploys a project with these flags.
+func startSoak(t *testing.T, dir string, culprits []culprit, flags ...string) *soak {
+	breaks := &breakLog{culprits: culprits}
 	c := startCluster(t, dir, 3, false, "slow", func(o *local.Options) {
 		// As in sizing.md. The budget is the default of a node that has a real container.
 		o.Env = append(o.Env, fmt.Sprintf("GOMEMLIMIT=%dMiB", nodeMiB*9/10))
 		o.Flags = append(o.Flags, "--workers-budget", strconv.Itoa(nodeMiB<<20/3))
 		o.Log = io.MultiWriter(o.Log, breaks)
 	})
-	c.does("deploy")
+	c.does(append([]string{"deploy"}, flags...)...)
+	return newSoak(c, breaks)
+}
 
+// runLoad sends the load and the deployments, and checks their outcome.
+func (s *soak) runLoad(length time.Duration) {
 	period := min(time.Minute, *soakTime/2)
-	s := newSoak(c)
-	ctx, stop := context.WithTimeout(t.Context(), *soakTime)
+	ctx, stop := context.WithTimeout(s.t.Context(), length)
 	defer stop()
-	s.start(ctx, *soakObjects, period, breaks)
+	s.start(ctx, *soakObjects, period)
 	var deployments []span
 	for next := time.Now().Add(period / 2); waitUntil(ctx, next); next = next.Add(period) {
 		began, n := time.Now(), len(deployments)
-		replace(t, dir, "worker.js", fmt.Sprint("release ", n), fmt.Sprint("release ", n+1))
-		c.does("deploy")
-		c.answers("", "/release", fmt.Sprint("release ", n+1))
+		replace(s.t, s.project, "worker.js", fmt.Sprint("release ", n), fmt.Sprint("release ", n+1))
+		s.does("deploy")
+		s.answers("", "/release", fmt.Sprint("release ", n+1))
 		deployments = append(deployments, span{began, time.Now()})
 		s.checkMemory(fmt.Sprint("deployment ", n+1))
 	}
@@ -75,16 +91,18 @@ func TestSoak(t *testing.T) {
 	s.checkMemory("the load")
 	s.logPressure()
 	s.checkAlarms()
-	s.checkFailures(breaks.checkOffences(t), deployments)
+	s.checkFailures(s.breaks.checkOffences(s.t), deployments)
 	s.checkMemory("the last alarm")
+}
 
-	// Only the disks may remember the writes.
-	check(t, c.Kill())
+// checkRestart kills the nodes, so that only the disks can remember the writes.
+func (s *soak) checkRestart() {
+	check(s.t, s.Kill())
 	s.client.CloseIdleConnections()
-	for _, n := range c.All {
-		check(t, c.Start(n))
+	for _, n := range s.All {
+		check(s.t, s.Start(n))
 	}
-	c.serving()
+	s.serving()
 	s.checkWrites()
 	s.checkMemory("a restart, and a read of every object")
 }
@@ -103,6 +121,8 @@ type offence struct {
 
 // breakLog finds the offences in the log of the nodes. Each write is a line.
 type breakLog struct {
+	culprits []culprit
+
 	mu       sync.Mutex
 	offences []offence
 }
@@ -115,9 +135,9 @@ func (l *breakLog) Write(b []byte) (int, error) {
 		now := time.Now()
 		o := offence{span: span{now.Add(-time.Second), now.Add(time.Second)}, line: m[0]}
 		o.node, _ = strconv.Atoi(m[1]) // digits
-		for _, key := range culprits {
-			if strings.Contains(o.line, key) {
-				o.culprit = key
+		for _, c := range l.culprits {
+			if strings.Contains(o.line, c.key) {
+				o.culprit = c.key
 			}
 		}
 		l.mu.Lock()
@@ -139,15 +159,15 @@ func (l *breakLog) checkOffences(t *testing.T) (first []offence) {
 	for _, o := range l.find("") {
 		t.Errorf("an innocent object is blamed: %s", o.line)
 	}
-	for _, key := range culprits {
-		all, nodes := l.find(key), map[int]bool{}
+	for _, c := range l.culprits {
+		all, nodes := l.find(c.key), map[int]bool{}
 		for _, o := range all {
 			if !nodes[o.node] {
 				nodes[o.node], first = true, append(first, o)
 			}
 		}
-		if t.Logf("the %s broke %d isolates", key, len(all)); len(all) == len(nodes) {
-			t.Errorf("the %s never offended twice on a node, so the run shows nothing", key)
+		if t.Logf("the %s broke %d isolates", c.key, len(all)); len(all) == len(nodes) {
+			t.Errorf("the %s never offended twice on a node, so the run shows nothing", c.key)
 		}
 	}
 	return first
@@ -161,7 +181,7 @@ func (s *soak) checkFailures(first []offence, deployments []span) {
 	for _, f := range s.failures {
 		text := f.err.Error()
 		switch {
-		case slices.Contains(culprits, f.key):
+		case slices.ContainsFunc(s.breaks.culprits, func(c culprit) bool { return c.key == f.key }):
 		case f.operation == "listen" && strings.Contains(text, "its code was updated") &&
 			slices.ContainsFunc(deployments, f.overlaps):
 			excused["long polls of old code"]++
@@ -207,13 +227,9 @@ func (s *soak) checkMemory(after string) {
 
 // logPressure shows whether the machine was fast enough to fill the budgets.
 func (s *soak) logPressure() {
-	evicted := regexp.MustCompile(`(?m)^ringfence_workers_instances_evicted.*`)
 	for _, n := range s.All {
-		r, err := s.client.Get("http://" + n.HTTP + "/metrics")
-		check(s.t, err)
-		text, err := io.ReadAll(r.Body)
-		check(s.t, cmp.Or(err, r.Body.Close()))
-		s.t.Logf("node %d: %s", n.Number, evicted.Find(text))
+		s.t.Logf("node %d has evicted %d instances", n.Number,
+			s.readWorkersMetric(n, "instances_evicted_total"))
 	}
 	cpu, err := s.CPU()
 	check(s.t, err)

@@ -25,6 +25,7 @@ var errAlarmLost = errors.New("its alarm is lost")
 // soak is the visitors of testdata/soak.js.
 type soak struct {
 	*cluster
+	breaks  *breakLog
 	client  *http.Client
 	tenants []*tenant
 	running sync.WaitGroup
@@ -54,15 +55,16 @@ type failure struct {
 	err            error
 }
 
-func newSoak(c *cluster) *soak {
-	s := &soak{cluster: c, answered: map[string]int{}, client: &http.Client{Timeout: patience,
-		Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}}}
+func newSoak(c *cluster, breaks *breakLog) *soak {
+	s := &soak{cluster: c, breaks: breaks, answered: map[string]int{},
+		client: &http.Client{Timeout: patience,
+			Transport: &http.Transport{MaxIdleConnsPerHost: 256, IdleConnTimeout: time.Minute}}}
 	c.t.Cleanup(s.running.Wait)
 	return s
 }
 
 // start begins the load. Requests that are in flight when ctx ends still finish.
-func (s *soak) start(ctx context.Context, objects int, period time.Duration, breaks *breakLog) {
+func (s *soak) start(ctx context.Context, objects int, period time.Duration) {
 	for i := range objects {
 		if o := s.add(fmt.Sprint("small", i), request{operation: "write"}); i%10 == 0 {
 			o.operation = "arm"
@@ -102,15 +104,17 @@ func (s *soak) start(ctx context.Context, objects int, period time.Duration, bre
 	}
 
 	// On a slow machine the culprits need extra time for their second offence.
-	offend := func(o *tenant, every time.Duration) {
+	for _, c := range s.breaks.culprits {
+		o, every := s.add(c.key, request{operation: c.operation}), 10*time.Second
+		if c.leaks {
+			every = period / 600
+		}
 		limit := time.Now().Add(patience)
 		s.repeat(ctx, every, func(int) bool {
 			s.write(o)
-			return len(breaks.find(o.key)) < 2 && time.Now().Before(limit)
+			return len(s.breaks.find(o.key)) < 2 && time.Now().Before(limit)
 		})
 	}
-	offend(s.add("leaker", request{operation: "leak"}), period/600)
-	offend(s.add("looper", request{operation: "loop"}), 10*time.Second)
 }
 
 func (s *soak) add(key string, r request) *tenant {
