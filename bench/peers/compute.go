@@ -100,7 +100,8 @@ func (p project) measure(ctx context.Context, o *options, e env) (rows []compute
 
 // compare measures the servers in turn, so that changes on the machine affect all. Round 0 is the
 // warm-up. Every answer must equal the first.
-func (c computation) compare(ctx context.Context, o *options, servers []*engineServer) (computed, error) {
+func (c computation) compare(ctx context.Context, o *options,
+	servers []*engineServer) (computed, error) {
 	var first *string
 	figures := map[string][]float64{}
 	for round := range o.runs + 1 {

@@ -47,7 +47,8 @@ func measureNewIsolates(ctx context.Context, o *options, e env) ([]computed, err
 		{Work: "its private memory, in MiB", QuickJSMiB: mib[onQuickJS], V8MiB: mib[onV8]}}, nil
 }
 
-func (s *engineServer) addIsolates(ctx context.Context, u deploy.Upload) (ms, mib float64, _ error) {
+func (s *engineServer) addIsolates(ctx context.Context, u deploy.Upload) (ms, mib float64,
+	_ error) {
 	before, err := s.readUsage()
 	if err != nil {
 		return 0, 0, err

@@ -39,7 +39,8 @@ func (p project) bundle(ctx context.Context, e env) (*deploy.Upload, error) {
 	}
 	type object = map[string]any
 	config := object{"name": p.name, "main": "worker.js", "compatibility_date": "2026-01-01",
-		"limits": object{"cpu_ms": 300_000}, "define": object{"process.env.NODE_ENV": `"production"`}}
+		"limits": object{"cpu_ms": 300_000},
+		"define": object{"process.env.NODE_ENV": `"production"`}}
 	if len(p.classes) > 0 {
 		var bindings []object
 		for name, class := range p.classes {
@@ -93,7 +94,8 @@ func (p project) serveInWorkerd(ctx context.Context, e env, u *deploy.Upload) (*
 		if err := os.WriteFile(filepath.Join(e.dir, file), code, 0o644); err != nil {
 			return nil, err
 		}
-		modules = append(modules, fmt.Sprintf("(name = %q, wasm = embed %q)", path.Clean(name), file))
+		modules = append(modules,
+			fmt.Sprintf("(name = %q, wasm = embed %q)", path.Clean(name), file))
 	}
 	for name, class := range p.classes {
 		classes = append(classes,
@@ -101,15 +103,17 @@ func (p project) serveInWorkerd(ctx context.Context, e env, u *deploy.Upload) (*
 		bindings = append(bindings,
 			fmt.Sprintf("(name = %q, durableObjectNamespace = %q)", name, class))
 	}
-	config := strings.NewReplacer("MODULES", strings.Join(modules, ", "), "CLASSES",
-		strings.Join(classes, ", "), "BINDINGS", strings.Join(bindings, ", ")).Replace(computeConfig)
+	config := strings.NewReplacer("MODULES", strings.Join(modules, ", "),
+		"CLASSES", strings.Join(classes, ", "),
+		"BINDINGS", strings.Join(bindings, ", ")).Replace(computeConfig)
 	return serveInWorkerd(ctx, e, config, u.Code)
 }
 
 // deploy gives the node a Worker on the server's engine, and sends it a first request.
 func (s *engineServer) deploy(ctx context.Context, u deploy.Upload) error {
 	u.Engine, s.host = program.Engine(s.engine), u.Worker+".test"
-	_, err := deploy.Deploy(ctx, s.node.cl, &u, deploy.Options{By: "peers", Hosts: []string{s.host}})
+	_, err := deploy.Deploy(ctx, s.node.cl, &u,
+		deploy.Options{By: "peers", Hosts: []string{s.host}})
 	if err == nil {
 		_, err = s.call(ctx, "probe", "echo", nil)
 	}

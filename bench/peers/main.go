@@ -84,8 +84,9 @@ func parse(args []string) (*options, error) {
 	var duration, warmup time.Duration
 	var short, noInstall bool
 	f := pflag.NewFlagSet("peers", pflag.ContinueOnError)
-	f.StringSliceVar(&names, "systems", nil, "only these: "+strings.Join(namesOf(systems()), ", ")+
-		"; with --compute: "+strings.Join(computeEngines, ", "))
+	f.StringSliceVar(&names, "systems", nil,
+		"only these: "+strings.Join(namesOf(systems()), ", ")+
+			"; with --compute: "+strings.Join(computeEngines, ", "))
 	f.StringSliceVar(&loads, "workloads", nil,
 		"only these: "+strings.Join(namesOfWorkloads(workloads()), ", ")+
 			"; with --compute: "+strings.Join(listComputeRows(), ", "))

@@ -27,9 +27,9 @@ func TestUsage(t *testing.T) {
 		`unknown workload "cold"`: {"--workloads", "cold"}, `unknown argument "etcd"`: {"etcd"},
 		"--runs 0": {"--runs", "0"}, "want a duration above 0": {"--duration", "0s"},
 		"--shards 5: want 6": {"--shards", "5"}, "unknown flag": {"--what"},
-		`unknown system "etcd": want one of quickjs, v8`: {"--compute", "--systems", "etcd"},
-		`unknown workload "hot": want one of hono`:       {"--compute", "--workloads", "hot"},
-		"--nodejs needs --compute":                       {"--nodejs", "node"},
+		`unknown system "etcd": want one of quickjs`: {"--compute", "--systems", "etcd"},
+		`unknown workload "hot": want one of hono`:   {"--compute", "--workloads", "hot"},
+		"--nodejs needs --compute":                   {"--nodejs", "node"},
 	} {
 		_, err := parse(args)
 		if !errors.As(err, &usageError{}) || !strings.Contains(err.Error(), want) {

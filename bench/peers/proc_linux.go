@@ -93,7 +93,8 @@ func readStat(pid int) (stat, error) {
 	// utime, stime, cutime and cstime are the 12th to 15th.
 	f := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
 	if len(f) < 15 {
-		return stat{}, fmt.Errorf("/proc/%d/stat has %d fields after the name, want 15", pid, len(f))
+		return stat{}, fmt.Errorf("/proc/%d/stat has %d fields after the name, want 15", pid,
+			len(f))
 	}
 	var n [5]int
 	for i, field := range []int{1, 11, 12, 13, 14} {

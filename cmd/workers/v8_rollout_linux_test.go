@@ -40,7 +40,8 @@ func TestV8RolloutUnderKills(t *testing.T) {
 	histories := map[string]string{} // for rises: a room's engine in each of the deployments
 	for history, count := range map[string]int{"qvvq": 4, "qqvq": 8} {
 		for i := 0; count > 0; i++ {
-			if room := fmt.Sprint("room", i); (plan.Bucket("Room", room) < 10) == (history == "qvvq") {
+			room := fmt.Sprint("room", i)
+			if (plan.Bucket("Room", room) < 10) == (history == "qvvq") {
 				histories[room], count = history, count-1
 			}
 		}

@@ -1,5 +1,6 @@
 // The Worker of TestV8RolloutUnderKills: a chat whose every message also passes rich values through
 // storage, a call and its socket's attachment. The rooms record who could read whose values.
+/* global WebSocketPair */
 import { DurableObject } from "cloudflare:workers"
 
 /** Returns "v" on V8, which alone has WebAssembly, and "q" on QuickJS. */
