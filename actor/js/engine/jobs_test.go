@@ -85,6 +85,13 @@ func TestJobsKeepTheirOrderAndStores(t *testing.T) {
 		"1 0", "1 a", "1 b", "1 <nil>", "1 b")
 }
 
+func TestCombinatorsCallAReplacedResolve(t *testing.T) {
+	newOwned(t).step(1, `const { resolve } = Promise
+		Promise.resolve = function (name) { __host.note(name); return resolve.call(this) }
+		for (const name of ["all", "allSettled", "any", "race"]) Promise[name]([name])`,
+		"1 all", "1 allSettled", "1 any", "1 race")
+}
+
 func TestContinuationsWithoutAnOwner(t *testing.T) {
 	const wait = `renew(); (async () => { await shared; note(); await 0; note() })()`
 	o := newOwned(t)

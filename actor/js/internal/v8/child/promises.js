@@ -173,16 +173,6 @@ export function defineMethods(target, members) {
 Object.defineProperties(Promise, Object.getOwnPropertyDescriptors(Builtin))
 defineMethods(globalThis, { Promise })
 
-// The results of these need no gate: only the caller's own handlers settle them.
-for (const name of ["all", "allSettled", "any", "race", "reject", "try"]) {
-  const builtin = /** @type {any} */ (Builtin)[name]
-  defineMethods(Promise, {
-    [name](/** @type {unknown} */ first, /** @type {unknown[]} */ ...rest) {
-      return builtin.call(this === Promise ? Builtin : this, first, ...rest)
-    },
-  })
-}
-
 defineMethods(Promise, {
   /** @param {unknown} value */
   resolve(value) {
@@ -194,6 +184,20 @@ defineMethods(Promise, {
     return promise
   },
 })
+
+const { resolve } = /** @type {any} */ (Promise), { getOwnPropertyDescriptor } = Object
+
+// The results of these need no gate: only the caller's own handlers settle them. But the
+// combinators must call a Promise.resolve that a program has replaced, and Builtin lacks that.
+for (const name of ["all", "allSettled", "any", "race", "reject", "try"]) {
+  const builtin = /** @type {any} */ (Builtin)[name]
+  defineMethods(Promise, {
+    [name](/** @type {unknown} */ first, /** @type {unknown[]} */ ...rest) {
+      const plain = this === Promise && getOwnPropertyDescriptor(this, "resolve")?.value === resolve
+      return builtin.call(plain ? Builtin : this, first, ...rest)
+    },
+  })
+}
 
 defineMethods(prototype, {
   /** @param {any} yes @param {any} no */
