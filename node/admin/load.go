@@ -59,6 +59,8 @@ var vitalFigures = []figure[pulse.Vitals]{
 		func(v *pulse.Vitals) float64 { return bit(v.State&pulse.WrongClock != 0) }),
 	gauge("node_cut_off", "1 while this node gives up its shards because of a broken link.",
 		func(v *pulse.Vitals) float64 { return bit(v.State&pulse.CutOff != 0) }),
+	gauge("node_lacks_engine", "1 while this node gives up its shards because it cannot run V8.",
+		func(v *pulse.Vitals) float64 { return bit(v.State&pulse.LacksEngine != 0) }),
 	gauge("node_round_trip_seconds", "Round trip within which half of the nodes answer this one.",
 		func(v *pulse.Vitals) float64 { return v.Trip.Seconds() }),
 }

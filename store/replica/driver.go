@@ -58,6 +58,9 @@ type DriverConfig struct {
 	// ClockIsWrong reports whether the node's time of day is wrong, which makes it sick. It may be
 	// nil, and must not block.
 	ClockIsWrong func() bool
+	// LacksEngine reports whether the node cannot run the code of some objects, which makes it sick
+	// too. It may be nil, and must not block.
+	LacksEngine func() bool
 	// KeepLogs keeps the entries that a backup's bucket lacks, within limits. Until the first call
 	// of Driver.KeepLogs, that is all of them.
 	KeepLogs bool

@@ -86,6 +86,7 @@ func (l *pulseLoop) beat(now time.Duration) {
 		l.monitor.NoteBulk(now)
 	}
 	l.monitor.NoteClock(l.d.cfg.ClockIsWrong != nil && l.d.cfg.ClockIsWrong())
+	l.monitor.NoteEngine(l.d.cfg.LacksEngine != nil && l.d.cfg.LacksEngine())
 	for _, o := range l.d.out {
 		l.noteLink(now, o)
 	}
@@ -171,6 +172,8 @@ var verdictTexts = [...]struct {
 		"the clock of this node agrees with the others again"},
 	{pulse.CutOff, "this node cannot reach a node that the others reach",
 		"this node no longer stands aside for a broken link"},
+	{pulse.LacksEngine, "this node lacks an engine, and stands aside for others that have it",
+		"this node no longer lacks an engine"},
 }
 
 func (l *pulseLoop) logVerdicts(old pulse.State, own pulse.Vitals) {

@@ -48,19 +48,23 @@ func (l *pulseLoop) abandonBacklogs() {
 	}
 }
 
-// Rates travel in the bits above a pulse's state, which nodes of 0.3.0 cut off.
+// Rates travel in the bits above the low byte of a pulse's state, and its high byte above those.
+// Nodes of 0.3.0 cut both off.
 const (
 	stateBits, rateBits = 8, 24
+	highShift           = stateBits + 2*rateBits
 	rateUnit            = 256 // bytes per second
 	mostRate            = 1<<rateBits - 1
 )
 
 func encodeState(v pulse.Vitals) uint64 {
 	encode := func(rate int64) uint64 { return uint64(min((rate+rateUnit-1)/rateUnit, mostRate)) }
-	return uint64(v.State) | encode(v.Rate)<<stateBits | encode(v.Full)<<(stateBits+rateBits)
+	return uint64(uint8(v.State)) | encode(v.Rate)<<stateBits |
+		encode(v.Full)<<(stateBits+rateBits) | uint64(v.State>>stateBits)<<highShift
 }
 
 func decodeState(n uint64) pulse.Vitals {
-	return pulse.Vitals{State: pulse.State(n), Rate: int64(n>>stateBits&mostRate) * rateUnit,
+	state := pulse.State(uint8(n)) | pulse.State(n>>highShift)<<stateBits
+	return pulse.Vitals{State: state, Rate: int64(n>>stateBits&mostRate) * rateUnit,
 		Full: int64(n>>(stateBits+rateBits)&mostRate) * rateUnit}
 }

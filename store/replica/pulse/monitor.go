@@ -9,7 +9,7 @@ import (
 )
 
 // State is what a node thinks of itself. The bits travel between nodes, and keep their meanings.
-type State uint8
+type State uint16
 
 const (
 	SlowLinks   State = 1 << iota // it is sick because of its links
@@ -24,11 +24,14 @@ const (
 // ShortOfSpace says that the node's disk has less free space than its reserve. That is no sickness.
 const ShortOfSpace State = 1 << 7
 
+// LacksEngine says that the node is sick because it cannot run the code of some objects.
+const LacksEngine State = 1 << 8
+
 // IsSick reports whether the node gives up its shards.
 func (s State) IsSick() bool { return s&(SlowLinks|SlowDisk|laterVerdicts) != 0 }
 
 // laterVerdicts are the kinds of sickness that nodes of 0.3.0 do not know.
-const laterVerdicts = WrongClock | CutOff | NarrowLinks
+const laterVerdicts = WrongClock | CutOff | NarrowLinks | LacksEngine
 
 // Vitals are what a node has measured of itself. A duration is 0 if it is unknown.
 type Vitals struct {
@@ -74,9 +77,10 @@ type Monitor struct {
 	synced    time.Duration    // when the last one ended
 	bulkUntil time.Duration    // until then, large writes may fill the links
 
-	wrongClock bool
-	throttled  time.Duration // see NoteThrottle
-	probed     time.Duration // when probes were last wanted
+	wrongClock  bool
+	lacksEngine bool
+	throttled   time.Duration // see NoteThrottle
+	probed      time.Duration // when probes were last wanted
 
 	links, disk, far, clock, cut, narrow symptom
 }
@@ -171,6 +175,9 @@ func (m *Monitor) NoteBulk(now time.Duration) { m.bulkUntil = now + m.links.pati
 // NoteClock reports whether the node's time of day is wrong.
 func (m *Monitor) NoteClock(wrong bool) { m.wrongClock = wrong }
 
+// NoteEngine reports whether the node lacks the engine of some objects.
+func (m *Monitor) NoteEngine(lacks bool) { m.lacksEngine = lacks }
+
 // WantsSync reports whether the caller should do an fsync only to measure it. Without that, an idle
 // node would be judged by its last write forever, and against old figures of its peers. It is false
 // while no node has signs of sickness.
@@ -206,8 +213,10 @@ func (m *Monitor) RankUnfitness(id ring.NodeID) int {
 func (s State) rankUnfitness() int {
 	switch {
 	case s&WrongClock != 0:
-		return 2
+		return 3
 	case s&CutOff != 0:
+		return 2
+	case s&LacksEngine != 0:
 		return 1
 	}
 	return 0
