@@ -104,6 +104,7 @@ type version struct {
 	ids    map[string]*ids.Class
 	stacks *stacks
 	faults faults
+	long   longSteps
 	// redactor gets each text of the code on its way to a log, or to a caller that is no
 	// JavaScript. Otherwise the roles reader and client would learn the secrets that it has.
 	redactor redactor
