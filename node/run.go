@@ -200,6 +200,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Alive:   n.known.alive,
 
 		ClockIsWrong: n.known.clockIsWrong,
+		LacksEngine:  n.workers.LacksEngine,
 		KeepLogs:     n.backup.Bucket() != nil,
 	})
 	h := handover.New(handover.Config{

@@ -107,6 +107,11 @@ func (d *deployment) announce(ctx context.Context) error {
 			return err
 		}
 	}
+	if d.change.Kind == plan.KindRollback && r.Pending.ChoosesV8() { // only now is it known
+		if err := d.checkV8(ctx); err != nil {
+			return err
+		}
+	}
 	d.describe(r.Pending)
 	if err := d.sendFiles(ctx); err != nil { // once more: see fileObject.Alarm
 		return err

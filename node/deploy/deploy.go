@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -57,6 +58,8 @@ type Result struct {
 	Table   uint64 // its number
 	Sent    int    // files that the cluster lacked
 	Private bool   // the Worker has no address
+	// Engine is that of Version. Only Deploy sets EngineBefore, which the Worker had until then.
+	Engine, EngineBefore program.Engine
 	// Hosts are those of plan.Worker.
 	Hosts []string
 	// ACME says that a node orders certificates for the hosts.
@@ -231,6 +234,10 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	followsFile := o.Hosts == nil // before fitAddress names one
+	u, err := d.fitEngine(ctx, u)
+	if err != nil {
+		return err
+	}
 	if err := d.fitAuxiliary(ctx, u, o); err != nil {
 		return err
 	}
@@ -303,7 +310,7 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
 		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
-	code.Following = o.Following
+	code.Following, code.Engine = o.Following, u.Engine
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())
 	}
@@ -374,7 +381,7 @@ func (d *deployment) describe(p *plan.Pending) {
 	d.warnOfRoutes(w)
 	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
-	r.Stores = map[string]string{}
+	r.Stores, r.Engine = map[string]string{}, p.Names.FindEngine(w.Name, r.Version)
 	if v := w.Version(r.Version); v != nil {
 		r.Stores = binding.MapStores(v.External)
 		for name, export := range v.Classes {

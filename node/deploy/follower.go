@@ -56,6 +56,9 @@ type Follower struct {
 	view    atomic.Pointer[view]      // nil before the first table; written under mu
 	polled  atomic.Pointer[time.Time] // when a poll last succeeded, or run began
 
+	nodeJS    atomic.Pointer[nodeJS] // see watchV8
+	searching atomic.Bool
+
 	refreshing chan struct{} // holds a value while a goroutine reads the table for Refresh
 	refreshes  atomic.Uint64 // that have begun
 	refreshed  uint64        // the last of them that has succeeded; guarded by refreshing
@@ -125,6 +128,7 @@ func (f *Follower) run(ctx context.Context, s Sender, process string) {
 			f.pause(ctx, hurryTime)
 			continue
 		}
+		f.watchV8(v, loading.Go)
 		maps.DeleteFunc(begun, func(id string, _ time.Time) bool {
 			return v.table.Announced(id) == nil
 		})
@@ -345,8 +349,8 @@ func (f *Follower) load(ctx context.Context, p *plan.Pending) {
 	running := f.view.Load().programs
 	f.mu.Unlock()
 	for key, code := range built {
-		if err == nil && f.engine != nil && running[key] == nil {
-			_, err = f.engine.Load(ctx, code)
+		if err == nil && f.engine != nil {
+			err = f.loadProgram(ctx, p, code, running[key] != nil)
 		}
 	}
 	if ctx.Err() != nil { // a process that stops has no say

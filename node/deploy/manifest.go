@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -27,6 +28,8 @@ type manifest struct {
 	Code    string `json:"code"`
 	Map     string `json:"map,omitempty"`
 	Sources string `json:"sources,omitempty"` // Sources, in JSON
+	// Engine is empty for QuickJS. V8 changes Code and Assets too: see v8Guard.
+	Engine program.Engine `json:"engine,omitempty"`
 
 	Vars      map[string]json.RawMessage `json:"vars,omitempty"`
 	Required  []string                   `json:"required,omitempty"`
@@ -106,7 +109,10 @@ func (p *packed) addOptional(content []byte, what, effect string) string {
 
 // Check holds u against the limits. It needs no cluster.
 func (u *Upload) Check() error {
-	if len(u.Code) > MaxFile {
+	if err := u.checkEngine(); err != nil {
+		return err
+	}
+	if len(u.encodeCode()) > MaxFile {
 		return fmt.Errorf("its bundle has %d bytes, and at most %d MiB are allowed; serve large "+
 			"files as assets", len(u.Code), MaxFile>>20)
 	}
@@ -147,10 +153,10 @@ func (u *Upload) pack() (*packed, error) {
 		return nil, err
 	}
 	p := &packed{files: map[string][]byte{}}
-	m := manifest{Code: p.add(u.Code), Vars: u.Vars, Required: u.Required, Bindings: u.Bindings,
+	m := manifest{Code: p.add(u.encodeCode()), Vars: u.Vars, Required: u.Required,
 		Missing: addLocal(u.Missing, u.Local), Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
-		Migrations: u.Migrations,
-		Declared:   u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
+		Migrations: u.Migrations, Bindings: u.Bindings,
+		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
 	m.Intl = m.Date == "" && mentionsIntl(u.Code)
 	m.HidesExports = hidesExports(u.Compat, u.Code)
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
@@ -168,6 +174,7 @@ func (u *Upload) pack() (*packed, error) {
 			m.Assets.Files[path] = p.add(content)
 		}
 	}
+	p.addEngine(&m, u)
 	b, err := json.Marshal(&m)
 	if err != nil {
 		return nil, err
@@ -185,16 +192,34 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 	if err != nil {
 		return nil, err
 	}
+	assets, wasm := m.splitAssets()
 	p := &program.Program{Vars: m.Vars, Missing: m.listMissing(), Local: m.Local,
-		Assets: (*program.Assets)(m.Assets),
-		CPU:    time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings(),
+		Assets: (*program.Assets)(assets), Engine: m.Engine,
+		CPU: time.Duration(m.CPUMillis) * time.Millisecond, Compat: m.settings(),
 		External: m.External}
 	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
 		p.Map, err = a.file(ctx, m.Map)
 	}
+	if p.Code = m.decodeCode(p.Code); err == nil {
+		p.Wasm, err = a.fetchFiles(ctx, wasm)
+	}
 	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)
 	p.RefusesExports = !m.HidesExports && hidesExports(p.Compat, p.Code)
 	return p, err
+}
+
+// fetchFiles returns the contents of files by the same names as their hashes, or nil for none.
+func (a *asker) fetchFiles(ctx context.Context,
+	hashes map[string]string) (files map[string][]byte, err error) {
+	for name, hash := range hashes {
+		if files == nil {
+			files = map[string][]byte{}
+		}
+		if files[name], err = a.file(ctx, hash); err != nil {
+			return nil, err
+		}
+	}
+	return files, nil
 }
 
 // Download returns what was uploaded as a version that List names, without its Exports.
@@ -210,15 +235,19 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 		}
 		return content
 	}
-	u := &Upload{Worker: worker, Code: get(m.Code), Map: get(m.Map), Vars: m.Vars,
+	u := &Upload{Worker: worker, Code: m.decodeCode(get(m.Code)), Map: get(m.Map), Vars: m.Vars,
 		Required: m.Required, Bindings: m.Bindings, Missing: m.listMissing(), Local: m.Local,
-		Migrations: m.Migrations,
-		Declared:   m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
+		Migrations: m.Migrations, Engine: cmp.Or(m.Engine, program.QuickJS),
+		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
 		Compat: m.settings(), External: m.External, ExportNames: v.Exports}
 	if b := get(m.Sources); b != nil {
 		err = json.Unmarshal(b, &u.Sources)
 	}
-	if a := m.Assets; a != nil {
+	assets, wasm := m.splitAssets()
+	if err == nil {
+		u.Wasm, err = a.fetchFiles(ctx, wasm)
+	}
+	if a := assets; a != nil {
 		u.Assets = &Assets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
 			map[string][]byte{}, a.Rules}
 		for path, hash := range a.Files {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
@@ -24,8 +25,10 @@ func (r *Rehearsal) Deploy(u *Upload, o Options) ([]string, error) {
 	if o.Auxiliary {
 		o.withholdOtherHosts(u)
 	}
+	fitted := *u
+	fitted.Engine = u.chooseEngine(program.QuickJS)
 	var warnings []string
-	err := d.describeCode(u, &o, u.Routes, followsFile)
+	err := d.describeCode(&fitted, &o, u.Routes, followsFile)
 	if err == nil {
 		warnings, err = r.table.Rehearse(d.change)
 	}

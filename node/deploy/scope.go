@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
@@ -64,7 +66,7 @@ func (s *Service) applyScope(ctx context.Context, q *request) (err error) {
 		return convertScopeError(err)
 	}
 	// A class of the Worker must not get a name under which its binding would reach another.
-	for _, m := range s.askMembers(own) {
+	for _, m := range s.askMembers(own, &request{}) {
 		code.GoClasses = append(code.GoClasses, m.Classes...)
 		code.Reserved = append(code.Reserved, m.Reserved...)
 	}
@@ -72,8 +74,8 @@ func (s *Service) applyScope(ctx context.Context, q *request) (err error) {
 	return err
 }
 
-// checkManifest holds the bindings of a change against those of its manifest. The table's owner
-// checks the first, and the code gets the second.
+// checkManifest holds the bindings and the engine of a change against those of its manifest. The
+// table's owner checks the first, and the code gets the second.
 func (s *Service) checkManifest(ctx context.Context, scope *plan.Scope, c *plan.Change) error {
 	m, err := s.local.manifest(ctx, c.Code.Manifest)
 	if err != nil {
@@ -81,6 +83,9 @@ func (s *Service) checkManifest(ctx context.Context, scope *plan.Scope, c *plan.
 	}
 	if !slices.Equal(m.External, c.Code.External) {
 		return fmt.Errorf("its bindings are not those that were uploaded; %w", plan.ErrScope)
+	}
+	if cmp.Or(m.Engine, program.QuickJS) != cmp.Or(c.Code.Engine, program.QuickJS) {
+		return fmt.Errorf("its engine is not the one that was uploaded; %w", plan.ErrScope)
 	}
 	// A Worker trusts ctx.props to name its caller, and the table does not have them.
 	for _, b := range m.External {

@@ -115,12 +115,12 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	switch {
 	case name == requestHere:
 		s.follower.wake()
-		r.Members = []member{s.self}
+		r.Members = []member{s.describeSelf(q)}
 		return actor.Marshal(&r)
 	case s.node.Ring() == nil:
 		return nil, transport.Refuse(transport.CodeBusy, "the cluster is forming")
 	case name == requestMembers:
-		r.Members = s.askMembers(ctx)
+		r.Members = s.askMembers(ctx, &request{WithV8: q.WithV8})
 		return actor.Marshal(&r)
 	}
 	// The sender's rights were checked for name. A Name in its body must not count.
@@ -136,7 +136,8 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	}
 	b, err := s.node.AtOwner(ctx, body)
 	if err == nil && (name == requestAnnounce || name == requestSwitch) {
-		go s.askMembers(context.Background()) // it wakes them; who misses it asks within a second
+		// The request wakes the members. One that misses it asks within a second.
+		go s.askMembers(context.Background(), &request{})
 	}
 	if err == nil && name == requestSwitch {
 		s.noteSwitch(ctx, b)
@@ -148,10 +149,10 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 const membersTime = 1500 * time.Millisecond
 
 // askMembers asks all members that may be alive what they can do.
-func (s *Service) askMembers(ctx context.Context) []member {
+func (s *Service) askMembers(ctx context.Context, q *request) []member {
 	ctx, cancel := context.WithTimeout(ctx, membersTime)
 	defer cancel()
-	body, _ := actor.Marshal(&request{}) // it has no value that could fail
+	body, _ := actor.Marshal(q) // it has no value that could fail
 	members, alive := s.node.Ring().Members(), s.node.Alive()
 	all := make([]member, len(members))
 	var wg sync.WaitGroup
@@ -160,7 +161,7 @@ func (s *Service) askMembers(ctx context.Context) []member {
 			is := member{Silent: true}
 			if m.ID == s.node.ID() {
 				s.follower.wake()
-				is = s.self
+				is = s.describeSelf(q)
 			} else if slices.Contains(alive, m.ID) {
 				is = memberOf(s.node.Ask(ctx, m.ID, requestHere, body))
 			}

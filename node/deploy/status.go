@@ -21,6 +21,9 @@ type cutCounter interface {
 	CutOff() (promises, streams uint64)
 }
 
+// loadJudge is an Engine that knows which programs compute much.
+type loadJudge interface{ IsHeavy(*program.Program) bool }
+
 // Status returns the facts for doctor and the metrics, or nil if f is nil.
 func (f *Follower) Status() *ops.WorkersStatus {
 	if f == nil {
@@ -48,7 +51,13 @@ func (f *Follower) Status() *ops.WorkersStatus {
 		return s
 	}
 	s.IsolatesBroken = f.engine.Broken()
+	found := f.readNodeJS()
+	s.NodeJS, s.NoV8 = found.version, found.problem
 	for _, p := range v.programs {
+		if e, ok := f.engine.(loadJudge); ok && v.table.FindEngine(p.Worker) != program.V8 &&
+			p.Engine != program.V8 && e.IsHeavy(p) {
+			s.Heavy = append(s.Heavy, p.Worker)
+		}
 		name := fmt.Sprintf("version %s of %s", p.Version, p.Worker)
 		if unloadable, breaking := f.engine.Faults(p); unloadable {
 			s.Unloadable = append(s.Unloadable, name)
@@ -58,6 +67,7 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	}
 	slices.Sort(s.Unloadable)
 	slices.Sort(s.Breaking)
+	s.Heavy = slices.Compact(slices.Sorted(slices.Values(s.Heavy)))
 	return s
 }
 

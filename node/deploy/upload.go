@@ -16,7 +16,7 @@ type Upload struct {
 	Worker string
 	Code   []byte // one ES module
 	Map    []byte // its source map; nil: none
-	// Engine runs the version. Empty keeps that of the Worker, which is QuickJS for a new one.
+	// Engine runs the version. Empty means V8 if there is Wasm, and otherwise keeps the Worker's.
 	Engine program.Engine
 	// Wasm has the WebAssembly modules, by the names under which Code imports them. They need V8.
 	Wasm map[string][]byte

@@ -28,6 +28,7 @@ type view struct {
 	coming   map[string]bool           // classes of announcements
 	updates  map[string]program.Update // by Worker; see findUpdates
 	sites    func() *plan.Sites        // computed at the first call
+	usesV8   bool                      // one of programs does
 }
 
 // route is what a Worker runs.
@@ -131,6 +132,9 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 				out.classes[name] = r
 			}
 		}
+	}
+	for _, p := range programs {
+		out.usesV8 = out.usesV8 || p.Engine == program.V8
 	}
 	for _, name := range slices.Sorted(maps.Keys(out.workers)) {
 		if p := out.workers[name].stable; p != nil {

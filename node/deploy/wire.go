@@ -16,7 +16,7 @@ const (
 	requestFile  = "workers.file"  // Hash, Part → Data, Size
 	// For operators. Each may be repeated, and may arrive late.
 	requestList     = "workers.list"     // → Table without secrets, Reports without errors
-	requestMembers  = "workers.members"  // → Members
+	requestMembers  = "workers.members"  // WithV8 → Members
 	requestPut      = "workers.put"      // Hash, Size, Part, Data → Complete
 	requestAnnounce = "workers.announce" // Change → Pending without secrets
 	requestProgress = "workers.progress" // ID → Reports, Announced
@@ -41,6 +41,8 @@ type request struct {
 	Traffic     *Traffic  `json:"traffic,omitempty"`
 	WithTraffic bool      `json:"with_traffic,omitempty"`
 	Progress    *progress `json:"progress,omitempty"` // comes with a Report since 0.4.0
+	// WithV8 makes the members look for Node.js.
+	WithV8 bool `json:"with_v8,omitempty"`
 
 	Hash string `json:"hash,omitempty"`
 	Size int    `json:"size,omitempty"`
@@ -107,6 +109,7 @@ type member struct {
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there
+	NoV8     string   `json:"no_v8,omitempty"`    // why it cannot run V8, if it was asked
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

@@ -71,6 +71,9 @@ var checks = []check{
 	{cause: "workers-behind", find: workersBehind,
 		advice: "the node's log has the cause; it catches up by itself once it reaches the owners " +
 			"of the table and the files"},
+	{cause: "workers-nodejs", find: findMissingNodeJS,
+		advice: "the node takes its shards back by itself once it has Node.js; or deploy with " +
+			"--engine quickjs"},
 	{cause: "workers-broken", find: workersBroken,
 		advice: "find the error with tail --since 10m; then roll back, deploy a fix, or raise " +
 			"--workers-memory or limits.cpu_ms"},
@@ -134,6 +137,11 @@ var checks = []check{
 	// A note: the code may have a fallback.
 	{cause: "workers-unsupported", note: true, find: findUnsupportedUses,
 		advice: "deploy code that does without it; the node's log has the stack"},
+	{cause: "workers-heavy", note: true, find: findHeavyWorkers,
+		advice: "if it computes, deploy it with --engine v8, which needs Node.js on all nodes; " +
+			"calls to storage cost more there"},
+	{cause: "workers-v8", note: true, find: findNodeJSVersions,
+		advice: "install the security updates of Node.js; new isolates use them without a restart"},
 	{cause: "unencrypted", note: true, find: unencrypted,
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 	{cause: "backup-ambiguous", note: true, find: findAmbiguousBackup,

@@ -3,7 +3,7 @@ import {h} from './dom.js'
 import {cluster} from './health.js'
 
 /** @typedef {import('./drafts.js').Split} Split */
-/** @typedef {{id: string, by: string, at: number, message: string}} Version */
+/** @typedef {{id: string, by: string, at: number, message: string, engine: string}} Version */
 /** @typedef {{kind: string, at: number, by: string, split: Split}} Change */
 /**
  * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,

@@ -17,12 +17,14 @@ import {drawUpdates} from './updates.js'
 /** @type {(w: Worker, sendAll: (w: Worker, v: Version) => void) => HTMLElement} */
 function versionsTable(w, sendAll) {
   const {stable, next} = w.split, drafts = draftsOf(w.name)
+  const hasV8 = w.versions.some(v => v.engine === 'v8')
   return h('table', {class: 'versions'},
     headings(['Version', 'Share', 'Deployed', 'By', 'Message', '']),
     h('tbody', {}, w.versions.map(v => {
       const share = shareOf(w.split, v.id)
       return h('tr', {},
         h('td', {}, h('a', {class: 'code', href: editorLink(w.name, v.id)}, v.id),
+          hasV8 && h('small', {class: 'system'}, v.engine === 'v8' ? ' on V8' : ' on QuickJS'),
           drafts.includes(v.id) && h('small', {class: 'system'}, ' with your changes')),
         h('td', {}, share !== null &&
           [h('meter', {max: 100, value: share, 'aria-hidden': 'true'}), ` ${share} %`]),

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // Kind is what a deployment does.
@@ -67,6 +68,8 @@ type Code struct {
 	Bindings map[string]string  `json:"bindings"` // names in the code, by those in env
 	Required []string           `json:"required"`
 	VarBytes int                `json:"var_bytes"`
+	// Engine is that of the manifest. Only a sender before 0.4.0 leaves it empty.
+	Engine program.Engine `json:"engine,omitempty"`
 
 	External    []binding.Binding `json:"external,omitempty"`
 	ExportNames []string          `json:"export_names,omitempty"` // see Version.Exports
@@ -215,7 +218,7 @@ func (c *Change) Check() error {
 	case c.Code != nil && len(c.Code.Manifest) < versionDigits:
 		return errors.New("the request names no manifest")
 	case c.Code != nil:
-		return c.Code.checkSettings()
+		return cmp.Or(c.Code.checkSettings(), CheckEngine(c.Code.Engine))
 	}
 	return nil
 }
@@ -295,7 +298,7 @@ func (d *draft) deploy(code *Code) error {
 		w.Split.Next, w.Split.Percent = v.ID, code.Percent
 	}
 	w.keep(v)
-	return d.checkTargets(&v)
+	return cmp.Or(d.storeEngine(code, v.ID), d.checkTargets(&v))
 }
 
 func (w *Worker) sendAllTo(version string) {

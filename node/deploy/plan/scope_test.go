@@ -79,6 +79,7 @@ func TestDeployerNeedsAnAdminOnce(t *testing.T) {
 		"queues=orders consumers=orders":    "",
 		"services=cart":                     "",
 		"code=Cart bind=Cart":               "",
+		"engine=quickjs":                    "",
 
 		"hosts=blog.test/admin/*":   "overlaps one of another Worker",
 		"file=*.test/*":             "overlaps one of another Worker",
@@ -91,6 +92,7 @@ func TestDeployerNeedsAnAdminOnce(t *testing.T) {
 		"services=not-deployed-yet": "reaches the Worker not-deployed-yet",
 		"script_name=blog.Post":     "reaches the Worker blog",
 		"bind=Counter":              "reaches the Go class Counter",
+		"engine=v8":                 "uses V8 for the first time",
 	} {
 		s, words := newScoped(t), strings.Fields(options)
 		_, err := s.deploy(deployer, "shop", words...)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/ring/script"
 )
 
@@ -211,6 +212,8 @@ func parseCode(version string, options []string) *Code {
 		switch name {
 		case "dev":
 			c.Dev = true
+		case "engine":
+			c.Engine = program.Engine(value)
 		case "percent":
 			c.Percent, _ = strconv.Atoi(value)
 		case "code":

@@ -106,6 +106,7 @@ func (d *draft) completesRollout() bool {
 func (n Names) deleteSettings(worker string) {
 	delete(n.Tags, worker+suffixSockets)
 	delete(n.Tags, worker+suffixDelay)
+	delete(n.Tags, worker+suffixV8)
 }
 
 // FindDelay returns the shortest delay of the Worker's deployments after the table with a number.

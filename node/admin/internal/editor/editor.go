@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/ring"
@@ -62,6 +63,8 @@ type Version struct {
 	By      string `json:"by"`
 	At      int64  `json:"at"` // Unix milliseconds
 	Message string `json:"message"`
+
+	Engine program.Engine `json:"engine"`
 }
 
 // Change is a deployment in a Worker's history.
@@ -93,7 +96,8 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{},
 			listStores(w), []Change{}, o.DescribeUpdates(name)}
 		for _, v := range slices.Backward(w.Versions) {
-			shown.Versions = append(shown.Versions, Version{v.ID, v.By, v.At, v.Message})
+			shown.Versions = append(shown.Versions,
+				Version{v.ID, v.By, v.At, v.Message, t.Names.FindEngine(name, v.ID)})
 		}
 		for _, d := range slices.Backward(w.History) {
 			shown.History = append(shown.History, Change{d.Kind, d.At, d.By, d.Split})

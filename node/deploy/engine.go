@@ -1,0 +1,148 @@
+package deploy
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// fitEngine returns u with the engine that it gets, or refuses that engine.
+func (d *deployment) fitEngine(ctx context.Context, u *Upload) (*Upload, error) {
+	r, err := d.ask(ctx, requestList, &request{})
+	if err != nil {
+		return nil, err
+	}
+	fitted, before := *u, cmp.Or(r.Table, new(plan.Table)).FindEngine(u.Worker)
+	fitted.Engine = u.chooseEngine(before)
+	if d.result.EngineBefore = before; fitted.Engine == program.V8 {
+		err = d.checkV8(ctx)
+	}
+	return &fitted, err
+}
+
+// chooseEngine returns the engine of u for a Worker that has run on another so far.
+func (u *Upload) chooseEngine(before program.Engine) program.Engine {
+	if u.Engine == "" && len(u.Wasm) > 0 {
+		return program.V8
+	}
+	return cmp.Or(u.Engine, before)
+}
+
+// checkV8 refuses unless every member that answers can run V8. Gateways have their say when they
+// load the announcement. A silent member that returns without Node.js gives up its shards.
+func (d *deployment) checkV8(ctx context.Context) error {
+	outdated, _, err := d.findOutdated(ctx, plan.Format)
+	if err != nil {
+		return err
+	} else if len(outdated) > 0 {
+		return refusePatterns("V8", outdated)
+	}
+	r, err := d.ask(ctx, requestMembers, &request{WithV8: true})
+	if err != nil {
+		return err
+	}
+	var errs []error
+	for _, m := range r.Members {
+		if m.NoV8 != "" {
+			errs = append(errs, fmt.Errorf("node %s at %s %s", m.Node, m.Addr, m.NoV8))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// describeSelf returns what this node can do. It looks for Node.js only if the request asks for
+// that, because the search starts a process.
+func (s *Service) describeSelf(q *request) member {
+	self := s.self
+	if q.WithV8 && s.follower != nil {
+		self.NoV8 = s.follower.findV8().problem
+	}
+	return self
+}
+
+// v8Finder is an Engine that may be able to run V8.
+type v8Finder interface {
+	FindV8() (version string, _ error)
+}
+
+// nodeJS is the result of a search for Node.js. One of its fields is empty.
+type nodeJS struct{ version, problem string }
+
+func (f *Follower) findV8() nodeJS {
+	e, ok := f.engine.(v8Finder)
+	if !ok {
+		return nodeJS{problem: "cannot run V8: its program lacks that engine"}
+	}
+	version, err := e.FindV8()
+	if err != nil {
+		return nodeJS{problem: err.Error()}
+	}
+	return nodeJS{version: version}
+}
+
+// watchV8 looks for Node.js again if a running version needs it. The search may take long, so start
+// runs it beside the polls, one at a time.
+func (f *Follower) watchV8(v *view, start func(func())) {
+	if !v.usesV8 || !f.searching.CompareAndSwap(false, true) {
+		return
+	}
+	start(func() {
+		defer f.searching.Store(false)
+		found := f.findV8()
+		if old := f.nodeJS.Swap(&found); found.problem != "" && (old == nil || *old != found) {
+			f.log.Error("cannot run the Workers that use V8", "error", found.problem)
+		}
+	})
+}
+
+// readNodeJS returns the result of the last search, or nothing if no running version uses V8.
+func (f *Follower) readNodeJS() nodeJS {
+	if v, found := f.view.Load(), f.nodeJS.Load(); v != nil && v.usesV8 && found != nil {
+		return *found
+	}
+	return nodeJS{}
+}
+
+// LacksEngine reports whether a version runs on V8, and this node has no fit Node.js. It does not
+// block.
+func (s *Service) LacksEngine() bool {
+	return s.follower != nil && s.follower.readNodeJS().problem != ""
+}
+
+// loadProgram loads one program of an announcement, unless the process runs it already.
+func (f *Follower) loadProgram(ctx context.Context, p *plan.Pending, code *program.Program,
+	isRunning bool) error {
+	if code.Engine == program.V8 {
+		switch problem := f.findV8().problem; {
+		case problem != "" && p.ChoosesV8():
+			return errors.New(problem)
+		case problem != "": // that must not stop the change of a secret, or the way back to QuickJS
+			return nil
+		}
+	}
+	if isRunning {
+		return nil
+	}
+	exports, err := f.engine.Load(ctx, code)
+	if err != nil || code.Engine != program.V8 {
+		return err
+	}
+	// A command without Node.js cannot load the code, and takes each of its exports for a class.
+	var others []string
+	for _, c := range code.Classes {
+		if c.Export != "" && !slices.Contains(exports.Classes, c.Export) {
+			others = append(others, c.Export)
+		}
+	}
+	if slices.Sort(others); len(others) > 0 {
+		return fmt.Errorf("the code exports no class %s; export it, or correct the Wrangler file",
+			strings.Join(others, ", "))
+	}
+	return nil
+}

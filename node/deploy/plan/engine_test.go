@@ -1,0 +1,66 @@
+package plan
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+func TestWorkerKeepsTheEngineOfItsNewestDeployment(t *testing.T) {
+	s := newScoped(t)
+	want := func(e program.Engine, after string) {
+		t.Helper()
+		if got := s.table.FindEngine("shop"); got != e {
+			t.Errorf("after %s: got %s, want %s", after, got, e)
+		}
+	}
+	change := func(c Change) *Pending {
+		t.Helper()
+		c.Worker = "shop"
+		p, err := s.apply(&c)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
+	s.mustDeploy(nil, "shop")
+	want(program.QuickJS, "the first deployment")
+	canary := s.mustDeploy(nil, "shop", "engine=v8", "percent=10")
+	want(program.V8, "a canary")
+	if _, err := s.deploy(nil, "shop", "engine=v9"); err == nil {
+		t.Error("an unknown engine is accepted")
+	}
+	secret := change(Change{Kind: KindPutSecret, Secret: "A"})
+	back := change(Change{Kind: KindRollback})
+	want(program.QuickJS, "the canary's rollback")
+	forth := change(Change{Kind: KindRollback, Version: canary.Worker.Split.Next})
+	want(program.V8, "a rollback to V8")
+	if !canary.ChoosesV8() || !forth.ChoosesV8() || secret.ChoosesV8() || back.ChoosesV8() {
+		t.Error("the wrong changes need Node.js")
+	}
+	if _, err := s.deploy(nil, "shop"); err == nil || !strings.Contains(err.Error(), "before 0.4.0") {
+		t.Errorf("a sender that knows no engines: %v", err)
+	}
+	for range 2 * MaxVersions {
+		s.mustDeploy(nil, "shop", "engine=v8")
+	}
+	if n := len(strings.Fields(s.table.Names.Tags["shop"+suffixV8])); n != MaxVersions {
+		t.Errorf("it lists %d versions", n)
+	}
+	if s.table.Head.Format > BindingFormat {
+		t.Error("0.3.0 cannot read the table, and would lose all Workers")
+	}
+
+	// The permission outlasts the versions, but not the Worker, and is not another Worker's.
+	for range MaxVersions {
+		s.mustDeploy(deployer, "shop", "engine=quickjs")
+	}
+	s.mustDeploy(deployer, "shop", "engine=v8")
+	change(Change{Kind: KindUndeploy})
+	s.mustDeploy(nil, "cart", "engine=v8", "hosts=cart.test")
+	if _, err := s.deploy(deployer, "shop", "engine=v8"); !errors.Is(err, ErrScope) {
+		t.Errorf("after undeploy: %v", err)
+	}
+}
