@@ -20,7 +20,11 @@ import (
 
 // dockerfile returns the two stages, and fails on what BuildKit would warn of.
 func dockerfile() (build, final instructions.Stage, err error) {
-	f, err := os.Open(files + "Dockerfile")
+	return parseDockerfile("Dockerfile")
+}
+
+func parseDockerfile(name string) (build, final instructions.Stage, err error) {
+	f, err := os.Open(files + name)
 	if err != nil {
 		return build, final, err
 	}
@@ -185,5 +189,16 @@ func TestDockerfile(t *testing.T) {
 	if got := must[*instructions.ExposeCommand](t,
 		final).Ports; strings.Join(got, " ") != "7420 7421 7421/udp 7422" {
 		t.Errorf("EXPOSE %v", got)
+	}
+}
+
+func TestImageWithNodeJSRunsLikeThePlainOne(t *testing.T) {
+	if _, _, err := parseDockerfile("v8.Dockerfile"); err != nil {
+		t.Fatal(err)
+	}
+	_, plain, _ := strings.Cut(read(t, files+"Dockerfile"), "\nUSER ")
+	_, other, _ := strings.Cut(read(t, files+"v8.Dockerfile"), "\nUSER ")
+	if plain == "" || plain != other {
+		t.Errorf("from USER on, v8.Dockerfile has\n%s\nwant\n%s", other, plain)
 	}
 }

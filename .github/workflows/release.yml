@@ -65,6 +65,29 @@ jobs:
         env:
           TOKEN: ${{ github.token }}
 
+  # The file has no RUN, so the other architecture needs no emulator.
+  image-v8:
+    needs: image
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    environment: release
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - run: |
+          version=${GITHUB_REF_NAME#v} image=ghcr.io/${GITHUB_REPOSITORY,,}
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          docker buildx create --use
+          docker buildx build --platform linux/amd64,linux/arm64 --push \
+            --build-arg "IMAGE=$image:$version" --tag "$image:$version-v8" --tag "$image:v8" \
+            - <cmd/ringfence/deploy/v8.Dockerfile
+        env:
+          TOKEN: ${{ github.token }}
+
   npm:
     needs: build
     runs-on: ubuntu-latest

@@ -22,13 +22,18 @@ func init() {
 
 type linked struct{}
 
+func readProject(which hook.Project) (*wrangler.Project, error) {
+	return wrangler.Read(wrangler.Options{Dir: which.Dir, Config: which.Config, Env: which.Env,
+		Dev: which.Dev, Data: which.Data, Output: which.Output, Auxiliary: which.Auxiliary})
+}
+
 func (linked) Name(which hook.Project) (string, error) {
-	p, err := wrangler.Read(wrangler.Options(which))
+	p, err := readProject(which)
 	return p.Name, err
 }
 
 func (linked) ReadOutline(which hook.Project) (*hook.Outline, error) {
-	p, err := wrangler.Read(wrangler.Options(which))
+	p, err := readProject(which)
 	if err != nil {
 		return nil, err
 	}
@@ -42,35 +47,60 @@ func (linked) Build(ctx context.Context, which hook.Project,
 	}
 	b := &hook.Built{CommandState: last.CommandState, CommandErr: last.CommandErr,
 		Cache: last.Cache}
-	p, err := wrangler.Read(wrangler.Options(which))
+	p, err := readProject(which)
 	if err == nil {
 		b.Outline = (*hook.Outline)(p.Outline())
+		p.Engine = chooseEngine(which, p.Name)
 		b.Upload, err = build(ctx, p, which.Dev, b)
+	}
+	l := loader{which.NodeJS}
+	if err == nil && b.Upload.Engine == program.V8 {
+		b.SelectsV8, b.NoV8 = p.Engine == "", linked{}.CheckNodeJS(which.NodeJS)
 	}
 	switch {
 	case err != nil:
 	case which.Dev:
 		b.Load = func(ctx context.Context) []string {
-			exports, _ := try(ctx, b.Upload, b.Secrets, which.Output) // the node has loaded it
+			exports, _ := l.try(ctx, b.Upload, b.Secrets, which.Output) // the node has loaded it
 			return wrangler.MissingHandlers(exports)
 		}
+	case b.NoV8 != nil: // the members load the code, and check its classes
+		b.CheckSecrets = func(context.Context) []string { return nil }
 	default:
-		exports := loadForDeploy(ctx, p, b)
+		exports := l.loadForDeploy(ctx, p, b)
 		if b.LoadErr == nil {
 			b.Upload.Exports = exports
 			p.Warnings = append(p.Warnings, listUnhandledTriggers(b.Upload.External, exports)...)
 		}
 		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
-		if bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`)) ||
-			wrangler.ImportsNewModules(b.Upload.Code) {
+		if b.Upload.Engine != program.V8 && (wrangler.ImportsNewModules(b.Upload.Code) ||
+			bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`))) {
 			b.LowerAwait = func() (*deploy.Upload, error) { return lowerAwait(p, b.Upload.Exports) }
 		}
 	}
 	b.FindUnsupported = func(ctx context.Context) ([]hook.Use, error) {
-		return findUnsupported(ctx, p, b.Upload)
+		if b.NoV8 != nil {
+			return nil, nil
+		}
+		return l.findUnsupported(ctx, p, b.Upload)
 	}
 	b.Warnings, b.Missing, b.Files, b.Trees = p.Warnings, p.Missing, p.Files, p.Trees
 	return b, err
+}
+
+// chooseEngine leaves the choice to the bundler for a Worker that merely has QuickJS so far.
+func chooseEngine(which hook.Project, worker string) program.Engine {
+	if t := which.Deployed; which.Engine == "" && t != nil && t.FindEngine(worker) == program.V8 {
+		return program.V8
+	}
+	return which.Engine
+}
+
+func (linked) CheckNodeJS(path string) error {
+	rt := js.New(js.Config{NodeJS: path, Logger: slog.New(slog.DiscardHandler)})
+	defer rt.Close()
+	_, err := rt.FindV8()
+	return err
 }
 
 func build(ctx context.Context, p *wrangler.Project, dev bool,
@@ -99,7 +129,7 @@ func lowerAwait(p *wrangler.Project, exports program.Exports) (*deploy.Upload, e
 	return u, err
 }
 
-func findUnsupported(ctx context.Context, p *wrangler.Project,
+func (l loader) findUnsupported(ctx context.Context, p *wrangler.Project,
 	u *deploy.Upload) (all []hook.Use, _ error) {
 	if u == nil {
 		return nil, nil
@@ -107,7 +137,7 @@ func findUnsupported(ctx context.Context, p *wrangler.Project,
 	uses, err := p.FindUnsupported(func(code []byte) error {
 		probe := *u
 		probe.Code, probe.Map = code, nil
-		_, err := try(ctx, &probe, nil, nil)
+		_, err := l.try(ctx, &probe, nil, nil)
 		return err
 	})
 	for _, use := range uses {
@@ -116,10 +146,13 @@ func findUnsupported(ctx context.Context, p *wrangler.Project,
 	return all, err
 }
 
+// loader loads code outside a cluster, in the engine of its Upload.
+type loader struct{ nodeJS string }
+
 // try loads the code once. If out is not nil, it gets what the code logs.
-func try(ctx context.Context, u *deploy.Upload, secrets map[string]string,
+func (l loader) try(ctx context.Context, u *deploy.Upload, secrets map[string]string,
 	out io.Writer) (program.Exports, error) {
-	rt := js.New(js.Config{Logger: slog.New(loadLog{slog.DiscardHandler, out})})
+	rt := js.New(js.Config{Logger: slog.New(loadLog{slog.DiscardHandler, out}), NodeJS: l.nodeJS})
 	defer rt.Close()
 	trial := u.Trial()
 	trial.Secrets = secrets

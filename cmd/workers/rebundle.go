@@ -2,20 +2,29 @@ package workers
 
 import (
 	"context"
+	"errors"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
 // Rebundle implements deploy.Bundler. What the code throws while it loads is no error here: it may
 // need secrets, and a preview or deployment loads it again with those.
-func (linked) Rebundle(ctx context.Context, u *deploy.Upload,
+func (p *process) Rebundle(ctx context.Context, u *deploy.Upload,
 	changed map[string][]byte) (*deploy.Upload, error) {
 	next, err := wrangler.Rebundle(u, changed)
 	if err != nil {
 		return nil, err
 	}
-	if next.Exports, err = try(ctx, next, makePlaceholders(u), nil); err != nil {
+	// The code is loaded below, before the cluster checks the sender's right to use V8.
+	if next.Engine == program.V8 && u.Engine != program.V8 {
+		return nil, errors.New("cannot import WebAssembly: this version runs on QuickJS; run " +
+			"`deploy --engine v8` first")
+	}
+	next.Engine = u.Engine
+	l := loader{p.cfg.NodeJS}
+	if next.Exports, err = l.try(ctx, next, makePlaceholders(u), nil); err != nil {
 		next.Exports = u.Exports
 	}
 	return next, nil

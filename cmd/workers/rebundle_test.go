@@ -69,7 +69,7 @@ func TestEditorRoutes(t *testing.T) {
 		return string(body)
 	}
 	cfg := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", HTTP: addr, Shards: 1,
-		Timing: "slow", Logger: log, Workers: p.Follower(), Bundler: linked{}}
+		Timing: "slow", Logger: log, Workers: p.Follower(), Bundler: p}
 	must(node.With(t.Context(), cfg, p.Classes(),
 		func(ctx context.Context, c *client.Client) error {
 			first, err := deploy.Deploy(ctx, c, built.Upload,

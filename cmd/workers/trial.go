@@ -23,7 +23,8 @@ func makePlaceholders(u *deploy.Upload) map[string]string {
 // loadForDeploy loads b.Upload, and sets b.LoadErr and b.CheckSecrets. It is enough that the code
 // loads with the local secrets or without them: the cluster has others. Those of the project stay
 // in this function, so nothing can upload them.
-func loadForDeploy(ctx context.Context, p *wrangler.Project, b *hook.Built) program.Exports {
+func (l loader) loadForDeploy(ctx context.Context, p *wrangler.Project,
+	b *hook.Built) program.Exports {
 	u := b.Upload
 	tryLocal := func(ctx context.Context) (_ program.Exports, found bool, _ error) {
 		local, err := p.Secrets()
@@ -32,10 +33,10 @@ func loadForDeploy(ctx context.Context, p *wrangler.Project, b *hook.Built) prog
 		}
 		secrets := makePlaceholders(u)
 		maps.Copy(secrets, local)
-		exports, err := try(ctx, u, secrets, nil)
+		exports, err := l.try(ctx, u, secrets, nil)
 		return exports, true, err // the runtime has replaced the secrets in it
 	}
-	exports, err := try(ctx, u, makePlaceholders(u), nil)
+	exports, err := l.try(ctx, u, makePlaceholders(u), nil)
 	if b.LoadErr = err; err == nil {
 		b.CheckSecrets = func(ctx context.Context) []string {
 			if _, _, err := tryLocal(ctx); err != nil {

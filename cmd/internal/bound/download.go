@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -41,7 +42,7 @@ func MakeStandIn(u *deploy.Upload, message string) *deploy.Upload {
 		code = fmt.Appendf(code, "class C%d extends %s { constructor() { throw new Error(%s) } "+
 			"fetch() {} }\nexport { C%[1]d as %[4]s }\n", i, base, quote(message), quote(name))
 	}
-	return &deploy.Upload{Worker: u.Worker, Code: code, Exports: u.Exports,
+	return &deploy.Upload{Worker: u.Worker, Code: code, Exports: u.Exports, Engine: program.QuickJS,
 		ExportNames: u.ExportNames, Migrations: u.Migrations, Declared: u.Declared}
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -26,6 +27,7 @@ import (
 type deployFlags struct {
 	workerFlags
 	updateFlags
+	engine  shell.EngineFlags
 	options deploy.Options
 	percent string
 	dryRun  bool
@@ -54,6 +56,10 @@ loses work close with 1012, unless the Worker has --sockets keep.
 
 Use --percent for a canary or a gradual rollout.
 
+The engine is part of a version. Without --engine, a Worker keeps that of its
+newest deployment in force. A static import of WebAssembly selects V8. V8 needs
+Node.js on all nodes and gateways, and a Worker's first use of it an admin.
+
 A Worker gets the routes of its Wrangler file, unless it was ever given --host or
 is older than 0.4.0; --routes returns to the file. The most specific route wins.
 A new Worker with workers_dev = false, no routes and no --host is private,
@@ -75,6 +81,7 @@ later one fails.`,
 	f.addProject(c)
 	f.addUpdate(c)
 	f.addMessage(c)
+	f.engine.Add(c)
 	c.Flags().StringVar(&f.percent, "percent", "100",
 		"`percentage` of objects and requests that get the new version, 0 to 100")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
@@ -94,6 +101,7 @@ later one fails.`,
 		}
 		f.project.Output = a.Err
 		f.options.By, f.options.Message = whoAmI(), f.message
+		unreached := f.readEngines(c) // an error in the project is reported first
 		parts, err := buildParts(c.Context(), a, &f)
 		if err == nil && (f.dryRun || len(parts) > 1) {
 			err = rehearse(a, parts, f.dryRun)
@@ -103,6 +111,8 @@ later one fails.`,
 			return err
 		case f.dryRun:
 			return writeDryRun(a, parts, f.asJSON)
+		case unreached != nil:
+			return unreached
 		}
 		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
@@ -115,6 +125,25 @@ later one fails.`,
 		return f.deployParts(ctx, a, cl, parts)
 	}
 	return c
+}
+
+// readEngines asks the cluster which engines its Workers have, unless the flags make that needless.
+// The bundle depends on the answer. The connection ends here, so that --timeout does not count the
+// build.
+func (f *deployFlags) readEngines(c *cobra.Command) error {
+	if f.dryRun || f.project.Engine != "" {
+		return nil
+	}
+	ctx, cl, done, err := f.Dial(c, client.Options{})
+	if err != nil {
+		return err
+	}
+	defer done()
+	f.project.Deployed, _, err = deploy.List(ctx, cl)
+	if ctx.Err() != nil || err != nil && transport.Transient(err) {
+		return err
+	}
+	return nil // the deployment meets a refusal too, and explains it better
 }
 
 // prepareParts takes all steps that may refuse a deployment before the first one changes anything.
@@ -199,6 +228,10 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	if hook.Workers == nil {
 		return fmt.Errorf("cannot deploy: %w", hook.ErrNotLinked)
 	}
+	if err := f.engine.Check(c); err != nil {
+		return err
+	}
+	f.engine.Apply(&f.project)
 	return f.Check(c)
 }
 
@@ -254,6 +287,13 @@ func checkBuilt(ctx context.Context, a *shell.App, p *part, err error, f *deploy
 	if err == nil && f.dryRun {
 		err = p.LoadErr // otherwise the nodes decide, which have the secrets
 		p.warn(a, p.CheckSecrets(ctx))
+		if p.NoV8 != nil {
+			p.warn(a, []string{"the code was not loaded, because this machine " + p.NoV8.Error()})
+		}
+	}
+	if err == nil && p.SelectsV8 {
+		fmt.Fprintf(a.Err, "%s imports WebAssembly, which selects the engine V8.\n",
+			p.Upload.Worker)
 	}
 	if err != nil {
 		if text := strings.TrimSpace(err.Error()); strings.Contains(text, "\n") {

@@ -1,12 +1,14 @@
 package deploycmd
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -30,11 +32,13 @@ func rehearse(a *shell.App, parts []*part, dryRun bool) error {
 
 // dryRunReport is the JSON of a dry run.
 type dryRunReport struct {
-	Worker  string   `json:"worker"`
-	Bytes   int      `json:"bytes"`
-	Assets  int      `json:"assets"`
-	Exports []string `json:"exports"`
-	Missing []string `json:"missing"`
+	Worker  string         `json:"worker"`
+	Engine  program.Engine `json:"engine"`
+	Loaded  bool           `json:"loaded"` // false without Node.js
+	Bytes   int            `json:"bytes"`
+	Assets  int            `json:"assets"`
+	Exports []string       `json:"exports"`
+	Missing []string       `json:"missing"`
 
 	Unsupported []hook.Use `json:"unsupported"`
 	// DateChanges has the effect of the date and flags, by the flag that undoes it. It compares
@@ -49,6 +53,7 @@ func newDryRunReport(p *part) dryRunReport {
 	r := dryRunReport{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
 		Missing: orEmpty(p.Missing), Unsupported: orEmpty(p.uses),
 		DateChanges: map[string]string{}, Stores: binding.MapStores(u.External)}
+	r.Engine, r.Loaded = cmp.Or(u.Engine, program.QuickJS), p.NoV8 == nil
 	if u.Assets != nil {
 		r.Assets = len(u.Assets.Files)
 	}
@@ -75,7 +80,13 @@ func writeDryRun(a *shell.App, parts []*part, asJSON bool) error {
 			fmt.Fprintf(&b, "%s may fail at run time: it uses unsupported features in %s.\n",
 				r.Worker, shell.Plural(n, "place"))
 		}
-		fmt.Fprintf(&b, "%s loads: its bundle has %s, and it has %s.\n", r.Worker,
+		outcome := "loads"
+		if !r.Loaded {
+			outcome = "is bundled for V8"
+		} else if r.Engine == program.V8 {
+			outcome = "loads on V8"
+		}
+		fmt.Fprintf(&b, "%s %s: its bundle has %s, and it has %s.\n", r.Worker, outcome,
 			shell.Plural(r.Bytes, "byte"), shell.Plural(r.Assets, "asset"))
 	}
 	_, err := io.WriteString(a.Out, strings.TrimSuffix(b.String(), "\n")+" Nothing is deployed.\n")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -152,13 +153,15 @@ type deployedReport struct {
 	Hosts   []string          `json:"hosts"`
 	Stores  map[string]string `json:"stores"`
 	Delay   float64           `json:"max_delay"` // seconds
+	Engine  program.Engine    `json:"engine"`    // of Version
 
 	Auxiliary []deployedReport `json:"auxiliary,omitempty"`
 }
 
 func newDeployedReport(r *deploy.Result) deployedReport {
 	return deployedReport{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted),
-		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), nil}
+		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), r.Engine,
+		nil}
 }
 
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
@@ -169,6 +172,11 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s: %s (deployment %d).\n", what, splitText(r.Split), r.Table)
+	if r.Engine == program.V8 {
+		fmt.Fprintf(&b, "Version %s runs on V8.\n", r.Version)
+	} else if r.EngineBefore == program.V8 {
+		fmt.Fprintf(&b, "Version %s runs on QuickJS.\n", r.Version)
+	}
 	if r.Delay > 0 {
 		fmt.Fprintf(&b, "Busy objects stay on older code until they are idle, for at most %g s; "+
 			"`%s deployments` counts them.\n", toSeconds(r.Delay), a.Name)

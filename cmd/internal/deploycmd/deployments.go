@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -83,17 +84,19 @@ type listedWorker struct {
 	FollowsFile bool               `json:"follows_file"`
 	Private     bool               `json:"private"`
 	Split       plan.Split         `json:"split"`
+	Engine      program.Engine     `json:"engine"` // which the next deployment keeps
 	Versions    []listedVersion    `json:"versions"`
 	Deployments []listedDeployment `json:"deployments"`
 	deploy.Updates
 }
 
 type listedVersion struct {
-	ID      string    `json:"id"`
-	Percent int       `json:"percent"`
-	At      time.Time `json:"at"`
-	By      string    `json:"by"`
-	Message string    `json:"message"`
+	ID      string         `json:"id"`
+	Percent int            `json:"percent"`
+	At      time.Time      `json:"at"`
+	By      string         `json:"by"`
+	Message string         `json:"message"`
+	Engine  program.Engine `json:"engine"`
 }
 
 type listedDeployment struct {
@@ -125,11 +128,12 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 			return nil, err
 		}
 		l := listedWorker{name, orEmpty(w.Hosts), w.FollowsFile, w.Private, w.Split,
-			[]listedVersion{}, []listedDeployment{}, o.DescribeUpdates(name)}
+			t.FindEngine(name), []listedVersion{}, []listedDeployment{}, o.DescribeUpdates(name)}
 		share := map[string]int{w.Split.Next: w.Split.Percent, w.Split.Stable: 100 - w.Split.Percent}
 		for _, v := range slices.Backward(w.Versions) {
 			l.Versions = append(l.Versions,
-				listedVersion{v.ID, share[v.ID], time.UnixMilli(v.At).UTC(), v.By, v.Message})
+				listedVersion{v.ID, share[v.ID], time.UnixMilli(v.At).UTC(), v.By, v.Message,
+					t.Names.FindEngine(name, v.ID)})
 		}
 		for _, d := range slices.Backward(w.History) {
 			l.Deployments = append(l.Deployments, listedDeployment{d.Number, d.Kind, d.Secret,
@@ -158,11 +162,7 @@ func (l *deploymentList) text() string {
 		}
 		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split), hosts)
 		writeUpdates(t, w.Updates)
-		fmt.Fprint(t, "\nVERSION\tSHARE\tUPLOADED\tBY\tMESSAGE\n")
-		for _, v := range w.Versions {
-			fmt.Fprintf(t, "%s\t%d %%\t%s\t%s\t%s\n", v.ID, v.Percent, v.At.Format(time.RFC3339),
-				cli.OnLine(v.By), cli.OnLine(v.Message))
-		}
+		writeVersions(t, w.Versions)
 		fmt.Fprint(t, "\nDEPLOYMENT\tAT\tBY\tWHAT\tTHEN\tMESSAGE\n")
 		for _, d := range w.Deployments {
 			fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", d.Number, d.At.Format(time.RFC3339),
@@ -186,6 +186,24 @@ func (l *deploymentList) text() string {
 	}
 	_ = t.Flush() // a Builder does not fail
 	return b.String()
+}
+
+// writeVersions has a column for the engine only if one is V8, so that scripts which read the
+// others' columns keep working.
+func writeVersions(w io.Writer, versions []listedVersion) {
+	usesV8 := slices.ContainsFunc(versions,
+		func(v listedVersion) bool { return v.Engine == program.V8 })
+	formatEngine := func(e program.Engine) string {
+		if usesV8 {
+			return string(e) + "\t"
+		}
+		return ""
+	}
+	fmt.Fprintf(w, "\nVERSION\tSHARE\t%sUPLOADED\tBY\tMESSAGE\n", formatEngine("ENGINE"))
+	for _, v := range versions {
+		fmt.Fprintf(w, "%s\t%d %%\t%s%s\t%s\t%s\n", v.ID, v.Percent, formatEngine(v.Engine),
+			v.At.Format(time.RFC3339), cli.OnLine(v.By), cli.OnLine(v.Message))
+	}
 }
 
 func writeUpdates(w io.Writer, u deploy.Updates) {

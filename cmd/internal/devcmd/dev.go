@@ -35,6 +35,7 @@ type devOptions struct {
 	web      nodecmd.WebFlags
 	fetch    nodecmd.FetchFlag
 	ai       nodecmd.AIFlags
+	engine   shell.EngineFlags
 	from     node.From
 	yes      bool
 
@@ -56,6 +57,7 @@ keeps running. Press Ctrl-C to stop.
 A Workers project (a directory with a Wrangler file) is redeployed on each
 change, without a restart. Its secrets come from .dev.vars, or from .env if that
 file does not exist. Repeat --config to run several Workers together.
+A Worker keeps the --engine of its last session, or with --from the cluster's.
 
 A Go program is rebuilt and restarted on each change. Without a main package,
 the node serves the built-in classes.
@@ -76,11 +78,12 @@ copied too, without its secrets.`,
 	o.web.AddOrigins(c)
 	o.fetch.Add(c)
 	o.ai.Add(c)
+	o.engine.Add(c)
 	o.addFrom(c)
 	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(nodecmd.CheckLocal(c, 1, o.basePort), o.web.CheckOrigins(c),
-			o.fetch.Check(c), o.ai.Check(c)); err != nil {
+			o.fetch.Check(c), o.ai.Check(c), o.engine.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {

@@ -36,6 +36,8 @@ func (o *devOptions) checkProject(c *cobra.Command) error {
 	switch {
 	case !o.project && o.env != "":
 		return shell.Usagef(c, "--env needs a Wrangler file in this directory, or --config")
+	case !o.project && o.engine.Engine != "":
+		return shell.Usagef(c, "--engine needs a Wrangler file in this directory, or --config")
 	case !o.project || hook.Workers != nil:
 	case len(o.configs) > 0 || o.env != "" || !dev.HasProgram(".") && goRunPackage() == "":
 		return fmt.Errorf("cannot run the Workers project: %w", hook.ErrNotLinked)
@@ -66,10 +68,13 @@ func (o *devOptions) checkConfigs(c *cobra.Command) error {
 // listProjects returns the projects of --config, or else the nearest one, if there is one.
 func (o *devOptions) listProjects() (all []hook.Project) {
 	if o.project && len(o.configs) == 0 {
-		return []hook.Project{{Env: o.env, Dev: true}}
+		all = []hook.Project{{Env: o.env, Dev: true}}
 	}
 	for _, file := range o.configs {
 		all = append(all, hook.Project{Config: file, Env: o.env, Dev: true})
+	}
+	for i := range all {
+		o.engine.Apply(&all[i])
 	}
 	return all
 }

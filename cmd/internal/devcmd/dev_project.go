@@ -15,7 +15,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/bound"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -34,6 +33,7 @@ type devProject struct {
 	followed [2][]string  // the files and the trees
 	workers  []*devWorker // the first has the web port
 	bound    map[string]*boundWorker
+	copied   *plan.Table // that of from; nil before the first build
 }
 
 func newDevProject(o *devOptions, say io.Writer, node string) (*devProject, error) {
@@ -86,11 +86,12 @@ func (p *devProject) buildAll(ctx context.Context) {
 		known[w.which.Config] = w
 	}
 	p.workers = nil
-	projects := slices.Clone(p.given)
+	projects, deployed := slices.Clone(p.given), p.readEngines(ctx)
 	for i := 0; i < len(projects); i++ {
 		which := projects[i]
 		which.Data, which.Output = p.data, p.say
 		w := cmp.Or(known[which.Config], &devWorker{which: which, devReport: devReport{say: p.say}})
+		w.which.Deployed = deployed
 		p.workers = append(p.workers, w)
 		if w.build(ctx); w.outline != nil {
 			projects = append(projects, listAuxiliary(which, w.outline)...)
@@ -252,14 +253,7 @@ func (p *devProject) reportFailure(ctx context.Context, w *devWorker, err error)
 
 // hasEarlier reports whether the node runs a version of w from an earlier session.
 func (p *devProject) hasEarlier(ctx context.Context, w *devWorker) bool {
-	ctx, cancel := context.WithTimeout(ctx, shell.DialTimeout)
-	defer cancel()
-	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
-	if err != nil {
-		return false
-	}
-	defer cl.Close()
-	table, _, err := deploy.List(ctx, cl)
+	table, err := readTable(ctx, []string{p.node}, &client.Options{})
 	if err == nil && len(p.workers) > 1 && w.outline != nil {
 		return table.Workers[w.outline.Worker] != nil
 	}

@@ -175,7 +175,8 @@ func goRunPackage() string {
 func (d *developer) start(ctx context.Context, exe string) error {
 	args := d.args
 	if d.workers {
-		args = slices.Concat(args, nodecmd.WorkersArgs("dev"), d.o.fetch.Args(), d.o.ai.Args())
+		args = slices.Concat(args, nodecmd.WorkersArgs("dev"), d.o.fetch.Args(), d.o.ai.Args(),
+			d.o.engine.Args())
 	} else if d.o.ai.Server != nil {
 		fmt.Fprintf(d.say, "--ai-server has no effect: %v\n", hook.ErrNotLinked)
 	} else if d.o.fetch.Rules != nil {

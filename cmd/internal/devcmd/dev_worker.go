@@ -1,6 +1,7 @@
 package devcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -26,9 +28,10 @@ type devWorker struct {
 	err     error         // of the last build
 	took    time.Duration // of the last build
 
-	deployed *hook.Built // the last that the node has taken; nil: none in this session
-	beside   []string    // all Workers of the session at that time
-	said     string      // the last failure; empty after a success
+	deployed *hook.Built    // the last that the node has taken; nil: none in this session
+	beside   []string       // all Workers of the session at that time
+	engine   program.Engine // of deployed
+	said     string         // the last failure; empty after a success
 }
 
 func (w *devWorker) build(ctx context.Context) {
@@ -82,6 +85,10 @@ func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took t
 	w.showClasses(r.Classes)
 	deploycmd.WriteStores(w.say, r.Stores, w.stores)
 	w.stores = r.Stores
+	if r.Engine != cmp.Or(w.engine, program.QuickJS) {
+		fmt.Fprintf(w.say, "%s runs on the engine %s.\n", r.Worker, r.Engine)
+	}
+	w.engine = r.Engine
 	fmt.Fprintf(w.say, "Deployed %s in %.1f s.\n", r.Worker, took.Seconds())
 }
 

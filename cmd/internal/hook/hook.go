@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
@@ -28,7 +29,8 @@ var ErrNotLinked = errors.New(`this program cannot run Workers; add import _ "` 
 
 // Workers is nil unless the program imports cmd/workers.
 var Workers interface {
-	deploy.Bundler
+	// CheckNodeJS returns an error unless the program at a path can run V8.
+	CheckNodeJS(path string) error
 	// Name returns the name of a project's Worker.
 	Name(Project) (string, error)
 	// ReadOutline reads a project's configuration.
@@ -42,13 +44,18 @@ var Workers interface {
 	CheckStores(context.Context, *client.Client, *Outline) []string
 }
 
-// Project says which project to read, and for what. Its fields are those of wrangler.Options.
+// Project says which project to read, and for what. Its first fields are those of wrangler.Options.
 type Project struct {
 	Dir, Config, Env string
 	Dev              bool
 	Data             string
 	Output           io.Writer
 	Auxiliary        bool
+
+	Engine program.Engine // that of --engine
+	// Deployed has the engines that the Workers keep without Engine. It may be nil.
+	Deployed *plan.Table
+	NodeJS   string // that of --nodejs
 }
 
 // Outline relates a Worker to others. Its fields are those of wrangler.Outline.
@@ -69,6 +76,10 @@ type Built struct {
 	// code may need secrets that only the cluster has, whose nodes load it again. Without a
 	// cluster, report it.
 	LoadErr error
+	// NoV8 says why this machine has not tried to load code for V8.
+	NoV8 error
+	// SelectsV8 says that a WebAssembly module has chosen the engine, which the Worker did not have.
+	SelectsV8 bool
 	// CheckSecrets returns a dry run's warnings about the local secrets. It is nil for Project.Dev,
 	// and after an error.
 	CheckSecrets func(context.Context) []string
@@ -112,12 +123,14 @@ type Config struct {
 	LocalSockets bool
 	AI           *program.AIServer // nil: none
 	Proxies      []netip.Prefix    // --trusted-proxies
+	NodeJS       string            // empty: node on the PATH
 	Logger       *slog.Logger
 	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 }
 
 // Process is the engine of a node or gateway.
 type Process interface {
+	deploy.Bundler
 	Follower() *deploy.Follower
 	// Classes returns the classes of the stores, and the one that serves those of all Workers.
 	Classes() []actor.Class

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/demo"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -133,7 +132,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	f.cfg.FetchUnrestricted = f.workers.fetch.Rules == nil
 	f.workers.warnOnLoopback(log, &f.cfg)
 	f.workers.warnWithoutToken(log, &f.cfg)
-	f.cfg.Bundler = hook.Workers
+	f.cfg.Bundler = a.Workers
 	return nil
 }
 

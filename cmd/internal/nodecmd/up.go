@@ -28,6 +28,7 @@ func NewUp(a *shell.App) *cobra.Command {
 	var web WebFlags
 	var backup backupcmd.Flags
 	var fetch FetchFlag
+	var nodeJS shell.NodeJSFlag
 	var ai AIFlags
 	var encrypt bool
 	var timing string
@@ -55,9 +56,11 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 	backup.Add(c)
 	fetch.Add(c)
 	ai.Add(c)
+	nodeJS.Add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(CheckLocal(c, o.Nodes, o.BasePort),
-			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), ai.Check(c)); err != nil {
+			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), ai.Check(c),
+			nodeJS.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -72,7 +75,8 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		}
 		o.Flags = append(o.Flags, backup.Args()...)
 		if hook.Workers != nil {
-			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args(), ai.Args())
+			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args(), ai.Args(),
+				nodeJS.Args())
 		} else if ai.Server != nil {
 			return fmt.Errorf("--ai-server: %w", hook.ErrNotLinked)
 		} else if fetch.Rules != nil {

@@ -28,6 +28,7 @@ type workersFlags struct {
 	fetch   FetchFlag
 	ai      AIFlags
 	proxies proxiesFlag
+	nodeJS  shell.NodeJSFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
 
@@ -43,6 +44,7 @@ func (f *workersFlags) add(c *cobra.Command) {
 	f.fetch.Add(c)
 	f.ai.Add(c)
 	f.proxies.add(c)
+	f.nodeJS.Add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
@@ -60,6 +62,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return shell.Usagef(c, "--ai-server needs --workers")
 	case !f.on && c.Flags().Changed("trusted-proxies"):
 		return shell.Usagef(c, "--trusted-proxies needs --workers")
+	case !f.on && c.Flags().Changed("nodejs"):
+		return shell.Usagef(c, "--nodejs needs --workers")
 	case f.memory < leastIsolateMemory:
 		return shell.Usagef(c, "--workers-memory %d: want at least %dMiB", f.memory,
 			leastIsolateMemory>>20)
@@ -69,7 +73,7 @@ func (f *workersFlags) check(c *cobra.Command) error {
 	case f.on && hook.Workers == nil:
 		return fmt.Errorf("--workers: %w", hook.ErrNotLinked)
 	}
-	return nil
+	return f.nodeJS.Check(c)
 }
 
 // redactLog returns the logger for all parts of the process, which hides the secrets of Workers
@@ -92,8 +96,8 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
-		LocalSockets: f.under == "dev",
-		Budget:       f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
+		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path,
+		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
 		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
 

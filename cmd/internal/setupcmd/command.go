@@ -35,6 +35,7 @@ type options struct {
 	listen, advertise, web   string
 	redirect                 string
 	acme, backupURL, keyFrom string
+	nodeJS                   shell.NodeJSFlag
 	shards                   int
 	timing                   string
 	timeout                  time.Duration
@@ -85,11 +86,15 @@ CA.`,
 		"ports are used too (default "+defaultListen+")")
 	fl.StringVar(&o.advertise, "advertise", "",
 		"`host` at which other servers reach this one (default: the address that reaches them)")
+	o.nodeJS.Add(c)
 	fl.BoolVar(&o.renames, "rename", false, "let NAME replace the name that this server has")
 	fl.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait for the node")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.parse(a, c, args, join); err != nil {
 			return shell.Usagef(c, "%v", err)
+		}
+		if err := o.nodeJS.Check(c); err != nil {
+			return err
 		}
 		log, err := a.Logger(c)
 		if err != nil {

@@ -14,6 +14,8 @@ type machine interface {
 	// chooseProgram returns the path at which the node's user can run this program. old is the last
 	// choice, or "".
 	chooseProgram(old string) (string, error)
+	// canRun reports whether the node's user can run another program.
+	canRun(path string) bool
 	// makeDirs makes the directories in which the files and the data directory are.
 	makeDirs(layout) error
 	// prepare creates the node's user, and installs the program.
@@ -40,6 +42,7 @@ const unitName = "ringfence.service"
 type directory struct{}
 
 func (directory) listUnits() []string                   { return nil }
+func (directory) canRun(string) bool                    { return true }
 func (directory) makeDirs(l layout) error               { return os.MkdirAll(l.config, 0o700) }
 func (directory) prepare(context.Context, string) error { return nil }
 func (directory) makeOwnDir(dir string) error           { return os.MkdirAll(dir, 0o700) }

@@ -58,6 +58,11 @@ func (server) chooseProgram(old string) (string, error) {
 	return path, nil
 }
 
+func (server) canRun(path string) bool {
+	target, err := filepath.EvalSymlinks(path)
+	return err == nil && isPublic(path) && isPublic(target)
+}
+
 // isPublic reports whether the service can run a program.
 func isPublic(path string) bool {
 	for at := path; at != "/"; at = filepath.Dir(at) {

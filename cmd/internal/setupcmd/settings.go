@@ -40,6 +40,8 @@ type settings struct {
 	Flags     map[string]string `json:"flags"` // those that all nodes share; "" is a flag alone
 	NodeArgs  []string          `json:"node_args,omitempty"`
 	Env       map[string]string `json:"env,omitempty"`
+	// NodeJS is no entry of Flags, because each server has its own.
+	NodeJS string `json:"nodejs,omitempty"`
 	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.
 	PlainBackup bool `json:"plain_backup,omitempty"`
 
@@ -121,6 +123,9 @@ func (s *settings) formatCommand(l layout) []string {
 		"--log-level", "info", "--web", s.Web}
 	if s.Redirect != "" {
 		args = append(args, "--web-redirect", s.Redirect)
+	}
+	if s.NodeJS != "" {
+		args = append(args, "--nodejs", s.NodeJS)
 	}
 	if len(s.Join) > 0 {
 		args = append(args, "--join", strings.Join(s.Join, ","))

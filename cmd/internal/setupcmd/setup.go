@@ -131,6 +131,11 @@ func (s *setup) decide(ctx context.Context) (err error) {
 		(s.shardsSet && s.shards != s.Shards || s.timing != "" && s.timing != s.Timing) {
 		s.warn("--shards and --timing count only when a cluster is founded")
 	}
+	if path := s.nodeJS.Path; path != "" && !s.machine.canRun(path) {
+		return fmt.Errorf("the service cannot run %s, because it sees no home or temporary "+
+			"directory, and only public files; install Node.js under /usr or /opt", path)
+	}
+	s.NodeJS = cmp.Or(s.nodeJS.Path, s.NodeJS)
 	if s.Program, err = s.machine.chooseProgram(s.Program); err != nil {
 		return err
 	} else if s.token != nil {

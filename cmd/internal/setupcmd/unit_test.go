@@ -43,3 +43,16 @@ func TestUnitQuotesWhatSystemdWouldExpand(t *testing.T) {
 		t.Errorf("got %q, want %q", env, want)
 	}
 }
+
+func TestUnitLetsChildProcessesWork(t *testing.T) {
+	unit, err := formatUnit(&settings{NodeJS: "/opt/node/bin/node"}, testLayout)
+	if err != nil || strings.Contains(unit, "\nMemoryDenyWriteExecute") {
+		t.Fatalf("%v:\n%s", err, unit)
+	}
+	for _, want := range []string{" --nodejs /opt/node/bin/node", "\nKillMode=mixed\n",
+		"\nOOMPolicy=continue\n", " @pkey\n"} {
+		if !strings.Contains(unit, want) {
+			t.Errorf("the unit lacks %q", want)
+		}
+	}
+}
