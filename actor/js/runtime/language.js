@@ -59,7 +59,8 @@ add(Array, {
   },
 })
 
-if (!isV8 && !host.hidesIntl()) defineLazily(globalThis, "./intl.js", "Intl")
+if (host.hidesIntl()) Reflect.deleteProperty(globalThis, "Intl")
+else if (!isV8) defineLazily(globalThis, "./intl.js", "Intl")
 
 /** @returns {typeof import("./intl.js")} */
 const loadIntl = () => load("./intl.js")

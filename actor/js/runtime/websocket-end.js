@@ -42,7 +42,7 @@ const { dispatchEvent } = EventTarget.prototype
  * Truncates a reason to the 123 bytes of a close frame. Old dates let close() accept more.
  * @param {string} reason
  */
-const fitReason = (reason) => reason.slice(0, host.encodePrefix(reason, 123)[1])
+const fitReason = (reason) => reason.slice(0, host.encodeInto(reason, new Uint8Array(123))[0])
 
 export class End {
   context = current
