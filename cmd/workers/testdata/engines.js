@@ -50,7 +50,8 @@ function listParts(v) {
   if (v instanceof RegExp || v instanceof Error) return [String(v)]
   if (v instanceof ArrayBuffer) return [...new Uint8Array(v)]
   if (ArrayBuffer.isView(v)) return [v.byteOffset, v.byteLength, v.buffer]
-  return v instanceof Map || v instanceof Set ? [...v] : Object.entries(v)
+  if (v instanceof Set) return [...v]
+  return (v instanceof Map ? [...v] : Object.entries(v)).flat()
 }
 
 const wanted = describe(makeValue())
