@@ -414,17 +414,27 @@ need_packages() {
   cp "$dir/package.json" "$dir/installed"
 }
 
-conform() { must_run slow_test -exec "$PWD/.ci/offline" ./cmd/workers/conform "$@"; }
+# ENGINE=v8 runs the Workers on V8, and leaves out Wrangler, whose answers do not depend on that.
+conform() {
+  if [ "${ENGINE:-}" = v8 ]; then
+    need_node26
+    set -- "$@" -conform.engine v8
+  fi
+  must_run slow_test -exec "$PWD/.ci/offline" ./cmd/workers/conform "$@"
+}
 
 # RECORD=PATTERN first records the projects with such names.
 step_workerd() {
-  local dir=$PWD/.cache/workers
+  local dir=$PWD/.cache/workers skip=Apps
+  [ "${ENGINE:-}" != v8 ] || skip='Apps|Wrangler'
   need_packages libraries "$dir"
   if [ -n "${RECORD:-}" ]; then
     conform -conform.npm "$dir" -run "Wrangler/^($RECORD)\$" -conform.record
   fi
-  conform -conform.npm "$dir" -run "/^(${RECORD:-.*})\$" -skip Apps
+  conform -conform.npm "$dir" -run "/^(${RECORD:-.*})\$" -skip "$skip"
 }
+
+step_workerd_v8() { ENGINE=v8 step_workerd; }
 
 # need_postgres installs PostgreSQL into the cache, unless the machine has it. Debian's package
 # would start a server.
@@ -451,6 +461,8 @@ step_apps() {
     conform -conform.apps "$dir" -run Apps
   fi
 }
+
+step_apps_v8() { ENGINE=v8 step_apps; }
 
 step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
 

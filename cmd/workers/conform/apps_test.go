@@ -32,8 +32,11 @@ func TestApps(t *testing.T) {
 	listed := map[string][]string{}
 	for _, e := range parseTranscript(string(read(t, root, "failing.txt"))) {
 		if name, _, ok := strings.Cut(e.command, " | "); ok && e.command[0] != '#' {
+			name, only, _ := strings.Cut(name, "@")
 			read(t, root, name, "transcript.txt") // the app must exist
-			listed[name] = append(listed[name], e.answer...)
+			if only == "" || only == *engine {
+				listed[name] = append(listed[name], e.answer...)
+			}
 		}
 	}
 	files, err := filepath.Glob("testdata/apps/*/transcript.txt")
@@ -44,6 +47,9 @@ func TestApps(t *testing.T) {
 			dir := filepath.Join(root, name)
 			prepareApp(t, dir)
 			t.Run("wrangler", func(t *testing.T) {
+				if *engine == "v8" && !*record {
+					t.Skip("the run on QuickJS checks Wrangler's answers")
+				}
 				got := driveUnderWrangler(t, dir)
 				if *record {
 					must(t, os.WriteFile(file, []byte(strings.Join(got, "\n")+"\n"), 0o644))

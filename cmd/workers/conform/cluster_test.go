@@ -20,7 +20,7 @@ func TestSeveralWorkersOnAClusterWithTLS(t *testing.T) {
 			p := project{kind: "own", name: name}
 			p.script = parseTranscript(string(read(t, p.join("transcript.txt"))))
 			gateway := startCluster(t, p)
-			if p.check(t, gateway, true); class == "" {
+			if p.check(t, gateway, *engine); class == "" {
 				return
 			}
 			r, err := http.Post(gateway.url+"/v1/objects/"+class+"/a/readOwner", "application/json",
@@ -46,7 +46,7 @@ func startCluster(t *testing.T, p project) target {
 	issue := func(role string) string { return filepath.Join(r.dir, run("cert", "issue", role, "a")) }
 	c, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), TLS: issue("node"),
 		Level: "warn", Log: newLog(t), Env: append(r.env, "TZ=UTC"),
-		Flags: []string{"--workers", "--timing", "slow", "--shards", "6"}})
+		Flags: addNodeJS("--workers", "--timing", "slow", "--shards", "6")})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())

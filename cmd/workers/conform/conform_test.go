@@ -18,6 +18,8 @@ var (
 	npm = flag.String("conform.npm", "",
 		"a directory in which testdata/libraries/package.json is installed")
 	record = flag.Bool("conform.record", false, "write the answers of Wrangler to the transcripts")
+	engine = flag.String("conform.engine", "quickjs", "the engine of all Workers: quickjs or v8")
+	nodeJS = flag.String("conform.nodejs", "", "the Node.js for V8; default: node on the PATH")
 )
 
 func TestOwnProjects(t *testing.T) { each(t, "own", checkRingfence) }
@@ -45,26 +47,29 @@ func needPackages(t *testing.T) {
 }
 
 func checkRingfence(t *testing.T, p project) {
+	if needs, ok := p.script.find("engine"); ok && needs[0] != *engine {
+		t.Skip("needs -conform.engine " + needs[0])
+	}
 	p.eachDate(t, func(t *testing.T, p project) {
 		needsDev := p.script.has("dev", "run", "output", "cron")
 		if needsDev || p.date != "" || p.script.has("slow") {
 			slowtest.Only(t)
 		}
 		if needsDev {
-			p.check(t, startDev(t, p), true)
+			p.check(t, startDev(t, p), *engine)
 		} else {
-			p.check(t, startNode(t, p), true)
+			p.check(t, startNode(t, p), *engine)
 		}
 	})
 }
 
 func checkWrangler(t *testing.T, p project) {
-	p.eachDate(t, func(t *testing.T, p project) { p.check(t, startWrangler(t, p), false) })
+	p.eachDate(t, func(t *testing.T, p project) { p.check(t, startWrangler(t, p), "") })
 }
 
-func (p project) check(t *testing.T, on target, excuse bool) {
+func (p project) check(t *testing.T, on target, engine string) {
 	got, err := drive(t.Context(), on, p.script)
-	for _, fault := range p.script.compare(got, p.date, excuse) {
+	for _, fault := range p.script.compare(got, p.date, engine) {
 		t.Error(fault)
 	}
 	must(t, err)

@@ -46,8 +46,8 @@ const stageShards = 6
 func startStage(t *testing.T, root string) *stage {
 	r := newRingfence(t, root)
 	c, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), Level: "warn", Log: newLog(t),
-		Env: r.env, Flags: []string{"--workers", "--timing=slow", "--drain-timeout=15s",
-			"--shards", strconv.Itoa(stageShards)}})
+		Env: r.env, Flags: addNodeJS("--workers", "--timing=slow", "--drain-timeout=15s",
+			"--shards", strconv.Itoa(stageShards))})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())

@@ -8,6 +8,7 @@
 //	go test -tags slow ./cmd/workers/conform   # our own projects; needs only Go
 //	.ci/run workerd                            # also the libraries, and Wrangler itself
 //	RECORD=NAME .ci/run workerd                # record the projects that match NAME
+//	ENGINE=v8 .ci/run workerd apps             # all on V8, and without Wrangler
 //
 // To add a project, write its files and the commands, and record it. A variable ORIGIN with the
 // value "set by the test" becomes the URL of a server to fetch from. Wrangler only simulates D1,
@@ -17,6 +18,7 @@
 //
 //	dates DATE…      also run under these compatibility dates; "under DATE" has the other answers
 //	dev FLAG…        flags of both `dev` commands, such as --env, or --config for each Worker
+//	engine v8        run it only with -conform.engine v8
 //	slow             leave it out of the quick tests
 //
 // The commands are these. The parts of a request are separated by " | ".
@@ -36,6 +38,7 @@
 //	output ARG…                        the same, with its standard output
 //	differs CASE | REASON              the next answer's line "CASE: …" must differ; * is all of it
 //	differs@DATE CASE | REASON         the same, under one of the further dates
+//	differs@ENGINE CASE | REASON       the same, on quickjs or v8; also differs@DATE@ENGINE
 //
 // # Apps
 //

@@ -18,9 +18,11 @@ type program struct {
 	dir       string
 	argv, env []string
 	log       *testLog
+	flags     map[string][]string // further ones, by the command
 }
 
 func (p *program) makeCommand(args []string) *exec.Cmd {
+	args = slices.Concat(args[:1], p.flags[args[0]], args[1:])
 	c := exec.CommandContext(p.t.Context(), p.argv[0], slices.Concat(p.argv[1:], args)...)
 	// The user's own variables could select an environment, an account or a cluster.
 	c.Env = append([]string{"PATH=" + os.Getenv("PATH"), "TZ=UTC"}, p.env...)
@@ -115,8 +117,18 @@ const asProgram = "RINGFENCE_TEST_AS_PROGRAM"
 func newRingfence(t *testing.T, dir string) *program {
 	exe, err := os.Executable()
 	must(t, err)
+	choice := addNodeJS("--engine=" + *engine)
 	return &program{t: t, dir: dir, log: newLog(t), argv: []string{exe},
-		env: []string{"HOME=" + t.TempDir(), asProgram + "=1"}}
+		env:   []string{"HOME=" + t.TempDir(), asProgram + "=1"},
+		flags: map[string][]string{"dev": choice, "deploy": choice, "gateway": addNodeJS()}}
+}
+
+// addNodeJS returns the flags of a command that runs Workers, with that of -conform.nodejs.
+func addNodeJS(flags ...string) []string {
+	if *nodeJS != "" {
+		return append(flags, "--nodejs="+*nodeJS)
+	}
+	return flags
 }
 
 // startDev runs a project under `ringfence dev`.

@@ -34,7 +34,7 @@ func TestManualListsResultsOfPackages(t *testing.T) {
 	}
 	files, err := filepath.Glob("testdata/apps/*/transcript.txt")
 	must(t, err)
-	var same, failing []string
+	var same, onV8, failing []string
 	for _, file := range files {
 		app := filepath.Base(filepath.Dir(file))
 		name, part, _ := strings.Cut(subjects[app], ": ")
@@ -48,14 +48,19 @@ func TestManualListsResultsOfPackages(t *testing.T) {
 		if part != "" {
 			label += " (" + part + ")"
 		}
-		if reasons[app] == "" {
+		switch {
+		case reasons[app+"@quickjs"] != "":
+			onV8 = append(onV8, fmt.Sprintf("| %s | the same, but **only on V8**: %s |\n", label,
+				reasons[app+"@quickjs"]))
+		case reasons[app] == "":
 			same = append(same, label)
-		} else {
+		default:
 			failing = append(failing, fmt.Sprintf("| %s | **fails**: %s |\n", label, reasons[app]))
 		}
 	}
 	want := "| packages | result |\n|---|---|\n| " + strings.Join(same, ", ") +
-		" | the same answers, and `deploy` accepts the app |\n" + strings.Join(failing, "")
+		" | the same answers, and `deploy` accepts the app, on both engines |\n" +
+		strings.Join(append(onV8, failing...), "")
 	got := pagetest.FindPart(t, pagetest.Read(t, "../README.md"), "packages")
 	if strings.TrimSpace(got) != strings.TrimSpace(want) {
 		t.Errorf("the table of packages in cmd/workers/README.md must be:\n%s", want)

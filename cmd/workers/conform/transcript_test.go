@@ -96,12 +96,12 @@ func (all transcript) has(verbs ...string) bool {
 }
 
 // compare describes the answers that differ from those recorded under a date, which is "" for the
-// project's own. If excuse is set, the lines that `differs` names must differ instead.
-func (all transcript) compare(got transcript, date string, excuse bool) (faults []string) {
+// project's own. The lines that `differs` names for the engine must differ instead. Wrangler has
+// the engine "", and no excuses.
+func (all transcript) compare(got transcript, date, engine string) (faults []string) {
 	var excuses []string
 	for i, e := range got {
-		if verb, _, _ := strings.Cut(e.command, " "); excuse &&
-			(verb == "differs" || verb == "differs@"+date) {
+		if verb, _, _ := strings.Cut(e.command, " "); engine != "" && excusesUnder(verb, date, engine) {
 			excuses = append(excuses, e.command)
 		}
 		g, w := e.answer, all[i].answer
@@ -114,7 +114,7 @@ func (all transcript) compare(got transcript, date string, excuse bool) (faults 
 			var ours, theirs []string
 			g, ours = cutCase(g, name)
 			w, theirs = cutCase(w, name)
-			if slices.Equal(ours, theirs) && (date == "" || verb != "differs") {
+			if slices.Equal(ours, theirs) && (date == "" || strings.Contains(verb, "@"+date)) {
 				faults = append(faults, "the answers are equal; remove the line "+excuses[0])
 			}
 		}
@@ -123,6 +123,13 @@ func (all transcript) compare(got transcript, date string, excuse bool) (faults 
 		}
 	}
 	return faults
+}
+
+// excusesUnder reports whether a verb is `differs`, and each of its @CONDITIONs is among those met.
+func excusesUnder(verb string, met ...string) bool {
+	parts := strings.Split(verb, "@")
+	return parts[0] == "differs" &&
+		!slices.ContainsFunc(parts[1:], func(c string) bool { return !slices.Contains(met, c) })
 }
 
 func cutCase(lines []string, name string) (rest, cut []string) {
@@ -174,9 +181,19 @@ func TestOnlyMarkedLinesMayDiffer(t *testing.T) {
 		{"2024", "0", "2", ""}, {"2024", "1", "2", "want a: 0"},
 	} {
 		got := parseTranscript(commands + "  200\n  a: " + c.a + "\n  b: " + c.b)
-		faults := strings.Join(want.compare(got, c.date, true), "\n")
+		faults := strings.Join(want.compare(got, c.date, "quickjs"), "\n")
 		if (faults == "") != (c.fault == "") || !strings.Contains(faults, c.fault) {
 			t.Errorf("%+v: got %q", c, faults)
+		}
+	}
+}
+
+func TestALineMayDifferOnOneEngine(t *testing.T) {
+	const command = "differs@quickjs a | why\nGET /\n"
+	want, got := parseTranscript(command+"  a: 1"), parseTranscript(command+"  a: 2")
+	for engine, faults := range map[string]int{"quickjs": 0, "v8": 1, "": 1} {
+		if found := want.compare(got, "", engine); len(found) != faults {
+			t.Errorf("the engine %q has the faults %q", engine, found)
 		}
 	}
 }
