@@ -9,6 +9,7 @@ import (
 	"sync"
 	"testing"
 
+	jsprogram "github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/node"
@@ -24,14 +25,16 @@ func startNode(t *testing.T, p project) target {
 	if p.kind != "own" || p.date != "" {
 		dir = p.copyFiles(t)
 	}
-	built, err := hook.Workers.Build(t.Context(), hook.Project{Dir: dir, Dev: true}, nil)
+	built, err := hook.Workers.Build(t.Context(), hook.Project{Dir: dir, Dev: true,
+		Engine: jsprogram.Engine(*engine), NodeJS: *nodeJS}, nil)
 	must(t, err)
 	if built.Upload.Vars["ORIGIN"] != nil {
 		built.Upload.Vars["ORIGIN"], _ = json.Marshal(startOrigin(t))
 	}
 
 	log := slog.New(slog.NewTextHandler(newLog(t), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	workers := hook.Workers.Start(hook.Config{ShowErrors: true, Dev: true, Logger: log})
+	workers := hook.Workers.Start(hook.Config{ShowErrors: true, Dev: true, Logger: log,
+		NodeJS: *nodeJS})
 	t.Cleanup(workers.Close)
 	listen, err := freeport.Addr()
 	must(t, err)
