@@ -165,21 +165,19 @@ func TestDevRemembersV8(t *testing.T) {
 
 func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 	nodeJS, bin := findNodeJS(t), t.TempDir()
-	c := startCluster(t, t.TempDir(), 3, false, "lan",
+	c := startCluster(t, t.TempDir(), 2, false, "slow",
 		func(o *local.Options) { o.Flags = append(o.Flags, "--shards", "6") })
-	lacking := c.All[2]
-	restart := func() {
-		check(t, lacking.Stop(t.Context()))
-		command := c.Command(lacking)
-		command.Env = append(command.Env, "PATH="+bin)
-		check(t, c.StartWith(lacking, command, nil))
-		c.serving()
-	}
+	lacking, err := c.Add()
+	check(t, err)
+	command := c.Command(lacking)
+	command.Env = append(command.Env, "PATH="+bin)
+	check(t, c.StartWith(lacking, command, nil))
+	c.serving()
 	install := func() { check(t, os.Symlink(nodeJS, filepath.Join(bin, "node"))) }
 	waitUntilItOwns := func(shards bool) {
 		t.Helper()
 		defer func(began time.Time) { t.Logf("it took %v", time.Since(began)) }(time.Now())
-		cmdtest.EventuallyWithin(t, 2*patience, fmt.Sprint("it has shards: ", shards), func() bool {
+		cmdtest.EventuallyWithin(t, patience, fmt.Sprint("it has shards: ", shards), func() bool {
 			s, err := lacking.WaitServing(t.Context(), 3)
 			check(t, err)
 			return slices.ContainsFunc(s.Nodes, func(n ops.NodeStatus) bool {
@@ -187,7 +185,6 @@ func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 			})
 		})
 	}
-	restart()
 	saveEngineProject(t, c.project, "", `"a"`)
 	quick := c.does("deploy", "--json").deployed()
 	c.refuses("deploy", "--engine", "v8").says(lacking.Listen, "install Node.js")
@@ -196,9 +193,8 @@ func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 	waitUntilItOwns(true)
 
 	check(t, os.Remove(filepath.Join(bin, "node")))
-	restart() // no child of the old process is left to serve
-	c.refuses("doctor").says("cannot run V8", "install Node.js")
 	waitUntilItOwns(false)
+	c.refuses("doctor").says("cannot run V8", "install Node.js")
 	c.run(0, "hush", "secret", "put", "KEY")
 	for i := range 20 {
 		if _, got, err := fetch(c.All[0], "", fmt.Sprint("/count/", i)); got != "1 on v8" {
@@ -210,10 +206,8 @@ func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 	c.answers("", "/", "a on v8")
 
 	check(t, os.Remove(filepath.Join(bin, "node")))
-	waitUntilItOwns(false)
 	c.does("rollback", quick.Version)
 	c.refuses("rollback", fast.Version).says(lacking.Listen, "install Node.js")
-	waitUntilItOwns(true)
 	c.answers("", "/", "a on quickjs")
 }
 

@@ -72,7 +72,7 @@ var checks = []check{
 		advice: "the node's log has the cause; it catches up by itself once it reaches the owners " +
 			"of the table and the files"},
 	{cause: "workers-nodejs", find: findMissingNodeJS,
-		advice: "the node takes its shards back by itself once it has Node.js; or deploy with " +
+		advice: "once the node has Node.js, its shards return by themselves; or deploy with " +
 			"--engine quickjs"},
 	{cause: "workers-broken", find: workersBroken,
 		advice: "find the error with tail --since 10m; then roll back, deploy a fix, or raise " +

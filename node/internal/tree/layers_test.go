@@ -98,7 +98,8 @@ func findBrokenRule(pkg, imp string) string {
 		return "a new top-level folder needs a rule in layers"
 	}
 	if slices.Contains(pure, pkg) && !slices.Contains(pure, imp) &&
-		!packageSet("actor actor/codec/... actor/internal/... transport node/ops").contains(imp) {
+		!packageSet("actor actor/codec/... actor/internal/... actor/js/program transport "+
+			"node/ops").contains(imp) {
 		return "a pure package imports only pure packages, and those that declare shared types"
 	}
 	return ""
