@@ -95,6 +95,8 @@ func brokenText(why error) string {
 		return "Durable Object's isolate exceeded its memory limit and was reset."
 	case errors.Is(why, engine.ErrTime):
 		return "Durable Object exceeded its CPU time limit and was reset."
+	case errors.Is(why, engine.ErrLost):
+		return "Durable Object's process was killed, and the object was reset."
 	case errors.Is(why, errClosed):
 		return why.Error()
 	}

@@ -3,10 +3,28 @@ package js
 import (
 	"context"
 	"net"
+	"os"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // DialWith lets fetch connect by a function, as it must in virtual time.
 func (rt *Runtime) DialWith(dial func(ctx context.Context, network, address string) (net.Conn,
 	error)) {
 	rt.transport.dial = dial
+}
+
+// OnV8 says that the tests run on V8: see jstest.NewProgram.
+var OnV8 = os.Getenv("RINGFENCE_TEST_ENGINE") == string(program.V8)
+
+func init() {
+	if OnV8 {
+		childSize = 0
+	}
+}
+
+// HasLostChild reports whether the exit of a child is known, and its isolate is still open.
+func (rt *Runtime) HasLostChild() bool {
+	return slices.ContainsFunc(rt.listIsolates(), (*isolate).isLost)
 }

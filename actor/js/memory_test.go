@@ -3,6 +3,7 @@ package js_test
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -10,7 +11,10 @@ import (
 // TestCallsLeaveNoMemory makes calls that use storage, a timer, a call, an exception and a section.
 func TestCallsLeaveNoMemory(t *testing.T) {
 	t.Parallel()
-	calls := slowtest.Pick(500, 100_000)
+	warmUp, calls, room := 100, slowtest.Pick(500, 100_000), 16<<10
+	if js.OnV8 { // its heap also has the code that it compiles while it warms up
+		warmUp, calls, room = slowtest.Pick(100, 5000), slowtest.Pick(500, 20_000), 384<<10
+	}
 	w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
 	export class Busy extends DurableObject {
 	  async work(n) {
@@ -29,9 +33,9 @@ func TestCallsLeaveNoMemory(t *testing.T) {
 		}
 		return w.Runtime.Used()
 	}
-	before, after := run(100), run(calls)
+	before, after := run(warmUp), run(calls)
 	t.Logf("%d bytes before %d calls, %d after", before, calls, after)
-	if after > before+16<<10 {
+	if after > before+room {
 		t.Errorf("the isolates have grown from %d to %d bytes", before, after)
 	}
 }

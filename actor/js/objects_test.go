@@ -163,7 +163,8 @@ func TestAlarmIsRetriedAndLogged(t *testing.T) {
 		p.want(`await storage.setAlarm(Date.now() + 1000); return await storage.getAlarm() - Date.now()`, `1000`)
 		p.Advance(10 * time.Second)
 		p.want(`return [this.notes, await storage.getAlarm()]`, `[[0,1],null]`)
-		if !strings.Contains(p.Log(), `Uncaught Error: once more\n    at alarm (worker.js:`) {
+		if !strings.Contains(p.Log(),
+			`Uncaught Error: once more\n    at `+nameFrame("Pad", "alarm")+` (worker.js:`) {
 			t.Error("the log has no stack")
 		}
 	})

@@ -131,6 +131,9 @@ func TestBlobsOfD1FailOnlyTheirOwnQuery(t *testing.T) {
 			rows, size int
 			want       string
 		}{{6, 250_000, "6"}, {1, 3_000_000, refused}, {3000, 1000, refused}, {1500, 1000, "1500"}} {
+			if js.OnV8 && c.rows == 3000 { // its arrays take half as much
+				c.rows = 6000
+			}
 			if got := w.Call("Room/a", "read", []int{c.rows, c.size}); !strings.HasPrefix(got, c.want) {
 				t.Errorf("%d blobs of %d bytes: got %s, want %s", c.rows, c.size, got, c.want)
 			}

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 )
 
@@ -27,6 +28,9 @@ func TestBadArgumentsRejectAndLimitsThrow(t *testing.T) {
 }
 
 func TestIgnoredLocaleOptionsWarnOnce(t *testing.T) {
+	if js.OnV8 {
+		t.Skip("V8 has all of Intl")
+	}
 	w := jstest.New(t, scripted)
 	runScripts(t, w, [][2]string{{`return ["en", "en-US", "en_US"].map((locale) =>
 		new Date(0).toLocaleDateString(locale, { calendar: "hebrew", timeZone: "America/Lima" }))`,

@@ -19,11 +19,14 @@ const (
 	// maxChildren is the number from which instances share the isolates that exist. A version that
 	// has none for them still gets one.
 	maxChildren    = 64
-	maxOwnChildren = 8 // see maxOwn
-	childSize      = 16 << 20
+	maxOwnChildren = 8               // see maxOwn
 	childIdleTime  = 5 * time.Minute // without an instance
 	childSweepTime = 10 * time.Second
 )
+
+// childSize is about the memory of a new child. Tests with a budget of a few MiB set it to 0, and
+// then no child is charged for more than its heap.
+var childSize = 16 << 20
 
 // FindV8 returns the version of the Node.js that runs Workers on V8, or an error that says what to
 // install. Its first call starts a process, and so does the first after the program has changed.
@@ -53,13 +56,17 @@ func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 		}
 		return findModule(from, name)
 	}
-	cfg.Occupied = func(overhead int) {
-		iso.rt.budget.Add(budget.Isolates, overhead-iso.memory.overhead)
-		iso.memory.overhead = overhead
+	if childSize > 0 {
+		cfg.Occupied = iso.chargeOverhead
 	}
 	cfg.Crowded = iso.isCrowded
 	cfg.V8, err = v8.Find(iso.rt.cfg.NodeJS)
 	return err
+}
+
+func (iso *isolate) chargeOverhead(bytes int) {
+	iso.rt.budget.Add(budget.Isolates, bytes-iso.memory.overhead)
+	iso.memory.overhead = bytes
 }
 
 // isCrowded reports whether a heap of this size would leave the budget short of room. Garbage must

@@ -191,7 +191,8 @@ func TestConsoleIsBoundedAndNeverThrows(t *testing.T) {
 		t.Errorf("got %s, and %d bytes of log", got, len(w.Log()))
 	}
 	if got := w.Call("Test/a", "odd", nil); got != "null" ||
-		!strings.Contains(w.Log(), `failed: RangeError: why\n    at odd (worker.js:15:`) {
+		!strings.Contains(w.Log(),
+			`failed: RangeError: why\n    at `+nameFrame("Test", "odd")+` (worker.js:15:`) {
 		t.Errorf("got %s", got)
 	}
 }

@@ -244,8 +244,11 @@ func TestRequestsLeaveNoMemory(t *testing.T) {
 		}
 		// The engine takes memory in blocks of 4 KiB, and a few of them come and go. Their number
 		// levels off after some thousand requests.
-		room := slowtest.Pick(32, 128) << 10
-		if before, after := run(25), run(slowtest.Pick(100, 10_000)); after > before+room {
+		warmUp, room := 25, slowtest.Pick(32, 128)<<10
+		if js.OnV8 { // its heap also has the code that it compiles while it warms up
+			warmUp, room = slowtest.Pick(25, 5000), 384<<10
+		}
+		if before, after := run(warmUp), run(slowtest.Pick(100, 10_000)); after > before+room {
 			s.t.Errorf("the isolates have grown from %d to %d bytes", before, after)
 		}
 	})

@@ -87,6 +87,12 @@ func (vm *VM) listChildFuncs() map[string]Func {
 			}
 			return string(m.Source), nil
 		},
+		"$free": func(a Args) (any, error) {
+			for keys, i := a.List(0), 0; i < len(keys); i++ {
+				vm.natives.open[uintptr(keys.Int(i))].Close()
+			}
+			return nil, nil
+		},
 		"$route": func(a Args) (any, error) { return int(vm.route(Owner{a.Int(0), a.Int(1)})), nil },
 	}
 	maps.Copy(all, vm.cfg.Funcs)
@@ -167,7 +173,9 @@ func (vm *VM) serveChild(op int, a Args) {
 	vm.poll() // a Call or a Check within the function may have broken the VM
 	if n, ok := v.(*Native); ok {
 		vm.natives.count++
+		vm.child.arriving = n
 		vm.keepNative(n, uintptr(uint32(vm.natives.count)))
+		vm.child.arriving = nil
 	}
 	switch {
 	case op == opPost:

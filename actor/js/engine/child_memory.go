@@ -18,6 +18,8 @@ type childMemory struct {
 	live        int // the VM's size after the last collection
 	baseData    int // the data size after the start; 0 before, or if the system does not tell
 	unchecked   int // steps since the last check of the data size
+
+	arriving *Native // the child does not have it yet
 }
 
 // findMaxData returns by how much the process may grow. A step may use twice the limit; the rest is
@@ -62,13 +64,24 @@ func (vm *VM) settleHeap() error {
 	})
 }
 
+// collectChild collects garbage. The finalizers of natives run only in a later step, so it searches
+// for those that are unused if they have much memory.
 func (vm *VM) collectChild() error {
-	result, err := vm.ask(opCollect)
-	unused, _ := result.([]any)
-	for i := range unused {
-		vm.natives.open[uintptr(Args(unused).Int(i))].Close()
+	c := vm.child
+	searches := vm.mem.used-c.heap > c.limit/16 && len(vm.natives.open) > 0
+	result, err := vm.ask(opCollect, searches)
+	if keys, ok := result.([]any); ok {
+		used := map[uintptr]bool{}
+		for i := range keys {
+			used[uintptr(Args(keys).Int(i))] = true
+		}
+		for key, n := range vm.natives.open {
+			if !used[key] && n != c.arriving {
+				n.Close()
+			}
+		}
 	}
-	vm.child.live = vm.mem.used
+	c.live = vm.mem.used
 	return err
 }
 

@@ -95,6 +95,12 @@ function importLate(importer, name) {
 
 const marks = new AsyncLocalStorage(), encoder = new TextEncoder()
 
+/** V8 searches the heap only for objects of this context. */
+class Token {
+  /** @param {number} key */
+  constructor(key) { this.key = key }
+}
+
 /** @returns {any} */
 const loadCrypto = () => load("node:crypto")
 
@@ -132,6 +138,8 @@ const node = {
     gc()
     gc({ type: "minor" }) // it waits until the dead buffers are freed
   },
+  makeToken: (key) => new Token(key),
+  describeTokens: () => /** @type {any} */ (v8).queryObjects(Token, { format: "summary" }).join(),
   measureHeap() {
     const heap = v8.getHeapStatistics()
     return heap.used_heap_size + heap.external_memory

@@ -1,5 +1,6 @@
 // Frames, and the values in them. engine/child_wire.go is the other end. A frame is its size in
 // four bytes, its kind in one, and a list.
+import { Handle } from "./handles.js"
 import { exit, read, viewBytes, write } from "./node.js"
 
 const NULL = 0, FALSE = 1, TRUE = 2, NUMBER = 3, TEXT = 4, UNITS = 5, BYTES = 6, LIST = 7,
@@ -9,7 +10,7 @@ const HEAD = 5 // bytes before the content of a frame, or of a value that has a 
 const SMALL = 1 << 16, LARGE = 4 << 20 // a buffer that has passed LARGE shrinks again
 const DEEPEST = 10_000
 
-const { ArrayBuffer, DataView, Object, Uint8Array, WeakRef } = globalThis
+const { ArrayBuffer, DataView, Object, Uint8Array } = globalThis
 const { isArray } = Array, { isView } = ArrayBuffer, { defineProperty } = Object
 
 /** Memory for frames, with a view for numbers, and one of Node for text. */
@@ -45,29 +46,6 @@ export const measureFrames = () => out.size + input.size
 /** Ends the process at a larger frame: an array can have one text a million times. */
 export function limitFrames(/** @type {number} */ bytes) {
   maxFrame = bytes
-}
-
-/** Stands for a value of Go. */
-class Handle {
-  #key
-
-  /** @param {number} key */
-  constructor(key) { this.#key = key }
-
-  /** @param {object} value */
-  static read(value) { return #key in value ? value.#key : undefined }
-}
-
-/** @type {Map<number, WeakRef<Handle>>} */
-const handles = new Map()
-
-/** Returns the keys of the values of Go that the last collection has found unused. */
-export function takeUnusedKeys() {
-  const keys = []
-  for (const [key, handle] of handles) {
-    if (handle.deref() === undefined && handles.delete(key)) keys.push(key)
-  }
-  return keys
 }
 
 /** @param {ArrayBufferLike | ArrayBufferView} value @returns {Uint8Array} */
@@ -181,9 +159,7 @@ function take() {
     case OBJECT:
       return takeObject(size)
   }
-  const handle = new Handle(size)
-  handles.set(size, new WeakRef(handle))
-  return handle
+  return new Handle(size)
 }
 
 /** @param {number} size counts names and values */

@@ -1,4 +1,4 @@
-// The size of the heap, and WebAssembly, whose memory V8 does not count.
+// The size of the heap, and WebAssembly, whose memory only some versions of V8 count.
 import { measureFrames } from "./frames.js"
 import { collect as collectAll, measureHeap, measureYoung } from "./node.js"
 import { defineMethods } from "./promises.js"
@@ -12,9 +12,27 @@ const memories = new Set()
 /** @type {WeakSet<WebAssembly.Memory>} */
 const counted = new WeakSet()
 
+// A WeakRef keeps its target until the step ends. So a loop that makes and drops instances would
+// run out of memory if all of them were counted. It also needs collections, for which V8 sees no
+// reason.
+const MAX_ADDED = 4
+let added = 0 // since the last measurement
+
+/** @type {boolean | undefined} */
+let isInHeap
+
+/** Reports whether the size of the heap includes the memory of WebAssembly. */
+function tryMemory() {
+  collectAll() // or a collection could hide the growth
+  const before = measureHeap(), { buffer } = new Memory({ initial: 16 })
+  return measureHeap() - before >= buffer.byteLength
+}
+
 /** @param {unknown} memory */
 function count(memory) {
   if (!(memory instanceof Memory) || counted.has(memory)) return
+  if (++added % (2 * MAX_ADDED) === 0) collectAll()
+  if (added > MAX_ADDED || (isInHeap ??= tryMemory())) return
   counted.add(memory)
   memories.add(new WeakRef(memory))
 }
@@ -59,14 +77,21 @@ for (const [target, name] of /** @type {[object, string][]} */ ([
   [WebAssembly, "Suspending"], [WebAssembly, "promising"],
   [Atomics, "wait"], [Atomics, "waitAsync"]])) Reflect.deleteProperty(target, name)
 
-function measureWasm() {
-  let bytes = 0
+let wasm = 0
+
+/**
+ * Measures the memories, and reports whether there are any. Node's loop must then turn before a
+ * collection, because deref keeps its result until then.
+ */
+export function measureWasm() {
+  wasm = 0
+  if (memories.size === 0) return false
   for (const reference of memories) {
     const memory = reference.deref()
     if (memory === undefined) memories.delete(reference)
-    else bytes += memory.buffer.byteLength
+    else wasm += memory.buffer.byteLength
   }
-  return bytes
+  return true
 }
 
 /** By how many bytes the heap changes before its young objects are measured again. */
@@ -79,6 +104,7 @@ let all = 0, old = 0, young = 0, empty = 0
  * not a part of the heap: most are garbage, which is no instance's share.
  */
 export function measure(exactly = false) {
+  added = 0
   const now = measureHeap() - measureFrames()
   if (exactly || Math.abs(now - all) >= GRAIN) {
     const { used, resident } = measureYoung()
@@ -86,11 +112,12 @@ export function measure(exactly = false) {
     old = Math.max(now - used - empty, 0)
     young = resident
   }
-  return [memories.size > 0 ? old + measureWasm() : old, young]
+  return [old + wasm, young]
 }
 
 export function collect() {
   collectAll()
+  measureWasm()
   measure(true)
 }
 

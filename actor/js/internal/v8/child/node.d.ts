@@ -32,6 +32,9 @@ export function setMark(mark: Mark): void
 export function watchPromises(made: (promise: Promise<unknown>) => void): void
 
 export function collect(): void
+export function makeToken(key: number): { key: number }
+/** Collects garbage, and returns a text with the keys of the tokens that remain. */
+export function describeTokens(): string
 /** Returns the bytes of all objects and buffers, with the garbage and without WebAssembly. */
 export function measureHeap(): number
 export function measureYoung(): { used: number, resident: number }

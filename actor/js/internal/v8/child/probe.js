@@ -1,5 +1,6 @@
 // Checks all that the other modules need beyond Node's stable API, before a Worker relies on it.
 import { flush, queue } from "./frames.js"
+import { findUsedKeys, Handle } from "./handles.js"
 import { collect, measure } from "./heap.js"
 import { beginStep, readMark, resume, setRouter } from "./marks.js"
 import { isConfined, runLater } from "./node.js"
@@ -31,6 +32,9 @@ try {
 const before = measure(true)[0], kept = new Uint8Array(8 << 20)
 collect()
 check(Math.abs(measure()[0] - before - kept.length) < 4 << 20, "count the memory of buffers")
+
+const handle = (() => [new Handle(7), new Handle(8)][0])()
+check(`${findUsedKeys()}` === `${Handle.read(handle)}`, "find the objects of a class")
 
 const [state, result] = peek(Promise.resolve([1]))
 check(peek(new Promise(() => {}))[0] === "pending" && state === "fulfilled" &&

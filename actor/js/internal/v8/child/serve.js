@@ -1,6 +1,7 @@
 // The child's main loop. engine/child.go is the other end. Exactly one side runs at a time.
-import { flush, kind, limitFrames, queue, receive, takeUnusedKeys } from "./frames.js"
-import { collect, measure } from "./heap.js"
+import { flush, kind, limitFrames, queue, receive } from "./frames.js"
+import { findUsedKeys, takeUnusedKeys } from "./handles.js"
+import { collect, measure, measureWasm } from "./heap.js"
 import { borrowing, makePure } from "./local.js"
 import { abandon, beginStep, endStep, isOrphaned, readMark, resetMark, resume, setRouter,
   setStores, step } from "./marks.js"
@@ -50,7 +51,7 @@ function bind(name, index) {
     return callGo(index, isOrphaned(mark), mark.label, args)
   }
   post[name] = (/** @type {unknown[]} */ ...args) => {
-    const mark = readMark()
+    const mark = name[0] === "$" ? step : readMark()
     queue(POST, [0, index, isOrphaned(mark), mark.label, args])
   }
 }
@@ -161,8 +162,8 @@ function obey(a) {
         result = [main[a[0]](...a[1])]
         break
       case COLLECT:
+        if (a[0]) result = [findUsedKeys()]
         collect()
-        result = [takeUnusedKeys()]
         break
       case RESUME:
         resume(a[0], a[1])
@@ -180,7 +181,10 @@ function obey(a) {
 }
 
 /** Node's loop turns once in each step, and never between two steps. */
-function turn() {
+function turn(measured = false) {
+  if (!measured && measureWasm()) return runLater(() => turn(true))
+  const unused = takeUnusedKeys()
+  if (unused !== null) post.$free(unused)
   if (outcome !== undefined) reply(outcome)
   endStep()
   endShortcuts()
