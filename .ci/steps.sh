@@ -290,6 +290,23 @@ step_rollout() {
 
 step_soak() { must_run slow_test ./cmd/workers -run '^TestSoak$'; }
 
+step_v8() {
+  need_node26
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js/engine
+  must_run slow_test ./actor/js -run V8
+  NODE_MAJOR=24 need_node26
+  must_run go test -vet=off -count=1 ./actor/js -run 'V8(Answers|Runs|Reaches|KeepsTheGates)'
+}
+
+step_js_v8() {
+  local packages
+  need_node26
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js
+  packages=$(dirs_with '^func Test\w*V8' '*_test.go' | grep -vx actor/js | sed 's|^|./|')
+  # shellcheck disable=SC2086 # one argument per package
+  must_run slow_test $packages -run V8 -skip "$own_step"
+}
+
 step_rollout_v8() {
   need_node26
   must_run slow_test ./cmd/workers -run '^TestV8RolloutUnderKills$'
