@@ -185,6 +185,14 @@ func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 			})
 		})
 	}
+	allCount := func(want string) {
+		t.Helper()
+		for i := range 20 {
+			if _, got, err := fetch(c.All[0], "", fmt.Sprint("/count/", i)); got != want {
+				t.Errorf("object %d: got %q, %v; want %q", i, got, err, want)
+			}
+		}
+	}
 	saveEngineProject(t, c.project, "", `"a"`)
 	quick := c.does("deploy", "--json").deployed()
 	c.refuses("deploy", "--engine", "v8").says(lacking.Listen, "install Node.js")
@@ -196,19 +204,15 @@ func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
 	waitUntilItOwns(false)
 	c.refuses("doctor").says("cannot run V8", "install Node.js")
 	c.run(0, "hush", "secret", "put", "KEY")
-	for i := range 20 {
-		if _, got, err := fetch(c.All[0], "", fmt.Sprint("/count/", i)); got != "1 on v8" {
-			t.Errorf("object %d: got %q, %v", i, got, err)
-		}
-	}
+	allCount("1 on v8")
 	install()
 	waitUntilItOwns(true)
-	c.answers("", "/", "a on v8")
+	allCount("2 on v8")
 
 	check(t, os.Remove(filepath.Join(bin, "node")))
 	c.does("rollback", quick.Version)
 	c.refuses("rollback", fast.Version).says(lacking.Listen, "install Node.js")
-	c.answers("", "/", "a on quickjs")
+	allCount("3 on quickjs")
 }
 
 // engineSwapper announces QuickJS for a version that it has uploaded for V8.
