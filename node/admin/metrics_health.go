@@ -20,7 +20,7 @@ var problems = prometheus.NewDesc("ringfence_problems",
 var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": true,
 	"backup-ambiguous": true, "automatic-sync": true,
 	"backup-beside": true, "step-limit": true, "workers-unsupported": true,
-	"workers-queue-paused": true}
+	"workers-queue-paused": true, "workers-heavy": true, "workers-v8": true}
 
 var healthFigures = []figure[health.Facts]{
 	gauge("members_silent", "Members of the ring that do not answer this node.",

@@ -135,6 +135,15 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Isolates: ops.WorkersIsolates{Unsupported: []string{"Worker chat: HTMLRewriter"}}}
 		},
+		"workers-nodejs": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{NoV8: "cannot run V8"}
+		},
+		"workers-v8": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{NodeJS: "v24.16.0"}
+		},
+		"workers-heavy": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Heavy: []string{"chat"}}
+		},
 		"workers-slow": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
@@ -193,6 +202,8 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems held-objects")
 		delete(want, "problems workers-exposed")
 		delete(want, "problems workers-unsupported")
+		delete(want, "problems workers-heavy")
+		delete(want, "problems workers-v8")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
 				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
@@ -209,8 +220,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
-				"backup-ambiguous", "automatic-sync", "workers-queue-paused",
-				"held-objects", "backup-beside", "step-limit", "workers-unsupported"}, cause) ||
+				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
+				"workers-v8", "held-objects", "backup-beside", "step-limit",
+				"workers-unsupported"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}
