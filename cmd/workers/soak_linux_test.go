@@ -85,7 +85,8 @@ func (s *soak) runLoad(length time.Duration) {
 		s.does("deploy")
 		s.answers("", "/release", fmt.Sprint("release ", n+1))
 		deployments = append(deployments, span{began, time.Now()})
-		s.checkMemory(fmt.Sprint("deployment ", n+1))
+		s.checkMemory(fmt.Sprintf("deployment %d, which took %v", n+1,
+			time.Since(began).Round(time.Second)))
 	}
 	s.running.Wait()
 	s.checkMemory("the load")

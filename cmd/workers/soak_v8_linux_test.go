@@ -13,15 +13,15 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
-// culpritsWasm keeps its memory to itself, so JavaScript cannot see it grow:
+// culpritsWasm is this module:
 //
-//	(memory 0)
+//	(memory (export "mem") 0)
 //	(func (export "spin") (loop (br 0)))
 //	(func (export "hoard") (memory.fill
 //	  (i32.shl (memory.grow (i32.const 16)) (i32.const 16)) (i32.const 1) (i32.const 1048576)))
 const culpritsWasm = "\x00asm\x01\x00\x00\x00" + "\x01\x04\x01\x60\x00\x00" +
 	"\x03\x03\x02\x00\x00" + "\x05\x03\x01\x00\x00" +
-	"\x07\x10\x02\x04spin\x00\x00\x05hoard\x00\x01" +
+	"\x07\x16\x03\x03mem\x02\x00\x04spin\x00\x00\x05hoard\x00\x01" +
 	"\x0a\x1d\x02" + "\x07\x00\x03\x40\x0c\x00\x0b\x0b" +
 	"\x13\x00\x41\x10\x40\x00\x41\x10\x74\x41\x01\x41\x80\x80\xc0\x00\xfc\x0b\x00\x0b"
 
@@ -75,7 +75,7 @@ type sample struct {
 
 // sampleNodes returns the samples of each node.
 func (s *soak) sampleNodes(ctx context.Context) [][]sample {
-	samples := make([][]sample, len(s.All))
+	samples, used := make([][]sample, len(s.All)), map[int]time.Duration{}
 	for waitUntil(ctx, time.Now().Add(250*time.Millisecond)) {
 		children := listChildren(s.All...)
 		for i, n := range s.All {
@@ -83,12 +83,18 @@ func (s *soak) sampleNodes(ctx context.Context) [][]sample {
 			for _, c := range children {
 				if c.parent == n.PID() {
 					count, kib = count+1, kib+readPrivateKiB(c.pid)
+					used[c.pid] = c.cpu
 				}
 			}
 			samples[i] = append(samples[i],
 				sample{count, kib >> 10, (kib + readPrivateKiB(n.PID())) >> 10})
 		}
 	}
+	var cpu time.Duration
+	for _, d := range used {
+		cpu += d
+	}
+	s.t.Logf("%d children have used %v of CPU time", len(used), cpu.Round(time.Second))
 	return samples
 }
 
