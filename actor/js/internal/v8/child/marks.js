@@ -70,6 +70,10 @@ function findRoute({ instance, scope }) {
   return route
 }
 
+/** Reports whether the step runs the code of another instance as its own. @param {Mark} mark */
+export const isAdopted = (mark) =>
+  mark.instance !== step.instance && !parked.has(mark.instance) && findRoute(mark) === ADOPT
+
 /**
  * Reports whether the code that runs must have no effect in this step. This check keeps the gates
  * whole where no guard has run, as after an await of a thenable that is no promise.
@@ -92,6 +96,8 @@ export function runGuarded(mark, handler, value) {
   if (route !== PARK) return runRouted(route, mark, handler, value)
   const jobs = parked.get(mark.instance) ?? []
   parked.set(mark.instance, jobs)
+  // Under an adopted mark, this step would wait for the result, and two would wake each other.
+  if (readMark().instance !== mark.instance) setMark(mark)
   return then.call(new Builtin((wake) => jobs.push({ scope: mark.scope, wake })),
     (later) => runRouted(later, mark, handler, value))
 }

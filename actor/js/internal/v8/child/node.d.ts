@@ -29,7 +29,7 @@ export function listen(unhandled: (promise: Promise<unknown>, reason: unknown) =
 /** V8 carries a mark along each continuation. */
 export function getMark(): Mark | undefined
 export function setMark(mark: Mark): void
-export function watchPromises(made: (promise: Promise<unknown>) => void): void
+export function watchPromises(made: (promise: object, parent?: object) => void): void
 
 export function collect(): void
 export function makeToken(key: number): { key: number }

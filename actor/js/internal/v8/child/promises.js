@@ -10,6 +10,7 @@
 //   new Promise                a Gate, since any instance may call its resolve function
 //
 // The global Promise is replaced to make those gates.
+import { findWaiter, noteAsked, noteMade } from "./adopted.js"
 import { findOwner, readMark, runGuarded, step } from "./marks.js"
 import { watchPromises } from "./node.js"
 
@@ -39,7 +40,9 @@ class Tag extends Existing {
   }
 }
 
-watchPromises((promise) => { new Tag(promise) })
+watchPromises((promise, parent) => {
+  if (Tag.read(new Tag(promise)) !== step.instance) noteMade(promise, parent)
+})
 
 /**
  * The state of a promise of `new Promise`. The first instance that waits for it claims it, and it
@@ -48,6 +51,7 @@ watchPromises((promise) => { new Tag(promise) })
  */
 class Gate {
   done = false
+  shared = false // the twin has a waiter
   /** @type {import("./marks.js").Mark[] | undefined} one for each scope; empty: it has no claims */
   claims
   /** @type {{ promise: Promise<unknown>, resolve: Function, reject: Function } | undefined} */
@@ -61,6 +65,7 @@ class Gate {
 
   /** Reports whether the code that runs may wait for the promise itself. @param {boolean} own */
   claim(own) {
+    if (this.done) return false // the claimant's step may have to wait for this very code
     const claims = this.claims ??= own ? [findOwner()] : []
     if (!own || claims[0]?.instance !== step.instance) return false
     if (claims[claims.length - 1].scope !== step.scope) claims.push(findOwner())
@@ -74,6 +79,13 @@ class Gate {
     return twin
   }
 
+  /** Returns the twin to a waiter, which from now on handles or reports a rejection. */
+  share() {
+    if (!this.shared) callThen(this.promise, undefined, () => {})
+    this.shared = true
+    return this.findTwin().promise
+  }
+
   /** @param {boolean} ok @param {unknown} value */
   settle(ok, value) {
     if (this.done) return
@@ -85,9 +97,8 @@ class Gate {
       this.done = true
       return void (ok ? this.resolve : this.reject)(value)
     }
-    const shared = this.twin !== undefined, twin = this.findTwin()
+    const twin = this.findTwin()
     this.done = true
-    if (shared) callThen(this.promise, undefined, () => {}) // the twin reports a rejection
     const claims = this.claims?.length ? this.claims : [{ ...step, instance: 0 }]
     for (const mark of claims) {
       guard(twin.promise, mark, (result) => this.#follow(this.resolve, result),
@@ -204,14 +215,18 @@ defineMethods(prototype, {
   then(yes, no) {
     if (isOwn(this)) return callThen(this, yes, no)
     const tag = Tag.read(this)
-    return guard(typeof tag === "object" ? tag.findTwin().promise : this, findOwner(), yes, no)
+    return guard(typeof tag === "object" ? tag.share() : this, findWaiter(this), yes, no)
   },
 })
 
 /** @type {PropertyDescriptor & ThisType<object>} */
 const accessor = {
   configurable: true,
-  get() { return this === unawaited || isOwn(this) ? Builtin : Promise },
+  get() {
+    if (this === unawaited || isOwn(this)) return Builtin
+    noteAsked(this)
+    return Promise
+  },
   set(value) {
     if (this === prototype) return // every await depends on the getter
     defineProperty(this, "constructor",

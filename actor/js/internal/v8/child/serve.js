@@ -69,6 +69,9 @@ const shield = (f) => (/** @type {unknown[]} */ ...args) => {
   }
 }
 
+/** As arguments these take 64 KiB of the stack; V8 needs 40 to compile a function. */
+const FILLER = new Array(8192).fill(0), { apply } = Reflect
+
 /** @param {string[]} names of Go's functions @param {string} mainName */
 function makeHost(names, mainName) {
   const isAllowed = () => step.instance > 0 && readMark().instance === step.instance && !refused
@@ -78,6 +81,11 @@ function makeHost(names, mainName) {
     log(/** @type {unknown[]} */ ...args) {
       post.log(...args)
       flush() // the step may never end
+    },
+    transactionSync(/** @type {unknown[]} */ ...args) {
+      // Go calls back. A full stack must throw now, or Go would wait for that reply in vain.
+      apply(Boolean, undefined, FILLER)
+      return go.transactionSync(...args)
     },
     packPlain() {}, // V8 walks a value faster than it could cross twice
     copyPlain() {},
