@@ -1,5 +1,4 @@
 // Runs seeded programs of promises within one instance. Both engines must note the same order.
-/* global scheduler */
 import { DurableObject } from "cloudflare:workers"
 
 let seed = 1

@@ -3,7 +3,7 @@ import { measureFrames } from "./frames.js"
 import { collect as collectAll, measureHeap, measureYoung } from "./node.js"
 import { defineMethods } from "./promises.js"
 
-const { Instance, Memory, Module } = WebAssembly, { WeakRef } = globalThis
+const { Memory, Module } = WebAssembly, { WeakRef } = globalThis
 const { construct } = Reflect
 
 /** @type {Set<WeakRef<WebAssembly.Memory>>} */
@@ -43,6 +43,7 @@ function count(memory) {
  */
 function watchClass(name, made) {
   const Class = /** @type {any} */ (WebAssembly)[name]
+  /** @type {any} */
   const Watched = new Proxy(Class, {
     construct(_, args, target) {
       const object = construct(Class, args, target === Watched ? Class : target)
@@ -58,7 +59,7 @@ function watchClass(name, made) {
 watchClass("Memory", count)
 watchClass("Instance", (instance) => Object.values(instance.exports).forEach(count))
 
-const { Instance: WatchedInstance } = /** @type {{ Instance: typeof Instance }} */ (WebAssembly)
+const { Instance: WatchedInstance } = WebAssembly
 
 // V8 would compile on another thread, and so settle the promise outside its step.
 defineMethods(WebAssembly, {

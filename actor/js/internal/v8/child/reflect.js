@@ -50,7 +50,7 @@ export function classOf(value) {
     (isType("isGeneratorFunction", value) ? "Generator" : "") + "Function"
 }
 
-/** @param {any} value a proxy or a promise */
+/** @param {any} value a proxy or a promise @returns {any[]} */
 export function peek(value) {
   if (isType("isProxy", value)) {
     try {
