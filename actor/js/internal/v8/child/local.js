@@ -3,7 +3,7 @@
 import { toBytes } from "./frames.js"
 import * as node from "./node.js"
 
-const { ArrayBuffer, Uint8Array } = globalThis
+const { ArrayBuffer, Uint8Array } = globalThis, { apply } = Reflect, { fromCharCode } = String
 
 const NOTHING = node.viewBytes(new ArrayBuffer(0), 0, 0)
 
@@ -18,6 +18,26 @@ function copyBytes(bytes) {
   const copy = new ArrayBuffer(bytes.length)
   view(copy).set(bytes)
   return copy
+}
+
+/** Up to this length, a loop is faster than a call of Node. Parsers convert many such texts. */
+const SHORT = 24
+
+/** Returns short bytes as text if they are ASCII. @param {Uint8Array} bytes */
+function readShort(bytes) {
+  const { length } = bytes
+  if (length > SHORT) return undefined
+  for (let i = 0; i < length; i++) if (bytes[i] > 0x7f) return undefined
+  return length > 0 ? apply(fromCharCode, undefined, bytes) : ""
+}
+
+/** Writes a short text that is ASCII and fits. @param {string} text @param {Uint8Array} target */
+function writeShort(text, target) {
+  const { length } = text
+  if (length > SHORT || length > target.length) return false
+  for (let i = 0; i < length; i++) if (text.charCodeAt(i) > 0x7f) return false
+  for (let i = 0; i < length; i++) target[i] = text.charCodeAt(i)
+  return true
 }
 
 /** @param {(text: string) => string} convert */
@@ -38,6 +58,7 @@ export const borrowing = {
   readText: (bytes, encoding) => view(bytes).toString(encoding),
   /** @param {string} text @param {Uint8Array} target */
   encodeInto(text, target) {
+    if (writeShort(text, target)) return [text.length, text.length]
     const { read, written } = node.encodeInto(text, target)
     return [read, written]
   },
@@ -73,6 +94,8 @@ export const makePure = (go) => ({
   },
   /** @param {Uint8Array} bytes @param {boolean} keepBOM @param {boolean} fatal */
   decodeText(bytes, keepBOM, fatal) {
+    const short = readShort(toBytes(bytes))
+    if (short !== undefined) return short
     const buffer = view(bytes)
     if (fatal && !node.isUTF8(buffer)) return null
     const text = buffer.toString()
