@@ -59,6 +59,8 @@ func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 	if childSize > 0 {
 		cfg.Occupied = iso.chargeOverhead
 	}
+	// No eviction frees that space. In a small budget, a few children would leave no room.
+	cfg.Young = min(cfg.Memory/4, iso.rt.budget.Limit()/32)
 	cfg.Crowded = iso.isCrowded
 	cfg.V8, err = v8.Find(iso.rt.cfg.NodeJS)
 	return err

@@ -57,7 +57,7 @@ var (
 )
 
 func (vm *VM) startChild(main *Module) error {
-	p, err := vm.cfg.V8.Start(vm.cfg.Memory)
+	p, err := vm.cfg.V8.Start(vm.cfg.Memory, vm.cfg.Young)
 	if err != nil {
 		return err
 	}

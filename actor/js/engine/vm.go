@@ -44,6 +44,8 @@ type Config struct {
 
 	// V8, unless it is nil, runs the VM in a child process. The rest applies only to that.
 	V8 *v8.Node
+	// Young is how many bytes the child may keep for its youngest objects, besides its heap.
+	Young int
 	// Occupied, unless it is nil, gets the bytes that the child needs besides its heap whenever
 	// they have changed, and 0 from Close.
 	Occupied func(overhead int)

@@ -118,7 +118,7 @@ func isRecent(version string) bool {
 
 // probe runs child/probe.js, which writes a frame if all is well.
 func (n *Node) probe() error {
-	p, err := n.start("probe.js", 64<<20)
+	p, err := n.start("probe.js", 64<<20, 0)
 	if err != nil {
 		return err
 	}

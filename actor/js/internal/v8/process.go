@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math/bits"
 	"os"
 	"os/exec"
 	"runtime"
@@ -39,11 +40,15 @@ type Process struct {
 	ticks   int        // that Read and Write have waited
 }
 
-// Start starts a child for an isolate with a limit of memory.
-func (n *Node) Start(memory int) (*Process, error) { return n.start("serve.js", memory) }
+// Start starts a child for an isolate with a limit of memory. Its young objects get up to young
+// bytes; with fewer, V8 collects more often.
+func (n *Node) Start(memory, young int) (*Process, error) {
+	return n.start("serve.js", memory, young)
+}
 
-func (n *Node) start(entry string, memory int) (*Process, error) {
-	p := &Process{cmd: exec.Command(n.Path, listFlags(memory)...), channel: none, stderr: none}
+func (n *Node) start(entry string, memory, young int) (*Process, error) {
+	p := &Process{cmd: exec.Command(n.Path, listFlags(memory, young)...), channel: none,
+		stderr: none}
 	// The node's environment may have keys.
 	p.cmd.Dir, p.cmd.Env = "/", []string{"TZ=UTC", "LANG=en_US.UTF-8"}
 	if path, ok := os.LookupEnv("LD_LIBRARY_PATH"); ok {
@@ -71,13 +76,13 @@ func (n *Node) start(entry string, memory int) (*Process, error) {
 
 // listFlags returns Node's arguments. A step may use twice the limit, since the shares of its
 // neighbours do not count, and its garbage needs some more.
-func listFlags(memory int) []string {
-	mib := memory >> 20
+func listFlags(memory, young int) []string {
+	halves := min(max(young>>21, 1), 16) // in MiB. V8 would round up to a power of two
 	return []string{"--permission", "--disallow-code-generation-from-strings",
 		"--frozen-intrinsics", "--disable-sigusr1", "--experimental-vm-modules", "--no-warnings",
 		"--expose-gc", "--v8-pool-size=1",
-		fmt.Sprint("--max-semi-space-size=", min(max(mib/8, 1), 16)),
-		fmt.Sprint("--max-old-space-size=", 2*mib+16),
+		fmt.Sprint("--max-semi-space-size=", 1<<(bits.Len(uint(halves))-1)),
+		fmt.Sprint("--max-old-space-size=", 2*memory>>20+16),
 		fmt.Sprint("--wasm-max-mem-pages=", min(2*memory>>16, 1<<16)),
 		"--eval", `require("vm").runInThisContext(require("fs").readFileSync(0, "utf8"), ` +
 			`"ringfence:v8/boot.cjs")`}
