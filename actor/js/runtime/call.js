@@ -103,6 +103,9 @@ const pipelined = new Proxy(() => {
   throw unsupported("Using the result of a call before it is awaited (pipelining)")
 }, { get: (fn, name) => typeof name === "symbol" ? Reflect.get(fn, name) : pipelined })
 
+/** @type {any[]} */
+const NONE = []
+
 /** The promise of a call. Its constructor is Promise, or await would take a slower path. */
 function Pending() {}
 Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
@@ -132,6 +135,7 @@ export function callMethod(target, name, args) {
     } else {
       host.call(number, cls, key, stub, name, "p", pack(args[0], true, true))
     }
+    args = NONE // in V8, the closure below would keep them until the reply
     expect(number, { reject, resolve(result) {
       try {
         resolve(returned(resultOf(result, target)))
