@@ -313,7 +313,7 @@ func TestASlowObjectIsSeparated(t *testing.T) {
 			first := w.call("neighbour", "where", nil)
 			w.call("slow", method, 1)
 			for i := 0; w.call("slow", "where", nil) == w.call("neighbour", "where", nil); i++ {
-				if w.call("slow", "compute", 1e7); i == 60 {
+				if w.call("slow", "compute", map[bool]float64{false: 1e7, true: 3e8}[js.OnV8]); i == 60 {
 					t.Fatalf("after %s, they still share an isolate", method)
 				}
 			}

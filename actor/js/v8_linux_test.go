@@ -75,8 +75,10 @@ func TestV8EndsAStoppedChild(t *testing.T) {
 	slowtest.Only(t)
 	p := newV8Pad(t, js.Config{})
 	p.want(`return this.add(1)`, "1")
+	p.want(`await scheduler.wait(0)`, "null") // the constructor's section ends in a task
 	signalChild(t, syscall.SIGSTOP)
-	if got := p.Call("Pad/a", "add", 1); !strings.Contains(got, "stopped responding") {
+	if got := p.Call("Pad/a", "add", 1); !strings.Contains(got, "was reset") ||
+		!strings.Contains(p.Log(), "stopped responding") {
 		t.Error(got)
 	}
 	p.want(`return this.add(1)`, "2")

@@ -87,6 +87,10 @@ func (vm *VM) listChildFuncs() map[string]Func {
 			}
 			return string(m.Source), nil
 		},
+		"$heap": func(a Args) (any, error) {
+			vm.noteHeap(a.Int(0), a.Int(1))
+			return nil, nil
+		},
 		"$free": func(a Args) (any, error) {
 			for keys, i := a.List(0), 0; i < len(keys); i++ {
 				vm.natives.open[uintptr(keys.Int(i))].Close()

@@ -87,6 +87,10 @@ function makeHost(names, mainName) {
       apply(Boolean, undefined, FILLER)
       return go.transactionSync(...args)
     },
+    hasRoom(/** @type {number} */ bytes) {
+      post.$heap(...measure()) // Go knows only the size before this step
+      return go.hasRoom(bytes)
+    },
     packPlain() {}, // V8 walks a value faster than it could cross twice
     copyPlain() {},
     ...borrowing,
