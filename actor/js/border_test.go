@@ -89,7 +89,7 @@ func TestDeclaredFunctionsExist(t *testing.T) {
 // The number is how many arguments each adds of its own.
 var crossings = map[string]map[string]int{
 	"Exports":  {"Step": 0, "Call": 0, "Post": 0, "Import": 1},
-	"Handlers": {"event": 1, "eventOn": 1, "handler": 1, "handle": 1, "call": 1},
+	"Handlers": {"event": 1, "eventOn": 1, "handler": 1, "handle": 1, "call": 1, "post": 1},
 }
 
 func dropKey(element ast.Expr) ast.Expr {

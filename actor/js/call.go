@@ -49,8 +49,14 @@ func (s *step) call(a engine.Args) (_ any, err error) {
 	to, stub, method := actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Int(3), a.Text(4)
 	m := &methodCall{kind: a.Text(5)}
 	var arg []byte
+	var p *payload
+	done := m.finish
 	if isPayload(a.Any(6)) {
-		arg, m.gathering, err = s.in.takeArguments(a.Any(6), m.kind == string(callNamed))
+		p, err = readPayload(a.Any(6))
+		if p.named = m.kind == string(callNamed); p.stubs != nil {
+			done = s.offerArguments(p, to, method, done)
+		}
+		arg, m.gathering, err = s.in.takeArguments(p, err)
 	} else if len(a) > 6 {
 		if arg, err = encodeArgument(m.kind, a.Any(6)); err != nil {
 			err = engine.Throw("RangeError", "cannot send the call of %s: %v", method, err)
@@ -64,17 +70,18 @@ func (s *step) call(a engine.Args) (_ any, err error) {
 	}
 	if err != nil {
 		m.gathering.close()
+		s.in.withdrawStubs(p)
 		return nil, err
 	}
 	if to.Class == "" { // the key names a service binding
-		err = s.callService(to.Key, method, arg, m.gathering, m.finish)
-	} else if err = s.sendCall(to, method, arg, m.finish); err == nil {
+		err = s.callService(to.Key, method, arg, m.gathering, done)
+	} else if err = s.sendCall(to, method, arg, done); err == nil {
 		c := s.calls[len(s.calls)-1]
 		c.fetch, c.gathering = &m.stubFetch, m.gathering
 		c.joinSeries(stub)
 	}
 	if err != nil {
-		m.finish(nil, err)
+		done(nil, err)
 	}
 	return nil, nil
 }

@@ -28,3 +28,11 @@ func init() {
 func (rt *Runtime) HasLostChild() bool {
 	return slices.ContainsFunc(rt.listIsolates(), (*isolate).isLost)
 }
+
+// CountSessions returns the instances that have used stubs, their sendings, and the mailboxes.
+func (rt *Runtime) CountSessions() [3]int {
+	all := &rt.sessions
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return [3]int{len(all.parties), len(all.sendings), len(all.mailboxes)}
+}

@@ -33,6 +33,9 @@ const (
 	pushLast   = 'l'
 	pushBroken = 'b'
 	pushReview = 'r' // see askHolder; its offset is the time left, in milliseconds
+	// These two have the secret of a mailbox: see session_mailbox.go.
+	pushPoll    = 'p'
+	pushSession = 's'
 )
 
 func encodePush(kind byte, offset int, secret string, piece []byte) []byte {
@@ -219,6 +222,8 @@ func (rt *Runtime) servePush(arg []byte) []byte {
 	if kind == pushReview {
 		rt.serveReview(string(secret), time.Duration(offset)*time.Millisecond)
 		return []byte{packedYes}
+	} else if kind == pushPoll || kind == pushSession {
+		return rt.serveSession(kind, string(secret), piece)
 	}
 	account := rt.budget.Account(budget.Bodies)
 	defer account.Close()

@@ -37,6 +37,7 @@ func stepFuncs() []map[string]stepFunc {
 		sectionFuncs,
 		storageFuncs,
 		callFuncs(),
+		sessionFuncs(),
 		fetchFuncs(),
 		localFuncs(),
 		inletFuncs,
@@ -64,6 +65,8 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["notice"] = iso.notice
 	maps.Copy(all, iso.version.idFuncs())
 	all["hasModule"] = hasModule
+	all["disposeStub"] = disposeStub
+	all["addressService"] = iso.version.addressService
 	all["hidesIntl"] = iso.version.hidesIntl
 	all["nameVersion"] = iso.version.nameVersion
 	all["listClasses"] = iso.version.listClasses

@@ -7,8 +7,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
 
-// payload is the arguments or the result of a method, if they contain a Request, a Response or a
-// ReadableStream. The value has the heads, and names each body by its index.
+// payload is the arguments or the result of a method, if they contain a Request, a Response, a
+// ReadableStream or a stub. The value has the heads, and names each body by its index.
 //
 // The bodies travel beside the value, so that no encoded value can name an inlet or a pipe.
 // Otherwise stored data or a caller could read the body of another request.
@@ -17,6 +17,9 @@ type payload struct {
 	value  []byte   // encoded
 	bodies []answer // only body, rest and length count
 	owner  int      // the number of the instance that has packed it
+
+	stubs   *stubList // nil: none
+	sending int       // of the stubs, as JavaScript has numbered it; 0: the value has only addresses
 }
 
 // payloadKind begins the tree of a payload: see runtime/values.js. Package value refuses that kind.
@@ -34,6 +37,9 @@ func isPayload(tree any) bool {
 func readPayload(tree any) (p *payload, err error) {
 	a := engine.Args(tree.([]any))
 	p = &payload{bodies: readBodies(a.List(2)), owner: a.Int(3)}
+	if a.Any(4) != nil {
+		p.stubs, p.sending = new(stubList), a.Int(4)
+	}
 	if p.value, err = value.Encode(a.Any(1)); len(p.value) > maxCall {
 		err = errCallSize
 	}
@@ -59,9 +65,25 @@ func (p *payload) listBodies() []any {
 // makeTree returns the payload as JavaScript unpacks it.
 func (p *payload) makeTree() []any { return []any{payloadKind, p.value, p.listBodies()} }
 
+// nameMethod returns the name with which JavaScript runs a method on these arguments.
+func (p *payload) nameMethod(method string) any {
+	if p.named {
+		return nil
+	}
+	return method
+}
+
+func (p *payload) list() []any {
+	list := []any{p.named, p.value, p.listBodies()}
+	if p.stubs != nil {
+		list = append(list, p.stubs.list())
+	}
+	return list
+}
+
 // encode returns the payload as the argument or the reply of a call, which begins with head.
 func (p *payload) encode(head string) ([]byte, error) {
-	b, err := encodeContent(callPayload, []any{p.named, p.value, p.listBodies()})
+	b, err := encodeContent(callPayload, p.list())
 	if len(b) > maxCall {
 		return nil, errCallSize
 	}
@@ -81,7 +103,8 @@ func parsePayload(content any) (*payload, error) {
 			return nil, errPayload
 		}
 	}
-	if len(p.value) == 0 {
+	var err error
+	if p.stubs, err = parseStubs(a.List(3)); err != nil || len(p.value) == 0 {
 		return nil, errPayload
 	}
 	return p, nil

@@ -36,11 +36,10 @@ type gathering struct {
 	stop context.CancelCauseFunc
 }
 
-// takeArguments returns the argument of a call for the tree of a payload. If that has streams, it
-// returns their gathering instead, which the caller must close.
-func (in *instance) takeArguments(tree any, named bool) ([]byte, *gathering, error) {
-	p, err := readPayload(tree)
-	if p.named = named; err == errCallSize {
+// takeArguments returns the argument of a call for the results of readPayload. If the payload has
+// streams, it returns their gathering instead, which the caller must close.
+func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, error) {
+	if err == errCallSize {
 		err = errArgumentSize
 	}
 	inlets, size := map[int]*inlet{}, len(p.value)
@@ -71,7 +70,11 @@ func (in *instance) takeArguments(tree any, named bool) ([]byte, *gathering, err
 }
 
 func (p *payload) encodeArguments() ([]byte, error) {
-	arg, err := p.encode(mark + string(callPayload))
+	kind := callPayload
+	if p.stubs != nil { // a node of 0.3.0 must refuse it
+		kind = callWithStubs
+	}
+	arg, err := p.encode(mark + string(kind))
 	if err == errCallSize {
 		err = errArgumentSize
 	}
@@ -156,14 +159,19 @@ func (c *outCall) gatherArgument(ctx context.Context) (err error) {
 	return nil
 }
 
-// openArguments returns the kind and the content of the call that a call of callPayload stands for.
-func openArguments(method string, content any) (kind byte, tree any, _ error) {
+// parseArguments returns the payload in the content of a call of callPayload or callWithStubs.
+func parseArguments(method string, content any) (*payload, error) {
 	p, err := parsePayload(content)
 	if err != nil || slices.ContainsFunc(p.bodies, func(b answer) bool { return b.rest != nil }) {
-		return 0, nil, badCall("cannot read the arguments of %s: %v", method, errPayload)
+		return nil, badCall("cannot read the arguments of %s: %v", method, errPayload)
 	}
+	return p, nil
+}
+
+// findKind returns the kind of the call that a call with these arguments stands for.
+func (p *payload) findKind() byte {
 	if p.named {
-		return callNamed, p.makeTree(), nil
+		return callNamed
 	}
-	return callMethod, p.makeTree(), nil
+	return callMethod
 }

@@ -11,11 +11,11 @@ func FuzzPayloadArguments(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		content, _ := decodeContent(callPayload, data)
-		_, tree, err := openArguments("m", content)
+		p, err := parseArguments("m", content)
 		if err != nil {
 			return
 		}
-		for _, b := range readBodies(tree.([]any)[2].([]any)) {
+		for _, b := range p.bodies {
 			if _, isInlet := b.body.(float64); isInlet || b.rest != nil {
 				t.Errorf("%x has the body %+v", data, b)
 			}

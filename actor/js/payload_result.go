@@ -38,8 +38,12 @@ func (o *object) replyPayload(ctx context.Context, method string, tree any) (_ [
 	if in == nil || in.number != p.owner {
 		return nil, errStreamLost
 	}
+	in.offerResult(p, method)
 	pipes, room, err := in.openPipes(ctx, p)
 	defer func() {
+		if err != nil {
+			in.withdrawStubs(p)
+		}
 		for _, pipe := range pipes {
 			if err != nil {
 				pipe.giveUp()
@@ -73,6 +77,7 @@ func (p *payload) encodeResult(method string, unfit error) (reply []byte, err er
 // reply names the caller's inlets. Each keeps the request alive while it is open.
 func (u *serviceUse) replyPayload(r *request, tree any) ([]byte, error) {
 	p, unfit := readPayload(tree)
+	r.in.offerResult(p, r.from.Method)
 	pipes, _, err := r.in.openPipes(r.ctx, p)
 	var inlets []*inlet
 	for i, pipe := range pipes {
@@ -89,6 +94,7 @@ func (u *serviceUse) replyPayload(r *request, tree any) ([]byte, error) {
 	reply, unfit := p.encodeResult(r.from.Method, unfit)
 	if err = cmp.Or(err, unfit); err != nil {
 		closeInlets(inlets)
+		r.in.withdrawStubs(p)
 	}
 	return reply, err
 }
@@ -101,11 +107,7 @@ func closeInlets(all []*inlet) {
 
 // receivePayload returns the value that completes a call whose reply has a payload.
 func (m *methodCall) receivePayload(encoded []byte) (any, error) {
-	content, err := decodeContent(callPayload, encoded)
-	if err != nil {
-		return nil, err
-	}
-	p, err := parsePayload(content)
+	p, err := decodePayload(encoded)
 	if err != nil {
 		return nil, err
 	}
@@ -119,13 +121,14 @@ func (m *methodCall) receivePayload(encoded []byte) (any, error) {
 		size += sizeOf(p.bodies[i].body)
 	}
 	var result any
+	tree, stubs := m.op.sc.in.receiveResult(p, m.to)
 	if err == nil {
-		result, err = m.op.sc.in.holdUntilStep(size, func() (any, error) {
-			return []any{true, p.makeTree()}, nil
-		})
+		result, err = m.op.sc.in.holdUntilStep(size,
+			func() (any, error) { return []any{true, tree}, nil })
 	}
 	if err != nil {
 		closeInlets(inlets)
+		stubs.refuse()
 	}
 	return result, err
 }

@@ -86,11 +86,15 @@ const originKey = "ringfence:origin"
 // Worker's secrets, which libraries put into their messages unasked. Its stack is mapped here,
 // since the caller has the wrong source map. from may be nil.
 func (in *instance) screenReply(from *program.Program, reply []byte) []byte {
+	return in.iso.rt.screenReply(from, in.iso.version.Worker, reply)
+}
+
+func (rt *Runtime) screenReply(from *program.Program, toWorker string, reply []byte) []byte {
 	how, b, _ := unwrap(reply, "")
-	if how != threw || from == nil || from.Worker == in.iso.version.Worker {
+	if how != threw || from == nil || from.Worker == toWorker {
 		return reply
 	}
-	v := in.iso.rt.viewVersion(from)
+	v := rt.viewVersion(from)
 	b, err := value.ReplaceTexts(b, originKey, func(text string) string {
 		return position.ReplaceAllStringFunc(v.redactor.Replace(text), v.stacks.place)
 	})

@@ -77,6 +77,7 @@ type Runtime struct {
 	bodies    body.Shared
 	pulled    sync.Map // inlets by the secrets of their streams: see notePulled
 	work      workTable
+	sessions  sessions
 
 	largeMessages atomic.Int32 // events of sockets that chargeMessage has charged
 

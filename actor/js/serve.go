@@ -54,12 +54,26 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 	if err != nil {
 		return nil, badCall("cannot read the arguments of %s: %v", method, err)
 	}
-	if kind == callPayload {
-		if kind, content, err = openArguments(method, content); err != nil {
+	switch kind {
+	case callStub:
+		return o.serveStub(ctx, method, content)
+	case callPayload, callWithStubs:
+		p, err := parseArguments(method, content)
+		if err != nil {
 			return nil, err
+		} else if p.stubs != nil {
+			return o.serveWithStubs(ctx, method, p)
 		}
+		kind, content = p.findKind(), p.makeTree()
 	}
-	if content, err = o.serveKind(ctx, kind, method, content); err == nil {
+	content, err = o.serveKind(ctx, kind, method, content)
+	return o.encodeOutcome(ctx, kind, method, content, err)
+}
+
+// encodeOutcome returns the reply for the content of a result, or for an error.
+func (o *object) encodeOutcome(ctx context.Context, kind byte, method string, content any,
+	err error) (b []byte, _ error) {
+	if err == nil {
 		if isPayload(content) {
 			return o.replyPayload(ctx, method, content)
 		}

@@ -56,7 +56,7 @@ func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([
 	if err != nil {
 		return nil, err
 	}
-	defer r.finish()
+	defer r.finishCall(u.caller)
 	if _, err := r.call(ctx, "entrypoint", u.describeEntrypoint()); err != nil {
 		return nil, err
 	}
@@ -65,18 +65,13 @@ func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([
 	if err != nil {
 		return nil, badCall("cannot read the arguments of %s: %v", req.Method, err)
 	}
-	if kind == callPayload {
-		if kind, content, err = openArguments(req.Method, content); err != nil {
-			return nil, err
-		}
-	}
 	if content, err = r.serveKind(ctx, kind, req.Method, content); err != nil {
 		return nil, err
 	}
 	if isPayload(content) {
 		return u.replyPayload(r, content)
 	}
-	if b, err = encodeContent(kind, content); len(b) > maxCall {
+	if b, err = encodeContent(callMethod, content); len(b) > maxCall {
 		err = errCallSize
 	}
 	if err != nil {
@@ -93,6 +88,14 @@ func (r *request) serveKind(ctx context.Context, kind byte, method string, conte
 		return r.call(ctx, "method", method, content)
 	case callNamed:
 		return r.call(ctx, "method", nil, content)
+	case callPayload, callWithStubs:
+		p, err := parseArguments(method, content)
+		if err != nil {
+			return nil, err
+		} else if p.stubs != nil {
+			return r.callWithStubs(ctx, method, p)
+		}
+		return r.call(ctx, "method", p.nameMethod(method), p.makeTree())
 	}
 	return nil, badCall("an entrypoint takes no calls of the kind %q", kind)
 }

@@ -41,8 +41,8 @@ type message struct {
 	data   []byte
 }
 
-// sending is what a step has done with sockets.
-type sending struct {
+// socketSends is what a step has done with sockets.
+type socketSends struct {
 	last    *message
 	bytes   int
 	changed []*socket // of an object: their state must go to the host
@@ -53,7 +53,7 @@ type sending struct {
 
 // charge charges n more bytes to the budget. The first budget.Small of a step are free, so that
 // ordinary messages are never refused.
-func (t *sending) charge(b *budget.Budget, n int) error {
+func (t *socketSends) charge(b *budget.Budget, n int) error {
 	if t.bytes+n <= budget.Small {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (t *sending) charge(b *budget.Budget, n int) error {
 }
 
 // release ends the charge, once the host or a queue has the messages.
-func (t *sending) release() {
+func (t *socketSends) release() {
 	if t.account != nil {
 		t.account.Close()
 	}

@@ -22,7 +22,7 @@ type step struct {
 	// step must stay one batch.
 	calls    []*outCall
 	sections []section
-	sent     sending
+	sent     socketSends
 	abort    error // of ctx.abort()
 
 	waitsForRoom int // the number of an operation, or 0: see batch.go

@@ -33,13 +33,17 @@ const (
 	callUpload = 'u'
 	// callPayload is callMethod or callNamed for arguments that have bodies: see payload.go.
 	callPayload = 'b'
+	// callWithStubs is callPayload for arguments that have stubs, and callStub is the call of a stub
+	// of the object: see session_object.go.
+	callWithStubs = 'c'
+	callStub      = 'x'
 )
 
 // The first byte of a result.
 const (
 	returned = 'r'
 	threw    = 't' // the content is a value
-	// returnedPayload answers any kind of a method's call with a result that has bodies.
+	// returnedPayload answers any kind of a method's call with a result that has bodies or stubs.
 	returnedPayload = 'b'
 )
 

@@ -33,6 +33,8 @@ type Form<B> = (Pair | [name: string, content: B, filename: string, type: string
 type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
 /** A value of Go: see engine/native.go. */
 type Native = { native: never }
+/** The stubs of a value: see session_value.go. */
+export type Received = [receipt: number, count: number, inSession: boolean]
 type Signing = [der: Bytes, data: Bytes, hash: string | undefined, saltSize: number | null]
 
 export type TokenField = "name" | "namespace" | "text" | "last" | "removed" | "doctype" |
@@ -82,6 +84,17 @@ export interface Host {
     cls: string, key: string, method: string, once: boolean, arg: Tree): void
   callStoreAtEnd(claim: number, cls: string, key: string, method: string, arg: Tree): void
   dropClaim(claim: number): void
+
+  // Stubs: see session.go.
+  addressService(binding: string): string
+  openSending(sending: number, targets: number): void
+  closeSending(sending: number): void
+  receiveOwn(sending: number): Received
+  adoptStub(receipt: number, index: number): Native
+  disposeStub(stub: Native): void
+  useStub(op: Op<Result>, stub: Native, pathAndArguments: Tree): void
+  takeStubCall(call: number): [sending: number, index: number, pathAndArguments: Tree]
+  answerStub(call: number, returned: boolean, resultOrThrown: Tree): void
 
   get(context: number, key: string): [Tree] | null
   /** true says that room would return 0. */
@@ -287,6 +300,10 @@ export interface Exports {
 export interface Handlers {
   construct: (c: Context, exported: string, cls: string, key: string, name: string | null) => void
   method: (c: Context, name: string | null, args: Tree) => Tree | Promise<Tree>
+  methodWithStubs: (c: Context, name: string | null, args: Tree) => Promise<Tree>
+  stubEvent: (c: Context, sending: number, index: number, pathAndArguments: Tree) => Promise<Tree>
+  stubCall: (c: Context, call: number) => void
+  releaseTarget: (c: Context, sending: number, index: number) => void
   plain: (c: Context, name: string, arg?: Tree) => Tree | Promise<Tree>
   alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | Promise<null>
   section: (c: Context, op: number) => Promise<void>

@@ -1,15 +1,17 @@
 // Calls to objects, and their results: see call.go.
 import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
-import { begin, expect, host, nextNumber, ORIGIN, origins, unsupported } from "./host.js"
+import { begin, expect, host, nextNumber, ORIGIN, origins } from "./host.js"
 import { dispose } from "./language.js"
-import { pack, packArguments, unpack } from "./values.js"
+import { load } from "./lazy.js"
+import { disposeNothing, pack, packArguments, unpack } from "./values.js"
 
 /**
  * @typedef {object} Target
  * @property {string} cls empty for a service, whose binding is the key
  * @property {string} key
  * @property {boolean} plain the class is a Go class
+ * @property {string} [text] of its ID, if this version may not know the class
  * @property {number} [stub] tells the stubs of one object apart: see call_series.go
  * @property {typeof import("./fetch-exchange.js").ObjectExchange} [Exchange] only for a service
  */
@@ -42,7 +44,7 @@ export function resultOf(result, target = undefined) {
   } else if (!flags.enhanced_error_serialization) {
     error = reduceError(error)
   } else if (target?.cls && error === thrown && !(error instanceof DOMException)) {
-    error.durableObjectId = host.textOfKey(target.cls, target.key)
+    error.durableObjectId = target.text ?? host.textOfKey(target.cls, target.key)
   }
   throw Object.assign(error, { remote: true })
 }
@@ -87,21 +89,19 @@ function reduceError(thrown) {
   return thrown
 }
 
-const disposer = { value() {}, writable: true, configurable: true }
+const disposer = { value: disposeNothing, writable: true, configurable: true }
 
 /**
- * Returns the result of a method. It holds no stubs, but programs declare it with `using`.
+ * Returns the result of a method. Its disposal is that of its stubs.
  * @param {any} tree
  */
 export function returned(tree) {
   const value = unpack(tree)
-  return Object(value) === value ? Object.defineProperty(value, dispose, disposer) : value
+  if (typeof value !== "object" || value === null) return value
+  const { receipt } = tree
+  return Object.defineProperty(value, dispose,
+    receipt ? { ...disposer, value: () => receipt.dispose() } : disposer)
 }
-
-/** What a result has before it is awaited. To call or await any part of it throws. @type {any} */
-const pipelined = new Proxy(() => {
-  throw unsupported("Using the result of a call before it is awaited (pipelining)")
-}, { get: (fn, name) => typeof name === "symbol" ? Reflect.get(fn, name) : pipelined })
 
 /** @type {any[]} */
 const NONE = []
@@ -109,12 +109,16 @@ const NONE = []
 /** The promise of a call. Its constructor is Promise, or await would take a slower path. */
 function Pending() {}
 Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
-  get: (plain, name) =>
-    typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name] : pipelined,
+  get(plain, name, result) {
+    if (name === dispose) return () => load("./rpc-promise.js").disposeResult(result)
+    return typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name]
+      : load("./rpc-promise.js").findPipelined(result, name)
+  },
 }), { constructor: { ...Object.getOwnPropertyDescriptor(Promise.prototype, "constructor") } })
 
 /**
- * Calls a method. It does without call, whose further promises would double the time.
+ * Calls a method. The result is a real promise, which is the cheapest, but cannot be called. It does
+ * without call, whose further promises would double the time.
  * @param {Target} target
  * @param {string} name
  * @param {any[]} args

@@ -41,8 +41,16 @@ export function openReceiver(entrypoint, ctx) {
     if (typeof found[name] !== "function") continue
     methods[name] = (/** @type {unknown[]} */ ...args) => {
       if (args.length === 1) return found[name](args[0], env, ctx)
-      throw new TypeError(`Attempted to call RPC function "${name}" with the wrong number of ` +
-        "arguments. A function outside a WorkerEntrypoint class takes exactly one.")
+      throw new TypeError(found[name].length > 3
+        ? `Cannot call handler function "${name}" over RPC because it has the wrong number of ` +
+          "arguments. A simple function handler can only be called over RPC if it has exactly " +
+          "the arguments (arg, env, ctx), where only the first argument comes from the client. " +
+          "To support multi-argument RPC functions, use class-based syntax (extending " +
+          "WorkerEntrypoint) instead."
+        : `Attempted to call RPC function "${name}" with the wrong number of arguments. When ` +
+          "calling a top-level handler function that is not declared as part of a class, you " +
+          "must always send exactly one argument. In order to support variable numbers of " +
+          "arguments, the server must use class-based syntax (extending WorkerEntrypoint) instead.")
     }
   }
   return Object.create(methods)

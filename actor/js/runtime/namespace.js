@@ -2,6 +2,8 @@
 import { call, callMethod, returned } from "./call.js"
 import { send } from "./fetch.js"
 import { host, nextNumber, unsupported } from "./host.js"
+import { load } from "./lazy.js"
+import { TARGET } from "./rpc-classes.js"
 import { packArguments } from "./values.js"
 
 /** @typedef {import("./call.js").Target} Target */
@@ -33,7 +35,7 @@ export class DurableObjectId {
   }
 
   toString() {
-    return (this.#text ??= host.textOfKey(this.#target.cls, this.#target.key))
+    return this.#text ??= this.#target.text ?? host.textOfKey(this.#target.cls, this.#target.key)
   }
 
   toJSON() {
@@ -152,14 +154,27 @@ export class DurableObjectStub {
 // Libraries know a stub by this name.
 Object.defineProperty(DurableObjectStub, "name", { value: "DurableObject" })
 
-const ownTarget = Symbol("target")
+/** @typedef {[cls: string, key: string, plain: boolean, text: string, name?: string]} Address */
+
+/** Returns what crosses of a stub in RPC. @param {any} stub @returns {Address} */
+export function describeStub(stub) {
+  const { cls, key, plain } = stub[TARGET]
+  return [cls, key, plain, `${stub.id}`, stub.id.name]
+}
+
+/** @param {Address} address */
+export function restoreStub([cls, key, plain, text, name]) {
+  const id = new DurableObjectId({ cls, key, plain, text }, name ?? undefined)
+  return new Proxy(new DurableObjectStub(id),
+    new StubTraps({ cls, key, plain, text, stub: nextNumber() }))
+}
 
 /**
  * Returns what a stub calls. A copy of a stub has only its ID.
  * @param {any} stub
  * @returns {Target}
  */
-const targetOfStub = (stub) => stub[ownTarget] ?? targetOf(stub.id)
+const targetOfStub = (stub) => stub[TARGET] ?? targetOf(stub.id)
 
 /** Every other name is a method of the object. */
 class StubTraps {
@@ -170,14 +185,16 @@ class StubTraps {
 
   /** @param {any} stub @param {string | symbol} name */
   get(stub, name) {
-    if (typeof name === "symbol") return name === ownTarget ? this.target : stub[name]
+    if (typeof name === "symbol") return name === TARGET ? this.target : stub[name]
     return name === "then" || name in stub ? stub[name] : bindMember(this.target, name)
   }
 }
 
 /** Returns a remote method or getter. @param {Target} target @param {string} name */
 export function bindMember(target, name) {
-  const member = (/** @type {any[]} */ ...args) => callMethod(target, name, args)
+  /** @type {(...args: any[]) => unknown} */
+  const member = target.cls ? (...args) => callMethod(target, name, args)
+    : (...args) => load("./rpc-promise.js").makePromise(callMethod(target, name, args))
   return target.plain ? member : new Proxy(member, new MemberTraps(target, [name]))
 }
 
@@ -209,7 +226,8 @@ class MemberTraps {
     const longer = [...path, name]
     // Unlike in workerd, stub.method.apply(…) calls the method, as it did in version 0.2.0.
     const use = name === "call" || name === "apply" || name === "bind" ? member[name].bind(member)
-      : (/** @type {any[]} */ ...args) => usePath(target, longer, args)
+      : (/** @type {any[]} */ ...args) =>
+        load("./rpc-promise.js").makePromise(usePath(target, longer, args))
     return new Proxy(use, new MemberTraps(target, longer))
   }
 }

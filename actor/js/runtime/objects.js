@@ -2,7 +2,9 @@
 import { refuseMissing } from "./call.js"
 import { env, exported, findExports, refused, waitUntil } from "./env.js"
 import { handlers, host } from "./host.js"
+import { load } from "./lazy.js"
 import { DurableObjectId } from "./namespace.js"
+import { describeMissing, followPath } from "./rpc-path.js"
 import { DurableObjectStorage, section } from "./storage.js"
 import { pack, unpack } from "./values.js"
 
@@ -104,42 +106,25 @@ function refusal(self, name, reads = false) {
       "\"cloudflare:workers\"."
   }
   if (reserved.has(name)) return `'${name}' is a reserved method and cannot be called over RPC.`
-  // Only what the class declares is public, and not what a constructor assigns.
-  if (name in Object.prototype || !(name in Object.getPrototypeOf(self)) ||
+  // What the class declares or a Proxy supplies is public, and not what a constructor assigns.
+  if (name in Object.prototype || !(name in Object.getPrototypeOf(self)) &&
+    (Object.hasOwn(self, name) || /** @type {any} */ (self)[name] === undefined) ||
     !reads && typeof (/** @type {any} */ (self))[name] !== "function") {
     return describeMissing(name)
   }
 }
 
-/** @param {string} name */
-const describeMissing = (name) => `The RPC receiver does not implement the method "${name}".`
-
 /** @param {string} why a result of refusal @param {string} name */
 const refuse = (why, name) => reserved.has(name) ? new TypeError(why) : refuseMissing(why)
 
 /**
- * Reads the member at a path, or calls it with args. After its first name, a path follows only the
- * own properties of plain objects and functions. Otherwise callers could reach private state.
+ * Reads the member at a path, or calls it with args.
  * @param {any} self @param {string[]} path @param {any[]} [args]
  */
-function followPath(self, path, args) {
-  let holder, member = self
-  for (const [i, name] of path.entries()) {
-    if (i === 0 || reserved.has(name)) {
-      const why = refusal(self, name, true)
-      if (why !== undefined) throw refuse(why, name)
-    } else if (typeof member !== "function" &&
-      (member == null || Object.getPrototypeOf(member) !== Object.prototype)) {
-      throw refuseMissing(describeMissing(path[i - 1]))
-    } else if (!Object.hasOwn(member, name)) {
-      throw refuseMissing(describeMissing(name))
-    }
-    holder = member
-    member = holder[name]
-  }
-  if (args === undefined) return member
-  if (typeof member !== "function") throw new TypeError(`"${path.join(".")}" is not a function.`)
-  return apply(member, holder, args)
+function useMember(self, path, args) {
+  const why = refusal(self, path[0], true)
+  if (why !== undefined) throw refuse(why, path[0])
+  return followPath(self, path, args, 1)
 }
 
 /**
@@ -158,12 +143,23 @@ handlers.method = ({ self }, given, tree) => {
   const name = given ?? args.shift()
   if (typeof name !== "string") { // see usePath
     const [first, ...rest] = name // an empty path must not return the object itself
-    return finish(followPath(self, [first, ...rest].map(String), args[0]), packExact)
+    return finish(useMember(self, [first, ...rest].map(String), args[0]), packExact)
   }
   const why = refusal(self, name)
   if (why !== undefined) throw refuse(why, name)
   return finish(apply(self[name], self, args), packExact)
 }
+
+handlers.methodWithStubs = (context, name, tree) =>
+  load("./rpc-stub.js").disposeArguments(tree, () => handlers.method(context, name, tree))
+
+handlers.stubEvent = (context, sending, index, tree) =>
+  load("./rpc-export.js").callTarget(context, sending, index, tree)
+
+handlers.stubCall = (context, call) => { load("./rpc-export.js").serveCall(context, call) }
+
+handlers.releaseTarget = (context, sending, index) =>
+  load("./rpc-export.js").releaseTarget(context, sending, index)
 
 handlers.plain = ({ self }, name, tree) => {
   const why = refusal(self, name)

@@ -8,7 +8,7 @@ import { Inlet, inletOfStream } from "./inlet.js"
 import { load } from "./lazy.js"
 import { Request, cfText, headerLines, requestHead } from "./request.js"
 import { makeResponse, responseHead } from "./response.js"
-import { isUsedUp } from "./streams-readable.js"
+import { allowByob, isUsedUp, lengths } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { DESCRIBE, refusal } from "./values.js"
 import { INTERNAL } from "./webidl.js"
@@ -64,16 +64,29 @@ export class Payload {
     return index
   }
 
-  /** Takes the bodies from their owners. @param {boolean} isResult */
-  takeBodies(isResult) {
-    return [...this.#indexes.keys()].map((body) => takeBody(body, isResult))
+  /**
+   * Takes the bodies from their owners.
+   * @param {boolean} isResult
+   * @param {import("./rpc-export.js").Sending} [sending] in a session, it gets the streams
+   */
+  takeBodies(isResult, sending = undefined) {
+    return [...this.#indexes.keys()].map((body) => takeBody(body, isResult, sending))
   }
 }
 
-/** @param {Source | ReadableStream} body @param {boolean} isResult @returns {PayloadBody} */
-function takeBody(body, isResult) {
+/**
+ * @param {Source | ReadableStream} body @param {boolean} isResult
+ * @param {import("./rpc-export.js").Sending | undefined} sending
+ * @returns {PayloadBody}
+ */
+function takeBody(body, isResult, sending) {
   const content = body instanceof Source ? body.take()
     : isDisturbed(body) ? takeRest(body) : extract(body).take()
+  if (sending && (content instanceof Inlet || content instanceof ReadableStream)) {
+    const stream = content instanceof Inlet ? new Source(content).open() : content
+    const target = load("./rpc-streams.js").offerReadable(stream, convertChunk)
+    return [null, sending.addLater(() => target), lengthOf(stream)]
+  }
   if (content instanceof Inlet) {
     const passed = content.pass()
     return [passed, typeof passed === "number" ? nextNumber() : null, content.length]
@@ -110,17 +123,25 @@ class ResultInlet extends Inlet {
 /**
  * Returns the function that undoes Payload.add.
  * @param {PayloadBody[]} bodies
+ * @param {import("./rpc-stub.js").Receipt} [receipt] has the stubs of the value
  * @returns {(...fields: Fields) => Request | ReturnType<makeResponse> | ReadableStream | undefined}
  */
-export function openPayload(bodies) {
+export function openPayload(bodies, receipt = undefined) {
   let streams = 0
   const sources = bodies.map(([content, number, length]) => {
     if (typeof content === "string") return new Source(content)
     if (number === null) return new Source(new Uint8Array(/** @type {ArrayBuffer} */ (content)))
+    if (receipt?.inSession) {
+      const stream = load("./rpc-streams.js").openReadable(receipt.take(number))
+      allowByob(stream)
+      lengths.set(stream, length)
+      return new Source(null, "", stream)
+    }
     const inlet = new ResultInlet(number, length)
     return new Source(++streams <= MAX_PEEKS ? inlet.peek() : inlet)
   })
   return (type, text, index) => {
+    if (type.startsWith("Rpc")) return receipt?.open(type, text, index)
     const source = typeof index === "number" && sources[index] || null
     if (type === "ReadableStream") return source?.open()
     if (text.startsWith(R2_MARK)) {

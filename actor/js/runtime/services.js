@@ -4,6 +4,7 @@ import { send } from "./fetch.js"
 import { begin, failure, host, nextNumber, unsupported } from "./host.js"
 import { load } from "./lazy.js"
 import { bindMember } from "./namespace.js"
+import { ServiceStub, TARGET } from "./rpc-classes.js"
 import { cfText, headerLines } from "./request.js"
 import { newEnd } from "./websocket.js"
 
@@ -70,6 +71,8 @@ class Fetcher {
   }
 }
 
+Object.setPrototypeOf(Fetcher.prototype, ServiceStub.prototype)
+
 /**
  * Reports whether a name is no remote method. Logging or awaiting env must call nothing.
  * @param {object} binding
@@ -94,6 +97,7 @@ export function bindService(name, call) {
   for (const own of ["name", "length"]) if (call) Reflect.deleteProperty(call, own)
   const fetcher = call ? Object.setPrototypeOf(call, Fetcher.prototype) : new Fetcher()
   const target = { cls: "", key: name, plain: false, Exchange: ServiceExchange }
+  Object.defineProperty(fetcher, TARGET, { value: target })
   const service = addMembers(fetcher, (member) => bindMember(target, member))
   targets.set(service, target)
   return service

@@ -5,6 +5,7 @@ import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
 import { current, describe, host, ORIGIN, origins, unsupported } from "./host.js"
 import { load } from "./lazy.js"
+import { RpcTarget, TARGET } from "./rpc-classes.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
@@ -50,7 +51,9 @@ export const refusal = (type) => cloneError(
  * @property {Map<any[], number>} [shared] the trees that have references, with their numbers
  * @property {Map<object, [Uint8Array, any[]] | null>} [buffers] see packView
  * @property {import("./payload.js").Payload} [payload] the bodies in a value of RPC
+ * @property {import("./rpc-export.js").Sending} [sending] the targets in a value of RPC
  * @property {boolean} [isResult]
+ * @property {boolean} [inSession] the value belongs to the call of a stub
  */
 
 /**
@@ -65,9 +68,26 @@ export const refusal = (type) => cloneError(
 export function pack(value, plain = false, rpc = false, isResult = false) {
   const type = typeof value
   if (type === "number" || type === "string" || type === "boolean" || value === null) return value
-  return host.packPlain(value) ??
+  return (isResult && hasDisposer(value) ? undefined : host.packPlain(value)) ??
     packWith(value, { plain, rpc, isResult, lossy: false, seen: new Map() })
 }
+
+/**
+ * Packs the arguments or the result of a stub's call.
+ * @param {unknown} value @param {boolean} isResult
+ */
+export const packForSession = (value, isResult) => packWith(value,
+  { plain: false, rpc: true, isResult, inSession: true, lossy: false, seen: new Map() })
+
+/** The disposer of a result without stubs. Programs declare any result with `using`. */
+export const disposeNothing = () => {}
+
+/** The caller's disposal of such a result calls its disposer. @param {any} value */
+const hasDisposer = (value) => typeof value === "object" && value !== null &&
+  hasOwn(value, Symbol.dispose) && value[Symbol.dispose] !== disposeNothing
+
+/** @param {Packing} p */
+const findSending = (p) => p.sending ??= new (load("./rpc-export.js").Sending)(!!p.isResult)
 
 /**
  * Packs the arguments of a call. Most are numbers and strings, which need no table of objects.
@@ -86,18 +106,29 @@ export function packArguments(args) {
 function packWith(value, p) {
   const tree = packAny(value, p, 0)
   p.shared?.forEach((number, node) => node.push(SHARED, number, node.splice(0)))
-  return p.payload ? [PAYLOAD, tree, p.payload.takeBodies(!!p.isResult), current.number] : tree
+  if (p.isResult && tree?.[0] !== BODY && hasDisposer(value)) {
+    const disposer = /** @type {any} */ (value)[Symbol.dispose]
+    findSending(p).addLater(() => ({ [Symbol.dispose]: () => disposer.call(value) }))
+  }
+  if (!p.payload && !p.sending) return tree
+  const bodies = p.payload?.takeBodies(!!p.isResult, p.inSession ? findSending(p) : undefined)
+  return [PAYLOAD, tree, bodies ?? [], current.number, p.sending?.send()]
 }
 
 /** @param {any} value @param {Packing} p @param {number} depth @returns {any} */
 function packAny(value, p, depth) {
-  if (typeof value !== "object") return packPrimitive(value, p)
+  if (typeof value !== "object" && (typeof value !== "function" || !p.rpc)) {
+    return packPrimitive(value, p)
+  }
   if (value === null) return null
   let node = p.seen.get(value)
   if (node !== undefined) return refer(node, p)
   if (++depth > DEEPEST) throw new RangeError("Maximum call stack size exceeded")
   p.seen.set(value, (node = [OBJECT]))
-  if (isArray(value)) {
+  if (p.rpc && isTarget(value)) {
+    node.length = 0
+    packStub(value, node, p)
+  } else if (isArray(value)) {
     const { length } = value, names = keys(value)
     // Indexes come first. So if the last name is the last index, there is no hole and no more.
     const dense = names.length === length && (!length || names[length - 1] === `${length - 1}`)
@@ -125,6 +156,30 @@ function packAny(value, p, depth) {
   return node
 }
 
+/**
+ * Reports whether a value crosses as a stub. A Proxy of an ordinary object does only if a copy would
+ * lose its methods, since programs also pass the proxies of reactive data.
+ * @param {any} value
+ */
+function isTarget(value) {
+  if (typeof value === "function") return true
+  const prototype = getPrototypeOf(value)
+  if (prototype !== objectPrototype) {
+    return !isArray(value) && (value instanceof RpcTarget || value[TARGET] !== undefined)
+  }
+  return host.classOf(value) === "Proxy" && Object.values(value).some((v) => typeof v === "function")
+}
+
+/** @param {any} value @param {any[]} node @param {Packing} p */
+function packStub(value, node, p) {
+  if (p.plain) {
+    const name = typeof value === "function" ? "function" : value.constructor?.name
+    throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
+  }
+  node.push(BODY, ...findSending(p).add(value))
+  return true
+}
+
 /** @param {any} value @param {Packing} p */
 function packPrimitive(value, p) {
   switch (typeof value) {
@@ -133,8 +188,6 @@ function packPrimitive(value, p) {
     case "bigint":
       return [p.plain ? INTEGER : BIGINT, `${value}`]
     case "function":
-      if (p.rpc) throw unsupported("Passing a function in RPC")
-    // falls through
     case "symbol":
       throw cloneError(`${String(value)} could not be cloned.`)
   }
@@ -265,8 +318,6 @@ function clones(object, key) {
 /** The classes of the runtime that are no globals. */
 const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
   "DurableObjectStorage", "DurableObjectTransaction", "DurableObject", "SqlStorage"])
-/** The classes that workerd passes by reference. A stub has the name DurableObject. */
-const remote = new Set(["DurableObject", "Fetcher", "RpcTarget", "WritableStream", "AbortSignal"])
 
 /**
  * Refuses an object whose state is private, because its copy would be empty.
@@ -288,9 +339,17 @@ function packInstance(value, node, p) {
       if (p.plain) throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
       return packPayload(value, node, p)
     }
-    if (p.rpc && remote.has(name)) throw unsupported(`Passing a ${name} in RPC`)
+    if (p.rpc && name === "WritableStream") return packStub(value, node, p)
+    if (p.rpc && name === "AbortSignal") {
+      throw unsupported("Passing an AbortSignal in RPC", "pass a function that adds a listener")
+    }
     if (ours && /^(Promise|Weak)/.test(name)) throw cloneError(`#<${name}> could not be cloned.`)
     if (ours || internal.has(name)) throw refusal(name)
+  }
+  if (p.rpc && host.classOf(value) === "Proxy") {
+    throw cloneError("Proxy could not be serialized because it is not a valid RPC receiver type. " +
+      "The Proxy must emulate either a plain object or an RpcTarget, as indicated by the Proxy's " +
+      "prototype chain.")
   }
   if (p.rpc) throw refusal(first?.constructor?.name ?? "Object")
   node.push(OBJECT)
@@ -335,8 +394,11 @@ export function unpack(tree) {
   if (typeof tree !== "object" || tree === null) return tree
   if (tree[0] === READY) return tree[1]
   if (tree[0] === PAYLOAD) {
-    const createBody = load("./payload.js").openPayload(tree[2])
-    return unpackAny(host.decodeValue(tree[1]), Object.assign([], { createBody }), -1)
+    // The caller disposes the stubs through the tree.
+    if (tree[3]) tree.receipt = new (load("./rpc-stub.js").Receipt)(tree[3])
+    const createBody = load("./payload.js").openPayload(tree[2], tree.receipt)
+    const inner = /** @type {any} */ (host.decodeValue(tree[1]))
+    return inner?.[0] === READY ? inner[1] : unpackAny(inner, Object.assign([], { createBody }), -1)
   }
   return isArray(tree) ? unpackAny(tree, [], -1) : unpack(host.decodeValue(tree))
 }

@@ -11,10 +11,11 @@ const MaxPending = 10_000
 // Loop has the callbacks of one object or request. C is a callback. The zero value is ready. A Loop
 // is not safe for concurrent use.
 type Loop[C any] struct {
-	rest    []C  // those that wait for a task
-	task    bool // one was asked for, and has not ended
-	pending int  // operations that are no timers
-	weak    int  // timers: see WeakenTimer
+	rest    []C   // those that wait for a task
+	task    bool  // one was asked for, and has not ended
+	exempt  int32 // operations that MaxPending does not bound
+	pending int   // operations that are no timers
+	weak    int   // timers: see WeakenTimer
 	timers  timers[C]
 	byID    map[int]*timer[C]
 	seq     uint64
@@ -115,9 +116,24 @@ func (l *Loop[C]) Callbacks(yield func(C) bool) {
 	}
 }
 
+func (l *Loop[C]) isFull() bool { return l.Pending()-int(l.exempt) >= MaxPending }
+
+// Exempt takes n pending operations out of MaxPending. Before their end, a negative n undoes that.
+func (l *Loop[C]) Exempt(n int) { l.exempt += int32(n) }
+
+// Listen begins or ends an exempt operation that has no callback.
+func (l *Loop[C]) Listen(begins bool) {
+	n := -1
+	if begins {
+		n = 1
+	}
+	l.pending += n
+	l.Exempt(n)
+}
+
 // Begin counts an operation, unless there are too many.
 func (l *Loop[C]) Begin() bool {
-	if l.Pending() >= MaxPending {
+	if l.isFull() {
 		return false
 	}
 	l.pending++
@@ -133,7 +149,7 @@ func (l *Loop[C]) Complete(s *Scope[C], c C) *Scope[C] {
 // SetTimer posts c at a time, unless too many operations are pending. Timers of one time keep their
 // order.
 func (l *Loop[C]) SetTimer(s *Scope[C], id int, at int64, c C) bool {
-	if l.ClearTimer(id); l.Pending() >= MaxPending {
+	if l.ClearTimer(id); l.isFull() {
 		return false
 	}
 	if l.byID == nil {

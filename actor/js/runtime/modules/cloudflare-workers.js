@@ -4,14 +4,9 @@ import { refusedFunction } from "./refused.js"
 
 export { DurableObject, WorkerEntrypoint, env, waitUntil }
 
-/** Libraries make instances for their own use. Only passing one in a call is refused. */
-export class RpcTarget {}
+export { RpcPromise, RpcProperty, RpcStub, RpcTarget, ServiceStub } from "../rpc-classes.js"
 
 export const WorkflowEntrypoint = refusedFunction("WorkflowEntrypoint")
-export const RpcStub = refusedFunction("RpcStub")
-export const RpcPromise = refusedFunction("RpcPromise")
-export const RpcProperty = refusedFunction("RpcProperty")
-export const ServiceStub = refusedFunction("ServiceStub")
 export const withEnv = refusedFunction("withEnv")
 export const withExports = refusedFunction("withExports")
 export const withEnvAndExports = refusedFunction("withEnvAndExports")

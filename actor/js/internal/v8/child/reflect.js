@@ -27,7 +27,7 @@ defineMethods(globalThis, {
 })
 
 /** The functions of util.types, with the names that QuickJS has for those classes. */
-const classes = [["isProxy", "Proxy"], ["isModuleNamespaceObject", "Module"],
+const classes = [["isModuleNamespaceObject", "Module"],
   ["isNativeError", "Error"], ["isArgumentsObject", "Arguments"],
   ["isMapIterator", "Map Iterator"], ["isSetIterator", "Set Iterator"],
   ["isGeneratorObject", "Generator"],
@@ -41,6 +41,10 @@ const readTypedName = /** @type {Function} */ (Object.getOwnPropertyDescriptor(
 /** @param {unknown} value @returns {string} */
 export function classOf(value) {
   if (Object(value) !== value) return ""
+  if (isType("isProxy", value)) return "Proxy"
+  // RPC asks for each ordinary object. A class that is disguised as one is rare.
+  const prototype = Object.getPrototypeOf(value)
+  if (prototype === Object.prototype && !isType("isArgumentsObject", value)) return "Object"
   const name = readTypedName.call(value) ?? classes.find(([test]) => isType(test, value))?.[1]
   if (name !== undefined) return name
   if (typeof value !== "function") {
