@@ -18,6 +18,7 @@ type notes struct {
 	trace              // has the lines of an event that is not watched
 	failed atomic.Bool // it has logged an error, or its status is one
 	status atomic.Int32
+	member atomic.Pointer[string] // see NoteMember
 }
 
 // reported stands in run.notes after the event's report.
@@ -56,6 +57,18 @@ func (n *notes) addTo(rec *tail.Record) {
 	rec.Logs = append(rec.Logs, n.logs...)
 	n.mu.Unlock()
 	rec.SetStatus(int(n.status.Load()))
+	if member := n.member.Load(); member != nil {
+		rec.Method += "()" + *member
+	}
+}
+
+// NoteMember says that the event of ctx uses a part of an earlier result of its method.
+func (b *instance) NoteMember(ctx context.Context, path string) {
+	if r, _ := ctx.Value(runKey{}).(*run); r != nil && r.isRecorded() {
+		if n := r.openNotes(); n != nil {
+			n.member.Store(&path)
+		}
+	}
 }
 
 // NoteStatus gives the event of ctx the status of its HTTP response.

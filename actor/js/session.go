@@ -92,6 +92,7 @@ func sessionFuncs() map[string]stepFunc {
 		"adoptStub":    (*step).adoptStub,
 		"useStub":      (*step).useStub,
 		"takeStubCall": (*step).takeStubCall,
+		"notePath":     (*step).notePath,
 		"answerStub":   (*step).answerStub,
 	}
 }

@@ -2,6 +2,7 @@ package js
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/family"
@@ -65,6 +66,14 @@ func (o *object) serveStub(ctx context.Context, method string, content any) ([]b
 		}
 	}
 	return p.finishEvent(ctx, box, got, reply, err)
+}
+
+// notePath lets tails show which member of a target the event uses.
+func (s *step) notePath(a engine.Args) (any, error) {
+	if o := s.in.object; o != nil {
+		o.host.NoteMember(s.ctx, fmt.Sprintf("%.100s", s.in.iso.version.redactor.Replace(a.Text(0))))
+	}
+	return nil, nil
 }
 
 // finishEvent holds a reply back until the caller has the callbacks that the event has not awaited.

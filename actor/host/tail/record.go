@@ -114,7 +114,9 @@ func (f *Filter) Match(r *Record) bool {
 
 // selects is the part of Match that is known before the event runs.
 func (f *Filter) selects(class, key, method string) bool {
-	if f.Method != "" && f.Method != method || !strings.HasPrefix(key, f.Prefix) {
+	// The call of a stub has the name of the method that has returned it, and a path.
+	if opener, _, _ := strings.Cut(method, "()"); f.Method != "" && f.Method != method &&
+		f.Method != opener || !strings.HasPrefix(key, f.Prefix) {
 		return false
 	}
 	for _, o := range f.Objects {

@@ -94,6 +94,7 @@ type Script interface {
 	GuardSockets(closes func(reset bool) bool)
 	DismissSockets()
 	NoteStatus(ctx context.Context, status int)
+	NoteMember(ctx context.Context, path string)
 	NoteException(ctx context.Context, text string)
 }
 

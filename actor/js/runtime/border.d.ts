@@ -94,6 +94,7 @@ export interface Host {
   disposeStub(stub: Native): void
   useStub(op: Op<Result>, stub: Native, pathAndArguments: Tree): void
   takeStubCall(call: number): [sending: number, index: number, pathAndArguments: Tree]
+  notePath(path: string): void
   answerStub(call: number, returned: boolean, resultOrThrown: Tree): void
 
   get(context: number, key: string): [Tree] | null

@@ -154,7 +154,7 @@ handlers.methodWithStubs = (context, name, tree) =>
   load("./rpc-stub.js").disposeArguments(tree, () => handlers.method(context, name, tree))
 
 handlers.stubEvent = (context, sending, index, tree) =>
-  load("./rpc-export.js").callTarget(context, sending, index, tree)
+  load("./rpc-export.js").callTarget(context, sending, index, tree, true)
 
 handlers.stubCall = (context, call) => { load("./rpc-export.js").serveCall(context, call) }
 

@@ -125,12 +125,18 @@ export function releaseTarget(context, number, index) {
   host.closeSending(number)
 }
 
-/** @type {import("./border.js").Handlers["stubEvent"]} */
-export const callTarget = (context, number, index, tree) => disposeArguments(tree, async () => {
-  const [path, args] = unpack(tree), target = tables.get(context)?.get(number)?.targets[index]
-  if (target === undefined) throw new Error("RPC stub used after being disposed.")
-  return packForSession(await followPath(target, path.map(String), args), true)
-})
+/**
+ * @param {Context} context @param {number} number @param {number} index
+ * @param {import("./border.js").Tree} tree @param {boolean} [isEvent]
+ */
+export function callTarget(context, number, index, tree, isEvent = false) {
+  return disposeArguments(tree, async () => {
+    const [path, args] = unpack(tree), target = tables.get(context)?.get(number)?.targets[index]
+    if (isEvent) host.notePath(path.length > 0 ? "." + path.join(".") : "()")
+    if (target === undefined) throw new Error("RPC stub used after being disposed.")
+    return packForSession(await followPath(target, path.map(String), args), true)
+  })
+}
 
 /** Runs a call that is no event. @param {Context} context @param {number} call */
 export async function serveCall(context, call) {

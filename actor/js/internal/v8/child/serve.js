@@ -14,7 +14,7 @@ const START = 0, STEP = 1, CALL = 2, POST = 3, IMPORT = 4, COLLECT = 5, RETURN =
 
 /** The functions whose result and errors do not matter. They travel with the next frame. */
 const POSTED = ["done", "uncaught", "notice", "clearTimer", "weakenTimer", "endWork", "linger",
-  "watchRequest"]
+  "watchRequest", "notePath"]
 
 /** @type {Record<string, Function>} */
 const go = {}
