@@ -7,7 +7,7 @@ import { load } from "./lazy.js"
 import { describeStub } from "./namespace.js"
 import { RpcPromise, RpcProperty, RpcTarget, TARGET } from "./rpc-classes.js"
 import { followPath } from "./rpc-path.js"
-import { disposeArguments, handles, makeStub, Receipt } from "./rpc-stub.js"
+import { disposeArguments, findHandle, makeStub, Receipt } from "./rpc-stub.js"
 import { packForSession, packThrown, refusal, unpack } from "./values.js"
 
 /** @typedef {import("./host.js").Context} Context */
@@ -45,7 +45,7 @@ export class Sending {
 
   /** @param {any} value @returns {[type: string, head: string, index: number | null]} */
   add(value) {
-    const handle = handles.get(value)
+    const handle = findHandle(value)
     if (handle !== undefined) {
       handle.check()
       return ["RpcStub", HEAD, this.addLater(() => {

@@ -66,8 +66,10 @@ export class Handle {
   }
 
   /** @type {import("./rpc-promise.js").Use} */
-  use = (path, args) => typeof this.#state === "string"
-    ? Promise.reject(new Error(this.#state)) : this.#state.use(path, args)
+  use(path, args) {
+    return typeof this.#state === "string" ? Promise.reject(new Error(this.#state))
+      : this.#state.use(path, args)
+  }
 
   check() { this.#find() }
 
@@ -81,23 +83,27 @@ export class Handle {
   }
 }
 
-/** @type {WeakMap<object, Handle>} */
-export const handles = new WeakMap()
+// QuickJS frees a forgotten stub at once only if no cycle and no WeakMap has its handle. Its next
+// collection could come after the target's limit of stubs.
+const HANDLE = Symbol("handle")
+
+/** @param {any} value @returns {Handle | undefined} */
+export const findHandle = (value) => value instanceof RpcStub
+  ? /** @type {any} */ (value)[HANDLE] : undefined
 
 /** @param {Handle} handle @returns {any} */
 export function makeStub(handle) {
   const call = (/** @type {any[]} */ ...args) => makePromise(handle.use([], args))
-  const stub = new Proxy(makeCallable(call, RpcStub), {
+  return new Proxy(makeCallable(call, RpcStub), {
     /** @returns {any} */
     get(own, name) {
       if (name === dispose) return () => handle.dispose()
       if (name === "dup") return () => makeStub(handle.dup())
       if (name === "then") return undefined
-      return isLocalName(name) ? own[name] : makeProperty(handle.use, [/** @type {string} */ (name)])
+      if (isLocalName(name)) return name === HANDLE ? handle : own[name]
+      return makeProperty(handle.use.bind(handle), [/** @type {string} */ (name)])
     },
   })
-  handles.set(stub, handle)
-  return stub
 }
 
 /** The stubs of one value. */
