@@ -10,17 +10,21 @@ import (
 )
 
 func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
-	w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
+	w := jstest.New(t, `import { DurableObject, RpcStub, WorkerEntrypoint } from "cloudflare:workers"
 		import { createSecretKey } from "node:crypto"
+		class Back extends WorkerEntrypoint {}
+		export { Back }
 		export class Test extends DurableObject {
-			one() { return { a: { b: 1 } } }
-			get result() { return this.env.Test.getByName("b").one() }
-			call() { return this.result.a.f() }
-			async read() { return await this.result.a.b }
+			facet() { this.ctx.facets.get("a") }
+			object() { this.ctx.storage.kv.put("k", { in: this.env.Test.getByName("b") }) }
+			service() { return this.ctx.storage.put("k", this.ctx.exports.Back({})) }
+			loopback() { return this.ctx.storage.put("k", this.ctx.exports.Back) }
+			stub() { this.ctx.storage.kv.put("k", new RpcStub({})) }
 			pem() { createSecretKey("\n-----BEGIN PUBLIC KEY-----") }
 		}`)
-	for method, want := range map[string]string{"call": "(pipelining)", "read": "(pipelining)",
-		"pem": "A PEM key as a secret"} {
+	const stored = "Storing or cloning a stub"
+	for method, want := range map[string]string{"facet": "ctx.facets", "object": stored,
+		"service": stored, "loopback": stored, "stub": stored, "pem": "A PEM key as a secret"} {
 		got := w.Call("Test/a", method, nil)
 		if !strings.Contains(got, want+" is not supported by Ringfence") {
 			t.Errorf("%s: got %s, want %s", method, got, want)

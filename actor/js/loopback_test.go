@@ -26,7 +26,11 @@ func TestLoopbacksEndAndNeedNoBinding(t *testing.T) {
 		s.want(`return ctx.exports.default.fetch(request)`,
 			"! Error: Subrequest depth limit exceeded...")
 		s.is(`ctx.exports.default({ props: { f() {} } })`,
-			"Error: Passing a function in RPC is not supported...")
+			"Error: Passing a function in props is not supported...")
+		s.is(`ctx.exports.default({ props: [ctx.exports.Room.getByName("a")] })`,
+			"Error: Passing a DurableObject in props is not supported...")
+		s.is(`ctx.exports.default({ props: [new Response("a")] })`,
+			"Error: Passing a Response in props is not supported...")
 		s.want(`return ctx.exports.Room.getByName("a").fetch("http://r/",
 			{ headers: { run: "this.ctx.facets.get()" } })`,
 			"! Error: ctx.facets is not supported by Ringfence")

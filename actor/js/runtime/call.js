@@ -3,7 +3,7 @@ import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
 import { begin, expect, host, nextNumber, ORIGIN, origins } from "./host.js"
 import { dispose } from "./language.js"
-import { load } from "./lazy.js"
+import { RpcPromise } from "./rpc-classes.js"
 import { disposeNothing, pack, packArguments, unpack } from "./values.js"
 
 /**
@@ -89,7 +89,7 @@ function reduceError(thrown) {
   return thrown
 }
 
-const disposer = { value: disposeNothing, writable: true, configurable: true }
+export const disposer = { value: disposeNothing, writable: true, configurable: true }
 
 /**
  * Returns the result of a method. Its disposal is that of its stubs.
@@ -106,19 +106,9 @@ export function returned(tree) {
 /** @type {any[]} */
 const NONE = []
 
-/** The promise of a call. Its constructor is Promise, or await would take a slower path. */
-function Pending() {}
-Pending.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
-  get(plain, name, result) {
-    if (name === dispose) return () => load("./rpc-promise.js").disposeResult(result)
-    return typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name]
-      : load("./rpc-promise.js").findPipelined(result, name)
-  },
-}), { constructor: { ...Object.getOwnPropertyDescriptor(Promise.prototype, "constructor") } })
-
 /**
- * Calls a method. The result is a real promise, which is the cheapest, but cannot be called. It does
- * without call, whose further promises would double the time.
+ * Calls a method. The result is a real promise, which is the cheapest, but cannot be called. It
+ * does without call, whose further promises would double the time.
  * @param {Target} target
  * @param {string} name
  * @param {any[]} args
@@ -148,5 +138,5 @@ export function callMethod(target, name, args) {
       }
     } })
   }
-  return Reflect.construct(Promise, [start], Pending)
+  return Reflect.construct(Promise, [start], RpcPromise)
 }

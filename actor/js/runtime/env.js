@@ -83,7 +83,10 @@ export function loaded(namespace) {
  * @param {any} promise
  */
 export function waitUntil(promise) {
-  if (current.number === 0) throw new Error("waitUntil can only be called within a handler")
+  if (current.number === 0) {
+    throw new Error("Disallowed operation called within global scope. waitUntil can only be " +
+      "called within a handler.")
+  }
   if (current.waitUntil) return current.waitUntil(promise)
   const settled = Promise.resolve(promise).catch(report), work = host.beginWork()
   settled.then(() => {

@@ -4,7 +4,7 @@ import { host } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { WorkerEntrypoint } from "./objects.js"
 import { bindService } from "./services.js"
-import { pack } from "./values.js"
+import { packProps } from "./values.js"
 import { isObject } from "./webidl.js"
 
 /**
@@ -14,7 +14,7 @@ import { isObject } from "./webidl.js"
  */
 function nameLoopback(name, props) {
   if (props === undefined) return `\n\n${name}`
-  const bytes = host.encodeMessage(pack(props, false, true))
+  const bytes = host.encodeMessage(packProps(props))
   return `\n=${host.textFromBytes(bytes, "base64")}\n${name}`
 }
 

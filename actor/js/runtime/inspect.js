@@ -235,6 +235,7 @@ function showError(error, type, w) {
 
 /** @param {Function} fn @param {string | null} type */
 function showFunction(fn, type) {
+  if (typeof fn.name === "function") return `[${type}]` // the name of a stub is a remote member
   if (!/^class\b/.test(Function.prototype.toString.call(fn))) {
     return `[${type}${fn.name ? `: ${fn.name}` : " (anonymous)"}]`
   }

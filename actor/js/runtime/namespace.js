@@ -3,7 +3,7 @@ import { call, callMethod, returned } from "./call.js"
 import { send } from "./fetch.js"
 import { host, nextNumber, unsupported } from "./host.js"
 import { load } from "./lazy.js"
-import { TARGET } from "./rpc-classes.js"
+import { isPromiseMethod, RpcProperty, ServiceStub, TARGET } from "./rpc-classes.js"
 import { packArguments } from "./values.js"
 
 /** @typedef {import("./call.js").Target} Target */
@@ -153,6 +153,7 @@ export class DurableObjectStub {
 
 // Libraries know a stub by this name.
 Object.defineProperty(DurableObjectStub, "name", { value: "DurableObject" })
+Object.setPrototypeOf(DurableObjectStub.prototype, ServiceStub.prototype)
 
 /** @typedef {[cls: string, key: string, plain: boolean, text: string, name?: string]} Address */
 
@@ -213,13 +214,19 @@ class MemberTraps {
     this.path = path
   }
 
+  getPrototypeOf() { return RpcProperty.prototype }
+
+  /** @param {any} member @param {string | symbol} name */
+  has(member, name) { return isPromiseMethod(name) || name in member }
+
   /** @param {any} member @param {string | symbol} name @returns {any} */
   get(member, name) {
     const { target, path } = this
-    if (name === "then" || name === "catch" || name === "finally") {
+    if (isPromiseMethod(name)) {
       return (/** @type {any[]} */ ...handlers) =>
         Reflect.apply(Promise.prototype[name], usePath(target, path), handlers)
     }
+    if (name === "toString") return RpcProperty.prototype.toString
     if (typeof name === "symbol" || name in Object.prototype || name === "toJSON") {
       return member[name]
     }

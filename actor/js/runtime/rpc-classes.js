@@ -1,4 +1,5 @@
-// The classes of RPC that programs name. The other rpc files load at the first stub.
+// The classes of RPC that programs name. Cap'n Web and others know a stub by its prototype.
+import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 
 /** An object of a subclass crosses as a stub, which has its methods and getters. */
@@ -11,18 +12,39 @@ export class RpcStub {
   }
 }
 
-/** @param {string} name */
-const makeAbstract = (name) => Object.defineProperty(class {
-  constructor() {
-    throw new TypeError("Illegal constructor")
-  }
-}, "name", { value: name })
+/** The base of the stubs of whole objects and services. */
+export class ServiceStub {
+  constructor() { refuseConstruction() }
+}
 
-export const RpcPromise = makeAbstract("RpcPromise"), RpcProperty = makeAbstract("RpcProperty")
-export const ServiceStub = makeAbstract("ServiceStub")
+export class RpcProperty {
+  constructor() { refuseConstruction() }
 
-// The result of a service's call is an RpcPromise, and programs test it with instanceof Promise.
-Object.setPrototypeOf(RpcPromise.prototype, Promise.prototype)
+  /** That of a function reads the name, which is a further member, and so would never end. */
+  toString() { return "[object RpcProperty]" }
+}
 
-/** Names the property with which the stub of an object or a service gives its Target. */
+// Programs test the method of a stub with instanceof Function.
+Object.setPrototypeOf(RpcProperty.prototype, Function.prototype)
+
+/** The result of a call. Its constructor is Promise, or await would take a slower path. */
+export function RpcPromise() { refuseConstruction() }
+
+RpcPromise.prototype = Object.create(new Proxy(Object.create(Promise.prototype), {
+  get(plain, name, result) {
+    if (name === dispose) return () => load("./rpc-promise.js").disposeResult(result)
+    return typeof name === "symbol" || name === "toJSON" || name in plain ? plain[name]
+      : load("./rpc-promise.js").findPipelined(result, name)
+  },
+  has: (plain, name) => name === dispose || name in plain,
+}), { constructor: { ...Object.getOwnPropertyDescriptor(Promise.prototype, "constructor") } })
+
+function refuseConstruction() {
+  throw new TypeError("Illegal constructor")
+}
+
+/** @param {string | symbol} name @returns {name is "then" | "catch" | "finally"} */
+export const isPromiseMethod = (name) => name === "then" || name === "catch" || name === "finally"
+
+/** Names the property with which a ServiceStub gives its Target. */
 export const TARGET = Symbol("target")

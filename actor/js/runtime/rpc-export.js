@@ -5,7 +5,7 @@ import { current, host, nextNumber, report } from "./host.js"
 import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { describeStub } from "./namespace.js"
-import { RpcPromise, RpcProperty, RpcTarget, TARGET } from "./rpc-classes.js"
+import { RpcPromise, RpcProperty, RpcTarget, ServiceStub, TARGET } from "./rpc-classes.js"
 import { followPath } from "./rpc-path.js"
 import { disposeArguments, findHandle, makeStub, Receipt } from "./rpc-stub.js"
 import { packForSession, packThrown, refusal, unpack } from "./values.js"
@@ -33,6 +33,8 @@ function disposeTarget(target) {
 export class Sending {
   /** Each takes its target from the owner. @type {(() => unknown)[]} */
   #takers = []
+  /** The stubs that change their owner. @type {import("./rpc-stub.js").Handle[]} */
+  #moved = []
   #dups
 
   /** @param {boolean} isResult */
@@ -56,17 +58,12 @@ export class Sending {
     }
     if (value instanceof RpcPromise) throw refusal("RpcPromise")
     if (value instanceof RpcProperty) throw refusal("RpcProperty")
-    const target = value instanceof RpcTarget ? undefined : value[TARGET]
-    if (target?.cls === "") return ["RpcService", HEAD + host.addressService(target.key), null]
-    if (target?.cls) return ["RpcObject", HEAD + JSON.stringify(describeStub(value)), null]
+    if (value instanceof ServiceStub) return addressStub(value)
     if (value instanceof WritableStream) {
       return ["RpcWritable", HEAD, this.addLater(load("./rpc-streams.js").offerWritable(value))]
     }
     return ["RpcStub", HEAD, this.addLater(() => this.#dups ? duplicate(value) : value)]
   }
-
-  /** @type {import("./rpc-stub.js").Handle[]} */
-  #moved = []
 
   /** Takes the targets, and returns the number of their sending, or 0 if there are none. */
   send() {
@@ -83,6 +80,14 @@ export class Sending {
     for (const handle of this.#moved) handle.dispose()
     return number
   }
+}
+
+/** @param {any} stub of an object or a service @returns {[string, string, null]} */
+function addressStub(stub) {
+  const target = stub[TARGET]
+  if (target === undefined) throw refusal(stub.constructor.name) // it is only a copy
+  return target.cls === "" ? ["RpcService", HEAD + host.addressService(target.key), null]
+    : ["RpcObject", HEAD + JSON.stringify(describeStub(stub)), null]
 }
 
 /** The stubs of Cap'n Web are targets with a dup, whose owner disposes the original. */

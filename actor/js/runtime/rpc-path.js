@@ -1,15 +1,15 @@
 // The members that callers may reach in a value. Otherwise they could read private state.
 import { refuseMissing } from "./call.js"
-import { host } from "./host.js"
-import { RpcStub, RpcTarget, TARGET } from "./rpc-classes.js"
+import { RpcPromise, RpcProperty, RpcStub, RpcTarget, ServiceStub } from "./rpc-classes.js"
 
 const { getPrototypeOf, hasOwn, prototype: plain } = Object
 
 /** @param {string} name */
-export const describeMissing = (name) => `The RPC receiver does not implement the method "${name}".`
+export const describeMissing = (name) =>
+  `The RPC receiver does not implement the method "${name}".`
 
 /** Reports whether a value stands for something in another instance. @param {any} value */
-const isStub = (value) => value instanceof RpcStub || value?.[TARGET] !== undefined
+const isStub = (value) => value instanceof RpcStub || value instanceof ServiceStub
 
 /** Reports whether callers may read any member of a value. @param {any} value */
 const hasMembers = (value) => typeof value === "function" && !isPending(value) ||
@@ -17,7 +17,7 @@ const hasMembers = (value) => typeof value === "function" && !isPending(value) |
   (getPrototypeOf(value) === plain || Array.isArray(value))
 
 /** @param {any} value */
-const isPending = (value) => host.classOf(value) === "Proxy" && typeof value.then === "function"
+const isPending = (value) => value instanceof RpcPromise || value instanceof RpcProperty
 
 /**
  * An RpcTarget shows what its class declares, and any other value what it has itself. Both also

@@ -1,9 +1,10 @@
 // The results and members of stubs, which can be used before they are awaited.
 //
-// Pipelining is local: each use waits for its result, and then leaves. So the uses keep their order,
-// and go before any later await of that result resumes.
+// Pipelining is local: each use waits for its result, and then leaves. So the uses keep their
+// order, and go before any later await of that result resumes.
+import { disposer } from "./call.js"
 import { dispose } from "./language.js"
-import { RpcPromise, RpcProperty } from "./rpc-classes.js"
+import { isPromiseMethod, RpcPromise, RpcProperty, RpcStub } from "./rpc-classes.js"
 import { followPath } from "./rpc-path.js"
 
 /**
@@ -15,12 +16,13 @@ const MAX_PATH = 64
 
 const ignore = () => {}
 
-/** Logging, awaiting or cloning a value must call nothing. @param {string | symbol} name */
-export const isLocalName = (name) =>
-  typeof name === "symbol" || name in Object.prototype || name === "toJSON"
-
-/** @param {string | symbol} name @returns {name is "then" | "catch" | "finally"} */
-const isPromiseMethod = (name) => name === "then" || name === "catch" || name === "finally"
+/**
+ * Reports whether a name is no remote member. Logging or cloning a value must call nothing, and
+ * libraries such as React keep their own notes on a promise.
+ * @param {object} own @param {string | symbol} name
+ */
+export const isLocal = (own, name) => typeof name === "symbol" || name in Object.prototype ||
+  name === "toJSON" || Object.hasOwn(own, name)
 
 /**
  * Returns a function of a class, without the own properties that would hide remote members.
@@ -39,15 +41,33 @@ export function makeProperty(use, path) {
   return new Proxy(makeCallable(call, RpcProperty), {
     /** @returns {any} */
     get(own, name) {
-      if (isPromiseMethod(name)) return (/** @type {any[]} */ ...f) => use(path)[name](...f)
-      if (isLocalName(name)) return own[name]
-      return makeProperty(use, [...path, /** @type {string} */ (name)])
+      if (isPromiseMethod(name)) {
+        return (/** @type {any[]} */ ...handlers) =>
+          Reflect.apply(Promise.prototype[name], use(path), handlers)
+      }
+      return isLocal(own, name) ? own[name] : makeProperty(use, [...path, String(name)])
     },
+    has: (own, name) => isPromiseMethod(name) || name in own,
   })
 }
 
 /** @param {Promise<any>} result @returns {Use} */
-const pipeline = (result) => (path, args) => result.then((value) => followPath(value, path, args))
+const pipeline = (result) => (path, args) => result.then((value) => {
+  const found = followPath(value, path, args)
+  return args === undefined ? makeDisposable(found) : found
+})
+
+/**
+ * Gives a part of a result a disposal of its own. A stub then outlives the result.
+ * @param {any} part
+ */
+function makeDisposable(part) {
+  if (part instanceof RpcStub) return /** @type {any} */ (part).dup()
+  if (typeof part === "object" && part !== null && !(dispose in part)) {
+    Reflect.defineProperty(part, dispose, disposer)
+  }
+  return part
+}
 
 /** Returns a member of a result. @param {Promise<any>} result @param {string} name */
 export const findPipelined = (result, name) => makeProperty(pipeline(result), [name])
@@ -65,8 +85,8 @@ export function makePromise(result) {
     get(own, name) {
       if (isPromiseMethod(name)) return result[name].bind(result)
       if (name === dispose) return () => disposeResult(result)
-      if (name === "constructor") return RpcPromise
-      return isLocalName(name) ? own[name] : findPipelined(result, /** @type {string} */ (name))
+      if (name === "constructor") return RpcPromise // it is no real promise
+      return isLocal(own, name) ? own[name] : findPipelined(result, String(name))
     },
   })
 }

@@ -5,7 +5,7 @@ import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { restoreStub } from "./namespace.js"
 import { RpcStub } from "./rpc-classes.js"
-import { isLocalName, makeCallable, makePromise, makeProperty } from "./rpc-promise.js"
+import { isLocal, makeCallable, makePromise, makeProperty } from "./rpc-promise.js"
 import { packForSession } from "./values.js"
 
 const DISPOSED = "RPC stub used after being disposed."
@@ -100,9 +100,10 @@ export function makeStub(handle) {
       if (name === dispose) return () => handle.dispose()
       if (name === "dup") return () => makeStub(handle.dup())
       if (name === "then") return undefined
-      if (isLocalName(name)) return name === HANDLE ? handle : own[name]
-      return makeProperty(handle.use.bind(handle), [/** @type {string} */ (name)])
+      if (isLocal(own, name)) return name === HANDLE ? handle : own[name]
+      return makeProperty(handle.use.bind(handle), [String(name)])
     },
+    has: (own, name) => name === dispose || name === "dup" || name in own,
   })
 }
 

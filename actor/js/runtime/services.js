@@ -4,8 +4,8 @@ import { send } from "./fetch.js"
 import { begin, failure, host, nextNumber, unsupported } from "./host.js"
 import { load } from "./lazy.js"
 import { bindMember } from "./namespace.js"
-import { ServiceStub, TARGET } from "./rpc-classes.js"
 import { cfText, headerLines } from "./request.js"
+import { ServiceStub, TARGET } from "./rpc-classes.js"
 import { newEnd } from "./websocket.js"
 
 /** @typedef {import("./call.js").Target} Target */

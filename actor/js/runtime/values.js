@@ -5,7 +5,7 @@ import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
 import { current, describe, host, ORIGIN, origins, unsupported } from "./host.js"
 import { load } from "./lazy.js"
-import { RpcTarget, TARGET } from "./rpc-classes.js"
+import { RpcPromise, RpcStub, RpcTarget, ServiceStub } from "./rpc-classes.js"
 
 const LIST = 0, OBJECT = 1, BYTES = 2, DATE = 3, UNDEFINED = 4, BIGINT = 5, SHARED = 8
 const REFERENCE = 9, SPARSE = 10, MAP = 11, SET = 12, REGEXP = 13, BUFFER = 14, VIEW = 15
@@ -53,6 +53,7 @@ export const refusal = (type) => cloneError(
  * @property {import("./payload.js").Payload} [payload] the bodies in a value of RPC
  * @property {import("./rpc-export.js").Sending} [sending] the targets in a value of RPC
  * @property {boolean} [isResult]
+ * @property {boolean} [isProps] the value outlives its call, so it can have no stubs or bodies
  * @property {boolean} [inSession] the value belongs to the call of a stub
  */
 
@@ -78,6 +79,10 @@ export function pack(value, plain = false, rpc = false, isResult = false) {
  */
 export const packForSession = (value, isResult) => packWith(value,
   { plain: false, rpc: true, isResult, inSession: true, lossy: false, seen: new Map() })
+
+/** Packs the props of an entrypoint. @param {unknown} props */
+export const packProps = (props) =>
+  packWith(props, { plain: false, rpc: true, isProps: true, lossy: false, seen: new Map() })
 
 /** The disposer of a result without stubs. Programs declare any result with `using`. */
 export const disposeNothing = () => {}
@@ -157,25 +162,38 @@ function packAny(value, p, depth) {
 }
 
 /**
- * Reports whether a value crosses as a stub. A Proxy of an ordinary object does only if a copy would
- * lose its methods, since programs also pass the proxies of reactive data.
+ * Reports whether a value crosses as a stub. A Proxy of an ordinary object does only if a copy
+ * would lose its methods, since programs also pass the proxies of reactive data.
  * @param {any} value
  */
 function isTarget(value) {
   if (typeof value === "function") return true
   const prototype = getPrototypeOf(value)
   if (prototype !== objectPrototype) {
-    return !isArray(value) && (value instanceof RpcTarget || value[TARGET] !== undefined)
+    return !isArray(value) && (value instanceof RpcTarget || value instanceof ServiceStub)
   }
-  return host.classOf(value) === "Proxy" && Object.values(value).some((v) => typeof v === "function")
+  return host.classOf(value) === "Proxy" &&
+    Object.values(value).some((member) => typeof member === "function")
+}
+
+/** Throws unless a stub or a body may cross. @param {any} value @param {Packing} p */
+function checkReceiver(value, p) {
+  if (!p.plain && !p.isProps) return
+  const name = typeof value === "function" ? "function" : value.constructor?.name
+  throw p.plain ? unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
+    : unsupported(`Passing a ${name} in props`, "pass it as an argument")
+}
+
+/** Outside RPC, the copy of a stub would be empty. @param {unknown} value */
+function refuseStub(value) {
+  if (value instanceof ServiceStub || value instanceof RpcStub) {
+    throw cloneError(unsupported("Storing or cloning a stub", "keep a name or an ID").message)
+  }
 }
 
 /** @param {any} value @param {any[]} node @param {Packing} p */
 function packStub(value, node, p) {
-  if (p.plain) {
-    const name = typeof value === "function" ? "function" : value.constructor?.name
-    throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
-  }
+  checkReceiver(value, p)
   node.push(BODY, ...findSending(p).add(value))
   return true
 }
@@ -189,6 +207,7 @@ function packPrimitive(value, p) {
       return [p.plain ? INTEGER : BIGINT, `${value}`]
     case "function":
     case "symbol":
+      refuseStub(value)
       throw cloneError(`${String(value)} could not be cloned.`)
   }
   return value
@@ -325,6 +344,8 @@ const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableO
  */
 function packInstance(value, node, p) {
   const first = getPrototypeOf(value)
+  refuseStub(value)
+  if (p.rpc && value instanceof RpcPromise) throw refusal("RpcPromise")
   if (p.rpc && !p.plain && DESCRIBE in value) return packPayload(value, node, p)
   for (let at = first; at !== null && at !== objectPrototype; at = getPrototypeOf(at)) {
     const type = hasOwn(at, "constructor") ? at.constructor : undefined, name = type?.name
@@ -336,7 +357,6 @@ function packInstance(value, node, p) {
       return true
     }
     if (p.rpc && (name === "Request" || name === "Response" || name === "ReadableStream")) {
-      if (p.plain) throw unsupported(`Passing a ${name} in RPC`, "only JavaScript can receive one")
       return packPayload(value, node, p)
     }
     if (p.rpc && name === "WritableStream") return packStub(value, node, p)
@@ -358,6 +378,7 @@ function packInstance(value, node, p) {
 
 /** @param {any} value @param {any[]} node @param {Packing} p */
 function packPayload(value, node, p) {
+  checkReceiver(value, p)
   node.push(BODY, ...(p.payload ??= new (load("./payload.js").Payload)()).add(value))
   return true
 }
