@@ -10,6 +10,9 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
+// storedStubsFlag lets a Worker on Cloudflare put stubs into storage.
+const storedStubsFlag = "allow_irrevocable_stub_storage"
+
 // readCompat reads compatibility_date and compatibility_flags.
 func (p *Project) readCompat(date, flags *value) {
 	s := compat.Settings{Date: date.text(),
@@ -21,7 +24,10 @@ func (p *Project) readCompat(date, flags *value) {
 			date.path, s.Date, compat.LatestDate)
 	}
 	for _, v := range flags.list() {
-		if err := s.CheckFlag(v.text()); err != nil {
+		if v.text() == storedStubsFlag {
+			p.warn(v, "the flag %s has no effect: stored stubs are not supported by Ringfence; "+
+				"store a name or an ID", storedStubsFlag)
+		} else if err := s.CheckFlag(v.text()); err != nil {
 			p.warn(v, "%v", err)
 		}
 	}

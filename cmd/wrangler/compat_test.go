@@ -38,6 +38,8 @@ func TestFlagsThatAreNotHonouredWarn(t *testing.T) {
 		`"compatibility_flags": ["no_rpc", "rpc"]`: "no_rpc contradicts rpc",
 		`"compatibility_date": "2099-01-01"`:       "is treated as " + compat.LatestDate,
 		`"compatibility_date": "2025-01-01"`:       "as with expose_global_message_channel;",
+
+		`"compatibility_flags": ["allow_irrevocable_stub_storage"]`: "stored stubs are not supported",
 	} {
 		enter(t, files{"wrangler.jsonc": config(keys),
 			"src/index.ts": "export default { channel: typeof MessageChannel }"})

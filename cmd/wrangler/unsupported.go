@@ -42,7 +42,8 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	gaps, err := b.probe(mentions, "", load)
 	found := selectUnsupported(mentions, gaps)
 	// The project may bring a polyfill. Loading it takes time, so only a suspect one is loaded.
-	if slices.ContainsFunc(found, func(m mention) bool { return !m.isBinding && !m.isImport() }) {
+	isGlobal := func(m mention) bool { return !m.isBinding && !m.isRefused && !m.isImport() }
+	if slices.ContainsFunc(found, isGlobal) {
 		if gaps, err := b.probe(mentions, entry, load); err == nil {
 			found = selectUnsupported(mentions, gaps)
 		}
@@ -117,7 +118,7 @@ func selectUnsupported(mentions []mention, gaps map[string]gap) (found []mention
 		g, parts := gaps[m.path], strings.Split(m.path, ".")
 		name, last := strings.Join(parts[:g.Depth], "."), g.Depth == len(parts)
 		switch {
-		case m.isBinding:
+		case m.isBinding, m.isRefused:
 			found = append(found, m)
 		case g.Depth == 0, m.role == isTested:
 		case !g.Refused && tested[[2]string{m.file, name}]:

@@ -13,7 +13,7 @@ var unsupportedProject = files{
 		"browser": {"binding": "AI"}} //: the binding AI (browser)`,
 	"src/index.ts": `import crypto, { setEngine as use, createHash, setFips } from "node:crypto"
 		import * as all from "node:crypto"
-		import { RpcStub, RpcTarget, env } from "cloudflare:workers"
+		import { RpcStub, RpcTarget, env, restore } from "cloudflare:workers"
 		import { exec, Child, works } from "node:child_process"
 		import { unused } from "library"
 		import main, { named } from "modern"
@@ -21,7 +21,7 @@ var unsupportedProject = files{
 		main(named(), data)
 		import { guarded } from "./guarded.js"
 		import { required } from "./required.cjs"
-		class Stub extends RpcStub {} //: cloudflare:workers.RpcStub
+		class Stub extends RpcStub { [restore]() {} } //: cloudflare:workers.restore
 		function neverCalled() { setFips() }
 		export default { async fetch(request: EventSource, bindings) {
 			new EventSource().close() //: EventSource
@@ -37,6 +37,8 @@ var unsupportedProject = files{
 			new Child() //: node:child_process.Child
 			env.AI.run() //: the binding AI (browser)
 			this.env.AI.run() //: the binding AI (browser)
+			this.ctx.facets.get("a") //: ctx.facets
+			request.wrap(typeof this.ctx.facets, request.facets, "ctx.facets")
 			const { secureHeapUsed: late } = await import("node:crypto")
 			late() //: node:crypto.secureHeapUsed
 			void (await import("crypto")).setFips() //: node:crypto.setFips
