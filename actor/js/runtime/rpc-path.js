@@ -25,10 +25,11 @@ const isPending = (value) => value instanceof RpcPromise || value instanceof Rpc
  * @param {any} value @param {string} name
  */
 function isPublic(value, name) {
+  const isSupplied = () => value[name] !== undefined
   if (value instanceof RpcTarget) {
-    return !hasOwn(value, name) && !(name in plain) && (name in value || value[name] !== undefined)
+    return !hasOwn(value, name) && !(name in plain) && (name in value || isSupplied())
   }
-  return hasOwn(value, name) || !(name in getPrototypeOf(value)) && value[name] !== undefined
+  return hasOwn(value, name) || !(name in getPrototypeOf(value)) && isSupplied()
 }
 
 /**

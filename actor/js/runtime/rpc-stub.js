@@ -153,7 +153,8 @@ export class Receipt {
 /**
  * Runs a method that unpacks its arguments, and disposes their stubs when it has returned.
  * @template T
- * @param {any} tree @param {() => T} run
+ * @param {any} tree @param {() => T | Promise<T>} run
+ * @returns {Promise<T>}
  */
 export async function disposeArguments(tree, run) {
   try {
