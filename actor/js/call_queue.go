@@ -165,15 +165,15 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	if q.before != nil {
 		<-q.before
 	}
-	if q.gathering != nil && !q.gathering.endsInTime() {
+	if q.gathering != nil && !q.gathering.leavesInTime() {
 		q.leaveQueue()
-		if err := q.gatherArgument(q.ctx); err != nil {
+		if _, err := q.gatherArgument(q.ctx); err != nil {
 			return err
 		}
 		return q.Send(q.ctx, q.to).Wait(ctx, reply)
 	}
 	var pending *actor.Pending
-	err := q.gatherArgument(q.ctx)
+	flowing, err := q.gatherArgument(q.ctx)
 	if err == nil && q.ref.isOld {
 		err = q.redirect()
 	}
@@ -185,6 +185,8 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	}
 	if q.leaveQueue(); err != nil {
 		return err
+	} else if flowing != nil {
+		return q.awaitFlowing(ctx, pending, flowing, reply)
 	}
 	return pending.Wait(ctx, reply)
 }

@@ -42,7 +42,7 @@ func (s *step) fetchObject(a engine.Args) (any, error) {
 		from = nil
 	}
 	if from != nil {
-		f.upload = &upload{from: from, request: request, secret: rand.Text(),
+		f.upload = &upload{from: from, next: from.Next, request: request, secret: rand.Text(),
 			answered: make(chan struct{})}
 		request[3], kind = []any{f.upload.secret, float64(from.Length())}, string(callUpload)
 	}
@@ -75,6 +75,11 @@ func (in *instance) inletToPush(content any) (*inlet, error) {
 	if sizeOf(content) <= maxCall-pieceBytes { // the headers need room too
 		return in.iso.takeInlet(content)
 	}
+	return in.holdToPush(content)
+}
+
+// holdToPush returns an inlet for a complete body that is too large for its call.
+func (in *instance) holdToPush(content any) (*inlet, error) {
 	l := in.newInlet(in.newNumber())
 	if err := l.openShared(bodyOf(content)); err != nil {
 		return nil, err
@@ -86,7 +91,7 @@ func (in *instance) inletToPush(content any) (*inlet, error) {
 // noteLeft is called when the fetch has left.
 func (f *stubFetch) noteLeft(ctx context.Context, to actor.Ref) {
 	if f.ctx, f.to = ctx, to; f.upload != nil {
-		go f.push()
+		go f.push(f.upload)
 	}
 }
 

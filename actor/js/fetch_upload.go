@@ -49,18 +49,19 @@ var (
 		"30 MiB, and the object's node cannot stream it; update that node")
 )
 
-// upload is the caller's side of a streamed request.
+// upload is the caller's side of a streamed request, or of a stream in a method's arguments.
 type upload struct {
 	from     *inlet
-	request  []any
+	next     func(context.Context) ([]byte, error) // reads from
+	request  []any                                 // nil for a method
 	secret   string
 	answered chan struct{} // closed when the fetch has its reply
 }
 
 // push sends the body. It reads nothing until the object knows the secret, because the fetch may
 // wait in a mailbox, be sent again to a new owner, or meet a node of 0.2.0.
-func (f *stubFetch) push() {
-	u, offset := f.upload, 0
+func (f *stubFetch) push(u *upload) {
+	offset := 0
 	put := func(life context.Context, kind byte, piece []byte) (wanted bool) {
 		raw, err := f.send(life, pushMethod, encodePush(kind, offset, u.secret, piece))
 		offset += len(piece)
@@ -82,7 +83,7 @@ func (f *stubFetch) push() {
 	defer u.from.close()
 	for life := u.from.life; ; {
 		quiet, cancel := context.WithTimeout(context.Background(), pullTime)
-		piece, end := u.from.Next(quiet)
+		piece, end := u.next(quiet)
 		if end == quiet.Err() { // an empty piece shows that the sender lives
 			end = nil
 		}
@@ -101,12 +102,11 @@ func (f *stubFetch) push() {
 func (f *stubFetch) finishUpload(raw []byte, err error) ([]byte, error) {
 	u := f.upload
 	defer close(u.answered)
-	defer u.from.reading.Store(false)
 	if err == nil { // the object may read on while it streams its response
-		stop := context.AfterFunc(u.from.in.life, u.from.close)
-		u.from.onClose(func() { stop() })
+		u.from.outliveCall()
 		return raw, nil
 	}
+	defer u.from.reading.Store(false)
 	defer u.from.close()
 	e, ok := errors.AsType[*actor.Error](err)
 	if !ok || e.Code != actor.CodeBadArgument || f.to == nil {
@@ -122,9 +122,17 @@ func (f *stubFetch) finishUpload(raw []byte, err error) ([]byte, error) {
 	return f.send(context.Background(), "fetch", arg)
 }
 
+// outliveCall ties a body to its instance again, once the call that passes it on has its reply.
+func (l *inlet) outliveCall() {
+	stop := context.AfterFunc(l.in.life, l.close)
+	l.onClose(func() { stop() })
+	l.reading.Store(false)
+}
+
 // arrival is the object's side of a streamed request.
 type arrival struct {
 	to     *io.PipeWriter
+	lost   error       // the reader gets it if the upload breaks
 	silent *time.Timer // ends the upload of a sender that has died
 	offset atomic.Int64
 }
@@ -136,25 +144,30 @@ type arrivals struct{ sync.Map }
 // breaks no old ones.
 const streamBytes = 4 << 10
 
+// openArrival returns the inlet that gets the pushes under a secret.
+func (in *instance) openArrival(secret string, length int64, lost error) *inlet {
+	l, all := in.newInlet(in.newNumber()), &in.iso.rt.arrivals
+	from, to := io.Pipe()
+	l.open(from, length)
+	a := &arrival{to: to, lost: lost,
+		silent: time.AfterFunc(unpulledTime, func() { to.CloseWithError(lost) })}
+	all.Store(secret, a)
+	l.onClose(func() {
+		all.CompareAndDelete(secret, a)
+		a.silent.Stop()
+		_ = from.Close() // it cannot fail
+	})
+	return l
+}
+
 // serveUpload is object.fetch for a request whose body has a secret and a length.
 func (o *object) serveUpload(ctx context.Context, r engine.Args, cf any) (any, error) {
 	in, err := o.enter(ctx)
 	if err != nil {
 		return nil, err
 	}
-	secret, length := r.List(3).Text(0), int64(r.List(3).Number(1))
-	l := in.newInlet(in.newNumber())
-	from, to := io.Pipe()
-	l.open(from, length)
-	a := &arrival{to: to, silent: time.AfterFunc(unpulledTime, func() {
-		to.CloseWithError(errUploadLost)
-	})}
-	o.rt.arrivals.Store(secret, a)
-	l.onClose(func() {
-		o.rt.arrivals.Delete(secret)
-		a.silent.Stop()
-		_ = from.Close() // it cannot fail
-	})
+	length := int64(r.List(3).Number(1))
+	l := in.openArrival(r.List(3).Text(0), length, errUploadLost)
 	v, err := o.eventOn(ctx, in, "fetch", r.Text(0), r.Text(1), withLength(r.Text(2), int(length)),
 		l.handle(), cf)
 	if err == nil {
@@ -204,6 +217,11 @@ func (l *inlet) keep(ctx context.Context) {
 	if l.Length() <= keptUpload {
 		_ = l.ReadAhead(ctx, keptUpload) // the reader gets the error
 	}
+	l.closeUnlessUsed()
+}
+
+// closeUnlessUsed closes a body that nobody has touched after lingerTime.
+func (l *inlet) closeUnlessUsed() {
 	idle := time.AfterFunc(lingerTime, func() {
 		if !l.used.Load() {
 			l.close()
@@ -238,7 +256,7 @@ func (rt *Runtime) servePush(arg []byte) []byte {
 func (a *arrival) add(kind byte, offset int64, piece []byte) bool {
 	a.silent.Stop()
 	if kind == pushBroken || !a.offset.CompareAndSwap(offset, offset+int64(len(piece))) {
-		a.to.CloseWithError(errUploadLost)
+		a.to.CloseWithError(a.lost)
 		return false
 	}
 	if len(piece) > 0 {

@@ -32,7 +32,7 @@ func FuzzPieces(f *testing.F) {
 
 func TestAMissingPieceEndsAnUpload(t *testing.T) {
 	from, to := io.Pipe()
-	a := &arrival{to: to, silent: time.NewTimer(time.Hour)}
+	a := &arrival{to: to, lost: errUploadLost, silent: time.NewTimer(time.Hour)}
 	taken := a.add(pushLast, 1, nil)
 	if _, err := io.ReadAll(from); taken || err != errUploadLost {
 		t.Errorf("taken: %v; the reader gets %v", taken, err)

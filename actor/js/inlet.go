@@ -36,6 +36,8 @@ type inlet struct {
 	socket *clientSocket  // set in place of Body after an upgrade
 	tcp    *tcpSocket     // set in place of Body by connect
 	whole  []byte         // set if it was complete from the start
+
+	returned chan struct{} // closed when the method that has got it has returned: see awaitLeftover
 }
 
 const (
@@ -273,20 +275,24 @@ func readResult(piece []byte, err error) (any, error) {
 const peekBytes = 32 << 10
 
 // peekInlet returns a small body that is still unused, or else nil. So a response that nobody reads
-// frees its connection, and becomes the isolate's garbage.
+// frees its connection, and becomes the isolate's garbage. Without an inlet, it only ends the step.
 func (s *step) peekInlet(a engine.Args) (any, error) {
 	l := s.in.iso.inlet(a.Int(1))
 	op, err := s.begin(a)
 	if err != nil {
 		return nil, err
 	}
-	op.setLineage(unasked)
+	if l != nil {
+		op.setLineage(unasked)
+	}
 	go func() {
 		var result any
 		if l != nil && l.zipped != nil && l.zipped.ReadAhead(l.life, peekBytes) != io.EOF {
 			l = nil // it may yet be passed on as it is
 		}
-		if l != nil && !l.used.Load() {
+		if l != nil && l.returned != nil {
+			result = l.awaitLeftover()
+		} else if l != nil && !l.used.Load() {
 			if whole, err := l.readWhole(peekBytes, errBodySize); err == nil && !l.used.Load() {
 				result = whole
 			}
@@ -314,6 +320,8 @@ func passedOn(end error) error {
 	if _, lost := errors.AsType[connectionLost](end); lost {
 		return &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran, Retryable: true,
 			Message: "Network connection lost."}
+	} else if end == errArgumentLost {
+		return &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran, Message: textArgumentLost}
 	}
 	return end
 }

@@ -98,8 +98,8 @@ func (o *object) forward(ctx context.Context, method string, e actor.Encoding,
 	if err := o.guardPrivate(ctx, e); err != nil {
 		return nil, err
 	}
-	if kind, _, _ := unwrap(arg, mark); kind == callUpload { // the stub then sends the whole body
-		return nil, badCall("cannot forward a streamed request to %v", o.aliasOf.ID())
+	if kind, _, _ := unwrap(arg, mark); kind == callUpload || kind == callWithStreams {
+		return nil, refuseKind(kind) // the stub then sends the whole body
 	}
 	var passed any
 	if arg != nil && e == actor.EncodingJSON {

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -13,23 +15,43 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 )
 
-// gatherTime is how long a call keeps its place while its streams are read. Then later calls of the
-// stub go first, because a stream may be waiting for one of them.
-const gatherTime = time.Second
+// This file is the caller's side of the streams in a method's arguments, until the call leaves.
+// Streams that end by then travel in the call, and one that fails prevents it. The others flow
+// while the method runs: see payload_flow.go.
 
-var (
-	errArgumentLost = engine.Throw("Error",
-		"ReadableStream received over RPC disconnected prematurely.")
-	errArgumentSize = engine.Throw("RangeError", "cannot send the call: its arguments and their "+
-		"bodies have more than 30 MiB; send a large body with fetch, which streams it")
+const (
+	// gatherTime is how long a call keeps its place while its streams are read. Then it leaves. If
+	// its streams cannot flow, later calls of the stub go first: a stream may be waiting for one.
+	gatherTime = time.Second
+	// maxFlowing is the most streams that a call may have for them to flow. Each keeps a push in
+	// flight, and a client refuses more than maxStubCalls.
+	maxFlowing = 256
+	// bodyOverhead is more than a call needs to describe a body, or its stubs.
+	bodyOverhead = 256
+
+	textArgumentLost = "ReadableStream received over RPC disconnected prematurely."
 )
 
-// gathering reads the streams among a call's arguments to their end, outside the isolate. The call
-// leaves only then, so a method never gets a part of a body.
+var (
+	errArgumentLost = engine.Throw("Error", textArgumentLost)
+	errArgumentSize = engine.Throw("RangeError", "cannot send the call: its arguments have more "+
+		"than 30 MiB; pass large data as a ReadableStream")
+	errStreamsSize = engine.Throw("RangeError", "cannot send the call: its arguments and their "+
+		"streams have more than 30 MiB, and the streams cannot flow; update all nodes, deploy the "+
+		"calling and the called Worker again, and pass at most %d streams", maxFlowing)
+)
+
+// gathering reads the streams among a call's arguments, outside the isolate.
 type gathering struct {
-	payload *payload
+	payload *payload // nil once nothing needs it any more
+	streams []*argumentStream
 	began   time.Time
-	done    chan struct{} // closed when all streams have ended or failed
+	flows   bool          // the call may leave before its streams have ended
+	done    chan struct{} // closed when the call may leave, or a stream has failed
+
+	room    int // for streams in the call
+	size    atomic.Int64
+	budget  *budget.Budget
 	account budget.Account
 
 	life context.Context // its end closes the streams, and releases their memory
@@ -42,36 +64,45 @@ func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, er
 	if err == errCallSize {
 		err = errArgumentSize
 	}
-	inlets, size := map[int]*inlet{}, len(p.value)
+	var streams []*argumentStream
+	size, overhead := len(p.value), (len(p.bodies)+2)*bodyOverhead
+	flows := !in.iso.version.GathersStreams
 	for i, b := range p.bodies {
 		l, gone := in.iso.takeInlet(b.body)
-		if err, size = cmp.Or(err, gone), size+sizeOf(b.body); l != nil {
-			inlets[i] = l
+		if n := sizeOf(b.body); flows && n > heldBody && size+n > maxCall-overhead {
+			l, gone = in.holdToPush(b.body)
 		}
+		if err = cmp.Or(err, gone); l != nil {
+			streams, p.bodies[i] = append(streams, newArgumentStream(i, l)), answer{}
+		}
+		size += sizeOf(p.bodies[i].body)
 	}
-	if err == nil && len(inlets) == 0 {
+	if err == nil && len(streams) == 0 {
 		arg, err := p.encodeArguments()
 		return arg, nil, err
 	}
-	g := &gathering{payload: p, began: time.Now(), done: make(chan struct{}),
-		account: in.iso.rt.budget.Account(budget.Calls)}
+	b := in.iso.rt.budget
+	g := &gathering{payload: p, streams: streams, began: time.Now(), room: maxCall - size,
+		budget: b, account: b.Account(budget.Calls)}
 	g.life, g.stop = context.WithCancelCause(context.Background())
-	for _, l := range inlets {
-		if context.AfterFunc(g.life, l.close); l.writer == nil {
-			l.detach() // a call that was made must arrive, even if its request has ended
+	for _, s := range streams {
+		if s.detach = context.AfterFunc(g.life, s.close); s.from.writer == nil {
+			s.from.detach() // a call that was made must arrive, even if its request has ended
 		}
 	}
-	if err = cmp.Or(err, g.account.Take(size+len(inlets)*streamBytes)); err != nil {
+	if err = cmp.Or(err, g.account.Take(size+len(streams)*streamBytes)); err != nil {
 		g.close()
 		return nil, nil, err
 	}
-	go g.readAll(inlets, max(maxCall-size, 0))
+	g.start(flows && len(streams) <= maxFlowing)
 	return nil, g, nil
 }
 
 func (p *payload) encodeArguments() ([]byte, error) {
-	kind := callPayload
-	if p.stubs != nil { // a node of 0.3.0 must refuse it
+	kind := callPayload // a node of 0.3.0 must refuse the other two
+	if slices.ContainsFunc(p.bodies, func(b answer) bool { return b.rest != nil }) {
+		kind = callWithStreams
+	} else if p.stubs != nil {
 		kind = callWithStubs
 	}
 	arg, err := p.encode(mark + string(kind))
@@ -81,32 +112,78 @@ func (p *payload) encodeArguments() ([]byte, error) {
 	return arg, err
 }
 
-// readAll reads all streams at once, because one source may feed several of them.
-func (g *gathering) readAll(inlets map[int]*inlet, limit int) {
-	defer close(g.done)
-	var readers sync.WaitGroup
-	for i, l := range inlets {
-		readers.Go(func() {
-			whole, err := l.readWhole(limit, errArgumentSize)
-			if g.payload.bodies[i] = (answer{body: whole}); err != nil {
-				g.stop(explainLostArgument(passedOn(err)))
-			}
-		})
-	}
-	readers.Wait()
+// start reads all streams at once, because one source may feed several of them. Unless they may
+// flow, it reads them to their end.
+func (g *gathering) start(flows bool) {
+	done := make(chan struct{})
+	g.flows, g.done = flows, done
+	go func() {
+		defer close(done)
+		ctx, letFlow := context.WithCancelCause(g.life)
+		defer letFlow(nil)
+		if flows {
+			defer time.AfterFunc(gatherTime, func() { letFlow(errStreamsSize) }).Stop()
+		}
+		var readers sync.WaitGroup
+		for _, s := range g.streams {
+			readers.Go(func() {
+				if err := g.readStream(ctx, s); err == errStreamsSize && flows {
+					letFlow(err)
+				} else if err != nil {
+					g.stop(explainLostArgument(err))
+				}
+			})
+		}
+		readers.Wait()
+	}()
 }
 
-// explainLostArgument returns the error of a call whose stream has failed. An error of the system
-// keeps its code, so that a message is retried.
+// readStream returns nil if the stream has ended and fits into the call.
+func (g *gathering) readStream(ctx context.Context, s *argumentStream) error {
+	for s.hasRoom = g.hasRoom(s); s.hasRoom && !s.ended; s.hasRoom = g.hasRoom(s) {
+		piece, end := s.from.Next(ctx)
+		if end != nil && end != io.EOF {
+			return end
+		}
+		if g.flows { // hasRoom minds the budget
+			s.account.Add(len(piece))
+		} else if err := s.account.Wait(ctx, len(piece)); err != nil {
+			return err
+		}
+		g.size.Add(int64(len(piece)))
+		s.add(piece, end == io.EOF)
+	}
+	if !s.hasRoom {
+		return errStreamsSize
+	}
+	return nil
+}
+
+// hasRoom reports whether a stream may still travel in the call. The client and the receiver each
+// hold a copy of the call, so the budget would refuse one that it has barely let gather.
+func (g *gathering) hasRoom(s *argumentStream) bool {
+	size, room := int(g.size.Load()), g.room
+	if g.flows {
+		room = min(room-(len(g.payload.bodies)+2)*bodyOverhead,
+			max(g.budget.RoomInFlight()/4, heldBody))
+	}
+	return size <= room && s.from.Length() <= int64(room)
+}
+
+// explainLostArgument returns the error for a stream that has failed. An error of the system keeps
+// its code, so that a message is retried.
 func explainLostArgument(why error) error {
-	if _, ok := errors.AsType[*actor.Error](why); ok || why == errArgumentSize {
-		return why
+	if _, ok := errors.AsType[*actor.Error](passedOn(why)); ok || why == errStreamsSize {
+		return passedOn(why)
 	}
 	return errArgumentLost
 }
 
-// endsInTime waits until gatherTime has passed, and reports whether the streams have ended by then.
-func (g *gathering) endsInTime() bool {
+// leavesInTime reports whether the call can leave within gatherTime. It may wait until then.
+func (g *gathering) leavesInTime() bool {
+	if g.flows {
+		return true
+	}
 	select {
 	case <-g.done:
 	case <-time.After(gatherTime - time.Since(g.began)):
@@ -114,24 +191,37 @@ func (g *gathering) endsInTime() bool {
 	return closed(g.done)
 }
 
-// awaitArgument returns the argument of the call, which the caller must charge. Call it once.
-func (g *gathering) awaitArgument(ctx context.Context) ([]byte, error) {
-	defer g.close()
+// awaitArgument returns the argument of the call, which the caller must charge, and the streams
+// that must flow. If there are none, it closes the gathering.
+func (g *gathering) awaitArgument(ctx context.Context) (_ []byte, flowing []*argumentStream,
+	err error) {
 	select {
 	case <-g.done:
 	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+		g.close()
+		return nil, nil, context.Cause(ctx)
 	}
-	p, size := g.payload, 0
-	if g.payload = nil; g.life.Err() != nil {
-		return nil, context.Cause(g.life)
-	}
-	for _, b := range p.bodies {
-		if size += sizeOf(b.body); size > maxCall { // before the encoder copies them all
-			return nil, errArgumentSize
+	defer func() {
+		if err != nil || flowing == nil {
+			g.close()
+			g.payload = nil
+		}
+	}()
+	p := *g.payload // the gathered bytes must not stay twice
+	p.bodies = slices.Clone(p.bodies)
+	for _, s := range g.streams {
+		if s.ended && s.hasRoom {
+			p.bodies[s.index] = answer{body: s.join()}
+		} else {
+			p.bodies[s.index] = answer{rest: s.secret, length: s.from.Length()}
+			flowing = append(flowing, s)
 		}
 	}
-	return p.encodeArguments()
+	if g.life.Err() != nil { // only now: its end empties the streams
+		return nil, nil, context.Cause(g.life)
+	}
+	arg, err := p.encodeArguments()
+	return arg, flowing, err
 }
 
 // close does nothing for nil.
@@ -142,36 +232,21 @@ func (g *gathering) close() {
 	}
 }
 
-// gatherArgument gives a call with streams its argument, and charges that.
-func (c *outCall) gatherArgument(ctx context.Context) (err error) {
-	g := c.gathering
-	if c.gathering = nil; g == nil {
-		return nil
+// gatherArgument gives a call with streams its argument, and charges that. The call keeps its
+// gathering only if streams must flow.
+func (c *outCall) gatherArgument(ctx context.Context) (flowing []*argumentStream, err error) {
+	if c.gathering == nil {
+		return nil, nil
 	}
-	if c.arg, err = g.awaitArgument(ctx); err != nil {
-		return err
+	if c.arg, flowing, err = c.gathering.awaitArgument(ctx); err != nil {
+		return nil, err
+	} else if flowing == nil {
+		c.gathering = nil
 	}
 	if c.size = len(c.arg); !c.charge() {
 		c.arg, c.size = nil, 0
-		return c.in.iso.rt.budget.Refuse(budget.Calls)
+		return nil, c.in.iso.rt.budget.Refuse(budget.Calls)
 	}
 	c.in.calls.Release(callOverhead) // the step has charged it too
-	return nil
-}
-
-// parseArguments returns the payload in the content of a call of callPayload or callWithStubs.
-func parseArguments(method string, content any) (*payload, error) {
-	p, err := parsePayload(content)
-	if err != nil || slices.ContainsFunc(p.bodies, func(b answer) bool { return b.rest != nil }) {
-		return nil, badCall("cannot read the arguments of %s: %v", method, errPayload)
-	}
-	return p, nil
-}
-
-// findKind returns the kind of the call that a call with these arguments stands for.
-func (p *payload) findKind() byte {
-	if p.named {
-		return callNamed
-	}
-	return callMethod
+	return flowing, nil
 }

@@ -80,8 +80,19 @@ func TestBodiesAreValuesOfRPC(t *testing.T) {
 	})
 }
 
-func TestCallWithAStreamKeepsItsPlaceUnlessItIsSlow(t *testing.T) {
+func TestCallWithAStreamKeepsItsPlace(t *testing.T) {
 	withRPC(t, 0, func(s site) {
+		s.is(roomStub+`stub.note(1, drip(100, 3)); stub.note(2, drip(700, -1))
+			stub.note(3, new Response("a")); return stub.note(4)`, "[1,2,3,4]")
+		s.is(roomStub+`return stub.run("await read(arg); return this.notes", new ReadableStream({
+			async pull(c) { await stub.note(5); c.close() } }, { highWaterMark: 0 }))`, "[1,2,3,4,5]")
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestEarlierVersionLetsCallsOvertakeASlowStream(t *testing.T) {
+	withRPC(t, 0, func(s site) {
+		s.program.GathersStreams = true
 		s.is(roomStub+`stub.note(1, drip(100, 3)); stub.note(2, new Response("a"))
 			return stub.note(3)`, "[1,2,3]")
 		s.is(roomStub+`return stub.note(5, new ReadableStream({
@@ -95,8 +106,9 @@ func TestStreamsOfRPCPassTheOutputGate(t *testing.T) {
 		const writes = `new ReadableStream({ async pull(c) { await scheduler.wait(100); ` +
 			`ctx.storage.put('k', 1); c.enqueue('a'); c.close() } })`
 		stream := s.open(roomStub + `
-			await stub.run("env.DESK.run('console.log(42000)', ` + writes + `)")
-			await stub.run("env.Room.getByName('b').run('console.log(42000)', ` + writes + `)")
+			await stub.run("env.DESK.run('await read(arg); console.log(42000)', ` + writes + `)")
+			await stub.run("env.Room.getByName('b')" +
+				".run('await read(arg); console.log(42000)', ` + writes + `)")
 			return new Response(await stub.run("return ` + writes + `"))`)
 		s.world.Hold()
 		ctx, cancel := context.WithTimeout(s.t.Context(), 3*time.Second)
@@ -129,10 +141,19 @@ func TestLargeBodiesOfRPC(t *testing.T) {
 	slowtest.Only(t)
 	withStubs(t, 1024, func(s site, stub string) {
 		s.is(stub+`return await stub.run("return count(arg)", drip(0, 29, 1 << 20)) >> 20`, "29")
-		for _, arg := range []string{"drip(0, -1, 1 << 20)", "new Response(new Uint8Array(31 << 20))",
-			"[drip(0, 16, 1 << 20), drip(0, 16, 1 << 20)]"} {
-			s.is(stub+`await stub.run("", `+arg+`)`, "RangeError: cannot send the call: its...")
+		s.is(stub+`await stub.run("", [new Uint8Array(31 << 20), drip(0, 1)])`,
+			"RangeError: cannot send the call: its arguments have...")
+		for arg, mib := range map[string]string{
+			"[new Response(new Uint8Array(31 << 20)).body]":               "31",
+			"[drip(0, 16, 1 << 20), drip(0, 1, 0), drip(0, 16, 1 << 20)]": "32",
+			"Array.from({ length: 2048 }, () => drip(700, 2, 256))":       "1",
+		} {
+			s.is(stub+`return stub.run("let n = 0; for (const r of arg) n += await count(r); " +
+				"return n / (1 << 20)", `+arg+`)`, mib)
 		}
+		s.is(stub+`const began = Date.now()
+			return await stub.run("await arg.cancel(); return Date.now()", new ReadableStream({
+				pull: c => c.enqueue(new Uint8Array(1 << 20)) })) - began < 1000`, "true")
 		for result, mib := range map[string]string{
 			"[drip(0, 150, 1 << 20)]": "150",
 			"[1, 2, 3].map(() => new Response(new Uint8Array(12 << 20)).body)":                 "36",
@@ -153,6 +174,9 @@ func TestLargeBodiesOfRPC(t *testing.T) {
 func TestStreamsInArgumentsObeyTheBudget(t *testing.T) {
 	slowtest.Only(t)
 	withStubs(t, 32, func(s site, stub string) {
+		s.is(stub+`return Promise.all([1, 2, 3, 4].map(() =>
+			stub.run("return await count(arg) >> 20", drip(0, 400, 64 << 10))))`, "[25,25,25,25]")
+		s.program.GathersStreams = true
 		s.is(stub+`return stub.run("", drip(0, 400, 64 << 10)).catch(e => e.overloaded)`, "true")
 		s.is(stub+`return stub.run("return count(arg)", drip(0, 2, 1e6))`, "2000000")
 	})

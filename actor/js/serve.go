@@ -30,8 +30,13 @@ func (o *object) serveKind(ctx context.Context, kind byte, method string, conten
 	case callPull:
 		return o.servePull(ctx, content)
 	}
-	return nil, badCall("this node does not know calls of the kind %q; update it", kind)
+	return nil, refuseKind(kind)
 }
+
+// textUnknownKind must not change: callers know the refusal of an older node by it.
+const textUnknownKind = "this node does not know calls of the kind"
+
+func refuseKind(kind byte) error { return badCall("%s %q; update it", textUnknownKind, kind) }
 
 func badCall(format string, args ...any) error {
 	return &actor.Error{Code: actor.CodeBadArgument, Message: fmt.Sprintf(format, args...)}
@@ -57,14 +62,8 @@ func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg 
 	switch kind {
 	case callStub:
 		return o.serveStub(ctx, method, content)
-	case callPayload, callWithStubs:
-		p, err := parseArguments(method, content)
-		if err != nil {
-			return nil, err
-		} else if p.stubs != nil {
-			return o.serveWithStubs(ctx, method, p)
-		}
-		kind, content = p.findKind(), p.makeTree()
+	case callPayload, callWithStubs, callWithStreams:
+		return o.servePayload(ctx, kind, method, content)
 	}
 	content, err = o.serveKind(ctx, kind, method, content)
 	return o.encodeOutcome(ctx, kind, method, content, err)

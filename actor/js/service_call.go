@@ -14,9 +14,10 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 		return err
 	}
 	u.start(s.in.life, s, func(ctx context.Context) {
+		var flowing []*argumentStream
 		if streams != nil {
 			var err error
-			if arg, err = u.gatherArgument(ctx, streams); err != nil {
+			if arg, flowing, err = u.gatherArgument(ctx, streams); err != nil {
 				done(nil, err)
 				return
 			}
@@ -24,7 +25,10 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 		path := "/" + u.nameExport()
 		req := &Request{Method: method, URL: path, service: u}
 		ctx, end := u.observe(ctx, req, ServiceEvent{RPC: true, Method: method, Path: path})
-		raw, err := u.serveCall(ctx, req, arg)
+		raw, err := u.serveCall(ctx, req, arg, flowing)
+		if flowing != nil {
+			streams.outliveCall(flowing)
+		}
 		if end(http.StatusOK, err); err != nil {
 			raw, err = u.encodeFailure(err)
 		}
@@ -33,26 +37,39 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 	return nil
 }
 
-// gatherArgument returns the argument of a call with streams, and charges it.
-func (u *serviceUse) gatherArgument(ctx context.Context, streams *gathering) ([]byte, error) {
+// gatherArgument is gathering.awaitArgument with a charge for the argument.
+func (u *serviceUse) gatherArgument(ctx context.Context, streams *gathering) ([]byte,
+	[]*argumentStream, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
-	arg, err := streams.awaitArgument(ctx)
-	if err != nil {
-		return nil, err
+	arg, flowing, err := streams.awaitArgument(ctx)
+	if flowing != nil && err == nil && u.target.GathersStreams {
+		streams.start(false)
+		arg, flowing, err = streams.awaitArgument(ctx)
 	}
-	if err := u.account.Take(len(arg)); err != nil {
-		return nil, err
+	if err == nil {
+		err = u.account.Take(len(arg))
+	}
+	if err != nil {
+		return nil, nil, err
 	}
 	u.charge += len(arg)
-	return arg, nil
+	return arg, flowing, nil
 }
 
 // serveCall runs a call on a new instance of the entrypoint.
-func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([]byte, error) {
+func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte,
+	flowing []*argumentStream) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	r, err := u.caller.iso.rt.newRequest(ctx, u.target, req)
+	for _, s := range flowing {
+		if err != nil {
+			s.close()
+		} else { // also if the method never begins
+			context.AfterFunc(r.in.life, s.close)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +82,7 @@ func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([
 	if err != nil {
 		return nil, badCall("cannot read the arguments of %s: %v", req.Method, err)
 	}
-	if content, err = r.serveKind(ctx, kind, req.Method, content); err != nil {
+	if content, err = r.serveKind(ctx, kind, req.Method, content, flowing); err != nil {
 		return nil, err
 	}
 	if isPayload(content) {
@@ -81,21 +98,15 @@ func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte) ([
 }
 
 // serveKind is object.serveKind for an entrypoint.
-func (r *request) serveKind(ctx context.Context, kind byte, method string, content any) (any,
-	error) {
+func (r *request) serveKind(ctx context.Context, kind byte, method string, content any,
+	flowing []*argumentStream) (any, error) {
 	switch kind {
 	case callMethod:
 		return r.call(ctx, "method", method, content)
 	case callNamed:
 		return r.call(ctx, "method", nil, content)
-	case callPayload, callWithStubs:
-		p, err := parseArguments(method, content)
-		if err != nil {
-			return nil, err
-		} else if p.stubs != nil {
-			return r.callWithStubs(ctx, method, p)
-		}
-		return r.call(ctx, "method", p.nameMethod(method), p.makeTree())
+	case callPayload, callWithStubs, callWithStreams:
+		return r.servePayload(ctx, kind, method, content, flowing)
 	}
 	return nil, badCall("an entrypoint takes no calls of the kind %q", kind)
 }

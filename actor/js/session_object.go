@@ -15,11 +15,8 @@ import (
 const ackTime = 2 * time.Second
 
 // serveWithStubs runs a method whose arguments have stubs.
-func (o *object) serveWithStubs(ctx context.Context, method string, v *payload) ([]byte, error) {
-	in, err := o.enter(ctx)
-	if err != nil {
-		return nil, err
-	}
+func (o *object) serveWithStubs(ctx context.Context, in *instance, method string,
+	v *payload) ([]byte, error) {
 	p := in.lockParty()
 	box := p.findMailbox(v.stubs)
 	tree, got := p.receive(v, box, false)

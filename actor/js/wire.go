@@ -37,6 +37,9 @@ const (
 	// of the object: see session_object.go.
 	callWithStubs = 'c'
 	callStub      = 'x'
+	// callWithStreams is callPayload or callWithStubs for arguments whose streams follow: see
+	// payload_flow.go.
+	callWithStreams = 'w'
 )
 
 // The first byte of a result.

@@ -23,6 +23,12 @@ func hidesExports(s compat.Settings, code []byte) bool {
 	return !s.Has("enable_ctx_exports") && bytes.Contains(code, []byte("exports"))
 }
 
+// mayServeRPC reports whether code may have a class with methods for RPC. Other code needs no mark
+// in its manifest, and so keeps its version.
+func mayServeRPC(code []byte) bool {
+	return bytes.Contains(code, []byte("cloudflare:workers"))
+}
+
 // warnOfCompat names what the date and flags of u change. A version that 0.2.0 stored has neither,
 // so even an unchanged project can behave differently after its next deployment.
 func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {

@@ -115,6 +115,26 @@ func TestOnlyEarlierVersionsKeepTheStandInForExports(t *testing.T) {
 	}
 }
 
+func TestOnlyEarlierVersionsGatherStreams(t *testing.T) {
+	code := []byte(`import { DurableObject } from "cloudflare:workers"`)
+	packed, err := (&Upload{Code: code}).pack()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for stored, want := range map[string]bool{string(packed.files[packed.manifest]): false,
+		fmt.Sprintf(`{"code":%q}`, hashOf(code)): true} {
+		last, next := code, []byte(stored)
+		s := senderFunc(func(string) (*response, error) {
+			last, next = next, last
+			return &response{Data: last, Size: len(last)}, nil
+		})
+		p, err := (&asker{sender: s}).code(t.Context(), hashOf([]byte(stored)))
+		if err != nil || p.GathersStreams != want {
+			t.Errorf("%s runs as %+v, %v", stored, p, err)
+		}
+	}
+}
+
 func TestOlderMemberGetsNoNodeServerSilently(t *testing.T) {
 	s := senderFunc(func(string) (*response, error) { return &response{}, nil })
 	d := &deployment{asker: asker{sender: s}, members: []member{{Node: "b"}}}

@@ -47,6 +47,8 @@ type manifest struct {
 	Intl bool `json:"intl,omitempty"`
 	// HidesExports tells a new version from one that 0.3.0 stored: see Program.RefusesExports.
 	HidesExports bool `json:"hides_exports,omitempty"`
+	// StreamsFlow does the same for Program.GathersStreams.
+	StreamsFlow bool `json:"streams_flow,omitempty"`
 
 	Migrations []plan.Migration         `json:"migrations,omitempty"`
 	Declared   map[string]plan.Declared `json:"declared,omitempty"`
@@ -159,6 +161,7 @@ func (u *Upload) pack() (*packed, error) {
 		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
 	m.Intl = m.Date == "" && mentionsIntl(u.Code)
 	m.HidesExports = hidesExports(u.Compat, u.Code)
+	m.StreamsFlow = mayServeRPC(u.Code)
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
 		b, err := json.Marshal(u.Sources)
@@ -205,6 +208,7 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 	}
 	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)
 	p.RefusesExports = !m.HidesExports && hidesExports(p.Compat, p.Code)
+	p.GathersStreams = !m.StreamsFlow && mayServeRPC(p.Code)
 	return p, err
 }
 

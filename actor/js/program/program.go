@@ -38,6 +38,9 @@ type Program struct {
 	// RefusesExports keeps the stand-in for ctx.exports where the flags ask for undefined, for a
 	// version that 0.3.0 stored. Its code may read members of ctx.exports without a test.
 	RefusesExports bool
+	// GathersStreams reads the streams in a call's arguments to their end before the method runs,
+	// for a version that 0.3.0 stored. Its methods may rely on never getting a part of a stream.
+	GathersStreams bool
 	Engine         Engine
 	// Wasm has the WebAssembly modules that Code imports, by the names in its imports. The default
 	// export of each is a WebAssembly.Module. Only V8 has them.

@@ -3,7 +3,7 @@ import {
   Source, chunkBytes, extract, lengthOf, refuseDisturbed, sourceOf, takeRest,
 } from "./body.js"
 import { encode } from "./encoding.js"
-import { current, nextNumber, origins, warnOnce } from "./host.js"
+import { begin, current, host, nextNumber, origins, warnOnce } from "./host.js"
 import { Inlet, inletOfStream } from "./inlet.js"
 import { load } from "./lazy.js"
 import { Request, cfText, headerLines, requestHead } from "./request.js"
@@ -18,8 +18,11 @@ import { INTERNAL } from "./webidl.js"
  * @typedef {[type: string, head: string, body: number | null]} Fields of a value of the kind BODY
  */
 
-/** How many streams of a result are read ahead. Each of them keeps a pull in flight. */
+/** How many streams of a value are read ahead. Each of them keeps a pull or a push in flight. */
 const MAX_PEEKS = 64
+
+/** The most that one read takes of a body that has moved into the isolate. */
+const KEPT_PIECE = 256 << 10
 
 /** Begins the head of a result of R2. A node of 0.3.0 would take mere JSON for a Response. */
 const R2_MARK = "R2:"
@@ -109,14 +112,61 @@ function convertChunk(chunk) {
   }
 }
 
-/** A stream in a result. An exception of its source becomes the cause of workerd's error. */
-class ResultInlet extends Inlet {
-  /** @override @param {boolean} whole @param {import("./store.js").Turn} [turn] */
-  read(whole, turn = undefined) {
-    return super.read(whole, turn).catch((cause) => {
+/** A stream in a result or in arguments. */
+class PayloadInlet extends Inlet {
+  /** How many bytes were read. */
+  #offset = 0
+  /** Go is reading it, or it was passed on. */
+  #busy = false
+
+  /** @override It also takes a partly read body: see awaitLeftover in payload_receive.go. */
+  peek() {
+    begin(host.peekInlet, this.number).then((whole) => {
+      if (whole === null || this.#busy || this.failure) return
+      this.small = whole
+      this.close()
+    }, () => {})
+    return this
+  }
+
+  /** @override */
+  pass() {
+    this.#busy = true
+    return super.pass()
+  }
+
+  /**
+   * @override @param {boolean} whole @param {import("./store.js").Turn} [turn]
+   * @returns {ReturnType<Inlet["read"]>}
+   */
+  async read(whole, turn = undefined) {
+    if (this.small) {
+      return this.#readKept(this.small, whole ? Infinity : turn?.describe()[3] ?? KEPT_PIECE)
+    }
+    this.#busy = true
+    try {
+      const result = await super.read(whole, turn)
+      this.#offset += result[0].length
+      return result
+    } catch (/** @type {any} */ cause) { // an exception of its source becomes workerd's error
       if (!cause.remote || origins.has(cause)) throw cause
       throw new Error("ReadableStream received over RPC disconnected prematurely.", { cause })
-    })
+    } finally {
+      this.#busy = false
+    }
+  }
+
+  /**
+   * Reads a body that has moved into the isolate. Each further piece comes in a step of its own, as
+   * from Go, so that the writes of a large body do not share one batch.
+   * @param {ArrayBuffer} kept @param {number} limit of the piece
+   * @returns {ReturnType<Inlet["read"]>}
+   */
+  async #readKept(kept, limit) {
+    const from = this.#offset, size = kept.byteLength
+    const to = this.#offset = Math.min(from + limit, size)
+    if (from > 0) await begin(host.peekInlet, this.number)
+    return [new Uint8Array(to - from === size ? kept : kept.slice(from, to)), to === size]
   }
 }
 
@@ -137,7 +187,7 @@ export function openPayload(bodies, receipt = undefined) {
       lengths.set(stream, length)
       return new Source(null, "", stream)
     }
-    const inlet = new ResultInlet(number, length)
+    const inlet = new PayloadInlet(number, length)
     return new Source(++streams <= MAX_PEEKS ? inlet.peek() : inlet)
   })
   return (type, text, index) => {
