@@ -36,3 +36,6 @@ func (rt *Runtime) CountSessions() [3]int {
 	defer all.mu.Unlock()
 	return [3]int{len(all.parties), len(all.sendings), len(all.mailboxes)}
 }
+
+// LeaveLongPolls lets only n polls wait for news, as if other subscribers had the rest.
+func (rt *Runtime) LeaveLongPolls(n int32) { rt.sessions.longPolls.Add(maxLongPolls - n) }

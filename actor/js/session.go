@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -26,6 +27,8 @@ const (
 	unclaimedTime = 50 * time.Second
 	// restTime is how long a session counts as work after a call. The next call often follows.
 	restTime = time.Second
+	// sendingSize is about the memory of a sending in Go, with its timer.
+	sendingSize = 512
 )
 
 var errStubGone = &actor.Error{Code: actor.CodeAborted, Outcome: actor.DidNotRun,
@@ -44,6 +47,8 @@ type sessions struct {
 	parties   map[*instance]*party
 	sendings  map[string]*sending // by their secrets
 	mailboxes map[string]*mailbox // likewise
+
+	longPolls atomic.Int32 // in flight; see maxLongPolls
 }
 
 // party is an instance that has sent or received stubs. Other instances pay nothing for sessions.
@@ -61,7 +66,7 @@ type party struct {
 	replies serial // of its callbacks
 
 	listens bool          // see listen
-	kept    int           // sendings that keep an entrypoint alive for its caller
+	kept    int           // sendings and receipts that keep an entrypoint alive for its caller
 	unkept  chan struct{} // closed when neither those nor calls are left; nil if nobody waits
 
 	running int // calls
@@ -140,6 +145,9 @@ func (p *party) end() {
 			c.reply(nil, errStubLost)
 		}
 		for _, r := range p.imports {
+			if m, ok := r.route.(*mailbox); ok {
+				m.abandonCalls(r)
+			}
 			r.disposeAll()
 		}
 		for _, l := range p.links {
@@ -199,6 +207,8 @@ func (s *step) openSending(a engine.Args) (any, error) {
 		return nil, errOrphaned
 	} else if p.exports+a.Int(1) > maxExports {
 		return nil, errTooManyExports
+	} else if err := s.in.calls.Take(sendingSize); err != nil {
+		return nil, err
 	}
 	sent := &sending{party: p, number: a.Int(0), count: a.Int(1), secret: rand.Text(), scope: s.sc}
 	sent.unclaimed = time.AfterFunc(unclaimedTime, func() {
@@ -229,6 +239,7 @@ func (s *step) closeSending(a engine.Args) (any, error) {
 func (s *sending) forget() {
 	p := s.party
 	s.unclaimed.Stop()
+	p.in.calls.Release(sendingSize)
 	delete(p.sent, s.number)
 	delete(p.sendings, s.secret)
 	if p.exports -= s.count; s.keeps {
@@ -287,8 +298,8 @@ func (p *party) reviewKeep() {
 	}
 }
 
-// finishCall is request.finish for an entrypoint, which lives on while its caller has stubs of it.
-// Meanwhile it is not work: the calls of those stubs are work of the caller.
+// finishCall is request.finish for an entrypoint, which lives on while it or its caller has stubs
+// of the other. Meanwhile it is not work: the calls of those stubs are work of the caller.
 func (r *request) finishCall(caller *instance) {
 	all := &r.in.iso.rt.sessions
 	var unkept chan struct{}
@@ -301,10 +312,13 @@ func (r *request) finishCall(caller *instance) {
 		r.finish()
 		return
 	}
+	account := r.from.service.account
+	account.Add(serviceOverhead)
 	go func() {
+		defer account.Release(serviceOverhead)
 		r.in.countRequest(-1)
 		ctx, cancel := context.WithCancel(r.ctx)
-		// The caller's end releases all stubs. This only ends the calls that never return.
+		// The caller's end releases its stubs. This ends the rest, after the calls that return soon.
 		stop := context.AfterFunc(caller.life, func() {
 			late := time.AfterFunc(restTime, cancel)
 			context.AfterFunc(ctx, func() { late.Stop() })

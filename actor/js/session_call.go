@@ -111,14 +111,22 @@ func (st stub) finishCall(op operation, sent *sending, raw []byte, err error) {
 func (r *receipt) postCall(s *step, args *payload, done func([]byte, error),
 	send func(arg []byte, reply func([]byte, error))) error {
 	arg, err := encodeContent(callPayload, args.list())
-	if err != nil {
-		return err
+	if len(arg) > maxCall { // no poll could carry it, and it would block all later ones
+		err = errCallSize
 	}
+	if err != nil {
+		return engine.Throw("RangeError", "cannot send the call of a stub: %v", err)
+	}
+	// A call must leave as much room as its stubs' backlog has taken. Otherwise one dead or slow
+	// subscriber would use up its object's share of the budget, and all other calls would fail.
 	in, size := s.in, stubCallSize+len(arg)
-	if !in.calls.TryTake(size) {
+	if !in.calls.TryTake(size + r.backlog) {
 		return in.iso.rt.budget.Refuse(budget.Calls)
 	}
+	in.calls.Release(r.backlog)
+	r.backlog += size
 	reply := func(raw []byte, err error) {
+		r.backlog -= size
 		in.calls.Release(size)
 		r.party.replies.add(func() { done(raw, err) })
 	}
@@ -253,12 +261,22 @@ func (localRoute) open(r *receipt) {
 		s.unclaimed.Stop()
 		s.delivered = true
 		s.keepFor(r.party.in)
+		// An entrypoint may call or forward its caller's stubs after its method has returned.
+		if u := r.party.in.findServiceUse(); u != nil && u.caller == s.party.in {
+			r.keeps = true
+			r.party.kept++
+		}
 	}
 }
 
 func (localRoute) release(r *receipt, index int) { r.party.sendings[r.secret].release(index) }
 
-func (localRoute) close(*receipt) {}
+func (localRoute) close(r *receipt) {
+	if r.keeps {
+		r.party.kept--
+		r.party.reviewKeep()
+	}
+}
 
 func (localRoute) call(s *step, r *receipt, index int, args *payload,
 	done func([]byte, error)) error {

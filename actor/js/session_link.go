@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/session"
 )
 
 // objectLink is an instance's side of its session with one object: session_mailbox.go has the other
@@ -34,6 +35,10 @@ const (
 	pushTime = 10 * time.Second
 	// maxPushPause is the longest pause before a push is repeated.
 	maxPushPause = time.Second
+	// maxLongPolls is how many polls of a process wait for news. Further ones return at once, and are
+	// repeated after a pause. It is half of a client's MaxInflight: otherwise idle subscribers would
+	// fill the connection to a node, and all other calls of that node would fail.
+	maxLongPolls = 8192
 )
 
 func (p *party) findLink(to actor.ID) *objectLink {
@@ -222,38 +227,57 @@ var errNoMailbox = errors.New("the object's node has no mailboxes")
 // A mailbox that is lost with its node sends no releases. So the link asks for its sendings whenever
 // it may have a new mailbox, and every pullTime.
 func (l *objectLink) poll(ctx context.Context, mailbox string) {
+	var read session.Cursor
 	var epoch float64
 	var asked time.Time
-	received, answered, pause := 0, time.Now(), time.Millisecond
+	answered, pause := time.Now(), time.Millisecond
 	for ctx.Err() == nil {
 		var secrets []any
 		if time.Since(asked) >= pullTime {
 			secrets, asked = l.listDelivered(), time.Now()
 		}
-		raw, err := l.push(ctx, pushPoll, mailbox, []any{epoch, float64(received), secrets},
-			pullTime+pushTime)
-		content, _ := decodeContent(callPayload, raw)
-		list, _ := content.([]any)
-		if err == nil && list == nil {
-			err = errNoMailbox
-		}
-		if err != nil {
+		reply, waited, err := l.pollOnce(ctx, mailbox, epoch, read.Last(epoch), secrets)
+		switch {
+		case err == errNoMailbox: // then no object there holds anything
+			asked = time.Time{}
+			l.dispatch(ctx, &read, engine.Args{nil, nil, nil, secrets})
+		case err != nil:
 			if asked = (time.Time{}); time.Since(answered) > unclaimedTime && ctx.Err() == nil {
 				l.breakOff()
 			}
-			if pause = min(4*pause, maxPushPause); !l.pause(ctx, pause) {
-				return
+		default:
+			if isUsed := reply.Bool(4); !isUsed || epoch != 0 && reply.Number(0) != epoch {
+				asked = time.Time{}
 			}
-			continue
+			answered, epoch = time.Now(), reply.Number(0)
+			if l.dispatch(ctx, &read, reply); waited || len(reply.List(2)) > 0 {
+				pause = time.Millisecond
+				continue
+			}
 		}
-		reply := engine.Args(list)
-		if isUsed := reply.Bool(4); !isUsed || epoch != 0 && reply.Number(0) != epoch {
-			asked = time.Time{}
+		if pause = min(4*pause, maxPushPause); !l.pause(ctx, pause) {
+			return
 		}
-		answered, pause = time.Now(), time.Millisecond
-		epoch, received = reply.Number(0), reply.Int(1)+len(reply.List(2))-1
-		l.dispatch(ctx, reply)
 	}
+}
+
+// pollOnce makes one poll, which waits for news unless too many do.
+func (l *objectLink) pollOnce(ctx context.Context, mailbox string, epoch float64, received int,
+	secrets []any) (reply engine.Args, waited bool, _ error) {
+	polls := &l.party.longPolls
+	if waited = polls.Add(1) <= maxLongPolls; waited {
+		defer polls.Add(-1)
+	} else {
+		polls.Add(-1)
+	}
+	raw, err := l.push(ctx, pushPoll, mailbox, []any{epoch, float64(received), secrets, !waited},
+		pullTime+pushTime)
+	content, _ := decodeContent(callPayload, raw)
+	list, _ := content.([]any)
+	if err == nil && list == nil {
+		err = errNoMailbox
+	}
+	return list, waited, err
 }
 
 func (l *objectLink) listDelivered() (secrets []any) {
@@ -268,7 +292,7 @@ func (l *objectLink) listDelivered() (secrets []any) {
 }
 
 // dispatch takes the reply of a poll: see sessions.servePoll.
-func (l *objectLink) dispatch(ctx context.Context, reply engine.Args) {
+func (l *objectLink) dispatch(ctx context.Context, read *session.Cursor, reply engine.Args) {
 	l.party.mu.Lock()
 	defer l.party.mu.Unlock()
 	if ctx.Err() != nil {
@@ -276,6 +300,9 @@ func (l *objectLink) dispatch(ctx context.Context, reply engine.Args) {
 	}
 	messages, gone := reply.List(2), reply.List(3)
 	for i := range messages {
+		if !read.Advance(reply.Number(0), reply.Int(1)+i) {
+			continue
+		}
 		switch a := messages.List(i); a.Text(0) {
 		case messageRelease:
 			l.sendings[a.Text(1)].release(a.Int(2))

@@ -39,13 +39,19 @@ type mailbox struct {
 
 	queue    session.Queue[[]any]
 	receipts map[*receipt]bool
-	waiting  map[int]func([]byte, error) // calls without an answer, by their numbers
+	waiting  map[int]waitingCall // by their numbers
 	lastCall int
 	acks     map[chan struct{}]int // see closeAfterCalls
 
 	polls    int
 	news     chan struct{} // closed at the next change; nil if no poll waits
 	unpolled *time.Timer
+}
+
+// waitingCall is a callback without an answer.
+type waitingCall struct {
+	from  *receipt
+	reply func([]byte, error)
 }
 
 // findMailbox returns nil for a value without targets.
@@ -63,12 +69,12 @@ func (all *sessions) openMailbox(secret string) *mailbox {
 		all.mailboxes = map[string]*mailbox{}
 	}
 	m := &mailbox{sessions: all, secret: secret, epoch: float64(1 + rand.Uint64()>>12),
-		receipts: map[*receipt]bool{}, waiting: map[int]func([]byte, error){},
+		receipts: map[*receipt]bool{}, waiting: map[int]waitingCall{},
 		acks: map[chan struct{}]int{}}
 	m.unpolled = time.AfterFunc(unclaimedTime, func() {
 		all.mu.Lock()
 		defer all.mu.Unlock()
-		if m.polls == 0 {
+		if m.polls == 0 { // else one has come just now
 			m.shut()
 		}
 	})
@@ -84,10 +90,7 @@ func (m *mailbox) shut() {
 	m.closed = true
 	delete(m.mailboxes, m.secret)
 	m.unpolled.Stop()
-	for number, reply := range m.waiting {
-		delete(m.waiting, number)
-		reply(nil, errStubLost)
-	}
+	m.abandonCalls(nil)
 	for r := range m.receipts {
 		r.drop()
 	}
@@ -96,6 +99,23 @@ func (m *mailbox) shut() {
 	}
 	m.queue, m.receipts, m.acks = session.Queue[[]any]{}, nil, nil
 	m.wake()
+}
+
+// abandonCalls stops waiting for the answers to a receipt's calls, or to all for nil. Queued calls
+// still leave.
+//
+// An instance that has ended must not wait, since the answers may go to the next owner. Its stubs
+// would not be released, and the caller's poll would stay here while that owner calls back.
+func (m *mailbox) abandonCalls(from *receipt) {
+	if from != nil && from.backlog == 0 {
+		return
+	}
+	for number, c := range m.waiting {
+		if from == nil || c.from == from {
+			delete(m.waiting, number)
+			c.reply(nil, errStubLost)
+		}
+	}
 }
 
 // review shuts a mailbox that has served its purpose. If the reply with its last releases is lost,
@@ -139,7 +159,7 @@ func (m *mailbox) call(s *step, r *receipt, index int, args *payload,
 			return
 		}
 		m.lastCall = m.queue.Put([]any{messageCall, r.secret, float64(index), arg}, 64+len(arg))
-		m.waiting[m.lastCall] = reply
+		m.waiting[m.lastCall] = waitingCall{r, reply}
 		m.wake()
 	})
 }
@@ -163,9 +183,9 @@ func (m *mailbox) acknowledge(number int) {
 	}
 }
 
-// servePoll takes an epoch, the number up to which the caller has its messages, and secrets. It
-// returns the epoch, the number of the first message, the messages, those of the secrets that no
-// object holds, and whether one holds any.
+// servePoll takes an epoch, the number up to which the caller has its messages, secrets, and
+// whether it must not wait. It returns the epoch, the number of the first message, the messages,
+// those of the secrets that no object holds, and whether one holds any.
 func (all *sessions) servePoll(secret string, a engine.Args) []any {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -173,25 +193,26 @@ func (all *sessions) servePoll(secret string, a engine.Args) []any {
 	if a.Number(0) == m.epoch {
 		m.acknowledge(a.Int(1))
 	}
+	m.unpolled.Reset(unclaimedTime) // not after the wait: the caller may die during that
 	gone := m.listGone(a.List(2))
-	if m.queue.Acked() == m.queue.Last() && len(gone) == 0 {
+	if m.queue.Acked() == m.queue.Last() && len(gone) == 0 && !a.Bool(3) {
 		m.awaitNews()
 	}
-	m.unpolled.Reset(unclaimedTime)
 	var messages []any
 	for _, message := range m.queue.Take(pollBytes) {
 		messages = append(messages, message)
 	}
-	reply := []any{m.epoch, float64(m.queue.Acked() + 1), messages, gone, len(m.receipts) > 0}
-	if m.review(); m.closed {
-		m.unpolled.Stop()
+	if !m.queue.IsTaken() { // the last calls of such a sending may be among the rest
+		gone = nil
 	}
+	reply := []any{m.epoch, float64(m.queue.Acked() + 1), messages, gone, len(m.receipts) > 0}
+	m.review()
 	return reply
 }
 
-// listGone leaves out a sending whose last calls are still queued.
+// listGone returns the secrets of the sendings that no object holds.
 func (m *mailbox) listGone(secrets engine.Args) (gone []any) {
-	if len(secrets) == 0 || m.queue.Acked() < m.queue.Last() {
+	if len(secrets) == 0 {
 		return nil
 	}
 	held := map[string]bool{}
@@ -251,7 +272,7 @@ func (all *sessions) serveMessages(secret string, messages engine.Args) {
 }
 
 func (m *mailbox) answer(number int, raw []byte, ran bool) {
-	reply := m.waiting[number]
+	reply := m.waiting[number].reply
 	if reply == nil {
 		return
 	}

@@ -45,15 +45,19 @@ func withPeers(t *testing.T, test func(site)) {
 		p := jstest.NewProgram(peerCode)
 		p.Compat.Date = "2026-11-01"
 		w := jstest.NewWith(t, js.Config{Isolates: 1}, p)
-		test(site{t, w.Runtime, p, w})
-		time.Sleep(20 * time.Minute) // virtual
-		synctest.Wait()
-		if left := w.Runtime.CountSessions(); left != [3]int{} || w.Runtime.Requests() != 0 ||
-			w.Runtime.Memory().Bytes["calls"] != 0 {
-			t.Errorf("%v is left, with %d requests and %v", left, w.Runtime.Requests(),
-				w.Runtime.Memory().Bytes)
-		}
+		s := site{t, w.Runtime, p, w}
+		test(s)
+		s.wantNoSessions()
 	})
+}
+
+func (s site) wantNoSessions() {
+	time.Sleep(20 * time.Minute) // virtual
+	synctest.Wait()
+	if left := s.rt.CountSessions(); left != [3]int{} || s.rt.Requests() != 0 ||
+		s.rt.Memory().Bytes["calls"] != 0 {
+		s.t.Errorf("%v is left, with %d requests and %v", left, s.rt.Requests(), s.rt.Memory().Bytes)
+	}
 }
 
 // withEachPeer runs cases of a body and its JSON, with an object and with an entrypoint as peer.

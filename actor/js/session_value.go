@@ -87,6 +87,8 @@ type receipt struct {
 	route   route
 	uses    session.Uses
 	adopted bool // JavaScript has them
+	keeps   bool // it counts in party.kept
+	backlog int  // bytes of its unanswered callbacks
 }
 
 // receive makes the stubs of a payload usable, and returns the payload's tree. The receipt is nil
