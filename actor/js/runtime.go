@@ -217,6 +217,7 @@ func (rt *Runtime) Used() (n int) {
 
 // Close closes all isolates. Stop the node first: events in progress fail.
 func (rt *Runtime) Close() {
+	rt.sessions.endPolls()
 	rt.cutAllWork()
 	rt.stopRelief()
 	defer rt.transport.CloseIdleConnections()

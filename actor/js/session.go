@@ -47,6 +47,7 @@ type sessions struct {
 	parties   map[*instance]*party
 	sendings  map[string]*sending // by their secrets
 	mailboxes map[string]*mailbox // likewise
+	stopped   bool                // no poll waits any more
 
 	longPolls atomic.Int32 // in flight; see maxLongPolls
 }

@@ -82,6 +82,16 @@ func (all *sessions) openMailbox(secret string) *mailbox {
 	return m
 }
 
+// endPolls is for Runtime.Close, whose goroutines must not outlast it.
+func (all *sessions) endPolls() {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.stopped = true
+	for _, m := range all.mailboxes {
+		m.wake()
+	}
+}
+
 // shut breaks the stubs of a caller that has ended or died.
 func (m *mailbox) shut() {
 	if m.closed {
@@ -195,7 +205,7 @@ func (all *sessions) servePoll(secret string, a engine.Args) []any {
 	}
 	m.unpolled.Reset(unclaimedTime) // not after the wait: the caller may die during that
 	gone := m.listGone(a.List(2))
-	if m.queue.Acked() == m.queue.Last() && len(gone) == 0 && !a.Bool(3) {
+	if m.queue.Acked() == m.queue.Last() && len(gone) == 0 && !a.Bool(3) && !all.stopped {
 		m.awaitNews()
 	}
 	var messages []any
