@@ -309,6 +309,7 @@ func TestExportsAreBounded(t *testing.T) {
 		const many = `const many = () => ` + room + `.run("return Array.from({ length: 3000 }, () => () => 1)");`
 		s.is(many+`const all = []; for (;;) all.push(await many())`,
 			"RangeError: cannot send a function or an RpcTarget...")
+		synctest.Wait() // the releases of that request travel beside the next one's calls
 		s.is(many+`for (let i = 0; i < 5; i++) (await many())[Symbol.dispose](); return 1`, "1")
 		// The collector releases what a long request forgets.
 		s.is(`for (let i = 0; i < 25_000; i++) await `+room+`.run("return () => 1"); return 1`, "1")
