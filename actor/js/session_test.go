@@ -143,6 +143,17 @@ func TestCallbacksComeInOrderAndBeforeTheResult(t *testing.T) {
 		return [seen.length, seen.every((n, i) => n === i)]`, `[300,true]`)
 }
 
+func TestOnlyNestedCallsOfStubsHaveADepth(t *testing.T) {
+	const pair = `const f = await peer.run("const back = a.dup(); return (n) => %s", (n) => %s);`
+	withEachPeer(t,
+		fmt.Sprintf(pair, "n && back(n - 1)", "n && f(n - 1)")+`return f(60)`, "0",
+		fmt.Sprintf(pair, "back(n)", "f(n)")+`return f(1)`, "RangeError: Subrequest depth limit...",
+		`const { promise, resolve } = Promise.withResolvers();`+
+			fmt.Sprintf(pair, "{ back(n) }", "{ n ? f(n - 1) : resolve(1) }")+`f(100); return promise`,
+		"1",
+	)
+}
+
 func TestStreamsCrossInTheCallsOfStubs(t *testing.T) {
 	withEachPeer(t,
 		`const { readable, writable } = new IdentityTransformStream()

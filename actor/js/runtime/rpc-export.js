@@ -6,6 +6,7 @@ import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { describeStub } from "./namespace.js"
 import { RpcPromise, RpcProperty, RpcTarget, ServiceStub, TARGET } from "./rpc-classes.js"
+import { runNested } from "./rpc-depth.js"
 import { followPath } from "./rpc-path.js"
 import { disposeArguments, findHandle, makeStub, Receipt } from "./rpc-stub.js"
 import { packForSession, packThrown, refusal, unpack } from "./values.js"
@@ -136,10 +137,12 @@ export function releaseTarget(context, number, index) {
  */
 export function callTarget(context, number, index, tree, isEvent = false) {
   return disposeArguments(tree, async () => {
-    const [path, args] = unpack(tree), target = tables.get(context)?.get(number)?.targets[index]
+    const [path, args, nesting] = unpack(tree)
+    const target = tables.get(context)?.get(number)?.targets[index]
     if (isEvent) host.notePath(path.length > 0 ? "." + path.join(".") : "()")
     if (target === undefined) throw new Error("RPC stub used after being disposed.")
-    return packForSession(await followPath(target, path.map(String), args), true)
+    const result = await runNested(nesting, () => followPath(target, path.map(String), args))
+    return packForSession(result, true)
   })
 }
 

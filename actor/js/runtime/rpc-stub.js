@@ -5,6 +5,7 @@ import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { restoreStub } from "./namespace.js"
 import { RpcStub } from "./rpc-classes.js"
+import { findNesting } from "./rpc-depth.js"
 import { isLocal, makeCallable, makePromise, makeProperty } from "./rpc-promise.js"
 import { packForSession } from "./values.js"
 
@@ -38,7 +39,8 @@ class Import {
 
   /** @type {import("./rpc-promise.js").Use} */
   use(path, args) {
-    return begin((op) => host.useStub(op, this.#native, packForSession([path, args], false)))
+    const call = [path, args, findNesting()]
+    return begin((op) => host.useStub(op, this.#native, packForSession(call, false)))
       .then((result) => returned(resultOf(/** @type {any} */ (result))))
   }
 
