@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/transport/subscription"
 )
 
 // Call is one call of a method. From Deliver until Respond it belongs to the host, with all that it
@@ -70,7 +71,18 @@ func (c *Call) weight() int {
 
 // comesBack reports whether the called object itself waits for the call.
 func (c *Call) comesBack() bool {
-	return len(c.Chain) > 0 && slices.Contains(c.Chain, c.Object.String())
+	chain := c.waitingChain()
+	return len(chain) > 0 && slices.Contains(chain, c.Object.String())
+}
+
+// waitingChain returns the objects that may wait for the call. The chain of a socket's message only
+// names its sender for Authorize and tail. If it counted, the message's handler could enter a
+// critical section of the sender, and a busy socket would prolong a hand-over.
+func (c *Call) waitingChain() []string {
+	if c.Method == subscription.MethodMessage {
+		return nil
+	}
+	return c.Chain
 }
 
 func (c *Call) cycle() *actor.Error {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // maxOutgoing is how many calls of one reference may wait until they can leave. The class of a
@@ -284,14 +285,18 @@ func (c *outCall) awaitReply(ctx context.Context, raw *msgpack.RawMessage) error
 }
 
 // Chain returns the objects that wait for a call made with ctx, outermost first: the callers of the
-// event that ctx belongs to, and its own object.
+// event that ctx belongs to, and its own object. Without an event, it returns the object of
+// transport.WithVia.
 func Chain(ctx context.Context) []string {
 	r, ok := ctx.Value(runKey{}).(*run)
 	if !ok {
+		if via := transport.ViaOf(ctx); via != "" {
+			return []string{via}
+		}
 		return nil
 	}
-	return append(append(make([]string, 0, len(r.call.Chain)+1), r.call.Chain...),
-		r.Object.String())
+	chain := r.call.waitingChain()
+	return append(append(make([]string, 0, len(chain)+1), chain...), r.Object.String())
 }
 
 // awaitedCall is the context of a call whose answer an event is certain to wait for.

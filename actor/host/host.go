@@ -367,7 +367,7 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	r := &run{call: c, kind: k, class: cl, method: m, s: sh}
 	quiet := cl == h.family && cl.isQuiet(c.Method)
 	r.Event = tenure.Event{Object: c.Object, Bytes: c.weight(), Inner: inner,
-		Awaited: len(c.Chain) > 0 || quiet, Lingers: quiet, Data: r, Callers: c.callers()}
+		Awaited: len(c.waitingChain()) > 0 || quiet, Lingers: quiet, Data: r, Callers: c.callers()}
 	return h.charge(r)
 }
 

@@ -33,7 +33,7 @@ func New(c *client.Client) *Gateway {
 }
 
 // add adds a socket to an object's subscription.
-func (g *Gateway) add(id actor.ID, deliver func(*subscription.Action)) *Socket {
+func (g *Gateway) add(id actor.ID, deliver func(*subscription.Action), gapless bool) *Socket {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	o := g.objects[id]
@@ -46,7 +46,8 @@ func (g *Gateway) add(id actor.ID, deliver func(*subscription.Action)) *Socket {
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	s := &Socket{object: o, number: o.sub.Add(), deliver: deliver, turn: make(chan struct{}, 1)}
+	s := &Socket{object: o, number: o.sub.Add(), deliver: deliver, turn: make(chan struct{}, 1),
+		gapless: gapless}
 	o.sockets[s.number] = s
 	return s
 }

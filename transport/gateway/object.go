@@ -371,9 +371,9 @@ func (o *object) missed(l *line, stream uint64) {
 
 // resume resumes the sockets that may have missed messages. The caller holds the lock.
 func (o *object) resume() {
-	for n, s := range o.sockets {
-		if s.opened && o.sub.MustResume(n) { // Open resumes the others, once they are accepted
-			go s.resume()
+	for _, s := range o.sockets {
+		if s.opened { // Open resumes the others, once they are accepted
+			s.handleLoss()
 		}
 	}
 }

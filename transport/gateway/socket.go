@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -45,12 +46,14 @@ type Socket struct {
 	number  uint64
 	deliver func(*subscription.Action)
 	caller  *actor.Principal // the principal that opened the socket, or nil
+	via     string           // the object that opened it, or ""
 	limit   int              // see MessageLimit
 	turn    chan struct{}    // held during an event, so that events do not overlap
 	stream  uint64           // the stream at the last mustResume; guarded by turn
 	opened  bool             // Open has succeeded; guarded by object.mu
 	gone    bool             // the object needs no MethodClosed any more; guarded by object.mu
 	ended   bool             // deliver has got the object's close; guarded by object.mu
+	gapless bool             // it closes instead of resuming: see handshake.Dial
 	touch   bool             // it keeps its object in memory; guarded by object.mu
 }
 
@@ -81,7 +84,7 @@ func (g *Gateway) Ask(ctx context.Context, id actor.ID, r subscription.Open,
 	if r.Request != nil { // the code of Workers knows no shorter limit
 		limit = eventTime
 	}
-	s := g.add(id, deliver)
+	s := g.add(id, deliver, false)
 	s.caller = actor.CallerOf(ctx)
 	o := s.object
 	turn, cancel := context.WithTimeout(ctx, limit)
@@ -95,35 +98,51 @@ func (g *Gateway) Ask(ctx context.Context, id actor.ID, r subscription.Open,
 			Object: id, Overloaded: true,
 			Message: "too many WebSockets are being opened: connect again later"}
 	}
+	answer, err := s.open(ctx, r, limit)
+	if err != nil || answer.Status != 0 {
+		return nil, answer, err
+	}
+	return s, answer, nil
+}
+
+// open asks the object to accept the socket, and forgets the socket unless it does.
+func (s *Socket) open(ctx context.Context, r subscription.Open,
+	limit time.Duration) (*subscription.Opened, error) {
+	o := s.object
 	// Wait for the answer even if the request is cancelled. Without it, Closed would have to run
 	// for a socket that the object may have refused.
-	ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), limit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 	defer cancel()
 	var answer subscription.Opened
 	err := s.event(ctx, subscription.MethodOpen, func(number uint64) any {
+		if s.gapless { // no earlier attempt has run, so an earlier loss is not this socket's
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.sub.Resuming(s.number)
+			o.sub.Resumed(s.number, new(subscription.Changed))
+		}
 		r.Subscription, r.Socket = number, s.number
 		return &r
 	}, &answer)
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome == actor.MayHaveRun {
 		go s.Closed(1006, "")
-		return nil, nil, err
+		return nil, err
 	}
 	if err != nil || answer.Status != 0 {
-		g.forget(s)
-		return nil, &answer, err
+		o.gateway.forget(s)
+		return &answer, err
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.deliver(o.sub.Opened(s.number, &answer.Changed))
+	early := o.sub.Opened(s.number, &answer.Changed)
 	s.opened, s.limit = true, answer.MessageLimit()
-	if o.sub.MustResume(s.number) {
-		go s.resume()
-	}
+	s.handleLoss()
+	o.deliver(early)
 	if s.touch = answer.Touch; s.touch && !o.touching {
 		o.touching = true
 		time.AfterFunc(touchTime, o.touch)
 	}
-	return s, &answer, nil
+	return &answer, nil
 }
 
 // MessageLimit returns how many bytes the object takes in one message.
@@ -169,6 +188,9 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	defer func() { <-s.turn }()
 	ctx, cancel := context.WithTimeout(s.context(), eventTime)
 	defer cancel()
+	if s.via != "" { // or Authorize would take the object for a visitor
+		ctx = transport.WithVia(ctx, s.via)
+	}
 	var answer subscription.Changed
 	err := s.event(ctx, subscription.MethodMessage, func(number uint64) any {
 		return &subscription.Message{Subscription: number, Socket: s.number, IsBinary: binary,
@@ -201,6 +223,19 @@ func (s *Socket) mustResume() bool {
 	defer s.object.mu.Unlock()
 	s.stream = s.object.sub.Stream()
 	return s.object.sub.MustResume(s.number)
+}
+
+// handleLoss resumes the socket if it may have missed messages. A gapless one closes at once,
+// before a message from behind the gap can reach it. The caller holds the object's lock.
+func (s *Socket) handleLoss() {
+	switch {
+	case !s.object.sub.MustResume(s.number):
+	case s.gapless:
+		s.apply(&subscription.Action{Kind: subscription.CloseSocket, Code: codeRestart,
+			Data: []byte("messages of the object may be lost")})
+	default:
+		go s.resume()
+	}
 }
 
 // resume asks the object to resend messages that may have been lost.

@@ -19,6 +19,13 @@ type Port interface {
 	Upgrade(http.ResponseWriter, *http.Request, http.Header, End)
 }
 
+// Dial is Port.Open for code that has no web port: an object, a trigger, or a service that these
+// call. The messages of the socket come from the caller of ctx, and from its transport.ViaOf.
+//
+// If messages of the object may be lost, as in a failover, the socket closes with code 1012. The
+// code would otherwise go on behind a gap that it cannot see.
+type Dial func(context.Context, actor.ID, subscription.Open) (End, *subscription.Opened, error)
+
 // End is the far end of a WebSocket.
 type End interface {
 	// Attach says who gets the End's messages and its close, also the earlier ones. send must not
