@@ -132,6 +132,11 @@ func (g *gateway) resume() {
 				Text: "the object has closed the socket"})
 			continue
 		}
+		if s.relay != nil { // see handshake.Dial
+			g.close(s, actor.CloseReason{Code: codeRestart,
+				Text: "messages of the object may be lost"})
+			continue
+		}
 		g.sub.Resumed(n, new(subscription.Changed))
 		go func() {
 			var answer subscription.Changed
@@ -157,6 +162,10 @@ func (g *gateway) deliver(do []subscription.Delivery) {
 		if s == nil || s.closed != nil {
 			continue
 		}
+		if s.relay != nil && d.Kind != subscription.CloseSocket {
+			s.relay.Send(d.Action)
+			continue
+		}
 		switch d.Kind {
 		case subscription.SendText:
 			s.received = append(s.received, actor.Message{Text: string(d.Data)})
@@ -174,7 +183,10 @@ func (g *gateway) close(s *Socket, why actor.CloseReason) {
 	if s.closed != nil {
 		return
 	}
-	s.closed = &why
+	if s.closed = &why; s.relay != nil {
+		s.relay.Send(&subscription.Action{Kind: subscription.CloseSocket, Code: uint16(why.Code),
+			Data: []byte(why.Text)})
+	}
 	s.signal()
 	g.tell() // an event of the socket may wait for an owner that knows it
 	c := g.sub.Closing(s.n)

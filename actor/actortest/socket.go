@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Socket is a WebSocket of an object of the test, as a browser sees it. Like a browser it always
@@ -17,6 +18,7 @@ type Socket struct {
 	g      *gateway
 	n      uint64
 	caller *actor.Principal // opened it; nil if anonymous
+	relay  *handshake.Relay // gets the messages in place of received: see dial
 
 	told    chan struct{} // closed when the object's method Closed has ended
 	toldErr error         // its error
@@ -37,40 +39,55 @@ func (o *Object[T]) Connect(ctx context.Context, r *actor.SocketRequest) (*Socke
 	if r == nil {
 		r = new(actor.SocketRequest)
 	}
-	g := o.w.gateway(o.id)
-	s := &Socket{g: g, caller: actor.CallerOf(ctx), news: make(chan struct{}, 1),
-		told: make(chan struct{})}
+	s := o.w.newSocket(ctx, o.id)
 	if s.caller == nil && r.Caller != (actor.Principal{}) {
 		s.caller = new(r.Caller)
 	}
+	answer, err := s.open(ctx, subscription.Open{Path: r.Path, Query: r.Query,
+		Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name,
+		URL: "http://localhost" + (&url.URL{Path: r.Path, RawQuery: r.Query}).RequestURI()},
+		openTime)
+	if err == nil && answer.Status != 0 {
+		err = actor.Refuse(answer.Status, answer.Text)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (w *world) newSocket(ctx context.Context, id actor.ID) *Socket {
+	return &Socket{g: w.gateway(id), caller: actor.CallerOf(ctx), news: make(chan struct{}, 1),
+		told: make(chan struct{})}
+}
+
+// open asks the object to accept the socket, and forgets the socket unless it does.
+func (s *Socket) open(ctx context.Context, r subscription.Open,
+	limit time.Duration) (*subscription.Opened, error) {
+	g := s.g
 	g.mu.Lock()
 	s.n = g.sub.Add()
 	g.sockets[s.n] = s
 	g.mu.Unlock()
 	var answer subscription.Opened
-	opening, cancel := s.context(ctx, openTime)
+	opening, cancel := s.context(ctx, limit)
 	defer cancel()
 	err := s.event(opening, subscription.MethodOpen, func(number uint64) any {
-		return &subscription.Open{Subscription: number, Socket: s.n, Path: r.Path, Query: r.Query,
-			Header: r.Header, Role: r.Caller.Role, Name: r.Caller.Name,
-			URL: "http://localhost" + (&url.URL{Path: r.Path, RawQuery: r.Query}).RequestURI()}
+		r.Subscription, r.Socket = number, s.n
+		return &r
 	}, &answer)
-	if err == nil && answer.Status != 0 {
-		err = actor.Refuse(answer.Status, answer.Text)
-	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome == actor.MayHaveRun {
+	switch e, failed := errors.AsType[*actor.Error](err); {
+	case failed && e.Outcome == actor.MayHaveRun:
 		g.close(s, actor.CloseReason{Code: codeLost}) // the object may have accepted it
-		return nil, err
-	}
-	if err != nil {
+	case err != nil || answer.Status != 0:
 		g.sub.Forget(s.n)
 		delete(g.sockets, s.n)
-		return nil, err
+	default:
+		g.deliver(g.sub.Opened(s.n, &answer.Changed))
 	}
-	g.deliver(g.sub.Opened(s.n, &answer.Changed))
-	return s, nil
+	return &answer, err
 }
 
 // context returns the context for an event of the socket.
@@ -93,21 +110,27 @@ func (s *Socket) Send(ctx context.Context, m actor.Message) error {
 	if m.Binary != nil {
 		data = m.Binary
 	}
-	var answer subscription.Changed
-	sending, cancel := s.context(ctx, messageTime)
-	defer cancel()
-	err := s.event(sending, subscription.MethodMessage, func(number uint64) any {
-		return &subscription.Message{Subscription: number, Socket: s.n, IsBinary: m.Binary != nil,
-			Data: data}
-	}, &answer)
-	s.g.mu.Lock()
-	s.g.sub.Changed(s.n, &answer)
-	s.g.mu.Unlock()
+	err := s.sendMessage(ctx, m.Binary != nil, data)
 	if why := reasonOf(err); why != nil && ctx.Err() == nil {
 		return fmt.Errorf("%w: %w", s.fail(*why), err)
 	}
 	return err
 }
+
+func (s *Socket) sendMessage(ctx context.Context, binary bool, data []byte) error {
+	var answer subscription.Changed
+	sending, cancel := s.context(ctx, messageTime)
+	defer cancel()
+	err := s.event(sending, subscription.MethodMessage, func(number uint64) any {
+		return &subscription.Message{Subscription: number, Socket: s.n, IsBinary: binary, Data: data}
+	}, &answer)
+	s.g.mu.Lock()
+	s.g.sub.Changed(s.n, &answer)
+	s.g.mu.Unlock()
+	return err
+}
+
+const textUncertain = "the last message may not have arrived"
 
 // reasonOf returns why a gateway closes a socket whose message has had this error, or nil.
 func reasonOf(err error) *actor.CloseReason {
@@ -118,8 +141,7 @@ func reasonOf(err error) *actor.CloseReason {
 	case e.Outcome == actor.MayHaveRun && e.Code != actor.CodeDeadline:
 		return nil // the test has moved the object
 	case e.Outcome == actor.MayHaveRun:
-		return &actor.CloseReason{Code: codeRestart,
-			Text: "the last message may not have arrived"}
+		return &actor.CloseReason{Code: codeRestart, Text: textUncertain}
 	case e.Retryable || e.Overloaded:
 		return &actor.CloseReason{Code: codeLater, Text: "the object does not accept messages now"}
 	}

@@ -1,0 +1,50 @@
+package actortest
+
+import (
+	"context"
+	"errors"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/kit"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
+)
+
+func init() {
+	kit.FindDial = func(object any) handshake.Dial { return object.(*Object[any]).w.dial }
+}
+
+// dialed is a socket that JavaScript has opened. It implements handshake.End.
+type dialed struct {
+	handshake.Relay
+	socket *Socket
+	via    string
+}
+
+// dial implements handshake.Dial.
+func (w *world) dial(ctx context.Context, id actor.ID,
+	r subscription.Open) (handshake.End, *subscription.Opened, error) {
+	d := &dialed{socket: w.newSocket(ctx, id), via: transport.ViaOf(ctx)}
+	d.socket.relay = &d.Relay
+	answer, err := d.socket.open(ctx, r, messageTime)
+	if err != nil || answer.Status != 0 {
+		return nil, answer, err
+	}
+	return d, answer, nil
+}
+
+func (d *dialed) Message(binary bool, data []byte) (code int, text string) {
+	err := d.socket.sendMessage(transport.WithVia(d.socket.g.w.ctx, d.via), binary, data)
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome == actor.MayHaveRun {
+		return codeRestart, textUncertain
+	}
+	if why := reasonOf(err); why != nil {
+		return why.Code, why.Text
+	}
+	return 0, ""
+}
+
+func (d *dialed) Closed(code int, text string) {
+	_ = d.socket.Close(d.socket.g.w.ctx, code, text) // the object has logged its error
+}
