@@ -24,6 +24,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/ratelimit"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Limits of isolates.
@@ -58,6 +59,9 @@ type Config struct {
 	// NodeObjects replaces Objects for requests that have no web port, such as an object's call of
 	// a service. Its references should pass the chain of objects on, which bounds loops.
 	NodeObjects func(actor.ID) actor.Ref
+	// Dial opens the WebSockets to objects for all code that has no web port. Like NodeObjects, it
+	// should pass the chain of objects on. Default: such an upgrade throws.
+	Dial handshake.Dial
 	// Trace observes requests through service bindings. Default: their lines go to Logger.
 	Trace Tracer
 	// NodeJS is the path of the program that runs Workers on V8. Default: node on the PATH.

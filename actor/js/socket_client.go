@@ -20,13 +20,14 @@ import (
 
 var clientSocketFuncs = map[string]stepFunc{
 	"dialServer":   (*step).dialServer,
+	"dialObject":   (*step).dialObject,
 	"readServer":   (*step).readServer,
 	"sendToServer": (*step).sendToServer,
 	"closeServer":  (*step).closeServer,
 	"retryServer":  (*step).retryServer,
 }
 
-// serverConn is a *websocket.Conn or a *serviceConn.
+// serverConn is a *websocket.Conn or an *endConn.
 type serverConn interface {
 	Reader(context.Context) (websocket.MessageType, io.Reader, error)
 	Write(context.Context, websocket.MessageType, []byte) error

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -227,54 +226,6 @@ func newRemoteLink(in *instance) *remoteLink {
 func (l *remoteLink) connect(in *instance, end handshake.End) {
 	l.end = end
 	l.unused = context.AfterFunc(in.life, func() { l.put(closeAction(codeLost, "")) })
-}
-
-// openSocket settles its operation with the link 0 if the object has not accepted.
-func (s *step) openSocket(a engine.Args) (any, error) {
-	in, to := s.in, actor.ID{Class: a.Text(1), Key: a.Text(2)}
-	port := handshake.PortOf(s.ctx)
-	if port == nil {
-		return nil, errors.New("cannot open a WebSocket: the request has no web port")
-	}
-	request, err := encodeContent(callFetch, a.Any(3))
-	if err != nil {
-		return nil, err
-	}
-	op, err := s.begin(a)
-	if err != nil {
-		return nil, err
-	}
-	l := newRemoteLink(in)
-	number, ctx := in.addLink(l), s.findContext()
-	go func() {
-		if in.iso.version.isOldID(to) {
-			ctx, cancel := context.WithTimeout(ctx, callTime)
-			defer cancel()
-			var err error
-			if to, err = in.resolveOldID(ctx, in.iso.rt.cfg.Objects(to)); err != nil {
-				op.complete(nil, err)
-				return
-			}
-		}
-		end, opened, err := port.Open(ctx, to,
-			subscription.Open{URL: a.List(3).Text(1), Request: request})
-		if end == nil {
-			number = 0
-		} else {
-			l.connect(in, end)
-		}
-		var result any
-		switch {
-		case err != nil:
-		case opened.Response == nil: // the host's own refusal
-			result = []any{true, answer{status: opened.Status, body: opened.Text}.list()}
-		default:
-			f := &stubFetch{op: op, ctx: ctx, to: in.iso.rt.cfg.Objects(to)}
-			result, err = f.receive(in.screenObjectReply(to, opened.Response))
-		}
-		op.complete([]any{result, number}, err)
-	}()
-	return nil, nil
 }
 
 func (l *remoteLink) read(op operation) {

@@ -17,8 +17,11 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/ports"
+	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 	"github.com/ringfence/ringfence/transport/web/worker"
 )
 
@@ -36,6 +39,7 @@ type process struct {
 	clock    atomic.Pointer[func() bool]   // see SetClockCheck
 	own      atomic.Pointer[ports.Cluster] // see isOwnPort
 	copied   atomic.Pointer[ports.Cluster]
+	gateway  func() *gateway.Gateway // for the sockets of code that has no web port
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -45,6 +49,7 @@ func (linked) Start(c hook.Config) hook.Process {
 	p := &process{cfg: c, follower: deploy.NewFollower(c.Logger)}
 	machine, _ := os.Hostname() // it is only for people
 	p.outbox = tail.NewOutbox(fmt.Sprintf("%.64s", cmp.Or(machine, "unknown")), c.Secrets)
+	p.gateway = sync.OnceValue(func() *gateway.Gateway { return gateway.New(p.findNodeClient()) })
 	var parent *js.Runtime
 	if c.Parent != nil {
 		parent = c.Parent.(*process).Runtime
@@ -52,7 +57,7 @@ func (linked) Start(c hook.Config) hook.Process {
 	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
-		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS})
+		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial})
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
@@ -81,8 +86,16 @@ func (p *process) Node(c *client.Client, events *tail.Hub) {
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(events))))
 }
 
+func (p *process) findNodeClient() *client.Client { return cmp.Or(p.node.Load(), p.client.Load()) }
+
 func (p *process) findNodeObject(id actor.ID) actor.Ref {
-	return cmp.Or(p.node.Load(), p.client.Load()).Object(id.Class, id.Key)
+	return p.findNodeClient().Object(id.Class, id.Key)
+}
+
+// dial implements handshake.Dial.
+func (p *process) dial(ctx context.Context, id actor.ID,
+	r subscription.Open) (handshake.End, *subscription.Opened, error) {
+	return p.gateway().Dial(ctx, id, r)
 }
 
 func (p *process) trace(e js.ServiceEvent) (*slog.Logger, func(context.Context, int, error)) {

@@ -15,8 +15,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // Source is a program.Source with one Program for all objects, and those of SetWorker.
@@ -122,6 +125,10 @@ func NewWith(t testing.TB, cfg js.Config, p *program.Program, goClasses ...actor
 	w.Source.Program.Store(p)
 	cfg.Source, cfg.Logger = w.Source, slog.New(slog.NewTextHandler(logWriter{w}, nil))
 	cfg.Objects = func(id actor.ID) actor.Ref { return w.Object.Object(id.Class, id.Key) }
+	cfg.Dial = func(ctx context.Context, id actor.ID,
+		r subscription.Open) (handshake.End, *subscription.Opened, error) {
+		return kit.FindDial(w.Object)(ctx, id, r)
+	}
 	w.Runtime = js.New(cfg)
 	t.Cleanup(func() {
 		if w.Runtime.Close(); t.Failed() {

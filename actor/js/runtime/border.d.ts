@@ -149,6 +149,8 @@ export interface Host {
 
   openSocket(op: Op<[Result<Answer>, link: number]>, cls: string, key: string,
     request: [...Sent, cf?: string]): void
+  dialObject(op: Op<Result<Answer>>, cls: string, key: string, request: [...Sent, cf?: string],
+    inlet: number): void
   dialServer(op: Op<Answer | string>, inlet: number, url: string, lines: string,
     keepEncoded: boolean): void
   readServer(op: Op<Frame>, inlet: number): void

@@ -34,7 +34,7 @@ class ServiceExchange {
       const end = newEnd()
       end.link = answer[6]
       answer[6] = end.socket
-    } else if (answer[0] === 101) { // in an object: see service_socket.go
+    } else if (answer[0] === 101) { // in an object: see socket_end.go
       this.#hasSocket = true
       answer[6] = load("./websocket-client.js").adoptSocket(this.inlet)
     }

@@ -1,4 +1,6 @@
-// WebSockets to other servers: see socket_client.go. This module loads at its first use.
+// WebSockets to other servers, and from an object to services and objects: see socket_client.go.
+// This module loads at its first use.
+import { resultOf } from "./call.js"
 import { CloseEvent, ErrorEvent, Event, EventTarget, trusted } from "./events.js"
 import { DOMException } from "./exception.js"
 import { headerIn } from "./headers.js"
@@ -120,6 +122,20 @@ function forward(from, to, lostCode) {
  * @param {number} inlet
  */
 export const adoptSocket = (inlet) => Object.assign(newEnd(ClientEnd), { inlet }).socket
+
+/**
+ * Sends an object's upgrade to an object, and returns the answer.
+ * @param {import("./call.js").Target} target
+ * @param {Parameters<typeof host.dialObject>[3]} request
+ * @param {import("./request.js").Head["signal"]} signal
+ */
+export async function dialObject(target, request, signal) {
+  const inlet = nextNumber()
+  const answer = resultOf(await begin(host.dialObject, target.cls, target.key, request, inlet))
+  if (signal?.aborted) host.closeInlet(inlet)
+  else if (answer[0] === 101) answer[6] = adoptSocket(inlet)
+  return answer
+}
 
 /** A fetch with Upgrade: websocket. It has the methods of InletExchange. */
 export class SocketExchange {

@@ -1,8 +1,9 @@
-// Where WebSockets meet HTTP: see socket_upgrade.go for objects, and socket_worker.go for the
-// Worker.
+// Where WebSockets meet HTTP: see socket_dial.go for the side that asks, and socket_upgrade.go and
+// socket_worker.go for the side that answers.
 import { resultOf } from "./call.js"
 import { upgrades } from "./fetch-exchange.js"
-import { begin, current, handlers, host, nextNumber, unsupported } from "./host.js"
+import { begin, current, handlers, host, nextNumber } from "./host.js"
+import { load } from "./lazy.js"
 import { cfText, headerLines } from "./request.js"
 import { FRESH, HIBERNATING, RELEASED, tableOf } from "./websocket-end.js"
 import { endOf, newEnd } from "./websocket.js"
@@ -10,11 +11,12 @@ import { endOf, newEnd } from "./websocket.js"
 /** @typedef {import("./websocket-end.js").End} End */
 
 upgrades.open = (target, head) => {
+  /** @type {Parameters<typeof host.openSocket>[3]} */
+  const request = [head.method, head.url, headerLines(head), null, cfText(head)]
   if (current.waitUntil === undefined) {
-    throw unsupported("A WebSocket from a Durable Object to another one")
+    return load("./websocket-client.js").dialObject(target, request, head.signal)
   }
-  return begin(host.openSocket, target.cls, target.key,
-    [head.method, head.url, headerLines(head), null, cfText(head)]).then(([result, link]) => {
+  return begin(host.openSocket, target.cls, target.key, request).then(([result, link]) => {
     const answer = resultOf(result)
     if (link !== 0) {
       const end = newEnd()

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,10 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/gateway"
+	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 //go:embed testdata/sockets.js
@@ -33,6 +37,9 @@ type site struct {
 	t       *testing.T
 	source  jstest.Source
 	objects *js.Runtime
+	gateway *gateway.Gateway // of the objects, on the first node
+
+	authorize atomic.Pointer[func(actor.Access) error]
 }
 
 func inSite(t *testing.T, nodes int, f func(s *site)) { inSiteWith(t, nodes, js.Config{}, f) }
@@ -43,15 +50,25 @@ func inSiteWith(t *testing.T, nodes int, cfg js.Config, f func(s *site)) {
 		s := &site{t: t}
 		s.source.Program.Store(jstest.NewProgram(socketsCode))
 		cfg.Source, cfg.Logger = &s.source, slog.New(slog.DiscardHandler)
+		cfg.Dial = func(ctx context.Context, id actor.ID,
+			r subscription.Open) (handshake.End, *subscription.Opened, error) {
+			return s.gateway.Dial(ctx, id, r)
+		}
 		s.objects = js.New(cfg)
 		t.Cleanup(s.objects.Close)
 		s.Cluster = nodetest.StartApp(t, nodes, s)
+		s.gateway = gateway.New(s.Node(0).Client())
 		f(s)
 	})
 }
 
 func (s *site) Hosted() ([]actor.Class, func(context.Context, actor.Access) error) {
-	return []actor.Class{s.objects.Class()}, nil
+	return []actor.Class{s.objects.Class()}, func(_ context.Context, a actor.Access) error {
+		if authorize := s.authorize.Load(); authorize != nil {
+			return (*authorize)(a)
+		}
+		return nil
+	}
 }
 
 func (s *site) ServeWeb(ctx context.Context, ln net.Listener, c *client.Client,

@@ -36,8 +36,6 @@ func TestWebSocketUpgrade(t *testing.T) {
 		s.wantNotes("c", lost+" 2 bob true 0")
 		s.want("not returned by the object", s.refusal("/room/d?name=cy&forget"), "409 forgotten")
 		s.wantNotes("d", lost+" 2 cy true 0")
-		s.want("passed on", s.refusal("/catch/e?pass"), "502 Error: A WebSocket from a Durable "+
-			"Object to another one is not supported by Ringfence")
 	})
 }
 

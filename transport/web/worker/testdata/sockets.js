@@ -75,7 +75,10 @@ export class Room extends DurableObject {
     const { searchParams: q } = new URL(request.url)
     if (q.has("refuse")) return new Response("no entry", { status: 403, headers: { x: "y" } })
     if (q.has("throw")) throw new RangeError("out of range")
-    if (q.has("pass")) return this.env.Room.getByName("other").fetch("http://other/", request)
+    if (q.has("pass")) { // to that room, with the rest of the query
+      const next = this.env.Room.getByName(q.get("pass"))
+      return next.fetch(request.url.replace(/pass=\w+&?/, ""), request)
+    }
     const [client, server] = Object.values(new WebSocketPair())
     if (q.has("plain")) {
       server.accept()

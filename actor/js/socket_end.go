@@ -14,26 +14,27 @@ import (
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
-// serviceConn is an object's WebSocket to a service. The object uses it through a clientSocket, so
-// each message passes the output gate. A remoteLink has no gate, and could reveal a lost write.
-type serviceConn struct {
+// endConn is an object's WebSocket to a service or to an object. The object uses it through a
+// clientSocket, so each message passes the output gate. A remoteLink has no gate, and could reveal
+// a lost write.
+type endConn struct {
 	end     handshake.End
 	closing sync.Once
 	news    chan struct{} // has capacity 1
 
 	mu    sync.Mutex // taken under the isolate's lock
-	queue actions    // from the service
+	queue actions    // from the far end
 }
 
-func newServiceConn(l *inlet, end handshake.End) *serviceConn {
-	c := &serviceConn{end: end, news: make(chan struct{}, 1)}
+func newEndConn(l *inlet, end handshake.End) *endConn {
+	c := &endConn{end: end, news: make(chan struct{}, 1)}
 	c.queue.account = l.in.iso.rt.budget.Account(budget.Sockets)
 	l.onClose(c.queue.account.Close)
 	end.Attach(c.push)
 	return c
 }
 
-func (c *serviceConn) push(a *subscription.Action) {
+func (c *endConn) push(a *subscription.Action) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.queue.push(a)
@@ -41,7 +42,7 @@ func (c *serviceConn) push(a *subscription.Action) {
 }
 
 // Reader waits for the next message, or until either side closes.
-func (c *serviceConn) Reader(context.Context) (websocket.MessageType, io.Reader, error) {
+func (c *endConn) Reader(context.Context) (websocket.MessageType, io.Reader, error) {
 	for {
 		c.mu.Lock()
 		a := c.queue.pop()
@@ -61,8 +62,8 @@ func (c *serviceConn) Reader(context.Context) (websocket.MessageType, io.Reader,
 	}
 }
 
-// Write waits until the service takes the message, for takeTime at most.
-func (c *serviceConn) Write(ctx context.Context, kind websocket.MessageType, data []byte) error {
+// Write waits until the far end takes the message, for a minute at most.
+func (c *endConn) Write(ctx context.Context, kind websocket.MessageType, data []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -73,17 +74,18 @@ func (c *serviceConn) Write(ctx context.Context, kind websocket.MessageType, dat
 	return nil
 }
 
-func (c *serviceConn) Close(code websocket.StatusCode, reason string) error {
+func (c *endConn) Close(code websocket.StatusCode, reason string) error {
 	c.finish(int(code), reason)
 	return nil
 }
 
-func (c *serviceConn) CloseNow() error { return c.Close(codeLost, "") }
+func (c *endConn) CloseNow() error { return c.Close(codeLost, "") }
 
-// finish tells both sides of the first close.
-func (c *serviceConn) finish(code int, reason string) {
+// finish tells both sides of the first close. It does not wait for the far end, which may have no
+// owner for long.
+func (c *endConn) finish(code int, reason string) {
 	c.closing.Do(func() {
 		c.push(closeAction(code, reason))
-		c.end.Closed(code, reason)
+		go c.end.Closed(code, reason)
 	})
 }
