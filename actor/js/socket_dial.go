@@ -84,6 +84,9 @@ func (d *objectDial) run(connect func(handshake.End)) (_ any, err error) {
 
 // openSocket is the upgrade of the stateless Worker. It settles its operation with the link 0 if
 // the object has not accepted.
+//
+// Only in a visitor's request does the socket count as a promise of waitUntil. A trigger that left
+// it open would otherwise keep its batch for 15 minutes, and delay a stop.
 func (s *step) openSocket(a engine.Args) (any, error) {
 	d, err := s.prepareDial(a)
 	if err == nil {
@@ -93,13 +96,13 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 		return nil, err
 	}
 	in, l := s.in, newRemoteLink(s.in)
-	number := in.addLink(l)
+	number, lingers := in.addLink(l), in.request.outcome == nil && handshake.PortOf(s.ctx) != nil
 	go func() {
 		result, err := d.run(func(end handshake.End) { l.connect(in, end) })
 		if l.end == nil {
 			number = 0
 		}
-		d.op.complete([]any{result, number}, err)
+		d.op.complete([]any{result, number, lingers}, err)
 	}()
 	return nil, nil
 }

@@ -52,7 +52,7 @@ export default {
   async scheduled(_, env) {
     const ws = await dial(env.Peer.getByName("b"))
     await ws.ask("cron")
-    ws.close(4000)
+    ws.send("last") // the run ends, although the socket is open
   },
 }`
 
@@ -105,7 +105,8 @@ func TestAllCodeOpensSocketsToObjects(t *testing.T) {
 		if err != nil || out.Failure != nil {
 			p.t.Error(out.Failure, err)
 		}
-		p.logged("far closed 4000", 1)
+		p.logged("far heard last", 1)
+		p.logged("far closed 1006", 1)
 	})
 }
 

@@ -147,7 +147,7 @@ export interface Host {
   beginWork(): number
   endWork(work: number): void
 
-  openSocket(op: Op<[Result<Answer>, link: number]>, cls: string, key: string,
+  openSocket(op: Op<[Result<Answer>, link: number, lingers: boolean]>, cls: string, key: string,
     request: [...Sent, cf?: string]): void
   dialObject(op: Op<Result<Answer>>, cls: string, key: string, request: [...Sent, cf?: string],
     inlet: number): void

@@ -50,6 +50,8 @@ export class End {
   /** @type {End | null} */
   peer = null
   link = 0
+  /** Whether it keeps its request alive, as a promise of waitUntil does. */
+  lingers = true
   /** What the peer has sent, and this end has not received. @type {Frame[] | null} */
   inbox = null
   closedIn = false
@@ -96,7 +98,9 @@ export class End {
 
   /** The Worker reads from its links. Those of an object have events. */
   #listen() {
-    if (this.link !== 0) this.context.waitUntil?.(this.#read())
+    if (this.link === 0 || this.context.waitUntil === undefined) return
+    const reading = this.#read()
+    if (this.lingers) this.context.waitUntil(reading)
   }
 
   async #read() {

@@ -16,11 +16,13 @@ upgrades.open = (target, head) => {
   if (current.waitUntil === undefined) {
     return load("./websocket-client.js").dialObject(target, request, head.signal)
   }
-  return begin(host.openSocket, target.cls, target.key, request).then(([result, link]) => {
+  return begin(host.openSocket, target.cls, target.key, request).then((reply) => {
+    const [result, link, lingers] = reply
     const answer = resultOf(result)
     if (link !== 0) {
       const end = newEnd()
       end.link = link
+      end.lingers = lingers
       answer[6] = end.socket
     }
     return answer
