@@ -1,4 +1,3 @@
-// Package kit gives jstest the parts of actortest that applications do not need.
 package kit
 
 import "github.com/ringfence/ringfence/transport/web/handshake"
