@@ -122,7 +122,8 @@ func (s *Socket) sendMessage(ctx context.Context, binary bool, data []byte) erro
 	sending, cancel := s.context(ctx, messageTime)
 	defer cancel()
 	err := s.event(sending, subscription.MethodMessage, func(number uint64) any {
-		return &subscription.Message{Subscription: number, Socket: s.n, IsBinary: binary, Data: data}
+		return &subscription.Message{Subscription: number, Socket: s.n, IsBinary: binary,
+			Data: data}
 	}, &answer)
 	s.g.mu.Lock()
 	s.g.sub.Changed(s.n, &answer)

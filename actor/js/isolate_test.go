@@ -307,13 +307,17 @@ func TestASlowLeakInTheWorkerFailsNoRequest(t *testing.T) {
 
 func TestASlowObjectIsSeparated(t *testing.T) {
 	slowtest.Only(t)
+	rounds := 1e7
+	if js.OnV8 {
+		rounds = 3e8
+	}
 	for method, stays := range map[string]string{"keep": "neighbour", "hold": "slow"} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newTenants(t, 256)
 			first := w.call("neighbour", "where", nil)
 			w.call("slow", method, 1)
 			for i := 0; w.call("slow", "where", nil) == w.call("neighbour", "where", nil); i++ {
-				if w.call("slow", "compute", map[bool]float64{false: 1e7, true: 3e8}[js.OnV8]); i == 60 {
+				if w.call("slow", "compute", rounds); i == 60 {
 					t.Fatalf("after %s, they still share an isolate", method)
 				}
 			}

@@ -10,7 +10,8 @@ import (
 )
 
 func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
-	w := jstest.New(t, `import { DurableObject, RpcStub, WorkerEntrypoint } from "cloudflare:workers"
+	w := jstest.New(t, `import { DurableObject, RpcStub,
+		WorkerEntrypoint } from "cloudflare:workers"
 		import { createSecretKey } from "node:crypto"
 		class Back extends WorkerEntrypoint {}
 		export { Back }

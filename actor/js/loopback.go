@@ -13,8 +13,8 @@ import (
 // A loopback is a service binding of ctx.exports. No table has it, so its name says all: a line
 // feed, the props, another line feed, and the export. runtime/exports.js makes such names.
 
-// The address of a service, which another Worker can receive in RPC, is such a name after a tab, "l"
-// for a loopback or else "s", and the name of the Worker. Nodes exchange it.
+// The address of a service, which another Worker can receive in RPC, is such a name after a tab,
+// "l" for a loopback or else "s", and the name of the Worker. Nodes exchange it.
 
 // addressService returns the address of a binding.
 func (v *version) addressService(a engine.Args) (any, error) {

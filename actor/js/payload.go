@@ -19,7 +19,7 @@ type payload struct {
 	owner  int      // the number of the instance that has packed it
 
 	stubs   *stubList // nil: none
-	sending int       // of the stubs, as JavaScript has numbered it; 0: the value has only addresses
+	sending int       // of the stubs, as JavaScript numbers it; 0: the value has only addresses
 }
 
 // payloadKind begins the tree of a payload: see runtime/values.js. Package value refuses that kind.

@@ -91,7 +91,8 @@ func TestObjectKeepsAGatheredStreamOutsideTheBudget(t *testing.T) {
 
 func TestEachReadOfAnArgumentEndsTheStep(t *testing.T) {
 	slowtest.Only(t)
-	const saves = `const { sql } = ctx.storage; sql.exec('CREATE TABLE IF NOT EXISTS t (b BLOB)'); ` +
+	const saves = `const { sql } = ctx.storage; sql.exec('CREATE TABLE IF NOT EXISTS t (b BLOB)');
+		` +
 		`for await (const b of arg ?? this.kept) sql.exec('INSERT INTO t VALUES (?)', b); ` +
 		`return sql.exec('SELECT sum(length(b)) AS n FROM t').one().n`
 	withRPC(t, 0, func(s site) {
@@ -106,7 +107,8 @@ func TestPiecesThatFlowPassTheOutputGate(t *testing.T) {
 		s.is(`await env.Room.getByName("sender").run(`+"`"+stub+`
 			stub.run("for await (const _ of arg) console.log(42000)",
 				new ReadableStream({ async pull(c) {
-				await scheduler.wait(2000); ctx.storage.put("k", 1); c.enqueue("a"); c.close() } }))`+
+				await scheduler.wait(2000); ctx.storage.put("k", 1); c.enqueue("a");
+					c.close() } }))`+
 			"`); return 1", "1")
 		time.Sleep(1500 * time.Millisecond)
 		s.world.Hold()
@@ -198,7 +200,8 @@ func TestStreamThatTheSystemBreaksKeepsItsError(t *testing.T) {
 	onRPCCluster(t, func(s site, c *nodetest.Cluster) {
 		s.is(roomStub+`const source = env.Room.getByName("source")
 			const stream = await source.run("setTimeout(() => ctx.abort(), 3000); return drip(700, -1)")
-			return stub.run("return read(arg)", stream).catch(e => e.retryable || e.durableObjectReset)`,
+			return stub.run("return read(arg)", stream).catch(e => e.retryable ||
+				e.durableObjectReset)`,
 			"true")
 	})
 }

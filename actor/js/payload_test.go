@@ -85,7 +85,8 @@ func TestCallWithAStreamKeepsItsPlace(t *testing.T) {
 		s.is(roomStub+`stub.note(1, drip(100, 3)); stub.note(2, drip(700, -1))
 			stub.note(3, new Response("a")); return stub.note(4)`, "[1,2,3,4]")
 		s.is(roomStub+`return stub.run("await read(arg); return this.notes", new ReadableStream({
-			async pull(c) { await stub.note(5); c.close() } }, { highWaterMark: 0 }))`, "[1,2,3,4,5]")
+			async pull(c) { await stub.note(5); c.close() } }, { highWaterMark: 0 }))`,
+			"[1,2,3,4,5]")
 		time.Sleep(time.Minute)
 	})
 }

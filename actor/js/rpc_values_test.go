@@ -24,7 +24,8 @@ func TestMethodsOfStubsAreFunctions(t *testing.T) {
 	withEachPeer(t,
 		`const { run } = peer
 		return [run instanceof Function, await run.call(peer, "return 1"),
-		  await run.apply(peer, ["return a", 2]), await run.bind(peer, "return a")(3)]`, `[true,1,2,3]`,
+		  await run.apply(peer, ["return a", 2]), await run.bind(peer, "return a")(3)]`,
+		`[true,1,2,3]`,
 		`await peer.run("", peer.run)`,
 		`DataCloneError: Could not serialize object of type "RpcProperty"...`,
 		`await peer.run("", peer.run(""))`,

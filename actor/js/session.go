@@ -176,8 +176,8 @@ func (p *party) sendInOrder(s *step, send func(error)) {
 	})
 }
 
-// listen counts one operation while a call may come, or an object holds stubs. So a request does not
-// look hung, and an object stays in memory as it would for a timer. It is not work.
+// listen counts one operation while a call may come, or an object holds stubs. So a request does
+// not look hung, and an object stays in memory as it would for a timer. It is not work.
 func (p *party) listen() {
 	listens := len(p.sent) > 0 || p.in.object != nil && len(p.imports) > 0
 	if listens == p.listens {
@@ -319,7 +319,8 @@ func (r *request) finishCall(caller *instance) {
 		defer account.Release(serviceOverhead)
 		r.in.countRequest(-1)
 		ctx, cancel := context.WithCancel(r.ctx)
-		// The caller's end releases its stubs. This ends the rest, after the calls that return soon.
+		// The caller's end releases its stubs. This ends the rest, after the calls that return
+		// soon.
 		stop := context.AfterFunc(caller.life, func() {
 			late := time.AfterFunc(restTime, cancel)
 			context.AfterFunc(ctx, func() { late.Stop() })

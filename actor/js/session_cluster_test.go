@@ -82,7 +82,8 @@ func TestAnOwnerThatIsCutOffCallsNobodyBack(t *testing.T) {
 				  "setTimeout(() => { ctx.storage.put('k', 1); tell('lost') }, 1100)",
 				  Object.assign((text) => { heard.add(text) }, { [Symbol.dispose]: resolve }))
 				await promise
-				return [...heard, await `+room+`.run("return ctx.storage.get('k')")]`, `["old",null]`)
+				return [...heard, await `+room+`.run("return ctx.storage.get('k')")]`,
+				`["old",null]`)
 		})
 		time.Sleep(time.Second) // virtual
 		old := c.Owner("Room", "a")
@@ -110,9 +111,11 @@ func TestAuthorizeAndTailsSeeTheCallsOfStubs(t *testing.T) {
 			s.t.Fatal(err)
 		}
 		r := runs(`const c = await ` + room + `.run("return new Counter()")
-			return Response.json([await c.add(1), await c.add(1).catch((e) => e.message.includes("no more"))])`)
+			return Response.json([await c.add(1), await c.add(1).catch((e) =>
+				e.message.includes("no more"))])`)
 		ctx := actor.WithCaller(s.t.Context(), actor.Principal{Name: "ada"})
-		if resp, err := s.rt.Fetch(ctx, s.program, r); err != nil || string(resp.Body) != "[2,true]" {
+		if resp, err := s.rt.Fetch(ctx, s.program, r); err != nil ||
+			string(resp.Body) != "[2,true]" {
 			s.t.Fatalf("got %+v, %v", resp, err)
 		}
 		answer, err := hub.Read(t.Context(), q)

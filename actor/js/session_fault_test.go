@@ -87,7 +87,8 @@ func TestLostPushesNeitherLoseNorRepeatCallbacks(t *testing.T) {
 		})
 		s.is(`const seen = [], sum = await `+room+`.run(`+"`"+`const all = []
 			for (let i = 0; i < 200; i++) { all.push(a(i)); if (i % 3 === 0) await scheduler.wait(5) }
-			return (await Promise.all(all)).reduce((x, y) => x + y)`+"`"+`, (n) => (seen.push(n), n))
+			return (await Promise.all(all)).reduce((x, y) => x + y)`+"`"+`, (n) => (seen.push(n),
+				n))
 			return [sum, seen.length, seen.every((n, i) => n === i)]`, `[19900,200,true]`)
 	})
 }
@@ -104,14 +105,16 @@ func TestAnOldMailboxRepeatsNoCallback(t *testing.T) {
 			return send()
 		})
 		s.is(`let calls = 0
-			await `+room+`.run("await a()", () => (calls++, scheduler.wait(500))); return calls`, "1")
+			await `+room+`.run("await a()", () => (calls++, scheduler.wait(500))); return calls`,
+			"1")
 	})
 }
 
 func TestADeadCallerIsGivenUpInTime(t *testing.T) {
 	withPushPath(t, 0, func(s site, path *pushPath) {
 		var request sync.WaitGroup
-		s.goIs(&request, `await `+room+`.run("this.kept = a.dup(); return new Counter('its')", () => 1)
+		s.goIs(&request, `await `+room+`.run("this.kept = a.dup(); return new Counter('its')", () =>
+			1)
 			await scheduler.wait(100_000); return 1`, "1")
 		time.Sleep(2 * time.Second) // virtual
 		path.setFault(func([]byte, *actor.Raw, func() error) error { return errCut })
@@ -151,7 +154,8 @@ func TestAStuckSubscriberLeavesRoomForTheOthers(t *testing.T) {
 	slowtest.Only(t)
 	withPushPath(t, 32<<20, func(s site, path *pushPath) {
 		const subscribe = `const { promise, resolve } = Promise.withResolvers()
-			await ` + room + `.run("this.%s = a.dup()", (text) => text ? 1 : resolve(1)); return promise`
+			await ` + room + `.run("this.%s = a.dup()", (text) => text ? 1 : resolve(1));
+				return promise`
 		var requests sync.WaitGroup
 		s.goIs(&requests, fmt.Sprintf(subscribe, "stuck"), "1")
 		s.goIs(&requests, fmt.Sprintf(subscribe, "well"), "1")
@@ -183,15 +187,18 @@ func TestACallbackHasTheSizeLimitOfACall(t *testing.T) {
 	slowtest.Only(t)
 	withPeers(t, func(s site) {
 		s.is(`return `+room+`.run(`+"`"+`const body = new Uint8Array(16 << 20)
-			return [await a(new Response(body), body).catch((e) => e.name), await a()]`+"`"+`, () => 1)`,
+			return [await a(new Response(body), body).catch((e) => e.name), await a()]`+"`"+`, () =>
+				1)`,
 			`["RangeError",1]`)
 	})
 }
 
 func TestAnEntrypointLivesWhileItHoldsStubsOfItsCaller(t *testing.T) {
 	withPeers(t, func(s site) {
-		const news = `const { promise, resolve } = Promise.withResolvers(); setTimeout(resolve, 9000, "none");`
-		s.is(news+`await ctx.exports.Back.run("a = a.dup(); setTimeout(() => a('late'), 5000)", resolve)
+		const news = `const { promise, resolve } = Promise.withResolvers(); setTimeout(resolve,
+			9000, "none");`
+		s.is(news+`await ctx.exports.Back.run("a = a.dup(); setTimeout(() => a('late'), 5000)",
+			resolve)
 			return promise`, `"late"`)
 		// It forwards the callbacks of a subscription.
 		s.is(news+`await ctx.exports.Back.run("await env.Room.getByName('a').run(b, a)", resolve,
@@ -206,7 +213,8 @@ func TestAnEntrypointLivesWhileItHoldsStubsOfItsCaller(t *testing.T) {
 
 func TestExportsAndKeptEntrypointsAreCharged(t *testing.T) {
 	withPeers(t, func(s site) {
-		for peer, least := range map[string]int{room: 100 * 512, "ctx.exports.Back": 100 * 16 << 10} {
+		for peer, least := range map[string]int{room: 100 * 512,
+			"ctx.exports.Back": 100 * 16 << 10} {
 			var request sync.WaitGroup
 			s.goIs(&request, `const all = []
 				for (let i = 0; i < 100; i++) all.push(await `+peer+`.run("return () => 1"))
@@ -241,7 +249,8 @@ func TestManySubscribersLeaveRoomForOtherCalls(t *testing.T) {
 		for range subscribers {
 			requests.Go(func() {
 				s.is(fmt.Sprintf(`const seen = [], { promise, resolve } = Promise.withResolvers()
-					await %s.run("(this.all ??= []).push(a.dup())", (n) => { if (seen.push(n) === %d) resolve() })
+					await %s.run("(this.all ??= []).push(a.dup())", (n) =>
+						{ if (seen.push(n) === %d) resolve() })
 					await promise; return seen.every((n, i) => n === i)`, room, broadcasts), "true")
 			})
 		}

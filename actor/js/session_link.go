@@ -35,9 +35,9 @@ const (
 	pushTime = 10 * time.Second
 	// maxPushPause is the longest pause before a push is repeated.
 	maxPushPause = time.Second
-	// maxLongPolls is how many polls of a process wait for news. Further ones return at once, and are
-	// repeated after a pause. It is half of a client's MaxInflight: otherwise idle subscribers would
-	// fill the connection to a node, and all other calls of that node would fail.
+	// maxLongPolls is how many polls of a process wait for news. Further ones return at once, and
+	// are repeated after a pause. It is half of a client's MaxInflight: otherwise idle subscribers
+	// would fill the connection to a node, and all other calls of that node would fail.
 	maxLongPolls = 8192
 )
 
@@ -111,7 +111,8 @@ func (l *objectLink) release(r *receipt, index int) {
 	l.post(messageRelease, r.secret, float64(index))
 }
 
-// call makes an ordinary call, so it keeps its place among the instance's other calls of the object.
+// call makes an ordinary call, so it keeps its place among the instance's other calls of the
+// object.
 func (l *objectLink) call(s *step, r *receipt, index int, args *payload,
 	done func([]byte, error)) error {
 	if sent := l.party.sent[args.sending]; sent != nil {
@@ -147,8 +148,8 @@ func (l *objectLink) takeMessages() (mailbox string, messages []any) {
 	defer l.party.mu.Unlock()
 	for size := 0; len(l.out) > 0; l.out = l.out[1:] {
 		next := l.out[0]
-		if size += 64*len(next.message) + len(engine.Args(next.message).Bytes(3)); messages != nil &&
-			(next.mailbox != mailbox || size > pollBytes) {
+		size += 64*len(next.message) + len(engine.Args(next.message).Bytes(3))
+		if messages != nil && (next.mailbox != mailbox || size > pollBytes) {
 			break
 		}
 		mailbox, messages, l.out[0] = next.mailbox, append(messages, next.message), addressed{}
@@ -159,7 +160,11 @@ func (l *objectLink) takeMessages() (mailbox string, messages []any) {
 
 // sendMessages gives up on the object when that would have given up on this caller.
 func (l *objectLink) sendMessages() {
-	for mailbox, messages := l.takeMessages(); messages != nil; mailbox, messages = l.takeMessages() {
+	for {
+		mailbox, messages := l.takeMessages()
+		if messages == nil {
+			return
+		}
 		began := time.Now()
 		for pause := time.Millisecond; ; pause = min(4*pause, maxPushPause) {
 			_, err := l.push(context.Background(), pushSession, mailbox, messages, pushTime)
@@ -224,8 +229,8 @@ var errNoMailbox = errors.New("the object's node has no mailboxes")
 
 // poll fetches the object's messages until ctx ends.
 //
-// A mailbox that is lost with its node sends no releases. So the link asks for its sendings whenever
-// it may have a new mailbox, and every pullTime.
+// A mailbox that is lost with its node sends no releases. So the link asks for its sendings
+// whenever it may have a new mailbox, and every pullTime.
 func (l *objectLink) poll(ctx context.Context, mailbox string) {
 	var read session.Cursor
 	var epoch float64

@@ -15,7 +15,7 @@ import (
 // The kinds of messages in a session. Each is a list that begins with its kind. Nodes exchange
 // them: add kinds, and change none.
 const (
-	messageCall    = "c" // to the caller: secret, index, arguments. Its number in the queue names it
+	messageCall    = "c" // to the caller: secret, index, arguments. Its number names it
 	messageRelease = "r" // in both directions: secret, index
 	messageAnswer  = "a" // the mailbox's epoch, the call's number, the reply or nil, whether it ran
 	messageKeep    = "k" // the secrets of the object's sendings that the caller still holds

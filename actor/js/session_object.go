@@ -68,7 +68,8 @@ func (o *object) serveStub(ctx context.Context, method string, content any) ([]b
 // notePath lets tails show which member of a target the event uses.
 func (s *step) notePath(a engine.Args) (any, error) {
 	if o := s.in.object; o != nil {
-		o.host.NoteMember(s.ctx, fmt.Sprintf("%.100s", s.in.iso.version.redactor.Replace(a.Text(0))))
+		path := s.in.iso.version.redactor.Replace(a.Text(0))
+		o.host.NoteMember(s.ctx, fmt.Sprintf("%.100s", path))
 	}
 	return nil, nil
 }

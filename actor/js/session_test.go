@@ -15,7 +15,8 @@ import (
 
 // peerCode has an object and an entrypoint whose method run takes the body of an async function and
 // its arguments. In the Worker, peer is one of the two. Disposers note their names in shared.log.
-const peerCode = `import { DurableObject, RpcStub, RpcTarget, WorkerEntrypoint } from "cloudflare:workers"
+const peerCode = `import { DurableObject, RpcStub, RpcTarget,
+	WorkerEntrypoint } from "cloudflare:workers"
 const AsyncFunction = (async () => {}).constructor, shared = { log: [] }
 class Counter extends RpcTarget {
   #name
@@ -56,7 +57,8 @@ func (s site) wantNoSessions() {
 	synctest.Wait()
 	if left := s.rt.CountSessions(); left != [3]int{} || s.rt.Requests() != 0 ||
 		s.rt.Memory().Bytes["calls"] != 0 {
-		s.t.Errorf("%v is left, with %d requests and %v", left, s.rt.Requests(), s.rt.Memory().Bytes)
+		s.t.Errorf("%v is left, with %d requests and %v", left, s.rt.Requests(),
+			s.rt.Memory().Bytes)
 	}
 }
 
@@ -77,13 +79,15 @@ func TestTargetsCrossAsStubs(t *testing.T) {
 	const missing = `TypeError: The RPC receiver does not implement the method `
 	withEachPeer(t,
 		`const c = await peer.run("return new Counter('c')")
-		return [await c.add(2), await c.add(3), await c.name, c instanceof RpcStub]`, `[3,6,"c",true]`,
+		return [await c.add(2), await c.add(3), await c.name, c instanceof RpcStub]`,
+		`[3,6,"c",true]`,
 		`await (await peer.run("return new Counter()")).hidden`, missing+`"hidden".`,
 		`await (await peer.run("return new Counter()")).nothing()`, missing+`"nothing".`,
 		`const f = await peer.run("return Object.assign((n) => 2 * n, { own: { n: 7 } })")
 		return [await f(4), await f.own.n]`, `[8,7]`,
 		`await (await peer.run("return () => { throw new RangeError('no') }"))()`, "RangeError: no",
-		`return peer.run("return [await a(1), await b.add(1)]", (n) => n + 1, new Counter())`, `[2,2]`,
+		`return peer.run("return [await a(1), await b.add(1)]", (n) => n + 1, new Counter())`,
+		`[2,2]`,
 		// Each side answers with a further target, and calls back within a callback.
 		`return peer.run("return (await a((n) => n + 1))(5)", (f) => async (n) => 2 * await f(n))`,
 		"Error: RPC stub used after being disposed. The arguments of a method are disposed...",
@@ -93,16 +97,19 @@ func TestTargetsCrossAsStubs(t *testing.T) {
 		return [o.f === o.again, await o.m.get(1)()]`, `[true,1]`,
 		`return peer.run("return a.made()", new Proxy(new Counter(),
 		  { get: (_, name) => name === "made" ? () => name : undefined }))`, `"made"`,
-		`return peer.run("return [await a.f(), b]", new Proxy({ f: () => 1 }, {}), new Proxy({ n: 2 }, {}))`,
+		`return peer.run("return [await a.f(), b]", new Proxy({ f: () => 1 }, {}),
+			new Proxy({ n: 2 }, {}))`,
 		`[1,{"n":2}]`,
-		`const c = new RpcStub(new Counter()); return [await c.add(1), await peer.run("return a.add(1)", c)]`,
+		`const c = new RpcStub(new Counter()); return [await c.add(1),
+			await peer.run("return a.add(1)", c)]`,
 		`[2,3]`,
 	)
 }
 
 func TestResultsCanBeUsedBeforeTheyAreAwaited(t *testing.T) {
 	withEachPeer(t,
-		`const p = peer.run("return { c: new Counter(), n: 4 }"), first = p.c.add(1), second = p.c.add(10)
+		`const p = peer.run("return { c: new Counter(), n: 4 }"), first = p.c.add(1),
+			second = p.c.add(10)
 		return [await (await p).c.add(100), await first, await second, await p.n]`, `[112,2,12,4]`,
 		`return peer.run("return new Counter()").run("return () => ({ f: (n) => n })")().f(3)`, "3",
 		`return peer.run("return env.Room.getByName('b')").run("return ctx.id.name")`, `"b"`,
@@ -113,7 +120,8 @@ func TestResultsCanBeUsedBeforeTheyAreAwaited(t *testing.T) {
 
 func TestTargetsAreDisposedAfterTheirLastStub(t *testing.T) {
 	// The entrypoint shares the Worker's isolate, and the object has another.
-	const logs = `const both = async () => [...await peer.run("return settle()"), ...await settle()];`
+	const logs = `const both = async () => [...await peer.run("return settle()"),
+		...await settle()];`
 	withEachPeer(t,
 		logs+`const c = await peer.run("return new Counter('c')"), copy = c.dup()
 		c[Symbol.dispose](); c[Symbol.dispose]()
@@ -132,7 +140,8 @@ func TestTargetsAreDisposedAfterTheirLastStub(t *testing.T) {
 		c[Symbol.dispose](); return [await seen, await both()]`, `[0,["c"]]`,
 		`await peer.run("return new Counter('forgotten')"); return 1`, "1",
 		logs+`return both()`, `["forgotten"]`,
-		logs+`await peer.run("", new Counter("kept"), Symbol()).catch(() => {}); return both()`, `[]`,
+		logs+`await peer.run("", new Counter("kept"), Symbol()).catch(() => {}); return both()`,
+		`[]`,
 	)
 }
 
@@ -149,7 +158,8 @@ func TestOnlyNestedCallsOfStubsHaveADepth(t *testing.T) {
 		fmt.Sprintf(pair, "n && back(n - 1)", "n && f(n - 1)")+`return f(60)`, "0",
 		fmt.Sprintf(pair, "back(n)", "f(n)")+`return f(1)`, "RangeError: Subrequest depth limit...",
 		`const { promise, resolve } = Promise.withResolvers();`+
-			fmt.Sprintf(pair, "{ back(n) }", "{ n ? f(n - 1) : resolve(1) }")+`f(100); return promise`,
+			fmt.Sprintf(pair, "{ back(n) }", "{ n ? f(n - 1) : resolve(1) }")+`f(100);
+				return promise`,
 		"1",
 	)
 }
@@ -159,7 +169,8 @@ func TestStreamsCrossInTheCallsOfStubs(t *testing.T) {
 		`const { readable, writable } = new IdentityTransformStream()
 		const done = peer.run("await new Blob(['ab']).stream().pipeTo(a)", writable)
 		return [await new Response(readable).text(), await done]`, `["ab",null]`,
-		`const c = await peer.run("return new Counter()"), { readable, writable } = new TransformStream()
+		`const c = await peer.run("return new Counter()"), { readable,
+			writable } = new TransformStream()
 		const reply = await c.run("return new Response(a.body, { status: 201 })",
 		  new Request("http://a/", { method: "POST", body: readable }))
 		const w = writable.getWriter()
@@ -167,7 +178,8 @@ func TestStreamsCrossInTheCallsOfStubs(t *testing.T) {
 		return [reply.status, (await reply.bytes()).length]`, `[201,100000]`,
 		`return peer.run("return a(new Response('x'), new Blob(['y']).stream())",
 		  async (r, s) => await r.text() + await new Response(s).text())`, `"xy"`,
-		`await peer.run("await a.getWriter().write(1)", new WritableStream({ write() { throw new Error("full") } }))`,
+		`await peer.run("await a.getWriter().write(1)",
+			new WritableStream({ write() { throw new Error("full") } }))`,
 		"Error: full",
 	)
 }
@@ -177,7 +189,8 @@ func TestObjectsAndServicesCrossAsAddresses(t *testing.T) {
 		`const b = await peer.run("return a", env.Room.getByName("b"))
 		return [b.name, b.id.equals(env.Room.idFromName("b")), await b.run("return ctx.id.name")]`,
 		`["b",true,"b"]`,
-		`return peer.run("return a.run('return ctx.props')", ctx.exports.Back({ props: { n: 1 } }))`,
+		`return peer.run("return a.run('return ctx.props')",
+			ctx.exports.Back({ props: { n: 1 } }))`,
 		`{"n":1}`,
 	)
 }
@@ -223,15 +236,18 @@ func TestOnlyJavaScriptReceivesStubs(t *testing.T) {
 		}
 		s.is(`await `+room+`.run("ctx.storage.kv.put('k', a)", () => 1)`, "DataCloneError...")
 		s.is(`shared.stub = await `+room+`.run("return () => 1"); return 1`, "1")
-		s.is(`return shared.stub()`, "Error: Cannot perform I/O on behalf of a different request...")
+		s.is(`return shared.stub()`,
+			"Error: Cannot perform I/O on behalf of a different request...")
 	})
 }
 
 func TestCallbacksAndAnswersWaitForTheOutputGate(t *testing.T) {
 	for name, body := range map[string]string{
-		"callback": `await ` + room + `.run("await scheduler.wait(1000); ctx.storage.put('k', 1); await a()",
+		"callback": `await ` + room +
+			`.run("await scheduler.wait(1000); ctx.storage.put('k', 1); await a()",
 			() => console.log("revealed"))`,
-		"answer": `await ` + room + `.run("await ctx.exports.Back.run(a, () => scheduler.wait(1000)" +
+		"answer": `await ` + room +
+			`.run("await ctx.exports.Back.run(a, () => scheduler.wait(1000)" +
 			".then(() => { ctx.storage.put('k', 1) }))", "await a(); console.log('revealed')")`,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -266,7 +282,8 @@ func TestAStubNeverReachesAnotherInstance(t *testing.T) {
 						  new Counter("mine"))
 						await c.add(1); await scheduler.wait(5000)
 						const other = await `+room+`.run("return new Counter()")
-						return [await c.add(1).catch((e) => e.message), await other.add(1), await settle()]`,
+						return [await c.add(1).catch((e) => e.message), await other.add(1),
+							await settle()]`,
 						`["`+gone+`",2,["mine"]]`)
 				})
 				time.Sleep(3 * time.Second) // virtual
@@ -317,7 +334,8 @@ func TestASubscriptionLastsAsLongAsItsHolder(t *testing.T) {
 func TestExportsAreBounded(t *testing.T) {
 	slowtest.Only(t)
 	withPeers(t, func(s site) {
-		const many = `const many = () => ` + room + `.run("return Array.from({ length: 3000 }, () => () => 1)");`
+		const many = `const many = () => ` + room +
+			`.run("return Array.from({ length: 3000 }, () => () => 1)");`
 		s.is(many+`const all = []; for (;;) all.push(await many())`,
 			"RangeError: cannot send a function or an RpcTarget...")
 		synctest.Wait() // the releases of that request travel beside the next one's calls
@@ -332,7 +350,8 @@ func TestUndisposedResultsLeaveNothing(t *testing.T) {
 		run := func(requests int) int {
 			for range requests {
 				s.is(fmt.Sprintf(`for (const peer of [%s, ctx.exports.Back]) {
-					await Promise.all(Array.from({ length: 50 }, () => peer.run("return () => 1", () => 2)))
+					await Promise.all(Array.from({ length: 50 }, () => peer.run("return () => 1",
+						() => 2)))
 				} return 1`, room), "1")
 			}
 			time.Sleep(2 * time.Second) // virtual
@@ -355,10 +374,12 @@ func TestAProxyMaySupplyMethods(t *testing.T) {
 		  own = () => 1
 		  constructor(...args) {
 		    super(...args)
-		    return new Proxy(this, { get: (o, name) => name.startsWith?.("say") ? () => name : o[name] })
+		    return new Proxy(this, { get: (o, name) => name.startsWith?.("say") ? () =>
+		    	name : o[name] })
 		  }
 		}`)
-	for method, want := range map[string]string{"sayHello": `"sayHello"`, "own": "does not implement",
+	for method, want := range map[string]string{"sayHello": `"sayHello"`,
+		"own":   "does not implement",
 		"other": "does not implement", "toString": "does not implement"} {
 		if got := w.Call("Made/a", method, nil); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", method, got)

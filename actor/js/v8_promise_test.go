@@ -78,7 +78,8 @@ func TestJobOfAModulesLoopResumesInItsOwnObject(t *testing.T) {
 			p.wantOf("a", `const lock = new Promise((resolve) => globalThis.unlock = resolve)
 				const write = () => { storage.kv.put("k", 1); return "a" }
 				globalThis.first = enqueue(`+job+`)`, "null")
-			p.wantOf("b", `const second = enqueue(async () => { storage.kv.put("k", 1); return "b" })
+			p.wantOf("b", `const second = enqueue(async () => { storage.kv.put("k", 1);
+				return "b" })
 				unlock()
 				return [await first, await second]`, `["a","b"]`)
 		}

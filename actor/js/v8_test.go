@@ -54,7 +54,8 @@ func compareEngines(t *testing.T, file string) {
 	for i, engine := range []program.Engine{program.QuickJS, program.V8} {
 		p := newV8Program(t, string(code))
 		p.Engine = engine
-		err := jstest.NewWith(t, js.Config{}, p).Ref("Test/a").Call(t.Context(), "run", nil, &lines[i])
+		err := jstest.NewWith(t, js.Config{}, p).Ref("Test/a").Call(t.Context(), "run", nil,
+			&lines[i])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +147,8 @@ func TestV8ChargesAndClosesItsChildren(t *testing.T) {
 // wasm is a module that exports its memory as m, the function g that grows it by some pages, and
 // the endless loop l.
 const wasm = "\x00asm\x01\x00\x00\x00" +
-	"\x01\x09\x02\x60\x01\x7f\x01\x7f\x60\x00\x00" + "\x03\x03\x02\x00\x01" + "\x05\x03\x01\x00\x01" +
+	"\x01\x09\x02\x60\x01\x7f\x01\x7f\x60\x00\x00" + "\x03\x03\x02\x00\x01" +
+	"\x05\x03\x01\x00\x01" +
 	"\x07\x0d\x03\x01m\x02\x00\x01g\x00\x00\x01l\x00\x01" +
 	"\x0a\x10\x02\x06\x00\x20\x00\x40\x00\x0b\x07\x00\x03\x40\x0c\x00\x0b\x0b"
 
@@ -187,7 +189,8 @@ func TestV8KeepsTheGatesWithoutAGuard(t *testing.T) {
 			  await { then(resolve) { globalThis.go = resolve } }
 			  return env.Pad.getByName("c").add(1)
 			})().catch((e) => e.message)`, "null")
-		got := p.Call("Pad/b", "run", `go(); return [await sent, await env.Pad.getByName("c").add(0)]`)
+		got := p.Call("Pad/b", "run", `go(); return [await sent,
+			await env.Pad.getByName("c").add(0)]`)
 		if !strings.HasPrefix(got, `["Cannot perform I/O`) || !strings.HasSuffix(got, ",0]") {
 			t.Error(got)
 		}

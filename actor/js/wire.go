@@ -33,8 +33,8 @@ const (
 	callUpload = 'u'
 	// callPayload is callMethod or callNamed for arguments that have bodies: see payload.go.
 	callPayload = 'b'
-	// callWithStubs is callPayload for arguments that have stubs, and callStub is the call of a stub
-	// of the object: see session_object.go.
+	// callWithStubs is callPayload for arguments that have stubs, and callStub is the call of a
+	// stub of the object: see session_object.go.
 	callWithStubs = 'c'
 	callStub      = 'x'
 	// callWithStreams is callPayload or callWithStubs for arguments whose streams follow: see

@@ -51,7 +51,8 @@ async function retry(call) {
 async function watch(ticker, mode) {
   const { promise: disposed, resolve } = Promise.withResolvers(), errors = []
   let seen = 0, inOrder = true
-  const ping = await ticker.subscribe(disposable((n) => { inOrder &&= n === ++seen }, resolve), mode)
+  const ping = await ticker.subscribe(disposable((n) => { inOrder &&= n === ++seen }, resolve),
+  	mode)
   try {
     while (mode !== "idle") { await ping(); await scheduler.wait(20) }
   } catch (e) { errors.push(e.message) }
@@ -65,7 +66,8 @@ export default {
   async fetch(request, env) {
     const [, path, key, mode] = new URL(request.url).pathname.split("/")
     const ticker = env.TICKER.getByName(key)
-    return Response.json(await (path === "watch" ? watch(ticker, mode) : retry(() => ticker[path]())))
+    return Response.json(await (path === "watch" ? watch(ticker, mode) : retry(() =>
+    	ticker[path]())))
   },
 }`}
 
@@ -207,7 +209,8 @@ func checkDeathOfCaller(c *cluster, prefix string) bool {
 	// The first callback may still be waiting when the mailbox is shut.
 	_, _, _ = fetch(via, "", "/callBack/"+prefix+"idle")
 	for _, mode := range []string{"busy", "idle"} {
-		if _, got, err := fetch(via, "", "/callBack/"+prefix+mode); !strings.Contains(got, stubGone) {
+		if _, got, err := fetch(via, "", "/callBack/"+prefix+mode); !strings.Contains(got,
+			stubGone) {
 			t.Errorf("a callback of the %s session: %s, %v", mode, got, err)
 		}
 	}

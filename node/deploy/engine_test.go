@@ -37,7 +37,8 @@ func TestEngineIsPartOfTheVersion(t *testing.T) {
 	want := hashOf([]byte(strings.Replace(of030, "%s", hashOf(code), 1)))
 	for engine, isSame := range map[program.Engine]bool{"": true, program.QuickJS: true,
 		program.V8: false} {
-		if got := mustPack(t, Upload{Code: code, Engine: engine}).manifest; (got == want) != isSame {
+		if got := mustPack(t, Upload{Code: code,
+			Engine: engine}).manifest; (got == want) != isSame {
 			t.Errorf("%q: got %s, and 0.3.0 has %s", engine, got, want)
 		}
 	}

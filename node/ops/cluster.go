@@ -213,7 +213,8 @@ type WorkersStatus struct {
 	Exposed string `json:"exposed,omitempty"`
 	// Progress has an entry for each Worker. It is empty for a process before 0.4.0.
 	Progress map[string]WorkerProgress `json:"progress,omitempty"`
-	// While a running version uses V8, NodeJS is the version of Node.js, or NoV8 says what it lacks.
+	// While a running version uses V8, NodeJS is the version of Node.js, or NoV8 says what it
+	// lacks.
 	NodeJS string `json:"nodejs,omitempty"`
 	NoV8   string `json:"no_v8,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.

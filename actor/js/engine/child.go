@@ -97,7 +97,9 @@ func (vm *VM) listChildFuncs() map[string]Func {
 			}
 			return nil, nil
 		},
-		"$route": func(a Args) (any, error) { return int(vm.route(Owner{a.Int(0), a.Int(1)})), nil },
+		"$route": func(a Args) (any, error) {
+			return int(vm.route(Owner{a.Int(0), a.Int(1)})), nil
+		},
 	}
 	maps.Copy(all, vm.cfg.Funcs)
 	for name := range vm.cfg.PlainFuncs { // no argument counts as plain data

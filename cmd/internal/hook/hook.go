@@ -78,7 +78,8 @@ type Built struct {
 	LoadErr error
 	// NoV8 says why this machine has not tried to load code for V8.
 	NoV8 error
-	// SelectsV8 says that a WebAssembly module has chosen the engine, which the Worker did not have.
+	// SelectsV8 says that a WebAssembly module has chosen the engine, which the Worker did not
+	// have.
 	SelectsV8 bool
 	// CheckSecrets returns a dry run's warnings about the local secrets. It is nil for Project.Dev,
 	// and after an error.

@@ -58,7 +58,8 @@ type EngineFlags struct {
 
 func (f *EngineFlags) Add(c *cobra.Command) {
 	c.Flags().StringVar((*string)(&f.Engine), "engine", "",
-		"JavaScript `engine`: quickjs, or v8 for code that computes (default: as before, or quickjs)")
+		"JavaScript `engine`: quickjs, or v8 for code that computes "+
+			"(default: as before, or quickjs)")
 	f.NodeJSFlag.Add(c)
 }
 

@@ -101,7 +101,8 @@ func (all transcript) has(verbs ...string) bool {
 func (all transcript) compare(got transcript, date, engine string) (faults []string) {
 	var excuses []string
 	for i, e := range got {
-		if verb, _, _ := strings.Cut(e.command, " "); engine != "" && excusesUnder(verb, date, engine) {
+		if verb, _, _ := strings.Cut(e.command, " "); engine != "" && excusesUnder(verb, date,
+			engine) {
 			excuses = append(excuses, e.command)
 		}
 		g, w := e.answer, all[i].answer

@@ -40,7 +40,8 @@ func TestWorkerKeepsTheEngineOfItsNewestDeployment(t *testing.T) {
 	if !canary.ChoosesV8() || !forth.ChoosesV8() || secret.ChoosesV8() || back.ChoosesV8() {
 		t.Error("the wrong changes need Node.js")
 	}
-	if _, err := s.deploy(nil, "shop"); err == nil || !strings.Contains(err.Error(), "before 0.4.0") {
+	if _, err := s.deploy(nil, "shop"); err == nil || !strings.Contains(err.Error(),
+		"before 0.4.0") {
 		t.Errorf("a sender that knows no engines: %v", err)
 	}
 	for range 2 * MaxVersions {
