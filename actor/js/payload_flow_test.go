@@ -245,3 +245,12 @@ func TestLargeStreamFlowsWithFlatMemory(t *testing.T) {
 		}
 	})
 }
+
+func TestStreamsFlowWhileTheirStubHasTheMostCallsInFlight(t *testing.T) {
+	slowtest.Only(t)
+	onRPCCluster(t, func(s site, _ *nodetest.Cluster) {
+		s.is(roomStub+`const all = await Promise.allSettled(Array.from({ length: 1100 },
+			() => stub.run("return read(arg)", drip(700, 2))))
+			return [...new Set(all.map(r => r.value ?? String(r.reason)))]`, `["aa"]`)
+	})
+}
