@@ -136,8 +136,16 @@ func (iso *isolate) takeInlet(content any) (*inlet, error) {
 func (l *inlet) open(source io.Reader, length int64) {
 	l.Body = body.New(l.life, l.in.iso.rt.budget, source, length)
 	l.usedAt.Store(int64(time.Since(l.in.born)))
-	l.unread = time.AfterFunc(unreadTime, l.close)
+	l.unread = time.AfterFunc(unreadTime, l.closeUnread)
 	l.onClose(func() { l.unread.Stop() })
+}
+
+// closeUnread spares a body that has travelled in a call while its method runs. That body holds no
+// connection, and keepArguments starts its timer again.
+func (l *inlet) closeUnread() {
+	if l.returned == nil || closed(l.returned) {
+		l.close()
+	}
 }
 
 func (l *inlet) openBytes(data []byte) {
@@ -290,7 +298,7 @@ func (s *step) peekInlet(a engine.Args) (any, error) {
 		if l != nil && l.zipped != nil && l.zipped.ReadAhead(l.life, peekBytes) != io.EOF {
 			l = nil // it may yet be passed on as it is
 		}
-		if l != nil && l.returned != nil {
+		if l != nil && l.returned != nil && l.in.object != nil {
 			result = l.awaitLeftover()
 		} else if l != nil && !l.used.Load() {
 			if whole, err := l.readWhole(peekBytes, errBodySize); err == nil && !l.used.Load() {

@@ -254,3 +254,13 @@ func TestStreamsFlowWhileTheirStubHasTheMostCallsInFlight(t *testing.T) {
 			return [...new Set(all.map(r => r.value ?? String(r.reason)))]`, `["aa"]`)
 	})
 }
+
+func TestGatheredStreamLastsAsLongAsItsMethod(t *testing.T) {
+	slowtest.Only(t)
+	withStubs(t, 0, func(s site, stub string) {
+		for _, first := range []string{"0", "(await this.reader.read()).value.length"} {
+			s.is(stub+`return stub.run("this.reader = arg.getReader(); this.n = `+first+
+				`; await scheduler.wait(400000); `+checks+`", `+numbered+`)`, "700000")
+		}
+	})
+}

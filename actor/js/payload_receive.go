@@ -77,9 +77,8 @@ func (in *instance) openArguments(p *payload,
 		if secret, ok := b.rest.(string); ok {
 			l = openFlowing(secret, b.length)
 		} else if data, _ := b.body.([]byte); len(data) > heldBody {
-			if l = in.newInlet(in.newNumber()); in.object != nil {
-				l.returned = make(chan struct{})
-			}
+			l = in.newInlet(in.newNumber())
+			l.returned = make(chan struct{})
 			l.openBytes(data) // the charge of the call covers it
 		} else {
 			continue
@@ -99,7 +98,9 @@ func keepArguments(inlets []*inlet) {
 		account.Add(len(l.whole))
 		l.onClose(account.Close)
 		if l.closeUnlessUsed(); l.returned != nil {
-			close(l.returned)
+			if close(l.returned); !l.reading.Load() && !l.passed.Load() {
+				l.unread.Reset(unreadTime)
+			}
 		}
 	}
 }
