@@ -13,7 +13,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need minutes, other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
+own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses|Never)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
 own_step+='|TestV8Rollout' # TestSoak above also matches TestSoakV8
 
 # The tests that run the commands as processes.
@@ -264,7 +264,10 @@ step_fuzz() {
   return "$code"
 }
 
-step_upgrade() { must_run slow_test "$clusters" -run '^TestUpgrade'; }
+step_upgrade() {
+  need_node26
+  must_run slow_test "$clusters" -run '^TestUpgrade'
+}
 
 step_flows() { must_run slow_test "$clusters" -run '^TestFlowsUnderFaults$'; }
 
