@@ -91,8 +91,8 @@ func TestObjectKeepsAGatheredStreamOutsideTheBudget(t *testing.T) {
 
 func TestEachReadOfAnArgumentEndsTheStep(t *testing.T) {
 	slowtest.Only(t)
-	const saves = `const { sql } = ctx.storage; sql.exec('CREATE TABLE IF NOT EXISTS t (b BLOB)');
-		` +
+	const saves = `const { sql } = ctx.storage; ` +
+		`sql.exec('CREATE TABLE IF NOT EXISTS t (b BLOB)'); ` +
 		`for await (const b of arg ?? this.kept) sql.exec('INSERT INTO t VALUES (?)', b); ` +
 		`return sql.exec('SELECT sum(length(b)) AS n FROM t').one().n`
 	withRPC(t, 0, func(s site) {
