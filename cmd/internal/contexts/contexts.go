@@ -43,7 +43,8 @@ func Read() (*File, error) {
 		return f, nil
 	}
 	b, err := os.ReadFile(path)
-	if err != nil && !exists(path) {
+	// Another login may have made the file since.
+	if errors.Is(err, os.ErrNotExist) || err != nil && !exists(path) {
 		return f, nil // a service may run with the home of another user, or with /dev/null
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot read the saved logins: %w", err)
