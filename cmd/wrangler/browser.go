@@ -51,12 +51,12 @@ var jsxEverywhere = map[string]api.Loader{
 	".js": api.LoaderJSX, ".mjs": api.LoaderJSX, ".cjs": api.LoaderJSX}
 
 // rewordRefusal gives the bundler's refusal of a type of file the words that `loaded` has for it.
-func (b *bundler) rewordRefusal(text string) string {
+// It returns nil for any other message.
+func (b *bundler) rewordRefusal(text string) error {
 	if _, key, ok := strings.Cut(text, `" files: `); ok && strings.HasPrefix(text, "No loader ") {
 		name := b.loadedAs(key)
-		if _, err := b.c.loaded(b.shown(name), b.c.loaderOf(name), nil); err != nil {
-			return err.Error()
-		}
+		_, err := b.c.loaded(b.shown(name), b.c.loaderOf(name), nil)
+		return err
 	}
-	return text
+	return nil
 }

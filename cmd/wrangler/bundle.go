@@ -2,6 +2,7 @@ package wrangler
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,7 +36,7 @@ type bundler struct {
 // its WebAssembly. So a Worker that runs on QuickJS never changes its engine by itself.
 func (p *Project) bundleCode(u *deploy.Upload) error {
 	err := p.bundleForEngine(u)
-	if err != nil && u.Engine == "" && strings.Contains(err.Error(), needsV8) {
+	if u.Engine == "" && errors.Is(err, errNeedsV8) {
 		u.Engine = program.V8
 		return p.bundleForEngine(u)
 	}
@@ -333,7 +334,9 @@ func (b *bundler) noteFiles() {
 // advise says what to do about each import that was not found.
 func (b *bundler) advise(messages []api.Message) []api.Message {
 	for i, m := range messages {
-		messages[i].Text = b.rewordRefusal(m.Text)
+		if err := b.rewordRefusal(m.Text); err != nil {
+			messages[i].Text, messages[i].Detail = err.Error(), err
+		}
 		quoted, ok := strings.CutPrefix(m.Text, "Could not resolve ")
 		path, err := strconv.Unquote(quoted)
 		if !ok || err != nil || path == "" {
@@ -348,7 +351,7 @@ func (b *bundler) advise(messages []api.Message) []api.Message {
 		case path[0] == '.' || path[0] == '/':
 			why = "there is no such file"
 		case !b.c.Wasm && isBareWasm(path): // findBareWasm may find it
-			why = needsV8
+			why, messages[i].Detail = errNeedsV8.Error(), errNeedsV8
 		case strings.HasPrefix(path, "virtual:"):
 			why = "a Vite plugin generates it; run the project's build first"
 		case findUp(b.p.home, "node_modules/"+packageOf(path)) != "":

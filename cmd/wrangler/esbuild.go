@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -137,8 +136,23 @@ func describe(messages []api.Message, name func(string) string) (all []string) {
 	return all
 }
 
+// bundleError has the bundler's messages, and the errors of our plugin that caused them.
+type bundleError struct {
+	text   string
+	causes []error
+}
+
+func (e *bundleError) Error() string   { return e.text }
+func (e *bundleError) Unwrap() []error { return e.causes }
+
 func failure(messages []api.Message, name func(string) string) error {
-	return errors.New(strings.Join(describe(messages, name), "\n"))
+	e := &bundleError{text: strings.Join(describe(messages, name), "\n")}
+	for _, m := range messages {
+		if cause, ok := m.Detail.(error); ok {
+			e.causes = append(e.causes, cause)
+		}
+	}
+	return e
 }
 
 // rule is a glob of the key rules.
@@ -184,7 +198,7 @@ func (c *codeOptions) loaded(name, loader string, content []byte) (api.OnLoadRes
 		text, loader = fmt.Sprintf(dataModule, base64.StdEncoding.EncodeToString(content)), "js"
 	case "wasm":
 		if !c.Wasm {
-			return api.OnLoadResult{}, fmt.Errorf("cannot import %s: %s", name, needsV8)
+			return api.OnLoadResult{}, fmt.Errorf("cannot import %s: %w", name, errNeedsV8)
 		}
 		text, loader = "export { default } from "+quote(nameWasm(content)), "js"
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -18,10 +19,9 @@ import (
 
 // In a bundle for V8, a file of WebAssembly becomes a module that imports a key of Upload.Wasm, and
 // exports that again. A bundle for QuickJS refuses a static import, and a dynamic one throws.
-const (
-	wasmPrefix = "wasm:"
-	needsV8    = "WebAssembly is not supported by Ringfence on QuickJS; use --engine v8"
-)
+const wasmPrefix = "wasm:"
+
+var errNeedsV8 = errors.New("WebAssembly is not supported by Ringfence on QuickJS; use --engine v8")
 
 // nameWasm returns a module's key in Upload.Wasm. The key follows the content, so the code of a
 // version changes with each of its modules.

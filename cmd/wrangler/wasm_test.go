@@ -78,6 +78,15 @@ func TestAStaticImportOfWasmSelectsV8(t *testing.T) {
 	}
 }
 
+func TestTheTextOfAnErrorSelectsNoEngine(t *testing.T) {
+	enterWithWasm(t, "", `import "./`+errNeedsV8.Error()+`"`)
+	p, err := Read(Options{})
+	same(t, err, nil)
+	var u deploy.Upload
+	says(t, p.bundleCode(&u), "there is no such file")
+	same(t, u.Engine, program.Engine(""))
+}
+
 // These projects deploy in 0.3.0, so they must not change their engine.
 func TestOtherImportsOfWasmStayOnQuickJS(t *testing.T) {
 	for code, keys := range map[string]string{
