@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
 )
@@ -140,7 +141,7 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 	}
 	if !f.ok(f.r.s.Await(f.ctx, func(ctx context.Context) error {
 		began = true
-		ctx, span := f.beginSpan(ctx, name)
+		ctx, span := driver.BeginSpan(ctx, f.ID().Class, name)
 		out = try(f.withCause(ctx, name), o.timeout, interrupted,
 			func(ctx context.Context) (actor.Raw, error) {
 				defer place.Release() // even a function that is left behind loads the other system
@@ -233,3 +234,16 @@ func try(ctx context.Context, timeout time.Duration, interrupted <-chan struct{}
 }
 
 var errGoexit = errors.New("the step ended its goroutine")
+
+// describeFailure returns the tracing.Span.Failure of an attempt.
+func (o outcome) describeFailure() string {
+	switch {
+	case o.stack != nil:
+		return "panic"
+	case o.left:
+		return "deadline"
+	case o.err != nil:
+		return "application"
+	}
+	return ""
+}

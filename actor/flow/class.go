@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/internal/traits"
@@ -75,13 +76,12 @@ func setTraits(o *actor.ClassOptions) {
 			"Result": "Status"}
 	}
 	o.Traits.NotForGateways = []string{wakeMethod, replyMethod, runs.RepairMethod}
-	o.Traits.Index = &traits.Index{Name: runs.Index, Key: journal.RunKey, Derive: deriveEntry,
-		MarkHeld: markHeld}
+	o.Traits.Index = driver.NewIndex()
 }
 
 // Stored schedules and messages name these methods.
 const (
-	wakeMethod  = "Wake"
+	wakeMethod  = driver.WakeMethod
 	replyMethod = "Replied"
 )
 
@@ -104,7 +104,7 @@ func (o *object[A]) Start(ctx context.Context, arg A) error {
 	}
 	head.State, head.Version, head.Started = journal.Running, o.version, now()
 	head.Nonce = deriveNonce(ctx)
-	head.Trace, head.Deferrals = formatTrace(ctx)
+	head.Trace, head.Deferrals = driver.FormatTrace(ctx)
 	if err := o.save(ctx, head, nil, map[string]any{journal.ArgumentKey: arg}); err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (o *object[A]) Wake(ctx context.Context) error {
 	if err := o.load(ctx); err != nil {
 		return err
 	}
-	o.joinTrace(ctx)
+	driver.JoinTrace(ctx, o.host, &o.head)
 	o.passing = true
 	defer func() { o.passing = false }()
 	err := o.newPass(ctx).execute(o.callFlow)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
 )
@@ -188,7 +189,7 @@ func (f *Flow) pause() error {
 		}
 	}
 	// A run may rest for weeks, and meet a node that lacks its class or is of version 0.3.0.
-	if err := f.r.storeEntry(f.ctx, f.r.head); err != nil {
+	if err := driver.StoreEntry(f.ctx, f.r.s, f.r.head); err != nil {
 		return err
 	}
 	f.r.host.FlowFails(step, stop.failing, stop.stuck != nil)

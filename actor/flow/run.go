@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
@@ -151,22 +152,7 @@ func (r *run) finish(ctx context.Context, s *journal.Step, value actor.Raw,
 	return err
 }
 
-// wakeAt sets the time of the next pass. A schedule does that and not the alarm, which is dropped
-// after six failures.
-func (r *run) wakeAt(ctx context.Context, ms int64) error {
-	const name = "wake"
-	at := time.UnixMilli(ms)
-	// The same time would be no change, and the host would remove the schedule after this pass.
-	if at.Equal(actor.Due(ctx)) {
-		if err := r.s.Unschedule(ctx, name); err != nil {
-			return err
-		}
-	}
-	if journal.IsSoon(ms, now()) {
-		ctx = context.WithValue(ctx, seam.SoonKey{}, true)
-	}
-	return r.s.Schedule(ctx, name, actor.At(at), wakeMethod, nil)
-}
+func (r *run) wakeAt(ctx context.Context, ms int64) error { return driver.WakeAt(ctx, r.s, ms) }
 
 // notify prepares for something that another event is about to store. wake says that the run must
 // look at it. If the run never starts, it expires as one that has ended.
