@@ -14,7 +14,7 @@ import (
 
 // class returns the class that serves a name, or nil.
 func (h *Host) class(name string) *class {
-	cl := h.classes[name]
+	cl := h.findGiven(name)
 	if cl == nil && h.family != nil && h.family.Options().Family.Serves(name) &&
 		!h.reserved(name) {
 		return h.family
@@ -22,9 +22,18 @@ func (h *Host) class(name string) *class {
 	return cl
 }
 
+// findGiven is class without the family: see traits.Traits.Serves.
+func (h *Host) findGiven(name string) *class {
+	cl := h.classes[name]
+	if cl == nil && h.wide != nil && h.wide.Options().Traits.Serves(name) {
+		return h.wide
+	}
+	return cl
+}
+
 // classOf returns the class of an activation, also if the family no longer serves its name.
 func (h *Host) classOf(b *instance) *class {
-	if cl := h.classes[b.id().Class]; cl != nil {
+	if cl := h.findGiven(b.id().Class); cl != nil {
 		return cl
 	}
 	return h.family

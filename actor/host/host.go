@@ -141,6 +141,7 @@ type Host struct {
 	log     *slog.Logger
 	classes map[string]*class
 	family  *class // serves more names; nil: none
+	wide    *class // the one of classes that has Traits.Serves; nil: none
 	counts  counters
 	tail    tail.Hub
 	began   time.Time // see clock
@@ -259,6 +260,9 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		}
 		h.classes[c.Name()] = newClass(c, h.policy(c.Options()))
 		h.classes[c.Name()].reserved = h.reserved(c.Name())
+		if t := c.Options().Traits; t != nil && t.Serves != nil {
+			h.wide = h.classes[c.Name()]
+		}
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, err

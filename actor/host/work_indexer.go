@@ -195,7 +195,7 @@ func deriveEntry(o work.Object, index *traits.Index) (e work.IndexEntry, _ error
 }
 
 func (h *Host) findDerivedIndex(class string) *traits.Index {
-	if cl := h.classes[class]; cl != nil {
+	if cl := h.findGiven(class); cl != nil {
 		return cl.Options().Traits.DerivedIndex()
 	}
 	return nil

@@ -12,8 +12,11 @@ type Traits struct {
 	// NotForGateways are internal methods that no gateway may call, even without naming a user.
 	// The others stay open to it, because its Workers call stores, and a program its own classes.
 	NotForGateways []string
-	// IsFlow says that flow.Define has made the class.
+	// IsFlow says that the class's objects are the runs of a flow or a workflow.
 	IsFlow bool
+	// Serves reports whether the class also serves a name that the host was not given. It must not
+	// block. It may be nil, and only one class of a host may have it.
+	Serves func(class string) bool
 	// ConcurrentSteps is the argument of flow.ConcurrentSteps, or nil.
 	ConcurrentSteps *int
 	// Index is the class's derived index, or nil.
