@@ -44,6 +44,7 @@ func stepFuncs() []map[string]stepFunc {
 		pipeFuncs,
 		workerFuncs,
 		triggerFuncs,
+		workflowFuncs,
 		randomFuncs(),
 		socketFuncs,
 		hibernationFuncs,

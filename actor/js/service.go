@@ -110,6 +110,9 @@ func (v *version) listExternal() (all []any) {
 			all = append(all, []any{b.Name, "service"})
 		case b.Kind == binding.Object && v.Bindings[b.Name] == "":
 			all = append(all, []any{b.Name, "absent", failureOf(explainAbsence(b))})
+		case b.Kind == binding.Workflow:
+			all = append(all, []any{b.Name, "store",
+				[]any{"./workflow.js", binding.NameWorkflowClass(b.Target), b.Target, "{}"}})
 		case storeModules[b.Kind] != "":
 			all = append(all, []any{b.Name, "store",
 				[]any{storeModules[b.Kind], b.Kind.Class(), b.Target, cmp.Or(b.Props, "{}")}})

@@ -96,7 +96,7 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 		return nil, err
 	}
 	in, l := s.in, newRemoteLink(s.in)
-	number, lingers := in.addLink(l), in.request.outcome == nil && handshake.PortOf(s.ctx) != nil
+	number, lingers := in.addLink(l), in.request.trigger == nil && handshake.PortOf(s.ctx) != nil
 	go func() {
 		result, err := d.run(func(end handshake.End) { l.connect(in, end) })
 		if l.end == nil {

@@ -42,7 +42,8 @@ func (s *step) callStore(a engine.Args) (any, error) {
 
 func readStoreCall(a engine.Args, content any) (to actor.ID, method string, arg []byte, err error) {
 	to, method = actor.ID{Class: a.Text(1), Key: a.Text(2)}, a.Text(3)
-	if !binding.IsStoreClass(to.Class) { // the call drops its caller, and so passes actor.Internal
+	// The call drops its caller, and so passes actor.Internal.
+	if !binding.IsStoreClass(to.Class) && !binding.IsWorkflowClass(to.Class) {
 		err = engine.Throw("TypeError", "%.100s is not the class of a store", to.Class)
 	} else if content != nil {
 		if arg, err = encodeArgument(plainCall, content); err != nil {

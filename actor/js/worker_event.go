@@ -19,9 +19,17 @@ import (
 var errEventTime = fmt.Errorf("the handler or its waitUntil has run for more than %.0f minutes",
 	program.EventTime.Minutes())
 
+// triggered is what a request has if it runs an Event.
+type triggered struct {
+	outcome program.Outcome // instance.mu guards it
+	pass    *pass           // nil unless it is that of a workflow
+}
+
 // Event runs the handler scheduled or queue, and waits for its promises of waitUntil. An error says
 // that the run has not begun, or was interrupted through no fault of its own, so the caller should
 // repeat it. The Outcome then has the decisions so far, which are nil if the run has not begun.
+//
+// The pass of a workflow has reported its exceptions already, so they are not in the Outcome.
 func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	e *program.Event) (program.Outcome, error) {
 	req := &Request{Method: e.Handler, URL: "/" + e.Name}
@@ -31,42 +39,47 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 			Method: req.Method, Path: e.Name})
 	}
 	ctx, span := traffic.BeginEvent(ctx, p, e)
-	out, err := rt.runEvent(ctx, p, req, e)
-	failure := errors.Join(out.Failure, err)
-	rt.traffic.Count(p, e.Handler, time.Since(began), failure != nil && ctx.Err() == nil)
+	out, reported, err := rt.runEvent(ctx, p, req, e)
+	failure := errors.Join(out.Failure, reported, err)
+	rt.traffic.Count(p, e.Handler, time.Since(began),
+		reported != nil || failure != nil && ctx.Err() == nil)
 	span.Finish(0, failure)
 	end(ctx, http.StatusOK, failure)
 	return out, err
 }
 
 func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Request,
-	e *program.Event) (out program.Outcome, _ error) {
+	e *program.Event) (out program.Outcome, reported, _ error) {
 	r, err := rt.newRequest(ctx, p, req)
 	if err != nil {
-		return out, err
+		return out, nil, err
 	}
 	defer r.finish()
 	// As an exception, this mistake would use up the retries of all messages.
 	if e.Handler == program.Queue && !slices.Contains(r.in.iso.exports.Handlers, e.Handler) {
-		return out, fmt.Errorf("the Worker %s has no handler queue; add one to its default export",
-			p.Worker)
+		return out, nil, fmt.Errorf("the Worker %s has no handler queue; add one to its default "+
+			"export", p.Worker)
 	}
-	r.outcome = &program.Outcome{Decisions: map[int]program.Decision{}}
-	err = r.callTrigger(ctx, e)
+	r.trigger = &triggered{outcome: program.Outcome{Decisions: map[int]program.Decision{}}}
+	if e.Pass == nil {
+		err = r.callTrigger(ctx, e)
+	} else if reported, err = r.drivePass(ctx, e); reported != nil {
+		reported = r.in.described(reported)
+	}
 	r.in.mu.Lock()
-	out.Decisions, out.NoRetry = maps.Clone(r.outcome.Decisions), r.outcome.NoRetry
+	out.Decisions, out.NoRetry = maps.Clone(r.trigger.outcome.Decisions), r.trigger.outcome.NoRetry
 	r.in.mu.Unlock()
 	switch {
 	case err == nil:
 	case ctx.Err() != nil || r.in.isBlameless(err):
 		r.in.end(errRequestEnded) // or it could go on beside its repetition
-		return out, err
+		return out, reported, err
 	default:
 		out.Failure = r.in.described(err)
 		iso := r.in.iso
 		out.IsCrowded = errors.Is(err, context.Cause(iso.life)) && iso.culprit.Load() == nil
 	}
-	return out, nil
+	return out, reported, nil
 }
 
 func (r *request) callTrigger(ctx context.Context, e *program.Event) (err error) {
@@ -103,10 +116,10 @@ func (in *instance) isBlameless(err error) bool {
 
 // changeOutcome does nothing in a step of another instance than the one whose number is a[0].
 func (s *step) changeOutcome(a engine.Args, change func(*program.Outcome)) (any, error) {
-	if r := s.in.request; r != nil && r.outcome != nil && s.in.number == a.Int(0) {
+	if r := s.in.request; r != nil && r.trigger != nil && s.in.number == a.Int(0) {
 		s.in.mu.Lock()
 		defer s.in.mu.Unlock()
-		change(r.outcome)
+		change(&r.trigger.outcome)
 	}
 	return nil, nil
 }

@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // request drives the instance of one request to the Worker. All its callbacks go to one scope,
@@ -30,7 +28,7 @@ type request struct {
 	holds   atomic.Int32
 	stalled bool // see hangs
 
-	outcome *program.Outcome // only for Runtime.Event; instance.mu guards its fields
+	trigger *triggered // only for Runtime.Event
 }
 
 const lingerTime = 30 * time.Second

@@ -19,13 +19,18 @@ const (
 	R2    Kind = "r2_buckets"
 	Queue Kind = "queues" // a producer
 
+	// The Target of a workflow is its name. Export is its class, unless another Worker has that.
+	Workflow Kind = "workflows"
+
 	// These are triggers, which have no Name.
 	Consumer Kind = "consumers" // Target is the queue
 	Cron     Kind = "crons"     // Target is the expression, as it was written
 )
 
 // IsKnown reports whether this version can run bindings of the kind.
-func (k Kind) IsKnown() bool { return k.NamesWorker() || k.Class() != "" || k == Cron }
+func (k Kind) IsKnown() bool {
+	return k.NamesWorker() || k.Class() != "" || k == Cron || k == Workflow
+}
 
 // NamesWorker reports whether the Target of such a binding is a Worker.
 func (k Kind) NamesWorker() bool { return k == Service || k == Object }
@@ -38,7 +43,7 @@ type Binding struct {
 	Target string `json:"target"`
 	// Export is a class or an entrypoint in the target's code. Empty means the default export.
 	Export string `json:"export,omitempty"`
-	// Props is JSON: ctx.props of an entrypoint, or the settings of a producer or consumer.
+	// Props is JSON: ctx.props of an entrypoint, or the settings of a queue or a workflow.
 	Props string `json:"props,omitempty"`
 }
 

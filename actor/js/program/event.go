@@ -6,21 +6,24 @@ import "time"
 const (
 	Scheduled = "scheduled"
 	Queue     = "queue"
+	Workflow  = "workflow"
 )
 
-// EventTime bounds an Event, including its promises of waitUntil.
+// EventTime bounds an Event without a Pass, including its promises of waitUntil.
 const EventTime = 15 * time.Minute
 
-// Event is one run of a cron trigger, or one batch of a queue.
+// Event is one run of a cron trigger, one batch of a queue, or one pass of a workflow.
 type Event struct {
 	Handler string
-	Name    string // the cron expression, or the queue
+	Name    string // the cron expression, the queue or the workflow
 	Origin  string // who starts it, for tail
 
 	Time time.Time // for which the trigger fires
 
 	Messages []Delivery
 	Backlog  Backlog // without Messages
+
+	Pass *Pass
 }
 
 // Message is a message of a queue. Queues store it, so the tags never change.

@@ -43,6 +43,15 @@ export type TokenField = "name" | "namespace" | "text" | "last" | "removed" | "d
 type TCPResult<T> = [ok: true, value: T] | [ok: false, code: string, message: string] | false
 type Certificate = [commonName: string, altNames: string, der: ArrayBuffer]
 
+// Workflows: see program/workflow.go.
+export type StepConfig = [retries: number, delay: number, backoff: string, timeout: number,
+  given: string]
+export type Verdict = "returned" | "threw" | "gave-up" | "unfit" | "unstarted"
+export type StoredResult = [value: ArrayBuffer | null, json: string, name: string, message: string]
+export type Order = [action: "settle" | "attempt" | "rollback" | "expire", ask: number,
+  attempt: number, count: number, tries: number, given: string, time: number, result: StoredResult,
+  cause: StoredResult]
+
 /** A message of a queue. Its type says whether text or data has the body. */
 export type Delivery = [id: string, sent: number, attempts: number, type: string, text: string,
   data: ArrayBuffer | null]
@@ -144,6 +153,12 @@ export interface Host {
   declineRetry(context: number): void
   encodeMessage(value: Tree): ArrayBuffer
   decodeMessage(body: Bytes): Tree
+  askStep(context: number, id: number, parent: number, kind: string, name: string,
+    config: StepConfig | null, rollback: StepConfig | null, duration: number, isTime: boolean,
+    type: string): void
+  endAttempt(context: number, attempt: number, verdict: Verdict, delay: number, value: Tree,
+    name?: string, message?: string, stack?: string): void
+  parseDuration(text: string): number | null
   beginWork(): number
   endWork(work: number): void
 
@@ -318,6 +333,9 @@ export interface Handlers {
   scheduled: (c: Context, cron: string, time: number) => Promise<void>
   queue: (c: Context, queue: string, deliveries: Delivery[], count: number, bytes: number,
     oldest: number) => Promise<void>
+  workflow: (c: Context, exported: string, workflow: string, instance: string, created: number,
+    params: ArrayBuffer) => void
+  workflowOrder: (c: Context, order: Order) => void
   pump: (c: Context, pipe: number, resumes: boolean) => void
   disconnect: (c: Context) => void
   abandon: (c: Context) => void

@@ -177,6 +177,14 @@ handlers.scheduled = (context, cron, time) =>
 handlers.queue = (context, queue, deliveries, count, bytes, oldest) => load("./triggers.js")
   .runQueue(context, new ExecutionContext(context), queue, deliveries, { count, bytes, oldest })
 
+handlers.workflow = (context, name, workflow, instance, created, params) => {
+  context.waitUntil = waitUntil
+  load("./workflow-run.js")
+    .beginPass(context, new ExecutionContext(context), name, workflow, instance, created, params)
+}
+
+handlers.workflowOrder = ({ self }, order) => self.obey(order)
+
 handlers.disconnect = ({ client }) => client?.disconnect()
 
 handlers.abandon = ({ watchers }) => watchers?.forEach((watcher) => watcher.leave())

@@ -18,9 +18,10 @@ const (
 	Constructor = "constructor" // of an object
 	Scheduled   = "scheduled"   // one run of a cron trigger
 	Queue       = "queue"       // one batch
+	Workflow    = "workflow"    // one pass of a run
 )
 
-var kinds = [...]string{Request, Call, Alarm, Socket, Constructor, Scheduled, Queue}
+var kinds = [...]string{Request, Call, Alarm, Socket, Constructor, Scheduled, Queue, Workflow}
 
 const ms = time.Millisecond
 

@@ -6,7 +6,14 @@ export { DurableObject, WorkerEntrypoint, env, waitUntil }
 
 export { RpcPromise, RpcProperty, RpcStub, RpcTarget, ServiceStub } from "../rpc-classes.js"
 
-export const WorkflowEntrypoint = refusedFunction("WorkflowEntrypoint")
+export class WorkflowEntrypoint {
+  /** @param {any} ctx @param {any} env */
+  constructor(ctx, env) {
+    this.ctx = ctx
+    this.env = env
+  }
+}
+
 export const withEnv = refusedFunction("withEnv")
 export const withExports = refusedFunction("withExports")
 export const withEnvAndExports = refusedFunction("withEnvAndExports")

@@ -1,3 +1,1 @@
-import { refusedFunction } from "./refused.js"
-
-export const NonRetryableError = refusedFunction("NonRetryableError")
+export { NonRetryableError } from "../workflow-errors.js"

@@ -1,0 +1,184 @@
+// One pass over a workflow's run(): see workflow.go. Go decides everything; this module asks, and
+// obeys. It loads at its first use.
+import { env, exported } from "./env.js"
+import { bindStores, describeWithCauses, host, useStores } from "./host.js"
+import { clearTimeout, setTimeout } from "./timers.js"
+import { pack, packThrown, unpack } from "./values.js"
+import {
+  DURATION, makeError, makeFatal, NonRetryableError, readDuration,
+} from "./workflow-errors.js"
+import { describeConfig, makeStep } from "./workflow-step.js"
+
+/** @typedef {import("./host.js").Context} Context */
+/** @typedef {import("./border.js").StoredResult} StoredResult */
+/** @typedef {import("./border.js").Verdict} Verdict */
+/** @typedef {import("./workflow-step.js").Ask} Ask */
+/** @typedef {import("./workflow-step.js").Work} Work */
+/** @typedef {Ask & import("./host.js").Settlers & { stores?: Map<object, any> }} Asked */
+/** @typedef {{ pass: Pass, attempt: number, isRollback: boolean }} Parent */
+
+useStores()
+
+/** The key of the Parent among the stores, which the engine carries along continuations. */
+const PARENT = {}
+
+const DELAY_TIME = 5000, DEFAULT_DELAY = 10_000
+
+/**
+ * The first pass decodes a result as a replay does, so that code cannot tell them apart.
+ * @param {StoredResult} result
+ */
+function decodeResult([encoded, json, name, message]) {
+  if (encoded) return unpack(host.decodeMessage(encoded))
+  if (name) return makeError(name, message)
+  return json ? JSON.parse(json) : undefined
+}
+
+/** An error that has crossed RPC may have its name only in its message. @param {any} error */
+const isFinal = (error) => error instanceof NonRetryableError || error instanceof Error &&
+  (error.name === "NonRetryableError" || `${error.message}`.startsWith("NonRetryableError"))
+
+/**
+ * Returns the milliseconds of a delay function, or throws the error with which its step fails.
+ * @param {Function} delay @param {any} ctx @param {unknown} error
+ */
+async function computeDelay(delay, ctx, error) {
+  const late = Symbol()
+  let timer, problem
+  try {
+    const value = await Promise.race([delay({ ctx, error }),
+      new Promise((resolve) => timer = setTimeout(resolve, DELAY_TIME, late))])
+    const ms = value === late || value < 0 ? undefined : readDuration(value)
+    if (ms !== undefined) return ms
+    problem = value === late ? `did not return within ${DELAY_TIME / 1000} seconds`
+      : `returned an invalid delay value (expected ${DURATION})`
+  } catch (thrown) {
+    problem = `threw an error: ${thrown instanceof Error ? thrown.message : thrown}`
+  } finally {
+    clearTimeout(timer)
+  }
+  throw makeError("NonRetryableDelayError",
+    `The delay function for step "${ctx.step.name}-${ctx.step.count}" ${problem}`)
+}
+
+class Pass {
+  #context
+  #asks = 0
+  /** The steps that are open, or have a rollback. @type {Map<number, Asked>} */
+  #asked = new Map()
+  /** @type {Map<number, { ended: Promise<void>, expire: (error: unknown) => void }>} */
+  #attempts = new Map()
+  #ended = false
+
+  /** @param {Context} context */
+  constructor(context) {
+    this.#context = context
+  }
+
+  /** @param {string} name @param {object} ctx @param {() => object} makeEvent */
+  async run(name, ctx, makeEvent) {
+    const Workflow = exported[name]
+    if (typeof Workflow !== "function" || !Workflow.prototype) {
+      this.#fail(0, "unstarted", new TypeError(`the Worker exports no class ${name}`))
+      return
+    }
+    try {
+      const output = await new Workflow(ctx, env).run(makeEvent(), makeStep(this.#ask))
+      this.#succeed(0, "run()", output)
+    } catch (thrown) {
+      this.#fail(0, "threw", thrown)
+    }
+    // Steps that nobody awaits, or that have lost a race, get the time of waitUntil.
+    this.#ended = true
+    for (const { ended } of this.#attempts.values()) this.#context.waitUntil?.(ended)
+  }
+
+  /** @param {Ask} ask */
+  #ask = (ask) => new Promise((resolve, reject) => {
+    const stores = host.getStores(), id = ++this.#asks
+    /** @type {Parent | undefined} */
+    const parent = stores?.get(PARENT)?.pass === this ? stores?.get(PARENT) : undefined
+    if (parent?.isRollback) throw makeFatal("Cannot execute steps during rollback phase")
+    if (parent && ask.rollback) { // a replay skips the callback that declares it
+      throw makeFatal(`Step "${ask.name}" is nested in another, and cannot have a rollback; ` +
+        "give the rollback to the outer step")
+    }
+    host.askStep(this.#context.number, id, parent?.attempt ?? 0, ask.kind, ask.name,
+      ask.work?.config ?? null, ask.rollback?.config ?? null, ask.duration ?? 0, !!ask.isTime,
+      ask.type ?? "")
+    this.#asked.set(id, { ...ask, resolve, reject, stores })
+  })
+
+  /** @param {import("./border.js").Order} order */
+  obey([action, id, attempt, count, tries, given, time, result, cause]) {
+    if (action === "expire") return this.#attempts.get(attempt)?.expire(decodeResult(result))
+    const asked = /** @type {Asked} */ (this.#asked.get(id)), { name, type } = asked
+    if (action === "settle") {
+      const value = decodeResult(result)
+      if (!asked.rollback) this.#asked.delete(id)
+      if (result[2]) asked.reject(value)
+      else asked.resolve(type ? { payload: value, type, timestamp: new Date(time) } : value)
+      return
+    }
+    const isRollback = action === "rollback"
+    const makeContext = () =>
+      ({ step: { name, count }, attempt: tries, config: describeConfig(given) })
+    const argument = !isRollback ? makeContext() : { ctx: makeContext(),
+      error: decodeResult(cause), output: decodeResult(result), stepName: `${name}-${count}` }
+    const work = /** @type {Work} */ (isRollback ? asked.rollback : asked.work)
+    const stores = new Map(asked.stores).set(PARENT, { pass: this, attempt, isRollback })
+    const { promise, resolve, reject } = Promise.withResolvers()
+    const ended = promise.then(
+      (value) => this.#succeed(attempt, `step "${name}"`, isRollback ? undefined : value),
+      (error) => this.#retry(attempt, work, makeContext(), error))
+    this.#attempts.set(attempt, { ended, expire: reject })
+    if (this.#ended) this.#context.waitUntil?.(ended)
+    bindStores(async () => (0, work.callback)(argument), stores)().then(resolve, reject)
+  }
+
+  /** @param {number} attempt @param {string} what @param {unknown} value */
+  #succeed(attempt, what, value) {
+    this.#attempts.delete(attempt)
+    try {
+      if (value instanceof ReadableStream) {
+        throw new TypeError("a stream as a result is not supported by Ringfence; write it to R2, " +
+          "and return its key")
+      }
+      host.endAttempt(this.#context.number, attempt, "returned", 0, pack(value))
+    } catch (error) {
+      this.#fail(attempt, "unfit", makeFatal("The execution of the Workflow instance was " +
+        `terminated, as the ${what} returned a value which is not serialisable: ` +
+        /** @type {Error} */ (error)?.message))
+    }
+  }
+
+  /** @param {number} attempt @param {Work} work @param {any} ctx @param {unknown} error */
+  async #retry(attempt, { delay, config: [retries] }, ctx, error) {
+    if (isFinal(error)) return this.#fail(attempt, "gave-up", error)
+    try {
+      const computes = delay && ctx.attempt <= retries
+      this.#fail(attempt, "threw", error,
+        computes ? await computeDelay(delay, ctx, error) : DEFAULT_DELAY)
+    } catch (thrown) {
+      this.#fail(attempt, "gave-up", thrown)
+    }
+  }
+
+  /** @param {number} attempt @param {Verdict} verdict @param {unknown} error */
+  #fail(attempt, verdict, error, delay = 0) {
+    this.#attempts.delete(attempt)
+    host.endAttempt(this.#context.number, attempt, verdict, delay, packThrown(error),
+      ...describeWithCauses(error))
+  }
+}
+
+/**
+ * @param {Context} context @param {object} ctx
+ * @param {string} name of the class @param {string} workflowName @param {string} instanceId
+ * @param {number} created @param {ArrayBuffer} params
+ */
+export function beginPass(context, ctx, name, workflowName, instanceId, created, params) {
+  context.self = new Pass(context)
+  context.self.run(name, ctx, () => ({ timestamp: new Date(created),
+    payload: unpack(host.decodeMessage(params)), instanceId, workflowName }))
+}

@@ -1,0 +1,229 @@
+package js
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/value"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/tracing"
+)
+
+// maxUnreported is how many bytes of results a pass gathers before its code waits for storage.
+const maxUnreported = 1 << 20
+
+// pass is a request that runs a workflow's run(): see program.Pass and runtime/workflow-run.js.
+// Only the request's goroutine uses it.
+type pass struct {
+	r       *request
+	report  program.Report // the next one
+	bytes   int            // of its results
+	isNews  bool           // it differs from the last one
+	ended   bool           // run() has
+	failure error          // of run()
+}
+
+// drivePass runs a pass until ctx ends. It has no limit of time, because the run's object has the
+// timeouts of the steps. An error says that the isolate has ended.
+func (r *request) drivePass(ctx context.Context, e *program.Event) (failure, err error) {
+	p := &pass{r: r, isNews: true}
+	r.trigger.pass = p
+	defer r.endStall()
+	err = p.runHandler(r.trace, "workflow", e.Pass.Export, e.Name, e.Pass.Instance,
+		float64(e.Pass.Created), []byte(e.Pass.Params))
+	for waited := time.Duration(0); err == nil && ctx.Err() == nil; {
+		waited, err = p.takeTurn(ctx, e.Pass, waited)
+	}
+	for err == nil && p.ended && len(e.Pass.Orders) > 0 { // steps that run() has not awaited
+		err = p.obey(<-e.Pass.Orders)
+	}
+	if err != nil || !p.ended { // no catch or finally may run: the code goes on in the next pass
+		r.in.end(errRequestEnded)
+	}
+	return p.failure, err
+}
+
+var alwaysReady = func() chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// takeTurn runs at most one callback, and then reports, obeys or waits. waited is for how long the
+// code has been idle.
+func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
+	waited time.Duration) (time.Duration, error) {
+	r := p.r
+	var more <-chan struct{} = r.sc.news
+	c, ok, idle := r.next()
+	if ok {
+		if more = alwaysReady; c.export == released.export {
+			r.holds.Add(-1)
+		} else if c.export != expired.export {
+			if err := r.run(c, nil); err != nil {
+				return 0, err
+			}
+		}
+	}
+	if !idle {
+		r.endStall()
+		waited = 0
+	}
+	hung := waited > 0 && (p.report.Hung || r.hangs(waited))
+	if idle != p.report.Idle || hung != p.report.Hung {
+		p.report.Idle, p.report.Hung, p.isNews = idle, hung, true
+	}
+	var reports chan<- program.Report
+	var again <-chan time.Time
+	switch {
+	case p.isNews:
+		if reports = link.Reports; p.bytes > maxUnreported {
+			more = nil
+		}
+	case idle && !hung:
+		again = time.After(sharedEvery)
+	}
+	select {
+	case reports <- p.report:
+		p.report.Asks, p.report.Ends, p.report.Outcome = nil, nil, nil
+		p.bytes, p.isNews = 0, false
+	case orders := <-link.Orders:
+		return 0, p.obey(orders)
+	case <-again:
+		waited += sharedEvery
+	case <-more:
+	case <-ctx.Done():
+	case <-r.in.life.Done():
+		return 0, context.Cause(r.in.life)
+	}
+	return waited, nil
+}
+
+// obey gives each order a step of its own. So the code has done all that follows from one result
+// before it gets the next, in the first pass as in a replay.
+func (p *pass) obey(orders []program.Order) error {
+	p.r.endStall()
+	for _, o := range orders {
+		label := p.r.trace
+		if o.Trace != nil {
+			label = makeLabel(tracing.With(context.Background(), o.Trace))
+		}
+		if err := p.runHandler(label, "workflowOrder", []any{string(o.Action), o.Ask, o.Attempt,
+			o.Count, o.Try, o.Given, float64(o.Time), listResult(o.Result),
+			listResult(o.Cause)}); err != nil {
+			return err
+		}
+	}
+	p.report.Obeyed++
+	p.isNews = true
+	return nil
+}
+
+func listResult(r program.Result) []any {
+	var encoded any
+	if len(r.Value) > 0 {
+		encoded = []byte(r.Value)
+	}
+	return []any{encoded, r.JSON, r.Name, r.Message}
+}
+
+// runHandler runs a handler that returns no promise.
+func (p *pass) runHandler(label traceLabel, name string, args ...any) error {
+	c, w := p.r.in.handler(name, args...)
+	defer p.r.in.abandon(w)
+	c.trace = label
+	err := p.r.sc.run(p.r.ctx, c, w)
+	if p.r.sc.startOutward(err); err == nil && w.settled() {
+		return w.err // such as a lack of memory for a result
+	}
+	return err
+}
+
+var errOtherPass = engine.Throw("Error", "cannot use the steps of a workflow outside of its run()")
+
+// findPass returns the pass of the context a[0], if the step belongs to it.
+func (s *step) findPass(a engine.Args) (*pass, error) {
+	if r := s.in.request; r != nil && r.trigger != nil && r.trigger.pass != nil &&
+		s.in.number == a.Int(0) {
+		return r.trigger.pass, nil
+	}
+	return nil, errOtherPass
+}
+
+func readStepConfig(a engine.Args) *program.StepConfig {
+	if a == nil {
+		return nil
+	}
+	return &program.StepConfig{Retries: a.Int(0), Delay: int64(a.Number(1)), Backoff: a.Text(2),
+		Timeout: int64(a.Number(3)), Given: a.Text(4)}
+}
+
+func (s *step) askStep(a engine.Args) (any, error) {
+	p, err := s.findPass(a)
+	if err != nil {
+		return nil, err
+	}
+	if p.ended && a.Int(2) == 0 { // nobody takes the report
+		return nil, nil
+	}
+	p.report.Asks = append(p.report.Asks, program.Ask{ID: a.Int(1), Parent: a.Int(2),
+		Kind: a.Text(3), Name: strings.ToValidUTF8(a.Text(4), "\uFFFD"),
+		Config: readStepConfig(a.List(5)), Rollback: readStepConfig(a.List(6)),
+		Duration: int64(a.Number(7)), IsTime: a.Bool(8), Type: a.Text(9)})
+	p.isNews = true
+	return nil, nil
+}
+
+// maxErrorText is how many bytes of an exception's name and message are kept beside its value.
+const maxErrorText = 64 << 10
+
+func cutErrorText(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxErrorText)], "\uFFFD")
+}
+
+// endAttempt ends a callback, or run() itself if the attempt is 0.
+func (s *step) endAttempt(a engine.Args) (any, error) {
+	p, err := s.findPass(a)
+	if err != nil {
+		return nil, err
+	}
+	end := program.End{Attempt: a.Int(1), Verdict: program.Verdict(a.Text(2)),
+		Delay: int64(a.Number(3))}
+	if end.Result.Value, err = value.Encode(a.Any(4)); err != nil &&
+		end.Verdict == program.Returned {
+		return nil, err
+	}
+	if end.Verdict != program.Returned {
+		t := s.in.iso.version.thrown(a, 4)
+		end.Result.Name = cmp.Or(cutErrorText(t.name), "Error")
+		end.Result.Message = cutErrorText(t.message)
+		if end.Attempt == 0 {
+			p.failure = t
+		} else {
+			s.in.logThrown(s.findContext(), slog.LevelWarn, t)
+		}
+	}
+	if end.Attempt == 0 {
+		p.report.Outcome, p.ended = &end, true
+	} else {
+		p.report.Ends = append(p.report.Ends, end)
+	}
+	p.bytes, p.isNews = p.bytes+end.Result.Size(), true
+	return nil, nil
+}
+
+var workflowFuncs = map[string]stepFunc{
+	"askStep":    (*step).askStep,
+	"endAttempt": (*step).endAttempt,
+	"parseDuration": func(_ *step, a engine.Args) (any, error) {
+		if ms, ok := binding.ParseDuration(a.Text(0)); ok {
+			return float64(ms), nil
+		}
+		return nil, nil
+	},
+}
