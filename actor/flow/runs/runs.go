@@ -6,7 +6,7 @@ const Index = "runs"
 
 // Entry is the value of a run's entry in [Index]. Times are in Unix milliseconds.
 type Entry struct {
-	State    string `json:"state"` // running, undoing, stuck, done or failed
+	State    string `json:"state"` // running, undoing, stuck, paused, done, failed or terminated
 	Step     string `json:"step,omitempty"`
 	Error    string `json:"error,omitempty"` // its beginning
 	Version  int    `json:"version"`
@@ -39,6 +39,8 @@ type Repair struct {
 	// the run has moved on since the operator saw it.
 	IfState string `json:"if_state,omitempty"`
 	IfStep  string `json:"if_step,omitempty"`
+	// Step chooses among the open steps of a workflow's run, as NAME or NAME#OCCURRENCE.
+	Step string `json:"step,omitempty"`
 	// Value is the JSON of the result for Resolve. It is empty if the flow reads none.
 	Value string `json:"value,omitempty"`
 	// Fail makes Resolve fail the step with an error of this name.

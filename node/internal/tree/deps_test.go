@@ -52,6 +52,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/blame",
 	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
+	"actor/flow/internal/scheduler",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
 	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
 	"actor/sqlite/internal/rowlimit", "transport/web/internal/coding"}

@@ -34,6 +34,10 @@ const (
 	Stuck   = "stuck"
 	Done    = "done"
 	Failed  = "failed"
+
+	// Only the runs of workflows have these.
+	Paused     = "paused"
+	Terminated = "terminated"
 )
 
 // Run is the record of a run as a whole.
@@ -63,7 +67,7 @@ type Run struct {
 func (r Run) Active() bool { return r.State != "" && !r.Over() }
 
 // Over reports whether the run has ended.
-func (r Run) Over() bool { return r.State == Done || r.State == Failed }
+func (r Run) Over() bool { return r.State == Done || r.State == Failed || r.State == Terminated }
 
 // Cancelable reports whether Cancel would change the run, unless that is stuck in its undoing.
 func (r Run) Cancelable() bool { return !r.Cancel && !r.Over() && r.State != Undoing }

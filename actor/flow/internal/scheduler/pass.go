@@ -1,0 +1,202 @@
+package scheduler
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+)
+
+// maxRefusals ends code that catches the error of a limit and asks again, forever.
+const maxRefusals = 100
+
+// Pass follows one replay of a run's code.
+type Pass struct {
+	run        *Run
+	generation int
+	maxSteps   int
+
+	counts   map[identity]int // of the names so far; these keys have no count
+	asked    map[*Step]*ask
+	open     []*ask // in the order of asking; some may have finished since
+	finished []*ask // whose promises are not settled, by Step.Done
+	refused  []Order
+	refusals int
+
+	attempts map[int]*attempt // that run, by their numbers
+	begun    int              // the number of the last attempt
+	outer    int              // the attempts that run and are not nested
+	ended    []Ended
+
+	code     program.Report // the last one, without its lists
+	ordered  int            // lists of orders
+	outcome  *program.End
+	firstNew int   // the first Step.Done of this pass
+	active   int64 // when the code last asked, or got a result
+	clock    int64 // the latest Step.At of those results
+	undone   int   // no later step needs a rollback
+}
+
+// ask is a step that the code has asked for.
+type ask struct {
+	id          int
+	step        *Step
+	parent      *attempt // may be nil
+	hasRollback bool
+}
+
+type attempt struct {
+	step     *Step
+	isNested bool
+	deadline int64 // 0 once it has expired
+	hasLost  bool  // it has ended without a result
+}
+
+// Ended is an attempt that has ended, for tails and traces.
+type Ended struct {
+	Attempt int
+	Step    string
+	Failure string // empty if it has succeeded
+}
+
+// Begin begins a pass, which needs the steps. maxSteps may be 0.
+func (r *Run) Begin(maxSteps int, now int64) *Pass {
+	for s := range r.eachStep {
+		if s.Trying {
+			s.Recover(now)
+			r.saveStep(s)
+		}
+	}
+	return &Pass{run: r, generation: r.Head.Generation, firstNew: r.records.done + 1,
+		maxSteps: cmp.Or(maxSteps, binding.DefaultWorkflowSteps), active: now,
+		clock: r.Head.Started, undone: -1, counts: map[identity]int{}, asked: map[*Step]*ask{},
+		attempts: map[int]*attempt{}, code: program.Report{Obeyed: -1}}
+}
+
+// isOvertaken reports whether the run has ended or restarted. Nothing of the pass counts then.
+func (p *Pass) isOvertaken() bool {
+	return p.run.Head.Generation != p.generation || !p.run.Head.Active()
+}
+
+// Apply takes note of what the code has done.
+func (p *Pass) Apply(report program.Report, now int64) {
+	if p.isOvertaken() {
+		return
+	}
+	for _, a := range report.Asks { // first, because their parents may be among the ends
+		p.applyAsk(a, now)
+	}
+	for _, e := range report.Ends {
+		p.applyEnd(e, now)
+	}
+	if len(report.Asks)+len(report.Ends) > 0 {
+		p.active = now
+	}
+	p.outcome = cmp.Or(p.outcome, report.Outcome)
+	p.code = program.Report{Obeyed: report.Obeyed, Idle: report.Idle, Hung: report.Hung}
+}
+
+func (p *Pass) applyAsk(a program.Ask, now int64) {
+	id, parent := identity{kind: a.Kind, label: a.Name}, p.attempts[a.Parent]
+	if a.Parent != 0 && parent == nil {
+		p.refuse(a, makeFatal("Step %q cannot begin: the attempt that it is nested in has ended",
+			a.Name))
+		return
+	} else if parent != nil {
+		id.parent, id.round = parent.step.Number, parent.step.Failed
+	}
+	p.counts[id]++
+	id.count = p.counts[id]
+	s := p.run.records.byIdentity[id]
+	if s == nil {
+		if p.run.Head.Undo != "" && parent == nil {
+			return // the code waits here, and the rollbacks run beside it
+		}
+		if refusal := p.checkNewStep(a); refusal.Name != "" {
+			p.refuse(a, refusal)
+			return
+		}
+		s = makeStep(id, a, now)
+		p.run.addStep(s, now)
+	}
+	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}
+	if p.asked[s] = known; s.Finished() {
+		p.queueResult(known)
+	} else {
+		p.open = append(p.open, known)
+	}
+}
+
+// checkNewStep returns the error with which the code's promise is rejected, if there is one.
+func (p *Pass) checkNewStep(a program.Ask) program.Result {
+	switch all := p.run.records; {
+	case a.Kind != journal.Sleep && all.counted >= p.maxSteps:
+		return makeFatal("The limit of %d steps has been reached. This limit can be changed in "+
+			"your worker configuration.", p.maxSteps)
+	case a.Kind == journal.Sleep && all.sleeps >= MaxSleeps:
+		return makeFatal("The limit of %d sleeps has been reached; continue in a new instance",
+			MaxSleeps)
+	// Cloudflare compares with the time of day. Then an outage would fail the runs that it delays.
+	case a.IsTime && a.Duration < p.clock:
+		return program.Result{Name: "Error",
+			Message: "You can't sleep until a time in the past, time-traveler"}
+	}
+	return program.Result{}
+}
+
+func makeStep(id identity, a program.Ask, now int64) *Step {
+	s := &Step{Step: journal.Step{Kind: id.kind}, Label: id.label, Count: id.count,
+		Parent: id.parent, Round: id.round, Config: a.Config, Rollback: a.Rollback, Type: a.Type,
+		IsTime: a.IsTime}
+	switch {
+	case a.IsTime:
+		s.Due = a.Duration
+	case a.Kind == journal.Sleep:
+		s.Due = findDue(now, a.Duration)
+	case a.Kind == journal.Wait:
+		s.Due, s.Timeout = findDue(now, a.Duration), a.Duration
+	}
+	return s
+}
+
+// findDue adds the millisecond that now may lack, so that nothing is due early.
+func findDue(now, duration int64) int64 { return now + duration + min(duration, 1) }
+
+func makeFatal(format string, args ...any) program.Result {
+	return program.Result{Name: "WorkflowFatalError", Message: fmt.Sprintf(format, args...)}
+}
+
+func (p *Pass) refuse(a program.Ask, why program.Result) {
+	p.refused = append(p.refused,
+		Order{Order: program.Order{Action: program.Settle, Ask: a.ID, Result: why}})
+	if why.Name == "Error" || a.Parent != 0 { // other limits end such a loop
+		return
+	}
+	if p.refusals++; p.refusals > maxRefusals {
+		p.run.beginUndo(journal.Failed, why)
+	}
+}
+
+func (p *Pass) queueResult(a *ask) {
+	i, _ := slices.BinarySearchFunc(p.finished, a.step.Done,
+		func(other *ask, done int) int { return cmp.Compare(other.step.Done, done) })
+	p.finished = slices.Insert(p.finished, i, a)
+}
+
+// isWanted reports whether the run still works on an open step. Once it rolls back, only the
+// attempts that run may finish, and they need their nested steps.
+func (p *Pass) isWanted(a *ask) bool { return p.run.Head.Undo == "" || a.parent != nil }
+
+// ListUnreached returns the stored steps that the code has not asked for, apart from nested ones.
+func (p *Pass) ListUnreached() (names string, count int) {
+	var steps []*Step
+	for s := range p.run.eachStep {
+		if s.Parent == 0 && p.asked[s] == nil {
+			steps = append(steps, s)
+		}
+	}
+	return listSteps(steps), len(steps)
+}

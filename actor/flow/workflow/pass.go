@@ -1,0 +1,266 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
+	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/flow/internal/scheduler"
+	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
+	"github.com/ringfence/ringfence/actor/tracing"
+)
+
+const (
+	// askAgain is the pause before a pass that could not go on for the sake of others.
+	askAgain = time.Second
+	// reviewEvery keeps each wait far below the time that the host gives it.
+	reviewEvery = time.Minute
+)
+
+// Wake makes a pass. If anybody but the run's schedule calls it, it makes that due.
+func (o *object) Wake(ctx context.Context) error {
+	goesOn := func() bool { return o.run.Head.Active() && o.run.Head.State != journal.Paused }
+	switch {
+	case !goesOn():
+		return nil
+	case actor.Due(ctx).IsZero() || o.news != nil:
+		o.notify(ctx)
+		return nil
+	}
+	// A run has one of the node's slots for all its steps, so that nested ones never wait for one.
+	slot := o.host.Run().RequestPlace()
+	defer slot.Release()
+	if !slot.IsGranted() || o.givesWay(ctx, true) {
+		return driver.WakeAt(ctx, o.state, now()+askAgain.Milliseconds())
+	}
+	declared, err := o.findWorkflow(ctx)
+	if err != nil || !goesOn() {
+		return err
+	}
+	o.news = make(chan struct{}, 1)
+	defer func() {
+		o.news = nil
+		o.unload()
+	}()
+	driver.JoinTrace(ctx, o.host, &o.run.Head.Run)
+	var d scheduler.Decision
+	if declared.Program == nil {
+		d = o.run.Stick("no Worker has its workflow; deploy it again, or delete the run", now())
+	} else if d, err = o.makePass(ctx, declared); err != nil {
+		// The host drops the writes of a method that fails. They may hold the result of a step,
+		// which would then run again. If Sync fails too, nothing can be stored.
+		o.save(ctx)
+		_ = o.state.Storage().Sync(ctx)
+		return err
+	}
+	return o.endPass(ctx, d)
+}
+
+// givesWay reports whether a hand-over, a rewind or a hold waits for the end of the pass. first says
+// that it has begun no attempt yet.
+func (o *object) givesWay(ctx context.Context, first bool) bool {
+	_, yes := o.host.GiveWay(ctx, first)
+	return yes || o.host.Run().IsHeld()
+}
+
+// endPass stores the run, and plans its next pass.
+func (o *object) endPass(ctx context.Context, d scheduler.Decision) error {
+	o.save(ctx)
+	h := &o.run.Head
+	isStuck := h.State == journal.Stuck
+	if isStuck && h.Looks == 1 {
+		o.state.Logger().Warn("a run is stuck", "step", h.Step, "error", h.Error)
+	}
+	if isStuck || h.Over() {
+		var failure error
+		if h.Error != "" {
+			failure = errors.New(h.Error)
+		}
+		o.host.Label(ctx, h.State, failure)
+	}
+	o.host.FlowFails(h.Step, d.Failing, isStuck)
+	if d.Until == 0 {
+		return nil
+	}
+	return driver.WakeAt(ctx, o.state, d.Until)
+}
+
+// pass does the I/O of a scheduler.Pass.
+type pass struct {
+	*object
+	declared program.Declared
+	plan     *scheduler.Pass
+	code     *code
+	changed  <-chan struct{} // object.news, for use outside of the turn
+
+	hasAttempted bool
+	spans        map[int]*tracing.Span // of the attempts that run
+	failing      retry.Failure
+}
+
+// makePass returns the decision that has stopped the pass.
+func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.Decision, error) {
+	var params actor.Raw
+	_, err := o.state.Storage().Get(ctx, journal.ArgumentKey, &params)
+	if err = errors.Join(err, o.load(ctx)); err != nil {
+		return scheduler.Decision{}, err
+	}
+	p := &pass{object: o, declared: w, changed: o.news, spans: map[int]*tracing.Span{},
+		plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
+		code: newCode(w, o.state.ID().Key, o.run.Head.Started, params)}
+	own, cancel := trigger.Detach(ctx)
+	defer cancel()
+	defer func() {
+		for _, span := range p.spans {
+			span.Finish("canceled")
+		}
+	}()
+	start := func() { p.code.start(own, o.runner.RunHandler) }
+	for {
+		d := p.decide(ctx)
+		o.save(ctx)
+		if d.Stops && len(d.Orders) == 0 {
+			return d, nil
+		}
+		orders, err := p.readOrders(ctx, d.Orders)
+		if err != nil {
+			return d, err
+		}
+		// The rule: the code gets an order only after the writes before it are durable, and under a
+		// valid lease. Otherwise a crash would repeat a step whose result has had effects, or two
+		// owners would attempt one step.
+		var report *program.Report
+		hasEnded := false
+		if err := o.runner.AwaitHandlers(ctx, func(ctx context.Context) error {
+			if start(); len(orders) > 0 {
+				p.code.orders <- orders
+			}
+			if !d.Stops {
+				report, hasEnded = p.await(ctx, d.Until)
+			}
+			return ctx.Err()
+		}); err != nil {
+			return d, err
+		}
+		start = func() {}
+		switch {
+		case d.Stops && o.run.Head.Active(): // a restart has come meanwhile
+			return scheduler.Decision{Stops: true, Until: now()}, nil
+		case d.Stops:
+			return d, nil
+		case report != nil:
+			p.plan.Apply(*report, now())
+		case hasEnded:
+			return p.handleBreak(ctx)
+		}
+	}
+}
+
+func (p *pass) decide(ctx context.Context) scheduler.Decision {
+	isOutdated := p.process.Table.FindWorkflow(p.state.ID().Class).Program != p.declared.Program
+	d := p.plan.Decide(scheduler.Conditions{Now: now(), Replays: p.process.Replays,
+		Halts: isOutdated || p.givesWay(ctx, !p.hasAttempted), Hurries: p.givesWay(ctx, false)})
+	p.noteEnded(ctx, d.Ended)
+	if d.Failing != p.failing && (d.Failing.Tries > 0 || len(d.Ended) > 0) {
+		p.failing = d.Failing
+		p.host.FlowFails(p.run.Head.Step, d.Failing, false)
+	}
+	if d.Stops && d.Replayed {
+		p.warnOfUnreached()
+	}
+	return d
+}
+
+func (p *pass) noteEnded(ctx context.Context, all []scheduler.Ended) {
+	for _, e := range all {
+		var failure error
+		kind := ""
+		if e.Failure != "" {
+			failure, kind = errors.New(retry.Cut(e.Failure)), "application"
+			p.state.Logger().Warn("an attempt failed", "step", e.Step, "error", failure)
+		}
+		p.host.Label(ctx, e.Step, failure)
+		p.spans[e.Attempt].Finish(kind)
+		delete(p.spans, e.Attempt)
+	}
+}
+
+// warnOfUnreached does not stop the run, since such code runs on Cloudflare.
+func (p *pass) warnOfUnreached() {
+	names, count := p.plan.ListUnreached()
+	if count > p.run.Head.Unreached {
+		p.state.Logger().Warn("a run's code no longer reaches stored steps", "steps", names,
+			"effect", "a step that was renamed runs again", "advice", "keep the names of steps, "+
+				"and use runs check before a deployment")
+	}
+	p.run.Head.Unreached = count
+}
+
+// readOrders adds the values to orders, and begins the spans of their attempts.
+func (p *pass) readOrders(ctx context.Context, all []scheduler.Order) ([]program.Order, error) {
+	get := func(key string, into any) (bool, error) { return p.state.Storage().Get(ctx, key, into) }
+	orders := make([]program.Order, len(all))
+	for i, o := range all {
+		var err error
+		if orders[i], err = readOrder(o, get); err != nil {
+			return nil, err
+		}
+		if o.Action != program.Attempt && o.Action != program.Rollback {
+			continue
+		}
+		if p.hasAttempted = true; i == len(all)-1 {
+			p.host.Label(ctx, o.Step, nil)
+		}
+		traced, span := driver.BeginSpan(ctx, p.state.ID().Class, o.Step)
+		if orders[i].Trace = tracing.From(traced); span != nil {
+			p.spans[o.Attempt] = span
+		}
+	}
+	return orders, nil
+}
+
+// await runs outside of the object's turn, until there may be something to decide.
+func (p *pass) await(ctx context.Context, until int64) (_ *program.Report, hasEnded bool) {
+	wait, moving := reviewEvery, p.host.Moving()
+	select {
+	case <-moving:
+		wait, moving = askAgain, nil
+	default:
+	}
+	if until != 0 {
+		wait = min(wait, time.Until(time.UnixMilli(until)))
+	}
+	timer := time.NewTimer(wait)
+	defer timer.Stop()
+	select {
+	case report := <-p.code.reports:
+		return &report, false
+	case <-p.code.ended:
+		return nil, true
+	case <-p.changed:
+	case <-timer.C:
+	case <-moving:
+	case <-ctx.Done():
+	}
+	return nil, false
+}
+
+// handleBreak deals with code whose isolate has ended. If the run is not to blame, its attempts
+// count as interrupted, and the host repeats the pass.
+func (p *pass) handleBreak(ctx context.Context) (scheduler.Decision, error) {
+	out := p.code.outcome
+	switch {
+	case out.Failure == nil:
+		return scheduler.Decision{}, p.code.err
+	case out.IsCrowded:
+		return scheduler.Decision{}, errors.New(trigger.Summarize(out.Failure))
+	}
+	d := p.plan.Break(trigger.Summarize(out.Failure), now())
+	p.noteEnded(ctx, d.Ended)
+	return d, nil
+}

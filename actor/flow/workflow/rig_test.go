@@ -1,0 +1,147 @@
+package workflow_test
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/flow/workflow"
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
+)
+
+const class = "Workflow_my_job"
+
+// rig runs a Worker with the workflow my-job in virtual time.
+type rig struct {
+	*jstest.World
+	t     *testing.T
+	props string // of the next deployment's binding
+	read  int    // bytes of the log
+}
+
+// runRig runs a test twice: as in a cluster, and with a replay after each step.
+func runRig(t *testing.T, test func(*rig)) {
+	t.Run("usual", func(t *testing.T) { runRigWith(t, false, test) })
+	t.Run("replays", func(t *testing.T) { runRigWith(t, true, test) })
+}
+
+func runRigWith(t *testing.T, replays bool, test func(*rig)) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &rig{t: t}
+		triggers := &trigger.Process{Table: r}
+		r.World = jstest.NewWith(t, js.Config{Isolates: 1, Memory: 64 << 20}, jstest.NewProgram(""),
+			workflow.NewClass(&workflow.Process{Triggers: triggers, Table: r, Replays: replays}))
+		triggers.Run = r.Runtime.Event
+		test(r)
+	})
+}
+
+func (r *rig) Refresh(context.Context) error  { return nil }
+func (r *rig) ListStable() []*program.Program { return nil }
+func (r *rig) HasObjects(string) bool         { return false }
+
+func (r *rig) FindWorkflow(name string) program.Declared {
+	p := r.Source.Program.Load()
+	if name != class || len(p.External) == 0 || !p.External[0].DeclaresWorkflow() {
+		return program.Declared{}
+	}
+	return program.Declared{Program: p, Binding: p.External[0]}
+}
+
+// makeProgram takes the body of run(event, step), which reports with note.
+func (r *rig) makeProgram(body string) *program.Program {
+	p := jstest.NewProgram(`import { WorkflowEntrypoint } from "cloudflare:workers"
+		import { NonRetryableError } from "cloudflare:workflows"
+		const note = (text) => console.log("<" + text + ">")
+		const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
+		const once = { retries: { limit: 0, delay: 0 } }
+		class Job extends WorkflowEntrypoint { async run(event, step) {` + body + `
+		} }
+		export { Job }
+		export default { async fetch(request, env) {
+			const call = await request.json()
+			try {
+				const to = call.id ? await env.JOB.get(call.id) : env.JOB
+				return Response.json(await to[call.method](call.arg ?? undefined) ?? null)
+			} catch (error) { return new Response("error: " + error.message) }
+		} }`)
+	p.External = []binding.Binding{{Kind: binding.Workflow, Name: "JOB", Target: "my-job",
+		Export: "Job", Props: r.props}}
+	return p
+}
+
+func (r *rig) deploy(body string) { r.Source.Program.Store(r.makeProgram(body)) }
+
+// start deploys, and creates the run a.
+func (r *rig) start(body string) {
+	r.t.Helper()
+	r.deploy(body)
+	r.use("", "create", `{"id":"a","params":{"n":21}}`, `{"id":"a"}`)
+}
+
+// use calls a method of an instance, or of the binding if id is empty.
+func (r *rig) use(id, method, arg, want string) {
+	r.t.Helper()
+	if arg == "" {
+		arg = "null"
+	}
+	resp, err := r.Runtime.Fetch(r.t.Context(), r.Source.Program.Load(), &js.Request{
+		Method: "POST", URL: "http://test/", Header: http.Header{},
+		Body: fmt.Appendf(nil, `{"id":%q,"method":%q,"arg":%s}`, id, method, arg)})
+	if err != nil {
+		r.t.Fatalf("%s: %v", method, err)
+	}
+	if !strings.Contains(string(resp.Body), want) {
+		r.t.Fatalf("%s(%.100s): got %.500s, want %s", method, arg, resp.Body, want)
+	}
+}
+
+func (r *rig) send(kind, payload string) {
+	r.t.Helper()
+	r.use("a", "sendEvent", fmt.Sprintf(`{"type":%q,"payload":%s}`, kind, payload), "null")
+}
+
+func (r *rig) expectStatus(want string) {
+	r.t.Helper()
+	r.use("a", "status", "", want)
+}
+
+func (r *rig) expectOutput(want string) {
+	r.t.Helper()
+	r.expectStatus(`{"status":"complete","output":` + want + `}`)
+}
+
+var notePattern = regexp.MustCompile(`msg="?<(.*)>`)
+
+// expect lets time pass, and compares the new notes.
+func (r *rig) expect(d time.Duration, want string) {
+	r.t.Helper()
+	r.Advance(d + 100*time.Millisecond)
+	var notes []string
+	log := r.Log()
+	for _, m := range notePattern.FindAllStringSubmatch(log[r.read:], -1) {
+		notes = append(notes, m[1])
+	}
+	if r.read = len(log); strings.Join(notes, " ") != want {
+		r.t.Fatalf("got the notes %q, want %q", notes, want)
+	}
+}
+
+func (r *rig) repair(q runs.Repair, want string) {
+	r.t.Helper()
+	if got := r.Call(class+"/a", runs.RepairMethod, q); !strings.Contains(got, want) {
+		text, _ := json.Marshal(q)
+		r.t.Fatalf("%s: got %s, want %s", text, got, want)
+	}
+}
