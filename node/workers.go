@@ -51,7 +51,7 @@ func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family 
 func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
 	var inGo, reserved []string
 	for _, c := range classes {
-		if isFamily(c) || binding.IsStoreClass(c.Name()) {
+		if isFamily(c) || binding.IsStoreClass(c.Name()) || c.Name() == binding.ClassWorkflow {
 			reserved = append(reserved, c.Name())
 		} else {
 			inGo = append(inGo, c.Name())

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/workflow"
 	"github.com/ringfence/ringfence/actor/stores/cron"
 	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/actor/stores/kv"
@@ -14,7 +15,10 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-func (p *process) Classes() []actor.Class { return append(p.listStoreClasses(), p.Class()) }
+func (p *process) Classes() []actor.Class {
+	return append(p.listStoreClasses(), p.Class(),
+		workflow.NewClass(&workflow.Process{Triggers: p.triggers, Table: p.follower}))
+}
 
 func (p *process) listStoreClasses() []actor.Class {
 	return []actor.Class{

@@ -18,7 +18,7 @@ var (
 	working = strings.Fields(`name main durable_objects migrations exports vars secrets env rules
 		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names
 		compatibility_date compatibility_flags services workers_dev
-		d1_databases kv_namespaces r2_buckets queues triggers`)
+		d1_databases kv_namespaces r2_buckets queues triggers workflows`)
 	ignored = strings.Fields(`$schema observability
 		upload_source_maps account_id route routes preview_urls placement minify dev
 		keep_vars send_metrics`)
@@ -26,7 +26,7 @@ var (
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
-	unsupported = strings.Fields(`workflows containers worker_loaders send_email vectorize
+	unsupported = strings.Fields(`containers worker_loaders send_email vectorize
 		ai_search ai_search_namespaces analytics_engine_datasets browser images media stream
 		unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship
@@ -37,7 +37,7 @@ var (
 func inherited(key string) bool {
 	switch key {
 	case "vars", "secrets", "define", "durable_objects", "services", "d1_databases",
-		"kv_namespaces", "r2_buckets", "queues":
+		"kv_namespaces", "r2_buckets", "queues", "workflows":
 		return false
 	case "logfwdr", "site", "wasm_modules", "text_blobs", "data_blobs":
 		return true
@@ -71,6 +71,7 @@ func (p *Project) configure(keys *value) {
 	p.readObjects(keys.get("durable_objects"), names)
 	p.readServices(keys.get("services"), names)
 	p.readStores(keys, names)
+	p.readWorkflows(keys.get("workflows"), names)
 	p.readClasses(keys.get("migrations"), keys.get("exports"))
 	p.readLimits(keys.get("limits"))
 	p.readAssets(keys.get("assets"), names)

@@ -23,12 +23,13 @@ type view struct {
 	keys     map[programKey]bool             // of those, and of the announced ones
 	classes  map[string]*route
 	workers  map[string]*route
-	stable   []*program.Program        // see ListStable
-	router   *plan.Router              // finds a key of workers
-	coming   map[string]bool           // classes of announcements
-	updates  map[string]program.Update // by Worker; see findUpdates
-	sites    func() *plan.Sites        // computed at the first call
-	usesV8   bool                      // one of programs does
+	stable   []*program.Program          // see ListStable
+	declared map[string]program.Declared // workflows, by their classes
+	router   *plan.Router                // finds a key of workers
+	coming   map[string]bool             // classes of announcements
+	updates  map[string]program.Update   // by Worker; see findUpdates
+	sites    func() *plan.Sites          // computed at the first call
+	usesV8   bool                        // one of programs does
 }
 
 // route is what a Worker runs.
@@ -141,6 +142,7 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 			out.stable = append(out.stable, p)
 		}
 	}
+	out.declared = mapWorkflows(out.workers)
 	for _, p := range t.Pending {
 		for _, v := range p.Worker.Running() {
 			out.keys[keyOf(p.Worker, v, p.Names)] = true
