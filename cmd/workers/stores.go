@@ -17,7 +17,8 @@ import (
 
 func (p *process) Classes() []actor.Class {
 	return append(p.listStoreClasses(), p.Class(),
-		workflow.NewClass(&workflow.Process{Triggers: p.triggers, Table: p.follower}))
+		workflow.NewClass(&workflow.Process{Triggers: p.triggers, Table: p.follower,
+			Replays: p.cfg.Replays}))
 }
 
 func (p *process) listStoreClasses() []actor.Class {

@@ -41,6 +41,7 @@ type devOptions struct {
 
 	configs []string
 	env     string
+	replays bool
 	project bool // there is a Workers project
 }
 

@@ -18,6 +18,8 @@ func (o *devOptions) addProject(c *cobra.Command) {
 	c.Flags().StringArrayVar(&o.configs, "config", nil, "the Wrangler `file` of a Worker; may be "+
 		"repeated, and the first gets the web port (default: the nearest one)")
 	c.Flags().StringVarP(&o.env, "env", "e", "", "`name` of an environment in the Wrangler file")
+	c.Flags().BoolVar(&o.replays, "replay", false,
+		"replay each run of a workflow after each step, to find code that does not survive that")
 }
 
 // checkProject decides whether there is a Workers project to run.
@@ -38,6 +40,8 @@ func (o *devOptions) checkProject(c *cobra.Command) error {
 		return shell.Usagef(c, "--env needs a Wrangler file in this directory, or --config")
 	case !o.project && o.engine.Engine != "":
 		return shell.Usagef(c, "--engine needs a Wrangler file in this directory, or --config")
+	case !o.project && o.replays:
+		return shell.Usagef(c, "--replay needs a Wrangler file in this directory, or --config")
 	case !o.project || hook.Workers != nil:
 	case len(o.configs) > 0 || o.env != "" || !dev.HasProgram(".") && goRunPackage() == "":
 		return fmt.Errorf("cannot run the Workers project: %w", hook.ErrNotLinked)

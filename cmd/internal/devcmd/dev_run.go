@@ -177,6 +177,9 @@ func (d *developer) start(ctx context.Context, exe string) error {
 	if d.workers {
 		args = slices.Concat(args, nodecmd.WorkersArgs("dev"), d.o.fetch.Args(), d.o.ai.Args(),
 			d.o.engine.Args())
+		if d.o.replays {
+			args = append(args, "--replay")
+		}
 	} else if d.o.ai.Server != nil {
 		fmt.Fprintf(d.say, "--ai-server has no effect: %v\n", hook.ErrNotLinked)
 	} else if d.o.fetch.Rules != nil {

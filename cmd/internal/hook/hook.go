@@ -119,6 +119,7 @@ type Config struct {
 	ShowErrors bool    // in the pages, and with the secrets that they have; for `dev`
 	Dev        bool    // cron triggers fire only by request
 	SkipCopied bool    // a queue that is copied from a cluster delivers none of its old messages
+	Replays    bool    // each run of a workflow replays after each step; for `dev --replay`
 	FetchAllow *egress.Rules
 	// LocalSockets lets TCP sockets reach private addresses without FetchAllow; for `dev`.
 	LocalSockets bool

@@ -106,6 +106,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	f.web.add(c, "")
 	f.workers.add(c)
 	fl.StringVar(&f.workers.under, "workers-under", "", "what runs this node: up or dev")
+	fl.BoolVar(&f.workers.replays, "replay", false, "replay workflows after each step, for `dev`")
 	fl.BoolVar(&f.web.loopback, "web-loopback", false, "serve callers from this machine, for `up`")
 	fl.StringSliceVar(&f.from.Servers, "from", nil,
 		"work on copies of a cluster's objects, for `dev`")
@@ -125,7 +126,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.BoolVar(&f.controlled, "control-stdin", false, "read the commands of `demo` from stdin")
 	for _, name := range []string{
 		"control-stdin", "web-loopback", "from", "from-tls", "live", "alarms", "workers-under",
-		"copy-limit", "from-context",
+		"copy-limit", "from-context", "replay",
 	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}

@@ -31,6 +31,8 @@ type workersFlags struct {
 	nodeJS  shell.NodeJSFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
 	under string
+	// replays is --replay of dev.
+	replays bool
 
 	secrets *redact.Secrets // see redactLog; nil hides nothing
 }
@@ -96,7 +98,7 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
-		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path,
+		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path, Replays: f.replays,
 		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
 		Logger: log.With("component", "workers"), Secrets: f.secrets})
 }
