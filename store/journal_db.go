@@ -157,7 +157,8 @@ func (e *Engine) removeMoved(b *Batch) error {
 func (e *Engine) trim(move bool, added int) error {
 	j := &e.journal
 	if move {
-		if err := e.moveFront(max(e.journal.chunk, added), math.MaxUint64); err != nil {
+		_, err := e.moveFront(max(e.journal.chunk, added), math.MaxUint64, math.MaxUint64)
+		if err != nil {
 			return err
 		}
 		j.due()
@@ -183,29 +184,34 @@ func (e *Engine) trim(move bool, added int) error {
 	return nil
 }
 
-// retire removes some of the records before end, and reports whether more of them are left. One
-// hard state of an idle group would otherwise keep all later records, with deleted values in them.
-func (e *Engine) retire(end uint64) (more bool) {
+// retire removes some of the records before end. One hard state of an idle group would otherwise
+// keep all later records, with deleted values in them. It moves at most room bytes of entries, and
+// returns the room that is left, and whether another call may remove more.
+func (e *Engine) retire(end, room uint64) (left uint64, more bool) {
 	j := &e.journal
 	j.order.Lock()
 	defer j.order.Unlock()
 	if j.span().first >= end {
-		return false
+		return room, false
 	}
 	j.due()
-	err := e.moveFront(j.chunk, end)
+	needs, err := e.moveFront(j.chunk, end, room)
 	if j.due(); err == nil {
 		err = e.trim(false, 0)
 	}
 	if err != nil {
 		e.Fatal(e.Damaged(fmt.Errorf("cannot trim the journal: %w", err)))
 	}
-	return j.span().first < end
+	if needs > room {
+		return room, false
+	}
+	return room - needs, j.span().first < end
 }
 
 // moveFront moves the needed items of the first records, as far as they are before end, to keys of
-// their own. Readers find each item there before its record is removed.
-func (e *Engine) moveFront(chunk int, end uint64) error {
+// their own. Readers find each item there before its record is removed. It returns the bytes of the
+// entries among them, and moves nothing if those are more than room.
+func (e *Engine) moveFront(chunk int, end, room uint64) (needs uint64, err error) {
 	j := &e.journal
 	j.mu.RLock()
 	from := j.dead
@@ -217,7 +223,15 @@ func (e *Engine) moveFront(chunk int, end uint64) error {
 	j.mu.RUnlock()
 	live, err := e.needed(first+uint64(from), first+uint64(to))
 	if err != nil {
-		return err
+		return 0, err
+	}
+	for _, it := range live {
+		if it.kind == itemEntry {
+			needs += uint64(len(it.value))
+		}
+	}
+	if needs > room {
+		return needs, nil
 	}
 	b := e.db.NewBatch()
 	defer b.Close()
@@ -227,11 +241,11 @@ func (e *Engine) moveFront(chunk int, end uint64) error {
 			key = appendEntryKey(nil, it.group, it.from)
 		}
 		if err := b.Set(key, it.value, nil); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	if err := b.Commit(pebble.NoSync); err != nil {
-		return err
+		return 0, err
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -240,10 +254,11 @@ func (e *Engine) moveFront(chunk int, end uint64) error {
 	}
 	for i, r := range j.recs[from:to] {
 		if r.live != 0 {
-			return recordError(first+uint64(from+i), fmt.Errorf("it lacks %d live items", r.live))
+			return 0, recordError(first+uint64(from+i),
+				fmt.Errorf("it lacks %d live items", r.live))
 		}
 	}
-	return nil
+	return needs, nil
 }
 
 // needed returns copies of the items that are still read from the records in [from, to), sorted

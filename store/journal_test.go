@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"runtime"
 	"sync"
@@ -329,7 +330,8 @@ func TestJournalAgainstModel(t *testing.T) {
 						must(t, b.Commit(m.rng.IntN(3) == 0))
 					}
 					// Every second time, the journal is left empty.
-					for end := e.journal.next() - uint64(n%2); n%37 == 36 && e.retire(end); {
+					for end, more := e.journal.next()-uint64(n%2), n%37 == 36; more; {
+						_, more = e.retire(end, math.MaxUint64)
 					}
 					m.check(t, e, fmt.Sprint("step ", n))
 					for _, p := range e.journal.logs {

@@ -74,7 +74,8 @@ func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
 	}
 	defer e.gate.leave()
 	old, idle := p.begin(e.journal.span().next)
-	for ctx.Err() == nil && e.retire(old) {
+	for room, more := e.Disk().planMove(), true; more && ctx.Err() == nil; {
+		room, more = e.retire(old, room)
 	}
 	now := e.journal.span()
 	if p.isRacing() {

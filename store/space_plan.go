@@ -1,6 +1,9 @@
 package store
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
 // Pressure says how scarce the free space of a disk is. Each level includes those before it.
 type Pressure uint8
@@ -28,6 +31,17 @@ func (d Disk) judgePressure(was Pressure, logs uint64) Pressure {
 		return PressureLow
 	}
 	return PressureNone
+}
+
+// planMove returns how many bytes of entries a round of Reclaim may move out of the journal. They
+// are written to the WAL and by a flush before their records are freed, and may take half of the
+// free space. While a node is away, whole logs grow old. Moved at once, they would fill a short
+// disk, which ends the process.
+func (d Disk) planMove() uint64 {
+	if d.Total == 0 {
+		return math.MaxUint64
+	}
+	return d.Free / 4
 }
 
 // contents are the bytes that the database must write again before a deletion frees anything.

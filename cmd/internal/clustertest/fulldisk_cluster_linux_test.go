@@ -112,6 +112,11 @@ func (h *hoard) fillUp() {
 	wg.Wait()
 	h.t.Logf("the disks are full with %d MiB; %d writes were refused so far", len(h.stored),
 		h.next-len(h.stored))
+	h.wantRunning()
+}
+
+func (h *hoard) wantRunning() {
+	h.t.Helper()
 	for _, p := range h.nodes {
 		select {
 		case <-p.Ended:
@@ -194,9 +199,9 @@ func TestClusterWithFullDisksServesAndRecovers(t *testing.T) {
 	h.wantAllStored()
 }
 
-// Another program takes the last byte, and keeps it.
-func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
-	slowtest.Only(t)
+// crashHoard returns a cluster that was killed. Another program has taken the last byte of each
+// disk, and keeps it.
+func crashHoard(t *testing.T) *hoard {
 	h := startHoard(t, 3, "400m")
 	for range 60 {
 		h.store()
@@ -208,6 +213,12 @@ func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
 		<-p.Ended
 		fill(t, h.disks[i])
 	}
+	return h
+}
+
+func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
+	slowtest.Only(t)
+	h := crashHoard(t)
 	for _, p := range h.nodes {
 		p.Start(t)
 	}
@@ -217,6 +228,27 @@ func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
 	h.wantAllStored()
 	h.deleteHalf()
 	h.wantAllStored()
+}
+
+// The nodes keep their logs for the absent one at first, and have no room for a copy of them.
+func TestNodesOnFullDisksOutlastAnAbsentOne(t *testing.T) {
+	slowtest.Only(t)
+	h := crashHoard(t)
+	early := &hoard{t: t, nodes: h.nodes[:2], disks: h.disks[:2]}
+	free := early.measureFree()
+	for _, p := range early.nodes {
+		p.Start(t)
+	}
+	cmdtest.EventuallyWithin(t, time.Minute, "the logs give way", func() bool {
+		early.wantRunning()
+		return early.measureFree() > free+len(h.stored)*2/3
+	})
+	h.nodes[2].Start(t)
+	for _, p := range h.nodes {
+		p.WaitServing(t)
+	}
+	h.wantAllStored()
+	h.wantRunning()
 }
 
 func TestSmallDiskTakesEndlessRewrites(t *testing.T) {
