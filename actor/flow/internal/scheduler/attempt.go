@@ -45,7 +45,7 @@ func (p *Pass) beginAttempt(s *Step, isNested bool, now int64) int {
 	if p.begun++; !isNested {
 		p.outer++
 	}
-	p.attempts[p.begun] = &attempt{step: s, isNested: isNested,
+	p.attempts[p.begun] = &attempt{step: s, isNested: isNested, began: now,
 		deadline: findDue(now, s.Config.Timeout)}
 	return p.begun
 }
@@ -78,6 +78,7 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 		p.outer--
 	}
 	s, r := a.step, p.run
+	s.At += now - a.began
 	e = r.checkSize(e, fmt.Sprintf("step %q", s.Label))
 	ended := Ended{Attempt: e.Attempt, Step: s.Label}
 	if a.hasLost = e.Verdict != program.Returned; a.hasLost {
@@ -88,6 +89,7 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 	p.ended = append(p.ended, ended)
 	if e.Verdict == program.Threw && s.Tries <= s.Config.Retries {
 		s.Due = findDue(now, computeDelay(s, e.Delay))
+		s.At += s.Due - now
 		r.saveStep(s)
 		return
 	}

@@ -17,12 +17,13 @@ func Refuse(code, format string, args ...any) error {
 // ignores events.
 func (r *Run) AddEvent(kind string, payload actor.Raw, now int64) (isAwaited bool, _ error) {
 	h := &r.Head
+	isAwaited = h.Awaits == kind || h.Awaits == anyType
 	switch {
 	case h.Over():
 		return false, nil
 	case len(payload) > MaxValue:
 		return false, Refuse("body", "The event exceeds 1 MiB; store it in R2, and send the key")
-	case h.Events >= MaxEvents && h.Awaits != kind, h.Events >= 2*MaxEvents,
+	case h.Events >= MaxEvents && !isAwaited, h.Events >= 2*MaxEvents,
 		h.Bytes+len(payload) > MaxBytes:
 		return false, Refuse("instance.too_many_events", "The instance has %d events that no wait "+
 			"has taken, and %d MiB of results and events; the limits are 10,000 and 1 GiB",
@@ -35,7 +36,7 @@ func (r *Run) AddEvent(kind string, payload actor.Raw, now int64) (isAwaited boo
 	if r.IsLoaded() {
 		r.records.events[kind] = append(r.records.events[kind], e)
 	}
-	return h.Awaits == kind || h.Awaits == anyType, nil
+	return isAwaited, nil
 }
 
 // Pause pauses the run, unless it has ended or rolls back. If a pass is under way, that does it

@@ -51,6 +51,7 @@ type ask struct {
 type attempt struct {
 	step     *Step
 	isNested bool
+	began    int64
 	deadline int64 // 0 once it has expired
 	hasLost  bool  // it has ended without a result
 }
@@ -120,6 +121,7 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 			return
 		}
 		s = makeStep(id, a, now)
+		s.At = p.clock
 		p.run.addStep(s, now)
 	}
 	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}

@@ -75,8 +75,10 @@ type Step struct {
 	Timeout  int64               `json:"timeout,omitempty"` // of a wait
 	IsTime   bool                `json:"is_time,omitempty"` // of sleepUntil, which no pause moves
 
+	// At is how far the step would have got by its last record if no pass were ever late.
+	At int64 `json:"at,omitempty"`
+
 	Done  int   `json:"done,omitempty"`  // from 1, in the order in which the steps ended
-	At    int64 `json:"at,omitempty"`    // when it would have ended if no pass were ever late
 	Event int   `json:"event,omitempty"` // the number of the event that a wait has taken
 	Sent  int64 `json:"sent,omitempty"`  // when that event came
 	Size  int   `json:"size,omitempty"`  // of its value

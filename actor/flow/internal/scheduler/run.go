@@ -39,8 +39,7 @@ type Change struct {
 // TakeChanges returns the changes since the last call.
 func (r *Run) TakeChanges() []Change {
 	all := r.changes
-	r.changes = nil
-	clear(r.changed)
+	r.changes, r.changed = nil, nil
 	return all
 }
 
@@ -60,11 +59,14 @@ func (r *Run) Load(steps []*Step, events []Event) error {
 	}
 	slices.SortFunc(events, func(a, b Event) int { return cmp.Compare(a.Number, b.Number) })
 	r.records = &records{byIdentity: map[identity]*Step{}, events: map[string][]Event{}}
+	r.Head.Events, r.Head.Bytes = len(events), 0 // a crash may have come before the head's batch
 	for _, e := range events {
 		r.records.events[e.Type] = append(r.records.events[e.Type], e)
+		r.Head.Bytes += e.Size
 	}
 	for _, s := range steps {
 		r.records.add(s)
+		r.Head.Bytes += s.Size
 	}
 	if r.Head.Discard != 0 {
 		r.FinishRestart()
@@ -113,9 +115,9 @@ func (r *Run) saveStep(s *Step) {
 
 // finishStep gives a step its place in the order of results, and stores it together with c. An
 // earlier change must not store it, because the finished record would then precede its value.
-func (r *Run) finishStep(s *Step, at int64, c Change) {
+func (r *Run) finishStep(s *Step, c Change) {
 	r.records.done++
-	s.Done, s.At, c.Step = r.records.done, at, s
+	s.Done, c.Step = r.records.done, s
 	if r.changed[s] {
 		for i, earlier := range slices.Backward(r.changes) {
 			if earlier.Step == s {
@@ -140,7 +142,7 @@ func (r *Run) giveResult(s *Step, result program.Result, now int64) {
 		c.Put = map[string]any{s.findValueKey(): result}
 		r.Head.Bytes += s.Size
 	}
-	r.finishStep(s, now, c)
+	r.finishStep(s, c)
 }
 
 func (r *Run) put(key string, value any) {

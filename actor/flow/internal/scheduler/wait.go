@@ -33,7 +33,13 @@ func (p *Pass) endWaits(now int64) {
 	slices.SortStableFunc(all, func(a, b ending) int { return cmp.Compare(a.at, b.at) })
 	for _, e := range all {
 		var c Change
-		switch s := e.step; {
+		s := e.step
+		if s.IsTime || e.event.Number != 0 {
+			s.At = max(s.At, cmp.Or(e.event.Sent, s.Due))
+		} else {
+			s.At += s.Due - s.Began
+		}
+		switch {
 		case e.event.Number != 0:
 			s.Succeed(now, true)
 			s.Event, s.Sent, s.Size = e.event.Number, e.event.Sent, e.event.Size
@@ -45,7 +51,7 @@ func (p *Pass) endWaits(now int64) {
 		default:
 			s.Succeed(now, false)
 		}
-		p.run.finishStep(e.step, e.at, c)
+		p.run.finishStep(s, c)
 	}
 }
 
