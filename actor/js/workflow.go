@@ -40,7 +40,7 @@ func (r *request) drivePass(ctx context.Context, e *program.Event) (failure, err
 		waited, err = p.takeTurn(ctx, e.Pass, waited)
 	}
 	for err == nil && p.ended && len(e.Pass.Orders) > 0 { // steps that run() has not awaited
-		err = p.obey(<-e.Pass.Orders)
+		err = p.obey(ctx, e.Pass, <-e.Pass.Orders)
 	}
 	if err != nil || !p.ended { // no catch or finally may run: the code goes on in the next pass
 		r.in.end(errRequestEnded)
@@ -90,10 +90,9 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	}
 	select {
 	case reports <- p.report:
-		p.report.Asks, p.report.Ends, p.report.Outcome = nil, nil, nil
-		p.bytes, p.isNews = 0, false
+		p.clearReport()
 	case orders := <-link.Orders:
-		return 0, p.obey(orders)
+		return 0, p.obey(ctx, link, orders)
 	case <-again:
 		waited += sharedEvery
 	case <-more:
@@ -104,11 +103,26 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	return waited, nil
 }
 
+func (p *pass) clearReport() {
+	p.report.Asks, p.report.Ends, p.report.Outcome = nil, nil, nil
+	p.bytes, p.isNews = 0, false
+}
+
 // obey gives each order a step of its own. So the code has done all that follows from one result
 // before it gets the next, in the first pass as in a replay.
-func (p *pass) obey(orders []program.Order) error {
+func (p *pass) obey(ctx context.Context, link *program.Pass, orders []program.Order) error {
 	p.r.endStall()
 	for _, o := range orders {
+		if p.bytes > maxUnreported { // a list may begin a thousand attempts
+			select {
+			case link.Reports <- p.report:
+			case <-ctx.Done():
+				if !p.ended {
+					return nil
+				}
+			}
+			p.clearReport()
+		}
 		label := p.r.trace
 		if o.Trace != nil {
 			label = makeLabel(tracing.With(context.Background(), o.Trace))
