@@ -13,6 +13,7 @@ import (
 
 func init() {
 	kit.FindDial = func(object any) handshake.Dial { return object.(*Object[any]).w.dial }
+	kit.FillDisk = func(object any, is bool) { object.(*Object[any]).w.s.faults.isFull.Store(is) }
 }
 
 // dialed is a socket that JavaScript has opened. It implements handshake.End.

@@ -34,6 +34,7 @@ type faults struct {
 	// moveAt counts the accesses to storage until the object moves. 0: it does not move.
 	moveAt     int
 	failCommit bool // the next batch is lost, and its token with it
+	isFull     atomic.Bool
 }
 
 func newShard() *theShard {
@@ -160,6 +161,14 @@ func (l *lease) Token() shard.Token  { return l.token }
 func (l *lease) Epoch() ring.Epoch   { return 1 }
 func (l *lease) Orphaned() bool      { return false }
 func (l *lease) Proves() bool        { return true }
+
+// Space implements shard.SpaceGauge.
+func (l *lease) Space() shard.Space {
+	if l.s.faults.isFull.Load() {
+		return shard.SpaceShort
+	}
+	return shard.SpaceAmple
+}
 
 func (l *lease) Valid() bool {
 	l.s.mu.Lock()

@@ -35,6 +35,7 @@ type Process struct {
 	Replays bool
 
 	tokens sync.Map // by shard: the token under which the table was last read
+	passes sync.Map // by class: an *atomic.Int64 of the ownPlaces in use
 }
 
 // NewClass returns the class that serves all workflows of a process.

@@ -32,10 +32,12 @@ func (o *object) Wake(ctx context.Context) error {
 		o.notify(ctx)
 		return nil
 	}
-	// A run has one of the node's slots for all its steps, so that nested ones never wait for one.
-	slot := o.host.Run().RequestPlace()
-	defer slot.Release()
-	if !slot.IsGranted() || o.givesWay(ctx, true) {
+	release, isGranted, err := o.takePlace(ctx)
+	defer release()
+	if err != nil || !goesOn() {
+		return err
+	}
+	if !isGranted || o.givesWay(ctx, true) {
 		return driver.WakeAt(ctx, o.state, now()+askAgain.Milliseconds())
 	}
 	declared, err := o.findWorkflow(ctx)
@@ -134,6 +136,10 @@ func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.De
 		// The rule: the code gets an order only after the writes before it are durable, and under a
 		// valid lease. Otherwise a crash would repeat a step whose result has had effects, or two
 		// owners would attempt one step.
+		if journal.Mutated("orders-early") && len(orders) > 0 {
+			p.code.orders <- orders
+			orders = nil
+		}
 		var report *program.Report
 		hasEnded := false
 		if err := o.runner.AwaitHandlers(ctx, func(ctx context.Context) error {

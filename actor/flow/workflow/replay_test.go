@@ -147,7 +147,8 @@ func TestCodeThatHangsOutsideOfStepsIsStuck(t *testing.T) {
 
 func TestAttemptThatBreaksItsIsolateIsRetried(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
-		r.start(`return step.do("x", ({ attempt }) => {
+		r.start(`await pause(1) // until create has answered, in the same isolate
+		return step.do("x", ({ attempt }) => {
 			for (const all = []; attempt === 1;) all.push(new Array(1e5).fill(1))
 			return attempt
 		})`)

@@ -3,16 +3,20 @@ package workflow_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/flow/workflow"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/jstest"
@@ -28,6 +32,10 @@ type rig struct {
 	t     *testing.T
 	props string // of the next deployment's binding
 	read  int    // bytes of the log
+
+	triggers *trigger.Process
+	passes   atomic.Int64
+	isDown   atomic.Bool // no pass can begin
 }
 
 // runRig runs a test twice: as in a cluster, and with a replay after each step.
@@ -39,12 +47,68 @@ func runRig(t *testing.T, test func(*rig)) {
 func runRigWith(t *testing.T, replays bool, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t}
-		triggers := &trigger.Process{Table: r}
+		r.triggers = &trigger.Process{Table: r, Run: r.runPass}
 		r.World = jstest.NewWith(t, js.Config{Isolates: 1, Memory: 64 << 20}, jstest.NewProgram(""),
-			workflow.NewClass(&workflow.Process{Triggers: triggers, Table: r, Replays: replays}))
-		triggers.Run = r.Runtime.Event
+			workflow.NewClass(&workflow.Process{Triggers: r.triggers, Table: r, Replays: replays}),
+			actor.Define("Probe", newProbe))
 		test(r)
 	})
+}
+
+func (r *rig) runPass(ctx context.Context, p *program.Program,
+	e *program.Event) (program.Outcome, error) {
+	if r.isDown.Load() {
+		return program.Outcome{}, errors.New("the test lets no pass begin")
+	}
+	r.passes.Add(1)
+	return r.Runtime.Event(ctx, p, e)
+}
+
+// watchReports returns the most bytes of results that one report has had.
+func (r *rig) watchReports() *atomic.Int64 {
+	largest := new(atomic.Int64)
+	r.triggers.Run = func(ctx context.Context, p *program.Program,
+		e *program.Event) (program.Outcome, error) {
+		from, to := make(chan program.Report), e.Pass.Reports
+		defer close(from)
+		go func() {
+			for report := range from {
+				var bytes int64
+				for _, end := range report.Ends {
+					bytes += int64(end.Result.Size())
+				}
+				largest.Store(max(largest.Load(), bytes))
+				select {
+				case to <- report:
+				case <-ctx.Done():
+				}
+			}
+		}()
+		e.Pass.Reports = from
+		return r.runPass(ctx, p, e)
+	}
+	return largest
+}
+
+// probe is an object beside the runs.
+type probe struct{ host seam.Script }
+
+func newProbe(_ context.Context, s *actor.State) (*probe, error) {
+	return &probe{actor.Pages(s).(seam.Script)}, nil
+}
+
+func (p *probe) Token(context.Context) (uint64, error) {
+	_, token := p.host.Tenure()
+	return token, nil
+}
+
+// findToken returns a number that changes with each crash. Call it while none is planned.
+func (r *rig) findToken() uint64 {
+	token, err := actor.Call[uint64](r.t.Context(), r.Ref("Probe/a"), "Token", nil)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return token
 }
 
 func (r *rig) Refresh(context.Context) error  { return nil }
@@ -128,14 +192,18 @@ var notePattern = regexp.MustCompile(`msg="?<(.*)>`)
 func (r *rig) expect(d time.Duration, want string) {
 	r.t.Helper()
 	r.Advance(d + 100*time.Millisecond)
-	var notes []string
+	if notes := r.takeNotes(); strings.Join(notes, " ") != want {
+		r.t.Fatalf("got the notes %q, want %q", notes, want)
+	}
+}
+
+func (r *rig) takeNotes() (notes []string) {
 	log := r.Log()
 	for _, m := range notePattern.FindAllStringSubmatch(log[r.read:], -1) {
 		notes = append(notes, m[1])
 	}
-	if r.read = len(log); strings.Join(notes, " ") != want {
-		r.t.Fatalf("got the notes %q, want %q", notes, want)
-	}
+	r.read = len(log)
+	return notes
 }
 
 func (r *rig) repair(q runs.Repair, want string) {

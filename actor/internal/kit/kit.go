@@ -4,3 +4,7 @@ import "github.com/ringfence/ringfence/transport/web/handshake"
 
 // FindDial returns the gateway of an *actortest.Object. Package actortest sets it.
 var FindDial func(object any) handshake.Dial
+
+// FillDisk makes the disks of an *actortest.Object short of space, or frees them again. Package
+// actortest sets it.
+var FillDisk func(object any, isFull bool)

@@ -1,0 +1,72 @@
+//go:build slow
+
+package workflow_test
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/workflow"
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/stores"
+	"github.com/ringfence/ringfence/actor/stores/trigger"
+	"github.com/ringfence/ringfence/node/nodetest"
+)
+
+// anyWorkflow gives every workflow the rig's code.
+type anyWorkflow struct{ *rig }
+
+func (a anyWorkflow) FindWorkflow(string) program.Declared { return a.rig.FindWorkflow(class) }
+
+// The runs of the crowds wait for a slow service. They share a Worker with the quiet workflow.
+func TestBacklogsHoldUpNoOtherWorkflow(t *testing.T) {
+	const crowd = 9000
+	crowds := []string{"Workflow_crowd", "Workflow_throng"}
+	synctest.Test(t, func(t *testing.T) {
+		r := &rig{t: t, World: jstest.NewWith(t, js.Config{}, jstest.NewProgram(""))}
+		r.deploy(`await step.do("x", once,
+			() => event.instanceId === "quiet" || pause(15e3))`)
+		table := anyWorkflow{r}
+		client := nodetest.Start(t, 1, workflow.NewClass(&workflow.Process{Table: table,
+			Triggers: &trigger.Process{Table: table, Run: r.Runtime.Event}})).Client()
+		create := func(class, id string) {
+			if err := client.Object(class, id).Call(t.Context(), "Create", stores.Write[any]{
+				Arg: workflow.Creation{Params: []byte{1}}}, nil); err != nil {
+				t.Error(err)
+			}
+		}
+		expectComplete := func(class, id string) {
+			s, err := actor.Call[workflow.Status](t.Context(), client.Object(class, id), "Status", true)
+			if s.Status != "complete" && !t.Failed() {
+				t.Errorf("%s/%s: %s %+v, %v", class, id, s.Status, s.Result, err)
+			}
+		}
+		forCrowds := func(do func(class, id string)) {
+			var wg sync.WaitGroup
+			for i := range crowd * len(crowds) {
+				if wg.Go(func() { do(crowds[i/crowd], fmt.Sprint(i)) }); i%500 == 0 {
+					wg.Wait()
+				}
+			}
+			wg.Wait()
+		}
+		forCrowds(create)
+		time.Sleep(5 * time.Second)
+		t.Logf("%d runs are in a step", r.Runtime.Isolates().Instances)
+		create(class, "quiet")
+		time.Sleep(100 * time.Millisecond)
+		expectComplete(class, "quiet")
+		time.Sleep(30 * time.Second)
+		forCrowds(expectComplete)
+		if strings.Contains(r.Log(), "level=ERROR") {
+			t.Error("the log has errors")
+		}
+	})
+}
