@@ -26,6 +26,11 @@ func (p *process) HideSecrets(programs []*program.Program) {
 		for _, b := range code.External {
 			if b.Kind == binding.Cron {
 				uses = append(uses, binding.ClassCron+"/"+code.Worker)
+			} else if b.Kind == binding.Workflow {
+				class := binding.NameWorkflowClass(b.Target)
+				if uses = append(uses, class); b.DeclaresWorkflow() {
+					workers[class] = code.Worker
+				}
 			} else if store := b.Object(); store != "" {
 				uses = append(uses, store)
 			}

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// HasData reports whether an object has stored anything.
+// HasData reports whether an object has stored anything. Without a key, any object counts.
 func (a *Admin) HasData(ctx context.Context, id actor.ID) (bool, error) {
 	body, err := encodeJSON(ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
 	if err == nil {
@@ -22,7 +22,7 @@ func (a *Admin) HasData(ctx context.Context, id actor.ID) (bool, error) {
 	if err == nil {
 		err = json.Unmarshal(body, &page)
 	}
-	return len(page.Objects) > 0 && page.Objects[0].Key == id.Key, err
+	return len(page.Objects) > 0 && (id.Key == "" || page.Objects[0].Key == id.Key), err
 }
 
 // checkRight refuses a request over HTTP that the sender's role does not allow. Package frontend

@@ -67,6 +67,9 @@ type Result struct {
 	// Delay is how long busy objects may stay on older code.
 	Delay time.Duration
 
+	// Workflows has the classes of those that it declares or binds, by their names.
+	Workflows map[string]string
+
 	Classes  map[string]string // the names in the cluster, by the names in the code
 	Stores   map[string]string // Class/Key, by the names of their bindings
 	Deleted  []string          // names in the cluster that are no longer served
@@ -179,6 +182,7 @@ type deployment struct {
 	result  Result
 
 	first       *plan.Worker // of the first announcement
+	orphaned    []string     // see plan.Pending
 	routes      []string     // of the Wrangler file
 	lacksRoutes bool         // there is such a file, and it has none
 }
@@ -209,6 +213,7 @@ func (d *deployment) run(ctx context.Context, what string, prepare func() error)
 			fmt.Sprintf("cannot tell whether all nodes have switched: %v", err))
 	}
 	d.result.Without = append(d.result.Without, behind...)
+	d.warnOfOrphans(ctx)
 	return &d.result, nil
 }
 
@@ -252,6 +257,9 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		return err
 	}
 	if err := d.checkLocal(ctx, u, o); err != nil {
+		return err
+	}
+	if u, err = d.fitWorkflows(ctx, u, o); err != nil {
 		return err
 	}
 	u, err = d.fitFormat(ctx, u, o)
@@ -382,8 +390,9 @@ func (d *deployment) describe(p *plan.Pending) {
 	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
 	r.Stores, r.Engine = map[string]string{}, p.Names.FindEngine(w.Name, r.Version)
+	r.Workflows, d.orphaned = map[string]string{}, p.Orphaned
 	if v := w.Version(r.Version); v != nil {
-		r.Stores = binding.MapStores(v.External)
+		r.Stores, r.Workflows = binding.MapStores(v.External), binding.MapWorkflows(v.External)
 		for name, export := range v.Classes {
 			r.Classes[export] = name
 		}

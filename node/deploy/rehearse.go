@@ -25,7 +25,7 @@ func (r *Rehearsal) Deploy(u *Upload, o Options) ([]string, error) {
 	if o.Auxiliary {
 		o.withholdOtherHosts(u)
 	}
-	fitted := *u
+	fitted := *d.omitUnfitWorkflows(&r.table, u, &o)
 	fitted.Engine = u.chooseEngine(program.QuickJS)
 	var warnings []string
 	err := d.describeCode(&fitted, &o, u.Routes, followsFile)

@@ -1,15 +1,22 @@
 package deploy
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
 // mapWorkflows returns the workflows by their classes. A stable version runs its workflows. The
-// next version of a split runs only new ones, whose runs would otherwise be stuck until it is stable.
+// next version of a split runs only new ones, whose runs would otherwise be stuck meanwhile.
 func mapWorkflows(workers map[string]*route) map[string]program.Declared {
 	all := map[string]program.Declared{}
 	add := func(p *program.Program) {
@@ -45,4 +52,97 @@ func (f *Follower) FindWorkflow(class string) program.Declared {
 func (f *Follower) HasObjects(class string) bool {
 	v := f.view.Load()
 	return v != nil && v.classes[class] != nil
+}
+
+// fitWorkflows refuses workflows while a process lacks them, and returns u as it can be deployed.
+func (d *deployment) fitWorkflows(ctx context.Context, u *Upload, o *Options) (*Upload, error) {
+	names := slices.Sorted(maps.Keys(binding.MapWorkflows(u.External)))
+	if len(names) == 0 {
+		return u, nil
+	}
+	outdated, raised, err := d.findOutdated(ctx, plan.Format)
+	if err != nil {
+		return nil, err
+	}
+	if len(outdated) == 0 {
+		if !o.AllowMissing {
+			return u, nil
+		}
+		r, err := d.ask(ctx, requestList, &request{})
+		if err != nil {
+			return nil, err
+		}
+		return d.omitUnfitWorkflows(cmp.Or(r.Table, new(plan.Table)), u, o), nil
+	}
+	unfit := map[string]error{}
+	for _, name := range names {
+		unfit[name] = fmt.Errorf("the workflow %s needs 0.4.0 on all nodes and gateways, but %s; "+
+			"update or remove each one, and deploy again", name, strings.Join(outdated, ", and "))
+	}
+	if raised { // the workflow may have runs
+		return nil, unfit[names[0]]
+	} else if !o.AllowMissing {
+		return nil, fmt.Errorf("%w, or pass --allow-missing to let each use throw", unfit[names[0]])
+	}
+	return d.omitWorkflows(u, unfit), nil
+}
+
+// omitUnfitWorkflows makes --allow-missing cover the new workflows that the table would refuse.
+// 0.3.0 has deployed such projects with that flag, such as two environments with one workflow name.
+func (d *deployment) omitUnfitWorkflows(t *plan.Table, u *Upload, o *Options) *Upload {
+	if !o.AllowMissing || o.Dev {
+		return u
+	}
+	code := &plan.Code{External: u.External, ExportNames: u.ExportNames}
+	for _, m := range d.members {
+		code.GoClasses = append(code.GoClasses, m.Classes...)
+	}
+	return d.omitWorkflows(u, t.FindUnfitWorkflows(u.Worker, code))
+}
+
+// omitWorkflows returns u with some workflows missing, and warns with the reason for each.
+func (d *deployment) omitWorkflows(u *Upload, why map[string]error) *Upload {
+	if len(why) == 0 {
+		return u
+	}
+	rest := *u
+	rest.External, rest.Missing = nil, map[string]string{}
+	maps.Copy(rest.Missing, u.Missing)
+	for _, b := range u.External {
+		if b.Kind != binding.Workflow || why[b.Target] == nil {
+			rest.External = append(rest.External, b)
+		} else if b.Name != "" {
+			rest.Missing[b.Name] = string(b.Kind)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(why)) {
+		d.result.Warnings = append(d.result.Warnings, why[name].Error())
+	}
+	return &rest
+}
+
+// warnOfOrphans counts the unfinished runs of the workflows that the deployment has removed. The
+// table's owner has warned already, so a sender that cannot or may not count says nothing.
+func (d *deployment) warnOfOrphans(ctx context.Context) {
+	finder, ok := d.sender.(actor.Finder)
+	if !ok || len(d.orphaned) == 0 {
+		return
+	}
+	const page = 1000
+	ctx, cancel := context.WithTimeout(ctx, abortTime)
+	defer cancel()
+	for _, class := range d.orphaned {
+		count, more := 0, ""
+		for _, state := range []string{"running", "undoing", "stuck", "paused"} {
+			found, err := finder.Find(ctx, actor.Query{Class: class, Index: runs.Index, From: state,
+				To: state, Limit: page})
+			if count += len(found); err != nil || len(found) == page {
+				more = " or more"
+			}
+		}
+		if count > 0 {
+			d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("unfinished runs of %s: %d%s; "+
+				"list them with runs %[1]s", class, count, more))
+		}
+	}
 }

@@ -20,6 +20,7 @@ const (
 	Queue Kind = "queues" // a producer
 
 	// The Target of a workflow is its name. Export is its class, unless another Worker has that.
+	// One from the key exports has no Name.
 	Workflow Kind = "workflows"
 
 	// These are triggers, which have no Name.
@@ -54,15 +55,30 @@ func (b Binding) Describe() string {
 		return "the consumer of the queue " + b.Target
 	case Cron:
 		return fmt.Sprintf("the cron trigger %q", b.Target)
+	case Workflow:
+		if b.Name == "" {
+			return "the workflow " + b.Target
+		}
 	}
 	return fmt.Sprintf("the binding %s (%s)", b.Name, b.Kind)
+}
+
+// FindWorker returns the Worker that the binding names, or "".
+func (b Binding) FindWorker() string {
+	switch {
+	case b.Kind.NamesWorker():
+		return b.Target
+	case b.Kind == Workflow:
+		return b.ReadWorkflowSettings().Worker
+	}
+	return ""
 }
 
 // ListWorkers returns the Workers that the bindings name, sorted and without duplicates.
 func ListWorkers(all []Binding) (names []string) {
 	for _, b := range all {
-		if b.Kind.NamesWorker() {
-			names = append(names, b.Target)
+		if name := b.FindWorker(); name != "" {
+			names = append(names, name)
 		}
 	}
 	slices.Sort(names)

@@ -48,6 +48,17 @@ func IsWorkflowClass(class string) bool { return strings.HasPrefix(class, Workfl
 // DeclaresWorkflow reports whether b binds a workflow whose code is in b's own Worker.
 func (b Binding) DeclaresWorkflow() bool { return b.Kind == Workflow && b.Export != "" }
 
+// MapWorkflows returns the classes of the workflows among some bindings, by the workflows' names.
+func MapWorkflows(all []Binding) map[string]string {
+	classes := map[string]string{}
+	for _, b := range all {
+		if b.Kind == Workflow {
+			classes[b.Target] = NameWorkflowClass(b.Target)
+		}
+	}
+	return classes
+}
+
 // WorkflowSettings are the Props of a binding to a workflow. Zero stands for the default.
 type WorkflowSettings struct {
 	Worker string `json:"script_name,omitempty"` // unless the binding declares the workflow

@@ -21,8 +21,8 @@ func ListWorkers(roots []string, bindingsOf func(worker string) []binding.Bindin
 		for _, b := range bindingsOf(worker) {
 			if b.Kind == binding.Object {
 				visit(b.Target)
-			} else if b.Kind.NamesWorker() {
-				queue = append(queue, b.Target)
+			} else if name := b.FindWorker(); name != "" {
+				queue = append(queue, name)
 			}
 		}
 		all = append(all, worker)

@@ -86,8 +86,8 @@ func orderParts(rest []*part) (ordered []*part) {
 		// One that reaches the fewest binds none, or only those that also reach it.
 		first := slices.MinFunc(rest, func(p, q *part) int {
 			return cmp.Or(
-				countReached(p, rest, binding.Object, binding.Service)-
-					countReached(q, rest, binding.Object, binding.Service),
+				countReached(p, rest, binding.Object, binding.Service, binding.Workflow)-
+					countReached(q, rest, binding.Object, binding.Service, binding.Workflow),
 				countReached(p, rest, binding.Object)-countReached(q, rest, binding.Object))
 		})
 		ordered = append(ordered, first)
@@ -101,7 +101,7 @@ func countReached(p *part, all []*part, kinds ...binding.Kind) int {
 	reached, names := []*part{p}, listNames(all)
 	for i := 0; i < len(reached); i++ {
 		for _, b := range reached[i].Upload.External {
-			at := slices.Index(names, b.Target)
+			at := slices.Index(names, b.FindWorker())
 			if at >= 0 && slices.Contains(kinds, b.Kind) && !slices.Contains(reached, all[at]) {
 				reached = append(reached, all[at])
 			}

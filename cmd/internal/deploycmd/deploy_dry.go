@@ -45,6 +45,7 @@ type dryRunReport struct {
 	// with a version without a date, which few projects replace, so the text leaves it out.
 	DateChanges map[string]string `json:"date_changes"`
 	Stores      map[string]string `json:"stores"`
+	Workflows   map[string]string `json:"workflows"` // their classes, by their names
 	Auxiliary   []dryRunReport    `json:"auxiliary,omitempty"`
 }
 
@@ -54,6 +55,7 @@ func newDryRunReport(p *part) dryRunReport {
 		Missing: orEmpty(p.Missing), Unsupported: orEmpty(p.uses),
 		DateChanges: map[string]string{}, Stores: binding.MapStores(u.External)}
 	r.Engine, r.Loaded = cmp.Or(u.Engine, program.QuickJS), p.NoV8 == nil
+	r.Workflows = binding.MapWorkflows(u.External)
 	if u.Assets != nil {
 		r.Assets = len(u.Assets.Files)
 	}
@@ -76,6 +78,7 @@ func writeDryRun(a *shell.App, parts []*part, asJSON bool) error {
 	var b strings.Builder
 	for _, r := range reports {
 		WriteStores(&b, r.Stores, nil)
+		WriteWorkflows(&b, r.Workflows, nil)
 		if n := len(r.Unsupported); n > 0 {
 			fmt.Fprintf(&b, "%s may fail at run time: it uses unsupported features in %s.\n",
 				r.Worker, shell.Plural(n, "place"))

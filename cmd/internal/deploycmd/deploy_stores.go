@@ -69,3 +69,12 @@ func WriteStores(w io.Writer, stores, known map[string]string) {
 		}
 	}
 }
+
+// WriteWorkflows prints the classes of workflows, except those that known has already.
+func WriteWorkflows(w io.Writer, classes, known map[string]string) {
+	for _, name := range slices.Sorted(maps.Keys(classes)) {
+		if known[name] == "" {
+			fmt.Fprintf(w, "Workflow %s is %s in the cluster.\n", name, classes[name])
+		}
+	}
+}

@@ -155,13 +155,14 @@ type deployedReport struct {
 	Delay   float64           `json:"max_delay"` // seconds
 	Engine  program.Engine    `json:"engine"`    // of Version
 
-	Auxiliary []deployedReport `json:"auxiliary,omitempty"`
+	Workflows map[string]string `json:"workflows"` // their classes, by their names
+	Auxiliary []deployedReport  `json:"auxiliary,omitempty"`
 }
 
 func newDeployedReport(r *deploy.Result) deployedReport {
 	return deployedReport{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted),
 		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), r.Engine,
-		nil}
+		r.Workflows, nil}
 }
 
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
@@ -197,6 +198,7 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
 	}
 	WriteStores(&b, r.Stores, nil)
+	WriteWorkflows(&b, r.Workflows, nil)
 	for _, class := range r.Deleted {
 		fmt.Fprintf(&b, "Class %s is deleted. To remove its data: %s delete %s --all\n", class,
 			a.Name, class)

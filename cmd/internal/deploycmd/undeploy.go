@@ -17,7 +17,8 @@ func NewUndeploy(a *shell.App) *cobra.Command {
 		Use:   "undeploy NAME",
 		Short: "Remove a Worker with its versions and secrets",
 		Long: `Remove the Worker NAME with its versions, secrets and history. This cannot be
-rolled back. Its D1, KV, R2 and queue data stays.
+rolled back. Its D1, KV, R2 and queue data stays. So do the runs of its
+workflows, but unfinished ones get stuck.
 
 The command fails while another Worker binds NAME, or while NAME has classes.
 Delete those with a migration first.`,

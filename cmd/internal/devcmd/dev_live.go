@@ -45,8 +45,14 @@ func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 				"of the Worker %s instead", name, b.Target)
 		}
 		class := b.Object()
-		if b.Kind == binding.Object {
+		switch b.Kind {
+		case binding.Object:
 			class = bound.FindClass(table, b.Target, b.Export)
+		case binding.Workflow:
+			if class = binding.NameWorkflowClass(b.Target); !table.HasWorkflow(class) {
+				return "", fmt.Errorf("--live %s: the cluster has no workflow %s; deploy it first",
+					name, b.Target)
+			}
 		}
 		if class == "" {
 			return "", fmt.Errorf("--live %s: the cluster has no Worker %s with class %s; deploy "+

@@ -84,7 +84,8 @@ func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took t
 	w.warn(slices.Concat(built.Warnings, missing, unsupported, r.Warnings))
 	w.showClasses(r.Classes)
 	deploycmd.WriteStores(w.say, r.Stores, w.stores)
-	w.stores = r.Stores
+	deploycmd.WriteWorkflows(w.say, r.Workflows, w.workflows)
+	w.stores, w.workflows = r.Stores, r.Workflows
 	if r.Engine != cmp.Or(w.engine, program.QuickJS) {
 		fmt.Fprintf(w.say, "%s runs on the engine %s.\n", r.Worker, r.Engine)
 	}
@@ -94,10 +95,11 @@ func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took t
 
 // devReport prints the news about one Worker.
 type devReport struct {
-	say     io.Writer
-	classes map[string]string
-	stores  map[string]string
-	warned  []string
+	say       io.Writer
+	classes   map[string]string
+	stores    map[string]string
+	workflows map[string]string
+	warned    []string
 }
 
 // warn prints the warnings that the last version did not have.

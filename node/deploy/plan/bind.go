@@ -56,7 +56,7 @@ func (d *draft) bindExternal(code *Code, v *Version) error {
 	}
 	var errs []error
 	for _, b := range code.External {
-		if b.Kind != binding.Consumer { // whose settings are no secret
+		if b.Kind != binding.Consumer && b.Kind != binding.Workflow { // whose settings are no secret
 			b.Props = "" // readers see the table; like variables, props are only in the manifest
 		}
 		v.External = append(v.External, b)
@@ -157,6 +157,9 @@ func describeExport(b binding.Binding) string {
 // warning, or two Workers could never begin to bind each other.
 func (d *draft) checkTargets(v *Version) error {
 	for _, b := range v.External {
+		if b.Kind == binding.Workflow && !b.DeclaresWorkflow() {
+			d.warnOfAbsentWorkflow(b)
+		}
 		if !b.Kind.NamesWorker() {
 			continue
 		}

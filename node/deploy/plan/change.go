@@ -182,6 +182,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		return nil, err
 	}
 	d.warnOfRemovedTriggers()
+	d.warnOfRemovedWorkflows()
 	d.warnOfLostOrder()
 	entry := Deployment{Number: t.Head.Number + 1, Kind: c.Kind, Secret: c.Secret, By: c.By,
 		At: c.At, Message: c.Message, Split: w.Split}
@@ -273,7 +274,8 @@ func (d *draft) deploy(code *Code) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(d.bindExternal(code, &v), d.checkDependents(&v), d.checkTriggers(&v))
+	err = errors.Join(d.bindExternal(code, &v), d.checkDependents(&v), d.checkTriggers(&v),
+		d.checkWorkflows(code))
 	if err != nil {
 		return err
 	}
@@ -348,7 +350,8 @@ func (d *draft) rollback() error {
 		return fmt.Errorf("several versions begin with %s; give more digits", want)
 	}
 	v := &found[0]
-	err := errors.Join(d.checkDependents(v), d.checkTriggers(v))
+	err := errors.Join(d.checkDependents(v), d.checkTriggers(v),
+		d.checkWorkflows(&Code{External: v.External}))
 	if v.Era != w.Era && !mutRollsOverMigrations() {
 		err = errors.Join(fmt.Errorf("a migration has changed the classes since version %s; "+
 			"deploy its code with today's classes instead", v.ID), err)

@@ -29,14 +29,19 @@ func (n Names) live(worker string) map[string]string {
 // freeName returns the name in the cluster for a new class: its own, or else WORKER_Class.
 //
 // No name is given twice, not even that of a deleted class. Its objects may still be stored, and
-// the new class would start with their data.
+// the new class would start with their data. The same goes for the runs of a removed workflow, which
+// no table lists. So no new class gets a name that a workflow could have.
 func (d *draft) freeName(class string, code *Code) string {
 	free := func(name string) bool {
 		c, used := d.Names.Classes[name]
 		return (!used || c.Deleted && mutReusesNames()) && name == asClassName(name, "") &&
-			!slices.Contains(code.GoClasses, name) && !slices.Contains(code.Reserved, name)
+			!slices.Contains(code.GoClasses, name) && !slices.Contains(code.Reserved, name) &&
+			!binding.IsWorkflowClass(name)
 	}
 	name, long := class, d.Worker.Name+"_"+class
+	if binding.IsWorkflowClass(asClassName(long, "")) { // or no suffix would help
+		long = "W" + long
+	}
 	if !free(name) {
 		name = asClassName(long, "")
 	}

@@ -17,7 +17,7 @@ import (
 // version has already, an admin has allowed.
 type Scope struct {
 	Workers []string `json:"workers"`
-	// Free are stores, as Class/Key, in which nobody else has left data.
+	// Free are stores, as ListStores names them, in which nobody else has left data.
 	Free []string `json:"free,omitempty"`
 }
 
@@ -46,8 +46,11 @@ const (
 	Foreign
 )
 
-// listStores returns the stores that a binding reaches, as Class/Key.
+// listStores returns the stores that a binding reaches: see ListStores.
 func listStores(b binding.Binding) (all []string) {
+	if b.Kind == binding.Workflow {
+		return []string{binding.NameWorkflowClass(b.Target)}
+	}
 	for _, queue := range b.ListQueues() { // with the dead-letter queue
 		all = append(all, binding.ClassQueue+"/"+queue)
 	}
@@ -57,7 +60,8 @@ func listStores(b binding.Binding) (all []string) {
 	return all
 }
 
-// ListStores returns the stores that some bindings reach, as Class/Key, sorted.
+// ListStores returns the stores that some bindings reach, as Class/Key, sorted. The runs of a
+// workflow count as one store, which has just the name of their class.
 func ListStores(bindings []binding.Binding) (all []string) {
 	for _, b := range bindings {
 		all = append(all, listStores(b)...)
@@ -74,21 +78,27 @@ func (v *Version) reaches(store string) bool {
 
 // FindClaim says whose a store is. One that an admin has bound to both sides is the deployer's too,
 // since its code reaches all of it. That does not hold for a queue: a producer cannot purge it.
+// Nor does it for a workflow: only the code that declares it sees what its runs have stored.
 func (t *Table) FindClaim(s *Scope, store string) Claim {
 	var running, kept, foreign bool
+	isWorkflow := binding.IsWorkflowClass(store)
+	declares := func(b binding.Binding) bool {
+		return b.DeclaresWorkflow() && binding.NameWorkflowClass(b.Target) == store
+	}
 	for name, w := range t.Workers {
 		for i := range w.Versions {
 			switch v := &w.Versions[i]; {
 			case !v.reaches(store):
 			case !s.Has(name):
 				foreign = true
+			case isWorkflow && !slices.ContainsFunc(v.External, declares):
 			default:
 				kept, running = true, running || slices.Contains(w.Running(), v)
 			}
 		}
 	}
 	switch {
-	case foreign && (!running || strings.HasPrefix(store, binding.ClassQueue+"/")):
+	case foreign && (!running || isWorkflow || strings.HasPrefix(store, binding.ClassQueue+"/")):
 		return Foreign
 	case kept:
 		return Own
@@ -121,17 +131,21 @@ func (d *draft) checkScope() error {
 func (d *draft) checkReach(v *Version, before *Worker) error {
 	s := d.c.Scope
 	for _, b := range v.External {
+		named := b.FindWorker()
 		isSame := func(o binding.Binding) bool {
-			return o.Kind == b.Kind && o.Target == b.Target && o.Export == b.Export
+			return o.Kind == b.Kind && o.Target == b.Target && o.Export == b.Export &&
+				o.FindWorker() == named
 		}
-		if b.Kind.NamesWorker() && !s.Has(b.Target) && !before.runsWith(isSame) {
+		if (named != "" || b.Kind.NamesWorker()) && !s.Has(named) && !before.runsWith(isSame) {
 			return fmt.Errorf("%s reaches the Worker %s for the first time; %w", b.Describe(),
-				b.Target, ErrScope)
+				named, ErrScope)
 		}
 		for i, store := range listStores(b) {
-			// The place counts: whoever may send dead letters to a queue may not consume it.
+			// The place counts: whoever may send dead letters to a queue may not consume it. And
+			// whoever may bind a workflow may not declare it.
 			if before.runsWith(func(o binding.Binding) bool {
-				return o.Kind == b.Kind && slices.Index(listStores(o), store) == i
+				return o.Kind == b.Kind && slices.Index(listStores(o), store) == i &&
+					(o.DeclaresWorkflow() || !b.DeclaresWorkflow())
 			}) {
 				continue
 			}
@@ -255,15 +269,18 @@ func (n *Names) Narrow(s *Scope) {
 // ListTailed returns the names under which the events of a scope's Workers and classes are
 // recorded. Workers and classes share those names, so one that another Worker has too is left out.
 func (t *Table) ListTailed(s *Scope) []string {
-	names := slices.Clone(s.Workers)
+	names, owners := slices.Clone(s.Workers), t.mapWorkflowOwners()
 	for name, c := range t.Names.Classes {
-		if s.Has(c.Worker) {
+		owners[name] = c.Worker
+	}
+	for name, worker := range owners {
+		if s.Has(worker) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool {
-		c, isClass := t.Names.Classes[name]
-		return isClass && !s.Has(c.Worker) || t.Workers[name] != nil && !s.Has(name)
+		worker, isClass := owners[name]
+		return isClass && !s.Has(worker) || t.Workers[name] != nil && !s.Has(name)
 	})
 }

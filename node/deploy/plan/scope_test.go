@@ -191,3 +191,58 @@ func TestDeployerSeesOnlyItsWorkers(t *testing.T) {
 		t.Error("the table itself has changed")
 	}
 }
+
+func TestDeployerReachesOnlyItsOwnWorkflows(t *testing.T) {
+	scope := &Scope{Workers: deployer.Workers, Free: []string{"Workflow_new"}}
+	start := func() *scoped {
+		s := newScoped(t)
+		s.mustDeploy(nil, "wiki", "hosts=wiki.test", "workflows=edit.Job,gone.Job")
+		s.mustDeploy(nil, "wiki", "workflows=edit.Job")
+		return s
+	}
+	for workflow, refusal := range map[string]string{
+		"new.Job":    "",
+		"new@cart":   "",
+		"new@wiki":   "reaches the Worker wiki",
+		"edit@wiki":  "reaches the Worker wiki",
+		"edit@cart":  "Workflow_edit, which another Worker uses", // only the name decides
+		"gone.Job":   "Workflow_gone, which another Worker uses",
+		"orphan.Job": "Workflow_orphan, which has data from elsewhere",
+	} {
+		s := start()
+		_, err := s.deploy(scope, "shop", "workflows="+workflow)
+		if refusal == "" && err != nil || refusal != "" &&
+			(!errors.Is(err, ErrScope) || !strings.Contains(err.Error(), refusal)) {
+			t.Errorf("%s: got %v, want %q", workflow, err, refusal)
+		}
+		s.mustDeploy(nil, "shop", "workflows="+workflow)
+		s.mustDeploy(scope, "shop", "workflows="+workflow)
+	}
+
+	s := start()
+	s.mustDeploy(nil, "shop", "workflows=edit@wiki,own.Job")
+	want := []string{"Workflow_own", "cart", "shop"}
+	if got := s.table.ListTailed(scope); !slices.Equal(got, want) {
+		t.Errorf("it may tail %v", got)
+	}
+	if _, err := s.deploy(scope, "shop", "workflows=edit@blog"); !errors.Is(err, ErrScope) {
+		t.Errorf("with another script_name: %v", err)
+	}
+	if _, err := s.apply(&Change{Kind: KindUndeploy, Worker: "wiki"}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.deploy(scope, "shop", "workflows=edit.Job"); !errors.Is(err, ErrScope) {
+		t.Errorf("the Worker that binds a workflow takes over its runs: %v", err)
+	}
+	s.mustDeploy(scope, "shop")
+	s.mustDeploy(scope, "cart", "hosts=cart.test", "workflows=own.Job") // a move within the scope
+
+	s.mustDeploy(scope, "shop", "workflows=new@cart")
+	p := s.mustDeploy(nil, "wiki", "hosts=wiki.test", "workflows=new.Job")
+	if !strings.Contains(fmt.Sprint(p.Warnings), "deployer/ci can use it too") {
+		t.Errorf("a deployer has bound the workflow in advance, and the admin gets %q", p.Warnings)
+	}
+	if s.table.Adopt(Names{Classes: map[string]Class{"Workflow_new": {Worker: "old"}}}) == nil {
+		t.Error("an import gives a workflow's class to objects")
+	}
+}

@@ -26,7 +26,7 @@ func TestScripts(t *testing.T) {
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
-//	mark: setup has founded the cluster
+//	mark: setup has founded the cluster; old-class WORKER CLASS
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -97,6 +97,9 @@ func (p *player) do(w []string) {
 		p.say("max_delay %v, sockets %s, inherited %v", s.Delay, s.Sockets, s.Inherited)
 	case "forget": // as if 0.3.0 had deployed it
 		p.t.Names.deleteSettings(w[1])
+	case "old-class": // WORKER CLASS, under that name, as 0.3.0 has deployed it
+		p.t.Names = p.t.Names.clone()
+		p.t.Names.Classes[w[2]] = Class{Worker: w[1], Export: w[2]}
 	case "manifests":
 		p.say("%s", trim(fmt.Sprint(p.t.Manifests())))
 	case "names":
@@ -240,6 +243,19 @@ func parseCode(version string, options []string) *Code {
 				c.External = append(c.External, binding.Binding{Kind: binding.Kind(name),
 					Name: strings.ToUpper(cmp.Or(export, target)), Target: target, Export: export})
 			}
+		case "workflows": // NAME.Class, or NAME@WORKER for a script_name
+			for _, e := range list {
+				e, worker, isBound := strings.Cut(e, "@")
+				target, export, _ := strings.Cut(e, ".")
+				b := binding.Binding{Kind: binding.Workflow, Name: strings.ToUpper(target),
+					Target: target, Export: export}
+				if isBound {
+					b.Props = fmt.Sprintf(`{"script_name":%q}`, worker)
+				}
+				c.External = append(c.External, b)
+			}
+		case "go":
+			c.GoClasses = list
 		case "crons", "consumers": // _ stands for a space
 			for _, e := range list {
 				c.External = append(c.External, binding.Binding{Kind: binding.Kind(name),

@@ -128,8 +128,12 @@ func (t *Table) NumberOf(id string) uint64 {
 // Adopt adds the names of another cluster, whose objects are imported. It refuses a class that has
 // another secret here: the IDs that one of the clusters has given out would fail.
 func (t *Table) Adopt(other Names) error {
-	n := t.Names.clone()
+	n, workflows := t.Names.clone(), t.mapWorkflowOwners()
 	for _, name := range keys(other.Classes) {
+		if worker := workflows[name]; worker != "" {
+			return fmt.Errorf("class %s is a workflow of the Worker %s here; import before the "+
+				"first deployment", name, worker)
+		}
 		theirs := other.Classes[name]
 		ours, known := n.Classes[name]
 		twin := n.live(theirs.Worker)[theirs.Export] != "" && !theirs.Deleted

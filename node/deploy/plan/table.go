@@ -23,7 +23,7 @@ const (
 	FirstFormat = 1 // of 0.2.0
 	// BindingFormat, of 0.3.0, adds Version.External, Worker.Private and Names.OldIDs.
 	BindingFormat = 2
-	// Format adds patterns to Worker.Hosts. This version cannot read a higher one.
+	// Format adds patterns to Worker.Hosts, and workflows. This version cannot read a higher one.
 	Format = 3
 )
 
@@ -109,7 +109,8 @@ type Version struct {
 	Required []string          `json:"required"` // secrets
 	VarBytes int               `json:"var_bytes"`
 
-	External []binding.Binding `json:"external,omitempty"` // only consumers have Props
+	// Of External, only consumers and workflows have Props.
+	External []binding.Binding `json:"external,omitempty"`
 	// Exports are all names that the code exports. If it is empty, as in 0.2.0, they are unknown.
 	Exports []string `json:"exports,omitempty"`
 }
@@ -140,6 +141,8 @@ type Pending struct {
 
 	Deleted  []string `json:"deleted"` // classes, by their names in the cluster
 	Warnings []string `json:"warnings"`
+	// Orphaned are the classes of the workflows that no Worker runs after the switch.
+	Orphaned []string `json:"orphaned,omitempty"`
 }
 
 // removes reports whether the switch removes another Worker.
@@ -149,8 +152,9 @@ func (p *Pending) removes(worker string) bool { return p.Alone && !slices.Contai
 // because a rollback needs their bindings.
 func (w *Worker) findFormat() int {
 	binds := func(v Version) bool { return len(v.External) > 0 }
+	hasWorkflows := func(v Version) bool { return len(listWorkflows(v.External)) > 0 }
 	switch {
-	case slices.ContainsFunc(w.Hosts, IsPattern):
+	case slices.ContainsFunc(w.Hosts, IsPattern), slices.ContainsFunc(w.Versions, hasWorkflows):
 		return Format
 	case w.Private || slices.ContainsFunc(w.Versions, binds):
 		return BindingFormat

@@ -19,7 +19,7 @@ import (
 type Guard struct {
 	Tokens    *tokens.Service
 	ReadTable func(ctx context.Context, fresh bool) (*plan.Table, error)
-	// HasData reports whether an object has stored anything.
+	// HasData reports whether an object has stored anything. Without a key, any object counts.
 	HasData func(context.Context, actor.ID) (bool, error)
 	// GoClasses are this node's. The events of a Worker with such a name cannot be told from theirs.
 	GoClasses []string
