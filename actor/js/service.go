@@ -111,7 +111,11 @@ func (v *version) listExternal() (all []any) {
 		case b.Kind == binding.Object && v.Bindings[b.Name] == "":
 			all = append(all, []any{b.Name, "absent", failureOf(explainAbsence(b))})
 		case b.Kind == binding.Workflow:
-			all = append(all, []any{b.Name, "store",
+			kind := "store"
+			if b.Name == "" {
+				kind = "export" // for ctx.exports
+			}
+			all = append(all, []any{cmp.Or(b.Name, b.Export), kind,
 				[]any{"./workflow.js", binding.NameWorkflowClass(b.Target), b.Target, "{}"}})
 		case storeModules[b.Kind] != "":
 			all = append(all, []any{b.Name, "store",

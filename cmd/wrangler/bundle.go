@@ -175,7 +175,8 @@ func (b *bundler) check(out *output) error {
 		for _, i := range in.Imports {
 			if isOwn(name) && slices.Contains(program.Builtin, i.Path) &&
 				i.Path != "cloudflare:node" && i.Path != "cloudflare:sockets" &&
-				i.Path != "cloudflare:workers" && !strings.HasPrefix(i.Path, "node:") {
+				i.Path != "cloudflare:workers" && i.Path != "cloudflare:workflows" &&
+				!strings.HasPrefix(i.Path, "node:") {
 				found = append(found, fmt.Sprintf(
 					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))
 			}

@@ -71,7 +71,7 @@ func (p *Project) configure(keys *value) {
 	p.readObjects(keys.get("durable_objects"), names)
 	p.readServices(keys.get("services"), names)
 	p.readStores(keys, names)
-	p.readWorkflows(keys.get("workflows"), names)
+	p.readWorkflows(keys.get("workflows"), keys.get("exports"), names)
 	p.readClasses(keys.get("migrations"), keys.get("exports"))
 	p.readLimits(keys.get("limits"))
 	p.readAssets(keys.get("assets"), names)
@@ -174,7 +174,9 @@ func (p *Project) readClasses(migrations, exports *value) {
 		p.upload.Migrations = append(p.upload.Migrations, m)
 	}
 	for _, v := range exports.table() {
-		if v.need("type") != "durable-object" {
+		if kind := v.need("type"); kind == "workflow" {
+			continue // see readWorkflows
+		} else if kind != "durable-object" {
 			p.warn(v, "the key %s has no effect in Ringfence", v.path)
 			continue
 		}

@@ -6,15 +6,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
-// readWorkflows adds the bindings to workflows. One with a bad setting is missing, as a store is.
-func (p *Project) readWorkflows(v *value, names bindingNames) {
+// readWorkflows adds the workflows of exports, and the bindings to workflows. One with a bad setting
+// is missing, as a store is.
+func (p *Project) readWorkflows(v, exports *value, names bindingNames) {
+	exported := p.readExportedWorkflows(exports)
 	for _, w := range p.listEntries(binding.Workflow, v, "binding", names) {
 		name := names.add(w, w.need("binding"))
 		b, err := p.readWorkflow(w)
+		if e, ok := exported[b.Target]; ok && err == nil {
+			err = e.checkBinding(b)
+			b = e.Binding
+		}
 		if b.Name = name; err != nil {
 			p.warn(w, "cannot use %s: %v", w.path, err)
 			p.missBinding(w, string(binding.Workflow), name)
@@ -24,30 +31,89 @@ func (p *Project) readWorkflows(v *value, names bindingNames) {
 	}
 }
 
+// exportedWorkflow is an entry of exports. It has the settings for all bindings to its workflow.
+type exportedWorkflow struct {
+	binding.Binding
+	path string
+	err  error
+}
+
+func (e exportedWorkflow) checkBinding(b binding.Binding) error {
+	switch {
+	case e.err != nil:
+		return e.err
+	case b.Export != e.Export:
+		return fmt.Errorf("%s declares the workflow %s; set class_name to %s and remove any "+
+			"script_name, or rename one of them", e.path, e.Target, e.Export)
+	case b.Props != "":
+		return fmt.Errorf("%s declares the workflow %s; move the settings there", e.path, e.Target)
+	}
+	return nil
+}
+
+// readExportedWorkflows returns the workflows by their names, even those that cannot be used.
+func (p *Project) readExportedWorkflows(exports *value) map[string]exportedWorkflow {
+	all := map[string]exportedWorkflow{}
+	for _, v := range exports.table() {
+		if v.need("type") != "workflow" {
+			continue
+		}
+		b := binding.Binding{Kind: binding.Workflow, Target: findText(v, "name"), Export: v.key}
+		s, err := readWorkflowSettings(v)
+		b.Props = encodeWorkflowSettings(s)
+		err = cmp.Or(checkWorkflowName(b.Target),
+			checkKeys(v, "type", "name", "limits", "default_retention"), err)
+		if all[b.Target] = (exportedWorkflow{b, v.path, err}); err != nil {
+			p.warn(v, "cannot use %s: %v", v.path, err)
+			p.miss(v, v.path)
+			continue
+		}
+		p.upload.External = append(p.upload.External, b)
+	}
+	return all
+}
+
+func checkWorkflowName(name string) error {
+	if !binding.IsWorkflowName(name) {
+		return errors.New("name must have 1 to 64 letters, digits, underscores and hyphens, " +
+			"with no hyphen first")
+	}
+	return nil
+}
+
 func (p *Project) readWorkflow(v *value) (binding.Binding, error) {
 	b := binding.Binding{Kind: binding.Workflow, Target: findText(v, "name"),
 		Export: findText(v, "class_name")}
-	if !binding.IsWorkflowName(b.Target) {
-		return b, errors.New("name must have 1 to 64 letters, digits, underscores and hyphens, " +
-			"with no hyphen first")
+	if err := checkWorkflowName(b.Target); err != nil {
+		return b, err
 	}
 	if b.Export == "" {
 		return b, errors.New("class_name must name the class that extends WorkflowEntrypoint")
 	}
+	script := findText(v, "script_name")
+	if !v.get("script_name").empty() && !workerName.MatchString(script) {
+		return b, errors.New("script_name must be the name of a Worker")
+	}
 	err := checkKeys(v, "binding", "name", "class_name", "script_name", "limits",
 		"default_retention", "remote", "experimental_remote")
-	var s binding.WorkflowSettings
-	if script := findText(v, "script_name"); script != "" && script != p.Name {
-		b.Export, s.Worker = "", script // that Worker's file has the settings
-		err = cmp.Or(err, checkKeys(v.get("limits")), checkKeys(v.get("default_retention")))
-	} else if err == nil {
-		s, err = readWorkflowSettings(v)
+	s, errSettings := readWorkflowSettings(v)
+	if script != "" && script != p.Name {
+		if s != (binding.WorkflowSettings{}) {
+			errSettings = fmt.Errorf("the Worker %s has the workflow; move limits and "+
+				"default_retention to its file", script)
+		}
+		b.Export, s.Worker = "", script
 	}
-	if s != (binding.WorkflowSettings{}) {
-		text, _ := json.Marshal(s) // it has only strings and numbers
-		b.Props = string(text)
+	b.Props = encodeWorkflowSettings(s)
+	return b, cmp.Or(err, errSettings)
+}
+
+func encodeWorkflowSettings(s binding.WorkflowSettings) string {
+	if s == (binding.WorkflowSettings{}) {
+		return ""
 	}
-	return b, err
+	text, _ := json.Marshal(s) // it has only strings and numbers
+	return string(text)
 }
 
 func readWorkflowSettings(v *value) (s binding.WorkflowSettings, _ error) {
@@ -74,8 +140,9 @@ func readRetention(v *value) (int64, error) {
 	if v == nil {
 		return 0, nil
 	}
-	ms, ok := binding.ParseDuration(fmt.Sprint(v.is))
-	if !ok {
+	text := fmt.Sprint(v.is)
+	ms, ok := binding.ParseDuration(text)
+	if !ok || strings.HasPrefix(strings.TrimSpace(text), "-") {
 		return 0, fmt.Errorf("%s must be milliseconds, or a text such as \"3 days\"", v.path)
 	}
 	return max(ms, 1), nil

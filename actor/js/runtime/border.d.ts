@@ -26,7 +26,8 @@ type Entrypoint = [exported: string, props: string]
 type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
   [name: string, kind: "local", local: [module: string, props: string]] |
   [name: string, kind: "missing", what: string] |
-  [name: string, kind: "store", store: [module: string, cls: string, key: string, props: string]]
+  [name: string, kind: "store" | "export",
+    store: [module: string, cls: string, key: string, props: string]]
 /** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */
 type PayloadBody = [content: string | Bytes | number | null, rest: number | null, length: number]
 type Form<B> = (Pair | [name: string, content: B, filename: string, type: string])[]

@@ -14,6 +14,15 @@ export const env = {}
 export let exported = {}
 let hasRun = false
 
+/** The workflows of ctx.exports, for bindStore. @type {Map<string, string[]>} */
+export const exportedStores = new Map()
+
+/** @param {string[]} detail */
+export function bindStore([module, cls, key, props]) {
+  const { Store } = load("./store.js")
+  return load(module).bind(new Store(cls, key), JSON.parse(props))
+}
+
 /** Fills env before the bundle runs. @type {import("./border.js").Exports["configure"]} */
 export function configure(vars, secrets, bindings, missing, virtualTime, assets, external) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
@@ -30,10 +39,8 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
     if (kind === "absent") env[name] = load("./services.js").bindAbsent(detail)
     if (kind === "local") env[name] = load(detail[0]).bind(name, JSON.parse(detail[1]))
     if (kind === "missing") env[name] = refused(`The binding ${name} (${detail})`)
-    if (kind === "store") {
-      const [module, cls, key, props] = detail, { Store } = load("./store.js")
-      env[name] = load(module).bind(new Store(cls, key), JSON.parse(props))
-    }
+    if (kind === "store") env[name] = bindStore(detail)
+    if (kind === "export") exportedStores.set(name, detail)
   }
   if (assets) env[assets] = new Fetcher()
   if (virtualTime) useHostClock()

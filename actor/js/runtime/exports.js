@@ -1,5 +1,5 @@
 // ctx.exports: a binding to each export of the version itself. This module loads at its first use.
-import { exported } from "./env.js"
+import { bindStore, exported, exportedStores } from "./env.js"
 import { host } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { WorkerEntrypoint } from "./objects.js"
@@ -60,6 +60,8 @@ for (const [name, value] of Object.entries(exported)) {
   // A router may be a function that has fetch. Any other function counts as a class of objects.
   const isClass = typeof value === "function" && !value.fetch &&
     !(value.prototype instanceof WorkerEntrypoint)
-  if (isClass || stored.has(name)) loopbacks[name] = bindClass(stored.get(name))
+  const workflow = exportedStores.get(name)
+  if (workflow) loopbacks[name] = bindStore(workflow)
+  else if (isClass || stored.has(name)) loopbacks[name] = bindClass(stored.get(name))
   else if (Object(value) === value) loopbacks[name] = bindEntrypoint(name)
 }
