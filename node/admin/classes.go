@@ -6,6 +6,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
@@ -20,6 +21,8 @@ type classes struct {
 	Schemas map[string]*huma.Schema `json:"schemas"`
 	// Flows names the classes whose objects are runs, including those that are not described.
 	Flows []string `json:"flows,omitempty"`
+	// Workflows are those that are deployed. It is absent if the node cannot run any.
+	Workflows []ops.Workflow `json:"workflows,omitzero"`
 	// Upgrading says that some member may be older than 0.3.0.
 	Upgrading bool `json:"upgrading,omitempty"`
 }
@@ -50,6 +53,10 @@ func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
 			out.Classes = append(out.Classes,
 				classInfo{Class: name, Methods: []methodInfo{}, Script: true})
 		}
+	}
+	out.Flows, out.Workflows = slices.Clip(out.Flows), a.listWorkflows()
+	for _, w := range out.Workflows {
+		out.Flows = append(out.Flows, w.Class)
 	}
 	return encodeJSON(&out)
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
@@ -17,10 +18,15 @@ const (
 	stepKey = "step/"
 )
 
+// newestSteps bounds the steps of a workflow's run that inspect shows besides the open ones.
+const newestSteps = 2000
+
 type runRecord struct {
 	runs.Entry
 	Cancel bool `json:"cancel"`
 	Looks  int  `json:"looks"`
+	// Undo is not empty once the rollbacks of a workflow's run have begun.
+	Undo string `json:"undo"`
 }
 
 type stepRecord struct {
@@ -42,6 +48,15 @@ type stepRecord struct {
 	Failures []struct {
 		Error string `json:"error"`
 	} `json:"failures"`
+
+	// Package actor/flow/internal/scheduler describes these. Count is 0 in a flow.
+	Label    string    `json:"label"`
+	Count    int       `json:"count"`
+	Parent   int       `json:"parent"`
+	Round    int       `json:"round"`
+	Failed   int       `json:"failed"`
+	Type     string    `json:"type"`
+	Rollback *struct{} `json:"rollback"`
 }
 
 // readRun returns a record without a state if the run has not started. So it does if an import has
@@ -80,10 +95,49 @@ func inspectRun(r shard.Reader, id actor.ID) (*ops.InspectedRun, error) {
 	}
 	slices.SortFunc(steps, func(a, b stepRecord) int { return cmp.Compare(a.Number, b.Number) })
 	out := &ops.InspectedRun{Run: ops.NewRun(id, run.Entry), Steps: []ops.InspectedStep{}}
-	for _, s := range steps {
-		out.Steps = append(out.Steps, describeStep(s))
+	for i, s := range steps {
+		shown := describeStep(s)
+		if s.Count > 0 {
+			describeWorkflowStep(&shown, s, findParent(steps, s), &run)
+		}
+		if s.Count > 0 && !shown.Open && i < len(steps)-newestSteps {
+			out.Omitted++
+		} else {
+			out.Steps = append(out.Steps, shown)
+		}
 	}
 	return out, nil
+}
+
+// findParent returns nil unless s is nested in a step, or rolls one back. steps is sorted.
+func findParent(steps []stepRecord, s stepRecord) *stepRecord {
+	i, found := slices.BinarySearchFunc(steps, s.Parent,
+		func(other stepRecord, number int) int { return cmp.Compare(other.Number, number) })
+	if !found || s.Parent == 0 {
+		return nil
+	}
+	return &steps[i]
+}
+
+// describeWorkflowStep takes the same steps for open as scheduler.Run.Repair does.
+func describeWorkflowStep(out *ops.InspectedStep, s stepRecord, parent *stepRecord,
+	run *runRecord) {
+	out.Name, out.Occurrence, out.Awaits = s.Label, s.Count, s.Type
+	out.HasRollback = s.Rollback != nil
+	isWanted := run.Undo == "" || s.Undo || s.Trying
+	if parent != nil && !s.Undo {
+		out.Within = ops.InspectedStep{Name: parent.Label, Occurrence: parent.Count}.Describe()
+		isWanted = parent.Ended == 0 && parent.Failed == s.Round
+	}
+	if run.Ended != 0 {
+		isWanted = false
+	}
+	if out.Open = isWanted && s.Ended == 0; run.Undo != "" {
+		out.Open = isWanted && s.Undo && (s.Ended == 0 || s.App != "")
+	}
+	if s.Ended == 0 && !isWanted {
+		out.State, out.Due = "abandoned", time.Time{}
+	}
 }
 
 func describeStep(s stepRecord) ops.InspectedStep {

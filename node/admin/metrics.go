@@ -310,7 +310,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	collect(to, factFigures, a.facts())
 	collect(to, hostFigures, a.cfg.Host.Metrics())
 	if h, ok := a.cfg.Host.(*host.Host); ok {
-		collectRunCounts(to, h)
+		a.collectRunCounts(to, h)
 	}
 	collect(to, sqlFigures, resources.Now())
 	collect(to, storeFigures, a.cfg.Data.Stats())

@@ -4,22 +4,33 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 var (
 	runsStarted = prometheus.NewDesc("ringfence_runs_started_total",
-		"Runs of a flow that have started on this node.", []string{"class"}, nil)
+		"Runs of a flow or workflow that have started on this node.", []string{"class"}, nil)
 	runsEnded = prometheus.NewDesc("ringfence_runs_ended_total",
-		"Runs of a flow that have ended on this node: done, failed or canceled.",
+		"Runs of a flow or workflow that have ended on this node: done, failed or canceled.",
 		[]string{"class", "end"}, nil)
 )
 
 // collectRunCounts also sends zeros, or an alert on an increase would miss the first failure.
-func collectRunCounts(to chan<- prometheus.Metric, h *host.Host) {
+func (a *Admin) collectRunCounts(to chan<- prometheus.Metric, h *host.Host) {
 	send := func(d *prometheus.Desc, n uint64, labels ...string) {
 		to <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
 	}
-	for class, c := range h.CountRuns() {
+	all := h.CountRuns()
+	delete(all, binding.ClassWorkflow) // the sum of all workflows
+	for _, w := range a.listWorkflows() {
+		all[w.Class] = host.RunCounts{}
+	}
+	if s := a.workersStatus(); s != nil {
+		for class, c := range s.Triggers.Runs {
+			all[class] = host.RunCounts(c)
+		}
+	}
+	for class, c := range all {
 		send(runsStarted, c.Started, class)
 		send(runsEnded, c.Done, class, "done")
 		send(runsEnded, c.Failed, class, "failed")

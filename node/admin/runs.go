@@ -12,6 +12,8 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -21,21 +23,54 @@ import (
 // each owner sees their certificate.
 const listRuns = "runs"
 
+// isFlow reports whether c has runs under its own name.
 func isFlow(c actor.Class) bool {
 	t := c.Options().Traits
-	return t != nil && t.IsFlow
+	return t != nil && t.IsFlow && t.Serves == nil
+}
+
+// servesWorkflows reports whether c has the runs of all workflows, under their names.
+func servesWorkflows(c actor.Class) bool {
+	t := c.Options().Traits
+	return t != nil && t.IsFlow && t.Serves != nil
+}
+
+// findFlow returns the class that serves the runs of a flow or a workflow. As in the host, a class
+// that has the name comes first.
+func (a *Admin) findFlow(class string) (c actor.Class, found bool) {
+	all := a.cfg.Classes
+	if i := slices.IndexFunc(all, func(c actor.Class) bool { return c.Name() == class }); i >= 0 {
+		return all[i], isFlow(all[i])
+	}
+	if i := slices.IndexFunc(all, servesWorkflows); i >= 0 {
+		return all[i], all[i].Options().Traits.Serves(class)
+	}
+	return c, false
 }
 
 func (a *Admin) hasFlow(class string) bool {
-	return slices.ContainsFunc(a.cfg.Classes,
-		func(c actor.Class) bool { return c.Name() == class && isFlow(c) })
+	_, found := a.findFlow(class)
+	return found
+}
+
+// workflowSource is a Workers that knows the deployed workflows.
+type workflowSource interface{ ListWorkflows() []ops.Workflow }
+
+var _ workflowSource = (*deploy.Service)(nil)
+
+// listWorkflows returns nil only if the node cannot run workflows.
+func (a *Admin) listWorkflows() []ops.Workflow {
+	s, ok := a.cfg.Workers.(workflowSource)
+	if !ok || !slices.ContainsFunc(a.cfg.Classes, servesWorkflows) {
+		return nil
+	}
+	return append([]ops.Workflow{}, s.ListWorkflows()...)
 }
 
 // deriveRunEntry gives a run's entry the value that Find shows. The stored one is behind while the
 // run goes from step to step. The node must have the flow.
 func (a *Admin) deriveRunEntry(r shard.Reader, id actor.ID, entries []ops.InspectedIndex) error {
-	class := a.cfg.Classes[slices.IndexFunc(a.cfg.Classes,
-		func(c actor.Class) bool { return c.Name() == id.Class && isFlow(c) })]
+	class, _ := a.findFlow(id.Class)
 	derived := class.Options().Traits.Index
 	head, _, err := r.Get(append(shard.ObjectPrefix(id.Class, id.Key), derived.Key...))
 	i := slices.IndexFunc(entries,
@@ -82,7 +117,7 @@ func (a *Admin) addStuckRuns(all []host.Failing) []host.Failing {
 		}
 	}
 	for _, c := range a.cfg.Classes {
-		if !isFlow(c) {
+		if !isFlow(c) && !servesWorkflows(c) {
 			continue
 		}
 		for _, s := range a.Owned() {
@@ -90,7 +125,7 @@ func (a *Admin) addStuckRuns(all []host.Failing) []host.Failing {
 			if !owned {
 				continue
 			}
-			more, err := readStuckRuns(r, c.Name(), known)
+			more, err := a.readStuckRunsOf(r, c, known)
 			if _, moved := errors.AsType[*shard.MovedError](err); err != nil && !moved {
 				a.log.Warn("cannot count stuck runs", "class", c.Name(), "shard", s, "error", err)
 			}
@@ -99,6 +134,30 @@ func (a *Admin) addStuckRuns(all []host.Failing) []host.Failing {
 	}
 	slices.SortStableFunc(all, func(a, b host.Failing) int { return cmp.Compare(a.Since, b.Since) })
 	return all
+}
+
+// readStuckRunsOf is readStuckRuns for all names that c serves. It takes those of workflows from
+// the shard, because the runs of one that is no longer deployed are stuck above all.
+func (a *Admin) readStuckRunsOf(r shard.Reader, c actor.Class,
+	known map[actor.ID]bool) (out []host.Failing, _ error) {
+	if isFlow(c) {
+		return readStuckRuns(r, c.Name(), known)
+	}
+	var names []string
+	start := shard.UsesKey(binding.WorkflowPrefix)
+	err := r.Scan(start, shard.PrefixEnd(start), false, func(key, _ []byte) bool {
+		name, _ := shard.ParseUsesKey(key) // the range has no other keys
+		names = append(names, name)
+		return true
+	})
+	for _, name := range names {
+		if serving, found := a.findFlow(name); found && servesWorkflows(serving) && err == nil {
+			var more []host.Failing
+			more, err = readStuckRuns(r, name, known)
+			out = append(out, more...)
+		}
+	}
+	return out, err
 }
 
 // readStuckRuns returns the stuck runs of a class in one shard, except known and held ones.

@@ -22,13 +22,14 @@ type Operators interface {
 const checkTime = 2 * time.Second
 
 // admitOperator refuses a deployer's call beyond its stores, and logs the calls with which
-// operators use stores and repair runs. It reports whether the call may go on.
+// operators use stores and workflows, and repair runs. It reports whether the call may go on.
 //
 // The first use of a store may have to ask other nodes. That holds up the connection, which keeps
 // the order of its calls, and delays nobody else.
 func (s *session) admitOperator(frame uint64, c *transport.Call) bool {
 	isDeployer, operators := s.who.Role == tcp.RoleDeployer, s.f.cfg.Operators
-	if !isDeployer && !binding.IsStoreClass(c.Class) && c.Method != "Repair" {
+	if !isDeployer && !binding.IsStoreClass(c.Class) && !binding.IsWorkflowClass(c.Class) &&
+		c.Method != "Repair" {
 		return true
 	}
 	id := actor.ID{Class: c.Class, Key: c.Key}

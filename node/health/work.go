@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -41,6 +42,17 @@ var remedies = map[string]string{
 	// Nodes of 0.2.0 report stuck runs under this kind too.
 	"flow": "remove the cause of the error: the step is retried, unless Status says that the run " +
 		"is stuck and needs other code; delete gives a run up without undoing it",
+}
+
+// workflowRemedies replaces remedies for the runs of workflows.
+var workflowRemedies = map[string]string{
+	"stuck": "waiting does not help; list the runs with runs CLASS --state stuck; if a rollback " +
+		"has failed, remove the cause and use runs retry CLASS --state stuck, or do its work " +
+		"yourself and use runs resolve; otherwise deploy code that has the workflow and fits " +
+		"the runs, and use runs wake CLASS --state stuck; delete gives a run up without rollbacks",
+	"flow": "remove the cause of the error: the step is retried as its retries allow, and at " +
+		"once after runs retry CLASS; runs resolve gives it a result, and runs cancel terminates " +
+		"the run with its rollbacks",
 }
 
 // failingSorts bounds the findings about failing work. One more counts the rest.
@@ -121,8 +133,12 @@ func (s *failingSort) finding() ops.Finding {
 	if s.Count > 1 {
 		x.Problem += fmt.Sprintf("; %d more like it: %s", s.Count-1, strings.Join(others, "; "))
 	}
+	class, _, _ := strings.Cut(first.Object, "/")
+	if advice := workflowRemedies[cmp.Or(s.Reason, s.Kind)]; advice != "" &&
+		binding.IsWorkflowClass(class) {
+		x.Advice = strings.ReplaceAll(advice, "CLASS", class)
+	}
 	if s.Reason == "stuck" {
-		class, _, _ := strings.Cut(first.Object, "/")
 		count := fmt.Sprintf("%d runs of %s are stuck: ", s.Count, class)
 		if s.Count == 1 {
 			count = fmt.Sprintf("1 run of %s is stuck: ", class)

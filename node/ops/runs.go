@@ -20,11 +20,16 @@ type RunsRequest struct {
 	Cursor  string `json:"cursor,omitempty"`
 }
 
+// ListRunStates returns the states of runs. Only those of workflows are paused or terminated.
+func ListRunStates() []string {
+	return []string{"running", "undoing", "stuck", "paused", "done", "failed", "terminated"}
+}
+
 // Check says what is wrong with the request.
 func (q RunsRequest) Check() error {
-	if !slices.Contains([]string{"", "running", "undoing", "stuck", "done", "failed"}, q.State) {
-		return fmt.Errorf("invalid state %.100q: want running, undoing, stuck, done or failed",
-			q.State)
+	if q.State != "" && !slices.Contains(ListRunStates(), q.State) {
+		return fmt.Errorf("invalid state %.100q: want running, undoing, stuck, paused, done, "+
+			"failed or terminated", q.State)
 	}
 	if q.Version < 0 {
 		return fmt.Errorf("invalid version %d: want 1 or more", q.Version)
@@ -44,14 +49,14 @@ type Runs struct {
 	Cursor string `json:"cursor,omitempty"`
 }
 
-// Run summarizes a run of a flow.
+// Run summarizes a run of a flow or a workflow.
 type Run struct {
 	Object   string    `json:"object"`
 	Key      string    `json:"key"`
 	State    string    `json:"state"`
 	Step     string    `json:"step,omitempty"`
 	Error    string    `json:"error,omitempty"`
-	Version  int       `json:"version"`
+	Version  int       `json:"version"` // 0 for a workflow
 	Started  time.Time `json:"started"`
 	Ended    time.Time `json:"ended,omitzero"`
 	Since    time.Time `json:"since,omitzero"` // when it got stuck
@@ -79,13 +84,15 @@ func NewRun(id actor.ID, e runs.Entry) Run {
 type InspectedRun struct {
 	Run
 	Steps []InspectedStep `json:"steps"`
+	// Omitted counts the oldest steps of a long run that Steps lacks. None of them is open.
+	Omitted int `json:"omitted,omitempty"`
 }
 
 // InspectedStep is a step without its value, which only the right to read storage reveals.
 type InspectedStep struct {
 	Name     string    `json:"name"`
 	Kind     string    `json:"kind"`  // step, call, sleep or wait
-	State    string    `json:"state"` // running, waiting, done or failed
+	State    string    `json:"state"` // running, waiting, done, failed or abandoned
 	Undo     bool      `json:"undo,omitempty"`
 	To       string    `json:"to,omitempty"` // of a call: object and method
 	Tries    int       `json:"tries,omitempty"`
@@ -94,6 +101,21 @@ type InspectedStep struct {
 	Ended    time.Time `json:"ended,omitzero"`
 	Error    string    `json:"error,omitempty"`    // its result, or else that of the last attempt
 	Repaired string    `json:"repaired,omitempty"` // retry or resolve
+
+	// Only the steps of workflows have the rest.
+	Occurrence  int    `json:"occurrence,omitempty"` // of Name under its parent, from 1
+	Within      string `json:"within,omitempty"`     // the step whose callback has begun it
+	Awaits      string `json:"awaits,omitempty"`     // the type of a wait's event
+	HasRollback bool   `json:"has_rollback,omitempty"`
+	Open        bool   `json:"open,omitempty"` // it holds the run up, so a repair may choose it
+}
+
+// Describe returns the step's name, with its occurrence unless that is the first.
+func (s InspectedStep) Describe() string {
+	if s.Occurrence > 1 {
+		return fmt.Sprintf("%s#%d", s.Name, s.Occurrence)
+	}
+	return s.Name
 }
 
 // FindRuns reads one page of the index of a flow's runs.
@@ -126,13 +148,10 @@ func FindRuns(ctx context.Context, from actor.Finder, q RunsRequest) (*Runs, err
 	return out, nil
 }
 
-// ListFlows returns the flow classes of a node. upgrading says that some member may be older than
-// 0.3.0, so that the index of runs may be incomplete.
+// ListFlows returns the classes of a node's flows and workflows. upgrading says that some member
+// may be older than 0.3.0, so that the index of runs may be incomplete.
 func (c *Client) ListFlows(ctx context.Context) (names []string, upgrading bool, _ error) {
-	all, err := askJSON[struct {
-		Flows     []string
-		Upgrading bool
-	}](ctx, c, "classes", struct{}{})
+	all, err := c.ListRunClasses(ctx)
 	if err != nil {
 		return nil, false, err
 	}

@@ -2,13 +2,15 @@ package ops
 
 import "time"
 
-// WorkersTriggers describes the queues and cron triggers that a node owns.
+// WorkersTriggers describes the queues, cron triggers and runs that a node owns.
 type WorkersTriggers struct {
 	Queues       []QueueStatus `json:"queues,omitempty"`
 	FailingCrons []FailingCron `json:"failing_crons,omitempty"`
 	// Dropped and DeadLetters count the messages that have used up their retries.
 	Dropped     uint64 `json:"dropped,omitempty"`
 	DeadLetters uint64 `json:"dead_letters,omitempty"`
+	// Runs counts the runs of workflows, by class.
+	Runs map[string]RunCounts `json:"runs,omitempty"`
 }
 
 // QueueStatus describes a queue that has messages, or was used recently.

@@ -36,6 +36,8 @@ type Process struct {
 
 	tokens sync.Map // by shard: the token under which the table was last read
 	passes sync.Map // by class: an *atomic.Int64 of the ownPlaces in use
+
+	counter counter
 }
 
 // NewClass returns the class that serves all workflows of a process.

@@ -104,12 +104,12 @@ func (o *object) saveState(ctx context.Context) {
 	switch {
 	case head.Over():
 		o.mustStore(o.state.Storage().SetExpiry(ctx, time.UnixMilli(head.FindExpiry())))
-		o.host.Run().CountEnd(head.State != journal.Done, head.State == journal.Terminated)
+		o.process.counter.countRun(o.state.ID().Class, head.State)
 	case before.Over():
 		o.mustStore(o.state.Storage().SetExpiry(ctx, time.Time{}))
 		fallthrough
 	case before.State == "":
-		o.host.Run().CountStart()
+		o.process.counter.countRun(o.state.ID().Class, head.State)
 	}
 }
 

@@ -285,3 +285,12 @@ func FuzzCount(f *testing.F) {
 		}
 	})
 }
+
+func TestLongPassesOfWorkflowsStayOutOfTheDay(t *testing.T) {
+	got := byWorker([]traffic.Row{
+		{Worker: "shop", Kind: traffic.Call, Counts: traffic.Counts{Events: 1, Seconds: 1}},
+		{Worker: "shop", Kind: traffic.Workflow, Counts: traffic.Counts{Events: 1, Seconds: 3600}}})
+	if c := got["shop"].Others; c.Events != 1 || c.Seconds != 1 {
+		t.Errorf("got %+v, want only the call", c)
+	}
+}

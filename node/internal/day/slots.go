@@ -41,6 +41,9 @@ func (e *Events) Add(other *Events) {
 // byWorker returns nil if there are no rows.
 func byWorker(rows []traffic.Row) (workers map[string]Events) {
 	for _, r := range rows {
+		if r.Kind == traffic.Workflow { // a pass may take hours, and would hide all other latencies
+			continue
+		}
 		if workers == nil {
 			workers = map[string]Events{}
 		}
