@@ -13,8 +13,9 @@ const address = name => '#/objects/' + encodeURIComponent(name)
  * @param {AbortSignal} signal
  */
 export async function listClasses(nav, chosen, signal) {
-  /** @type {{classes: {class: string, stock?: boolean}[]}} */
-  const {classes} = await ask('classes', {}, signal)
+  /** @type {{classes: {class: string, stock?: boolean}[], workflows?: {class: string}[]}} */
+  const {classes, workflows = []} = await ask('classes', {}, signal)
+  classes.push(...workflows)
   if (chosen && !classes.some(c => c.class === chosen)) classes.push({class: chosen})
   /** @param {{class: string}} c */
   const link = c => h('a', {href: address(c.class),

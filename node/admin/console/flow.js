@@ -3,6 +3,7 @@ import {ask} from './api.js'
 import {clock, date, h, plural, text, took, visible} from './dom.js'
 import {linkTo} from './failing.js'
 import {repairView} from './repair.js'
+import {drawWorkflowSteps, listOpenSteps} from './workflow.js'
 
 /**
  * @typedef {object} Run
@@ -58,8 +59,24 @@ export function flowView(object, changed, signal) {
   const open = new Set() // the steps whose failed attempts are shown
   let shown = ''
 
-  /** @param {{state_version?: number, run?: object} & import('./work.js').Work} inspected */
+  /** @param {import('./workflow.js').Run} run */
+  function showWorkflow(run) {
+    const all = JSON.stringify(run)
+    if (all === shown) return
+    shown = all
+    element.hidden = false
+    repair.show([{...run, object, open: listOpenSteps(run)}])
+    head.replaceChildren(...summary({...run, nonce: '', started: Date.parse(run.started),
+      ended: run.ended ? Date.parse(run.ended) : 0}))
+    list.replaceChildren(...drawWorkflowSteps(run, lasted))
+  }
+
+  /**
+   * @param {{state_version?: number, run?: import('./workflow.js').Run} &
+   *   import('./work.js').Work} inspected
+   */
   async function load(inspected) {
+    if (inspected.run?.version === 0) return showWorkflow(inspected.run)
     const run = inspected.state_version ? await readRun(object, signal) : undefined
     const steps = run ? await readSteps(object, signal) : []
     const call = steps.find(s => s.tag && !s.ended)
@@ -115,7 +132,7 @@ function summary(run) {
   const bad = ['stuck', 'undoing', 'failed'].includes(run.state)
   const lines = [h('p', {class: 'state'}, h('b', {class: bad ? 'bad' : ''}, visible(run.state)),
     run.step && [' at ', text(run.step)], describeCancel(run), ' ',
-    h('small', {}, `version ${run.version}, started ${date(run.started)}`,
+    h('small', {}, run.version ? `version ${run.version}, ` : '', `started ${date(run.started)}`,
       run.ended ? `, took ${lasted(run.started, run.ended)}` : null))]
   if (bad && run.error) lines.push(h('p', {class: 'bad'}, text(run.error, '')))
   return lines

@@ -1,9 +1,13 @@
-// Retries, resolves, wakes or cancels runs of a flow, after a confirmation.
+// Retries, resolves, wakes or cancels runs of a flow or a workflow, after a confirmation.
 import {ask} from './api.js'
 import {clip, h, note, plural, tell, text, visible} from './dom.js'
 
-/** @typedef {{object: string, state: string, step?: string}} Target */
-/** @typedef {{action: string, value?: string, fail?: string}} Repair */
+/**
+ * A run of a workflow has version 0. open has its open steps as NAME#OCCURRENCE, if they are known.
+ * @typedef {{object: string, state: string, step?: string, version?: number,
+ *   open?: string[]}} Target
+ */
+/** @typedef {{action: string, value?: string, fail?: string, step?: string}} Repair */
 
 const atOnce = 3 // a browser has only six connections to a host
 
@@ -13,6 +17,12 @@ const effects = {
   Resolve: 'The step gets this result and will not run. This cannot be undone.',
   Wake: 'A stuck run continues if the deployed code fits it.',
   Cancel: 'The next unfinished step fails, and compensation begins. This cannot be undone.',
+}
+
+/** @type {Record<string, string>} */
+const workflowEffects = {...effects,
+  Retry: 'A failed rollback runs again, and a failing step skips its backoff.',
+  Cancel: 'The run is terminated, and its rollbacks begin. This cannot be undone.',
 }
 
 /**
@@ -35,7 +45,7 @@ export function repairView(filter, changed) {
    * @param {Target[]} chosen stays the same if the page is refreshed meanwhile
    */
   function propose(verb, chosen) {
-    const [{object, step}] = chosen, resolves = verb === 'Resolve'
+    const [{object, step, version, open = []}] = chosen, resolves = verb === 'Resolve'
     const sameStep = chosen.every(r => r.step === step)
     offer.replaceChildren()
     if (resolves && !sameStep) {
@@ -45,14 +55,19 @@ export function repairView(filter, changed) {
     const value = h('input', {name: 'value'}), fail = h('input', {name: 'fail'})
     const back = h('button', {onclick: () => offer.replaceChildren()}, 'Back')
     const what = plural(chosen.length, 'run')
+    const choice = resolves && open.length > 0 &&
+      h('select', {name: 'open'}, open.map(name => h('option', {value: name}, visible(name))))
     tell(said, '')
     offer.append(
       h('p', {}, verb, ' ', chosen.length > 1 ? what : text(clip(object, 300)),
-        sameStep && step ? [' at ', text(step)] : null, '? ', effects[verb]),
-      ...resolves ? [h('p', {class: 'fields'}, h('label', {}, 'Result as JSON, if any', value),
+        sameStep && step && !choice ? [' at ', text(step)] : null, '? ',
+        (version === 0 ? workflowEffects : effects)[verb]),
+      ...resolves ? [h('p', {class: 'fields'}, choice ? h('label', {}, 'Step', choice) : null,
+        h('label', {}, 'Result as JSON, if any', value),
         h('label', {}, 'Or the name of an error', fail))] : [],
       h('button', {class: 'main', onclick: () => repairAll(chosen,
-        {action: verb.toLowerCase(), value: value.value, fail: fail.value})}, `${verb} ${what}`),
+        {action: verb.toLowerCase(), value: value.value, fail: fail.value,
+          step: choice ? choice.value : undefined})}, `${verb} ${what}`),
       back)
     back.focus()
   }
@@ -74,7 +89,7 @@ export function repairView(filter, changed) {
         // Retry and resolve must not reach a step that the operator has not seen.
         const guard = ['retry', 'resolve'].includes(repair.action) ? run : filter
         const answer = await ask('call', {object: run.object, method: 'Repair',
-          argument: {...repair, if_state: guard.state, if_step: guard.step}})
+          argument: {...repair, if_state: guard.state, if_step: repair.step ? '' : guard.step}})
           .catch(e => ({outcome: 'may-have-run', error: e.message}))
         if (answer.outcome === 'may-have-run') {
           left.length = 0
@@ -93,7 +108,7 @@ export function repairView(filter, changed) {
   return {
     element: h('div', {class: 'repair'}, buttons, offer, said),
     show(runs) {
-      targets = runs.filter(r => ['running', 'undoing', 'stuck'].includes(r.state))
+      targets = runs.filter(r => ['running', 'undoing', 'stuck', 'paused'].includes(r.state))
       buttons.hidden = !targets.length
     },
   }

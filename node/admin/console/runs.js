@@ -1,4 +1,4 @@
-// Lists the runs of a flow by state, step and version.
+// Lists the runs of a flow or a workflow by state, step and version.
 import {ask} from './api.js'
 import {clip, date, h, note, plural, tell, text, visible} from './dom.js'
 import {linkTo} from './failing.js'
@@ -10,7 +10,8 @@ import {repairView} from './repair.js'
  *   copy?: boolean}} Run
  */
 
-const states = ['stuck', 'undoing', 'running', 'failed', 'done'] // the most urgent first
+// The most urgent comes first.
+const states = ['stuck', 'undoing', 'paused', 'running', 'failed', 'terminated', 'done']
 const mostRead = 20_000
 const rowsAtOnce = 200
 
@@ -39,15 +40,23 @@ async function readRuns(filter, signal) {
 }
 
 /**
- * linkToRuns shows nothing unless the class is a flow.
+ * isWorkflow also says yes for one that is no longer deployed.
+ * @param {string} cls
+ * @param {{classes: {class: string}[], workflows?: object[]}} known
+ */
+const isWorkflow = (cls, {classes, workflows}) =>
+  Boolean(workflows) && cls.startsWith('Workflow_') && !classes.some(c => c.class === cls)
+
+/**
+ * linkToRuns shows nothing unless the class is a flow or a workflow.
  * @param {string} cls
  * @param {AbortSignal} signal
  */
 export function linkToRuns(cls, signal) {
   const line = h('p', {class: 'note to-runs', hidden: true},
     h('a', {href: address(cls)}, 'List the runs by state'))
-  ask('classes', {}, signal).then(async ({flows}) => {
-    if (!flows?.includes(cls)) return
+  ask('classes', {}, signal).then(async known => {
+    if (!known.flows?.includes(cls) && !isWorkflow(cls, known)) return
     line.hidden = false
     const {runs, cut} = await readRuns({class: cls, state: 'stuck'}, signal)
     if (!runs.length) return
@@ -80,14 +89,15 @@ export function page([cls = ''], query, signal) {
   async function load() {
     tell(said, 'Counting…')
     try {
-      const [{runs, cut}, {upgrading}] =
+      const [{runs, cut}, known] =
         await Promise.all([readRuns(filter, signal), ask('classes', {}, signal)])
       all = runs
+      if (isWorkflow(cls, known) && !filter.version) version.remove()
       // A copy would repeat the step of its source, under another key.
       const originals = runs.filter(r => !r.copy)
       tell(said, (cut ? 'Only the first ' : '') + countRuns(runs) +
         (originals.length < runs.length ? '. Repairs on this page leave out held copies' : '') +
-        (upgrading ? '. Runs may be missing or stale until every node runs 0.3.0' : ''))
+        (known.upgrading ? '. Runs may be missing or stale until every node runs 0.3.0' : ''))
       rows.replaceChildren()
       addRows()
       repair.show(originals)
@@ -105,13 +115,13 @@ export function page([cls = ''], query, signal) {
     else location.hash = `${address(cls)}?${wanted}`
   }
 
+  const version = h('label', {}, 'Version',
+    h('input', {name: 'version', type: 'number', min: 1, value: filter.version || ''}))
   const form = h('form', {class: 'fields', onsubmit: applyFilter},
     h('label', {}, 'State', h('select', {name: 'state', value: filter.state, onchange: applyFilter},
       ['', ...states].map(s => h('option', {value: s}, s || 'any')))),
     h('label', {}, 'Step', h('input', {name: 'step', value: filter.step})),
-    h('label', {}, 'Version',
-      h('input', {name: 'version', type: 'number', min: 1, value: filter.version || ''})),
-    h('button', {}, 'Show'))
+    version, h('button', {}, 'Show'))
   load()
   return h('section', {class: 'page run-list'},
     h('h1', {}, 'Runs of ', h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls))),
@@ -135,6 +145,7 @@ function drawRun(run) {
   return h('tr', {}, h('td', {}, linkTo(run.object, run.key)),
     h('td', {class: run.state === 'stuck' ? 'bad' : ''}, visible(run.state),
       run.copy ? ' (held copy)' : run.held ? ' (held)' : ''),
-    h('td', {}, text(run.step ?? '')), h('td', {}, run.version), h('td', {}, date(run.started)),
+    h('td', {}, text(run.step ?? '')), h('td', {}, run.version || '–'),
+    h('td', {}, date(run.started)),
     h('td', {}, text(clip(run.error ?? '', 300), '')))
 }

@@ -11,7 +11,7 @@ import {shareOf} from './drafts.js'
 /** @type {Record<string, string>} */
 const kindNames = {request: 'Requests', call: 'Calls of objects', alarm: 'Alarms',
   socket: 'WebSocket events', constructor: 'Constructors', scheduled: 'Cron runs',
-  queue: 'Batches of queues'}
+  queue: 'Batches of queues', workflow: 'Passes of workflows, with their steps'}
 
 /** @param {number} n */
 export const round = n => Number(n.toPrecision(2))
