@@ -77,6 +77,13 @@ func completeClass(a *shell.App, c *cobra.Command, typed, end string) (out []str
 		at []string) {
 		deployed, _ := ops.At(cl, at...).ScriptClasses(ctx) // after an error there are none
 		names = append(names, deployed...)
+		if all, err := ops.At(cl, at...).ListRunClasses(ctx); err == nil {
+			for _, w := range all.Workflows {
+				if names = append(names, w.Class); c.Name() == "runs" {
+					names = append(names, w.Name)
+				}
+			}
+		}
 	})
 	for _, name := range names {
 		if strings.HasPrefix(name, typed) {

@@ -116,7 +116,9 @@ type shop struct {
 	stopGateway func()
 }
 
-func startShop(t *testing.T, nodes int) (s shop) {
+func startShop(t *testing.T, nodes int) shop { return startWorker(t, nodes, shopConfig, shopCode) }
+
+func startWorker(t *testing.T, nodes int, config, code string) (s shop) {
 	t.Setenv(asProgram, "1")
 	exe, err := os.Executable()
 	check(t, err)
@@ -128,8 +130,8 @@ func startShop(t *testing.T, nodes int) (s shop) {
 	check(t, err)
 	deploy := local.Command(exe, "deploy", "--server", s.Servers()[0])
 	deploy.Dir = t.TempDir()
-	check(t, os.WriteFile(filepath.Join(deploy.Dir, "wrangler.json"), []byte(shopConfig), 0o644))
-	check(t, os.WriteFile(filepath.Join(deploy.Dir, "index.js"), []byte(shopCode), 0o644))
+	check(t, os.WriteFile(filepath.Join(deploy.Dir, "wrangler.json"), []byte(config), 0o644))
+	check(t, os.WriteFile(filepath.Join(deploy.Dir, "index.js"), []byte(code), 0o644))
 	if out, err := deploy.CombinedOutput(); err != nil {
 		t.Fatalf("deploy: %v\n%s", err, out)
 	}

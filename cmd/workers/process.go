@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/workflow"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
@@ -41,6 +42,8 @@ type process struct {
 	copied   atomic.Pointer[ports.Cluster]
 	gateway  func() *gateway.Gateway // for the sockets of code that has no web port
 
+	workflows *workflow.Process
+
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -61,6 +64,10 @@ func (linked) Start(c hook.Config) hook.Process {
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
+	p.workflows = &workflow.Process{Triggers: p.triggers, Table: p.follower, Replays: c.Replays}
+	if c.NoTriggers {
+		p.triggers.Run = refuseTrigger
+	}
 	p.follower.SetEngine(p)
 	ctx, stop := context.WithCancel(context.Background())
 	if p.stop = stop; parent == nil {

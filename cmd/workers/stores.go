@@ -16,9 +16,7 @@ import (
 )
 
 func (p *process) Classes() []actor.Class {
-	return append(p.listStoreClasses(), p.Class(),
-		workflow.NewClass(&workflow.Process{Triggers: p.triggers, Table: p.follower,
-			Replays: p.cfg.Replays}))
+	return append(p.listStoreClasses(), p.Class(), workflow.NewClass(p.workflows))
 }
 
 func (p *process) listStoreClasses() []actor.Class {

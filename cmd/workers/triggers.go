@@ -17,6 +17,12 @@ import (
 func (p *process) DescribeTriggers() ops.WorkersTriggers {
 	t := ops.WorkersTriggers{Dropped: p.triggers.Dropped.Load(),
 		DeadLetters: p.triggers.DeadLetters.Load()}
+	for class, c := range p.workflows.CountRuns() {
+		if t.Runs == nil {
+			t.Runs = map[string]ops.RunCounts{}
+		}
+		t.Runs[class] = ops.RunCounts(c)
+	}
 	for _, s := range p.triggers.ListStatus() {
 		if q := s.Queue; q != nil {
 			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages,

@@ -45,7 +45,7 @@ func NewReplayer(w program.Declared, run RunFunc) traits.Replayer {
 func replayCopy(ctx context.Context, w program.Declared, run RunFunc, key string, r *scheduler.Run,
 	storage map[string][]byte) (warning string, _ error) {
 	if w.Program == nil {
-		return "", errors.New("the project lacks its workflow")
+		return "", errors.New("the project lacks its workflow; keep that until its runs have ended")
 	}
 	steps, errSteps := decodeRecords[*scheduler.Step](storage, journal.StepKey)
 	events, errEvents := decodeRecords[scheduler.Event](storage, journal.EventKey)
@@ -72,6 +72,9 @@ func replayCopy(ctx context.Context, w program.Declared, run RunFunc, key string
 		return "", fmt.Errorf("the run would fail with %s: %s", outcome.Result.Name,
 			outcome.Result.Message)
 	}
+	if why := plan.FindObstacle(); why != "" {
+		return "", errors.New("the run would be stuck: " + why)
+	}
 	if names, count := plan.ListUnreached(); count > 0 {
 		warning = "the code does not reach the stored steps " + names + ", so a step that was " +
 			"renamed would run again"
@@ -90,7 +93,10 @@ func probeCode(ctx context.Context, plan *scheduler.Pass, c *code,
 		case report := <-c.reports:
 			plan.Apply(report, now())
 		case <-c.ended:
-			return nil, errors.New(trigger.Summarize(cmp.Or(ctx.Err(), c.outcome.Failure, c.err)))
+			return nil, errors.New(trigger.Summarize(cmp.Or(context.Cause(ctx), c.outcome.Failure,
+				c.err)))
+		case <-ctx.Done(): // code that loops ends only at its limit of CPU time
+			return nil, context.Cause(ctx)
 		}
 		d, outcome := plan.Probe(now())
 		if d.Stops {

@@ -38,6 +38,8 @@ var Workers interface {
 	// Build bundles a project, and loads the result once. It returns a Built also with an error.
 	// last is the Built before, or nil: work whose inputs are as they were then is not repeated.
 	Build(ctx context.Context, p Project, last *Built) (*Built, error)
+	// ReadSecrets returns the local secrets of a project, which `dev` uses.
+	ReadSecrets(Project) (map[string]string, error)
 	// Start makes the engine of a node or gateway.
 	Start(Config) Process
 	// CheckStores returns warnings about the stores of a project that has just been deployed.
@@ -120,6 +122,7 @@ type Config struct {
 	Dev        bool    // cron triggers fire only by request
 	SkipCopied bool    // a queue that is copied from a cluster delivers none of its old messages
 	Replays    bool    // each run of a workflow replays after each step; for `dev --replay`
+	NoTriggers bool    // no workflow, queue consumer or cron trigger runs; for `runs check`
 	FetchAllow *egress.Rules
 	// LocalSockets lets TCP sockets reach private addresses without FetchAllow; for `dev`.
 	LocalSockets bool
@@ -128,6 +131,15 @@ type Config struct {
 	NodeJS       string            // empty: node on the PATH
 	Logger       *slog.Logger
 	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
+}
+
+// Replay is what the replay of a stored run has found. Its fields are those of traits.Replay.
+type Replay struct {
+	Active, WasStuck bool
+	Version          int
+	Step, Problem    string
+	Warnings         []string
+	Renamed          string
 }
 
 // Process is the engine of a node or gateway.
@@ -148,6 +160,8 @@ type Process interface {
 	Web(c *web.Config, events *tail.Hub)
 	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.
 	Relay(ctx context.Context, s ops.Sender)
+	// ReplayRun replays the copy of a workflow's run with the deployed code, and begins no step.
+	ReplayRun(ctx context.Context, id actor.ID, storage map[string][]byte) Replay
 	// Requests returns how many requests to Workers have not ended, even if they have responded.
 	Requests() int
 	Close()

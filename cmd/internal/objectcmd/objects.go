@@ -111,8 +111,9 @@ func NewInspect(a *shell.App) *cobra.Command {
 		Short: "Show an object's owner, size and pending work",
 		Long: `Show an object's owner, size, alarm, expiry, index entries, schedules and
 pending outgoing messages, without waking it. Failing schedules and messages
-come first, with their number of attempts and last error. For a run of a flow,
-it also shows the state and every step.`,
+come first, with their number of attempts and last error. For a run of a flow
+or a workflow, it also shows the state and the steps. CLASS may be the name or
+the class_name of a workflow.`,
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.Name),
 		Args:    shell.Exactly(1),
 	}
@@ -122,8 +123,9 @@ it also shows the state and every step.`,
 			ops.InspectMax))
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
-		if q.Object, err = shell.ObjectArgument(c, args); err != nil {
-			return err
+		id, err := parseInspected(args[0])
+		if err != nil {
+			return shell.Usagef(c, "%v", err)
 		}
 		if q.Limit < 1 || q.Limit > ops.InspectMax {
 			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, ops.InspectMax)
@@ -133,7 +135,7 @@ it also shows the state and every step.`,
 			return err
 		}
 		defer cl.Close()
-		i, err := cl.InspectWith(c.Context(), q)
+		i, err := inspectByName(c.Context(), cl, id, q)
 		if err != nil {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
@@ -24,14 +24,19 @@ type runsFlags struct {
 	shell.ClientFlags
 	filter ops.RunsRequest
 	asJSON bool
+
+	isWorkflow bool // dialFlow sets it
 }
 
 func (f *runsFlags) addTo(c *cobra.Command) {
 	f.AddForEach(c)
 	fl := c.Flags()
 	fl.StringVar(&f.filter.State, "state", "",
-		"only runs in this `state`: running, undoing, stuck, done or failed")
-	fl.StringVar(&f.filter.Step, "step", "", "only runs at the step with this `name`")
+		"only runs in this `state`: running, undoing, stuck, paused, done, failed or terminated")
+	_ = c.RegisterFlagCompletionFunc("state", // fails only for an unknown flag
+		cobra.FixedCompletions(ops.ListRunStates(), cobra.ShellCompDirectiveNoFileComp))
+	fl.StringVar(&f.filter.Step, "step", "",
+		"only runs at the step with this `name`; in a workflow, any open step, also as NAME#2")
 	fl.IntVar(&f.filter.Version, "version", 0, "only runs started by this version of the flow")
 	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
 }
@@ -44,7 +49,11 @@ func (f *runsFlags) checkFilter(c *cobra.Command) error {
 				fl.Value)
 		}
 	}
-	if err := f.filter.Check(); err != nil {
+	q := f.filter
+	if binding.IsWorkflowName(q.Class) { // it need not be valid as a class
+		q.Class = binding.NameWorkflowClass(q.Class)
+	}
+	if err := q.Check(); err != nil {
 		return shell.Usagef(c, "%v", err)
 	}
 	return nil
@@ -55,10 +64,12 @@ func NewRuns(a *shell.App) *cobra.Command {
 	var f runsFlags
 	c := &cobra.Command{
 		Use:   "runs CLASS",
-		Short: "List, repair and check the runs of a flow",
+		Short: "List, repair and check the runs of a flow or workflow",
 		Long: `List the runs of a flow by state and key, without waking them. The last line on
 stderr counts them by state. Held runs and copies from "rewind --as" are marked.
-Use "inspect" to see the steps of one run.`,
+Use "inspect" to see the steps of one run.
+
+For a workflow, CLASS may also be its name or its class_name.`,
 		Example: fmt.Sprintf("  %[1]s runs Order --state stuck\n"+
 			"  %[1]s runs retry Order --state stuck --step refund", a.Name),
 		Args: func(c *cobra.Command, args []string) error {
@@ -104,18 +115,18 @@ func dialFlow(a *shell.App, c *cobra.Command, f *runsFlags) (*shell.Asker, error
 	if err != nil {
 		return nil, err
 	}
-	flows, upgrading, err := cl.ListFlows(c.Context())
-	if err == nil && !slices.Contains(flows, f.filter.Class) {
-		flows = slices.DeleteFunc(flows,
-			func(name string) bool { return slices.Contains(a.BenchNames(), name) })
-		err = fmt.Errorf("cannot find the flow %s: the node has %s", f.filter.Class,
-			cmp.Or(strings.Join(flows, ", "), "no flows, or is older than 0.3.0"))
+	all, err := cl.ListRunClasses(c.Context())
+	if err == nil {
+		err = f.selectClass(c.Context(), a, cl, all)
+	}
+	if err == nil && f.isWorkflow && f.filter.Version != 0 {
+		err = shell.Usagef(c, "--version: the runs of a workflow have no version; omit the flag")
 	}
 	if err != nil {
 		cl.Close()
 		return nil, err
 	}
-	if upgrading {
+	if all.Upgrading {
 		fmt.Fprintln(a.Err, "warning: runs may be missing or stale until every node runs 0.3.0")
 	}
 	return cl, nil
@@ -128,6 +139,9 @@ func listRuns(ctx context.Context, a *shell.App, cl *shell.Asker, f *runsFlags,
 	p := a.NewProgress()
 	defer p.Clear()
 	all, seen, q := []ops.Run{}, map[string]bool{}, f.filter
+	if f.isWorkflow {
+		q.Step = "" // the index has only one of the open steps
+	}
 	for _, q.State = range states {
 		for more := true; more; more = q.Cursor != "" {
 			page, err := awaitRunsPage(ctx, cl.Conn, q, f.Timeout)
@@ -142,6 +156,9 @@ func listRuns(ctx context.Context, a *shell.App, cl *shell.Asker, f *runsFlags,
 			q.Cursor = page.Cursor
 			p.Show("found %d runs", len(all))
 		}
+	}
+	if q.Step != f.filter.Step {
+		return keepRunsAtStep(ctx, cl, all, f.filter.Step)
 	}
 	return all, nil
 }
@@ -191,8 +208,12 @@ func writeRuns(w io.Writer, all []ops.Run) error {
 		} else if r.Held {
 			state += " (held)"
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%d\t%s\t%s\n", cli.OnLine(r.Object), state,
-			cli.OnLine(cmp.Or(r.Step, "-")), r.Version, r.Started.Format(time.RFC3339),
+		version := "-"
+		if r.Version != 0 {
+			version = fmt.Sprint(r.Version)
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", cli.OnLine(r.Object), state,
+			cli.OnLine(cmp.Or(r.Step, "-")), version, r.Started.Format(time.RFC3339),
 			cli.OnLine(cmp.Or(r.Error, "-")))
 	}
 	_ = t.Flush() // a Builder does not fail
@@ -224,16 +245,24 @@ func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
 	if r.Canceled {
 		text += ", after a Cancel"
 	}
-	row("run", "%s, version %d, started %s", text, r.Version, r.Started.Format(time.RFC3339))
+	if r.Version != 0 {
+		text += fmt.Sprint(", version ", r.Version)
+	}
+	row("run", "%s, started %s", text, r.Started.Format(time.RFC3339))
 	if r.Error != "" {
 		row("", "  %s", r.Error)
 	}
+	if r.Omitted > 0 {
+		row("", "(without %s; storage has all)", shell.Plural(r.Omitted, "older step"))
+	}
 	for _, s := range r.Steps {
 		label := s.Kind
-		if s.Undo {
+		if s.Undo && s.Occurrence > 0 {
+			label = "rollback"
+		} else if s.Undo {
 			label = "undo " + label
 		}
-		if row(label, "%s  %s", s.Name, formatStep(s)); s.Error != "" {
+		if row(label, "%s  %s", s.Describe(), formatStep(s)); s.Error != "" {
 			row("", "  %s", s.Error)
 		}
 	}
@@ -251,6 +280,15 @@ func formatStep(s ops.InspectedStep) string {
 	}
 	if s.To != "" {
 		text += ", to " + s.To
+	}
+	if s.Awaits != "" {
+		text += ", for an event of type " + s.Awaits
+	}
+	if s.Within != "" {
+		text += ", within " + s.Within
+	}
+	if s.HasRollback {
+		text += ", has a rollback"
 	}
 	if s.Repaired != "" {
 		text += ", after an operator's " + s.Repaired

@@ -33,7 +33,7 @@ const (
 const compensationAdvice = "compensation has begun, and is stuck; fix the cause and use runs " +
 	"retry, or finish the step with runs resolve"
 
-var activeStates = []string{"running", "stuck", "undoing"}
+var activeStates = []string{"paused", "running", "stuck", "undoing"}
 
 type repairFlags struct {
 	runsFlags
@@ -47,13 +47,15 @@ func repairCommands(a *shell.App) []*cobra.Command {
 			`Run a failed compensation step again, or end the backoff of a failing step.`),
 		repairCommand(a, runs.Resolve, "Give a step its result without running it",
 			`Finish the step at which a run is stuck or waiting, without running it. The step
-succeeds with --value, or fails with --fail. All runs must be at the same step.`),
+succeeds with --value, or fails with --fail. All runs must be at the same step.
+If the run of a workflow has several open steps, choose one with --step.`),
 		repairCommand(a, runs.Wake, "Replay runs now, as after deploying a fix",
 			`Replay runs now. A stuck run continues if the deployed code fits it.`),
 		repairCommand(a, runs.Cancel, "Cancel runs, which starts their compensation",
 			`Cancel runs: the next unfinished step fails, and compensation begins. A stuck
 run compensates only once it can continue. A run whose compensation has begun
-cannot be canceled; if it is stuck, use retry or resolve.`),
+cannot be canceled; if it is stuck, use retry or resolve. The run of a workflow
+is terminated with its rollbacks, also if it is paused.`),
 	}
 }
 
@@ -93,17 +95,17 @@ func (f *repairFlags) checkRepair(c *cobra.Command) error {
 		return shell.Usagef(c, `--value %.100q: want JSON, such as 17 or '"text"'`, f.repair.Value)
 	case fails && f.repair.Fail == "":
 		return shell.Usagef(c, "--fail: want the name of an error")
-	case f.filter.State == "done" || f.filter.State == "failed":
-		return shell.Usagef(c, "--state %s: these runs have ended; want running, undoing or stuck",
-			f.filter.State)
+	case slices.Contains([]string{"done", "failed", "terminated"}, f.filter.State):
+		return shell.Usagef(c, "--state %s: these runs have ended; want running, undoing, stuck "+
+			"or paused", f.filter.State)
 	}
 	return nil
 }
 
 func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) error {
-	var single bool
-	if f.filter.Class, _, single = strings.Cut(scope, "/"); single {
-		if _, err := actor.ParseID(scope); err != nil {
+	class, key, single := strings.Cut(scope, "/")
+	if f.filter.Class = class; single {
+		if _, err := parseInspected(scope); err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
 	}
@@ -118,7 +120,7 @@ func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) er
 	var chosen []ops.Run
 	switch {
 	case single:
-		chosen, err = chooseRun(c.Context(), cl, f, scope)
+		chosen, err = chooseRun(c.Context(), cl, f, f.filter.Class+"/"+key)
 	case f.filter.State != "":
 		chosen, err = listRuns(c.Context(), a, cl, &f.runsFlags, f.filter.State)
 	default:
@@ -189,10 +191,15 @@ func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object stri
 		why = "no such run has started, or its owner is older than 0.3.0"
 	case !slices.Contains(activeStates, i.Run.State):
 		why = fmt.Sprintf("the run has ended as %q", i.Run.State)
+	case f.isWorkflow:
+		if why = f.chooseStep(i.Run); why == "" && !f.filter.Matches(i.Run.Run) {
+			why = "the run does not match the flags: it is " + i.Run.State
+		}
 	case !f.filter.Matches(i.Run.Run):
 		why = fmt.Sprintf("the run does not match the flags: it is %s at %q, with version %d",
 			i.Run.State, i.Run.Step, i.Run.Version)
-	default:
+	}
+	if why == "" {
 		return []ops.Run{i.Run.Run}, nil
 	}
 	return nil, fmt.Errorf("cannot %s %s: %s", f.repair.Action, cli.OnLine(object), why)
@@ -221,6 +228,9 @@ func (f *repairFlags) buildRepair(seen ops.Run) runs.Repair {
 	r.IfState, r.IfStep = f.filter.State, f.filter.Step
 	if r.Action == runs.Retry || r.Action == runs.Resolve {
 		r.IfState, r.IfStep = seen.State, seen.Step
+	}
+	if f.isWorkflow && f.filter.Step != "" {
+		r.IfStep, r.Step = "", f.filter.Step
 	}
 	return r
 }

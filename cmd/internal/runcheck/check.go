@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -16,7 +17,11 @@ import (
 type Options struct {
 	Classes []actor.Class // of this build
 	Scope   actor.ID      // a run, only a class, or zero for all flows
-	// AllowRenamed accepts a field that looks renamed, unless the run would get stuck.
+	// Workflows are checked too, with Engine. With an Engine, Classes may have no flows.
+	Workflows []ops.Workflow
+	Engine    hook.Process
+	// AllowRenamed accepts a field that looks renamed, unless the run would get stuck, and a stored
+	// step that a workflow does not reach.
 	AllowRenamed bool
 	Timeout      time.Duration // of one replay
 	Progress     func(checked int)
@@ -62,12 +67,18 @@ func (c *checker) selectClasses(ctx context.Context, cl *ops.Client) (names []st
 			c.flows[class.Name()], names = class, append(names, class.Name())
 		}
 	}
-	if len(names) == 0 {
+	var served []string
+	var err error
+	if len(names) > 0 {
+		served, err = cl.ListServedFlows(ctx)
+	} else if c.Engine == nil {
 		return nil, errors.New("this program has no flows; run the command with the new build " +
 			"of your own program")
 	}
-	served, err := cl.ListServedFlows(ctx)
 	names = append(names, served...)
+	for _, w := range c.Workflows {
+		names = append(names, w.Class)
+	}
 	slices.Sort(names)
 	if names = slices.Compact(names); err != nil || c.Scope.Class == "" {
 		return names, err
@@ -120,6 +131,10 @@ func (c *checker) checkClass(ctx context.Context, cl *ops.Client, class string) 
 // checkInTime gives up on a flow that loops or blocks. Nothing can stop such a flow, and it may
 // still write to the report, so the error must end the whole check.
 func (c *checker) checkInTime(ctx context.Context, run storedRun) error {
+	isItsWorkflow := func(w ops.Workflow) bool { return w.Class == run.id.Class }
+	if slices.ContainsFunc(c.Workflows, isItsWorkflow) {
+		return c.checkWorkflowRun(ctx, run)
+	}
 	done := make(chan struct{})
 	go func() {
 		c.checkRun(ctx, run)
@@ -136,28 +151,47 @@ func (c *checker) checkInTime(ctx context.Context, run storedRun) error {
 	}
 }
 
+// checkWorkflowRun takes a replay that does not end for a finding, and lets the check go on.
+func (c *checker) checkWorkflowRun(ctx context.Context, run storedRun) error {
+	if run.storage["flow"] == nil {
+		c.report.Skipped++
+		return nil
+	}
+	own, cancel := context.WithTimeoutCause(ctx, c.Timeout, fmt.Errorf("the replay has not ended "+
+		"after %v; look for a loop or a wait outside of steps, or raise --timeout", c.Timeout))
+	defer cancel()
+	c.addReplay(run.id, c.Engine.ReplayRun(own, run.id, run.storage),
+		"; keep their names, or pass --allow-renamed if that is harmless")
+	return context.Cause(ctx)
+}
+
 func (c *checker) checkRun(ctx context.Context, run storedRun) {
-	r := &c.report
 	class, known := c.flows[run.id.Class]
 	if !known {
 		c.checkOrphan(run)
 		return
 	}
 	got := class.Options().Traits.Replay(ctx, run.id.Key, run.version, run.storage)
+	c.addReplay(run.id, hook.Replay(got), ", so the run would continue with a zero; restore the "+
+		"field, or pass --allow-renamed if the code expects that")
+}
+
+// addReplay adds a run to the report. advice follows the text of got.Renamed.
+func (c *checker) addReplay(id actor.ID, got hook.Replay, advice string) {
+	r := &c.report
 	if !got.Active {
 		r.Skipped++
 		return
 	}
 	r.Checked++
 	add := func(list *[]Finding, reason string) {
-		*list = append(*list, Finding{run.id.String(), got.Version, got.Step, reason})
+		*list = append(*list, Finding{id.String(), got.Version, got.Step, reason})
 	}
 	switch {
 	case got.Problem != "" && !got.WasStuck:
 		add(&r.Broken, got.Problem)
 	case got.Renamed != "" && !c.AllowRenamed:
-		add(&r.Broken, got.Renamed+", so the run would continue with a zero; restore the field, "+
-			"or pass --allow-renamed if the code expects that")
+		add(&r.Broken, got.Renamed+advice)
 	case got.WasStuck:
 		add(&r.Stuck, got.Problem)
 	default:

@@ -154,6 +154,14 @@ func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client
 	return cl, nil
 }
 
+// FindToken returns the token with which Connect has logged in, or "".
+func (f *ClientFlags) FindToken() string {
+	if f.login == nil {
+		return ""
+	}
+	return f.login.Token
+}
+
 // DialServers connects to a cluster within DialTimeout.
 func DialServers(ctx context.Context, servers []string,
 	opts client.Options) (*client.Client, error) {

@@ -266,6 +266,23 @@ func (p *Pass) Probe(now int64) (d Decision, outcome *program.End) {
 		return d, nil
 	}
 	_, unreached := p.ListUnreached()
-	d.Stops = p.outcome != nil || p.code.Hung || len(p.open) > 0 && (p.code.Idle || unreached == 0)
+	waits := len(p.open) > 0 || p.run.Head.Undo != "" // then no new step becomes open
+	d.Stops = p.outcome != nil || p.code.Hung || waits && (p.code.Idle || unreached == 0)
 	return d, p.outcome
+}
+
+// FindObstacle says why a run whose Probe has stopped would be stuck, or returns "".
+func (p *Pass) FindObstacle() string {
+	if p.run.Head.Undo == "" {
+		if p.outcome == nil && len(p.open) == 0 {
+			return "run() awaits a promise that nothing will settle, and no step is open"
+		}
+		return ""
+	}
+	for s, _ := p.findRollback(); s != nil; s, _ = p.run.findRollback(s.Number - 1) {
+		if a := p.asked[s]; s.Parent == 0 && (a == nil || !a.hasRollback) {
+			return fmt.Sprintf("the code does not reach the rollback of step %q", s.Label)
+		}
+	}
+	return ""
 }
