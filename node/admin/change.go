@@ -60,7 +60,7 @@ func (a *Admin) change(ctx context.Context, at place, body []byte) ([]byte, erro
 	if err := transport.DecodeBody(body, &q); err != nil {
 		return nil, err
 	}
-	if q.Unserved && a.cfg.Host.HasClass(at.object.Class) {
+	if q.Unserved && a.hasCode(at.object.Class) {
 		return nil, fmt.Errorf("node %v serves class %s", a.cfg.Node, at.object.Class)
 	}
 	change, err := q.Change()

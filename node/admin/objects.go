@@ -44,6 +44,16 @@ func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
 	return s, nil
 }
 
+// orphanFinder is a Workers that knows which workflows are deployed.
+type orphanFinder interface{ IsOrphaned(class string) bool }
+
+// hasCode reports whether the node serves a class. The host also takes the runs of a removed
+// workflow, but only to show them as stuck.
+func (a *Admin) hasCode(class string) bool {
+	w, ok := a.cfg.Workers.(orphanFinder)
+	return a.cfg.Host.HasClass(class) && !(ok && w.IsOrphaned(class))
+}
+
 // requestObjectsHere asks a node for the objects in its shards.
 const requestObjectsHere = "objects.here"
 
@@ -123,7 +133,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 		}
 	}
 	out.IDs, out.More = stored.Merge(q.Query.Limit, parts...)
-	out.Serves = a.cfg.Host.HasClass(q.Query.Class)
+	out.Serves = a.hasCode(q.Query.Class)
 	return out, nil
 }
 

@@ -54,6 +54,16 @@ func (f *Follower) HasObjects(class string) bool {
 	return v != nil && v.classes[class] != nil
 }
 
+// IsOrphaned reports whether a class can only be that of a workflow that no Worker has.
+func (s *Service) IsOrphaned(class string) bool {
+	if s.follower == nil || !binding.IsWorkflowClass(class) {
+		return false
+	}
+	v := s.follower.view.Load()
+	return v != nil && v.declared[class].Program == nil && !s.follower.Serves(class) &&
+		!slices.Contains(s.self.Classes, class)
+}
+
 // fitWorkflows refuses workflows while a process lacks them, and returns u as it can be deployed.
 func (d *deployment) fitWorkflows(ctx context.Context, u *Upload, o *Options) (*Upload, error) {
 	names := slices.Sorted(maps.Keys(binding.MapWorkflows(u.External)))
