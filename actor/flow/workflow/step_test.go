@@ -175,3 +175,13 @@ func TestLimitOfStepsLeavesSleepsOut(t *testing.T) {
 		r.expectStatus("The limit of 3 steps has been reached")
 	})
 }
+
+func TestNullIsNotUndefined(t *testing.T) {
+	runRig(t, func(r *rig) {
+		r.start(`const results = [await step.do("null", () => null), await step.do("none", () => {})]
+			return [...results, (await step.waitForEvent("wait", { type: "go" })).payload].map(String)`)
+		r.send("go", "null")
+		r.expect(0, "")
+		r.expectOutput(`["null","undefined","null"]`)
+	})
+}

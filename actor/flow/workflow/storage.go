@@ -124,6 +124,9 @@ func readOrder(order scheduler.Order,
 		if err == nil && !found {
 			err = fmt.Errorf("cannot read the record %q: it is missing", key)
 		}
+		if into.Size() == 0 { // actor.Raw reads null as empty, which would be undefined
+			into.JSON = "null"
+		}
 		return err
 	}
 	if err := read(order.ResultKey, &order.Result); err != nil {
