@@ -77,7 +77,7 @@ function nameVersions(error) {
  * properties that the runtime sets remain.
  * @param {any} thrown
  */
-function reduceError(thrown) {
+export function reduceError(thrown) {
   if (thrown instanceof DOMException) return thrown
   const { name, message, overloaded } = thrown, type = Object.getPrototypeOf(thrown)
   if (!(thrown instanceof Error)) return new Error(`#<${type.constructor.name}>`)

@@ -1,9 +1,12 @@
 // One pass over a workflow's run(): see workflow.go. Go decides everything; this module asks, and
 // obeys. It loads at its first use.
+import { reduceError } from "./call.js"
 import { env, exported } from "./env.js"
+import { flags } from "./flags.js"
 import { bindStores, describeWithCauses, host, useStores } from "./host.js"
 import { clearTimeout, setTimeout } from "./timers.js"
 import { pack, packThrown, unpack } from "./values.js"
+import { isObject } from "./webidl.js"
 import {
   DURATION, makeError, makeFatal, NonRetryableError, readDuration,
 } from "./workflow-errors.js"
@@ -22,6 +25,9 @@ useStores()
 /** The key of the Parent among the stores, which the engine carries along continuations. */
 const PARENT = {}
 
+const OWN_ERRORS =
+  ["NonRetryableError", "NonRetryableDelayError", "WorkflowFatalError", "WorkflowTimeoutError"]
+
 const DELAY_TIME = 5000, DEFAULT_DELAY = 10_000
 
 /**
@@ -29,9 +35,22 @@ const DELAY_TIME = 5000, DEFAULT_DELAY = 10_000
  * @param {StoredResult} result
  */
 function decodeResult([encoded, json, name, message]) {
-  if (encoded) return unpack(host.decodeMessage(encoded))
-  if (name) return makeError(name, message)
-  return json ? JSON.parse(json) : undefined
+  if (!encoded) return name ? makeError(name, message) : json ? JSON.parse(json) : undefined
+  const value = unpack(host.decodeMessage(encoded))
+  return name ? deliverThrown(value) : value
+}
+
+/**
+ * Returns an Error, whatever was thrown. It follows the date as in RPC, except that the errors of
+ * Workflows keep their name and message: programs compare both.
+ * @param {unknown} thrown
+ */
+function deliverThrown(thrown) {
+  if (!(thrown instanceof Error)) {
+    return isObject(thrown) ? reduceError(thrown) : new Error(String(thrown))
+  }
+  return flags.enhanced_error_serialization || OWN_ERRORS.includes(thrown.name) ? thrown
+    : reduceError(thrown)
 }
 
 /** An error that has crossed RPC may have its name only in its message. @param {any} error */
@@ -127,7 +146,8 @@ class Pass {
       error: decodeResult(cause), output: decodeResult(result), stepName: `${name}-${count}` }
     const work = /** @type {Work} */ (isRollback ? asked.rollback : asked.work)
     const stores = new Map(asked.stores).set(PARENT, { pass: this, attempt, isRollback })
-    const { promise, resolve, reject } = Promise.withResolvers()
+    /** @type {import("./host.js").Settlers & { promise: Promise<unknown> }} */
+    const { promise, resolve, reject } = /** @type {any} */ (Promise).withResolvers()
     const ended = promise.then(
       (value) => this.#succeed(attempt, `step "${name}"`, isRollback ? undefined : value),
       (error) => this.#retry(attempt, work, makeContext(), error))

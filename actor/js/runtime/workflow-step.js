@@ -19,7 +19,7 @@ import { isObject } from "./webidl.js"
  */
 
 const MAX_NAME = 256
-const RETRIES = { limit: 5, delay: 10_000, backoff: "exponential" }
+const RETRIES = { limit: 5, backoff: "exponential", delay: 10_000 }
 const TIMEOUT = "10 minutes", WAIT = "24 hours"
 
 /**
@@ -74,7 +74,7 @@ function readWork(what, config, callback) {
 /** @param {string} name @param {any} options */
 function readRollback(name, options) {
   if (options === undefined) return undefined
-  if (!isObject(options) || Array.isArray(options)) {
+  if (typeof options !== "object" || options === null || Array.isArray(options)) {
     throw makeFatal(`Rollback options for "${name}" must be an object`)
   }
   if (typeof options.rollback !== "function") {

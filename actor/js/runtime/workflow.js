@@ -7,7 +7,7 @@ import { expose, isObject } from "./webidl.js"
 import { DURATION, findUnknown, makeError, readDuration } from "./workflow-errors.js"
 
 const MAX_BATCH = 100, MAX_VALUE = 1 << 20, MAX_TYPE = 256
-const ID = /^\w[\w-]{0,99}$/
+const ID = /^\w[\w-]{0,99}$/, RESERVED_ID = /^(batch|terminate|terminateAll|cf_[\da-f]{64})$/
 
 /** How long terminate waits for rollbacks, which go on afterwards. */
 const ROLLBACK_TIME = 30_000
@@ -53,6 +53,9 @@ function readCreation(options) {
     throw new Error("(instance.invalid_id) Instance has invalid id: want 1 to 100 letters, " +
       "digits, underscores and hyphens, with no hyphen first")
   }
+  if (RESERVED_ID.test(id)) {
+    throw new Error(`(instance.invalid_id) Instance has invalid id: ${id} is reserved`)
+  }
   checkOptions("retention", retention, ["successRetention", "errorRetention"])
   if (options.locationHint !== undefined) {
     warnOnce("The locationHint of a workflow's instance has no effect in Ringfence")
@@ -74,6 +77,19 @@ function readRestartPoint(from) {
   return { name, count, kind }
 }
 
+/**
+ * Returns an output as JSON has it, as Wrangler does. One that JSON refuses stays as it is.
+ * @param {any} encoded
+ */
+function decodeOutput(encoded) {
+  const output = unpack(host.decodeMessage(encoded))
+  try {
+    return JSON.parse(JSON.stringify(output) ?? "null")
+  } catch {
+    return output
+  }
+}
+
 class WorkflowInstance {
   #store
 
@@ -86,7 +102,7 @@ class WorkflowInstance {
   async status() {
     const { status, result } = await this.#store.read("Status", true)
     return { status,
-      output: result?.value ? unpack(host.decodeMessage(result.value)) ?? null : null,
+      output: result?.value ? decodeOutput(result.value) : null,
       error: result?.name ? { name: result.name, message: result.message } : undefined }
   }
 
