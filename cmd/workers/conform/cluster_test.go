@@ -15,7 +15,7 @@ func TestSeveralWorkersOnAClusterWithTLS(t *testing.T) {
 	slowtest.Only(t)
 	// Each project has a class of its private Worker, if it has such a Worker.
 	for name, class := range map[string]string{"services": "Tally", "entrypoints": "Room",
-		"bodies": "", "rpc-stubs": ""} {
+		"bodies": "", "rpc-stubs": "", "workflows": ""} {
 		t.Run(name, func(t *testing.T) {
 			p := project{kind: "own", name: name}
 			p.script = parseTranscript(string(read(t, p.join("transcript.txt"))))

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -23,6 +24,18 @@ var (
 )
 
 func TestOwnProjects(t *testing.T) { each(t, "own", checkRingfence) }
+
+// In a cluster, a run may replay after any step. No answer may depend on whether it does.
+func TestWorkflowsWithAReplayAfterEachStep(t *testing.T) {
+	slowtest.Only(t)
+	p := project{kind: "own", name: "workflows"}
+	text := string(read(t, p.join("transcript.txt")))
+	p.script = parseTranscript(strings.Replace(text, "\ndev ", "\ndev --replay ", 1))
+	if flags, _ := p.script.find("dev"); !slices.Contains(flags, "--replay") {
+		t.Fatal("the transcript has no line for the flags of dev")
+	}
+	p.check(t, startDev(t, p), *engine)
+}
 
 func TestLibraries(t *testing.T) {
 	needPackages(t)
