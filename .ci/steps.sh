@@ -304,7 +304,7 @@ step_v8() {
 step_js_v8() {
   local packages
   need_node26
-  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow
   packages=$(dirs_with '^func Test\w*V8' '*_test.go' | grep -vx actor/js | sed 's|^|./|')
   # shellcheck disable=SC2086 # one argument per package
   must_run slow_test $packages -run V8 -skip "$own_step"
