@@ -9,7 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/kit"
 )
 
-// mixedSteps notes each attempt as +name:number, and each result that the code sees as =name:number.
+// mixedSteps notes each attempt as +name:number, and each result that it sees as =name:number.
 const mixedSteps = `const work = (name, more) => step.do(name, async ({ attempt }) => {
 		note("+" + name + ":" + attempt)
 		await pause(10)

@@ -63,8 +63,8 @@ func (o *object) Wake(ctx context.Context) error {
 	return o.endPass(ctx, d)
 }
 
-// givesWay reports whether a hand-over, a rewind or a hold waits for the end of the pass. first says
-// that it has begun no attempt yet.
+// givesWay reports whether a hand-over, a rewind or a hold waits for the end of the pass. first
+// says that it has begun no attempt yet.
 func (o *object) givesWay(ctx context.Context, first bool) bool {
 	_, yes := o.host.GiveWay(ctx, first)
 	return yes || o.host.Run().IsHeld()

@@ -51,7 +51,7 @@ func (r *Run) Repair(q runs.Repair, isPassing bool, now int64) (bool, error) {
 	return false, nil
 }
 
-// listObstacles returns the steps that hold the run up. A name that is not empty chooses among them.
+// listObstacles returns the steps that hold the run up. A name, if any, chooses among them.
 func (r *Run) listObstacles(name string) (open []*Step) {
 	for s := range r.eachStep {
 		holdsUp := !s.Finished() && (s.Parent == 0 || r.isWithinOpenStep(s))

@@ -35,7 +35,7 @@ func (p *Pass) findRollback() (s, undo *Step) {
 	return s, undo
 }
 
-// rollBack decides for a run that rolls back, when no attempt runs and the code has all its results.
+// rollBack decides for a run that rolls back, once no attempt runs and the code has its results.
 func (p *Pass) rollBack(c Conditions) Decision {
 	r, h := p.run, &p.run.Head
 	s, undo := p.findRollback()
