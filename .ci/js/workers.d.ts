@@ -7,6 +7,11 @@ declare module "cloudflare:workers" {
     ctx: any
     env: any
   }
+  export class WorkflowEntrypoint {
+    constructor(ctx: any, env: any)
+    ctx: any
+    env: any
+  }
   export class WorkerEntrypoint {
     constructor(ctx: any, env: any)
     ctx: any

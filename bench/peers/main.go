@@ -71,6 +71,7 @@ type options struct {
 	page      string // the page whose tables are written; empty: none
 	compute   bool
 	stores    bool
+	workflows bool
 
 	engines, rows []string // of --compute
 	nodeJS        string
@@ -113,9 +114,11 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&o.compute, "compute", false,
 		"measure the CPU time of JavaScript instead, on QuickJS, on V8 and in workerd")
 	f.StringVar(&o.nodeJS, "nodejs", "",
-		"the `path` of Node.js, for --compute on V8 (default: node on the PATH)")
+		"the `path` of Node.js, for V8 (default: node on the PATH)")
 	f.BoolVar(&o.stores, "stores", false,
 		"measure KV and D1 instead, on three nodes and under Wrangler")
+	f.BoolVar(&o.workflows, "workflows", false,
+		"measure Workflows instead, on three nodes with both engines and under Wrangler")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
@@ -129,6 +132,8 @@ func parse(args []string) (*options, error) {
 		defaults = map[string]string{"runs": "1", "duration": "1s", "warmup": "500ms"}
 	} else if o.compute {
 		defaults = map[string]string{"duration": "700ms", "warmup": "3s"}
+	} else if o.workflows {
+		defaults = map[string]string{"duration": "4s", "warmup": "5s"}
 	}
 	for name, v := range defaults {
 		if !f.Changed(name) {
@@ -143,10 +148,13 @@ func parse(args []string) (*options, error) {
 		return nil, usageError{errors.New("--compute takes no --shards")}
 	case o.compute && o.page != "" && len(names)+len(loads) > 0:
 		return nil, usageError{errors.New("--compute --write takes no --systems or --workloads")}
-	case !o.compute && o.nodeJS != "":
-		return nil, usageError{errors.New("--nodejs needs --compute")}
+	case !o.compute && !o.workflows && o.nodeJS != "":
+		return nil, usageError{errors.New("--nodejs needs --compute or --workflows")}
 	case o.stores && slices.ContainsFunc([]string{"systems", "workloads", "compute"}, f.Changed):
 		return nil, usageError{errors.New("--stores takes no --systems, --workloads or --compute")}
+	case o.workflows && (o.compute || o.stores || len(names)+len(loads) > 0):
+		return nil, usageError{
+			errors.New("--workflows takes no --systems, --workloads, --compute or --stores")}
 	case f.NArg() > 0:
 		return nil, usageError{fmt.Errorf("unknown argument %q", f.Arg(0))}
 	case o.runs < 1:
@@ -261,6 +269,9 @@ func compare(ctx context.Context, args []string) error {
 	}
 	if o.stores {
 		return comparePair(ctx, o, "stores", measureStores, formatStoreRates)
+	}
+	if o.workflows {
+		return comparePair(ctx, o, "workflows", measureWorkflows, formatRunRates)
 	}
 	if o.page != "" { // a wrong name must not show only after a quarter of an hour
 		if _, err := fillPage(o.page, &report{}); err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/bench"
 )
 
-// speedPage has the tables of --compute and --stores.
+// speedPage has the tables of --compute, --stores and --workflows.
 const speedPage = "cmd/workers/speed.md"
 
 // comparePair runs a comparison with one other system. It prints the rows, and with --write puts
@@ -59,11 +59,11 @@ func comparePair[Row any](ctx context.Context, o *options, part string,
 	return os.WriteFile(o.page, []byte(page), 0o644)
 }
 
-// measureInTurn returns the medians of two systems after a warm-up. They take turns, so that
-// changes on the machine affect both.
-func measureInTurn(o *options,
-	measure func(system int, least time.Duration) (float64, error)) (medians [2]float64, _ error) {
-	var figures [2][]float64
+// measureInTurn returns the medians of some systems after a warm-up. They take turns, so that
+// changes on the machine affect all.
+func measureInTurn(o *options, systems int,
+	measure func(system int, least time.Duration) (float64, error)) (medians []float64, _ error) {
+	figures := make([][]float64, systems)
 	for round := range o.runs + 1 {
 		least := o.duration
 		if round == 0 {
@@ -77,8 +77,8 @@ func measureInTurn(o *options,
 			figures[system] = append(figures[system], figure)
 		}
 	}
-	for system, all := range figures {
-		medians[system] = findMedian(all[1:])
+	for _, all := range figures {
+		medians = append(medians, findMedian(all[1:]))
 	}
 	return medians, nil
 }

@@ -98,7 +98,7 @@ func measureStores(ctx context.Context, o *options, e env) (rows []storeRate, _ 
 	}
 	for _, l := range storeLoads {
 		o.say("%s, callers: %d", l.what, l.callers)
-		rates, err := measureInTurn(o, func(system int, least time.Duration) (float64, error) {
+		rates, err := measureInTurn(o, 2, func(system int, least time.Duration) (float64, error) {
 			return l.measureRate(ctx, systems[system], least)
 		})
 		if err != nil {
