@@ -36,6 +36,15 @@ func TestWorkersAreDeployedAfterThoseThatTheyBind(t *testing.T) {
 	}
 }
 
+func TestAWorkflowIsDeployedBeforeItsBindings(t *testing.T) {
+	parts := parseParts("a b")
+	parts[0].Upload.External = []binding.Binding{{Kind: binding.Workflow, Target: "job",
+		Props: `{"script_name":"b"}`}}
+	if got := strings.Join(listNames(orderParts(parts)), ""); got != "ba" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestFailureHalfWayNamesWhatIsLive(t *testing.T) {
 	parts := parseParts("a b c")
 	err := explainHalfWay(deploy.ErrInDoubt, parts, 2)
