@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
-// readWorkflows adds the workflows of exports, and the bindings to workflows. One with a bad setting
+// readWorkflows adds the workflows of exports, and the bindings to workflows. One with a bad value
 // is missing, as a store is.
 func (p *Project) readWorkflows(v, exports *value, names bindingNames) {
 	exported := p.readExportedWorkflows(exports)

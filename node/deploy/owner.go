@@ -100,7 +100,7 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 			shown := plan.Table{Workers: map[string]*plan.Worker{"": p.Worker}}
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
 				Names: plan.Names{Tags: maps.Clone(p.Names.Tags)}, Hides: p.Hides,
-				Deleted: p.Deleted, Warnings: p.Warnings}
+				Deleted: p.Deleted, Warnings: p.Warnings, Orphaned: p.Orphaned}
 			r.Pending.Names.Narrow(q.Scope)
 		} else if errors.Is(err, plan.ErrQueued) {
 			r.Queued, err = true, nil

@@ -29,7 +29,7 @@ func (n Names) live(worker string) map[string]string {
 // freeName returns the name in the cluster for a new class: its own, or else WORKER_Class.
 //
 // No name is given twice, not even that of a deleted class. Its objects may still be stored, and
-// the new class would start with their data. The same goes for the runs of a removed workflow, which
+// the new class would start with their data. That also holds for runs of a removed workflow, which
 // no table lists. So no new class gets a name that a workflow could have.
 func (d *draft) freeName(class string, code *Code) string {
 	free := func(name string) bool {

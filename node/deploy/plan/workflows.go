@@ -91,8 +91,8 @@ func (d *draft) checkWorkflow(b binding.Binding, code *Code) error {
 			return fmt.Errorf("the workflows %s and %s would share the class %s; rename one",
 				b.Target, o.Target, class)
 		case o.Target == b.Target && (o.Export != b.Export || o.Props != b.Props):
-			return fmt.Errorf("the entries of the workflow %s differ; give all the same class_name, "+
-				"script_name and settings, or rename one", b.Target)
+			return fmt.Errorf("the entries of the workflow %s differ; give all the same "+
+				"class_name, script_name and settings, or rename one", b.Target)
 		}
 	}
 	switch worker, other := d.findOtherDeclarer(class); {
