@@ -102,7 +102,7 @@ func TestAWorkflowMovesWithItsRuns(t *testing.T) {
 	web.answers("/send/a", "ok")
 	c.awaitOutput(true, "stuck", "runs", "Workflow_my_job")
 	c.does("deploy", back).says(named)
-	c.does("runs", "retry", "Workflow_my_job/a")
+	c.does("runs", "retry", "Workflow_my_job/a", "--yes")
 	web.comesTo("/status/a", "one,two")
 	c.refuses("rollback").says("the Worker back has the workflow my-job")
 
