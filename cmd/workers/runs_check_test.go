@@ -11,7 +11,17 @@ import (
 
 func TestRunsCheckReplaysAProjectOnCopies(t *testing.T) {
 	t.Parallel()
+	testRunsCheck(t, "quickjs")
+}
+
+func TestRunsCheckReplaysAProjectOnV8(t *testing.T) {
+	findNodeJS(t)
+	testRunsCheck(t, "v8")
+}
+
+func testRunsCheck(t *testing.T, engine string) {
 	j := deployJobs(t, true)
+	j.does("deploy", "--engine", engine)
 	j.run(0, "hush", "secret", "put", "KEY")
 	j.create("wait-1", "wait-2", "fail-1", "both-1", "flaky-1")
 	j.answers("", "/send/wait-2", "ok")
@@ -35,6 +45,9 @@ func TestRunsCheckReplaysAProjectOnCopies(t *testing.T) {
 	save(t, j.project, files{".dev.vars": "KEY=mine"})
 	j.refuses("runs", "check", "Job").lacks("stand-ins").
 		says("would fail with TypeError: true\n  Workflow_my_job/wait-1\n", "1 would break")
+	edit("// outside", `try { null.x } catch (e) { throw new Error(e.message) }`)
+	j.refuses("runs", "check", "Job/wait-1").
+		says(map[string]string{"quickjs": "property 'x' of null", "v8": "reading 'x'"}[engine])
 	edit("// outside", `if (id === "both-1") await scheduler.wait(36e5)`)
 	j.refuses("runs", "check", "--timeout", "5s").says("not ended after 5s", "4 checked: 1 would")
 	edit("// outside", `await new Promise(() => {})`)

@@ -3,13 +3,11 @@
 package workers_test
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"regexp"
 	"strings"
 	"sync"
@@ -130,7 +128,7 @@ func deployJobs(t *testing.T, tls bool, changes ...func(*local.Options)) jobs {
 	j.url = server.URL
 	save(t, dir, files{"wrangler.json": fmt.Sprintf(jobsConfig, j.url), "w.js": workflowJobs})
 	j.cluster = startCluster(t, dir, 1, tls, "slow", append(changes, allowBank(j.url))...)
-	j.does("deploy", "--engine", cmp.Or(os.Getenv("RINGFENCE_TEST_ENGINE"), "quickjs"))
+	j.does("deploy")
 	return j
 }
 

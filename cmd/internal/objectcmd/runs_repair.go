@@ -55,7 +55,7 @@ If the run of a workflow has several open steps, choose one with --step.`),
 			`Cancel runs: the next unfinished step fails, and compensation begins. A stuck
 run compensates only once it can continue. A run whose compensation has begun
 cannot be canceled; if it is stuck, use retry or resolve. The run of a workflow
-is terminated with its rollbacks, also if it is paused.`),
+is terminated with its rollbacks, even if it is paused.`),
 	}
 }
 
