@@ -95,7 +95,7 @@ func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error
 	}
 	if !p.serves(s.ID().Class) { // the host has chosen before the first table was read
 		return nil, &actor.Error{Code: actor.CodeUnknownClass, Outcome: actor.DidNotRun,
-			Retryable: true, Message: "class " + s.ID().Class + " is no workflow"}
+			Retryable: true, Message: "class " + s.ID().Class + " is not a workflow"}
 	}
 	_, err = s.Storage().Get(ctx, journal.RunKey, &o.stored)
 	if o.run.Head = o.stored; err == nil && o.stored.Discard != 0 {

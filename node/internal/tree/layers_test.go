@@ -99,7 +99,7 @@ func findBrokenRule(pkg, imp string) string {
 	}
 	if slices.Contains(pure, pkg) && !slices.Contains(pure, imp) &&
 		!packageSet("actor actor/codec/... actor/internal/... actor/js/program transport "+
-			"node/ops").contains(imp) {
+			"actor/flow/runs node/ops").contains(imp) {
 		return "a pure package imports only pure packages, and those that declare shared types"
 	}
 	return ""
