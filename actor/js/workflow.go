@@ -182,9 +182,6 @@ func (s *step) askStep(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.ended && a.Int(2) == 0 { // nobody takes the report
-		return nil, nil
-	}
 	p.report.Asks = append(p.report.Asks, program.Ask{ID: a.Int(1), Parent: a.Int(2),
 		Kind: a.Text(3), Name: strings.ToValidUTF8(a.Text(4), "\uFFFD"),
 		Config: readStepConfig(a.List(5)), Rollback: readStepConfig(a.List(6)),

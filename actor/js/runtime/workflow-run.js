@@ -54,8 +54,14 @@ function deliverThrown(thrown) {
 }
 
 /** An error that has crossed RPC may have its name only in its message. @param {any} error */
-const isFinal = (error) => error instanceof NonRetryableError || error instanceof Error &&
-  (error.name === "NonRetryableError" || `${error.message}`.startsWith("NonRetryableError"))
+function isFinal(error) {
+  try {
+    return error instanceof NonRetryableError || error instanceof Error &&
+      (error.name === "NonRetryableError" || `${error.message}`.startsWith("NonRetryableError"))
+  } catch { // a getter has thrown, and the attempt must end all the same
+    return false
+  }
+}
 
 /**
  * Returns the milliseconds of a delay function, or throws the error with which its step fails.

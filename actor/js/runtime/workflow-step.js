@@ -51,7 +51,7 @@ function checkConfig(config) {
   if (!["constant", "linear", "exponential"].includes(backoff)) {
     return "retries.backoff must be constant, linear or exponential"
   }
-  if (!readDuration(timeout)) return `timeout must be more than 0 ${DURATION}`
+  if (readDuration(timeout) === undefined) return `timeout must be more than 0 ${DURATION}`
   return sensitive === "output" ? undefined : "sensitive must be \"output\""
 }
 

@@ -78,7 +78,7 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 		p.outer--
 	}
 	s, r := a.step, p.run
-	s.At += now - a.began
+	s.At, a.hasEnded = s.At+now-a.began, true
 	e = r.checkSize(e, fmt.Sprintf("step %q", s.Label))
 	ended := Ended{Attempt: e.Attempt, Step: s.Label}
 	if a.hasLost = e.Verdict != program.Returned; a.hasLost {

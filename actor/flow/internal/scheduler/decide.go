@@ -18,6 +18,8 @@ const (
 
 	// busyTime is how long code outside of steps keeps a pass whose steps only wait.
 	busyTime = 5 * 60 * 1000
+	// catchUpTime is how long such code may take in a replay to reach a step whose result is next.
+	catchUpTime = 10_000
 	// outsideTime is how long such code may take if no step is open.
 	outsideTime = 15 * 60 * 1000
 )
@@ -96,6 +98,9 @@ func (p *Pass) decide(c Conditions) Decision {
 	if c.Replays && len(p.attempts) == 0 && r.records.done >= p.firstNew {
 		return Decision{Stops: true, Until: c.Now}
 	}
+	if until := p.holdResult(c.Now); until != 0 {
+		return Decision{Until: until}
+	}
 	if orders := p.settleNext(c.Now); orders != nil {
 		return Decision{Orders: orders}
 	}
@@ -137,6 +142,24 @@ func (p *Pass) endRun(c Conditions) (d Decision, ends bool) {
 		}
 	}
 	return d, false
+}
+
+// holdResult returns until when the next result waits, or 0. It waits while the code is busy outside
+// of steps, and may yet ask for an older one. Otherwise a branch that awaits a timer or a request
+// before its step would lose a race in the replay that it has won before.
+func (p *Pass) holdResult(now int64) int64 {
+	for len(p.refused) == 0 && len(p.finished) > 0 && len(p.expected) > 0 &&
+		p.expected[0].Done < p.finished[0].step.Done {
+		switch {
+		case p.asked[p.expected[0]] != nil || p.code.Idle:
+			p.expected = p.expected[1:]
+		case now < p.active+catchUpTime:
+			return p.active + catchUpTime
+		default: // the code has probably lost steps, and must not wait for each
+			p.expected = nil
+		}
+	}
+	return 0
 }
 
 // settleNext returns the order that settles the promise whose turn it is, or nil.
@@ -258,7 +281,7 @@ func (r *Run) Stick(why string, now int64) (d Decision) {
 // Probe is Decide for a copy of a run. It settles the stored results, and begins nothing. When the
 // code has got as far as it can, Probe stops, and returns the outcome of run() if there is one.
 func (p *Pass) Probe(now int64) (d Decision, outcome *program.End) {
-	if p.code.Obeyed < p.ordered {
+	if p.code.Obeyed < p.ordered || p.outcome == nil && p.holdResult(now) != 0 {
 		return d, nil
 	}
 	if d.Orders = p.settleNext(now); d.Orders != nil {
@@ -266,8 +289,9 @@ func (p *Pass) Probe(now int64) (d Decision, outcome *program.End) {
 		return d, nil
 	}
 	_, unreached := p.ListUnreached()
-	waits := len(p.open) > 0 || p.run.Head.Undo != "" // then no new step becomes open
-	d.Stops = p.outcome != nil || p.code.Hung || waits && (p.code.Idle || unreached == 0)
+	waits := len(p.open) > 0 || p.run.Head.Undo != ""     // then no new step becomes open
+	hasEnded := p.outcome != nil && p.run.Head.Undo == "" // else a branch may yet reach a rollback
+	d.Stops = hasEnded || p.code.Hung || waits && (p.code.Idle || unreached == 0)
 	return d, p.outcome
 }
 

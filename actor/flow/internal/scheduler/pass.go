@@ -24,7 +24,8 @@ type Pass struct {
 	open     []*ask // in the order of asking; some may have finished since
 	finished []*ask // whose promises are not settled, by Step.Done
 	refused  []Order
-	refusals int
+	refusals map[refusal]int
+	expected []*Step // the results that earlier passes have stored, by Step.Done; see holdResult
 
 	attempts map[int]*attempt // that run, by their numbers
 	begun    int              // the number of the last attempt
@@ -48,12 +49,19 @@ type ask struct {
 	hasRollback bool
 }
 
+// refusal is what refusals are counted by.
+type refusal struct {
+	parent int
+	isPast bool // a time of sleepUntil
+}
+
 type attempt struct {
 	step     *Step
 	isNested bool
 	began    int64
 	deadline int64 // 0 once it has expired
-	hasLost  bool  // it has ended without a result
+	hasEnded bool
+	hasLost  bool // it has ended without a result
 }
 
 // Ended is an attempt that has ended, for tails and traces.
@@ -65,16 +73,22 @@ type Ended struct {
 
 // Begin begins a pass, which needs the steps. maxSteps may be 0.
 func (r *Run) Begin(maxSteps int, now int64) *Pass {
+	var expected []*Step
 	for s := range r.eachStep {
+		if s.Parent == 0 && s.Finished() {
+			expected = append(expected, s)
+		}
 		if s.Trying {
 			s.Recover(now)
 			r.saveStep(s)
 		}
 	}
+	slices.SortFunc(expected, func(a, b *Step) int { return cmp.Compare(a.Done, b.Done) })
 	return &Pass{run: r, generation: r.Head.Generation, firstNew: r.records.done + 1,
 		maxSteps: cmp.Or(maxSteps, binding.DefaultWorkflowSteps), active: now,
 		clock: r.Head.Started, undone: -1, counts: map[identity]int{}, asked: map[*Step]*ask{},
-		attempts: map[int]*attempt{}, code: program.Report{Obeyed: -1}}
+		attempts: map[int]*attempt{}, code: program.Report{Obeyed: -1}, expected: expected,
+		refusals: map[refusal]int{}}
 }
 
 // isOvertaken reports whether the run has ended or restarted. Nothing of the pass counts then.
@@ -134,7 +148,13 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 
 // checkNewStep returns the error with which the code's promise is rejected, if there is one.
 func (p *Pass) checkNewStep(a program.Ask) program.Result {
+	// Only new steps need a timeout: one that is computed from the clock may run out by a replay.
+	const noTime = `%s config for "%s" is in a invalid format: timeout must be more than 0`
 	switch all := p.run.records; {
+	case a.Config != nil && a.Config.Timeout == 0:
+		return makeFatal(noTime, "Step", a.Name)
+	case a.Rollback != nil && a.Rollback.Timeout == 0:
+		return makeFatal(noTime, "Rollback", a.Name)
 	case a.Kind != journal.Sleep && all.counted >= p.maxSteps:
 		return makeFatal("The limit of %d steps has been reached. This limit can be changed in "+
 			"your worker configuration.", p.maxSteps)
@@ -171,13 +191,18 @@ func makeFatal(format string, args ...any) program.Result {
 	return program.Result{Name: "WorkflowFatalError", Message: fmt.Sprintf(format, args...)}
 }
 
+// refuse rejects the code's promise. Refusals precede all other orders, so a loop of them must end:
+// run() then fails, and a callback gets no more answers, so that its timeout ends it.
 func (p *Pass) refuse(a program.Ask, why program.Result) {
-	p.refused = append(p.refused,
-		Order{Order: program.Order{Action: program.Settle, Ask: a.ID, Result: why}})
-	if why.Name == "Error" || a.Parent != 0 { // other limits end such a loop
-		return
+	kind, most := refusal{a.Parent, why.Name == "Error"}, maxRefusals
+	if kind.isPast { // code may skip many such times
+		most = MaxSleeps
 	}
-	if p.refusals++; p.refusals > maxRefusals {
+	switch p.refusals[kind]++; {
+	case p.refusals[kind] <= most:
+		p.refused = append(p.refused,
+			Order{Order: program.Order{Action: program.Settle, Ask: a.ID, Result: why}})
+	case a.Parent == 0:
 		p.run.beginUndo(journal.Failed, why)
 	}
 }

@@ -170,7 +170,7 @@ func TestRunHoldsAGibibyteAtMost(t *testing.T) {
 	}
 	p := r.Begin(0, 1)
 	p.Apply(program.Report{Asks: []program.Ask{{ID: 1, Kind: journal.Work,
-		Config: &program.StepConfig{Retries: 5}}}}, 1)
+		Config: &program.StepConfig{Retries: 5, Timeout: 1000}}}}, 1)
 	p.Apply(program.Report{Obeyed: 1, Ends: []program.End{{Verdict: program.Returned,
 		Attempt: p.Decide(Conditions{Now: 1}).Orders[0].Attempt,
 		Result:  program.Result{Value: large[:1]}}}}, 1)

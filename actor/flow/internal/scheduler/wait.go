@@ -55,13 +55,17 @@ func (p *Pass) endWaits(now int64) {
 	}
 }
 
-// abandonNested fails the open steps of attempts that have failed. Otherwise a wait of such an
-// attempt would take the event that its retry needs.
+// abandonNested fails the open steps of attempts that have failed, and the open waits of those that
+// have returned. Until the next replay, such a wait would take the event that a later one needs.
 func (p *Pass) abandonNested(now int64) {
 	for _, a := range p.open {
-		if s := a.step; a.parent != nil && a.parent.hasLost && !s.Trying && !s.Finished() {
+		s := a.step
+		if a.parent == nil || !a.parent.hasEnded || s.Trying || s.Finished() {
+			continue
+		}
+		if a.parent.hasLost || s.Kind == journal.Wait {
 			p.run.giveResult(s, makeFatal("Step %q is abandoned: the attempt that it is nested "+
-				"in has failed", s.Label), now)
+				"in has ended", s.Label), now)
 		}
 	}
 }
