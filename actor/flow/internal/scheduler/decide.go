@@ -144,9 +144,9 @@ func (p *Pass) endRun(c Conditions) (d Decision, ends bool) {
 	return d, false
 }
 
-// holdResult returns until when the next result waits, or 0. It waits while the code is busy outside
-// of steps, and may yet ask for an older one. Otherwise a branch that awaits a timer or a request
-// before its step would lose a race in the replay that it has won before.
+// holdResult returns until when the next result waits, or 0. It waits while the code is busy
+// outside of steps, and may yet ask for an older one. Otherwise a branch that awaits a timer or a
+// request before its step would lose a race in the replay that it has won before.
 func (p *Pass) holdResult(now int64) int64 {
 	for len(p.refused) == 0 && len(p.finished) > 0 && len(p.expected) > 0 &&
 		p.expected[0].Done < p.finished[0].step.Done {
