@@ -159,7 +159,8 @@ func TestSleepingRunsHoldNoMemory(t *testing.T) {
 func TestQueueOfEventsIsBounded(t *testing.T) {
 	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
-		r.start(`await Promise.race(["go", "stop"].map((type) => step.waitForEvent(type, { type })))
+		r.start(`await step.waitForEvent("x", { type: "first" })
+			await Promise.race(["go", "stop"].map((type) => step.waitForEvent(type, { type })))
 			await step.waitForEvent("x", { type: "other" })
 			await step.sleep("x", "1 day")`)
 		send := func() string {
@@ -168,16 +169,18 @@ func TestQueueOfEventsIsBounded(t *testing.T) {
 		}
 		for range 10_000 {
 			if got := send(); got != "true" {
-				t.Fatal(got)
+				r.t.Fatal(got)
 			}
 		}
 		if got := send(); !strings.Contains(got, "instance.too_many_events") {
-			t.Fatal(got)
+			r.t.Fatal(got)
 		}
-		r.send("go", "1") // what the run awaits still gets in
-		r.expect(0, "")
+		for _, awaited := range []string{"first", "go"} { // these still get in
+			r.send(awaited, "1")
+			r.expect(0, "")
+		}
 		if got := send(); got != "true" {
-			t.Fatalf("after a wait has taken one: %s", got)
+			r.t.Fatalf("after a wait has taken one: %s", got)
 		}
 	})
 }
