@@ -99,7 +99,12 @@ func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error
 	}
 	_, err = s.Storage().Get(ctx, journal.RunKey, &o.stored)
 	if o.run.Head = o.stored; err == nil && o.stored.Discard != 0 {
-		err = o.change(ctx, func() error { return nil })
+		// Loading completes the restart. That has set the schedule already, and a copy of the run
+		// must not get one by being read.
+		if err = o.load(ctx); err == nil {
+			o.save(ctx)
+			o.unload()
+		}
 	}
 	return o, err
 }
