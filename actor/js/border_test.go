@@ -89,7 +89,8 @@ func TestDeclaredFunctionsExist(t *testing.T) {
 // The number is how many arguments each adds of its own.
 var crossings = map[string]map[string]int{
 	"Exports":  {"Step": 0, "Call": 0, "Post": 0, "Import": 1},
-	"Handlers": {"event": 1, "eventOn": 1, "handler": 1, "handle": 1, "call": 1, "post": 1},
+	"Handlers": {"event": 1, "eventOn": 1, "handler": 1, "handle": 1, "call": 1, "post": 1,
+		"runHandler": 1},
 }
 
 func dropKey(element ast.Expr) ast.Expr {
@@ -171,7 +172,8 @@ func TestGoCallsJavaScriptAsDeclared(t *testing.T) {
 
 // listEntryModules returns the modules that need no importer: see also runtime/lazy.js.
 func listEntryModules() []string {
-	all := []string{"runtime/main.js", "runtime/modules/*.js"}
+	all := []string{"runtime/main.js", "runtime/modules/*.js",
+		"runtime" + strings.TrimPrefix(workflowModule, ".")}
 	for _, module := range storeModules {
 		all = append(all, "runtime"+strings.TrimPrefix(module, "."))
 	}

@@ -116,7 +116,7 @@ func (v *version) listExternal() (all []any) {
 				kind = "export" // for ctx.exports
 			}
 			all = append(all, []any{cmp.Or(b.Name, b.Export), kind,
-				[]any{"./workflow.js", binding.NameWorkflowClass(b.Target), b.Target, "{}"}})
+				[]any{workflowModule, binding.NameWorkflowClass(b.Target), b.Target, "{}"}})
 		case storeModules[b.Kind] != "":
 			all = append(all, []any{b.Name, "store",
 				[]any{storeModules[b.Kind], b.Kind.Class(), b.Target, cmp.Or(b.Props, "{}")}})

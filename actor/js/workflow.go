@@ -14,6 +14,9 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
+// workflowModule implements the binding of a workflow in env.
+const workflowModule = "./workflow.js"
+
 // maxUnreported is how many bytes of results a pass gathers before its code waits for storage.
 const maxUnreported = 1 << 20
 

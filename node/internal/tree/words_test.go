@@ -11,7 +11,7 @@ var (
 		`^(node|store|ring|actor/host|actor/js|cmd/nemesis|dist)/|CONTRIBUTING|node_modules`)
 	// Code, output, link targets and generated tables keep the program's own words.
 	notProse = regexp.MustCompile("(?ms)```.*?```|^    [^\n]*|`[^`]*`|\"[^\"\n]*\"|\\]\\([^)]*\\)" +
-		`|<!-- (?:machine|events|compute|stores) -->.*?<!-- end -->|<!--.*?-->`)
+		`|<!-- (?:machine|events|compute|stores|workflows) -->.*?<!-- end -->|<!--.*?-->`)
 )
 
 // term is a pattern for words to avoid, and what to write instead.
