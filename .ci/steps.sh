@@ -459,6 +459,12 @@ step_workerd() {
   conform -conform.npm "$dir" -run "/^(${RECORD:-.*})\$" -skip "$skip"
 }
 
+step_wrangler() {
+  local dir=$PWD/.cache/wrangler
+  need_packages ../../testdata/wrangler "$dir"
+  must_run slow_test -exec "$PWD/.ci/offline" ./cmd/workers -run '^TestWrangler' -wrangler.npm "$dir"
+}
+
 step_workerd_v8() { ENGINE=v8 step_workerd; }
 
 # need_postgres installs PostgreSQL into the cache, unless the machine has it. Debian's package

@@ -55,3 +55,9 @@ func (n *Node) openOperators() (err error) {
 // Console serves the console and /v1/admin/ to the holders of tokens. No request counts as one from
 // this machine. It is for package cmd, whose web port serves it at Config.ConsoleHost.
 func (n *Node) Console() http.Handler { return n.admin.PublicHandler() }
+
+// Tokens returns the cluster's tokens. It is for package cmd, which serves Cloudflare's API.
+func (n *Node) Tokens() *tokens.Service { return n.tokens }
+
+// Uploads returns the part of the vault in which that API keeps its state. It is for package cmd.
+func (n *Node) Uploads() *vault.Client { return vault.NewClient(n.vault, vault.Uploads) }

@@ -15,6 +15,7 @@ import (
 const (
 	Cluster = "cluster" // only a node's own process reaches it
 	ACME    = "acme"    // gateways reach it too
+	Uploads = "uploads" // has what Wrangler's requests leave for each other; like Cluster
 )
 
 // Request is the name of the request that gateways, and a node's web port, send to any node.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net/http"
 	"net/netip"
 
 	"github.com/ringfence/ringfence/actor"
@@ -13,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
@@ -158,6 +160,8 @@ type Process interface {
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)
+	// ServeWrangler returns the handler of Cloudflare's API, for the paths below /client/v4/.
+	ServeWrangler(*node.Node) (_ http.Handler, stop func())
 	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.
 	Relay(ctx context.Context, s ops.Sender)
 	// ReplayRun replays the copy of a workflow's run with the deployed code, and begins no step.

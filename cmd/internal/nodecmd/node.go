@@ -208,6 +208,11 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	if port != nil && cfg.ConsoleHost != "" {
 		port.console, port.consoleHost = n.Console(), cfg.ConsoleHost
+		if a.Workers != nil {
+			api, stop := a.Workers.ServeWrangler(n)
+			defer stop()
+			port.console = addWranglerAPI(api, port.console)
+		}
 	}
 	go func() {
 		select {

@@ -25,3 +25,13 @@ func (p *WebPort) addConsole(others http.Handler) http.Handler {
 		}
 	})
 }
+
+func addWranglerAPI(api, console http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/client/v4/") {
+			api.ServeHTTP(w, r)
+		} else {
+			console.ServeHTTP(w, r)
+		}
+	})
+}
