@@ -178,6 +178,7 @@ type deployment struct {
 	asker
 	change  plan.Change
 	files   map[string][]byte
+	stored  map[string]string // see packed
 	members []member
 	result  Result
 
@@ -311,6 +312,7 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 		return err
 	}
 	d.files, d.result.Warnings = p.files, append(d.result.Warnings, p.warnings...)
+	d.stored = p.stored
 	code := &plan.Code{Manifest: p.manifest, Percent: *cmp.Or(o.Percent, new(100)), Dev: o.Dev,
 		Bindings: u.Bindings, Required: u.Required, VarBytes: u.varBytes(),
 		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared,
@@ -339,6 +341,9 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 }
 
 func (d *deployment) sendFiles(ctx context.Context) error {
+	if err := d.checkStored(ctx); err != nil {
+		return err
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(uploaders)
 	var count atomic.Int64
@@ -347,7 +352,7 @@ func (d *deployment) sendFiles(ctx context.Context) error {
 			break
 		}
 		g.Go(func() error {
-			sent, err := d.putFile(ctx, hash, content)
+			sent, err := d.putFile(ctx, hash, content, false)
 			if sent {
 				count.Add(1)
 			}

@@ -68,7 +68,7 @@ func (o *fileObject) put(ctx context.Context, q *request) (complete bool, err er
 	}
 	switch {
 	case complete:
-		return true, o.hold(ctx)
+		return true, o.hold(ctx, q.Long)
 	case q.Part == askOnly:
 		return false, nil
 	case q.Size < 0 || q.Size > MaxFile || q.Part < 0 || q.Part >= partsOf(q.Size) ||
@@ -76,7 +76,7 @@ func (o *fileObject) put(ctx context.Context, q *request) (complete bool, err er
 		return false, fmt.Errorf("part %d with %d bytes does not fit a file of %d; a file has at "+
 			"most %d MiB", q.Part, len(q.Data), q.Size, MaxFile>>20)
 	}
-	if err := o.hold(ctx); err != nil {
+	if err := o.hold(ctx, q.Long); err != nil {
 		return false, err
 	}
 	if err := o.storage.Put(ctx, partKey(q.Part), q.Data); err != nil ||
@@ -100,15 +100,18 @@ func (o *fileObject) put(ctx context.Context, q *request) (complete bool, err er
 	return true, o.storage.Put(ctx, keySize, q.Size)
 }
 
-// hold keeps the file for at least half of holdTime. So most deployments write nothing for a file
-// that they do not change.
-func (o *fileObject) hold(ctx context.Context) error {
-	now := time.Now()
+// hold keeps the file for at least half of holdTime, or of longHoldTime. So most deployments write
+// nothing for a file that they do not change.
+func (o *fileObject) hold(ctx context.Context, long bool) error {
+	now, span := time.Now(), holdTime
+	if long {
+		span = longHoldTime
+	}
 	h := hold{Since: now}
-	if _, err := o.storage.Get(ctx, keyHold, &h); err != nil || h.Until.Sub(now) > holdTime/2 {
+	if _, err := o.storage.Get(ctx, keyHold, &h); err != nil || h.Until.Sub(now) > span/2 {
 		return err
 	}
-	h.Until = now.Add(holdTime)
+	h.Until = now.Add(span)
 	return errors.Join(o.storage.Put(ctx, keyHold, h), o.storage.SetAlarm(ctx, h.Until))
 }
 
@@ -156,9 +159,10 @@ func (a *asker) file(ctx context.Context, hash string) ([]byte, error) {
 }
 
 // putFile sends a file unless the cluster has it, and reports whether it did.
-func (a *asker) putFile(ctx context.Context, hash string, content []byte) (sent bool, _ error) {
+func (a *asker) putFile(ctx context.Context, hash string, content []byte,
+	long bool) (sent bool, _ error) {
 	for n := askOnly; n < partsOf(len(content)); n++ {
-		q := request{Hash: hash, Size: len(content), Part: n}
+		q := request{Hash: hash, Size: len(content), Part: n, Long: long}
 		if n != askOnly {
 			q.Data = content[n*partBytes : min((n+1)*partBytes, len(content))]
 		}

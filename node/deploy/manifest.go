@@ -89,6 +89,7 @@ func (a *asker) manifest(ctx context.Context, hash string) (*manifest, error) {
 type packed struct {
 	manifest string
 	files    map[string][]byte // by hash
+	stored   map[string]string // a path for each hash of Assets.Stored
 	warnings []string
 }
 
@@ -125,15 +126,15 @@ func (u *Upload) Check() error {
 	if u.Assets == nil {
 		return nil
 	}
-	total := 0
-	for _, path := range slices.Sorted(maps.Keys(u.Assets.Files)) {
-		n := len(u.Assets.Files[path])
+	total, sizes := 0, u.Assets.mapSizes()
+	for _, path := range slices.Sorted(maps.Keys(sizes)) {
+		n := sizes[path]
 		if total += n; n > MaxAsset {
 			return fmt.Errorf("the asset %s has %d bytes, and at most %d MiB are allowed; list "+
 				"it in .assetsignore", path, n, MaxAsset>>20)
 		}
 	}
-	if n := len(u.Assets.Files); n > MaxAssets || total > MaxAssetsBytes {
+	if n := len(sizes); n > MaxAssets || total > MaxAssetsBytes {
 		return fmt.Errorf("it has %d assets with %d bytes, and at most %d with %d MiB are "+
 			"allowed; list some in .assetsignore", n, total, MaxAssets, MaxAssetsBytes>>20)
 	}
@@ -173,6 +174,7 @@ func (u *Upload) pack() (*packed, error) {
 	if a := u.Assets; a != nil {
 		m.Assets = &manifestAssets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
 			map[string]string{}, a.Rules}
+		p.addStored(m.Assets, a.Stored)
 		for path, content := range a.Files {
 			m.Assets.Files[path] = p.add(content)
 		}
@@ -229,6 +231,22 @@ func (a *asker) fetchFiles(ctx context.Context,
 // Download returns what was uploaded as a version that List names, without its Exports.
 func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*Upload, error) {
 	a := &asker{sender: s}
+	u, err := DownloadCode(ctx, s, worker, v)
+	if err != nil || u.Assets == nil {
+		return u, err
+	}
+	for path, f := range u.Assets.Stored {
+		if u.Assets.Files[path], err = a.file(ctx, f.Hash); err != nil {
+			return nil, err
+		}
+	}
+	u.Assets.Stored = nil
+	return u, nil
+}
+
+// DownloadCode is Download, but only names the assets, in Assets.Stored. Their sizes are 0.
+func DownloadCode(ctx context.Context, s Sender, worker string, v *plan.Version) (*Upload, error) {
+	a := &asker{sender: s}
 	m, err := a.manifest(ctx, v.Manifest)
 	if err != nil {
 		return nil, err
@@ -253,9 +271,9 @@ func Download(ctx context.Context, s Sender, worker string, v *plan.Version) (*U
 	}
 	if a := assets; a != nil {
 		u.Assets = &Assets{a.Binding, a.NotFoundHandling, a.HTMLHandling, a.RunWorkerFirst,
-			map[string][]byte{}, a.Rules}
+			map[string][]byte{}, a.Rules, map[string]StoredFile{}}
 		for path, hash := range a.Files {
-			u.Assets.Files[path] = get(hash)
+			u.Assets.Stored[path] = StoredFile{Hash: hash}
 		}
 	}
 	if err != nil {

@@ -65,6 +65,8 @@ type Assets struct {
 	RunWorkerFirst   []string
 	Files            map[string][]byte   // by the path from "/" on
 	Rules            *program.AssetRules // nil: none
+	// Stored has further files by their paths, whose contents the cluster has already.
+	Stored map[string]StoredFile
 }
 
 // Sources is all that is needed to bundle a version again, without the project's directory.

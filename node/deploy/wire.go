@@ -17,7 +17,7 @@ const (
 	// For operators. Each may be repeated, and may arrive late.
 	requestList     = "workers.list"     // → Table without secrets, Reports without errors
 	requestMembers  = "workers.members"  // WithV8 → Members
-	requestPut      = "workers.put"      // Hash, Size, Part, Data → Complete
+	requestPut      = "workers.put"      // Hash, Size, Part, Data, Long → Complete
 	requestAnnounce = "workers.announce" // Change → Pending without secrets
 	requestProgress = "workers.progress" // ID → Reports, Announced
 	requestSwitch   = "workers.switch"   // ID → Number
@@ -48,6 +48,7 @@ type request struct {
 	Size int    `json:"size,omitempty"`
 	Part int    `json:"part,omitempty"` // in a put, askOnly or the part's number
 	Data []byte `json:"data,omitempty"`
+	Long bool   `json:"long,omitempty"` // a put holds the file for longHoldTime; since 0.4.0
 
 	Change *plan.Change `json:"change,omitempty"`
 	ID     string       `json:"id,omitempty"`
