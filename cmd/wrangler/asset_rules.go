@@ -34,10 +34,15 @@ var (
 
 // readAssetRules reads _redirects and _headers. It returns nil if they have no rules.
 func (p *Project) readAssetRules() (*program.AssetRules, error) {
+	return p.parseAssetRules(p.readRuleFile)
+}
+
+// parseAssetRules calls read for each of the two files.
+func (p *Project) parseAssetRules(
+	read func(name string, parseLine func(string) error) error) (*program.AssetRules, error) {
 	r := redirectParser{keepsIndex: p.upload.Assets.HTMLHandling == "none"}
 	h := headerParser{rules: map[string]*program.HeaderRule{}}
-	err := errors.Join(p.readRuleFile("_redirects", r.parseLine),
-		p.readRuleFile("_headers", h.parseLine))
+	err := errors.Join(read("_redirects", r.parseLine), read("_headers", h.parseLine))
 	if err != nil || len(r.rules)+len(h.rules) == 0 {
 		return nil, err
 	}
@@ -49,14 +54,19 @@ func (p *Project) readAssetRules() (*program.AssetRules, error) {
 	return all, nil
 }
 
-// readRuleFile parses each line that is no comment. As in Wrangler, an invalid one is a warning.
 func (p *Project) readRuleFile(name string, parseLine func(string) error) error {
 	file := filepath.Join(from(p.dir, p.assets.get("directory").text()), name)
 	if !isFile(file) {
 		return nil
 	}
 	text, err := readText(file)
-	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n", bom, "").Replace(string(text))
+	p.parseRules(shown(file), string(text), parseLine)
+	return err
+}
+
+// parseRules parses each line that is no comment. As in Wrangler, an invalid one is a warning.
+func (p *Project) parseRules(file, text string, parseLine func(string) error) {
+	lines := strings.NewReplacer("\r\n", "\n", "\r", "\n", bom, "").Replace(text)
 	invalid := 0
 	for i, line := range strings.Split(lines, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
@@ -65,15 +75,14 @@ func (p *Project) readRuleFile(name string, parseLine func(string) error) error 
 		if err := parseLine(line); err != nil {
 			if invalid++; invalid <= maxShown {
 				p.Warnings = append(p.Warnings,
-					fmt.Sprintf("%s:%d: the rule is ignored: %v", shown(file), i+1, err))
+					fmt.Sprintf("%s:%d: the rule is ignored: %v", file, i+1, err))
 			}
 		}
 	}
 	if invalid > maxShown {
 		p.Warnings = append(p.Warnings,
-			fmt.Sprintf("%s: %d rules are ignored in all", shown(file), invalid))
+			fmt.Sprintf("%s: %d rules are ignored in all", file, invalid))
 	}
-	return err
 }
 
 var errLongLine = fmt.Errorf("it has more than %d characters", maxRuleLine)

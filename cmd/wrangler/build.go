@@ -22,6 +22,12 @@ func (p *Project) Build(ctx context.Context) (*deploy.Upload, error) {
 // onlyAssets is the code of a Worker without main.
 const onlyAssets = "export default { fetch: (request, env) => env[%s].fetch(request) }\n"
 
+func serveOnlyAssets(u *deploy.Upload) {
+	u.Assets.Binding = cmp.Or(u.Assets.Binding, "ASSETS")
+	u.Code = fmt.Appendf(nil, onlyAssets, quote(u.Assets.Binding))
+	u.ExportNames = []string{"default"}
+}
+
 // Bundle bundles the code and reads the assets. Each call adds to Warnings and Missing. The
 // result's Exports take each name for a class. Load it to learn better, and then call
 // MissingHandlers.
@@ -39,9 +45,7 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	if p.main.text() != "" {
 		codeErr = p.bundleCode(&u)
 	} else {
-		u.Assets.Binding = cmp.Or(u.Assets.Binding, "ASSETS")
-		u.Code = fmt.Appendf(nil, onlyAssets, quote(u.Assets.Binding))
-		u.ExportNames = []string{"default"}
+		serveOnlyAssets(&u)
 	}
 	if err := errors.Join(codeErr, assetsErr); err != nil {
 		return nil, err

@@ -83,12 +83,17 @@ func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 		p.warnOfBcrypt(out)
 	}
 	u.Code, u.Map, u.Wasm = out.code, out.sourceMap, collectWasm(b.inputs, out.code)
-	u.ExportNames = out.meta.Outputs["worker.js"].Exports
-	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),
-		func(name string) bool { return name == "default" })
+	out.guessExports(u)
 	b.c.NewModules = ImportsNewModules(out.code)
 	u.Sources, err = b.sources(out, entry)
 	return err
+}
+
+// guessExports takes each name that the code exports for a class.
+func (out *output) guessExports(u *deploy.Upload) {
+	u.ExportNames = out.meta.Outputs["worker.js"].Exports
+	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),
+		func(name string) bool { return name == "default" })
 }
 
 func (b *bundler) options(entry string) api.BuildOptions {

@@ -27,6 +27,8 @@ type document struct {
 	text []byte
 	root *value
 	err  error
+
+	isMadeUp bool // see ReadForm
 }
 
 // value is a value of a document with its place. A nil *value is one that is not set.
@@ -91,8 +93,11 @@ func readDocument(file string) (*document, error) {
 	return d, d.err
 }
 
-// place returns FILE:LINE:COLUMN.
+// place returns FILE:LINE:COLUMN, or only the name of a document that is no file.
 func (d *document) place(offset int) string {
+	if d.isMadeUp {
+		return d.name
+	}
 	before := d.text[:min(offset, len(d.text))]
 	line := before[bytes.LastIndexByte(before, '\n')+1:]
 	return fmt.Sprintf("%s:%d:%d", d.name, bytes.Count(before, []byte("\n"))+1,

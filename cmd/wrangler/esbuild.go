@@ -91,6 +91,7 @@ type metafile struct {
 	Inputs  map[string]struct{ Imports []metaImport }
 	Outputs map[string]struct {
 		Exports    []string
+		Imports    []metaImport
 		EntryPoint string
 	}
 }

@@ -1,0 +1,182 @@
+package wrangler
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy"
+)
+
+const (
+	typeModule    = "application/javascript+module"
+	typeSourceMap = "application/source-map"
+)
+
+// formLoaders has the loader for each media type of a module.
+var formLoaders = map[string]string{typeModule: "js", "application/javascript": "js",
+	"text/plain": "text", "application/octet-stream": "data", "application/wasm": "wasm",
+	"application/json": "json"}
+
+// formBundler bundles the modules of a Form. Nothing changes it while the bundler runs.
+type formBundler struct {
+	c       codeOptions
+	main    string
+	modules map[string]Module // by their clean names
+	inputs  map[string]deploy.Input
+}
+
+func cleanModuleName(name string) string { return strings.TrimPrefix(path.Clean(name), "/") }
+
+// bundleForm chooses the engine as bundleCode does.
+func (p *Project) bundleForm(f *Form, u *deploy.Upload) error {
+	b := &formBundler{main: cleanModuleName(f.Metadata.MainModule), modules: map[string]Module{},
+		inputs: map[string]deploy.Input{}}
+	for name, m := range f.Modules {
+		name = cleanModuleName(name)
+		b.modules[name] = m
+		if loader := formLoaders[m.Type]; loader != "" {
+			b.inputs[name] = deploy.Input{Content: m.Content, Loader: loader}
+			if loader == "js" && hasWord(m.Content, "Buffer") {
+				b.c.Prelude = builtinBufferShim
+			}
+		}
+	}
+	if b.inputs[b.main].Loader != "js" {
+		return fmt.Errorf("the upload has no JavaScript for its main module %.200s", b.main)
+	}
+	b.c.KeepsAwait, b.c.Wasm = true, u.Engine == program.V8
+	// Wrangler's bundle sets the names already. To do that twice would slow each function.
+	b.c.DropsNames = bytes.Contains(b.inputs[b.main].Content, []byte("var __name = "))
+	out, err := b.bundle()
+	if u.Engine == "" && errors.Is(err, errNeedsV8) {
+		u.Engine, b.c.Wasm = program.V8, true
+		out, err = b.bundle()
+	}
+	if err != nil {
+		return err
+	}
+	if lacking := b.listLacking(out); len(lacking) > 0 {
+		return fmt.Errorf("it imports %s, which Wrangler leaves out and the server lacks; run "+
+			"`ringfence deploy`, which takes Node's modules from the project's packages",
+			strings.Join(lacking, ", "))
+	}
+	if u.Engine != program.V8 {
+		p.warnOfSmallCPU()
+		p.warnOfBcrypt(out)
+	}
+	u.Code, u.Wasm = out.code, collectWasm(b.inputs, out.code)
+	u.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
+	u.Map = bytes.ReplaceAll(u.Map, []byte(moduleMark), nil)
+	out.guessExports(u)
+	return nil
+}
+
+func (b *formBundler) bundle() (*output, error) {
+	// The entry has a fixed name, because the bundler would look for a pattern on the disk.
+	o := b.c.buildOptions("/", storedSpace, func(build api.PluginBuild) {
+		build.OnResolve(api.OnResolveOptions{Filter: ".*"}, b.resolve)
+		build.OnLoad(api.OnLoadOptions{Filter: ".*"}, b.load)
+	})
+	o.TsconfigRaw = "{}"
+	return rebuild(o, false, inputName)
+}
+
+// withoutPackages resolves the shims of Node's modules as for a project that has no packages.
+var withoutPackages = &bundler{p: new(Project)}
+
+// resolve always returns a result or an error. Otherwise the bundler would read the node's disk.
+func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
+	if a.Kind == api.ResolveEntryPoint && a.Path != b.c.Prelude {
+		return b.name(b.main), nil
+	}
+	if name, ok := strings.CutPrefix(a.Path, shimPrefix); ok && a.Namespace != storedSpace {
+		return api.OnResolveResult{Namespace: shimSpace, Path: name}, nil
+	}
+	if r, ok := withoutPackages.resolveNodeShim(a); ok {
+		return r, nil
+	}
+	if r, ok, err := b.c.resolveOwn(a, false); ok {
+		return r, err
+	}
+	for _, text := range []string{a.Path, strings.TrimSuffix(a.Path, "?module")} {
+		for _, name := range []string{path.Join(path.Dir(inputName(a.Importer)), text), text} {
+			if name = cleanModuleName(name); b.inputs[name].Loader != "" {
+				return b.name(name), nil
+			}
+		}
+	}
+	if module := platformModule(a.Path); module != "" { // see listLacking
+		return api.OnResolveResult{Path: module, External: true,
+			SideEffects: api.SideEffectsFalse}, nil
+	}
+	if a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall {
+		return shim("refused", a.Path), nil // it throws on Cloudflare too
+	}
+	return api.OnResolveResult{}, fmt.Errorf("cannot import %q: the upload has no such module; "+
+		"let Wrangler bundle it, or add it to rules", a.Path)
+}
+
+func (b *formBundler) name(module string) api.OnResolveResult {
+	if b.modules[module].Type == typeModule {
+		module += moduleMark
+	}
+	return api.OnResolveResult{Namespace: storedSpace, Path: module}
+}
+
+func (b *formBundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
+	if a.Namespace == shimSpace {
+		return b.c.loaded(a.Path, "js", []byte(shimText(a.Path)))
+	}
+	name := inputName(a.Path)
+	in := b.inputs[name]
+	if in.Loader == "js" {
+		// The last such comment counts. Without ours, the module's own could name a file.
+		sourceMap := []byte(`{"version":3,"sources":[],"mappings":""}`)
+		if m := b.modules[name+".map"]; m.Type == typeSourceMap {
+			sourceMap = m.Content
+		}
+		in.Content = base64.StdEncoding.AppendEncode(slices.Concat(in.Content,
+			[]byte("\n//# sourceMappingURL=data:application/json;base64,")), sourceMap)
+	}
+	return b.c.loaded(name, in.Loader, in.Content)
+}
+
+// importsWritable matches what Wrangler's own console imports, in each project with nodejs_compat.
+var importsWritable = regexp.MustCompile(
+	`import\s*\{\s*Writable(\s+as\s+[\w$]+)?\s*\}\s*from\s*"(node:)?stream"`)
+
+// listLacking returns the modules of Node that the bundle needs and the runtime lacks, sorted.
+//
+// node:stream is among them although it has a stand-in. That throws when a stream is read, so it
+// would break a project that works with its package readable-stream.
+func (b *formBundler) listLacking(out *output) (lacking []string) {
+	for _, i := range out.meta.Outputs["worker.js"].Imports {
+		if platformModule(i.Path) != "" && !isBuiltin(i.Path, false) {
+			lacking = append(lacking, i.Path)
+		}
+	}
+	for key, in := range out.meta.Inputs {
+		streams := 0
+		for _, i := range in.Imports {
+			if m := platformModule(i.Original); strings.Contains(m, "stream") && !i.External &&
+				!isBuiltin(m, false) {
+				streams++
+			}
+		}
+		if code := b.inputs[inputName(key)].Content; code != nil && streams > 0 &&
+			streams > len(importsWritable.FindAllIndex(code, -1)) {
+			lacking = append(lacking, "node:stream")
+		}
+	}
+	slices.Sort(lacking)
+	return slices.Compact(lacking)
+}
