@@ -1,14 +1,21 @@
 package workers
 
 import (
+	"context"
 	"net/http"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/wranglerapi"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy"
 )
 
 func (p *process) ServeWrangler(n *node.Node) (_ http.Handler, stop func()) {
 	s := wranglerapi.New(wranglerapi.Config{Addr: n.Addr(), Node: n.Client(), Tokens: n.Tokens(),
-		Vault: n.Uploads(), Logger: p.cfg.Logger})
+		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload})
 	return s, s.Close
+}
+
+func (p *process) loadUpload(ctx context.Context, u *deploy.Upload) (program.Exports, error) {
+	return loader{p.cfg.NodeJS}.try(ctx, u, makePlaceholders(u), nil)
 }

@@ -1,6 +1,7 @@
 package wranglerapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"log/slog"
@@ -8,7 +9,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
@@ -38,6 +41,8 @@ type Config struct {
 	Tokens Tokens
 	Vault  *vault.Client
 	Logger *slog.Logger
+	// Load loads code once, outside the cluster, and returns what it exports.
+	Load func(context.Context, *deploy.Upload) (program.Exports, error)
 }
 
 // Server is safe for concurrent use.
@@ -45,6 +50,7 @@ type Server struct {
 	Config
 	mux     *http.ServeMux
 	clients clients
+	intake  *intake
 }
 
 // route is an endpoint. If its pattern has {worker}, that must be one of the token's.
@@ -75,6 +81,7 @@ type request struct {
 // New returns a Server. The caller must call Close.
 func New(c Config) *Server {
 	s := &Server{Config: c, mux: http.NewServeMux(), clients: clients{addr: c.Addr}}
+	s.intake = newIntake()
 	for _, r := range s.listRoutes() {
 		s.mux.Handle(r.pattern, s.serve(r))
 	}
@@ -84,6 +91,7 @@ func New(c Config) *Server {
 
 func (s *Server) listRoutes() []route {
 	return slices.Concat(
+		s.listAssetRoutes(),
 		s.listUserRoutes(),
 	)
 }
