@@ -41,6 +41,7 @@ type ServiceEvent struct {
 	Method string
 	Host   string // only for a request
 	Path   string // for RPC, a slash and the entrypoint; for Runtime.Event, the cron or the queue
+	Batch  int    // the number of a queue's messages
 }
 
 // Tracer returns the logger of an event, and a function that takes its HTTP status or its error.

@@ -36,7 +36,7 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	end, began := func(context.Context, int, error) {}, time.Now()
 	if rt.cfg.Trace != nil {
 		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
-			Method: req.Method, Path: e.Name})
+			Method: req.Method, Path: e.Name, Batch: len(e.Messages)})
 	}
 	ctx, span := traffic.BeginEvent(ctx, p, e)
 	out, reported, err := rt.runEvent(ctx, p, req, e)

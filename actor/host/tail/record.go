@@ -44,6 +44,8 @@ type Record struct {
 	// Host is that of a request to a Worker, and Status that of any HTTP response.
 	Host   string `json:"host,omitempty"`
 	Status int    `json:"status,omitempty"`
+	// Batch is the number of messages, if the event is a queue's batch.
+	Batch int `json:"batch_size,omitempty"`
 	// Gateway names the machine of the gateway that has served the request. Node then only keeps
 	// the record.
 	Gateway string `json:"gateway,omitempty"`

@@ -29,6 +29,7 @@ type trace struct {
 	program              *program.Program // nil for a service, whose requests the runtime counts
 	chain                []string         // the caller of a service
 	rpc                  bool
+	batch                int           // the number of a queue's messages
 	span                 *traffic.Span // nil for a service, or if the request is not sampled
 
 	mu    sync.Mutex // nothing is locked under it
@@ -173,6 +174,7 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 		return
 	}
 	r := t.record(ctx, kind)
+	r.Batch = t.batch
 	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
 	note := func(level, text string, attrs map[string]any) {
 		r.Logs = append(r.Logs,

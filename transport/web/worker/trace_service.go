@@ -15,7 +15,7 @@ func NewTracer(c Config) js.Tracer {
 	h := &handler{Config: c}
 	return func(e js.ServiceEvent) (*slog.Logger, func(context.Context, int, error)) {
 		t := h.beginTrace(e.Worker, e.Method, e.Path)
-		t.chain, t.rpc, t.host = []string{e.Caller}, e.RPC, e.Host
+		t.chain, t.rpc, t.host, t.batch = []string{e.Caller}, e.RPC, e.Host, e.Batch
 		return slog.New(t), t.report
 	}
 }
