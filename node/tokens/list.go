@@ -53,6 +53,10 @@ type Token struct {
 	// migrations run before its first deployment.
 	Stores []string `json:"stores,omitempty"`
 
+	// API is the URL at which the token's holder reaches Cloudflare's API, if the node that has
+	// created the token serves that. Only Create returns it.
+	API string `json:"api_base_url,omitempty"`
+
 	// These never leave the nodes.
 	Hash []byte `json:"hash,omitempty"` // of the secret
 	Key  []byte `json:"key,omitempty"`  // the public key that has used a node's token

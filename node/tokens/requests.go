@@ -95,7 +95,7 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 		return nil, err
 	}
 	s.cfg.NoteChange(ctx, "token create", describe(t.Principal()))
-	r.Addr, r.Fingerprint = s.cfg.Addr, fingerprint[:]
+	r.Addr, r.Fingerprint, r.Token.API = s.cfg.Addr, fingerprint[:], s.api
 	return &r, nil
 }
 

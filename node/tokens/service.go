@@ -60,6 +60,7 @@ type Service struct {
 	cfg     Config
 	reading singleflight.Group
 	limits  limits
+	api     string
 
 	mu      sync.Mutex
 	list    *List
@@ -77,6 +78,9 @@ func NewService(cfg Config) (*Service, error) {
 	}
 	return s, err
 }
+
+// SetAPI sets Token.API of new tokens. Call it before the node runs.
+func (s *Service) SetAPI(url string) { s.api = url }
 
 func decodeList(b []byte) (*List, error) {
 	l := new(List)

@@ -212,6 +212,7 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 			api, stop := a.Workers.ServeWrangler(n)
 			defer stop()
 			port.console = addWranglerAPI(api, port.console)
+			n.Tokens().SetAPI(port.formatAPI(c.Flags().Changed("trusted-proxies")))
 		}
 	}
 	go func() {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -69,6 +70,9 @@ ROLE is one of:
 		}
 		if f.address != "" {
 			secret.Addr = f.address
+		}
+		if t.Role == tcp.RoleNode || !access.Watch.Allows(t.Role) { // it has no use for Wrangler
+			t.API = ""
 		}
 		if f.asJSON {
 			return shell.WriteJSON(a.Out, struct {
@@ -156,6 +160,12 @@ func advise(a *shell.App, t *tokens.Token, addr string) {
 	if host, _, _ := net.SplitHostPort(addr); origin.IsLocal(host) {
 		fmt.Fprintln(a.Err, "Warning: only this machine reaches that address; for another one, "+
 			"create the token with --address HOST:PORT.")
+	}
+	if t.API != "" {
+		fmt.Fprintf(a.Err, "For Wrangler, set:\n  CLOUDFLARE_API_BASE_URL=%s\n"+
+			"  CLOUDFLARE_ACCOUNT_ID=%s\n  CLOUDFLARE_API_TOKEN=TOKEN\n"+
+			"Warning: without CLOUDFLARE_API_BASE_URL, Wrangler sends its command and this token "+
+			"to Cloudflare.\n", cli.OnLine(t.API), strings.Repeat("0", 32))
 	}
 }
 
