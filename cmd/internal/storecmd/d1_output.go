@@ -1,10 +1,8 @@
 package storecmd
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
-	"math"
 	"strings"
 	"text/tabwriter"
 
@@ -15,40 +13,13 @@ import (
 
 // sqlResult is a result in the JSON of Wrangler.
 type sqlResult struct {
-	Results []sqlRow `json:"results"`
+	Results []d1.Row `json:"results"`
 	Success bool     `json:"success"`
 	Meta    struct {
 		Duration  float64 `json:"duration"`
 		Changes   int64   `json:"changes,omitempty"`
 		LastRowID int64   `json:"last_row_id,omitempty"`
 	} `json:"meta"`
-}
-
-// sqlRow is a JSON object that keeps the order of its columns.
-type sqlRow struct {
-	columns []string
-	cells   []any
-}
-
-// MarshalJSON implements json.Marshaler.
-func (r sqlRow) MarshalJSON() ([]byte, error) {
-	fields := make([]string, len(r.cells))
-	for i, cell := range r.cells {
-		switch v := cell.(type) {
-		case []byte: // a list of numbers, as in a Worker
-			cell = json.RawMessage(strings.ReplaceAll(fmt.Sprint(v), " ", ","))
-		case float64:
-			if math.IsInf(v, 0) {
-				cell = nil
-			}
-		}
-		field, err := json.Marshal(map[string]any{r.columns[i]: cell})
-		if err != nil {
-			return nil, err
-		}
-		fields[i] = string(field[1 : len(field)-1])
-	}
-	return []byte("{" + strings.Join(fields, ",") + "}"), nil
 }
 
 func describeSQLResults(results []d1.Result) []sqlResult {
@@ -58,11 +29,8 @@ func describeSQLResults(results []d1.Result) []sqlResult {
 	all := make([]sqlResult, len(results))
 	for i, r := range results {
 		out := &all[i]
-		out.Success, out.Results = true, make([]sqlRow, len(r.Rows))
+		out.Success, out.Results = true, r.ListRows()
 		out.Meta.Duration, out.Meta.Changes, out.Meta.LastRowID = r.Millis, r.Changes, r.LastRowID
-		for n, cells := range r.Rows {
-			out.Results[n] = sqlRow{r.Columns, cells}
-		}
 	}
 	return all
 }

@@ -32,6 +32,7 @@ const (
 type Tokens interface {
 	FindByText(text string) (*tokens.Token, error)
 	FindValid(id string) (*tokens.Token, error)
+	Refresh() bool
 }
 
 // Config is the node that serves the API.
@@ -51,6 +52,7 @@ type Server struct {
 	mux     *http.ServeMux
 	clients clients
 	intake  *intake
+	tails   tails
 }
 
 // route is an endpoint. If its pattern has {worker}, that must be one of the token's.
@@ -93,11 +95,24 @@ func (s *Server) listRoutes() []route {
 	return slices.Concat(
 		s.listAssetRoutes(),
 		s.listUserRoutes(),
+		s.listTailRoutes(),
+		s.listD1Routes(),
 	)
 }
 
-// Close ends the connections of all tokens.
-func (s *Server) Close() { s.clients.close() }
+// ListPatterns returns those of all routes, for tests that must cover each.
+func ListPatterns() (all []string) {
+	for _, r := range new(Server).listRoutes() {
+		all = append(all, r.pattern)
+	}
+	return all
+}
+
+// Close ends all tails, and the connections of all tokens.
+func (s *Server) Close() {
+	s.tails.close()
+	s.clients.close()
+}
 
 // ServeHTTP serves the paths below /client/v4/.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }

@@ -67,6 +67,9 @@ func (s *Server) openTicket(text, purpose string) (*ticket, error) {
 		return nil, errTicket
 	}
 	token, err := s.Tokens.FindValid(claims.Sub)
+	if err != nil && s.Tokens.Refresh() { // another node may just have created it
+		token, err = s.Tokens.FindValid(claims.Sub)
+	}
 	if err != nil { // its text would name the token to somebody who may not hold it
 		if convertError(err).Code == codeUnavailable {
 			return nil, err
