@@ -72,6 +72,10 @@ func (p *Project) bundleForm(f *Form, u *deploy.Upload) error {
 	if u.Engine != program.V8 {
 		p.warnOfSmallCPU()
 		p.warnOfBcrypt(out)
+		if _, ok := out.meta.Inputs[shimPrefix+"refused/WebAssembly"]; ok {
+			p.Warnings = append(p.Warnings, "the code loads WebAssembly later, which throws on "+
+				"QuickJS; run `ringfence deploy --engine v8` once, and the Worker keeps that engine")
+		}
 	}
 	u.Code, u.Wasm = out.code, collectWasm(b.inputs, out.code)
 	u.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
