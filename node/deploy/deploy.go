@@ -22,12 +22,14 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Options are those of a deployment. All but By, Message and Over count only for Deploy.
+// Options are those of a deployment. All but the first four count only for Deploy.
 type Options struct {
 	By      string // who deploys; with certificates, the cluster takes the name in the sender's
 	Message string
 	// Over, if not nil, is the split that the Worker must still have.
 	Over *plan.Split
+	// After, if not 0, is the number that the Worker's last deployment must still have.
+	After uint64
 
 	Percent      *int     // nil: 100
 	Hosts        []string // routes; nil: the file's, or as before; only plan.NoHost: no address
@@ -41,6 +43,11 @@ type Options struct {
 	Keep []string
 	// Secrets, if not nil, replace all secrets of the Worker.
 	Secrets map[string]string
+	// MoreSecrets are set in the same deployment, and the others stay.
+	MoreSecrets map[string]string
+	// KeepsAddress leaves the address to a later deployment. A new Worker is private until then.
+	KeepsAddress bool
+	Tag          string // of the version
 
 	// Together says that the command deploys other Workers too, of which Following come after this
 	// one. If this one is unchanged, it stays at 100 %.
@@ -191,7 +198,7 @@ type deployment struct {
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
 	return &deployment{asker: asker{sender: s}, result: Result{Worker: worker},
 		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By,
-			Message: o.Message, Over: o.Over}}
+			Message: o.Message, Over: o.Over, After: o.After}}
 }
 
 func (d *deployment) run(ctx context.Context, what string, prepare func() error) (*Result, error) {
@@ -321,6 +328,11 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
 	code.Following, code.Engine = o.Following, u.Engine
+	code.KeepsAddress, code.Tag = o.KeepsAddress, o.Tag
+	d.change.Secrets = map[string]*string{}
+	for name, value := range o.MoreSecrets {
+		d.change.Secrets[name] = &value
+	}
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())
 	}

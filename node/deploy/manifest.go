@@ -156,6 +156,9 @@ func (u *Upload) pack() (*packed, error) {
 		return nil, err
 	}
 	p := &packed{files: map[string][]byte{}}
+	if u.reopened != nil {
+		return p, p.addReopened(u)
+	}
 	m := manifest{Code: p.add(u.encodeCode()), Vars: u.Vars, Required: u.Required,
 		Missing: addLocal(u.Missing, u.Local), Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
 		Migrations: u.Migrations, Bindings: u.Bindings,

@@ -18,7 +18,7 @@ import (
 // fitRoutes returns the routes of the Wrangler file that all processes can follow. It refuses
 // patterns that the user has asked for if one cannot.
 func (d *deployment) fitRoutes(ctx context.Context, u *Upload, o *Options) ([]string, error) {
-	d.routes, d.lacksRoutes = u.Routes, len(u.Routes) == 0 && o.Over == nil
+	d.routes, d.lacksRoutes = u.Routes, len(u.Routes) == 0 && o.Over == nil && !o.KeepsAddress
 	if err := d.yieldRoutes(ctx, u, o); err != nil {
 		return nil, err
 	}

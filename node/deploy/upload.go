@@ -55,6 +55,8 @@ type Upload struct {
 	// ExportNames are all names that Code exports, including "default". Empty means unknown.
 	ExportNames []string
 	Sources     *Sources // nil: the version cannot be edited
+
+	reopened *manifest // see Reopen
 }
 
 // Assets are the static files of a Worker. The strings are those of program.Assets.

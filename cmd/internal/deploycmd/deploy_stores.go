@@ -1,7 +1,6 @@
 package deploycmd
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -11,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
@@ -29,27 +27,8 @@ func confirmLeaving(ctx context.Context, a *shell.App, c *cobra.Command, cl *cli
 	} else if err != nil {
 		return err
 	}
-	w := table.Workers[u.Worker]
-	if w == nil || w.Split.Stable == "" {
-		return nil
-	}
-	var warnings []string
-	newest := w.Version(cmp.Or(w.Split.Next, w.Split.Stable))
-	for _, b := range binding.ListLeaving(newest.External, u.External) {
-		page, err := ops.New(cl, f.Servers, f.Timeout).Objects(ctx,
-			ops.ObjectsRequest{Class: b.Kind.Class(), Prefix: b.Target, Limit: 1})
-		state := "has data"
-		if transport.CodeOf(err) == transport.CodeForbidden {
-			state = "may have data"
-		} else if err != nil {
-			state = fmt.Sprintf("may have data (%v)", err)
-		} else if len(page.Objects) == 0 || page.Objects[0].Key != b.Target {
-			continue
-		}
-		warnings = append(warnings, fmt.Sprintf("the binding %s leaves %s, which %s; the data "+
-			"stays there, and %[1]s is now %[4]s", b.Name, b.Object(), state,
-			cmp.Or(binding.MapStores(u.External)[b.Name], "unbound")))
-	}
+	warnings := deploy.DescribeLeaving(ctx, ops.New(cl, f.Servers, f.Timeout),
+		table.Workers[u.Worker], u)
 	if printWarnings(a, warnings); len(warnings) == 0 || f.yes {
 		return nil
 	}

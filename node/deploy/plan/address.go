@@ -55,7 +55,18 @@ func (w *Worker) setHosts(hosts []string) (err error) {
 // setAddress holds that each request has at most one Worker.
 func (d *draft) setAddress(code *Code) error {
 	w := d.Worker
+	switch isEditor := d.c.Over != nil && code.Hosts == nil; {
+	case code.KeepsAddress && w.Split.Stable == "":
+		w.Private, w.Unplaced, w.FollowsFile = true, true, true
+		return nil
+	case code.KeepsAddress, w.Unplaced && isEditor:
+		return nil
+	case w.Unplaced: // it gets the address of a new Worker, which is one without a split
+		defer func(split Split) { w.Split = split }(w.Split)
+		w.Split, w.Private, w.Unplaced = Split{}, false, false
+	}
 	if code.Hosts != nil {
+		w.Routes = nil
 		if err := w.setHosts(*code.Hosts); err != nil {
 			return err
 		}
@@ -130,15 +141,18 @@ func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 	w := d.Worker
 	isNew := w.Split.Stable == ""
 	mayBeDefault := w.IsDefault() || isNew && checkFree(otherHosts, taken) == nil
-	var hosts []string
+	var hosts, routes []string
 	if mayBeDefault && !code.OnlyRoutes && !d.c.Marked {
 		hosts = []string{OtherHosts}
 	}
 	strict := code.OnlyRoutes || isNew && !mayBeDefault
 	for _, given := range code.Routes {
 		r, err := ParseRoute(given)
-		if err != nil && !strict || err == nil && slices.Contains(hosts, r.String()) {
-			continue // the reader of the file has warned of an invalid one, with its place
+		if err != nil && !strict {
+			continue // the reader of the file has warned of it, with its place
+		} else if err == nil && slices.Contains(hosts, r.String()) {
+			routes = append(routes, given)
+			continue
 		}
 		if err == nil && len(hosts) == MaxHosts {
 			err = errHosts
@@ -147,7 +161,7 @@ func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 		}
 		switch {
 		case err == nil:
-			hosts = append(hosts, r.String())
+			hosts, routes = append(hosts, r.String()), append(routes, given)
 		case strict:
 			return err
 		default:
@@ -168,7 +182,8 @@ func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 			d.warn("the route %v is removed, because the Wrangler file does not have it", c.Route)
 		}
 	}
-	w.Private = false
+	slices.Sort(routes)
+	w.Private, w.Routes = false, last(slices.Compact(routes), 2*MaxHosts)
 	w.Hosts, err = CleanHosts(hosts)
 	return err
 }

@@ -25,6 +25,8 @@ const (
 	KindDeleteSecret Kind = "delete-secret"
 	KindBulkSecrets  Kind = "bulk-secrets"
 	KindUndeploy     Kind = "undeploy"
+	// KindUpload is no deployment: see Table.keepUpload.
+	KindUpload Kind = "upload"
 )
 
 // Change asks for a deployment.
@@ -36,6 +38,8 @@ type Change struct {
 	Message string `json:"message"`
 	// Over, if not nil, is the split that the Worker must still have. The editor sets it.
 	Over *Split `json:"over,omitempty"`
+	// After, if not 0, is the number that the Worker's last deployment must still have.
+	After uint64 `json:"after,omitempty"`
 	// Waits asks for ErrQueued while another deployment is in progress. 0.3.0 ignores it.
 	Waits bool `json:"waits,omitempty"`
 
@@ -43,7 +47,7 @@ type Change struct {
 	Version string `json:"version"` // of KindRollback: its first digits; empty: the one before
 	Secret  string `json:"secret"`
 	Value   string `json:"value"`
-	// Secrets are those of KindBulkSecrets. A nil value deletes one.
+	// Secrets are those that KindBulkSecrets or KindDeploy changes. A nil value deletes one.
 	Secrets map[string]*string `json:"secrets,omitempty"`
 
 	// The table's owner sets these.
@@ -68,6 +72,7 @@ type Code struct {
 	Bindings map[string]string  `json:"bindings"` // names in the code, by those in env
 	Required []string           `json:"required"`
 	VarBytes int                `json:"var_bytes"`
+	Tag      string             `json:"tag,omitempty"`
 	// Engine is that of the manifest. Only a sender before 0.4.0 leaves it empty.
 	Engine program.Engine `json:"engine,omitempty"`
 
@@ -87,6 +92,8 @@ type Code struct {
 	FollowsFile bool `json:"follows_file,omitempty"`
 	// OnlyRoutes makes any Worker follow its file, and takes all other hosts from it.
 	OnlyRoutes bool `json:"only_routes,omitempty"`
+	// KeepsAddress says that the sender does not know the file's address. A new Worker is Unplaced.
+	KeepsAddress bool `json:"keeps_address,omitempty"`
 
 	// MaxDelay is that of the Wrangler file, and Delay replaces it for this deployment alone. Both
 	// are milliseconds, and 0 means immediate.
@@ -137,7 +144,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		return nil, fmt.Errorf("it would remove all other Workers; %w", ErrScope)
 	}
 	w := cmp.Or(t.Workers[c.Worker], &Worker{Name: c.Worker}).clone()
-	if c.Over != nil && *c.Over != w.Split {
+	if c.Over != nil && *c.Over != w.Split || c.After != 0 && c.After != w.FindNumber() {
 		return nil, errors.New("somebody has deployed it since you began, and this would undo " +
 			"that; look at the deployments, and begin again from the version that runs now")
 	}
@@ -162,13 +169,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 		}
 		delete(w.Secrets, c.Secret)
 	case KindBulkSecrets:
-		for name, value := range c.Secrets {
-			if value == nil {
-				delete(w.Secrets, name)
-			} else {
-				w.Secrets[name] = *value
-			}
-		}
+		w.changeSecrets(c.Secrets)
 	default:
 		err = fmt.Errorf("this node does not know changes of the kind %.40q; update it", c.Kind)
 	}
@@ -216,6 +217,8 @@ func (c *Change) Check() error {
 		return errors.New("a secret's name has 1 to 255 bytes, without = and control characters")
 	case c.Code != nil && (c.Code.Percent < 0 || c.Code.Percent > 100):
 		return fmt.Errorf("%d is not a percentage; use 0 to 100", c.Code.Percent)
+	case c.Code != nil && len(c.Code.Tag) > MaxMessage:
+		return fmt.Errorf("the tag has over %d bytes; shorten it", MaxMessage)
 	case c.Code != nil && len(c.Code.Manifest) < versionDigits:
 		return errors.New("the request names no manifest")
 	case c.Code != nil:
@@ -254,7 +257,7 @@ func (d *draft) warn(format string, args ...any) {
 func (d *draft) deploy(code *Code) error {
 	w := d.Worker
 	v := Version{ID: VersionOf(code.Manifest), Manifest: code.Manifest, By: d.c.By, At: d.c.At,
-		Message: d.c.Message, Required: code.Required, VarBytes: code.VarBytes}
+		Message: d.c.Message, Tag: code.Tag, Required: code.Required, VarBytes: code.VarBytes}
 	if w.Split.Next != "" && v.ID != w.Split.Next && v.ID != w.Split.Stable && !d.dev {
 		return fmt.Errorf("versions %s and %s share its objects, and a third cannot join them; "+
 			"first send all to one of them, with rollback VERSION or in the console",
@@ -263,6 +266,7 @@ func (d *draft) deploy(code *Code) error {
 	if code.Secrets != nil {
 		w.Secrets = clone(*code.Secrets)
 	}
+	w.changeSecrets(d.c.Secrets)
 	if err := d.setAddress(code); err != nil {
 		return err
 	}
@@ -314,6 +318,7 @@ func (w *Worker) sendAllTo(version string) {
 func (w *Worker) keep(v Version) {
 	if old := w.Version(v.ID); old != nil {
 		v.By, v.At, v.Message = old.By, old.At, cmp.Or(v.Message, old.Message)
+		v.Tag = cmp.Or(v.Tag, old.Tag)
 	}
 	w.Versions = slices.DeleteFunc(w.Versions, func(o Version) bool { return o.ID == v.ID })
 	w.Versions = append(w.Versions, v)
@@ -361,49 +366,4 @@ func (d *draft) rollback() error {
 	}
 	w.sendAllTo(v.ID)
 	return d.checkTargets(v)
-}
-
-// checkSecrets holds the secrets against each version that is to run. No error shows a value.
-func (d *draft) checkSecrets() error {
-	w, size, vars := d.Worker, 0, 0
-	for name, value := range w.Secrets {
-		size += len(name) + len(value)
-	}
-	for _, v := range w.Running() {
-		vars = max(vars, v.VarBytes)
-		var errs []error
-		for _, name := range v.Required {
-			if _, set := w.Secrets[name]; set {
-				continue
-			}
-			if d.c.offline {
-				d.warn("the deployment fails unless the cluster has the secret %s; set it with "+
-					"secret put %[1]s", name)
-				continue
-			}
-			remedy := "set it with secret put " + name
-			if d.dev {
-				remedy = "add it to .dev.vars"
-			} else if d.c.Kind == KindDeleteSecret || d.c.Kind == KindBulkSecrets {
-				remedy = "first deploy a version that does not"
-			}
-			errs = append(errs, d.refuse("version %s requires the secret %s; %s", v.ID, name,
-				remedy))
-		}
-		for _, name := range keys(w.Secrets) {
-			named := func(b binding.Binding) bool { return b.Name == name }
-			if v.Bindings[name] != "" || slices.ContainsFunc(v.External, named) {
-				errs = append(errs, d.refuse("%s is both a secret and a binding of version %s; "+
-					"rename one", name, v.ID))
-			}
-		}
-		if err := errors.Join(errs...); err != nil {
-			return err
-		}
-	}
-	if size+vars > MaxVariables {
-		return fmt.Errorf("its secrets and variables have %d bytes, and at most %d KiB are allowed",
-			size+vars, MaxVariables>>10)
-	}
-	return nil
 }

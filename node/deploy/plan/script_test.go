@@ -26,6 +26,7 @@ func TestScripts(t *testing.T) {
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
+//	upload WORKER VERSION [OPTION…]
 //	mark: setup has founded the cluster; old-class WORKER CLASS
 func play(text string) string {
 	p := player{}
@@ -140,6 +141,8 @@ func (p *player) announce(id string, w []string) bool {
 	case "edit": // as the editor deploys
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
 		c.Code.AllowMissing, c.Over = true, &p.t.Workers[c.Worker].Split
+	case "upload":
+		c.Kind, c.Code = KindUpload, parseCode(w[2], w[3:len(w)-1])
 	case "rollback":
 		c.Kind, c.Version = KindRollback, w[2]
 	case "send-all": // as the console rolls back
@@ -157,6 +160,8 @@ func (p *player) announce(id string, w []string) bool {
 	pending, err := p.t.Announce(c)
 	if err != nil {
 		p.say("refused: %s", trim(err.Error()))
+	} else if c.Kind == KindUpload {
+		p.say("table %d: %d uploads", p.t.Head.Number, len(p.t.Workers[c.Worker].Uploads))
 	} else if pending == nil {
 		p.say("complete already")
 	} else {
@@ -265,6 +270,8 @@ func parseCode(version string, options []string) *Code {
 			c.Hosts = &list
 		case "file": // a Wrangler file with these routes, and no --host
 			c.Routes, c.FollowsFile = list, true
+		case "keeps-address":
+			c.KeepsAddress = true
 		case "only-routes":
 			c.OnlyRoutes = true
 		case "require":

@@ -25,6 +25,9 @@ var ErrOvertaken = errors.New("another deployment came first, or this one took t
 //
 // An announcement is no lock. So one whose sender has died keeps no first attempt waiting.
 func (t *Table) Announce(c *Change) (*Pending, error) {
+	if c.Kind == KindUpload {
+		return nil, t.keepUpload(c)
+	}
 	if p := t.Announced(c.ID); p != nil || t.NumberOf(c.ID) != 0 && !mutAnnouncesTwice() {
 		return p, nil
 	}
@@ -70,6 +73,9 @@ func (t *Table) apply(p *Pending) {
 		} else if name == p.Hides {
 			other.Private, other.Exposed = true, ""
 		}
+	}
+	if old := t.Workers[p.Worker.Name]; old != nil && len(p.Worker.Versions) > 0 {
+		p.Worker.Uploads = old.Uploads // one may have come since the announcement
 	}
 	t.Workers[p.Worker.Name], t.Names = p.Worker, p.Names
 	if len(p.Worker.Versions) == 0 && len(p.Worker.Secrets) == 0 {

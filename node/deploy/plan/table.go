@@ -74,6 +74,11 @@ type Worker struct {
 	// FollowsFile says that each deployment takes Hosts from the routes of its Wrangler file. 0.3.0
 	// drops the field, and the Worker then keeps its address.
 	FollowsFile bool `json:"follows_file,omitempty"`
+	// Routes are the routes of that file that have an effect, as it has them, sorted. Unlike Hosts,
+	// they tell a custom domain, which has no slash, from a route.
+	Routes []string `json:"routes,omitempty"`
+	// Unplaced says that the Worker is private only because no deployment has named its address yet.
+	Unplaced bool `json:"unplaced,omitempty"`
 	// Private says that the Worker has no address: only bindings reach it.
 	Private bool `json:"private,omitempty"`
 	// Exposed says why the Worker is the default, though its project asks for no address. 0.3.0
@@ -86,6 +91,8 @@ type Worker struct {
 	Previous string            `json:"previous"` // the version that had 100 % before Split.Stable
 	Era      int               `json:"era"`      // counts the deployments that had a migration
 	History  []Deployment      `json:"history"`  // the newest is last
+	// Uploads are the last versions of KindUpload, the newest last. 0.3.0 drops the field.
+	Uploads []Version `json:"uploads,omitempty"`
 }
 
 // Split says which versions run.
@@ -102,6 +109,7 @@ type Version struct {
 	By       string `json:"by"`
 	At       int64  `json:"at"`
 	Message  string `json:"message"`
+	Tag      string `json:"tag,omitempty"`
 	Era      int    `json:"era"`
 
 	Classes  map[string]string `json:"classes"`  // their names in the code, by those in the cluster
@@ -180,8 +188,16 @@ func (w *Worker) Running() (all []*Version) {
 	return all
 }
 
-// Manifests returns those of all versions that are kept or announced, sorted. No other file is
-// needed.
+// FindNumber returns the number of the Worker's last deployment, or 0.
+func (w *Worker) FindNumber() uint64 {
+	if len(w.History) == 0 {
+		return 0
+	}
+	return w.History[len(w.History)-1].Number
+}
+
+// Manifests returns those of all versions that are kept, uploaded or announced, sorted. No other
+// file is needed.
 func (t *Table) Manifests() (all []string) {
 	workers := slices.Collect(maps.Values(t.Workers))
 	for _, p := range t.Pending {
@@ -190,7 +206,7 @@ func (t *Table) Manifests() (all []string) {
 		}
 	}
 	for _, w := range workers {
-		for _, v := range w.Versions {
+		for _, v := range slices.Concat(w.Versions, w.Uploads) {
 			all = append(all, v.Manifest)
 		}
 	}
