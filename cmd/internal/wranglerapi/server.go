@@ -94,6 +94,7 @@ func New(c Config) *Server {
 func (s *Server) listRoutes() []route {
 	return slices.Concat(
 		s.listAssetRoutes(),
+		s.listReleaseRoutes(),
 		s.listUserRoutes(),
 		s.listTailRoutes(),
 		s.listD1Routes(),

@@ -1,0 +1,176 @@
+package wranglerapi
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// listAddressRoutes returns the endpoints for workers_dev, routes and custom domains.
+func (s *Server) listAddressRoutes() []route {
+	answerWith := func(pattern string, result any) route {
+		return route{pattern: pattern, right: access.Deploy,
+			answer: func(*request) (any, error) { return result, nil }}
+	}
+	none := []any{}
+	return []route{
+		// Wrangler prints NAME.SUBDOMAIN.workers.dev. Nobody can register one with an underscore.
+		answerWith("GET "+account+"/workers/subdomain", map[string]string{"subdomain": "not_on"}),
+		// Wrangler looks for conflicts with these, which the plan finds later.
+		answerWith("GET "+root+"/zones", []any{map[string]string{"id": "ringfence"}}),
+		answerWith("GET "+root+"/zones/{zone}/workers/routes", none),
+		answerWith("POST "+script+"/domains/changeset",
+			map[string]any{"added": none, "removed": none, "updated": none, "conflicting": none}),
+		{pattern: "GET " + script + "/subdomain", right: access.Watch, answer: s.getSubdomain},
+		{pattern: "GET " + account + "/workers/workers/{worker}", right: access.Watch,
+			answer: func(q *request) (any, error) {
+				subdomain, err := s.getSubdomain(q)
+				return map[string]any{"name": q.worker, "subdomain": subdomain}, err
+			}},
+		{pattern: "POST " + script + "/subdomain", right: access.Deploy, answer: s.postSubdomain},
+		{pattern: "PUT " + script + "/routes", right: access.Deploy, answer: s.putRoutes},
+		{pattern: "PUT " + script + "/domains/records", right: access.Deploy, answer: s.putDomains},
+	}
+}
+
+// describeSubdomain has no previews_enabled, so that Wrangler 3 always sends workers_dev.
+func describeSubdomain(w *plan.Worker) map[string]bool {
+	return map[string]bool{"enabled": w.IsDefault() && len(w.Hosts) == 0}
+}
+
+func (s *Server) getSubdomain(q *request) (any, error) {
+	w, err := s.readDeployed(q)
+	if err != nil {
+		return nil, err
+	}
+	return describeSubdomain(w.Worker), nil
+}
+
+// place deploys the running code again, with the address of a Wrangler file.
+func (s *Server) place(q *request, w *workerState, routes []string,
+	prefersPrivate bool) (*deploy.Result, error) {
+	_, newest, err := w.openRunning()
+	if err != nil {
+		return nil, err
+	}
+	u, o := newest.copyUpload(), w.newOptions("Wrangler has changed the address")
+	u.Routes, u.PrefersPrivate, u.Migrations = routes, prefersPrivate, w.listApplied(newest)
+	o.KeepsAddress = false
+	return s.redeploy(q, w, u, o)
+}
+
+// postSubdomain takes workers_dev. As with `ringfence deploy`, that gives a new Worker all other
+// hosts, and changes the address of no other one: it only tells doctor whether to warn.
+//
+// It is also false if routes follow, so a new Worker then stays unplaced.
+func (s *Server) postSubdomain(q *request) (any, error) {
+	var body struct{ Enabled bool }
+	if err := q.readJSON(&body); err != nil {
+		return nil, err
+	}
+	var out map[string]bool
+	err := s.changeWorker(q, func(w *workerState) error {
+		out = describeSubdomain(w.Worker)
+		differs := w.Unplaced || w.Exposed == plan.ExposedAlone || w.Exposed == plan.ExposedBefore
+		if !body.Enabled {
+			differs = out["enabled"] && w.FollowsFile && w.Exposed == ""
+		}
+		if !differs {
+			return w.checkDeployed()
+		}
+		_, err := s.place(q, w, nil, !body.Enabled)
+		if err != nil && w.Unplaced {
+			return fmt.Errorf("%w; with Wrangler, set workers_dev = false, and add routes if "+
+				"visitors should reach it", err)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	// It answers with the state before, or Wrangler would explain Cloudflare's defaults.
+	out["previews_enabled"] = false
+	return out, nil
+}
+
+func isDomain(route string) bool {
+	return !strings.Contains(strings.Replace(route, "://", "", 1), "/")
+}
+
+func (s *Server) putRoutes(q *request) (any, error) {
+	var all []struct {
+		Pattern string `json:"pattern"`
+	}
+	if err := q.readJSON(&all); err != nil {
+		return nil, err
+	}
+	var routes []string
+	for _, e := range all {
+		route := strings.TrimSpace(e.Pattern)
+		if isDomain(route) {
+			route += "/" // as on Cloudflare, it matches only that path
+		}
+		routes = append(routes, route)
+	}
+	return all, s.replaceRoutes(q, routes, false)
+}
+
+func (s *Server) putDomains(q *request) (any, error) {
+	var body struct {
+		Origins []struct {
+			Hostname string
+			Enabled  *bool
+		}
+	}
+	if err := q.readJSON(&body); err != nil {
+		return nil, err
+	}
+	var domains []string
+	for _, e := range body.Origins {
+		if !isDomain(e.Hostname) {
+			return nil, fmt.Errorf("the custom domain %.100q has a path; remove that", e.Hostname)
+		} else if e.Enabled == nil || *e.Enabled {
+			domains = append(domains, strings.TrimSpace(e.Hostname))
+		}
+	}
+	return struct{}{}, s.replaceRoutes(q, domains, true)
+}
+
+// replaceRoutes replaces either the custom domains or the other routes. A Worker that has got its
+// address with --host keeps it.
+func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) error {
+	if _, err := plan.CleanHosts(given); err != nil {
+		return err
+	}
+	var unmet error
+	err := s.changeWorker(q, func(w *workerState) error {
+		want := append(slices.DeleteFunc(slices.Clone(w.Routes),
+			func(route string) bool { return isDomain(route) == areDomains }), given...)
+		switch {
+		case !w.FollowsFile || isSameSet(want, w.Routes):
+			return w.checkDeployed()
+		case len(want) == 0:
+			return errors.New("cannot remove a Worker's last route this way; run `ringfence " +
+				"deploy --host " + plan.NoHost + "`")
+		}
+		r, err := s.place(q, w, want, false)
+		if err != nil {
+			return err
+		}
+		// The plan only warns of a route that is taken, and Wrangler would print it as deployed.
+		hosts, _ := plan.CleanHosts(given)
+		for _, host := range hosts {
+			if !slices.Contains(r.Hosts, host) {
+				unmet = fmt.Errorf("cannot give %s all its routes: %s", w.Name,
+					strings.Join(r.Warnings, "; "))
+			}
+		}
+		return nil
+	})
+	return errors.Join(err, unmet)
+}

@@ -1,0 +1,243 @@
+package wranglerapi
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+const (
+	codeMigrationTag     = 10079
+	codeVersionMigration = 10211
+	storeLookTime        = 30 * time.Second
+)
+
+// listReleaseRoutes returns the endpoints that `wrangler deploy` needs for the code.
+func (s *Server) listReleaseRoutes() []route {
+	return slices.Concat([]route{
+		{pattern: "GET " + account + "/workers/scripts", right: access.Watch, answer: listScripts},
+		{pattern: "GET " + account + "/workers/services/{worker}", right: access.Watch,
+			answer: s.getService},
+		{pattern: "PUT " + script, right: access.Deploy, answer: s.putScript},
+		{pattern: "POST " + script + "/versions", right: access.Deploy, answer: s.postVersion},
+		{pattern: "PATCH " + script + "/script-settings", right: access.Deploy,
+			answer: patchScriptSettings},
+		// A bucket exists once it is bound.
+		{pattern: "GET " + account + "/r2/buckets/{bucket}", right: access.Deploy,
+			answer: func(q *request) (any, error) {
+				return map[string]string{"name": q.PathValue("bucket")}, nil
+			}},
+	}, s.listHistoryRoutes(), s.listRolloutRoutes(), s.listTriggerRoutes(), s.listAddressRoutes(),
+		s.listSecretRoutes())
+}
+
+func describeScript(t *plan.Table, worker string) map[string]any {
+	return map[string]any{"id": worker, "tag": worker, "tags": []string{},
+		"last_deployed_from": "wrangler", "migration_tag": t.Names.Tags[worker]}
+}
+
+func listScripts(q *request) (any, error) {
+	all := []any{}
+	t, _, err := deploy.List(q.Context(), q.client)
+	if err != nil || t == nil {
+		return all, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
+		all = append(all, describeScript(t, name))
+	}
+	return all, nil
+}
+
+func (s *Server) getService(q *request) (any, error) {
+	w, err := s.readDeployed(q)
+	if err != nil {
+		return nil, err
+	}
+	return map[string]any{"id": w.Name, "default_environment": map[string]any{
+		"environment": "production", "script": describeScript(w.table, w.Name)}}, nil
+}
+
+// patchScriptSettings ignores observability and logpush, as `ringfence deploy` does.
+func patchScriptSettings(q *request) (any, error) {
+	var body struct {
+		Tails     []any `json:"tail_consumers"`
+		Streaming []any `json:"streaming_tail_consumers"`
+	}
+	err := q.readJSON(&body)
+	if err == nil && len(body.Tails)+len(body.Streaming) > 0 {
+		err = errors.New("Ringfence does not have tail_consumers; remove them")
+	}
+	return struct{}{}, err
+}
+
+// putScript deploys an upload at 100 %.
+func (s *Server) putScript(q *request) (any, error) {
+	up, err := s.readUpload(q)
+	if err != nil {
+		return nil, err
+	}
+	var r *deploy.Result
+	err = s.changeCode(q, func(w *workerState) error {
+		u, err := w.completeUpload(up)
+		if err == nil {
+			err = checkLeaving(q, w, u)
+		}
+		if err != nil {
+			return err
+		}
+		o := w.newOptions(up.Message)
+		o.Tag, o.MoreSecrets = up.Tag, up.Secrets
+		r, err = s.conclude(deploy.Deploy(q.Context(), q.client, u, o))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.logWarnings(q.worker, up.Warnings)
+	w, v, err := s.readVersion(q, r.Version)
+	if err != nil {
+		return nil, refuse(http.StatusConflict, codeInvalid, "version %s is deployed, but not its "+
+			"triggers: %v; deploy again", r.Version, err)
+	}
+	out := describeScript(w.table, w.Name)
+	out["deployment_id"], out["etag"] = v.uuid, v.ID
+	out["exports_reconciliation"] = describeWarnings(w.Name, slices.Concat(up.Warnings, r.Warnings))
+	return out, nil
+}
+
+// describeWarnings returns the one field of a successful response from which Wrangler prints text.
+func describeWarnings(worker string, warnings []string) map[string][]any {
+	out := map[string][]any{}
+	for key := range strings.FieldsSeq("created updated deleted renamed transferred " +
+		"transfer_pending warnings info removable_entries") {
+		out[key] = []any{}
+	}
+	for _, text := range warnings {
+		out["warnings"] = append(out["warnings"],
+			map[string]string{"scenario": "Ringfence", "class": worker, "message": text})
+	}
+	return out
+}
+
+// changeCode is changeWorker, but of two changes of the code the later one fails: the slower one
+// may well be the older one.
+func (s *Server) changeCode(q *request, change func(*workerState) error) error {
+	var first *string
+	return s.changeWorker(q, func(w *workerState) error {
+		shares, err := w.listShares(w.Split)
+		if err != nil {
+			return err
+		}
+		if now := fmt.Sprint(shares); first == nil {
+			first = &now
+		} else if *first != now {
+			return fmt.Errorf("cannot deploy %s: %w", w.Name, plan.ErrChanged)
+		}
+		return change(w)
+	})
+}
+
+// hasMigrations reports whether an upload brings migrations that are not applied yet.
+func (w *workerState) hasMigrations(up *upload) bool {
+	return up.NewTag != "" && up.NewTag != w.table.Names.Tags[w.Name]
+}
+
+// completeUpload returns an upload as it is deployed over w.
+func (w *workerState) completeUpload(up *upload) (*deploy.Upload, error) {
+	if tag := w.table.Names.Tags[w.Name]; w.hasMigrations(up) && up.OldTag != tag {
+		return nil, refuse(http.StatusPreconditionFailed, codeMigrationTag, "cannot deploy %s: its "+
+			"last migration is %q, not %.255q; deploy again, or once with `ringfence deploy`",
+			w.Name, tag, up.OldTag)
+	}
+	u := *up.Upload
+	u.External, u.Migrations = slices.Clone(u.External), nil
+	if w.Split.Stable != "" {
+		stable, _, err := w.openRunning()
+		if err != nil {
+			return nil, err
+		}
+		w.inherit(&u, stable)
+	}
+	if w.hasMigrations(up) {
+		u.Migrations = up.Migrations
+	}
+	// Wrangler never removes a consumer, and without a handler each message would fail.
+	for _, b := range u.External {
+		if all := u.Exports.Handlers; b.Kind == binding.Consumer && len(all) > 0 &&
+			!slices.Contains(all, "queue") {
+			return nil, fmt.Errorf("cannot deploy %s: it consumes the queue %s, but has no queue "+
+				"handler; first run `wrangler queues consumer remove %[2]s %[1]s`", w.Name, b.Target)
+		}
+	}
+	return &u, nil
+}
+
+// checkLeaving refuses what `ringfence deploy` asks about, because Wrangler cannot ask.
+func checkLeaving(q *request, w *workerState, u *deploy.Upload) error {
+	left := deploy.DescribeLeaving(q.Context(), ops.New(q.client, []string{""}, storeLookTime),
+		w.Worker, u)
+	if len(left) == 0 {
+		return nil
+	}
+	return fmt.Errorf("cannot deploy %s: %s; undo that change in the Wrangler file, or deploy it "+
+		"once with `ringfence deploy --yes`", w.Name, strings.Join(left, "; "))
+}
+
+// readVersion returns the version or upload that the request has just made.
+func (s *Server) readVersion(q *request, id string) (*workerState, *openVersion, error) {
+	w, err := s.readDeployed(q)
+	if err != nil {
+		return nil, nil, err
+	}
+	v := cmp.Or((&plan.Worker{Versions: w.Uploads}).Version(id), w.Version(id))
+	if v == nil {
+		return nil, nil, fmt.Errorf("others have replaced version %s; try again", id)
+	}
+	opened, err := w.open(v)
+	return w, opened, err
+}
+
+// postVersion keeps an upload for a later deployment.
+func (s *Server) postVersion(q *request) (any, error) {
+	w, err := s.readDeployed(q)
+	if err != nil {
+		return nil, err
+	}
+	up, err := s.readUpload(q)
+	if err != nil {
+		return nil, err
+	}
+	if w.hasMigrations(up) {
+		return nil, refuse(http.StatusBadRequest, codeVersionMigration, "cannot upload a version "+
+			"of %s: it has a new migration; apply that with `wrangler deploy`", w.Name)
+	}
+	u, err := w.completeUpload(up)
+	if err != nil {
+		return nil, err
+	}
+	id, err := deploy.Store(q.Context(), q.client, u, deploy.Options{Message: up.Message,
+		Tag: up.Tag, MoreSecrets: up.Secrets, KeepsAddress: true})
+	if err != nil {
+		return nil, err
+	}
+	s.logWarnings(w.Name, up.Warnings)
+	w, v, err := s.readVersion(q, id)
+	if err == nil {
+		err = s.holdSecrets(w, v.uuid, up.Secrets)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return w.describeVersion(q, v), nil
+}
