@@ -19,7 +19,7 @@ const (
 
 // clients has a client for each token that is in use.
 type clients struct {
-	addr string
+	dial func(ctx context.Context, secret string) (*client.Client, error)
 
 	mu     sync.Mutex // nothing is locked under it
 	byID   map[string]*sharedClient
@@ -33,6 +33,11 @@ type sharedClient struct {
 
 	users int // clients.mu guards these two
 	idle  *time.Timer
+}
+
+func (c Config) dialAs(ctx context.Context, secret string) (*client.Client, error) {
+	return client.Dial(ctx, []string{c.Addr},
+		&client.Options{Token: secret, Logger: slog.New(slog.DiscardHandler)})
 }
 
 // acquire returns the client of a token that the caller has checked.
@@ -79,10 +84,13 @@ func (c *clients) acquire(ctx context.Context, id, secret string) (_ *client.Cli
 func (c *clients) logIn(id string, s *sharedClient, secret string) {
 	ctx, cancel := context.WithTimeout(context.Background(), loginTime)
 	defer cancel()
-	s.client, s.err = client.Dial(ctx, []string{c.addr},
-		&client.Options{Token: secret, Logger: slog.New(slog.DiscardHandler)})
-	if close(s.ready); s.err != nil {
-		c.remove(id, s, true)
+	defer close(s.ready)
+	if s.client, s.err = c.dial(ctx, secret); s.err != nil {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if c.byID[id] == s { // before anybody learns of the failure, and tries again
+			delete(c.byID, id)
+		}
 	}
 }
 

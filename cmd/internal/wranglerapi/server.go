@@ -82,7 +82,7 @@ type request struct {
 
 // New returns a Server. The caller must call Close.
 func New(c Config) *Server {
-	s := &Server{Config: c, mux: http.NewServeMux(), clients: clients{addr: c.Addr}}
+	s := &Server{Config: c, mux: http.NewServeMux(), clients: clients{dial: c.dialAs}}
 	s.intake = newIntake()
 	for _, r := range s.listRoutes() {
 		s.mux.Handle(r.pattern, s.serve(r))
