@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -112,7 +113,9 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 			`Queue mail \(2 messages\) - Ok.*\n  \(log\) consumed`, `job.run - Ok.*\n  \(log\) stepped`,
 			`/throw - Exception Thrown`, `TypeError: thrown`,
 			`Room.webSocketMessage - Ok.*\n  \(log\) woken by hello`, `heard hello`, `passed hello`} {
-			p.find(want)
+			cmdtest.EventuallyWithin(t, 30*time.Second, want, func() bool {
+				return regexp.MustCompile(want).MatchString(p.output())
+			})
 		}
 		failures.until("a failure", func() bool { // this format does not say when it is connected
 			visitHost(t, c.All[0], "lobby.test", "/", "/throw")
@@ -133,8 +136,9 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 			t.Error("Wrangler has not understood an event")
 		}
 		c.does("token", "revoke", "ci")
-		p.Out.Wait(time.After(patience), nil, "The tail has ended")
-		ran{t: t, out: p.output()}.says("The tail has ended: .*revoked")
+		if got := p.AwaitLine(t, "The tail has ended: "); !strings.Contains(got, "revoked") {
+			t.Errorf("the tail ends with %q", got)
+		}
 	})
 }
 
@@ -195,7 +199,7 @@ func TestAPITailsHoldNothingUp(t *testing.T) {
 	for range 500 {
 		visitHost(t, c.All[2], "lobby.test", "/shout")
 	}
-	readTail(t, stalled, patience, `"type":"overload"`)
+	readTail(t, stalled, time.Minute, `"type":"overload"`)
 
 	revoked := dialTail(t, c.createTail(c.createToken("bob", "--role", "reader")))
 	c.does("token", "revoke", "bob")
@@ -209,7 +213,7 @@ func TestAPITailsHoldNothingUp(t *testing.T) {
 	defer cancel()
 	check(t, c.All[0].Stop(ctx))
 	check(t, ctx.Err())
-	readTail(t, reading, patience, "The tail has ended")
+	readTail(t, reading, time.Minute, "The tail has ended")
 	if strings.Contains(log.String(), url[strings.LastIndex(url, "."):]) {
 		t.Error("the log has a ticket")
 	}
@@ -241,5 +245,5 @@ func TestAPITailsOverHTTPS(t *testing.T) {
 	visited, err := client.Get("https://" + c.All[0].Web + "/visit")
 	check(t, err)
 	check(t, visited.Body.Close())
-	readTail(t, s, patience, "visit 1")
+	readTail(t, s, time.Minute, "visit 1")
 }
