@@ -98,7 +98,6 @@ func TestAPIKeepsDeployersApart(t *testing.T) {
 				namesOwn && strings.Contains(got, "blog") {
 				t.Errorf("%s %s answers a deployer of another Worker: %d %s", pattern, body, status, got)
 			}
-			t.Log(pattern, body, got)
 		}
 	}
 	c.does("d1", "execute", "DB", "--command", "SELECT a FROM t").says("blog")

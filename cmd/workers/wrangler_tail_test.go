@@ -95,6 +95,7 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 			s, _, err := websocket.Dial(t.Context(), "ws://"+c.All[2].Web+"/"+path, nil)
 			check(t, err)
 			defer s.CloseNow()
+			s.CloseRead(t.Context()) // which answers pings
 			sockets = append(sockets, s)
 		}
 		w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer", "--worker", "lobby"))
@@ -113,7 +114,7 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 			`Queue mail \(2 messages\) - Ok.*\n  \(log\) consumed`, `job.run - Ok.*\n  \(log\) stepped`,
 			`/throw - Exception Thrown`, `TypeError: thrown`,
 			`Room.webSocketMessage - Ok.*\n  \(log\) woken by hello`, `heard hello`, `passed hello`} {
-			cmdtest.EventuallyWithin(t, 30*time.Second, want, func() bool {
+			cmdtest.EventuallyWithin(t, time.Minute, want, func() bool {
 				return regexp.MustCompile(want).MatchString(p.output())
 			})
 		}

@@ -22,6 +22,9 @@ func (d *draft) checkTriggers(v *Version) error {
 			if other != "" && d.dev { // a refusal would keep dev from updating that Worker next
 				d.warn("the Worker %s also consumes the queue %s, which deploy refuses", other,
 					b.Target)
+			} else if other != "" && !d.c.Scope.Has(other) { // a deployer may not learn its name
+				errs = append(errs, fmt.Errorf("another Worker consumes the queue %s already; %w",
+					b.Target, ErrScope))
 			} else if other != "" {
 				errs = append(errs, fmt.Errorf("the Worker %s consumes the queue %s already; first "+
 					"deploy it without that consumer", other, b.Target))
