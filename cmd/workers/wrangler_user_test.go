@@ -33,6 +33,7 @@ func TestAPIIsNamedByTokenCreate(t *testing.T) {
 	c.does("token", "list", "--json").lacks("api_base_url")
 }
 
+// Wrangler shows only the status for `kv key get`, and Wrangler 3 also for `r2 object`.
 func TestWranglerIsToldOurCommands(t *testing.T) {
 	eachWrangler(t, func(t *testing.T, major string) {
 		c := startAPI(t, saveLedger(t, ledgerID), 1)
@@ -43,17 +44,19 @@ func TestWranglerIsToldOurCommands(t *testing.T) {
 			"d1 export DB --remote --output dump.sql":             "ringfence d1 export DB",
 			"d1 create other":                    "a new UUID",
 			"kv key put a b --namespace-id 1234": "ringfence kv key",
-			"kv key get a --namespace-id 1234":   "ringfence kv key",
-			"r2 object get files/a":              "ringfence r2 object",
+			"r2 bucket create files":             "just set bucket_name",
 			"queues purge jobs --force":          "ringfence queues",
 			"workflows instances list job":       "ringfence runs",
 			"delete":                             "ringfence undeploy",
 		} {
 			args := strings.Fields(line)
-			if major == "4" && (args[0] == "kv" || args[0] == "r2") {
+			if major == "4" && args[0] == "kv" {
 				args = append(args, "--remote")
 			}
 			w.refuses(args...).says(strings.ReplaceAll(want, " ", `\s+`))
+		}
+		if major == "4" {
+			w.refuses("r2", "object", "get", "files/a", "--remote").says(`ringfence\s+r2\s+object`)
 		}
 	})
 }

@@ -92,7 +92,7 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 	q := tail.Question{Reader: rand.Text(), Node: m.ID.String(),
 		Filter: tail.Filter{Objects: []string{f.worker}, Search: f.filter.Query}}
 	var lost uint64
-	for known, silent := false, false; ctx.Err() == nil; {
+	for known, failures := false, 0; ctx.Err() == nil; {
 		asking, cancel := context.WithTimeout(ctx, askTime)
 		a, err := ops.At(f.sender, m.Addr).Tail(asking, &q)
 		if cancel(); transport.CodeOf(err) == transport.CodeForbidden {
@@ -100,10 +100,10 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 		}
 		asked()
 		if err != nil {
-			if !silent && ctx.Err() == nil {
+			// One failure loses nothing. It may be a revocation, which the next answer explains.
+			if failures++; failures == 2 && ctx.Err() == nil {
 				f.deliver(ctx, makeNotice("Events of node %s may be missing: %v", m.ID, err))
 			}
-			silent = true
 			sleep.For(ctx, askPause)
 			continue
 		}
@@ -123,7 +123,7 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 			}
 		}
 		f.deliver(ctx, items...)
-		known, silent, lost, q.After, q.Wait = true, false, a.Lost, a.Last, ops.TailWait
+		known, failures, lost, q.After, q.Wait = true, 0, a.Lost, a.Last, ops.TailWait
 		if len(a.Records) > 0 && len(a.Records) < manyRecords {
 			sleep.For(ctx, askPause)
 		}
