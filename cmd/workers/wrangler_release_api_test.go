@@ -36,7 +36,8 @@ func (c *cluster) openReleaseAPI(token, worker string) *releaseAPI {
 // for the Worker.
 func (a *releaseAPI) send(line, kind, body, want string) []byte {
 	a.t.Helper()
-	method, path, _ := strings.Cut(strings.Replace(line, " S", " workers/scripts/"+a.worker, 1), " ")
+	line = strings.Replace(line, " S", " workers/scripts/"+a.worker, 1)
+	method, path, _ := strings.Cut(line, " ")
 	q, _ := http.NewRequest(method, a.base+path, strings.NewReader(body))
 	q.Header.Set("Authorization", "Bearer "+a.token)
 	q.Header.Set("Content-Type", kind)
@@ -74,7 +75,9 @@ func (a *releaseAPI) sendCode(line, word, metadata, want string) string {
 	if word == "deaf" {
 		handler = ""
 	}
-	fmt.Fprintf(part, `export class A {}; export class B {}; export default {
+	fmt.Fprintf(part, `import { WorkflowEntrypoint } from "cloudflare:workers"
+	export class Job extends WorkflowEntrypoint { run() {} }
+	export class A {}; export class B {}; export default {
 		fetch: (r, env) => new Response(%q + (env.KEY ?? "")), %s }`, word, handler)
 	check(a.t, form.Close())
 	var r struct {
@@ -160,16 +163,22 @@ func TestAPIMergesConcurrentTriggersAndHosts(t *testing.T) {
 	blog.sendJSON("POST S/subdomain", `{"enabled": true}`, succeeds)
 	c.answers("any.test", "/", "blog")
 
-	uuid := shop.sendCode("PUT S", "shop", "", succeeds)
-	shop.sendJSON("POST S/subdomain", `{"enabled": true}`, "set workers_dev = false, and add routes")
+	deaf := shop.sendCode("PUT S", "deaf", "", succeeds)
+	const job = `, "bindings": [{"type": "workflow", "name": "JOB", "workflow_name": "job",
+		"class_name": "Job"}]`
+	uuid := shop.sendCode("PUT S", "shop", job, succeeds)
+	shop.sendJSON("POST S/subdomain", `{"enabled": true}`, "set workers_dev = false")
+	const limited = `{"script_name": "shop", "class_name": "Job", "limits": {"steps": 9}}`
+	const batched = `{"script_name": "shop", "settings": {"batch_size": 5}}`
 	sendAll := func() {
 		shop.sendJSON("POST S/subdomain", `{"enabled": false}`, succeeds)
 		var wg sync.WaitGroup
 		for line, body := range map[string]string{
 			"PUT S/routes":                 `[{"pattern": "a.test/*"}, {"pattern": "b.test"}]`,
 			"PUT S/domains/records":        `{"origins": [{"hostname": "c.test"}]}`,
+			"PUT workflows/job":            limited,
 			"PUT S/schedules":              `[{"cron": "0 3 1 1 *"}]`,
-			"POST " + formatConsumers("p"): `{"script_name": "shop", "settings": {"batch_size": 5}}`,
+			"POST " + formatConsumers("p"): batched,
 			"POST " + formatConsumers("q"): `{"script_name": "shop", "dead_letter_queue": "r"}`,
 		} {
 			wg.Go(func() { shop.sendJSON(line, body, succeeds) })
@@ -183,25 +192,36 @@ func TestAPIMergesConcurrentTriggersAndHosts(t *testing.T) {
 	if sendAll(); shop.readWorker().FindNumber() != number {
 		t.Error("calls that change nothing have made a deployment")
 	}
-	if got := shop.listDeployed(); !slices.Equal(got, []string{uuid}) {
+	if got := shop.listDeployed(); !slices.Equal(got, []string{uuid, deaf}) {
 		t.Errorf("Wrangler sees the deployments %s", got)
 	}
+
+	split := shop.readWorker().Split
+	shop.sendCode("PUT S", "shop", job, succeeds)
+	if w := shop.readWorker(); w.Split != split ||
+		!strings.Contains(fmt.Sprint(w.Version(split.Stable).External), `"steps":9`) {
+		t.Errorf("the same code has changed the Worker to %+v", w.Running()[0])
+	}
+	shop.sendJSON("PUT workflows/job",
+		`{"script_name": "shop", "class_name": "Job", "schedules": [{"cron": "0 3 1 1 *"}]}`,
+		"schedules is not supported")
 
 	shop.sendJSON("PUT S/routes", `[{"pattern": "localhost/*"}]`, "the console has the host")
 	shop.sendJSON("PUT S/routes", `[{"pattern": "a*b.test/*"}]`, "is not a route")
 	shop.sendJSON("PUT S/domains/records", `{"origins": [{"hostname": "d.test"}]}`, succeeds)
 	shop.hasHosts("[a.test b.test/ d.test] false")
-	blog.sendJSON("PUT S/routes", `[{"pattern": "d.test/*"}]`, "the Worker shop has the host d.test")
+	blog.sendJSON("PUT S/routes", `[{"pattern": "d.test/*"}]`, "shop has the host d.test")
 	shop.sendJSON("PUT S/schedules", `[{"cron": "never"}]`, "invalid cron expression")
 	shop.sendJSON("PUT S/schedules", `[]`, succeeds)
 	shop.sendJSON("POST "+formatConsumers("p"),
 		`{"script_name": "shop", "settings": {"batch_size": 500}}`, "from 1 to 100")
 	shop.sendJSON("POST "+formatConsumers("p"), `{"script_name": "other"}`, "that needs an admin")
 	shop.sendCode("PUT S", "deaf", "", "queues consumer remove")
+	shop.roll("queues consumer remove", deaf, 100)
 	for _, queue := range []string{"p", "q"} {
 		shop.sendJSON("DELETE "+formatConsumers(queue)+"/shop", "", succeeds)
 	}
-	shop.sendCode("PUT S", "deaf", "", succeeds)
+	shop.roll(succeeds, deaf, 100)
 	shop.hasTriggers()
 
 	save(t, dir, files{"w.js": "export default { fetch() {} }",
@@ -251,7 +271,7 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	c.answers("", "/", "three-new")
 
 	const v2 = `, "migrations": {"old_tag": %q, "new_tag": "v2", "steps": [{"new_classes": ["B"]}]}`
-	a.sendCode("POST S/versions", "five", fmt.Sprintf(v2, "v1"), "apply that with `wrangler deploy`")
+	a.sendCode("POST S/versions", "five", fmt.Sprintf(v2, "v1"), "with `wrangler deploy`")
 	a.sendCode("PUT S", "five", fmt.Sprintf(v2, "v0"), `"code":10079`)
 	a.sendCode("PUT S", "five", fmt.Sprintf(v2, "v1"), succeeds)
 	a.roll("a migration has changed the classes", two, 100)
@@ -262,7 +282,7 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	seven := a.sendCode("POST S/versions", "seven", fmt.Sprintf(bound, "new"), succeeds)
 	a.roll("ringfence deploy --yes", seven, 100)
 	c.answers("", "/", "six-new")
-	save(t, dir, files{"w.js": "export class A {}; export class B {}; export default { fetch() {} }",
+	save(t, dir, files{"w.js": "export class A {}; export class B {}; export default {}",
 		"wrangler.json": `{"name": "shop", "main": "w.js",
 		"r2_buckets": [{"binding": "FILES", "bucket_name": "new"}]}`})
 	c.does("deploy", "--yes")

@@ -95,7 +95,8 @@ func TestWranglerAndRingfenceTakeTurnsOnAWorker(t *testing.T) {
 			c.answers(d.domain, "/", word)
 			c.answers("route.test", "/asset", "asset "+word)
 			c.answers(d.domain, "/secret/KEY", "k1")
-			if status, body, err := fetch(c.All[0], d.domain, "/send/"+word); status != http.StatusOK {
+			status, body, err := fetch(c.All[0], d.domain, "/send/"+word)
+			if status != http.StatusOK {
 				t.Fatalf("cannot send: %d %s, %v", status, body, err)
 			}
 			log += word + ";"
@@ -166,5 +167,34 @@ func TestWranglerAndRingfenceTakeTurnsOnAWorker(t *testing.T) {
 		c.answers(d.domain, "/rows", string(rows))
 		w.does("queues", "consumer", "remove", "jobs", "depot")
 		api.hasTriggers(d.cron)
+	})
+}
+
+func TestWranglerGivesAWorkerWithoutRoutesAllHosts(t *testing.T) {
+	eachWrangler(t, func(t *testing.T, major string) {
+		dir := t.TempDir()
+		c := startAPI(t, dir, 1)
+		w := c.openWrangler(t, major, c.createToken("ci", "--role", "admin"))
+		saveProject := func(name, keys string) {
+			save(t, dir, files{"w.js": `export class A {}
+				export default { fetch: (r, env) => new Response(env.KEY ?? env.WORD) }`,
+				"wrangler.json": fmt.Sprintf(`{"name": %q, "main": "w.js", "vars": {"WORD": %[1]q},
+				"compatibility_date": "2025-06-01"%s}`, name, keys)})
+		}
+		saveProject("front", "")
+		w.does("deploy").says(`front\.not_on\.workers\.dev`).lacks("WARNING")
+		c.answers("any.test", "/", "front")
+		if major == "4" {
+			saveProject("front", `, "migrations": [{"tag": "1", "new_sqlite_classes": ["A"]}]`)
+			w.does("deploy").says(`\[Ringfence\] front: this update is immediate`)
+			save(t, dir, files{"secrets.json": `{"KEY": "k"}`})
+			w.does("deploy", "--secrets-file", "secrets.json")
+			c.answers("any.test", "/", "k")
+		}
+		saveProject("back", "")
+		w.refuses("deploy").says("the Worker front gets the requests of all other hosts")
+		saveProject("back", `, "workers_dev": false, "route": "back.test/*"`)
+		w.does("deploy")
+		c.answers("back.test", "/", "back")
 	})
 }

@@ -139,8 +139,10 @@ func (w *workerState) describeVersion(q *request, v *openVersion) map[string]any
 		"annotations": map[string]string{"workers/message": v.Message, "workers/tag": v.Tag},
 		"metadata": map[string]any{"created_on": formatMillis(v.At), "source": "wrangler",
 			"author_email": v.By},
-		"resources": map[string]any{"script": map[string]string{"etag": v.ID},
-			"script_runtime": runtime, "bindings": append(v.listBindings(q), w.listSecrets()...)}}
+		"resources": map[string]any{"script_runtime": runtime,
+			// Wrangler 3 needs a list of handlers, which no manifest has.
+			"script":   map[string]any{"etag": v.ID, "handlers": []string{}},
+			"bindings": append(v.listBindings(q), w.listSecrets()...)}}
 }
 
 // bindingForms has Cloudflare's type of each kind, and the key of its target.

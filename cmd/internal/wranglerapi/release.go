@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -156,8 +155,8 @@ func (w *workerState) hasMigrations(up *upload) bool {
 // completeUpload returns an upload as it is deployed over w.
 func (w *workerState) completeUpload(up *upload) (*deploy.Upload, error) {
 	if tag := w.table.Names.Tags[w.Name]; w.hasMigrations(up) && up.OldTag != tag {
-		return nil, refuse(http.StatusPreconditionFailed, codeMigrationTag, "cannot deploy %s: its "+
-			"last migration is %q, not %.255q; deploy again, or once with `ringfence deploy`",
+		return nil, refuse(http.StatusPreconditionFailed, codeMigrationTag, "cannot deploy %s: "+
+			"its last migration is %q, not %.255q; deploy again, or once with `ringfence deploy`",
 			w.Name, tag, up.OldTag)
 	}
 	u := *up.Upload
@@ -172,15 +171,19 @@ func (w *workerState) completeUpload(up *upload) (*deploy.Upload, error) {
 	if w.hasMigrations(up) {
 		u.Migrations = up.Migrations
 	}
-	// Wrangler never removes a consumer, and without a handler each message would fail.
-	for _, b := range u.External {
-		if all := u.Exports.Handlers; b.Kind == binding.Consumer && len(all) > 0 &&
-			!slices.Contains(all, "queue") {
-			return nil, fmt.Errorf("cannot deploy %s: it consumes the queue %s, but has no queue "+
-				"handler; first run `wrangler queues consumer remove %[2]s %[1]s`", w.Name, b.Target)
-		}
+	return &u, checkQueueHandler(&u, u.Exports.Handlers)
+}
+
+// checkQueueHandler refuses code that inherits a consumer, and would fail on each of its messages.
+// No handlers mean that they are unknown.
+func checkQueueHandler(u *deploy.Upload, handlers []string) error {
+	i := slices.IndexFunc(u.External, isConsumer)
+	if i < 0 || len(handlers) == 0 || slices.Contains(handlers, "queue") {
+		return nil
 	}
-	return &u, nil
+	return fmt.Errorf("cannot deploy %s: it consumes the queue %s, but the code has no queue "+
+		"handler; first run `wrangler queues consumer remove %[2]s %[1]s`", u.Worker,
+		u.External[i].Target)
 }
 
 // checkLeaving refuses what `ringfence deploy` asks about, because Wrangler cannot ask.

@@ -39,7 +39,7 @@ func (r *rollout) check() error {
 		}
 	}
 	if sum != 100 || len(r.Versions) > 2 {
-		return errors.New("cannot split the traffic that way; give one or two versions 100 % in all")
+		return errors.New("cannot split the traffic; give one or two versions 100 % in all")
 	}
 	if s := r.Strategy; s != nil && s.Mode != "immediate" && s.Mode != "deferred" {
 		return fmt.Errorf("%.40q is not a code update mode; use immediate or deferred", s.Mode)
@@ -118,11 +118,14 @@ func (s *Server) roll(q *request, w *workerState, r *rollout) (*deploy.Result, e
 		u.Migrations = w.listApplied(v)
 	default:
 		w.inherit(u, stable)
+		if err := s.checkInherited(q, v, u); err != nil {
+			return nil, err
+		}
 	}
 	o.Percent = new(int(want.Percentage))
 	isPromoted := v.ID == w.Split.Next
 	if !isFresh && !isPromoted && *o.Percent == 100 {
-		if w.Version(v.ID) != nil && slices.Equal(u.External, v.upload.External) {
+		if w.Version(v.ID) != nil && isSameSet(u.External, v.upload.External) {
 			return s.conclude(deploy.Rollback(q.Context(), q.client, w.Name, v.ID, o))
 		}
 		o.Delay = new(time.Duration) // a rollback is never deferred
@@ -138,6 +141,24 @@ func (s *Server) roll(q *request, w *workerState, r *rollout) (*deploy.Result, e
 		}
 	}
 	return result, err
+}
+
+// checkInherited loads the code of a version that gets its first consumer, to find its handlers.
+func (s *Server) checkInherited(q *request, v *openVersion, u *deploy.Upload) error {
+	if !slices.ContainsFunc(u.External, isConsumer) ||
+		slices.ContainsFunc(v.upload.External, isConsumer) {
+		return nil
+	}
+	if err := q.awaitRoom(s.intake.bundler, 1); err != nil {
+		return err
+	}
+	defer s.intake.bundler.Release(1)
+	code, err := deploy.DownloadCode(q.Context(), s.Node, u.Worker, &v.Version)
+	if err != nil {
+		return err
+	}
+	exports, _ := s.Load(q.Context(), code) // it may need secrets, so the members report an error
+	return checkQueueHandler(u, exports.Handlers)
 }
 
 // chooseVersion returns the newest version with a UUID that fits today's classes. isFresh reports

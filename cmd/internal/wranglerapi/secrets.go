@@ -21,7 +21,8 @@ func (s *Server) listSecretRoutes() []route {
 		{pattern: "PUT " + script + "/secrets", right: access.Deploy, answer: s.putSecret},
 		{pattern: "DELETE " + script + "/secrets/{name}", right: access.Deploy,
 			answer: s.deleteSecret},
-		{pattern: "PATCH " + script + "/secrets-bulk", right: access.Deploy, answer: s.patchSecrets},
+		{pattern: "PATCH " + script + "/secrets-bulk", right: access.Deploy,
+			answer: s.patchSecrets},
 		{pattern: "PATCH " + script + "/settings", right: access.Deploy, answer: s.patchSettings},
 	}
 }
@@ -132,7 +133,7 @@ func (s *Server) patchSettings(q *request) (any, error) {
 
 func formatHeldPrefix(worker string) string { return "secrets/" + worker + "/" }
 
-// holdSecrets replaces the secrets that wait for an upload, and drops those of uploads that are gone.
+// holdSecrets replaces the secrets that wait for an upload, and drops those of lost uploads.
 func (s *Server) holdSecrets(w *workerState, uuid string, secrets map[string]string) error {
 	prefix := formatHeldPrefix(w.Name)
 	keys, err := s.Vault.List(w.ctx, prefix)

@@ -18,7 +18,8 @@ import (
 const codeNoWorkflow = 10200
 
 // listTriggerRoutes returns the endpoints for cron triggers, consumers and the settings of
-// workflows. The ID of a queue is its name in hexadecimal, and that of a consumer its Worker's name.
+// workflows. The ID of a queue is its name in hexadecimal, and that of a consumer is the name of
+// its Worker.
 func (s *Server) listTriggerRoutes() []route {
 	const consumers = account + "/queues/{queue}/consumers"
 	const workflow = account + "/workflows/{workflow}"

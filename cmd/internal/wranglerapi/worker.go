@@ -16,7 +16,7 @@ import (
 const (
 	codeNoWorker  = 10007
 	codeNoVersion = 100146
-	// maxConflicts bounds the attempts of a change. Each one but the last has lost to another change.
+	// maxConflicts bounds the attempts of a change. Each but the last has lost to another.
 	maxConflicts = 100
 )
 
@@ -113,7 +113,9 @@ func (v *openVersion) copyUpload() *deploy.Upload {
 	return &u
 }
 
-func isTrigger(b binding.Binding) bool { return b.Kind == binding.Cron || b.Kind == binding.Consumer }
+func isConsumer(b binding.Binding) bool { return b.Kind == binding.Consumer }
+
+func isTrigger(b binding.Binding) bool { return b.Kind == binding.Cron || isConsumer(b) }
 
 // inherit gives u what Wrangler does not send with the code, as the stable version has it.
 func (w *workerState) inherit(u *deploy.Upload, stable *openVersion) {
@@ -151,8 +153,8 @@ func (s *Server) changeWorker(q *request, change func(*workerState) error) error
 		return err
 	}
 	for range maxConflicts {
-		if err = change(w); err == nil {
-			break
+		if err = change(w); err == nil || convertError(err).status == http.StatusConflict {
+			break // the deployment that has changed the table may be this one
 		}
 		now, unread := s.readWorker(q)
 		if unread != nil || now.FindNumber() == w.FindNumber() {
@@ -184,8 +186,8 @@ func (s *Server) logWarnings(worker string, warnings []string) {
 	}
 }
 
-// redeploy deploys a running version again with other triggers or another address. The split and the
-// Worker's settings stay.
+// redeploy deploys a running version again with other triggers or another address. The split and
+// the Worker's settings stay.
 func (s *Server) redeploy(q *request, w *workerState, u *deploy.Upload,
 	o deploy.Options) (*deploy.Result, error) {
 	u.MaxDelay, u.HasStrategy = w.table.FindSettings(w.Name).Delay, true

@@ -77,7 +77,7 @@ type Worker struct {
 	// Routes are the routes of that file that have an effect, as it has them, sorted. Unlike Hosts,
 	// they tell a custom domain, which has no slash, from a route.
 	Routes []string `json:"routes,omitempty"`
-	// Unplaced says that the Worker is private only because no deployment has named its address yet.
+	// Unplaced says that the Worker is private only because no deployment has named its address.
 	Unplaced bool `json:"unplaced,omitempty"`
 	// Private says that the Worker has no address: only bindings reach it.
 	Private bool `json:"private,omitempty"`

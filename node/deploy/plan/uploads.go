@@ -5,8 +5,8 @@ import "slices"
 // keepUpload adds a version to Worker.Uploads, which keeps its files for a later deployment. It
 // refuses what a deployment at 100 % would refuse without a split.
 //
-// Nothing that runs changes, so an upload needs no switch, gets no number, and ends no announcement.
-// Nor does it allow anything: the later deployment passes all checks again.
+// Nothing that runs changes, so an upload needs no switch, gets no number, and ends no
+// announcement. Nor does it allow anything: the later deployment passes all checks again.
 func (t *Table) keepUpload(c *Change) error {
 	if err := c.Scope.CheckWorker(c.Worker); err != nil {
 		return err
