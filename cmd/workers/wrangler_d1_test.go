@@ -90,7 +90,11 @@ func TestWranglerNeedsTheIDOfADatabase(t *testing.T) {
 		c.does("d1", "migrations", "apply", "DB")
 		w := c.openWrangler(t, major, c.createToken("ann", "--role", "admin"))
 		create := []string{"d1", "execute", "DB", "--remote", "--command", "CREATE TABLE a (b)"}
-		for _, w.project = range []string{c.project, saveLedger(t, "<your id>")} {
+		projects := []string{saveLedger(t, "<your id>")}
+		if major != "3" { // which refuses a file without the ID
+			projects = append(projects, c.project)
+		}
+		for _, w.project = range projects {
 			w.refuses(create...).says(`ringfence\s+d1\s+execute`, `new\s+UUID`)
 		}
 		c.does("objects", "RingfenceD1").says("books").lacks("your")

@@ -220,7 +220,7 @@ func TestAPITailsHoldNothingUp(t *testing.T) {
 	}
 }
 
-func TestAPITailsOverHTTPS(t *testing.T) {
+func TestAPISearchesATailOverHTTPS(t *testing.T) {
 	c := startCluster(t, saveLobby(t), 1, true, "slow", func(o *local.Options) {
 		check(t, os.Link(filepath.Join(o.TLS, "../../ca.key"), filepath.Join(o.TLS, "ca.key")))
 		o.Flags = append(o.Flags, "--console-host", "localhost", "--web-tls", writeSiteCertificate(t))
@@ -231,7 +231,7 @@ func TestAPITailsOverHTTPS(t *testing.T) {
 	client := &http.Client{Transport: &http.Transport{ // the certificate is not for localhost
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	q, err := http.NewRequest("POST", api+"/accounts/0/workers/scripts/lobby/tails",
-		strings.NewReader("{}"))
+		strings.NewReader(`{"filters": [{"query": "VISIT 2"}]}`))
 	check(t, err)
 	q.Header.Set("Authorization", "Bearer "+strings.TrimSpace(token))
 	r, err := client.Do(q)
@@ -243,8 +243,14 @@ func TestAPITailsOverHTTPS(t *testing.T) {
 		&websocket.DialOptions{HTTPClient: client})
 	check(t, err)
 	defer s.CloseNow()
-	visited, err := client.Get("https://" + c.All[0].Web + "/visit")
-	check(t, err)
-	check(t, visited.Body.Close())
-	readTail(t, s, time.Minute, "visit 1")
+	for range 2 {
+		visited, err := client.Get("https://" + c.All[0].Web + "/visit")
+		check(t, err)
+		check(t, visited.Body.Close())
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if _, first, err := s.Read(ctx); !strings.Contains(string(first), "visit 2") {
+		t.Errorf("the search finds %s, %v", first, err)
+	}
 }

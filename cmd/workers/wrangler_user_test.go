@@ -45,7 +45,7 @@ func TestWranglerIsToldOurCommands(t *testing.T) {
 			"d1 create other":                    "a new UUID",
 			"kv key put a b --namespace-id 1234": "ringfence kv key",
 			"r2 bucket create files":             "just set bucket_name",
-			"queues purge jobs --force":          "ringfence queues",
+			"queues pause-delivery jobs":         "ringfence queues",
 			"workflows instances list job":       "ringfence runs",
 			"delete":                             "ringfence undeploy",
 		} {
