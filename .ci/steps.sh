@@ -489,7 +489,8 @@ step_apps() {
     conform -conform.apps "$dir" -run DisturbedApps -conform.rounds "$ROUNDS" \
       -timeout "$((10 + 5 * ROUNDS))m"
   else
-    conform -conform.apps "$dir" -run Apps
+    # Wrangler cannot choose the engine.
+    conform -conform.apps "$dir" -run Apps ${ENGINE:+-skip UploadedApps}
   fi
 }
 

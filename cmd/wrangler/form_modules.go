@@ -118,6 +118,10 @@ func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) 
 			}
 		}
 	}
+	if code := b.inputs[inputName(a.Importer)].Content; platformModule(a.Path) == "node:os" &&
+		importsOnlyEOL(code, a.Path) {
+		return shim("line-end", "node:os"), nil
+	}
 	if module := platformModule(a.Path); module != "" { // see listLacking
 		return api.OnResolveResult{Path: module, External: true,
 			SideEffects: api.SideEffectsFalse}, nil
@@ -152,6 +156,14 @@ func (b *formBundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 			[]byte("\n//# sourceMappingURL=data:application/json;base64,")), sourceMap)
 	}
 	return b.c.loaded(name, in.Loader, in.Content)
+}
+
+var importsEOL = regexp.MustCompile(`import\s*\{\s*EOL(\s+as\s+[\w$]+)?\s*\}\s*from\s*"(node:)?os"`)
+
+// importsOnlyEOL reports whether code needs nothing else of node:os, as that of the Agents SDK.
+func importsOnlyEOL(code []byte, module string) bool {
+	imports := len(importsEOL.FindAllIndex(code, -1))
+	return imports > 0 && imports == bytes.Count(code, []byte(quote(module)))
 }
 
 // importsWritable matches what Wrangler's own console imports, in each project with nodejs_compat.

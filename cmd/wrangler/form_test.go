@@ -158,13 +158,15 @@ func TestFormIsBundledAgain(t *testing.T) {
 		import { twice } from "./lib/a.js"
 		import { Writable } from "node:stream"
 		import { isIP } from "net"
-		import unused from "node:os"
+		import unused from "node:fs"
+		import { EOL as end } from "node:os"
 		const closed = []
 		const items = { [Symbol.asyncIterator]: () => ({ next: () => ({ done: true }),
 			return: () => closed.push("closed") }) }
 		for await (const _ of items);
 		throw new Error([text, data.byteLength, twice, Buffer.from("a").toString("hex"), closed,
-			new URLPattern({ pathname: "/:a" }).test("http://a/b"), typeof Writable, isIP("::1")])`)
+			new URLPattern({ pathname: "/:a" }).test("http://a/b"), typeof Writable, isIP("::1"),
+			end.length])`)
 	f.Modules["./1-a.txt"] = Module{"text/plain", []byte("text")}
 	f.Modules["2-b.bin"] = Module{"application/octet-stream", []byte{0, 255, 1}}
 	f.Modules["lib/a.js"] = Module{typeModule, []byte(`export { default as twice } from "../b.cjs"`)}
@@ -172,7 +174,7 @@ func TestFormIsBundledAgain(t *testing.T) {
 		[]byte(`module.exports = require("path").join("a", "a")`)}
 	_, u := mustReadForm(t, f)
 	_, err := tryLoad(t, u)
-	says(t, err, "text,3,a/a,61,,true,function,6")
+	says(t, err, "text,3,a/a,61,,true,function,6,1")
 }
 
 func TestFormKeepsItsSourceMap(t *testing.T) {
@@ -187,6 +189,8 @@ func TestFormKeepsItsSourceMap(t *testing.T) {
 func TestFormNamesTheModulesThatTheServerLacks(t *testing.T) {
 	for code, want := range map[string]string{
 		`import a from "os"; import { b } from "node:url"; export default { a, b }`: "node:os, node:url,",
+
+		`import { EOL } from "node:os"; export { arch } from "node:os"`: "node:os,",
 
 		`export default () => import("node:fs")`:           "node:fs,",
 		`export { Readable, Writable } from "node:stream"`: "node:stream,",

@@ -83,6 +83,8 @@ export const { finished, pipeline } = promises`,
 	"package/node:_stream_transform":   exportStreamClass("Transform"),
 	"package/node:_stream_writable":    exportStreamClass("Writable"),
 
+	"line-end/node:os": `export const EOL = "\n"`, // see importsOnlyEOL
+
 	"package/node:http":  `import streams from "node:stream"` + completeHTTP,
 	"stand-in/node:http": "const streams = undefined" + completeHTTP,
 	"empty/node:http":    "export default {}",

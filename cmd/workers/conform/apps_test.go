@@ -29,16 +29,7 @@ var builds = map[string][]string{
 // they share fixed ports.
 func TestApps(t *testing.T) {
 	root := copyApps(t)
-	listed := map[string][]string{}
-	for _, e := range parseTranscript(string(read(t, root, "failing.txt"))) {
-		if name, _, ok := strings.Cut(e.command, " | "); ok && e.command[0] != '#' {
-			name, only, _ := strings.Cut(name, "@")
-			read(t, root, name, "transcript.txt") // the app must exist
-			if only == "" || only == *engine {
-				listed[name] = append(listed[name], e.answer...)
-			}
-		}
-	}
+	listed := readFaults(t, root, "failing.txt")
 	files, err := filepath.Glob("testdata/apps/*/transcript.txt")
 	must(t, err)
 	for _, file := range files {
@@ -69,6 +60,21 @@ func TestApps(t *testing.T) {
 			})
 		})
 	}
+}
+
+// readFaults returns the faults that a file lists for each app.
+func readFaults(t *testing.T, root, file string) map[string][]string {
+	listed := map[string][]string{}
+	for _, e := range parseTranscript(string(read(t, root, file))) {
+		if name, _, ok := strings.Cut(e.command, " | "); ok && e.command[0] != '#' {
+			name, only, _ := strings.Cut(name, "@")
+			read(t, root, name, "transcript.txt") // the app must exist
+			if only == "" || only == *engine {
+				listed[name] = append(listed[name], e.answer...)
+			}
+		}
+	}
+	return listed
 }
 
 // copyApps returns a copy of testdata/apps below the packages, where bundlers find those.

@@ -47,6 +47,9 @@
 // the apps that still lack a feature, and TestManualListsResultsOfPackages holds the manual's table
 // to both. The directories without a transcript serve the tests of recipes_test.go.
 //
+// TestUploadedApps deploys each app with `wrangler deploy`. failing-uploads.txt lists those that
+// are refused, or answer otherwise.
+//
 // Four apps also have a disturb.mjs. They share three nodes and a gateway, and are in the middle
 // of their work during a deployment, a new secret, and SIGTERM and SIGKILL for their owner.
 //

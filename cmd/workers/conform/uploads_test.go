@@ -1,0 +1,90 @@
+package conform
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/local"
+)
+
+// TestUploadedApps deploys each app with `wrangler deploy`, and holds that it gives its transcript,
+// except for what failing-uploads.txt lists.
+func TestUploadedApps(t *testing.T) {
+	root := copyApps(t)
+	listed := readFaults(t, root, "failing-uploads.txt")
+	files, err := filepath.Glob(filepath.Join(root, "*/transcript.txt"))
+	must(t, err)
+	for _, file := range files {
+		dir := filepath.Dir(file)
+		t.Run(filepath.Base(dir), func(t *testing.T) {
+			faults, want := findFaultsOfUpload(t, dir, read(t, file)), listed[filepath.Base(dir)]
+			if !matchesList(faults, want) {
+				t.Errorf("it fails with:\n  %s\nbut failing-uploads.txt lists:\n  %s",
+					strings.Join(faults, "\n  "), strings.Join(want, "\n  "))
+			}
+		})
+	}
+}
+
+var (
+	placeholderID = regexp.MustCompile(`("(?:database_)?id": )"\w+"`)
+	apiRefusal    = regexp.MustCompile(`(?s)\) failed\.\S*(.*?)\[code: `)
+)
+
+func findFaultsOfUpload(t *testing.T, dir string, want []byte) []string {
+	file := filepath.Join(dir, "wrangler.jsonc") // Cloudflare would refuse such IDs too
+	must(t, os.WriteFile(file, placeholderID.ReplaceAll(read(t, file),
+		[]byte(`$1"01234567-89ab-cdef-0123-456789abcdef"`)), 0o644))
+	prepareApp(t, dir)
+	c, token := startAPI(t, filepath.Base(dir)+",prices")
+	w := newWrangler(t, dir, *appPackages)
+	w.env = append(w.env, "CLOUDFLARE_API_BASE_URL=http://localhost:7423/client/v4",
+		"CLOUDFLARE_API_TOKEN="+token, "CLOUDFLARE_ACCOUNT_ID="+strings.Repeat("0", 32))
+	commands := [][]string{{"deploy"}}
+	if filepath.Base(dir) == "react-router" { // Wrangler deploys one Worker at a time
+		commands = [][]string{{"deploy", "--config=dist/prices/wrangler.json"}, {"deploy"}}
+	}
+	for _, args := range commands {
+		if w.makeCommand(args).Run() != nil {
+			why := w.log.String()
+			if m := apiRefusal.FindStringSubmatch(why); m != nil {
+				why = m[1]
+			}
+			return []string{"deploy: " + strings.Join(strings.Fields(why), " ")}
+		}
+	}
+	stop := func() { must(t, c.All[0].Stop(t.Context())) }
+	start := func() func() {
+		must(t, c.Start(c.All[0]))
+		_, err := c.All[0].WaitServing(t.Context(), 1)
+		must(t, err)
+		return stop
+	}
+	return findFaults(driveApp(t, dir, stop, start), want)
+}
+
+// startAPI starts a node that serves the apps' port, and returns a deployer's token.
+func startAPI(t *testing.T, workers string) (*local.Cluster, string) {
+	r := newRingfence(t, t.TempDir())
+	run := func(args ...string) string {
+		out, err := r.makeRunner()(args)
+		must(t, err)
+		return strings.TrimSpace(string(out))
+	}
+	run("cert", "init", "test")
+	issue := func(role string) string { return filepath.Join(r.dir, run("cert", "issue", role, "a")) }
+	own := issue("node")
+	must(t, os.Link(filepath.Join(own, "../../ca.key"), filepath.Join(own, "ca.key")))
+	c, err := local.Start(local.Options{Nodes: 1, Dir: t.TempDir(), TLS: own, BasePort: 7420,
+		Web: true, Level: "warn", Log: newLog(t), Env: append(r.env, "TZ=UTC"),
+		Flags: []string{"--workers", "--timing=slow", "--shards=1", "--console-host=localhost"}})
+	must(t, err)
+	t.Cleanup(func() { must(t, c.Kill()) })
+	_, err = c.WaitServing(t.Context())
+	must(t, err)
+	return c, run("token", "create", "ci", "--role=deployer", "--worker="+workers,
+		"--server="+c.Servers()[0], "--tls="+issue("admin"))
+}
