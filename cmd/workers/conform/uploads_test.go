@@ -63,7 +63,9 @@ func findFaultsOfUpload(t *testing.T, dir string, want []byte) []string {
 		must(t, err)
 		return stop
 	}
-	return findFaults(driveApp(t, dir, stop, start), want)
+	stop()
+	c.Flags = c.Flags[:len(c.Flags)-1] // the apps' clients use the name localhost too
+	return findFaults(driveApp(t, dir, start(), start), want)
 }
 
 // startAPI starts a node that serves the apps' port, and returns a deployer's token.
