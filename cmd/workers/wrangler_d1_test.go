@@ -52,7 +52,8 @@ func (c *cluster) askAPI(token, method, path, body string, header ...string) (in
 func TestWranglerTakesTurnsOnADatabase(t *testing.T) {
 	eachWrangler(t, func(t *testing.T, major string) {
 		c := startAPI(t, saveLedger(t, ledgerID), 1)
-		w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer", "--worker", "ledger"))
+		w := c.openWrangler(t, major,
+			c.createToken("ci", "--role", "deployer", "--worker", "ledger"))
 		w.does("d1", "migrations", "apply", "DB", "--remote").says("0001_a.sql")
 		c.does("deploy")
 		c.answers("", "/", "1")
@@ -64,14 +65,16 @@ func TestWranglerTakesTurnsOnADatabase(t *testing.T) {
 			"PRAGMA foreign_keys=ON;\nCREATE TABLE `__new_books` (id INTEGER PRIMARY KEY, a);\n" +
 			"INSERT INTO `__new_books` (id) SELECT id FROM books;\nDROP TABLE `books`;\n" +
 			"ALTER TABLE `__new_books` RENAME TO `books`;",
-			"migrations/0004_d.sql": "CREATE TABLE half (a); DELETE FROM entries; DROP TABLE none;"})
+			"migrations/0004_d.sql": "CREATE TABLE half (a); DELETE FROM entries; " +
+				"DROP TABLE none;"})
 		w.refuses("d1", "migrations", "apply", "DB", "--remote").says("no such table: none")
 		c.answers("", "/", "2")
 		w.does("d1", "migrations", "list", "DB", "--remote").says("0004_d").lacks("000[123]_")
 		c.does("d1", "migrations", "list", "DB").says("0004_d").lacks("000[123]_")
 
 		r := w.does("d1", "execute", "books", "--remote", "--json", "--command",
-			"INSERT INTO entries VALUES (1); SELECT count(*) n FROM sqlite_schema WHERE name = 'half'")
+			"INSERT INTO entries VALUES (1); "+
+				"SELECT count(*) n FROM sqlite_schema WHERE name = 'half'")
 		var results []struct {
 			Results []struct{ N int }
 			Meta    struct{ Changes int }
@@ -131,7 +134,8 @@ func TestAPIRunsSQL(t *testing.T) {
 		status, got := c.askAPI(token, "POST", "d1/database/"+strings.ToUpper(ledgerID)+"/query",
 			step.body)
 		if status != step.status || !strings.Contains(got, step.want) {
-			t.Errorf("%s: got %d %s, want %d and %s", step.body, status, got, step.status, step.want)
+			t.Errorf("%s: got %d %s, want %d and %s", step.body, status, got, step.status,
+				step.want)
 		}
 	}
 	c.does("d1", "execute", "DB", "--command", "SELECT z FROM t").says("a'")

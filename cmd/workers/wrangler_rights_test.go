@@ -42,7 +42,8 @@ func TestAPIKeepsDeployersApart(t *testing.T) {
 		"routes": ["shop.test/*"]}`})
 	c.does("deploy")
 	save(t, c.project, files{"wrangler.json": `{"name": "blog", "main": "w.js",
-		"routes": ["blog.test/*"], "d1_databases": [{"binding": "DB", "database_id": "` + ledgerID + `"}],
+		"routes": ["blog.test/*"],
+		"d1_databases": [{"binding": "DB", "database_id": "` + ledgerID + `"}],
 		"r2_buckets": [{"binding": "R2", "bucket_name": "files"}],
 		"workflows": [{"binding": "JOB", "name": "job", "class_name": "Job"}],
 		"queues": {"consumers": [{"queue": "mail"}]}}`})
@@ -71,9 +72,11 @@ func TestAPIKeepsDeployersApart(t *testing.T) {
 		"{queue}", hex.EncodeToString([]byte("mail")), "{bucket}", "files",
 		"{ticket}", tickets.Result.URL[strings.LastIndex(tickets.Result.URL, "/")+1:])
 	for _, pattern := range wranglerapi.ListPatterns() {
-		pattern = regexp.MustCompile(`/client/v4(/accounts/\{account\}/)?`).ReplaceAllString(pattern, "")
+		pattern = regexp.MustCompile(`/client/v4(/accounts/\{account\}/)?`).
+			ReplaceAllString(pattern, "")
 		method, path, _ := strings.Cut(pattern, " ")
-		path = regexp.MustCompile(`\{.*?\}`).ReplaceAllString(fill.Replace(path), "x") + "?name=mail"
+		path = regexp.MustCompile(`\{.*?\}`).ReplaceAllString(fill.Replace(path), "x")
+		path += "?name=mail"
 		for _, bearer := range []string{"", revoked, tickets.Result.JWT} {
 			if status, got := c.askAPI(bearer, method, path, "{}"); status != http.StatusForbidden {
 				t.Errorf("%s answers without a valid token: %d %s", pattern, status, got)
@@ -96,7 +99,8 @@ func TestAPIKeepsDeployersApart(t *testing.T) {
 			namesOwn := strings.Contains(body, "shop")
 			if status != http.StatusForbidden && (!namesOwn || status != http.StatusBadRequest) ||
 				namesOwn && strings.Contains(got, "blog") {
-				t.Errorf("%s %s answers a deployer of another Worker: %d %s", pattern, body, status, got)
+				t.Errorf("%s %s answers a deployer of another Worker: %d %s", pattern, body,
+					status, got)
 			}
 		}
 	}

@@ -54,7 +54,8 @@ export default {
     if (action === "throw") throw new TypeError("thrown")
     if (action === "shout") for (let i = 0; i < 2; i++) console.log("x".repeat(30000))
     if (action === "begin") {
-      await Promise.all([room.ring(), env.JOB.create(), env.Q.sendBatch([{ body: 1 }, { body: 2 }])])
+      await Promise.all([room.ring(), env.JOB.create()])
+      await env.Q.sendBatch([{ body: 1 }, { body: 2 }])
     }
     if (action === "stateless") {
       const [client, server] = Object.values(new WebSocketPair())
@@ -86,7 +87,7 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 		visit := func(want string) {
 			t.Helper()
 			if _, got, err := fetch(c.All[1], "lobby.test", "/visit"); got != want {
-				t.Fatalf("got visit %s, %v; want %s, as the object must not be reset", got, err, want)
+				t.Fatalf("got visit %s, %v; want %s, without a reset", got, err, want)
 			}
 		}
 		visit("1")
@@ -98,7 +99,8 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 			s.CloseRead(t.Context()) // which answers pings
 			sockets = append(sockets, s)
 		}
-		w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer", "--worker", "lobby"))
+		w := c.openWrangler(t, major,
+			c.createToken("ci", "--role", "deployer", "--worker", "lobby"))
 		w.refuses("tail", "--ip", "self").says(`cannot filter by --ip`)
 		p := w.startTail("--format", "pretty")
 		failures := w.startTail("--format", "json", "--status", "error", "--method", "POST")
@@ -111,9 +113,11 @@ func TestWranglerTailsAllKindsOfEvents(t *testing.T) {
 		}
 		for _, want := range []string{`POST https://lobby.test/visit - Ok`,
 			`Room.visit - Ok.*\n  \(log\) visit 2`, `Alarm @ .* - Ok\n  \(warn\) rung`,
-			`Queue mail \(2 messages\) - Ok.*\n  \(log\) consumed`, `job.run - Ok.*\n  \(log\) stepped`,
+			`Queue mail \(2 messages\) - Ok.*\n  \(log\) consumed`,
+			`job.run - Ok.*\n  \(log\) stepped`,
 			`/throw - Exception Thrown`, `TypeError: thrown`,
-			`Room.webSocketMessage - Ok.*\n  \(log\) woken by hello`, `heard hello`, `passed hello`} {
+			`Room.webSocketMessage - Ok.*\n  \(log\) woken by hello`,
+			`heard hello`, `passed hello`} {
 			cmdtest.EventuallyWithin(t, time.Minute, want, func() bool {
 				return regexp.MustCompile(want).MatchString(p.output())
 			})
@@ -205,7 +209,8 @@ func TestAPITailsHoldNothingUp(t *testing.T) {
 	revoked := dialTail(t, c.createTail(c.createToken("bob", "--role", "reader")))
 	c.does("token", "revoke", "bob")
 	readTail(t, revoked, 5*time.Second, "revoked")
-	if _, _, err := revoked.Read(t.Context()); websocket.CloseStatus(err) != websocket.StatusGoingAway {
+	_, _, err := revoked.Read(t.Context())
+	if websocket.CloseStatus(err) != websocket.StatusGoingAway {
 		t.Errorf("the tail of a revoked token ends with %v", err)
 	}
 
@@ -223,7 +228,8 @@ func TestAPITailsHoldNothingUp(t *testing.T) {
 func TestAPISearchesATailOverHTTPS(t *testing.T) {
 	c := startCluster(t, saveLobby(t), 1, true, "slow", func(o *local.Options) {
 		check(t, os.Link(filepath.Join(o.TLS, "../../ca.key"), filepath.Join(o.TLS, "ca.key")))
-		o.Flags = append(o.Flags, "--console-host", "localhost", "--web-tls", writeSiteCertificate(t))
+		o.Flags = append(o.Flags, "--console-host", "localhost",
+			"--web-tls", writeSiteCertificate(t))
 	})
 	c.does("deploy")
 	api := strings.Replace(c.findAPI(0), "http", "https", 1)

@@ -25,7 +25,8 @@ func TestAPIIsNamedByTokenCreate(t *testing.T) {
 	r := c.does("token", "create", "ann", "--role", "admin").says("BASE_URL="+c.findAPI(0)+"\n",
 		"ACCOUNT_ID=0{32}\n", "API_TOKEN=TOKEN\n", "Warning: without .* to Cloudflare")
 	if len(strings.Fields(r.out)) != 1 || strings.Contains(r.errors, strings.TrimSpace(r.out)) {
-		t.Errorf("standard output must have the token, and nothing else may:\n%s%s", r.out, r.errors)
+		t.Errorf("standard output must have the token, and nothing else may:\n%s%s", r.out,
+			r.errors)
 	}
 	c.does("token", "create", "ro", "--role", "reader", "--json").says(`"api_base_url": ?"http`)
 	c.does("token", "create", "app", "--role", "client").lacks("CLOUDFLARE")

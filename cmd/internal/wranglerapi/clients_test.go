@@ -38,7 +38,8 @@ func TestClientsAreSharedBoundedAndDropped(t *testing.T) {
 			_, release := acquire(fmt.Sprint(i))
 			release()
 		}
-		if _, _, err := c.acquire(t.Context(), "b", "b"); transport.CodeOf(err) != transport.CodeBusy {
+		_, _, err := c.acquire(t.Context(), "b", "b")
+		if transport.CodeOf(err) != transport.CodeBusy {
 			t.Errorf("beyond the limit, got %v", err)
 		}
 		time.Sleep(2 * clientIdle)

@@ -106,8 +106,8 @@ func (s *Server) runQuery(ctx context.Context, db actor.Ref, q query) ([]d1.Resu
 		for i, p := range statement.Params {
 			var ok bool
 			if statement.Params[i], ok = convertParam(p); !ok {
-				return nil, fmt.Errorf("parameter %d is not null, a number, a string, a boolean or "+
-					"a list of bytes; send other values as strings", i+1)
+				return nil, fmt.Errorf("parameter %d is not null, a number, a string, a boolean "+
+					"or a list of bytes; send other values as strings", i+1)
 			}
 		}
 	}

@@ -11,7 +11,8 @@ import (
 
 func TestNoFailureOfSQLInvitesARetry(t *testing.T) {
 	for _, err := range []error{transport.Refuse(transport.CodeBusy, "busy"), actor.ErrOverloaded,
-		&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.MayHaveRun}, context.DeadlineExceeded} {
+		&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.MayHaveRun},
+		context.DeadlineExceeded} {
 		if got := convertError(convertSQLError(err)); got.status != http.StatusBadRequest {
 			t.Errorf("%v gets the status %d", err, got.status)
 		}

@@ -86,7 +86,8 @@ func TestEachRouteRefusesStrangers(t *testing.T) {
 	for _, r := range s.listRoutes() {
 		method, path, _ := strings.Cut(r.pattern, " ")
 		send := func(credential string, fromWorker bool) int {
-			path := strings.NewReplacer("{worker}", "shop", "{ticket}", cmp.Or(credential, "x")).Replace(path)
+			path := strings.NewReplacer("{worker}", "shop",
+				"{ticket}", cmp.Or(credential, "x")).Replace(path)
 			q := httptest.NewRequest(method, wildcard.ReplaceAllString(path, "x"), nil)
 			if q.Header.Set("Authorization", "Bearer "+credential); fromWorker {
 				origin.MarkWorker(q.Header)

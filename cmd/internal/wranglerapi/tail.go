@@ -71,7 +71,8 @@ func (s *Server) createTail(q *request) (any, error) {
 	if q.TLS != nil || strings.Contains(said, "https") {
 		scheme = "wss"
 	}
-	return map[string]any{"id": rand.Text(), "url": scheme + "://" + q.Host + root + "/tails/" + ticket,
+	return map[string]any{"id": rand.Text(),
+		"url":        scheme + "://" + q.Host + root + "/tails/" + ticket,
 		"expires_at": time.Now().Add(tailTime).UTC().Truncate(time.Second)}, nil
 }
 

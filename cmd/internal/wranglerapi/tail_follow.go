@@ -25,14 +25,14 @@ const (
 
 // follower reads the records of a Worker from all nodes.
 //
-// It asks a node again only when the last answer was taken from items. So a stalled reader holds one
-// answer for each node. The nodes then drop records, and the reader is told.
+// It asks a node again only when the last answer was taken from items. So a stalled reader holds
+// one answer for each node. The nodes then drop records, and the reader is told.
 type follower struct {
 	sender       ops.Sender
 	addr, worker string
 	filter       tailFilter
 	items        chan []*traceItem
-	begun        chan struct{} // closed when each node keeps records for it, or has failed to answer
+	begun        chan struct{} // closed when each node has been asked once
 }
 
 func newFollower(s ops.Sender, addr, worker string, f tailFilter) *follower {

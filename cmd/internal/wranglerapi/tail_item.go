@@ -52,7 +52,8 @@ func makeNotice(format string, args ...any) *traceItem {
 // convertRecord returns nil for an event that is still running, since another record follows.
 func convertRecord(worker string, r *tail.Record) *traceItem {
 	item := &traceItem{Worker: worker, Outcome: "exception", At: r.At.UnixMilli(),
-		WallTime: (r.Wait + r.Run + r.Gate) / 1000, Logs: []traceLog{}, Exceptions: []traceException{}}
+		WallTime: (r.Wait + r.Run + r.Gate) / 1000, Logs: []traceLog{},
+		Exceptions: []traceException{}}
 	switch r.Outcome {
 	case tail.Running:
 		return nil
@@ -81,7 +82,8 @@ func convertRecord(worker string, r *tail.Record) *traceItem {
 		if !ok || !strings.HasSuffix(name, "Error") || strings.Contains(name, " ") {
 			name, message = "Error", *r.Error
 		}
-		item.Exceptions = append(item.Exceptions, traceException{name, message, item.At + item.WallTime})
+		item.Exceptions = append(item.Exceptions,
+			traceException{name, message, item.At + item.WallTime})
 	}
 	return item
 }
@@ -161,8 +163,8 @@ func encodeFilter(filters []map[string]json.RawMessage) (string, error) {
 	for _, f := range filters {
 		for _, name := range slices.Sorted(maps.Keys(f)) {
 			if !slices.Contains([]string{"sampling_rate", "outcome", "method", "query"}, name) {
-				return "", fmt.Errorf("cannot filter by %.50s: Ringfence does not record that; log "+
-					"it, and use --search", cmp.Or(flags[name], name))
+				return "", fmt.Errorf("cannot filter by %.50s: Ringfence does not record that; "+
+					"log it, and use --search", cmp.Or(flags[name], name))
 			}
 			if all[name] != nil {
 				return "", fmt.Errorf("cannot filter by %s twice; give it once", name)

@@ -27,8 +27,8 @@ type tailedNode struct {
 
 func (n *tailedNode) Request(ctx context.Context, _, name string, body []byte) ([]byte, error) {
 	if name == "ring" {
-		r, err := ring.First(ring.ClusterID{1}, []ring.Member{{ID: 1, Addr: "a:1", GossipAddr: "a:2",
-			Boot: 1, State: ring.Up}}, 1, 1)
+		r, err := ring.First(ring.ClusterID{1}, []ring.Member{{ID: 1, Addr: "a:1",
+			GossipAddr: "a:2", Boot: 1, State: ring.Up}}, 1, 1)
 		if err != nil {
 			return nil, err
 		}
@@ -140,7 +140,8 @@ func TestRecordsGetCloudflaresForms(t *testing.T) {
 		`null`: {Outcome: tail.Running},
 	} {
 		r.At = time.Unix(1, 0)
-		if got, err := json.Marshal(convertRecord("shop", &r)); !strings.Contains(string(got), want) {
+		got, err := json.Marshal(convertRecord("shop", &r))
+		if !strings.Contains(string(got), want) {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}
@@ -188,7 +189,8 @@ func TestFiltersAreHonouredOrRefused(t *testing.T) {
 }
 
 func FuzzFirstFrame(f *testing.F) {
-	for _, b := range []string{"", "\x81", "\x81\x02{}\x89\x00", "\x81\x82abcd{}", "\x81\x7e\x01\x00"} {
+	for _, b := range []string{"", "\x81", "\x81\x02{}\x89\x00", "\x81\x82abcd{}",
+		"\x81\x7e\x01\x00"} {
 		f.Add([]byte(b))
 	}
 	f.Fuzz(func(t *testing.T, sent []byte) {

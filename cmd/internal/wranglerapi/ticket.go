@@ -25,7 +25,7 @@ type ticket struct {
 
 var encoding = base64.RawURLEncoding
 
-// newCipher derives its key from one that only the nodes have, so a ticket's holder learns no token.
+// newCipher derives its key from one that only the nodes have, so a ticket reveals no token.
 func newCipher(t *tokens.Token) (cipher.AEAD, error) {
 	key, err := hkdf.Key(sha256.New, t.SessionKey, nil, "wrangler ticket", 32)
 	if err != nil {

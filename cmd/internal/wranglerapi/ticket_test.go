@@ -15,7 +15,8 @@ func TestTicketHidesItsTokenAndExpires(t *testing.T) {
 		s, token := New(Config{Tokens: list}), list.add("ci", "admin")
 		text := issueTestTicket(t, token, "tail", time.Minute)
 		for part := range strings.SplitSeq(text, ".") {
-			if b, err := encoding.DecodeString(part); err != nil || strings.Contains(string(b), "secret") {
+			b, err := encoding.DecodeString(part)
+			if err != nil || strings.Contains(string(b), "secret") {
 				t.Errorf("the ticket has the part %q, %v", b, err)
 			}
 		}
@@ -39,8 +40,8 @@ func FuzzTicket(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	for _, text := range []string{valid, valid[:len(valid)-4], valid[:strings.LastIndex(valid, ".")+1],
-		"..", ""} {
+	for _, text := range []string{valid, valid[:len(valid)-4],
+		valid[:strings.LastIndex(valid, ".")+1], "..", ""} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -13,7 +13,8 @@ var remedies = []struct{ pattern, advice string }{
 	{`\w+ d1/database/[^/]+/export`, "use `ringfence d1 export DB --remote --output FILE`"},
 	{`\w+ d1/database/[^/]+/(time_travel|backup)`, "use `ringfence backup` and `ringfence rewind`"},
 	{`DELETE d1/`, "use `ringfence delete RingfenceD1/KEY`"},
-	{`POST d1/database$`, "a database begins with its first use, so set database_id to a new UUID"},
+	{`POST d1/database$`,
+		"a database begins with its first use, so set database_id to a new UUID"},
 	{`GET d1/database$`, "`ringfence objects RingfenceD1` lists the databases, and Wrangler needs " +
 		"a database_id; " + adviseOnNames},
 	{`\w+ d1/`, "use `ringfence d1`"},
@@ -26,7 +27,8 @@ var remedies = []struct{ pattern, advice string }{
 	{`POST r2/buckets$`, "a bucket begins with its first use, so just set bucket_name"},
 	{`GET r2/buckets$`, "`ringfence objects RingfenceR2` lists the buckets, and " +
 		"`ringfence deploy` takes a binding without a bucket_name"},
-	{`\w+ r2/buckets/[^/]+/objects`, "use `ringfence r2 object` or `ringfence r2 bulk`, with --remote"},
+	{`\w+ r2/buckets/[^/]+/objects`,
+		"use `ringfence r2 object` or `ringfence r2 bulk`, with --remote"},
 	{`POST queues$`, "a queue begins with its first use, so just name it in the Wrangler file"},
 	{`\w+ queues`, "use `ringfence queues`, and set consumers in the Wrangler file"},
 	{`\w+ workflows`, "use `ringfence runs` for instances, and `ringfence deploy` for workflows"},
@@ -51,6 +53,7 @@ func refuseUnknown(q *request) (any, error) {
 		}
 	}
 	// Wrangler takes 404 to mean that a thing does not exist, and then hides the text.
-	return nil, refuse(http.StatusBadRequest, codeNoRoute, "Ringfence does not support %.20s %.200s; %s",
-		q.Method, strings.TrimPrefix(q.URL.Path, root), advice)
+	return nil, refuse(http.StatusBadRequest, codeNoRoute,
+		"Ringfence does not support %.20s %.200s; %s", q.Method,
+		strings.TrimPrefix(q.URL.Path, root), advice)
 }
