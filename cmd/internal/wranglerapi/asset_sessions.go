@@ -23,7 +23,7 @@ import (
 const (
 	sessionPrefix = "assets/"
 	sessionStamp  = "20060102T150405.000"
-	pageBytes     = 128 << 10 // a page ends with the asset that passes this
+	pageBytes     = 128 << 10 // a page ends with the path that passes this
 
 	maxWorkerSessions = 4
 	maxPages          = 2000 // of all sessions, before a new one
@@ -93,11 +93,14 @@ func (s *Server) writeSession(ctx context.Context, worker string, all assetList)
 	var pages []assetList
 	size := pageBytes
 	for _, hash := range slices.Sorted(maps.Keys(all)) {
-		if size >= pageBytes {
-			pages, size = append(pages, assetList{}), 0
+		for _, path := range all[hash].Paths { // those of one content may not fit a value
+			if size >= pageBytes {
+				pages, size = append(pages, assetList{}), 0
+			}
+			page, a := pages[len(pages)-1], all[hash]
+			a.Paths = append(page[hash].Paths, path)
+			page[hash], size = a, size+128+len(path)
 		}
-		pages[len(pages)-1][hash] = all[hash]
-		size += 128 + len(strings.Join(all[hash].Paths, `","`))
 	}
 	id := fmt.Sprintf("%s%s.%s/%s/%d/", sessionPrefix, time.Now().UTC().Format(sessionStamp),
 		rand.Text()[:10], worker, len(pages))
@@ -145,7 +148,10 @@ func (s *Server) readSession(ctx context.Context, id string) (all assetList,
 		if pages[key], _, err = s.readPage(ctx, key); err != nil || pages[key] == nil {
 			return nil, nil, cmp.Or(err, errSessionGone)
 		}
-		maps.Copy(all, pages[key])
+		for hash, a := range pages[key] {
+			a.Paths, a.Stored = append(all[hash].Paths, a.Paths...), cmp.Or(a.Stored, all[hash].Stored)
+			all[hash] = a
+		}
 	}
 	return all, pages, err
 }
