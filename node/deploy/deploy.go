@@ -48,6 +48,7 @@ type Options struct {
 	// KeepsAddress leaves the address to a later deployment. A new Worker is private until then.
 	KeepsAddress bool
 	Tag          string // of the version
+	Amends       bool   // see plan.Code
 
 	// Together says that the command deploys other Workers too, of which Following come after this
 	// one. If this one is unchanged, it stays at 100 %.
@@ -328,7 +329,7 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
 		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
 	code.Following, code.Engine = o.Following, u.Engine
-	code.KeepsAddress, code.Tag = o.KeepsAddress, o.Tag
+	code.KeepsAddress, code.Tag, code.Amends = o.KeepsAddress, o.Tag, o.Amends
 	d.change.Secrets = map[string]*string{}
 	for name, value := range o.MoreSecrets {
 		d.change.Secrets[name] = &value

@@ -52,6 +52,18 @@ func formatMillis(ms int64) string {
 
 func formatDeploymentID(number uint64) string { return formatUUID(fmt.Sprintf("%032x", number)) }
 
+// listHistory adds the deployment of the previous version, if so many changes of triggers or
+// secrets have followed that the history has lost it.
+func (w *workerState) listHistory() []plan.Deployment {
+	v := w.Version(w.Previous)
+	if v == nil || slices.ContainsFunc(w.History,
+		func(d plan.Deployment) bool { return d.Split.Stable == v.ID }) {
+		return w.History
+	}
+	lost := plan.Deployment{By: v.By, At: v.At, Message: v.Message, Split: plan.Split{Stable: v.ID}}
+	return append([]plan.Deployment{lost}, w.History...)
+}
+
 // getDeployments leaves out those that have changed only triggers, hosts or secrets. Otherwise
 // `wrangler rollback`, which takes the one before the last, would stay on the same code.
 func (s *Server) getDeployments(q *request) (any, error) {
@@ -62,7 +74,7 @@ func (s *Server) getDeployments(q *request) (any, error) {
 	all := []any{}
 	var before []share
 	var at int64
-	for _, d := range w.History {
+	for _, d := range w.listHistory() {
 		shares, err := w.listShares(d.Split)
 		if err != nil {
 			return nil, err
@@ -116,9 +128,13 @@ func (s *Server) getVersion(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	uuid, err := w.findUUID(q.PathValue("id"))
+	if err != nil {
+		return nil, err
+	}
 	all, err := w.listVersions()
 	for _, v := range all {
-		if v.uuid == q.PathValue("id") {
+		if v.uuid == uuid {
 			return w.describeVersion(q, v), nil
 		}
 	}

@@ -105,6 +105,9 @@ func (s *Server) putScript(q *request) (any, error) {
 	}
 	s.logWarnings(q.worker, up.Warnings)
 	w, v, err := s.readVersion(q, r.Version)
+	if err == nil && len(w.Uploads) > 0 { // or a rollback would set those of the same upload
+		err = s.holdSecrets(q, v.uuid, nil)
+	}
 	if err != nil {
 		return nil, refuse(http.StatusConflict, codeInvalid, "version %s is deployed, but not its "+
 			"triggers: %v; deploy again", r.Version, err)
@@ -237,7 +240,7 @@ func (s *Server) postVersion(q *request) (any, error) {
 	s.logWarnings(w.Name, up.Warnings)
 	w, v, err := s.readVersion(q, id)
 	if err == nil {
-		err = s.holdSecrets(w, v.uuid, up.Secrets)
+		err = s.holdSecrets(q, v.uuid, up.Secrets)
 	}
 	if err != nil {
 		return nil, err

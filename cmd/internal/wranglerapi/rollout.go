@@ -91,6 +91,11 @@ func (s *Server) roll(q *request, w *workerState, r *rollout) (*deploy.Result, e
 	if err != nil {
 		return nil, err
 	}
+	for i, v := range r.Versions {
+		if r.Versions[i].ID, err = w.findUUID(v.ID); err != nil {
+			return nil, err
+		}
+	}
 	want, err := r.chooseShare(stable.uuid)
 	if err != nil {
 		return nil, err
@@ -135,7 +140,7 @@ func (s *Server) roll(q *request, w *workerState, r *rollout) (*deploy.Result, e
 	r.applyStrategy(u)
 	result, err := s.conclude(deploy.Deploy(q.Context(), q.client, u, o))
 	if err == nil && len(o.MoreSecrets) > 0 {
-		if err := s.holdSecrets(w, v.uuid, nil); err != nil {
+		if err := s.holdSecrets(q, v.uuid, nil); err != nil {
 			return nil, refuse(http.StatusConflict, codeInvalid, "the version is deployed, but "+
 				"its next deployment would set its secrets again: %v; deploy it once more", err)
 		}

@@ -134,10 +134,14 @@ func (s *Server) patchSettings(q *request) (any, error) {
 func formatHeldPrefix(worker string) string { return "secrets/" + worker + "/" }
 
 // holdSecrets replaces the secrets that wait for an upload, and drops those of lost uploads.
-func (s *Server) holdSecrets(w *workerState, uuid string, secrets map[string]string) error {
-	prefix := formatHeldPrefix(w.Name)
-	keys, err := s.Vault.List(w.ctx, prefix)
+func (s *Server) holdSecrets(q *request, uuid string, secrets map[string]string) error {
+	prefix := formatHeldPrefix(q.worker)
+	keys, err := s.Vault.List(q.Context(), prefix)
 	if err != nil || len(keys)+len(secrets) == 0 {
+		return err
+	}
+	w, err := s.readWorker(q) // after the keys, or a concurrent upload would seem lost
+	if err != nil {
 		return err
 	}
 	uploads, err := w.openAll(w.Uploads)

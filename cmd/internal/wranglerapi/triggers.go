@@ -51,7 +51,9 @@ func (s *Server) changeTriggers(q *request, what string, edit func(*deploy.Uploa
 				"one 100 %% with `wrangler versions deploy`", what)
 		}
 		u.Migrations = w.listApplied(stable)
-		_, err = s.redeploy(q, w, u, w.newOptions("Wrangler has changed "+what))
+		o := w.newOptions("Wrangler has changed " + what)
+		o.Amends = true
+		_, err = s.redeploy(q, w, u, o)
 		return err
 	})
 }
@@ -168,6 +170,15 @@ func (s *Server) putConsumer(q *request) (any, error) {
 	q.worker = cmp.Or(q.worker, body.Worker)
 	if err := q.checkWorker(q.worker); err != nil {
 		return nil, err
+	}
+	t, _, err := deploy.List(q.Context(), q.client)
+	if err != nil {
+		return nil, err
+	}
+	// The plan advises to deploy the other Worker without its consumer, which Wrangler would keep.
+	if other := findOwner(t, matchConsumer(queue)); other != "" && other != q.worker {
+		return nil, fmt.Errorf("cannot consume the queue %s: the Worker %s does so already; first "+
+			"run `wrangler queues consumer remove %[1]s %[2]s`", queue, other)
 	}
 	err = s.changeTriggers(q, b.Describe(), func(u *deploy.Upload) error {
 		u.External = append(slices.DeleteFunc(u.External, matchConsumer(queue)), b)

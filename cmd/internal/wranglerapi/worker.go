@@ -101,6 +101,19 @@ func (w *workerState) openRunning() (stable, newest *openVersion, err error) {
 	return stable, newest, err
 }
 
+// findUUID also takes our own ID of a version, because the errors of the plan name those.
+func (w *workerState) findUUID(id string) (string, error) {
+	v := w.Version(id)
+	if v == nil {
+		return id, nil
+	}
+	opened, err := w.open(v)
+	if err != nil {
+		return "", err
+	}
+	return opened.uuid, nil
+}
+
 // formatUUID takes at least 32 hexadecimal digits.
 func formatUUID(s string) string {
 	return fmt.Sprintf("%s-%s-%s-%s-%s", s[:8], s[8:12], s[12:16], s[16:20], s[20:32])

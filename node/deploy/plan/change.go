@@ -94,6 +94,9 @@ type Code struct {
 	OnlyRoutes bool `json:"only_routes,omitempty"`
 	// KeepsAddress says that the sender does not know the file's address. A new Worker is Unplaced.
 	KeepsAddress bool `json:"keeps_address,omitempty"`
+	// Amends says that the version is the stable one with other triggers. Worker.Previous then
+	// stays, or a rollback would keep the code, and only undo a trigger.
+	Amends bool `json:"amends,omitempty"`
 
 	// MaxDelay is that of the Wrangler file, and Delay replaces it for this deployment alone. Both
 	// are milliseconds, and 0 means immediate.
@@ -289,6 +292,8 @@ func (d *draft) deploy(code *Code) error {
 	}
 	v.Era = w.Era
 	switch stable := w.Version(w.Split.Stable); {
+	case code.Percent == 100 && code.Amends && v.ID != w.Previous:
+		w.Split = Split{Stable: v.ID}
 	case code.Percent == 100:
 		w.sendAllTo(v.ID)
 	case stable == nil:
