@@ -36,7 +36,7 @@ var remedies = []struct{ pattern, advice string }{
 	{`DELETE workers/(services|scripts)/[^/]+$|GET workers/(scripts/[^/]+/references|tails/)`,
 		"use `ringfence undeploy NAME` to delete a Worker"},
 	{`GET workers/scripts/[^/]+/content|PATCH workers/workers/[^/]+/versions/latest`,
-		"secrets belong to no version, so use `wrangler secret` in place of `wrangler versions secret`"},
+		"secrets belong to no version, so use `wrangler secret`, without `versions`"},
 	{`\w+ workers/(subdomain|scripts/[^/]+)/edge-preview`, "use `ringfence dev`"},
 	{`\w+ workers/(services|scripts)/[^/]+/environments`,
 		"remove legacy_env = false, so that each environment is a Worker"},
