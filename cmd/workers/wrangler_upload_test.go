@@ -232,6 +232,7 @@ func TestAPITakesASlowUploadAndNoHugeOne(t *testing.T) {
 	_, why := u.send("PUT", "scripts/app", u.token, kind, io.MultiReader(body)) // of unknown length
 	u.wantRefusal(why, "over 64 MiB")
 	kind, body = encode(2 << 20) // 13 s
-	_, why = u.send("PUT", "scripts/app", u.token, kind, slowReader{body, time.Tick(time.Second / 10)})
+	slow := slowReader{body, time.Tick(time.Second / 10)}
+	_, why = u.send("PUT", "scripts/app", u.token, kind, slow)
 	u.wantRefusal(why, "")
 }

@@ -43,7 +43,8 @@ const (
 		"durable_objects": {"code_update_strategy": {"mode": "deferred", "max_delay": 7},
 			"bindings": [{"name": "ROOM", "class_name": "Room"},
 				{"name": "FAR", "class_name": "Far", "script_name": "other"}]},
-		"services": [{"binding": "S", "service": "other", "entrypoint": "E", "props": {"b": 1, "a": 2}}],
+		"services": [{"binding": "S", "service": "other", "entrypoint": "E",
+			"props": {"b": 1, "a": 2}}],
 		"d1_databases": [{"binding": "D3", "database_id": "` + storeID + `"},
 			{"binding": "D4", "database_id": "` + storeID + `"}],
 		"kv_namespaces": [{"binding": "KV", "id": "` + storeID + `"}],
@@ -188,7 +189,7 @@ func TestFormKeepsItsSourceMap(t *testing.T) {
 
 func TestFormNamesTheModulesThatTheServerLacks(t *testing.T) {
 	for code, want := range map[string]string{
-		`import a from "os"; import { b } from "node:url"; export default { a, b }`: "node:os, node:url,",
+		`import a from "os"; import { b } from "node:url"; export { a, b }`: "node:os, node:url,",
 
 		`import { EOL } from "node:os"; export { arch } from "node:os"`: "node:os,",
 
