@@ -88,7 +88,7 @@ func TestDeclaredFunctionsExist(t *testing.T) {
 // crossings are the methods that take the name of a JavaScript function, followed by its arguments.
 // The number is how many arguments each adds of its own.
 var crossings = map[string]map[string]int{
-	"Exports":  {"Step": 0, "Call": 0, "Post": 0, "Import": 1},
+	"Exports": {"Step": 0, "Call": 0, "Post": 0, "Import": 1},
 	"Handlers": {"event": 1, "eventOn": 1, "handler": 1, "handle": 1, "call": 1, "post": 1,
 		"runHandler": 1},
 }
