@@ -75,7 +75,7 @@ func patchScriptSettings(q *request) (any, error) {
 	}
 	err := q.readJSON(&body)
 	if err == nil && len(body.Tails)+len(body.Streaming) > 0 {
-		err = errors.New("Ringfence does not have tail_consumers; remove them")
+		err = errors.New("tail_consumers are not supported by Ringfence; remove them")
 	}
 	return struct{}{}, err
 }
