@@ -13,7 +13,7 @@ import (
 // need secrets, and a preview or deployment loads it again with those.
 func (p *process) Rebundle(ctx context.Context, u *deploy.Upload,
 	changed map[string][]byte) (*deploy.Upload, error) {
-	next, err := wrangler.Rebundle(u, changed)
+	next, err := wrangler.RebundleContext(ctx, u, changed)
 	if err != nil {
 		return nil, err
 	}

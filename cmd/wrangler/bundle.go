@@ -80,18 +80,18 @@ func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 	p.bundled, p.wasmImports = b, b.listWasmImports(out)
 	if u.Engine != program.V8 {
 		p.warnOfSmallCPU()
-		p.warnOfBcrypt(out)
+		p.Warnings = append(p.Warnings, out.warnOfBcrypt()...)
 	}
 	u.Code, u.Map, u.Wasm = out.code, out.sourceMap, collectWasm(b.inputs, out.code)
-	out.guessExports(u)
+	guessExports(u, out.meta.Outputs["worker.js"].Exports)
 	b.c.NewModules = ImportsNewModules(out.code)
 	u.Sources, err = b.sources(out, entry)
 	return err
 }
 
 // guessExports takes each name that the code exports for a class.
-func (out *output) guessExports(u *deploy.Upload) {
-	u.ExportNames = out.meta.Outputs["worker.js"].Exports
+func guessExports(u *deploy.Upload, names []string) {
+	u.ExportNames = names
 	u.Exports.Classes = slices.DeleteFunc(slices.Clone(u.ExportNames),
 		func(name string) bool { return name == "default" })
 }

@@ -2,6 +2,7 @@ package wrangler
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -107,7 +108,8 @@ type translation struct {
 //
 // Of the Project, only Warnings and Missing have a meaning. The Upload is like that of Bundle, but
 // its Assets have no files, and it has no Sources, triggers or routes.
-func ReadForm(f *Form) (_ *Project, _ *deploy.Upload, secrets map[string]string, _ error) {
+func ReadForm(ctx context.Context,
+	f *Form) (_ *Project, _ *deploy.Upload, secrets map[string]string, _ error) {
 	t := &translation{Form: f, keys: map[string]any{}, names: map[string]bool{},
 		secrets: map[string]string{}, missing: map[string]string{}, rules: map[string]string{}}
 	text, err := t.writeFile()
@@ -135,7 +137,7 @@ func ReadForm(f *Form) (_ *Project, _ *deploy.Upload, secrets map[string]string,
 	if u.Engine = f.Engine; err == nil && f.Metadata.MainModule == "" {
 		serveOnlyAssets(u)
 	} else if err == nil {
-		err = p.bundleForm(f, u)
+		err = p.bundleForm(ctx, f, u)
 	}
 	return p, u, t.secrets, err
 }
@@ -151,7 +153,9 @@ func (t *translation) writeFile() ([]byte, error) {
 	}
 	if m.Assets != nil {
 		config := maps.Clone(m.Assets.Config)
-		t.rules["_headers"], t.rules["_redirects"] = config.take("_headers"), config.take("_redirects")
+		for _, name := range []string{"_headers", "_redirects"} {
+			t.rules[name] = config.take(name)
+		}
 		t.set("assets.directory", "uploaded")
 		for key, v := range config {
 			t.set("assets."+key, v)
@@ -168,7 +172,8 @@ func (t *translation) writeFile() ([]byte, error) {
 	for key, v := range m.rest {
 		// Of the keys that a file has, Wrangler sends no others. Some would make p read the disk.
 		if slices.Contains(working, key) && !slices.Contains(formKeys, key) || t.keys[key] != nil {
-			return nil, fmt.Errorf("the metadata has the key %s; remove it from unsafe.metadata", key)
+			return nil, fmt.Errorf("the metadata has the key %s; remove it from unsafe.metadata",
+				key)
 		}
 		t.keys[key] = v
 	}

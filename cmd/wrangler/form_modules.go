@@ -2,6 +2,7 @@ package wrangler
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -36,9 +37,31 @@ type formBundler struct {
 
 func cleanModuleName(name string) string { return strings.TrimPrefix(path.Clean(name), "/") }
 
-// bundleForm chooses the engine as bundleCode does.
-func (p *Project) bundleForm(f *Form, u *deploy.Upload) error {
-	b := &formBundler{main: cleanModuleName(f.Metadata.MainModule), modules: map[string]Module{},
+// formCode is what the bundler needs of a Form.
+type formCode struct {
+	Main    string
+	Modules map[string]Module
+	Engine  program.Engine
+}
+
+func (p *Project) bundleForm(ctx context.Context, f *Form, u *deploy.Upload) error {
+	out, err := callChild(ctx, &bundleFormInChild,
+		formCode{f.Metadata.MainModule, f.Modules, f.Engine})
+	if err != nil {
+		return err
+	}
+	if u.Engine = out.Engine; u.Engine != program.V8 {
+		p.warnOfSmallCPU()
+	}
+	p.Warnings = append(p.Warnings, out.Warnings...)
+	u.Code, u.Map, u.Wasm = out.Code, out.Map, out.Wasm
+	guessExports(u, out.ExportNames)
+	return nil
+}
+
+// bundleFormCode chooses the engine as bundleCode does.
+func bundleFormCode(f formCode) (bundled, error) {
+	b := &formBundler{main: cleanModuleName(f.Main), modules: map[string]Module{},
 		inputs: map[string]deploy.Input{}}
 	for name, m := range f.Modules {
 		name = cleanModuleName(name)
@@ -51,37 +74,35 @@ func (p *Project) bundleForm(f *Form, u *deploy.Upload) error {
 		}
 	}
 	if b.inputs[b.main].Loader != "js" {
-		return fmt.Errorf("the upload has no JavaScript for its main module %.200s", b.main)
+		return bundled{}, fmt.Errorf("the upload has no JavaScript for its main module %.200s",
+			b.main)
 	}
-	b.c.KeepsAwait, b.c.Wasm = true, u.Engine == program.V8
+	b.c.KeepsAwait, b.c.Wasm = true, f.Engine == program.V8
 	// Wrangler's bundle sets the names already. To do that twice would slow each function.
 	b.c.DropsNames = bytes.Contains(b.inputs[b.main].Content, []byte("var __name = "))
 	out, err := b.bundle()
-	if u.Engine == "" && errors.Is(err, errNeedsV8) {
-		u.Engine, b.c.Wasm = program.V8, true
+	if f.Engine == "" && errors.Is(err, errNeedsV8) {
+		f.Engine, b.c.Wasm = program.V8, true
 		out, err = b.bundle()
 	}
 	if err != nil {
-		return err
+		return bundled{}, err
 	}
 	if lacking := b.listLacking(out); len(lacking) > 0 {
-		return fmt.Errorf("it imports %s, which Wrangler leaves out and the server lacks; run "+
-			"`ringfence deploy`, which takes Node's modules from the project's packages",
+		return bundled{}, fmt.Errorf("it imports %s, which Wrangler leaves out and the server "+
+			"lacks; run `ringfence deploy`, which takes Node's modules from the project's packages",
 			strings.Join(lacking, ", "))
 	}
-	if u.Engine != program.V8 {
-		p.warnOfSmallCPU()
-		p.warnOfBcrypt(out)
+	result := newBundled(out, b.inputs)
+	if result.Engine = f.Engine; f.Engine != program.V8 {
+		result.Warnings = out.warnOfBcrypt()
 		if _, ok := out.meta.Inputs[shimPrefix+"refused/WebAssembly"]; ok {
-			p.Warnings = append(p.Warnings, "the code loads WebAssembly later, which throws on "+
-				"QuickJS; run `ringfence deploy --engine v8` once, and the Worker keeps that engine")
+			result.Warnings = append(result.Warnings, "the code loads WebAssembly later, which "+
+				"throws on QuickJS; run `ringfence deploy --engine v8` once, and the Worker keeps "+
+				"that engine")
 		}
 	}
-	u.Code, u.Wasm = out.code, collectWasm(b.inputs, out.code)
-	u.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
-	u.Map = bytes.ReplaceAll(u.Map, []byte(moduleMark), nil)
-	out.guessExports(u)
-	return nil
+	return result, nil
 }
 
 func (b *formBundler) bundle() (*output, error) {
@@ -158,7 +179,8 @@ func (b *formBundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	return b.c.loaded(name, in.Loader, in.Content)
 }
 
-var importsEOL = regexp.MustCompile(`import\s*\{\s*EOL(\s+as\s+[\w$]+)?\s*\}\s*from\s*"(node:)?os"`)
+var importsEOL = regexp.MustCompile(
+	`import\s*\{\s*EOL(\s+as\s+[\w$]+)?\s*\}\s*from\s*"(node:)?os"`)
 
 // importsOnlyEOL reports whether code needs nothing else of node:os, as that of the Agents SDK.
 func importsOnlyEOL(code []byte, module string) bool {

@@ -28,7 +28,7 @@ func makeForm(t *testing.T, keys, code string) *Form {
 
 func mustReadForm(t *testing.T, f *Form) (*Project, *deploy.Upload) {
 	t.Helper()
-	p, u, _, err := ReadForm(f)
+	p, u, _, err := ReadForm(t.Context(), f)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestFormHasTheSettingsOfItsFile(t *testing.T) {
 	enter(t, files{"wrangler.jsonc": config(allInFile), "public/_headers": "/*\n  X-A: b",
 		"public/_redirects": "/a /b"})
 	project, want := build(t, Options{})
-	p, got, secrets, err := ReadForm(makeForm(t, allInForm, "export default {}"))
+	p, got, secrets, err := ReadForm(t.Context(), makeForm(t, allInForm, "export default {}"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestFormIsRefused(t *testing.T) {
 		`"main_module": "a.py"`:          "Python",
 		`"compatibility_date": "monday"`: "is not a date",
 	} {
-		_, _, _, err := ReadForm(makeForm(t, keys, "export default {}"))
+		_, _, _, err := ReadForm(t.Context(), makeForm(t, keys, "export default {}"))
 		says(t, err, want)
 	}
 	p, _ := mustReadForm(t, makeForm(t, bind(`"type": "vectorize"`)+`, "logpush": true,
@@ -197,7 +197,7 @@ func TestFormNamesTheModulesThatTheServerLacks(t *testing.T) {
 		`export { Readable, Writable } from "node:stream"`: "node:stream,",
 		`export { pipeline } from "node:stream/promises"`:  "node:stream,",
 	} {
-		_, _, _, err := ReadForm(makeForm(t, "", code))
+		_, _, _, err := ReadForm(t.Context(), makeForm(t, "", code))
 		says(t, err, "it imports "+want)
 	}
 }
@@ -216,7 +216,7 @@ func TestFormReadsNoFile(t *testing.T) {
 		"export default {}\n//# sourceMappingURL=DIR/own.map",
 	} {
 		code = strings.ReplaceAll(code, "DIR", filepath.ToSlash(dir))
-		_, u, _, err := ReadForm(makeForm(t, "", code))
+		_, u, _, err := ReadForm(t.Context(), makeForm(t, "", code))
 		if got := fmt.Sprintf("%s %s %v", u.Code, u.Map, err); strings.Contains(got, mark) {
 			t.Errorf("%s gives %s", code, got)
 		}
@@ -247,7 +247,7 @@ func FuzzForm(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		form := makeForm(t, `"main_module": ""`, "")
 		if json.Unmarshal([]byte(text), &form.Metadata) == nil {
-			_, _, _, _ = ReadForm(form) // it must not panic
+			_, _, _, _ = ReadForm(t.Context(), form) // it must not panic
 		}
 	})
 }

@@ -1,8 +1,8 @@
 package wrangler
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,24 +35,50 @@ type rebundler struct {
 	inputs map[string]deploy.Input
 }
 
-// Rebundle returns u with other Code, Map, Wasm and Sources: those of its Sources with some
+// Rebundle is RebundleContext with a context that never ends.
+func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, error) {
+	return RebundleContext(context.Background(), u, changed)
+}
+
+// RebundleContext returns u with other Code, Map, Wasm and Sources: those of its Sources with some
 // changes. A name that is new adds a file, and nil removes one. It reads no file, so the code can
 // import only the modules of packages that it imported before, and none by a pattern, as
 // import(`./${name}.js`) does. The result has no Exports.
-func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, error) {
+func RebundleContext(ctx context.Context, u *deploy.Upload,
+	changed map[string][]byte) (*deploy.Upload, error) {
 	s := u.Sources
 	if s == nil || s.ReadOnly && len(changed) > 0 {
 		return nil, errors.New("cannot change this version: its code is the output of a build; " +
 			"change the project, and run `deploy`")
 	}
+	out, err := callChild(ctx, &rebundleInChild, edit{s, s.ForOldNodes, changed})
+	if err != nil {
+		return nil, err
+	}
+	next, sources := *u, *s
+	sources.Inputs = out.Inputs
+	next.Code, next.Map, next.Wasm, next.ExportNames = out.Code, out.Map, out.Wasm, out.ExportNames
+	next.Sources, next.Exports = &sources, deploy.Upload{}.Exports
+	return &next, nil
+}
+
+// edit has the arguments of Rebundle.
+type edit struct {
+	Sources     *deploy.Sources
+	ForOldNodes bool // the JSON of Sources lacks it
+	Changed     map[string][]byte
+}
+
+func bundleEdit(e edit) (bundled, error) {
+	s := e.Sources
 	b := &rebundler{inputs: map[string]deploy.Input{}}
 	maps.Copy(b.inputs, s.Inputs)
 	if err := json.Unmarshal(s.Options, &b.c); err != nil {
-		return nil, fmt.Errorf("cannot read the options of this version: %w", err)
+		return bundled{}, fmt.Errorf("cannot read the options of this version: %w", err)
 	}
-	b.c.KeepsAwait = !s.ForOldNodes
-	if err := b.change(changed); err != nil {
-		return nil, err
+	b.c.KeepsAwait = !e.ForOldNodes
+	if err := b.change(e.Changed); err != nil {
+		return bundled{}, err
 	}
 	o := b.c.buildOptions("/", s.Entry, func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: ".*"}, b.resolve)
@@ -60,7 +86,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 	})
 	compiler, err := json.Marshal(map[string]any{"compilerOptions": b.c.Compiler})
 	if err != nil {
-		return nil, err
+		return bundled{}, err
 	}
 	o.TsconfigRaw = string(compiler)
 	out, err := rebuild(o, false, inputName)
@@ -68,7 +94,7 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 		out, err = rebuild(o, true, inputName)
 	}
 	if err != nil {
-		return nil, err
+		return bundled{}, err
 	}
 	for key := range out.meta.Inputs {
 		if in, ok := b.inputs[inputName(key)]; ok {
@@ -80,14 +106,9 @@ func Rebundle(u *deploy.Upload, changed map[string][]byte) (*deploy.Upload, erro
 			b.inputs[inputName(key)] = in
 		}
 	}
-	next, sources := *u, *s
-	sources.Inputs = b.inputs
-	next.Code, next.Sources, next.Exports = out.code, &sources, deploy.Upload{}.Exports
-	next.Wasm = collectWasm(b.inputs, out.code)
-	next.ExportNames = out.meta.Outputs["worker.js"].Exports
-	next.Map = bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
-	next.Map = bytes.ReplaceAll(next.Map, []byte(moduleMark), nil)
-	return &next, nil
+	result := newBundled(out, b.inputs)
+	result.Inputs = b.inputs
+	return result, nil
 }
 
 func (b *rebundler) change(changed map[string][]byte) error {

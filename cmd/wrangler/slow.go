@@ -37,10 +37,12 @@ func (out *output) findBcrypt() string {
 	return ""
 }
 
-func (p *Project) warnOfBcrypt(out *output) {
-	if name := out.findBcrypt(); name != "" {
-		p.Warnings = append(p.Warnings, "the code uses "+name+", which takes seconds of CPU time "+
-			"for each password on QuickJS, and delays other requests; use --engine v8, or PBKDF2 "+
-			"of crypto.subtle")
+func (out *output) warnOfBcrypt() []string {
+	name := out.findBcrypt()
+	if name == "" {
+		return nil
 	}
+	return []string{"the code uses " + name + ", which takes seconds of CPU time for each " +
+		"password on QuickJS, and delays other requests; use --engine v8, or PBKDF2 of " +
+		"crypto.subtle"}
 }

@@ -99,7 +99,7 @@ func (s *Server) bundleForm(q *request, f *wrangler.Form) (*upload, error) {
 		return nil, err
 	}
 	defer s.intake.bundler.Release(1)
-	p, bundled, secrets, err := wrangler.ReadForm(f)
+	p, bundled, secrets, err := wrangler.ReadForm(q.Context(), f)
 	if err == nil {
 		err = checkMissing(p)
 	}
