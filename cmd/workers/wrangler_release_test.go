@@ -198,3 +198,30 @@ func TestWranglerGivesAWorkerWithoutRoutesAllHosts(t *testing.T) {
 		c.answers("back.test", "/", "back")
 	})
 }
+
+func TestWranglerGivesStagingNoVisitorsOfProduction(t *testing.T) {
+	eachWrangler(t, func(t *testing.T, major string) {
+		dir := t.TempDir()
+		configure := func(staging string) {
+			save(t, dir, files{"wrangler.json": `{"name": "shop", "main": "w.js",
+				"compatibility_date": "2026-01-01", "vars": {"WORD": "production"},
+				"routes": [{"pattern": "shop.test", "custom_domain": true}],
+				"env": {"staging": {"vars": {"WORD": "staging"}` + staging + `}}}`})
+		}
+		configure("")
+		save(t, dir, files{"w.js": `export default { fetch: (_, env) => new Response(env.WORD) }`})
+		c := startAPI(t, dir, 1)
+		c.does("deploy", "--host", "*")
+		w := c.openWrangler(t, major, c.createToken("ann", "--role", "admin"))
+		w.refuses("deploy", "--env", "staging").says(`shop\s+serves\s+them`)
+		c.answers("shop.test", "/", "production")
+
+		configure(`, "routes": [], "workers_dev": false`)
+		w.does("deploy", "--env", "staging")
+		configure(`, "routes": [{"pattern": "staging.test", "custom_domain": true}]`)
+		c.does("deploy", "--env", "staging")
+		w.does("deploy", "--env", "staging")
+		c.answers("staging.test", "/", "staging")
+		c.answers("shop.test", "/", "production")
+	})
+}

@@ -144,11 +144,12 @@ func (s *Server) putDomains(q *request) (any, error) {
 // replaceRoutes replaces either the custom domains or the other routes. A Worker that has got its
 // address with --host keeps it.
 func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) error {
-	if _, err := plan.CleanHosts(given); err != nil {
+	hosts, err := plan.CleanHosts(given)
+	if err != nil {
 		return err
 	}
 	var unmet error
-	err := s.changeWorker(q, func(w *workerState) error {
+	err = s.changeWorker(q, func(w *workerState) error {
 		want := append(slices.DeleteFunc(slices.Clone(w.Routes),
 			func(route string) bool { return isDomain(route) == areDomains }), given...)
 		switch {
@@ -158,12 +159,14 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 			return errors.New("cannot remove a Worker's last route this way; run `ringfence " +
 				"deploy --host " + plan.NoHost + "`")
 		}
+		if err := s.checkOwnRoutes(q, w, hosts); err != nil {
+			return err
+		}
 		r, err := s.place(q, w, want, false)
 		if err != nil {
 			return err
 		}
 		// The plan only warns of a route that is taken, and Wrangler would print it as deployed.
-		hosts, _ := plan.CleanHosts(given)
 		for _, host := range hosts {
 			if !slices.Contains(r.Hosts, host) {
 				unmet = fmt.Errorf("cannot give %s all its routes: %s", w.Name,
@@ -173,4 +176,42 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 		return nil
 	})
 	return errors.Join(err, unmet)
+}
+
+// checkOwnRoutes refuses the first routes of the Worker TOP-ENV if they take visitors from TOP.
+//
+// An environment inherits the routes of the top level, and Wrangler does not say so. A TOP that
+// follows its file holds those routes, so the plan refuses them. For any other TOP they look free,
+// and `wrangler deploy --env staging` would take the visitors of production.
+func (s *Server) checkOwnRoutes(q *request, w *workerState, hosts []string) error {
+	if len(w.Hosts) > 0 || !strings.Contains(w.Name, "-") {
+		return nil
+	}
+	t, _, err := deploy.List(q.Context(), s.Node) // the token may not see TOP
+	if err != nil || t == nil {
+		return err
+	}
+	for name, top := range t.Workers {
+		env, isPrefix := strings.CutPrefix(w.Name, name+"-")
+		if isPrefix && !top.FollowsFile && servesAny(top, hosts) {
+			return fmt.Errorf("cannot give %s its routes: %s serves them now, and Wrangler does "+
+				"not say whether the environment %s only inherits them; if they are its own, "+
+				"deploy once with `ringfence deploy`, and otherwise give it routes = [] and "+
+				"workers_dev = false", w.Name, name, env)
+		}
+	}
+	return nil
+}
+
+func servesAny(w *plan.Worker, hosts []string) bool {
+	for _, host := range hosts {
+		wanted, _ := plan.ParseRoute(host) // both lists are clean
+		if w.IsDefault() || slices.ContainsFunc(w.Hosts, func(own string) bool {
+			served, _ := plan.ParseRoute(own)
+			return served.Overlaps(wanted)
+		}) {
+			return true
+		}
+	}
+	return false
 }
