@@ -86,7 +86,8 @@ func measureWorkflows(ctx context.Context, o *options, e env) (rows []runRate, _
 		run: func(ctx context.Context, caller, number int) error {
 			return flows.Do(ctx, bench.Op{Worker: caller, Object: number})
 		}})
-	for _, callers := range []int{1, mostCallers} { // a caller polls by its last run, so few go first
+	// A caller polls by its last run, so few go first.
+	for _, callers := range []int{1, mostCallers} {
 		rates, err := measureInTurn(o, len(systems), func(i int, d time.Duration) (float64, error) {
 			rate, err := systems[i].measureRate(ctx, callers, d)
 			o.say("%s, callers: %d: %s runs per second", systems[i].name, callers, number(rate))
@@ -128,7 +129,8 @@ func (r *ringfence) deployWorkflow(ctx context.Context, dir, engine string) ([]*
 		w := newWorkerd(addr)
 		w.host, servers = engine+".test", append(servers, w)
 	}
-	_, err = deploy.Deploy(ctx, r.cl, u, deploy.Options{By: "peers", Hosts: []string{servers[0].host}})
+	_, err = deploy.Deploy(ctx, r.cl, u,
+		deploy.Options{By: "peers", Hosts: []string{servers[0].host}})
 	return servers, err
 }
 

@@ -43,6 +43,7 @@ type wranglerCLI struct {
 	major      string
 	project    string
 	api, token string
+	env        []string // further variables
 }
 
 // eachWrangler runs a test for both majors, in turn.
@@ -68,6 +69,7 @@ func (w *wranglerCLI) prepare(args ...string) *exec.Cmd {
 		"NODE_COMPILE_CACHE=" + filepath.Join(*wranglerDir, "compiled"),
 		"CLOUDFLARE_API_BASE_URL=" + w.api, "CLOUDFLARE_API_TOKEN=" + w.token,
 		"CLOUDFLARE_ACCOUNT_ID=" + strings.Repeat("0", 32)}
+	c.Env = append(c.Env, w.env...)
 	return c
 }
 

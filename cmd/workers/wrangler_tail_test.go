@@ -70,8 +70,11 @@ export default {
 }
 
 func (w *wranglerCLI) startTail(args ...string) *process {
-	p := &process{t: w.t,
-		Process: cmdtest.Start(w.t, w.prepare(append([]string{"tail"}, args...)...), nil)}
+	return w.start(append([]string{"tail"}, args...)...)
+}
+
+func (w *wranglerCLI) start(args ...string) *process {
+	p := &process{t: w.t, Process: cmdtest.Start(w.t, w.prepare(args...), nil)}
 	w.t.Cleanup(func() {
 		if w.t.Failed() || testing.Verbose() {
 			w.t.Log(p.Process)

@@ -116,7 +116,11 @@ func encodeForm(parts files) (kind string, body *bytes.Buffer) {
 	body = new(bytes.Buffer)
 	w := multipart.NewWriter(body)
 	for name, content := range parts {
-		part, _ := w.CreatePart(textproto.MIMEHeader{"Content-Type": {"application/javascript+module"},
+		kind := "application/javascript+module"
+		if filepath.Ext(name) == ".wasm" {
+			kind = "application/wasm"
+		}
+		part, _ := w.CreatePart(textproto.MIMEHeader{"Content-Type": {kind},
 			"Content-Disposition": {multipart.FileContentDisposition(name, name)}})
 		_, _ = io.WriteString(part, content) // a buffer cannot fail
 	}
@@ -235,4 +239,31 @@ func TestAPITakesASlowUploadAndNoHugeOne(t *testing.T) {
 	slow := slowReader{body, time.Tick(time.Second / 10)}
 	_, why = u.send("PUT", "scripts/app", u.token, kind, slow)
 	u.wantRefusal(why, "")
+}
+
+func TestAPIDeploysWebAssemblyOnV8(t *testing.T) {
+	findNodeJS(t)
+	c := startAPI(t, t.TempDir(), 1)
+	u := &uploader{cluster: c, token: c.createToken("ann", "--role=admin")}
+	upload := func(head, word string) {
+		kind, body := encodeForm(files{"metadata": `{"main_module": "a.js"}`,
+			"seven.wasm": sevenWasm, "a.js": head + `
+			export default { fetch: () => new Response(` + word + `) }`})
+		_, why := u.send("PUT", "scripts/app", u.token, kind, body)
+		u.wantRefusal(why, "")
+	}
+	upload(importsSeven, callsSeven)
+	c.openReleaseAPI(u.token, "app").sendJSON("POST S/subdomain", `{"enabled": true}`, succeeds)
+	c.answers("", "/", "7")
+	upload("", `WebAssembly.validate(new Uint8Array(1))`) // it would throw on QuickJS
+	c.answers("", "/", "false")
+}
+
+func TestAPIOutlivesDeeplyNestedCode(t *testing.T) {
+	a, _ := startShop(t)
+	kind, body := encodeForm(files{"metadata": `{"main_module": "w.js"}`,
+		"w.js": "export default " + strings.Repeat("[", 4<<20)})
+	a.send("PUT S", kind, body.String(), "cannot bundle the code: it was aborted")
+	a.answers("", "/", "good")
+	a.sendCode("PUT S", "next", "", succeeds)
 }

@@ -149,7 +149,8 @@ func (s *Server) readSession(ctx context.Context, id string) (all assetList,
 			return nil, nil, cmp.Or(err, errSessionGone)
 		}
 		for hash, a := range pages[key] {
-			a.Paths, a.Stored = append(all[hash].Paths, a.Paths...), cmp.Or(a.Stored, all[hash].Stored)
+			a.Paths = append(all[hash].Paths, a.Paths...)
+			a.Stored = cmp.Or(a.Stored, all[hash].Stored)
 			all[hash] = a
 		}
 	}

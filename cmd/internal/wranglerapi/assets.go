@@ -140,8 +140,8 @@ func (s *Server) storeAssets(q *request) (any, error) {
 	}
 	for i, hash := range hashes {
 		if a, ok := assets[hash]; !ok || a.Size != len(contents[i]) {
-			return nil, fmt.Errorf("cannot take the asset %.64q: it is not as it was listed; deploy "+
-				"again when the build has ended", hash)
+			return nil, fmt.Errorf("cannot take the asset %.64q: it is not as it was listed; "+
+				"deploy again when the build has ended", hash)
 		}
 	}
 	files, err := deploy.StoreFiles(q.Context(), q.client, contents)
