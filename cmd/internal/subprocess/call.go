@@ -12,9 +12,6 @@ import (
 	"time"
 )
 
-// nameVariable tells a child which Func it serves.
-const nameVariable = "RINGFENCE_SUBPROCESS"
-
 // Func is a function with its limits. In and Out cross as JSON, and an error only as its text.
 type Func[In, Out any] struct {
 	Name   string // unique in the program
@@ -40,9 +37,8 @@ func (f *Func[In, Out]) Call(ctx context.Context, in In) (none Out, _ error) {
 	}
 	limited, cancel := context.WithTimeout(ctx, f.Time)
 	defer cancel()
-	c := exec.CommandContext(limited, findExecutable())
-	c.Args = []string{os.Args[0], "(" + f.Name + ")"} // for ps
-	c.Env = append(os.Environ(), nameVariable+"="+f.Name)
+	c := exec.CommandContext(limited, findExecutable(), f.formatArgument())
+	c.Args[0] = os.Args[0] // for ps
 	var output bytes.Buffer
 	var reason firstLine
 	c.Stdout, c.Stderr = &output, &reason
@@ -77,6 +73,9 @@ func (f *Func[In, Out]) Call(ctx context.Context, in In) (none Out, _ error) {
 	}
 	return r.Value, nil
 }
+
+// formatArgument returns the one argument of a child, which tells it what to serve.
+func (f *Func[In, Out]) formatArgument() string { return "(subprocess " + f.Name + ")" }
 
 // findExecutable returns the running executable. On Linux that is right even if an upgrade has
 // replaced the file.

@@ -15,7 +15,7 @@ import (
 // An init function of the package that calls f must call Serve. That works in every program, with
 // any main function. Otherwise the child would run the whole program again.
 func (f *Func[In, Out]) Serve() {
-	if os.Getenv(nameVariable) != f.Name {
+	if len(os.Args) != 2 || os.Args[1] != f.formatArgument() {
 		return
 	}
 	// When memory runs out, Linux then ends this process and not its parent.
