@@ -21,8 +21,9 @@ import (
 // world is a node 1 that owns all groups, whose shards are quiet as soon as they are paused. It
 // notes what is done with shard 0.
 type world struct {
-	able  []ring.NodeID // that could lead any group
-	takes bool          // the node that a group is handed to begins to lead it
+	able  []ring.NodeID  // that could lead any group
+	takes bool           // the node that a group is handed to begins to lead it
+	busy  []ring.ShardID // these never become quiet
 
 	mu     sync.Mutex
 	owner  map[ring.GroupID]ring.NodeID
@@ -72,12 +73,17 @@ func (w *world) HandOver(_ context.Context, g ring.GroupID, to ring.NodeID) erro
 
 func (w *world) DeclineLeadership() {}
 
-func (w *world) MayFindSuccessor(context.Context) bool { return false }
+func (w *world) MayFindSuccessor(context.Context) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.busy, func(s ring.ShardID) bool { return w.owner[s.Group()] == 0 })
+}
 
 func (w *world) Drained(s ring.ShardID) (host.Drained, <-chan struct{}) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return host.Drained{Paused: w.paused[s], Quiet: w.paused[s]}, nil
+	isQuiet := w.paused[s] && !slices.Contains(w.busy, s)
+	return host.Drained{Paused: w.paused[s], Quiet: isQuiet}, nil
 }
 
 func (w *world) DrainShard(s ring.ShardID, _ int) {
@@ -162,6 +168,25 @@ func TestStopHandsAllGroupsOver(t *testing.T) {
 		}
 		if len(w.owner) != 9 {
 			t.Errorf("%d groups were handed over, want 8 shards and the system shard", len(w.owner))
+		}
+	})
+}
+
+// A stop cancels the moves of a rebalancing, but they may end only after its first attempt.
+func TestStopRetriesAShardWithoutWaitingForOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(true, 2, 3)
+		w.busy = []ring.ShardID{1}
+		h := w.handover(t)
+		h.begin(0)
+		time.AfterFunc(time.Millisecond, func() { h.end(0) })
+		time.AfterFunc(h.cfg.DrainTimeout/4, func() {
+			if h.owns(ring.ShardID(0).Group()) {
+				t.Error("the shard waits for a busy one, and loses the time to drain")
+			}
+		})
+		if err := h.Stop(t.Context()); err != nil {
+			t.Fatal(err)
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/handover/move"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 const (
@@ -57,7 +58,7 @@ func (h *Handover) Stop(ctx context.Context) error {
 				continue
 			}
 			p.move(func() {
-				if err := h.leave(ctx, g, limit); err != nil {
+				if err := h.retryLeave(ctx, g, limit); err != nil {
 					mu.Lock()
 					defer mu.Unlock()
 					errs = append(errs, err)
@@ -73,6 +74,18 @@ func (h *Handover) Stop(ctx context.Context) error {
 			return errors.Join(errs...)
 		}
 		time.Sleep(stopPause)
+	}
+}
+
+// retryLeave repeats a failed hand-over at once, and not in the next round of Stop. A round lasts
+// as long as its busiest shard, and the rest of the time may be too short for this one's events.
+func (h *Handover) retryLeave(ctx context.Context, g ring.GroupID, limit time.Duration) error {
+	for {
+		err := h.leave(ctx, g, limit)
+		if err == nil || h.now() >= limit || !h.cfg.Groups.MayFindSuccessor(ctx) ||
+			sleep.For(ctx, stopPause) != nil || !h.owns(g) {
+			return err
+		}
 	}
 }
 
