@@ -241,14 +241,17 @@ func (c *Conn) Close() { c.close(ErrClosed) }
 
 func (c *Conn) close(err error) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.err == nil {
+	isFirst := c.err == nil
+	if isFirst {
 		c.err = err
 		close(c.closed)
-		_ = c.nc.Close()
 		if c.cutoff != nil {
 			c.cutoff.Stop()
 		}
+	}
+	c.mu.Unlock()
+	if isFirst {
+		_ = c.nc.Close() // without the lock: the end of a relay closes another Conn
 	}
 }
 
