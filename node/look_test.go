@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/transport"
 )
 
 // TestLookingWakesNobody stores 2,000 objects, inspects each and lists them all. None is
@@ -18,6 +20,8 @@ func TestLookingWakesNobody(t *testing.T) {
 	waitServing(t, n)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
+	// Nothing repeats these requests, and by default the node gives each only a short time.
+	ctx = transport.WithAttemptTimeout(ctx, transport.MaxAttemptTimeout)
 	ask := func(name, request string, into any) {
 		b, err := n.Client().Request(ctx, n.Addr(), name, []byte(request))
 		if err == nil {

@@ -3,6 +3,7 @@ package nodetest
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,8 +55,10 @@ func writeUntilCopied(c *Cluster) (slowest time.Duration) {
 			c.t.Fatal("no new replica after a minute")
 		}
 	}
-	if n := strings.Count(c.members[0].log.String(), "sending a snapshot"); n != 5 {
-		c.t.Errorf("%d snapshots for 5 groups", n)
+	// The snapshots of other groups may still wait for their turn.
+	sent := regexp.MustCompile(fmt.Sprintf(`sending a snapshot.* group=shard-%d `, shard))
+	if n := len(sent.FindAllString(c.members[0].log.String(), -1)); n != 1 {
+		c.t.Errorf("%d snapshots of the shard", n)
 	}
 	return slowest
 }
