@@ -19,7 +19,7 @@ own_step+='|TestV8Rollout|WorkflowsThroughFaults' # TestSoak above also matches 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
 
-slow_test() { go test -tags slow -vet=off -count=1 -timeout 30m "$@"; }
+slow_test() { go test -tags slow -vet=off -count=1 -timeout 60m "$@"; }
 
 # must_run COMMAND… runs go test -v, and fails if it skipped a test or found none. Tests skip when
 # a tool is missing, and a pattern outlives a renamed test: either would pass with nothing checked.

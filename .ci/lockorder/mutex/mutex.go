@@ -70,7 +70,6 @@ func self() uintptr
 type holding struct {
 	mutex any
 	name  string
-	at    [8]uintptr // where it was locked
 }
 
 var (
@@ -81,7 +80,6 @@ var (
 
 func take(g uintptr, m any, name string) {
 	h := holding{mutex: m, name: name}
-	runtime.Callers(3, h.at[:])
 	mu.Lock()
 	defer mu.Unlock()
 	for _, outer := range held[g] {
@@ -137,13 +135,15 @@ func report(outer, inner holding) {
 		panic(err)
 	}
 	defer f.Close()
-	fmt.Fprintf(f, "%s is taken while %s is held\n%s  which was taken\n%s\n", inner.name,
-		outer.name, stack(inner), stack(outer))
+	fmt.Fprintf(f, "%s is taken while %s is held\n%s\n", inner.name, outer.name, formatStack())
 }
 
-func stack(h holding) string {
+// formatStack returns the callers of Lock, one of which has usually taken the outer lock. To record
+// where each lock is taken would slow all tests.
+func formatStack() string {
 	var b strings.Builder
-	frames := runtime.CallersFrames(h.at[:])
+	var callers [24]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(5, callers[:])])
 	for more := true; more; {
 		var f runtime.Frame
 		if f, more = frames.Next(); f.Function != "" {
