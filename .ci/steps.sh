@@ -147,7 +147,7 @@ detect() { slow_test -race -cpu 1 -parallel 1 -skip "$own_step|WithLongEvents" "
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
 # detector only in the code around it.
 engine='actor/js(/.*)?|cmd/(internal/preview|workers/conform|wrangler)|node/nodetest|transport/web/worker'
-engine+='|cmd/otel|actor/stores/trigger'
+engine+='|cmd/otel|actor/stores/trigger|actor/flow/workflow'
 detect_around_engine() { detect -gcflags='modernc.org/...=-race=false -d=checkptr=0' "$@"; }
 
 raced=(actor/host store/replica transport/client transport/tcp)

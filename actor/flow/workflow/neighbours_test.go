@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // anyWorkflow gives every workflow the rig's code.
@@ -27,7 +28,7 @@ func (a anyWorkflow) FindWorkflow(string) program.Declared { return a.rig.FindWo
 
 // The runs of the crowds wait for a slow service. They share a Worker with the quiet workflow.
 func TestBacklogsHoldUpNoOtherWorkflow(t *testing.T) {
-	const crowd = 9000
+	crowd := slowtest.Pick(300, 9000)
 	crowds := []string{"Workflow_crowd", "Workflow_throng"}
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, World: jstest.NewWith(t, js.Config{}, jstest.NewProgram(""))}
