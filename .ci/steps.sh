@@ -14,7 +14,8 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # Slow tests that have a step of their own, because they need minutes, other programs or old commits.
 own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses|Never)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
-own_step+='|TestUpgradeIgnores|TestV8Rollout|WorkflowsThroughFaults' # TestSoak above also matches TestSoakV8
+own_step+='|TestUpgradeIgnores'
+own_step+='|TestV8Rollout|WorkflowsThroughFaults' # TestSoak above also matches TestSoakV8
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
