@@ -361,8 +361,14 @@ func TestUndisposedResultsLeaveNothing(t *testing.T) {
 			}
 			return s.rt.Used()
 		}
+		// V8's heap grows once by up to 2.2 MiB after the warm-up, and then levels off. A leak of
+		// 32 bytes for each of the 100,000 calls still exceeds the slack.
+		slack := 512 << 10
+		if js.OnV8 {
+			slack = slowtest.Pick(slack, 3<<20)
+		}
 		before, after := run(slowtest.Pick(2, 50)), run(slowtest.Pick(3, 1000))
-		if after > before+512<<10 {
+		if after > before+slack {
 			t.Errorf("the isolates have grown from %d to %d bytes", before, after)
 		}
 	})
