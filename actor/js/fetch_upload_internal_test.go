@@ -14,10 +14,15 @@ import (
 func FuzzPieces(f *testing.F) {
 	f.Add(pulledPiece{[]byte("a"), true}.encode())
 	f.Add(wrap("m\x00\x00\x00\x00\x00\x00\x00\x00\xffshort", nil))
+	f.Add(encodePush(pushReview, 1, "unknown", nil))
 	rt, v := New(Config{}), new(version)
 	defer rt.Close()
+	rt.sessions.endPolls() // a poll would wait, and the fuzzer take that for a hang
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if rt.servePush(data)[0] != packedNo {
+		// The other kinds carry no piece of an upload, and are confirmed even for unknown secrets.
+		kind, _, _ := unwrap(data, "")
+		ofUpload := kind != pushReview && kind != pushPoll && kind != pushSession
+		if reply := rt.servePush(data); ofUpload && reply[0] != packedNo {
 			t.Error("a push without an upload is accepted")
 		}
 		if piece, _ := v.decodePiece(data); len(piece) > len(data) {
