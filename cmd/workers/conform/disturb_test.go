@@ -58,7 +58,9 @@ func startStage(t *testing.T, root string) *stage {
 	r.env = append(r.env, "RINGFENCE_SERVER="+strings.Join(c.Servers(), ","))
 
 	s := &stage{t: t, ringfence: r, cluster: c, ops: ops.At(conn, c.Servers()...)}
-	s.deploy()
+	for _, app := range disturbed {
+		s.deploy(app)
+	}
 	r.start("web port at ", "gateway", "--workers", "--web=0.0.0.0:7423")
 	s.heal()
 	return s
@@ -76,9 +78,12 @@ func (s *stage) obey(verb, arg string) any {
 		return findHost(arg) + ":7423"
 	case "owner":
 		return s.findOwner(arg)
+	case "apps":
+		return strings.Join(disturbed, " ")
+	case "edit":
+		s.editCode()
 	case "deploy":
-		s.code++
-		s.deploy()
+		s.deploy(arg)
 	case "secret":
 		s.secrets++
 		s.putSecret()
@@ -101,14 +106,16 @@ func findHost(app string) string {
 
 var codeNumber = regexp.MustCompile(`const code = \d+`)
 
-// deploy changes the code of all apps, and deploys them.
-func (s *stage) deploy() {
+// editCode changes the code of all apps.
+func (s *stage) editCode() {
+	s.code++
 	file := filepath.Join(s.ringfence.dir, "release.js")
 	code := codeNumber.ReplaceAll(read(s.t, file), fmt.Appendf(nil, "const code = %d", s.code))
 	must(s.t, os.WriteFile(file, code, 0o644))
-	for _, app := range disturbed {
-		must(s.t, s.ringfence.makeCommand([]string{"deploy", app, "--host", findHost(app)}).Run())
-	}
+}
+
+func (s *stage) deploy(app string) {
+	must(s.t, s.ringfence.makeCommand([]string{"deploy", app, "--host", findHost(app)}).Run())
 }
 
 func (s *stage) putSecret() {

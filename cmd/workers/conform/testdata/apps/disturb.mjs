@@ -70,10 +70,12 @@ async function awaitRelease(url) {
 }
 
 /**
+ * Begins the work of some jobs, in objects that the node owns.
+ * @param {typeof jobs} chosen
  * @param {Scene["how"]} how
  * @param {number} node
  */
-async function disturbWork(how, node) {
+function beginWork(chosen, how, node) {
   /** @type {Scene["isHit"]} */
   const isHit = async object => Number(await control(`owner ${object}`)) === node
   /** @type {Scene["findName"]} */
@@ -81,15 +83,18 @@ async function disturbWork(how, node) {
     const name = crypto.randomUUID()
     return await isHit(`${className}/${name}`) ? name : ""
   })
-  const begun = await inTime(Promise.all(jobs.map(async ({ title, app, begin }) => {
+  return inTime(Promise.all(chosen.map(async ({ title, app, begin }) => {
     const host = await control(`host ${app}`)
     return { title, host, work: await begin({ how, host, isHit, findName }) }
   })))
+}
 
+/**
+ * @param {Awaited<ReturnType<typeof beginWork>>} begun
+ * @param {Scene["how"]} how the disturbance that has just ended
+ */
+async function checkWork(begun, how) {
   const updates = how === "deploy" || how === "secret"
-  if (updates) release++
-  print(`  took ${await control(`${how} ${node}`)} ms`)
-
   await Promise.all(begun.map(({ title, host, work }) => report(title, async () => {
     const url = `http://${host}/release/${work.name}`
     assert(how !== "deploy" || work.isRunning(), "the work ended before the deployment did")
@@ -99,6 +104,35 @@ async function disturbWork(how, node) {
     assert.deepEqual(await get(url), [200, release], "the object runs older code")
   }, work.describe)))
   await Promise.all(begun.map(({ work }) => work.close()))
+}
+
+/**
+ * Begins each app's work just before its own deployment, which it must outlast. On a busy machine,
+ * five deployments take longer than any work.
+ * @param {number} node
+ */
+async function deployDuringWork(node) {
+  await control("edit")
+  release++
+  const checks = []
+  for (const app of (await control("apps")).split(" ")) {
+    const begun = await beginWork(jobs.filter(job => job.app === app), "deploy", node)
+    print(`  ${app} took ${await control(`deploy ${app}`)} ms`)
+    checks.push(checkWork(begun, "deploy"))
+  }
+  await Promise.all(checks)
+}
+
+/**
+ * @param {Scene["how"]} how
+ * @param {number} node
+ */
+async function disturbWork(how, node) {
+  if (how === "deploy") return deployDuringWork(node)
+  const begun = await beginWork(jobs, how, node)
+  if (how === "secret") release++
+  print(`  took ${await control(`${how} ${node}`)} ms`)
+  await checkWork(begun, how)
 }
 
 /** @param {number} node */
