@@ -311,7 +311,9 @@ step_js_v8() {
   local packages
   need_node26
   RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow
-  packages=$(dirs_with '^func Test\w*V8' '*_test.go' | grep -vx actor/js | sed 's|^|./|')
+  # The step upgrade runs the one such test of clustertest, which would be left with none here.
+  packages=$(dirs_with '^func Test\w*V8' '*_test.go' | sed 's|^|./|' |
+    grep -vxF -e ./actor/js -e "$clusters")
   # shellcheck disable=SC2086 # one argument per package
   must_run slow_test $packages -run V8 -skip "$own_step"
 }
