@@ -14,10 +14,11 @@ import (
 func FuzzPieces(f *testing.F) {
 	f.Add(pulledPiece{[]byte("a"), true}.encode())
 	f.Add(wrap("m\x00\x00\x00\x00\x00\x00\x00\x00\xffshort", nil))
+	f.Add(encodePush(pushMore, 0, "unknown", []byte("a")))
 	f.Add(encodePush(pushReview, 1, "unknown", nil))
 	rt, v := New(Config{}), new(version)
 	defer rt.Close()
-	rt.sessions.endPolls() // a poll would wait, and the fuzzer take that for a hang
+	rt.sessions.endPolls() // the fuzzer would take a waiting poll for a hang
 	f.Fuzz(func(t *testing.T, data []byte) {
 		// The other kinds carry no piece of an upload, and are confirmed even for unknown secrets.
 		kind, _, _ := unwrap(data, "")

@@ -21,7 +21,7 @@ import (
 
 var rounds = flag.Int("conform.rounds", 1, "how often the apps meet each disturbance")
 
-// disturbed are the apps that share the cluster. Those with the longest work are deployed first.
+// disturbed are the apps that share the cluster.
 var disturbed = []string{"agents-chat", "agents-mcp", "agents-state", "tldraw", "idle"}
 
 // TestDisturbedAppsFinishOrAreTold gives testdata/apps/disturb.mjs a cluster to disturb. That
