@@ -20,11 +20,9 @@ import (
 // DefaultCopyLimit is the default size limit of a copied object, in bytes of keys and values.
 const DefaultCopyLimit = 64 << 20
 
-// A copy may take fetchTime for each DefaultCopyLimit of the limit, up to maxFetchTimes of them.
-const (
-	fetchTime     = 30 * time.Second
-	maxFetchTimes = 120
-)
+// fetchTime is the timeout of each request for a copy. The whole copy has none: its size is
+// limited, and over a slow link it would fail each time.
+const fetchTime = 30 * time.Second
 
 // never is the due time of a copied alarm that must not fire. The object still sees the time for
 // which it was set.
@@ -36,9 +34,6 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	if id.Class == access.ClassFile || id.Class == access.ClassVault { // a session has its own
 		return nil
 	}
-	times := min(1+(o.limit-1)/DefaultCopyLimit, maxFetchTimes)
-	ctx, cancel := context.WithTimeout(ctx, time.Duration(times)*fetchTime)
-	defer cancel()
 	parts, err := o.read(ctx, id)
 	if err != nil {
 		return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: id,
@@ -61,7 +56,7 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 }
 
 // read returns an object as it was at one moment. A node of 0.1.0 reads a large object in parts of
-// different moments, so then it is read until two reads are equal.
+// different moments, so then it is read until two reads are equal, or fetchTime has passed.
 func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error) {
 	r, err := o.ops.Ring(ctx)
 	if err != nil {
@@ -69,7 +64,7 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 	}
 	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key,
 		HeldCopies: true, NoCode: true} // of the deployments, only what stored IDs need
-	for last := []byte(nil); ; {
+	for began, last := time.Now(), []byte(nil); ; {
 		object, err := o.readOnce(ctx, q)
 		if err != nil {
 			return nil, err
@@ -77,6 +72,10 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 		sum := object.hash.Sum(nil)
 		if !object.torn || bytes.Equal(sum, last) {
 			return object.parts, nil
+		}
+		if last != nil && time.Since(began) > fetchTime {
+			return nil, errors.New("it keeps changing, and its node of 0.1.0 cannot read it at " +
+				"one moment; call it again while nothing writes to it")
 		}
 		last = sum
 	}
