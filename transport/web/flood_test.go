@@ -26,7 +26,9 @@ import (
 // send none. Other callers get their answers, memory stays bounded, and all these requests end.
 func TestTenThousandMissingBodies(t *testing.T) {
 	slowtest.Only(t)
-	const requests, mostMemory = 10_000, 512 << 20
+	const requests = 10_000
+	// The first is for the race detector, which doubles each stack and adds to the heap.
+	mostMemory := slowtest.Pick[uint64](768<<20, 512<<20)
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil ||
 		files.Cur < requests+maxConns+500 {
