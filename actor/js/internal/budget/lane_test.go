@@ -38,7 +38,10 @@ func TestTurnsComeInOrderAndLeaveNothing(t *testing.T) {
 				t.Errorf("it is the turn of %q, want %q", got, want)
 			}
 		}
-		if time.Sleep(time.Minute); len(b.lanes) > 0 {
+		time.Sleep(time.Minute)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		if len(b.lanes) > 0 {
 			t.Error("an empty lane is kept")
 		}
 	})
