@@ -235,7 +235,9 @@ func TestNodesOnFullDisksOutlastAnAbsentOne(t *testing.T) {
 	slowtest.Only(t)
 	h := crashHoard(t)
 	early := &hoard{t: t, nodes: h.nodes[:2], disks: h.disks[:2]}
-	free := early.measureFree()
+	// Logs give way only until the disk is no longer tight, with about 100 MiB free. So a ballast
+	// that happened to be large at the crash must not raise the goal beyond that.
+	free := min(early.measureFree(), 45)
 	for _, p := range early.nodes {
 		p.Start(t)
 	}
