@@ -74,8 +74,8 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 			return object.parts, nil
 		}
 		if last != nil && time.Since(began) > fetchTime {
-			return nil, errors.New("it keeps changing, and its node of 0.1.0 cannot read it at " +
-				"one moment; call it again while nothing writes to it")
+			return nil, errors.New("it keeps changing, and its node of 0.1.0 cannot read it " +
+				"consistently; call it again while nothing writes to it")
 		}
 		last = sum
 	}
