@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -154,7 +155,9 @@ func TestImage(t *testing.T) {
 	for i := range health {
 		health[i] = strings.Replace(health[i], "127.0.0.1:7422", status.Nodes[0].HTTP, 1)
 	}
-	if b, err := inside(health[2:]...).Output(); err != nil || string(b) != "ready\n" {
+	// The disk of this machine may be nearly full. Any other trouble follows a semicolon.
+	ready := regexp.MustCompile(`^ready(, but the disk is nearly full: [^;]*)?\n$`)
+	if b, err := inside(health[2:]...).Output(); err != nil || !ready.Match(b) {
 		t.Errorf("%q printed %q, %v", health, b, err)
 	}
 	if err := errors.Join(node.Process.Signal(syscall.SIGTERM), node.Wait()); err != nil {
