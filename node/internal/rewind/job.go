@@ -31,7 +31,9 @@ const (
 	// Replicas keep 64 MiB of a shard's log for the backup. So a rewind lets the backup catch up
 	// after catchUpBytes. Otherwise a large object would tear a gap into it.
 	catchUpBytes = 24 << 20
-	catchUpTime  = 5 * time.Second
+	// After catchUpTime the bucket counts as dead, and the rewind goes on without it. A bucket that
+	// is only slow must not count so, or it gets that gap: a minute is enough at 3.4 Mbit/s.
+	catchUpTime = time.Minute
 )
 
 // job is one rewind on this node, under one token.
