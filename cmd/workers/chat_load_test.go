@@ -136,22 +136,23 @@ func (c *crowd) talks() {
 	}
 }
 
-// checkFailures allows each guest two failures, both after the kill: one if it was connected to the
-// dead node, and one if that node owned its room. A socket that closes is a failure.
+// checkFailures allows a guest, after the kill, one failure at each node that it uses: at the dead
+// one, and at the others if the dead one owned its room. Nodes do not notice the kill at the same
+// time, so the refuge may still send a call there. A socket that closes is a failure.
 func (c *crowd) checkFailures(dead *local.Node, owned map[string]bool) map[string]write {
 	all := map[string]write{}
 	var atPort, inRoom int
 	var longest time.Duration
 	for _, g := range c.guests {
-		mayAtPort, mayInRoom := true, owned[g.room]
+		failedAt := map[*local.Node]bool{}
 		for text, w := range g.writes {
 			all[text], longest = w, max(longest, w.took)
 			switch {
 			case w.err == nil:
-			case w.afterKill && w.via == dead && mayAtPort:
-				atPort, mayAtPort = atPort+1, false
-			case w.afterKill && w.via != dead && mayInRoom:
-				inRoom, mayInRoom = inRoom+1, false
+			case w.afterKill && w.via == dead && !failedAt[w.via]:
+				atPort, failedAt[w.via] = atPort+1, true
+			case w.afterKill && owned[g.room] && !failedAt[w.via]:
+				inRoom, failedAt[w.via] = inRoom+1, true
 				c.t.Logf("%s, whose room was on the dead node: %v", text, w.err)
 			default:
 				c.t.Errorf("%s failed, to %s through node %d in deployments %d to %d: %v", text,
