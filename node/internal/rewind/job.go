@@ -31,8 +31,8 @@ const (
 	// Replicas keep 64 MiB of a shard's log for the backup. So a rewind lets the backup catch up
 	// after catchUpBytes. Otherwise a large object would tear a gap into it.
 	catchUpBytes = 24 << 20
-	// After catchUpTime the bucket counts as dead, and the rewind goes on without it. A bucket that
-	// is only slow must not count so, or it gets that gap: a minute is enough at 3.4 Mbit/s.
+	// After catchUpTime the rewind takes the bucket for dead and stops waiting. A minute is enough
+	// to upload catchUpBytes at 3.4 Mbit/s. With less time, a slow link would cause that gap.
 	catchUpTime = time.Minute
 )
 
