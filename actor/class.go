@@ -119,7 +119,8 @@ func Define[T any](name string, newT func(context.Context, *State) (T, error),
 			continue
 		}
 		m, err := newMethod(name, typ, rm)
-		if errs = append(errs, err); m != nil { // Join ignores nil
+		errs = append(errs, err)
+		if m != nil { // Join ignores nil
 			m.plain = plainOf[T](m.fn)
 			methods = append(methods, m)
 		}

@@ -126,7 +126,8 @@ type tickers struct {
 func (t *tickers) Do(ctx context.Context, op Op) error {
 	began := time.Now()
 	err := t.counters.Do(ctx, op)
-	if t.split.add(op.Object, time.Since(began), err); err != nil {
+	t.split.add(op.Object, time.Since(began), err)
+	if err != nil {
 		t.failed.Add(1)
 	}
 	return err

@@ -76,7 +76,8 @@ func runVirtualWorkload(t *testing.T, w Workload, change func(*Options)) (r *Res
 	o := w.Short
 	o.Callers, o.Objects, o.Window, o.Warmup, o.Pause = 16, 16, 3*time.Second, 200*time.Millisecond,
 		3*time.Second
-	if o.Rate = 300; w.Name == "idle" || w.Name == "alarms" {
+	o.Rate = 300
+	if w.Name == "idle" || w.Name == "alarms" {
 		o.Warmup = 0
 	}
 	if change != nil {

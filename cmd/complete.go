@@ -79,7 +79,8 @@ func completeClass(a *shell.App, c *cobra.Command, typed, end string) (out []str
 		names = append(names, deployed...)
 		if all, err := ops.At(cl, at...).ListRunClasses(ctx); err == nil {
 			for _, w := range all.Workflows {
-				if names = append(names, w.Class); c.Name() == "runs" {
+				names = append(names, w.Class)
+				if c.Name() == "runs" {
 					names = append(names, w.Name)
 				}
 			}

@@ -79,7 +79,8 @@ func TestStrayVariablesGetAWarning(t *testing.T) {
 	}
 	t.Setenv("RINGFENCE_TOKN", "sesame")
 	o := runHere(t, "version")
-	if o.Want(t, 0, "RINGFENCE_TOKN", "RINGFENCE_TOKEN?"); strings.Contains(o.Stderr, "sesame") {
+	o.Want(t, 0, "RINGFENCE_TOKN", "RINGFENCE_TOKEN?")
+	if strings.Contains(o.Stderr, "sesame") {
 		t.Errorf("the warning has the value: %s", o.Stderr)
 	}
 	if o := runHere(t, "__complete", "ver"); strings.Contains(o.Stderr, "TOKN") {

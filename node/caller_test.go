@@ -71,7 +71,8 @@ func TestCaller(t *testing.T) {
 	want := actor.Access{Caller: actor.Principal{Role: "user", Name: "anna"},
 		Via:    actor.ID{Class: "Witness", Key: "g"},
 		Object: actor.ID{Class: "Witness", Key: "h"}, Action: actor.ActionCall, Method: "Ask"}
-	if mu.Lock(); !slices.Contains(asked, want) {
+	mu.Lock()
+	if !slices.Contains(asked, want) {
 		t.Errorf("Authorize was asked %+v, want also %+v", asked, want)
 	}
 	mu.Unlock()

@@ -40,7 +40,8 @@ func TestDiskShows(t *testing.T) {
 	want := func(path string, code int, words string) {
 		t.Helper()
 		r := httptest.NewRecorder()
-		if web.ServeHTTP(r, httptest.NewRequest("GET", path, nil)); r.Code != code ||
+		web.ServeHTTP(r, httptest.NewRequest("GET", path, nil))
+		if r.Code != code ||
 			!strings.Contains(r.Body.String(), words) {
 			t.Errorf("%s answers %d: %.300s; want %d and %q", path, r.Code, r.Body, code, words)
 		}

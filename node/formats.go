@@ -113,7 +113,8 @@ func (k *known) trackFormats(ctx context.Context) error {
 	}
 	for err == nil {
 		if n := k.clusterReads(); n != 0 {
-			if k.gossip.Load().SetAllRead(n); k.stored.Swap(uint32(n)) != uint32(n) {
+			k.gossip.Load().SetAllRead(n)
+			if k.stored.Swap(uint32(n)) != uint32(n) {
 				err = k.engine.PutRecord(allReadRecord, []byte{n})
 			}
 		}

@@ -80,7 +80,8 @@ func TestLogoutEndsSessionsOfOldNodes(t *testing.T) {
 	old.Path = "/v1/admin/"
 	jar.SetCookies(at, []*http.Cookie{cookie, &old})
 	_, _, h = p.post(t, "logout", "")
-	if jar.SetCookies(at, (&http.Response{Header: h}).Cookies()); jar.Cookies(at) != nil {
+	jar.SetCookies(at, (&http.Response{Header: h}).Cookies())
+	if jar.Cookies(at) != nil {
 		t.Errorf("after the logout: %v", jar.Cookies(at))
 	}
 }

@@ -41,7 +41,8 @@ func TestLookingWakesNobody(t *testing.T) {
 					fmt.Sprintf(`{"object":"Counter/%d","storage":[{"key":"n","value":%d}]}`, i, i),
 					&struct{}{})
 				var got Inspection
-				if ask("inspect", fmt.Sprintf(`{"object":"Counter/%d"}`, i), &got); got.Keys != 1 ||
+				ask("inspect", fmt.Sprintf(`{"object":"Counter/%d"}`, i), &got)
+				if got.Keys != 1 ||
 					got.Active {
 					t.Errorf("%+v", got)
 				}
@@ -50,7 +51,8 @@ func TestLookingWakesNobody(t *testing.T) {
 	}
 	all.Wait()
 	var list Objects
-	if ask("objects", `{"class":"Counter","limit":10000}`, &list); len(list.Objects) != objects ||
+	ask("objects", `{"class":"Counter","limit":10000}`, &list)
+	if len(list.Objects) != objects ||
 		list.Cursor != "" {
 		t.Errorf("%d objects are listed, cursor %q", len(list.Objects), list.Cursor)
 	}

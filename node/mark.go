@@ -31,7 +31,8 @@ func (n *Node) StoreMark(ctx context.Context) error {
 }
 
 func (n *Node) rememberMark(marked bool) error {
-	if n.mark.known.Store(&marked); !marked {
+	n.mark.known.Store(&marked)
+	if !marked {
 		return nil
 	}
 	return n.engine.PutRecord(markRecord, []byte{1})

@@ -220,7 +220,8 @@ func (n *Node) open(classes []actor.Class) (err error) {
 			err = errors.Join(err, n.engine.Close())
 		}
 	}()
-	if engine := n.engine; n.cfg.Machine == nil {
+	engine := n.engine
+	if n.cfg.Machine == nil {
 		resources.SetTempRoom(func(bytes uint64) bool {
 			d := engine.Disk()
 			return d.Total == 0 || d.Free >= d.Reserve+bytes

@@ -37,7 +37,8 @@ func (n *Node) openOperators() (err error) {
 		NoteChange:   log.Note,
 		Logger:       component(n.log, "security"),
 	}
-	if _, port, _ := net.SplitHostPort(n.self.Addr); n.cfg.ConsoleHost != "" {
+	_, port, _ := net.SplitHostPort(n.self.Addr)
+	if n.cfg.ConsoleHost != "" {
 		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)
 	}
 	if n.tokens, err = tokens.NewService(c); err != nil {

@@ -121,7 +121,8 @@ func TestFindObjectsInTrouble(t *testing.T) {
 			t.Errorf("too many objects: %v", err)
 		}
 		var i ops.Inspection
-		if must("inspect", ops.ObjectRequest{Object: "Patient/small"}, &i); i.Active {
+		must("inspect", ops.ObjectRequest{Object: "Patient/small"}, &i)
+		if i.Active {
 			t.Error("the summary has woken the object")
 		}
 
@@ -138,7 +139,8 @@ func TestFindObjectsInTrouble(t *testing.T) {
 				t.Errorf("place %d: %+v, want %s", i, o, want)
 			}
 		}
-		if must("failing", ops.FailingRequest{Class: "Other"}, &f); len(f.Objects) > 0 {
+		must("failing", ops.FailingRequest{Class: "Other"}, &f)
+		if len(f.Objects) > 0 {
 			t.Errorf("of another class: %+v", f.Objects)
 		}
 		if err := ask("failing", ops.FailingRequest{Class: "Secret"}, &f); err == nil ||
@@ -148,7 +150,8 @@ func TestFindObjectsInTrouble(t *testing.T) {
 
 		c.Kill(2)
 		time.Sleep(10 * time.Second)
-		if must("failing", ops.FailingRequest{}, &f); len(f.Silent) != 1 || len(f.Objects) == 0 {
+		must("failing", ops.FailingRequest{}, &f)
+		if len(f.Silent) != 1 || len(f.Objects) == 0 {
 			t.Errorf("without a node: %d objects, silent %v", len(f.Objects), f.Silent)
 		}
 		s = ops.Summaries{}

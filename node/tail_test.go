@@ -37,7 +37,8 @@ func TestTailAcrossDeath(t *testing.T) {
 				if err := json.Unmarshal(b, &a); err != nil {
 					t.Fatal(err)
 				}
-				if after[i] = a.Last; len(a.Records) == 0 {
+				after[i] = a.Last
+				if len(a.Records) == 0 {
 					return
 				}
 				for _, r := range a.Records {

@@ -141,7 +141,8 @@ func TestEndedTokensOpenNothing(t *testing.T) {
 				tokens.Spec{Name: name, Role: tcp.RoleAdmin, Life: life})}
 			w := askConsole(n.Console(), "login", `{"token":"`+h.token.Reveal()+`"}`, "")
 			l, err := logIn(t, n, h.token)
-			if h.login, h.cookie = l, w.Header().Get("Set-Cookie"); err == nil && h.cookie != "" {
+			h.login, h.cookie = l, w.Header().Get("Set-Cookie")
+			if err == nil && h.cookie != "" {
 				holders[name] = h
 			}
 		}
@@ -212,7 +213,8 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 			spec.Workers = []string{"shop"}
 		}
 		mayUse := func(name string) bool {
-			if _, isRequest := access.Requests[name]; role == tcp.RoleDeployer {
+			_, isRequest := access.Requests[name]
+			if role == tcp.RoleDeployer {
 				return slices.Contains(ofDeployer, name)
 			} else if isRequest {
 				return access.Request(name).Allows(role)
@@ -236,7 +238,8 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			resp, err := c.Roundtrip(ctx, transport.Request{Name: name, Body: []byte("[")})
 			cancel()
-			if mustDo(t, err); (resp.Code != transport.CodeForbidden) != mayUse(name) {
+			mustDo(t, err)
+			if (resp.Code != transport.CodeForbidden) != mayUse(name) {
 				t.Errorf("request %s by %s: %q", name, role, resp.Error)
 			}
 		}
@@ -315,7 +318,8 @@ func TestRevocationEndsConnectionsOnAllNodes(t *testing.T) {
 		nil)
 	r.Header.Set("Authorization", "Bearer "+token.Reveal())
 	tail, err := console.Client().Do(r)
-	if mustDo(t, err); tail.StatusCode != http.StatusOK {
+	mustDo(t, err)
+	if tail.StatusCode != http.StatusOK {
 		t.Fatal(tail.Status)
 	}
 	defer tail.Body.Close()
@@ -499,7 +503,8 @@ func TestDeployerTailsNoGoClass(t *testing.T) {
 	ctx := access.WithPeer(t.Context(),
 		access.Peer{Principal: n.tokens.Find(token.ID()).Principal()})
 	_, shows, err := n.operators.LimitTail(ctx, nil)
-	if mustDo(t, err); shows(class) || !shows("shop") {
+	mustDo(t, err)
+	if shows(class) || !shows("shop") {
 		t.Errorf("it shows %s: %v, and shop: %v", class, shows(class), shows("shop"))
 	}
 }

@@ -46,7 +46,8 @@ func measureGaps(r *Ring, ids []NodeID) (replicas, owners int) {
 	for _, a := range r.shards {
 		for i, rep := range a.Replicas {
 			if m := slices.Index(ids, rep.Node); m >= 0 {
-				if holds[m]++; i == 0 {
+				holds[m]++
+				if i == 0 {
 					owns[m]++
 				}
 			}
@@ -79,7 +80,8 @@ func TestEachJoinAndLeaveMovesOneShare(t *testing.T) {
 				t.Errorf("%d zones, %d to %d members: %d replicas and %d owners move", zones,
 					from, to, replicas, owners)
 			}
-			if r = next; to%zones == 0 || to >= 100 {
+			r = next
+			if to%zones == 0 || to >= 100 {
 				wantLevel(t, r, ids[:to])
 			}
 		}
@@ -171,7 +173,8 @@ func TestFailoverMovesNoReplica(t *testing.T) {
 			c.plan = NewPlanner(PlanConfig{})
 		}
 		c.settle(1)
-		if wantLevel(t, c.ring, c.ring.staying()); c.joins != 0 {
+		wantLevel(t, c.ring, c.ring.staying())
+		if c.joins != 0 {
 			t.Fatalf("node %s was away, and %d replicas were filled", id, c.joins)
 		}
 	}
@@ -207,14 +210,16 @@ func TestLevellingWaitsForTheLastUpgrade(t *testing.T) {
 		c.settle(1)
 		old := c.ring
 		c.plan = NewPlanner(PlanConfig{})
-		if c.settle(1); c.ring != old {
+		c.settle(1)
+		if c.ring != old {
 			t.Errorf("%s: the ring changed during the upgrade", zones)
 		}
 		c.mixed = false
 		c.settle(1)
 		wantLevel(t, c.ring, ids)
 		c.mixed, c.joins = true, 0
-		if c.settle(1); c.joins != 0 {
+		c.settle(1)
+		if c.joins != 0 {
 			t.Errorf("%s: downgrading one member moved %d replicas", zones, c.joins)
 		}
 	}

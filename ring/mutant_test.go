@@ -74,7 +74,8 @@ func TestMutants(t *testing.T) {
 						used[s.Replica] = true
 					}
 				}
-				if c.ring = r; again { // accept would refuse this ring
+				c.ring = r
+				if again { // accept would refuse this ring
 					return true
 				}
 				c.used = r.nextReplica

@@ -194,7 +194,8 @@ func (c *toy) change(i int, next map[ReplicaID]NodeID) {
 		return
 	}
 	old := g.voters
-	if g.voters = next; !c.quorum(g) {
+	g.voters = next
+	if !c.quorum(g) {
 		// A newer ring has taken this change back. The leader hears no majority, and waits.
 		if g.ring != c.ring {
 			g.voters = old

@@ -15,7 +15,8 @@ func (s *stepper) discard(g GroupID, a *Assignment, gf *GroupFacts) bool {
 			continue
 		}
 		trial := slices.Clone(a.Replicas)
-		if trial[i].Role = Outgoing; s.safe(trial, a.Replicas, gf) {
+		trial[i].Role = Outgoing
+		if s.safe(trial, a.Replicas, gf) {
 			a.Replicas = trial
 			s.did(StepRetire, g, trial[i])
 			return true

@@ -135,7 +135,8 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 		}
 	}
 	at := rep.Member
-	if at.State = m.State; at == m {
+	at.State = m.State
+	if at == m {
 		return nil, nil
 	}
 	return &at, nil

@@ -156,16 +156,20 @@ func TestSequencerHears(t *testing.T) {
 	}
 	leader := func() NodeID { return q.Facts(c.now).Groups[1].Leader }
 	tell(1, led(1, 5))
-	if tell(2, led(2, 4)); leader() != 1 {
+	tell(2, led(2, 4))
+	if leader() != 1 {
 		t.Error("who led in an earlier term is believed")
 	}
-	if tell(2, led(2, 6)); leader() != 2 {
+	tell(2, led(2, 6))
+	if leader() != 2 {
 		t.Error("who leads in a later term is not believed")
 	}
-	if tell(1); leader() != 2 {
+	tell(1)
+	if leader() != 2 {
 		t.Error("who leads no more takes another's report along")
 	}
-	if tell(2); leader() != 0 {
+	tell(2)
+	if leader() != 0 {
 		t.Error("who leads no more is believed")
 	}
 	tell(1, led(1, 7))

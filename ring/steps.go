@@ -65,7 +65,8 @@ func (s *stepper) group(g GroupID, want []NodeID) {
 	}
 	s.retire(g, a, want, &gf)
 	before := slices.Clone(a.Replicas)
-	if s.order(a, want); !slices.Equal(before, a.Replicas) {
+	s.order(a, want)
+	if !slices.Equal(before, a.Replicas) {
 		s.steps = append(s.steps, Step{Kind: StepOrder, Group: g})
 	}
 }

@@ -34,7 +34,8 @@ func (z Zones) of(members []NodeID) Zones {
 	}
 	out := make(Zones, len(members))
 	for _, id := range members {
-		if out[id] = z[id]; z[id] == "" {
+		out[id] = z[id]
+		if z[id] == "" {
 			return nil
 		}
 	}
@@ -163,7 +164,8 @@ func (q *Sequencer) forgetZones() {
 // Admit is [Ring.Admit] on the committed ring, for a node in a zone, or in none if zone is "". Once
 // zones count, it refuses a new node without one, which would turn them off.
 func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
-	if _, member := q.current.Member(m.ID); zone != "" {
+	_, member := q.current.Member(m.ID)
+	if zone != "" {
 		if err := CheckZone(zone); err != nil {
 			return nil, fmt.Errorf("node %s cannot be admitted: --zone %.80q: %w", m.ID, zone, err)
 		}

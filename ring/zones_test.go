@@ -15,7 +15,8 @@ import (
 func inZones(letters string) (ids []NodeID, z Zones) {
 	z = Zones{}
 	for i, name := range letters {
-		if ids = append(ids, NodeID(i+1)); name != ' ' {
+		ids = append(ids, NodeID(i+1))
+		if name != ' ' {
 			z[NodeID(i+1)] = string(name)
 		}
 	}
@@ -287,7 +288,8 @@ func TestTurningZonesOn(t *testing.T) {
 		moved += r.moves(placed)
 	}
 	share := 100 * moved / (clusters * 64 * 3)
-	if t.Logf("%d %% of the replicas move", share); share > 25 {
+	t.Logf("%d %% of the replicas move", share)
+	if share > 25 {
 		t.Error("want a quarter or less")
 	}
 }

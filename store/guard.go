@@ -112,7 +112,8 @@ func (g *diskGuard) createTable(name string, category vfs.DiskWriteCategory) (vf
 		}
 		return &compactedFile{File: f, g: g}, nil
 	}
-	if g.flushed(err); err != nil {
+	g.flushed(err)
+	if err != nil {
 		return f, err
 	}
 	return flushFile{f, g}, nil

@@ -38,7 +38,8 @@ type compactedFile struct {
 
 func (f *compactedFile) Write(b []byte) (int, error) {
 	if f.unchecked += len(b); f.unchecked >= spaceStep {
-		if f.unchecked = 0; f.g.hasLess(f.g.space.floor.Load()) {
+		f.unchecked = 0
+		if f.g.hasLess(f.g.space.floor.Load()) {
 			return 0, errNoRoom
 		}
 	}

@@ -137,7 +137,8 @@ func (j *journal) setHard(p *places, rec uint64) {
 	if p.hard != 0 {
 		j.recs[p.hard-j.first].live--
 	}
-	if p.hard = rec; rec != 0 {
+	p.hard = rec
+	if rec != 0 {
 		j.recs[rec-j.first].live++
 	}
 }
@@ -206,7 +207,8 @@ func (p *places) shrink() {
 	p.at, p.first = p.at[n:], p.first+uint64(n)
 	for n = len(p.at); n > 0 && p.at[n-1] == 0; n-- {
 	}
-	if p.at = p.at[:n]; n == 0 {
+	p.at = p.at[:n]
+	if n == 0 {
 		p.at = nil
 	}
 }
@@ -263,7 +265,8 @@ func (j *journal) move(it *journalItem) {
 	}
 	i := it.from - p.first
 	j.release(p.at[i])
-	if p.at[i] = 0; i == 0 || i == uint64(len(p.at)-1) {
+	p.at[i] = 0
+	if i == 0 || i == uint64(len(p.at)-1) {
 		p.shrink()
 	}
 	if p.from == p.to {

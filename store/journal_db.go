@@ -196,7 +196,8 @@ func (e *Engine) retire(end, room uint64) (left uint64, more bool) {
 	}
 	j.due()
 	needs, err := e.moveFront(j.chunk, end, room)
-	if j.due(); err == nil {
+	j.due()
+	if err == nil {
 		err = e.trim(false, 0)
 	}
 	if err != nil {

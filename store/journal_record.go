@@ -43,7 +43,8 @@ func (it *journalItem) cut(b []byte) (rest []byte, err error) {
 	d := decode.Reader{Rest: b[1:]}
 	*it = journalItem{kind: b[0]}
 	g := d.Uvarint()
-	if it.group = ring.GroupID(g); g > math.MaxUint32 {
+	it.group = ring.GroupID(g)
+	if g > math.MaxUint32 {
 		d.Fail("group %d", g)
 	}
 	switch it.kind {

@@ -106,7 +106,8 @@ func (s *logScan) find(from, to uint64) (end uint64, moved bool) {
 	j.mu.RLock()
 	defer j.mu.RUnlock()
 	p := j.logs[s.g]
-	if s.at = s.at[:0]; p == nil {
+	s.at = s.at[:0]
+	if p == nil {
 		return to, false
 	}
 	lo, hi := p.overlap(from, to)
@@ -120,7 +121,8 @@ func (s *logScan) find(from, to uint64) (end uint64, moved bool) {
 			end = hi
 		}
 	}
-	if s.first = lo; lo < hi {
+	s.first = lo
+	if lo < hi {
 		s.at = append(s.at, p.at[lo-p.first:hi-p.first]...)
 	}
 	return end, p.moved(from, end)

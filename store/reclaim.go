@@ -48,7 +48,8 @@ func (e *Engine) Reclaim(ctx context.Context) {
 		}
 		err := e.reclaim(round, p)
 		e.space.interrupt.Store(nil)
-		if rested = time.Now().Add(p.rest(time.Since(began))); round.Err() != nil {
+		rested = time.Now().Add(p.rest(time.Since(began)))
+		if round.Err() != nil {
 			p.flushed, rested, err = journalSpan{}, time.Time{}, nil
 		}
 		stop()

@@ -250,7 +250,8 @@ func (e *estimator) msgpack(p *typeCost, b []byte) []byte {
 	if err != nil {
 		return nil
 	}
-	if b = b[h.End:]; h.Kind == msgpack.Nil {
+	b = b[h.End:]
+	if h.Kind == msgpack.Nil {
 		return b
 	}
 	p = e.through(p)
@@ -352,7 +353,8 @@ func (e *estimator) jsonItems(p *typeCost, b []byte, isMap bool, depth int) []by
 		child := p.child(i)
 		if isMap {
 			var name string
-			if name, b = jsonString(b); p != nil && p.kind == reflect.Struct {
+			name, b = jsonString(b)
+			if p != nil && p.kind == reflect.Struct {
 				child = p.fields[fold(unescape(name))]
 			}
 			if b = jsonSpace(b); len(b) > 0 && b[0] == ':' {

@@ -89,7 +89,8 @@ func TestNoNarrowing(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := &reader{b: b, left: 1}
-		if r.uint("x", math.MaxUint64); r.err == nil {
+		r.uint("x", math.MaxUint64)
+		if r.err == nil {
 			t.Errorf("%d was read as an unsigned integer", v)
 		}
 	}

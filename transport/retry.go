@@ -74,13 +74,15 @@ func runRound(ctx context.Context, servers []string,
 			one, cancel = context.WithTimeout(ctx, AttemptTimeout(ctx)+time.Second)
 		}
 		err := try(one, server)
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return nil
 		}
 		if _, ok := errors.AsType[final](err); ok {
 			return []error{err}
 		}
-		if errs = append(errs, err); ctx.Err() != nil {
+		errs = append(errs, err)
+		if ctx.Err() != nil {
 			break
 		}
 	}

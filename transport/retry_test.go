@@ -18,7 +18,8 @@ func playServer(ctx context.Context, server string) error {
 		return ctx.Err()
 	case "slow":
 		const work = 4 * time.Second
-		if time.Sleep(min(work, AttemptTimeout(ctx))); AttemptTimeout(ctx) < work {
+		time.Sleep(min(work, AttemptTimeout(ctx)))
+		if AttemptTimeout(ctx) < work {
 			return Refuse(CodeBusy, "too slow")
 		}
 	case "dead", "gone":

@@ -36,7 +36,8 @@ func flat(b []byte) bool {
 		if err != nil || h.Kind == msgpack.Map || h.Kind == msgpack.Ext {
 			return false
 		}
-		if b = b[h.End:]; h.Items > 0 {
+		b = b[h.End:]
+		if h.Items > 0 {
 			if depth++; left > 1 || depth > MaxDepth {
 				return false
 			}

@@ -101,7 +101,8 @@ func (p platform) start(args ...string) *process {
 	p.Cleanup(cancel)
 	p.check(c.Start())
 	p.Cleanup(func() {
-		if c.kill(); p.Failed() {
+		c.kill()
+		if p.Failed() {
 			p.Logf("%s:\n%s", c, c.readOutput())
 		}
 	})
@@ -112,7 +113,8 @@ func (p platform) start(args ...string) *process {
 func (p platform) runWithCode(code int, args ...string) string {
 	p.Helper()
 	c := p.start(args...)
-	if err := c.Wait(); c.ProcessState.ExitCode() != code {
+	err := c.Wait()
+	if c.ProcessState.ExitCode() != code {
 		p.Fatalf("%s: %v, want exit code %d", args, err, code)
 	}
 	return c.readOutput()

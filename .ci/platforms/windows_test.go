@@ -164,7 +164,8 @@ func testBuildEnds(windows, linux platform) {
 		return strings.Contains(string(text), "following")
 	})
 	windows.check(deploy.Process.Signal(os.Interrupt)) // Wine turns it into Ctrl-C
-	if deploy.Wait(); deploy.ProcessState.ExitCode() != 1 {
+	deploy.Wait()
+	if deploy.ProcessState.ExitCode() != 1 {
 		windows.Errorf("deploy has ended with %v, want exit code 1", deploy.ProcessState)
 	}
 	shell := windows

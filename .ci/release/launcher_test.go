@@ -72,7 +72,8 @@ func TestLauncherForwardsEachSignalOnce(t *testing.T) {
 	for name, s := range map[string]syscall.Signal{"SIGINT": syscall.SIGINT,
 		"SIGQUIT": syscall.SIGQUIT} {
 		m.check(syscall.Kill(-launcher, s))
-		if lines.Scan(); lines.Text() != name {
+		lines.Scan()
+		if lines.Text() != name {
 			t.Errorf("the binary has received %q, want %s", lines.Text(), name)
 		}
 	}

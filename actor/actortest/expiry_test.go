@@ -202,7 +202,8 @@ func TestExpiryClosesSockets(t *testing.T) {
 			if err := b.connect().Close(b.t.Context(), 1001, ""); err != nil {
 				b.t.Fatal(err)
 			}
-			if b.Advance(time.Hour - time.Millisecond); moves {
+			b.Advance(time.Hour - time.Millisecond)
+			if moves {
 				b.Move()
 			}
 			b.expires(time.Second)

@@ -100,10 +100,12 @@ func TestFindAllReadsThePagesThatItNeeds(t *testing.T) {
 			var failure error
 			pages.read = 0
 			for f, err := range all {
-				if failure = err; err != nil {
+				failure = err
+				if err != nil {
 					continue
 				}
-				if got = append(got, f.Key); f.Key == c.stopAt {
+				got = append(got, f.Key)
+				if f.Key == c.stopAt {
 					break
 				}
 			}

@@ -183,7 +183,8 @@ func (g *gateway) close(s *Socket, why actor.CloseReason) {
 	if s.closed != nil {
 		return
 	}
-	if s.closed = &why; s.relay != nil {
+	s.closed = &why
+	if s.relay != nil {
 		s.relay.Send(&subscription.Action{Kind: subscription.CloseSocket, Code: uint16(why.Code),
 			Data: []byte(why.Text)})
 	}

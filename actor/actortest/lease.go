@@ -87,7 +87,8 @@ func (s *theShard) lose(l *lease, why string) {
 	l.end(why)
 	s.work <- func() {
 		s.h.Load().Lost(l.Shard(), l.token, l.why)
-		if s.mu.Lock(); s.over {
+		s.mu.Lock()
+		if s.over {
 			s.mu.Unlock()
 			return
 		}

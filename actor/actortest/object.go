@@ -152,7 +152,8 @@ func (o *Object[T]) Move() {
 func (o *Object[T]) SetRestored(at time.Time) {
 	s, key := o.w.s, string(shard.RestoredKey())
 	s.mu.Lock()
-	if delete(s.data, key); !at.IsZero() {
+	delete(s.data, key)
+	if !at.IsZero() {
 		s.data[key] = shard.AppendRestored(nil, at)
 	}
 	s.mu.Unlock()

@@ -236,7 +236,8 @@ func TestRetriedMethodWaitsForRoomBeyondItsTime(t *testing.T) {
 			return err
 		}, func(x *millTest) {
 			x.down.Store(true)
-			if x.start(kind, time.Hour); sent.Load() >= n {
+			x.start(kind, time.Hour)
+			if sent.Load() >= n {
 				t.Errorf("%s: %d messages wait, which is past the bound", kind, sent.Load())
 			}
 			x.down.Store(false)

@@ -105,7 +105,8 @@ func receiptsPassTheGate(t *testing.T) (err error) {
 		c.Start(c.t.Context(), post.MethodPrefix+"Notes", e.Encode())
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Second)
 		defer cancel()
-		if got := c.Call(ctx, post.MethodPrefix+"Notes", e.Encode(), nil); ctx.Err() == nil {
+		got := c.Call(ctx, post.MethodPrefix+"Notes", e.Encode(), nil)
+		if ctx.Err() == nil {
 			err = fmt.Errorf("a repetition got the answer %v before the receipt was stored", got)
 		}
 	})

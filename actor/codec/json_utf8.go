@@ -77,7 +77,8 @@ func (m *mender) mend(v reflect.Value, depth int) (bad error) {
 	}
 	note := func(name string, err error) {
 		if bad == nil && err != nil {
-			if bad = err; name != "" {
+			bad = err
+			if name != "" {
 				bad = at(name, err)
 			}
 		}

@@ -302,7 +302,8 @@ func (w world) fill(v reflect.Value, depth int) {
 	case reflect.Pointer:
 		if depth > 0 && w.IntN(3) > 0 {
 			v.Set(reflect.New(v.Type().Elem()))
-			if w.fill(v.Elem(), depth-1); holdsNil(v) {
+			w.fill(v.Elem(), depth-1)
+			if holdsNil(v) {
 				v.SetZero() // a pointer to nil is decoded as nil
 			}
 		}

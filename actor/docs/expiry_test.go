@@ -29,11 +29,13 @@ func TestBasketExpires(t *testing.T) {
 			if err := basket.Call(t.Context(), "Add", item, nil); err != nil {
 				t.Fatal(err)
 			}
-			if basket.Advance(29 * 24 * time.Hour); len(basket.Stored()) != i+1 {
+			basket.Advance(29 * 24 * time.Hour)
+			if len(basket.Stored()) != i+1 {
 				t.Errorf("the basket has %v", basket.Stored())
 			}
 		}
-		if basket.Advance(25 * time.Hour); len(basket.Stored()) != 0 {
+		basket.Advance(25 * time.Hour)
+		if len(basket.Stored()) != 0 {
 			t.Errorf("the basket still has %v", basket.Stored())
 		}
 	})

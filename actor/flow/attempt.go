@@ -127,7 +127,8 @@ func (f *Flow) attempt(s *journal.Step, o options, fn task) {
 		}
 	}()
 	f.attempts++
-	if s.Begin(); !f.save(s) {
+	s.Begin()
+	if !f.save(s) {
 		return
 	}
 	f.r.host.Extend(f.ctx, o.timeout)

@@ -21,7 +21,8 @@ func (r *run) isStuckUndoing(ctx context.Context, fn func(*Flow) error) (bool, e
 	// A compensation may fail before its first step, which only the code knows.
 	f := r.newPass(ctx)
 	f.probe = new(probe)
-	if f.runCode(fn); f.stop != nil && f.stop.broken != nil {
+	f.runCode(fn)
+	if f.stop != nil && f.stop.broken != nil {
 		return false, f.stop.broken
 	}
 	return f.stop != nil && f.pass.Undoes(), nil

@@ -53,7 +53,8 @@ func (r *run) replay(ctx context.Context, stateVersion int, fn func(*Flow) error
 		r.recovered = len(f.steps) + 1
 		f = makePass()
 	}
-	if out.Step = f.pass.Last(); f.stop == nil {
+	out.Step = f.pass.Last()
+	if f.stop == nil {
 		_, err = f.pass.End(r.head, now())
 	} else {
 		err = cmp.Or(f.stop.stuck, f.stop.broken)

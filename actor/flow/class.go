@@ -136,7 +136,8 @@ func (o *object[A]) Status(ctx context.Context) (Status, error) {
 	}
 	if s.Tag != "" && !s.Finished() {
 		if text := o.host.Run().MessageError(s.Tag); text != "" {
-			if status.Error = text; head.Error != "" {
+			status.Error = text
+			if head.Error != "" {
 				status.Error += "; the run had failed with: " + head.Error
 			}
 		}

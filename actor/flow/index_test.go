@@ -71,7 +71,8 @@ func TestNewOwnerListsRunsThatAnOlderProgramHasWritten(t *testing.T) {
 				}
 			}
 			r.release(1, failRefundTwice)
-			if r.wantListed(time.Second, state+" a "+state+" ab"); r.Active() {
+			r.wantListed(time.Second, state+" a "+state+" ab")
+			if r.Active() {
 				r.t.Error("the run is in memory")
 			}
 		}

@@ -32,7 +32,8 @@ func TestWaitForAPlaceCostsNoTryAndNoTime(t *testing.T) {
 		r.startBehind("x", "y")
 		r.after(39*time.Minute, "running", "a", "", "x y")
 		r.after(time.Minute, "running", "a", "", "x y a")
-		if r.Advance(20 * time.Minute); r.status().State != "done" || r.logged() != "" {
+		r.Advance(20 * time.Minute)
+		if r.status().State != "done" || r.logged() != "" {
 			t.Errorf("%+v; logged %s", r.status(), r.logged())
 		}
 	}, flow.ConcurrentSteps(1))
@@ -86,7 +87,8 @@ func TestCancelsNeitherLoseNorAddPlaces(t *testing.T) {
 	}, func(r *run) {
 		tell := func(i int, method string, arg any) {
 			err := r.Object.Object("F", strconv.Itoa(i)).Call(r.t.Context(), method, arg, nil)
-			if r.Advance(0); err != nil {
+			r.Advance(0)
+			if err != nil {
 				r.t.Fatal(err)
 			}
 		}

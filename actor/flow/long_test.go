@@ -22,7 +22,8 @@ func TestLargeReplyIsNoRefusal(t *testing.T) {
 		started(t, call(new([]byte)), func(r *run) {
 			r.after(time.Hour, "stuck", "a", "passes nil", "")
 			r.release(1, call(nil))
-			if r.after(5*time.Minute, "done", "", "", ""); r.balance("sam") != 1 {
+			r.after(5*time.Minute, "done", "", "", "")
+			if r.balance("sam") != 1 {
 				t.Error("the method has not run exactly once")
 			}
 		}, opts...)
@@ -93,7 +94,8 @@ func TestPassThatLingersMissesNothing(t *testing.T) {
 	})
 	started(t, fn, func(r *run) {
 		began := time.Now()
-		if r.release(1, fn); time.Since(began) > 0 {
+		r.release(1, fn)
+		if time.Since(began) > 0 {
 			t.Errorf("a hand-over has waited for %v", time.Since(began))
 		}
 	})
@@ -103,7 +105,8 @@ func TestPassThatLingersMissesNothing(t *testing.T) {
 			started(t, fn, func(r *run) {
 				r.Advance(at)
 				fault(r)
-				if r.after(time.Minute, "done", "", "", ""); r.balance("slow") != 1 {
+				r.after(time.Minute, "done", "", "", "")
+				if r.balance("slow") != 1 {
 					t.Error("the method has not run exactly once")
 				}
 			})

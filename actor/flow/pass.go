@@ -179,7 +179,8 @@ func (f *Flow) pause() error {
 	if stop.stuck != nil {
 		var head journal.Run
 		head, stop.failing = f.r.head.Stick(step, stop.stuck.Error(), now())
-		if stop.wake = stop.failing.Retry; head.Looks == 1 {
+		stop.wake = stop.failing.Retry
+		if head.Looks == 1 {
 			f.r.s.Logger().Warn("a run is stuck", "effect", "it looks again every 5 minutes",
 				"step", step, "error", head.Error)
 		}
@@ -254,13 +255,15 @@ func (f *Flow) step(name, kind string, into any, work func(*journal.Step)) error
 	switch {
 	case s.Finished():
 	case f.probe != nil:
-		if f.suspend(&s, 0); kind == journal.Wait && name == f.probe.name {
+		f.suspend(&s, 0)
+		if kind == journal.Wait && name == f.probe.name {
 			f.probe.want = wantedBy(into)
 		}
 	default:
 		f.updateLogger()
 		f.r.host.Label(f.ctx, name, nil)
-		if s.Recover(now()); !f.canceled(&s) {
+		s.Recover(now())
+		if !f.canceled(&s) {
 			work(&s)
 		}
 		if s.App != "" {

@@ -38,7 +38,8 @@ func (o *object[A]) Repair(ctx context.Context, q runs.Repair) (bool, error) {
 	// Only the code knows which failure has stopped the run, and which ones it has handled.
 	f := o.newPass(ctx)
 	f.probe = new(probe)
-	if f.runCode(o.callFlow); f.stop != nil && f.stop.broken != nil {
+	f.runCode(o.callFlow)
+	if f.stop != nil && f.stop.broken != nil {
 		return false, f.stop.broken
 	}
 	if q.Action == runs.Retry {
@@ -130,7 +131,8 @@ func (f *Flow) resolveObstacle(q runs.Repair) error {
 		return err
 	}
 	s.App, s.Error, s.Lost = "", "", ""
-	if s.Succeed(now(), value != nil); q.Fail != "" {
+	s.Succeed(now(), value != nil)
+	if q.Fail != "" {
 		s.Fail(now(), q.Fail, fmt.Sprintf("an operator has failed step %q", s.Name))
 	}
 	return f.saveRepair(s, runs.Resolve)

@@ -79,7 +79,8 @@ func TestRetrySendsAFailedCallAgain(t *testing.T) {
 		r.after(time.Second, "stuck", "refund", "frozen", "")
 		r.release(1, refundTo("ann"))
 		r.repair(runs.Repair{Action: runs.Retry})
-		if r.after(time.Second, "failed", "", "declined", ""); r.balance("ann") != 5 {
+		r.after(time.Second, "failed", "", "declined", "")
+		if r.balance("ann") != 5 {
 			r.t.Errorf("the balance is %d", r.balance("ann"))
 		}
 	})

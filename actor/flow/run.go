@@ -78,7 +78,8 @@ func (r *run) save(ctx context.Context, head journal.Run, s *journal.Step,
 	if err := r.updateEntry(ctx, head); err != nil {
 		return err
 	}
-	if r.head = head; s != nil {
+	r.head = head
+	if s != nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		r.steps[s.Name] = new(*s)

@@ -55,7 +55,8 @@ func TestWait(t *testing.T) {
 func TestBeforeStart(t *testing.T) {
 	const month = 30 * 24 * time.Hour
 	with(t, approval, func(r *run) {
-		if r.after(0, "", "", "", ""); len(r.Stored()) > 0 {
+		r.after(0, "", "", "", "")
+		if len(r.Stored()) > 0 {
 			t.Errorf("Status has stored %v", r.Stored())
 		}
 		r.signal("ok", "ann")
@@ -71,7 +72,8 @@ func TestBeforeStart(t *testing.T) {
 	with(t, approval, func(r *run) {
 		r.call("Cancel", nil)
 		r.signal("ok", "ann")
-		if r.Advance(month); len(r.Stored()) > 0 {
+		r.Advance(month)
+		if len(r.Stored()) > 0 {
 			t.Errorf("a run that never started keeps %v", r.Stored())
 		}
 	})
@@ -97,7 +99,8 @@ func TestValuesOfEvents(t *testing.T) {
 	started(t, func(_ *run, f *flow.Flow) error { return f.Wait("e", time.Hour, &got) },
 		func(r *run) {
 			r.signal("e", sent)
-			if r.after(0, "done", "", "", ""); !reflect.DeepEqual(got, want) {
+			r.after(0, "done", "", "", "")
+			if !reflect.DeepEqual(got, want) {
 				t.Errorf("got %+v; want %+v", got, want)
 			}
 		})

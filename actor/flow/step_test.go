@@ -53,7 +53,8 @@ func TestOnlyAnImpossibleBackOffIsPulledIn(t *testing.T) {
 	for ahead, pulled := range map[int64]bool{0: false, 3_600_000: true} {
 		s := journal.Step{Tries: 100}
 		s.Retry(now+ahead, "down", 0.999)
-		if s.PullIn(now); (s.Due == now) != pulled {
+		s.PullIn(now)
+		if (s.Due == now) != pulled {
 			t.Errorf("after a clock was %d ms ahead, it is due in %d ms", ahead, s.Due-now)
 		}
 	}
@@ -110,7 +111,8 @@ func TestLostBatches(t *testing.T) {
 				f.Call("d", seller("slow"), "Add", 5, nil), step("e"))
 		}, func(r *run) {
 			r.Advance([]time.Duration{0, 1, 2, 3, 13, 14}[at/2] * time.Second)
-			if r.FailCommit(); at%2 == 1 {
+			r.FailCommit()
+			if at%2 == 1 {
 				r.Advance(time.Second)
 				r.FailCommit()
 			}
@@ -129,7 +131,8 @@ func TestNothingBeginsBeforeItIsDurable(t *testing.T) {
 		return cmp.Or(r.take(f, "a", time.Second, nil), r.do(f, "b"))
 	}, func(r *run) {
 		r.Hold()
-		if r.Advance(5 * time.Second); len(r.notes()) != 1 {
+		r.Advance(5 * time.Second)
+		if len(r.notes()) != 1 {
 			t.Errorf("ran %v before the result of a was durable", r.notes())
 		}
 		r.Release()
@@ -152,7 +155,8 @@ func TestTimeouts(t *testing.T) {
 		}
 		return err
 	}, func(r *run) {
-		if r.Advance(80 * time.Minute); r.status().State != "done" || len(r.notes()) != 21 {
+		r.Advance(80 * time.Minute)
+		if r.status().State != "done" || len(r.notes()) != 21 {
 			t.Errorf("%+v, ran %v", r.status(), r.notes())
 		}
 	})
@@ -288,10 +292,12 @@ func TestKeysAndExpiry(t *testing.T) {
 		r.note(f.Key("y"))
 		return f.Sleep("a", time.Hour)
 	}, func(r *run) {
-		if r.Advance(time.Hour + 30*24*time.Hour - time.Second); r.status().State != "done" {
+		r.Advance(time.Hour + 30*24*time.Hour - time.Second)
+		if r.status().State != "done" {
 			t.Errorf("before its expiry: %+v", r.status())
 		}
-		if r.Advance(time.Second); len(r.Stored()) > 0 || r.status() != (flow.Status{}) {
+		r.Advance(time.Second)
+		if len(r.Stored()) > 0 || r.status() != (flow.Status{}) {
 			t.Errorf("after its expiry: %+v, %v", r.status(), r.Stored())
 		}
 		r.call("Start", 0)

@@ -41,7 +41,8 @@ func (f *Flow) Call(name string, to actor.ID, method string, arg, reply any) err
 		if errors.Is(err, actor.ErrBadArgument) {
 			f.stick(err)
 		} else if f.ok(err) && f.linger(f.patience()) {
-			if *s = *f.steps[name]; !s.Finished() {
+			*s = *f.steps[name]
+			if !s.Finished() {
 				f.suspend(s, 0)
 			}
 		}

@@ -102,7 +102,8 @@ func TestUndoIsNeverSkipped(t *testing.T) {
 		return func(r *run, f *flow.Flow) error {
 			f.Undo(func() error { return r.do(f, "first") })
 			f.Undo(func() error {
-				if err := r.take(f, "second", 0, actor.Fail("no", "never")); !tolerant {
+				err := r.take(f, "second", 0, actor.Fail("no", "never"))
+				if !tolerant {
 					return err
 				}
 				return nil
@@ -176,7 +177,8 @@ func TestRenamedFitsTheRunsOfBothNames(t *testing.T) {
 	release := func(name func(*flow.Flow) string, down bool) code {
 		return func(r *run, f *flow.Flow) error {
 			return cmp.Or(f.Do(name(f), func(context.Context) error {
-				if r.note(name(f)); down {
+				r.note(name(f))
+				if down {
 					return errDown
 				}
 				return nil

@@ -30,7 +30,8 @@ func (f *Flow) readResult(s journal.Step, into any) {
 			// It is usual to want only a part of another's value.
 			lost = slices.DeleteFunc(lost, func(l codec.Lost) bool { return l.Fits == "" })
 			if len(lost) > 0 && s.Strict && s.Number == len(f.steps) { // no pass has used it yet
-				if s.Strict, s.Partial = false, true; f.probe == nil {
+				s.Strict, s.Partial = false, true
+				if f.probe == nil {
 					f.ok(f.r.save(f.ctx, f.r.head, new(s), nil))
 				}
 			}

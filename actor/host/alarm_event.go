@@ -161,7 +161,8 @@ func (al *alarmEvent) fire(r *run) ending {
 	err = r.class.Fire(r, b.object, actor.AlarmInfo{IsRetry: al.rec.IsRetry(),
 		RetryCount: int(al.rec.Failures),
 		Scheduled:  time.UnixMilli(al.rec.Scheduled)})
-	if r.settle(err, err != nil && al.willRetry(r, err)); err != nil {
+	r.settle(err, err != nil && al.willRetry(r, err))
+	if err != nil {
 		al.noRetry = actor.RefusesAlarmRetry(err)
 		return r.fail(returned, actor.Returned(err))
 	}

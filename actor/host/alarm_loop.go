@@ -148,7 +148,8 @@ func (r *run) noteAwait() {
 	switch e := r.kind.(type) {
 	case *alarmEvent:
 	case *scheduleEvent:
-		if slot = e.slot; e.told.Load() {
+		slot = e.slot
+		if e.told.Load() {
 			return
 		}
 	default:

@@ -109,7 +109,8 @@ func (v *reviewer) reviewShard(s *ownedShard) {
 		}
 		entries, next, err := s.readDue(&page)
 		far := v.h.opts.ClockIsFar // then it is this clock that is wrong
-		if page.From = next; err != nil || far != nil && far() {
+		page.From = next
+		if err != nil || far != nil && far() {
 			v.retryShard(s)
 			return
 		}

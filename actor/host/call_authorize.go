@@ -36,7 +36,8 @@ func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Er
 	}
 	text := err.Error()
 	if e, ok := errors.AsType[*actor.Error](err); ok {
-		if text = e.Message; e.Code == actor.CodeForbidden || e.Code == actor.CodeUnauthenticated {
+		text = e.Message
+		if e.Code == actor.CodeForbidden || e.Code == actor.CodeUnauthenticated {
 			code = e.Code
 		}
 	}
@@ -48,7 +49,8 @@ func (h *Host) Authorize(ctx context.Context, a actor.Access) (refusal *actor.Er
 func (h *Host) authorizeCall(c *Call, k kind) *actor.Error {
 	a := actor.Access{Object: c.Object, Action: actor.ActionCall, Method: c.Method}
 	if e, ok := k.(*socketEvent); ok {
-		if a.Action, a.Method = c.Method, e.handler; a.Action != actor.ActionSocketOpen &&
+		a.Action, a.Method = c.Method, e.handler
+		if a.Action != actor.ActionSocketOpen &&
 			a.Action != actor.ActionSocketMessage {
 			return nil // Closed and Resumed must always reach the object
 		}

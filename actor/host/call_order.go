@@ -87,7 +87,8 @@ func noteResets(a *tenure.Activation, queuedFail bool) {
 	if a.IsGone() {
 		return
 	}
-	if a.EachInProgress(noteReset); queuedFail {
+	a.EachInProgress(noteReset)
+	if queuedFail {
 		a.EachQueued(noteReset)
 	}
 }

@@ -117,7 +117,8 @@ func TestConformanceIdempotent(t *testing.T) {
 			w.l.auto = true
 			runs, write := 0, false
 			w.hooks.do["late"] = func(ctx context.Context, p *probe) (string, error) {
-				if runs++; write {
+				runs++
+				if write {
 					_ = p.st.Put(ctx, "n", 7)
 				}
 				return "", context.DeadlineExceeded

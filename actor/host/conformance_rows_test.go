@@ -317,7 +317,8 @@ func testAll(w *storageTest) {
 			if err != nil {
 				return err
 			}
-			if seen = append(seen, e.Key); e.Key == "0003" {
+			seen = append(seen, e.Key)
+			if e.Key == "0003" {
 				_, err := st.Delete(ctx, "0001", "0004", "0006")
 				if err := errors.Join(err, st.Put(ctx, "0002a", 1),
 					st.Put(ctx, "0008a", 1)); err != nil {

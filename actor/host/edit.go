@@ -154,7 +154,8 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 	for {
 		select {
 		case res := <-done:
-			if cancelReset(); res.Err != nil && res.Err.Reset && e.hasReset.Load() {
+			cancelReset()
+			if res.Err != nil && res.Err.Reset && e.hasReset.Load() {
 				return "", overloaded(id, textInUse) // the reset has hit the chore, so try again
 			} else if res.Err != nil {
 				return "", res.Err

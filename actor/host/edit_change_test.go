@@ -165,7 +165,8 @@ func TestHeldAlarm(t *testing.T) {
 		release := Change{Content: &Content{Follows: true, Alarm: &overdue, OnlyHeld: true}}
 		want := func(when string, n int32) {
 			t.Helper()
-			if time.Sleep(time.Minute); fired.Load() != n {
+			time.Sleep(time.Minute)
+			if fired.Load() != n {
 				t.Errorf("%s: it has fired %d times, want %d", when, fired.Load(), n)
 			}
 		}

@@ -36,7 +36,8 @@ func (c *Call) execute(r *run) ending {
 	if errors.Is(err, errOvertakes) { // a constructor may have written
 		return r.fail(returned, r.s.h.elsewhere(r.Object, errOvertakes.Error()))
 	}
-	if dropped := r.settle(err, false); err != nil {
+	dropped := r.settle(err, false)
+	if err != nil {
 		e := actor.Returned(err)
 		e.Reset = e.Reset || dropped
 		e.Relayed = !e.Object.IsZero() && e.Object != r.Object

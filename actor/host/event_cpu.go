@@ -58,7 +58,8 @@ func (r *run) cpuLine() queue.Key {
 		Scripted: r.class == r.s.h.family}
 	switch r.kind.(type) {
 	case *Call, *socketEvent:
-		if k.Source = queue.Client; len(r.call.Chain) > 0 {
+		k.Source = queue.Client
+		if len(r.call.Chain) > 0 {
 			k.Source = queue.Object
 		}
 	}

@@ -11,7 +11,8 @@ import (
 // end commits what r has written, and tells the Tenure how its code has ended. It returns the next
 // event for the calling goroutine to run.
 func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
-	if r.leaveInquiry(e); e == retired {
+	r.leaveInquiry(e)
+	if e == retired {
 		return s.retire(r)
 	}
 	var buf acts
@@ -95,7 +96,8 @@ func (s *ownedShard) afterCommit(out []tenure.Action, r *run, e ending, writes [
 		r.kind.submitted(r)
 	}
 	if r.fate == writesDropped && e == returned { // the batch has only the host's records
-		if e = resetting; committed && len(writes) > 0 && !s.t.IsLost() {
+		e = resetting
+		if committed && len(writes) > 0 && !s.t.IsLost() {
 			out = s.t.Submit(out, r.a, writes)
 		}
 	}

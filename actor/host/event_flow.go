@@ -51,7 +51,8 @@ func (flowRun) JSONArgument(ctx context.Context) []byte {
 func (f flowRun) MessageError(tag string) (text string) {
 	first := map[actor.ID]string{}
 	_ = post.Each(f.b.s.lease, f.b.id(), post.Number{}, func(m *post.Waiting) bool {
-		if first[m.To] = cmp.Or(first[m.To], m.Failure.Error); m.Tag == tag {
+		first[m.To] = cmp.Or(first[m.To], m.Failure.Error)
+		if m.Tag == tag {
 			text = first[m.To]
 		}
 		return m.Tag != tag
@@ -75,7 +76,8 @@ func (f flowRun) CountStart() { f.b.s.h.classOf(f.b).runs.started.Add(1) }
 
 // CountEnd counts the run as ended.
 func (f flowRun) CountEnd(failed, canceled bool) {
-	switch c := &f.b.s.h.classOf(f.b).runs; {
+	c := &f.b.s.h.classOf(f.b).runs
+	switch {
 	case !failed:
 		c.done.Add(1)
 	case canceled:

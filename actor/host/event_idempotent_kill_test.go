@@ -63,7 +63,8 @@ func TestIdempotentKills(t *testing.T) {
 					inWorld(t, Options{}, func(t *testing.T, w *world) {
 						k := &killed{t: t, w: w, c: c, method: method}
 						k.run()
-						if worlds++; k.interrupted {
+						worlds++
+						if k.interrupted {
 							interrupted++
 						} else {
 							answered++

@@ -58,7 +58,8 @@ func TestTailShowsEachAttempt(t *testing.T) {
 	inFlows(t, func(f *flow.Flow, _ int) error {
 		return cmp.Or(f.Do("reserve", taking(300*time.Millisecond)),
 			f.Do("charge", func(context.Context) error {
-				if time.Sleep(200 * time.Millisecond); tries.Add(1) == 1 {
+				time.Sleep(200 * time.Millisecond)
+				if tries.Add(1) == 1 {
 					return errors.New("status 500")
 				}
 				return nil
@@ -203,7 +204,8 @@ func TestSlowStepsAreNotQuarantined(t *testing.T) {
 			w.pass(4 * time.Second)
 			w.l.lose()
 			w.open(w.l.token+1, true)
-			if w.wait(); len(w.h.Quarantined()) > 0 {
+			w.wait()
+			if len(w.h.Quarantined()) > 0 {
 				t.Fatalf("quarantined after %d deaths", token+1)
 			}
 		}
@@ -240,7 +242,8 @@ func TestFlowsThatRunAreBounded(t *testing.T) {
 			w.send(fmt.Sprint(i), "Start", 0)
 		}
 		for _, want := range []int32{20, 50} {
-			if w.pass(5 * time.Second); began.Load() != want {
+			w.pass(5 * time.Second)
+			if began.Load() != want {
 				t.Errorf("%d runs have begun; want %d", began.Load(), want)
 			}
 			w.pass(time.Minute)
@@ -248,7 +251,8 @@ func TestFlowsThatRunAreBounded(t *testing.T) {
 		for i := range 50 {
 			w.send(fmt.Sprint("later", i), "Start", 0)
 		}
-		if w.pass(5 * time.Second); began.Load() != 70 {
+		w.pass(5 * time.Second)
+		if began.Load() != 70 {
 			t.Errorf("%d runs have begun; want 70, as all places were free again", began.Load())
 		}
 		w.pass(time.Minute)

@@ -79,7 +79,8 @@ func (b *instance) NoteStatus(ctx context.Context, status int) {
 		return
 	}
 	if n := r.openNotes(); n != nil {
-		if n.status.Store(int32(status)); failed {
+		n.status.Store(int32(status))
+		if failed {
 			n.failed.Store(true)
 		}
 	}

@@ -38,7 +38,8 @@ func TestLoggedErrorsAreKeptOnceWithOrWithoutATail(t *testing.T) {
 					g.Message, " ", r.Logs[len(r.Logs)-1].Attrs))
 			}
 			want := []string{"1 a call ok no stock map[item:7]", "1 a task ok after the end map[]"}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("watched: %v; got %q", watched, got)
 			}
 		})

@@ -85,7 +85,8 @@ func TestFailedStepThatWaitsForAPlaceIsNotQuarantined(t *testing.T) {
 		l.mu.Unlock()
 		w.died = true
 		for deaths := range 8 {
-			if w.pass(4 * time.Second); len(w.h.Quarantined()) > 0 {
+			w.pass(4 * time.Second)
+			if len(w.h.Quarantined()) > 0 {
 				w.t.Fatalf("quarantined after %d deaths", deaths)
 			}
 			w.l.lose()

@@ -329,7 +329,8 @@ func isDetour(err *actor.Error) bool {
 }
 
 func setOutcome(rec *tail.Record, err *actor.Error) {
-	if rec.Outcome, rec.Error = outcomeOf(err); err != nil {
+	rec.Outcome, rec.Error = outcomeOf(err)
+	if err != nil {
 		rec.Code, rec.Retried = err.Code.String(), isRetried(rec.Kind, err)
 	}
 }
@@ -347,7 +348,8 @@ func outcomeOf(err *actor.Error) (outcome string, text *string) {
 	case actor.CodeDeadline, actor.CodeCanceled:
 		outcome = tail.Deadline
 	case actor.CodeOverloaded:
-		if outcome = tail.Overloaded; errors.Is(err, errClosed) { // or doctor would call it hot
+		outcome = tail.Overloaded
+		if errors.Is(err, errClosed) { // or doctor would call it hot
 			outcome = tail.Refused
 		}
 	case actor.CodeInternal:

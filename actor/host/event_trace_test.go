@@ -85,7 +85,8 @@ func TestMeasured(t *testing.T) {
 	const events, nap = 2000, 2 * time.Millisecond
 	measured := 0 // the test sends one event at a time
 	o := Options{Measured: func(queue, run, gate time.Duration) {
-		if measured++; queue != 0 || run != nap || gate < 0 {
+		measured++
+		if queue != 0 || run != nap || gate < 0 {
 			t.Errorf("waited %v, ran %v, waited %v for the reply", queue, run, gate)
 		}
 	}}

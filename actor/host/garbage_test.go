@@ -36,7 +36,8 @@ func TestCallsAllocateLittle(t *testing.T) {
 	}
 	runtime.ReadMemStats(&after)
 	each := (after.TotalAlloc - before.TotalAlloc) / calls
-	if t.Logf("a call allocates %d bytes", each); each > most {
+	t.Logf("a call allocates %d bytes", each)
+	if each > most {
 		t.Errorf("want at most %d", most)
 	}
 }

@@ -46,10 +46,12 @@ func (t *holdTable) set(scope actor.ID, h shard.Hold) {
 	if t.records == nil {
 		t.records = map[actor.ID]shard.Hold{}
 	}
-	if t.records[scope] = h; h == (shard.Hold{}) {
+	t.records[scope] = h
+	if h == (shard.Hold{}) {
 		delete(t.records, scope)
 	}
-	if t.used.Store(len(t.records) > 0); len(t.records) == 0 {
+	t.used.Store(len(t.records) > 0)
+	if len(t.records) == 0 {
 		t.records = nil // a map never shrinks
 	}
 }
@@ -68,7 +70,8 @@ func (t *holdTable) note(s *ownedShard, w *shard.Write) {
 	if was && !next.Holds() { // before the scheduler can see the end
 		t.resumed.Store(int64(s.h.clock()))
 	}
-	if t.set(scope, next); !was || t.isHeld(scope) {
+	t.set(scope, next)
+	if !was || t.isHeld(scope) {
 		return
 	}
 	s.work.office.Reconsider(scope)

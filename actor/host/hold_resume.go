@@ -68,7 +68,8 @@ func (hs *Holds) Summarize() HoldSummary {
 	slices.SortFunc(sum.Examples, compareScopes)
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if sum.Since, sum.Objects = t.records[actor.ID{}].Since, t.objects; sum.Since == 0 {
+	sum.Since, sum.Objects = t.records[actor.ID{}].Since, t.objects
+	if sum.Since == 0 {
 		return sum
 	}
 	for scope, h := range t.records {

@@ -116,7 +116,8 @@ func TestHeldWorkRunsOnlyWhenItsScopeIsResumed(t *testing.T) {
 			w.t.Errorf("resumed classes: %s", got)
 		}
 		w.resumeScope(actor.ID{}, false)
-		if w.nextOwner(); w.openHolds().t.used.Load() || w.resumeScope(actor.ID{}, true).Ended {
+		w.nextOwner()
+		if w.openHolds().t.used.Load() || w.resumeScope(actor.ID{}, true).Ended {
 			w.t.Error("records of holds are left")
 		}
 	})
@@ -167,7 +168,8 @@ func checkShiftOfExpiries(t *testing.T, landed int) (err error) {
 				err = fmt.Errorf("%s expires in %v, want an hour", key, left)
 			}
 		}
-		if time.Sleep(time.Hour + time.Second); err == nil && w.h.Metrics().Expired != 3 {
+		time.Sleep(time.Hour + time.Second)
+		if err == nil && w.h.Metrics().Expired != 3 {
 			err = errors.New("the shifted expiries do not fall due")
 		}
 	})
@@ -189,7 +191,8 @@ func TestResumeWithoutShiftLetsObjectsExpire(t *testing.T) {
 			w.expireIn("k", time.Hour)
 			w.restoreHeld()
 			w.send("k", "Read", nil).want(int64(5))
-			if w.resumeScope(scope, false); w.h.Metrics().Expired != 1 {
+			w.resumeScope(scope, false)
+			if w.h.Metrics().Expired != 1 {
 				w.t.Errorf("nothing has expired after resuming %q", scope)
 			}
 		})
@@ -226,7 +229,8 @@ func TestAutostartWaitsForTheEndOfAHold(t *testing.T) {
 		time.Sleep(time.Minute)
 		held := w.hooks.made.Load()
 		w.resumeScope(actor.ID{}, false)
-		if time.Sleep(time.Minute); held != 1 || w.hooks.made.Load() != 2 {
+		time.Sleep(time.Minute)
+		if held != 1 || w.hooks.made.Load() != 2 {
 			w.t.Errorf("%d and then %d activations, want 1 and 2", held, w.hooks.made.Load())
 		}
 	}, actor.Autostart("k"))
@@ -246,10 +250,12 @@ func TestHoldOfAnImportOutlastsItsPause(t *testing.T) {
 			}
 			updated.Store(true)
 			w.change(c, Done)
-			if w.change(Change{Delete: true}, Done); w.openHolds().Covers(actor.ID{}) {
+			w.change(Change{Delete: true}, Done)
+			if w.openHolds().Covers(actor.ID{}) {
 				w.t.Error("a deleted object is held")
 			}
-			if w.change(c, Done); ends {
+			w.change(c, Done)
+			if ends {
 				w.change(Change{Resume: true}, Done)
 			}
 			time.Sleep(time.Hour)

@@ -104,7 +104,8 @@ func (f *fatal) Unwrap() error { return f.err }
 // of returns the error for one of the events that fail with f.
 func (f fatal) of(o actor.Outcome) *actor.Error {
 	e := *f.err
-	if e.Outcome = o; f.unsure && o == actor.Ran {
+	e.Outcome = o
+	if f.unsure && o == actor.Ran {
 		e.Outcome = actor.MayHaveRun
 	}
 	return &e
@@ -172,7 +173,8 @@ func (b *instance) ended() error {
 // failed returns the error for a read that has failed. Call it without the shard's lock.
 func (b *instance) failed(what string, err error) error {
 	if why, ok := errors.AsType[*shard.MovedError](err); ok {
-		if b.flags.Or(readDenied); !b.s.over.Load() {
+		b.flags.Or(readDenied)
+		if !b.s.over.Load() {
 			b.s.lose(why) // at once, or the event's reply could leave as if the read had worked
 		}
 		return moved(b.id(), b.s.lease, why)

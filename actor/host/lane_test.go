@@ -219,7 +219,8 @@ func TestLaneLearns(t *testing.T) {
 			w.wait()
 			return onLane
 		}
-		if once(); yields != 1 {
+		once()
+		if yields != 1 {
 			t.Fatalf("a second of sleep made the lane go on %d times", yields)
 		}
 		if once() {
@@ -238,7 +239,8 @@ func TestLaneLearns(t *testing.T) {
 		for range 1000 {
 			p.took(time.Microsecond)
 		}
-		if p.took(time.Second); p.mean.Load() > 2*int64(paceQuick) {
+		p.took(time.Second)
+		if p.mean.Load() > 2*int64(paceQuick) {
 			t.Errorf("one long event made the method one of %v", time.Duration(p.mean.Load()))
 		}
 		for range 100 {

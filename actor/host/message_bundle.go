@@ -66,7 +66,8 @@ func (b *bundle) deliverNext(e *messageEvent, r *run) {
 	s, now := b.s, b.s.h.clock()
 	s.mu.Lock()
 	if began := time.Duration(e.began.Load()) - 1; began >= 0 {
-		if b.report.AddRun(now - began); r.onProbation && !b.keeps {
+		b.report.AddRun(now - began)
+		if r.onProbation && !b.keeps {
 			b.since = began // with a slow log, the wait for the record would use up each bundle
 		}
 	}

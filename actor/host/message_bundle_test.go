@@ -215,7 +215,8 @@ var deliveryRules = map[string]func(*postWorld) error{
 		w.pass(commitTime)
 		w.crash()
 		w.ran.Store(0)
-		if w.pass(4 * commitTime); w.crashes() > 0 {
+		w.pass(4 * commitTime)
+		if w.crashes() > 0 {
 			return errors.New("the record is left")
 		}
 		return w.expect(200, 0)

@@ -114,7 +114,8 @@ const (
 // held.
 func (p *courier) watchSlow() {
 	s, office := p.s, p.s.work.office
-	if p.slow.Store(int64(office.Slow())); p.crowded || !office.IsCrowded() {
+	p.slow.Store(int64(office.Slow()))
+	if p.crowded || !office.IsCrowded() {
 		return
 	}
 	p.crowded = true

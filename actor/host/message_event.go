@@ -98,7 +98,8 @@ func (e *messageEvent) execute(r *run) ending {
 	}
 	if done {
 		// The receipt may not be durable yet, so the answer must pass the output gate.
-		if e.repeated.Store(true); mutReceiptNotHeld() {
+		e.repeated.Store(true)
+		if mutReceiptNotHeld() {
 			return skipped
 		}
 		e.bundle.deliverNext(e, r)
@@ -139,7 +140,8 @@ func (e *messageEvent) execute(r *run) ending {
 		return r.fail(resetting, actor.Returned(err))
 	}
 	e.bundle.deliverNext(e, r)
-	if e.receipt = true; failure != nil {
+	e.receipt = true
+	if failure != nil {
 		return r.fail(returned, failure)
 	}
 	return returned

@@ -20,7 +20,8 @@ func TestRulesOfDeliverySeeMutants(t *testing.T) {
 	} {
 		*flag = true
 		err := inPost(t, deliveryRules[rule], actor.Interleaved())
-		if *flag = false; err == nil {
+		*flag = false
+		if err == nil {
 			t.Errorf("%s: its mutant is not noticed", rule)
 		}
 		t.Logf("%s: %v", rule, err)

@@ -145,7 +145,8 @@ func (h *Host) DropMessages(s ring.ShardID, refs []post.Ref) (dropped int, _ *ac
 			if !found || removal == nil {
 				continue
 			}
-			if ws = append(ws, removal...); m.ReplyTo != "" {
+			ws = append(ws, removal...)
+			if m.ReplyTo != "" {
 				ws = append(ws, m.Reply(from, sh.work.office.Origin(), nil, why).
 					Writes(from, dropped)...)
 			}

@@ -67,7 +67,8 @@ func (s *ownedShard) beginProbation(r *run) error {
 		}
 		rec := x.Begin(s.lease.Token(), r.calledName())
 		rec.Crowded = r.slot.crowded
-		if rec.Process = (quarantine.Process{}); s.h.opts.Processes != nil {
+		rec.Process = (quarantine.Process{})
+		if s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
 		}
 		out, err := s.note(nil, waiter, crashWrite(r.Object, &rec))
@@ -126,7 +127,8 @@ func (x *crashRecord) noteEnd(out []tenure.Action, s *ownedShard, id actor.ID) [
 	if err != nil {
 		return out
 	}
-	if x.Record = rec; !keep {
+	x.Record = rec
+	if !keep {
 		delete(s.probation.records, id)
 		s.probation.none.Store(len(s.probation.records) == 0)
 	}
@@ -163,7 +165,8 @@ func (s *ownedShard) noteOutside(out []tenure.Action, id actor.ID,
 	rec := x.Record
 	rec.Outside = true
 	for r, outside := range x.running {
-		if rec.Outside = rec.Outside && outside; len(x.running) == 1 {
+		rec.Outside = rec.Outside && outside
+		if len(x.running) == 1 {
 			rec.Method = r.calledName() // not that of a later event which has ended
 		}
 	}

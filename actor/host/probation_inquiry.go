@@ -77,7 +77,8 @@ func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string
 		}
 		q.files[id] = file
 		for _, c := range file {
-			if s.h.trials.noteUser(id, c.Method); c.Usual { // a restarted node knows no method yet
+			s.h.trials.noteUser(id, c.Method)
+			if c.Usual { // a restarted node knows no method yet
 				putBounded(&s.h.trials.usual, methodName{id.Class, c.Method}, true, methodsMost)
 			}
 		}
@@ -101,7 +102,8 @@ func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string
 	if died {
 		q.Inquiry = q.AfterDeath(s.probation.orphan)
 	}
-	if dead = q.Owner; s.h.opts.Processes != nil {
+	dead = q.Owner
+	if s.h.opts.Processes != nil {
 		q.Owner = s.h.opts.Processes.Self()
 	}
 	if died || q.IsOpen(now) || len(q.files) > 0 {
@@ -155,7 +157,8 @@ func (s *ownedShard) pardon(id actor.ID) bool {
 }
 
 func (q *inquiry) setFile(id actor.ID, file blame.File) {
-	if q.files[id] = file; len(file) == 0 {
+	q.files[id] = file
+	if len(file) == 0 {
 		delete(q.files, id)
 	}
 	q.noteChange(id)
@@ -191,7 +194,8 @@ func (s *ownedShard) endInquiry(now int64) {
 	if q.IsOpen(now) {
 		return
 	}
-	if q.cleared, q.rests = nil, nil; !q.KeepsStrikes(now) {
+	q.cleared, q.rests = nil, nil
+	if !q.KeepsStrikes(now) {
 		for id := range q.files {
 			q.setFile(id, nil)
 		}

@@ -71,7 +71,8 @@ func (s *ownedShard) acquit(p Process) {
 	out, ids := buf[:0], s.presumedDead()[p]
 	for _, id := range ids {
 		x := s.probation.records[id]
-		if x.Record = x.Lives(nowMilli()); s.pardon(id) {
+		x.Record = x.Lives(nowMilli())
+		if s.pardon(id) {
 			x.Deaths = 0 // the earlier ones were only guesses, which this one seemed to confirm
 		}
 		out, _ = s.note(out, nil, crashWrite(id, &x.Record)) // if not, the next owner asks

@@ -48,7 +48,8 @@ func (r *run) joinInquiry() ending {
 	if !r.s.inquiry.active.Load() {
 		return notEnded
 	}
-	if r.recordCall(); r.s.over.Load() { // the next owner can run it
+	r.recordCall()
+	if r.s.over.Load() { // the next owner can run it
 		return r.fail(skipped, r.s.h.elsewhere(r.Object, moving))
 	}
 	return notEnded

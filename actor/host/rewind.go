@@ -186,12 +186,14 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		if err != nil {
 			return nil, err
 		}
-		if ws = append(ws, work...); len(work) > 0 && !o.Uses {
+		ws = append(ws, work...)
+		if len(work) > 0 && !o.Uses {
 			ws = append(ws, shard.Write{Key: shard.UsesKey(w.id.Class), Value: []byte{}})
 		}
 		if o.Waiting == 0 { // nothing is left of what an import has held
 			hold, err := o.Work.DropHold()
-			if ws = append(ws, hold...); err != nil {
+			ws = append(ws, hold...)
+			if err != nil {
 				return nil, err
 			}
 		}

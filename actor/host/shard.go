@@ -162,7 +162,8 @@ func (s *ownedShard) applyLocked(out []tenure.Action) {
 			s.lease.Confirm(out[i].Round)
 			s.h.counts.confirms.Add(1)
 		case tenure.ActRefuse:
-			if out[i].Event.Data.(*run).noteRefusal(); out[i].Outcome != actor.DidNotRun {
+			out[i].Event.Data.(*run).noteRefusal()
+			if out[i].Outcome != actor.DidNotRun {
 				noteReset(out[i].Event)
 			} else if out[i].Why == tenure.WhyMoved {
 				noteMove(out[i].Event)

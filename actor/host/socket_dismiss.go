@@ -34,7 +34,8 @@ func (b *instance) DismissSockets() {
 // endGuard asks the guard, once. Call it with the shard's lock held.
 func (o *sockets) endGuard() {
 	g := o.guard
-	if o.guard = (socketGuard{}); g.b != nil && g.closes(g.b.broken.Load() != nil) {
+	o.guard = (socketGuard{})
+	if g.b != nil && g.closes(g.b.broken.Load() != nil) {
 		o.dismiss()
 	}
 }

@@ -159,7 +159,8 @@ func (e *socketEvent) message(r *run) ending {
 	e.stream = arg.Stream
 	m := actor.Message{Text: string(arg.Data)}
 	if arg.IsBinary {
-		if m = (actor.Message{Binary: arg.Data}); arg.Data == nil {
+		m = (actor.Message{Binary: arg.Data})
+		if arg.Data == nil {
 			m.Binary = []byte{}
 		}
 	}
@@ -226,9 +227,12 @@ func (e *socketEvent) close(r *run) ending {
 	if arg.Silent && r.s.subscribed(r.Object, e.number) {
 		return skipped
 	}
-	if outlived, err := e.outlived(r); err != nil {
+	outlived, err := e.outlived(r)
+	if err != nil {
 		return r.fail(skipped, notRun(err))
-	} else if e.dropped = outlived; outlived {
+	}
+	e.dropped = outlived
+	if outlived {
 		return skipped
 	}
 	if end := r.activate(); end != notEnded {

@@ -26,7 +26,8 @@ func (r *run) gatherSockets() error {
 func (s *ownedShard) expireSockets(id actor.ID) {
 	s.withSockets(id, func(o *sockets) {
 		send(o.Expire())
-		if o.notify(); o.Empty() && len(o.queue) == 0 {
+		o.notify()
+		if o.Empty() && len(o.queue) == 0 {
 			delete(s.sockets, id)
 		}
 	})

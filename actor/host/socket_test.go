@@ -334,7 +334,8 @@ func TestSocketsWaits(t *testing.T) {
 		if end := g.read(); !end.Clean {
 			t.Error("the old owner has lost something")
 		}
-		if g.subscribe(); !g.g.MustResume(1) {
+		g.subscribe()
+		if !g.g.MustResume(1) {
 			t.Error("the socket has missed messages, and is not resumed")
 		}
 		w.send("k", subscription.MethodResumed,
@@ -342,7 +343,8 @@ func TestSocketsWaits(t *testing.T) {
 		g.g.Resumed(1, new(subscription.Changed))
 		w.crashTo(true)
 		g.read()
-		if g.subscribe(); g.g.MustResume(1) {
+		g.subscribe()
+		if g.g.MustResume(1) {
 			t.Error("the socket is resumed again, after a planned move")
 		}
 	})
@@ -444,10 +446,12 @@ func TestLostPartsAreRepeated(t *testing.T) {
 		g.mu.Unlock()
 		g.g.Broken()
 		g.subscribe()
-		if g.want("1 last"); g.g.On() {
+		g.want("1 last")
+		if g.g.On() {
 			t.Error("the old owner does not end the subscription")
 		}
-		if g.subscribe(); g.g.MustResume(a) || !g.g.On() {
+		g.subscribe()
+		if g.g.MustResume(a) || !g.g.On() {
 			t.Error("the next owner does not go on")
 		}
 	})

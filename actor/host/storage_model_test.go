@@ -168,7 +168,8 @@ func (p *programme) crash() {
 			return "", m.check(ctx, pr.st)
 		}
 		c := p.send(key, "Do", "check")
-		if c.want(""); p.t.Failed() {
+		c.want("")
+		if p.t.Failed() {
 			return
 		}
 	}
@@ -403,7 +404,8 @@ func (m *storageModel) loop(ctx context.Context, s ops) error {
 		if left--; left == 0 { // otherwise it could write ahead of the loop for ever
 			return nil
 		}
-		if k := m.key(); m.rnd.IntN(4) < busy {
+		k := m.key()
+		if m.rnd.IntN(4) < busy {
 			m.note("in the loop, at %q: %q", e.Key, k)
 			var err error
 			if m.rnd.IntN(2) == 0 {

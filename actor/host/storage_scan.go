@@ -56,7 +56,8 @@ func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) err
 			return b.ended()
 		}
 	}
-	if m.mem, m.less = mem, -1; reverse {
+	m.mem, m.less = mem, -1
+	if reverse {
 		slices.Reverse(m.mem)
 		m.less = 1
 	}

@@ -153,7 +153,8 @@ func (p spacing) measure(ws []shard.Write) (limit.Growth, error) {
 		p.r.deeds.Or(hasDeleted)
 	}
 	deeds := p.r.deeds.Load()
-	if m.Deletes, m.Rewrites = deeds&hasDeleted != 0, deeds&hasRewritten != 0; !m.Deletes {
+	m.Deletes, m.Rewrites = deeds&hasDeleted != 0, deeds&hasRewritten != 0
+	if !m.Deletes {
 		m.Work += m.orders
 	}
 	return m.Growth, nil

@@ -155,7 +155,8 @@ func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 			return ws, instanceOf(r.a).allowWork("SetIndex")
 		})
 	}, func(result alarm.Result, _ int64) {
-		if ended(); result != alarm.Settled {
+		ended()
+		if result != alarm.Settled {
 			x.planSweep(sweepAgain)
 		}
 	})

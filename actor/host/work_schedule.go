@@ -129,7 +129,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		defer e.limit.Stop()
 		ctx := context.WithValue(r, event.DueKey{}, time.UnixMilli(run.For).UTC())
 		_, _, err := m.Call(ctx, b.object, arg, encodingOf(raw))
-		if r.settle(err, !retry.IsResult(err)); err != nil {
+		r.settle(err, !retry.IsResult(err))
+		if err != nil {
 			failure = actor.Returned(err)
 		}
 	}
@@ -143,7 +144,8 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 	if err != nil { // the method's writes must not stay without these
 		return r.fail(resetting, actor.Returned(err))
 	}
-	if e.ran = true; failure != nil {
+	e.ran = true
+	if failure != nil {
 		return r.fail(returned, failure)
 	}
 	return returned
@@ -242,7 +244,8 @@ func (e *scheduleEvent) end(v alarm.Result, at int64) {
 	if run := e.picked.Load(); run != nil {
 		s.mu.Lock()
 		names := slices.DeleteFunc(s.work.running[id], func(n string) bool { return n == run.Name })
-		if s.work.running[id] = names; len(names) == 0 {
+		s.work.running[id] = names
+		if len(names) == 0 {
 			delete(s.work.running, id)
 		}
 		s.mu.Unlock()

@@ -37,7 +37,8 @@ func TestDeclaredTimeRunsOnceWhateverItsMethodDoes(t *testing.T) {
 			inWorld(t, Options{}, func(t *testing.T, w *world) {
 				var runs atomic.Int64
 				w.hooks.do["job"] = func(ctx context.Context, p *probe) (_ string, err error) {
-					if _, err = p.Add(ctx, 1); runs.Add(1) > 1 {
+					_, err = p.Add(ctx, 1)
+					if runs.Add(1) > 1 {
 						return "", err
 					}
 					switch does {
@@ -117,7 +118,8 @@ func TestAdviceOnSchedulesHelps(t *testing.T) {
 		inWorld(t, Options{}, func(t *testing.T, w *world) {
 			w.declareJob(fixedWhen(c.right), "Add", 1)
 			time.Sleep(3*time.Hour + time.Second)
-			if w.send("k", "Read", nil).want(c.runs); len(w.h.Notices()) > 0 {
+			w.send("k", "Read", nil).want(c.runs)
+			if len(w.h.Notices()) > 0 {
 				t.Errorf("after the advice %q, the notices are %q", c.advice, w.h.Notices())
 			}
 		})
@@ -155,7 +157,8 @@ func storeFarTimes(w *world) {
 		w.l.mu.Lock()
 		defer w.l.mu.Unlock()
 		for _, x := range ws {
-			if w.l.data[string(x.Key)] = x.Value; x.Delete {
+			w.l.data[string(x.Key)] = x.Value
+			if x.Delete {
 				delete(w.l.data, string(x.Key))
 			}
 		}
@@ -186,7 +189,8 @@ func TestTimesOfAWrongClockArePulledIn(t *testing.T) {
 			w.open(2, true)
 			w.wait()
 			storeFarTimes(w)
-			if far.Store(true); restart {
+			far.Store(true)
+			if restart {
 				w.open(3, true)
 			} else { // virtual time cannot step back
 				w.h.reviewer.lead.Add(time.Hour.Milliseconds())

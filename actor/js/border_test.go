@@ -125,7 +125,8 @@ func findCrossing(n ast.Node, table string) (name string, count int) {
 	}
 	for i, arg := range args {
 		if text, ok := arg.(*ast.BasicLit); ok && text.Kind == token.STRING {
-			if count += len(args[i+1:]); !known {
+			count += len(args[i+1:])
+			if !known {
 				count = -1
 			}
 			return strings.Trim(text.Value, "\"`"), count

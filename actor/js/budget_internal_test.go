@@ -24,7 +24,8 @@ func TestAssetsAreChargedWhileReadersKeepThem(t *testing.T) {
 	var kept [][]byte
 	for i := range 9 {
 		content, err := cache.Get(t.Context(), strconv.Itoa(i))
-		if kept = append(kept, content); (err == budget.ErrFull) != (i == 8) {
+		kept = append(kept, content)
+		if (err == budget.ErrFull) != (i == 8) {
 			t.Fatalf("file %d: %v", i, err)
 		}
 	}

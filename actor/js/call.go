@@ -53,7 +53,8 @@ func (s *step) call(a engine.Args) (_ any, err error) {
 	done := m.finish
 	if isPayload(a.Any(6)) {
 		p, err = readPayload(a.Any(6))
-		if p.named = m.kind == string(callNamed); p.stubs != nil {
+		p.named = m.kind == string(callNamed)
+		if p.stubs != nil {
 			done = s.offerArguments(p, to, method, done)
 		}
 		arg, m.gathering, err = s.in.takeArguments(p, err)

@@ -90,7 +90,8 @@ func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	}
 	defer in.mu.Unlock()
 	q := &queuedCall{outCall: c, ctx: ctx, to: to, before: ref.last, left: make(chan struct{})}
-	if ref.last = q.left; ref.replied == nil {
+	ref.last = q.left
+	if ref.replied == nil {
 		ref.replied = make(chan struct{}, 1)
 	}
 	return actor.NewPending(q)
@@ -143,8 +144,10 @@ func (c *outCall) finish(replySize int) {
 	}
 	c.ref.inFlight--
 	notify(c.ref.replied)
-	if w := in.window; c.size > smallValue {
-		if w.inFlight, w.stalled = w.inFlight-c.size, 0; w.inFlight == 0 {
+	w := in.window
+	if c.size > smallValue {
+		w.inFlight, w.stalled = w.inFlight-c.size, 0
+		if w.inFlight == 0 {
 			w.extra = 0
 		}
 		notify(w.replied)
@@ -183,7 +186,8 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	if err == nil {
 		pending = q.leave(q.ctx, q.to)
 	}
-	if q.leaveQueue(); err != nil {
+	q.leaveQueue()
+	if err != nil {
 		return err
 	} else if flowing != nil {
 		return q.awaitFlowing(ctx, pending, flowing, reply)
@@ -195,7 +199,8 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 func (q *queuedCall) leaveQueue() {
 	q.in.mu.Lock()
 	defer q.in.mu.Unlock()
-	if close(q.left); q.ref.last == q.left {
+	close(q.left)
+	if q.ref.last == q.left {
 		q.ref.last = nil
 	}
 }

@@ -110,7 +110,8 @@ func TestRequestsThatHangDoNotKeepEachOther(t *testing.T) {
 				s.want(`await scheduler.wait(1); await new Promise(() => {})`, hung)
 			})
 		}
-		if requests.Wait(); time.Since(began) > 11*time.Second {
+		requests.Wait()
+		if time.Since(began) > 11*time.Second {
 			s.t.Errorf("they have ended after %v", time.Since(began))
 		}
 	})

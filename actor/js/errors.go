@@ -70,7 +70,8 @@ func (t *thrown) failure() *actor.Error {
 // logThrown logs t with its stack. Use level info if a caller gets it, too.
 func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) {
 	text := in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack)
-	if in.log().Log(ctx, level, text); in.object != nil && level < slog.LevelError {
+	in.log().Log(ctx, level, text)
+	if in.object != nil && level < slog.LevelError {
 		in.object.host.NoteException(ctx, text)
 	}
 }

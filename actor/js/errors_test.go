@@ -44,7 +44,8 @@ func isRetried(t *testing.T, body string) bool {
 				return f.Call("call", actor.ID{Class: "Pad", Key: "a"}, "run", body, nil)
 			}))
 		got := w.Call("Run/r", "Start", "await "+body)
-		if w.Advance(10 * time.Second); tries.Load() == 0 {
+		w.Advance(10 * time.Second)
+		if tries.Load() == 0 {
 			t.Errorf("%s has not run: %s", body, got)
 		}
 	})

@@ -122,7 +122,8 @@ func evictOldest(idle []idleInstance, want int) (freed int) {
 		if freed >= want {
 			break
 		}
-		if share := int(in.share.Load()); in.evict() {
+		share := int(in.share.Load())
+		if in.evict() {
 			freed += max(share, minShare)
 		}
 	}

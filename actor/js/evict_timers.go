@@ -39,7 +39,8 @@ func (rt *Runtime) evictTimers(isolates []*isolate, want int) (freed int) {
 	slices.SortFunc(all, func(a, b candidate) int { return a.lastEvent.Compare(b.lastEvent) })
 	held := 0
 	for _, in := range all {
-		if share := max(int(in.share.Load()), minShare); freed < want && in.evictWithTimers() {
+		share := max(int(in.share.Load()), minShare)
+		if freed < want && in.evictWithTimers() {
 			freed += share
 		} else {
 			held += share

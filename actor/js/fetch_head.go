@@ -37,7 +37,8 @@ func parseLines(lines string) http.Header {
 	for lines != "" {
 		var name, value string
 		name, lines, _ = strings.Cut(lines, "\n")
-		if value, lines, _ = strings.Cut(lines, "\n"); name != "" {
+		value, lines, _ = strings.Cut(lines, "\n")
+		if name != "" {
 			h.Add(name, value)
 		}
 	}

@@ -14,7 +14,8 @@ func TestMutantsOfFetch(t *testing.T) {
 	cut := onCluster(t, ownerIsCutOff)
 	js.Mutant.FetchAtOnce, js.Mutant.PullStays = false, true
 	moved := onCluster(t, shardMovesUnderAStream)
-	if t.Logf("FetchAtOnce: %v\nPullStays: %v", cut, moved); cut == nil || moved == nil {
+	t.Logf("FetchAtOnce: %v\nPullStays: %v", cut, moved)
+	if cut == nil || moved == nil {
 		t.Error("a mutant was not found")
 	}
 }

@@ -140,7 +140,8 @@ func (in *instance) openPipe(ctx context.Context, a *answer) (*pipe, error) {
 		p.write(bodyOf(a.body))
 		p.finish(io.EOF)
 	}
-	if a.body = nil; pulled != nil {
+	a.body = nil
+	if pulled != nil {
 		pulled.unpulled = time.AfterFunc(unpulledTime, p.giveUp)
 		a.rest = []any{float64(number), pulled.secret}
 		p.noteServed()
@@ -154,7 +155,8 @@ func (p *pipe) takeFirstPiece(ctx context.Context, a *answer) error {
 		return err
 	}
 	piece, end := p.take()
-	if a.body = append([]byte{}, piece...); end == io.EOF {
+	a.body = append([]byte{}, piece...)
+	if end == io.EOF {
 		p.closePulled()
 		a.rest = nil
 	}

@@ -138,14 +138,16 @@ func TestAStreamEndsWithAnErrorWhenItsInstanceDoes(t *testing.T) {
 			"new code": func() {
 				s.world.Source.Program.Store(jstest.NewProgram(siteCode))
 				began := time.Now()
-				if s.want(feeds(""), ""); time.Since(began) != 5*time.Second {
+				s.want(feeds(""), "")
+				if time.Since(began) != 5*time.Second {
 					s.t.Errorf("the new code has waited %v for the stream", time.Since(began))
 				}
 			},
 		} {
 			stream := s.open(feed)
 			synctest.Wait()
-			if end(); !strings.HasPrefix(drain(stream), "! Error: ") {
+			end()
+			if !strings.HasPrefix(drain(stream), "! Error: ") {
 				s.t.Errorf("%s: no error", name)
 			}
 		}

@@ -77,7 +77,8 @@ func (in *instance) newPipe(number int, pulls *pulls, from *inlet) *pipe {
 	p.forget = context.AfterFunc(in.life, func() {
 		in.iso.pipes.Delete(number)
 		p.finish(context.Cause(in.life))
-		if from.close(); pulls != nil { // the Worker's reader may go on, and closes the pipe
+		from.close()
+		if pulls != nil { // the Worker's reader may go on, and closes the pipe
 			p.account.Close()
 		}
 	})
@@ -108,7 +109,8 @@ func (p *pipe) write(chunk []byte) (room bool) {
 		p.signal()
 		return false
 	}
-	if p.held += len(chunk); p.buffer == nil {
+	p.held += len(chunk)
+	if p.buffer == nil {
 		p.buffer = chunk
 	} else {
 		p.buffer = append(p.buffer, chunk...)
@@ -142,7 +144,8 @@ func (p *pipe) take() (piece []byte, end error) {
 		return piece, passedOn(end)
 	}
 	p.account.Release(p.lent)
-	if p.lent = 0; len(p.buffer) > pieceBytes {
+	p.lent = 0
+	if len(p.buffer) > pieceBytes {
 		piece, p.buffer = p.buffer[:pieceBytes:pieceBytes], p.buffer[pieceBytes:]
 		return piece, nil
 	}

@@ -90,7 +90,8 @@ func (in *instance) holdToPush(content any) (*inlet, error) {
 
 // noteLeft is called when the fetch has left.
 func (f *stubFetch) noteLeft(ctx context.Context, to actor.Ref) {
-	if f.ctx, f.to = ctx, to; f.upload != nil {
+	f.ctx, f.to = ctx, to
+	if f.upload != nil {
 		go f.push(f.upload)
 	}
 }
@@ -171,7 +172,8 @@ func (f *stubFetch) newPuller(l *inlet, stream engine.Args, held int) func() ([]
 	return func() ([]byte, error) {
 		account.Release(held)
 		raw, err := pull(l.life, false)
-		if held = len(raw); err != nil {
+		held = len(raw)
+		if err != nil {
 			return nil, err
 		}
 		account.Add(held)

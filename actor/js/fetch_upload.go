@@ -87,7 +87,8 @@ func (f *stubFetch) push(u *upload) {
 		if end == quiet.Err() { // an empty piece shows that the sender lives
 			end = nil
 		}
-		if cancel(); end == io.EOF && put(life, pushLast, piece) {
+		cancel()
+		if end == io.EOF && put(life, pushLast, piece) {
 			return
 		}
 		if end != nil || !put(life, pushMore, piece) {

@@ -75,7 +75,8 @@ func (s site) wantEchoInPieces(code string, length int64) {
 		}
 		time.Sleep(time.Minute)
 	}
-	if to.Close(); drain(resp.Stream) != "" {
+	to.Close()
+	if drain(resp.Stream) != "" {
 		s.t.Errorf("%s: the echo has not ended well", code)
 	}
 	s.wantNoBodies()

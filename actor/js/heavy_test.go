@@ -9,7 +9,8 @@ func TestRareLongStepsAreNotHeavy(t *testing.T) {
 	var l longSteps
 	now := time.Duration(0)
 	for ; now < 5*heavyPeriod; now += heavyPeriod {
-		if l.add(now, heavyTime/2); l.isHeavy(now) {
+		l.add(now, heavyTime/2)
+		if l.isHeavy(now) {
 			t.Fatalf("it is heavy after %v", now)
 		}
 	}

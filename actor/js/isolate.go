@@ -88,7 +88,8 @@ func (iso *isolate) load() error {
 		vm, err = engine.New(cfg, runtimeModule("main.js"))
 	}
 	var exports any
-	if iso.vm = vm; err == nil {
+	iso.vm = vm
+	if err == nil {
 		err = vm.Step(loadTime, "configure", v.configuration()...)
 	}
 	if err == nil {
@@ -161,7 +162,8 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 		return err
 	}
 	change := iso.noteSize()
-	if iso.addShare(s.in, change); change < 0 {
+	iso.addShare(s.in, change)
+	if change < 0 {
 		iso.scaleShares()
 	}
 	if spent := iso.vm.Spent(); spent >= place.LongStep {

@@ -52,7 +52,8 @@ func (iso *isolate) collectSoon(urgent bool) {
 		if iso.life.Err() != nil {
 			return
 		}
-		if iso.dropLeft(); urgent || iso.hasMuchGarbage() {
+		iso.dropLeft()
+		if urgent || iso.hasMuchGarbage() {
 			iso.collectGarbage()
 		}
 	}()

@@ -154,7 +154,8 @@ func (v *version) removeIsolate(iso *isolate) {
 // after the last. Call drain with Runtime.mu held.
 func (iso *isolate) drain() {
 	iso.draining.Store(true)
-	if iso.temporary = true; iso.users == 0 {
+	iso.temporary = true
+	if iso.users == 0 {
 		iso.discard()
 	}
 }

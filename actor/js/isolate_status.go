@@ -31,7 +31,8 @@ func (rt *Runtime) Isolates() program.Isolates {
 			s.Culprits = append(s.Culprits, v.faults.culprit)
 		}
 		for _, iso := range v.isolates {
-			if s.Open++; iso.group.apart {
+			s.Open++
+			if iso.group.apart {
 				s.Apart++
 			}
 			s.Instances += iso.users

@@ -135,7 +135,8 @@ func TestIdleInstancesLeaveFirst(t *testing.T) {
 		for i := range 60 {
 			<-time.After(100 * time.Millisecond)
 			w.call("hot", "keep", 1)
-			if w.call(i, "keep", 512); w.readMiB() > 12 {
+			w.call(i, "keep", 512)
+			if w.readMiB() > 12 {
 				w.t.Fatalf("the isolates have %d MiB", w.readMiB())
 			}
 		}
@@ -220,7 +221,8 @@ func TestManyLeakersResetTheirNeighboursOnlyOnce(t *testing.T) {
 		offend()
 		synctest.Wait()
 		defer w.startBystander()()
-		if offend(); w.Runtime.Broken() != 1 {
+		offend()
+		if w.Runtime.Broken() != 1 {
 			t.Errorf("%d isolates have broken", w.Runtime.Broken())
 		}
 	})
@@ -317,7 +319,8 @@ func TestASlowObjectIsSeparated(t *testing.T) {
 			first := w.call("neighbour", "where", nil)
 			w.call("slow", method, 1)
 			for i := 0; w.call("slow", "where", nil) == w.call("neighbour", "where", nil); i++ {
-				if w.call("slow", "compute", rounds); i == 60 {
+				w.call("slow", "compute", rounds)
+				if i == 60 {
 					t.Fatalf("after %s, they still share an isolate", method)
 				}
 			}

@@ -113,7 +113,8 @@ const causeMark = "\n  [cause]: "
 // after returns the text of an exception, followed by its mapped stack and its causes.
 func (s *stacks) after(text, stack string) string {
 	stack, causes, found := strings.Cut(stack, causeMark)
-	if text = s.appendFrames(text, stack); found {
+	text = s.appendFrames(text, stack)
+	if found {
 		cause, rest, _ := strings.Cut(causes, "\n")
 		text += causeMark + s.after(cause, "\n"+rest)
 	}

@@ -112,7 +112,8 @@ func TestNodeRequestWaitsForItsReader(t *testing.T) {
 				req.on("end", () => res.end(n + " " + req.headers["transfer-encoding"]))
 				setTimeout(() => req.resume(), 1000)`)))
 		}()
-		if synctest.Wait(); u.read.Load() > 1<<20 {
+		synctest.Wait()
+		if u.read.Load() > 1<<20 {
 			s.t.Errorf("a paused request has read %d bytes", u.read.Load())
 		}
 		if got, want := <-got, fmt.Sprint(u.size, " chunked"); got != want {

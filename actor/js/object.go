@@ -141,7 +141,8 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 	before, mine := o.last, make(chan struct{})
 	o.last = mine
 	defer func() {
-		if close(mine); o.last == mine {
+		close(mine)
+		if o.last == mine {
 			o.last = nil
 		}
 	}()
@@ -285,7 +286,8 @@ func (o *object) task(ctx context.Context, in *instance) error {
 		return nil
 	}
 	defer o.use(in)()
-	if err := in.runTask(ctx); in.life.Err() == nil {
+	err := in.runTask(ctx)
+	if in.life.Err() == nil {
 		return cmp.Or(err, in.saveMarks(ctx, maxMarkPause))
 	}
 	return nil

@@ -27,7 +27,8 @@ func TestOverloadedObjectServesItsCapacity(t *testing.T) {
 						ctx, cancel := context.WithTimeout(p.t.Context(), 500*time.Millisecond)
 						defer cancel()
 						err := p.Ref("Pad/a").Call(ctx, "run", body, nil)
-						if e, ok := errors.AsType[*actor.Error](err); err == nil {
+						e, ok := errors.AsType[*actor.Error](err)
+						if err == nil {
 							served.Add(1)
 						} else if !ok || e.Outcome != actor.DidNotRun {
 							unsure.Add(1)

@@ -72,7 +72,8 @@ func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, er
 		if n := sizeOf(b.body); flows && n > heldBody && size+n > maxCall-overhead {
 			l, gone = in.holdToPush(b.body)
 		}
-		if err = cmp.Or(err, gone); l != nil {
+		err = cmp.Or(err, gone)
+		if l != nil {
 			streams, p.bodies[i] = append(streams, newArgumentStream(i, l)), answer{}
 		}
 		size += sizeOf(p.bodies[i].body)
@@ -86,7 +87,8 @@ func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, er
 		budget: b, account: b.Account(budget.Calls)}
 	g.life, g.stop = context.WithCancelCause(context.Background())
 	for _, s := range streams {
-		if s.detach = context.AfterFunc(g.life, s.close); s.from.writer == nil {
+		s.detach = context.AfterFunc(g.life, s.close)
+		if s.from.writer == nil {
 			s.from.detach() // a call that was made must arrive, even if its request has ended
 		}
 	}
@@ -243,7 +245,8 @@ func (c *outCall) gatherArgument(ctx context.Context) (flowing []*argumentStream
 	} else if flowing == nil {
 		c.gathering = nil
 	}
-	if c.size = len(c.arg); !c.charge() {
+	c.size = len(c.arg)
+	if !c.charge() {
 		c.arg, c.size = nil, 0
 		return nil, c.in.iso.rt.budget.Refuse(budget.Calls)
 	}

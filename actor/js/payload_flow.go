@@ -137,7 +137,8 @@ func findSystemFailure(flowing []*argumentStream) error {
 	for _, s := range flowing {
 		s.mu.Lock()
 		e, ok := errors.AsType[*actor.Error](s.failure)
-		if s.mu.Unlock(); ok && e.Code != actor.CodeApp {
+		s.mu.Unlock()
+		if ok && e.Code != actor.CodeApp {
 			failure := *e
 			failure.Outcome = actor.Ran
 			return &failure

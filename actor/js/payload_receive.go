@@ -97,8 +97,10 @@ func keepArguments(inlets []*inlet) {
 		account := l.in.iso.rt.budget.Account(budget.Bodies)
 		account.Add(len(l.whole))
 		l.onClose(account.Close)
-		if l.closeUnlessUsed(); l.returned != nil {
-			if close(l.returned); !l.reading.Load() && !l.passed.Load() {
+		l.closeUnlessUsed()
+		if l.returned != nil {
+			close(l.returned)
+			if !l.reading.Load() && !l.passed.Load() {
 				l.unread.Reset(unreadTime)
 			}
 		}

@@ -115,7 +115,8 @@ func (m *methodCall) receivePayload(encoded []byte) (any, error) {
 	size := len(p.value)
 	for i, b := range p.bodies {
 		l, refusal := m.openResultBody(b)
-		if err = cmp.Or(err, refusal); l != nil {
+		err = cmp.Or(err, refusal)
+		if l != nil {
 			p.bodies[i], inlets = b.withInlet(l), append(inlets, l)
 		}
 		size += sizeOf(p.bodies[i].body)

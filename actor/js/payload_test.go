@@ -118,7 +118,8 @@ func TestStreamsOfRPCPassTheOutputGate(t *testing.T) {
 			s.t.Errorf("%q has left before the write of its step was durable", piece)
 		}
 		s.logged("42000", 0)
-		if s.world.Release(); drain(stream) != "a" {
+		s.world.Release()
+		if drain(stream) != "a" {
 			s.t.Error("the stream has lost its piece")
 		}
 		s.logged("42000", 2)

@@ -230,7 +230,8 @@ func (rt *Runtime) Close() {
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	if rt.closed = true; rt.sweeper != nil {
+	rt.closed = true
+	if rt.sweeper != nil {
 		rt.sweeper.Stop()
 	}
 	for _, v := range rt.versions {

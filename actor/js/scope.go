@@ -80,7 +80,8 @@ func (sc *scope) loop(ctx context.Context, c callback, w *wait, until,
 				}
 			}
 			// An event ends as soon as it can. Otherwise a chain of timers could hold its reply.
-			if w = nil; closed(until) {
+			w = nil
+			if closed(until) {
 				break
 			}
 			c, more = sc.next(until != nil)

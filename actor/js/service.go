@@ -189,7 +189,8 @@ func (u *serviceUse) nameExport() string { return cmp.Or(u.Export, "default") }
 func (u *serviceUse) observe(ctx context.Context, req *Request,
 	e ServiceEvent) (context.Context, func(status int, err error)) {
 	rt, began := u.caller.iso.rt, time.Now()
-	if e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker; u.caller.object != nil {
+	e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker
+	if u.caller.object != nil {
 		e.Caller = u.caller.name()
 	}
 	e.Path = u.caller.iso.version.redactor.Replace(e.Path)

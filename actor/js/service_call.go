@@ -29,7 +29,8 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 		if flowing != nil {
 			streams.outliveCall(flowing)
 		}
-		if end(http.StatusOK, err); err != nil {
+		end(http.StatusOK, err)
+		if err != nil {
 			raw, err = u.encodeFailure(err)
 		}
 		done(raw, err)

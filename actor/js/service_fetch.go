@@ -62,7 +62,8 @@ func newServiceRequest(sent engine.Args, upload *inlet) *Request {
 	} else if req.Body != nil {
 		req.Length = int64(len(req.Body))
 	}
-	if req.Header.Del("Content-Length"); req.Length >= 0 {
+	req.Header.Del("Content-Length")
+	if req.Length >= 0 {
 		req.Header.Set("Content-Length", strconv.FormatInt(req.Length, 10))
 	}
 	return req

@@ -257,7 +257,8 @@ func TestAShortUnreadStreamInAResultEnds(t *testing.T) {
 		for _, use := range []string{fetchOf("env.BACK", short, ""), "env.BACK.run(`" + short + "`)"} {
 			s.world.Call("Till/a", "run", "ctx.kept = await "+use)
 			s.world.Advance(time.Second)
-			if synctest.Wait(); s.rt.Requests() != 0 {
+			synctest.Wait()
+			if s.rt.Requests() != 0 {
 				s.t.Errorf("%.14s has left its request open", use)
 			}
 			if got := s.world.Call("Till/a", "run", "return (await ctx.kept.text()).length"); got != "9" {
@@ -287,7 +288,8 @@ func TestServicesInheritTheVersionKey(t *testing.T) {
 		req := runs(`await env.BACK.run("` + further + `").catch(() => {}); await ` +
 			fetchOf("env.BACK", further, `headers: { "cloudflare-workers-version-key": "bob" }`))
 		req.Header.Set("Cloudflare-Workers-Version-Key", "ann")
-		if s.get(req); strings.Join(source.keys, " ") != "ann ann bob bob" {
+		s.get(req)
+		if strings.Join(source.keys, " ") != "ann ann bob bob" {
 			s.t.Errorf("got %q", source.keys)
 		}
 	})

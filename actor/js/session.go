@@ -135,7 +135,8 @@ func (p *party) end() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.parties, p.in)
-	if p.ended = true; p.rest != nil {
+	p.ended = true
+	if p.rest != nil {
 		p.rest.Stop()
 	}
 	for _, s := range p.sent {
@@ -228,7 +229,8 @@ func (s *step) closeSending(a engine.Args) (any, error) {
 	p := s.in.lockParty()
 	defer p.mu.Unlock()
 	if sent := p.sent[a.Int(0)]; sent != nil {
-		if sent.forget(); sent.link != nil {
+		sent.forget()
+		if sent.link != nil {
 			sent.link.review()
 		}
 		p.listen()
@@ -243,7 +245,8 @@ func (s *sending) forget() {
 	p.in.calls.Release(sendingSize)
 	delete(p.sent, s.number)
 	delete(p.sendings, s.secret)
-	if p.exports -= s.count; s.keeps {
+	p.exports -= s.count
+	if s.keeps {
 		p.kept--
 	}
 	if s.link != nil {
@@ -264,11 +267,13 @@ func (s *sending) release(index int) {
 // noteCall counts a call as work of an object, until restTime after endCall. An idle session is not
 // work, or one forgotten stub would delay each deployment. Call it within an event.
 func (p *party) noteCall() {
-	if p.running++; p.in.object == nil {
+	p.running++
+	if p.in.object == nil {
 		return
 	}
 	before := p.work
-	if p.work = p.in.beginWork(promiseWork); before != nil {
+	p.work = p.in.beginWork(promiseWork)
+	if before != nil {
 		before.end()
 	}
 }
@@ -309,7 +314,8 @@ func (r *request) finishCall(caller *instance) {
 		unkept = make(chan struct{})
 		p.unkept = unkept
 	}
-	if all.mu.Unlock(); unkept == nil {
+	all.mu.Unlock()
+	if unkept == nil {
 		r.finish()
 		return
 	}

@@ -47,7 +47,8 @@ func (s *step) useStub(a engine.Args) (any, error) {
 	}
 	sent := p.describeStubs(args, st.method)
 	_, isEvent := st.route.(*objectLink)
-	if st.uses.Begin(st.index); !isEvent {
+	st.uses.Begin(st.index)
+	if !isEvent {
 		op.exempt(1)
 	}
 	done := func(raw []byte, err error) {
@@ -100,7 +101,8 @@ func (st stub) finishCall(op operation, sent *sending, raw []byte, err error) {
 	default:
 		result, err := p.in.holdUntilStep(len(raw),
 			func() (any, error) { return []any{true, tree}, nil })
-		if op.complete(result, err); err != nil {
+		op.complete(result, err)
+		if err != nil {
 			got.refuse()
 		}
 	}
@@ -148,7 +150,8 @@ type serial struct {
 }
 
 func (q *serial) add(f func()) {
-	if q.queue = append(q.queue, f); q.running {
+	q.queue = append(q.queue, f)
+	if q.running {
 		return
 	}
 	q.running = true
@@ -201,11 +204,13 @@ func (s *step) takeStubCall(a engine.Args) (any, error) {
 		return nil, errStubGone
 	}
 	c.running = true
-	if p.noteCall(); s.in.object != nil {
+	p.noteCall()
+	if s.in.object != nil {
 		s.in.object.lastEvent = time.Now()
 	}
 	v, err := decodePayload(c.arg)
-	if c.arg = nil; err != nil {
+	c.arg = nil
+	if err != nil {
 		return nil, err
 	}
 	tree, _ := p.receive(v, c.back, true)
@@ -231,11 +236,14 @@ func (s *step) answerStub(a engine.Args) (any, error) {
 	var sent *sending
 	if v == nil {
 		raw = wrap(string(threw), raw)
-	} else if sent = p.describeStubs(v, c.target.method); err == nil {
-		if sent != nil {
-			c.offer(sent, v)
+	} else {
+		sent = p.describeStubs(v, c.target.method)
+		if err == nil {
+			if sent != nil {
+				c.offer(sent, v)
+			}
+			raw, err = v.encode(string(returnedPayload))
 		}
-		raw, err = v.encode(string(returnedPayload))
 	}
 	if err != nil { // JavaScript answers with this exception
 		sent.release(allStubs)

@@ -255,7 +255,8 @@ func TestManySubscribersLeaveRoomForOtherCalls(t *testing.T) {
 			})
 		}
 		time.Sleep(3 * time.Second) // virtual
-		if synctest.Wait(); path.inFlight.Load() > longPolls {
+		synctest.Wait()
+		if path.inFlight.Load() > longPolls {
 			t.Errorf("%d polls are in flight", path.inFlight.Load())
 		}
 		got := s.world.Call("Room/a", "run", fmt.Sprintf(`for (let i = 0; i < %d; i++) {

@@ -136,7 +136,8 @@ type addressed struct {
 
 // post sends a message after the earlier ones.
 func (l *objectLink) post(message ...any) {
-	if l.out = append(l.out, addressed{l.secret, message}); !l.posting {
+	l.out = append(l.out, addressed{l.secret, message})
+	if !l.posting {
 		l.posting = true
 		go l.sendMessages()
 	}
@@ -247,7 +248,8 @@ func (l *objectLink) poll(ctx context.Context, mailbox string) {
 			asked = time.Time{}
 			l.dispatch(ctx, &read, engine.Args{nil, nil, nil, secrets})
 		case err != nil:
-			if asked = (time.Time{}); time.Since(answered) > unclaimedTime && ctx.Err() == nil {
+			asked = (time.Time{})
+			if time.Since(answered) > unclaimedTime && ctx.Err() == nil {
 				l.breakOff()
 			}
 		default:
@@ -255,7 +257,8 @@ func (l *objectLink) poll(ctx context.Context, mailbox string) {
 				asked = time.Time{}
 			}
 			answered, epoch = time.Now(), reply.Number(0)
-			if l.dispatch(ctx, &read, reply); waited || len(reply.List(2)) > 0 {
+			l.dispatch(ctx, &read, reply)
+			if waited || len(reply.List(2)) > 0 {
 				pause = time.Millisecond
 				continue
 			}

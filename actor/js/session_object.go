@@ -81,12 +81,14 @@ func (p *party) finishEvent(ctx context.Context, box *mailbox, got *receipt, rep
 	got.refuse()
 	acked := make(chan struct{})
 	p.mu.Lock()
-	if p.endCall(); box == nil || p.ended {
+	p.endCall()
+	if box == nil || p.ended {
 		close(acked)
 	} else {
 		p.sendInOrder(nil, func(error) { box.closeAfterCalls(acked) })
 	}
-	if p.mu.Unlock(); closed(acked) {
+	p.mu.Unlock()
+	if closed(acked) {
 		return reply, failure
 	}
 	err := p.in.object.state.Await(ctx, func(ctx context.Context) error {

@@ -289,7 +289,8 @@ func TestAStubNeverReachesAnotherInstance(t *testing.T) {
 				time.Sleep(3 * time.Second) // virtual
 				began := time.Now()
 				disturb(s)
-				if s.world.Call("Room/a", "run", ""); time.Since(began) > time.Second {
+				s.world.Call("Room/a", "run", "")
+				if time.Since(began) > time.Second {
 					t.Errorf("an idle session has delayed that by %v", time.Since(began))
 				}
 				request.Wait()

@@ -100,7 +100,8 @@ func (p *party) receive(v *payload, via route, inSession bool) (tree []any, r *r
 			uses: session.NewUses(v.stubs.count)}
 		number, count, p.imports[r.number] = r.number, r.count, r
 		via.open(r)
-		if p.listen(); p.ended {
+		p.listen()
+		if p.ended {
 			r.disposeAll()
 		}
 	}
@@ -108,7 +109,8 @@ func (p *party) receive(v *payload, via route, inSession bool) (tree []any, r *r
 }
 
 func (r *receipt) release(index int) {
-	if r.route.release(r, index); r.uses.IsReleased() {
+	r.route.release(r, index)
+	if r.uses.IsReleased() {
 		r.drop()
 		r.route.close(r)
 	}

@@ -76,7 +76,8 @@ func (c *clientSocket) runReader() {
 		select {
 		case op := <-c.reads:
 			c.handed.Store(int64(charge))
-			if op.complete(frame, nil); err != nil {
+			op.complete(frame, nil)
+			if err != nil {
 				return
 			}
 		case <-c.inlet.life.Done():
@@ -140,7 +141,8 @@ func (c *clientSocket) endConnection(err error) error {
 	}
 	_ = c.conn.CloseNow() // it may be closed already
 	c.stopWriter()
-	if <-c.written; errors.Is(err, net.ErrClosed) { // the writer may have read the server's close
+	<-c.written
+	if errors.Is(err, net.ErrClosed) { // the writer may have read the server's close
 		return c.ending
 	}
 	return err

@@ -224,7 +224,8 @@ func (c *clientSocket) writeParcel(ctx context.Context, b *parcel) error {
 		}
 		ctx, cancel := context.WithTimeout(ctx, serverWriteTime)
 		err := c.conn.Write(ctx, kind, m.data)
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			return err
 		}
 		size += len(m.data) + parcelSize

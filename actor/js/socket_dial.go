@@ -120,7 +120,8 @@ func (s *step) dialObject(a engine.Args) (any, error) {
 	if err = account.Take(dialedBytes + len(d.request.Request)); err == nil {
 		d.op, err = s.begin(a)
 	}
-	if l.onClose(account.Close); err != nil {
+	l.onClose(account.Close)
+	if err != nil {
 		l.close()
 		return nil, err
 	}

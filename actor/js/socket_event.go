@@ -78,13 +78,15 @@ func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseRea
 	}
 	o.closing[s] = true
 	in, k, err := o.enterSocket(ctx, s)
-	if delete(o.closing, s); k == nil {
+	delete(o.closing, s)
+	if k == nil {
 		return err
 	}
 	// As in workerd, getWebSockets lists the socket during the handler's first step.
 	err = o.handle(ctx, in, "socketClosed", k.number, why.Code, why.Text)
 	in.removeSocket(k)
-	if _, gone := in.event(ctx, nil, "socketGone", k.number); err == nil {
+	_, gone := in.event(ctx, nil, "socketGone", k.number)
+	if err == nil {
 		err = gone
 	}
 	return err

@@ -270,7 +270,8 @@ func (s *step) unlistedSockets(engine.Args) (any, error) {
 			list = append(list, []any{k.number, k.tagList()})
 		}
 	}
-	if s.in.sockets.unlisted = nil; list == nil {
+	s.in.sockets.unlisted = nil
+	if list == nil {
 		return nil, nil
 	}
 	return list, nil

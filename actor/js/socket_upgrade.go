@@ -126,7 +126,8 @@ func (o *object) upgrade(ctx context.Context, s *actor.Socket,
 	oldest := o.upgrades.end(number)
 	a, in := readAnswer(v), o.alive()
 	name := a.socket
-	if a.socket = nil; in == nil {
+	a.socket = nil
+	if in == nil {
 		return a, nil, cmp.Or[error](err, errUpdated)
 	}
 	in.sockets.upgraded = true

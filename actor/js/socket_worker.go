@@ -122,7 +122,8 @@ func (b *inbox) pass() {
 		frame = string(a.Data)
 	}
 	b.reader.complete(frame, nil)
-	if b.reader = nil; b.emptied != nil && len(b.queue.list) == 0 {
+	b.reader = nil
+	if b.emptied != nil && len(b.queue.list) == 0 {
 		close(b.emptied)
 		b.emptied = nil
 	}
@@ -240,7 +241,8 @@ func (l *remoteLink) close(_ *step, code int, reason string) { l.put(closeAction
 func (l *remoteLink) put(a *subscription.Action) {
 	l.outMu.Lock()
 	defer l.outMu.Unlock()
-	if l.out.push(a); !l.sending {
+	l.out.push(a)
+	if !l.sending {
 		l.sending = true
 		go l.deliver()
 	}

@@ -65,7 +65,8 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 		return nil, nil
 	}
 	delete(iso.waits, w.number)
-	if w.value = a.Any(2); !a.Bool(1) {
+	w.value = a.Any(2)
+	if !a.Bool(1) {
 		w.value, w.err = nil, iso.version.thrown(a, 2)
 	}
 	w.settledAt = time.Now()

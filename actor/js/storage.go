@@ -161,7 +161,8 @@ func (s *step) transactionSync(engine.Args) (any, error) {
 }
 
 func (s *step) abortObject(a engine.Args) (any, error) {
-	if s.abort = errors.New(s.in.iso.version.redactor.Replace(a.Text(0))); !a.Bool(1) {
+	s.abort = errors.New(s.in.iso.version.redactor.Replace(a.Text(0)))
+	if !a.Bool(1) {
 		s.abort = actor.NoAlarmRetry(s.abort)
 	}
 	return nil, s.abort

@@ -34,7 +34,8 @@ func (s *step) callStore(a engine.Args) (any, error) {
 		return nil, nil
 	}
 	c := s.calls[len(s.calls)-1]
-	if c.startStore = stores.StartRead; a.Bool(4) {
+	c.startStore = stores.StartRead
+	if a.Bool(4) {
 		c.startStore = stores.StartChange
 	}
 	return nil, nil

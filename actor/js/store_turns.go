@@ -137,7 +137,8 @@ func (l *inlet) gatherInTurn(lane budget.Lane, limit int) (*budget.Turn, error) 
 	})
 	defer crawling.Stop()
 	gathered := l.GatherPiece(limit)
-	if slow.Stop(); gathered == 0 || turn.Covers(gathered) {
+	slow.Stop()
+	if gathered == 0 || turn.Covers(gathered) {
 		return turn, nil
 	}
 	turn.End()

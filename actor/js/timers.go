@@ -56,7 +56,8 @@ func (in *instance) arm() {
 	if !ok || in.life.Err() != nil {
 		return
 	}
-	if wait := time.Duration(at) - time.Since(in.born); in.timer == nil {
+	wait := time.Duration(at) - time.Since(in.born)
+	if in.timer == nil {
 		in.timer = time.AfterFunc(wait, in.fireTimers)
 	} else {
 		in.timer.Reset(wait)
@@ -86,7 +87,8 @@ func (in *instance) noteEvent() {
 	if left {
 		in.keepAlive()
 	}
-	if in.mu.Unlock(); left || in.sockets.marks.set.Load() {
+	in.mu.Unlock()
+	if left || in.sockets.marks.set.Load() {
 		in.enlist()
 		in.guardWork()
 	}
@@ -100,7 +102,8 @@ func (in *instance) keepAlive() {
 	in.keeping = true
 	time.AfterFunc(keepEvery, func() {
 		in.mu.Lock()
-		if in.keeping = false; in.loop.Pending() > 0 {
+		in.keeping = false
+		if in.loop.Pending() > 0 {
 			in.loop.Post(nil, callback{})
 		}
 		in.wake()

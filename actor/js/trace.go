@@ -45,7 +45,8 @@ func (l traceLabel) readTrace() *tracing.Context {
 	deferrals, rest, _ := strings.Cut(rest, " ")
 	parent, state, _ := strings.Cut(rest, " ")
 	c := tracing.Parse(parent, state)
-	if n, _ := strconv.Atoi(deferrals); c != nil {
+	n, _ := strconv.Atoi(deferrals)
+	if c != nil {
 		c.Deferrals = uint8(n)
 	}
 	return c

@@ -95,8 +95,10 @@ func TestInterleavedRequestsKeepTheirOwnTraces(t *testing.T) {
 			var text, id string
 			_, rest, ofObject := strings.Cut(line, "msg=object.")
 			_, attr, _ := strings.Cut(line, "trace_id=")
-			if fmt.Sscan(rest, &text); ofObject {
-				if fmt.Sscan(attr, &id); !strings.HasSuffix(text, ":"+id) {
+			fmt.Sscan(rest, &text)
+			if ofObject {
+				fmt.Sscan(attr, &id)
+				if !strings.HasSuffix(text, ":"+id) {
 					t.Errorf("a line has the wrong trace: %s", line)
 				}
 			}

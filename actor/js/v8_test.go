@@ -101,7 +101,8 @@ func TestV8NeedsAFitNode(t *testing.T) {
 		"unfit": "bad option", "missing": "no such file"} {
 		rt := js.New(js.Config{NodeJS: filepath.Join(dir, name)})
 		_, err := rt.Load(t.Context(), p)
-		if rt.Close(); !errors.Is(err, v8.ErrUnavailable) || !strings.Contains(err.Error(), want) ||
+		rt.Close()
+		if !errors.Is(err, v8.ErrUnavailable) || !strings.Contains(err.Error(), want) ||
 			!strings.Contains(err.Error(), "install Node.js 24.16") {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -91,7 +91,8 @@ func (in *instance) eachWork(kinds pending.Kind, yield func(pending.Work) bool) 
 	}
 	for at, c := range in.loop.Timers {
 		w := c.lineage.describe(pending.Timer)
-		if w.Due = in.born.Add(time.Duration(at)); stop(w) {
+		w.Due = in.born.Add(time.Duration(at))
+		if stop(w) {
 			return
 		}
 	}
@@ -249,7 +250,8 @@ func (in *instance) removeWork(number int) bool {
 	if in.work.open[number] == nil {
 		return false
 	}
-	if delete(in.work.open, number); len(in.work.open) == 0 {
+	delete(in.work.open, number)
+	if len(in.work.open) == 0 {
 		in.work.open = nil
 	}
 	in.noteChange()

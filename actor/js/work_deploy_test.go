@@ -24,7 +24,8 @@ func (p pad) update(version string, delay time.Duration) {
 func (p pad) wantVersion(version string, within time.Duration) {
 	p.t.Helper()
 	began := time.Now()
-	if p.want(`return this.version()`, `"`+version+`"`); time.Since(began) > within {
+	p.want(`return this.version()`, `"`+version+`"`)
+	if time.Since(began) > within {
 		p.t.Errorf("the call has waited %v", time.Since(began))
 	}
 }
@@ -74,7 +75,8 @@ func TestADeferredUpdateWaitsForAllWork(t *testing.T) {
 				time.Sleep(5*time.Second + time.Millisecond)
 				p.wantProgress(0, "")
 				p.wantVersion("2", 0)
-				if p.want(isDone, "1"); call.Wait(p.t.Context(), nil) != nil {
+				p.want(isDone, "1")
+				if call.Wait(p.t.Context(), nil) != nil {
 					p.t.Error("the call has failed")
 				}
 			})

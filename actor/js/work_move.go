@@ -34,7 +34,8 @@ func (t *workTable) Depart(shard int, deadline func(began time.Time) time.Time) 
 	}
 	for _, in := range t.listShard(shard) {
 		in.planReview(firstReviewPause)
-		if in.guardWork(); in.sockets.marks.linger.Load() {
+		in.guardWork()
+		if in.sockets.marks.linger.Load() {
 			in.wakeMarks()
 		}
 	}
@@ -59,7 +60,8 @@ func (t *workTable) findInShard(shard int, kinds pending.Kind,
 	for _, in := range t.listShard(shard) {
 		in.mu.Lock()
 		in.eachWork(kinds, func(w pending.Work) bool { found = match(w); return !found })
-		if in.mu.Unlock(); found {
+		in.mu.Unlock()
+		if found {
 			return true
 		}
 	}
@@ -87,7 +89,8 @@ func (t *workTable) Needs(shard int) bool {
 	for _, in := range t.listShard(shard) {
 		in.mu.Lock()
 		guarded := in.work.guarded
-		if in.mu.Unlock(); guarded {
+		in.mu.Unlock()
+		if guarded {
 			return true
 		}
 	}
@@ -133,7 +136,8 @@ func (in *instance) startGuard(d *departure) {
 	since := time.Now()
 	needed := !in.findDelay(d, since).IsZero()
 	in.work.guarded = needed
-	if in.mu.Unlock(); !needed {
+	in.mu.Unlock()
+	if !needed {
 		return
 	}
 	in.object.host.Linger(func(ctx context.Context) error {
@@ -144,7 +148,8 @@ func (in *instance) startGuard(d *departure) {
 				func(ctx context.Context) error { return in.delayDeparture(ctx, d, since) })
 		}
 		in.mu.Lock()
-		if d = in.iso.rt.work.findDeparture(in.shard()); err != nil {
+		d = in.iso.rt.work.findDeparture(in.shard())
+		if err != nil {
 			d = nil // the activation ends, and reports the loss
 		}
 		in.startGuard(d)
@@ -162,7 +167,8 @@ func (in *instance) delayDeparture(ctx context.Context, d *departure, since time
 	for !closed(d.over) {
 		in.mu.Lock()
 		until, changed := in.findDelay(d, since), in.watchWork()
-		if in.mu.Unlock(); until.IsZero() {
+		in.mu.Unlock()
+		if until.IsZero() {
 			break
 		}
 		if err := in.awaitChange(ctx, changed, until, d.over); err != nil {

@@ -41,7 +41,8 @@ func TestAHandOverLetsWorkFinish(t *testing.T) {
 		s.want(savesAfter(3), "")
 		stream := s.readInBackground(dotsFor(2))
 		c.Move("Room", "a")
-		if s.want(saves, "1"); <-stream != ".." {
+		s.want(saves, "1")
+		if <-stream != ".." {
 			s.t.Error("the stream was cut off")
 		}
 		s.wantCutOff(0, 0)
@@ -62,7 +63,8 @@ func TestAShardIsServedWhileEndlessWorkDelaysIt(t *testing.T) {
 				}
 				took := repeatDuring(change, func() {
 					began := time.Now()
-					if s.want(feeds(""), ""); time.Since(began) > time.Second/2 {
+					s.want(feeds(""), "")
+					if time.Since(began) > time.Second/2 {
 						s.t.Errorf("a call has waited %v", time.Since(began))
 					}
 				})

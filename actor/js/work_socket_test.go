@@ -165,7 +165,8 @@ func TestSocketsSurviveOnceWorkHasEnded(t *testing.T) {
 				if name == "kill" {
 					time.Sleep(5 * time.Second) // virtual: the longest time that marks linger
 				}
-				if disturb(h); name == "kill" {
+				disturb(h)
+				if name == "kill" {
 					time.Sleep(6 * time.Second) // virtual: a message to a dead owner closes its socket
 				}
 				for i, s := range all {
@@ -269,7 +270,8 @@ func TestAStopWaitsOnlyForWorkThatCanEndInTime(t *testing.T) {
 				withHall(t, nodes, func(h hall) {
 					h.want(c.body+"; return 1", "1")
 					owner, began := h.Owner("Hall", "a"), time.Now()
-					if h.Stop(owner); int(time.Since(began).Seconds()) != c.seconds {
+					h.Stop(owner)
+					if int(time.Since(began).Seconds()) != c.seconds {
 						h.t.Errorf("the stop has taken %v", time.Since(began))
 					}
 					h.Restart(owner)
@@ -310,7 +312,8 @@ func TestTimersDoNotHarmTheCallsOfAStop(t *testing.T) {
 				call := func() {
 					calls.Go(func() {
 						began := time.Now()
-						if h.want(c.each+"; return 1", "1"); time.Since(began) > c.slowest {
+						h.want(c.each+"; return 1", "1")
+						if time.Since(began) > c.slowest {
 							h.t.Errorf("a call has taken %v", time.Since(began))
 						}
 					})

@@ -62,7 +62,8 @@ func (in *instance) enlist() {
 
 // delist must be called with the lock of the instance held, after its life has ended.
 func (in *instance) delist() {
-	if t := &in.iso.rt.work; in.work.listed {
+	t := &in.iso.rt.work
+	if in.work.listed {
 		t.mu.Lock()
 		defer t.mu.Unlock()
 		delete(t.byShard[in.shard()], in)

@@ -116,7 +116,8 @@ func TestAStreamOfTheWorkerDoesNotKeepItsVersionForever(t *testing.T) {
 		if text := <-stream; !strings.Contains(text, "code was updated") || time.Since(began) != 5*time.Minute {
 			s.t.Errorf("after %v: %s", time.Since(began), text)
 		}
-		if s.wantCutOff(0, 1); s.rt.Used() != 0 || s.rt.Requests() != 0 {
+		s.wantCutOff(0, 1)
+		if s.rt.Used() != 0 || s.rt.Requests() != 0 {
 			s.t.Errorf("%d bytes and %d requests are left", s.rt.Used(), s.rt.Requests())
 		}
 	})

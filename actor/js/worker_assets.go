@@ -47,7 +47,8 @@ func (rt *Runtime) asset(ctx context.Context, a *program.Assets, r *Request) (*R
 	if resp.Body, err = rt.files.Get(ctx, hash); err != nil {
 		return nil, fmt.Errorf("cannot read the asset %s: %w", found.File, err)
 	}
-	if resp.asset = hash; resp.Status == http.StatusOK {
+	resp.asset = hash
+	if resp.Status == http.StatusOK {
 		resp.Header.Set("Accept-Ranges", "bytes")
 		// If-Range keeps a client from joining parts of two versions. A date or a weak tag never
 		// matches.

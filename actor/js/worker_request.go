@@ -108,7 +108,8 @@ func (r *request) drive(ctx context.Context, until <-chan struct{}) error {
 			r.endStall()
 		}
 		if ok {
-			if waited = 0; c.export == released.export {
+			waited = 0
+			if c.export == released.export {
 				r.holds.Add(-1)
 			} else if c.export == expired.export {
 				if until == nil {

@@ -22,7 +22,8 @@ func (r *request) hangs(waited time.Duration) bool {
 	if len(r.sc.news) > 0 { // the other request may have settled the promise and ended just now
 		return false
 	}
-	if r.stalled = true; o.stalled[in] == 0 {
+	r.stalled = true
+	if o.stalled[in] == 0 {
 		o.stalled[in] = int(in.iso.numbers.Add(1))
 	}
 	if waited == 0 || waited%sharedTime != 0 {
@@ -38,7 +39,8 @@ func (r *request) hangs(waited time.Duration) bool {
 
 // endStall undoes the note of hangs.
 func (r *request) endStall() {
-	if o := &r.in.iso.owners; r.stalled {
+	o := &r.in.iso.owners
+	if r.stalled {
 		o.mu.Lock()
 		defer o.mu.Unlock()
 		r.stalled = false

@@ -70,7 +70,8 @@ func drain(stream *js.Stream) (text string) {
 	defer stream.Close()
 	for {
 		piece, err := stream.Next(context.Background())
-		if text += string(piece); err == io.EOF {
+		text += string(piece)
+		if err == io.EOF {
 			return text
 		} else if err != nil {
 			return text + "! " + err.Error()

@@ -65,7 +65,8 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	var more <-chan struct{} = r.sc.news
 	c, ok, idle := r.next()
 	if ok {
-		if more = alwaysReady; c.export == released.export {
+		more = alwaysReady
+		if c.export == released.export {
 			r.holds.Add(-1)
 		} else if c.export != expired.export {
 			if err := r.run(c, nil); err != nil {
@@ -85,7 +86,8 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	var again <-chan time.Time
 	switch {
 	case p.isNews:
-		if reports = link.Reports; p.bytes > maxUnreported {
+		reports = link.Reports
+		if p.bytes > maxUnreported {
 			more = nil
 		}
 	case idle && !hung:
@@ -155,7 +157,8 @@ func (p *pass) runHandler(label traceLabel, name string, args ...any) error {
 	defer p.r.in.abandon(w)
 	c.trace = label
 	err := p.r.sc.run(p.r.ctx, c, w)
-	if p.r.sc.startOutward(err); err == nil && w.settled() {
+	p.r.sc.startOutward(err)
+	if err == nil && w.settled() {
 		return w.err // such as a lack of memory for a result
 	}
 	return err

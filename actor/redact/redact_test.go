@@ -89,7 +89,8 @@ func TestHidingDoesNotConfirmAGuessLetterByLetter(t *testing.T) {
 				got := s.Text("shop", fmt.Sprintf(format, value[:n]+letter))
 				return strings.ReplaceAll(got, "~", value[n:n+1])
 			}
-			if confirmed++; show(value[n:n+1]) == show("~") {
+			confirmed++
+			if show(value[n:n+1]) == show("~") {
 				confirmed = 0
 			}
 			if confirmed > 1 {
@@ -133,7 +134,8 @@ func TestFormerValuesStayHiddenWithinABound(t *testing.T) {
 	s := newSecrets(map[string]string{"KEY": "first"})
 	s.Update(nil)
 	version := s.Version()
-	if s.Update(nil); s.Text("shop", "first") != "[secret KEY]" || s.Version() != version {
+	s.Update(nil)
+	if s.Text("shop", "first") != "[secret KEY]" || s.Version() != version {
 		t.Errorf("got %s in version %d after %d", s.Text("shop", "first"), s.Version(), version)
 	}
 	many := map[string]string{}
@@ -141,7 +143,8 @@ func TestFormerValuesStayHiddenWithinABound(t *testing.T) {
 		many[fmt.Sprint("K", i)] = fmt.Sprint("value-", i)
 	}
 	s.Update([]Worker{{Name: "shop", Secrets: many}})
-	if s.Update(nil); s.Text("shop", "first value-7") != "first [secret K7]" {
+	s.Update(nil)
+	if s.Text("shop", "first value-7") != "first [secret K7]" {
 		t.Errorf("got %s", s.Text("shop", "first value-7"))
 	}
 }

@@ -38,7 +38,8 @@ func convert(args []any) ([]any, error) {
 				return nil, fmt.Errorf("sqlite: argument %d: %w", i+1, err)
 			}
 		}
-		if out[i] = arg; isNamed {
+		out[i] = arg
+		if isNamed {
 			out[i] = sql.Named(named.Name, arg)
 		}
 	}

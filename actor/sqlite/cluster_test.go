@@ -99,7 +99,8 @@ func TestManyObjects(t *testing.T) {
 	for i := range took { // those that were closed first
 		began := time.Now()
 		n, err := actor.Call[int](t.Context(), object(i), "Count", nil)
-		if took[i] = time.Since(began); err != nil || n != 1 {
+		took[i] = time.Since(began)
+		if err != nil || n != 1 {
 			t.Fatalf("object %d has %d, %v", i, n, err)
 		}
 	}

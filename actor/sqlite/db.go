@@ -199,7 +199,8 @@ func (db *DB) findSession(ctx context.Context) (*session, time.Time) {
 func (db *DB) currentHead(u *use) (head []byte, err error) {
 	// The head is still current unless another goroutine of the event has run a statement since.
 	// With an old one, SQLite would write pages of two different states.
-	if head = u.head; db.ended.Load() != u.ended {
+	head = u.head
+	if db.ended.Load() != u.ended {
 		if head, _, err = db.host.Page(u.ctx, pagefile.HeadKey); err != nil {
 			return nil, err
 		}

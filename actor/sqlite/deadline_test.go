@@ -141,8 +141,11 @@ func TestInterruptedStatementChangesNothing(t *testing.T) {
 		count := func(err error) {
 			if err == nil {
 				succeeded++
-			} else if failed++; !errors.Is(err, sqlite.Interrupted) {
-				t.Error(err)
+			} else {
+				failed++
+				if !errors.Is(err, sqlite.Interrupted) {
+					t.Error(err)
+				}
 			}
 		}
 		do(t, o, func(ctx context.Context, b *box) error {
@@ -161,8 +164,9 @@ func TestInterruptedStatementChangesNothing(t *testing.T) {
 			return nil
 		})
 		o.Evict()
-		if want(t, o, `SELECT sum(n) AS n FROM c`, fmt.Sprintf("map[n:%d]",
-			3*succeeded)); failed == 0 {
+		want(t, o, `SELECT sum(n) AS n FROM c`, fmt.Sprintf("map[n:%d]",
+			3*succeeded))
+		if failed == 0 {
 			t.Error("nothing was interrupted")
 		}
 	})

@@ -71,7 +71,8 @@ func (d *deferred) Enter(ctx context.Context) (saved bool) {
 func (d *deferred) Leave(ctx context.Context, saved, keep bool) {
 	switch {
 	case saved:
-		if d.savepoints--; !keep {
+		d.savepoints--
+		if !keep {
 			d.exec(ctx, "ROLLBACK TO s")
 		}
 		d.exec(ctx, "RELEASE s")

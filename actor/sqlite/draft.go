@@ -57,7 +57,8 @@ func (d *draft) WritePages(_ context.Context, entries []actor.Entry) error {
 			d.head = raw
 			continue
 		}
-		if v.size = len(raw); raw == nil {
+		v.size = len(raw)
+		if raw == nil {
 			v.size = -1
 		}
 		if v.size > 0 {
@@ -89,7 +90,8 @@ func (d *draft) entries(ctx context.Context) ([]actor.Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if out = append(out, actor.Entry{Key: key}); ok {
+		out = append(out, actor.Entry{Key: key})
+		if ok {
 			out[len(out)-1].Value = actor.NewValue(raw)
 		}
 	}

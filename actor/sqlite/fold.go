@@ -38,7 +38,8 @@ func (db *DB) foldPart(ctx context.Context) (more bool, _ error) {
 	if err := f.Begin(); err != nil {
 		return false, err
 	}
-	switch storage := db.state.Storage(); {
+	storage := db.state.Storage()
+	switch {
 	case f.Staged():
 		if err := storage.Sync(ctx); err != nil { // the event's own writes may fill the batch
 			return false, err

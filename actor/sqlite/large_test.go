@@ -161,7 +161,8 @@ func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 			}
 			want(t, o, summary, fmt.Sprintf("map[c:100 n:%d s:ok]", 100*applied))
 		}
-		if wantTidy(t, o); applied == 0 || lost == 0 {
+		wantTidy(t, o)
+		if applied == 0 || lost == 0 {
 			t.Errorf("%d changes were applied, and %d lost", applied, lost)
 		}
 	})

@@ -371,7 +371,8 @@ func TestMemoryBudget(t *testing.T) {
 		for _, query := range []string{`SELECT length(randomblob(20000000))`, fmt.Sprintf(
 			`SELECT printf('%%05000d', value) FROM generate_series(1, %d) ORDER BY 1 DESC`,
 			slowtest.Pick(2000, 40_000))} {
-			if exec(t, o, query); resources.Now().Bytes > 4<<20 {
+			exec(t, o, query)
+			if resources.Now().Bytes > 4<<20 {
 				t.Errorf("after %s: %+v", query, resources.Now())
 			}
 		}

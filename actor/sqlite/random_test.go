@@ -52,7 +52,8 @@ func TestRandomPrograms(t *testing.T) {
 		}
 	})
 	for seed := uint64(1); seed <= *programSeeds && !t.Failed(); seed++ {
-		if at = seed; *programSeed != 0 {
+		at = seed
+		if *programSeed != 0 {
 			at = *programSeed
 		}
 		synctest.Test(t, func(t *testing.T) {
@@ -304,7 +305,8 @@ func (p *program) compare(ctx context.Context, b *box) error {
 		return err
 	}
 	st, _, _ := p.ref.Prepare(`SELECT v FROM kv.key`)
-	if st.Step(); st.ColumnInt(0) != v {
+	st.Step()
+	if st.ColumnInt(0) != v {
 		p.t.Errorf("the key has %d, want %d", v, st.ColumnInt(0))
 	}
 	st.Close()

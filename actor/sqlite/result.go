@@ -75,7 +75,8 @@ func (r *result) start(e *engine, text string, args []any) error {
 	for i := 0; !r.all && i < len(r.columns); i++ {
 		r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
 	}
-	switch e.begin(st); {
+	e.begin(st)
+	switch {
 	case !st.ReadOnly():
 		err := e.retryDeferred(st, r.write(e), func() error {
 			r.ahead, r.size = nil, 0
@@ -114,7 +115,8 @@ func (r *result) write(e *engine) (err error) {
 	}
 	for r.st.Step() {
 		r.ahead = append(r.ahead, r.row())
-		if err = fits(r.ahead[len(r.ahead)-1]); r.one && len(r.ahead) > 1 {
+		err = fits(r.ahead[len(r.ahead)-1])
+		if r.one && len(r.ahead) > 1 {
 			err = errSeveral
 		} else if r.most > 0 && r.size > r.most {
 			err = ErrTooManyRows

@@ -96,7 +96,8 @@ func (r *rules) pragma(name, value string) string {
 		if value != "" && !isSwitch {
 			return "not authorized: PRAGMA " + name + " takes ON or OFF"
 		}
-		if r.usesSetting, r.defersKeys = true, defers && on; isSwitch && !defers {
+		r.usesSetting, r.defersKeys = true, defers && on
+		if isSwitch && !defers {
 			r.settings[name] = on
 		}
 	case name == "foreign_keys" && value != "" && r.inTransaction && r.purpose == forSteps:

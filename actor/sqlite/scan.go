@@ -134,7 +134,8 @@ func fieldsOf(t reflect.Type) map[string][]field {
 		if !f.IsExported() || f.Anonymous && tag == "" {
 			continue
 		}
-		if add(field{f.Name, false, f.Index}); tag != "" && tag != "-" {
+		add(field{f.Name, false, f.Index})
+		if tag != "" && tag != "-" {
 			add(field{tag, true, f.Index})
 		}
 	}

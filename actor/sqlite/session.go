@@ -70,7 +70,8 @@ func (e *engine) begin(st *statement) {
 	switch {
 	case st.readsRowID:
 		e.conn.SetLastInsertRowID(e.session.lastRowID)
-		if st.inserted = false; st.changesRows {
+		st.inserted = false
+		if st.changesRows {
 			e.conn.UpdateHook(func(action sqlite3.AuthorizerActionCode, _, _ string, rowID int64) {
 				st.inserted = st.inserted || action == sqlite3.AUTH_INSERT &&
 					rowID == e.session.lastRowID
@@ -89,7 +90,8 @@ func (e *engine) finish(st *statement, succeeded bool) (r Result) {
 	s := e.session
 	r = Result{e.conn.Changes(), e.conn.LastInsertRowID()}
 	if st.readsRowID {
-		if e.conn.UpdateHook(nil); r.LastInsertID == s.lastRowID && !st.inserted {
+		e.conn.UpdateHook(nil)
+		if r.LastInsertID == s.lastRowID && !st.inserted {
 			r.LastInsertID = 0
 		}
 	}

@@ -53,7 +53,8 @@ func (s *spill) WriteAt(b []byte, off int64) (int, error) {
 	if end/spillStep > s.size/spillStep && !resources.HasTempRoom(spillStep) {
 		return 0, sqlite3.FULL
 	}
-	if s.size = max(s.size, end); s.file == nil {
+	s.size = max(s.size, end)
+	if s.file == nil {
 		s.memory = append(s.memory, make([]byte, int(s.size)-len(s.memory))...)
 		return copy(s.memory[off:], b), nil
 	}
@@ -65,7 +66,8 @@ func (s *spill) WriteAt(b []byte, off int64) (int, error) {
 }
 
 func (s *spill) Truncate(size int64) error {
-	if s.size = min(s.size, size); s.file != nil {
+	s.size = min(s.size, size)
+	if s.file != nil {
 		return s.file.Truncate(s.size)
 	}
 	s.memory = s.memory[:s.size]
@@ -73,7 +75,8 @@ func (s *spill) Truncate(size int64) error {
 }
 
 func (s *spill) Close() error {
-	if s.memory = nil; s.file != nil {
+	s.memory = nil
+	if s.file != nil {
 		return s.file.Close()
 	}
 	return nil

@@ -92,7 +92,8 @@ func (e *engine) last(text string) (*statement, error) {
 			}
 			return st, nil
 		}
-		if err = errEarlyParameters; len(st.parameters) == 0 {
+		err = errEarlyParameters
+		if len(st.parameters) == 0 {
 			_, err = e.run(st)
 		}
 		_ = st.Close() // it has the error of run

@@ -137,7 +137,8 @@ func (r *result) constant(query string) error {
 func plainArgs(args []driver.NamedValue) []any {
 	out := make([]any, len(args))
 	for i, a := range args {
-		if out[i] = a.Value; a.Name != "" {
+		out[i] = a.Value
+		if a.Name != "" {
 			out[i] = sql.Named(a.Name, a.Value)
 		}
 	}
@@ -197,7 +198,8 @@ func (r *stdRows) Next(into []driver.Value) error {
 		err = io.EOF
 	}
 	for i, v := range row {
-		if into[i] = v; strings.HasPrefix(r.types[i], "DATE") ||
+		into[i] = v
+		if strings.HasPrefix(r.types[i], "DATE") ||
 			strings.HasPrefix(r.types[i], "TIMESTAMP") {
 			if t, err := toTime(v); err == nil {
 				into[i] = t

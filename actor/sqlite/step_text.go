@@ -37,7 +37,8 @@ func essence(text string) []byte {
 		case c == quote:
 			quote = 0
 		}
-		if text = text[1:]; c > ' ' {
+		text = text[1:]
+		if c > ' ' {
 			out = append(out, c)
 		}
 	}

@@ -37,7 +37,8 @@ func (e *engine) endTransaction(err error) error {
 	if !e.conn.GetAutocommit() {
 		_ = e.internal("ROLLBACK") // checked below
 	}
-	if e.tx = (transaction{}); !e.conn.GetAutocommit() {
+	e.tx = (transaction{})
+	if !e.conn.GetAutocommit() {
 		panic("SQLite cannot roll back") // closes the engine, or later statements would not commit
 	}
 	return err

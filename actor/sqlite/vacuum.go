@@ -18,7 +18,8 @@ var errVacuum = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
 // transaction. A draft is atomic without that, so there it runs after the commit.
 func (e *engine) vacuum(st *statement) error {
 	if (e.tx.open || e.mayRerun) && plainVacuum.Match(essence(e.position.statement)) {
-		switch e.vacuums = true; {
+		e.vacuums = true
+		switch {
 		case e.file.draft:
 			return nil
 		case !e.tx.open:

@@ -171,7 +171,8 @@ func (l *Ledger) begin(ctx context.Context, key Key, retry bool) (*record, error
 	}
 	evicted := l.listEvicted(r.Number)
 	for _, old := range evicted {
-		if r.Forgotten = r.Forgotten.add(old.Key.Time); old.Retry {
+		r.Forgotten = r.Forgotten.add(old.Key.Time)
+		if old.Retry {
 			r.Overtaken = r.Overtaken.add(old.Key.Time) // its first attempt may still arrive
 		}
 	}
@@ -213,7 +214,8 @@ func (l *Ledger) finish(ctx context.Context, r *record, reply any, err error) {
 	} else if err == nil {
 		done.Reply, err = actor.Marshal(reply)
 	}
-	if done.State = stateAnswered; done.countBytes() > maxReplyBytes {
+	done.State = stateAnswered
+	if done.countBytes() > maxReplyBytes {
 		if done.Error != "" {
 			return
 		}

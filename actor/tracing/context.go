@@ -95,7 +95,8 @@ func (c *Context) SetHeader(h map[string][]string) {
 		return
 	}
 	h["Traceparent"] = []string{c.Traceparent()}
-	if delete(h, "Tracestate"); c.State != "" {
+	delete(h, "Tracestate")
+	if c.State != "" {
 		h["Tracestate"] = []string{c.State}
 	}
 }
@@ -128,7 +129,8 @@ func (c *Context) Encode() []byte {
 	b := make([]byte, encodedSize, encodedSize+len(c.State))
 	copy(b, c.TraceID[:])
 	copy(b[16:], c.SpanID[:])
-	if b[24] = c.Deferrals << 1; c.Sampled { // version 0.3.0 reads only the lowest bit
+	b[24] = c.Deferrals << 1
+	if c.Sampled { // version 0.3.0 reads only the lowest bit
 		b[24] |= 1
 	}
 	return append(b, c.State...)

@@ -43,7 +43,8 @@ func TestStateIsBoundedAndFitsAHeader(t *testing.T) {
 func TestContextSurvivesHeadersAndEncoding(t *testing.T) {
 	c := FromHeader(http.Header{"Traceparent": {example}, "Tracestate": {"a=1", "b=2"}})
 	got, want := http.Header{}, http.Header{"Traceparent": {example}, "Tracestate": {"a=1,b=2"}}
-	if Decode(c.Encode()).SetHeader(got); !reflect.DeepEqual(got, want) {
+	Decode(c.Encode()).SetHeader(got)
+	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 	if c := Decode(c.Encode()[:encodedSize-1]); c != nil {

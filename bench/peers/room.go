@@ -74,7 +74,8 @@ func (r *room) hear(text string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	a := r.missing[text]
-	if r.expect(a != nil); a == nil {
+	r.expect(a != nil)
+	if a == nil {
 		return
 	}
 	if a.left--; a.left == 0 {

@@ -40,7 +40,8 @@ func (w *Watcher) renew() (added []string, err error) {
 		}
 		switch {
 		case e == nil:
-			if w.watched[dir] = info; old[dir] == nil {
+			w.watched[dir] = info
+			if old[dir] == nil {
 				added = append(added, dir)
 			}
 		case needed && err == nil && !os.IsNotExist(e) && !errors.Is(e, syscall.ENOTDIR):

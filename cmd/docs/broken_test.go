@@ -148,7 +148,8 @@ func sellWhileConnectionsBreak(t *testing.T, b browser) {
 	for _, e := range []end{{"returned 1", 1}, {"may-have-run", 1}, {"may-have-run", 0},
 		{"did-not-run", 0}} {
 		t.Logf("%4d calls: %s, and ran %d times", ends[e], e.said, e.ran)
-		if right += ends[e]; ends[e] == 0 {
+		right += ends[e]
+		if ends[e] == 0 {
 			t.Error("the test has not tried this case")
 		}
 		delete(ends, e)

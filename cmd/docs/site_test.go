@@ -213,7 +213,8 @@ func startNginx(t *testing.T, web1, web2, console string) proxy {
 		if err := errors.Join(c.Process.Signal(syscall.SIGTERM), c.Wait()); err != nil {
 			t.Errorf("nginx: %v", err)
 		}
-		if log, _ := os.ReadFile(dir + "/error.log"); t.Failed() {
+		log, _ := os.ReadFile(dir + "/error.log")
+		if t.Failed() {
 			t.Logf("the end of nginx's log:\n%s", log[max(0, len(log)-2000):])
 		}
 	})

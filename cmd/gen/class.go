@@ -213,7 +213,8 @@ func (p *pkg) distinct(classes []*class) []*class {
 		if n := len(out); n == 0 || out[n-1].name != c.name || c.name == "" {
 			out = append(out, c)
 		} else if last := out[n-1]; last.release == c.release && last.err == nil {
-			if last.err = c.err; c.err == nil && !types.Identical(last.typ, c.typ) {
+			last.err = c.err
+			if c.err == nil && !types.Identical(last.typ, c.typ) {
 				last.err = fmt.Errorf(
 					"class %s is defined twice, at %v and %v, with different types: "+
 						"choose one with --type",

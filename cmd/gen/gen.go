@@ -56,7 +56,8 @@ func run(ctx context.Context, list lister, o Options) (changed []string, err err
 	errs := []error{err}
 	for _, f := range files {
 		did, err := p.update(f, files)
-		if errs = append(errs, err); did {
+		errs = append(errs, err)
+		if did {
 			changed = append(changed, f.name)
 		}
 	}

@@ -220,7 +220,8 @@ func (c *cluster) restartWiped(t *testing.T, p *process) {
 		if err == nil {
 			break
 		}
-		if refusals++; !strings.Contains(out, "which is not a majority") ||
+		refusals++
+		if !strings.Contains(out, "which is not a majority") ||
 			time.Since(began) > 10*time.Second {
 			t.Fatalf("ringfence remove: %v\n%s", err, out)
 		}

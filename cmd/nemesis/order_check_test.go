@@ -165,7 +165,8 @@ func randomSample(r *rand.Rand, model porcupine.Model) (ops []sampled) {
 	for i := range n + 1 { // the rest
 		o := sampled{Start: time.Duration(6*n + 2*i + 2), End: time.Duration(6*n + 2*i + 3)}
 		answer(&o)
-		if ops = append(ops, o); !o.Found {
+		ops = append(ops, o)
+		if !o.Found {
 			break
 		}
 	}

@@ -145,7 +145,8 @@ func probeMain(config string) error {
 			for generation := uint64(1); ; generation++ {
 				o, err := p.probe(conn, cfg.Prefix, key, generation)
 				mu.Lock()
-				if all = append(all, o); err != nil {
+				all = append(all, o)
+				if err != nil {
 					failed, all = err, all[:len(all)-1]
 				}
 				mu.Unlock()

@@ -65,7 +65,8 @@ func (u *user) wantProgressWithout(slow *process, limit time.Duration) {
 	t, from := u.t, now()
 	t.Helper()
 	for slow.countShards() != 0 {
-		if pass(t, time.Second); now()-from > progressLimit {
+		pass(t, time.Second)
+		if now()-from > progressLimit {
 			t.Fatalf("node %d still owns shards after %v", slow.number, progressLimit)
 		}
 	}

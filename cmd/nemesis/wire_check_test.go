@@ -83,7 +83,8 @@ func TestWire(t *testing.T) {
 	) {
 		t.Error("the same seed made something else")
 	}
-	if slices.Sort(all); len(slices.Compact(all)) != n {
+	slices.Sort(all)
+	if len(slices.Compact(all)) != n {
 		t.Error("frames were lost or doubled")
 	}
 }
@@ -98,7 +99,8 @@ func TestWireRate(t *testing.T) {
 			if d.at < last {
 				t.Fatalf("a frame arrives at %v, after one at %v", d.at, last)
 			}
-			if last = d.at; d.to == 2 {
+			last = d.at
+			if d.to == 2 {
 				arrived += len(d.frame)
 			}
 		}

@@ -243,7 +243,8 @@ func TestBatchMayExceedTheSDKsDefaultQueue(t *testing.T) {
 		requests <- true
 	}), "BSP_MAX_EXPORT_BATCH_SIZE=4096 BSP_SCHEDULE_DELAY=600000")
 	finishSpans(600)
-	if stop(); len(requests) > 1 {
+	stop()
+	if len(requests) > 1 {
 		t.Errorf("got %d batches, want one", len(requests))
 	}
 }

@@ -35,7 +35,8 @@ func TestRunOfAWorkflowStaysInTheTraceOfItsRequest(t *testing.T) {
 	parents, calls := make(chan string, 10), new(atomic.Int32)
 	s := startWorker(t, 1, workflowConfig, workflowCode)
 	s.buy(t, serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if parents <- r.Header.Get("traceparent"); calls.Add(1) == 1 {
+		parents <- r.Header.Get("traceparent")
+		if calls.Add(1) == 1 {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}
 	})))
@@ -56,7 +57,8 @@ func TestRunOfAWorkflowStaysInTheTraceOfItsRequest(t *testing.T) {
 		id := strings.TrimSuffix(strings.TrimPrefix(parent, "00-"+traceID+"-"), "-01")
 		path := strings.Join(findPath(spans, id), " > ")
 		want := "^POST shop > Workflow_order.Create > .*Workflow_order." + step + " > GET$"
-		if t.Log(path); !regexp.MustCompile(want).MatchString(path) {
+		t.Log(path)
+		if !regexp.MustCompile(want).MatchString(path) {
 			t.Errorf("the supplier got %q, with the path %q; want %s", parent, path, want)
 		}
 	}

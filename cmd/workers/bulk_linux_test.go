@@ -154,7 +154,8 @@ func TestManyFilesReturnFromAFolder(t *testing.T) {
 	}
 	for cursor, first := "", true; first || cursor != ""; first = false {
 		status, body, err := fetch(c.All[0], "", "/compare/"+cursor)
-		if cursor = body; status != 200 {
+		cursor = body
+		if status != 200 {
 			t.Fatalf("got %d %s, %v", status, body, err)
 		}
 	}

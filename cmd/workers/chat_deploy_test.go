@@ -38,7 +38,8 @@ export default {
 func replace(t *testing.T, dir, name, old, with string) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, name))
-	if check(t, err); !strings.Contains(string(text), old) {
+	check(t, err)
+	if !strings.Contains(string(text), old) {
 		t.Fatalf("%s lacks %q", name, old)
 	}
 	save(t, dir, files{name: strings.Replace(string(text), old, with, 1)})

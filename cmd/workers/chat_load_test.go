@@ -73,7 +73,8 @@ func startCrowd(t *testing.T, rooms []string, nodes []*local.Node, refuge *local
 				w := write{room: g.room, via: g.via, from: c.ended.Load()}
 				w.err = g.say(t.Context(), text)
 				w.to, w.afterKill, w.took = c.begun.Load(), c.killed.Load(), time.Since(began)
-				if g.writes[text] = w; w.err == nil {
+				g.writes[text] = w
+				if w.err == nil {
 					g.acked.Add(1)
 				} else {
 					g.hangUp()

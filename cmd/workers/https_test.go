@@ -81,7 +81,8 @@ func (p *public) startNodes(n int, flags ...string) {
 		s := p.newServer(fmt.Sprint("127.0.0.", 11+i), append([]string{"node", "--data", data,
 			"--listen", a.Listen, "--gossip", a.Gossip, "--http", a.HTTP, "--timing", "slow",
 			"--shards", "4", "--log-level", "info"}, flags...)...)
-		if s.Addrs, s.data = a, data; n > 1 {
+		s.Addrs, s.data = a, data
+		if n > 1 {
 			s.args = append(s.args, "--bootstrap-expect", fmt.Sprint(n), "--join",
 				strings.Join(seeds, ","))
 		}

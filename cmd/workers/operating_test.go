@@ -161,7 +161,8 @@ func TestOperating(t *testing.T) {
 
 	run("admin", "export --out all.jsonl", 0, "")
 	all, err := os.ReadFile(filepath.Join(dir, "all.jsonl"))
-	if check(t, err); !strings.Contains(string(all), secretValue) {
+	check(t, err)
+	if !strings.Contains(string(all), secretValue) {
 		t.Error("an admin's export lacks the secret, so a search for it proves nothing")
 	}
 

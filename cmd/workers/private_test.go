@@ -62,7 +62,8 @@ func TestPrivateWorkerFromDeployToUndeploy(t *testing.T) {
 			for _, arg := range []string{"", "1"} {
 				r, err := http.Post(object+"describe", "application/json", strings.NewReader(arg))
 				check(t, err)
-				if check(t, r.Body.Close()); r.StatusCode != call {
+				check(t, r.Body.Close())
+				if r.StatusCode != call {
 					t.Errorf("%s with %q: got %s, want %d", object, arg, r.Status, call)
 				}
 			}

@@ -70,7 +70,8 @@ func (linked) Start(c hook.Config) hook.Process {
 	}
 	p.follower.SetEngine(p)
 	ctx, stop := context.WithCancel(context.Background())
-	if p.stop = stop; parent == nil {
+	p.stop = stop
+	if parent == nil {
 		p.running.Go(func() { p.LimitGarbage(ctx) })
 	}
 	return p

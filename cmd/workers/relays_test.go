@@ -72,7 +72,8 @@ func startAudience(t *testing.T, nodes []*local.Node, size int) *audience {
 				c, _, err := websocket.Dial(ctx,
 					fmt.Sprintf("ws://%s/lobby?%d", nodes[try%len(nodes)].Web, i%10), nil)
 				cancel()
-				if <-dialing; err == nil {
+				<-dialing
+				if err == nil {
 					a.listen(i, c)
 				}
 				sleep.For(t.Context(), 200*time.Millisecond)

@@ -28,7 +28,8 @@ func (p *process) HideSecrets(programs []*program.Program) {
 				uses = append(uses, binding.ClassCron+"/"+code.Worker)
 			} else if b.Kind == binding.Workflow {
 				class := binding.NameWorkflowClass(b.Target)
-				if uses = append(uses, class); b.DeclaresWorkflow() {
+				uses = append(uses, class)
+				if b.DeclaresWorkflow() {
 					workers[class] = code.Worker
 				}
 			} else if store := b.Object(); store != "" {

@@ -154,7 +154,8 @@ func testSessionsThroughCrashes(t *testing.T, engine string) {
 		}
 		key := fmt.Sprint("busy", round)
 		response := watchTicker(t, web, key, "busy")
-		if victim := findOwner(key); len(response) == 0 { // else a hand-over has broken it
+		victim := findOwner(key)
+		if len(response) == 0 { // else a hand-over has broken it
 			victim.Kill()
 			kills++
 			checkBrokenSession(t, <-response)
@@ -215,7 +216,8 @@ func checkDeathOfCaller(c *cluster, prefix string) bool {
 		}
 	}
 	took := time.Since(began)
-	if t.Logf("the objects gave up on their caller after %v", took); took > time.Minute {
+	t.Logf("the objects gave up on their caller after %v", took)
+	if took > time.Minute {
 		t.Error("want about 50 s")
 	}
 	return true

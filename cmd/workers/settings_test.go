@@ -81,7 +81,8 @@ func TestGatewayTakesTheVisitorFromTrustedProxies(t *testing.T) {
 		resp, err := http.DefaultClient.Do(r)
 		check(t, err)
 		got, err := io.ReadAll(resp.Body)
-		if resp.Body.Close(); err != nil || string(got) != want {
+		resp.Body.Close()
+		if err != nil || string(got) != want {
 			t.Errorf("%s: got %q (%v), want %s", url, got, err, want)
 		}
 	}

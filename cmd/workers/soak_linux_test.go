@@ -167,7 +167,8 @@ func (l *breakLog) checkOffences(t *testing.T) (first []offence) {
 				nodes[o.node], first = true, append(first, o)
 			}
 		}
-		if t.Logf("the %s broke %d isolates", c.key, len(all)); len(all) == len(nodes) {
+		t.Logf("the %s broke %d isolates", c.key, len(all))
+		if len(all) == len(nodes) {
 			t.Errorf("the %s never offended twice on a node, so the run shows nothing", c.key)
 		}
 	}
@@ -221,7 +222,8 @@ func (s *soak) checkMemory(after string) {
 		check(s.t, err)
 		peaks = append(peaks, kib>>10)
 	}
-	if s.t.Logf("peak memory after %s: %v MiB", after, peaks); slices.Max(peaks) >= nodeMiB {
+	s.t.Logf("peak memory after %s: %v MiB", after, peaks)
+	if slices.Max(peaks) >= nodeMiB {
 		s.t.Errorf("a node has passed %d MiB", nodeMiB)
 	}
 }

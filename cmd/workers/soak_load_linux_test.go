@@ -66,7 +66,8 @@ func newSoak(c *cluster, breaks *breakLog) *soak {
 // start begins the load. Requests that are in flight when ctx ends still finish.
 func (s *soak) start(ctx context.Context, objects int, period time.Duration) {
 	for i := range objects {
-		if o := s.add(fmt.Sprint("small", i), request{operation: "write"}); i%10 == 0 {
+		o := s.add(fmt.Sprint("small", i), request{operation: "write"})
+		if i%10 == 0 {
 			o.operation = "arm"
 		}
 	}
@@ -131,7 +132,8 @@ func (s *soak) repeat(ctx context.Context, every time.Duration, f func(turn int)
 	s.running.Go(func() {
 		next, limit := time.Now().Add(rand.N(every)), s.t.Context()
 		for turn := 0; waitUntil(limit, next); turn++ {
-			if next, limit = next.Add(every), ctx; f(turn) {
+			next, limit = next.Add(every), ctx
+			if f(turn) {
 				limit = s.t.Context()
 			}
 		}

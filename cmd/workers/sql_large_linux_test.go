@@ -152,14 +152,16 @@ func TestLargeStatementsAreWholeUnderKills(t *testing.T) {
 			for _, perRow := range []int{5, 400, 1 << 20} {
 				err := table.killDuring(s.text, perRow**largeRows)
 				got := table.measureEffect(s.query)
-				if seen = append(seen, got); got == s.after {
+				seen = append(seen, got)
+				if got == s.after {
 					break
 				}
 				if got != s.before || err == nil {
 					t.Fatalf("it has ended with %v, and left %s", err, got)
 				}
 			}
-			if t.Log(seen); seen[0] != s.before || seen[len(seen)-1] != s.after {
+			t.Log(seen)
+			if seen[0] != s.before || seen[len(seen)-1] != s.after {
 				t.Errorf("want first %s, and at last %s", s.before, s.after)
 			}
 			if got := table.must("PRAGMA quick_check"); got != `[["ok"]]` {

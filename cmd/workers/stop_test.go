@@ -41,7 +41,8 @@ func TestAStopLetsTheWorkersWaitUntilCallObjects(t *testing.T) {
 	for _, p := range []*process{gateway, node} {
 		p.find("(web port at)")
 		p.answers("/", "later")
-		if p.stop(); !strings.Contains(p.output(), "has saved") {
+		p.stop()
+		if !strings.Contains(p.output(), "has saved") {
 			t.Errorf("the process has stopped before the call:\n%s", p.output())
 		}
 	}

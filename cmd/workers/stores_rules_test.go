@@ -47,7 +47,8 @@ func wantPostReply(t *testing.T, url, request string, status int, want string) {
 	check(t, err)
 	defer r.Body.Close()
 	body, err := io.ReadAll(r.Body)
-	if check(t, err); r.StatusCode != status || !strings.Contains(string(body), want) {
+	check(t, err)
+	if r.StatusCode != status || !strings.Contains(string(body), want) {
 		t.Errorf("%s: got %s %.300s, want %d with %q", url, r.Status, body, status, want)
 	}
 }
@@ -153,7 +154,8 @@ func TestLiveQueueKeepsItsConsumer(t *testing.T) {
 	d.answers("/send", "none")
 	cluster.comesTo("/", "done")
 	d.answers("/", "none")
-	if d.stop(); strings.Contains(d.output(), "out of --live") {
+	d.stop()
+	if strings.Contains(d.output(), "out of --live") {
 		t.Errorf("the session complains of its own deployment:\n%s", d.output())
 	}
 }

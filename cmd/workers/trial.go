@@ -37,7 +37,8 @@ func (l loader) loadForDeploy(ctx context.Context, p *wrangler.Project,
 		return exports, true, err // the runtime has replaced the secrets in it
 	}
 	exports, err := l.try(ctx, u, makePlaceholders(u), nil)
-	if b.LoadErr = err; err == nil {
+	b.LoadErr = err
+	if err == nil {
 		b.CheckSecrets = func(ctx context.Context) []string {
 			if _, _, err := tryLocal(ctx); err != nil {
 				return []string{fmt.Sprintf("the code loads without the local secrets, but not "+

@@ -121,7 +121,8 @@ func (c *crowd) checkFailuresMetKills(kills int) map[string]write {
 				errs = append(errs, w.err)
 			}
 		}
-		if failed += len(errs); len(errs) > kills {
+		failed += len(errs)
+		if len(errs) > kills {
 			c.t.Errorf("%s had %d failures in %d kills: %v", g.name, len(errs), kills, errs)
 		}
 	}

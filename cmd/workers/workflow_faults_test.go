@@ -117,7 +117,8 @@ func (w *witness) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	w.mu.Lock()
 	w.attempts[s] = append(w.attempts[s], report.Attempt)
 	w.mu.Unlock()
-	if round := s.findRound(); strings.HasSuffix(s.name, "held") {
+	round := s.findRound()
+	if strings.HasSuffix(s.name, "held") {
 		w.held[round].Add(1)
 		select {
 		case <-w.freed[round]:
@@ -275,7 +276,8 @@ func testWorkflowsThroughFaults(t *testing.T, engine string) {
 		began := time.Now()
 		wait := client.beginRound(round)
 		awaitShare("attempts are held", &w.held[round])
-		switch victim := c.All[1+round%2]; round {
+		victim := c.All[1+round%2]
+		switch round {
 		case roundOfDeployment:
 			deploy()
 			deploy()
@@ -301,7 +303,8 @@ func testWorkflowsThroughFaults(t *testing.T, engine string) {
 		if round == roundOfStop { // or the kill would interrupt attempts of this round
 			client.forAll(func(run string, _ int) bool { return w.hasEnded(client, run, round) })()
 		}
-		if t.Logf("round %d: %v", round, time.Since(began)); t.Failed() {
+		t.Logf("round %d: %v", round, time.Since(began))
+		if t.Failed() {
 			return
 		}
 	}

@@ -81,7 +81,8 @@ func TestAWorkflowMovesWithItsRuns(t *testing.T) {
 	web := c.visitPort(c.All[0].Web)
 	const named = "Workflow my-job is Workflow_my_job in the cluster"
 	for _, r := range []ran{c.does("deploy", "--dry-run"), c.does("deploy")} {
-		if r.says(named); r.errors != "" {
+		r.says(named)
+		if r.errors != "" {
 			t.Errorf("%s warns: %s", r.args, r.errors)
 		}
 	}
@@ -204,7 +205,8 @@ func TestDevReloadsWhileRunsWait(t *testing.T) {
 	d.answers("/send/a", "ok")
 	d.comesTo("/status/a", "one,two")
 	d.comesTo("/status/nap", "one,two")
-	if d.stop(); strings.Contains(d.output(), "Warning") {
+	d.stop()
+	if strings.Contains(d.output(), "Warning") {
 		t.Error("dev has warned")
 	}
 
@@ -262,7 +264,8 @@ func TestSessionsSteerOnlyCopiesOfRuns(t *testing.T) {
 	d.comesTo("/status/b", "terminated")
 	d.answers("/create/nap2", "nap2")
 	d.comesTo("/status/nap2", "one,one")
-	if d.answers("/status/nap", idle); idle == "one,one" {
+	d.answers("/status/nap", idle)
+	if idle == "one,one" {
 		t.Error("the run was copied only after its sleep")
 	}
 	d.stop()

@@ -15,7 +15,8 @@ const ledgerID = "0b7e8f1c-52a4-4d0e-9c3b-6a1f2e3d4c5b"
 
 // saveLedger writes a Worker that counts its entries. An empty id is left out.
 func saveLedger(t *testing.T, id string) (dir string) {
-	if dir = t.TempDir(); id != "" {
+	dir = t.TempDir()
+	if id != "" {
 		id = fmt.Sprintf(`, "database_id": %q`, id)
 	}
 	save(t, dir, files{"wrangler.json": `{"name": "ledger", "main": "w.js",

@@ -149,7 +149,8 @@ func TestAPITakesTheMostAssetsWithOneContent(t *testing.T) {
 		r, err := http.Get((&url.URL{Scheme: "http", Host: a.All[0].Web, Path: path}).String())
 		check(t, err)
 		got, _ := io.ReadAll(r.Body)
-		if r.Body.Close(); r.StatusCode != http.StatusOK || string(got) != want {
+		r.Body.Close()
+		if r.StatusCode != http.StatusOK || string(got) != want {
 			t.Errorf("%s: got %d %q, want %q", path, r.StatusCode, got, want)
 		}
 	}

@@ -136,7 +136,8 @@ func (a *releaseAPI) hasTriggers(want ...string) {
 			got = append(got, b.Target+b.Props)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		a.t.Errorf("the triggers are %q, want %q", got, want)
 	}
 }
@@ -189,7 +190,8 @@ func TestAPIMergesConcurrentTriggersAndHosts(t *testing.T) {
 	}
 	sendAll()
 	number := shop.readWorker().FindNumber()
-	if sendAll(); shop.readWorker().FindNumber() != number {
+	sendAll()
+	if shop.readWorker().FindNumber() != number {
 		t.Error("calls that change nothing have made a deployment")
 	}
 	if got := shop.listDeployed(); !slices.Equal(got, []string{uuid, deaf}) {
@@ -248,7 +250,8 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	two := a.sendCode("POST S/versions", "two", "", succeeds)
 	three := a.sendCode("POST S/versions", "three",
 		`, "bindings": [{"type": "secret_text", "name": "KEY", "text": "-old"}]`, succeeds)
-	if c.answers("", "/", "one"); a.readWorker().FindNumber() != number {
+	c.answers("", "/", "one")
+	if a.readWorker().FindNumber() != number {
 		t.Error("an upload has made a deployment")
 	}
 	a.roll("use a whole number", one, 99.5, two, 0.5)

@@ -79,7 +79,8 @@ func (w *wranglerCLI) run(code int, input string, args ...string) ran {
 	var out, errs bytes.Buffer
 	c := w.prepare(args...)
 	c.Stdin, c.Stdout, c.Stderr = strings.NewReader(input), &out, &errs
-	if err := c.Run(); c.ProcessState == nil || c.ProcessState.ExitCode() != code {
+	err := c.Run()
+	if c.ProcessState == nil || c.ProcessState.ExitCode() != code {
 		w.t.Fatalf("wrangler %s: %v, want the exit code %d\n%s%s", args, err, code, &out, &errs)
 	}
 	return ran{w.t, args, out.String(), errs.String()}

@@ -155,7 +155,8 @@ func (c *cluster) createTail(token string, header ...string) string {
 	c.t.Helper()
 	status, body := c.askAPI(token, "POST", "workers/scripts/lobby/tails", "{}", header...)
 	var created struct{ Result struct{ URL string } }
-	if check(c.t, json.Unmarshal([]byte(body), &created)); status != http.StatusOK {
+	check(c.t, json.Unmarshal([]byte(body), &created))
+	if status != http.StatusOK {
 		c.t.Fatalf("got %d %s", status, body)
 	}
 	return created.Result.URL
@@ -177,7 +178,8 @@ func readTail(t *testing.T, s *websocket.Conn, limit time.Duration, text string)
 	defer cancel()
 	for {
 		_, b, err := s.Read(ctx)
-		if check(t, err); strings.Contains(string(b), text) {
+		check(t, err)
+		if strings.Contains(string(b), text) {
 			return
 		}
 	}

@@ -106,7 +106,8 @@ func (u *uploader) send(method, path, bearer, kind string, body io.Reader) (asse
 		Result assetSession
 		Errors []struct{ Message string }
 	}
-	if check(u.t, json.NewDecoder(r.Body).Decode(&out)); len(out.Errors) > 0 {
+	check(u.t, json.NewDecoder(r.Body).Decode(&out))
+	if len(out.Errors) > 0 {
 		return out.Result, out.Errors[0].Message
 	}
 	return out.Result, ""
@@ -201,7 +202,8 @@ func TestAPITakesManyAssetsOnAllNodes(t *testing.T) {
 		r, err := http.Get("http://" + c.All[0].Web + path)
 		check(t, err)
 		got, err := io.ReadAll(r.Body)
-		if r.Body.Close(); err != nil || r.StatusCode != 200 || string(got) != assets[path] {
+		r.Body.Close()
+		if err != nil || r.StatusCode != 200 || string(got) != assets[path] {
 			t.Errorf("%s: %s, %q, %v", path, r.Status, got, err)
 		}
 	}

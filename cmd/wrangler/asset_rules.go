@@ -200,7 +200,8 @@ func (p *headerParser) beginBlock(line string) error {
 func parsePattern(text string) (string, error) {
 	pattern, _, err := normalizeURL(text)
 	names := placeholder.FindAllString(strings.ReplaceAll(pattern, "*", ":splat/"), -1)
-	switch slices.Sort(names); {
+	slices.Sort(names)
+	switch {
 	case len(slices.Compact(names)) < len(names):
 		return "", errors.New("a pattern may have * and each placeholder only once")
 	case endsInPort.MatchString(pattern):

@@ -118,7 +118,8 @@ func ReadForm(ctx context.Context,
 	}
 	d := &document{name: "the Wrangler file", text: text, isMadeUp: true}
 	p := &Project{Name: f.Worker, Engine: f.Engine}
-	if d.parseJSON(); d.err == nil {
+	d.parseJSON()
+	if d.err == nil {
 		p.configure(d.root)
 	}
 	if d.err != nil {
@@ -134,7 +135,8 @@ func ReadForm(ctx context.Context,
 			return nil
 		})
 	}
-	if u.Engine = f.Engine; err == nil && f.Metadata.MainModule == "" {
+	u.Engine = f.Engine
+	if err == nil && f.Metadata.MainModule == "" {
 		serveOnlyAssets(u)
 	} else if err == nil {
 		err = p.bundleForm(ctx, f, u)
@@ -266,7 +268,8 @@ func (t *translation) addMigrations() {
 	for i, step := range m.Steps {
 		entry := object{}
 		maps.Copy(entry, step)
-		if entry["tag"] = []byte(quote(m.NewTag)); i < len(m.Steps)-1 {
+		entry["tag"] = []byte(quote(m.NewTag))
+		if i < len(m.Steps)-1 {
 			entry["tag"] = []byte(quote(fmt.Sprintf("%d before %s", len(m.Steps)-1-i, m.NewTag)))
 		}
 		t.add("migrations", entry)

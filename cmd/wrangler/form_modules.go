@@ -94,7 +94,8 @@ func bundleFormCode(f formCode) (bundled, error) {
 			strings.Join(lacking, ", "))
 	}
 	result := newBundled(out, b.inputs)
-	if result.Engine = f.Engine; f.Engine != program.V8 {
+	result.Engine = f.Engine
+	if f.Engine != program.V8 {
 		result.Warnings = out.warnOfBcrypt()
 		if _, ok := out.meta.Inputs[shimPrefix+"refused/WebAssembly"]; ok {
 			result.Warnings = append(result.Warnings, "the code loads WebAssembly later, which "+

@@ -231,7 +231,8 @@ func TestFormWithWebAssemblySelectsV8(t *testing.T) {
 		f := makeForm(t, "", code)
 		f.Modules["a.wasm"] = Module{"application/wasm", []byte("\x00asm\x01\x00\x00\x00")}
 		p, u := mustReadForm(t, f)
-		if same(t, u.Engine, want); want == "" {
+		same(t, u.Engine, want)
+		if want == "" {
 			says(t, p.Warnings, "ringfence deploy --engine v8")
 		}
 		f.Engine = program.V8

@@ -71,7 +71,8 @@ func shimText(path string) string {
 		return text
 	}
 	kind, module, _ := strings.Cut(path, "/")
-	switch name := quote(module); kind {
+	name := quote(module)
+	switch kind {
 	case "require": // a bundle has no function require for the modules that it leaves out
 		if module == "node:stream" {
 			return requiredStream

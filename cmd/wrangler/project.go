@@ -109,7 +109,8 @@ func Read(o Options) (*Project, error) {
 	if o.Auxiliary {
 		p.redirected, p.home = true, p.findSourceDir(d.root)
 	}
-	if keys := p.environment(d.root); d.err == nil {
+	keys := p.environment(d.root)
+	if d.err == nil {
 		p.configure(keys)
 	}
 	return p, d.err
@@ -189,7 +190,8 @@ func (p *Project) environment(top *value) *value {
 		}
 		return top
 	}
-	if p.routesOf = p.Name; p.Name != "" {
+	p.routesOf = p.Name
+	if p.Name != "" {
 		p.Name += "-" + name
 	}
 	env := all.get(name)

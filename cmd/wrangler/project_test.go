@@ -299,7 +299,8 @@ func TestBuildCommand(t *testing.T) {
 	before := p.CommandState()
 	build(t, Options{Dev: true, Output: &out})
 	same(t, []any{out.String(), p.CommandState()}, []any{"for dev\n", before})
-	if write(t, files{"src/more/new.ts": ""}); p.CommandState() == before {
+	write(t, files{"src/more/new.ts": ""})
+	if p.CommandState() == before {
 		t.Error("a new file in src has not changed the state")
 	}
 }
@@ -316,7 +317,8 @@ func FuzzConfiguration(f *testing.F) {
 		} else {
 			d.parseJSON()
 		}
-		if d.root.table(); d.err == nil {
+		d.root.table()
+		if d.err == nil {
 			p.configure(p.environment(d.root))
 		}
 	})

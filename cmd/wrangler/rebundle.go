@@ -145,7 +145,8 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		if ok && r.Namespace != shimSpace {
 			return r, err
 		}
-		if name = shimPrefix + r.Path; !ok {
+		name = shimPrefix + r.Path
+		if !ok {
 			name = b.find(inputName(a.Importer), a.Path)
 		}
 	}

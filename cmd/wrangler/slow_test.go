@@ -35,7 +35,8 @@ func TestWarnsOfASmallCPULimit(t *testing.T) {
 
 func checkWarning(t *testing.T, want string) {
 	t.Helper()
-	if p, _ := build(t, Options{}); want == "" {
+	p, _ := build(t, Options{})
+	if want == "" {
 		same(t, p.Warnings, []string(nil))
 	} else {
 		says(t, p.Warnings, want)

@@ -120,7 +120,8 @@ func (p *Project) readStore(kind binding.Kind, v *value, names bindingNames) {
 	b.Props, err = p.readSettings(kind, v)
 	if err = cmp.Or(err, actor.ID{Class: kind.Class(), Key: b.Target}.Validate()); err != nil {
 		p.warn(v, "cannot use %s: %v", v.path, err)
-		if p.miss(v, b.Describe()); b.Name != "" {
+		p.miss(v, b.Describe())
+		if b.Name != "" {
 			p.upload.Missing[b.Name] = string(kind)
 		}
 		return
@@ -193,7 +194,8 @@ func (p *Project) readSettings(kind binding.Kind, v *value) (string, error) {
 			props["max_concurrency"] = n
 		}
 	}
-	if p.only(v, known...); len(props) == 0 {
+	p.only(v, known...)
+	if len(props) == 0 {
 		return "", nil
 	}
 	text, err := json.Marshal(props)

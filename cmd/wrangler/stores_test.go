@@ -90,7 +90,8 @@ func TestNoSettingOfAConsumerIsSilentlyIgnored(t *testing.T) {
 	same(t, len(read(`, "max_concurrency": 20`).Warnings), 0)
 	for text, want := range map[string]int{"20": 20, "251": 250, "0": 1, "2.5": 2, `"9"`: 1} {
 		p := read(`, "max_concurrency": ` + text)
-		if same(t, p.upload.External[0].FindConcurrency(), want); text != "20" {
+		same(t, p.upload.External[0].FindConcurrency(), want)
+		if text != "20" {
 			says(t, p.Warnings, "from 1 to 250")
 		}
 	}

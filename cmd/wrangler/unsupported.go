@@ -76,7 +76,8 @@ func (b *bundler) probe(mentions []mention, first string,
 	paths, imports := map[string]bool{}, map[string]bool{}
 	for _, m := range mentions {
 		paths[quote(m.path)] = true
-		if module, _, _ := strings.Cut(m.path, "."); m.isImport() {
+		module, _, _ := strings.Cut(m.path, ".")
+		if m.isImport() {
 			imports[module] = true
 		}
 	}

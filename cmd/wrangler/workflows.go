@@ -22,7 +22,8 @@ func (p *Project) readWorkflows(v, exports *value, names bindingNames) {
 			err = e.checkBinding(b)
 			b = e.Binding
 		}
-		if b.Name = name; err != nil {
+		b.Name = name
+		if err != nil {
 			p.warn(w, "cannot use %s: %v", w.path, err)
 			p.missBinding(w, string(binding.Workflow), name)
 			continue
@@ -63,7 +64,8 @@ func (p *Project) readExportedWorkflows(exports *value) map[string]exportedWorkf
 		b.Props = encodeWorkflowSettings(s)
 		err = cmp.Or(checkWorkflowName(b.Target),
 			checkKeys(v, "type", "name", "limits", "default_retention"), err)
-		if all[b.Target] = (exportedWorkflow{b, v.path, err}); err != nil {
+		all[b.Target] = (exportedWorkflow{b, v.path, err})
+		if err != nil {
 			p.warn(v, "cannot use %s: %v", v.path, err)
 			p.miss(v, v.path)
 			continue
@@ -125,7 +127,8 @@ func readWorkflowSettings(v *value) (s binding.WorkflowSettings, _ error) {
 	if steps := limits.get("steps"); steps != nil {
 		number, _ := steps.is.(json.Number)
 		n, err := number.Int64()
-		if s.Steps = int(n); err != nil || n < 1 || n > binding.MaxWorkflowSteps {
+		s.Steps = int(n)
+		if err != nil || n < 1 || n > binding.MaxWorkflowSteps {
 			return s, fmt.Errorf("%s must be a whole number from 1 to %d", steps.path,
 				binding.MaxWorkflowSteps)
 		}

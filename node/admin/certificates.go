@@ -36,7 +36,8 @@ func (states certificates) judged() (all []ops.Certificate) {
 // why a renewal failed: the reason has paths and names.
 func (states certificates) trouble() (all []string) {
 	for _, c := range states.judged() {
-		if c.Name = ""; c.Expiring != "" {
+		c.Name = ""
+		if c.Expiring != "" {
 			all = append(all, health.Expiring(&c))
 		}
 		if c.Failed != "" {

@@ -30,7 +30,8 @@ func (a *Admin) editorOperations() []editorOperation {
 	e.HasFormat = a.hasFormat
 	day := func(ctx context.Context, q *editor.DayRequest) (*editor.Day, error) {
 		d, err := e.Day(ctx, q)
-		if scope := a.cfg.Guard.FindScope(ctx); err == nil {
+		scope := a.cfg.Guard.FindScope(ctx)
+		if err == nil {
 			d.Workers = slices.DeleteFunc(d.Workers,
 				func(w editor.WorkerDay) bool { return !scope.Has(w.Worker) })
 		}

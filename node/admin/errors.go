@@ -40,7 +40,8 @@ func (a *Admin) readErrorsRequest(ctx context.Context,
 	if err != nil {
 		return f, since, transport.Refuse(transport.CodeOther, "since: %v", err)
 	}
-	if f.Search = q.Search; q.Worker != "" {
+	f.Search = q.Search
+	if q.Worker != "" {
 		f.Objects = []string{q.Worker}
 	}
 	f.Objects, err = a.expandTail(ctx, f.Objects)
@@ -92,7 +93,8 @@ func joinGroups(in errorList) errorList {
 			place[g.ID], all = len(all), append(all, g)
 			continue
 		}
-		if all[i].Count += g.Count; g.First.Before(all[i].First) {
+		all[i].Count += g.Count
+		if g.First.Before(all[i].First) {
 			all[i].First = g.First
 		}
 	}

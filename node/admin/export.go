@@ -77,7 +77,8 @@ type exporter struct {
 // resume adds the next lines of the cursor's object, and no other object: the view is old by now.
 func (x *exporter) resume() error {
 	after := &x.q.After
-	if x.out.View = after.View; after.View == "" {
+	x.out.View = after.View
+	if after.View == "" {
 		name := x.a.views.find(x.at.object, positionOf(after))
 		if at, err := x.a.views.open(name, x.at.object); err == nil {
 			defer at.release()
@@ -143,7 +144,8 @@ func (x *exporter) add(from *ExportCursor) error {
 	for _, line := range lines {
 		x.size += len(line)
 	}
-	if x.out.Objects, x.out.Next = append(x.out.Objects, lines...), next; next != nil {
+	x.out.Objects, x.out.Next = append(x.out.Objects, lines...), next
+	if next != nil {
 		next.View = x.a.views.keep(x.a.cfg.Node, at, positionOf(next))
 	}
 	return nil

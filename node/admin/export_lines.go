@@ -120,7 +120,8 @@ func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w op
 		p.Pages = []Page{{Name: []byte(pagefile.HeadKey)}}
 	}
 	more, err := pageLines(id, p.Pages, p.Next != nil, w.MoreWork)
-	if at.From = p.Next; p.Next != nil {
+	at.From = p.Next
+	if p.Next != nil {
 		next = &ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
 	}
 	return append(lines, more...), next, err
@@ -172,7 +173,8 @@ func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Reco
 			n++
 		}
 		line.Storage, entries = entries[:n:n], entries[n:]
-		if line.Next = next; len(entries) > 0 {
+		line.Next = next
+		if len(entries) > 0 {
 			line.Next = &entries[0].Key
 		}
 		b, err := encodeJSON(&line)

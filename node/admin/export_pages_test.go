@@ -121,7 +121,8 @@ func TestExportWhileDatabaseChanges(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if after = next; answers == 1 && change == "changed" {
+			after = next
+			if answers == 1 && change == "changed" {
 				from.write(t, 7, len(all))
 			} else if answers == 1 && change == "deleted" {
 				clear(from)

@@ -132,7 +132,8 @@ func describeWorkflowStep(out *ops.InspectedStep, s stepRecord, parent *stepReco
 	if run.Ended != 0 {
 		isWanted = false
 	}
-	if out.Open = isWanted && s.Ended == 0; run.Undo != "" {
+	out.Open = isWanted && s.Ended == 0
+	if run.Undo != "" {
 		out.Open = isWanted && s.Undo && (s.Ended == 0 || s.App != "")
 	}
 	if s.Ended == 0 && !isWanted {

@@ -7,7 +7,8 @@ import (
 
 func TestRequestsAreReadAsOtherJSON(t *testing.T) {
 	var q CallRequest
-	if err := decodeJSON([]byte("\ufeff"+`{"object":"Map/a"}`), &q); q.Object != "Map/a" {
+	err := decodeJSON([]byte("\ufeff"+`{"object":"Map/a"}`), &q)
+	if q.Object != "Map/a" {
 		t.Errorf("with a byte-order mark: %+v, %v", q, err)
 	}
 	for body, want := range map[string]string{

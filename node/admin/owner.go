@@ -135,7 +135,8 @@ func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]
 		if a.cfg.Peers() == nil || r == nil {
 			return nil, errForming
 		}
-		if nodes := a.ownerFirst(r, s); first && !t.unowned {
+		nodes := a.ownerFirst(r, s)
+		if first && !t.unowned {
 			ask(nodes[:1])
 		} else {
 			ask(nodes)

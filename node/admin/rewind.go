@@ -101,7 +101,8 @@ func (a *Admin) inspectRewind(at place, out *Inspection) (err error) {
 			continue
 		}
 		// The owner's memory is ahead of the view: its undo may not be durable yet.
-		if out.Closed.Error = c.Error; rec.Undo != "" && c.Moment == rec.Moment {
+		out.Closed.Error = c.Error
+		if rec.Undo != "" && c.Moment == rec.Moment {
 			out.Closed.Undo = c.Undo
 		}
 	}

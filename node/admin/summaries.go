@@ -91,7 +91,8 @@ func (a *Admin) answerSummariesHere(ctx context.Context, body []byte) ([]byte, e
 		if a.authorize(ctx, actor.ActionInspect, id) == nil {
 			out.Summaries[id.String()], err = summaryOf(at, id)
 		}
-		if at.release(); err != nil {
+		at.release()
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -253,7 +253,8 @@ func TestSurveysNeitherPileUpNorGoStale(t *testing.T) {
 					}
 				})
 			}
-			if wg.Wait(); time.Since(began) > surveyWait {
+			wg.Wait()
+			if time.Since(began) > surveyWait {
 				t.Errorf("a scrape took %v", time.Since(began))
 			}
 		}

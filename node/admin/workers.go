@@ -149,7 +149,8 @@ func guardReserved(ctx context.Context, action string, id actor.ID) error {
 // addNames leaves an object of a reserved class out of an export. Of the table it adds the names of
 // the classes with their secrets. Without those, the IDs that objects have stored would fail.
 func (x *exporter) addNames(at place) error {
-	if x.out.NoCode = true; at.object != deploy.TableID {
+	x.out.NoCode = true
+	if at.object != deploy.TableID {
 		return nil
 	}
 	names, ok, err := at.Get(append(shard.ObjectPrefix(at.object.Class, at.object.Key),

@@ -52,7 +52,8 @@ func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, er
 		b.restorable(n.Newest, time.Now().Add(-time.Duration(n.Age)*time.Millisecond))
 	}
 	o, err := encodeOwned(g.Positions(ctx))
-	if o.Facts = b.ownFacts(); cluster != nil {
+	o.Facts = b.ownFacts()
+	if cluster != nil {
 		o.Facts.Origin = cluster.Origin
 	}
 	return o, err

@@ -74,7 +74,8 @@ func (w *writer) remember(ctx context.Context, change func(*memory)) error {
 	if err = errors.Join(errOld, err, ctx.Err()); err != nil {
 		return err
 	}
-	if change(&m); reflect.DeepEqual(m, old) {
+	change(&m)
+	if reflect.DeepEqual(m, old) {
 		return nil
 	} else if !w.service.allNew() {
 		return errOldMembers

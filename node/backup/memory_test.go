@@ -47,7 +47,8 @@ func checkKeeps(t *testing.T) error {
 		}
 		w := newWriter(New(Config{Node: 1, Keep: h, Ring: func() *ring.Ring { return r },
 			AllNew: func() bool { return true }}), &Cluster{}, system)
-		if w.heard.Store(ring.NodeID(1), &facts{Backup: true, Keep: h}); x.says != nil {
+		w.heard.Store(ring.NodeID(1), &facts{Backup: true, Keep: h})
+		if x.says != nil {
 			w.heard.Store(ring.NodeID(2), x.says)
 		}
 		if err := w.updateMemory(t.Context()); err != nil {

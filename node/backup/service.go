@@ -161,7 +161,8 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 		case <-ctx.Done():
 			return
 		case l := <-b.leases:
-			if stop(); l != nil {
+			stop()
+			if l != nil {
 				stop = b.startWriter(ctx, &c, l)
 			}
 		}

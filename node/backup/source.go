@@ -102,7 +102,8 @@ func read[A any](ctx context.Context, w *writer, id ring.NodeID, name string, q 
 		return a, nil
 	}
 	_, answered := transport.Answer(err)
-	if err = fmt.Errorf("node %v: %w", id, err); !answered && id != w.service.cfg.Node {
+	err = fmt.Errorf("node %v: %w", id, err)
+	if !answered && id != w.service.cfg.Node {
 		silent.Store(id, err)
 	}
 	return a, err

@@ -101,7 +101,8 @@ func (b *Service) finishStop(ctx context.Context, p Peers, r *ring.Ring) {
 		}
 	}
 	// A member whose signal is late acknowledges writes for as long as this node votes.
-	if began := time.Now(); ps.count(serving) < members-1 {
+	began := time.Now()
+	if ps.count(serving) < members-1 {
 		waitWhile(func() bool { return ps.count(serving) > 0 && time.Since(began) < signalSpread })
 	}
 	last, cancel := context.WithTimeout(ctx, maxLastTime)
@@ -141,7 +142,8 @@ func (b *Service) askPhases(ctx context.Context, p Peers, r *ring.Ring, before p
 	ps := phases{}
 	for range len(before) {
 		if a := <-answers; a.err == nil {
-			if ps[a.from] = a.body; ps.haveMajorities(r, serving) {
+			ps[a.from] = a.body
+			if ps.haveMajorities(r, serving) {
 				break
 			}
 		}

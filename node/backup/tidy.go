@@ -60,7 +60,8 @@ func (w *writer) tidy(ctx context.Context, wantAllKeeps bool) error {
 		w.failed(err)
 	default:
 		w.service.update(func(st *ops.BackupStatus) {
-			if st.Errors++; st.Stuck == "" { // a bucket that is down is one problem, not two
+			st.Errors++
+			if st.Stuck == "" { // a bucket that is down is one problem, not two
 				st.Untidy = err.Error()
 			}
 		})

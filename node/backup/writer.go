@@ -113,7 +113,8 @@ func (w *writer) open(ctx context.Context) bool {
 			break
 		}
 		pause := retryEvery
-		if w.failed(err); errors.Is(err, backup.ErrTaken) {
+		w.failed(err)
+		if errors.Is(err, backup.ErrTaken) {
 			pause = time.Minute
 		} else if errors.Is(err, backup.ErrKey) {
 			w.service.update(func(st *ops.BackupStatus) { st.Locked = err.Error() })
@@ -279,7 +280,8 @@ func (w *writer) stuck(why string) {
 // failed counts an error.
 func (w *writer) failed(err error) {
 	w.service.update(func(st *ops.BackupStatus) {
-		if st.Errors, st.Stuck = st.Errors+1, err.Error(); errors.Is(err, backup.ErrTaken) {
+		st.Errors, st.Stuck = st.Errors+1, err.Error()
+		if errors.Is(err, backup.ErrTaken) {
 			st.Foreign = err.Error()
 		} else if errors.Is(err, backup.ErrGone) {
 			st.Gone = err.Error()

@@ -60,7 +60,8 @@ func TestCrashWhileFoundingRestored(t *testing.T) {
 	crashes := make(chan crash, 1000)
 	var opened, named atomic.Bool
 	id := start(errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if was := named.Load(); opened.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
+		was := named.Load()
+		if opened.Load() && op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
 			crashes <- crash{disk.CrashClone(vfs.CrashCloneCfg{}), was}
 		}
 		return nil

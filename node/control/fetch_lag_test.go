@@ -46,7 +46,8 @@ func TestRingFromBeforeTheJoinIsNoInvalidMessage(t *testing.T) {
 			Refuse: func(ring.NodeID, string) { refused = true }}}
 		c.reporter = &reporter{cfg: &c.cfg}
 		c.cfg.Newest.Store(without.After(5))
-		if c.ringOf(t.Context(), ring.Member{ID: 1}); refused != want {
+		c.ringOf(t.Context(), ring.Member{ID: 1})
+		if refused != want {
 			t.Errorf("ring %d: refused is %v", theirs.Epoch(), refused)
 		}
 	}

@@ -329,13 +329,15 @@ type systemOwner struct {
 }
 
 func (o systemOwner) Opened(l shard.Lease) {
-	if o.sequencer.Opened(l); o.leads != nil {
+	o.sequencer.Opened(l)
+	if o.leads != nil {
 		o.leads(l)
 	}
 }
 
 func (o systemOwner) Lost(s ring.ShardID, t shard.Token, why *shard.MovedError) {
-	if o.sequencer.Lost(s, t, why); o.leads != nil {
+	o.sequencer.Lost(s, t, why)
+	if o.leads != nil {
 		o.leads(nil)
 	}
 }

@@ -94,14 +94,16 @@ func TestRegressedNodeServesOnceTheSequencerKnowsIt(t *testing.T) {
 	me.Boot = 7
 	c := &Control{cfg: Config{Self: me, Groups: regressedGroups{}, Serving: make(chan struct{}),
 		Newest: new(atomic.Pointer[ring.Ring])}}
-	if c.cfg.Newest.Store(r); c.serves() {
+	c.cfg.Newest.Store(r)
+	if c.serves() {
 		t.Error("it serves, although the system shard may have no majority")
 	}
 	r, err := r.Update(me)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.cfg.Newest.Store(r); !c.serves() {
+	c.cfg.Newest.Store(r)
+	if !c.serves() {
 		t.Error("it does not serve")
 	}
 }

@@ -296,7 +296,8 @@ func (d *deployment) checkMissing(u *Upload, o *Options) error {
 	var missing, refused []string
 	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
 		what := fmt.Sprintf("%s (%s)", name, u.Missing[name])
-		if missing = append(missing, what); u.Missing[name] != string(binding.Images) {
+		missing = append(missing, what)
+		if u.Missing[name] != string(binding.Images) {
 			refused = append(refused, what)
 		}
 	}

@@ -20,7 +20,8 @@ func (d *deployment) fitEngine(ctx context.Context, u *Upload) (*Upload, error) 
 	}
 	fitted, before := *u, cmp.Or(r.Table, new(plan.Table)).FindEngine(u.Worker)
 	fitted.Engine = u.chooseEngine(before)
-	if d.result.EngineBefore = before; fitted.Engine == program.V8 {
+	d.result.EngineBefore = before
+	if fitted.Engine == program.V8 {
 		err = d.checkV8(ctx)
 	}
 	return &fitted, err
@@ -140,7 +141,8 @@ func (f *Follower) loadProgram(ctx context.Context, p *plan.Pending, code *progr
 			others = append(others, c.Export)
 		}
 	}
-	if slices.Sort(others); len(others) > 0 {
+	slices.Sort(others)
+	if len(others) > 0 {
 		return fmt.Errorf("the code exports no class %s; export it, or correct the Wrangler file",
 			strings.Join(others, ", "))
 	}

@@ -173,7 +173,8 @@ func (f *Follower) poll(ctx context.Context, process string, failing time.Durati
 		Traffic: f.recentTraffic()}
 	f.mu.Lock()
 	v := f.view.Load()
-	if q.Report.Loaded = maps.Clone(f.loaded); v != nil {
+	q.Report.Loaded = maps.Clone(f.loaded)
+	if v != nil {
 		q.Revision, q.Report.Number = v.table.Head.Revision, v.table.Head.Number
 	}
 	f.mu.Unlock()
@@ -358,7 +359,8 @@ func (f *Follower) load(ctx context.Context, p *plan.Pending) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.loaded[p.ID] = ""; err != nil {
+	f.loaded[p.ID] = ""
+	if err != nil {
 		f.loaded[p.ID] = transport.Clip(program.Redactor(p.Worker.Secrets).Replace(err.Error()))
 	}
 	f.prune()

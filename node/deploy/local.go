@@ -108,7 +108,8 @@ func (d *deployment) warnOfHyperdrive(ctx context.Context, u *Upload, o *Options
 			if err != nil {
 				return err
 			}
-			if secrets = map[string]string{}; r.Table != nil && r.Table.Workers[u.Worker] != nil {
+			secrets = map[string]string{}
+			if r.Table != nil && r.Table.Workers[u.Worker] != nil {
 				secrets = r.Table.Workers[u.Worker].Secrets
 			}
 		}

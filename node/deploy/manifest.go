@@ -129,7 +129,8 @@ func (u *Upload) Check() error {
 	total, sizes := 0, u.Assets.mapSizes()
 	for _, path := range slices.Sorted(maps.Keys(sizes)) {
 		n := sizes[path]
-		if total += n; n > MaxAsset {
+		total += n
+		if n > MaxAsset {
 			return fmt.Errorf("the asset %s has %d bytes, and at most %d MiB are allowed; list "+
 				"it in .assetsignore", path, n, MaxAsset>>20)
 		}
@@ -208,7 +209,8 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 	if p.Code, err = a.file(ctx, m.Code); err == nil && m.Map != "" {
 		p.Map, err = a.file(ctx, m.Map)
 	}
-	if p.Code = m.decodeCode(p.Code); err == nil {
+	p.Code = m.decodeCode(p.Code)
+	if err == nil {
 		p.Wasm, err = a.fetchFiles(ctx, wasm)
 	}
 	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)

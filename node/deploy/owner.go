@@ -239,7 +239,8 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		}
 		r.Reports = append(r.Reports, report)
 	}
-	if r.Announced = t.Announced(q.ID) != nil; q.Name == requestList {
+	r.Announced = t.Announced(q.ID) != nil
+	if q.Name == requestList {
 		r.Table, r.Outdated = t.Redacted(), s.reports.listOutdated(plan.BindingFormat)
 		r.NoPatterns = s.reports.listOutdated(plan.Format)
 		r.Progress, r.Counted = s.reports.sumProgress()
@@ -287,7 +288,8 @@ func (r *reports) note(report *plan.Report, t *Traffic, format int) {
 		r.all = map[string]timedReport{}
 	}
 	if _, known := r.all[report.Process]; !known {
-		if r.forget(); len(r.all) >= maxReports {
+		r.forget()
+		if len(r.all) >= maxReports {
 			return
 		}
 	}

@@ -104,7 +104,8 @@ func (r *reports) sumProgress() (_ *progress, counted []string) {
 		counted = append(counted, process)
 		for name, p := range report.progress.Workers {
 			sum := all[name]
-			if sum.Older += p.Older; sum.CutOff == nil {
+			sum.Older += p.Older
+			if sum.CutOff == nil {
 				sum.CutOff = map[string]uint64{}
 			}
 			for remedy, n := range p.CutOff {

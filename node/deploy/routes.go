@@ -125,7 +125,8 @@ func (d *deployment) warnOfRoutes(w *plan.Worker) {
 			return err == nil && host != plan.OtherHosts && r.Overlaps(route)
 		})
 	})
-	if slices.Sort(unserved); len(unserved) > 0 {
+	slices.Sort(unserved)
+	if len(unserved) > 0 {
 		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf("the routes for %s have no "+
 			"effect, because the address of %s does not come from its Wrangler file; to replace "+
 			"it with the file's routes, deploy with --routes",

@@ -50,7 +50,8 @@ func (s *Service) ReadTable(ctx context.Context, fresh bool) (*plan.Table, error
 // applyScope sets the scope of a request on the node that has received it. It also checks what the
 // table's owner takes on trust, because a deployer may run any program in place of `deploy`.
 func (s *Service) applyScope(ctx context.Context, q *request) (err error) {
-	if q.Scope = nil; s.guard != nil {
+	q.Scope = nil
+	if s.guard != nil {
 		q.Scope = s.guard.FindScope(ctx)
 	}
 	if q.Scope == nil || q.Name != requestAnnounce || q.Change == nil || q.Change.Code == nil {
@@ -115,7 +116,8 @@ func (s *Service) changesProps(ctx context.Context, worker string,
 		}
 		for _, old := range m.External {
 			if old.Kind == b.Kind && old.Target == b.Target && old.Export == b.Export {
-				if changed = true; old.Props == b.Props {
+				changed = true
+				if old.Props == b.Props {
 					return false, nil
 				}
 			}

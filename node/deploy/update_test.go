@@ -120,7 +120,8 @@ func TestProgramComesBackWhileAnInstanceRunsIt(t *testing.T) {
 		t.Error("a rollback would reset the objects that still run its code")
 	}
 	runtime.GC()
-	if f.prune(); len(f.retired) != 0 {
+	f.prune()
+	if len(f.retired) != 0 {
 		t.Error("a program that nothing runs stays in memory")
 	}
 }

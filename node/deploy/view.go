@@ -124,7 +124,8 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 		out.workers[w.Name] = r
 		for _, v := range w.Running() {
 			key := keyOf(w, v, t.Names)
-			if out.keys[key] = true; r.stable == nil {
+			out.keys[key] = true
+			if r.stable == nil {
 				r.stable = programs[key]
 			} else {
 				r.next = programs[key]

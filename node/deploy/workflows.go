@@ -146,7 +146,8 @@ func (d *deployment) warnOfOrphans(ctx context.Context) {
 		for _, state := range []string{"running", "undoing", "stuck", "paused"} {
 			found, err := finder.Find(ctx, actor.Query{Class: class, Index: runs.Index, From: state,
 				To: state, Limit: page})
-			if count += len(found); err != nil || len(found) == page {
+			count += len(found)
+			if err != nil || len(found) == page {
 				more = " or more"
 			}
 		}

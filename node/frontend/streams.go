@@ -109,7 +109,8 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		FromGateway: d.gateway,
 		Caller:      (*actor.Principal)(c.Caller),
 	}
-	if d.place, d.noRetry = b.calls.Add(1), c.NoRetry; d.stream != 0 && c.InSeries {
+	d.place, d.noRetry = b.calls.Add(1), c.NoRetry
+	if d.stream != 0 && c.InSeries {
 		d.event.Order = inSeries{d}
 	} else if d.stream != 0 {
 		d.event.Order = d

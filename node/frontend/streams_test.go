@@ -69,7 +69,8 @@ func TestOnlyCallsThatAreSentAgainEndTheirGeneration(t *testing.T) {
 		var got transport.Reply
 		d := &delivery{streams: b, done: func(p transport.Reply) { got = p }, stream: 1}
 		d.event.Idempotent, c.err.Outcome = c.key, actor.DidNotRun
-		if d.fail(&c.err, 0); b.isRefused(d) != c.ends || got.RetryMillis != c.millis {
+		d.fail(&c.err, 0)
+		if b.isRefused(d) != c.ends || got.RetryMillis != c.millis {
 			t.Errorf("%v: later calls are refused: %v; %+v", c.err.Code, b.isRefused(d), got)
 		}
 	}

@@ -147,7 +147,8 @@ func TestShortDeadlineBehindLongOne(t *testing.T) {
 		r.call("Long", func(transport.Reply) { close(long) })
 		r.queues.deliver(&delivery{streams: r.streams, event: host.Call{Deadline: end},
 			done: func(transport.Reply) { close(short) }}, nil)
-		if <-short; time.Now().After(end) {
+		<-short
+		if time.Now().After(end) {
 			t.Errorf("refused %v after its deadline", time.Since(end))
 		}
 		<-long

@@ -71,7 +71,8 @@ func (h *Handover) addHarm(s ring.ShardID, f *move.Facts) {
 		return
 	}
 	d := h.cfg.Deadlines(s)
-	if f.Idle, f.Harms = d.Idle, f.Harms || d.Missed; !d.Next.IsZero() {
+	f.Idle, f.Harms = d.Idle, f.Harms || d.Missed
+	if !d.Next.IsZero() {
 		f.Deadline = d.Next.Sub(h.began)
 	}
 }

@@ -48,7 +48,8 @@ func backupAge(f *Facts) []ops.Finding {
 		why, x.Advice = "the writer has not finished its round", "the bucket is slow or hangs, "+
 			"or a large first upload is in progress; see the log of the writer"
 	}
-	if x.Problem += ": " + why; len(x.Nodes) > 0 {
+	x.Problem += ": " + why
+	if len(x.Nodes) > 0 {
 		x.Problem += " (the writer is on " + nodes(x.Nodes) + ")"
 	}
 	return []ops.Finding{x}
@@ -132,7 +133,8 @@ func findMinority(g groups, problem string) []ops.Finding {
 	var parts, others []string
 	for i, flags := range g.keys {
 		ids := g.values[flags]
-		if parts = append(parts, nodes(ids)+pick(ids, " has ", " have ")+flags); i > 0 {
+		parts = append(parts, nodes(ids)+pick(ids, " has ", " have ")+flags)
+		if i > 0 {
 			others = append(others, ids...)
 		}
 	}

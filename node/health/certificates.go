@@ -53,7 +53,8 @@ func certificates(f *Facts) []ops.Finding {
 	advice := map[string]string{}
 	for _, c := range f.Checkups {
 		for _, x := range c.Certificates {
-			if told = with(told, c.Node); x.Expiring != "" {
+			told = with(told, c.Node)
+			if x.Expiring != "" {
 				g.add(Expiring(&x), c.Node)
 				advice[Expiring(&x)] = cmp.Or(x.Advice, kinds[x.Kind].advice)
 			}

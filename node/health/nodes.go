@@ -80,7 +80,8 @@ func halted(f *Facts) (all []ops.Finding) {
 	var g groups
 	first := map[string]string{}
 	for _, h := range f.Status.Halted {
-		if g.add(h.Node, h.Group); first[h.Node] == "" {
+		g.add(h.Node, h.Group)
+		if first[h.Node] == "" {
 			first[h.Node] = h.Cause
 		}
 	}
@@ -122,7 +123,8 @@ func unanswered(f *Facts) []ops.Finding {
 	why, down := "", append(f.Silent(), f.listLateNodes()...)
 	for _, c := range f.Checkups {
 		if c.Failure != "" && !slices.Contains(down, c.Node) {
-			if ids = append(ids, c.Node); why == "" {
+			ids = append(ids, c.Node)
+			if why == "" {
 				why = c.Failure
 			}
 		}

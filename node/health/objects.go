@@ -99,7 +99,8 @@ func findSyncedMethods(f *Facts) (all []ops.Finding) {
 		for _, m := range c.Synced {
 			class, _, _ := strings.Cut(m.Object, "/")
 			method := class + "." + m.Method
-			if in.add(method, m.Object); m.At.After(last[method]) {
+			in.add(method, m.Object)
+			if m.At.After(last[method]) {
 				last[method] = m.At
 			}
 		}
@@ -121,7 +122,8 @@ func quarantined(f *Facts) (all []ops.Finding) {
 	for _, q := range f.Status.Quarantined {
 		class, _, _ := strings.Cut(q.Object, "/")
 		key := class + "." + q.Method
-		if g.add(key, q.Object); !q.Until.Before(last[key].Until) {
+		g.add(key, q.Object)
+		if !q.Until.Before(last[key].Until) {
 			last[key] = q
 		}
 	}

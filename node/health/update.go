@@ -90,7 +90,8 @@ func (f *Facts) lacks(id string) bool {
 	for _, d := range f.Status.Differences {
 		own, highest := -1, 0
 		for _, c := range d.Nodes {
-			if highest = max(highest, c.State); c.Node == id && !c.Missing && len(c.Lacks) == 0 {
+			highest = max(highest, c.State)
+			if c.Node == id && !c.Missing && len(c.Lacks) == 0 {
 				own = c.State
 			}
 		}

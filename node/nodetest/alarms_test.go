@@ -31,7 +31,8 @@ func (b *bell) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	if err != nil {
 		return err
 	}
-	if n++; time.Now().Before(info.Scheduled) {
+	n++
+	if time.Now().Before(info.Scheduled) {
 		n = -1000
 	}
 	return b.s.Put(ctx, "n", n)

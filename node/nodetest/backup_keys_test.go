@@ -56,7 +56,8 @@ func TestKeysChangeInRollingRestarts(t *testing.T) {
 		var names []string
 		for step, files := range [][]string{{old}, {next, old}} {
 			for i := range 3 {
-				if restart(i, files...); i == 2 {
+				restart(i, files...)
+				if i == 2 {
 					want = keys.IDs()[step]
 				}
 				names = append(names, c.mustTake(c.dialOps().Moment))

@@ -134,7 +134,8 @@ func (c *backedUp) stopAll(apart time.Duration) (warned int) {
 		time.Sleep(apart)
 	}
 	for i, m := range c.members {
-		if c.waitEnded(i, m); strings.Contains(m.log.String(), "cannot take a last restore") {
+		c.waitEnded(i, m)
+		if strings.Contains(m.log.String(), "cannot take a last restore") {
 			warned++
 		}
 	}
@@ -175,7 +176,8 @@ func TestDeadBucketDelaysOnlyTheLastStop(t *testing.T) {
 		c.hangs.Store(true)
 		for i := range 3 {
 			began := time.Now()
-			if c.Stop(i); time.Since(began) > 1500*time.Millisecond {
+			c.Stop(i)
+			if time.Since(began) > 1500*time.Millisecond {
 				t.Errorf("node %d took %v to stop", i, time.Since(began))
 			}
 			c.Restart(i)
@@ -249,7 +251,8 @@ func TestFullBackupNeedsNoEarlierFile(t *testing.T) {
 		damage = func(dir string) {
 			entries, _ := c.List(t.Context(), dir)
 			for _, e := range entries {
-				if name := path.Join(dir, e.Name); e.Dir {
+				name := path.Join(dir, e.Name)
+				if e.Dir {
 					damage(name)
 				} else if err := c.Put(t.Context(), name, make([]byte, e.Size)); err != nil {
 					t.Fatal(err)
@@ -309,7 +312,8 @@ func TestLongIntervalTearsNoGap(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 		}
 		time.Sleep(15 * time.Second)
-		if c.mustTake(c.dialOps().Moment); c.backupStatus(0).Gaps > 0 {
+		c.mustTake(c.dialOps().Moment)
+		if c.backupStatus(0).Gaps > 0 {
 			t.Error("the backup has a gap")
 		}
 	})

@@ -230,8 +230,11 @@ func TestExportGoesOnAfterFailures(t *testing.T) {
 				Progress: func(p ops.ExportProgress) { copied = p.Copied }}) {
 				if m, ok := errors.AsType[*ops.Missing](err); ok {
 					missing = append(missing, m.What())
-				} else if lines++; err != nil {
-					t.Fatal(err)
+				} else {
+					lines++
+					if err != nil {
+						t.Fatal(err)
+					}
 				}
 			}
 			if took := time.Since(began); took > 15*time.Second {
@@ -341,7 +344,8 @@ func TestImportHoldsAlarms(t *testing.T) {
 		}()
 		<-halfway
 		c.Kill(0)
-		if <-done; err != nil || n.Objects != 2*objects || n.Skipped != 1 || n.Held != 0 {
+		<-done
+		if err != nil || n.Objects != 2*objects || n.Skipped != 1 || n.Held != 0 {
 			t.Fatalf("%+v, %v", n, err)
 		}
 		counters("at last", 1001)

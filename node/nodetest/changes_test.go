@@ -269,7 +269,8 @@ func changeHistory(t *testing.T, seed uint64) (history []porcupine.Operation) {
 	for round := range slowtest.Pick(3, 9) {
 		time.Sleep(5 * time.Second)
 		key := fmt.Sprint(rng.IntN(3))
-		switch owner := c.Owner("Cell", key); round % 3 {
+		owner := c.Owner("Cell", key)
+		switch round % 3 {
 		case 0:
 			c.Move("Cell", key)
 		case 1:

@@ -246,7 +246,8 @@ func TestImportOfMuchWork(t *testing.T) {
 				t.Fatalf("%v: the export has %d", size, got)
 			}
 			stores(first, ops.Refuse)
-			if stores(first, ops.Replace); exportText(t, c) != first {
+			stores(first, ops.Replace)
+			if exportText(t, c) != first {
 				t.Fatalf("%v: the second export differs", size)
 			}
 			err := operator(c).Delete(t.Context(), ops.DeleteRequest{Object: object})
@@ -402,7 +403,8 @@ func TestExpiryWaitsForRewind(t *testing.T) {
 		undo := mustRewind(t, c, "Courier", "a", moment, "").Undo
 		wantLog(t, c, "a")
 		r := mustRewind(t, c, "Courier", "a", undo, "")
-		if wantLog(t, c, "a", 1); !strings.Contains(fmt.Sprint(r.Notes), "has passed") {
+		wantLog(t, c, "a", 1)
+		if !strings.Contains(fmt.Sprint(r.Notes), "has passed") {
 			t.Errorf("%+v", r)
 		}
 	})

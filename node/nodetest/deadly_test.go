@@ -155,7 +155,8 @@ func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
 					order := mineOrder{Takes: 8 * time.Millisecond, N: i}
 					f.noteResult(f.client.Object("Mine", "busy").Call(ctx, "Parse", order, nil))
 				})
-				if f.calls.Wait(); len(f.results) != 1 || f.results["ok"] == 0 {
+				f.calls.Wait()
+				if len(f.results) != 1 || f.results["ok"] == 0 {
 					t.Errorf("after the deaths: %v", f.results)
 				}
 			})
@@ -197,7 +198,8 @@ func TestCrashAfterTheReplyIsQuarantinedLate(t *testing.T) {
 		f, call := startMinefield(t, 3), callMine("bad", "Spawn", 50*time.Millisecond)
 		f.addBystanders(1, 20*time.Second)
 		f.repeat(2*time.Second, end, 3*time.Second, func(ctx context.Context, i int) { call(ctx, f, i) })
-		if f.supervise(end); len(f.deaths) > 25 || f.results[actor.CodeQuarantined.String()] > 0 {
+		f.supervise(end)
+		if len(f.deaths) > 25 || f.results[actor.CodeQuarantined.String()] > 0 {
 			t.Errorf("deaths after %v; bystanders: %v", f.deaths, f.results)
 		}
 		t.Log(f.deaths)

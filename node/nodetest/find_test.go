@@ -202,7 +202,8 @@ func TestClosedRunsBeforeTheExpiry(t *testing.T) {
 		}
 		before := runs.Load()
 		c.Kill(other)
-		if time.Sleep(5 * time.Second); runs.Load()-before != 3 {
+		time.Sleep(5 * time.Second)
+		if runs.Load()-before != 3 {
 			t.Errorf("Closed has run %d times", runs.Load()-before)
 		}
 	})

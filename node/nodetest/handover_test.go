@@ -159,7 +159,8 @@ func TestRollingRestartsInterruptNothing(t *testing.T) {
 		}
 		// A stop usually waits for one long event. But the next may begin before the shard pauses,
 		// until half of the time for the drain is over.
-		if slices.Sort(stops); stops[len(stops)/2] > 12*time.Second ||
+		slices.Sort(stops)
+		if stops[len(stops)/2] > 12*time.Second ||
 			slices.Max(stops) > node.DefaultDrainTimeout/2+12*time.Second {
 			t.Errorf("the stops took %v", stops)
 		}

@@ -91,7 +91,8 @@ func TestOwnerThatWasCutOffHasNotDied(t *testing.T) {
 					c.Heal(owner)
 					time.Sleep(time.Second)
 				}
-				if next(); quarantined() {
+				next()
+				if quarantined() {
 					t.Errorf("%s: quarantined, though no process has ended", key)
 				}
 			})
@@ -152,7 +153,8 @@ func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", where, err)
 			}
-			if <-ctx.Done(); where == "outside" && len(began) != orphans {
+			<-ctx.Done()
+			if where == "outside" && len(began) != orphans {
 				t.Errorf("%d of %d alarms run again", len(began), orphans)
 			}
 		})

@@ -56,7 +56,8 @@ func (b *booth) Do(ctx context.Context, effect string) (_ string, err error) {
 		err = b.s.Storage().DeleteAll(ctx)
 	case "send", "send and sync":
 		all, e := b.s.Sockets(ctx, "")
-		if err = errors.Join(e, all[0].Send(ctx, actor.Message{Text: "hi"})); effect != "send" {
+		err = errors.Join(e, all[0].Send(ctx, actor.Message{Text: "hi"}))
+		if effect != "send" {
 			err = errors.Join(err, b.s.Storage().Sync(ctx))
 		}
 	case "most keys":
@@ -151,7 +152,8 @@ func TestAutomaticKeysPushOutOnlyTheirOwnKind(t *testing.T) {
 		if i%400 == 0 {
 			x.Evict()
 		}
-		if gives(t, ctx, x, "Buy", nil, fmt.Sprint(scriptKey, i), fmt.Sprint(i+3)); t.Failed() {
+		gives(t, ctx, x, "Buy", nil, fmt.Sprint(scriptKey, i), fmt.Sprint(i+3))
+		if t.Failed() {
 			return
 		}
 	}

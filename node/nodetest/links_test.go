@@ -52,7 +52,8 @@ func TestLargeWritesLeaveRoomOnTheLinks(t *testing.T) {
 						limits[100*ms] = key
 					}
 				}
-				if c.LimitLinks(owner, rate); followers == 1 {
+				c.LimitLinks(owner, rate)
+				if followers == 1 {
 					c.Kill((owner + 1) % 3)
 				}
 				var wg sync.WaitGroup
@@ -69,7 +70,8 @@ func TestLargeWritesLeaveRoomOnTheLinks(t *testing.T) {
 					wg.Go(func() {
 						for ; time.Since(began) < 3*time.Second; time.Sleep(50 * ms) {
 							sent := time.Now()
-							if store(key, 1); time.Since(sent) > limit {
+							store(key, 1)
+							if time.Since(sent) > limit {
 								t.Errorf("a small write took %v, want %v", time.Since(sent), limit)
 							}
 						}

@@ -151,7 +151,8 @@ func TestMomentsThroughFaults(t *testing.T) {
 		}
 		mark(0)
 		for round := range slowtest.Pick(3, 12) {
-			switch i := round % 3; (round + round/3) % 3 {
+			i := round % 3
+			switch (round + round/3) % 3 {
 			case 0:
 				c.Kill(i)
 				mark(i + 1)

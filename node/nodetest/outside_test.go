@@ -290,7 +290,8 @@ func TestStopOfARelayingNodeLosesNoCall(t *testing.T) {
 			}
 		})
 		began := time.Now()
-		if l.Stop(0); time.Since(began) > 6*time.Second {
+		l.Stop(0)
+		if time.Since(began) > 6*time.Second {
 			t.Errorf("the stop took %v, longer than the calls", time.Since(began))
 		}
 		calls.Wait()

@@ -156,7 +156,8 @@ func TestRewindPutsBack(t *testing.T) {
 		wantFailure(t, err, actor.DidNotRun, "not empty")
 
 		r := mustRewind(t, c, "Memo", "m", good, "")
-		if time.Sleep(10 * time.Millisecond); r.Moment != good || r.Empty || fired.Load() != 2 {
+		time.Sleep(10 * time.Millisecond)
+		if r.Moment != good || r.Empty || fired.Load() != 2 {
 			t.Errorf("got %+v, and the alarm has fired %d times", r, fired.Load())
 		}
 		if err := socket.Send(ctx, actor.Message{Text: "?"}); err != nil {
@@ -306,7 +307,8 @@ func TestRewindsAtOnce(t *testing.T) {
 			seen = append(seen, mustCall[string](t, c.Client().Object("Memo", fmt.Sprint(i)), "Get",
 				nil))
 		}
-		if slices.Sort(seen); strings.Join(seen, " ") != "a aa aaa aaaa" {
+		slices.Sort(seen)
+		if strings.Join(seen, " ") != "a aa aaa aaaa" {
 			t.Errorf("the object and the undos have %q", seen)
 		}
 	})
@@ -385,7 +387,8 @@ func TestRewindWithBucketThatHangs(t *testing.T) {
 		wantFailure(t, startRewind(t.Context(), c, "Memo", "m", good).wait(), actor.DidNotRun,
 			"no restore point for the undo")
 		wantMemo(t, c, "m", "a")
-		if time.Sleep(2 * time.Second); fired.Load() != 1 {
+		time.Sleep(2 * time.Second)
+		if fired.Load() != 1 {
 			t.Errorf("the alarm that has waited fired %d times", fired.Load())
 		}
 		hang.Store("")

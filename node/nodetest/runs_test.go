@@ -216,7 +216,8 @@ func TestCopyIsResumedOnlyByItsName(t *testing.T) {
 		wantLeftOut("an import")
 
 		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
-		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
+		<-time.After(5 * time.Second)
+		if err != nil || a.refunds.Load() != 1 {
 			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)
 		}
 	})
@@ -231,11 +232,13 @@ func TestCopyStaysHeldInADevSession(t *testing.T) {
 		source := a.Cluster
 		a.Cluster = source.StartSession(node.From{Alarms: true}, a.class)
 		mustCall[flow.Status](t, a.Client().Object("Trip", "copy"), "Status", nil)
-		if <-time.After(5 * time.Second); a.refunds.Load() != 0 {
+		<-time.After(5 * time.Second)
+		if a.refunds.Load() != 0 {
 			t.Fatal("a look at the copy has paid its refund")
 		}
 		_, err := operator(a.Cluster).Resume(t.Context(), ops.ResumeRequest{Scope: "Trip/copy"}, nil)
-		if <-time.After(5 * time.Second); err != nil || a.refunds.Load() != 1 {
+		<-time.After(5 * time.Second)
+		if err != nil || a.refunds.Load() != 1 {
 			t.Errorf("%d refunds, %v; want 1", a.refunds.Load(), err)
 		}
 	})

@@ -36,7 +36,8 @@ func grind(c actor.Ref, n int, gap, timeout time.Duration,
 			ctx, cancel := context.WithTimeout(context.Background(), timeout)
 			defer cancel()
 			err := c.Call(ctx, "Grind", cost(i), nil)
-			if e, ok := errors.AsType[*actor.Error](err); err == nil {
+			e, ok := errors.AsType[*actor.Error](err)
+			if err == nil {
 				served.Add(1)
 			} else if !ok || e.Outcome != actor.DidNotRun {
 				doubted.Add(1)

@@ -102,7 +102,8 @@ func (w ward) wantNoShards(node int, d time.Duration) {
 
 func (w ward) wantRecovery(node int) {
 	w.t.Helper()
-	if time.Sleep(25 * time.Second); len(w.Node(node).Owned()) == 0 {
+	time.Sleep(25 * time.Second)
+	if len(w.Node(node).Owned()) == 0 {
 		w.t.Error("the node is well again, and owns nothing")
 	}
 	w.wantFinding("", node)

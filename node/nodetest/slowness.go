@@ -57,7 +57,8 @@ func (c *Cluster) applyDelays(m *member) {
 
 func (c *Cluster) applyLimits(m *member) {
 	for _, o := range c.members {
-		if a, b := m.slow.rate, o.slow.rate; o != m {
+		a, b := m.slow.rate, o.slow.rate
+		if o != m {
 			c.net.Limit(m.host, o.host, cmp.Or(min(a, b), a, b))
 		}
 	}

@@ -51,7 +51,8 @@ func startGranary(t *testing.T, nodes, mib, snapshotRate int) *Cluster {
 func writeUntilCopied(c *Cluster) (slowest time.Duration) {
 	shard, began := c.shard("Granary", "a"), time.Now()
 	for pace := time.Tick(time.Second / 6); len(c.ring().Shard(shard).Voters()) < 2; <-pace {
-		if slowest = max(slowest, fillGranary(c, 0)); time.Since(began) > time.Minute {
+		slowest = max(slowest, fillGranary(c, 0))
+		if time.Since(began) > time.Minute {
 			c.t.Fatal("no new replica after a minute")
 		}
 	}
@@ -107,7 +108,8 @@ func TestReceiverCatchesUpWithWritesThatOutrunItsLink(t *testing.T) {
 		setFreeSpace(c, 90<<20)
 		c.LimitLinks(0, 3<<20)
 		c.Add()
-		if writeUntilCopied(c); !hasSlowedWriters(c) {
+		writeUntilCopied(c)
+		if !hasSlowedWriters(c) {
 			t.Error("the writers were not slowed")
 		}
 	})
@@ -165,7 +167,8 @@ func TestSnapshotLeavesRoomOnItsLink(t *testing.T) {
 				continue
 			}
 			err := c.Client().Object("Granary", key).Call(t.Context(), "Touch", calls, nil)
-			if calls++; err != nil || time.Since(sent) > 150*time.Millisecond {
+			calls++
+			if err != nil || time.Since(sent) > 150*time.Millisecond {
 				t.Errorf("a small write took %v: %v", time.Since(sent), err)
 			}
 		}

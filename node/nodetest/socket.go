@@ -106,7 +106,8 @@ func (s *Socket) end(why actor.CloseReason) {
 	s.signal()
 	go func() {
 		defer close(s.told)
-		if <-s.opened; s.to != nil {
+		<-s.opened
+		if s.to != nil {
 			s.turn <- struct{}{} // after the last message
 			defer func() { <-s.turn }()
 			s.to.Closed(why.Code, why.Text)

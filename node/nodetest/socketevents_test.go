@@ -46,7 +46,8 @@ func (l *socketLog) record(event string) {
 }
 
 func (l *socketLog) Accept(context.Context, *actor.Socket, *actor.SocketRequest) error {
-	if l.record("Accept"); l.accept != nil {
+	l.record("Accept")
+	if l.accept != nil {
 		return l.accept()
 	}
 	return nil
@@ -63,7 +64,8 @@ func (l *socketLog) Resumed(context.Context, *actor.Socket) error {
 }
 
 func (l *socketLog) Closed(ctx context.Context, _ *actor.Socket, _ actor.CloseReason) error {
-	if l.record("Closed"); l.closed != nil {
+	l.record("Closed")
+	if l.closed != nil {
 		return l.closed(ctx)
 	}
 	return nil

@@ -26,7 +26,8 @@ func onDisk(t *testing.T, m *member) (all []byte) {
 			continue // Pebble has just removed it
 		}
 		b, err := io.ReadAll(f)
-		if _ = f.Close(); err != nil {
+		_ = f.Close()
+		if err != nil {
 			t.Fatal(err)
 		}
 		all = append(all, b...)

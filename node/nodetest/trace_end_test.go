@@ -22,7 +22,8 @@ type looper struct {
 }
 
 func (l *looper) Start(ctx context.Context, left int) error {
-	if l.seen <- tracing.From(ctx).ID(); left == 1 {
+	l.seen <- tracing.From(ctx).ID()
+	if left == 1 {
 		return nil
 	}
 	return l.s.Send(ctx, l.s.ID(), "Start", left-1)

@@ -70,7 +70,8 @@ func traceTrip(t *testing.T, header string) (last *tracing.Context, tailed []str
 		if err != nil {
 			t.Fatal(err)
 		}
-		if port.ServeHTTP(w, r); w.Code != 204 {
+		port.ServeHTTP(w, r)
+		if w.Code != 204 {
 			t.Fatal(w.Code, w.Body)
 		}
 		<-reached
@@ -144,7 +145,8 @@ func TestSpansFormOneTraceWithoutSecrets(t *testing.T) {
 			top = r.spans[top.Parent.SpanID]
 			path = top.Name + "/" + path
 		}
-		if paths[path] = s; top.Parent.Traceparent() != traceparent {
+		paths[path] = s
+		if top.Parent.Traceparent() != traceparent {
 			t.Errorf("%s has no parent", path)
 		}
 		if strings.Contains(fmt.Sprint(*s), "secret") {

@@ -160,7 +160,8 @@ func TestUpdateWhileOwnersDie(t *testing.T) {
 				for open := false; ctx.Err() == nil || open; {
 					once := actor.Idempotent(fmt.Sprint(pages[i]))
 					err := diary(c, i).Call(context.WithoutCancel(ctx), "Write", nil, nil, once)
-					if open = errors.Is(err, actor.ErrNewerState); err == nil {
+					open = errors.Is(err, actor.ErrNewerState)
+					if err == nil {
 						pages[i]++
 					} else if !open {
 						// else an earlier owner may have run it: the same key finds out

@@ -90,7 +90,8 @@ func TestRemedyForAFailedUndo(t *testing.T) {
 		o.skipToRetry()
 		o.wantAdvice("deploy code that fits", "by itself")
 		o.Update(0, release(true))
-		if o.wantErrandToEnd("failed"); undone.Load() != 2 {
+		o.wantErrandToEnd("failed")
+		if undone.Load() != 2 {
 			t.Errorf("%d steps were undone, want 2", undone.Load())
 		}
 	})
@@ -151,7 +152,8 @@ func TestRemedyForADeclaredSchedule(t *testing.T) {
 		o.call("a", "Forget", "audit", nil)
 		o.skipToRetry()
 		o.call("a", "Note", "again", nil)
-		if o.wantNothingFailing(); o.inspect("a").ScheduleCount != 0 {
+		o.wantNothingFailing()
+		if o.inspect("a").ScheduleCount != 0 {
 			t.Error("the schedule is back")
 		}
 	})
@@ -174,7 +176,8 @@ func TestRemedyForAFailingConstructor(t *testing.T) {
 		}, actor.Autostart("job")))
 		o.skipToRetry()
 		o.wantNotes("a", "later ")
-		if o.wantNothingFailing(); o.inspect("job").ScheduleCount != 1 {
+		o.wantNothingFailing()
+		if o.inspect("job").ScheduleCount != 1 {
 			t.Error("the autostart has declared no schedule")
 		}
 	})

@@ -317,7 +317,8 @@ func TestTailOfSchedulesAndMessages(t *testing.T) {
 				got = append(got, fmt.Sprintf("%s/%s %s %s %v %v", r.Class, r.Key, r.Kind,
 					r.Schedule, r.Chain, r.Retried))
 			}
-			if slices.Sort(got); !slices.Equal(slices.Compact(got), want) {
+			slices.Sort(got)
+			if !slices.Equal(slices.Compact(got), want) {
 				t.Errorf("%s: %q, want %q", method, got, want)
 			}
 		}

@@ -98,7 +98,8 @@ func TestDeploymentsOutliveNodes(t *testing.T) {
 			c.Kill(dead)
 			began := time.Now()
 			r := mustDeploy(t, c, roomProject(2, ""), 100)
-			if t.Logf("with a dead node: %v", time.Since(began)); len(r.Without) != 1 ||
+			t.Logf("with a dead node: %v", time.Since(began))
+			if len(r.Without) != 1 ||
 				!strings.Contains(r.Without[0], id) {
 				t.Errorf("got %+v", r)
 			}

@@ -106,7 +106,8 @@ func TestDeploymentThatIsAlwaysOvertakenGivesUp(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		unlucky := hookedSender{c.Client(), func(name string, _ []byte) error {
-			if time.Sleep(2 * time.Second); name == "workers.switch" {
+			time.Sleep(2 * time.Second)
+			if name == "workers.switch" {
 				mustDeploy(t, c, routedProject("a"), 100)
 			}
 			return nil

@@ -29,7 +29,8 @@ func (w *Workers) cluster(t *testing.T) *Cluster {
 	})
 	return &Cluster{t: t, classes: w.Classes, bucket: w.Bucket, lease: w.Lease,
 		prepare: func(m *member) []actor.Class {
-			if m.cfg.Workers = nil; w.Without[m.cfg.Listen] {
+			m.cfg.Workers = nil
+			if w.Without[m.cfg.Listen] {
 				return nil
 			}
 			m.cfg.Workers = deploy.NewFollower(m.cfg.Logger)

@@ -299,7 +299,8 @@ func interrupt(ctx context.Context, s deploy.Sender, n int) (context.Context, *i
 func (i *interrupter) Request(ctx context.Context, to, name string, body []byte) ([]byte, error) {
 	select {
 	case <-i.left:
-		if b, err := i.Sender.Request(ctx, to, name, body); len(i.left) > 0 {
+		b, err := i.Sender.Request(ctx, to, name, body)
+		if len(i.left) > 0 {
 			return b, err
 		}
 	default:
@@ -321,7 +322,8 @@ func TestInterruptedDeploysChangeNothingOrAll(t *testing.T) {
 			switch doubt := errors.Is(err, deploy.ErrInDoubt); {
 			case got.Version == n && (err == nil || doubt):
 				running, kept = n, kept+1
-				if done = !doubt; doubt {
+				done = !doubt
+				if doubt {
 					doubts++
 				}
 			case got.Version != running || err == nil || n > 50:

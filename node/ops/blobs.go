@@ -94,7 +94,8 @@ func (c *Client) FindBrokenFiles(ctx context.Context, bucket string) iter.Seq2[s
 			for from := new(value.Text); from != nil; {
 				q.From = *from
 				broken, next, err := c.checkRecords(ctx, bucket, &q)
-				if from = next; err != nil {
+				from = next
+				if err != nil {
 					yield("", err)
 					return
 				}

@@ -29,7 +29,8 @@ func TestRetryPolicy(t *testing.T) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			if time.Sleep(min(work, transport.AttemptTimeout(ctx))); work > transport.AttemptTimeout(ctx) {
+			time.Sleep(min(work, transport.AttemptTimeout(ctx)))
+			if work > transport.AttemptTimeout(ctx) {
 				return nil, transport.Refuse(transport.CodeBusy, "too slow")
 			}
 			return []byte("{}"), nil
@@ -66,7 +67,8 @@ func TestChangesAtOldNodes(t *testing.T) {
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if sent = append(sent, name+" "+string(body)); name == "delete" {
+			sent = append(sent, name+" "+string(body))
+			if name == "delete" {
 				return nil, errors.New("connection reset")
 			}
 			return []byte("{}"), nil
@@ -116,7 +118,8 @@ func TestExportLeavesOutFailedAttempts(t *testing.T) {
 	var got []string
 	x := exporter{c: At(senderFunc(func(context.Context, string, string, []byte) ([]byte, error) {
 		next := responses[0]
-		if responses = responses[1:]; next == "" {
+		responses = responses[1:]
+		if next == "" {
 			return nil, transport.Refuse(transport.CodeOther, "unreadable")
 		}
 		return []byte(next), nil

@@ -166,7 +166,8 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 			x.held.reset()
 			failed = nil
 		}
-		if failed = append(failed, chunk.Failed...); chunk.Copied && !x.copied[q.Shard] {
+		failed = append(failed, chunk.Failed...)
+		if chunk.Copied && !x.copied[q.Shard] {
 			x.copied[q.Shard] = true
 			x.progress.Copied++
 		}
@@ -180,7 +181,8 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 				return err
 			}
 		}
-		if x.progress.NoCode = x.progress.NoCode || chunk.NoCode; x.o.Progress != nil {
+		x.progress.NoCode = x.progress.NoCode || chunk.NoCode
+		if x.o.Progress != nil {
 			x.o.Progress(x.progress)
 		}
 		var last string

@@ -130,10 +130,12 @@ func (c *Client) ExportShard(ctx context.Context, q ExportRequest) iter.Seq2[*Ch
 				yield(nil, err)
 				return
 			}
-			if chunk.Restart, restart = restart, false; !yield(chunk, nil) || page.Next == nil {
+			chunk.Restart, restart = restart, false
+			if !yield(chunk, nil) || page.Next == nil {
 				return
 			}
-			if q.After = *page.Next; chunk.Whole {
+			q.After = *page.Next
+			if chunk.Whole {
 				whole, tries = q.After, 0
 			}
 		}

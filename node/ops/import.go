@@ -88,11 +88,13 @@ func (c *Client) Pause(ctx context.Context, lines iter.Seq2[Line, error],
 		if err != nil {
 			return cmp.Or(im.wait(ctx), err)
 		}
-		if l.JSON = nil; !l.Part && !isReserved(l.Object) && !im.start(ctx, l.Object, 0, func() {
+		l.JSON = nil
+		if !l.Part && !isReserved(l.Object) && !im.start(ctx, l.Object, 0, func() {
 			err := c.Change(ctx, ChangeRequest{Object: l.Object, Pause: true})
 			im.mu.Lock()
 			defer im.mu.Unlock()
-			if im.count.Objects++; err != nil {
+			im.count.Objects++
+			if err != nil {
 				im.fail(l.Number, l.Object, err) // Import reports an object that is refused
 			}
 		}) {
@@ -263,7 +265,8 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	if o.over && !o.old || (o.alarm != nil || o.fires) && !o.over && !l.Continues {
 		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.fires, o.over})
 		im.err = cmp.Or(im.err, err, im.alarms.add(b))
-		if o.alarm, o.fires = nil, false; !o.over {
+		o.alarm, o.fires = nil, false
+		if !o.over {
 			im.count.Held++
 			im.reportOverdue(o)
 		}
@@ -289,7 +292,8 @@ func (im *importer) fail(line int, object string, err error) {
 	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errOldNode),
 		errors.Is(err, errOldLeftover), errors.Is(err, errDeployed),
 		!errors.Is(err, ErrMayHaveRun) && !Passes(err):
-		if im.count.Failed++; im.o.Failed != nil {
+		im.count.Failed++
+		if im.o.Failed != nil {
 			im.o.Failed(line, object, err)
 		}
 	case im.err == nil:

@@ -126,7 +126,8 @@ func (w *ExportedWork) AddMessage(m *post.Message) {
 
 // contents checks w, and returns what it stores. part says that its line is not the object's first.
 func (w *ExportedWork) contents(part bool) (c work.Contents, err error) {
-	if c.More = w.MoreWork; part && (w.Expiry != nil || len(w.Indexes) > 0) {
+	c.More = w.MoreWork
+	if part && (w.Expiry != nil || len(w.Indexes) > 0) {
 		return c, errors.New("expiry and indexes belong into the first line of their object")
 	}
 	if !w.CopySince.IsZero() && (part || w.CopySince.UnixMilli() <= 0) {

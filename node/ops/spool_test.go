@@ -21,7 +21,8 @@ func TestSpoolKeepsOrder(t *testing.T) {
 		}
 		var got [][]byte
 		for line, err := range s.lines() {
-			if got = append(got, line); err != nil {
+			got = append(got, line)
+			if err != nil {
 				t.Fatal(err)
 			}
 		}

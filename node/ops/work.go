@@ -196,7 +196,8 @@ func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, e
 			return nil, fmt.Errorf("%w: %v; %d or more are dropped, and inspect shows those that "+
 				"still wait", ErrMayHaveRun, err, all.Dropped)
 		}
-		if all.Dropped, all.Left = all.Dropped+part.Dropped, part.Left; part.Dropped == 0 {
+		all.Dropped, all.Left = all.Dropped+part.Dropped, part.Left
+		if part.Dropped == 0 {
 			break
 		}
 	}

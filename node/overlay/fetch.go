@@ -104,7 +104,8 @@ func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCop
 			if err != nil {
 				return nil, err
 			}
-			if object.add(c); object.size() > o.limit {
+			object.add(c)
+			if object.size() > o.limit {
 				return nil, fmt.Errorf("it stores more than the limit of %d MiB; run `dev "+
 					"--from` with a higher --copy-limit, or let --live %s send its calls to the "+
 					"cluster", o.limit>>20, nameLive(actor.ID{Class: q.Class, Key: q.Key}))

@@ -48,7 +48,8 @@ func (l link) Request(ctx context.Context, to, name string, body []byte) ([]byte
 	if err := json.Unmarshal(answer, &page); err != nil {
 		return nil, err
 	}
-	if page.View = ""; page.Next != nil {
+	page.View = ""
+	if page.Next != nil {
 		page.Next.View = ""
 	}
 	return json.Marshal(page)

@@ -47,7 +47,8 @@ func (n *node) runAlarms() {
 			n.scanAlarms(&step)
 		default:
 			n.alarmSleeps++
-			if look, inc := n.alarmSleeps, n.inc; step.Until != 0 {
+			look, inc := n.alarmSleeps, n.inc
+			if step.Until != 0 {
 				d := time.Duration(
 					float64(step.Until-n.wall()) * float64(time.Millisecond) / n.rate)
 				n.w.after(d+time.Millisecond, func() {
@@ -137,7 +138,8 @@ func (s *serving) indexApplied(pos uint64) {
 	for n < len(s.index) && s.index[n].Pos <= pos {
 		n++
 	}
-	if changes := s.index[:n]; n > 0 {
+	changes := s.index[:n]
+	if n > 0 {
 		s.index = s.index[n:]
 		n := s.r.n
 		n.alarms.Change(ring.ShardID(s.r.group-1), s.token, changes)

@@ -111,7 +111,8 @@ func (q *appendLine) trimRepeats(m *raftpb.Message) *raftpb.Message {
 func (n *network) weighMessage(m *raftpb.Message) int {
 	bytes := 32
 	for _, e := range m.GetEntries() {
-		if bytes += len(e.GetData()); n.bulky != 0 && n.w.groupOf(m.GetTo()) == n.bulky {
+		bytes += len(e.GetData())
+		if n.bulky != 0 && n.w.groupOf(m.GetTo()) == n.bulky {
 			bytes += bulkBytes
 		}
 	}
@@ -130,11 +131,13 @@ func (n *network) runTurn(from *node, to int) {
 	n.w.after(takes, func() {
 		u := &q.waiting[0]
 		if u.bytes -= piece; u.bytes == 0 {
-			if q.waiting = q.waiting[1:]; u.inc == from.inc {
+			q.waiting = q.waiting[1:]
+			if u.inc == from.inc {
 				n.carryIfAlive(0, from, to, u.packet)
 			}
 		}
-		if l.lines = l.lines[1:]; len(q.waiting) > 0 {
+		l.lines = l.lines[1:]
+		if len(q.waiting) > 0 {
 			l.lines = append(l.lines, q)
 		}
 		if len(l.lines) > 0 {
@@ -148,7 +151,8 @@ func (n *network) runTurn(from *node, to int) {
 func (n *network) narrowLinks() {
 	w := n.w
 	w.after(w.between(formationTime, 10*timing.Election()), func() {
-		if n.narrowLinks(); w.quiet() {
+		n.narrowLinks()
+		if w.quiet() {
 			return
 		}
 		n.bulky = w.pick(w.groups)

@@ -94,7 +94,8 @@ func (w *world) checkMoments() {
 		return false
 	})
 	for g := 1; g < w.groups; g++ {
-		if w.checkCopy(g); w.broken != nil {
+		w.checkCopy(g)
+		if w.broken != nil {
 			return
 		}
 	}

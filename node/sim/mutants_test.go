@@ -54,7 +54,8 @@ func both(a, b func(bool)) func(bool) { return func(on bool) { a(on); b(on) } }
 
 func weak(x weakness) func(bool) {
 	return func(on bool) {
-		if mutant = 0; on {
+		mutant = 0
+		if on {
 			mutant = x
 		}
 	}

@@ -235,7 +235,8 @@ func (n *network) arrive(from, to int, m packet, survives bool) {
 
 // ping delivers a request for a promise, or a promise.
 func (w *world) ping(n *node, r *rep, p group.Ping) {
-	if w.stats.Asked++; p.Kind == group.PingPromise {
+	w.stats.Asked++
+	if p.Kind == group.PingPromise {
 		w.stats.Promised++
 	}
 	w.trace("ping", uint64(p.From), uint64(p.To), p.Number)

@@ -178,7 +178,8 @@ func (s *serving) do(actions []tenure.Action) {
 		case tenure.ActRefuse:
 			s.refuse(a.Event.Data.(*running), a)
 		case tenure.ActWake:
-			if u := a.Waiter.(*running); a.Why == 0 {
+			u := a.Waiter.(*running)
+			if a.Why == 0 {
 				u.later(0, u.woken)
 			} else {
 				u.later(0, u.moved)

@@ -40,7 +40,8 @@ func (w *world) beginPair() {
 // drawSlowness causes slowness with which any majority can still commit, and keep a lease.
 func (w *world) drawSlowness() string {
 	const ms = time.Millisecond
-	switch n := w.nodes[w.aNode()]; w.pick(5) {
+	n := w.nodes[w.aNode()]
+	switch w.pick(5) {
 	case 0, 1:
 		w.slowDown(oneSlowDisk, n)
 		return fmt.Sprintf("fsyncs of %v on node %s", n.slowSync, n.name)

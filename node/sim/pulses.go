@@ -88,7 +88,8 @@ func (v *vitals) receive(p *sentPulse) {
 // slowNodes makes one node after another slow, for long enough that it counts as sick.
 func (w *world) slowNodes() {
 	w.after(w.between(time.Second, 12*time.Second), func() {
-		if w.slowNodes(); w.quiet() {
+		w.slowNodes()
+		if w.quiet() {
 			return
 		}
 		n, d := w.nodes[w.aLeader(w.aNode())], w.mostlyShort(80*time.Millisecond, time.Second)

@@ -192,7 +192,8 @@ func (s *Stats) lines() []line {
 	}
 	total := 0
 	for c, n := range s.Faults {
-		if total += n; n == 0 && !allClasses.Has(Class(c)) {
+		total += n
+		if n == 0 && !allClasses.Has(Class(c)) {
 			continue
 		}
 		if Class(c) != reserved {
@@ -238,7 +239,8 @@ func Minimise(cfg Config, on Classes, seeds int, fails func(Config) bool) Config
 		try := cfg
 		try.Profile.Only &^= set(c)
 		for i := range seeds {
-			if try.Seed = cfg.Seed + uint64(i)*1_000_003; fails(try) {
+			try.Seed = cfg.Seed + uint64(i)*1_000_003
+			if fails(try) {
 				cfg = try
 				break
 			}

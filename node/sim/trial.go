@@ -156,7 +156,8 @@ func (w *world) sendNodeAway(n *node) {
 	w.trace("away", uint64(n.id), uint64(how), 0)
 	switch how {
 	case isDown:
-		if n.crash(); w.chance(0.5) { // with its machine and all unsent messages
+		n.crash()
+		if w.chance(0.5) { // with its machine and all unsent messages
 			w.net.died[n.id] = w.now
 		}
 		n.inc++ // it does not come back by itself

@@ -32,11 +32,13 @@ func (s *serving) deliverBundle(all []post.Envelope, report func(*post.Report)) 
 				deliverNext()
 			}
 			// Sometimes the report does not wait for the last message.
-			if succeeded[i], open = ok, open-1; open == 0 || open == 1 && w.chance(0.05) {
+			succeeded[i], open = ok, open-1
+			if open == 0 || open == 1 && w.chance(0.05) {
 				sendReport()
 			}
 		}
-		if j.ev.Free = i > 0; i > 0 {
+		j.ev.Free = i > 0
+		if i > 0 {
 			w.stats.Bundled++
 		}
 		s.deliverJob(all[i].To, j)

@@ -177,7 +177,8 @@ func (w *world) checkMessages(facts []fact) {
 	messages, before := map[uint64]fact{}, map[uint64]uint64{}
 	last := map[[2]actor.ID]uint64{}
 	for _, f := range facts {
-		if line := [2]actor.ID{f.object, f.to}; f.kind == sent {
+		line := [2]actor.ID{f.object, f.to}
+		if f.kind == sent {
 			messages[f.id], before[f.id], last[line] = f, last[line], f.id
 		}
 	}
@@ -248,14 +249,16 @@ func (w *world) checkSchedules(o work.Object, facts []fact) {
 			if f.at <= ranFor[f.id] {
 				w.fail("I26 schedules", "schedule %d of %v has run twice for %d", f.id, o.ID, f.at)
 			}
-			if ranFor[f.id] = f.at; live[f.name] == f.id && set[f.id].at != 0 {
+			ranFor[f.id] = f.at
+			if live[f.name] == f.id && set[f.id].at != 0 {
 				delete(live, f.name)
 			}
 		}
 	}
 	stored := map[string]uint64{}
 	for _, s := range must(o.Schedules()) {
-		if stored[s.Name] = s.Nonce; s.Next() < w.overdue() {
+		stored[s.Name] = s.Nonce
+		if s.Next() < w.overdue() {
 			w.fail("I26 schedules", "a schedule of %v does not run: %+v", o.ID, s)
 		}
 	}

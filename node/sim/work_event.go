@@ -152,7 +152,8 @@ func (j *job) last(apart weakness, fn func()) {
 }
 
 func (j *job) end(ok bool) {
-	if j.over = true; j.dropped {
+	j.over = true
+	if j.dropped {
 		j.endDropped(ok)
 		return
 	}

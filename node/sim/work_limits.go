@@ -85,7 +85,8 @@ func (b *burst) step() {
 		b.checkBound(v)
 	}
 	after := b.size
-	if after.Bytes++; v == limit.Proceed {
+	after.Bytes++
+	if v == limit.Proceed {
 		v = e.AdmitWrite(limit.Batch{Bytes: 1}, after)
 	}
 	switch {
@@ -126,7 +127,8 @@ func (b *burst) write(sends bool) {
 }
 
 func (b *burst) makeRoom() {
-	if b.size = (limit.Batch{}); len(b.writes) > 0 {
+	b.size = (limit.Batch{})
+	if len(b.writes) > 0 {
 		b.submit()
 		b.s.do(b.s.t.Await(nil, b.a, func(tenure.Why) { b.later(0, b.step) }))
 		return

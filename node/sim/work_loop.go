@@ -109,7 +109,8 @@ func (s *serving) carry(d post.Delivery) {
 		if ended {
 			return
 		}
-		if ended = true; r != nil {
+		ended = true
+		if r != nil {
 			done, _ := office.Settle(&d, *r, s.r.n.wall()+1, w.rng.Float64())
 			for _, e := range all[:done] {
 				s.work.done = append(s.work.done, fact{kind: removed, id: number(e.Tag)})
@@ -165,7 +166,8 @@ func (j *job) receive(next func()) {
 	book := post.Book{Getter: j, Key: post.ReceiptsKey(j.ev.Object, e.Origin), Spans: 2}
 	if must(book.Has(e.Seq)) {
 		next()
-		if w.stats.Work[repeatedDeliveries]++; mutant.has(receiptNotHeld) {
+		w.stats.Work[repeatedDeliveries]++
+		if mutant.has(receiptNotHeld) {
 			j.skip(true)
 		} else {
 			j.end(true)

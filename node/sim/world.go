@@ -169,7 +169,8 @@ func (w *world) build() {
 	}
 	w.stalePolicy = w.policy
 	w.stalePolicy.AllowStaleReplies = true
-	if w.clock = w.chance(0.5); w.cfg.Profile.Lease != "" {
+	w.clock = w.chance(0.5)
+	if w.cfg.Profile.Lease != "" {
 		w.clock = w.cfg.Profile.Lease == "clock"
 	}
 	n := w.drawSize()
@@ -239,14 +240,16 @@ func (w *world) drawSize() int {
 // be lost if as many members as copies stay.
 func (w *world) drawCopies() {
 	if w.copies = w.cfg.Profile.Copies; w.copies == 0 {
-		if w.copies = 3; w.chance(0.3) {
+		w.copies = 3
+		if w.chance(0.3) {
 			w.copies = 5
 		}
 	}
 	if w.copies == 5 {
 		w.members = max(w.members, 5)
 	}
-	if w.least = w.copies; w.on&set(wipe, lostTail, cloneDisk) == 0 {
+	w.least = w.copies
+	if w.on&set(wipe, lostTail, cloneDisk) == 0 {
 		w.least = 3
 	}
 }

@@ -46,7 +46,8 @@ func (w *world) spoil(p packet) packet {
 		return p
 	}
 	m := proto.Clone(p.Message).(*raftpb.Message)
-	switch entries := m.GetEntries(); w.pick(6) {
+	entries := m.GetEntries()
+	switch w.pick(6) {
 	case 0:
 		m.Term = new(w.tooLarge())
 	case 1:
@@ -142,7 +143,8 @@ func (w *world) spoilReport(n *node, rep *ring.Report) {
 			)
 		}
 	}
-	if rep.Groups = append(rep.Groups, wrong); w.chance(0.2) {
+	rep.Groups = append(rep.Groups, wrong)
+	if w.chance(0.2) {
 		rep.Epoch = ring.Epoch(w.tooLarge())
 	}
 }

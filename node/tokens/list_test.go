@@ -53,7 +53,8 @@ func TestRevocationListsWhatTheHolderHasCreated(t *testing.T) {
 		}
 		var names []string
 		for _, made := range r.Created {
-			if names = append(names, made.Name); made.Hash != nil || made.Key != nil {
+			names = append(names, made.Name)
+			if made.Hash != nil || made.Key != nil {
 				t.Errorf("the response has the hash or key of %s", made.Name)
 			}
 		}
@@ -124,7 +125,8 @@ func TestListIsBounded(t *testing.T) {
 	if _, err := l.revoke("t1500", noon); err != nil {
 		t.Fatal(err)
 	}
-	if mustAdd(t, l, last, root); len(l.Tokens) != 2*MaxTokens || l.Tokens[0].Name != "t1" {
+	mustAdd(t, l, last, root)
+	if len(l.Tokens) != 2*MaxTokens || l.Tokens[0].Name != "t1" {
 		t.Errorf("it has %d tokens, from %s", len(l.Tokens), l.Tokens[0].Name)
 	}
 }

@@ -43,7 +43,8 @@ func (l *List) revoke(what string, now time.Time) (*Revoked, error) {
 		case what == t.Name || what == t.ID || what == describe(t.Principal()):
 			holders[t.ID], out.Tokens = true, append(out.Tokens, t)
 		case holders[t.ByToken] || t.ByToken == "" && t.By == out.Certificate:
-			if holders[t.ID] = true; t.FindState(now) == StateValid || !t.Used.IsZero() {
+			holders[t.ID] = true
+			if t.FindState(now) == StateValid || !t.Used.IsZero() {
 				out.Created = append(out.Created, t)
 			}
 		}

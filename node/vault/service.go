@@ -175,7 +175,8 @@ func (o *object) write(ctx context.Context, q *request, r *response) error {
 	case q.Op == opSwap && now != q.Known:
 		return nil
 	}
-	if r.Entry, r.Swapped = q.Next, true; q.Next == nil {
+	r.Entry, r.Swapped = q.Next, true
+	if q.Next == nil {
 		_, err = o.storage.Delete(ctx, q.Key)
 		return err
 	}

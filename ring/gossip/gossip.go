@@ -229,7 +229,8 @@ func (g *Gossip) update(change func(*Meta)) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	old := g.meta
-	if change(&g.meta); g.meta == old {
+	change(&g.meta)
+	if g.meta == old {
 		return
 	}
 	select {

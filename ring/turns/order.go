@@ -70,7 +70,8 @@ func (o *Order[K]) Remove(key K) {
 	n := len(o.heap) - 1
 	last := o.heap[n]
 	o.heap[n] = turn[K]{}
-	if o.heap = o.heap[:n]; i < n {
+	o.heap = o.heap[:n]
+	if i < n {
 		o.place(i, last)
 	}
 }

@@ -50,7 +50,8 @@ func TestOrderAgainstSortedList(t *testing.T) {
 	var keys []int
 	ends, clock := map[int]int{}, 0
 	for range 20_000 {
-		switch key, cost := rng.IntN(50), 1+rng.IntN(9); rng.IntN(5) {
+		key, cost := rng.IntN(50), 1+rng.IntN(9)
+		switch rng.IntN(5) {
 		case 0:
 			o.Remove(key)
 			keys = slices.DeleteFunc(keys, func(k int) bool { return k == key })
@@ -62,7 +63,8 @@ func TestOrderAgainstSortedList(t *testing.T) {
 				keys, clock = keys[1:], ends[got]
 			}
 		default:
-			if o.Add(key, int64(cost)); !slices.Contains(keys, key) {
+			o.Add(key, int64(cost))
+			if !slices.Contains(keys, key) {
 				keys, ends[key] = append(keys, key), clock+cost
 				slices.SortStableFunc(keys, func(a, b int) int { return ends[a] - ends[b] })
 			}

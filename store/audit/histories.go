@@ -83,7 +83,8 @@ func Histories(g ring.GroupID, replicas []shard.ReplicaHistory) Result {
 	for i := range replicas {
 		for j := range i {
 			found := len(a.Violations)
-			if a.pair(&replicas[j], &replicas[i]); len(a.Violations) > found {
+			a.pair(&replicas[j], &replicas[i])
+			if len(a.Violations) > found {
 				differ[i], differ[j], pairs = differ[i]+1, differ[j]+1, pairs+1
 			}
 		}

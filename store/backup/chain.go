@@ -75,7 +75,8 @@ func (c *chain) findHead(ctx context.Context) error {
 // follow makes this the chain that ends at h.
 func (c *chain) follow(ctx context.Context, h *header) (err error) {
 	c.head, c.runs, c.fork, c.locked = h, nil, 0, locked{}
-	if f := h.Log.File; h.Log.Copy {
+	f := h.Log.File
+	if h.Log.Copy {
 		c.runs = []run{{f.Token, f.Number, f.Number}}
 		return nil
 	}

@@ -26,7 +26,8 @@ func (m *model) checkCopy(archive *model, i int, keys ...string) {
 	for _, w := range []When{{name: at.Name}, {time: at.Time}, {time: at.Time.Add(time.Minute)}} {
 		p, got, err := restore(m.t.Context(), archive.openWith(keys...), w)
 		m.must(err)
-		if m.must(m.differs(p, got)); p.Moment != at.Moment {
+		m.must(m.differs(p, got))
+		if p.Moment != at.Moment {
 			m.t.Fatalf("got %v, want %v", p.Moment, at.Moment)
 		}
 	}

@@ -21,7 +21,8 @@ func twoBases(t testing.TB) *model {
 	m := newModel(t, 1, 0)
 	for i := range 12 {
 		m.write(60)
-		if m.round(m.w, time.Hour, true); i%6 == 0 {
+		m.round(m.w, time.Hour, true)
+		if i%6 == 0 {
 			m.storeBases(m.w)
 		}
 	}
@@ -155,7 +156,8 @@ func TestWhen(t *testing.T) {
 		return m.open().Find(t.Context(), w)
 	}
 	p, err := find("")
-	if m.must(err); p.Name.Number != 12 {
+	m.must(err)
+	if p.Name.Number != 12 {
 		t.Errorf("the newest moment before the base is %v", p.Moment)
 	}
 	wantText(t, p.Notes, "shard 2 has no base")
@@ -214,7 +216,8 @@ func TestSelection(t *testing.T) {
 			want[k] = v
 		}
 	}
-	if m.states[2][m.last(2)] = want; len(want) == 0 {
+	m.states[2][m.last(2)] = want
+	if len(want) == 0 {
 		t.Fatal("the range is empty")
 	}
 	m.must(m.differs(p, []state{m.states[0][m.last(0)], m.states[1][m.last(1)], got}))
@@ -274,7 +277,8 @@ func TestWriterMendsLostFiles(t *testing.T) {
 		m.round(m.w, time.Second, true)
 		m.storeBases(m.w)
 		p, got, err := restore(t.Context(), m.open(), When{})
-		if m.must(err); p.Name.Number != 13 {
+		m.must(err)
+		if p.Name.Number != 13 {
 			t.Errorf("without %q: %v", lost, p.Moment)
 		}
 		m.must(m.differs(p, got))
@@ -373,7 +377,8 @@ func TestWriterNoticesAnotherDirectory(t *testing.T) {
 			m.must(m.bucket.Put(t.Context(), path, b))
 		}
 		m.write(9)
-		if m.round(m.w, time.Second, true); m.w.State().Lacking != modelShards {
+		m.round(m.w, time.Second, true)
+		if m.w.State().Lacking != modelShards {
 			t.Fatalf("the writer holds the moment to be restorable: %+v", m.w.State())
 		}
 		wantText(t, m.errors[len(m.errors)-1], "is missing", "new base")
@@ -392,7 +397,8 @@ func TestBaseThatBeganBeforeALossDoesNotCount(t *testing.T) {
 		m.change(m.logFile(2), remove)
 		m.round(m.w, time.Second, true)
 	}
-	if m.must(m.w.StoreBase(t.Context(), 0)); m.w.State().Lacking != modelShards {
+	m.must(m.w.StoreBase(t.Context(), 0))
+	if m.w.State().Lacking != modelShards {
 		t.Errorf("%+v", m.w.State())
 	}
 }
@@ -401,7 +407,8 @@ func TestTimeWithoutMomentsGetsANote(t *testing.T) {
 	m := twoBases(t)
 	for after, notes := range map[time.Duration]int{70 * time.Second: 0, 30 * time.Minute: 1} {
 		p, err := m.open().Find(t.Context(), When{time: m.moments[3].Time.Add(after)})
-		if m.must(err); len(p.Notes) != notes {
+		m.must(err)
+		if len(p.Notes) != notes {
 			t.Errorf("%v after a moment: %q", after, p.Notes)
 		}
 	}

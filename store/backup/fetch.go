@@ -121,7 +121,8 @@ func inOrder(ctx context.Context, n int, size func(int) int64,
 		return nil
 	})
 	for it := range items {
-		if <-it.done; it.err == nil {
+		<-it.done
+		if it.err == nil {
 			it.err = it.use()
 		}
 		if it.err != nil {

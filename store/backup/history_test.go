@@ -19,7 +19,8 @@ func history(t *testing.T, seed uint64) error {
 	wrong := []*time.Duration{new(time.Duration), &m.nodesAhead, &m.bucketAhead,
 		&m.nodesAhead}[seed%4]
 	m.onPage = func() {
-		if m.write(m.rand.IntN(3)); m.rand.IntN(6) == 0 {
+		m.write(m.rand.IntN(3))
+		if m.rand.IntN(6) == 0 {
 			m.round(m.w, time.Second, true)
 		}
 	}
@@ -41,7 +42,8 @@ func history(t *testing.T, seed uint64) error {
 		case 2:
 			*wrong = time.Duration(m.rand.IntN(200)-100) * time.Hour
 		case 3:
-			if all := m.paths("", ""); loses {
+			all := m.paths("", "")
+			if loses {
 				damage := []func([]byte) []byte{remove, flipLast}[m.rand.IntN(2)]
 				m.change(all[m.rand.IntN(len(all))], damage)
 			}

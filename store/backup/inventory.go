@@ -84,7 +84,8 @@ func (c *chain) holes(ctx context.Context, first uint64) (faults []error, _ erro
 		case err != nil:
 			return nil, err
 		case run > 0:
-			if last = c.withTime(ctx, n-1, last); run > 1 {
+			last = c.withTime(ctx, n-1, last)
+			if run > 1 {
 				last = fmt.Errorf("%w; the %d before it cannot be used either", last, run-1)
 			}
 			faults, run = append(faults, last), 0

@@ -136,7 +136,8 @@ func (ks *Keys) addText(text string) error {
 			} else if k.String() != m[1] {
 				return fmt.Errorf("the key in line %d has a wrong character; copy it again", i+1)
 			}
-			if found = true; ks.findKey(m[1]) == nil {
+			found = true
+			if ks.findKey(m[1]) == nil {
 				ks.all = append(ks.all, k)
 			}
 		}

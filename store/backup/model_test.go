@@ -142,7 +142,8 @@ func (m *model) ReadPage(_ context.Context, s ring.ShardID, after []byte,
 	if m.onPage != nil {
 		m.onPage()
 	}
-	if p.Index = m.last(int(s)); m.rand.IntN(2) == 0 {
+	p.Index = m.last(int(s))
+	if m.rand.IntN(2) == 0 {
 		p.Index = max(atLeast, p.Index-min(p.Index, 8))
 	}
 	var ws []shard.Write
@@ -176,7 +177,8 @@ func (m *model) tryRound(ctx context.Context, w *Writer, isMoment bool) error {
 		at, r.Positions[ring.ShardID(s)] = append(at, m.last(s)), positionAt(m.last(s))
 	}
 	reached, err := w.Append(ctx, r)
-	if st := w.State(); reached {
+	st := w.State()
+	if reached {
 		m.moments = append(m.moments, taken{st.Moment, m.now, at, st.Lacking == 0 && w == m.w})
 	}
 	return err
@@ -224,7 +226,8 @@ func (m *model) paths(dir, has string) (all []string) {
 	entries, err := m.bucket.List(m.t.Context(), dir)
 	m.must(err)
 	for _, e := range entries {
-		if path := strings.TrimPrefix(dir+"/"+e.Name, "/"); e.Dir {
+		path := strings.TrimPrefix(dir+"/"+e.Name, "/")
+		if e.Dir {
 			all = append(all, m.paths(path, has)...)
 		} else if strings.Contains(path, has) {
 			all = append(all, path)

@@ -174,7 +174,8 @@ func (l *life) check() error {
 		ways := []When{{name: x.Name}}
 		if x.when >= l.promised &&
 			slices.ContainsFunc(l.acked, func(a taken) bool { return a.Name == x.Name }) {
-			if ways = append(ways, When{time: x.Time}); !listed {
+			ways = append(ways, When{time: x.Time})
+			if !listed {
 				return fmt.Errorf("%v was acknowledged, but is not in %v", x.Moment, sum.Spans)
 			}
 		}

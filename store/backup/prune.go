@@ -68,7 +68,8 @@ func (b *Backup) deleteInSteps(ctx context.Context, o PruneOptions, done *Pruned
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			if done.Files, done.Bytes = done.Files+1, done.Bytes+step[i].size; o.Progress != nil {
+			done.Files, done.Bytes = done.Files+1, done.Bytes+step[i].size
+			if o.Progress != nil {
 				o.Progress(int64(done.Files), int64(len(first)+len(rest)))
 			}
 			return nil

@@ -52,7 +52,8 @@ func (r *replay) wants(s ring.ShardID) bool {
 func (r *replay) run(ctx context.Context) error {
 	var shards []ring.ShardID
 	for s := range ring.ShardID(len(r.Shards)) {
-		if d := &r.needs[s]; r.wants(s) {
+		d := &r.needs[s]
+		if r.wants(s) {
 			shards = append(shards, s)
 			r.total += d.base.index.size() + d.end.Log.Shards[s].Bytes - d.base.index.Bytes
 		}
@@ -271,7 +272,8 @@ func (r *replay) overlaps(start, end []byte) bool {
 func below(key, end []byte) bool { return end == nil || bytes.Compare(key, end) < 0 }
 
 func (r *replay) advance(n int64) {
-	if r.done += n; r.sel.Progress != nil {
+	r.done += n
+	if r.sel.Progress != nil {
 		r.sel.Progress(min(r.done, r.total), r.total)
 	}
 }

@@ -58,7 +58,8 @@ func (r *replay) skipQuiet(ctx context.Context, s ring.ShardID, row []entry,
 		level := todo
 		todo, wanted = nil, nil
 		for _, x := range level {
-			switch mid := (x.from + x.to) / 2; {
+			mid := (x.from + x.to) / 2
+			switch {
 			case probes[x.from].standing == probes[x.to].standing:
 			case x.to-x.from > shortStretch:
 				todo = append(todo, stretch{x.from, mid}, stretch{mid, x.to})

@@ -37,7 +37,8 @@ func TestRewindOfAQuietShardNeedsFewRequests(t *testing.T) {
 		if i == perDay/3 {
 			m.w = m.newWriter()
 		}
-		if m.round(m.w, day/time.Duration(perDay), true); i == 0 {
+		m.round(m.w, day/time.Duration(perDay), true)
+		if i == 0 {
 			m.storeBases(m.w)
 		}
 	}
@@ -46,11 +47,13 @@ func TestRewindOfAQuietShardNeedsFewRequests(t *testing.T) {
 	w, err := ParseWhen("6d", epoch.Add(m.now))
 	m.must(err)
 	p, err := m.open().FindObject(t.Context(), w, "Counter", "c")
-	if m.must(err); p.Time.After(w.time) || !m.moments[p.Name.Number].Time.After(w.time) {
+	m.must(err)
+	if p.Time.After(w.time) || !m.moments[p.Name.Number].Time.After(w.time) {
 		t.Fatalf("found %v for %v", p.Moment, w.time)
 	}
 	m.must(m.replayCounter(When{name: p.Name}))
-	if t.Logf("%d requests, %d files", count.Load(), 7*perDay); count.Load() >= 500 {
+	t.Logf("%d requests, %d files", count.Load(), 7*perDay)
+	if count.Load() >= 500 {
 		t.Error("want fewer than 500 requests")
 	}
 }
@@ -64,7 +67,8 @@ func TestSkippingMissesNoWrite(t *testing.T) {
 		case 2:
 			m.w = m.newWriter()
 		}
-		if m.round(m.w, time.Second, true); i == 0 {
+		m.round(m.w, time.Second, true)
+		if i == 0 {
 			m.storeBases(m.w)
 		}
 		m.must(m.replayCounter(When{}))
@@ -78,7 +82,8 @@ func replaySpliced(t *testing.T) error {
 	twin.w.cfg.Boot++
 	for i := range 100 {
 		m.round(m.w, time.Second, true)
-		if twin.round(twin.w, time.Second, true); i == 0 {
+		twin.round(twin.w, time.Second, true)
+		if i == 0 {
 			m.storeBases(m.w)
 		}
 	}

@@ -68,7 +68,8 @@ func TestWriterReportsTemporaryErrorsAtOnce(t *testing.T) {
 		if err := Sees(t.Context(), m.bucket, "a"); !errors.Is(err, errBucketBusy) {
 			t.Errorf("Sees: %v", err)
 		}
-		if m.round(m.w, 0, true); len(m.errors) != 1 {
+		m.round(m.w, 0, true)
+		if len(m.errors) != 1 {
 			t.Errorf("the writer reported %v", m.errors)
 		}
 	})

@@ -147,7 +147,8 @@ func (r *retention) findClaim(ctx context.Context, b *Backup, last *log) (claim,
 		c.bases[s], err = r.findFirstBase(ctx, b, ring.ShardID(s), point)
 		return err
 	})
-	if c.log = min(slices.Min(c.bases), old.Number+1); mutLogByAge() {
+	c.log = min(slices.Min(c.bases), old.Number+1)
+	if mutLogByAge() {
 		c.log = point.File.Number
 	}
 	return c, err

@@ -46,7 +46,8 @@ func TestWriterWaitsForItsFiles(t *testing.T) {
 	l := newLife(t, 1, 7*oneDay, true)
 	l.work(oneDay)
 	for _, restart := range []bool{false, true} {
-		if l.disk.away.Store(true); restart {
+		l.disk.away.Store(true)
+		if restart {
 			l.w = nil
 		}
 		if err := l.step(time.Hour, time.Hour); !errors.Is(err, ErrGone) {
@@ -187,7 +188,8 @@ func TestFullBackupNeedsNoEarlierFile(t *testing.T) {
 	earlier := m.paths("", "")
 	m.w.Full()
 	for _, stale := range []int{modelShards, 0} {
-		if m.storeBases(m.w); m.w.State().Stale != stale || m.w.State().Lacking != 0 {
+		m.storeBases(m.w)
+		if m.w.State().Stale != stale || m.w.State().Lacking != 0 {
 			t.Fatalf("%+v, want %d stale", m.w.State(), stale)
 		}
 		m.round(m.w, time.Second, true)

@@ -111,7 +111,8 @@ func (b *Backup) soundBases(ctx context.Context) (found []*index, fault, _ error
 		if err != nil || x == nil {
 			return err
 		}
-		if _, err = b.listParts(ctx, x); x.fault != nil {
+		_, err = b.listParts(ctx, x)
+		if x.fault != nil {
 			faults[s] = x.fault
 		} else {
 			found[s] = x.index

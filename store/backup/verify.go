@@ -100,7 +100,8 @@ func (b *Backup) verifyEarlier(ctx context.Context, tempDir string, r *Report) e
 		"mount is missing; the earlier files were checked too", p.Moment))
 	compared := r.Compared // it counts shards, not chains
 	err = b.compareBases(ctx, p, tempDir, r)
-	if r.Compared = compared; isFault(err) {
+	r.Compared = compared
+	if isFault(err) {
 		r.fault(err)
 		return nil
 	}
@@ -146,7 +147,8 @@ func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
 			if err == nil {
 				err = use()
 			}
-			if r.Files, r.Bytes = r.Files+1, r.Bytes+f.size; progress != nil {
+			r.Files, r.Bytes = r.Files+1, r.Bytes+f.size
+			if progress != nil {
 				progress(r.Bytes, total)
 			}
 			if _, ok := errors.AsType[*fileError](err); !ok {
@@ -157,7 +159,8 @@ func (b *Backup) readAll(ctx context.Context, all []listed, r *Report,
 			} else {
 				r.fault(err)
 			}
-			if why := (&fileError{f.path, errDamaged}); f.base != nil {
+			why := (&fileError{f.path, errDamaged})
+			if f.base != nil {
 				f.base.fault = why
 			} else {
 				b.bad[f.log.name()] = why
@@ -226,7 +229,8 @@ func (b *Backup) compareBases(ctx context.Context, p *Point, tempDir string, r *
 		if err != nil {
 			return err
 		}
-		if r.Compared++; differ {
+		r.Compared++
+		if differ {
 			r.fault(fmt.Errorf("base snapshots %s and %s lead to different states, first at %s",
 				older.needs[s].base.dir, p.needs[s].base.dir, shard.DescribeKey(key)))
 		}
@@ -246,7 +250,8 @@ func store(db *pebble.DB, prefix []byte, ws []shard.Write) (err error) {
 	b := db.NewBatch()
 	defer b.Close()
 	for _, w := range ws {
-		switch key := slices.Concat(prefix, w.Key); {
+		key := slices.Concat(prefix, w.Key)
+		switch {
 		case !w.Delete:
 			err = b.Set(key, w.Value, nil)
 		case !w.IsRange():

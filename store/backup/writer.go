@@ -165,7 +165,8 @@ func (w *Writer) State() (st State) {
 		st.Moment, st.Bookmark = w.moment.Log.File.moment(), w.moment.bookmark()
 		for s := range ring.ShardID(len(w.bases)) {
 			if start := w.baseOf(w.moment.Log, s); start != 0 {
-				if st.Lacking--; start < w.full {
+				st.Lacking--
+				if start < w.full {
 					st.Stale++
 				}
 			}

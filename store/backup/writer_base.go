@@ -103,7 +103,8 @@ func (w *Writer) StoreBase(ctx context.Context, s ring.ShardID) error {
 	x, err := w.copyBase(ctx, s, start)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.running[s] = false; err != nil {
+	w.running[s] = false
+	if err != nil {
 		return fmt.Errorf("cannot store a base snapshot of shard %d: %w", s, err)
 	}
 	if x.Start.Number < w.lost {
@@ -141,7 +142,8 @@ func (w *Writer) copyBase(ctx context.Context, s ring.ShardID, start *header) (*
 		if err != nil {
 			return nil, err
 		}
-		if x.High, more = max(x.High, p.Index), p.More; p.Packed.Raw == 0 {
+		x.High, more = max(x.High, p.Index), p.More
+		if p.Packed.Raw == 0 {
 			break
 		}
 		if size+len(p.Packed.Data) > partBytes || len(pages) == partPages {

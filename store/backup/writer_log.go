@@ -81,7 +81,8 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 		}
 		w.checkLink(ctx, head)
 		w.mu.Lock()
-		if w.head, w.stored = head, time.Now(); reached {
+		w.head, w.stored = head, time.Now()
+		if reached {
 			w.moment = head
 		}
 		w.moveLandmark()
@@ -161,11 +162,13 @@ func (w *Writer) readLog(ctx context.Context, s ring.ShardID, c *logCopy) int {
 	case errors.Is(err, ErrGap) || errors.Is(err, errUnfit):
 		c.at, c.gap, c.pieces = c.to, err, nil
 	case err != nil:
-		if c.failed = true; ctx.Err() == nil {
+		c.failed = true
+		if ctx.Err() == nil {
 			w.cfg.Failed(fmt.Errorf("cannot read the log of shard %d: %w", s, err))
 		}
 	default:
-		if c.at = at; p.Raw > 0 {
+		c.at = at
+		if p.Raw > 0 {
 			c.pieces = append(c.pieces, piece{s, p})
 		}
 	}
@@ -186,7 +189,8 @@ func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Ti
 			l.Offset = prev.Log.Offset + prev.size()
 		}
 	}
-	if l.File = (ref{w.cfg.Token, l.Prev.Number + 1, at.UnixMilli()}); isMoment {
+	l.File = (ref{w.cfg.Token, l.Prev.Number + 1, at.UnixMilli()})
+	if isMoment {
 		l.Last = l.File
 	}
 	for _, p := range pieces {

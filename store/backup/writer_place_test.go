@@ -10,7 +10,8 @@ import (
 // takeFull does what `backup now --full` does, and verifies the share at once.
 func (l *life) takeFull() {
 	l.t.Helper()
-	if l.acked = nil; l.w != nil {
+	l.acked = nil
+	if l.w != nil {
 		l.w.Full()
 	}
 	l.work(time.Hour)
@@ -40,7 +41,8 @@ func TestOlderBackupBelowTheMountIsNotContinued(t *testing.T) {
 	l.disk.away.Store(false)
 	l.takeFull()
 	for _, restart := range []bool{false, true, false} {
-		if l.disk.away.Store(true); restart {
+		l.disk.away.Store(true)
+		if restart {
 			l.w = nil
 		}
 		if err := l.step(time.Hour, time.Hour); !errors.Is(err, ErrGone) {

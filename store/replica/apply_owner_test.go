@@ -86,7 +86,8 @@ func (r *ownerRig) ticks(n int) {
 func (r *ownerRig) open() {
 	r.t.Helper()
 	for range 100 {
-		if r.run(); r.m.lease != nil {
+		r.run()
+		if r.m.lease != nil {
 			return
 		}
 		r.ticks(1)
@@ -182,7 +183,8 @@ func (r *ownerRig) crash(percent int) *ownerRig {
 		RNG: rand.New(rand.NewPCG(uint64(percent), 3))})
 	e := openEngine(r.t, fs)
 	i, ok, err := Inspect(e, r.m.id)
-	if noErr(r.t, err); !ok || len(i.Violations) > 0 {
+	noErr(r.t, err)
+	if !ok || len(i.Violations) > 0 {
 		r.t.Errorf("after a crash, %d%% of what was not synced kept: %v, %q", percent, ok,
 			i.Violations)
 	}
@@ -521,7 +523,8 @@ func TestEarlyApplyIsStoredForTheHistoryAndAtTheEnd(t *testing.T) {
 	<-r.d.inbox.wake
 	r.run()
 	a := <-got
-	if noErr(t, a.err); a.h.Head.Index != r.m.g.Applied() || a.h.Head.Tenure.Batches != 1 {
+	noErr(t, a.err)
+	if a.h.Head.Index != r.m.g.Applied() || a.h.Head.Tenure.Batches != 1 {
 		t.Errorf("the history goes to %d, with %d batches; want %d, with 1", a.h.Head.Index,
 			a.h.Head.Tenure.Batches, r.m.g.Applied())
 	}
@@ -614,7 +617,8 @@ func TestLeaseReadsOneMomentAtATime(t *testing.T) {
 			var n uint64
 			var got [accounts]uint64
 			err := l.Scan([]byte("k"), []byte("l"), reverse, func(k, v []byte) bool {
-				if x := binary.BigEndian.Uint64(v); len(k) == 1 {
+				x := binary.BigEndian.Uint64(v)
+				if len(k) == 1 {
 					n = x
 				} else {
 					got[k[1]-'0'] += x

@@ -70,7 +70,8 @@ func (r *applyRig) run() {
 func (r *applyRig) write() bool {
 	a := r.d.disk
 	jobs := a.pending
-	if a.pending = nil; len(jobs) == 0 {
+	a.pending = nil
+	if len(jobs) == 0 {
 		return false
 	}
 	a.write(r.append, jobs)

@@ -141,7 +141,8 @@ func (d *Driver) tickReceivers() {
 	}
 	for _, m := range d.order {
 		if len(m.receivers) > 0 || m.slowed {
-			if m.brakeWriters(m.judgeReceivers(budget)); m.slowed {
+			m.brakeWriters(m.judgeReceivers(budget))
+			if m.slowed {
 				slowed++
 			}
 		}

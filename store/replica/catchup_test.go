@@ -95,7 +95,8 @@ func (c *laggard) outrunLog() (kept bool) {
 // carryChunk delivers one chunk, as a slow link does, and returns its size.
 func (c *laggard) carryChunk() int {
 	b, err := c.src.Next()
-	if noErr(c.t, err); b != nil {
+	noErr(c.t, err)
+	if b != nil {
 		noErr(c.t, c.nodes[2].d.ReceiveChunk(1, b))
 		c.src.Observe(len(b), time.Duration(len(b))*time.Microsecond)
 	}
@@ -130,11 +131,13 @@ func (c *laggard) checkCaughtUp() {
 func TestLogIsKeptUntilTheReceiverHasCaughtUp(t *testing.T) {
 	withLaggard(t, func(c *laggard) {
 		c.outrunLog() // truncates Raft's placeholder
-		if c.carryChunk(); !c.outrunLog() {
+		c.carryChunk()
+		if !c.outrunLog() {
 			c.t.Error("the log was truncated during the snapshot")
 		}
 		c.mute.Store(true)
-		if c.carryRest(); !c.outrunLog() {
+		c.carryRest()
+		if !c.outrunLog() {
 			c.t.Error("the log was truncated after the snapshot")
 		}
 		c.mute.Store(false)

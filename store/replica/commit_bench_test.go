@@ -35,7 +35,8 @@ func benchCommit(b *testing.B, ahead int) {
 		pos, err := l.Commit([]shard.Write{{Key: fmt.Appendf(nil, "object/%d/n", i%1000),
 			Value: value}})
 		noErr(b, err)
-		if last = pos; i%ahead == ahead-1 {
+		last = pos
+		if i%ahead == ahead-1 {
 			applied(pos)
 		}
 	}

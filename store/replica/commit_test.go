@@ -23,7 +23,8 @@ func TestHoldCommit(t *testing.T) {
 		t.Errorf("entries go to disk without the commit index before them: %v", entries)
 	}
 	answers := state(2, 4)
-	if answers.Responses = []*raftpb.Message{{}}; m.holdCommit(answers) {
+	answers.Responses = []*raftpb.Message{{}}
+	if m.holdCommit(answers) {
 		t.Error("a response is held")
 	}
 }

@@ -94,7 +94,8 @@ func (d *Driver) handOver(g ring.GroupID, to ring.NodeID) error {
 			if n, _ := m.nodes.of(r); n != to {
 				continue
 			}
-			if err = nil; !m.g.HandOver(r) {
+			err = nil
+			if !m.g.HandOver(r) {
 				err = fmt.Errorf("replica: %s: the token has just ended", g)
 			}
 			return

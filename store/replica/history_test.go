@@ -38,7 +38,8 @@ func auditLive(t *testing.T, nodes ...*driverNode) [testGroups]audit.Result {
 			if len(a.Violations) > 0 {
 				t.Fatalf("%v:\n%s\n%+v", id, strings.Join(a.Violations, "\n"), all)
 			}
-			if out[g] = a; a.Equal == a.Last {
+			out[g] = a
+			if a.Equal == a.Last {
 				break
 			}
 			if time.Now().After(deadline) {

@@ -138,7 +138,8 @@ func TestLogsAreKeptForTheBucket(t *testing.T) {
 		c.reads(0, first, ErrTruncated, c.nodes...)
 		c.reads(0, middle, nil, c.nodes...)
 		c.stored(c.position(0), c.position(1))
-		if time.Sleep(time.Second); c.longest() > 0 {
+		time.Sleep(time.Second)
+		if c.longest() > 0 {
 			c.t.Error("entries that the bucket has do not expire")
 		}
 	})

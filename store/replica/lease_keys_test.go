@@ -28,7 +28,8 @@ func modelKey(n int) string { return fmt.Sprintf("k%05d", n) }
 func (m *keyModel) batch() (ws []shard.Write) {
 	for range 1 + m.rng.IntN(3) {
 		old := m.rng.IntN(m.used + 1)
-		switch from, to := modelKey(old), modelKey(old+5); m.rng.IntN(8) {
+		from, to := modelKey(old), modelKey(old+5)
+		switch m.rng.IntN(8) {
 		case 0:
 			ws = append(ws, remove(from))
 			delete(m.keys, from)
@@ -163,11 +164,13 @@ func TestFilterIsBounded(t *testing.T) {
 		ws = append(ws, set(modelKey(n), 1))
 	}
 	r.commit(ws...)
-	if l.refilter(); l.keys.filter.Load() != nil || l.keys.paid != scanReach*firstMisses {
+	l.refilter()
+	if l.keys.filter.Load() != nil || l.keys.paid != scanReach*firstMisses {
 		t.Errorf("%d misses pay for a scan of 5,000 keys", firstMisses)
 	}
 	all.Store(filterBytes)
-	if l.refilter(); l.keys.filter.Load() != nil {
+	l.refilter()
+	if l.keys.filter.Load() != nil {
 		t.Error("the node's limit is passed")
 	}
 	all.Store(0)
@@ -181,7 +184,8 @@ func TestFilterIsBounded(t *testing.T) {
 	if passed > 100 || all.Load() == 0 || all.Load() > 5000*8 {
 		t.Errorf("%d of 10,000 absent keys pass a filter of %d bytes", passed, all.Load())
 	}
-	if r.m.guard(func() { panic("the test says so") }); all.Load() != 0 {
+	r.m.guard(func() { panic("the test says so") })
+	if all.Load() != 0 {
 		t.Errorf("%d bytes stay after the lease", all.Load())
 	}
 }

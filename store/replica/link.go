@@ -102,7 +102,8 @@ func (m *member) trails(n ring.NodeID) bool {
 func (d *Driver) markLink(o *outgoing, last bool) {
 	if o.sender.NeedsMark(last) {
 		mark := o.sender.Mark(d.linkTime(d.now()))
-		if o.body = appendMark(o.body, mark); mark.Prompt {
+		o.body = appendMark(o.body, mark)
+		if mark.Prompt {
 			d.flushOne(o)
 		}
 	}
@@ -194,7 +195,8 @@ func (d *Driver) tickLinks() {
 	for _, o := range d.out {
 		if d.ticks%repeatMarkTicks == 0 &&
 			o.sender.Silence(d.linkTime(d.at)) >= repeatMarkTicks*d.cfg.Timing.Tick {
-			if d.checkPacing(o); o.paced {
+			d.checkPacing(o)
+			if o.paced {
 				o.body = appendMark(o.body, o.sender.RepeatMark())
 			}
 		}

@@ -93,7 +93,8 @@ func TestLogsAgreeAcrossAFaultyLink(t *testing.T) {
 		}
 		a.old, b.old, a.stalled, b.stalled = false, false, false, false
 		for i := range 600 {
-			if a, b = b, a; i%15 == 0 && a.rn.BasicStatus().Lead == raft.None {
+			a, b = b, a
+			if i%15 == 0 && a.rn.BasicStatus().Lead == raft.None {
 				noErr(t, a.rn.Campaign())
 			}
 			a.stepRaft(&b.main, math.MaxInt)

@@ -124,7 +124,8 @@ func TestHeartbeatsAreCopiedWhileTheLinkLagsAndLives(t *testing.T) {
 		a.send(1, linkMessage(raftpb.MsgTimeoutNow, 0))
 		b.take(&a.urgent)
 		b.expect(slices.Repeat([]*raftpb.Message{beat}, copies)...)
-		if a.exchange(b); len(b.got) != copies+3 {
+		a.exchange(b)
+		if len(b.got) != copies+3 {
 			t.Errorf("the first connection has carried %d of 3 messages", len(b.got)-copies)
 		}
 	}
@@ -146,11 +147,13 @@ func TestBacklogOfASlowDiskWaitsAtTheSender(t *testing.T) {
 	for i := range uint64(12) {
 		a.send(1, linkMessage(raftpb.MsgApp, i, 1<<20))
 	}
-	if a.exchange(b); len(b.got) > 8 || a.d.Stats().Backlog == 0 {
+	a.exchange(b)
+	if len(b.got) > 8 || a.d.Stats().Backlog == 0 {
 		t.Fatalf("%d MiB wait for the disk", len(b.got))
 	}
 	b.stalled = false
-	if a.exchange(b); len(b.got) != 12 || a.d.Stats().Backlog != 0 {
+	a.exchange(b)
+	if len(b.got) != 12 || a.d.Stats().Backlog != 0 {
 		t.Fatalf("%d of 12 appends have arrived", len(b.got))
 	}
 }

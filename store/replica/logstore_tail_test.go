@@ -21,13 +21,16 @@ func TestLargeEntriesStayInMemoryUntilTheyAreApplied(t *testing.T) {
 			stageAndCommit(t, l, e, nil, []*raftpb.Entry{logEntry(last, 1, data)})
 		}
 	}
-	if add(4); len(l.tail) != 4 {
+	add(4)
+	if len(l.tail) != 4 {
 		t.Errorf("%d of 4 entries are in memory", len(l.tail))
 	}
-	if add(unappliedBytes >> 20); l.tailSize > unappliedBytes {
+	add(unappliedBytes >> 20)
+	if l.tailSize > unappliedBytes {
 		t.Errorf("%d bytes are in memory", l.tailSize)
 	}
-	if l.noteApplied(last - 2); len(l.tail) != 2 {
+	l.noteApplied(last - 2)
+	if len(l.tail) != 2 {
 		t.Errorf("%d entries are in memory, and 2 are not applied", len(l.tail))
 	}
 }

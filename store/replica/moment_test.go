@@ -109,7 +109,8 @@ func (c *trio) write(s ring.ShardID, ws ...shard.Write) {
 	c.t.Helper()
 	told := c.submit(s, ws...)
 	for i := 0; !told(); i++ { // Pebble may wait for a timer
-		if time.Sleep(time.Millisecond); i == 50 {
+		time.Sleep(time.Millisecond)
+		if i == 50 {
 			c.t.Fatal("a batch is not applied")
 		}
 	}
@@ -153,7 +154,8 @@ func TestMarkHoldsUntilLift(t *testing.T) {
 				c.t.Fatalf("marks %v; shard 0 is at %v", marks, before)
 			}
 			told := c.submit(0, kv("a", "2"))
-			if time.Sleep(30 * time.Millisecond); told() || c.position(0).Index != before.Index+1 {
+			time.Sleep(30 * time.Millisecond)
+			if told() || c.position(0).Index != before.Index+1 {
 				c.t.Fatal("a batch must be committed during a hold, and not be reported")
 			}
 			began := time.Now()
@@ -175,10 +177,12 @@ func TestHoldEndsByItself(t *testing.T) {
 		time.Sleep(5*time.Second + 7*time.Millisecond) // between two ticks of a driver that rests
 		c.mark(1)
 		told := c.submit(0, kv("a", "1"))
-		if time.Sleep(c.HoldLimit() - time.Millisecond); told() {
+		time.Sleep(c.HoldLimit() - time.Millisecond)
+		if told() {
 			c.t.Fatal("the hold ends early")
 		}
-		if time.Sleep(time.Millisecond); !told() {
+		time.Sleep(time.Millisecond)
+		if !told() {
 			c.t.Fatal("the hold goes on")
 		}
 		time.Sleep(time.Second)
@@ -216,11 +220,13 @@ func TestCutOffOwnerDoesNotConfirm(t *testing.T) {
 		c.cut(1, true)
 		began := time.Now()
 		go func() {
-			if time.Sleep(time.Millisecond); !told() {
+			time.Sleep(time.Millisecond)
+			if !told() {
 				c.t.Error("a reply waits for the confirmation")
 			}
 		}()
-		if c.lift(1); time.Since(began) > time.Second {
+		c.lift(1)
+		if time.Since(began) > time.Second {
 			c.t.Errorf("Lift has taken %v", time.Since(began))
 		}
 	})

@@ -12,7 +12,8 @@ func TestMutants(t *testing.T) {
 	} {
 		*rule = true
 		err := interleaveBuilds(t, 0)
-		if *rule = false; err == nil {
+		*rule = false
+		if err == nil {
 			t.Errorf("not found: %s", name)
 		}
 	}

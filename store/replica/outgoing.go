@@ -119,7 +119,8 @@ func (d *Driver) sendPing(to ring.NodeID, g ring.GroupID, p *group.Ping) {
 // extendFrame takes the frame's body with one more item.
 func (d *Driver) extendFrame(o *outgoing, body []byte, lane group.Lane) {
 	at := len(o.body)
-	if o.body = body; lane == group.LaneUrgent {
+	o.body = body
+	if lane == group.LaneUrgent {
 		o.prompt = true
 		d.copyUrgent(o, at)
 	}

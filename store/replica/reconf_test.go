@@ -30,7 +30,8 @@ func leaderFacts(t *testing.T, what string, nodes []*driverNode, g ring.GroupID,
 				if f.Group != g {
 					continue
 				}
-				if last = f; ok(f) {
+				last = f
+				if ok(f) {
 					return n, f
 				}
 			}

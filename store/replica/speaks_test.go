@@ -32,13 +32,16 @@ func TestNobodySpeaksForAReplicaOfAnotherNode(t *testing.T) {
 		func(from ring.NodeID) { d.ping(0, from, m, &group.Ping{From: 3, To: 2}) },
 	} {
 		m.isReady = false
-		if say(10); m.isReady {
+		say(10)
+		if m.isReady {
 			t.Fatal("node 10 spoke for replica 3, which is on node 30")
 		}
-		if say(0); m.isReady {
+		say(0)
+		if m.isReady {
 			t.Fatal("a node without a name spoke for replica 3")
 		}
-		if say(30); !m.isReady {
+		say(30)
+		if !m.isReady {
 			t.Fatal("node 30 was not heard")
 		}
 	}

@@ -123,7 +123,8 @@ func (s *StateStore) StageApply(b *store.Batch, tasks ...*group.ApplyTask) (conf
 	}
 	b.ApplyWrites(s.g, ws)
 	clear(all) // release the entries that they alias
-	if s.writes = all; cap(all) > keepWrites {
+	s.writes = all
+	if cap(all) > keepWrites {
 		s.writes = nil
 	}
 	return m.Conf != nil, s.stageMeta(b, m)

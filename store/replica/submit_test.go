@@ -65,7 +65,8 @@ func TestCallsSeeEarlierBatches(t *testing.T) {
 	noErr(t, err)
 	queued := 0
 	r.d.inbox.call(func() { queued = r.m.g.Waiting() })
-	if r.run(); queued == 0 {
+	r.run()
+	if queued == 0 {
 		t.Error("the request ran before the group had the batch")
 	}
 }

@@ -12,7 +12,8 @@ func TestSurvivorMutants(t *testing.T) {
 	} {
 		*rule = true
 		err := destroyGroups(t, 100, map[string]int{})
-		if *rule = false; err == nil {
+		*rule = false
+		if err == nil {
 			t.Errorf("not found: %s", name)
 		}
 		t.Logf("%s: %v", name, err)

@@ -170,7 +170,8 @@ func (g *doomedGroup) apply(t *testing.T, r *doomedReplica, e *raftpb.Entry) {
 		}
 	} else if c.Kind == shard.KindBatch && f != r.at.Fence {
 		key := string(c.Writes[0].Key)
-		if r.keys = append(r.keys, key); r.waiting[key] {
+		r.keys = append(r.keys, key)
+		if r.waiting[key] {
 			g.acked = append(g.acked, key)
 		}
 	}
@@ -236,7 +237,8 @@ func destroyGroups(t *testing.T, seeds int, seen map[string]int) error {
 	for seed := range uint64(seeds) {
 		g := newDoomedGroup(t, seed)
 		for step := range 3000 {
-			if g.step(t); step%40 != 0 {
+			g.step(t)
+			if step%40 != 0 {
 				continue
 			}
 			if err := g.check(t, seen); err != nil {
@@ -254,7 +256,8 @@ func TestCompleteSurvivors(t *testing.T) {
 	if err := destroyGroups(t, slowtest.Pick(20, 300), seen); err != nil {
 		t.Fatal(err)
 	}
-	if t.Log(seen); len(seen) != 2 {
+	t.Log(seen)
+	if len(seen) != 2 {
 		t.Errorf("the seeds have only shown %v", seen)
 	}
 }

@@ -205,7 +205,8 @@ func (s *SnapshotSource) readKeys() error {
 		s.after = append(s.after[:0], key...)
 		return nil
 	})
-	if s.buf, s.unsent = b, b; errors.Is(err, errChunkFull) {
+	s.buf, s.unsent = b, b
+	if errors.Is(err, errChunkFull) {
 		return nil
 	}
 	return err
@@ -226,7 +227,8 @@ func (s *SnapshotSource) Postpone() error {
 // Close frees the frozen state.
 func (s *SnapshotSource) Close() error {
 	state := s.state
-	if s.state, s.buf, s.unsent = nil, nil, nil; state == nil {
+	s.state, s.buf, s.unsent = nil, nil, nil
+	if state == nil {
 		return nil
 	}
 	return state.Close()

@@ -84,7 +84,8 @@ func TestUnflushedAgainstModel(t *testing.T) {
 			var ws []shard.Write
 			for i := range 1 + rng.IntN(4) {
 				w := shard.Write{Key: viewKey(rng), Delete: rng.IntN(3) == 0}
-				if delete(model, string(w.Key)); !w.Delete {
+				delete(model, string(w.Key))
+				if !w.Delete {
 					w.Value = fmt.Append([]byte{}, round, ".", i)[:rng.IntN(4)] // sometimes empty
 					model[string(w.Key)] = string(w.Value)
 				}
@@ -248,11 +249,13 @@ func TestUnflushedDoesNotStayLarge(t *testing.T) {
 		ws[i] = shard.Write{Key: fmt.Append(nil, i)}
 	}
 	r.v.add(ws)
-	if r.clear(); r.v.writes != nil || r.v.sealed != nil {
+	r.clear()
+	if r.v.writes != nil || r.v.sealed != nil {
 		t.Error("the room for many writes is kept")
 	}
 	r.v.add(ws[:keepWrites])
-	if r.clear(); r.v.sealed == nil || len(r.v.sealed) > 0 {
+	r.clear()
+	if r.v.sealed == nil || len(r.v.sealed) > 0 {
 		t.Errorf("the room for a few writes is not kept, or %d of them are", len(r.v.sealed))
 	}
 }
@@ -304,7 +307,8 @@ func TestUnflushedScansOneMoment(t *testing.T) {
 				var n uint64
 				var got [keys]uint64
 				err := r.v.scan(r.stored, []byte("k"), []byte("l"), i == 1, func(k, v []byte) bool {
-					if x := binary.BigEndian.Uint64(v); len(k) == 1 {
+					x := binary.BigEndian.Uint64(v)
+					if len(k) == 1 {
 						n = x
 					} else {
 						got[k[1]-'0'] += x
@@ -327,7 +331,8 @@ func TestUnflushedScansOneMoment(t *testing.T) {
 		ws := []shard.Write{set("k", n)}
 		for range 2 {
 			i := rng.IntN(keys)
-			if after[n][i] = n; rng.IntN(4) == 0 {
+			after[n][i] = n
+			if rng.IntN(4) == 0 {
 				after[n][i] = 0
 				ws = append(ws, remove(key(i)))
 				continue

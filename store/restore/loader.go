@@ -82,7 +82,8 @@ func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) 
 }
 
 func (l *loader) write(s ring.ShardID, ws ...shard.Write) error {
-	if l.b.ApplyWrites(s.Group(), ws); l.b.Len() < batchBytes {
+	l.b.ApplyWrites(s.Group(), ws)
+	if l.b.Len() < batchBytes {
 		return nil
 	}
 	return l.b.Commit(false)

@@ -195,7 +195,8 @@ func TestEveryKindOfKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		o, err := ReadOrigin(e)
-		if _ = e.Close(); err != nil || o.Cluster != r.Cluster || o.Bookmark != r.Moment.Name {
+		_ = e.Close()
+		if err != nil || o.Cluster != r.Cluster || o.Bookmark != r.Moment.Name {
 			t.Errorf("the origin is %+v, %v", o, err)
 		}
 	}
@@ -308,8 +309,9 @@ func TestSurvivors(t *testing.T) {
 		var got []string
 		for s, m := range contents(t, fs, cfg.Data) {
 			source := m[string(valueKey(in(ring.ShardID(s)), "k"))]
-			if got = append(got, fmt.Sprint(r.Shards[s].State, " ",
-				source)); source != r.Shards[s].Source {
+			got = append(got, fmt.Sprint(r.Shards[s].State, " ",
+				source))
+			if source != r.Shards[s].Source {
 				t.Errorf("%s: shard %d is from %q, and reported as %+v", c.dirs, s, source,
 					r.Shards[s])
 			}

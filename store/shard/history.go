@@ -467,7 +467,8 @@ func DecodeHistoryHead(b []byte) (h HistoryHead, err error) {
 	d.Format(historyFormat)
 	h.Index, h.Since, h.Origin, h.Entries = d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
 	h.Now = readPrint(&d)
-	if fence := d.Bytes(); d.Err == nil {
+	fence := d.Bytes()
+	if d.Err == nil {
 		h.Fence, d.Err = DecodeFence(fence)
 	}
 	h.Tenure = readTenure(&d)

@@ -46,7 +46,8 @@ func DecodeReplicaHistory(b []byte) (r ReplicaHistory, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)
 	r.Node, r.Replica = ring.NodeID(d.Uvarint()), ring.ReplicaID(d.Uvarint())
-	if head := d.Bytes(); d.Err == nil {
+	head := d.Bytes()
+	if d.Err == nil {
 		r.Head, d.Err = DecodeHistoryHead(head)
 	}
 	const leastTenure, leastCheckpoint, leastPrint = 39, 21, 18 // smallest sizes in bytes

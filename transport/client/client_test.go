@@ -172,13 +172,15 @@ func TestDeadlineAndChainTravel(t *testing.T) {
 			t.Fatal(s, err)
 		}
 	}
-	if ask(t.Context()); millis < 10_000 || millis > 20_000 || chain != "[]" {
+	ask(t.Context())
+	if millis < 10_000 || millis > 20_000 || chain != "[]" {
 		t.Fatal(millis, chain)
 	}
 	ctx, cancel := context.WithTimeout(context.WithValue(t.Context(), key{}, []string{"A/1"}),
 		5*time.Second)
 	defer cancel()
-	if ask(ctx); millis < 2_000 || millis > 5_000 || chain != "[A/1]" {
+	ask(ctx)
+	if millis < 2_000 || millis > 5_000 || chain != "[A/1]" {
 		t.Fatal(millis, chain)
 	}
 	long := context.WithValue(t.Context(), key{}, make([]string, transport.MaxChain+1))

@@ -82,7 +82,8 @@ func (f *finder) run(ctx context.Context) *actor.Error {
 		case <-f.c.ctx.Done():
 			return index.Refusal(actor.CodeStopping, "the client is closed")
 		case <-round.C:
-			if round.Reset(findPause); f.lasting == nil && f.lacksShard() {
+			round.Reset(findPause)
+			if f.lasting == nil && f.lacksShard() {
 				f.askAll(ctx)
 			}
 		case a := <-f.answers:

@@ -124,7 +124,8 @@ func (p *pathTable) exit(d *detour) {
 func (p *pathTable) noteDetour(d *detour, entrance string, worked bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.best = ""; worked {
+	p.best = ""
+	if worked {
 		d.worked, p.best = true, entrance
 	}
 }

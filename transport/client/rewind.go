@@ -99,7 +99,8 @@ func (r *rewinder) run(ctx context.Context) *actor.Error {
 		case ended || r.q.DryRun:
 			return err
 		case a.State == transport.RewindVoid:
-			if r.q.Ticket, tickets = "", tickets+1; tickets == maxTickets {
+			r.q.Ticket, tickets = "", tickets+1
+			if tickets == maxTickets {
 				return r.failed(errors.New("it keeps moving, or other commands keep changing it"))
 			}
 		case a.State == transport.RewindStuck && time.Since(moving) > r.c.opts.Timeout:

@@ -157,7 +157,8 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 		// It is not sent again, so no call can overtake it. If the generation ended, later calls
 		// would wait for all answers, and the object would run dry. A repeatable call would
 		// have been sent again had this answer been lost, so the server has ended its generation.
-		if s.shedAt = s.lastSeq; c.repeatable {
+		s.shedAt = s.lastSeq
+		if c.repeatable {
 			s.endGeneration(a, news, v)
 		}
 		s.complete(c, completionReply, a)
@@ -310,7 +311,8 @@ func (s *stream) sendQueued(v *routeRow) {
 		s.ended = false
 		s.dropOvertaken()
 	}
-	if s.dropBroken(); len(s.queue) == 0 {
+	s.dropBroken()
+	if len(s.queue) == 0 {
 		return
 	}
 	fresh := s.inFlight == 0

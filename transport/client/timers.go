@@ -88,7 +88,8 @@ func (l *timerList) fire() {
 		over = append(over, l.first)
 		l.unlink(l.first)
 	}
-	if l.armed = false; l.first != nil {
+	l.armed = false
+	if l.first != nil {
 		l.arm()
 	}
 	l.mu.Unlock()

@@ -36,7 +36,8 @@ func Answers[N, A any](ctx context.Context, nodes []N, ask func(context.Context,
 					next.Reset(Pause)
 				}
 			case a := <-answers:
-				if answered++; !yield(a) {
+				answered++
+				if !yield(a) {
 					return
 				}
 				next.Reset(0)

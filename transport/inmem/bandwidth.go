@@ -61,7 +61,8 @@ func (l *line) runTurn() {
 	}
 	p.advance()
 	p.after(time.Until(l.free), func(*time.Timer) {
-		if l.waiting = slices.Delete(l.waiting, 0, 1); len(p.unsent) > 0 {
+		l.waiting = slices.Delete(l.waiting, 0, 1)
+		if len(p.unsent) > 0 {
 			l.waiting = append(l.waiting, p)
 		}
 		l.runTurn()

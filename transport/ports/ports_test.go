@@ -27,7 +27,8 @@ func TestAHeldPortCountsAtAllAddressesOfTheMachine(t *testing.T) {
 		isPublished(netip.MustParseAddrPort("[::1]:2"))) {
 		t.Error("other processes do not see the ports")
 	}
-	if release(); IsHeld(netip.MustParseAddrPort("127.0.0.1:1")) {
+	release()
+	if IsHeld(netip.MustParseAddrPort("127.0.0.1:1")) {
 		t.Error("a released port is held")
 	}
 }

@@ -32,7 +32,8 @@ func NewReader(r io.Reader) io.Reader {
 		{"\xfe\xff", 2, binary.BigEndian},
 	} {
 		if bytes.HasPrefix(head, []byte(e.mark)) {
-			if _, _ = in.Discard(len(e.mark)); e.unit == 1 {
+			_, _ = in.Discard(len(e.mark))
+			if e.unit == 1 {
 				return in
 			}
 			return &wideReader{in: in, unit: e.unit, order: e.order}

@@ -138,7 +138,8 @@ type conn struct {
 func (c conn) Write(b []byte) (int, error) {
 	c.below.Begin()
 	n, err := c.Conn.Write(b)
-	if flushed := c.below.Flush(); err == nil {
+	flushed := c.below.Flush()
+	if err == nil {
 		err = flushed
 	}
 	return n, err

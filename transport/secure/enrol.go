@@ -85,7 +85,8 @@ func Enrol(ctx context.Context, nc net.Conn, t *AccessToken, key *ecdsa.PrivateK
 			return refused
 		},
 	})
-	if err := c.Handshake(); refused != nil {
+	err = c.Handshake()
+	if refused != nil {
 		return nil, refused
 	} else if err != nil {
 		return nil, fmt.Errorf("it does not answer as a node with --tls does: %w", err)

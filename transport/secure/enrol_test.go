@@ -91,7 +91,8 @@ func startIssuer(t *testing.T, role string, enrols bool) *issuer {
 }
 
 func (s *issuer) enrol(a *Applicant) (*Enrolment, error) {
-	if s.asked.Add(1); s.isDown.Load() || !bytes.Equal(a.Hash, s.token.Hash()) {
+	s.asked.Add(1)
+	if s.isDown.Load() || !bytes.Equal(a.Hash, s.token.Hash()) {
 		return nil, transport.Refuse(transport.CodeBusy, "not now")
 	}
 	return s.Sign(a.PublicKey, tcp.Principal{Role: tcp.RoleDeployer, Name: "ci", Token: a.ID},

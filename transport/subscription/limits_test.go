@@ -99,7 +99,8 @@ func TestLargeEvents(t *testing.T) {
 				t.Fatalf("a part of %d bytes with %d actions: %v", len(b), len(f.Part.Actions), err)
 			}
 			do, ok := g.Part(&p)
-			if got += len(do); !ok {
+			got += len(do)
+			if !ok {
 				t.Fatal("a part is missing")
 			}
 		}
@@ -152,13 +153,15 @@ func TestOver(t *testing.T) {
 	}
 	next := NewOwner([]Listed{{Number: 100}})
 	over := move(next)
-	if o.Seen(100, over); !o.Empty() {
+	o.Seen(100, over)
+	if !o.Empty() {
 		t.Error("the old owner still answers for the gateway")
 	}
 	o = next
 	back := NewOwner([]Listed{{Number: 100}})
 	move(back)
-	if back.Seen(100, over); !back.Knows(100, n) {
+	back.Seen(100, over)
+	if !back.Knows(100, n) {
 		t.Error("a late message ends the new subscription")
 	}
 }
@@ -180,7 +183,8 @@ func TestMissedOnce(t *testing.T) {
 		t.Fatal("the record need not change")
 	}
 	record, changed := o.Stored(100, true)
-	if o.Store(100, true); !changed || len(record) != 1 || record[0].Missed || o.Outdated(100) {
+	o.Store(100, true)
+	if !changed || len(record) != 1 || record[0].Missed || o.Outdated(100) {
 		t.Errorf("the record is %+v, %v", record, changed)
 	}
 }
@@ -217,11 +221,13 @@ func TestLossWhileResuming(t *testing.T) {
 	ownerDies()
 	g.Resuming(n)
 	ownerDies()
-	if g.Resumed(n, new(Changed)); !g.MustResume(n) {
+	g.Resumed(n, new(Changed))
+	if !g.MustResume(n) {
 		t.Fatal("the reply of the dead owner hides the second loss")
 	}
 	g.Resuming(n)
-	if g.Resumed(n, new(Changed)); g.MustResume(n) {
+	g.Resumed(n, new(Changed))
+	if g.MustResume(n) {
 		t.Error("the socket is resumed without a loss")
 	}
 }

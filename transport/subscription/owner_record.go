@@ -47,7 +47,8 @@ func (o *Owner) Stored(number uint64, with bool) (record []Listed, changed bool)
 	if (s != nil && s.stored) == with && !(with && o.Outdated(number)) {
 		return nil, false
 	}
-	if record = o.record(number); with {
+	record = o.record(number)
+	if with {
 		record = append(record, Listed{Number: number})
 	}
 	return record, true

@@ -143,7 +143,8 @@ func (w *world) open() {
 	accepted, _ := w.owner.Accepted(w.gw.Number(), n)
 	w.send(w.owner.Emit(w.gw.Number(), []Action{accepted}))
 	w.logf("socket %d is open", n)
-	if w.late = append(w.late, n); w.rng.IntN(2) == 0 {
+	w.late = append(w.late, n)
+	if w.rng.IntN(2) == 0 {
 		w.replies()
 	}
 }

@@ -67,7 +67,8 @@ func (s *stage) do(command string) {
 		accepted, _ := s.owner.Accepted(s.g.Number(), n)
 		hello := Action{Kind: transport.SocketText, Sockets: []uint64{n}, Data: []byte("hello")}
 		s.send(s.owner.Emit(s.g.Number(), []Action{hello, accepted}))
-		if s.late = n; arg == "" {
+		s.late = n
+		if arg == "" {
 			s.opened()
 		}
 	case "reply":

@@ -104,7 +104,8 @@ func (l *Link) run(ctx context.Context) {
 		l.tell(false)
 		// A peer that accepts and then closes at once is as bad as one that refuses. So there is a
 		// pause here too.
-		if wait = min(wait*2, redialMax); time.Since(began) >= redialMax {
+		wait = min(wait*2, redialMax)
+		if time.Since(began) >= redialMax {
 			wait = redialMin
 		}
 		l.pause(ctx, wait/2+rand.N(wait/2))

@@ -52,7 +52,8 @@ func TestResetIsTheReason(t *testing.T) {
 	nc := resetConn(t)
 	c = newConn(nc, bufio.NewReader(nc), 0, Peer{}, nil, nil)
 	c.direct.WriteNow([]byte("frame"))
-	if c.read(0); !errors.Is(c.Err(), syscall.ECONNRESET) {
+	c.read(0)
+	if !errors.Is(c.Err(), syscall.ECONNRESET) {
 		t.Errorf("the reader gets %v", c.Err())
 	}
 
@@ -61,7 +62,8 @@ func TestResetIsTheReason(t *testing.T) {
 	c = newConn(records, bufio.NewReader(records), 0, Peer{}, nil, nil)
 	_, _ = records.Write([]byte("record"))
 	records.FlushNow()
-	if c.read(0); !errors.Is(c.Err(), syscall.ECONNRESET) {
+	c.read(0)
+	if !errors.Is(c.Err(), syscall.ECONNRESET) {
 		t.Errorf("below TLS, the reader gets %v", c.Err())
 	}
 }

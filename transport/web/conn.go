@@ -61,7 +61,8 @@ func (l *listener) admit(nc net.Conn) *conn {
 		l.open[c] = struct{}{}
 	}
 	l.mu.Unlock()
-	if evict(); !ok {
+	evict()
+	if !ok {
 		return nil
 	}
 	return c
@@ -169,7 +170,8 @@ type connKey struct{}
 func note(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := r.Context().Value(connKey{}).(*conn); ok && c != nil {
-			if c.handled.Store(true); r.ProtoMajor == 2 && c.l.secure {
+			c.handled.Store(true)
+			if r.ProtoMajor == 2 && c.l.secure {
 				c.serveStream(w, r, h)
 				return
 			}

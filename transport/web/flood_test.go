@@ -119,7 +119,8 @@ func announce(t *testing.T, addr string, heads []string, requests int) {
 	last, _ := ctx.Deadline()
 	for _, c := range conns {
 		_ = c.SetReadDeadline(last)
-		if _, _ = io.Copy(io.Discard, c); ctx.Err() != nil {
+		_, _ = io.Copy(io.Discard, c)
+		if ctx.Err() != nil {
 			t.Error("a request without its body keeps its connection")
 			return
 		}

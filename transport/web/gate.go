@@ -89,7 +89,8 @@ const refusalPause = 10 * time.Second
 func (g *gate) logRefusal(e *actor.Error) *actor.Error {
 	g.mu.Lock()
 	due, unlogged := time.Since(g.logged) >= refusalPause, g.unlogged
-	if g.unlogged++; due {
+	g.unlogged++
+	if due {
 		g.logged, g.unlogged = time.Now(), 0
 	}
 	g.mu.Unlock()

@@ -37,7 +37,8 @@ func TestRefusedSocketsAreLoggedWithinBounds(t *testing.T) {
 				r.Header.Set("Upgrade", "websocket")
 				r.Header.Set(c.header, value)
 				w := httptest.NewRecorder()
-				if g.admit(w, r); w.Code != 403 {
+				g.admit(w, r)
+				if w.Code != 403 {
 					t.Fatalf("%s: %d", c.name, w.Code)
 				}
 			}

@@ -61,7 +61,8 @@ func TestRefusedBodyLeavesItsConnectionOpenInHTTP2(t *testing.T) {
 	resp := mustHave(client.Post(url, "application/json",
 		strings.NewReader(strings.Repeat(" ", maxBody+1))))
 	_, err := io.Copy(io.Discard, resp.Body)
-	if resp.Body.Close(); err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge {
+	resp.Body.Close()
+	if err != nil || resp.StatusCode != http.StatusRequestEntityTooLarge {
 		t.Fatal(resp.Status, err)
 	}
 	for range 2 { // GOAWAY may follow the refusal

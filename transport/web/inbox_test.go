@@ -32,7 +32,8 @@ func (k *clerk) note(event string) {
 func (k *clerk) Message(_ bool, data []byte) (int, string) {
 	<-k.begin
 	text := strings.TrimSpace(string(data))
-	if k.note(text); text == "lost" {
+	k.note(text)
+	if text == "lost" {
 		return 1012, ""
 	}
 	return 0, ""

@@ -67,7 +67,8 @@ func (s *socket) readMessage(r io.Reader) (m incoming, err error) {
 		return m, err
 	}
 	s.port.uploads.complete(g.upload)
-	if m.data, m.upload = pieces[0], g.upload; len(pieces) > 1 {
+	m.data, m.upload = pieces[0], g.upload
+	if len(pieces) > 1 {
 		m.data = bytes.Join(pieces, nil)
 	}
 	return m, nil

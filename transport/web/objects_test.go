@@ -105,9 +105,12 @@ func TestFloodOfConnects(t *testing.T) {
 				other, res, err := w.connect(path+"?slow", "X-Name: ben")
 				if err == nil {
 					_ = other.CloseNow()
-				} else if refused.Add(1); res == nil ||
-					res.StatusCode != http.StatusTooManyRequests {
-					w.t.Errorf("a socket of the flood: %v, %v", res, err)
+				} else {
+					refused.Add(1)
+					if res == nil ||
+						res.StatusCode != http.StatusTooManyRequests {
+						w.t.Errorf("a socket of the flood: %v, %v", res, err)
+					}
 				}
 			})
 		}

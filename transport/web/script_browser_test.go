@@ -48,7 +48,8 @@ func TestBrowserRepeatsCallWithoutHarm(t *testing.T) {
 		used[r.RemoteAddr] = true
 		switch n, _ := strconv.Atoi(r.Header.Get("X-Call")); {
 		case n > len(want):
-			if want = append(want, strconv.Itoa(n)); reused {
+			want = append(want, strconv.Itoa(n))
+			if reused {
 				h.ServeHTTP(httptest.NewRecorder(), r)
 				panic(http.ErrAbortHandler) // the call has run, and the connection breaks
 			}

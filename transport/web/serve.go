@@ -69,7 +69,8 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 	}
 	stop := context.AfterFunc(ctx, shutDown)
 	addr := ln.Addr()
-	if ln = from; secure != nil {
+	ln = from
+	if secure != nil {
 		ln = tls.NewListener(from, secure)
 		sweeping, stop := context.WithCancel(context.WithoutCancel(ctx))
 		defer stop()

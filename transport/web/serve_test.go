@@ -151,7 +151,8 @@ func TestTrickle(t *testing.T) {
 			c := w.dial("POST " + path + " HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n")
 			began := time.Now()
 			for err := error(nil); err == nil; _, err = io.WriteString(c, " ") {
-				if time.Sleep(5 * time.Second); time.Since(began) > 5*time.Minute {
+				time.Sleep(5 * time.Second)
+				if time.Since(began) > 5*time.Minute {
 					t.Fatalf("%s: the connection is still open", path)
 				}
 			}

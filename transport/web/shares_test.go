@@ -31,7 +31,8 @@ func TestLargeMessagesNeverWaitForEachOtherForever(t *testing.T) {
 				all.count(&other.share)
 			}
 			m.wants = 1 << 20
-			if all.grant(&m.share); all.room < 0 {
+			all.grant(&m.share)
+			if all.room < 0 {
 				t.Fatalf("seed %d: the budget is exceeded by %d bytes", seed, -all.room)
 			}
 			room = all.room

@@ -36,7 +36,8 @@ func (p *pace) left() time.Duration { return min(stallTime-p.silent, headStart-p
 func (p *pace) add(n int, took time.Duration) {
 	p.read += int64(n)
 	p.waited += took
-	if p.silent += took; n > 0 {
+	p.silent += took
+	if n > 0 {
 		p.silent = 0
 	}
 }

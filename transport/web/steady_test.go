@@ -76,7 +76,8 @@ func TestUnreadBodyMayNotTrickle(t *testing.T) {
 		defer c.Close()
 		began := time.Now()
 		for err := error(nil); err == nil; _, err = io.WriteString(c, " ") {
-			if time.Sleep(5 * time.Second); time.Since(began) > 2*headStart {
+			time.Sleep(5 * time.Second)
+			if time.Since(began) > 2*headStart {
 				w.t.Fatal("the connection is still open")
 			}
 		}

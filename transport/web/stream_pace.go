@@ -32,7 +32,8 @@ const (
 
 // judge takes the progress of one sweep. limit is the time for a piece of the response.
 func (p *streamPace) judge(g progress, limit time.Duration) verdict {
-	if p.lagging += sweepEvery; !g.blocked && (!g.reading || g.read >= slowest) {
+	p.lagging += sweepEvery
+	if !g.blocked && (!g.reading || g.read >= slowest) {
 		p.lagging = 0
 	}
 	var waited time.Duration

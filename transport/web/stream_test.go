@@ -56,7 +56,8 @@ func inStreamWorld(t *testing.T, places int, f func(w *streamWorld)) {
 			t.Errorf("the client needed %d connections", n)
 		}
 		w.CloseIdleConnections()
-		if stop(); <-ended != nil {
+		stop()
+		if <-ended != nil {
 			t.Error("requests were still in progress at the end")
 		}
 	})
@@ -170,7 +171,8 @@ func TestUnreadStreamIsReset(t *testing.T) {
 			if _, err := io.Copy(io.Discard, unread.Body); err == nil {
 				t.Errorf("a response of %d bytes has waited for its reader", size)
 			}
-			if time.Sleep(time.Hour); w.running.Load() != 1 {
+			time.Sleep(time.Hour)
+			if w.running.Load() != 1 {
 				t.Errorf("%d handlers run, want that of the quiet stream", w.running.Load())
 			}
 		})

@@ -95,7 +95,8 @@ func newProcess(t *testing.T, data string) *process {
 			p.stop(os.Kill)
 		}
 		p.log.Close()
-		if log, _ := os.ReadFile(p.log.Name()); t.Failed() {
+		log, _ := os.ReadFile(p.log.Name())
+		if t.Failed() {
 			t.Logf("the end of the log of %s:\n%s", p.listen, log[max(0, len(log)-6000):])
 		}
 	})

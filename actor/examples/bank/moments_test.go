@@ -316,7 +316,8 @@ func (l *load) checkAccounts(t *testing.T, m moment, export string) (transfers, 
 	}
 	var found [accounts]int64
 	for x := range arrived {
-		if found[x.from]++; x.cents > m.most[x.from] {
+		found[x.from]++
+		if x.cents > m.most[x.from] {
 			t.Errorf("%+v was made after the moment", x)
 		}
 	}

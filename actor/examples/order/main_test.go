@@ -76,7 +76,8 @@ func TestMovedAtEachStep(t *testing.T) {
 			first.MoveAt(at + 1)
 			first.Advance(time.Minute)
 			first.MoveAt(0)
-			if o.left(t, 9, 8, 9); t.Failed() {
+			o.left(t, 9, 8, 9)
+			if t.Failed() {
 				t.Fatalf("moved at access %d", at+1)
 			}
 		})

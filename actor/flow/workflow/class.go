@@ -98,7 +98,8 @@ func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error
 			Retryable: true, Message: "class " + s.ID().Class + " is not a workflow"}
 	}
 	_, err = s.Storage().Get(ctx, journal.RunKey, &o.stored)
-	if o.run.Head = o.stored; err == nil && o.stored.Discard != 0 {
+	o.run.Head = o.stored
+	if err == nil && o.stored.Discard != 0 {
 		// Loading completes the restart. That has set the schedule already, and a copy of the run
 		// must not get one by being read.
 		if err = o.load(ctx); err == nil {
@@ -185,7 +186,8 @@ func (o *object) Status(ctx context.Context, withResult bool) (Status, error) {
 		return out, nil
 	}
 	r, _, err := actor.Get[program.Result](ctx, o.state.Storage(), key)
-	if out.Result = (&StatusResult{Name: r.Name, Message: r.Message}); r.Name == "" {
+	out.Result = (&StatusResult{Name: r.Name, Message: r.Message})
+	if r.Name == "" {
 		out.Result.Value = r.Value
 	}
 	return out, err
@@ -204,7 +206,8 @@ func (o *object) Send(ctx context.Context, w stores.Write[Event]) (bool, error) 
 	}
 	return stores.Apply(ctx, o.ledger, w, func(ctx context.Context, e Event) (bool, error) {
 		isAwaited, err := o.run.AddEvent(e.Type, e.Payload, now())
-		if o.save(ctx); isAwaited || o.news != nil {
+		o.save(ctx)
+		if isAwaited || o.news != nil {
 			o.notify(ctx)
 		}
 		return err == nil, err

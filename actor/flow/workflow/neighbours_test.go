@@ -52,7 +52,8 @@ func TestBacklogsHoldUpNoOtherWorkflow(t *testing.T) {
 		forCrowds := func(do func(class, id string)) {
 			var wg sync.WaitGroup
 			for i := range crowd * len(crowds) {
-				if wg.Go(func() { do(crowds[i/crowd], fmt.Sprint(i)) }); i%500 == 0 {
+				wg.Go(func() { do(crowds[i/crowd], fmt.Sprint(i)) })
+				if i%500 == 0 {
 					wg.Wait()
 				}
 			}

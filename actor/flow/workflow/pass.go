@@ -143,7 +143,8 @@ func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.De
 		var report *program.Report
 		hasEnded := false
 		if err := o.runner.AwaitHandlers(ctx, func(ctx context.Context) error {
-			if start(); len(orders) > 0 {
+			start()
+			if len(orders) > 0 {
 				p.code.orders <- orders
 			}
 			if !d.Stops {
@@ -219,11 +220,13 @@ func (p *pass) readOrders(ctx context.Context, all []scheduler.Order) ([]program
 		if o.Action != program.Attempt && o.Action != program.Rollback {
 			continue
 		}
-		if p.hasAttempted = true; i == len(all)-1 {
+		p.hasAttempted = true
+		if i == len(all)-1 {
 			p.host.Label(ctx, o.Step, nil)
 		}
 		traced, span := driver.BeginSpan(ctx, p.state.ID().Class, o.Step)
-		if orders[i].Trace = tracing.From(traced); span != nil {
+		orders[i].Trace = tracing.From(traced)
+		if span != nil {
 			p.spans[o.Attempt] = span
 		}
 	}

@@ -119,7 +119,8 @@ func TestRestartOfALongRunSurvivesACrash(t *testing.T) {
 			r.MoveAt(crashAt)
 			r.use("a", "restart", "", "") // it may say that it was interrupted
 			r.expect(time.Minute, fmt.Sprint(steps))
-			if r.expectOutput("null"); (r.findToken() == before) != (crashAt == 0) {
+			r.expectOutput("null")
+			if (r.findToken() == before) != (crashAt == 0) {
 				t.Error("the crash has not happened as planned")
 			}
 		})

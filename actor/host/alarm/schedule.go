@@ -283,7 +283,8 @@ func (a *Schedule) Next(now int64) Step {
 			continue
 		}
 		from, at := w.planScan(now, w.waiting < a.limits.Low)
-		if until = sooner(until, at); from != nil && scanned == nil {
+		until = sooner(until, at)
+		if from != nil && scanned == nil {
 			scanned, scanFrom = w, from
 		}
 		for _, q := range w.queues[1:] {
@@ -297,7 +298,8 @@ func (a *Schedule) Next(now int64) Step {
 	// The search behind a backlog may take many scans, so it takes turns with deliveries.
 	if scanned == nil || scanned.waiting >= a.limits.Low && a.deliveries < a.nextScan {
 		g, at := a.pickGroup(now)
-		if until = sooner(until, at); g != nil {
+		until = sooner(until, at)
+		if g != nil {
 			return a.deliver(g.from, g.next, now)
 		}
 	}

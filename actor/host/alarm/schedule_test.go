@@ -222,7 +222,8 @@ func (m *alarmModel) idle(until int64) {
 	l, allFresh := m.a.limits, 0
 	fresh, running := map[string]int{}, map[string]int{}
 	for id, since := range m.flying {
-		if running[id.Class]++; since+l.Slow > m.now {
+		running[id.Class]++
+		if since+l.Slow > m.now {
 			fresh[id.Class]++
 			allFresh++
 		}

@@ -192,7 +192,8 @@ func (w *window) planScan(now int64, low bool) (from []byte, at int64) {
 	if from == nil {
 		return nil, w.again
 	}
-	if at = w.scanAt; !low {
+	at = w.scanAt
+	if !low {
 		at = max(at, horizonTime(from))
 	}
 	if at > now {

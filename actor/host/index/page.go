@@ -53,7 +53,8 @@ func NewPage(r *Request) *Page { return &Page{r: r} }
 func (p *Page) Range() (start, end []byte, ok bool) {
 	start, end = p.r.bounds()
 	if len(p.Entries) == p.r.Limit {
-		if last := p.Entries[p.r.Limit-1].Position; p.r.Reverse {
+		last := p.Entries[p.r.Limit-1].Position
+		if p.r.Reverse {
 			start = slices.Concat(last, []byte{0})
 		} else {
 			end = last

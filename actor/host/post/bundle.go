@@ -131,7 +131,8 @@ func (o *Office) Settle(d *Delivery, r Report, now int64, jitter float64) (done,
 	if !mutSuspectsAll() {
 		l.cleared = min(l.cleared+r.Used, BundleTime)
 	}
-	if l.window = min(4*l.window, maxBundle); n < len(d.followers) {
+	l.window = min(4*l.window, maxBundle)
+	if n < len(d.followers) {
 		l.window = min(2*(n+1), maxBundle) // a slow receiver would get each message many times
 		if r.Error != "" {
 			tries = o.fail(d.followers[n].item, now, r.Error, jitter)

@@ -65,7 +65,8 @@ func TestManyReceiptsSplitAndMergeInSmallBatches(t *testing.T) {
 	add := func(spans int, after uint64) {
 		n += 2
 		ws, err := Book{s, []byte("k"), spans}.Add(&Envelope{After: Seq{1, after}, Seq: Seq{1, n}})
-		if s.write(ws); err != nil || len(ws) > 2*maxPages+2 {
+		s.write(ws)
+		if err != nil || len(ws) > 2*maxPages+2 {
 			t.Fatalf("%d writes, %v", len(ws), err)
 		}
 	}

@@ -76,7 +76,8 @@ func (o *Office) Next() (Delivery, bool) {
 			break
 		}
 		it := o.beginDelivery(l)
-		if o.traffic.offerOutlet(l.outlet); it == nil {
+		o.traffic.offerOutlet(l.outlet)
+		if it == nil {
 			continue
 		}
 		d := it.delivery()
@@ -149,7 +150,8 @@ func (o *Office) Failed(d *Delivery, now int64, text string, jitter float64) (tr
 }
 
 func (o *Office) fail(it *item, now int64, text string, jitter float64) (tries int) {
-	if it.again, it.line.cleared = true, 0; it.gone {
+	it.again, it.line.cleared = true, 0
+	if it.gone {
 		return 0
 	}
 	it.failure, it.waits = it.failure.After(now, text, jitter), true

@@ -33,7 +33,8 @@ func (s state) Scan(start, end []byte, _ bool, fn func(key, value []byte) bool) 
 func (s state) write(ws []shard.Write) (size int) {
 	for _, w := range ws {
 		size += len(w.Key) + len(w.Value)
-		if s[string(w.Key)] = w.Value; w.Delete {
+		s[string(w.Key)] = w.Value
+		if w.Delete {
 			delete(s, string(w.Key))
 		}
 	}
@@ -123,7 +124,8 @@ func (m *model) apply() {
 		if msg, err := DecodeMessage(w.Value); err == nil && shard.IsMessage(w.Key) {
 			m.letter(msg.Tag).stored = true
 		}
-		if m.state[string(w.Key)] = w.Value; w.Delete {
+		m.state[string(w.Key)] = w.Value
+		if w.Delete {
 			delete(m.state, string(w.Key))
 		}
 	}
@@ -157,7 +159,8 @@ func (m *model) dispatch() {
 		m.check(!held, "a message of %v leaves while it is held", d.From)
 		_, arg, err := d.Pack(m.state)
 		envelopes, bad := Unpack(arg)
-		if m.check(err == nil && bad == nil, "%v, %v", err, bad); m.wrong == "" {
+		m.check(err == nil && bad == nil, "%v, %v", err, bad)
+		if m.wrong == "" {
 			m.flying = append(m.flying, flight{d, envelopes})
 		}
 	}
@@ -263,7 +266,8 @@ func (m *model) step() {
 func (m *model) settle() {
 	for range 3 {
 		for m.dispatch(); len(m.flying)+len(m.batches) > 0 || m.office.HasUnsaved(); m.dispatch() {
-			switch m.save(); {
+			m.save()
+			switch {
 			case m.wrong != "":
 				return
 			case len(m.batches) > 0:
@@ -317,7 +321,8 @@ func TestReceiptsStayFewWhileAMessageIsStuck(t *testing.T) {
 	for i := range 300 {
 		m.send(object("S", 1+i%2), to)
 		m.send(object("S", 1), object("R", 1))
-		if m.settle(); i%50 == 0 {
+		m.settle()
+		if i%50 == 0 {
 			m.open()
 		}
 	}
@@ -342,7 +347,8 @@ func TestSilentReceiverLeavesRoomForOthers(t *testing.T) {
 	for len(m.batches) > 0 {
 		m.apply()
 	}
-	if m.dispatch(); len(m.flying) != maxFlyingReceiver+1 {
+	m.dispatch()
+	if len(m.flying) != maxFlyingReceiver+1 {
 		t.Errorf("%d deliveries are under way, want %d", len(m.flying), maxFlyingReceiver+1)
 	}
 	if wrong := m.finish(); wrong != "" {

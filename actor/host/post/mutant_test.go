@@ -15,7 +15,8 @@ func TestModelSeesMutants(t *testing.T) {
 		for ; wrong == "" && seed < 1000; seed++ {
 			wrong = history(seed)
 		}
-		if *flag = false; wrong == "" {
+		*flag = false
+		if wrong == "" {
 			t.Errorf("%s: not noticed in 1,000 seeds", name)
 		}
 		t.Logf("%s: seed %d: %s", name, seed-1, wrong)
@@ -27,7 +28,8 @@ func TestNeighbourSeesMutants(t *testing.T) {
 		want := countLooks(senders, "S", 1000)
 		*flag = true
 		got := countLooks(senders, "S", 1000)
-		if *flag = false; got <= want {
+		*flag = false
+		if got <= want {
 			t.Errorf("%d senders: %d looks with the mutant, and %d without", senders, got, want)
 		}
 	}

@@ -216,7 +216,8 @@ func (o *Office) Submitted(writes []shard.Write, pos uint64) {
 		}
 		from := actor.ID{Class: class, Key: key}
 		n, failure, _ := parseName(name)
-		switch ref := (Ref{from, n}); {
+		ref := (Ref{from, n})
+		switch {
 		case len(name) == 0 && w.Delete:
 			o.changes.Push(change{pos: pos, sender: from})
 		case len(name) == 0:

@@ -82,7 +82,8 @@ func (t *traffic) queueLine(l *line) {
 
 // offerOutlet lets an outlet wait for a turn, if it has a ready line and room for it.
 func (t *traffic) offerOutlet(out *outlet) {
-	switch r := out.route; {
+	r := out.route
+	switch {
 	case out.ready.First == nil || out.flying >= maxFlying:
 		return
 	case out.flying < fewFlying && !mutSparesNothing():
@@ -132,7 +133,8 @@ func (r *receiver) parkLine(l *line) {
 func (t *traffic) unparkLine(r *receiver) {
 	for r.parked != nil && r.parked.Len() > 0 {
 		_, l, _ := r.parked.Pop()
-		if t.queueLine(l); l.outlet.flying < fewFlying {
+		t.queueLine(l)
+		if l.outlet.flying < fewFlying {
 			return
 		}
 		if r.expected == nil {

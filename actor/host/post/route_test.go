@@ -48,7 +48,8 @@ func TestClassesTakeTurnsAtOneReceiver(t *testing.T) {
 	other := m.send(object("T", 0), object("R", 0))
 	m.applyAll()
 	for range maxFlyingReceiver + 2 {
-		if m.dispatch(); len(m.flying) != maxFlyingReceiver {
+		m.dispatch()
+		if len(m.flying) != maxFlyingReceiver {
 			t.Fatalf("%d deliveries at once", len(m.flying))
 		}
 		m.land(0, false)
@@ -72,7 +73,8 @@ func TestCrowdedOfficeForgetsNoLine(t *testing.T) {
 			m.office.Done(&m.flying[i].Delivery)
 			m.flying = slices.Delete(m.flying, i, i+1)
 			m.submit(m.office.Removal(m.letters[m.IntN(len(m.letters))].ref))
-			if m.applyAll(); m.IntN(50) == 0 {
+			m.applyAll()
+			if m.IntN(50) == 0 {
 				m.office.MarkSlow(100)
 			}
 		}

@@ -209,7 +209,8 @@ func TestLimiter(t *testing.T) {
 	}
 	l.Begin()
 	l.End(false)
-	if l.Begin(); l.Room() {
+	l.Begin()
+	if l.Room() {
 		t.Error("a second event may begin after a pause")
 	}
 }

@@ -45,7 +45,8 @@ func CountDue(r shard.Reader, scope actor.ID, now int64, onlyHeld bool) (map[str
 			continue
 		}
 		d := cmp.Or(all[id.Class], new(Due))
-		if all[id.Class] = d; hold.Holds() {
+		all[id.Class] = d
+		if hold.Holds() {
 			d.Since = min(cmp.Or(d.Since, hold.Since), hold.Since)
 		}
 		if err := d.addObject(work.Stored(r, id), o, now); err != nil {

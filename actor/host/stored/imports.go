@@ -20,7 +20,8 @@ func AwaitingImport(r shard.Reader) (id actor.ID, err error) {
 		id.Class, id.Key, _ = shard.ParseImportKey(key)
 		return false
 	})
-	if start, end = alarm.HeldRange(); err == nil && id.IsZero() {
+	start, end = alarm.HeldRange()
+	if err == nil && id.IsZero() {
 		err = r.Scan(start, end, false, func(key, _ []byte) bool {
 			_, id.Class, id.Key, _, _ = shard.ParseDueKey(key)
 			return false

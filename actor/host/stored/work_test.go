@@ -35,7 +35,8 @@ func (m written) Scan(start, end []byte, _ bool, fn func(k, v []byte) bool) erro
 
 func (m written) apply(ws ...shard.Write) {
 	for _, w := range ws {
-		if m[string(w.Key)] = string(w.Value); w.Delete {
+		m[string(w.Key)] = string(w.Value)
+		if w.Delete {
 			delete(m, string(w.Key))
 		}
 	}

@@ -165,7 +165,8 @@ func (h *Hub) save(write func([]byte) bool) int {
 	s := storedHistory{Format: historyFormat, Groups: []StoredGroup{}}
 	h.mu.Lock()
 	unsaved := h.unsaved
-	if h.unsaved = false; unsaved {
+	h.unsaved = false
+	if unsaved {
 		for _, g := range h.errors.groups {
 			s.Groups = append(s.Groups, g.store())
 		}
@@ -194,7 +195,8 @@ func (h *Hub) expireErrors(now time.Time) {
 func (h *Hub) watchChanges() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.changes = make(chan struct{}, 1); h.unsaved {
+	h.changes = make(chan struct{}, 1)
+	if h.unsaved {
 		signal(h.changes)
 	}
 	return h.changes

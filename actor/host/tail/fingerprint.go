@@ -120,7 +120,8 @@ func (r *Record) shorten() *Record {
 			if l.isError() != errors {
 				continue
 			}
-			if l.Msg = cutText(l.Msg); LogSize(&l) > sampleLogs {
+			l.Msg = cutText(l.Msg)
+			if LogSize(&l) > sampleLogs {
 				l.Attrs = map[string]any{}
 			}
 			if size := LogSize(&l); size <= room {

@@ -215,7 +215,8 @@ func TestFloodWritesLittle(t *testing.T) {
 			h.Add(failure("shop", strings.Repeat("flood ", 300)), true)
 			time.Sleep(10 * time.Millisecond)
 		}
-		if f.stop(); f.written > 60*saveRate+2*groupBytes {
+		f.stop()
+		if f.written > 60*saveRate+2*groupBytes {
 			t.Errorf("a minute has written %d bytes", f.written)
 		}
 	})
@@ -250,7 +251,8 @@ func TestLongRecordKeepsItsErrors(t *testing.T) {
 func TestOutboxKeepsErrorsThroughAnOutage(t *testing.T) {
 	o, h := NewOutbox("edge", nil), &Hub{Node: "n"}
 	defer h.Close()
-	if o.Add(&Record{Outcome: OK}, false); o.Take() != nil {
+	o.Add(&Record{Outcome: OK}, false)
+	if o.Take() != nil {
 		t.Error("a record is sent that nobody reads")
 	}
 	o.Add(failure("shop", "rare"), true)

@@ -143,7 +143,8 @@ func (h *Hub) Add(r *Record, keep bool) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if clean = h.number(clean); keep {
+	clean = h.number(clean)
+	if keep {
 		h.kept[h.next] = clean
 		h.next = (h.next + 1) % keptRecords
 	}

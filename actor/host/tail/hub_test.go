@@ -53,7 +53,8 @@ func TestRead(t *testing.T) {
 				}
 				got++
 			}
-			if lost = a.Lost; len(a.Records) == 0 {
+			lost = a.Lost
+			if len(a.Records) == 0 {
 				break
 			}
 			last = a.Last

@@ -129,7 +129,8 @@ func (o *Outbox) PutBack(b *Batch) {
 // Receive adds the records of a gateway.
 func (h *Hub) Receive(ctx context.Context, b *Batch) Receipt {
 	adopt := func(r *Record) { r.Node = h.Node; r.Build = h.Build }
-	if h.mergeErrors(b.Errors, adopt); len(b.Errors) > 0 {
+	h.mergeErrors(b.Errors, adopt)
+	if len(b.Errors) > 0 {
 		h.mu.Lock()
 		h.noteChange()
 		h.mu.Unlock()

@@ -56,7 +56,8 @@ type Record struct {
 // A status of 500 or more makes the event an error. Frameworks catch an exception, log it and send
 // such a status, so the first logged error is the likely cause.
 func (r *Record) SetStatus(status int) {
-	if r.Status = status; status < http.StatusInternalServerError || r.Outcome != OK {
+	r.Status = status
+	if status < http.StatusInternalServerError || r.Outcome != OK {
 		return
 	}
 	cause, _ := r.describeError()

@@ -63,7 +63,8 @@ func (q *eventQueue) push(ev *Event) {
 }
 
 func (q *eventQueue) pushFront(ev *Event) {
-	if q.first, ev.next = ev, q.first; q.last == nil {
+	q.first, ev.next = ev, q.first
+	if q.last == nil {
 		q.last = ev
 	}
 }
@@ -87,7 +88,8 @@ func (q *eventQueue) dequeue(ok func(*Event) bool) *Event {
 		if before == nil {
 			return q.pop()
 		}
-		if before.next = ev.next; q.last == ev {
+		before.next = ev.next
+		if q.last == ev {
 			q.last = before
 		}
 		ev.next = nil

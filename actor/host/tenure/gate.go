@@ -151,7 +151,8 @@ func (t *Tenure) Applied(out []Action, pos uint64) []Action {
 	t.applied = pos
 	for t.batches.Len() > 0 && t.batches.Front().pos <= pos {
 		b := t.batches.Pop()
-		if b.o.applied(b.pos, b.o.policy.CacheBytes); b.o.count == 0 {
+		b.o.applied(b.pos, b.o.policy.CacheBytes)
+		if b.o.count == 0 {
 			b.o.overlay = noOverlay
 		}
 		for h := b.waiting; h != nil; {
@@ -208,7 +209,8 @@ func (t *Tenure) Lost(out []Action) []Action {
 		out = o.refuseQueued(out)
 		o.overlay = noOverlay
 		if a := o.act; a != nil {
-			if out = t.dropTasks(out, a, WhyMoved); a.busy == 0 {
+			out = t.dropTasks(out, a, WhyMoved)
+			if a.busy == 0 {
 				out = t.drop(out, a)
 			}
 		}

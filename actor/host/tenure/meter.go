@@ -42,7 +42,8 @@ func (t *Tenure) BeginLeaseWait() { t.leaseWaits++ }
 
 // EndLeaseWait ends that wait. If it counted as work of ev, later calls would be refused for it.
 func (t *Tenure) EndLeaseWait(ev *Event) {
-	if t.leaseWaits--; ev.ticket != nil {
+	t.leaseWaits--
+	if ev.ticket != nil {
 		ev.ticket.IgnoreTimes()
 	}
 }
@@ -97,7 +98,8 @@ func (t *Tenure) restMeter(o *object) {
 // wakeMeter gives o the meter back that it had when it was last busy.
 func (t *Tenure) wakeMeter(o *object) {
 	if m := t.resting[o.id]; m != nil {
-		if delete(t.resting, o.id); m.IsWorthKeeping(t.clock.Now()) {
+		delete(t.resting, o.id)
+		if m.IsWorthKeeping(t.clock.Now()) {
 			o.meter = m
 		}
 	}

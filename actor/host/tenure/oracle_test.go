@@ -158,7 +158,8 @@ func (o *oracle) step() {
 
 func (o *oracle) drain(draining bool) {
 	o.note("drain %v", draining)
-	if o.draining = draining; draining {
+	o.draining = draining
+	if draining {
 		o.ten.Drain()
 	} else {
 		o.do(o.ten.Resume(nil))

@@ -43,7 +43,8 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 		}
 	}
 	t.takePlace(o, ev)
-	switch out = t.start(out, o); {
+	out = t.start(out, o)
+	switch {
 	case ev.next != nil || o.queueOf(ev).last == ev:
 		t.noteWaiting(o, ev)
 	case o.unanswered == 0: // ev was refused
@@ -67,7 +68,8 @@ func (t *Tenure) noteWaiting(o *object, ev *Event) {
 }
 
 func (t *Tenure) askForReview(o *object, at time.Duration) {
-	if o.meter.review = min(o.meter.review, at); at < t.review {
+	o.meter.review = min(o.meter.review, at)
+	if at < t.review {
 		t.review = at
 		t.clock.ReviewAt(at)
 	}
@@ -90,7 +92,8 @@ func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []
 
 // noteFull notes that a limit of o's mailbox refuses ev.
 func (t *Tenure) noteFull(o *object, ev *Event) {
-	switch ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev))); {
+	ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev)))
+	switch {
 	case o.meter == nil:
 	case ev.Message:
 		ev.place = t.findPlace(o, ev)
@@ -181,7 +184,8 @@ func (t *Tenure) Review(out []Action) []Action {
 	now, next := t.clock.Now(), load.Never
 	for n := t.busy.First; n != nil; {
 		o, m := n.Value.o, n.Value.meter
-		if n = n.Next; m == nil {
+		n = n.Next
+		if m == nil {
 			continue
 		}
 		if m.review <= now {
@@ -193,7 +197,8 @@ func (t *Tenure) Review(out []Action) []Action {
 		next = min(next, m.review)
 		t.forget(o)
 	}
-	if t.review = max(next, now+reviewPause); next != load.Never {
+	t.review = max(next, now+reviewPause)
+	if next != load.Never {
 		t.clock.ReviewAt(t.review)
 	}
 	return out

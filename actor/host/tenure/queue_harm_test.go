@@ -107,7 +107,8 @@ func checkNoHarm(seeds int) (text string, ok bool) {
 		}
 		d := runDrawn(uint64(seed), true)
 		share := float64(d.finish(d.visits).served) / float64(len(d.visits))
-		if fitting++; share < 0.99 {
+		fitting++
+		if share < 0.99 {
 			harmed++
 		}
 		if share < worst {
@@ -121,7 +122,8 @@ func checkNoHarm(seeds int) (text string, ok bool) {
 
 func TestWorkloadThatMeetsItsDeadlinesIsServed(t *testing.T) {
 	text, ok := checkNoHarm(slowtest.Pick(300, 5000))
-	if t.Log(text); !ok {
+	t.Log(text)
+	if !ok {
 		t.Fail()
 	}
 }

@@ -35,7 +35,8 @@ func (ev *Event) isBefore(other *Event) bool { return int32(ev.place-other.place
 
 // takePlace puts ev into its queue.
 func (t *Tenure) takePlace(o *object, ev *Event) {
-	if ev.place = t.findPlace(o, ev); ev.Message && o.meter != nil {
+	ev.place = t.findPlace(o, ev)
+	if ev.Message && o.meter != nil {
 		delete(o.meter.postponed, t.clock.SenderOf(ev))
 	}
 	q := o.queueOf(ev)
@@ -56,7 +57,8 @@ func (t *Tenure) makeRoom(out []Action, o *object, ev *Event) []Action {
 	if last == nil || last.Free || ev.Free || o.meter == nil || o.takesMessage(ev) {
 		return out
 	}
-	if ev.place = t.findPlace(o, ev); !ev.isBefore(last) {
+	ev.place = t.findPlace(o, ev)
+	if !ev.isBefore(last) {
 		return out
 	}
 	o.messages.dequeue(func(other *Event) bool { return other == last })

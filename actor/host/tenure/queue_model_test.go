@@ -129,7 +129,8 @@ func (d *desk) do(out []Action) {
 			d.after(d.commit, func() { d.do(d.Applied(nil, pos)) })
 		case ActRespond, ActRefuse:
 			v := a.Event.Data.(*visit)
-			if v.answered, v.why = d.now, a.Why; v.then != nil {
+			v.answered, v.why = d.now, a.Why
+			if v.then != nil {
 				v.then(v)
 			}
 		}
@@ -167,7 +168,8 @@ func (t tally) String() string {
 
 // finish lets all events end, and counts some of them.
 func (d *desk) finish(visits []*visit) (t tally) {
-	if d.pass(time.Hour); d.Busy() > 0 {
+	d.pass(time.Hour)
+	if d.Busy() > 0 {
 		panic("the object is still busy")
 	}
 	for _, v := range visits {

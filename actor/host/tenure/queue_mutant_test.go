@@ -18,7 +18,8 @@ func TestQueueRulesSeeMutants(t *testing.T) {
 		"a call behind an endless event hears that it did not run": &m.WaitsToTheEnd,
 		"calls pass a backlog of messages":                         &m.OneQueue,
 	} {
-		if *flag = true; queueRules[rule](newDesk(false)) == nil {
+		*flag = true
+		if queueRules[rule](newDesk(false)) == nil {
 			t.Errorf("%s: holds with its mutant", rule)
 		}
 		*flag = false

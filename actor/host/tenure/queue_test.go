@@ -296,7 +296,8 @@ var queueRules = map[string]func(*desk) error{
 		early := d.send(1, messageOf(ms))[0]
 		d.pass(3 * time.Minute)
 		late := d.send(1, messageOf(ms))[0]
-		if d.finish(nil); early.why != WhyBusy || late.why != WhyStuck {
+		d.finish(nil)
+		if early.why != WhyBusy || late.why != WhyStuck {
 			return fmt.Errorf("refused as %q, and then as %q", early.why, late.why)
 		}
 		return nil

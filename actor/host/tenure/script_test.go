@@ -72,7 +72,8 @@ func (s *player) command(f []string) []string {
 		acts = s.t.Deliver(nil, ev, &s.policy)
 	case "ended", "reset", "failed":
 		e := s.end(f[1:])
-		switch ev := s.events[arg(1)]; f[0] {
+		ev := s.events[arg(1)]
+		switch f[0] {
 		case "ended":
 			acts = s.t.Ended(nil, ev, e)
 		case "reset":

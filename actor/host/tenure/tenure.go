@@ -358,7 +358,8 @@ func (t *Tenure) SubmitUnconfirmed(out []Action, a *Activation, writes []shard.W
 
 func (t *Tenure) submit(out []Action, o *object, writes []shard.Write, gates bool) []Action {
 	t.next++
-	if o.pos = t.next; gates {
+	o.pos = t.next
+	if gates {
 		o.gate = t.next
 	}
 	t.batches.Push(batch{pos: t.next, o: o})

@@ -71,7 +71,8 @@ func (o Object) SetScheduleOn(on Occasion, s Schedule, arg []byte) ([]shard.Writ
 	}
 	s.For = cmp.Or(s.For, first)
 	ws, err := o.replace(old, &s, false)
-	if key := o.scheduleKey('a', s.Name); len(arg) > 0 && !sameArg {
+	key := o.scheduleKey('a', s.Name)
+	if len(arg) > 0 && !sameArg {
 		ws = append(ws, put(key, arg))
 	} else if !sameArg {
 		ws = append(ws, remove(key))

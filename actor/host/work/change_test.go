@@ -53,7 +53,8 @@ func (s *story) pass(d int64) {
 		}
 		s.now = max(s.now, due[0])
 		turn, err := o.Turn(s.now, nil, false)
-		if s.apply(turn.Writes, err); turn.Run != nil {
+		s.apply(turn.Writes, err)
+		if turn.Run != nil {
 			at := time.UnixMilli(turn.Run.For).UTC().Format("06-01-02T15:04")
 			s.ran = append(s.ran, strings.TrimSuffix(strings.TrimPrefix(at, "27-01-01T"), "T00:00"))
 			fails := s.method != nil && s.method(turn.Run)
@@ -228,7 +229,8 @@ var stories = map[string]struct {
 func tellStories() (wrong []string) {
 	for name, c := range stories {
 		s := &story{state: state{}, now: newYear}
-		if c.tell(s); strings.Join(s.ran, " ") != c.want {
+		c.tell(s)
+		if strings.Join(s.ran, " ") != c.want {
 			wrong = append(wrong, fmt.Sprintf("%s: ran for %v, want %s", name, s.ran, c.want))
 		}
 	}
@@ -253,7 +255,8 @@ func TestMarksAreCopiedAndRemovedWithSchedules(t *testing.T) {
 		had := len(c.Schedules)
 		more = false
 		from.apply(nil, o.EachSchedule(cursor, func(p Planned) bool {
-			if cursor, more = p.Cursor(), len(c.Schedules) > had; !more {
+			cursor, more = p.Cursor(), len(c.Schedules) > had
+			if !more {
 				c.Schedules = append(c.Schedules, p)
 			}
 			return !more
@@ -264,7 +267,8 @@ func TestMarksAreCopiedAndRemovedWithSchedules(t *testing.T) {
 		t.Errorf("the copy of %q is %q; it matches: %v, %v", from, to, same, err)
 	}
 	from.apply(o.Unschedule("1"))
-	if from.apply(o.Clear()); len(from) > 0 {
+	from.apply(o.Clear())
+	if len(from) > 0 {
 		t.Errorf("DeleteAll has left %q", from)
 	}
 }

@@ -259,7 +259,8 @@ func (o Object) Reinstate(roots Roots, now int64) (ws []shard.Write, passed int6
 	if c.Expiry <= now {
 		passed, c.Expiry = c.Expiry, 0
 	}
-	if ws, err = (Object{ID: o.ID}).Import(&c, KeepHold, post.Origin{}, now); h.count > 0 {
+	ws, err = (Object{ID: o.ID}).Import(&c, KeepHold, post.Origin{}, now)
+	if h.count > 0 {
 		ws = o.moveHead(ws, head{}, h)
 	}
 	return ws, passed, err

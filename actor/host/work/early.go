@@ -38,7 +38,8 @@ func (o Object) RunEarly(name string, now int64) ([]shard.Write, error) {
 		s.Failure.Retry = now
 		return o.replace(old, &s, false)
 	}
-	if s.For = now; s.When.At == 0 && !s.When.IsInterval() {
+	s.For = now
+	if s.When.At == 0 && !s.When.IsInterval() {
 		times, err := s.When.series(now)
 		if err != nil {
 			return nil, o.refuse(cannot+"%v", name, err)

@@ -72,7 +72,8 @@ func (o Object) MarkRun(name string, at int64) ([]shard.Write, error) {
 		}
 		return ws, err
 	}
-	if ws = append(ws, put(o.anchorKey(), binary.AppendUvarint(nil, uint64(n+1)))); n > 0 {
+	ws = append(ws, put(o.anchorKey(), binary.AppendUvarint(nil, uint64(n+1))))
+	if n > 0 {
 		return ws, nil
 	}
 	from, err := o.head()

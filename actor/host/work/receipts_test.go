@@ -31,14 +31,16 @@ func TestReceiptsGoAWeekAfterTheLastExpiry(t *testing.T) {
 		t.Errorf("due at %v: %q", due, s)
 	}
 	s.apply(s.object().SweepReceipts(20 + ReceiptsLife))
-	if s.apply(s.object().ExpireReceipts(30 + ReceiptsLife)); len(s) > 0 {
+	s.apply(s.object().ExpireReceipts(30 + ReceiptsLife))
+	if len(s) > 0 {
 		t.Errorf("left: %q", s)
 	}
 }
 
 func TestDeletionRemovesExpiredReceipts(t *testing.T) {
 	s := expiredReceiver()
-	if s.apply(s.object().RemovalOfReceipts()); len(s) > 0 {
+	s.apply(s.object().RemovalOfReceipts())
+	if len(s) > 0 {
 		t.Errorf("left: %q", s)
 	}
 }
@@ -61,7 +63,8 @@ func TestAnObjectThatComesBackKeepsItsNewReceipts(t *testing.T) {
 func TestPagesOfReceiptsStayTogether(t *testing.T) {
 	s := expiredReceiver()
 	s[string(post.ReceiptsKey(s.object().ID, post.Origin{Shard: 1}))+"page"] = []byte{1}
-	if s.apply(s.object().SweepReceipts(10 + ReceiptsLife)); len(s) != 2 {
+	s.apply(s.object().SweepReceipts(10 + ReceiptsLife))
+	if len(s) != 2 {
 		t.Errorf("want the new page and its record: %q", s)
 	}
 }

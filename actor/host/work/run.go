@@ -33,7 +33,8 @@ func (o Object) Turn(now int64, running []string, overlap bool) (t Turn, _ error
 	skip := func(name string) bool { return slices.Contains(running, name) }
 	name, at, err := o.earliest(h, len(running)+1, skip)
 	if err != nil || at == 0 || at > now && !mutRunsEarly() {
-		if t.Next = at; err == nil && len(running) == 0 && at > h.first {
+		t.Next = at
+		if err == nil && len(running) == 0 && at > h.first {
 			t.Writes = o.moveHead(nil, h, head{h.count, at})
 		}
 		return t, err
@@ -126,7 +127,8 @@ func (o Object) Ran(run *Schedule, e End) (_ []shard.Write, next *Schedule, _ er
 		if s.For, err = o.findNext(c, run); err != nil {
 			return nil, nil, err
 		}
-		if s.Failure = (retry.Failure{Error: retry.Cut(e.Error)}); s.For != 0 {
+		s.Failure = (retry.Failure{Error: retry.Cut(e.Error)})
+		if s.For != 0 {
 			next = &s
 		}
 	}

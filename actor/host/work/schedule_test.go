@@ -95,7 +95,8 @@ func (m *model) sorted(without ...string) []*planned {
 
 func (m *model) set(name string) {
 	p := &planned{name: name, nonce: m.Uint64(), arg: []byte("xy")[:m.IntN(3)]}
-	if p.when.At = (m.now/10_000 + m.Int64N(8)) * 10_000; m.IntN(5) == 0 {
+	p.when.At = (m.now/10_000 + m.Int64N(8)) * 10_000
+	if m.IntN(5) == 0 {
 		p.when = When{Spec: "* * * * *"}
 	}
 	p.runs = cmp.Or(p.when.At, (m.now/minute+1)*minute)
@@ -246,7 +247,8 @@ func TestExpiry(t *testing.T) {
 	expired(100, true)
 	s.apply(o.SetIndex(IndexEntry{Index: "i", By: []byte{3}}))
 	s.apply(o.SetSchedule(Schedule{Name: "s", When: When{At: 5}}, []byte{1}, 0))
-	if s.apply(o.Removal()); len(s) > 0 {
+	s.apply(o.Removal())
+	if len(s) > 0 {
 		t.Errorf("the removal has left %q", slices.Sorted(maps.Keys(s)))
 	}
 }

@@ -35,7 +35,8 @@ func (e *Engine) Lock(lock sync.Locker) {
 func (e *Engine) addWaiters(n int64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.waiters += n; n < 0 {
+	e.waiters += n
+	if n < 0 {
 		if e.watch != nil {
 			e.watch.Stop()
 		}

@@ -77,7 +77,8 @@ func (g *Gate) newPass(k queue.Key) *Pass {
 // be refused. If it is refused, the Pass is nil, and it should come again after retryAfter.
 func (g *Gate) Await(k queue.Key, budget time.Duration) (_ *Pass, retryAfter time.Duration) {
 	p := g.newPass(k)
-	if p.ticket.Budget = budget; !p.awaitUsher() {
+	p.ticket.Budget = budget
+	if !p.awaitUsher() {
 		return nil, p.ticket.RetryAfter
 	}
 	return p, 0

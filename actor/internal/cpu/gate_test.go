@@ -63,7 +63,8 @@ func TestVirtualTimeHasNoShortage(t *testing.T) {
 		defer engineWaiters.Add(-1 << 20)
 		g := NewGate()
 		for range 10 {
-			if time.Sleep(time.Second); g.IsShort() {
+			time.Sleep(time.Second)
+			if g.IsShort() {
 				t.Fatal("events must wait")
 			}
 		}

@@ -156,7 +156,8 @@ func (vm *VM) ask(op int, values ...any) (result any, err error) {
 			}
 			vm.now = caller // a Func that has asked goes on
 			vm.noteHeap(a.Int(0), a.Int(1))
-			if result = a.Any(2); a.Any(3) != nil {
+			result = a.Any(2)
+			if a.Any(3) != nil {
 				return &Exception{a.Text(3), a.Text(4)}
 			}
 			return nil
@@ -172,7 +173,8 @@ func (vm *VM) serveChild(op int, a Args) {
 	if index < 0 || index >= len(funcs) {
 		panic(errMalformed)
 	}
-	if vm.now.Owner, vm.now.label = vm.owner, a.Text(3); a.Bool(2) {
+	vm.now.Owner, vm.now.label = vm.owner, a.Text(3)
+	if a.Bool(2) {
 		vm.now.Owner = nobody
 	}
 	v, err := funcs[index](a.List(4))

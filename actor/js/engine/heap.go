@@ -75,7 +75,8 @@ func (h *heap) allocateBlock(n int) uintptr {
 	if err != nil {
 		panic(ErrMemory)
 	}
-	if p += uintptr(header); header > 0 {
+	p += uintptr(header)
+	if header > 0 {
 		h.setLargeSize(p, n)
 	}
 	h.used += blockSize(p)
@@ -84,7 +85,8 @@ func (h *heap) allocateBlock(n int) uintptr {
 }
 
 func (h *heap) freeBlock(p uintptr, size int) {
-	if h.used -= size; size > maxSmall {
+	h.used -= size
+	if size > maxSmall {
 		h.forgetTail(p)
 		p -= blockHeader
 	}

@@ -10,7 +10,8 @@ import (
 func TestLargeBlocksCountAsTheirSize(t *testing.T) {
 	for _, size := range []int{17_000, 33_000, 64 << 10, 1 << 20, 9 << 20} {
 		var h heap
-		if h.resizeBlock(0, size); h.used < size || h.used >= size+int(pageSize) {
+		h.resizeBlock(0, size)
+		if h.used < size || h.used >= size+int(pageSize) {
 			t.Errorf("%d bytes count as %d", size, h.used)
 		}
 		_ = h.Close()
@@ -30,7 +31,8 @@ func TestBlocksKeepTheirContents(t *testing.T) {
 		if len(b) < n || bytes.Count(b[:kept], fill) != kept {
 			t.Fatalf("round %d: a block of %d bytes is short or damaged", round, n)
 		}
-		if copy(b, bytes.Repeat(fill, len(b))); round%50 == 0 {
+		copy(b, bytes.Repeat(fill, len(b)))
+		if round%50 == 0 {
 			h.releaseTails()
 		}
 	}
@@ -78,7 +80,8 @@ func TestResizedFollowsTheHeap(t *testing.T) {
 	if vm.mem.peak != vm.Used() {
 		t.Error("the freed buffer has not returned to the system")
 	}
-	if vm.Close(); reported != 0 {
+	vm.Close()
+	if reported != 0 {
 		t.Errorf("%d bytes are reported after Close", reported)
 	}
 }

@@ -83,7 +83,8 @@ func (vm *VM) Resume(o Owner) {
 		}
 		return j.Owner == o
 	})
-	if delete(vm.parked, o.Instance); len(rest) > 0 {
+	delete(vm.parked, o.Instance)
+	if len(rest) > 0 {
 		vm.parked[o.Instance] = rest
 	}
 }
@@ -134,7 +135,8 @@ func (vm *VM) takeJobs() {
 }
 
 func (vm *VM) popJob() (j job, ok bool) {
-	if vm.takeJobs(); vm.nextJob == len(vm.ready) {
+	vm.takeJobs()
+	if vm.nextJob == len(vm.ready) {
 		if cap(vm.ready) > 1024 { // a burst must not keep its memory
 			vm.ready, vm.nextJob = nil, 0
 		}

@@ -76,11 +76,13 @@ func (vm *VM) reportChange() {
 
 func (vm *VM) reportSize() {
 	if now := vm.findOverhead(); now != vm.overhead {
-		if vm.overhead = now; vm.cfg.Occupied != nil {
+		vm.overhead = now
+		if vm.cfg.Occupied != nil {
 			vm.cfg.Occupied(now)
 		}
 	}
-	if vm.reported = vm.mem.used; vm.cfg.Resized != nil {
+	vm.reported = vm.mem.used
+	if vm.cfg.Resized != nil {
 		vm.cfg.Resized(vm.reported)
 	}
 }

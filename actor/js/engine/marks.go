@@ -206,7 +206,8 @@ func (vm *VM) readMark(object value) (c jobContext, ok bool) {
 		return c, false
 	}
 	mark := at[lib.TJSPropertyDescriptor](p).Fvalue
-	if vm.free(mark); mark.Ftag != lib.EJS_TAG_OBJECT {
+	vm.free(mark)
+	if mark.Ftag != lib.EJS_TAG_OBJECT {
 		return c, false
 	}
 	array := member(&at[lib.TJSObject](uintptr(mark.Fu.Fuint641)).Fu.Farray)

@@ -49,7 +49,8 @@ func (n *Native) Close() {
 	}
 	delete(n.vm.natives.open, n.key)
 	n.vm.Unreserve(n.Size)
-	if n.vm, n.Value = nil, nil; n.Free != nil {
+	n.vm, n.Value = nil, nil
+	if n.Free != nil {
 		n.Free()
 	}
 }
@@ -87,7 +88,8 @@ func (vm *VM) HasRoom(n int) bool {
 func (vm *VM) Unreserve(n int) { vm.countOutside(-n) }
 
 func (vm *VM) countOutside(n int) {
-	if vm.mem.used += n; vm.child != nil {
+	vm.mem.used += n
+	if vm.child != nil {
 		vm.reportChange()
 		return
 	}
@@ -139,7 +141,8 @@ func finalizeNative(_ *libc.TLS, _ uintptr, v value) { findNative(v).Close() }
 
 func (vm *VM) freeNatives() {
 	for _, n := range vm.natives.open {
-		if n.vm, n.Value = nil, nil; n.Free != nil {
+		n.vm, n.Value = nil, nil
+		if n.Free != nil {
 			n.Free()
 		}
 	}

@@ -50,7 +50,8 @@ func (r *plainReader) value(v value, depth int) (any, bool) {
 	default:
 		return nil, false
 	}
-	if p := address(v); depth > 0 {
+	p := address(v)
+	if depth > 0 {
 		if p == r.root || r.seen[p] || depth >= deepestPlain {
 			return nil, false
 		} else if r.seen == nil {
@@ -79,7 +80,8 @@ func (r *plainReader) list(v value, depth int) (any, bool) {
 			vm.ignoreException()
 		}
 		item, ok := r.value(e, depth+1)
-		if vm.free(e); !ok {
+		vm.free(e)
+		if !ok {
 			return nil, false
 		}
 		out = append(out, item)
@@ -107,7 +109,8 @@ func (r *plainReader) object(v value, depth int) (any, bool) {
 		item, ok = r.value(got.property.Fvalue, depth+1) // a getter has the value undefined
 		r.vm.free(got.property.Fvalue)
 		r.vm.free(got.property.Fgetter)
-		if r.vm.free(got.property.Fsetter); !ok {
+		r.vm.free(got.property.Fsetter)
+		if !ok {
 			break
 		}
 		text := lib.XJS_AtomToString(tls, cx, name.Fatom)

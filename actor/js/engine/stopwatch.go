@@ -83,7 +83,8 @@ func (vm *VM) Measure() {
 // calls both, and does not call Check in between.
 func (vm *VM) Pause() (resume func()) {
 	w := &vm.watch
-	if vm.Measure(); !w.measuring {
+	vm.Measure()
+	if !w.measuring {
 		return func() {}
 	}
 	vm.readClock()
@@ -118,7 +119,8 @@ func (vm *VM) checkLimits() {
 	case !w.measuring:
 		vm.Measure()
 	default:
-		if vm.readClock(); w.limit > 0 && w.spent > w.limit {
+		vm.readClock()
+		if w.limit > 0 && w.spent > w.limit {
 			vm.broken = ErrTime
 		}
 	}
@@ -126,7 +128,8 @@ func (vm *VM) checkLimits() {
 
 func (vm *VM) readClock() {
 	w, now := &vm.watch, vm.readCPU()
-	if vm.noteCollection(); w.collected && !w.excused {
+	vm.noteCollection()
+	if w.collected && !w.excused {
 		w.excused = true
 	} else {
 		w.spent += max(now-w.last, 0) // the clock of a child ends with it

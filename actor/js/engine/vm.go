@@ -274,12 +274,14 @@ func (vm *VM) runJobs() (err error) {
 		}
 		if n == 0 {
 			v := vm.reportPromise()
-			if vm.free(v); v.Ftag == lib.EJS_TAG_EXCEPTION {
+			vm.free(v)
+			if v.Ftag == lib.EJS_TAG_EXCEPTION {
 				n = -1
 			}
 		}
 		if n < 0 {
-			if e := vm.exception(); err == nil {
+			e := vm.exception()
+			if err == nil {
 				err = e
 			}
 		}
@@ -378,7 +380,8 @@ func (vm *VM) Close() {
 	if vm.closed {
 		return
 	}
-	if vm.closed = true; vm.broken == nil {
+	vm.closed = true
+	if vm.broken == nil {
 		vm.broken = errClosed
 	}
 	vms.Lock()

@@ -131,7 +131,8 @@ func NewWith(t testing.TB, cfg js.Config, p *program.Program, goClasses ...actor
 	}
 	w.Runtime = js.New(cfg)
 	t.Cleanup(func() {
-		if w.Runtime.Close(); t.Failed() {
+		w.Runtime.Close()
+		if t.Failed() {
 			t.Logf("the log:\n%.4000s", w.Log())
 		}
 	})
@@ -169,7 +170,8 @@ func (w *World) Call(object, method string, arg any) string {
 	}
 	var b strings.Builder
 	e := json.NewEncoder(&b)
-	if e.SetEscapeHTML(false); e.Encode(result) != nil {
+	e.SetEscapeHTML(false)
+	if e.Encode(result) != nil {
 		return fmt.Sprint(result)
 	}
 	return strings.TrimSpace(b.String())

@@ -70,7 +70,8 @@ func BeginFetch(parent *tracing.Context, p *program.Program, method, host string
 	*Span) {
 	c, s := beginSpan(parent, tracing.Client, p)
 	if s != nil {
-		if s.setMethod(method); host != "" {
+		s.setMethod(method)
+		if host != "" {
 			s.addAttr("server.address", host)
 		}
 	}
@@ -92,7 +93,8 @@ func BeginEvent(ctx context.Context, p *program.Program, e *program.Event) (cont
 	c, batch := beginBatch(parent, p, e)
 	for _, sender := range senders {
 		if _, s := beginBatch(sender, p, e); s != nil {
-			if s.addAttr("ringfence.batch.trace_id", c.ID()); batch == nil {
+			s.addAttr("ringfence.batch.trace_id", c.ID())
+			if batch == nil {
 				batch = s
 			} else {
 				batch.senders = append(batch.senders, s)

@@ -103,7 +103,8 @@ func TestSqlx(t *testing.T) {
 			return err
 		}
 		var got []author
-		if err = s.sqlx.SelectContext(ctx, &got, query, args...); len(got) != 1 || got[0] != ada {
+		err = s.sqlx.SelectContext(ctx, &got, query, args...)
+		if len(got) != 1 || got[0] != ada {
 			t.Errorf("got %+v", got)
 		}
 		return err

@@ -34,7 +34,8 @@ func difference(base, next []byte, limit int) (d []byte, ok bool) {
 		d = binary.AppendUvarint(d, uint64(start-end))
 		d = binary.AppendUvarint(d, uint64(last+1-start))
 		d = append(d, next[start:last+1]...)
-		if at, end = last+1, last+1; len(d) > limit {
+		at, end = last+1, last+1
+		if len(d) > limit {
 			return nil, false
 		}
 	}

@@ -53,7 +53,8 @@ func (f *File) removeFreePages() (out []actor.Entry, err error) {
 func (f *File) removeLeaves(out []actor.Entry, trunk []byte, changed bool,
 	most int) (_ []actor.Entry, err error) {
 	count := int(min(readNumber(trunk, 4), maxLeaves))
-	if n := readNumber(trunk, leavesAt); !changed && count > 0 {
+	n := readNumber(trunk, leavesAt)
+	if !changed && count > 0 {
 		if left, err := f.removePages(nil, n, n); len(left) == 0 {
 			return out, err
 		}

@@ -56,7 +56,8 @@ func decodeHead(raw []byte) (h head, err error) {
 	h.raw, h.pages, h.first = raw, binary.BigEndian.Uint32(raw[1:]), raw[headSize:]
 	h.shortTimes = ShortTimes(raw)
 	copy(h.count[:], raw[5:])
-	if b := h.first; staged {
+	b := h.first
+	if staged {
 		h.stage = stage{binary.BigEndian.Uint32(b), binary.BigEndian.Uint32(b[4:]),
 			binary.BigEndian.Uint32(b[8:])}
 		h.first = b[stageSize:]

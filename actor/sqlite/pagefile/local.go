@@ -52,7 +52,8 @@ func Split(r io.Reader, size int64, shortTimes bool) iter.Seq2[actor.Entry, erro
 				return
 			}
 			if n == 1 {
-				if copy(h.count[:], page[countAt:]); !yield(entry(HeadKey, h.encode()), nil) {
+				copy(h.count[:], page[countAt:])
+				if !yield(entry(HeadKey, h.encode()), nil) {
 					return
 				}
 			}

@@ -62,7 +62,8 @@ func change(t *testing.T, r *rand.Rand, s Store, most int) {
 	old, size, share := f.Size(), int64(1+r.IntN(most))*PageSize, r.Float64()
 	must(t, f.Truncate(min(old, size)))
 	for at := int64(0); at < size; at += PageSize {
-		if clear(page); at > 0 && at < old && r.Float64() > share {
+		clear(page)
+		if at > 0 && at < old && r.Float64() > share {
 			continue
 		} else if at < old {
 			_, err := f.ReadAt(page, at)
@@ -112,7 +113,8 @@ func TestEveryBatchOfAStageIsSound(t *testing.T) {
 				must(t, f.Fold())
 			}
 		}
-		if before = after; sumOf(t, s.memory) != after {
+		before = after
+		if sumOf(t, s.memory) != after {
 			t.Fatal("the change has not taken effect")
 		}
 	}

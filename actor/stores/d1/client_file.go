@@ -113,7 +113,8 @@ func (u *upload) sendFile(ctx context.Context) error {
 		return err
 	}
 	defer r.Close()
-	if u.addStatements(u.file.before...); u.outline.isDump() {
+	u.addStatements(u.file.before...)
+	if u.outline.isDump() {
 		u.addStatements(turnsKeysOff)
 	}
 	editor := u.outline.newEditor()
@@ -145,7 +146,8 @@ func (u *upload) sendPart(ctx context.Context) error {
 		return simplifyError(err)
 	}
 	u.result.Queries = append(u.result.Queries, results...)
-	if u.part.Statements, u.size = nil, 0; u.file.Progress != nil {
+	u.part.Statements, u.size = nil, 0
+	if u.file.Progress != nil {
 		u.file.Progress(u.result.Statements, u.outline.statements)
 	}
 	return nil

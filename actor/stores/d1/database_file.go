@@ -107,7 +107,8 @@ func (d *database) RunPart(ctx context.Context, p filePart) ([]Result, error) {
 		return nil, errFileLost
 	}
 	f.results, f.err = runOnScript(ctx, f.script, p.Statements)
-	if f.part, f.ranAt = p.Number, time.Now(); f.err != nil {
+	f.part, f.ranAt = p.Number, time.Now()
+	if f.err != nil {
 		f.end()
 	}
 	return f.results, f.err

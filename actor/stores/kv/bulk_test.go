@@ -104,7 +104,8 @@ func TestListOfKeysNamesEachKeyOnce(t *testing.T) {
 	} {
 		got := ""
 		for e, err := range NewBulkReader(strings.NewReader(text)).ReadKeys() {
-			if got += e.Key; err != nil {
+			got += e.Key
+			if err != nil {
 				got += err.Error()
 			}
 		}

@@ -51,7 +51,8 @@ func (q *queue) noteAside(ctx context.Context, n notes) error {
 	if err != nil {
 		return err
 	}
-	if n.FirstAside = ""; len(page) > 0 {
+	n.FirstAside = ""
+	if len(page) > 0 {
 		n.FirstAside = page[0].ID
 	}
 	return q.saveNotes(ctx, n)

@@ -40,7 +40,8 @@ func TestBusyQueuesLetTheirNodeStopWithoutARepeatedBatch(t *testing.T) {
 			<-time.After(100 * time.Millisecond)
 		}
 		began := time.Now()
-		if c.Stop(0); time.Since(began) > 10*time.Second {
+		c.Stop(0)
+		if time.Since(began) > 10*time.Second {
 			t.Errorf("the node has stopped after %v", time.Since(began))
 		}
 		<-time.After(80 * time.Second)

@@ -53,7 +53,8 @@ func (q *queue) planDelivery(ctx context.Context) error {
 // replanDelivery is planDelivery after a change that may have cured a failing schedule, or that a
 // running round must see.
 func (q *queue) replanDelivery(ctx context.Context) error {
-	if q.planned = 0; q.round != nil {
+	q.planned = 0
+	if q.round != nil {
 		q.round.wakeUp()
 	}
 	return q.planDelivery(ctx)
@@ -110,7 +111,8 @@ func (q *queue) deliverReady(ctx context.Context) error {
 	}
 	// After a crash, the host puts the first run on probation, and tells it to end. A concurrent
 	// round would then begin nothing beside its slowest batch. So the next run begins the round.
-	if q.isWarm = true; isFirst && c.concurrency > 1 {
+	q.isWarm = true
+	if isFirst && c.concurrency > 1 {
 		return nil
 	}
 	return q.runRound(ctx)

@@ -36,7 +36,8 @@ func (q *queue) Purge(ctx context.Context, w stores.Write[struct{}]) (int, error
 			return 0, err
 		}
 		q.lastError, q.deadLetterError = "", ""
-		if q.purges++; q.round == nil {
+		q.purges++
+		if q.round == nil {
 			return count, nil
 		}
 		for _, b := range q.round.running {

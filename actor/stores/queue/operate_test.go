@@ -38,7 +38,8 @@ func TestTheOutcomeOfAPurgedBatchChangesNothing(t *testing.T) {
 			r.send(body, "a")
 			r.expect(0, body)
 			var n int
-			if r.write("Purge", nil, &n); n != 2 {
+			r.write("Purge", nil, &n)
+			if n != 2 {
 				t.Errorf("%d messages were purged", n)
 			}
 			r.wantLeft(0)
@@ -141,7 +142,8 @@ func TestMessagesThatAreSetAsideCanBeRetriedDiscardedOrPurged(t *testing.T) {
 		r.expect(0, "crash")
 		r.write("RetryAside", Selection{}, nil)
 		r.expect(0, repeat("crash", asidePage)...)
-		if r.wantLeft(2); r.readStatus().FirstSetAside != second[2].ID {
+		r.wantLeft(2)
+		if r.readStatus().FirstSetAside != second[2].ID {
 			t.Errorf("the status is %+v", r.readStatus())
 		}
 		r.write("Purge", nil, nil)

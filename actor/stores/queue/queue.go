@@ -124,7 +124,8 @@ func refuse(name, cause string, args ...any) error {
 func checkPostings(all []Posting, maxBytes int) error {
 	size := 0
 	for _, m := range all {
-		switch size += m.Size(); {
+		size += m.Size()
+		switch {
 		case m.Size() > maxMessageBytes:
 			return refuse("too-large", "a message has %d bytes, and the limit is %d; store the "+
 				"data, and send its key", m.Size(), maxMessageBytes)
@@ -198,7 +199,8 @@ func (q *queue) reportStatus(ctx context.Context) error {
 	if c := q.lookUpConsumer(); c != nil {
 		s.Consumer = c.program.Worker
 	}
-	if q.oldest = 0; len(first) > 0 {
+	q.oldest = 0
+	if len(first) > 0 {
 		s.Due, q.oldest = time.UnixMilli(first[0].Due), first[0].Sent
 	}
 	q.runner.Report(&trigger.Status{Queue: s})

@@ -84,7 +84,8 @@ func TestAMessageFromAWrongClockIsDelivered(t *testing.T) {
 			return q.addMessages(ctx, post("a"), time.Now().AddDate(1, 0, 0).UnixMilli())
 		}))
 		check(t, jobs.Call(t.Context(), binding.ReloadMethod, nil, nil))
-		if jobs.Advance(time.Minute); len(seen) != 1 {
+		jobs.Advance(time.Minute)
+		if len(seen) != 1 {
 			t.Errorf("got %d deliveries, want 1", len(seen))
 		}
 	})
@@ -103,7 +104,8 @@ func TestFullDisksCostAMessageNoRetry(t *testing.T) {
 		}
 		jobs := actortest.New[*queue](t, NewClass(p), "jobs")
 		check(t, stores.Change(t.Context(), jobs, "Send", post("a"), nil))
-		if jobs.Advance(time.Minute); !slices.Equal(attempts, []int{1, 1, 1}) {
+		jobs.Advance(time.Minute)
+		if !slices.Equal(attempts, []int{1, 1, 1}) {
 			t.Errorf("the consumer saw the attempts %v", attempts)
 		}
 	})

@@ -201,7 +201,8 @@ func (r *records) listFirst(ctx context.Context, limit int) (first []ticket, _ e
 				first = append(first, t)
 			}
 		}
-		if start = r.ticketKey(page[len(page)-1]) + "\x00"; len(first) > 0 {
+		start = r.ticketKey(page[len(page)-1]) + "\x00"
+		if len(first) > 0 {
 			r.floor = r.ticketKey(first[0])
 		}
 	}

@@ -65,7 +65,8 @@ func (r *rig) Refresh(context.Context) error { return nil }
 
 func (r *rig) ListStable() (all []*program.Program) {
 	var blocked chan struct{}
-	if r.change(func() { all, blocked, r.blocked = r.stable, r.blocked, nil }); blocked != nil {
+	r.change(func() { all, blocked, r.blocked = r.stable, r.blocked, nil })
+	if blocked != nil {
 		<-blocked
 	}
 	return all

@@ -158,7 +158,8 @@ func (q *queue) fillPlaces(ctx context.Context, c *consumer) (time.Duration, err
 		}
 		isolating := slices.ContainsFunc(r.running, func(b *batch) bool { return b.isIsolated })
 		s, tickets := c.pickBatch(first, time.Now().UnixMilli(), isolating)
-		if count += len(tickets); len(tickets) == 0 {
+		count += len(tickets)
+		if len(tickets) == 0 {
 			break
 		}
 		switch s {
@@ -208,7 +209,8 @@ func (q *queue) cutOffOutdated(c *consumer, isWanted bool) (found bool) {
 			grace := max(deployGrace, q.process.FindUpdateDelay(c.program.Worker))
 			b.graceEnds = time.Now().Add(grace)
 		}
-		if found = true; isWanted && !b.isCutOff && !time.Now().Before(b.graceEnds) {
+		found = true
+		if isWanted && !b.isCutOff && !time.Now().Before(b.graceEnds) {
 			b.isCutOff = true
 			b.cancel()
 			q.state.Logger().Warn("a queue has cut off an outdated batch, because "+

@@ -17,7 +17,8 @@ func TestAsManyBatchesRunAsMaxConcurrencySays(t *testing.T) {
 		runRig(t, fmt.Sprint(`"max_concurrency": `, n), func(r *rig) {
 			r.send(repeat("10s", 3*n)...)
 			r.Advance(31 * time.Second)
-			if r.wantLeft(0); r.peak != n || len(r.begun) != 3*n {
+			r.wantLeft(0)
+			if r.peak != n || len(r.begun) != 3*n {
 				t.Errorf("%d batches ran at a time and %d in all, want %d", r.peak, len(r.begun), n)
 			}
 		})
@@ -32,7 +33,8 @@ func TestASlowBatchHoldsUpOnlyItsOwnPlace(t *testing.T) {
 		r.expect(0, "a", "throw", "b")
 		r.expect(time.Second, "throw")
 		r.expect(11*time.Minute, "throw", "throw")
-		if r.wantLeft(1); time.Since(r.readStatus().Due) < 11*time.Minute {
+		r.wantLeft(1)
+		if time.Since(r.readStatus().Due) < 11*time.Minute {
 			t.Errorf("the status hides the running batch: %+v", r.readStatus())
 		}
 		r.send("14m") // the round outlasts the limit of one handler
@@ -48,7 +50,8 @@ func TestTheLargestConcurrentBatchesFitTheirLimits(t *testing.T) {
 		r.send(repeat("1s throw", 6000)...)
 		r.write("SetPaused", false, nil)
 		r.Advance(time.Minute)
-		if r.wantLeft(0); r.peak != 60 || len(r.begun) != 12_000 {
+		r.wantLeft(0)
+		if r.peak != 60 || len(r.begun) != 12_000 {
 			t.Errorf("%d batches ran at a time, with %d messages in all", r.peak, len(r.begun))
 		}
 	})
@@ -59,7 +62,8 @@ func TestTheLargestConcurrentBatchesFitTheirLimits(t *testing.T) {
 		}
 		r.write("SetPaused", false, nil)
 		r.Advance(time.Minute)
-		if r.wantLeft(0); r.peak*10*maxMessageBytes > maxRunningBytes {
+		r.wantLeft(0)
+		if r.peak*10*maxMessageBytes > maxRunningBytes {
 			t.Errorf("%d batches ran at a time", r.peak)
 		}
 	})
@@ -92,7 +96,8 @@ func TestADeploymentFreesAQueueThatIsStuckBehindASlowJob(t *testing.T) {
 			r.deploy(`"max_retries": 0`)
 			r.expect(grace - time.Second)
 			r.expect(time.Second, "14m", "a")
-			if r.wantLeft(0); r.peak != 1 {
+			r.wantLeft(0)
+			if r.peak != 1 {
 				t.Errorf("%d batches ran at a time", r.peak)
 			}
 		})
@@ -164,7 +169,8 @@ func TestDroppedMessagesAreReportedForADayOrUntilADeployment(t *testing.T) {
 			t.Errorf("after a deployment, the status is %+v", s)
 		}
 		r.send("throw")
-		if r.Advance(dropsReportTime + time.Hour); r.Active() {
+		r.Advance(dropsReportTime + time.Hour)
+		if r.Active() {
 			t.Errorf("after a day, the queue still wakes: %+v", r.readStatus())
 		}
 	})

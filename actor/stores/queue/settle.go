@@ -23,7 +23,8 @@ const (
 // settleBatch stores the outcome of a batch. If that was interrupted, messages without a decision
 // keep their places.
 func (q *queue) settleBatch(ctx context.Context, b *batch) (err error) {
-	if q.lastError = trigger.Summarize(cmp.Or(b.out.Failure, b.err)); !b.hasBegun() {
+	q.lastError = trigger.Summarize(cmp.Or(b.out.Failure, b.err))
+	if !b.hasBegun() {
 		return q.undoAttempts(ctx, b.tickets)
 	}
 	var acknowledged, spent []ticket
@@ -104,7 +105,8 @@ func (q *queue) retireMessages(ctx context.Context, c *consumer, spent []ticket)
 	if q.purges != purges { // the tickets are gone, and are no longer counted
 		return nil
 	}
-	if q.deadLetterError, q.deadLetterCalled = trigger.Summarize(err), time.Now(); err != nil {
+	q.deadLetterError, q.deadLetterCalled = trigger.Summarize(err), time.Now()
+	if err != nil {
 		return q.moveTickets(ctx, time.Now().Add(deadLetterPause).UnixMilli(), spent...)
 	}
 	q.process.DeadLetters.Add(uint64(len(spent)))

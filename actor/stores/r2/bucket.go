@@ -80,7 +80,8 @@ func (b *bucket) Get(ctx context.Context, q getRequest) (*Found, error) {
 	if found.Unmet {
 		return found, nil
 	}
-	if b.unread.remove(f.Blobs); len(f.Blobs) == 0 {
+	b.unread.remove(f.Blobs)
+	if len(f.Blobs) == 0 {
 		_, err = b.storage.Get(ctx, bodyPrefix+q.Key, &found.Body)
 	}
 	return found, err

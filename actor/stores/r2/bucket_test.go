@@ -67,7 +67,8 @@ func (w world) expectBody(key string, want []byte) {
 	found, err := w.Get(w.t.Context(), key)
 	w.expect(err, nil)
 	var got bytes.Buffer
-	if w.expect(w.Copy(w.t.Context(), &got, found), nil); !bytes.Equal(got.Bytes(), want) {
+	w.expect(w.Copy(w.t.Context(), &got, found), nil)
+	if !bytes.Equal(got.Bytes(), want) {
 		w.t.Fatalf("%s has %d wrong bytes, want %d", key, got.Len(), len(want))
 	}
 }

@@ -206,7 +206,8 @@ func TestBatchesThatOverfillTheirIsolateTogetherAreAllDelivered(t *testing.T) {
 			r.send(0, slices.Repeat([]string{"a"}, 100)...)
 		}
 		r.Advance(20 * time.Minute)
-		if r.checkEmpty(); r.process.Dropped.Load() > 0 {
+		r.checkEmpty()
+		if r.process.Dropped.Load() > 0 {
 			t.Errorf("%d messages were dropped", r.process.Dropped.Load())
 		}
 	})

@@ -74,7 +74,8 @@ func (r *rig) expect(d time.Duration, want string) {
 	for _, m := range notePattern.FindAllStringSubmatch(log[r.read:], -1) {
 		notes = append(notes, m[1])
 	}
-	if r.read = len(log); strings.Join(notes, " ") != want {
+	r.read = len(log)
+	if strings.Join(notes, " ") != want {
 		r.t.Fatalf("got the notes %q, want %q", notes, want)
 	}
 }

@@ -53,7 +53,8 @@ func TestTraceOfAConsumerThatSendsToItsOwnQueueEnds(t *testing.T) {
 		if err := r.Ref("RingfenceQueue/jobs").Call(ctx, "Send", post(0, "a"), nil); err != nil {
 			r.t.Fatal(err)
 		}
-		if r.expect(time.Minute, "done"); ids[5] != sender.ID() || ids[19] != "" {
+		r.expect(time.Minute, "done")
+		if ids[5] != sender.ID() || ids[19] != "" {
 			r.t.Errorf("the traces are %q", ids)
 		}
 	})

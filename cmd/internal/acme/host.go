@@ -24,7 +24,8 @@ type host struct {
 // adopt takes a record that has been read. It reports whether the certificate is new.
 func (h *host) adopt(r *record, now time.Time) (isNew bool) {
 	old := h.record
-	if h.looked = now; old != nil && old.version == r.version {
+	h.looked = now
+	if old != nil && old.version == r.version {
 		return false
 	}
 	h.record, h.changed, h.unstored = r, now, nil

@@ -33,7 +33,8 @@ func TestRenewalBeginsInTheLastThird(t *testing.T) {
 		t.Error("the renewal is not due after 60 of 90 days")
 	}
 	wrong := epoch.Add(80 * day)
-	if h.adopt(issueAt(epoch.Add(time.Hour)), wrong); h.isDue(wrong.Add(day)) {
+	h.adopt(issueAt(epoch.Add(time.Hour)), wrong)
+	if h.isDue(wrong.Add(day)) {
 		t.Error("a clock that is ahead renews again and again")
 	}
 }
@@ -60,7 +61,8 @@ func TestFailedOrdersBackOff(t *testing.T) {
 		if orders < c.least || orders > c.most {
 			t.Errorf("%v: %d orders in a day", c.err, orders)
 		}
-		if h.deployment++; !h.isDue(h.changed) {
+		h.deployment++
+		if !h.isDue(h.changed) {
 			t.Errorf("%v: a deployment does not retry at once", c.err)
 		}
 	}

@@ -55,7 +55,8 @@ func TestEverythingExistsDuringAnOutage(t *testing.T) {
 	v := newMemory()
 	s := &storage{vault: v, get: v.Get}
 	before := s.Exists(t.Context(), "a")
-	if v.down.Store(true); before || !s.Exists(t.Context(), "a") {
+	v.down.Store(true)
+	if before || !s.Exists(t.Context(), "a") {
 		t.Error("an outage looks like a missing value")
 	}
 }

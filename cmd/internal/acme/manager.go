@@ -181,7 +181,8 @@ func (m *Manager) readRecords(ctx context.Context, starting bool) error {
 		if err != nil {
 			return err
 		}
-		if m.adopt(h, decodeRecord(e)); starting {
+		m.adopt(h, decodeRecord(e))
+		if starting {
 			m.mu.Lock()
 			h.changed = time.Time{}
 			m.mu.Unlock()

@@ -37,7 +37,8 @@ func startPort(t *testing.T, lifetime time.Duration) *port {
 	var listeners [2]net.Listener
 	for i := range listeners {
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if listeners[i] = ln; err != nil {
+		listeners[i] = ln
+		if err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -49,7 +49,8 @@ func (m *memory) List(ctx context.Context, prefix string) ([]string, error) {
 func (m *memory) Put(ctx context.Context, key string, value []byte) error {
 	for known := uint64(0); ; {
 		e, swapped, err := m.Swap(ctx, key, known, value)
-		if known = 0; swapped || err != nil {
+		known = 0
+		if swapped || err != nil {
 			return err
 		} else if e != nil {
 			known = e.Version
@@ -69,7 +70,8 @@ func (m *memory) Swap(ctx context.Context, key string, known uint64,
 	if e := m.entries[key]; e == nil && known != 0 || e != nil && e.Version != known {
 		return e, false, nil
 	}
-	if delete(m.entries, key); value != nil {
+	delete(m.entries, key)
+	if value != nil {
 		m.entries[key] = &vault.Entry{Value: value, Version: rand.Uint64() | 1,
 			Written: rand.Int64()}
 	}

@@ -19,7 +19,8 @@ func TestBackupKeep(t *testing.T) {
 		}
 	}
 	var cfg node.Config
-	if (&Flags{url: "b", keys: new(keyFiles)}).Configure(&cfg); cfg.BackupKeep >= 0 {
+	(&Flags{url: "b", keys: new(keyFiles)}).Configure(&cfg)
+	if cfg.BackupKeep >= 0 {
 		t.Errorf("--backup-keep 0 gives %v, which deletes files", cfg.BackupKeep)
 	}
 }

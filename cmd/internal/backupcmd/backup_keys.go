@@ -106,7 +106,8 @@ func listKeys(given backup.Keys, uses []backup.KeyUse, archive bool) listedKeys 
 
 func (l listedKeys) writeKeys(b *strings.Builder) {
 	for _, k := range l.Keys {
-		switch files := shell.Plural(k.Files, "file"); {
+		files := shell.Plural(k.Files, "file")
+		switch {
 		case k.ID == l.Key && !l.archive:
 			fmt.Fprintf(b, "key %s: %s; new files are encrypted with it\n", k.ID, files)
 		case k.Files > 0:

@@ -196,7 +196,8 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 	}
 	for l, err := range cl.Export(ctx, o) {
 		if m, ok := errors.AsType[*ops.Missing](err); ok {
-			if x.Missing++; m.Object == "" {
+			x.Missing++
+			if m.Object == "" {
 				x.shards++
 			}
 			x.Say("%s", shell.OneLine(m.Error()))

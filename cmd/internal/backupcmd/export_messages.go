@@ -33,7 +33,8 @@ func readTraffic(ctx context.Context, cl *shell.Asker) *traffic {
 	}
 	t := &traffic{delivered: map[string]uint64{}}
 	for _, n := range s.Nodes {
-		if t.waiting += n.MessagesWaiting; n.MessagesDelivered > 0 {
+		t.waiting += n.MessagesWaiting
+		if n.MessagesDelivered > 0 {
 			t.delivered[n.ID] = n.MessagesDelivered
 		}
 	}

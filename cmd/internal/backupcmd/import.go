@@ -137,7 +137,8 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 		if err := cl.CheckHolds(ctx); err != nil { // before Pause changes anything
 			return n, err
 		}
-		if since = cmp.Or(checked.Time, in.modified, time.Now()); checked.Time.IsZero() {
+		since = cmp.Or(checked.Time, in.modified, time.Now())
+		if checked.Time.IsZero() {
 			p.Say("warning: this export does not say when it was made, so resume --shift "+
 				"counts from %s", since.UTC().Format(time.RFC3339))
 		}
@@ -173,7 +174,8 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 			if last != nil {
 				p.Say("%v", last)
 			}
-			if last = fmt.Errorf("cannot import %s: %w", cli.OnLine(object), err); line > 0 {
+			last = fmt.Errorf("cannot import %s: %w", cli.OnLine(object), err)
+			if line > 0 {
 				last = fmt.Errorf("line %d: %w", line, last)
 			}
 		},

@@ -136,7 +136,8 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 		return err
 	}
 	// The report names damaged copies, so Pebble's lines about them are only for those who ask.
-	if f.cfg.Store.Logger = log; !c.Flags().Changed("log-level") {
+	f.cfg.Store.Logger = log
+	if !c.Flags().Changed("log-level") {
 		f.cfg.Store.Logger = slog.New(slog.DiscardHandler)
 	}
 	step := a.ShowSteps("finding what to restore")
@@ -147,7 +148,8 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	var list tokens.Finder
 	f.cfg.See = list.See
 	r, err := restore.Run(c.Context(), f.cfg)
-	if step.Stop(); err == nil {
+	step.Stop()
+	if err == nil {
 		r.Notes = slices.Concat(f.notes, r.Notes, describeTokens(&list))
 	}
 	switch {

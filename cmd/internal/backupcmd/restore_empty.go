@@ -94,7 +94,8 @@ func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	}
 	if f.cfg.Cluster == "" && f.at == "" && len(f.cfg.Survivors) == 0 {
 		choice, err := backup.ChooseLatest(c.Context(), f.cfg.Bucket)
-		if url := f.cfg.Bucket.String(); errors.Is(err, backup.ErrUnused) {
+		url := f.cfg.Bucket.String()
+		if errors.Is(err, backup.ErrUnused) {
 			if err := checkMounted(url); err != nil {
 				return err
 			}
@@ -139,7 +140,8 @@ func awaitPeers(ctx context.Context, a *shell.App, f *emptyFlags) (_ pods.Step, 
 		}
 		if time.Since(said) >= retryCausePause {
 			said = time.Now()
-			if p.Say("waiting for %s at --peers; %d answered", wanted, view.Empty); silent != nil {
+			p.Say("waiting for %s at --peers; %d answered", wanted, view.Empty)
+			if silent != nil {
 				p.Say("no answer: %s", shell.OneLine(silent.Error()))
 			}
 		}

@@ -116,7 +116,8 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 			return err
 		}
 		r.Expiries, r.Waits = done.Expiries, done.Waits
-		if text += "resumed " + what; f.request.Shift {
+		text += "resumed " + what
+		if f.request.Shift {
 			text += "; shifted " + formatShifted(&r)
 		}
 	}

@@ -87,7 +87,8 @@ required without a terminal.`,
 			&client.RewindOptions{As: as, Progress: func(step string, done, total int64) {
 				showRewind(p, step, done, total)
 			}})
-		if p.Clear(); err != nil {
+		p.Clear()
+		if err != nil {
 			return err
 		}
 		for _, note := range r.Notes {

@@ -153,7 +153,8 @@ func benchRuns(
 		for _, o := range pair(o, i) {
 			if e != nil && w.Alone && f.starts() {
 				closing := e.close()
-				if e = nil; closing != nil {
+				e = nil
+				if closing != nil {
 					return results, closing
 				}
 			}

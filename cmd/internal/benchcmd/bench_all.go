@@ -101,7 +101,8 @@ func (f *benchFlags) leftOut(w bench.Workload) string {
 // that is not the usual one.
 func (f *benchFlags) forWorkload(w bench.Workload) *benchFlags {
 	own := *f
-	if own.o = w.Default; f.short {
+	own.o = w.Default
+	if f.short {
 		own.o = w.Short
 	}
 	if own.starts() && w.Nodes != 3 {

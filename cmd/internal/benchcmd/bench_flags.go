@@ -153,7 +153,8 @@ func (f *benchFlags) options(w bench.Workload) bench.Options {
 	o := f.o
 	d := w.Default
 	o.Fresh, o.Pinned, o.Limit = d.Fresh, d.Pinned, d.Limit
-	if o.Timeout = f.Timeout; !f.timeoutGiven && d.Timeout > 0 {
+	o.Timeout = f.Timeout
+	if !f.timeoutGiven && d.Timeout > 0 {
 		o.Timeout = d.Timeout
 	}
 	return o
@@ -236,7 +237,8 @@ func writePlot(name string, results []*bench.Result) (err error) {
 		return err
 	}
 	defer func() {
-		if closing := file.Close(); err == nil {
+		closing := file.Close()
+		if err == nil {
 			err = closing
 		}
 	}()

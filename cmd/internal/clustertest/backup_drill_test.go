@@ -43,7 +43,8 @@ func TestBackupDrill(t *testing.T) {
 			continue
 		}
 		o := cmdtest.Run(t, args...)
-		if o.Want(t, 0); c[1] != "" {
+		o.Want(t, 0)
+		if c[1] != "" {
 			moment = strings.TrimSpace(o.Stdout)
 		} else if c[3] != "" && strings.TrimSpace(o.Stdout) != c[3] {
 			t.Errorf("%s printed %q, want %q", c[2], o.Stdout, c[3])

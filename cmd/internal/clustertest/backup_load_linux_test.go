@@ -248,7 +248,8 @@ func TestBackupThroughFaults(t *testing.T) {
 	defer l.cl.Close()
 	l.checkSmall(ops.New(l.cl, []string{restored[0].Listen}, time.Minute), before)
 	got := 0
-	if l.call("Sheet", "s", "Check", nil, &got, "check"); got != rows {
+	l.call("Sheet", "s", "Check", nil, &got, "check")
+	if got != rows {
 		t.Errorf("the database is unsound, or has not %d rows: %d", rows, got)
 	}
 	l.checkQueue(messages)
@@ -263,7 +264,8 @@ func (l *backupLoad) checkSmall(c *ops.Client, before []int64) {
 			l.t.Fatal(err)
 		}
 		i, _ := strconv.Atoi(strings.TrimPrefix(e.Object, "Several/"))
-		if found++; e.number() < before[i] || e.number() > l.numbers[i].Load() {
+		found++
+		if e.number() < before[i] || e.number() > l.numbers[i].Load() {
 			l.t.Fatalf("want one moment from %d to %d: %s", before[i], l.numbers[i].Load(),
 				line.JSON)
 		}

@@ -29,7 +29,8 @@ func TestBackupUsage(t *testing.T) {
 		{"backup verify .", 1, "no backup in"},
 	} {
 		o := cmdtest.Run(t, strings.Fields(c.args)...)
-		if o.Want(t, c.code, c.want); strings.Contains(o.Stderr, "hush") {
+		o.Want(t, c.code, c.want)
+		if strings.Contains(o.Stderr, "hush") {
 			t.Errorf("%s prints the secret: %s", c.args, o.Stderr)
 		}
 	}

@@ -37,7 +37,8 @@ func startMirrors(t *testing.T, tls string) (at local.Addrs, calls *atomic.Int64
 	n, err := node.New(node.Config{Data: t.TempDir(), Listen: at.Listen, Gossip: at.Gossip,
 		HTTP: at.HTTP, Shards: 1, TLS: tls, Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(_ context.Context, a actor.Access) error {
-			if calls.Add(1); a.Caller == (actor.Principal{Role: "user", Name: "eve"}) {
+			calls.Add(1)
+			if a.Caller == (actor.Principal{Role: "user", Name: "eve"}) {
 				return errors.New("eve may not")
 			}
 			return nil
@@ -71,7 +72,8 @@ func askMirror(t *testing.T, at local.Addrs, flags ...string) cmdtest.Outcome {
 func wantSeenAs(t *testing.T, o cmdtest.Outcome, want string) {
 	t.Helper()
 	var got string
-	if o.Decode(t, &got); got != want {
+	o.Decode(t, &got)
+	if got != want {
 		t.Errorf("%s: the method sees %q, want %q", o.Line, got, want)
 	}
 }

@@ -217,14 +217,17 @@ func TestDevLive(t *testing.T) {
 		t.Errorf("no warning:\n%s", d.Out)
 	}
 	var n int64
-	if d.call(counter, "Increment", "5").Decode(t, &n); n != 5 {
+	d.call(counter, "Increment", "5").Decode(t, &n)
+	if n != 5 {
 		t.Errorf("from outside: %d, want 5", n)
 	}
-	if d.call(own, "Count", string(must(json.Marshal(key)))).Decode(t, &n); n != 6 {
+	d.call(own, "Count", string(must(json.Marshal(key)))).Decode(t, &n)
+	if n != 6 {
 		t.Errorf("from an object: %d, want 6", n)
 	}
 	d.call(own, "Write", `"draft"`).Want(t, 0)
-	if cmdtest.Run(t, "call", counter, "Get", "--server", c.server()).Decode(t, &n); n != 6 {
+	cmdtest.Run(t, "call", counter, "Get", "--server", c.server()).Decode(t, &n)
+	if n != 6 {
 		t.Errorf("the cluster's counter is %d, want 6", n)
 	}
 	if o := cmdtest.Run(t, "call", own, "Read", "--server",

@@ -105,7 +105,8 @@ func TestDev(t *testing.T) {
 	visitors(t, dir, "1")
 	d := startDev(t, dir)
 	var n int
-	if d.call("Visitors/a", "Come").Decode(t, &n); n != 1 {
+	d.call("Visitors/a", "Come").Decode(t, &n)
+	if n != 1 {
 		t.Errorf("the first visitor is number %d", n)
 	}
 	d.wait("Visitors/a Come ok")
@@ -114,13 +115,15 @@ func TestDev(t *testing.T) {
 
 	visitors(t, dir, "+")
 	d.wait("The old program keeps running")
-	if d.call("Visitors/a", "Come").Decode(t, &n); n != 2 {
+	d.call("Visitors/a", "Come").Decode(t, &n)
+	if n != 2 {
 		t.Errorf("with a program that cannot be built: %d, want 2", n)
 	}
 
 	visitors(t, dir, "100")
 	d.wait("Built and started again in")
-	if d.call("Visitors/a", "Come").Decode(t, &n); n != 102 {
+	d.call("Visitors/a", "Come").Decode(t, &n)
+	if n != 102 {
 		t.Errorf("the new program adds 100 to what the old one stored: %d, want 102", n)
 	}
 	if b, err := os.ReadFile(filepath.Join(dir, ".ringfence", ".gitignore")); string(b) != "*\n" {
@@ -150,7 +153,8 @@ func TestDevStock(t *testing.T) {
 			t.Errorf("where is the console?\n%s", d.Out)
 		}
 		var n int
-		if d.call("Counter/a", "Increment", "1").Decode(t, &n); n != want {
+		d.call("Counter/a", "Increment", "1").Decode(t, &n)
+		if n != want {
 			t.Errorf("got %d, want %d", n, want)
 		}
 		d.stop()

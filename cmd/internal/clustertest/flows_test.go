@@ -284,7 +284,8 @@ func (m *services) check(t *testing.T, cl *client.Client) {
 		if !s.declined() && !s.lost() {
 			want = s.cents()
 		}
-		if earned[i%7] += want; held[i] != 3*want {
+		earned[i%7] += want
+		if held[i] != 3*want {
 			t.Errorf("sale %d: stock, payment and parcel add up to %d; want %d", i, held[i], 3*want)
 		}
 		var got map[string]string

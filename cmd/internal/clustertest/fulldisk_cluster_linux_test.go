@@ -193,7 +193,8 @@ func TestClusterWithFullDisksServesAndRecovers(t *testing.T) {
 	}
 	h.wantAllStored()
 	h.deleteHalf()
-	if h.fillUp(); full < 160 || len(h.stored) < full*4/5 {
+	h.fillUp()
+	if full < 160 || len(h.stored) < full*4/5 {
 		t.Errorf("the disks took %d MiB at first, and then %d", full, len(h.stored))
 	}
 	h.wantAllStored()

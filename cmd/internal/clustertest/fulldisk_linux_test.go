@@ -123,8 +123,9 @@ func TestFullDisk(t *testing.T) {
 	p.Start(t)
 	p.WaitServing(t)
 	var n int
-	if cmdtest.Run(t, "call", "Counter/x", "Increment", "0", "--server", p.Listen).Decode(t,
-		&n); n < acked {
+	cmdtest.Run(t, "call", "Counter/x", "Increment", "0", "--server", p.Listen).Decode(t,
+		&n)
+	if n < acked {
 		t.Errorf("the counter is at %d, and %d increments were acknowledged", n, acked)
 	}
 	p.Terminate(t)

@@ -137,7 +137,8 @@ func TestHostileTextStaysText(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r.Body.Close(); r.StatusCode != 400 {
+		r.Body.Close()
+		if r.StatusCode != 400 {
 			t.Errorf("delete of %q: %s", name, r.Status)
 		}
 	}

@@ -119,7 +119,8 @@ func (o *once) caller(t *testing.T, number int) {
 		if !ok {
 			return
 		}
-		if o.replayed.Add(1); again != old.value {
+		o.replayed.Add(1)
+		if again != old.value {
 			t.Errorf("%s, %s: answered %d, and later %d", old.counter, old.key, old.value, again)
 			return
 		}

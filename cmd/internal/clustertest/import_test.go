@@ -168,7 +168,8 @@ func TestBackupFile(t *testing.T) {
 	importPipe(t, line("a", 7), "--replace").Want(t, 0)
 	run("import", backup).Want(t, 1, class+"/a", "--skip-existing", "1 object stored")
 	var n struct{ Objects, Skipped int }
-	if run("import", backup+".gz", "--skip-existing", "--json").Decode(t, &n); n.Objects != 1 ||
+	run("import", backup+".gz", "--skip-existing", "--json").Decode(t, &n)
+	if n.Objects != 1 ||
 		n.Skipped != 1 {
 		t.Errorf("%+v", n)
 	}

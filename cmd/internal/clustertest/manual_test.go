@@ -103,7 +103,8 @@ func shellWords(t *testing.T, line string) []string {
 	t.Helper()
 	words := regexp.MustCompile(`'[^']*'|\$\([^)]*\)|\S+`).FindAllString(line, -1)[1:]
 	for i, w := range words {
-		if words[i] = strings.Trim(w, "'"); strings.HasPrefix(w, "$(") {
+		words[i] = strings.Trim(w, "'")
+		if strings.HasPrefix(w, "$(") {
 			o := cmdtest.Run(t, shellWords(t, w[2:len(w)-1])...)
 			o.Want(t, 0)
 			words[i] = strings.TrimSpace(o.Stdout)

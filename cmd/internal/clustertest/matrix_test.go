@@ -121,7 +121,8 @@ func TestWhoMayRunWhat(t *testing.T) {
 		if name == "login" {
 			continue // it takes no certificate
 		}
-		if c := commands[name]; access.Commands[name] != access.Local && name != "node" {
+		c := commands[name]
+		if access.Commands[name] != access.Local && name != "node" {
 			try(name, c.text, func() []string {
 				return append(strings.Fields(name+" "+c.args), "--server", at[0].Listen)
 			})
@@ -146,7 +147,8 @@ func getsThrough(
 	out, ended := p.Out, p.Ended
 	defer func() {
 		_ = c.Process.Kill() // it may have ended
-		if <-ended; output == "" && t.Failed() {
+		<-ended
+		if output == "" && t.Failed() {
 			t.Log(out)
 		}
 	}()
@@ -161,7 +163,8 @@ func getsThrough(
 			return allowed || has("WARN") && (has("encrypted") || has("certificate"))
 		}
 	})
-	if _, after, _ := strings.Cut(out.String(), text); allowed && args[0] == "gateway" {
+	_, after, _ := strings.Cut(out.String(), text)
+	if allowed && args[0] == "gateway" {
 		status, body := post(t, "http://"+strings.Fields(after)[0]+"/v1/objects/Counter/a/Get", "")
 		return status == http.StatusOK, body
 	}

@@ -55,7 +55,8 @@ func (n *noise) ReadPage(_ context.Context, s ring.ShardID, after []byte,
 				Value: value})
 		}
 	}
-	if p = (backup.Page{Index: 1, More: len(left) > 100}); len(ws) > 0 {
+	p = (backup.Page{Index: 1, More: len(left) > 100})
+	if len(ws) > 0 {
 		p.First, p.Last = ws[0].Key, ws[len(ws)-1].Key
 	}
 	p.Packed, err = n.Pack(ws)
@@ -110,7 +111,8 @@ func TestRestoreSize(t *testing.T) {
 	must(err)
 	took := time.Since(began)
 	var r restore.Report
-	if must(json.Unmarshal(out, &r)); r.Keys != int64(10*objects) {
+	must(json.Unmarshal(out, &r))
+	if r.Keys != int64(10*objects) {
 		t.Errorf("%d keys, want %d", r.Keys, 10*objects)
 	}
 	peak := c.ProcessState.SysUsage().(*syscall.Rusage).Maxrss << 10

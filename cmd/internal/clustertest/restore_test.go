@@ -118,12 +118,14 @@ func TestRestoreAfterLostMajority(t *testing.T) {
 	nodes[2].WaitServing(t)
 	got, lost := counters(nodes[2]), int64(0)
 	for key, v := range got {
-		if lost += whole[key] - v; v > int64(len(h.ops[key])) {
+		lost += whole[key] - v
+		if v > int64(len(h.ops[key])) {
 			t.Errorf("%s is %d after %d increments", key, v, len(h.ops[key]))
 		}
 	}
-	if t.Logf("one copy lacks %d of %d increments", lost,
-		h.acknowledged()); lost >= h.acknowledged() {
+	t.Logf("one copy lacks %d of %d increments", lost,
+		h.acknowledged())
+	if lost >= h.acknowledged() {
 		t.Error("nothing was restored")
 	}
 	cmdtest.Eventually(t, "tolerates 1", func() bool {
@@ -184,17 +186,20 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 	for range 2 {
 		n.Start(t)
 		n.WaitServing(t)
-		if call(n, &count, "Counter/c", "Get"); count != 5 {
+		call(n, &count, "Counter/c", "Get")
+		if count != 5 {
 			t.Errorf("the counter is %d, want 5", count)
 		}
-		if call(n, &grant, "Lock/l", "Acquire",
-			`{"holder": "a", "millis": 86400000}`); grant.Token !=
+		call(n, &grant, "Lock/l", "Acquire",
+			`{"holder": "a", "millis": 86400000}`)
+		if grant.Token !=
 			r.Restored.UnixMicro() {
 			t.Errorf("token %d after a restore at %v", grant.Token, r.Restored)
 		}
 		n.Kill(t)
 	}
-	if call(old, &count, "Counter/c", "Get"); count != 6 {
+	call(old, &count, "Counter/c", "Get")
+	if count != 6 {
 		t.Errorf("the old cluster's counter is %d, want 6", count)
 	}
 }
@@ -216,7 +221,8 @@ func TestUpgradeOfRestoredDirectory(t *testing.T) {
 		out, err := exec.CommandContext(ctx, older, "node", "--data", dir, "--listen",
 			"127.0.0.1:0",
 			"--http", "off").CombinedOutput()
-		if cancel(); err == nil || !strings.Contains(string(out), "FORMAT") {
+		cancel()
+		if err == nil || !strings.Contains(string(out), "FORMAT") {
 			t.Errorf("finished %v: %v, %s", finished, err, out)
 		}
 	}

@@ -71,7 +71,8 @@ func TestRewindManual(t *testing.T) {
 		args := strings.Fields(strings.ReplaceAll(l[2], "$GOOD", good))
 		o := cmdtest.Run(t, append(args, "--server", servers[0])...)
 		o.Want(t, 0)
-		if out := strings.TrimSpace(o.Stdout); l[1] != "" {
+		out := strings.TrimSpace(o.Stdout)
+		if l[1] != "" {
 			good = out
 		} else if l[3] != "" && out != l[3] {
 			t.Errorf("%s printed %q, want %q", l[2], out, l[3])
@@ -150,7 +151,8 @@ func TestRewindOfDatabase(t *testing.T) {
 	rewind(undo, "Sheet/a", after)
 	run("rewind", "Sheet/a", "--at", "24h", "--yes").Want(t, 1, "cannot rewind Sheet/a", "too old")
 	o := run("rewind", "Sheet/none", "--at", good, "--yes")
-	if o.Want(t, 0); !strings.Contains(o.Stdout, "it had no data then\nundo: ") {
+	o.Want(t, 0)
+	if !strings.Contains(o.Stdout, "it had no data then\nundo: ") {
 		t.Errorf("it prints %q", o.Stdout)
 	}
 }

@@ -85,7 +85,8 @@ func TestDatabaseFromOutside(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer st.Close()
-	if st.Step(); st.ColumnText(0) != "ok 5000" {
+	st.Step()
+	if st.ColumnText(0) != "ok 5000" {
 		t.Errorf("the exported file has %s, %v", st.ColumnText(0), st.Err())
 	}
 
@@ -109,11 +110,13 @@ func TestDatabaseFromOutside(t *testing.T) {
 	run("import", backup).Want(t, 0) // it equals the file
 	run("delete", "Sheet/a", "--yes").Want(t, 0)
 	var i node.Inspection
-	if run("inspect", "Sheet/a", "--json").Decode(t, &i); i.Database != 0 || i.Active {
+	run("inspect", "Sheet/a", "--json").Decode(t, &i)
+	if i.Database != 0 || i.Active {
 		t.Errorf("after delete: %+v", i)
 	}
 	run("import", backup).Want(t, 0)
-	if run("inspect", "Sheet/a", "--json").Decode(t, &i); i.Database < rows*1000 || i.Active {
+	run("inspect", "Sheet/a", "--json").Decode(t, &i)
+	if i.Database < rows*1000 || i.Active {
 		t.Errorf("after import: %+v", i)
 	}
 	check()

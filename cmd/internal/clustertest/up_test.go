@@ -136,7 +136,8 @@ func TestCallBadInput(t *testing.T) {
 		}
 	}
 	var n int64
-	if call(object, "Get").Decode(t, &n); n != 7 {
+	call(object, "Get").Decode(t, &n)
+	if n != 7 {
 		t.Errorf("the counter is %d", n)
 	}
 }

@@ -47,7 +47,8 @@ func testUpgradeRefusesBindingsBesideAnOldProcess(t *testing.T, rev string) {
 	restart := func(p *cmdtest.Node, binary string) {
 		p.Terminate(t)
 		p.Binary = binary
-		if p.Start(t); p != gateway {
+		p.Start(t)
+		if p != gateway {
 			p.WaitServing(t)
 		}
 	}

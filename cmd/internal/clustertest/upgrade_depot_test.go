@@ -175,7 +175,8 @@ func (d *depot) runUnderLoad(round int, change func()) {
 			for i := range depotObjects {
 				d.call("Shelf", "from-"+key(i), "Post", "to-"+key(i), nil)
 				var count int
-				if d.call("depot_Counter", key(i), "add", 1, &count); count != posts+1 {
+				d.call("depot_Counter", key(i), "add", 1, &count)
+				if count != posts+1 {
 					d.t.Errorf("counter %s is %d after %d calls", key(i), count, posts+1)
 				}
 			}

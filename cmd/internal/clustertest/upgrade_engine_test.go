@@ -73,7 +73,8 @@ func testUpgradeNeverRunsV8OnAnOldNode(t *testing.T, rev string) {
 		t.Fatal(err)
 	}
 	defer r.Body.Close()
-	if body, _ := io.ReadAll(r.Body); r.StatusCode < 500 {
+	body, _ := io.ReadAll(r.Body)
+	if r.StatusCode < 500 {
 		t.Errorf("0.3.0 answers %d %s", r.StatusCode, body)
 	}
 

@@ -42,7 +42,8 @@ func testUpgradeRefusesPatternsBesideAnOldProcess(t *testing.T, rev string) {
 		for _, p := range which {
 			p.Terminate(t)
 			p.Binary = binary
-			if p.Start(t); p != gateway {
+			p.Start(t)
+			if p != gateway {
 				p.WaitServing(t)
 			}
 		}

@@ -126,7 +126,8 @@ func TestDatabaseIsConvertedOrRefused(t *testing.T) {
 			return cmp.Or(o.CopyDatabase(t.Context(), bytes.NewReader(file[:len(file)-c.cut]), path),
 				o.Finish(t.Context()))
 		})
-		if check(t, db.Close()); !strings.Contains(got, c.want) {
+		check(t, db.Close())
+		if !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

@@ -86,7 +86,8 @@ func (o *Object) runSQL(ctx context.Context, statements string) (err error) {
 func (o *Object) addPages(ctx context.Context) error {
 	warnings, err := o.db.Finish()
 	err = cmp.Or(err, o.db.Close())
-	if o.db = nil; err != nil {
+	o.db = nil
+	if err != nil {
 		return err
 	}
 	o.export.Warnings = append(o.export.Warnings, warnings...)

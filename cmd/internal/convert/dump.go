@@ -109,7 +109,8 @@ func (r *dumpReader) readLine(ctx context.Context, l *ops.Line) error {
 
 func (r *dumpReader) beginObject(number int, d *dumpLine) error {
 	r.id, _ = actor.ParseID(d.Object) // ops.ParseLine has checked it
-	if r.old = (actor.ID{}); d.ID != nil {
+	r.old = (actor.ID{})
+	if d.ID != nil {
 		if b, err := hex.DecodeString(*d.ID); err != nil || len(b) != 32 {
 			return fmt.Errorf(`"id" is %.80q: want 64 hexadecimal digits`, *d.ID)
 		}
@@ -127,7 +128,8 @@ func (r *dumpReader) beginObject(number int, d *dumpLine) error {
 			return fmt.Errorf("an earlier line gives its ID to %s/%s; dump each object once, "+
 				"and the named ones first", r.id.Class, key)
 		}
-		if r.keys[r.old] = r.id.Key; !slices.Contains(r.export.OldIDs, r.id.Class) {
+		r.keys[r.old] = r.id.Key
+		if !slices.Contains(r.export.OldIDs, r.id.Class) {
 			r.export.OldIDs = append(r.export.OldIDs, r.id.Class)
 		}
 	}
@@ -138,7 +140,8 @@ func (r *dumpReader) beginObject(number int, d *dumpLine) error {
 // finishObject also writes the record of the object's old ID.
 func (r *dumpReader) finishObject(ctx context.Context) (err error) {
 	o := r.object
-	if r.object = nil; o == nil {
+	r.object = nil
+	if o == nil {
 		return nil
 	}
 	defer o.Discard()

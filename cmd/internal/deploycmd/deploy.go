@@ -184,7 +184,8 @@ func (f *deployFlags) deployParts(ctx context.Context, a *shell.App, cl *client.
 		}
 		p.warn(a, r.Warnings)
 		r.Warnings = nil
-		if reports = append(reports, newDeployedReport(r)); f.asJSON {
+		reports = append(reports, newDeployedReport(r))
+		if f.asJSON {
 			warnOfResult(a, r)
 		} else if err := writeDeployed(a, "Deployed "+r.Worker, r, &f.workerFlags); err != nil {
 			return err

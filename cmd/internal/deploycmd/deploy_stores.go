@@ -29,7 +29,8 @@ func confirmLeaving(ctx context.Context, a *shell.App, c *cobra.Command, cl *cli
 	}
 	warnings := deploy.DescribeLeaving(ctx, ops.New(cl, f.Servers, f.Timeout),
 		table.Workers[u.Worker], u)
-	if printWarnings(a, warnings); len(warnings) == 0 || f.yes {
+	printWarnings(a, warnings)
+	if len(warnings) == 0 || f.yes {
 		return nil
 	}
 	if in, ok := c.InOrStdin().(*os.File); !ok || !shell.IsTerminal(in) {

@@ -73,7 +73,8 @@ func (f *workerFlags) needName(c *cobra.Command) error {
 	if err := f.findName(c, hook.FindProject() != ""); err != nil {
 		return err
 	}
-	if f.project = (hook.Project{}); f.name == "" {
+	f.project = (hook.Project{})
+	if f.name == "" {
 		return shell.Usagef(c, "this directory has no Wrangler file; give --name or --config")
 	}
 	return nil

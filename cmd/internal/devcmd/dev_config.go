@@ -29,7 +29,8 @@ func (o *devOptions) checkProject(c *cobra.Command) error {
 		goRunPackage() != "") {
 		home = "" // a Go program below a project is not part of it
 	}
-	if o.project = len(o.configs) > 0 || home != ""; !c.Flags().Changed("data") {
+	o.project = len(o.configs) > 0 || home != ""
+	if !c.Flags().Changed("data") {
 		o.data = filepath.Join(home, o.data) // the same objects from every subdirectory
 	}
 	if err := o.checkConfigs(c); err != nil {

@@ -23,7 +23,8 @@ func (p *devProject) readEngines(ctx context.Context) *plan.Table {
 		return p.copied
 	}
 	t, err := readTable(ctx, p.from.Servers, &client.Options{TLS: p.from.TLS, Token: p.from.Token})
-	if p.copied = t; err != nil {
+	p.copied = t
+	if err != nil {
 		p.copied = new(plan.Table)
 		fmt.Fprintf(p.say, "Warning: cannot tell the engines of the cluster's Workers: %v; choose "+
 			"one with --engine\n", err)

@@ -93,7 +93,8 @@ func (p *devProject) buildAll(ctx context.Context) {
 		w := cmp.Or(known[which.Config], &devWorker{which: which, devReport: devReport{say: p.say}})
 		w.which.Deployed = deployed
 		p.workers = append(p.workers, w)
-		if w.build(ctx); w.outline != nil {
+		w.build(ctx)
+		if w.outline != nil {
 			projects = append(projects, listAuxiliary(which, w.outline)...)
 		}
 	}

@@ -47,7 +47,8 @@ use another clone, first run:
 		kind, steps := scaffold.Worker, fmt.Sprintf(workerSteps, findWorkersCommand())
 		from := scaffold.FindSource(shell.ThisVersion().Module)
 		if inGo {
-			if kind, steps = scaffold.Go, goSteps; from == (scaffold.Source{}) {
+			kind, steps = scaffold.Go, goSteps
+			if from == (scaffold.Source{}) {
 				steps = replaceStep + steps
 			}
 		}

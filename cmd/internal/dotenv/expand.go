@@ -74,7 +74,8 @@ func (e *expander) expandReference(ref, user string) (value string) {
 		value = e.expandVariable(ref)
 	} else {
 		name, text, _ := strings.Cut(ref, op)
-		if value = e.outer[name]; e.order[name] < e.order[user] {
+		value = e.outer[name]
+		if e.order[name] < e.order[user] {
 			value = e.expandVariable(name)
 		}
 		if strings.HasSuffix(op, "+") == (value != "") {

@@ -51,7 +51,8 @@ func Create(path string) (_ *File, err error) {
 			"writable",
 			path, e.Err)
 	}
-	if f.Writer = f.file; strings.HasSuffix(strings.ToLower(path), ".gz") {
+	f.Writer = f.file
+	if strings.HasSuffix(strings.ToLower(path), ".gz") {
 		f.zip, _ = gzip.NewWriterLevel(f.file, gzip.BestSpeed) // the level is valid
 		f.Writer = f.zip
 	}

@@ -80,7 +80,8 @@ func (r *Reader) next() (ops.Line, error) {
 		if err := r.checkObjectEnded(); err != nil {
 			return l, err
 		}
-		if r.last = (ops.Line{}); mark.Export == "begin" {
+		r.last = (ops.Line{})
+		if mark.Export == "begin" {
 			err = r.begin(text)
 		} else {
 			err = r.end(text)

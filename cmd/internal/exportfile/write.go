@@ -59,7 +59,8 @@ func (t *tally) hash(line []byte) {
 
 func (t *tally) add(l *ops.Line) {
 	t.hash(l.JSON)
-	if t.lines++; !l.Part {
+	t.lines++
+	if !l.Part {
 		t.objects++
 	}
 }

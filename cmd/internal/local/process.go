@@ -50,7 +50,8 @@ func StartProcess(c *exec.Cmd, stdout, stderr func(line string)) (*Process, erro
 		defer readLines(&c.Stdout, stdout)()
 		defer readLines(&c.Stderr, stderr)()
 		err := c.Start()
-		if started <- err; err != nil {
+		started <- err
+		if err != nil {
 			return
 		}
 		if err := c.Wait(); !errors.Is(err, exec.ErrWaitDelay) {

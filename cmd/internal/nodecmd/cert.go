@@ -119,7 +119,8 @@ Running processes reload it within a second.`, strings.Join(secure.Roles, ", "))
 		var id secure.Identity
 		id.Role, id.Name = args[0], args[1]
 		check := id.CheckPrincipal
-		if id.Cluster = cluster; cluster != "" {
+		id.Cluster = cluster
+		if cluster != "" {
 			check = id.Check
 		}
 		if err := check(); err != nil {

@@ -88,7 +88,8 @@ certificate.`,
 			return err
 		}
 		defer done()
-		if role := f.FindRole(cl); user != (actor.Principal{}) {
+		role := f.FindRole(cl)
+		if user != (actor.Principal{}) {
 			if err := checkClaim(tcp.Principal{Role: role}, user); err != nil { // that of a token
 				return err
 			}

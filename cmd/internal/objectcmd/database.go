@@ -49,7 +49,8 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 		}
 	}
 	q := ops.PagesRequest{Object: d.object, From: []byte(name), Hold: true, View: d.view}
-	if q.Copy = d.mayCopy; len(d.parts) > 0 {
+	q.Copy = d.mayCopy
+	if len(d.parts) > 0 {
 		q.Bytes = databaseMore
 	}
 	a, err := d.cl.Pages(ctx, q)

@@ -229,7 +229,8 @@ func countRuns(all []ops.Run) string {
 	var parts []string
 	n := 0
 	for i, r := range all {
-		if n++; i == len(all)-1 || all[i+1].State != r.State {
+		n++
+		if i == len(all)-1 || all[i+1].State != r.State {
 			parts, n = append(parts, fmt.Sprint(n, " ", cli.OnLine(r.State))), 0
 		}
 	}
@@ -262,7 +263,8 @@ func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
 		} else if s.Undo {
 			label = "undo " + label
 		}
-		if row(label, "%s  %s", s.Describe(), formatStep(s)); s.Error != "" {
+		row(label, "%s  %s", s.Describe(), formatStep(s))
+		if s.Error != "" {
 			row("", "  %s", s.Error)
 		}
 	}

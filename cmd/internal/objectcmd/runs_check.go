@@ -66,7 +66,8 @@ already stuck at the same step are listed, but do not fail the check.`,
 		p := a.NewProgress()
 		o.Progress = func(n int) { p.Show("checked %s", shell.Plural(n, "run")) }
 		report, err := runcheck.Check(c.Context(), cl.Client, o)
-		if p.Clear(); err != nil {
+		p.Clear()
+		if err != nil {
 			return err
 		}
 		if o.Engine == nil && !slices.ContainsFunc(a.Classes, isOwnFlow) {

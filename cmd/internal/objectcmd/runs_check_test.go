@@ -65,7 +65,8 @@ func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
 		<-time.After(10 * time.Second)
 		describe := func() (all string) {
 			for line, err := range cl.Export(ctx, ops.ExportOptions{Class: "Pay"}) {
-				if all += string(line.JSON); err != nil {
+				all += string(line.JSON)
+				if err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -104,7 +104,8 @@ func (f *repairFlags) checkRepair(c *cobra.Command) error {
 
 func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) error {
 	class, key, single := strings.Cut(scope, "/")
-	if f.filter.Class = class; single {
+	f.filter.Class = class
+	if single {
 		if _, err := parseInspected(scope); err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
@@ -298,7 +299,8 @@ func sendRepairs(ctx context.Context, a *shell.App, cl *shell.Asker, f *repairFl
 			return report
 		}
 		r := <-results
-		if report.add(r.object, r.accepted, trimLease(r.err)); r.timedOut {
+		report.add(r.object, r.accepted, trimLease(r.err))
+		if r.timedOut {
 			unanswered++
 		}
 		p.Show("%d of %d runs", report.Accepted, report.Matched)

@@ -67,7 +67,8 @@ func checkBulkRepair(t *testing.T, action, wantStep string) {
 	owner, reports := c.Owner("Trip", chosen[0].Key), make(chan *repairReport, 1)
 	c.SlowLinks(owner, oneWay)
 	go func() { reports <- sendRepairs(ctx, a, cl, f, chosen) }()
-	if <-time.After(oneWay * 3 / 2); len(reports) > 0 {
+	<-time.After(oneWay * 3 / 2)
+	if len(reports) > 0 {
 		t.Fatal("the command has ended before the kill")
 	}
 	c.Kill(owner)

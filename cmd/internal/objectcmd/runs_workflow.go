@@ -27,7 +27,8 @@ func (f *runsFlags) selectClass(ctx context.Context, a *shell.App, cl *shell.Ask
 		return nil
 	}
 	class, err := findWorkflowClass(ctx, cl, all, name)
-	if f.filter.Class, f.isWorkflow = class, true; class != "" || err != nil {
+	f.filter.Class, f.isWorkflow = class, true
+	if class != "" || err != nil {
 		return err
 	}
 	flows := slices.DeleteFunc(all.Flows,
@@ -48,7 +49,8 @@ func findWorkflowClass(ctx context.Context, cl *shell.Asker, all *ops.RunClasses
 	if class != "" || err != nil || all.Workflows == nil || !binding.IsWorkflowName(name) {
 		return class, err
 	}
-	if class = binding.NameWorkflowClass(name); binding.IsWorkflowClass(name) {
+	class = binding.NameWorkflowClass(name)
+	if binding.IsWorkflowClass(name) {
 		class = name
 	}
 	if hasObjects(all, class) || actor.ValidateClass(class) != nil {

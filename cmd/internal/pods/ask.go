@@ -21,7 +21,8 @@ func AskPeers(ctx context.Context, peers []string, security tcp.Security) (v Vie
 		wg.Go(func() {
 			c, err := tcp.Dial(ctx, addr, transport.Hello{Purpose: transport.PurposeCalls},
 				tcp.DialOptions{Handler: discard{}, Security: security})
-			if errs[i] = err; err == nil {
+			errs[i] = err
+			if err == nil {
 				answers[i] = c.Peer()
 				c.Close()
 			}

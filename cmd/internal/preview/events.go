@@ -68,7 +68,8 @@ func (l *events) hideJSON(value json.RawMessage) json.RawMessage {
 
 func (l *events) add(e deploy.PreviewEvent) {
 	// Cut last, or the first part of a secret would stay.
-	if e.Text, e.Object = l.redact(e.Text), l.redact(e.Object); len(e.Text) > maxText {
+	e.Text, e.Object = l.redact(e.Text), l.redact(e.Object)
+	if len(e.Text) > maxText {
 		e.Text = clip(e.Text, maxText) + "…"
 	}
 	l.mu.Lock()
@@ -149,7 +150,8 @@ func (h *logHandler) Handle(_ context.Context, r slog.Record) error {
 		}
 		return true
 	})
-	if e.Text += more.String(); ofCode || r.Level >= slog.LevelWarn {
+	e.Text += more.String()
+	if ofCode || r.Level >= slog.LevelWarn {
 		h.events.add(e)
 	}
 	return nil

@@ -300,8 +300,11 @@ func TestPreviewEndsAfterItsTime(t *testing.T) {
 	// On a slow machine the time is over during the start.
 	if _, err := r.Start(t.Context(), upload("new")); err == nil {
 		r.await(deploy.PreviewEnd, "time is over")
-	} else if r.Stop(); !strings.Contains(err.Error(), "time is over") {
-		t.Fatal(err)
+	} else {
+		r.Stop()
+		if !strings.Contains(err.Error(), "time is over") {
+			t.Fatal(err)
+		}
 	}
 	r.isGone()
 }

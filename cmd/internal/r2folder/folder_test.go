@@ -53,7 +53,8 @@ func expectKeys(t *testing.T, f *Folder, keys ...string) map[string]string {
 		content, err := io.ReadAll(file)
 		check(t, errors.Join(err, file.Close()))
 		key, _, err := f.ReadKey(name)
-		if check(t, err); string(content) != key || names[key] != "" {
+		check(t, err)
+		if string(content) != key || names[key] != "" {
 			t.Errorf("%q has the key %q and the content of %q", name, key, content)
 		}
 		names[key] = name
@@ -166,11 +167,13 @@ func TestOnlyAParentKeyIsEscaped(t *testing.T) {
 			yield(r2.File{Key: key}, nil)
 		}
 	}) {
-		if all = append(all, f.Key); f.IsParent {
+		all = append(all, f.Key)
+		if f.IsParent {
 			parents = append(parents, f.Key)
 		}
 	}
-	if slices.Sort(all); !slices.Equal(all, keys) ||
+	slices.Sort(all)
+	if !slices.Equal(all, keys) ||
 		!slices.Equal(parents, []string{"a.txt", "a"}) {
 		t.Errorf("got %q, with the parents %q", all, parents)
 	}
@@ -231,7 +234,8 @@ func TestMetadataKeepsItsFormat(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	_, m, err := f.ReadKey("d/a")
-	if check(t, err); !m.HasSameLabels(Describe(file)) {
+	check(t, err)
+	if !m.HasSameLabels(Describe(file)) {
 		t.Errorf("got %+v", m)
 	}
 }

@@ -80,7 +80,8 @@ func (c *checker) selectClasses(ctx context.Context, cl *ops.Client) (names []st
 		names = append(names, w.Class)
 	}
 	slices.Sort(names)
-	if names = slices.Compact(names); err != nil || c.Scope.Class == "" {
+	names = slices.Compact(names)
+	if err != nil || c.Scope.Class == "" {
 		return names, err
 	}
 	if !slices.Contains(names, c.Scope.Class) {

@@ -40,12 +40,14 @@ func (s *setup) decideBackup(ctx context.Context) error {
 	env := nodecmd.ReadBucketEnv()
 	switch {
 	case isDirectory(s.backupURL):
-		if s.Env = nil; s.dir == "" && isHidden(s.backupURL) {
+		s.Env = nil
+		if s.dir == "" && isHidden(s.backupURL) {
 			return fmt.Errorf("the service cannot see %s; keep the backup elsewhere, such as in "+
 				"/mnt", s.backupURL)
 		}
 	case env["AWS_ACCESS_KEY_ID"] != "" || strings.Contains(s.backupURL, "credentials=role"):
-		if s.Env = env; len(env) == 0 {
+		s.Env = env
+		if len(env) == 0 {
 			s.Env = nil // as setup.json has it
 		}
 	case s.backupURL == s.backup():

@@ -112,7 +112,8 @@ func TestRestoredClusterGetsNoMark(t *testing.T) {
 	node.Terminate(t)
 	succeeds(t, cmdtest.Run(t, "restore", "--data", s.path("node"), "--survivors", old.dir))
 	succeeds(t, s.setup("localhost"))
-	if s.start(); s.readStatus().Setup {
+	s.start()
+	if s.readStatus().Setup {
 		t.Error("its Workers would get other defaults")
 	}
 }

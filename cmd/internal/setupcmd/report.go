@@ -40,7 +40,8 @@ func (s *setup) printPlan() {
 	}
 	s.say("\nThe firewall must open these TCP ports:")
 	for _, p := range s.listPorts() {
-		if _, number := splitAddr(p.addr); p.users != "" {
+		_, number := splitAddr(p.addr)
+		if p.users != "" {
 			s.say("  %-5d %s", number, p.users)
 		}
 	}

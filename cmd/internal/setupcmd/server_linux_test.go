@@ -125,7 +125,8 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 	const setup = `umask 077; /mnt/private/shop setup ops.test --shards 4 --timing slow \
 		--acme https://127.0.0.1:1/dir --timeout 1m`
 	out, err := a.run("touch /mnt/broken; " + setup)
-	if says(t, out, "the job has failed", "journalctl"); err == nil || loginLine.MatchString(out) {
+	says(t, out, "the job has failed", "journalctl")
+	if err == nil || loginLine.MatchString(out) {
 		t.Fatalf("got %v:\n%s", err, out)
 	}
 	out = a.must("rm /mnt/broken; " + setup)

@@ -108,7 +108,8 @@ func (s *settings) listPorts() []port {
 		{s.formatGossip(host), "--listen", "only for the other servers"},
 		{s.formatHTTP(), "--listen", ""},
 	}
-	if host, _ := splitAddr(s.Web); s.Redirect != "off" && (s.hasFlag("acme") || s.Redirect != "") {
+	if s.Redirect != "off" && (s.hasFlag("acme") || s.Redirect != "") {
+		host, _ := splitAddr(s.Web)
 		ports = slices.Insert(ports, 0, port{cmp.Or(s.Redirect, joinAddr(host, redirectPort)),
 			"--web-redirect", "for the CA's challenges, and redirects to HTTPS"})
 	}

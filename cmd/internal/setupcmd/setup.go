@@ -116,8 +116,11 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	if s.old != nil {
 		s.settings = *s.old
 		s.Flags = maps.Clone(s.Flags)
-	} else if s.Flags = map[string]string{"acme": ""}; hook.Workers != nil {
-		s.Flags["workers"], s.Flags["fetch-allow"] = "", "public"
+	} else {
+		s.Flags = map[string]string{"acme": ""}
+		if hook.Workers != nil {
+			s.Flags["workers"], s.Flags["fetch-allow"] = "", "public"
+		}
 	}
 	s.Listen, s.Redirect = cmp.Or(s.listen, s.Listen, defaultListen), cmp.Or(s.redirect, s.Redirect)
 	s.Web, s.Advertise = cmp.Or(s.web, s.Web, defaultWeb), cmp.Or(s.advertise, s.Advertise)
@@ -163,7 +166,8 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	}
 	if s.old == nil || s.renames {
 		found := resolve(ctx, s.host)
-		if s.checkDNS(found); s.Advertise == "" {
+		s.checkDNS(found)
+		if s.Advertise == "" {
 			s.Advertise = chooseAddress(found)
 		}
 	}
@@ -208,7 +212,8 @@ func (s *setup) write(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.Founded = true; s.token != nil {
+	s.Founded = true
+	if s.token != nil {
 		s.JoinedWith = s.token.ID()
 	}
 	unit, err := formatUnit(&s.settings, s.layout)

@@ -182,7 +182,8 @@ func TestSetupRefusesMistakes(t *testing.T) {
 		"localhost -- --zone a forgotten": "is not a flag of node",
 	} {
 		o := s.setup(strings.Fields(strings.ReplaceAll(args, "TOKEN", token.Reveal()))...)
-		if o.Want(t, shell.ExitUsage, want); strings.Contains(o.Stderr, token.Reveal()) {
+		o.Want(t, shell.ExitUsage, want)
+		if strings.Contains(o.Stderr, token.Reveal()) {
 			t.Errorf("%s: the error has the token", args)
 		}
 	}

@@ -74,7 +74,8 @@ func TestSlowOwner(t *testing.T) {
 					t.Error(err)
 					return
 				}
-				if res.Body.Close(); res.StatusCode == http.StatusOK {
+				res.Body.Close()
+				if res.StatusCode == http.StatusOK {
 					return
 				}
 			}

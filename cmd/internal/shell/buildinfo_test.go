@@ -36,7 +36,8 @@ func TestVersionOfInstalledModule(t *testing.T) {
 			Version: "v0.0.0-20261218000000-0123456789ab"}, Settings: checkout},
 	} {
 		v := VersionInfo{Version: node.Version}
-		if v.read(&info); v.Version != want {
+		v.read(&info)
+		if v.Version != want {
 			t.Errorf("%+v: version %s, want %s", info, v.Version, want)
 		}
 	}

@@ -41,7 +41,8 @@ const (
 func FindLogin(c *cobra.Command, l Login, saved Saved) (Login, error) {
 	fl := c.Flags()
 	isNamed := fl.Changed("server") || Setting(ServerEnv) != ""
-	switch name, _ := fl.GetString("context"); {
+	name, _ := fl.GetString("context")
+	switch {
 	case fl.Changed("context") && fl.Changed("tls"):
 		return l, Usagef(c, "--context excludes --tls")
 	case fl.Changed("context"):

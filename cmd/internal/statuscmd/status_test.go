@@ -75,7 +75,8 @@ func TestStatusShowsZones(t *testing.T) {
 			t.Errorf("no %q in %s", want, text())
 		}
 	}
-	if s.Nodes[0].Zone = ""; strings.Contains(strings.ToLower(text()), "zone") {
+	s.Nodes[0].Zone = ""
+	if strings.Contains(strings.ToLower(text()), "zone") {
 		t.Errorf("without zones: %s", text())
 	}
 }

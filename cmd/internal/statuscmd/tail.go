@@ -192,7 +192,8 @@ func (t *Follower) status(ctx context.Context) (s node.Status, err error) {
 		if err != nil {
 			continue
 		}
-		if t.server = ""; len(servers) == 1 {
+		t.server = ""
+		if len(servers) == 1 {
 			t.server = servers[0]
 		}
 		t.mu.Lock()

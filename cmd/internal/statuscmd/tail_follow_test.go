@@ -100,7 +100,8 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 		}
 		perKey := map[string]int{}
 		for at, n := range shown.by {
-			if perKey[at[1]]++; n > 1 {
+			perKey[at[1]]++
+			if n > 1 {
 				t.Errorf("call %s was shown %d times by node %s", at[1], n, at[0])
 			}
 		}

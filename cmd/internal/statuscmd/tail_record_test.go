@@ -17,7 +17,8 @@ func TestTailNamesTheCause(t *testing.T) {
 			Retried: true},
 	} {
 		var b strings.Builder
-		if writeRecord(&b, &r); !strings.HasSuffix(b.String(), want) {
+		writeRecord(&b, &r)
+		if !strings.HasSuffix(b.String(), want) {
 			t.Errorf("%q, want %q", b.String(), want)
 		}
 	}

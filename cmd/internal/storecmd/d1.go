@@ -64,7 +64,8 @@ A file may have any size. If a statement fails, nothing is changed.`,
 		if *path != "" {
 			file, stop := trackSQLFile(a, *path, cli.Shown(*path))
 			ran, err = d1.RunFile(ctx, ref, file)
-			if stop(); err != nil {
+			stop()
+			if err != nil {
 				return fmt.Errorf("cannot run %s: %w", cli.Shown(*path), err)
 			}
 		} else {

@@ -49,7 +49,8 @@ export replaces FILE, so an interrupted one can be repeated.`,
 		return shell.Exactly(1)(c, args)
 	}
 	c.RunE = func(c *cobra.Command, args []string) error {
-		switch x.options.Tables = append(x.options.Tables, args[1:]...); {
+		x.options.Tables = append(x.options.Tables, args[1:]...)
+		switch {
 		case x.output == "":
 			return shell.Usagef(c, "give --output FILE, or --output - for standard output")
 		case x.options.NoData && x.options.NoSchema:

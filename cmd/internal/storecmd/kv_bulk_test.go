@@ -111,7 +111,8 @@ func TestKVDumpGivesEveryEntryBack(t *testing.T) {
 			}
 			for _, want := range entries {
 				got, err := calledKV{c.openKV(name)}.readKeys(t.Context(), []string{want.Key})
-				if c.check(err); got[0] == nil {
+				c.check(err)
+				if got[0] == nil {
 					t.Fatalf("%q is lost", want.Key)
 				}
 				if e := got[0]; !bytes.Equal(e.Value, want.Value) || e.Metadata != want.Metadata ||
@@ -177,7 +178,8 @@ func TestKVDumpFollowsWritesBetweenItsReads(t *testing.T) {
 				kv.Entry{Key: "c", Value: old[:5000]})
 			var got []string
 			c.check(r.visitEntries(t.Context(), "", func(e kv.Entry) error {
-				if got = append(got, e.Key+string(e.Value)+e.Metadata); e.Key == "a" {
+				got = append(got, e.Key+string(e.Value)+e.Metadata)
+				if e.Key == "a" {
 					c.putKV("a", kv.Entry{Key: "b", Value: []byte("new"), Metadata: "2"})
 					return stores.Change(t.Context(), c.openKV("a"), "Delete", []string{"c"}, nil)
 				}

@@ -86,7 +86,8 @@ func (k kvFile) visitGroups(verb string, visit func(keys []string) error) error 
 // unpackText makes f yield the content of a file that is compressed with gzip.
 func unpackText(path string, f *textFile) error {
 	var magic [2]byte
-	if _, _ = f.file.ReadAt(magic[:], 0); magic != [2]byte{0x1f, 0x8b} { // Read repeats an error
+	_, _ = f.file.ReadAt(magic[:], 0)
+	if magic != [2]byte{0x1f, 0x8b} { // Read repeats an error
 		return nil
 	}
 	unpacked, err := gzip.NewReader(f.Reader)

@@ -137,7 +137,8 @@ func (r storedKV) readKeys(ctx context.Context, keys []string) (entries []*kv.En
 		if err != nil {
 			return nil, err
 		}
-		if entries = append(entries, e); e != nil {
+		entries = append(entries, e)
+		if e != nil {
 			size += len(e.Value)
 		}
 		if size > kv.MaxValue {

@@ -115,7 +115,8 @@ func (x *r2Copy) runJobs(ctx context.Context, jobs iter.Seq2[copyJob, error]) er
 		if err != nil {
 			stop(err)
 		}
-		if slots <- struct{}{}; ctx.Err() != nil { // jobs end with ctx
+		slots <- struct{}{}
+		if ctx.Err() != nil { // jobs end with ctx
 			break
 		}
 		running.Go(func() {

@@ -50,7 +50,8 @@ func (r storedR2) Get(ctx context.Context, key string) (*r2.Found, error) {
 		if err != nil {
 			return nil, err
 		}
-		if found = nil; body != nil {
+		found = nil
+		if body != nil {
 			found = &r2.Found{File: *f, Body: *body}
 		}
 	}
@@ -88,7 +89,8 @@ func (r storedR2) List(ctx context.Context, prefix, delimiter string) iter.Seq2[
 					f = r2.File{Key: prefix + name + delimiter}
 					skipTo = r2FilePrefix + f.Key + "\xff" // UTF-8 never has this byte
 				}
-				if f.Blobs = nil; !yield(f, nil) {
+				f.Blobs = nil
+				if !yield(f, nil) {
 					err = errListEnded
 				}
 				return skipTo, err

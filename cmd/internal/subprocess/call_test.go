@@ -91,7 +91,8 @@ func awaitChild(t *testing.T, start func(order string) (end func())) {
 	_ = l.SetDeadline(deadline)
 	end := start("dial " + l.Addr().String())
 	c, err := l.Accept()
-	if end(); err != nil {
+	end()
+	if err != nil {
 		t.Fatal(err)
 	}
 	defer c.Close()

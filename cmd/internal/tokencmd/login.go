@@ -64,7 +64,8 @@ In CI, set ` + shell.LoginEnv + ` to the token instead.`,
 		info, _ := cl.DescribeToken()
 		dir := contexts.FindDirectory()
 		err = contexts.Update(func(all *contexts.File) {
-			if next.Holder, next.Name = info.Role+"/"+info.Name, name; name == "" {
+			next.Holder, next.Name = info.Role+"/"+info.Name, name
+			if name == "" {
 				host, _, _ := net.SplitHostPort(next.Servers[0])
 				next.Name = all.ChooseName(next, dir, host, info.Name+"@"+host,
 					info.Name+"@"+next.Servers[0])

@@ -97,7 +97,8 @@ func (s *Server) reuseAssets(q *request, assets assetList, pages []string) error
 	}
 	held, err := deploy.HoldFiles(q.Context(), q.client, ours)
 	for i, hash := range theirs {
-		if a := assets[hash]; held[i] {
+		a := assets[hash]
+		if held[i] {
 			a.Stored = ours[i]
 			assets[hash] = a
 		}

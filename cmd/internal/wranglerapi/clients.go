@@ -105,7 +105,8 @@ func (c *clients) remove(id string, s *sharedClient, forced bool) {
 	if !removes {
 		return
 	}
-	if <-s.ready; s.client != nil {
+	<-s.ready
+	if s.client != nil {
 		s.client.Close()
 	}
 }

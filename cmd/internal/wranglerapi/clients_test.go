@@ -16,7 +16,8 @@ func TestClientsAreSharedBoundedAndDropped(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logins := make(chan string, 2*maxClients)
 		c := &clients{dial: func(_ context.Context, secret string) (*client.Client, error) {
-			if logins <- secret; secret == "wrong" {
+			logins <- secret
+			if secret == "wrong" {
 				return nil, errors.New("refused")
 			}
 			return client.New(nil)

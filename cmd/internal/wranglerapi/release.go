@@ -141,7 +141,8 @@ func (s *Server) changeCode(q *request, change func(*workerState) error) error {
 		if err != nil {
 			return err
 		}
-		if now := fmt.Sprint(shares); first == nil {
+		now := fmt.Sprint(shares)
+		if first == nil {
 			first = &now
 		} else if *first != now {
 			return fmt.Errorf("cannot deploy %s: %w", w.Name, plan.ErrChanged)

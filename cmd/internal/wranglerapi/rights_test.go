@@ -89,7 +89,8 @@ func TestEachRouteRefusesStrangers(t *testing.T) {
 			path := strings.NewReplacer("{worker}", "shop",
 				"{ticket}", cmp.Or(credential, "x")).Replace(path)
 			q := httptest.NewRequest(method, wildcard.ReplaceAllString(path, "x"), nil)
-			if q.Header.Set("Authorization", "Bearer "+credential); fromWorker {
+			q.Header.Set("Authorization", "Bearer "+credential)
+			if fromWorker {
 				origin.MarkWorker(q.Header)
 			}
 			w := httptest.NewRecorder()

@@ -34,7 +34,8 @@ type rollout struct {
 func (r *rollout) check() error {
 	var sum float64
 	for _, v := range r.Versions {
-		if sum += v.Percentage; v.Percentage < 0 || v.Percentage != math.Trunc(v.Percentage) {
+		sum += v.Percentage
+		if v.Percentage < 0 || v.Percentage != math.Trunc(v.Percentage) {
 			return fmt.Errorf("cannot give a version %v %%; use a whole number", v.Percentage)
 		}
 	}
@@ -179,7 +180,8 @@ func (w *workerState) chooseVersion(uuid string) (_ *openVersion, isFresh bool, 
 		if v.uuid != uuid {
 			continue
 		}
-		if isKnown = true; v.Era == w.Era {
+		isKnown = true
+		if v.Era == w.Era {
 			found, hasRun = v, i >= len(w.Uploads)
 			isFresh = isFresh || !hasRun && v.At > w.History[len(w.History)-1].At
 		}

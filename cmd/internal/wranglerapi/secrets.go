@@ -94,7 +94,8 @@ func (s *Server) patchSecrets(q *request) (any, error) {
 	}
 	changes := map[string]*string{}
 	for name, e := range body.Secrets {
-		if changes[name] = nil; e == nil {
+		changes[name] = nil
+		if e == nil {
 			continue
 		} else if err := e.check(); err != nil {
 			return nil, err
@@ -112,7 +113,8 @@ func (s *Server) patchSettings(q *request) (any, error) {
 	}
 	var body struct{ Bindings []secretEntry }
 	d := json.NewDecoder(strings.NewReader(q.FormValue("settings")))
-	if d.DisallowUnknownFields(); d.Decode(&body) != nil {
+	d.DisallowUnknownFields()
+	if d.Decode(&body) != nil {
 		return nil, errors.New("cannot change other settings than secrets here; change the " +
 			"Wrangler file, and deploy")
 	}

@@ -148,7 +148,8 @@ func (s *Server) admit(r route, q *request) (err error) {
 		return forbid("cannot serve the request: Workers may not use this API")
 	}
 	bearer, _ := strings.CutPrefix(q.Header.Get("Authorization"), "Bearer ")
-	if q.secret = strings.TrimSpace(bearer); r.purpose != "" {
+	q.secret = strings.TrimSpace(bearer)
+	if r.purpose != "" {
 		text := q.PathValue("ticket")
 		if text == "" {
 			text = q.secret

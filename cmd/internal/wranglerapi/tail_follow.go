@@ -53,7 +53,8 @@ func (f *follower) run(ctx context.Context) error {
 	for first := true; ctx.Err() == nil; first = false {
 		asking, cancel := context.WithTimeout(ctx, askTime)
 		r, err := ops.At(f.sender, f.addr).Ring(asking)
-		if cancel(); err != nil && first {
+		cancel()
+		if err != nil && first {
 			return err
 		}
 		if err == nil {
@@ -61,7 +62,8 @@ func (f *follower) run(ctx context.Context) error {
 			gone := maps.Clone(following)
 			for _, m := range r.Members() {
 				t := target{m.ID, m.Addr}
-				if delete(gone, t); following[t] == nil {
+				delete(gone, t)
+				if following[t] == nil {
 					ctx, stop := context.WithCancel(ctx)
 					following[t] = stop
 					asked.Add(1)
@@ -95,7 +97,8 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 	for known, failures := false, 0; ctx.Err() == nil; {
 		asking, cancel := context.WithTimeout(ctx, askTime)
 		a, err := ops.At(f.sender, m.Addr).Tail(asking, &q)
-		if cancel(); transport.CodeOf(err) == transport.CodeForbidden {
+		cancel()
+		if transport.CodeOf(err) == transport.CodeForbidden {
 			return err
 		}
 		asked()

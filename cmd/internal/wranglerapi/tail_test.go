@@ -34,7 +34,8 @@ func (n *tailedNode) Request(ctx context.Context, _, name string, body []byte) (
 		}
 		return r.Encode(), nil
 	}
-	if n.questions.Add(1); n.down.Load() {
+	n.questions.Add(1)
+	if n.down.Load() {
 		return nil, errors.New("it is down")
 	}
 	var q tail.Question

@@ -20,13 +20,15 @@ func TestSeveralWorkersOnAClusterWithTLS(t *testing.T) {
 			p := project{kind: "own", name: name}
 			p.script = parseTranscript(string(read(t, p.join("transcript.txt"))))
 			gateway := startCluster(t, p)
-			if p.check(t, gateway, *engine); class == "" {
+			p.check(t, gateway, *engine)
+			if class == "" {
 				return
 			}
 			r, err := http.Post(gateway.url+"/v1/objects/"+class+"/a/readOwner", "application/json",
 				nil)
 			must(t, err)
-			if must(t, r.Body.Close()); r.StatusCode != http.StatusForbidden {
+			must(t, r.Body.Close())
+			if r.StatusCode != http.StatusForbidden {
 				t.Errorf("a private class answers %s", r.Status)
 			}
 		})

@@ -93,7 +93,8 @@ func recordWrangler(t *testing.T, p project) {
 		got, err := drive(t.Context(), startWrangler(t, p), p.script)
 		must(t, err)
 		for i, e := range got {
-			if kept := &p.script[i]; p.date == "" {
+			kept := &p.script[i]
+			if p.date == "" {
 				kept.answer = e.answer
 				clear(kept.under)
 			} else if !slices.Equal(e.answer, kept.answer) {

@@ -66,7 +66,8 @@ func drive(ctx context.Context, on target, script transcript) (transcript, error
 		for i := range answer {
 			answer[i] = d.mask(answer[i])
 		}
-		if done = append(done, exchange{command: e.command, answer: answer}); err != nil {
+		done = append(done, exchange{command: e.command, answer: answer})
+		if err != nil {
 			return done, fmt.Errorf("%s: %w", e.command, err)
 		}
 	}
@@ -254,7 +255,8 @@ func (d *driver) stream(name, text string) ([]string, error) {
 				return "| " + lines.Text(), true
 			}
 		}
-		if res.Body.Close(); lines.Err() != nil {
+		res.Body.Close()
+		if lines.Err() != nil {
 			return "broken", false
 		}
 		return "end", false

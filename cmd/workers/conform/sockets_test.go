@@ -53,7 +53,8 @@ func TestAppsUseSocketsAsUnderWrangler(t *testing.T) {
 	want := drive(newWrangler(t, dir, *appPackages), "Ready on ", "dev", "--ip=127.0.0.1",
 		"--port=7423")
 	got := drive(newRingfence(t, dir), "tarted in ", "dev", "--data", t.TempDir())
-	if t.Log(strings.Join(got, "\n")); len(got) != len(want) || len(got) == 0 {
+	t.Log(strings.Join(got, "\n"))
+	if len(got) != len(want) || len(got) == 0 {
 		t.Fatalf("got %d lines, and Wrangler %d", len(got), len(want))
 	}
 	for i := range want {

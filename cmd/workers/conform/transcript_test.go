@@ -27,7 +27,8 @@ func parseTranscript(text string) (all transcript) {
 			all, date = append(all, exchange{command: line, under: map[string][]string{}}), ""
 			continue
 		}
-		switch e := &all[len(all)-1]; {
+		e := &all[len(all)-1]
+		switch {
 		case dated:
 			date = other
 		case date == "":

@@ -135,7 +135,8 @@ func (t *Try) Positions() (at []shard.Position, counts bool) {
 // limit.
 func (t *Try) Held() (longest time.Duration) {
 	for _, n := range t.nodes {
-		if longest = max(longest, n.held); !n.lifted {
+		longest = max(longest, n.held)
+		if !n.lifted {
 			longest = max(longest, t.limit)
 		}
 	}

@@ -83,7 +83,8 @@ func TestTry(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			x := New(2, []ring.NodeID{1, 2}, limit)
 			c.play(x, func(got, want bool) {
-				if t.Helper(); got != want {
+				t.Helper()
+				if got != want {
 					t.Errorf("got %v", got)
 				}
 			})

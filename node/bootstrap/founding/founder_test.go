@@ -106,7 +106,8 @@ func (w *formWorld) do(n *formNode, acts []Action) {
 			w.send(a.To.ID, func(o *formNode) {
 				out := o.f.Outcome(p.ID)
 				if o.cluster != nil {
-					if out = OutcomeAborted; o.cluster.ID == p.ID {
+					out = OutcomeAborted
+					if o.cluster.ID == p.ID {
 						out = OutcomeCommitted
 					}
 				}

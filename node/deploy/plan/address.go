@@ -44,7 +44,8 @@ func CleanHosts(given []string) (hosts []string, _ error) {
 }
 
 func (w *Worker) setHosts(hosts []string) (err error) {
-	if w.Hosts, w.Private = nil, slices.ContainsFunc(hosts, IsNoHost); !w.Private {
+	w.Hosts, w.Private = nil, slices.ContainsFunc(hosts, IsNoHost)
+	if !w.Private {
 		w.Hosts, err = CleanHosts(hosts)
 	} else if len(hosts) > 1 {
 		err = fmt.Errorf("--host %s excludes other hosts; give one or the other", NoHost)
@@ -87,7 +88,8 @@ func (d *draft) setAddress(code *Code) error {
 			return err
 		}
 	}
-	if d.limitExposure(code); w.Private {
+	d.limitExposure(code)
+	if w.Private {
 		return nil
 	}
 	d.hideExposed()

@@ -112,7 +112,8 @@ func (m *migrator) apply(e *Migration) error {
 		errs = append(errs, m.transfer(class))
 	}
 	for _, class := range e.Deleted {
-		if m.assumeClass(class, "deletes"); !m.delete(class) {
+		m.assumeClass(class, "deletes")
+		if !m.delete(class) {
 			errs = append(errs, m.refuse("there is no class %s to delete; take it out", class))
 		}
 	}
@@ -164,7 +165,8 @@ func (m *migrator) rename(renamed map[string]string) error {
 			return m.refuse("class %s cannot become %s, which exists; first delete that one", from,
 				to)
 		}
-		if next[to] = name; mutRenamesAnew() {
+		next[to] = name
+		if mutRenamesAnew() {
 			next[to] = ""
 		}
 	}
@@ -249,7 +251,8 @@ func (m *migrator) served() (map[string]string, error) {
 			c = Class{Worker: m.Worker.Name, Secret: m.secret(name), Implicit: true}
 		}
 		c.Export, c.Implicit = class, c.Implicit && !slices.Contains(m.listed, class)
-		if m.Names.Classes[name] = c; m.exports(class) {
+		m.Names.Classes[name] = c
+		if m.exports(class) {
 			served[name] = class
 		}
 		if slices.Contains(m.code.GoClasses, name) {

@@ -21,7 +21,8 @@ func TestScriptsSeeMutants(t *testing.T) {
 			}
 			seen = seen || play(string(b)) != string(b)
 		}
-		if mutant.SetBool(false); !seen {
+		mutant.SetBool(false)
+		if !seen {
 			t.Errorf("no script notices %s", field.Name)
 		}
 	}

@@ -79,7 +79,8 @@ func (r Route) String() string {
 	if r.wildHost {
 		b.WriteByte('*')
 	}
-	if b.WriteString(r.host); r == otherHosts || r.hasAllPaths() && b.Len() == len(r.host) {
+	b.WriteString(r.host)
+	if r == otherHosts || r.hasAllPaths() && b.Len() == len(r.host) {
 		return b.String() // a plain host, which all versions can read
 	}
 	for _, c := range []byte(r.path) {

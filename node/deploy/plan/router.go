@@ -49,7 +49,8 @@ func NewRouter(t *Table) *Router {
 				continue
 			}
 			domain := c.getDomain()
-			if r.byDomain[domain] = append(r.byDomain[domain], c); c.wildHost {
+			r.byDomain[domain] = append(r.byDomain[domain], c)
+			if c.wildHost {
 				r.lengths = append(r.lengths, len(domain))
 			}
 		}

@@ -82,7 +82,8 @@ func TestMostSpecificRouteWins(t *testing.T) {
 			t.Errorf("%s wins over %s", got, want)
 		}
 	}
-	if q.NoDefault = true; routerOf("*").Find(q) != "" || routerOf("*/b/c").Find(q) == "" {
+	q.NoDefault = true
+	if routerOf("*").Find(q) != "" || routerOf("*/b/c").Find(q) == "" {
 		t.Error("a program's own pages must come before the default Worker, and after routes")
 	}
 }
@@ -101,7 +102,8 @@ func TestAmbiguousPathsReachNoWorker(t *testing.T) {
 		if alone.Find(q) != "w" {
 			t.Errorf("%q misses a Worker that has the whole host", target)
 		}
-		if q.Host = "b.test"; shared.Find(q) != "b.test" {
+		q.Host = "b.test"
+		if shared.Find(q) != "b.test" {
 			t.Errorf("%q misses a host without routes", target)
 		}
 	}

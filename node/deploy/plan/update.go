@@ -69,7 +69,8 @@ func (d *draft) storeSettings(code *Code) int64 {
 		d.Names.Tags[name+suffixSockets] = string(cmp.Or(code.Sockets, before.Sockets))
 	}
 	delay := d.chooseDelay(code, before)
-	if delete(d.Names.Tags, name+suffixDelay); delay > 0 && !d.dev {
+	delete(d.Names.Tags, name+suffixDelay)
+	if delay > 0 && !d.dev {
 		d.Names.Tags[name+suffixDelay] = strconv.FormatInt(delay, 10)
 	}
 	// Older code must not outlive its classes, or go on using a secret that has leaked.

@@ -137,7 +137,8 @@ func (m *Move) stepPlanned(now time.Duration, f Facts) (do Action, again time.Du
 
 // sooner returns t, or the next moment before it at which the decision changes.
 func (m *Move) sooner(now, t time.Duration) time.Duration {
-	if last := m.limit - Pause; m.stop && now < m.half {
+	last := m.limit - Pause
+	if m.stop && now < m.half {
 		return min(t, m.half)
 	} else if m.stop && now < last {
 		return min(t, last)

@@ -37,7 +37,8 @@ func TestOnlyAClockThatWasAgreedOnOutlastsASplit(t *testing.T) {
 				func() (gossip.Standing, int) { return now.standing, now.members })
 			for i := range steps {
 				now = steps[i]
-				if time.Sleep(now.wait); w.Judge() != now.want {
+				time.Sleep(now.wait)
+				if w.Judge() != now.want {
 					t.Errorf("%s, step %d: verdict %d, want %d", name, i, w.Judge(), now.want)
 				}
 			}

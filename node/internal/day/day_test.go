@@ -225,7 +225,8 @@ func TestAGatewaysEventsCountOnceAndAtTheirTime(t *testing.T) {
 		l := &link{to: k, node: "n"}
 		stop := run(t, func(ctx context.Context) { Forward(ctx, m, l, l.pick) })
 		time.Sleep(SlotTime / 2)
-		if synctest.Wait(); l.requests != 0 {
+		synctest.Wait()
+		if l.requests != 0 {
 			t.Errorf("an idle gateway has sent %d requests", l.requests)
 		}
 		serve := func() {
@@ -279,7 +280,8 @@ func FuzzCount(f *testing.F) {
 		k.save(d, log)
 		for _, s := range load(d, log) {
 			b := batch{SlotAt(time.Now()) - s.Number, s.Workers}
-			if b.Age = min(b.Age, Slots-1); !b.isValid() || len(s.Workers) == 0 {
+			b.Age = min(b.Age, Slots-1)
+			if !b.isValid() || len(s.Workers) == 0 {
 				t.Errorf("it has stored %+v", s)
 			}
 		}

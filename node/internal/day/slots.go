@@ -83,13 +83,15 @@ func (h *history) add(number int64, workers map[string]Events) int {
 		written = max(written, s.Written)
 	}
 	if at < 0 {
-		if at = oldest; int64(len(*h)) < maxSlots {
+		at = oldest
+		if int64(len(*h)) < maxSlots {
 			at, *h = len(*h), append(*h, slot{})
 		}
 		(*h)[at] = slot{Number: number}
 	}
 	s := &(*h)[at]
-	if s.Written = written + 1; s.Workers == nil {
+	s.Written = written + 1
+	if s.Workers == nil {
 		s.Workers = map[string]Events{}
 	}
 	for name, e := range workers {

@@ -41,7 +41,8 @@ func (s *Service) Answer(ctx context.Context, at ring.ShardID, id actor.ID,
 	if err != nil {
 		return transport.RewindResponse{}, err
 	}
-	if rec.Cluster = s.cfg.Cluster(); q.As != "" {
+	rec.Cluster = s.cfg.Cluster()
+	if q.As != "" {
 		_, rec.From, _ = strings.Cut(q.Object, "/")
 	}
 	w, failed := s.cfg.Host.Rewinding(at, id, rec)

@@ -104,7 +104,8 @@ func (d *directory) put(ctx context.Context, path string, data []byte) error {
 	if _, err = io.Copy(f, transfer.NewReader(ctx, bytes.NewReader(data))); err == nil {
 		err = f.Sync()
 	}
-	if closeErr := f.Close(); err == nil {
+	closeErr := f.Close()
+	if err == nil {
 		err = closeErr
 	}
 	if err == nil {

@@ -37,7 +37,8 @@ func openFake(t *testing.T, url string, network fakeNetwork) Bucket {
 func makeAnswer(status int, code string) *http.Response {
 	w := httptest.NewRecorder()
 	w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
-	if w.WriteHeader(status); code != "" {
+	w.WriteHeader(status)
+	if code != "" {
 		refuse(w, status, code)
 	}
 	return w.Result()

@@ -83,7 +83,8 @@ func (c *cluster) start(id, applied uint64, fresh bool) {
 		Holder: shard.Holder{Replica: ring.ReplicaID(id), Node: ring.NodeID(id), Boot: 7},
 		Logger: discard})
 	noErr(c.t, err)
-	if c.g[id] = g; c.kv[id] == nil {
+	c.g[id] = g
+	if c.kv[id] == nil {
 		c.kv[id] = map[string]string{}
 	}
 }
@@ -169,7 +170,8 @@ func (c *cluster) act(id uint64, o *Output) {
 	}
 	for _, a := range o.Apply {
 		for _, w := range a.Writes {
-			if c.kv[id][string(w.Key)] = string(w.Value); w.Delete {
+			c.kv[id][string(w.Key)] = string(w.Value)
+			if w.Delete {
 				delete(c.kv[id], string(w.Key))
 			}
 		}

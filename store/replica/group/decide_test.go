@@ -26,7 +26,8 @@ func TestOwnersDeathIsRememberedUntilSomethingIsWritten(t *testing.T) {
 	if err := g.Commit(token, put("k", "v")); err != nil {
 		t.Fatal(err)
 	}
-	if c.pump(); acquireAgain() {
+	c.pump()
+	if acquireAgain() {
 		t.Error("the death counts again after a write")
 	}
 }

@@ -54,7 +54,8 @@ func TestDepartedReplicaNamesACommittedEntry(t *testing.T) {
 		t.Fatalf("applied %d of %d, leader %d", c.g[2].Applied(), last, c.g[2].Leader())
 	}
 	// A member does not name any.
-	if c.g[3].Step(c.now, pre); len(c.g[3].Ready().Pings) != 0 {
+	c.g[3].Step(c.now, pre)
+	if len(c.g[3].Ready().Pings) != 0 {
 		t.Fatal("a member that was asked for a vote named an entry")
 	}
 }
@@ -106,7 +107,8 @@ func leaderlessSwaps(t *testing.T) []string {
 		t.Fatal("learner 4 does not follow 1")
 	}
 	for range 50 * LANTiming.ElectionTicks {
-		if c.tick(1); c.g[4].Leads() {
+		c.tick(1)
+		if c.g[4].Leads() {
 			return nil
 		}
 	}
@@ -119,10 +121,12 @@ func TestSilentLeaderIsForgotten(t *testing.T) {
 	c := interruptedSwap(t)
 	c.cut[2], c.cut[3] = true, true
 	c.pump()
-	if c.tick(LANTiming.ElectionTicks - 1); c.g[4].Leader() != 1 {
+	c.tick(LANTiming.ElectionTicks - 1)
+	if c.g[4].Leader() != 1 {
 		t.Fatal("forgotten before an election timeout")
 	}
-	if c.tick(1); c.g[4].Leader() != 0 {
+	c.tick(1)
+	if c.g[4].Leader() != 0 {
 		t.Fatalf("learner 4 follows %d, which has been silent for an election timeout",
 			c.g[4].Leader())
 	}
@@ -147,22 +151,26 @@ func TestAnswerWaitsForAChangeToBeApplied(t *testing.T) {
 		ask++
 		g.Ping(c.now, Ping{From: 1, To: 2, Term: g.Term(), Number: ask})
 	}
-	if request(); answers() != 1 {
+	request()
+	if answers() != 1 {
 		t.Fatal("a request is not answered")
 	}
 	g.lastConf = g.applied + 1 // in the log
-	if request(); answers() != 1 {
+	request()
+	if answers() != 1 {
 		t.Fatal("a change that is neither stored nor known to be committed holds answers back")
 	}
 	g.commit = g.lastConf
-	if request(); answers() != 0 {
+	request()
+	if answers() != 0 {
 		t.Fatal("answered before the change was applied")
 	}
 	if g.HasReady() {
 		t.Fatal("what waits asks for attention all the time")
 	}
 	g.applied = g.lastConf
-	if g.releaseAnswers(); answers() != 1 {
+	g.releaseAnswers()
+	if answers() != 1 {
 		t.Fatal("what waited is not answered once the change is applied")
 	}
 }
@@ -217,11 +225,13 @@ func TestPromiseDoesNotWaitForAReplacedChange(t *testing.T) {
 	g := c.g[2]
 	c.cut[2] = true
 	appendTo2(c, g.Term(), g.applied, raftpb.EntryNormal, raftpb.EntryConfChangeV2)
-	if c.pump(); askPromiseOf2(c) {
+	c.pump()
+	if askPromiseOf2(c) {
 		t.Fatal("the change holds no promise back")
 	}
 	appendTo2(c, g.Term()+1, g.applied+1, raftpb.EntryNormal)
-	if c.pump(); !askPromiseOf2(c) {
+	c.pump()
+	if !askPromiseOf2(c) {
 		t.Fatal("a promise waits for a change that has left the log")
 	}
 }

@@ -74,7 +74,8 @@ func TestCandidateGoesOn(t *testing.T) {
 		c.g[1].Tick(c.now)
 	}
 	c.queue = requests
-	if c.pump(); c.g[1].Leader() != 1 {
+	c.pump()
+	if c.g[1].Leader() != 1 {
 		t.Fatalf("replica %d leads", c.g[1].Leader())
 	}
 }

@@ -56,7 +56,8 @@ func TestImpossibleMessages(t *testing.T) {
 		}
 	}
 	noErr(t, c.g[1].Commit(token, put("k", "w")))
-	if c.pump(); c.kv[3]["k"] != "w" {
+	c.pump()
+	if c.kv[3]["k"] != "w" {
 		t.Error("the group does not go on")
 	}
 }

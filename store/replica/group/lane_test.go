@@ -28,12 +28,14 @@ func overtakenChanges(t *testing.T) (wrong []string) {
 	c.pump()
 	for _, arrive := range c.slow[path] {
 		arrive()
-		if c.pump(); leader.knowsConf(3) && c.g[3].Applied() < change {
+		c.pump()
+		if leader.knowsConf(3) && c.g[3].Applied() < change {
 			wrong = append(wrong, "the leader relies on a change that replica 3 has not applied")
 		}
 	}
 	delete(c.slow, path)
-	if c.tick(2); !leader.knowsConf(3) {
+	c.tick(2)
+	if !leader.knowsConf(3) {
 		wrong = append(wrong, "the next promise does not prove the change")
 	}
 	return wrong

@@ -100,14 +100,16 @@ func (g *Group) ExpireHold(now time.Duration) {
 	if l == nil || l.mark.state != MarkHeld || now < l.mark.until || mutEndlessHold() {
 		return
 	}
-	if g.endHold(MarkVoid); mutExpiredHoldCounts() {
+	g.endHold(MarkVoid)
+	if mutExpiredHoldCounts() {
 		l.mark.state, l.mark.asked = MarkLifted, l.asked
 	}
 }
 
 func (g *Group) endHold(next MarkState) {
 	m := &g.lead.mark
-	if m.state = next; m.pos != 0 {
+	m.state = next
+	if m.pos != 0 {
 		g.reportApplied(m.pos)
 		m.pos = 0
 	}

@@ -198,7 +198,8 @@ func (g *Group) withhold(m *raftpb.Message) bool {
 			g.refuseLead(m, w)
 			return true
 		}
-		if g.promise.carry = (waiver{}); ok && w.term == m.GetTerm() {
+		g.promise.carry = (waiver{})
+		if ok && w.term == m.GetTerm() {
 			g.promise.carry = w
 		}
 	case raftpb.MsgVote, raftpb.MsgPreVote:
@@ -413,7 +414,8 @@ func (l *leading) answers(r ring.ReplicaID) bool {
 
 // Ping handles a ping from another replica of the group.
 func (g *Group) Ping(now time.Duration, p Ping) {
-	if g.now = now; g.failed != nil {
+	g.now = now
+	if g.failed != nil {
 		return
 	}
 	if why := g.impossiblePing(&p); why != "" {

@@ -144,7 +144,8 @@ func TestQuietAfterRestart(t *testing.T) {
 	c.cut[1] = true
 	applied := c.g[2].Applied()
 	c.start(2, applied, false)
-	if c.g[2].Campaign(); c.g[2].HasReady() {
+	c.g[2].Campaign()
+	if c.g[2].HasReady() {
 		t.Fatal("a campaign in the quiet time")
 	}
 	c.g[2].Ping(c.now, Ping{From: 1, To: 2, Term: c.g[1].Term(), Number: 50})
@@ -264,7 +265,8 @@ func TestRegressedReplicaRevivesNoDeposedLeader(t *testing.T) {
 	c.tick(4)
 	token, until := paused.LeaseUntil()
 	_ = paused.Commit(token, put("k", "v"))
-	if c.pump(); until > c.now || c.kv[1]["k"] != "" {
+	c.pump()
+	if until > c.now || c.kv[1]["k"] != "" {
 		t.Errorf("the deposed leader has a lease for %v, and has committed %v", until-c.now, c.kv[1])
 	}
 }

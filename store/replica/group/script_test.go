@@ -189,7 +189,8 @@ func (p *player) way(name string, ids []uint64) {
 }
 
 func (p *player) moment(command string, id uint64, r Round) {
-	switch g := p.g[id]; command {
+	g := p.g[id]
+	switch command {
 	case "mark":
 		if at, ok := g.Mark(p.now, r); ok {
 			p.say("%d holds at entry %d, after batch %d of token %d", id, at.Index, at.Fence.Seq,
@@ -297,7 +298,8 @@ func (p *player) show() {
 
 func (p *player) outputs(id uint64, o *Output) {
 	if g := p.g[id]; p.leads[id] != g.Leads() {
-		if p.leads[id] = g.Leads(); g.Leads() {
+		p.leads[id] = g.Leads()
+		if g.Leads() {
 			p.say("%d leads in term %d", id, g.Term())
 		} else {
 			p.say("%d leads no more", id)

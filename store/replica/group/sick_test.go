@@ -47,7 +47,8 @@ func (c *cluster) isServing(id uint64) bool {
 func checkRetreats(t *testing.T) (wrong []string) {
 	for _, delay := range []int{4, 5, 8, 12} {
 		c := startSick(t, 1)
-		if c.tickLate(60, delay); !c.isServing(2) && !c.isServing(3) {
+		c.tickLate(60, delay)
+		if !c.isServing(2) && !c.isServing(3) {
 			wrong = append(wrong, fmt.Sprintf("nobody serves with a delay of %d ticks", delay))
 		}
 	}
@@ -67,7 +68,8 @@ func TestSickLeaderWithALeaseGetsTimeToHandOver(t *testing.T) {
 		c.tick((sickGrace - 1) * LANTiming.ElectionTicks)
 	}
 	c.want(1, "")
-	if c.tick(2 * LANTiming.ElectionTicks); !c.isServing(2) && !c.isServing(3) {
+	c.tick(2 * LANTiming.ElectionTicks)
+	if !c.isServing(2) && !c.isServing(3) {
 		t.Error("no other replica serves after the grace")
 	}
 }
@@ -87,7 +89,8 @@ func TestUnfitLeaderGivesWayToAnyFitterVoter(t *testing.T) {
 		c := startSick(t, 1, 3)
 		c.cut[2] = true
 		c.g[1].SetUnfitness(func(r ring.ReplicaID) int { return ranks[r] })
-		if c.tick(2 * sickGrace * LANTiming.ElectionTicks); !c.isServing(winner) {
+		c.tick(2 * sickGrace * LANTiming.ElectionTicks)
+		if !c.isServing(winner) {
 			t.Errorf("with the ranks %v, replica %d does not serve", ranks[1:], winner)
 		}
 	}
@@ -101,7 +104,8 @@ func TestSickLeaderDoesNotWaitForABacklogThatItAbandons(t *testing.T) {
 	noErr(t, c.g[1].Commit(token, put("k", "v")))
 	for range (sickAttempt + 1) * LANTiming.ElectionTicks {
 		c.g[1].AbandonLog()
-		if c.tick(1); c.isServing(1) && (c.isServing(2) || c.isServing(3)) {
+		c.tick(1)
+		if c.isServing(1) && (c.isServing(2) || c.isServing(3)) {
 			t.Fatal("two replicas serve")
 		}
 	}
@@ -121,7 +125,8 @@ func TestSickLeaderServesAgainIfNobodyTakesOver(t *testing.T) {
 		c.store(2, m)
 	}
 	delete(c.stuck, 2)
-	if c.tick(4); !c.isServing(1) {
+	c.tick(4)
+	if !c.isServing(1) {
 		t.Error("it does not serve")
 	}
 }
@@ -134,7 +139,8 @@ func checkSickElections(t *testing.T) (wrong []string) {
 		noErr(t, c.g[1].Commit(token, put("k", "v")))
 		c.tick(1)
 		c.cut[1], c.cut[3] = true, false
-		if c.tick(3 * sickDeference * LANTiming.ElectionTicks); !c.isServing(winner) {
+		c.tick(3 * sickDeference * LANTiming.ElectionTicks)
+		if !c.isServing(winner) {
 			wrong = append(wrong, fmt.Sprintf("replica %d does not serve", winner))
 		}
 	}

@@ -84,7 +84,8 @@ func TestTickKeepsALeaderThatWasJustHeard(t *testing.T) {
 		}
 		g.Step(g.now, heartbeatFrom(2, 3, g.Term()+1))
 		g.Tick(g.now)
-		if g.Ready(); g.Leader() != 2 {
+		g.Ready()
+		if g.Leader() != 2 {
 			t.Errorf("the leader is %d, want 2", g.Leader())
 		}
 	}
@@ -107,19 +108,22 @@ func TestPingCommitsNoOtherEntry(t *testing.T) {
 		g.Step(c.now, entryFrom(1, 3, 2))
 		c.pump()
 		c.stuck[3] = nil
-		if g.Step(c.now, entryFrom(2, 3, 3)); ready {
+		g.Step(c.now, entryFrom(2, 3, 3))
+		if ready {
 			c.pump()
 		}
 		g.Campaign() // it forgets its leader
 		g.Ping(c.now, Ping{Kind: PingCommitted, From: 1, To: 3, Term: 2, Number: 2})
-		if c.pump(); g.commit != 1 {
+		c.pump()
+		if g.commit != 1 {
 			t.Errorf("after Ready %v: the entry of term 3 is committed for that of term 2", ready)
 		}
 		for _, m := range c.stuck[3] {
 			c.store(3, m)
 		}
 		g.Ping(c.now, Ping{Kind: PingCommitted, From: 2, To: 3, Term: 3, Number: 2})
-		if c.pump(); g.commit != 2 {
+		c.pump()
+		if g.commit != 2 {
 			t.Errorf("after Ready %v: the stored entry is not committed", ready)
 		}
 	}

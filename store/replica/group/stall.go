@@ -21,7 +21,8 @@ type probe struct {
 // SetStalled tells the replica whether its node's disk is stalled. During a stall, the replica does
 // not campaign, declines leadership, and hands it over if the others can commit without it.
 func (g *Group) SetStalled(stalled bool) {
-	if g.stalled = stalled; !stalled {
+	g.stalled = stalled
+	if !stalled {
 		g.probe = probe{}
 	}
 }

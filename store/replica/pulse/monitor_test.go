@@ -84,7 +84,8 @@ func (w *world) tick(id ring.NodeID, n *machine) {
 	if n.IsSick(id) && !was {
 		n.falls++
 	}
-	if took := n.fsync; !n.writing && (!n.idle || n.WantsSync(w.now)) {
+	took := n.fsync
+	if !n.writing && (!n.idle || n.WantsSync(w.now)) {
 		n.writing = true
 		n.fsyncs++
 		w.schedule(took, func() {
@@ -176,15 +177,18 @@ func TestSicknessEndsOnlyWithItsCause(t *testing.T) {
 		f.harm(n)
 		w.run(f.within)
 		n.idle, w.nodes[1].dead = true, true
-		if w.run(2 * firstCalm); !n.IsSick(0) {
+		w.run(2 * firstCalm)
+		if !n.IsSick(0) {
 			t.Errorf("%s: the death of a peer has cured it", name)
 		}
 		n.in, n.out, n.fsync = 0, 0, 0
-		if w.run(2 * firstCalm); n.IsSick(0) || w.nodes[2].IsSick(0) {
+		w.run(2 * firstCalm)
+		if n.IsSick(0) || w.nodes[2].IsSick(0) {
 			t.Errorf("%s: it is still sick", name)
 		}
 		n.fsyncs = 0
-		if w.run(firstCalm); n.fsyncs > 0 {
+		w.run(firstCalm)
+		if n.fsyncs > 0 {
 			t.Errorf("%s: a node that is well and idle made %d fsyncs", name, n.fsyncs)
 		}
 	}
@@ -209,7 +213,8 @@ func TestRelapsesLengthenTheRecovery(t *testing.T) {
 		w.run(time.Second)
 		w.now += mostCalm + forgetTime
 		w.run(time.Second)
-		if relapse(firstCalm + time.Second); n.IsSick(0) {
+		relapse(firstCalm + time.Second)
+		if n.IsSick(0) {
 			t.Error("old relapses still count")
 		}
 	}

@@ -123,7 +123,8 @@ func (m *Monitor) judgeWidth(beat time.Duration, heard int) {
 	full, backlogs := 0, 0
 	for i := range m.peers {
 		if p := &m.peers[i]; m.hears(p) {
-			if best = max(best, p.width.rate); p.width.full {
+			best = max(best, p.width.rate)
+			if p.width.full {
 				full++
 			}
 			if p.width.Backlog {
@@ -138,7 +139,8 @@ func (m *Monitor) judgeWidth(beat time.Duration, heard int) {
 	default:
 		m.own.Full = 0
 	}
-	if m.own.Rate = best; m.throttled != 0 && m.now-m.throttled < widthPatience {
+	m.own.Rate = best
+	if m.throttled != 0 && m.now-m.throttled < widthPatience {
 		m.own.Rate = 0
 	}
 	low := m.own.Full

@@ -41,7 +41,8 @@ func (r *Relay) Attach(send func(*subscription.Action)) {
 	for _, a := range r.early {
 		send(a)
 	}
-	if r.early = nil; r.bytes <= maxEarly { // else later messages would follow a gap
+	r.early = nil
+	if r.bytes <= maxEarly { // else later messages would follow a gap
 		r.send = send
 	}
 }

@@ -31,7 +31,8 @@ func TestWhatShowsAProxyIsNotLocal(t *testing.T) {
 	if !p.FromHere(r) {
 		t.Error("a request without a sign of a proxy is not local")
 	}
-	if r.ProtoMinor = 0; p.FromHere(r) {
+	r.ProtoMinor = 0
+	if p.FromHere(r) {
 		t.Error("HTTP/1.0 is local")
 	}
 	for _, name := range []string{"Forwarded", "Via", "X-Real-IP", "X-Forwarded-For",
@@ -39,7 +40,8 @@ func TestWhatShowsAProxyIsNotLocal(t *testing.T) {
 		"X-Original-Forwarded-For", "X-Client-IP", "True-Client-IP", "CF-Connecting-IP"} {
 		for _, value := range []string{"127.0.0.1", ""} {
 			r := local("POST")
-			if r.Header.Set(name, value); p.FromHere(r) {
+			r.Header.Set(name, value)
+			if p.FromHere(r) {
 				t.Errorf("%s: %q is local", name, value)
 			}
 		}

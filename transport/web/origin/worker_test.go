@@ -10,7 +10,8 @@ func TestWorkerIsNeverLocal(t *testing.T) {
 		"[::1]:1": "192.0.0.8:1", "[::ffff:127.0.0.2]:1": "192.0.0.8:1",
 		"10.0.0.1:1": "10.0.0.1:1"} {
 		r := httptest.NewRequest("GET", "http://localhost/", nil)
-		if r.RemoteAddr = from; HideLoopback(r) != r {
+		r.RemoteAddr = from
+		if HideLoopback(r) != r {
 			t.Errorf("%s is hidden without the mark", from)
 		}
 		MarkWorker(r.Header)

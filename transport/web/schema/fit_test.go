@@ -28,7 +28,8 @@ func eachSeed(t *testing.T, leaves []reflect.Type, f func(dice, reflect.Type)) {
 	for seed := first; seed <= last; seed++ {
 		d := dice{rand.New(rand.NewPCG(seed, 0)), leaves}
 		typ := d.typ(d.IntN(5))
-		if f(d, typ); t.Failed() {
+		f(d, typ)
+		if t.Failed() {
 			t.Fatalf("the type is %v; repeat with -schema.seed=%d", typ, seed)
 		}
 	}

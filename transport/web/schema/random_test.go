@@ -87,7 +87,8 @@ func (d dice) typ(depth int) reflect.Type {
 	if depth == 0 {
 		return pick(d, d.leaves...)
 	}
-	switch elem := d.typ(d.IntN(depth)); d.IntN(8) {
+	elem := d.typ(d.IntN(depth))
+	switch d.IntN(8) {
 	case 0, 1:
 		return reflect.PointerTo(elem)
 	case 2:

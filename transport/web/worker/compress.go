@@ -48,7 +48,8 @@ func (h *handler) negotiate(header http.Header, r *http.Request, resp *js.Respon
 		}
 		return unchanged
 	case resp.Encoded && (named == coding.Gzip || named == coding.Brotli) && !fixed:
-		if addVary(header); !refuses() {
+		addVary(header)
+		if !refuses() {
 			return unchanged
 		}
 		markChanged(header, "")
@@ -59,7 +60,8 @@ func (h *handler) negotiate(header http.Header, r *http.Request, resp *js.Respon
 	case resp.Encoded:
 		return unchanged
 	case named == coding.Gzip: // the Worker asks for it, as in workerd
-		if addVary(header); !refuses() {
+		addVary(header)
+		if !refuses() {
 			return zipped
 		}
 		header.Del("Content-Encoding")
@@ -74,7 +76,8 @@ func (h *handler) negotiate(header http.Header, r *http.Request, resp *js.Respon
 		return unchanged
 	}
 	// Whoever asks with HEAD wants to know the length of the file.
-	if addVary(header); r.Method == http.MethodHead || h.swapAsset(header, r, resp) ||
+	addVary(header)
+	if r.Method == http.MethodHead || h.swapAsset(header, r, resp) ||
 		coding.Choose(accepted, coding.Gzip) == "" {
 		return unchanged
 	}
@@ -100,7 +103,8 @@ func (h *handler) swapAsset(header http.Header, r *http.Request, resp *js.Respon
 // markChanged gives a response another coding than its Worker has sent. Its bytes differ then, so a
 // client must not combine them with a range of the original.
 func markChanged(header http.Header, to string) {
-	if header.Del("Content-Encoding"); to != "" {
+	header.Del("Content-Encoding")
+	if to != "" {
 		header["Content-Encoding"] = []string{to}
 	}
 	if tag := header.Get("Etag"); tag != "" && !strings.HasPrefix(tag, "W/") {

@@ -140,7 +140,8 @@ func (p port) want(resp *http.Response, want string, names ...string) {
 	if len(b) > 1000 {
 		b = fmt.Append(nil, len(b), " bytes")
 	}
-	if got += " " + string(b); err != nil {
+	got += " " + string(b)
+	if err != nil {
 		got += ", " + err.Error()
 	}
 	if got = strings.TrimSpace(got); got != want {

@@ -60,7 +60,8 @@ func TestOnlyHTTP1ClosesAfterAFailedBody(t *testing.T) {
 	for major, want := range map[int]string{1: "close", 2: ""} {
 		w, r := httptest.NewRecorder(), httptest.NewRequest("POST", "/echo", strings.NewReader("a"))
 		r.ProtoMajor, r.ContentLength = major, 2
-		if h.ServeHTTP(w, r); w.Code != 400 || w.Header().Get("Connection") != want {
+		h.ServeHTTP(w, r)
+		if w.Code != 400 || w.Header().Get("Connection") != want {
 			t.Errorf("HTTP/%d: %d %v", major, w.Code, w.Header())
 		}
 	}

@@ -54,7 +54,8 @@ func (h *handler) newTrace(p *program.Program, r *http.Request) (*trace, *http.R
 	t := h.beginTrace(p.Worker, r.Method, r.URL.EscapedPath())
 	t.host = cmp.Or(r.Host, "localhost")
 	ctx, span := traffic.BeginRequest(r.Context(), p, r.Method)
-	if t.program, t.span = p, span; tracing.Enabled() {
+	t.program, t.span = p, span
+	if tracing.Enabled() {
 		r = r.WithContext(ctx)
 	}
 	return t, r

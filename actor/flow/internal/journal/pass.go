@@ -65,7 +65,8 @@ func (p *Pass) Meet(name, kind string, canceled bool, now int64) (Step, error) {
 	if err := CheckName(name); err != nil {
 		return Step{}, err
 	}
-	if p.last = name; p.met[name] {
+	p.last = name
+	if p.met[name] {
 		return Step{}, fmt.Errorf("the name %q is used for two steps; in a loop, add the index "+
 			"to each name but the first, which this run has stored", name)
 	}
@@ -155,7 +156,8 @@ func (p *Pass) At(r Run, s *Step) Run {
 	if !s.Finished() {
 		r.Error = cmp.Or(r.Error, s.Aside)
 	}
-	if r.Since, r.Looks = 0, 0; p.undoing {
+	r.Since, r.Looks = 0, 0
+	if p.undoing {
 		r.State = Undoing
 	}
 	return r
@@ -164,7 +166,8 @@ func (p *Pass) At(r Run, s *Step) Run {
 // End returns the run after its function has returned, and all that was to be undone.
 func (p *Pass) End(r Run, now int64) (Run, error) {
 	r.State, r.Step, r.Error, r.Ended = Done, p.failed, p.cause, now
-	if r.Since, r.Looks, r.Cancel = 0, 0, false; p.undoing {
+	r.Since, r.Looks, r.Cancel = 0, 0, false
+	if p.undoing {
 		r.State = Failed
 	}
 	return r, p.matches()

@@ -155,7 +155,8 @@ func (s *Step) Repeats(stored *Step) bool {
 }
 
 func (s *Step) note(now int64, text string) {
-	if s.Trying = false; s.Since == 0 || s.Since > now {
+	s.Trying = false
+	if s.Since == 0 || s.Since > now {
 		s.Since = now
 	}
 	kept := s.Failures[max(0, len(s.Failures)-keptFailures+1):]

@@ -42,7 +42,8 @@ func (p *Pass) beginAttempt(s *Step, isNested bool, now int64) int {
 	p.run.saveStep(s)
 	p.run.proceed(s)
 	p.run.Head.Waiting = false
-	if p.begun++; !isNested {
+	p.begun++
+	if !isNested {
 		p.outer++
 	}
 	p.attempts[p.begun] = &attempt{step: s, isNested: isNested, began: now,
@@ -74,7 +75,8 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 	if a == nil {
 		return
 	}
-	if delete(p.attempts, e.Attempt); !a.isNested {
+	delete(p.attempts, e.Attempt)
+	if !a.isNested {
 		p.outer--
 	}
 	s, r := a.step, p.run

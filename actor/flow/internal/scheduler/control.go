@@ -43,7 +43,8 @@ func (r *Run) AddEvent(kind string, payload actor.Raw, now int64) (isAwaited boo
 // when its attempts have ended.
 func (r *Run) Pause(isPassing bool, now int64) {
 	if h := &r.Head; h.Active() && h.Undo == "" && h.State != journal.Paused {
-		if h.Pausing = true; !isPassing {
+		h.Pausing = true
+		if !isPassing {
 			r.completePause(now)
 		}
 	}
@@ -58,7 +59,8 @@ func (r *Run) completePause(now int64) {
 // Resume needs the steps.
 func (r *Run) Resume(now int64) {
 	h := &r.Head
-	if h.Pausing = false; h.State != journal.Paused {
+	h.Pausing = false
+	if h.State != journal.Paused {
 		return
 	}
 	for s := range r.eachStep {

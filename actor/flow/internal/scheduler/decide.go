@@ -59,7 +59,8 @@ type Order struct {
 // Decide changes the run, and says what its code must do next.
 func (p *Pass) Decide(c Conditions) Decision {
 	d := p.decide(c)
-	if d.Ended = p.takeEnded(); len(d.Orders) > 0 {
+	d.Ended = p.takeEnded()
+	if len(d.Orders) > 0 {
 		p.ordered++
 	}
 	return d
@@ -171,7 +172,8 @@ func (p *Pass) settleNext(now int64) []Order {
 	}
 	for len(p.finished) > 0 {
 		a, s := p.finished[0], p.finished[0].step
-		if p.finished = p.finished[1:]; !p.isWanted(a) && s.Done > p.run.Head.Cut {
+		p.finished = p.finished[1:]
+		if !p.isWanted(a) && s.Done > p.run.Head.Cut {
 			continue
 		}
 		p.active, p.clock = now, max(p.clock, s.At)
@@ -192,7 +194,8 @@ func (p *Pass) planWait(c Conditions) (d Decision) {
 	for _, a := range p.attempts {
 		due = findEarlier(due, a.deadline)
 	}
-	if d.Until = due; len(p.attempts) > 0 {
+	d.Until = due
+	if len(p.attempts) > 0 {
 		return d
 	}
 	if at == nil {
@@ -217,7 +220,8 @@ func (p *Pass) planWait(c Conditions) (d Decision) {
 	case steps >= lingerFrom:
 		stays += min(steps*lingerPerStep, shortWait)
 	}
-	if d.Stops, d.Replayed = c.Now >= stays, p.code.Idle; !d.Stops {
+	d.Stops, d.Replayed = c.Now >= stays, p.code.Idle
+	if !d.Stops {
 		d.Until = min(due, stays)
 	}
 	return d

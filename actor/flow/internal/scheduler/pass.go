@@ -139,7 +139,8 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 		p.run.addStep(s, now)
 	}
 	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}
-	if p.asked[s] = known; s.Finished() {
+	p.asked[s] = known
+	if s.Finished() {
 		p.queueResult(known)
 	} else {
 		p.open = append(p.open, known)

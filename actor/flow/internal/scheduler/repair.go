@@ -125,7 +125,8 @@ func (r *Run) resolveStep(open []*Step, q runs.Repair, isPassing bool, now int64
 		result = program.Result{Name: q.Fail,
 			Message: fmt.Sprintf("an operator has failed step %q", s.Label)}
 	}
-	if s.Repaired = runs.Resolve; s.Kind == journal.Wait {
+	s.Repaired = runs.Resolve
+	if s.Kind == journal.Wait {
 		s.Sent = now
 	}
 	r.giveResult(s, result, now)

@@ -133,7 +133,8 @@ func (r *Run) finishStep(s *Step, c Change) {
 
 // giveResult finishes a step with a value or an exception.
 func (r *Run) giveResult(s *Step, result program.Result, now int64) {
-	if s.Succeed(now, false); result.Name != "" {
+	s.Succeed(now, false)
+	if result.Name != "" {
 		s.Fail(now, result.Name, result.Message)
 	}
 	var c Change
@@ -155,8 +156,11 @@ func (r *Run) proceed(s *Step) {
 	h.State, h.Since, h.Looks = journal.Running, 0, 0
 	if h.Undo != "" {
 		h.State, h.Error = journal.Undoing, h.Cause
-	} else if h.Error = ""; s != nil {
-		h.Error = s.Failing().Error
+	} else {
+		h.Error = ""
+		if s != nil {
+			h.Error = s.Failing().Error
+		}
 	}
 	if s != nil {
 		h.Step = s.Label

@@ -174,7 +174,8 @@ func TestRunHoldsAGibibyteAtMost(t *testing.T) {
 	p.Apply(program.Report{Obeyed: 1, Ends: []program.End{{Verdict: program.Returned,
 		Attempt: p.Decide(Conditions{Now: 1}).Orders[0].Attempt,
 		Result:  program.Result{Value: large[:1]}}}}, 1)
-	if p.Decide(Conditions{Now: 1}); r.Head.State != journal.Failed ||
+	p.Decide(Conditions{Now: 1})
+	if r.Head.State != journal.Failed ||
 		!strings.Contains(r.Head.Error, "1GiB") {
 		t.Errorf("got %+v", r.Head)
 	}

@@ -178,7 +178,8 @@ func (m *Mark) save(i int, w shard.Write) {
 func (p *Pending) Release() {
 	last := len(p.Marks) - 1
 	m := p.Marks[last]
-	if p.Marks = p.Marks[:last]; last > 0 {
+	p.Marks = p.Marks[:last]
+	if last > 0 {
 		for i, w := range m.saved {
 			p.Marks[last-1].save(i, w)
 		}

@@ -46,7 +46,8 @@ func TestArgumentsShareStrikesUntilOneReturns(t *testing.T) {
 	if culprit != nil || !f.Find("M", 2).IsOnTrial() || f.Find("Other", 1).IsOnTrial() {
 		t.Errorf("after one death: %+v", f[0])
 	}
-	if f.NoteReturn("M"); f.Find("M", 2).IsOnTrial() || !f.Find("M", 1).IsOnTrial() {
+	f.NoteReturn("M")
+	if f.Find("M", 2).IsOnTrial() || !f.Find("M", 1).IsOnTrial() {
 		t.Errorf("after another argument has returned: %+v", f[0])
 	}
 	f[0].Stake = full

@@ -144,7 +144,8 @@ func Weigh(calls []*Call, now int64) []int {
 	for _, c := range calls {
 		line[c.Method]++
 		rank := c.rank(now)
-		if count[rank]++; !c.Usual {
+		count[rank]++
+		if !c.Usual {
 			unusual[rank]++
 		}
 		top = max(top, rank)

@@ -94,12 +94,14 @@ func (o *Object) Plan(ch *Change) (p Plan, err error) {
 	var found match
 	switch {
 	case ch.Pause:
-		if p.Writes, err = o.pauseWork(); old != nil {
+		p.Writes, err = o.pauseWork()
+		if old != nil {
 			p.Writes = append(p.Writes, old.Hold().Set(o.Work.ID, old.Due)...)
 		}
 		return p, err
 	case ch.Resume:
-		if p.Writes, err = o.Work.Release(); old != nil && old.IsHeld() {
+		p.Writes, err = o.Work.Release()
+		if old != nil && old.IsHeld() {
 			p.Writes = append(p.Writes, old.Release().Set(o.Work.ID, old.Due)...)
 		}
 		return p, err

@@ -118,9 +118,11 @@ func (m *Meter) count(k *Ticket, n int) {
 
 // move puts k into another state, and accounts for the time in the last one.
 func (m *Meter) move(k *Ticket, to state, now time.Duration) {
-	switch d := now - k.since; k.state {
+	d := now - k.since
+	switch k.state {
 	case inside:
-		if k.held, k.span = k.held+d, k.span+d; k.wasOutside {
+		k.held, k.span = k.held+d, k.span+d
+		if k.wasOutside {
 			k.later += d
 		}
 		m.moved, m.lastHeld = now, d
@@ -128,7 +130,8 @@ func (m *Meter) move(k *Ticket, to state, now time.Duration) {
 	case outside:
 		k.span, k.wasOutside = k.span+d, true
 	default:
-		if m.notable = m.notable || d >= notableWait; !k.method.message && d > m.recentWait(now) {
+		m.notable = m.notable || d >= notableWait
+		if !k.method.message && d > m.recentWait(now) {
 			m.peak, m.peakAt = d, now
 		}
 	}
@@ -162,7 +165,8 @@ func (m *Meter) ComeBack(k *Ticket, now time.Duration) { m.move(k, back, now) }
 // Leave ends k. If the event ran to its end, its times count for its method.
 func (m *Meter) Leave(k *Ticket, ran bool, now time.Duration) {
 	m.move(k, left, now)
-	if x := k.method; ran && !k.ignored {
+	x := k.method
+	if ran && !k.ignored {
 		if x.isStale(now) {
 			x.held, x.later, x.span = series{}, series{}, series{}
 		}

@@ -33,7 +33,8 @@ const (
 func memoryOf(budget time.Duration) time.Duration { return max(memoryBudgets*budget, leastMemory) }
 
 func (o *overload) noteMiss(k *Ticket, now time.Duration) {
-	if o.budget, o.missed = max(o.budget, k.budget()), true; k.budget() >= o.budget-o.budget/5 {
+	o.budget, o.missed = max(o.budget, k.budget()), true
+	if k.budget() >= o.budget-o.budget/5 {
 		o.until = now + memoryOf(k.budget())
 	}
 	if !o.crowded {

@@ -69,7 +69,8 @@ func TestVerdictsAreTrue(t *testing.T) {
 		default:
 			s := all[max(0, len(all)-1-rng.IntN([]int{5, 50, 5000}[rng.IntN(3)]))]
 			verdict := b.Judge(s.id, s.Ticket, now)
-			switch seen[verdict]++; verdict {
+			seen[verdict]++
+			switch verdict {
 			case Valid:
 				if now >= s.until {
 					t.Fatalf("%+v is valid at %d", s, now)
@@ -77,11 +78,13 @@ func TestVerdictsAreTrue(t *testing.T) {
 				unapplied = append(unapplied, batch{s, b.Receipt(s.Ticket)})
 				b.Use(s.id, s.Ticket)
 			case Used: // the response waits for the batch
-				if apply(); !s.ran {
+				apply()
+				if !s.ran {
 					t.Fatalf("%+v counts as used", s)
 				}
 			case Void:
-				if s.void = true; s.ran {
+				s.void = true
+				if s.ran {
 					t.Fatalf("%+v counts as void", s)
 				}
 			}

@@ -33,7 +33,8 @@ func (d *Detector) FindsShortage(c Crowd, begun int64, now time.Duration) bool {
 	if d.looks == 0 {
 		*d = Detector{least: n, since: now, begun: begun}
 	}
-	if d.looks, d.least = d.looks+1, min(d.least, n); d.looks < 3 || now-d.since < longWait/2 {
+	d.looks, d.least = d.looks+1, min(d.least, n)
+	if d.looks < 3 || now-d.since < longWait/2 {
 		return false
 	}
 	d.looks = 0
@@ -73,7 +74,8 @@ func (b *brake) noteTurn(took time.Duration, ended bool, now time.Duration) {
 	if b.meanCost += (b.cost - b.meanCost) / 8; b.meanCost >= costlyTurn {
 		b.rampUntil = now + Memory
 	}
-	if b.longTurns++; ended || took < longTurn {
+	b.longTurns++
+	if ended || took < longTurn {
 		b.longTurns = 0
 	} else {
 		b.cost = maxCost
@@ -90,7 +92,8 @@ func (b *brake) exceedsRamp(running, cpus int, now time.Duration) bool {
 	if b.looks > 0 && now-b.heldFirst >= longWait { // there were too many: begin anew
 		b.rampUntil, b.stepEnd, b.peak = now+Memory, now, 0
 	}
-	if b.peak = max(b.peak, running); now >= b.stepEnd {
+	b.peak = max(b.peak, running)
+	if now >= b.stepEnd {
 		b.stepEnd, b.most, b.peak = now+rampStep, b.peak+b.peak/4+cpus, running
 	}
 	return now < b.rampUntil && running >= b.most

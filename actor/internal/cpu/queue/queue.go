@@ -152,7 +152,8 @@ func (q *Queue) Next(c Crowd, now time.Duration) (*Ticket, Verdict) {
 			continue
 		}
 		q.order.Pop()
-		if t.state, t.began, l.looks = running, now, 0; !t.Resumes {
+		t.state, t.began, l.looks = running, now, 0
+		if !t.Resumes {
 			l.running++
 			l.noteBeginning(now)
 		}
@@ -184,7 +185,8 @@ func (q *Queue) holdsBack(t *Ticket, c Crowd, now time.Duration) bool {
 func (q *Queue) remove(t *Ticket) {
 	l := t.line
 	l.fresh.Remove(&t.node)
-	if l.resuming.Remove(&t.node); t.Resumes {
+	l.resuming.Remove(&t.node)
+	if t.Resumes {
 		l.resumers--
 	}
 	if l.waiting--; l.waiting == 0 {
@@ -217,7 +219,8 @@ func (q *Queue) Expire(t *Ticket, now time.Duration) bool {
 		}
 		q.remove(t)
 	}
-	if t.state = done; t.Key.Source != Background {
+	t.state = done
+	if t.Key.Source != Background {
 		s := q.recentRefusals(now)
 		q.refusals, q.refusedAt = Stats{Refused: s.Refused + 1, Recent: s.Recent + 1,
 			Class: t.Key.Class, Method: t.Key.Method}, now

@@ -46,7 +46,8 @@ func (m *machine) refuse(j *job) { j.flow.denied, m.open = j.flow.denied+1, m.op
 
 func (m *machine) compute(j *job) {
 	d := min(j.left, 10*ms)
-	if m.now, j.left = m.now+d, j.left-d; j.left > 0 {
+	m.now, j.left = m.now+d, j.left-d
+	if j.left > 0 {
 		m.runnable = append(m.runnable, j)
 		return
 	}
@@ -63,7 +64,8 @@ func (m *machine) deliver(f *flow) {
 	for ; f.sent < f.count && f.from+time.Duration(f.sent)*f.every <= m.now; f.sent++ {
 		j := &job{flow: f, came: m.now, left: f.compute}
 		j.Ticket = Ticket{Key: f.key, Budget: f.budget, Data: j}
-		if d := m.Add(&j.Ticket, m.now); f.budget > 0 {
+		d := m.Add(&j.Ticket, m.now)
+		if f.budget > 0 {
 			m.after(d, func() {
 				if m.Expire(&j.Ticket, m.now) {
 					m.refuse(j)
@@ -81,7 +83,8 @@ func (m *machine) runUsher() {
 			return
 		}
 		j := t.Data.(*job)
-		if m.now += ms / 100; verdict == Refuse {
+		m.now += ms / 100
+		if verdict == Refuse {
 			m.refuse(j)
 			continue
 		} else if j.flow.sleep > 0 {
@@ -165,7 +168,8 @@ func TestBurstThatFitsIsServed(t *testing.T) {
 func TestBurstThatBeginsWithSlowCallsIsServed(t *testing.T) {
 	cold := &flow{count: 330, budget: 5 * time.Second, compute: 9 * ms}
 	warm := &flow{count: 3000, every: ms, budget: 5 * time.Second, compute: ms / 10}
-	if new(machine).serve(t, cold, warm); cold.ok != cold.count || warm.ok != warm.count {
+	new(machine).serve(t, cold, warm)
+	if cold.ok != cold.count || warm.ok != warm.count {
 		t.Errorf("\n%+v\n%+v", *cold, *warm)
 	}
 }
@@ -215,7 +219,8 @@ func TestClassesGetEqualTime(t *testing.T) {
 
 func TestCrowdOfOthersStopsNoLine(t *testing.T) {
 	f := &flow{count: 5000, every: ms, sleep: time.Second}
-	if (&machine{foreign: 50}).serve(t, f); f.slowest > f.sleep+500*ms {
+	(&machine{foreign: 50}).serve(t, f)
+	if f.slowest > f.sleep+500*ms {
 		t.Errorf("%+v", *f)
 	}
 }
@@ -306,7 +311,8 @@ func TestLongEventsResumeBesideACrowdOfOthers(t *testing.T) {
 func TestHoldsDoNotGrowBesideAnEventThatWaitsOutside(t *testing.T) {
 	outside := &flow{count: 1, sleep: time.Minute}
 	long := &flow{count: 30, every: time.Second, compute: 15 * ms}
-	if (&machine{foreign: 2}).serve(t, outside, long); long.slowest > 3*holdTime {
+	(&machine{foreign: 2}).serve(t, outside, long)
+	if long.slowest > 3*holdTime {
 		t.Errorf("a call took %v", long.slowest)
 	}
 }

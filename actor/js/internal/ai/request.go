@@ -66,7 +66,8 @@ func (t *task) convertChat(inputs object) (err error) {
 	maps.DeleteFunc(t.body, func(key string, value json.RawMessage) bool {
 		return string(value) == "null" || key == "prompt" || key == "raw" || key == "functions"
 	})
-	if t.body.set("stream", t.streams); t.streams && !inputs.has("stream_options") {
+	t.body.set("stream", t.streams)
+	if t.streams && !inputs.has("stream_options") {
 		t.body.set("stream_options", map[string]bool{"include_usage": true})
 	}
 	messages := []object{{"role": []byte(`"user"`), "content": inputs["prompt"]}}
@@ -102,7 +103,8 @@ func (t *task) convertTools(inputs object) error {
 			all = append(all, tool)
 		}
 	}
-	if t.body.set("tools", all); all == nil { // servers refuse an empty list
+	t.body.set("tools", all)
+	if all == nil { // servers refuse an empty list
 		delete(t.body, "tools")
 		delete(t.body, "tool_choice")
 	}
@@ -120,7 +122,8 @@ func (t *task) convertFormat(inputs object) error {
 	} else if json.Unmarshal(inputs["response_format"], &format) != nil {
 		return errors.New("response_format must be an object with a type")
 	}
-	if t.wantsJSON = format.Type != "text"; format.Schema != nil && !format.Schema.has("schema") {
+	t.wantsJSON = format.Type != "text"
+	if format.Schema != nil && !format.Schema.has("schema") {
 		named := object{"name": []byte(`"response"`)}
 		named.set("schema", format.Schema)
 		format.Schema = named

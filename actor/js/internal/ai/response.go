@@ -41,7 +41,8 @@ func (t *task) convertResponse(body []byte) (object, error) {
 		return out, nil
 	}
 	m := c.Choices[0].Message
-	if out.set("response", m.Content); t.wantsJSON && json.Valid([]byte(m.Content)) {
+	out.set("response", m.Content)
+	if t.wantsJSON && json.Valid([]byte(m.Content)) {
 		out["response"] = []byte(m.Content)
 	}
 	calls := []object{}
@@ -97,7 +98,8 @@ func convertEmbeddings(body []byte) (object, error) {
 	}
 	out := object{}
 	out.set("shape", []int{len(vectors), width})
-	if out.set("data", vectors); r.Usage != nil {
+	out.set("data", vectors)
+	if r.Usage != nil {
 		out["usage"] = r.Usage
 	}
 	return out, nil
@@ -114,7 +116,8 @@ func convertEvent(c *completion) object {
 		return out
 	}
 	choice := c.Choices[0]
-	if out.set("response", choice.Delta.Content); len(choice.Delta.ToolCalls) > 0 {
+	out.set("response", choice.Delta.Content)
+	if len(choice.Delta.ToolCalls) > 0 {
 		out.set("tool_calls", choice.Delta.ToolCalls)
 	}
 	if choice.FinishReason != "" {

@@ -88,7 +88,8 @@ func (s *stream) readEvent() ([]byte, error) {
 		return nil, errFormat
 	}
 	s.finished = s.finished || len(c.Choices) > 0 && c.Choices[0].FinishReason != ""
-	if data = s.calls.repairEvent(data, &c); s.keepsFormat {
+	data = s.calls.repairEvent(data, &c)
+	if s.keepsFormat {
 		return data, nil
 	}
 	return json.Marshal(convertEvent(&c))

@@ -89,7 +89,8 @@ func (rs *Rules) findRedirect(path string) (to string, status int) {
 		if !ok {
 			continue
 		}
-		if to = fillIn(r.To, values); namesHost.MatchString(r.To) {
+		to = fillIn(r.To, values)
+		if namesHost.MatchString(r.To) {
 			return to, r.Status
 		}
 		// A visitor chooses the values. With a leading //, the target would name another host.

@@ -50,7 +50,8 @@ func TestHeaderRulesReplaceAddAndRemove(t *testing.T) {
 		{"http://WWW.test:81", "/d/x.y.txt"}: "map[A:[1 x.y] C:[www d/x.y.txt]]",
 	} {
 		h := http.Header{"A": {"default"}}
-		if rules.SetHeaders(h, request[0], request[1]); fmt.Sprint(h) != want {
+		rules.SetHeaders(h, request[0], request[1])
+		if fmt.Sprint(h) != want {
 			t.Errorf("%s: got %v, want %s", request, h, want)
 		}
 	}

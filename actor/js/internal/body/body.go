@@ -133,7 +133,8 @@ func (b *Body) ReadAhead(ctx context.Context, n int64) error {
 		case <-ctx.Done():
 		}
 		err := context.Cause(ctx) // an event's context takes a lock that must come before ours
-		if b.mu.Lock(); err != nil {
+		b.mu.Lock()
+		if err != nil {
 			return err
 		}
 	}
@@ -184,7 +185,8 @@ func (b *Body) fill() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for b.needsMore() {
-		if err := b.readOnce(); b.end == nil {
+		err := b.readOnce()
+		if b.end == nil {
 			b.end = err
 		}
 		b.announce()
@@ -248,12 +250,14 @@ func (b *Body) makeRoom(n int) error {
 		if b.cutting && length >= 0 {
 			length = max(min(length, b.wanted-b.cut), int64(need))
 		}
-		if size = capacityFor(need, length, b.wanted-b.cut); b.slow && need < maxPiece {
+		size = capacityFor(need, length, b.wanted-b.cut)
+		if b.slow && need < maxPiece {
 			size = min(size, need+need/4)
 		}
 		b.mu.Unlock()
 		err := b.account.Wait(b.life, size)
-		if b.mu.Lock(); err != nil {
+		b.mu.Lock()
+		if err != nil {
 			return err
 		}
 	}

@@ -51,14 +51,16 @@ func TestMemoryIsBounded(t *testing.T) {
 		}
 		b := New(life, memory, rand.Reader, -1)
 		for range 20 {
-			if b.Take(); charged() > 3*maxWindow {
+			b.Take()
+			if charged() > 3*maxWindow {
 				t.Fatalf("a stream holds %d bytes", charged())
 			}
 		}
 		if err := b.ReadAhead(life, 1<<30); err != budget.ErrFull {
 			t.Errorf("reading beyond the budget: %v", err)
 		}
-		if end(); charged() != 0 {
+		end()
+		if charged() != 0 {
 			t.Errorf("%d bytes are charged after the end", charged())
 		}
 	})

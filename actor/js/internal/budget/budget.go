@@ -47,7 +47,8 @@ func (b *Budget) Limit() int { return b.ledger.limit }
 func (b *Budget) Add(k Kind, n int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.ledger.add(k, n); n > 0 {
+	b.ledger.add(k, n)
+	if n > 0 {
 		b.checkPressure()
 	} else {
 		b.admitWaiters()
@@ -94,7 +95,8 @@ func (b *Budget) checkPressure() {
 	if b.ledger.excess(b.wanted) <= 0 {
 		return
 	}
-	if b.pressed = true; !b.relieving {
+	b.pressed = true
+	if !b.relieving {
 		b.relieving = true
 		go b.relievePressure()
 	}

@@ -93,7 +93,8 @@ func (t *Turn) End() {
 	if !t.held {
 		return
 	}
-	if t.held = false; t.lapse != nil {
+	t.held = false
+	if t.lapse != nil {
 		t.lapse.Stop()
 	}
 	s := b.lanes[t.lane]
@@ -114,7 +115,8 @@ func (s *laneState) hasRoom(l Lane, size int) bool { return s.used == 0 || s.use
 
 func (t *Turn) begin(s *laneState) {
 	s.used += t.size
-	if t.held = true; t.lane.Lapses {
+	t.held = true
+	if t.lane.Lapses {
 		t.lapse = time.AfterFunc(MaxWait, t.End)
 	}
 }

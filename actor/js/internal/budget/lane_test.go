@@ -28,7 +28,8 @@ func TestTurnsComeInOrderAndLeaveNothing(t *testing.T) {
 		await(t.Context(), "larger than the lane", 11, false)
 		await(t.Context(), "small", 1, false)
 		await(t.Context(), "urgent", 5, true)
-		if leave(); b.TryTurn(lane, 1) != nil {
+		leave()
+		if b.TryTurn(lane, 1) != nil {
 			t.Error("a turn has overtaken those that wait")
 		}
 		synctest.Wait()
@@ -53,7 +54,8 @@ func TestStuckTurnLapses(t *testing.T) {
 		stuck := b.TryTurn(lane, 1)
 		next, _ := b.AwaitTurn(t.Context(), lane, 1, false)
 		defer next.End()
-		if stuck.End(); time.Since(began) != MaxWait || b.TryTurn(lane, 1) != nil {
+		stuck.End()
+		if time.Since(began) != MaxWait || b.TryTurn(lane, 1) != nil {
 			t.Errorf("after %v, the lane does not have exactly the next turn", time.Since(began))
 		}
 	})

@@ -80,7 +80,8 @@ func (b *Budget) checkWaiter(w *waiter, last bool) bool {
 func (b *Budget) admitWaiters() {
 	for e, skipped := b.waiters.Front(), 0; e != nil && skipped < maxSkipped; {
 		w := e.Value.(*waiter)
-		if e = e.Next(); w.take() {
+		e = e.Next()
+		if w.take() {
 			b.removeWaiter(w)
 			close(w.admitted)
 		} else {

@@ -87,7 +87,8 @@ func decode(a engine.Args, check func() error) (any, error) {
 		} else if n == 0 {
 			n = len(b)
 		}
-		if b = b[n:]; !ok && fatal {
+		b = b[n:]
+		if !ok && fatal {
 			return []any{nil, 0, d.state}, nil
 		} else if !ok {
 			d.write(utf8.RuneError)

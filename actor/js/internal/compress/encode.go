@@ -94,7 +94,8 @@ func (e *encoder) write(input []byte, f flush) (err error) {
 			return err
 		}
 	}
-	if e.total += len(input); e.sum != nil {
+	e.total += len(input)
+	if e.sum != nil {
 		e.sum.Write(input)
 	}
 	if _, err := e.w.Write(input); err != nil || f == noFlush {

@@ -78,7 +78,8 @@ func aesKW(a engine.Args) (any, error) {
 			t = 6*n - 1 - t
 		}
 		part := data[half*(1+t%n):][:half]
-		if copy(b[half:], part); wraps {
+		copy(b[half:], part)
+		if wraps {
 			block.Encrypt(b, b)
 			mix(t)
 		} else {
@@ -87,7 +88,8 @@ func aesKW(a engine.Args) (any, error) {
 		}
 		copy(part, b[half:])
 	}
-	if copy(data, b[:half]); wraps {
+	copy(data, b[:half])
+	if wraps {
 		return data, nil
 	} else if subtle.ConstantTimeCompare(b[:half], check) != 1 {
 		return nil, errDecrypt

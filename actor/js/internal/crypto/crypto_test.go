@@ -92,7 +92,8 @@ func TestNoArgumentsPanic(t *testing.T) {
 		call := calls[r.IntN(len(calls))]
 		name, args := call[0].(string), slices.Clone(call[1:])
 		i := r.IntN(len(args))
-		if args[i] = change(args[i]); r.IntN(10) == 0 {
+		args[i] = change(args[i])
+		if r.IntN(10) == 0 {
 			name = names[r.IntN(len(names))]
 		}
 		_, _ = Funcs[name](args)

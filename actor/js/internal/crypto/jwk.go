@@ -66,7 +66,8 @@ func (j *jwk) rsa(private bool) (any, error) {
 	}
 	key := &rsa.PrivateKey{PublicKey: public, D: j.number("d"),
 		Primes: []*big.Int{j.number("p"), j.number("q")}}
-	if key.Precompute(); key.Validate() != nil {
+	key.Precompute()
+	if key.Validate() != nil {
 		return nil, errMismatch
 	}
 	return key, nil

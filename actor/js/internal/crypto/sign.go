@@ -24,7 +24,8 @@ func newSigning(private bool, a engine.Args) (s signing, err error) {
 	if s.key, err = parseDER(private, a.Bytes(0)); err != nil {
 		return s, err
 	}
-	if s.digest = a.Bytes(1); familyOf(s.key) == "Ed25519" {
+	s.digest = a.Bytes(1)
+	if familyOf(s.key) == "Ed25519" {
 		return s, nil
 	}
 	if s.hash, err = hashOf(a.Text(2)); err != nil {

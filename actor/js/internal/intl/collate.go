@@ -68,7 +68,8 @@ var digitRun = regexp.MustCompile(`[0-9]+`)
 // prepareText makes a text valid. If numeric is set, each number gets its length in front, and so
 // sorts by value. The library's own option mishandles zeros: it puts 1.0.5 after 1.1.0.
 func prepareText(text string, numeric bool) string {
-	if text = strings.ToValidUTF8(text, "\ufffd"); !numeric {
+	text = strings.ToValidUTF8(text, "\ufffd")
+	if !numeric {
 		return text
 	}
 	return digitRun.ReplaceAllStringFunc(text, func(digits string) string {

@@ -78,7 +78,8 @@ func readUTF8(b []byte) any {
 	s.Fill = func(to []byte) {
 		for rest, to := b, to[:0]; len(rest) > 0; {
 			r, size := utf8.DecodeRune(rest)
-			switch rest = rest[size:]; {
+			rest = rest[size:]
+			switch {
 			case !s.Wide:
 				to = append(to, byte(r))
 			case size < utf8.UTFMax:
@@ -232,7 +233,8 @@ func writeBase64(to []byte, text engine.Units) (n int) {
 		} else if base64Digits[c] == noDigit {
 			continue
 		}
-		if bits, count = bits<<6|uint(base64Digits[c]), count+6; count >= 8 {
+		bits, count = bits<<6|uint(base64Digits[c]), count+6
+		if count >= 8 {
 			count -= 8
 			to[n] = byte(bits >> count)
 			n++

@@ -3,7 +3,8 @@ package order
 // Open gives a scope the next number, from 1 on. Unlike a pointer, the engine can keep that.
 func (l *Loop[C]) Open(s *Scope[C]) {
 	l.opened++
-	if s.number, s.older = l.opened, l.newest; s.older != nil {
+	s.number, s.older = l.opened, l.newest
+	if s.older != nil {
 		s.older.newer = s
 	}
 	l.newest = s

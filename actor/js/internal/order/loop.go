@@ -149,7 +149,8 @@ func (l *Loop[C]) Complete(s *Scope[C], c C) *Scope[C] {
 // SetTimer posts c at a time, unless too many operations are pending. Timers of one time keep their
 // order.
 func (l *Loop[C]) SetTimer(s *Scope[C], id int, at int64, c C) bool {
-	if l.ClearTimer(id); l.isFull() {
+	l.ClearTimer(id)
+	if l.isFull() {
 		return false
 	}
 	if l.byID == nil {

@@ -92,7 +92,8 @@ func TestPendingIsBounded(t *testing.T) {
 		t.Error("the limit is not at MaxPending")
 	}
 	l.Complete(nil, 0)
-	if l.Fire(1); l.Pending() != 0 {
+	l.Fire(1)
+	if l.Pending() != 0 {
 		t.Errorf("%d are pending", l.Pending())
 	}
 }

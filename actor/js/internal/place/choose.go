@@ -13,7 +13,8 @@ func Choose(all []Candidate, width int, hasRoom bool) int {
 	best, open := -1, 0
 	for i, c := range all {
 		if !c.Full {
-			if open++; !c.Busy {
+			open++
+			if !c.Busy {
 				return i
 			}
 		}

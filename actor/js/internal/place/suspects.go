@@ -19,7 +19,8 @@ type Pace struct{ debt, last time.Duration }
 // begins again.
 func (p *Pace) AddStep(now, spent time.Duration) (slow bool) {
 	p.debt = max(p.debt-(now-p.last)/20, 0) + spent
-	if p.last, slow = now, p.debt >= slowTime; slow {
+	p.last, slow = now, p.debt >= slowTime
+	if slow {
 		p.debt = 0
 	}
 	return slow

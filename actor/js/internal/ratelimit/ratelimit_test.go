@@ -27,7 +27,8 @@ func TestAFloodOfKeysLiftsNoLimit(t *testing.T) {
 		len(c.windows[time.Minute].counts) != maxKeys {
 		t.Errorf("allowed %d and %d, with %d keys", early, late, len(c.windows[time.Minute].counts))
 	}
-	if now = now.Add(time.Minute); count("late") != 10 || c.windows[time.Minute].shared != nil {
+	now = now.Add(time.Minute)
+	if count("late") != 10 || c.windows[time.Minute].shared != nil {
 		t.Error("the next minute does not begin afresh")
 	}
 }

@@ -26,7 +26,8 @@ func TestOwnProtocolsAreRefusedHoweverTheyAreCut(t *testing.T) {
 				_, err = io.WriteString(c, rest[:n])
 				rest = rest[n:]
 			}
-			if near.Close(); err != want {
+			near.Close()
+			if err != want {
 				t.Errorf("%q in pieces of %d: got %v, want %v", opening, size, err, want)
 			}
 		}

@@ -88,7 +88,8 @@ func bind(f func(*rewriter, engine.Args) (any, error)) engine.Func {
 }
 
 func readToken(r *rewriter, a engine.Args) (any, error) {
-	switch t := &r.token; a.Text(0) {
+	t := &r.token
+	switch a.Text(0) {
 	case "name":
 		return r.readName(), nil
 	case "namespace":

@@ -44,7 +44,8 @@ func (t *tag) read(raw []byte) error {
 
 func (t *tag) listAttributes() []attribute {
 	for b := t.rest; len(b) > 1 && len(t.attributes) <= maxAttributes; {
-		if t.selfClosing = b[0] == '/'; endsName(b[0]) {
+		t.selfClosing = b[0] == '/'
+		if endsName(b[0]) {
 			b = b[1:]
 			continue
 		}
@@ -96,7 +97,8 @@ func (t *tag) findAttribute(name string) *attribute {
 func (t *tag) formatStart() []byte {
 	b := append([]byte("<"), t.name...)
 	for _, a := range t.listAttributes() {
-		if b = append(b, ' '); a.name[0] == '=' {
+		b = append(b, ' ')
+		if a.name[0] == '=' {
 			b = append(b, '/') // or it would become the value of the attribute before it
 		}
 		if a.raw != nil {

@@ -52,7 +52,8 @@ func (c *candidate) passes(t *test) bool {
 }
 
 func (t *test) hasPosition(n int) bool {
-	if n -= t.first; t.step == 0 {
+	n -= t.first
+	if t.step == 0 {
 		return n == 0
 	}
 	return n%t.step == 0 && n/t.step >= 0

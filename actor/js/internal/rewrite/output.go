@@ -86,7 +86,8 @@ func (o *output) insert(chunk []byte, last bool, to charset) error {
 // take returns the result so far. It is valid until the next write.
 func (o *output) take() []byte {
 	ready := o.ready
-	if o.ready = ready[:0]; cap(ready) > 4*fullOutput {
+	o.ready = ready[:0]
+	if cap(ready) > 4*fullOutput {
 		o.ready = nil
 	}
 	return ready

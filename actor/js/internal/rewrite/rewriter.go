@@ -98,7 +98,8 @@ func (r *rewriter) advance() (action, int, error) {
 // beginToken reads a token, and lists its handlers. It returns false if it needs input.
 func (r *rewriter) beginToken() (ok bool, err error) {
 	l := r.ahead
-	if r.ahead.kind = nothing; l.kind == nothing {
+	r.ahead.kind = nothing
+	if l.kind == nothing {
 		if l, err = r.scan(); err != nil || l.kind == nothing {
 			return false, err
 		}
@@ -175,7 +176,8 @@ func (r *rewriter) openElement() error {
 		}
 	}
 	t.calls, t.removed = slices.Compact(t.calls), t.hidden
-	if t.void = t.tag.selfClosing; t.namespace == inHTML {
+	t.void = t.tag.selfClosing
+	if t.namespace == inHTML {
 		t.void = isVoid(name) || r.esiVoid && (name == "esi:include" || name == "esi:comment")
 	}
 	if t.void {
@@ -221,7 +223,8 @@ func (r *rewriter) closeElements() error {
 	r.scanner.allowCDATA = r.namespaces.findCurrent(0) != inHTML
 	for open := r.stack.names[name] != nil; open; {
 		f := r.popElement()
-		if open = f.name.text != name; f.extra != nil && f.closing != nil {
+		open = f.name.text != name
+		if f.extra != nil && f.closing != nil {
 			t.closings = append(t.closings, f.closing)
 			if f.closing.removesContent {
 				r.removing--

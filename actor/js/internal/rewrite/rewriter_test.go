@@ -27,7 +27,8 @@ type handler struct {
 func start(t testing.TB, label string, handlers []handler) *rewriter {
 	rules := make([]rule, len(handlers))
 	for i, h := range handlers {
-		if rules[i].kind = h.kind; h.selector != "" {
+		rules[i].kind = h.kind
+		if h.selector != "" {
 			var err error
 			if rules[i].selector, err = parseSelector(h.selector); err != nil {
 				t.Fatal(err)
@@ -45,7 +46,8 @@ func start(t testing.TB, label string, handlers []handler) *rewriter {
 func drive(r *rewriter, handlers []handler, read func() []byte, write func([]byte)) error {
 	for {
 		next, n, err := r.advance()
-		switch write(r.output.take()); {
+		write(r.output.take())
+		switch {
 		case err != nil || next == finish:
 			return err
 		case next == callRule:
@@ -165,7 +167,8 @@ func TestAttributesCannotBreakOut(t *testing.T) {
 			}
 		}})
 		z := html.NewTokenizer(strings.NewReader(out))
-		if z.Next(); fmt.Sprintf("%q", z.Token().Attr) != fmt.Sprintf("%q", want) {
+		z.Next()
+		if fmt.Sprintf("%q", z.Token().Attr) != fmt.Sprintf("%q", want) {
 			t.Fatalf("%s has become %s, want %q", page, out, want)
 		}
 	}

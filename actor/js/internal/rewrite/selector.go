@@ -65,7 +65,8 @@ type parser struct {
 }
 
 func (p *parser) fail(err error) {
-	if p.rest = ""; p.err == nil {
+	p.rest = ""
+	if p.err == nil {
 		p.err = err
 	}
 }
@@ -148,7 +149,8 @@ func (p *parser) readAttribute() test {
 	if t.name == "" {
 		p.failHere(errNoName)
 	}
-	if p.skipSpace(); p.close("]") {
+	p.skipSpace()
+	if p.close("]") {
 		return t
 	}
 	for _, op := range []string{"=", "~=", "|=", "^=", "$=", "*="} {
@@ -161,7 +163,8 @@ func (p *parser) readAttribute() test {
 	} else if t.op == "has" {
 		p.fail(errAttribute)
 	}
-	if p.skipSpace(); p.rest != "" && (p.rest[0] == '"' || p.rest[0] == '\'') {
+	p.skipSpace()
+	if p.rest != "" && (p.rest[0] == '"' || p.rest[0] == '\'') {
 		t.value = p.readString()
 	} else if t.value = p.readName(); t.value == "" {
 		p.failHere(errAttribute)
@@ -172,7 +175,8 @@ func (p *parser) readAttribute() test {
 	} else if flag != "" {
 		p.fail(errToken)
 	}
-	if p.skipSpace(); !p.close("]") {
+	p.skipSpace()
+	if !p.close("]") {
 		p.fail(errToken)
 	}
 	return t
@@ -201,7 +205,8 @@ func (p *parser) readPseudoClass(depth int) (t test) {
 	default:
 		p.fail(errPseudo)
 	}
-	if p.skipSpace(); !p.close(")") {
+	p.skipSpace()
+	if !p.close(")") {
 		p.fail(errToken)
 	}
 	return t

@@ -73,7 +73,8 @@ func (s *stack) push(c *candidate) ([]int32, error) {
 	}
 	parent, start := &s.frames[len(s.frames)-1], len(s.matched)
 	parent.children++
-	if c.index = int(parent.children); s.countsTypes {
+	c.index = int(parent.children)
+	if s.countsTypes {
 		c.ofType = s.countType(c.name)
 	}
 	for i := range s.parts {

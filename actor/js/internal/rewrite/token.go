@@ -60,7 +60,8 @@ type token struct {
 // an element without an end tag of its own uses its parent's, and the outermost edits win.
 func (t *token) applyClosing() *closing {
 	c := t.closings[0]
-	if t.closings = t.closings[1:]; c.edited {
+	t.closings = t.closings[1:]
+	if c.edited {
 		t.edits = c.edits
 	}
 	if c.name != nil {
@@ -115,11 +116,13 @@ func (t *token) edit(method string, c content) {
 		}
 		e.after = append(e.after, c)
 	case "replace", "remove", "removeAndKeepContent":
-		if t.removed = true; method == "replace" {
+		t.removed = true
+		if method == "replace" {
 			t.replacement = c
 		}
 		if t.hasContent() {
-			if t.editEnd().removed = true; method != "removeAndKeepContent" {
+			t.editEnd().removed = true
+			if method != "removeAndKeepContent" {
 				t.removeContent()
 			}
 		}
@@ -164,7 +167,8 @@ func (r *rewriter) rename(name string) error {
 		return err
 	}
 	t := &r.token
-	if t.tag.name, t.changed = b, true; t.hasContent() {
+	t.tag.name, t.changed = b, true
+	if t.hasContent() {
 		t.openClosing().name = b
 	}
 	t.size += len(b)

@@ -19,7 +19,8 @@ func TestOutboxKeepsItsOrder(t *testing.T) {
 		}
 		i := random.IntN(len(open))
 		o.Pass(open[i], map[bool]error{true: shut}[open[i]%7 == 0], func(m int, err error) {
-			if sent = append(sent, m); (err != nil) != (m%7 == 0) {
+			sent = append(sent, m)
+			if (err != nil) != (m%7 == 0) {
 				t.Errorf("message %d has the error %v", m, err)
 			}
 		})
@@ -40,7 +41,8 @@ func TestQueueDeliversEachMessageOnceOverLostReplies(t *testing.T) {
 			q.Put(put, 1+random.IntN(20))
 		}
 		q.Ack(len(got))
-		if messages := q.Take(16); random.IntN(3) > 0 {
+		messages := q.Take(16)
+		if random.IntN(3) > 0 {
 			got = append(got, messages...)
 		}
 	}
@@ -48,7 +50,8 @@ func TestQueueDeliversEachMessageOnceOverLostReplies(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 	q.Put(301, 1)
-	if q.Ack(1000); q.Acked() != 300 {
+	q.Ack(1000)
+	if q.Acked() != 300 {
 		t.Errorf("a message that nobody has seen is acknowledged: %d", q.Acked())
 	}
 }

@@ -63,7 +63,8 @@ func (n *Node) start(entry string, memory, young int) (*Process, error) {
 	for rest := makeScript(entry); err == nil && len(rest) > 0; {
 		var count int
 		count, err = p.note(stdin.write(rest))
-		if rest = rest[count:]; time.Duration(p.ticks)*Tick > startTime {
+		rest = rest[count:]
+		if time.Duration(p.ticks)*Tick > startTime {
 			err = errors.New("it does not read its script")
 		}
 	}

@@ -21,7 +21,8 @@ const none socket = -1
 func (p *Process) connect() (stdin socket, err error) {
 	var in, log, frames *os.File
 	stdin, in, err = makePair(true)
-	if p.cmd.Stdin = in; err == nil {
+	p.cmd.Stdin = in
+	if err == nil {
 		p.stderr, log, err = makePair(false) // a child must not wait until its log is read
 		p.cmd.Stderr = log
 	}
@@ -47,7 +48,8 @@ func makePair(blocks bool) (ours socket, theirs *os.File, _ error) {
 		unix.CloseOnExec(pair[0])
 		unix.CloseOnExec(pair[1])
 	}
-	if syscall.ForkLock.RUnlock(); err != nil {
+	syscall.ForkLock.RUnlock()
+	if err != nil {
 		return none, nil, os.NewSyscallError("socketpair", err)
 	}
 	ours, theirs = socket(pair[0]), os.NewFile(uintptr(pair[1]), "socket")

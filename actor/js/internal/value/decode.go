@@ -176,7 +176,8 @@ func (d *decoder) extension(depth int) (any, error) {
 		return nil, errExtension
 	}
 	kind, n := int(d.in[0]), h.Items-1
-	if d.in = d.in[1:]; !fits(kind, n) {
+	d.in = d.in[1:]
+	if !fits(kind, n) {
 		return nil, errExtension
 	}
 	tree, err := d.items(node(kind, n), n, depth)

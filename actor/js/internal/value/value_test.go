@@ -108,7 +108,8 @@ func TestSamples(t *testing.T) {
 			t.Errorf("got %x, %v; want %s", got, err, s.bytes)
 		}
 		tree, err := decode(unhex(s.bytes))
-		if sameTree(t, tree, s.tree); err != nil {
+		sameTree(t, tree, s.tree)
+		if err != nil {
 			t.Errorf("%s: %v", s.bytes, err)
 		}
 		if got, _ := ToJSON(s.tree); string(got) != s.json {
@@ -144,7 +145,8 @@ func TestValuesOfGo(t *testing.T) {
 			t.Fatal(err)
 		}
 		tree, err := decode(b)
-		if sameTree(t, tree, c.tree); err != nil {
+		sameTree(t, tree, c.tree)
+		if err != nil {
 			t.Error(err)
 		}
 	}
@@ -231,7 +233,8 @@ func checkBytes(t *testing.T, b []byte) {
 		t.Fatalf("%x is written as %x: %v", b, again, err)
 	}
 	second, err := decode(again)
-	if sameTree(t, second, tree); err != nil || t.Failed() {
+	sameTree(t, second, tree)
+	if err != nil || t.Failed() {
 		t.Fatalf("%x is written as %x: %v", b, again, err)
 	}
 }

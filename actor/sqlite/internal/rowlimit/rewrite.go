@@ -152,7 +152,8 @@ func (s *Statement) Rewrite(keys []Key) (string, error) {
 	var inner, outer []string
 	for _, k := range keys {
 		inner = append(inner, quote(k.Column))
-		if outer = append(outer, quote(k.Column)); k.Collation != "" {
+		outer = append(outer, quote(k.Column))
+		if k.Collation != "" {
 			outer[len(outer)-1] += " COLLATE " + quote(k.Collation)
 		}
 	}

@@ -47,7 +47,8 @@ func splitStatement(text string) (tokens []token, tail string, ok bool) {
 			return nil, "", false
 		}
 		t := token{text: text[gap : gap+n], gap: text[:gap], rest: len(text) - gap, depth: depth}
-		switch text = text[gap+n:]; t.text {
+		text = text[gap+n:]
+		switch t.text {
 		case ";":
 			if len(tokens) > 0 {
 				return tokens, text, depth == 0

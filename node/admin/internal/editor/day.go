@@ -68,7 +68,8 @@ func (e *Editor) Day(ctx context.Context, r *DayRequest) (*Day, error) {
 }
 
 func (s *Series) add(step Step, total Figures) {
-	if s.Total = total; step.Requests > 0 {
+	s.Total = total
+	if step.Requests > 0 {
 		s.Steps = append(s.Steps, step)
 	}
 }

@@ -160,7 +160,8 @@ func (c *Copy) flush() error {
 		batch = append(batch, c.writes[key])
 	}
 	clear(c.writes)
-	if c.removed, c.size = [4]bool{}, 0; len(batch) == 0 {
+	c.removed, c.size = [4]bool{}, 0
+	if len(batch) == 0 {
 		return nil
 	}
 	return c.emit(batch)

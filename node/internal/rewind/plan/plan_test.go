@@ -64,7 +64,8 @@ func TestCopyAgainstModel(t *testing.T) {
 				if w.IsRange() && len(seen) > 0 || seen[string(w.Key)] {
 					t.Fatalf("seed %d: %q comes too late, or twice", seed, w.Key)
 				}
-				if apply(got, w); !w.IsRange() {
+				apply(got, w)
+				if !w.IsRange() {
 					size, seen[string(w.Key)] = size+shard.WriteSize(w), true
 				}
 			}

@@ -73,7 +73,8 @@ func (p protocol) listPage(w io.Writer, r *http.Request) error {
 		entries = entries[:pageSize]
 	}
 	for _, e := range entries {
-		if key := html.EscapeString(dir + e.Name); e.Dir {
+		key := html.EscapeString(dir + e.Name)
+		if e.Dir {
 			fmt.Fprintf(w, "<CommonPrefixes><Prefix>%s/</Prefix></CommonPrefixes>", key)
 		} else {
 			fmt.Fprintf(w, "<Contents><Key>%s</Key><Size>%d</Size><LastModified>%s</LastModified>"+

@@ -138,7 +138,8 @@ func (s *Server) chooseFault(r Request) (f Fault) {
 	if s.choose != nil {
 		f = s.choose(r)
 	}
-	if s.counts[r.Op]++; f != None {
+	s.counts[r.Op]++
+	if f != None {
 		s.counts["fault"]++
 	}
 	return f

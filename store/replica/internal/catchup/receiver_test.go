@@ -71,7 +71,8 @@ func TestSlowingEnds(t *testing.T) {
 	} {
 		r, s := NewReceiver(0), Sample{Bytes: gib + 1, Budget: gib, Heard: true}
 		before := r.Judge(s)
-		if change(&s); !before.Slow || r.Judge(s) != (Verdict{}) {
+		change(&s)
+		if !before.Slow || r.Judge(s) != (Verdict{}) {
 			t.Errorf("%s: %+v, then %+v", name, before, r.Judge(s))
 		}
 	}

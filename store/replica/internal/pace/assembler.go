@@ -35,7 +35,8 @@ type partial struct {
 func (a *Assembler) Add(p Piece) []byte {
 	size := uint64(len(p.Data))
 	if p.Offset == 0 {
-		if a.drop(p.Group); size == p.Total {
+		a.drop(p.Group)
+		if size == p.Total {
 			return p.Data
 		}
 		if a.groups == nil {

@@ -44,16 +44,19 @@ func TestLargeBatchesKeepFollowersBusyWithoutAQueue(t *testing.T) {
 func TestGroupWithSlowFollowersHoldsUpOthersOnlyOnce(t *testing.T) {
 	var c Commits
 	never := func() bool { return false }
-	if c.Begin(0, 1, 1<<20, 0, never); c.Demand() > 0 {
+	c.Begin(0, 1, 1<<20, 0, never)
+	if c.Demand() > 0 {
 		t.Error("a second batch may start at once")
 	}
 	now := 101 * time.Millisecond
 	c.Update(now)
-	if c.Begin(now, 1, 1<<20, 0, func() bool { return true }); c.Demand() <= 0 {
+	c.Begin(now, 1, 1<<20, 0, func() bool { return true })
+	if c.Demand() <= 0 {
 		t.Error("the slow group still counts")
 	}
 	c.Update(now)
-	if c.Begin(now, 1, 1<<20, 0, never); c.Demand() > 0 {
+	c.Begin(now, 1, 1<<20, 0, never)
+	if c.Demand() > 0 {
 		t.Error("it does not count after a quick commit")
 	}
 }

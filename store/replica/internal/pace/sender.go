@@ -194,7 +194,8 @@ func (s *Sender) forgetAcknowledged() {
 		for n < l.next && l.appends[n].end <= s.acked {
 			n++
 		}
-		if l.appends, l.next = slices.Delete(l.appends, 0, n), l.next-n; len(l.appends) == 0 {
+		l.appends, l.next = slices.Delete(l.appends, 0, n), l.next-n
+		if len(l.appends) == 0 {
 			delete(s.lines, g)
 		}
 	}

@@ -48,10 +48,12 @@ func TestEntriesOnTheirWayAreNotSentAgain(t *testing.T) {
 		if got := [2]int{s.Trim(next), int(s.Backlog())}; got != want {
 			t.Errorf("%v: %v, want %v", next, got, want)
 		}
-		if sendWindow(&s); s.Trim(next) != want[0] {
+		sendWindow(&s)
+		if s.Trim(next) != want[0] {
 			t.Errorf("%v: entries in flight do not count", next)
 		}
-		if acknowledgeAll(&s); s.Trim(next) != 0 {
+		acknowledgeAll(&s)
+		if s.Trim(next) != 0 {
 			t.Errorf("%v: entries that may be lost cannot be sent again", next)
 		}
 	}
@@ -96,7 +98,8 @@ func TestAssemblerJoinsOnlyAllPiecesOfOneAppend(t *testing.T) {
 		for _, p := range test.pieces {
 			got += string(as.Add(p))
 		}
-		if as.Sweep(); got != test.want || as.Sweep() || as.bytes != 0 {
+		as.Sweep()
+		if got != test.want || as.Sweep() || as.bytes != 0 {
 			t.Errorf("%s: got %q, and %d bytes stay", name, got, as.bytes)
 		}
 	}
@@ -130,7 +133,8 @@ func TestAssemblerBoundsWhatFirstPiecesAnnounce(t *testing.T) {
 	if got := as.Add(Piece{0, 7, 1, 2, []byte("b")}); got != nil {
 		t.Errorf("pieces that disagree on the length give %q", got)
 	}
-	if as.Sweep(); as.Sweep() || as.bytes != 0 {
+	as.Sweep()
+	if as.Sweep() || as.bytes != 0 {
 		t.Errorf("%d bytes stay", as.bytes)
 	}
 }

@@ -78,7 +78,8 @@ func TestWindowFillsTheLinkAndKeepsItsQueueShort(t *testing.T) {
 	} {
 		p := &c.path
 		p.senders = []*flow{{}}
-		if p.run(time.Second); c.change != nil {
+		p.run(time.Second)
+		if c.change != nil {
 			c.change(p)
 		}
 		p.run(8 * time.Second)

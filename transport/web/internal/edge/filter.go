@@ -52,7 +52,8 @@ func (f *Filter) dropControlled(h http.Header, r *http.Request) {
 	var first string
 	for name := range h {
 		if isControlled(name) {
-			if delete(h, name); first == "" || name < first {
+			delete(h, name)
+			if first == "" || name < first {
 				first = name
 			}
 		}

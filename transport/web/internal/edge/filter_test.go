@@ -118,7 +118,8 @@ func TestNginxPageClearsTheEdgesHeaders(t *testing.T) {
 	}
 	cleared := map[string]bool{}
 	for _, m := range regexp.MustCompile(`proxy_set_header (\S+) "";`).FindAllSubmatch(page, -1) {
-		if cleared[string(m[1])] = true; !isControlled(string(m[1])) {
+		cleared[string(m[1])] = true
+		if !isControlled(string(m[1])) {
 			t.Errorf("nginx clears %s, which the port lets pass", m[1])
 		}
 	}

@@ -61,7 +61,8 @@ func ReadDeclaration(text string) string {
 	c.skipTo("VALUES")
 	var create string
 	for wanted := range strings.FieldsSeq("( 'table' , ? , ? , 0 , ? )") {
-		if token := c.readToken(); wanted == "?" {
+		token := c.readToken()
+		if wanted == "?" {
 			create = unquote(token)
 		} else if token != wanted {
 			return ""
