@@ -47,7 +47,10 @@ func runAlarms(ctx context.Context, e *Env, o Options) (*Result, error) {
 	}
 	t.steady = t.burst.Add(lead).Truncate(time.Millisecond)
 	l := o.Load
-	l.Fresh, l.Limit, l.Window, l.Warmup = true, o.Objects, time.Hour, 0
+	l.Fresh = true
+	l.Limit = o.Objects
+	l.Window = time.Hour
+	l.Warmup = 0
 	r, err := e.drive(ctx, t, l, e.hooks())
 	if r != nil {
 		r.Objects = o.Objects

@@ -54,7 +54,10 @@ func runIdle(ctx context.Context, e *Env, o Options) (*Result, error) {
 		return nil, err
 	}
 	l := o.Load
-	l.Fresh, l.Limit, l.Window, l.Warmup = true, o.Objects, time.Hour, 0
+	l.Fresh = true
+	l.Limit = o.Objects
+	l.Window = time.Hour
+	l.Warmup = 0
 	r, err := e.drive(ctx, t, l, e.hooks())
 	if err != nil {
 		return r, err

@@ -29,8 +29,13 @@ func Measure(ctx context.Context, m Machine, s Spec, runs int) ([]*Result, error
 	for i := range runs {
 		r, err := s.run(ctx)
 		if r != nil {
-			r.Machine, r.System, r.Workload, r.Mode, r.Run, r.Nodes, r.Conns =
-				m, s.System, s.Workload, s.Mode, i+1, s.Nodes, s.Conns
+			r.Machine = m
+			r.System = s.System
+			r.Workload = s.Workload
+			r.Mode = s.Mode
+			r.Run = i + 1
+			r.Nodes = s.Nodes
+			r.Conns = s.Conns
 			results = append(results, r)
 		}
 		if err != nil {

@@ -63,7 +63,10 @@ func TestNeighboursReportHarm(t *testing.T) {
 		return runNeighbours(ctx, e, o.Load, append(harmless, neighbour{name: "cut", run: cut}))
 	}
 	r := runVirtualWorkload(t, w, func(o *Options) {
-		o.Rate, o.Payload, o.Window, o.Timeout = 50, 100, second/2, second
+		o.Rate = 50
+		o.Payload = 100
+		o.Window = second / 2
+		o.Timeout = second
 	})
 	t.Log(r.Figures)
 	for _, n := range harmless[1:] {

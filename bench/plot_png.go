@@ -46,7 +46,10 @@ func (c ink) colour() color.Color {
 // shapes fills polygons in one operation, so that overlaps are not drawn twice. All polygons must
 // have the same winding order.
 func (r *raster) shapes(all [][]point, c ink) {
-	left, top, right, bottom := math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)
+	left := math.Inf(1)
+	top := math.Inf(1)
+	right := math.Inf(-1)
+	bottom := math.Inf(-1)
 	for _, shape := range all {
 		for _, p := range shape {
 			left, right = min(left, p.x*pngScale), max(right, p.x*pngScale)

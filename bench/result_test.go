@@ -93,9 +93,16 @@ run 2: NOT TRUE: the counters add up: 10 acknowledged, 1 may have run, 11 counte
 
 func TestTableOfWorkloads(t *testing.T) {
 	other := testResult(1, 3000)
-	other.System, other.Nodes, other.Check, other.Figures = "another", 0, nil, nil
+	other.System = "another"
+	other.Nodes = 0
+	other.Check = nil
+	other.Figures = nil
 	storm := testResult(1, 50)
-	storm.Workload, storm.Mode, storm.Objects, storm.Rate, storm.Figures = "storm", "", 0, 50, nil
+	storm.Workload = "storm"
+	storm.Mode = ""
+	storm.Objects = 0
+	storm.Rate = 50
+	storm.Figures = nil
 	storm.Check.Fail("object 7 counts 3")
 	want := `ringfence 1.2.3, commit 0123456789ab, go1.26, linux/amd64
 Some CPU: 2 CPUs, GOMAXPROCS 2, load average 1.25 before; 4 KiB write and fdatasync 850µs (d)

@@ -47,7 +47,10 @@ func runSchedules(ctx context.Context, e *Env, o Options) (*Result, error) {
 	t := &schedules{cluster: e.Cluster, keys: newKeys(), load: o.Load,
 		first: time.Now().AddDate(100, 0, 0).UnixMilli()}
 	l := o.Load
-	l.Fresh, l.Limit, l.Window, l.Warmup = true, o.Objects, time.Hour, 0
+	l.Fresh = true
+	l.Limit = o.Objects
+	l.Window = time.Hour
+	l.Warmup = 0
 	r, err := e.drive(ctx, t, l, e.hooks())
 	if err != nil {
 		return r, err

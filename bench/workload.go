@@ -104,8 +104,12 @@ func (w Workload) Run(ctx context.Context, e *Env, o Options, number int) (*Resu
 	r, err := w.run(ctx, e, o)
 	if r != nil {
 		r.Mode = strings.TrimSpace(r.Mode + " " + o.Tails.String())
-		r.Machine, r.System, r.Workload, r.Run, r.Nodes, r.Conns =
-			e.Machine, "ringfence", w.Name, number, e.Started, e.Conns
+		r.Machine = e.Machine
+		r.System = "ringfence"
+		r.Workload = w.Name
+		r.Run = number
+		r.Nodes = e.Started
+		r.Conns = e.Conns
 		if s, statusErr := e.status(ctx); statusErr == nil {
 			r.Shards, r.Replicas = s.Shards, min(s.Replicas, len(s.Nodes))
 		}

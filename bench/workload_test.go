@@ -74,8 +74,11 @@ func runVirtualWorkload(t *testing.T, w Workload, change func(*Options)) (r *Res
 	t.Helper()
 	var err error
 	o := w.Short
-	o.Callers, o.Objects, o.Window, o.Warmup, o.Pause = 16, 16, 3*time.Second, 200*time.Millisecond,
-		3*time.Second
+	o.Callers = 16
+	o.Objects = 16
+	o.Window = 3 * time.Second
+	o.Warmup = 200 * time.Millisecond
+	o.Pause = 3 * time.Second
 	o.Rate = 300
 	if w.Name == "idle" || w.Name == "alarms" {
 		o.Warmup = 0
@@ -233,7 +236,10 @@ func TestSteadyWorkloads(t *testing.T) {
 
 func TestList(t *testing.T) {
 	r := runVirtual(t, "list", func(o *Options) {
-		o.Callers, o.Objects, o.Warmup, o.Rate = 1, 2500, 0, 0
+		o.Callers = 1
+		o.Objects = 2500
+		o.Warmup = 0
+		o.Rate = 0
 	})
 	if r.Check.Counted != 2500 || r.Ops < 3 {
 		t.Errorf("%d pages, %v", r.Ops, r.Check)

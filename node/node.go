@@ -257,8 +257,10 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.known.engine, n.known.bootstrap = n.engine, n.bootstrap
 	n.overlaps = overlap.NewWatcher(n.self.ID, n.known, component(n.log, "node"))
 	n.inbound = &inbound{known: n.known, refusals: n.refusals}
-	b.Node, b.Boot, b.Ring, b.Logger = n.self.ID, n.self.Boot, n.known.Ring,
-		component(n.log, "backup")
+	b.Node = n.self.ID
+	b.Boot = n.self.Boot
+	b.Ring = n.known.Ring
+	b.Logger = component(n.log, "backup")
 	b.AllNew = func() bool { return n.known.hasFormat(ring.Format030) }
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()

@@ -91,7 +91,10 @@ func trio(t *testing.T, change func(i int, c *Config), more ...actor.Class) []*r
 	var nodes []*running
 	for i := range gossips {
 		cfg := quietConfig(t, t.TempDir())
-		cfg.Gossip, cfg.Join, cfg.BootstrapExpect, cfg.Shards = gossips[i], gossips, 3, 16
+		cfg.Gossip = gossips[i]
+		cfg.Join = gossips
+		cfg.BootstrapExpect = 3
+		cfg.Shards = 16
 		if change != nil {
 			change(i, &cfg)
 		}

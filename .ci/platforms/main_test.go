@@ -96,7 +96,10 @@ func (p platform) start(args ...string) *process {
 	p.Helper()
 	ctx, cancel := context.WithTimeout(p.Context(), 3*patience)
 	c := &process{Cmd: exec.CommandContext(ctx, p.argv[0], append(p.argv[1:], args...)...)}
-	c.Dir, c.Env, c.Stdout, c.Stderr, c.WaitDelay = p.dir, p.env, c, c, time.Second
+	c.Dir = p.dir
+	c.Env = p.env
+	c.Stdout, c.Stderr = c, c
+	c.WaitDelay = time.Second
 	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	p.Cleanup(cancel)
 	p.check(c.Start())

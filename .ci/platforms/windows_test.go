@@ -28,7 +28,10 @@ func startWine(t *testing.T) platform {
 	w.check(err)
 	runTool := func(name string, args ...string) {
 		c := exec.Command(name, args...)
-		c.Dir, c.Env, c.Stdout, c.Stderr = w.dir, w.env, log, log
+		c.Dir = w.dir
+		c.Env = w.env
+		c.Stdout = log
+		c.Stderr = log
 		if err := c.Run(); err != nil {
 			text, _ := os.ReadFile(log.Name())
 			t.Fatalf("%s: %v\n%s", c, err, text)

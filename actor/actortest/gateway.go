@@ -214,7 +214,10 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 	opts ...actor.CallOption) error {
 	for g := s.g; ; {
 		g.mu.Lock()
-		on, number, news, refused := g.sub.On(), g.sub.Number(), g.news, g.refused
+		on := g.sub.On()
+		number := g.sub.Number()
+		news := g.news
+		refused := g.refused
 		closed := s.closed != nil || g.sub.Dismissed(s.n)
 		g.mu.Unlock()
 		if refused != "" {

@@ -42,7 +42,12 @@ func FuzzReadInto(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		fresh := func() []any {
-			i, n, s, raw, old, y := int64(9), 9, "old", []byte(nil), []byte("older"), true
+			i := int64(9)
+			n := 9
+			s := "old"
+			raw := []byte(nil)
+			old := []byte("older")
+			y := true
 			return []any{&i, &n, &s, &raw, &old, &y}
 		}
 		got, want := fresh(), fresh()

@@ -75,7 +75,10 @@ func (t *traceHandler) recordApart(ctx context.Context, head *tail.Record, line 
 	own := &trace{head: head, came: line.Time}
 	own.log(t, line)
 	rec := own.record(line.Time)
-	rec.Kind, rec.Method, rec.Chain, rec.Caller = "task", "WaitUntil", []string{}, ""
+	rec.Kind = "task"
+	rec.Method = "WaitUntil"
+	rec.Chain = []string{}
+	rec.Caller = ""
 	rec.Outcome, rec.Trace = tail.OK, t.findContext(ctx).ID()
 	t.b.s.h.tail.Add(rec, false)
 }

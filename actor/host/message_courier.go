@@ -41,7 +41,10 @@ func (p *courier) carry(d *post.Delivery) {
 		if s.over.Load() {
 			return
 		}
-		from, to, done, tries := d.From, d.To, 0, 0
+		from := d.From
+		to := d.To
+		done := 0
+		tries := 0
 		s.mu.Lock()
 		if busy {
 			office.Postpone(d)

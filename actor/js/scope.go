@@ -25,8 +25,10 @@ func (in *instance) newScope(parent *scope) *scope {
 	sc := &scope{in: in}
 	sc.Data, sc.event = sc, sc
 	if parent != nil {
-		sc.Parent, sc.event, sc.depth, sc.inTx = &parent.Scope, parent.event, parent.depth+1,
-			parent.inTx
+		sc.Parent = &parent.Scope
+		sc.event = parent.event
+		sc.depth = parent.depth + 1
+		sc.inTx = parent.inTx
 	}
 	return sc
 }

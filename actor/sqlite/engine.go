@@ -140,7 +140,10 @@ func (e *engine) size() int64 {
 // use runs fn for the event of ctx. If SQLite panics, the engine is broken and the object goes on.
 func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 	e.file.Context, e.interrupt.ctx = ctx, ctx
-	e.file.failure, e.file.committed, e.interrupt.byCaller, e.rules.denied = nil, false, nil, nil
+	e.file.failure = nil
+	e.file.committed = false
+	e.interrupt.byCaller = nil
+	e.rules.denied = nil
 	e.running, e.file.writes = true, false
 	defer func() {
 		if p := recover(); p != nil {

@@ -104,8 +104,10 @@ func (p *prober) probe(c *tcp.Conn, prefix string, key int, generation uint64) (
 		if !ok {
 			return probed{}, fmt.Errorf("the connection ended: %w", p.closed)
 		}
-		o.End, o.Code, o.Outcome, o.Message = now(), actor.Code(r.Code), actor.Outcome(r.Outcome),
-			r.Message
+		o.End = now()
+		o.Code = actor.Code(r.Code)
+		o.Outcome = actor.Outcome(r.Outcome)
+		o.Message = r.Message
 		if r.Code != 0 {
 			return o, nil
 		}

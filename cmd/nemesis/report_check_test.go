@@ -10,12 +10,16 @@ import (
 func TestReport(t *testing.T) {
 	var r table
 	a, b := results(t), results(t)
-	a.name, a.calls, a.violations, a.longest, a.unavailable, a.outages = "Cut/a", 10, 1,
-		2*time.Second, 3*time.Second, []time.Duration{
-			5,
-			1e9,
-			3,
-		}
+	a.name = "Cut/a"
+	a.calls = 10
+	a.violations = 1
+	a.longest = 2 * time.Second
+	a.unavailable = 3 * time.Second
+	a.outages = []time.Duration{
+		5,
+		1e9,
+		3,
+	}
 	a.faults["cut"], a.failed = 1, failures{"moved, may have run": 2}
 	b.name, b.calls, b.longest = "Kill", 5, time.Second
 	b.faults["cut"], b.faults["kill"] = 2, 3

@@ -84,7 +84,10 @@ func (linked) Build(ctx context.Context, which hook.Project,
 		}
 		return l.findUnsupported(ctx, p, b.Upload)
 	}
-	b.Warnings, b.Missing, b.Files, b.Trees = p.Warnings, p.Missing, p.Files, p.Trees
+	b.Warnings = p.Warnings
+	b.Missing = p.Missing
+	b.Files = p.Files
+	b.Trees = p.Trees
 	return b, err
 }
 

@@ -21,7 +21,10 @@ func TestWorkerOfTheReadme(t *testing.T) {
 	if steps == nil {
 		t.Fatal("the README lacks the init command, the file's name or its code")
 	}
-	dir, project, file, code := t.TempDir(), steps[1], steps[2], steps[3]
+	dir := t.TempDir()
+	project := steps[1]
+	file := steps[2]
+	code := steps[3]
 	if out, err := program(t, dir, "init", project).CombinedOutput(); err != nil {
 		t.Fatalf("init: %v\n%s", err, out)
 	}

@@ -52,7 +52,9 @@ func followPage(t *testing.T, name, dir string, minSteps int, tools ...string) {
 		"no_proxy=localhost")
 	var dev *process
 	for _, step := range steps {
-		switch verb, file, code, line, want := step[1], step[2], step[3], step[4], step[5]; {
+		verb, file, code := step[1], step[2], step[3]
+		line, want := step[4], step[5]
+		switch {
 		case verb != "":
 			save(t, dir, files{file: code})
 			if strings.HasPrefix(file, "src/") {

@@ -88,7 +88,10 @@ func TestFormHasTheSettingsOfItsFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want.Code, want.Map, want.Sources, want.Assets.Files = got.Code, got.Map, nil, nil
+	want.Code = got.Code
+	want.Map = got.Map
+	want.Sources = nil
+	want.Assets.Files = nil
 	same(t, got, want)
 	same(t, p.Missing, project.Missing)
 	same(t, p.Warnings, []string(nil))

@@ -143,7 +143,10 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 				enter(t, files{name: save(text), ".dev.vars": save("KEY=ä\nOTHER=1"),
 					"src/index.ts": save("export default {}")})
 				p, u := build(t, Options{})
-				u.Code, u.Map, u.Sources, u.Exports.Classes = nil, nil, nil, nil
+				u.Code = nil
+				u.Map = nil
+				u.Sources = nil
+				u.Exports.Classes = nil
 				same(t, u.Compat.Date, "2026-01-01")
 				same(t, u, &deploy.Upload{Worker: "app", Required: []string{"KEY"},
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),

@@ -57,7 +57,10 @@ func RebundleContext(ctx context.Context, u *deploy.Upload,
 	}
 	next, sources := *u, *s
 	sources.Inputs = out.Inputs
-	next.Code, next.Map, next.Wasm, next.ExportNames = out.Code, out.Map, out.Wasm, out.ExportNames
+	next.Code = out.Code
+	next.Map = out.Map
+	next.Wasm = out.Wasm
+	next.ExportNames = out.ExportNames
 	next.Sources, next.Exports = &sources, deploy.Upload{}.Exports
 	return &next, nil
 }

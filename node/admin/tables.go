@@ -86,7 +86,10 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 	query := fmt.Sprintf(`SELECT * FROM "%s" LIMIT %d OFFSET %d`,
 		strings.ReplaceAll(out.Table, `"`, `""`), q.Limit+1, max(q.Offset, 0))
 	rows, err := readRows(ctx, db, query, q.Limit)
-	out.Columns, out.Rows, out.More, out.Cut = rows.Columns, rows.Rows, rows.More, rows.Cut
+	out.Columns = rows.Columns
+	out.Rows = rows.Rows
+	out.More = rows.More
+	out.Cut = rows.Cut
 	return out, err
 }
 

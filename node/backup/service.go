@@ -180,7 +180,11 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 		<-w.ended
 		b.update(func(st *ops.BackupStatus) { st.Key, st.Locked, st.Ambiguous = "", "", "" })
 		b.update(func(st *ops.BackupStatus) {
-			b.writer, st.Stuck, st.Foreign, st.Gone, st.Untidy = nil, "", "", "", ""
+			b.writer = nil
+			st.Stuck = ""
+			st.Foreign = ""
+			st.Gone = ""
+			st.Untidy = ""
 		})
 	}
 }

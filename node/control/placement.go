@@ -72,7 +72,10 @@ func (p *placement) find(input string,
 		go func() {
 			placed, err := compute()
 			p.mu.Lock()
-			p.busy, p.input, p.placed, p.err = false, input, placed, err
+			p.busy = false
+			p.input = input
+			p.placed = placed
+			p.err = err
 			p.mu.Unlock()
 			p.done()
 		}()

@@ -96,7 +96,12 @@ func (q *sequencer) end() {
 	for _, c := range q.asked {
 		c.done <- errNotSequencer
 	}
-	q.lease, q.machine, q.next, q.commit, q.asked, q.serving = nil, nil, nil, 0, nil, nil
+	q.lease = nil
+	q.machine = nil
+	q.next = nil
+	q.commit = 0
+	q.asked = nil
+	q.serving = nil
 	q.zones = zoneTable{}
 	q.progress = measuredProgress{}
 }

@@ -400,7 +400,10 @@ func (c *Cluster) Relocate(i int) {
 	m.host = c.newHost(fmt.Sprintf("10.0.2.%d", c.moved))
 	c.applyDelays(m)
 	c.applyLimits(m)
-	m.cfg.Listen, m.cfg.Gossip, m.cfg.Join, m.cut = m.listen(), m.gossip(), c.seeds, false
+	m.cfg.Listen = m.listen()
+	m.cfg.Gossip = m.gossip()
+	m.cfg.Join = c.seeds
+	m.cut = false
 	c.run(m)
 	c.await(i)
 }

@@ -79,7 +79,10 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.Import, c.Announced, c.Hold, c.OnlyHeld = q.Import, q.Announced, q.Hold, q.OnlyHeld
+	c.Import = q.Import
+	c.Announced = q.Announced
+	c.Hold = q.Hold
+	c.OnlyHeld = q.OnlyHeld
 	c.Work.SchedulesBefore, c.Work.MessagesBefore = q.Schedules, q.Messages
 	change.Content, change.HoldSince = c, q.HoldSince
 	return change, nil

@@ -135,7 +135,10 @@ func (x *exporter) read(ctx context.Context, q ExportRequest, more bool) error {
 	copies, unowned := x.progress.Copied, slices.Contains(x.unowned, s) || x.copied[s]
 	err := errUnowned
 	if !unowned || x.o.FromCopies {
-		q.Causes, q.HeldCopies, q.Copy, q.Unowned = true, true, x.o.FromCopies, unowned
+		q.Causes = true
+		q.HeldCopies = true
+		q.Copy = x.o.FromCopies
+		q.Unowned = unowned
 		err = x.shard(ctx, q)
 	}
 	if err != nil && !errors.Is(err, errUnowned) && (!answered(err) || ctx.Err() != nil ||

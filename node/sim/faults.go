@@ -277,7 +277,10 @@ func (w *world) cloneDisk(n *node) {
 		return
 	}
 	o.becomeNew(false)
-	o.name, o.founder, o.ring, o.tombs = n.name, n.founder, n.ring, slices.Clone(n.tombs)
+	o.name = n.name
+	o.founder = n.founder
+	o.ring = n.ring
+	o.tombs = slices.Clone(n.tombs)
 	o.disk = n.disk.copied()
 	o.seen, o.synced = slices.Clone(n.seen), slices.Clone(n.synced)
 	if n.up {
@@ -290,7 +293,10 @@ func (w *world) cloneDisk(n *node) {
 			}
 		}
 		n.inc++ // it does not restart by itself
-		n.name, n.ring, n.founder, n.disk = 0, nil, false, newDisk(w.groups)
+		n.name = 0
+		n.ring = nil
+		n.founder = false
+		n.disk = newDisk(w.groups)
 		n.forget()
 	}
 	o.start()

@@ -137,7 +137,10 @@ func (n *node) forget() {
 // becomeNew turns a machine into a new node with an empty disk.
 func (n *node) becomeNew(founder bool) {
 	n.w.names++
-	n.name, n.founder, n.ring, n.disk = n.w.names, founder, nil, newDisk(n.w.groups)
+	n.name = n.w.names
+	n.founder = founder
+	n.ring = nil
+	n.disk = newDisk(n.w.groups)
 	n.forget()
 	n.w.slots[n.name] = n.id
 }
@@ -252,9 +255,16 @@ func (r *rep) end() {
 func (n *node) stop() {
 	n.inc++
 	n.rooms = nil
-	n.up, n.paused, n.syncing, n.sending, n.applying = false, false, false, false, false
+	n.up = false
+	n.paused = false
+	n.syncing = false
+	n.sending = false
+	n.applying = false
 	n.vital, n.seq, n.alarmsWoken = 0, nil, false
-	n.deferred, n.appends, n.waiting, n.applies = nil, nil, nil, nil
+	n.deferred = nil
+	n.appends = nil
+	n.waiting = nil
+	n.applies = nil
 	n.owed, n.crashIn, n.failSync = 0, 0, false
 	n.hung, n.stuck, n.stalls = false, nil, false
 	n.reps = make([]*rep, n.w.groups)

@@ -177,8 +177,10 @@ func (w *world) build() {
 	w.members = min(n+1, maxNodes)
 	w.drawCopies()
 	w.groups = 1 + 2*w.members // the system shard, and two shards for each member
-	w.slots, w.lost, w.going, w.ghosts = map[ring.NodeID]int{}, map[uint64]bool{},
-		map[ring.NodeID]bool{}, map[int]int{}
+	w.slots = map[ring.NodeID]int{}
+	w.lost = map[uint64]bool{}
+	w.going = map[ring.NodeID]bool{}
+	w.ghosts = map[int]int{}
 	w.gates = make([]uint64, w.groups)
 	if w.cfg.Profile.Moments {
 		w.backup = newBackup(w.groups)

@@ -265,7 +265,10 @@ func (l *List) Redact() *List {
 	out := &List{l.Revision, append([]Token{}, l.Tokens...), append([]Revocation{}, l.Revoked...)}
 	for i := range out.Tokens {
 		t := &out.Tokens[i]
-		t.Hash, t.Key, t.SessionKey, t.Authority = nil, nil, nil, nil
+		t.Hash = nil
+		t.Key = nil
+		t.SessionKey = nil
+		t.Authority = nil
 	}
 	return out
 }

@@ -61,7 +61,12 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.DeadNodeReclaimTime = time.Second
 	mc.Logger = log.New(quiet{g.log}, "", 0)
 	d := delegate{g}
-	mc.Delegate, mc.Events, mc.Alive, mc.Merge, mc.Conflict, mc.Ping = d, d, d, d, d, d
+	mc.Delegate = d
+	mc.Events = d
+	mc.Alive = d
+	mc.Merge = d
+	mc.Conflict = d
+	mc.Ping = d
 	if g.cfg.Transport != nil {
 		mc.Transport = g.cfg.Transport
 		return mc, nil

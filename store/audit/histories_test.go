@@ -320,11 +320,17 @@ func TestAuditFindsBadHistories(t *testing.T) {
 	}{
 		{"good", "", func(x, y *shard.ReplicaHistory) {}},
 		{"one is behind", "", func(x, y *shard.ReplicaHistory) {
-			y.Tenures, y.Head.Tenure, y.Head.Ended, y.Head.Index, y.Head.Now = y.Tenures[:2],
-				y.Tenures[2], 2, 36, shard.Print{Index: 34, Hash: 8}
+			y.Head.Tenure = y.Tenures[2]
+			y.Tenures = y.Tenures[:2]
+			y.Head.Ended = 2
+			y.Head.Index = 36
+			y.Head.Now = shard.Print{Index: 34, Hash: 8}
 		}},
 		{"one began later", "", func(x, y *shard.ReplicaHistory) {
-			y.Tenures, y.Head.Ended, y.Head.Since, y.Head.Origin = nil, 0, 42, 42
+			y.Tenures = nil
+			y.Head.Ended = 0
+			y.Head.Since = 42
+			y.Head.Origin = 42
 			y.Head.Tenure = shard.Tenure{Number: 1, Token: 40, Term: 3, Epoch: 4, Holder: someone,
 				SeqFrom: 2, Seq: 3, Batches: 1, First: 43, Last: 43}
 		}},
@@ -333,8 +339,10 @@ func TestAuditFindsBadHistories(t *testing.T) {
 			y.Tenures[0].Last = 33
 		}},
 		{"interleaved between two", "interleave", func(x, y *shard.ReplicaHistory) {
-			y.Tenures, y.Head.Tenure, y.Head.Ended, y.Head.Index = y.Tenures[:2], y.Tenures[2], 2,
-				45
+			y.Head.Tenure = y.Tenures[2]
+			y.Tenures = y.Tenures[:2]
+			y.Head.Ended = 2
+			y.Head.Index = 45
 			// Goes on under 30 when x is at 40.
 			y.Head.Tenure.Seq, y.Head.Tenure.Batches, y.Head.Tenure.Last = 9, 9, 44
 		}},
@@ -394,16 +402,21 @@ func TestAuditFindsBadHistories(t *testing.T) {
 		{"one began with an older fence",
 			"begins after entry 42 with token 30: its fence went back",
 			func(x, y *shard.ReplicaHistory) {
-				y.Tenures, y.Head.Ended, y.Head.Since, y.Head.Origin = nil, 0, 42, 42
+				y.Tenures = nil
+				y.Head.Ended = 0
+				y.Head.Since = 42
+				y.Head.Origin = 42
 				y.Head.Tenure = shard.Tenure{Number: 1, Token: 30, Term: 2, Epoch: 3,
 					Holder:  someone,
 					SeqFrom: 4, Seq: 4}
 			}},
 		{"one began without a fence", "begins after entry 42 with token 0",
 			func(x, y *shard.ReplicaHistory) {
-				y.Tenures, y.Head.Ended, y.Head.Since, y.Head.Origin, y.Head.Tenure = nil, 0, 42,
-					42,
-					shard.Tenure{}
+				y.Tenures = nil
+				y.Head.Ended = 0
+				y.Head.Since = 42
+				y.Head.Origin = 42
+				y.Head.Tenure = shard.Tenure{}
 			}},
 		{"one saw more under a token", "under token 30", func(x, y *shard.ReplicaHistory) {
 			y.Tenures[2].Seq, y.Tenures[2].Batches, y.Tenures[2].Last = 5, 5, 35

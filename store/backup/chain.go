@@ -74,7 +74,10 @@ func (c *chain) findHead(ctx context.Context) error {
 
 // follow makes this the chain that ends at h.
 func (c *chain) follow(ctx context.Context, h *header) (err error) {
-	c.head, c.runs, c.fork, c.locked = h, nil, 0, locked{}
+	c.head = h
+	c.runs = nil
+	c.fork = 0
+	c.locked = locked{}
 	f := h.Log.File
 	if h.Log.Copy {
 		c.runs = []run{{f.Token, f.Number, f.Number}}

@@ -122,7 +122,10 @@ func TestInterruptedCopyGoesOnEncryptedAndReplacesNoFile(t *testing.T) {
 }
 
 func TestExistingCopyWithoutAKeyDoesNotPassForEncrypted(t *testing.T) {
-	m, plain, sealed, key := newModel(t, 1, 0), newModel(t, 1, 0), newModel(t, 1, 0), newKeyText(t)
+	m := newModel(t, 1, 0)
+	plain := newModel(t, 1, 0)
+	sealed := newModel(t, 1, 0)
+	key := newKeyText(t)
 	m.writeWith(3)
 	_, err := m.copyTo(plain.bucket, 2)
 	m.must(err)

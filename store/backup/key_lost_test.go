@@ -10,7 +10,10 @@ import (
 
 func TestLostKeyCostsOnlyItsOwnRestorePoints(t *testing.T) {
 	const keep = 48 * time.Hour
-	m, lost, old, next := newModel(t, 1, keep), newKeyText(t), newKeyText(t), newKeyText(t)
+	m := newModel(t, 1, keep)
+	lost := newKeyText(t)
+	old := newKeyText(t)
+	next := newKeyText(t)
 	m.writeWith(2, lost)
 	m.writeWith(1, lost, old) // in a rolling restart, the key changes under one writer
 	m.must(m.w.UseKey(KeysOf(m.w.bucket).IDs()[1]))

@@ -29,7 +29,10 @@ func (w *Writer) SetKeep(keep time.Duration) {
 // It stores nothing, and does not wait for Append: a full disk must be able to get room.
 func (w *Writer) Tidy(ctx context.Context) error {
 	w.mu.Lock()
-	head, believed, keep, landmark := w.head, slices.Clone(w.bases), w.keep, w.landmark
+	head := w.head
+	believed := slices.Clone(w.bases)
+	keep := w.keep
+	landmark := w.landmark
 	w.mu.Unlock()
 	b, err := open(ctx, w.files)
 	if err == nil && head != nil {

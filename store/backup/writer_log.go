@@ -180,8 +180,10 @@ func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Ti
 	isMoment bool) *header {
 	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev)}
 	if prev != nil {
-		l.Prev, l.PrevHash, l.Before, l.Last = prev.Log.File, prev.hash, prev.Log.Before,
-			prev.Log.Last
+		l.Prev = prev.Log.File
+		l.PrevHash = prev.hash
+		l.Before = prev.Log.Before
+		l.Last = prev.Log.Last
 		l.Shards = slices.Clone(prev.Log.Shards)
 		if l.Prev.Token != w.cfg.Token {
 			l.Before = l.Prev

@@ -47,7 +47,10 @@ type diskErrors struct {
 func (f *diskErrors) arm(kind string, n int, lasting bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.kind, f.left, f.lasting, f.failed = kind, n, lasting, 0
+	f.kind = kind
+	f.left = n
+	f.lasting = lasting
+	f.failed = 0
 }
 
 func (f *diskErrors) count() int {

@@ -91,7 +91,10 @@ func TestLogsAgreeAcrossAFaultyLink(t *testing.T) {
 				a.stepRaft(&b.main, rng.IntN(16))
 			}
 		}
-		a.old, b.old, a.stalled, b.stalled = false, false, false, false
+		a.old = false
+		b.old = false
+		a.stalled = false
+		b.stalled = false
 		for i := range 600 {
 			a, b = b, a
 			if i%15 == 0 && a.rn.BasicStatus().Lead == raft.None {

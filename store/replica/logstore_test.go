@@ -576,7 +576,10 @@ func TestDamagedLogs(t *testing.T) {
 			v := appendRecord(nil, 3, uint64(store.RecordTruncated), 1, 1)
 			v[4] = 9
 			c := checksum(3, uint64(store.RecordTruncated), v[4:], nil)
-			v[0], v[1], v[2], v[3] = byte(c>>24), byte(c>>16), byte(c>>8), byte(c)
+			v[0] = byte(c >> 24)
+			v[1] = byte(c >> 16)
+			v[2] = byte(c >> 8)
+			v[3] = byte(c)
 			b.SetRecord(3, store.RecordTruncated, v)
 		}, "truncation point: it has format 9"},
 		{"applied index", func(e *store.Engine, b *store.Batch) {

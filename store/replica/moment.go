@@ -101,7 +101,11 @@ func (d *Driver) mark(r Round, limit time.Duration, all map[ring.ShardID]shard.P
 			d.enqueue(m)
 		}
 	}
-	h.round, h.began, h.ended, h.limit, h.holding = r, now, now, limit, len(all) > 0
+	h.round = r
+	h.began = now
+	h.ended = now
+	h.limit = limit
+	h.holding = len(all) > 0
 	if h.timer == nil {
 		h.timer = time.AfterFunc(limit, func() {
 			d.inbox.call(func() { d.expireHolds(d.now()) })

@@ -212,8 +212,12 @@ func (r *replicaRun) install(b *store.Batch, index uint64) {
 	n := &r.now
 	n.term++
 	r.commits = index
-	n.first, n.last, n.lastTerm, n.commit, n.applied, n.vote = index+1, index, n.term, index, index,
-		0
+	n.first = index + 1
+	n.last = index
+	n.lastTerm = n.term
+	n.commit = index
+	n.applied = index
+	n.vote = 0
 	noErr(r.t, r.s.StageInstall(b, r.l, in,
 		StateMeta{Index: index, Fence: shard.Fence{Token: 1, Seq: index}, Conf: crashConf(index)},
 		n.term))

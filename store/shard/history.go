@@ -206,7 +206,10 @@ func NewHistory(index uint64, f Fence, from *HistoryHead) *History {
 		h.Tenure.Released = index
 	}
 	if from != nil && from.Index == index && from.Fence == f {
-		h.Origin, h.Entries, h.Now, h.Tenure = from.Origin, from.Entries, from.Now, from.Tenure
+		h.Origin = from.Origin
+		h.Entries = from.Entries
+		h.Now = from.Now
+		h.Tenure = from.Tenure
 		h.Tenure.Number = 1
 	}
 	return &History{head: h}
@@ -407,8 +410,11 @@ func readTenure(d *decode.Reader) (t Tenure) {
 		Node:    ring.NodeID(d.Uvarint()),
 		Boot:    ring.BootID(d.Uvarint()),
 	}
-	t.SeqFrom, t.Seq, t.Batches, t.First, t.Last =
-		d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
+	t.SeqFrom = d.Uvarint()
+	t.Seq = d.Uvarint()
+	t.Batches = d.Uvarint()
+	t.First = d.Uvarint()
+	t.Last = d.Uvarint()
 	t.Released, t.Refused = d.Uvarint(), d.Uvarint()
 	t.LastRefused = Refusal{
 		Index:   d.Uvarint(),
@@ -465,7 +471,10 @@ func AppendHistoryHead(b []byte, h *HistoryHead) []byte {
 func DecodeHistoryHead(b []byte) (h HistoryHead, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)
-	h.Index, h.Since, h.Origin, h.Entries = d.Uvarint(), d.Uvarint(), d.Uvarint(), d.Uvarint()
+	h.Index = d.Uvarint()
+	h.Since = d.Uvarint()
+	h.Origin = d.Uvarint()
+	h.Entries = d.Uvarint()
 	h.Now = readPrint(&d)
 	fence := d.Bytes()
 	if d.Err == nil {

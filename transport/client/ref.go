@@ -148,8 +148,12 @@ func (r *ref) enter(
 		return nil, e
 	}
 	c := newCall(r, watch)
-	c.method, c.encoding, c.arg, c.size, c.chain, c.idempotent =
-		method, enc, arg, len(arg), chain, options.Idempotent
+	c.method = method
+	c.encoding = enc
+	c.arg = arg
+	c.size = len(arg)
+	c.chain = chain
+	c.idempotent = options.Idempotent
 	c.repeatable, c.caller = c.idempotent != "", (*transport.Principal)(caller)
 	c.trace, c.series = tracing.From(ctx), transport.SeriesOf(ctx)
 	if len(chain) > 0 && cl.opts.Waiting != nil {

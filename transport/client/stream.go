@@ -141,7 +141,11 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 	switch a.kind {
 	case answerOK, answerRan:
 		s.maxRan = max(s.maxRan, c.seq)
-		s.turn, s.hops, s.failures, s.unreached, s.redirect = 0, 0, 0, 0, 0
+		s.turn = 0
+		s.hops = 0
+		s.failures = 0
+		s.unreached = 0
+		s.redirect = 0
 		if c.seq > s.shedAt {
 			s.shedAt = 0
 		}
@@ -167,7 +171,11 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 	case answerMaybe:
 		if !c.repeatable {
 			s.maxRan = max(s.maxRan, c.seq)
-			s.turn, s.hops, s.failures, s.unreached, s.redirect = 0, 0, 0, 0, 0
+			s.turn = 0
+			s.hops = 0
+			s.failures = 0
+			s.unreached = 0
+			s.redirect = 0
 			s.complete(c, completionReply, a)
 			break
 		}
@@ -368,7 +376,10 @@ func (s *stream) choose(v *routeRow) bool {
 }
 
 func (s *stream) scheduleRetry() {
-	s.retryPending, s.backOff, s.hops, s.unreached = true, false, 0, 0
+	s.retryPending = true
+	s.backOff = false
+	s.hops = 0
+	s.unreached = 0
 	d := backoff(s.failures, splitmix64(&s.random))
 	s.failures++
 	s.actions = append(s.actions, action{kind: actRetry, delay: d})

@@ -68,7 +68,11 @@ func (o *object) tell() {
 func (o *object) await(ctx context.Context) error {
 	for {
 		o.mu.Lock()
-		news, on, refused, over, err := o.news, o.sub.On(), o.refused, o.over, o.err
+		news := o.news
+		on := o.sub.On()
+		refused := o.refused
+		over := o.over
+		err := o.err
 		if !on && refused == "" {
 			o.seek()
 		}

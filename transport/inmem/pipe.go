@@ -144,7 +144,10 @@ func (p *pipe) after(d time.Duration, f func(*time.Timer)) *time.Timer {
 
 // drop discards all data in flight.
 func (p *pipe) drop() {
-	p.unsent, p.flight, p.bytes, p.unacked = nil, nil, 0, 0
+	p.unsent = nil
+	p.flight = nil
+	p.bytes = 0
+	p.unacked = 0
 	stopTimer(&p.arrival)
 	stopTimer(&p.giveUp)
 	delete(p.path.pipes, p)

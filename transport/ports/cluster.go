@@ -80,7 +80,10 @@ func (c *Cluster) Has(ctx context.Context, to netip.AddrPort) (bool, error) {
 		return false, context.Cause(ctx)
 	}
 	c.mu.Lock()
-	known, err, found, here := c.members != nil, s.err, false, false
+	known := c.members != nil
+	err := s.err
+	found := false
+	here := false
 	for _, m := range c.members {
 		if slices.Contains(m.Ports, to.Port()) {
 			found, here = found || slices.Contains(m.Addrs, to.Addr()), here || m.local

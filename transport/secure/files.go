@@ -84,7 +84,10 @@ type credentials struct {
 }
 
 func parse(files []file) (*credentials, error) {
-	ca, certificate, key, listed := files[0], files[1], files[2], files[3]
+	ca := files[0]
+	certificate := files[1]
+	key := files[2]
+	listed := files[3]
 	c := &credentials{authorities: x509.NewCertPool()}
 	authorities, err := ca.certificates()
 	if len(authorities) == 0 { // a bundle may have some that Go cannot read

@@ -97,7 +97,10 @@ func (l *Login) enrol(ctx context.Context, addr string) error {
 		return err
 	}
 	now, life := time.Now().Round(0), with.Leaf.NotAfter.Sub(with.Leaf.NotBefore)-earlier
-	l.with, l.enrolment, l.renew, l.expires = with, e, now.Add(life/2), now.Add(life)
+	l.with = with
+	l.enrolment = e
+	l.renew = now.Add(life / 2)
+	l.expires = now.Add(life)
 	return nil
 }
 

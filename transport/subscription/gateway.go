@@ -148,7 +148,11 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 		if p.Stream != g.stream { // their end is lost, and they would spoil the next message
 			g.pieces = nil
 		}
-		g.asked, g.on, g.ended, g.clean, g.stream = false, true, false, false, p.Stream
+		g.asked = false
+		g.on = true
+		g.ended = false
+		g.clean = false
+		g.stream = p.Stream
 		return nil, true
 	case !g.on || p.Number <= g.seen:
 		return nil, true
@@ -212,7 +216,11 @@ func (g *Gateway) End(e *End, fresh uint64) (lost []uint64) {
 		}
 		g.sockets = slices.DeleteFunc(g.sockets,
 			func(k *held) bool { return k.phase == closing || k.accepted() })
-		g.number, g.seen, g.stream, g.ended, g.clean = fresh, 0, 0, false, false
+		g.number = fresh
+		g.seen = 0
+		g.stream = 0
+		g.ended = false
+		g.clean = false
 	}
 	return lost
 }

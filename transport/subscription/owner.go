@@ -158,7 +158,10 @@ func (o *Owner) Silent(gateway uint64) (out []Closed) {
 		if s.gateway != gateway || s.gone {
 			continue
 		}
-		s.gone, s.unseen, s.bytes, s.line = true, nil, 0, nil
+		s.gone = true
+		s.unseen = nil
+		s.bytes = 0
+		s.line = nil
 		for _, k := range s.sockets {
 			if !k.opening {
 				out = append(out, Silent(s.number, &k.State))

@@ -32,7 +32,10 @@ func (o *Owner) Subscribe(number uint64, m *Subscribe, line any) []Frame {
 	if s.gateway == 0 || m.Ended && m.Stream == s.stream || !s.has(m.Seen) {
 		old := m.Stream != 0 || len(m.Sockets) > 0
 		s.stream, s.lost = m.Try, s.missed || old && !(m.Ended && (m.Clean || mutTrustsEnd()))
-		s.next, s.unseen, s.bytes, s.missed = m.Seen, nil, 0, false
+		s.next = m.Seen
+		s.unseen = nil
+		s.bytes = 0
+		s.missed = false
 	}
 	s.gateway, s.try, s.line = m.Gateway, m.Try, line
 	o.adopt(s, m)

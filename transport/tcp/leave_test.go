@@ -45,7 +45,10 @@ func (c *Conn) sendTest(k transport.Kind, id uint64) {
 // answered. Other connections are not told.
 func TestGoAwayIsForCallers(t *testing.T) {
 	addr, _, s := serveWith(t, ServerConfig{})
-	a, b, raft, bulk := newCollector(), newCollector(), newCollector(), newCollector()
+	a := newCollector()
+	b := newCollector()
+	raft := newCollector()
+	bulk := newCollector()
 	ca, cb := dial(t, addr, transport.PurposeCalls, a), dial(t, addr, transport.PurposeCalls, b)
 	cr, ck := dial(t, addr, transport.PurposeRaft, raft), dial(t, addr, transport.PurposeBulk, bulk)
 	eventually(t, "all are accepted", func() bool {

@@ -184,7 +184,10 @@ func TestSlowUploadIsNoDeadConnection(t *testing.T) {
 
 func TestSlowUploadYieldsToOthers(t *testing.T) {
 	withScales(t, 32<<20, func(w *world) {
-		holder, slow, quick, small := w.openSender(), w.openSender(), w.openSender(), w.openSender()
+		holder := w.openSender()
+		slow := w.openSender()
+		quick := w.openSender()
+		small := w.openSender()
 		go trickle(holder.begin(15<<20), 2, 20*time.Second)
 		time.Sleep(time.Second)
 		go trickle(slow.begin(2<<20), 20, 2*time.Second) // it gets the only promise

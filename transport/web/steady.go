@@ -102,7 +102,10 @@ const pauseTime = 2 * time.Second
 func (b *bodyWait) expect(due bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.due, b.pace, b.deadline, b.aborts = due, pace{}, time.Time{}, false
+	b.due = due
+	b.pace = pace{}
+	b.deadline = time.Time{}
+	b.aborts = false
 }
 
 func (b *bodyWait) setDeadline(c net.Conn, t time.Time) error {

@@ -98,7 +98,10 @@ func (m *model) letter(tag string) *letter {
 // open begins the next token. The batches that are not applied are lost.
 func (m *model) open() {
 	var err error
-	m.token, m.batches, m.applied, m.flying = m.token+1, nil, 0, nil
+	m.token = m.token + 1
+	m.batches = nil
+	m.applied = 0
+	m.flying = nil
 	m.office, err = Open(m.origin, m.token, m.state)
 	m.check(err == nil, "cannot open the office: %v", err)
 	m.office.AllowBundles(func() bool { return m.token%4 != 0 })

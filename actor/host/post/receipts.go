@@ -42,7 +42,10 @@ func (e *Envelope) Encode() []byte {
 func DecodeEnvelope(b []byte) (e Envelope, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(format)
-	e.Again, e.From, e.Seq, e.After = d.Byte() != 0, readID(&d), readSeq(&d), readSeq(&d)
+	e.Again = d.Byte() != 0
+	e.From = readID(&d)
+	e.Seq = readSeq(&d)
+	e.After = readSeq(&d)
 	rest := d.Take(uint64(len(d.Rest)))
 	if d.Err == nil && (e.From.Validate() != nil || e.After.compare(e.Seq) >= 0) {
 		d.Fail("its sender or its number is invalid")

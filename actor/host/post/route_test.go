@@ -90,7 +90,10 @@ func TestCrowdedOfficeForgetsNoLine(t *testing.T) {
 }
 
 func TestBacklogLeavesOutWhatFails(t *testing.T) {
-	m, now, from, to := newModel(1), time.Second, object("S", 0), object("R", 0)
+	m := newModel(1)
+	now := time.Second
+	from := object("S", 0)
+	to := object("R", 0)
 	m.office.MeasureWaits(func() time.Duration { return now })
 	for range 3 {
 		m.send(from, to)

@@ -100,7 +100,10 @@ func (r Record) Convict(method string, dead Process, program uint64, now int64) 
 // Otherwise, if only some of its events crash the node, each death would begin again with the
 // shortest quarantine.
 func (r Record) End(now int64) (_ Record, keep bool) {
-	r.Token, r.Process, r.Outside, r.Excused = 0, Process{}, false, 0
+	r.Token = 0
+	r.Process = Process{}
+	r.Outside = false
+	r.Excused = 0
 	r.Crowded = false
 	return r, r.RunsAlone(now) || r.Deaths > 0 && now < r.Until+duration(r.Deaths)
 }

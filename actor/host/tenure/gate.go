@@ -202,8 +202,11 @@ func (t *Tenure) Lost(out []Action) []Action {
 				Outcome: actor.MayHaveRun})
 		}
 	}
-	t.held, t.holding, t.unproved, t.batches, t.objects = list.List[held]{}, 0, nil,
-		list.Queue[batch]{}, objects{}
+	t.held = list.List[held]{}
+	t.holding = 0
+	t.unproved = nil
+	t.batches = list.Queue[batch]{}
+	t.objects = objects{}
 	for n := t.busy.First; n != nil; n = n.Next {
 		o := n.Value.o
 		out = o.refuseQueued(out)

@@ -266,7 +266,10 @@ func (o *oracle) endSomehow(w *watched) {
 		o.note("constructor failed on %v", w.id)
 		w.reset = w.act
 		for _, x := range append([]*watchedEvent{e}, w.queue...) {
-			x.began, x.ended, x.denied, x.bytes = e.began, o.clock, o.lost, end.Bytes
+			x.began = e.began
+			x.ended = o.clock
+			x.denied = o.lost
+			x.bytes = end.Bytes
 			w.held = append(w.held, x)
 			o.clock++
 		}

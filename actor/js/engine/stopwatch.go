@@ -43,7 +43,10 @@ func (vm *VM) readCPU() time.Duration {
 
 func (vm *VM) beginStep(limit time.Duration) {
 	w := &vm.watch
-	w.limit, w.spent, w.polled, w.excused = limit, 0, false, false
+	w.limit = limit
+	w.spent = 0
+	w.polled = false
+	w.excused = false
 	w.steps.Add(1)
 	wakeWatchdog()
 	if w.eager.Load() > 0 {

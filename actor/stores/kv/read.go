@@ -99,7 +99,10 @@ func (n *namespace) List(ctx context.Context, q Query) (Page, error) {
 	case q.Limit <= 0:
 		q.Limit = maxListKeys
 	}
-	page, scanned, last, now := Page{Keys: []Key{}}, 0, "", time.Now().Unix()
+	page := Page{Keys: []Key{}}
+	scanned := 0
+	last := ""
+	now := time.Now().Unix()
 	for record, err := range n.storage.All(ctx,
 		actor.ListOptions{Prefix: headPrefix + q.Prefix, StartAfter: headPrefix + string(after)}) {
 		if err != nil {

@@ -108,7 +108,10 @@ func (q *queue) Reload(ctx context.Context) error {
 	if err := q.runner.RefreshTable(ctx); err != nil {
 		return err
 	}
-	q.fresh, q.lastError, q.deadLetterError, q.ramp = true, "", "", ramp{}
+	q.fresh = true
+	q.lastError = ""
+	q.deadLetterError = ""
+	q.ramp = ramp{}
 	n := q.notes
 	n.Drops = drops{}
 	if err := q.saveNotes(ctx, n); err != nil {

@@ -103,7 +103,10 @@ func (r *records) removeAll(ctx context.Context) error {
 		return err
 	}
 	paused := r.notes.Paused
-	r.head, r.notes, r.taken, r.floor = head{Last: r.head.Last}, notes{}, map[uint64]bool{}, ""
+	r.head = head{Last: r.head.Last}
+	r.notes = notes{}
+	r.taken = map[uint64]bool{}
+	r.floor = ""
 	return cmp.Or(r.storage.Put(ctx, r.headKey(), r.head), r.saveNotes(ctx, notes{Paused: paused}))
 }
 

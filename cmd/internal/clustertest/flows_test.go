@@ -127,8 +127,10 @@ type serviceRequest struct {
 func (m *services) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	number, _ := strconv.Atoi(r.FormValue("sale"))
 	began, _ := strconv.ParseInt(r.FormValue("began"), 10, 64)
-	s, step, key, luck := sale{Number: number}, r.FormValue("step"), r.FormValue("key"),
-		rand.IntN(10)
+	s := sale{Number: number}
+	step := r.FormValue("step")
+	key := r.FormValue("key")
+	luck := rand.IntN(10)
 	status, isParcel := http.StatusOK, step == "ship" || step == "send"
 	m.mu.Lock()
 	m.requests = append(m.requests, serviceRequest{number, step, began})

@@ -36,7 +36,10 @@ func TestInspectShowsWhatWaits(t *testing.T) {
 		t.Errorf("the manual lacks\n%s", rows)
 	}
 
-	i.Held, i.Expiry, i.MessageCount, i.Schedules[0].Name = true, since, 10_000, "a\tb\nc\f\xff"
+	i.Held = true
+	i.Expiry = since
+	i.MessageCount = 10_000
+	i.Schedules[0].Name = "a\tb\nc\f\xff"
 	i.Indexes = []ops.InspectedIndex{{Index: "size", By: []byte{7}, Value: []byte{0xc3}}}
 	for _, want := range []string{"\nheld ", "\nexpiry     2026-03-01T09:30:00Z\n",
 		"size  by 7, value true", `a\tb\nc\u000c\xff  Summary`,

@@ -140,7 +140,10 @@ func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client
 			return nil, err
 		}
 	}
-	f.Servers, f.TLS, opts.TLS, opts.Token = l.Servers, l.TLS, l.TLS, l.Token
+	f.Servers = l.Servers
+	f.TLS = l.TLS
+	opts.TLS = l.TLS
+	opts.Token = l.Token
 	cl, err := DialServers(ctx, f.Servers, opts)
 	switch {
 	case err != nil && l.Token != "":

@@ -271,7 +271,10 @@ func (t *Follower) Say(format string, args ...any) {
 // follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
 // because the node may come back, until the cluster has removed it.
 func (t *Follower) follow(ctx context.Context, id string) {
-	q, lost, silent, known := t.Query, uint64(0), false, false
+	q := t.Query
+	lost := uint64(0)
+	silent := false
+	known := false
 	q.Node, q.Reader = id, rand.Text()
 	for ctx.Err() == nil {
 		answer, err := t.Ask(ctx, t.addr(id), &q)

@@ -56,7 +56,10 @@ func respond(w http.ResponseWriter, result any, err error) {
 	out, status := envelope{true, result, []*apiError{}, []string{}}, http.StatusOK
 	if err != nil {
 		e := convertError(err)
-		out.Success, out.Result, out.Errors, status = false, nil, []*apiError{e}, e.status
+		out.Success = false
+		out.Result = nil
+		out.Errors = []*apiError{e}
+		status = e.status
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

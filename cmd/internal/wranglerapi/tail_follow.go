@@ -126,7 +126,11 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 			}
 		}
 		f.deliver(ctx, items...)
-		known, failures, lost, q.After, q.Wait = true, 0, a.Lost, a.Last, ops.TailWait
+		known = true
+		failures = 0
+		lost = a.Lost
+		q.After = a.Last
+		q.Wait = ops.TailWait
 		if len(a.Records) > 0 && len(a.Records) < manyRecords {
 			sleep.For(ctx, askPause)
 		}

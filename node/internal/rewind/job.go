@@ -67,7 +67,10 @@ func (j *job) update(change func(*transport.RewindResponse)) {
 func (j *job) progress(state transport.RewindState, done, total int64) {
 	j.update(func(r *transport.RewindResponse) {
 		if r.State != transport.RewindStuck || state == transport.RewindWriting {
-			r.State, r.Done, r.Total, r.Error = state, done, total, ""
+			r.State = state
+			r.Done = done
+			r.Total = total
+			r.Error = ""
 		}
 	})
 }

@@ -15,7 +15,10 @@ func NewTracer(c Config) js.Tracer {
 	h := &handler{Config: c}
 	return func(e js.ServiceEvent) (*slog.Logger, func(context.Context, int, error)) {
 		t := h.beginTrace(e.Worker, e.Method, e.Path)
-		t.chain, t.rpc, t.host, t.batch = []string{e.Caller}, e.RPC, e.Host, e.Batch
+		t.chain = []string{e.Caller}
+		t.rpc = e.RPC
+		t.host = e.Host
+		t.batch = e.Batch
 		return slog.New(t), t.report
 	}
 }

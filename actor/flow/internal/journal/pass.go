@@ -165,7 +165,10 @@ func (p *Pass) At(r Run, s *Step) Run {
 
 // End returns the run after its function has returned, and all that was to be undone.
 func (p *Pass) End(r Run, now int64) (Run, error) {
-	r.State, r.Step, r.Error, r.Ended = Done, p.failed, p.cause, now
+	r.State = Done
+	r.Step = p.failed
+	r.Error = p.cause
+	r.Ended = now
 	r.Since, r.Looks, r.Cancel = 0, 0, false
 	if p.undoing {
 		r.State = Failed

@@ -98,7 +98,10 @@ func (s *Step) ValueKey() string {
 
 // Succeed finishes the step.
 func (s *Step) Succeed(now int64, hasValue bool) {
-	s.Ended, s.Trying, s.Due, s.HasValue = max(now, 1), false, 0, hasValue
+	s.Ended = max(now, 1)
+	s.Trying = false
+	s.Due = 0
+	s.HasValue = hasValue
 }
 
 // Lose finishes a Call whose method has succeeded, but whose value cannot be kept. A failure would

@@ -184,8 +184,16 @@ func describeFailure(r program.Result) string { return r.Name + ": " + r.Message
 
 func (r *Run) end(state string, now int64) {
 	h := &r.Head
-	h.State, h.Ended, h.Error, h.Since, h.Looks = state, now, "", 0, 0
-	h.Waiting, h.Pausing, h.Paused, h.UndoFailed, h.Awaits = false, false, 0, false, ""
+	h.State = state
+	h.Ended = now
+	h.Error = ""
+	h.Since = 0
+	h.Looks = 0
+	h.Waiting = false
+	h.Pausing = false
+	h.Paused = 0
+	h.UndoFailed = false
+	h.Awaits = ""
 	if state == journal.Failed {
 		h.Error = h.Cause
 	}

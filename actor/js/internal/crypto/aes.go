@@ -14,7 +14,10 @@ var errDecrypt = failed("Decryption failed. This could be due to a ciphertext au
 	"failure, bad padding, incorrect CryptoKey, or another algorithm-specific reason.")
 
 func aesGCM(a engine.Args) (any, error) {
-	iv, data, more, bits := a.Bytes(2), a.Bytes(3), a.Bytes(4), a.Int(5)
+	iv := a.Bytes(2)
+	data := a.Bytes(3)
+	more := a.Bytes(4)
+	bits := a.Int(5)
 	block, err := aes.NewCipher(a.Bytes(1))
 	if err != nil {
 		return nil, err

@@ -31,7 +31,11 @@ func CostlyFuncs(vm func() *engine.VM) map[string]engine.Func {
 }
 
 func deriveScrypt(vm *engine.VM, a engine.Args) (any, error) {
-	salt, n, r, p, size := a.Bytes(1), a.Int(2), a.Int(3), a.Int(4), a.Int(5)
+	salt := a.Bytes(1)
+	n := a.Int(2)
+	r := a.Int(3)
+	p := a.Int(4)
+	size := a.Int(5)
 	switch {
 	case min(n, r, p) < 1 || float64(n)*float64(r)*float64(p) > maxScryptCost:
 		return nil, engine.Throw("RangeError", "Scrypt failed: cost exceeds maximum (%d).",

@@ -13,7 +13,10 @@ import (
 
 // cryptRSA uses OAEP if it gets a hash, and otherwise the padding of PKCS #1 v1.5.
 func cryptRSA(a engine.Args) (any, error) {
-	encrypts, data, oaep, label := a.Bool(0), a.Bytes(3), a.Text(4) != "", a.Bytes(5)
+	encrypts := a.Bool(0)
+	data := a.Bytes(3)
+	oaep := a.Text(4) != ""
+	label := a.Bytes(5)
 	key, err := parseDER(a.Bool(1), a.Bytes(2))
 	if err != nil {
 		return nil, err

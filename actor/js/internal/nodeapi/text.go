@@ -246,7 +246,10 @@ func writeBase64(to []byte, text engine.Units) (n int) {
 // writeGroups decodes the leading groups of four digits of base64, and counts them.
 func writeGroups(to, text []byte) (n int) {
 	for digits := &base64Digits; len(to) >= 3 && len(text) >= 4; n++ {
-		a, b, c, d := digits[text[0]], digits[text[1]], digits[text[2]], digits[text[3]]
+		a := digits[text[0]]
+		b := digits[text[1]]
+		c := digits[text[2]]
+		d := digits[text[3]]
 		if a|b|c|d == noDigit {
 			break
 		}

@@ -202,7 +202,10 @@ func TestLongTokensPassInFlatMemoryOrAreRefused(t *testing.T) {
 		{"<a title='", slowtest.Pick("x", "<p>"), 100, 0, errLongMarkup},
 	} {
 		piece := []byte(strings.Repeat(c.unit, 1<<16/len(c.unit)))
-		r, before, in, out := start(t, "utf-8", handlers), measureHeap(), 0, 0
+		r := start(t, "utf-8", handlers)
+		before := measureHeap()
+		in := 0
+		out := 0
 		err := drive(r, handlers, func() []byte {
 			if in >= c.megabytes<<20 {
 				used := measureHeap() - before

@@ -166,7 +166,10 @@ func (s *Sender) Next() (Piece, bool) {
 	s.sent += int64(n)
 	s.pieced, s.passed = s.sent, max(s.passed-int64(n), 0)
 	if l.offset += n; l.offset == len(q.data) {
-		q.data, q.end, l.offset, l.next = nil, s.sent, 0, l.next+1
+		q.data = nil
+		q.end = s.sent
+		l.offset = 0
+		l.next = l.next + 1
 	}
 	if l.backlog > 0 {
 		s.order.Add(g, int64(s.measurePiece(l)))

@@ -97,7 +97,10 @@ func (w *window) observe(s sample) {
 // would each take the others' queue for distance, and add their own to it.
 func (w *window) probe(s sample) {
 	if w.queued && s.sent/probePeriod != s.now/probePeriod {
-		w.queued, w.probing, w.base, w.roundAt = false, probeRounds, s.now-s.sent, s.now
+		w.queued = false
+		w.probing = probeRounds
+		w.base = s.now - s.sent
+		w.roundAt = s.now
 	}
 }
 

@@ -18,7 +18,10 @@ func (f *Filter) DescribeConnection(r *http.Request) string {
 		return ""
 	}
 	// net/http has checked the protocol's name, and the others are ours. None needs escapes.
-	protocol, version, cipher, accepts := r.Proto, "", "", ""
+	protocol := r.Proto
+	version := ""
+	cipher := ""
+	accepts := ""
 	if r.ProtoMajor == 2 {
 		protocol = "HTTP/2"
 	}
