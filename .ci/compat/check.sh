@@ -1,8 +1,8 @@
 #!/bin/sh
 # check.sh [CHECKOUT]   checks that everything that worked with 74cef54, d2ba972 (0.1.0), dd68c7d
-# (0.2.0) and 6d8dae89 (0.3.0) works with this checkout (default: the one that this file is in):
-# programs and their tests, the command line, data directories, backups and exports. It uses the
-# ports 25000 to 25399, so a second run on this machine waits for the first.
+# (0.2.0), 6d8dae89 (0.3.0) and b27f2b41 (0.4.0) works with this checkout (default: the one that
+# this file is in): programs and their tests, the command line, data directories, backups and
+# exports. It uses the ports 25000 to 25399, so a second run on this machine waits for the first.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 main=$(cd "${1:-$here/../..}" && pwd)
@@ -17,17 +17,20 @@ export GOFLAGS="${GOFLAGS:-} -mod=mod"
 go vet ./...
 go test -vet=off ./...
 go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
-  ./vault ./archive ./depot ./harbour
+  ./vault ./archive ./depot ./harbour ./lighthouse
 
-# The scripts mostly wait for nodes, and each has its own ports, so three run at a time.
+# The scripts mostly wait for nodes, and each has its own ports, so four run at a time.
 { data/dd68c7d.py "$work/depot" && data/dd68c7d_cli.py "$work/ringfence" "$work/depot"; } 9>&- &
 depot=$!
 { data/6d8dae89.py "$work/harbour" &&
   data/6d8dae89_cli.py "$work/ringfence" "$work/harbour"; } 9>&- &
 harbour=$!
+{ data/b27f2b41.py "$work/lighthouse" && data/b27f2b41_cli.py "$work/ringfence"; } 9>&- &
+lighthouse=$!
 code=0
 { ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
   data/d2ba972.py "$work/archive"; } 9>&- || code=1
 wait "$depot" || code=1
 wait "$harbour" || code=1
+wait "$lighthouse" || code=1
 exit "$code"

@@ -23,9 +23,11 @@ const (
 	release010 = "d2ba972"
 	release020 = "dd68c7d"
 	release030 = "6d8dae89"
+	release040 = "b27f2b41"
 )
 
-var upgradeFrom = flag.String("upgrade.from", release010+","+release020+","+release030,
+var upgradeFrom = flag.String("upgrade.from",
+	strings.Join([]string{release010, release020, release030, release040}, ","),
 	"the revisions that the upgrade tests begin with: ancestors of HEAD, separated by commas")
 
 // A revisionFilter reports whether an upgrade test applies to a revision.
