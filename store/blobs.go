@@ -49,7 +49,7 @@ func (s *space) chooseBlobPolicy() pebble.ValueSeparationPolicy {
 // purgeBlobs lets Pebble rewrite blob files with any garbage, as many bytes as there are now. It
 // does not wait for that. Pebble takes one file at a time, so it needs little room.
 func (e *Engine) purgeBlobs(ctx context.Context) error {
-	m := e.db.Metrics()
+	m := dbOf(e).Metrics()
 	if m.BlobFiles.ReferencedValueSize >= m.BlobFiles.ValueSize {
 		return nil
 	}
@@ -59,7 +59,7 @@ func (e *Engine) purgeBlobs(ctx context.Context) error {
 
 // measureBlobGarbage returns about how many bytes of the blob files no table refers to.
 func (e *Engine) measureBlobGarbage() uint64 {
-	b := e.db.Metrics().BlobFiles
+	b := dbOf(e).Metrics().BlobFiles
 	if b.ReferencedValueSize >= b.ValueSize {
 		return 0
 	}
@@ -70,13 +70,13 @@ func (e *Engine) measureBlobGarbage() uint64 {
 // checkBlobs returns an error if a blob file is missing or has the wrong size. Pebble checks only
 // its tables at the start, and panics when it needs such a file. No compaction may have begun.
 func (e *Engine) checkBlobs() (err error) {
-	pin, err := e.db.NewIter(nil) // Pebble drops whole tables without asking the scheduler
+	pin, err := dbOf(e).NewIter(nil) // Pebble drops whole tables without asking the scheduler
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, pin.Close()) }()
 	sizes := map[string]uint64{}
-	for b := range e.db.DebugCurrentVersion().BlobFiles.All() {
+	for b := range dbOf(e).DebugCurrentVersion().BlobFiles.All() {
 		sizes[b.Physical.FileNum.String()+blobSuffix] = b.Physical.Size
 	}
 	for name, size := range sizes {

@@ -41,7 +41,7 @@ func TestBlobFilesSurviveRepeatedRewritesAndComeToRest(t *testing.T) {
 			}
 		}
 	}
-	if m := e.db.Metrics(); m.NumVirtual() > 0 {
+	if m := dbOf(e).Metrics(); m.NumVirtual() > 0 {
 		t.Errorf("%d tables are virtual", m.NumVirtual())
 	}
 }

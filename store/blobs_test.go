@@ -302,7 +302,7 @@ func TestFailedWriteOfABlobFile(t *testing.T) {
 			b := e.NewBatch()
 			b.ApplyWrites(1, []shard.Write{makeLarge(0), makeLarge(1), makeLarge(2)})
 			must(t, errors.Join(b.Commit(true), b.Close()))
-			flushed, err := e.db.AsyncFlush()
+			flushed, err := dbOf(e).AsyncFlush()
 			must(t, err)
 			select {
 			case err := <-ended:
@@ -435,7 +435,7 @@ func TestCrashWhileBlobFilesAreWritten(t *testing.T) {
 	}
 	reclaimAll(t, e)
 	awaitBlobsOf(t, mem, n/2)
-	if e.db.Metrics().Compact.BlobFileRewriteCount == 0 || len(crashes) < 20 {
+	if dbOf(e).Metrics().Compact.BlobFileRewriteCount == 0 || len(crashes) < 20 {
 		t.Fatalf("no rewrite, or only %d crashes", len(crashes))
 	}
 	for range len(crashes) {

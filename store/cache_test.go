@@ -35,7 +35,7 @@ func openCompacted(t *testing.T, values int) (e *Engine, key func(int) []byte) {
 			}
 		}
 	}
-	if err := e.db.Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
+	if err := dbOf(e).Compact(t.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 		t.Fatal(err)
 	}
 	return e, key
@@ -51,7 +51,7 @@ func TestHotValuesStayInTheCache(t *testing.T) {
 				t.Fatal(ok, err)
 			}
 		}
-		return e.db.Metrics()
+		return dbOf(e).Metrics()
 	}
 	before, after := read(), read()
 	if missed := after.BlockCache.Misses - before.BlockCache.Misses; missed > 30 {
@@ -62,13 +62,13 @@ func TestHotValuesStayInTheCache(t *testing.T) {
 // TestAbsentKeysReadNoBlocks: Bloom filters say that a key is not there, in the last level, too.
 func TestAbsentKeysReadNoBlocks(t *testing.T) {
 	e, key := openCompacted(t, 1000)
-	before := e.db.Metrics().Filter
+	before := dbOf(e).Metrics().Filter
 	for i := range 999 {
 		if _, ok, err := e.find(key(2*i + 1)); ok || err != nil {
 			t.Fatal(ok, err)
 		}
 	}
-	if said := e.db.Metrics().Filter.Hits - before.Hits; said < 900 {
+	if said := dbOf(e).Metrics().Filter.Hits - before.Hits; said < 900 {
 		t.Errorf("the filters answered %d of 999 questions", said)
 	}
 }
@@ -82,7 +82,7 @@ func TestOptionsSizeTheCacheAndTheCompactions(t *testing.T) {
 		{Options{}, defaultCacheBytes, 2},
 		{Options{CacheBytes: 1 << 30, Compactions: 6}, 1 << 30, 6},
 	} {
-		o := newEngine("/d", c.opts).pebbleOptions(c.opts, false)
+		o := pebbleOptions(newEngine("/d", c.opts), c.opts, false)
 		if least, most := o.CompactionConcurrencyRange(); least != 1 || most != c.compactions ||
 			o.CacheSize != c.cache+2*defaultMemTableBytes {
 			t.Errorf("%+v: %d to %d compactions, a cache of %d", c.opts, least, most, o.CacheSize)

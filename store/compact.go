@@ -38,7 +38,7 @@ func newCompactions() *compactions {
 // openDatabase calls pebble.Open and allows no compaction before that has returned. When Open
 // fails, Pebble frees what a compaction in the background still uses. The process would panic, and
 // the error would be lost.
-func (e *Engine) openDatabase(o *pebble.Options) (err error) {
+func openDatabase(e *Engine, o *pebble.Options) (err error) {
 	c := newCompactions()
 	c.opening = true
 	o.Experimental.CompactionScheduler = c

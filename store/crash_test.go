@@ -200,7 +200,7 @@ func crashRun(t *testing.T, percent int, seed uint64, journal int) {
 			must(t, e.WriteWatermark([]Mark{{Group: 1, Replica: 1, Last: marked}}))
 			m.acked = len(m.states) - 1 // this sync includes everything before
 		case step%10 == 7:
-			must(t, e.db.Flush())
+			must(t, dbOf(e).Flush())
 		case step%10 == 9:
 			m.replace(t, e)
 		default:

@@ -83,7 +83,7 @@ type Engine struct {
 	fatal func(string)
 	lock  io.Closer
 	disk  *diskGuard // the file system that Pebble uses
-	db    *pebble.DB
+	db    io.Closer  // see dbOf
 	gate  *gate
 
 	beforeSync func() // see Options
@@ -168,7 +168,7 @@ func (e *Engine) openLocked(opts Options) error {
 func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	// A directory with a FORMAT file once had a complete database. If its MANIFEST is missing,
 	// Pebble would silently create an empty database in its place.
-	err := e.openDatabase(e.pebbleOptions(opts, known != 0))
+	err := openDatabase(e, pebbleOptions(e, opts, known != 0))
 	if err != nil && known == 0 && e.shortage(err) == nil && e.unfinished() {
 		// Keep it: it may also be a database that was restored without the files beside it.
 		db := e.fs.PathJoin(e.dir, dirDatabase)
@@ -176,7 +176,7 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 		e.log.Warn("the first start was interrupted, so the database is created again",
 			"dir", e.dir, "kept", aside, "error", err.Error())
 		if err = e.fs.Rename(db, aside); err == nil {
-			err = e.openDatabase(e.pebbleOptions(opts, false))
+			err = openDatabase(e, pebbleOptions(e, opts, false))
 		}
 	}
 	if err != nil {
@@ -199,7 +199,7 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	return e.sweep()
 }
 
-func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
+func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
 	compactions := opts.Compactions
 	if compactions <= 0 {
 		compactions = defaultCompactions
@@ -222,9 +222,11 @@ func (e *Engine) pebbleOptions(opts Options, mustExist bool) *pebble.Options {
 			DiskSlow: func(i vfs.DiskSlowInfo) {
 				e.log.Warn("the disk is slow", "dir", e.dir, "what", i.String())
 			},
-			BackgroundError:    e.disk.backgroundError,
-			FlushEnd:           e.disk.flushEnd,
-			BlobFileRewriteEnd: e.disk.rewriteEnd,
+			BackgroundError: e.disk.backgroundError,
+			FlushEnd:        func(i pebble.FlushInfo) { e.disk.flushEnd(i.Err) },
+			BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {
+				e.disk.rewriteEnd(i.Input.Size, i.Err)
+			},
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				e.Fatal(e.Damaged(fmt.Errorf("%s: %w", i.Path, i.Details)))
 			},
@@ -332,7 +334,7 @@ func (e *Engine) Stats() Stats {
 		return Stats{}
 	}
 	defer e.gate.leave()
-	m := e.db.Metrics()
+	m := dbOf(e).Metrics()
 	tables := m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize
 	return Stats{
 		DiskBytes:      tables + e.walBytes(),

@@ -62,10 +62,10 @@ func (e *Engine) Replica(g ring.GroupID) (ReplicaRecord, error) {
 		return ReplicaRecord{}, ErrClosed
 	}
 	defer e.gate.leave()
-	return e.readReplica(e.db, g)
+	return readReplica(e, dbOf(e), g)
 }
 
-func (e *Engine) readReplica(from pebble.Reader, g ring.GroupID) (ReplicaRecord, error) {
+func readReplica(e *Engine, from pebble.Reader, g ring.GroupID) (ReplicaRecord, error) {
 	v, ok, err := getCopy(from, appendReplicaKey(nil, g))
 	if err != nil || !ok {
 		return ReplicaRecord{Group: g}, err
@@ -83,7 +83,7 @@ func (e *Engine) Replicas() ([]ReplicaRecord, error) {
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
-	it, err := e.db.NewIter(
+	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceReplica}, UpperBound: []byte{spaceReplica + 1}},
 	)
 	if err != nil {
@@ -187,7 +187,7 @@ func (e *Engine) group(g ring.GroupID) (*groupState, error) {
 // sweep removes the data of generations that are not current. An installation leaves such data if a
 // crash interrupts it.
 func (e *Engine) sweep() error {
-	it, err := e.db.NewIter(
+	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceState}, UpperBound: []byte{spaceState + 1}},
 	)
 	if err != nil {
@@ -223,7 +223,7 @@ func (e *Engine) sweepAt(key []byte, b *Batch) (next []byte, err error) {
 	if len(key) < dataPrefixLen {
 		return nil, e.Damaged(fmt.Errorf("key %x belongs to no generation", key))
 	}
-	r, err := e.readReplica(e.db, g)
+	r, err := readReplica(e, dbOf(e), g)
 	if err != nil {
 		return nil, err
 	}

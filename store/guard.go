@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -88,8 +87,8 @@ func (g *diskGuard) backgroundError(err error) {
 }
 
 // flushEnd is called when a flush ends.
-func (g *diskGuard) flushEnd(i pebble.FlushInfo) {
-	if i.Err == nil {
+func (g *diskGuard) flushEnd(err error) {
+	if err == nil {
 		g.flush.Store(nil)
 	}
 }

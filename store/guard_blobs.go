@@ -178,14 +178,14 @@ func (f *blobOutput) Close() error {
 }
 
 // rewriteEnd is called when the rewrite of a blob file ends. Pebble runs one at a time.
-func (g *diskGuard) rewriteEnd(i pebble.BlobFileRewriteInfo) {
+func (g *diskGuard) rewriteEnd(inputBytes uint64, err error) {
 	switch {
-	case i.Err == nil:
-		g.space.purge.Add(-int64(i.Input.Size))
+	case err == nil:
+		g.space.purge.Add(-int64(inputBytes))
 	case g.rewriting.Load():
 		// A read has failed. Pebble then closes neither file, and panics when it removes the input.
-		g.fatal(g.damaged(i.Err))
-	case !errors.Is(i.Err, pebble.ErrCancelledCompaction):
-		g.backgroundError(i.Err)
+		g.fatal(g.damaged(err))
+	case !errors.Is(err, pebble.ErrCancelledCompaction):
+		g.backgroundError(err)
 	}
 }

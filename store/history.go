@@ -93,7 +93,7 @@ func (e *Engine) HistoryRows(g ring.GroupID,
 	}
 	defer e.gate.leave()
 	head := appendRecordKey(nil, g, recordHistory)
-	it, err := e.db.NewIter(&pebble.IterOptions{
+	it, err := dbOf(e).NewIter(&pebble.IterOptions{
 		LowerBound: append(slices.Clip(head), 0),
 		UpperBound: shard.PrefixEnd(head),
 	})

@@ -84,7 +84,7 @@ func (e *Engine) loadIdentity(known ring.NodeID) error {
 	}
 	// Pebble creates a database in its oldest format and then raises the format. But the first WAL
 	// keeps the old format, which hides damage. A flush begins a new WAL.
-	if err := e.db.Flush(); err != nil {
+	if err := dbOf(e).Flush(); err != nil {
 		return e.openError(err)
 	}
 	if e.stage == stageRestoring {
@@ -191,7 +191,7 @@ func (e *Engine) put(key, value []byte) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	return e.db.Set(key, value, pebble.Sync)
+	return dbOf(e).Set(key, value, pebble.Sync)
 }
 
 // get returns a copy of a value.
@@ -200,7 +200,7 @@ func (e *Engine) get(key []byte) ([]byte, bool, error) {
 		return nil, false, ErrClosed
 	}
 	defer e.gate.leave()
-	return getCopy(e.db, key)
+	return getCopy(dbOf(e), key)
 }
 
 // find is get for keys that usually do not exist. Pebble's Get does not use the Bloom filters of
@@ -212,7 +212,7 @@ func (e *Engine) find(key []byte) (value []byte, ok bool, err error) {
 		return nil, false, ErrClosed
 	}
 	defer e.gate.leave()
-	it, err := e.db.NewIter(&findOptions)
+	it, err := dbOf(e).NewIter(&findOptions)
 	if err != nil {
 		return nil, false, err
 	}

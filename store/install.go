@@ -24,7 +24,7 @@ type Install struct {
 	g     ring.GroupID
 	gs    *groupState
 	rec   ReplicaRecord // the record after the installation
-	batch *pebble.Batch
+	batch pebbleBatch
 	key   []byte
 	ended bool
 }
@@ -49,7 +49,7 @@ func (e *Engine) NewInstall(g ring.GroupID) (*Install, error) {
 		return nil, err
 	}
 	rec.generation++
-	i := &Install{e: e, g: g, gs: gs, rec: rec, batch: e.db.NewBatch()}
+	i := &Install{e: e, g: g, gs: gs, rec: rec, batch: dbOf(e).NewBatch()}
 	from := i.prefix()
 	// An aborted installation may have left data.
 	if err := i.batch.DeleteRange(from, shard.PrefixEnd(from), nil); err != nil {
@@ -120,7 +120,7 @@ func (i *Install) Stage(b *Batch) error {
 func (i *Install) Committed(bool) {
 	i.gs.generation.Store(i.rec.generation)
 	old := appendDataPrefix(nil, i.g, i.rec.generation-1)
-	if err := i.e.db.DeleteRange(old, shard.PrefixEnd(old), pebble.NoSync); err != nil {
+	if err := dbOf(i.e).DeleteRange(old, shard.PrefixEnd(old), pebble.NoSync); err != nil {
 		i.e.log.Warn("cannot remove the data that a snapshot replaced; the next start removes it",
 			"group", i.g, "error", err)
 	}
@@ -138,7 +138,7 @@ func (i *Install) Abort() error {
 	}
 	defer i.e.gate.leave()
 	from := i.prefix()
-	return i.e.db.DeleteRange(from, shard.PrefixEnd(from), pebble.NoSync)
+	return dbOf(i.e).DeleteRange(from, shard.PrefixEnd(from), pebble.NoSync)
 }
 
 func (i *Install) end() {

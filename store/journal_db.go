@@ -18,14 +18,14 @@ const defaultJournalBytes = 512 << 20
 
 // loadJournal builds the in-memory index of all entries and hard states.
 func (e *Engine) loadJournal() error {
-	it, err := e.db.NewIter(
+	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceJournal}, UpperBound: []byte{spaceJournal + 1}},
 	)
 	if err != nil {
 		return e.openError(err)
 	}
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
-		err = e.loadRecord(it)
+		err = loadRecord(e, it)
 	}
 	if err = errors.Join(err, it.Close()); err != nil {
 		return e.Damaged(err)
@@ -41,7 +41,7 @@ func (e *Engine) loadJournal() error {
 	return nil
 }
 
-func (e *Engine) loadRecord(it *pebble.Iterator) error {
+func loadRecord(e *Engine, it *pebble.Iterator) error {
 	j := &e.journal
 	if len(it.Key()) != 1+8 {
 		return fmt.Errorf("key %x is not a record of the journal", it.Key())
@@ -70,7 +70,7 @@ func (e *Engine) loadRecord(it *pebble.Iterator) error {
 // findMoved finds the entries that have keys of their own. It reads only the first and the last of
 // each log. Those between them are checked when they are read.
 func (e *Engine) findMoved() error {
-	it, err := e.db.NewIter(
+	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceLog}, UpperBound: []byte{spaceLog + 1}},
 	)
 	if err != nil {
@@ -169,7 +169,7 @@ func (e *Engine) trim(move bool, added int) error {
 	if from == to {
 		return nil
 	}
-	if err := e.db.DeleteRange(appendRecordNumber(nil, from), appendRecordNumber(nil, to),
+	if err := dbOf(e).DeleteRange(appendRecordNumber(nil, from), appendRecordNumber(nil, to),
 		pebble.NoSync); err != nil {
 		return err
 	}
@@ -234,7 +234,7 @@ func (e *Engine) moveFront(chunk int, end, room uint64) (needs uint64, err error
 	if needs > room {
 		return needs, nil
 	}
-	b := e.db.NewBatch()
+	b := dbOf(e).NewBatch()
 	defer b.Close()
 	for _, it := range live {
 		key := appendRecordKey(nil, it.group, RecordHardState)
@@ -283,7 +283,7 @@ func (e *Engine) needed(from, to uint64) ([]journalItem, error) {
 
 // record calls fn for each item of a record.
 func (e *Engine) record(number uint64, fn func(*journalItem)) error {
-	rec, c, err := e.db.Get(appendRecordNumber(nil, number))
+	rec, c, err := dbOf(e).Get(appendRecordNumber(nil, number))
 	if err != nil {
 		return recordError(number, err)
 	}

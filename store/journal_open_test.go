@@ -100,7 +100,7 @@ func TestDamagedJournal(t *testing.T) {
 				b.SetEntry(1, i+1, []byte("head"), []byte("data"))
 				must(t, b.Commit(true))
 			}
-			bad := e.db.NewBatch()
+			bad := dbOf(e).NewBatch()
 			must(t, tc.damage(e, bad))
 			must(t, bad.Commit(pebble.Sync))
 			must(t, e.Close())
@@ -122,7 +122,7 @@ func TestRecordThatVanishes(t *testing.T) {
 	b.SetEntry(1, 1, []byte("head"), nil)
 	b.SetRecord(1, RecordHardState, []byte("hard"))
 	must(t, b.Commit(true))
-	must(t, e.db.Delete(appendRecordNumber(nil, 1), pebble.Sync))
+	must(t, dbOf(e).Delete(appendRecordNumber(nil, 1), pebble.Sync))
 	_, _, err := e.Entry(1, 1)
 	wantError(t, err, "record 1")
 	_, _, err = e.GroupRecord(1, RecordHardState)
@@ -144,7 +144,7 @@ func TestRecordThatLacksSomething(t *testing.T) {
 	b := e.NewBatch()
 	b.SetEntry(1, 1, []byte("head"), nil)
 	must(t, b.Commit(true))
-	must(t, e.db.Set(appendRecordNumber(nil, 1), resealed(1, []byte{0, 0, 0, 0, journalFormat}),
+	must(t, dbOf(e).Set(appendRecordNumber(nil, 1), resealed(1, []byte{0, 0, 0, 0, journalFormat}),
 		pebble.NoSync))
 	came := make(chan error, 1)
 	go func() {
@@ -172,7 +172,7 @@ func TestMovedLog(t *testing.T) {
 		must(t, e.CreateReplica(1, 1, nil))
 		must(t, e.CreateReplica(2, 1, nil))
 		must(t, e.WriteWatermark(nil))
-		b := e.db.NewBatch()
+		b := dbOf(e).NewBatch()
 		for g := ring.GroupID(1); g <= 2; g++ {
 			for i := range uint64(9) {
 				must(t, b.Set(appendEntryKey(nil, g, 10+i), fmt.Append(nil, "old", 10+i), nil))
@@ -324,7 +324,7 @@ func TestCrashBetweenMoveAndTrim(t *testing.T) {
 	defer b.Close()
 	b.DeleteEntries(1, 0, 6)
 	must(t, b.Commit(true))
-	if _, closer, err := e.db.Get(appendEntryKey(nil, 1, 5)); err == nil {
+	if _, closer, err := dbOf(e).Get(appendEntryKey(nil, 1, 5)); err == nil {
 		t.Error("the copy of a deleted entry is still there")
 		must(t, closer.Close())
 	}

@@ -30,7 +30,7 @@ func (e *Engine) hardState(g ring.GroupID) (value []byte, ok bool, err error) {
 	for before := uint64(0); ; {
 		number := e.journal.where(&want)
 		if number == 0 {
-			return getCopy(e.db, appendRecordKey(nil, g, RecordHardState))
+			return getCopy(dbOf(e), appendRecordKey(nil, g, RecordHardState))
 		}
 		err := e.record(number, func(it *journalItem) {
 			if it.kind == itemHardState && it.group == g {
@@ -134,7 +134,7 @@ func (s *logScan) window(from, to uint64) (next uint64, err error) {
 	if len(s.at) == 0 && !moved {
 		return end, nil
 	}
-	recs, err := s.e.db.NewIter(
+	recs, err := dbOf(s.e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceJournal}, UpperBound: []byte{spaceJournal + 1}},
 	)
 	if err != nil {
@@ -144,7 +144,7 @@ func (s *logScan) window(from, to uint64) (next uint64, err error) {
 	var own *pebble.Iterator
 	ok := false
 	if moved {
-		if own, err = s.e.db.NewIter(&pebble.IterOptions{
+		if own, err = dbOf(s.e).NewIter(&pebble.IterOptions{
 			LowerBound: appendEntryKey(nil, s.g, from),
 			UpperBound: appendEntryKey(nil, s.g, end),
 		}); err != nil {

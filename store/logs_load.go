@@ -75,7 +75,7 @@ func (e *Engine) LoadedLog(g ring.GroupID) *LoadedLog {
 // are opened.
 func (e *Engine) loadLogs() error {
 	j := &e.journal
-	it, err := e.db.NewIter(
+	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceJournal}, UpperBound: []byte{spaceJournal + 1}},
 	)
 	if err != nil {

@@ -29,7 +29,7 @@ func readBench(b *testing.B, values int) *StateReader {
 			}
 		}
 	}
-	if err := e.db.Compact(b.Context(), []byte{0}, []byte{0xff}, false); err != nil {
+	if err := dbOf(e).Compact(b.Context(), []byte{0}, []byte{0xff}, false); err != nil {
 		b.Fatal(err)
 	}
 	return e.StateReader(benchGroup)

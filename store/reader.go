@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"errors"
+	"io"
 	"sync"
 	"sync/atomic"
 
@@ -85,7 +86,7 @@ func (r *StateReader) ScanFrom(start, end []byte, reverse bool, begun func(),
 	}
 	for {
 		gen := gs.generation.Load()
-		it, err := newDataIter(r.e.db, appendDataPrefix(nil, r.g, gen), start, end)
+		it, err := newDataIter(dbOf(r.e), appendDataPrefix(nil, r.g, gen), start, end)
 		if err != nil {
 			return err
 		}
@@ -143,7 +144,7 @@ func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool
 type Frozen struct {
 	e    *Engine
 	g    ring.GroupID
-	snap *pebble.Snapshot
+	snap io.Closer // see snapshotOf
 	gen  uint32
 }
 
@@ -153,8 +154,8 @@ func (e *Engine) Freeze(g ring.GroupID) (*Frozen, error) {
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
-	f := &Frozen{e: e, g: g, snap: e.db.NewSnapshot()}
-	r, err := e.readReplica(f.snap, g)
+	f := &Frozen{e: e, g: g, snap: dbOf(e).NewSnapshot()}
+	r, err := readReplica(e, snapshotOf(f), g)
 	if err != nil {
 		return nil, errors.Join(err, f.snap.Close())
 	}
@@ -186,7 +187,7 @@ func (f *Frozen) Record(r GroupRecord) (value []byte, ok bool, err error) {
 		return nil, false, err
 	}
 	defer f.e.gate.leave()
-	return getCopy(f.snap, appendRecordKey(nil, f.g, r))
+	return getCopy(snapshotOf(f), appendRecordKey(nil, f.g, r))
 }
 
 // Get implements shard.Reader.
@@ -195,7 +196,7 @@ func (f *Frozen) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	defer f.e.gate.leave()
-	return getCopy(f.snap, append(appendDataPrefix(nil, f.g, f.gen), key...))
+	return getCopy(snapshotOf(f), append(appendDataPrefix(nil, f.g, f.gen), key...))
 }
 
 // Scan implements shard.Reader.
@@ -207,7 +208,7 @@ func (f *Frozen) Scan(start, end []byte, reverse bool, fn func(key, value []byte
 		return err
 	}
 	defer f.e.gate.leave()
-	it, err := newDataIter(f.snap, appendDataPrefix(nil, f.g, f.gen), start, end)
+	it, err := newDataIter(snapshotOf(f), appendDataPrefix(nil, f.g, f.gen), start, end)
 	if err != nil {
 		return err
 	}

@@ -54,7 +54,7 @@ func TestReaderAgainstModel(t *testing.T) {
 		}
 		must(t, b.Commit(round%7 == 0))
 		if round%50 == 49 {
-			must(t, e.db.Flush())
+			must(t, dbOf(e).Flush())
 		}
 		for g, m := range models {
 			checkReader(t, rng, e.StateReader(g), m)
@@ -227,7 +227,7 @@ func TestInstallLeftovers(t *testing.T) {
 	must(t, in.flush())
 	must(t, e.Close())
 	e = openTest(t, fs, "/d")
-	it, err := newDataIter(e.db, appendDataPrefix(nil, 2, in.rec.generation), nil, nil)
+	it, err := newDataIter(dbOf(e), appendDataPrefix(nil, 2, in.rec.generation), nil, nil)
 	must(t, err)
 	if it.First() {
 		t.Errorf("left over: %x", it.Key())

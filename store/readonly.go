@@ -40,12 +40,12 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	if e.lock, err = e.fs.Lock(e.fs.PathJoin(dir, fileLock)); err != nil {
 		return nil, fmt.Errorf("%w; or ask the node with --server", e.lockError(err))
 	}
-	o := e.pebbleOptions(opts, true)
+	o := pebbleOptions(e, opts, true)
 	o.ReadOnly = true
 	o.EventListener.DataCorruption = func(i pebble.DataCorruptionInfo) {
 		e.log.Error("damaged", "dir", dir, "path", i.Path, "error", i.Details.Error())
 	}
-	if err = e.openDatabase(o); err == nil {
+	if err = openDatabase(e, o); err == nil {
 		if err = e.loadIdentity(known); err == nil {
 			err = e.loadWatermark()
 		}

@@ -117,7 +117,7 @@ func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
 // dropJournal frees the journal's records before first, and the WALs, and waits for no compaction.
 // Pebble deletes a table without one if a single deletion covers it all.
 func (e *Engine) dropJournal(ctx context.Context, first uint64) error {
-	err := e.db.DeleteRange([]byte{spaceJournal}, appendRecordNumber(nil, first), pebble.NoSync)
+	err := dbOf(e).DeleteRange([]byte{spaceJournal}, appendRecordNumber(nil, first), pebble.NoSync)
 	if err != nil {
 		return err
 	}
@@ -126,7 +126,7 @@ func (e *Engine) dropJournal(ctx context.Context, first uint64) error {
 
 // flush writes the memtable to tables, and begins the next WAL.
 func (e *Engine) flush(ctx context.Context) error {
-	done, err := e.db.AsyncFlush()
+	done, err := dbOf(e).AsyncFlush()
 	if err != nil {
 		return err
 	}
@@ -144,10 +144,10 @@ func (e *Engine) compactLogs(ctx context.Context, first uint64) error {
 		return err
 	}
 	// Compact includes its end, so the first key space after the logs must not be named.
-	if err := e.db.Compact(ctx, []byte{spaceLog}, lastKeyOf(spaceLog), false); err != nil {
+	if err := dbOf(e).Compact(ctx, []byte{spaceLog}, lastKeyOf(spaceLog), false); err != nil {
 		return err
 	}
-	return e.db.Compact(ctx, []byte{spaceJournal}, appendRecordNumber(nil, first-1), false)
+	return dbOf(e).Compact(ctx, []byte{spaceJournal}, appendRecordNumber(nil, first-1), false)
 }
 
 // lastKeyOf returns a key after all keys of a space with groups, and before the next space.
@@ -158,14 +158,14 @@ func lastKeyOf(space byte) []byte { return []byte{space, 0xff, 0xff, 0xff, 0xff,
 func (e *Engine) compactData(ctx context.Context, cuts [][]byte) (skipped error) {
 	from := []byte{spaceState}
 	for _, to := range append(cuts, lastKeyOf(spaceState)) {
-		size, err := e.db.EstimateDiskUsage(from, to)
+		size, err := dbOf(e).EstimateDiskUsage(from, to)
 		if err != nil {
 			return err
 		}
 		if d := e.Disk(); d.Total > 0 && d.Free < size && !e.isStuck() {
 			skipped = fmt.Errorf("a compaction may need %d MB, and %d MB are free", size/1e6,
 				d.Free/1e6)
-		} else if err := e.db.Compact(ctx, from, to, false); errors.Is(err, errNoRoom) {
+		} else if err := dbOf(e).Compact(ctx, from, to, false); errors.Is(err, errNoRoom) {
 			skipped = errNoRoom
 		} else if err != nil {
 			return err
@@ -181,12 +181,12 @@ func (e *Engine) isStuck() bool { return e.Pressure() == PressureShort && !e.spa
 // dataTables describes the tables of the shards' state, with their values in blob files. cuts are
 // keys that divide it into pieces.
 func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
-	levels, err := e.db.SSTables()
+	levels, err := dbOf(e).SSTables()
 	if err != nil {
 		return d, nil, err
 	}
 	from, to := []byte{spaceState}, lastKeyOf(spaceState)
-	if d.bytes, err = e.db.EstimateDiskUsage(from, to); err != nil {
+	if d.bytes, err = dbOf(e).EstimateDiskUsage(from, to); err != nil {
 		return d, nil, err
 	}
 	d.loose = e.measureBlobGarbage()
@@ -212,7 +212,7 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 			}
 			size := t.Size
 			if len(t.GetBlobReferenceFiles()) > 0 {
-				size, err = e.db.EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
+				size, err = dbOf(e).EstimateDiskUsage(t.Smallest.UserKey, t.Largest.UserKey)
 				if err != nil {
 					return d, nil, err
 				}

@@ -87,7 +87,7 @@ func TestDeletedValuesLeaveTheDisk(t *testing.T) {
 				}
 				if time.Now().After(end) {
 					t.Fatalf("%d bytes are left, or the value is; the statistics count %d\n%s",
-						len(all), counted, e.db.Metrics())
+						len(all), counted, dbOf(e).Metrics())
 				}
 			}
 			must(t, e.Close())

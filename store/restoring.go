@@ -146,7 +146,7 @@ func (e *Engine) FinishRestore(shards, replicas int, timing string) error {
 	}
 	// Pebble may mistake damage in its newest WAL for the end of it. In a table it finds the
 	// damage.
-	if err := e.db.Flush(); err != nil {
+	if err := dbOf(e).Flush(); err != nil {
 		return e.openError(err)
 	}
 	e.stage = stageRestored

@@ -88,8 +88,8 @@ func (e *Engine) measureContents() (c contents) {
 	}
 	defer e.gate.leave()
 	// Without an estimate, the reserve is only smaller.
-	c.state, _ = e.db.EstimateDiskUsage([]byte{spaceState}, lastKeyOf(spaceState))
-	c.wal = e.db.Metrics().WAL.Size
+	c.state, _ = dbOf(e).EstimateDiskUsage([]byte{spaceState}, lastKeyOf(spaceState))
+	c.wal = dbOf(e).Metrics().WAL.Size
 	e.journal.mu.RLock()
 	defer e.journal.mu.RUnlock()
 	c.logs = uint64(e.journal.bytes)

@@ -5,12 +5,12 @@ import (
 	"net/http"
 
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/wranglerapi"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
-func (p *process) ServeWrangler(n *node.Node) (_ http.Handler, stop func()) {
+func (p *process) ServeWrangler(n hook.Node) (_ http.Handler, stop func()) {
 	s := wranglerapi.New(wranglerapi.Config{Addr: n.Addr(), Node: n.Client(), Tokens: n.Tokens(),
 		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload})
 	return s, s.Close

@@ -14,10 +14,11 @@ import (
 	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 )
@@ -144,6 +145,15 @@ type Replay struct {
 	Renamed          string
 }
 
+// Node is what Cloudflare's API needs of a *node.Node. Every command can reach this package's
+// types, and with the node's own type each would compile the generic types within it again.
+type Node interface {
+	Addr() string
+	Client() *client.Client
+	Tokens() *tokens.Service
+	Uploads() *vault.Client
+}
+
 // Process is the engine of a node or gateway.
 type Process interface {
 	deploy.Bundler
@@ -161,7 +171,7 @@ type Process interface {
 	// events is the node's tail, or nil in a gateway.
 	Web(c *web.Config, events *tail.Hub)
 	// ServeWrangler returns the handler of Cloudflare's API, for the paths below /client/v4/.
-	ServeWrangler(*node.Node) (_ http.Handler, stop func())
+	ServeWrangler(Node) (_ http.Handler, stop func())
 	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.
 	Relay(ctx context.Context, s ops.Sender)
 	// ReplayRun replays the copy of a workflow's run with the deployed code, and begins no step.

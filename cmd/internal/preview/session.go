@@ -90,14 +90,15 @@ func (s *session) run(c *Config) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.end(n.Run(s.ctx)) })
-	s.end(s.serve(n, host, func(w *web.Config) { engine.Web(w, n.Tail()) }))
+	s.end(s.serve(n.Serving(), host, func(w *web.Config) { engine.Web(w, n.Tail()) }))
 	return nil
 }
 
 // serve serves the Worker's requests until the preview ends.
-func (s *session) serve(n *node.Node, host *inmem.Host, addWorker func(*web.Config)) error {
+func (s *session) serve(serving <-chan struct{}, host *inmem.Host,
+	addWorker func(*web.Config)) error {
 	select {
-	case <-n.Serving():
+	case <-serving:
 	case <-s.ctx.Done():
 		return nil
 	}
