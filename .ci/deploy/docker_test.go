@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strconv"
 	"strings"
 	"syscall"
@@ -99,6 +98,21 @@ func buildAsDockerfile(dir string) error {
 	return nil
 }
 
+// mountVolume gives a directory an empty disk. That of the machine may be nearly full, and the
+// node would rightly warn of it.
+func mountVolume(t *testing.T, dir string) {
+	mount := exec.Command("mount", "-t", "tmpfs", "-o", "size=1g,mode=755,X-mount.mkdir", "tmpfs", dir)
+	if out, err := mount.CombinedOutput(); err != nil {
+		t.Fatalf("cannot mount the volume: %v\n%s", err, out)
+	}
+
+	t.Cleanup(func() {
+		if out, err := exec.Command("umount", "--lazy", dir).CombinedOutput(); err != nil {
+			t.Errorf("cannot unmount the volume: %v\n%s", err, out)
+		}
+	})
+}
+
 // TestImage runs a node as a container would: it sees only what the Dockerfile copies, as the user
 // named there.
 func TestImage(t *testing.T) {
@@ -117,7 +131,8 @@ func TestImage(t *testing.T) {
 	image := filepath.Join(t.TempDir(), "image")
 	volume := filepath.Join(image, must[*instructions.VolumeCommand](t, final).Volumes[0])
 	entry := must[*instructions.EntrypointCommand](t, final).CmdLine[0]
-	if err := errors.Join(os.MkdirAll(volume, 0o755), os.Chown(volume, uid, uid),
+	mountVolume(t, volume)
+	if err := errors.Join(os.Chown(volume, uid, uid),
 		os.MkdirAll(filepath.Dir(image+tokenFile), 0o755),
 		os.WriteFile(image+tokenFile, []byte("sesame"), 0o400), os.Chown(image+tokenFile, uid, uid),
 		os.Link(program, filepath.Join(image, entry))); err != nil {
@@ -155,9 +170,7 @@ func TestImage(t *testing.T) {
 	for i := range health {
 		health[i] = strings.Replace(health[i], "127.0.0.1:7422", status.Nodes[0].HTTP, 1)
 	}
-	// The disk of this machine may be nearly full. Any other trouble follows a semicolon.
-	ready := regexp.MustCompile(`^ready(, but the disk is nearly full: [^;]*)?\n$`)
-	if b, err := inside(health[2:]...).Output(); err != nil || !ready.Match(b) {
+	if b, err := inside(health[2:]...).Output(); err != nil || string(b) != "ready\n" {
 		t.Errorf("%q printed %q, %v", health, b, err)
 	}
 	if err := errors.Join(node.Process.Signal(syscall.SIGTERM), node.Wait()); err != nil {
