@@ -260,14 +260,42 @@ func TestNodesDieAroundARelay(t *testing.T) {
 					t.Errorf("the call in flight: %v", e)
 				}
 				// Without a key, it could be lost on another connection through the dead node.
-				// The client may find each of the three silent in turn, in 1.25 s.
 				err := ref.Call(t.Context(), "Increment", 1, nil, actor.Idempotent("a"))
-				if err != nil || time.Since(began) > 4500*time.Millisecond {
+				if err != nil || time.Since(began) > 2500*time.Millisecond {
 					t.Errorf("the next call, after %v: %v", time.Since(began), err)
 				}
 				l.Restart(victim)
 				l.Settle()
 				l.useAllNodes(cl, 5*time.Second)
+			})
+		})
+	}
+}
+
+// A call without a key cannot be repeated, so it must not be sent through a node that the client
+// has already found silent.
+func TestOneSilentConnectionEndsAllThroughItsRelay(t *testing.T) {
+	for first, name := range []string{"the relay's own", "a relayed one"} {
+		t.Run(name, func(t *testing.T) {
+			fromLaptop(t, func(t *testing.T, l *laptop) {
+				var at atomic.Int64
+				l.public = func() int { return int(at.Load()) }
+				cl := l.connect(tcp.RoleAdmin)
+				l.useAllNodes(cl, time.Second)
+				ref := cl.Object("Counter", l.keyAt("Counter", 2))
+
+				wait := l.startNap(cl, first)
+				l.Kill(0)
+				at.Store(2)
+				if wait() == nil {
+					t.Fatal("a call through the dead node has succeeded")
+				}
+
+				began := time.Now()
+				err := ref.Call(t.Context(), "Increment", 1, nil)
+				if took := time.Since(began); err != nil || took > time.Second {
+					t.Errorf("the call to another node, after %v: %v", took, err)
+				}
 			})
 		})
 	}

@@ -224,6 +224,9 @@ func (c *Client) dialDetour(ctx context.Context, m member, w *way, hello transpo
 	if err != nil {
 		return nil, err
 	}
+	if l, ok := opts.Handler.(*link); ok && w.relay != nil {
+		l.relay.Store(uint64(w.relay.Node()))
+	}
 	c.log.Debug("reached a node through a seed", "peer", m.id, "addr", w.addr)
 	c.spawn(func() {
 		select {

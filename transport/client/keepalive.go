@@ -1,10 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/ring"
 )
 
 // checksPerKeepAlive is how often the monitor checks each connection within Options.KeepAlive.
@@ -60,6 +63,32 @@ func (s *keepalive) check(
 	}
 	return keepaliveNone
 }
+
+// endSilent ends a link that has fallen silent, and the idle links that enter the cluster at the
+// same node. That node may be what has died. Otherwise the client would find each of them silent in
+// turn, and lose a call on each. A wrong guess costs only a dial. Busy links are left to their own
+// keepalives, because their calls may still be answered.
+func (l *link) endSilent() {
+	l.client.health.wentSilent(l.node, time.Now())
+
+	for _, other := range l.client.liveLinks() {
+		if other == l || other.firstHop() != l.firstHop() {
+			continue
+		}
+
+		other.mu.Lock()
+		idle := other.state == linkOpen && len(other.pending)+len(other.backlog) == 0
+		other.mu.Unlock()
+		if idle {
+			other.retire(errIdle)
+		}
+	}
+
+	l.end(errSilent, time.Time{}) // last, because it makes its calls look for another link
+}
+
+// firstHop returns the node at the other end of the link's network connection.
+func (l *link) firstHop() ring.NodeID { return cmp.Or(ring.NodeID(l.relay.Load()), l.node) }
 
 // countedConn counts the bytes that it receives. A large answer on a slow network shows that the
 // node is alive long before the whole frame is here.

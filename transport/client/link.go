@@ -42,8 +42,9 @@ type link struct {
 	client *Client
 	node   ring.NodeID
 	addr   string
-	id     ring.BootID // see succeed
-	began  time.Time   // before the dial
+	id     ring.BootID   // see succeed
+	began  time.Time     // before the dial
+	relay  atomic.Uint64 // the ID of the node that relays the connection; 0: none
 
 	// For each reply, the reader needs mu and the lock of a ref. Behind thousands of callers it would
 	// read a few replies a second, and calls that have succeeded would end as "may have run". So
@@ -489,8 +490,7 @@ func (l *link) checkAlive(every time.Duration) (idle bool) {
 	idle = l.idle()
 	l.mu.Unlock()
 	if what == keepaliveGiveUp {
-		l.client.health.wentSilent(l.node, time.Now())
-		l.end(errSilent, time.Time{})
+		l.endSilent()
 	}
 	return idle
 }

@@ -151,8 +151,7 @@ func (l *link) giveUp(taken map[ring.ShardID]hint, heard uint64) {
 	last := l.state == linkOpen && len(l.pending)+len(l.backlog) == 0
 	l.mu.Unlock()
 	if last {
-		l.client.health.wentSilent(l.node, time.Now())
-		l.end(errSilent, time.Time{})
+		l.endSilent()
 	}
 	tell := func(calls []*call, kind answerKind) {
 		for _, c := range calls {
