@@ -60,3 +60,29 @@ list_dependents() {
         $1 in hit && $3 == "" { print substr($2, length(root) + 1) }' || return
   done
 }
+
+# list_users reads files, and prints the packages whose tests exercise them from outside: those that
+# import a file's package, in their code or their tests. A package also stands for those below it
+# that it imports, as node/deploy does for its plan, and cmd for each command.
+list_users() {
+  local changed
+  changed=$(sed -E '/(\.md|_test\.go)$|\/testdata\/|^$/d' | list_owners)
+  go list -e -tags slow -deps -f '{{.ImportPath}}|{{.Dir}}|{{join .Imports " "}}|
+    {{- join .TestImports " "}} {{join .XTestImports " "}}' ./... |
+    CHANGED=$changed awk -F '|' -v root="$PWD/" '
+      BEGIN { split(ENVIRON["CHANGED"], dirs, "\n"); for (i in dirs) changed[root dirs[i]] }
+      index($2, root) != 1 { next }
+      $2 in changed { hit[$1] }
+      # go list prints each package after those that it imports.
+      {
+        uses[substr($2, length(root) + 1)] = $3 " " $4
+        split($3, imports, " ")
+        for (i in imports) if (imports[i] in hit && index(imports[i], $1 "/") == 1) hit[$1]
+      }
+      END {
+        for (dir in uses) {
+          split(uses[dir], imports, " ")
+          for (i in imports) if (imports[i] in hit) { print dir; break }
+        }
+      }'
+}

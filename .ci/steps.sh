@@ -6,44 +6,21 @@ releases=(d2ba972 dd68c7d 6d8dae89 b27f2b41) # 0.1.0 to 0.4.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/{apidiff,collector,deploy,licences,platforms,release}
-  bench/peers actor/sqlite/libraries)
+modules=(.ci/{apidiff,collector,deploy,licences,release} bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
-# Slow tests that have a step of their own, because they need minutes, other programs or old commits.
-own_step='TestUpgrade($|Of|Drops|Keeps|Levels|WithZones|WithWorkers|Refuses|Never)|KillZones|FlowsUnderFaults|TestSoak|TestFirst|Browser|Script$|ScriptConnect|ScriptIsExact|Generated|ShellsCom'
-own_step+='|TestUpgradeIgnores'
-own_step+='|TestV8Rollout|WorkflowsThroughFaults' # TestSoak above also matches TestSoakV8
+# The packages of the main module that ./... leaves out.
+hidden=(./.ci/{ifinit,lockorder/mutex,lockorder/rewrite,platforms,tests})
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
-
-slow_test() { go test -tags slow -vet=off -count=1 -timeout 60m "$@"; }
-
-# must_run COMMAND… runs go test -v, and fails if it skipped a test or found none. Tests skip when
-# a tool is missing, and a pattern outlives a renamed test: either would pass with nothing checked.
-must_run() {
-  "$@" -v | awk '
-    { print; fflush() }
-    /^--- SKIP|\[no tests to run\]/ { missed = missed "\n" $0 }
-    END { if (missed) { print "these did not run:" missed; exit 1 } }'
-}
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
 dirs_with() {
   git grep --untracked -lE "$1" -- "$2" ':!.ci' ':!bench/peers' ':!actor/sqlite/libraries' |
     xargs -n1 dirname | sort -u
-}
-
-# need TEST PACKAGE… installs Debian packages unless the test passes.
-need() {
-  eval "$1" >/dev/null 2>&1 && return
-  { apt-get update -q && apt-get install -y -q --no-install-recommends "${@:2}"; } >/dev/null 2>&1 &&
-    return
-  echo "cannot install ${*:2}: install them, or run as root"
-  exit 1
 }
 
 step_fmt() {
@@ -52,6 +29,13 @@ step_fmt() {
     xargs -0 gofmt -l)
   [ -z "$files" ] || { printf 'run gofmt -w on:\n%s\n' "$files" && return 1; }
 }
+
+step_ifinit() {
+  git ls-files -z --cached --others --exclude-standard '*.go' ':!.ci/compat' |
+    xargs -0 go run ./.ci/ifinit
+}
+
+step_tools() { run_own_tests; }
 
 step_tidy() {
   local m
@@ -63,9 +47,10 @@ step_tidy() {
 # lint COMMAND… runs a linter on all code: with the slow tests, with the mutants, in each module.
 lint() {
   local m
-  "$@" -tags slow ./... ./.ci/lockorder/{mutex,rewrite}
+  "$@" -tags slow ./... "${hidden[@]}"
+  "$@" -tags long ./node/slowtest
   # shellcheck disable=SC2046 # one argument per package
-  "$@" -tags mutant $(dirs_with '^//go:build mutant' '*.go' | sed 's|^|./|')
+  "$@" -tags slow,mutant $(dirs_with '^//go:build mutant' '*.go' | sed 's|^|./|')
   for m in "${modules[@]}"; do (cd "$m" && "$@" -tags slow ./...); done
 }
 
@@ -75,29 +60,29 @@ step_staticcheck() { lint go run "$staticcheck" -checks "$checks"; }
 
 step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
 
-# emulate TEST OS ARCH FILE builds the command for a platform and for this machine, and runs a test
-# of .ci/platforms on both. The flags are those of a release, whose build then finds all compiled.
+# emulate OS ARCH FILE builds the command for a platform and for this machine, and runs the step's
+# tests on both. The flags are those of a release, whose build then finds all compiled.
 emulate() {
   local dir=$PWD/.cache/platforms
   [ "$(go env GOHOSTARCH)" = amd64 ] || { echo 'the emulators need an amd64 machine' && exit 1; }
   need 'command -v ip' iproute2
   go build -o "$dir/native" ./cmd/ringfence
-  CGO_ENABLED=0 GOOS=$2 GOARCH=$3 go build -trimpath -o "$dir/$4" ./cmd/ringfence
-  (cd .ci/platforms && must_run slow_test -exec "$PWD/../offline" . -run "$1" -binaries "$dir")
+  CGO_ENABLED=0 GOOS=$1 GOARCH=$2 go build -trimpath -o "$dir/$3" ./cmd/ringfence
+  run_own_tests -exec "$PWD/.ci/offline" -binaries "$dir"
 }
 
 step_windows() {
   need 'command -v wine && command -v wineserver' wine wine64
   need 'command -v x86_64-w64-mingw32-ld' binutils-mingw-w64-x86-64
-  emulate Windows windows amd64 ringfence.exe
+  emulate windows amd64 ringfence.exe
 }
 
 step_arm64() {
   need 'command -v qemu-aarch64' qemu-user
-  emulate ARM64 linux arm64 arm64
+  emulate linux arm64 arm64
 }
 
-step_test() { go test ./...; }
+step_test() { go_test ./...; }
 
 # The test also compares with the last release's table, which must stay as that release has it.
 step_costs() {
@@ -120,10 +105,11 @@ checkout() {
   echo "$dir"
 }
 
+step_apidiff() { test_module .ci/apidiff; }
+
 # The first version promised the public packages. Since 0.1.0 the names of all packages stay.
 step_api() {
   local release old
-  go test -C .ci/apidiff ./...
   old=$(checkout 74cef54)
   go run -C .ci/apidiff . "$old" "$PWD"
   for release in "${releases[@]}"; do
@@ -134,16 +120,13 @@ step_api() {
 
 step_compat() { .ci/compat/check.sh; }
 
-step_kill() {
-  must_run slow_test "$clusters" -run '^Test(Kill|RollingRestart)$' -kill.rounds=3
-  must_run slow_test ./cmd/ringfence -run '^TestFirstCommands$'
-}
+step_kill() { run_own_tests; }
 
 # Each test binary gets one processor. In Go 1.26 all timers of a synctest bubble share one context
 # of the detector, which crashes if two threads fire timers at once (go.dev/issue/78156). The detector
 # still finds races, because it looks for missing synchronisation and not for overlap in time. The
 # nodes that clustertest starts use all processors.
-detect() { slow_test -race -cpu 1 -parallel 1 -skip "$own_step|WithLongEvents" "$@"; }
+detect() { slow_test -race -cpu 1 -parallel 1 -skip "$(match_unrepeated)|WithLongEvents" "$@"; }
 
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
 # detector only in the code around it.
@@ -187,7 +170,7 @@ step_race_more() {
 
 step_simulation() {
   local first=$((16#$(git rev-parse HEAD | cut -c1-6)))
-  seeds 40 "$first" 'Corpus|Moments|TestWork|Batched|Progress|SickNodes|Overtaking'
+  seeds 40 "$first" "$(tests_of simulation | match_tests)"
 }
 
 step_model() {
@@ -214,30 +197,72 @@ seeds() {
   wait $! && return "$code"
 }
 
-packages_slow() {
-  dirs_with 'slowtest\.|^//go:build slow' '*_test.go' | grep -vxE 'cmd/ringfence|node/admin/console'
+# slow_tests prints the tests of the steps slow and processes. Quick tests have large sizes too.
+slow_tests() { if [ "$size" = long ]; then tests_of 'test|slow'; else tests_of slow; fi; }
+
+slow_packages() {
+  {
+    tests_of slow | cut -d ' ' -f 1
+    if [ "$size" = long ]; then dirs_with 'slowtest\.Pick' '*_test.go'; fi
+  } | sort -u
 }
+
+# run_slow_tests PACKAGE… runs the slow tests that name no step.
+run_slow_tests() {
+  slow_test "$@" -run "$(slow_tests | awk -v all=" $* " 'index(all, " ./" $1 " ")' | match_tests)"
+}
+
+# The nodes of these packages are processes or use real time, so they lose their leases if other
+# tests take the CPUs.
+real_time='bench|node|actor/examples/bank|node/admin/console'
+real_time+='|cmd/(internal/(clustertest|setupcmd)|otel|workers|workers/conform)'
+
+packages_slow() { slow_packages | grep -vxE "$real_time"; }
 
 step_slow() {
   # Without it, the round trip of d1 export would skip.
   [[ " $* " != *' ./actor/stores/d1 '* ]] || need 'command -v sqlite3' sqlite3
-  slow_test -skip "$own_step" "$@"
+  run_slow_tests "$@"
 }
 
-packages_mutants() { dirs_with '^func Test.*Mutants' '*_test.go'; }
+packages_processes() { slow_packages | grep -xE "$real_time"; }
+
+step_processes() {
+  need 'command -v curl && command -v ip && command -v systemd-analyze' curl iproute2 systemd
+  need_node26
+  run_slow_tests "$1"
+}
+
+packages_loaded() { packages_processes; }
+
+# A busy machine shows fixed timeouts in the product, which an idle one hides.
+step_loaded() {
+  burners=()
+  trap 'kill "${burners[@]}"' EXIT
+  for _ in $(seq "$(nproc)"); do
+    timeout 70m sha256sum /dev/zero >/dev/null 2>&1 &
+    burners+=($!)
+  done
+  size=quick step_processes "$1"
+}
+
+packages_mutants() { tests_of mutants | cut -d ' ' -f 1 | sort -u; }
 
 # Only whether each mutant is caught: counting how often (-sim.hits) is for a longer run.
 step_mutants() {
-  local package rest=() code=0 beside=
+  local package pattern rest=() code=0 beside=
+  pattern=$(tests_of mutants | match_tests)
   for package; do
     if [ "$package" = ./node/sim ]; then
-      go test -tags mutant -vet=off -count=1 -timeout 60m ./node/sim -run Mutants -v -sim.hits=0 &
+      slow_test -tags mutant ./node/sim -run "$pattern" -sim.hits=0 &
       beside=$!
     else
       rest+=("$package")
     fi
   done
-  if [ ${#rest[@]} -gt 0 ]; then slow_test -tags slow,mutant -run Mutants "${rest[@]}" || code=1; fi
+  if [ ${#rest[@]} -gt 0 ]; then
+    slow_test -tags slow,long,mutant -run "$pattern" "${rest[@]}" || code=1
+  fi
   if [ -n "$beside" ]; then wait "$beside" || code=1; fi
   return "$code"
 }
@@ -247,7 +272,7 @@ packages_locks() {
     -e 'node(/deploy|/nodetest)?|ring/gossip|store(/replica)?|transport/.*'
 }
 
-step_locks() { LOCKS_SKIP=$own_step .ci/locks "$@"; }
+step_locks() { LOCKS_SKIP=$(match_unrepeated) .ci/locks "$@"; }
 
 packages_fuzz() { dirs_with '^func Fuzz' '*_test.go'; }
 
@@ -267,17 +292,19 @@ step_fuzz() {
 
 step_upgrade() {
   need_node26
-  must_run slow_test "$clusters" -run '^TestUpgrade'
+  run_own_tests
 }
 
-step_flows() { must_run slow_test "$clusters" -run '^TestFlowsUnderFaults$'; }
+step_flows() { run_own_tests; }
 
-step_workflows() {
+step_workflows() { run_own_tests; }
+
+step_workflows_v8() {
   need_node26
-  must_run slow_test ./cmd/workers -run '^TestWorkflowsThroughFaults'
+  run_own_tests
 }
 
-step_zones() { must_run slow_test "$clusters" -run '^TestKillZones$'; }
+step_zones() { run_own_tests; }
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
@@ -289,43 +316,37 @@ step_web() {
   need 'command -v chromium' chromium
   npm install --prefix .cache/npm --ignore-scripts --no-audit --no-fund \
     @hey-api/openapi-ts@0.90.7 typescript@5.9 >/dev/null
-  must_run slow_test "${in_browser[@]/#/./}" -run 'Script|Generated|Browser' -skip ThroughDeployments
+  run_own_tests
 }
 
 step_rollout() {
   need 'command -v chromium' chromium
-  must_run slow_test -run ThroughDeployments ./cmd/workers
+  run_own_tests
 }
 
-step_soak() { must_run slow_test ./cmd/workers -run '^TestSoak$'; }
+step_soak() { run_own_tests; }
 
 step_v8() {
   need_node26
   RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js/engine
-  must_run slow_test ./actor/js -run V8
+  run_own_tests
   NODE_MAJOR=24 need_node26
-  must_run go test -vet=off -count=1 ./actor/js -run 'V8(Answers|Runs|Reaches|KeepsTheGates)'
+  must_run slow_test ./actor/js -run 'V8(Answers|Runs|Reaches|KeepsTheGates)'
 }
 
 step_js_v8() {
-  local packages
   need_node26
   RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow
-  # The step upgrade runs the one such test of clustertest, which would be left with none here.
-  packages=$(dirs_with '^func Test\w*V8' '*_test.go' | sed 's|^|./|' |
-    grep -vxF -e ./actor/js -e "$clusters")
-  # shellcheck disable=SC2086 # one argument per package
-  must_run slow_test $packages -run V8 -skip "$own_step"
 }
 
 step_rollout_v8() {
   need_node26
-  must_run slow_test ./cmd/workers -run '^TestV8RolloutUnderKills$'
+  run_own_tests
 }
 
 step_soak_v8() {
   need_node26
-  must_run slow_test ./cmd/workers -run '^TestSoakV8$'
+  run_own_tests
 }
 
 step_js() {
@@ -336,37 +357,19 @@ step_js() {
 step_nginx() {
   need 'command -v chromium' chromium
   need 'command -v nginx || [ -x /usr/sbin/nginx ]' nginx
-  must_run slow_test -run Browser ./cmd/docs
+  run_own_tests
 }
 
 step_shells() {
   need 'command -v zsh && command -v fish && [ -e /usr/share/bash-completion/bash_completion ]' \
     zsh fish bash-completion
-  must_run slow_test "$clusters" -run ShellsComplete
-}
-
-# need_promtool unpacks promtool into the cache, unless it is on the PATH. Before Debian 13 it is
-# part of the package prometheus, whose installation would start a server.
-need_promtool() {
-  local dir=$cache/promtool
-  PATH=$PATH:$dir/usr/bin
-  command -v promtool >/dev/null && return
-  mkdir -p "$dir"
-  (
-    cd "$dir" || exit
-    apt-get update -q || true # only root may
-    { apt-get download promtool || apt-get download prometheus; } && dpkg-deb -x ./*.deb .
-    rm -f ./*.deb
-  ) >/dev/null 2>&1 || true
-  command -v promtool >/dev/null && return
-  echo 'cannot fetch promtool: put it on the PATH'
-  exit 1
+  run_own_tests
 }
 
 step_deploy() {
   need_promtool
   need 'command -v systemd-analyze' systemd
-  go test -C .ci/deploy -count=1 -v -timeout 20m ./...
+  test_module .ci/deploy
 }
 
 # Only this machine's binary can run here, so the others are built only with RELEASE_PLATFORMS=all.
@@ -375,72 +378,25 @@ step_release() {
   need 'command -v npm' npm
   need 'command -v skopeo && command -v umoci' skopeo umoci
   if [ "${RELEASE_PLATFORMS:-}" = all ]; then .ci/release/build; else .ci/release/build --host; fi
-  (cd .ci/release && must_run slow_test .)
+  must_run test_module .ci/release
   # The other tests' nodes use cgo, and so have another allocator in Pebble and another GOGC.
   binary=$(echo "$PWD/dist/ringfence_linux_$(go env GOHOSTARCH)"*/ringfence)
-  must_run slow_test "$clusters" -run '^TestKill$' -kill.rounds=3 -kill.binary "$binary"
-}
-
-# need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.
-need_weed() {
-  PATH=$PATH:$cache/seaweedfs/bin
-  command -v weed >/dev/null && return
-  micromamba create -y -q -p "$cache/seaweedfs" -c conda-forge seaweedfs >/dev/null 2>&1 && return
-  echo 'cannot install SeaweedFS: put weed or micromamba on the PATH'
-  exit 1
+  must_run slow_test "$clusters" -run '^TestKill$' -kill.binary "$binary"
 }
 
 step_s3() {
   need 'command -v curl' curl
   need_weed
-  must_run .ci/with-s3 go test -tags slow -vet=off -count=1 -timeout 20m -p 1 \
-    ./store/backup/bucket ./store/backup ./actor/examples/bank \
-    -run '^Test(Conformance|RestoreWhileATenthOfRequestsFail|MomentsAddUp)$'
+  wrapper=.ci/with-s3 run_own_tests
 }
 
 # Debian and conda-forge have no collector that accepts OTLP, so it is built from its Go modules.
 step_traces() {
   go build -C .ci/collector -o "$PWD/.cache/collector" .
-  RINGFENCE_TEST_COLLECTOR=$PWD/.cache/collector must_run slow_test ./cmd/otel -run RealCollector
+  RINGFENCE_TEST_COLLECTOR=$PWD/.cache/collector run_own_tests
 }
 
-step_space() { must_run slow_test "$clusters" -run 'TestSpace$' -space.mb 200 -space.overwrite 200; }
-
-# Wrangler needs Node 22.
-need_node22() {
-  PATH=$cache/node22/bin:$PATH
-  node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' 2>/dev/null && return
-  micromamba create -y -q -p "$cache/node22" -c conda-forge nodejs=22 >/dev/null 2>&1 &&
-    hash -r && return
-  echo 'cannot install Node 22: put it or micromamba on the PATH'
-  exit 1
-}
-
-# need_node26 puts a Node.js that can run V8 first on the PATH. NODE_MAJOR=24 takes the oldest.
-need_node26() {
-  local major=${NODE_MAJOR:-26} spec
-  PATH=$cache/node$major/bin:$PATH
-  [ -x "$cache/node$major/bin/node" ] && hash -r && return
-  spec=$([ "$major" = 24 ] && echo 24.16 || echo "$major")
-  micromamba create -y -q -p "$cache/node$major" -c conda-forge "nodejs=$spec" >/dev/null 2>&1 &&
-    hash -r && return
-  node -e 'process.exit(parseInt(process.versions.node) < 25 ? 1 : 0)' 2>/dev/null && return
-  echo "cannot install Node $major: put it or micromamba on the PATH"
-  exit 1
-}
-
-# need_packages KIND DIR installs the packages of the conformance tests of a kind, without running
-# their scripts. They stay in DIR, with their lock file, until package.json changes.
-need_packages() {
-  local pinned=cmd/workers/conform/testdata/$1/package.json dir=$2
-  need 'command -v ip' iproute2
-  need_node22
-  cmp -s "$pinned" "$dir/installed" && return
-  mkdir -p "$dir" && cp "$pinned" "$dir"
-  npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
-    --no-update-notifier --loglevel error
-  cp "$dir/package.json" "$dir/installed"
-}
+step_space() { run_own_tests -space.mb 200 -space.overwrite 200; }
 
 # ENGINE=v8 runs the Workers on V8, and leaves out Wrangler, whose answers do not depend on that.
 conform() {
@@ -453,32 +409,29 @@ conform() {
 
 # RECORD=PATTERN first records the projects with such names.
 step_workerd() {
-  local dir=$PWD/.cache/workers skip=Apps
-  [ "${ENGINE:-}" != v8 ] || skip='Apps|Wrangler'
+  local dir=$PWD/.cache/workers names=workerd
   need_packages libraries "$dir"
   if [ -n "${RECORD:-}" ]; then
-    conform -conform.npm "$dir" -run "Wrangler/^($RECORD)\$" -conform.record
+    conform -conform.npm "$dir" -run "^TestWrangler\$/^($RECORD)\$" -conform.record
   fi
-  conform -conform.npm "$dir" -run "/^(${RECORD:-.*})\$" -skip "$skip"
+  # Otherwise the step processes has our own projects.
+  if [ -n "${RECORD:-}${ENGINE:-}" ]; then names='workerd|slow'; fi
+  conform -conform.npm "$dir" \
+    -run "$(tests_of "$names" | grep '^cmd/workers/conform ' | match_tests)/^(${RECORD:-.*})\$"
+}
+
+step_transcripts() {
+  need_packages libraries "$PWD/.cache/workers"
+  run_own_tests -exec "$PWD/.ci/offline" -conform.npm "$PWD/.cache/workers"
 }
 
 step_wrangler() {
   local dir=$PWD/.cache/wrangler
   need_packages ../../testdata/wrangler "$dir"
-  must_run slow_test -exec "$PWD/.ci/offline" ./cmd/workers -run '^TestWrangler' -wrangler.npm "$dir"
+  run_own_tests -exec "$PWD/.ci/offline" -wrangler.npm "$dir"
 }
 
 step_workerd_v8() { ENGINE=v8 step_workerd; }
-
-# need_postgres installs PostgreSQL into the cache, unless the machine has it. Debian's package
-# would start a server.
-need_postgres() {
-  PATH=$PATH$(printf ':%s' /usr/lib/postgresql/*/bin "$cache/postgresql/bin")
-  command -v initdb >/dev/null && return
-  micromamba create -y -q -p "$cache/postgresql" -c conda-forge postgresql >/dev/null 2>&1 && return
-  echo 'cannot install PostgreSQL: put initdb or micromamba on the PATH'
-  exit 1
-}
 
 # APPS=PATTERN runs only the apps with such names, and RECORD=PATTERN also records them. ROUNDS=N
 # runs only the disturbances, N times each.
@@ -493,28 +446,25 @@ step_apps() {
       -timeout "$((10 + 5 * ROUNDS))m"
   else
     # Wrangler cannot choose the engine.
-    conform -conform.apps "$dir" -run Apps ${ENGINE:+-skip UploadedApps}
+    conform -conform.apps "$dir" -run "$(tests_of apps | match_tests)" ${ENGINE:+-skip UploadedApps}
   fi
 }
 
 step_apps_v8() { ENGINE=v8 step_apps; }
 
-step_peers() { go test -C bench/peers -count=1 -timeout 10m ./...; }
+step_peers() { test_module bench/peers; }
 
 # GORM's dialect imports a driver in C, which nothing here uses.
-step_libraries() { CGO_ENABLED=0 go test -C actor/sqlite/libraries -count=1 ./...; }
+step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries; }
 
 # What it compiles stays in .cache.
-step_first() { must_run slow_test ./cmd/ringfence -run FirstProgram; }
+step_first() { run_own_tests; }
 
-# The scenarios that tell right from wrong and not quick from slow, without limits of time: other
-# work may be on the machine. cmd/nemesis/README.md has all of them.
+# The scenarios tell right from wrong here, and not quick from slow: their limits of time are off.
 step_nemesis() {
   [ "$(id -u)" -eq 0 ] || { echo 'network namespaces need root' && exit 1; }
   need 'command -v ip && command -v nft' iproute2 nftables
   unshare --net nft list ruleset >/dev/null
-  slow_test ./cmd/nemesis -v -nemesis -nemesis.install -nemesis.times=false -run \
-    '^Test(Sweep|Leftovers|Stale|CutAll|Power|Full|Quota|Files|Sync|Relay|Damage|Hosts|Deadly|Stall)$'
-  slow_test ./cmd/nemesis -v -nemesis -nemesis.times=false -run '^TestFarNode$'
-  slow_test ./cmd/nemesis -v -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'
+  run_own_tests -nemesis -nemesis.install -nemesis.times=false
+  must_run slow_test ./cmd/nemesis -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'
 }

@@ -5,9 +5,12 @@ package platforms
 import (
 	"net/http"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestARM64NodeServesAWorkerAndAMD64OpensItsDirectory(t *testing.T) {
+	slowtest.Step(t, "arm64")
 	dir := t.TempDir()
 	arm, amd := newPlatform(t, dir, "arm64", "qemu-aarch64"), newPlatform(t, dir, "native")
 	arm.wantText(arm.run("version"), "linux/arm64")

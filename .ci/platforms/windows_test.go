@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // randomDLL describes a bcryptprimitives.dll. Go's runtime needs its one function, and Wine 8 has
@@ -55,6 +57,7 @@ func startWine(t *testing.T) platform {
 
 // Wine takes long to install, so the subtests share it.
 func TestWindowsClient(t *testing.T) {
+	slowtest.Step(t, "windows")
 	wine := startWine(t)
 	wine.wantText(wine.run("version"), "windows/amd64")
 	for _, test := range []struct {

@@ -29,6 +29,7 @@ func nameFrame(class, method string) string {
 
 func newV8Program(t *testing.T, code string) *program.Program {
 	t.Helper()
+	slowtest.Step(t, "v8")
 	if _, err := v8.Find(""); err != nil {
 		t.Skip(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var seed = flag.Uint64("nginx.seed", 1, "seed of the broken connections")
@@ -89,6 +90,7 @@ func (b *breaker) relay(where string, from, to *net.TCPConn) {
 // Each call takes effect once, or says that it may have run. Chromium repeats requests unasked, and
 // does so differently in the two versions of HTTP.
 func TestCallsCountOnceWhileConnectionsBreakInBrowser(t *testing.T) {
+	slowtest.Step(t, "nginx")
 	t.Run("HTTP2", func(t *testing.T) { sellWhileConnectionsBreak(t, startBrowser(t)) })
 	t.Run("HTTP1", func(t *testing.T) {
 		sellWhileConnectionsBreak(t, startBrowser(t, chromedp.Flag("disable-http2", true)))

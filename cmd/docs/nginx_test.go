@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var picture = flag.String("nginx.picture", "", "save a picture of the console in this file")
@@ -22,6 +24,7 @@ var awkwardKeys = []string{"plain", "https://example.com/x", "QUJD//8=", "dir/",
 	strings.Repeat("ü", 512)}
 
 func TestCallsAndSocketsBehindNginxInBrowser(t *testing.T) {
+	slowtest.Step(t, "nginx")
 	b := startBrowser(t)
 	n, console := startNode(t)
 	first, second := startGateway(t, n, nil), startGateway(t, n, nil)
@@ -65,6 +68,7 @@ func TestCallsAndSocketsBehindNginxInBrowser(t *testing.T) {
 
 // Other clients than ringfence.js put every key into the path.
 func TestClientsOtherThanBrowsersBehindNginx(t *testing.T) {
+	slowtest.Step(t, "nginx")
 	n, console := startNode(t)
 	web := startGateway(t, n, nil).addr
 	p := startNginx(t, web, web, console)
@@ -97,6 +101,7 @@ func TestClientsOtherThanBrowsersBehindNginx(t *testing.T) {
 
 // An operator logs in, calls an object as the operator and as a user, sees events, and logs out.
 func TestConsoleBehindNginxInBrowser(t *testing.T) {
+	slowtest.Step(t, "nginx")
 	b := startBrowser(t)
 	n, console := startNode(t)
 	web := startGateway(t, n, nil).addr

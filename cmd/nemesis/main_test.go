@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
@@ -199,6 +200,7 @@ func boolInt(b bool) int {
 // needsNemesis skips a test that breaks real networks, unless that was asked for.
 func needsNemesis(t *testing.T) {
 	t.Helper()
+	slowtest.Step(t, "nemesis")
 	if !*enabled {
 		t.Skip(
 			"drives processes in network namespaces as root: run with -nemesis; .ci/run does so for some, where it can",

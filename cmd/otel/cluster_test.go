@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	_ "github.com/ringfence/ringfence/cmd/workers"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // The test binary, started with this variable, is the shop's program.
@@ -228,6 +229,7 @@ exporters:
 service: {pipelines: {traces: {receivers: [otlp], exporters: [otlp_http]}}}`
 
 func TestRealCollectorReceivesTheTrace(t *testing.T) {
+	slowtest.Step(t, "traces")
 	exe := os.Getenv("RINGFENCE_TEST_COLLECTOR")
 	if exe == "" {
 		t.Skip("needs an OpenTelemetry Collector: .ci/run traces")

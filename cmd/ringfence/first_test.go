@@ -16,17 +16,22 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 const module = "github.com/ringfence/ringfence"
 
 // TestFirstProgram runs the first program of the README as it is printed there.
-func TestFirstProgram(t *testing.T) { firstProgram(t, nil, fromClone) }
+func TestFirstProgram(t *testing.T) {
+	slowtest.Step(t, "first")
+	firstProgram(t, nil, fromClone)
+}
 
 // TestFirstProgramOfTutorial runs the whole tutorial, and with it the commands of dev.md that need
 // no other cluster and no second build.
 func TestFirstProgramOfTutorial(t *testing.T) {
+	slowtest.Step(t, "first")
 	tutorial := read(t, "../../actor/docs/tutorial.md")
 	follow(t, tutorial, 4, 19, nil, fromClone)
 	for _, c := range command.FindAllStringSubmatch(read(t, "../../actor/docs/dev.md"), -1) {
@@ -41,6 +46,7 @@ func TestFirstProgramOfTutorial(t *testing.T) {
 // the zip file that go has made of it, as a proxy would serve it. All other modules come from this
 // machine's cache. It takes minutes if nothing is compiled yet.
 func TestFirstProgramInstalled(t *testing.T) {
+	slowtest.Step(t, "first")
 	// Also gets module files that a build does not need.
 	for _, args := range []string{"mod download", "list -m all"} {
 		shell(t, "../..", nil, "go "+args)

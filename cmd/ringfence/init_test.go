@@ -8,11 +8,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 // TestFirstProgramOfInit runs the commands that `init --go` prints.
 func TestFirstProgramOfInit(t *testing.T) {
+	slowtest.Step(t, "first")
 	port, err := freeport.Run(4)
 	if err != nil {
 		t.Fatal(err)

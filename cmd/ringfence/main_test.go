@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestFirstCommands runs the README's command that starts nodes, and the call that it prints. A
 // SIGTERM ends only `go run`, and the cluster must end with it. The README's other command runs
 // these tests.
 func TestFirstCommands(t *testing.T) {
+	slowtest.Step(t, "kill")
 	intro := pagetest.FindPart(t, read(t, "../../README.md"), "first commands")
 	commands := command.FindAllStringSubmatch(regexp.MustCompile(`#.*`).ReplaceAllString(intro, ""),
 		-1)

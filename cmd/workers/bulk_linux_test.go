@@ -18,11 +18,14 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
-	bulkKeys  = flag.Int("bulk.keys", 100_000, "the number of keys in TestManyKeysReturnFromADump")
-	bulkFiles = flag.Int("bulk.files", 10_000,
+	bulkKeys = flag.Int("bulk.keys", slowtest.Pick(12_000, 100_000),
+		"the number of keys in TestManyKeysReturnFromADump")
+	bulkFiles = flag.Int("bulk.files", slowtest.Pick(1200, 10_000),
 		"the number of files in TestManyFilesReturnFromAFolder")
 )
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -59,6 +60,7 @@ func (c *cluster) owners() func(actor.ID) *local.Node {
 
 // The node that dies owns the table of deployments, and the room of the browser.
 func TestChatThroughDeploymentsInBrowser(t *testing.T) {
+	slowtest.Step(t, "rollout")
 	ann := browser.Start(t)
 	dir := chat(t)
 	save(t, dir, files{"src/http.js": chatByHTTP})

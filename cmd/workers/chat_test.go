@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // chat returns a copy of the example.
@@ -43,6 +44,7 @@ func sees(tab browser.Tab, lines ...string) {
 }
 
 func TestChatInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := chat(t)
 	ann := browser.Start(t)

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var myShop = files{"wrangler.json": `{"name": "my-shop", "main": "w.js",
@@ -43,6 +44,7 @@ func (u user) openWorker() {
 }
 
 func TestAWorkersDayOutlastsAllProcessesInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, myShop)

@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var pantry = files{"wrangler.json": `{"name": "pantry", "main": "w.js",
@@ -30,6 +31,7 @@ var pantry = files{"wrangler.json": `{"name": "pantry", "main": "w.js",
 } }`}
 
 func TestConsoleShowsStoresInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, pantry)

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // All Workers of the mall have this code, so their classes and secrets have equal names. Each
@@ -165,6 +166,7 @@ func TestDevRunsTheAuxiliaryWorkersOfVite(t *testing.T) {
 }
 
 func TestPreviewAndDevReachBoundWorkersInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	u := user{browser.Start(t)}
 	c := deployMall(t, 3)

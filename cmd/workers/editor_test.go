@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const tallyCode = `import { DurableObject } from "cloudflare:workers"
@@ -86,6 +87,7 @@ func (u user) deploy(split string) {
 
 // The preview copies objects from other nodes, with the certificate of the console's node.
 func TestEditorOfAClusterInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, tally)
@@ -148,6 +150,7 @@ func TestEditorOfAClusterInBrowser(t *testing.T) {
 
 // The console adds up what other nodes have served.
 func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, tally)
@@ -202,6 +205,7 @@ func TestRolloutIsConfirmedAndJudgedInBrowser(t *testing.T) {
 }
 
 func TestEditorInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, tally)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // saveInterrupted saves a file for import. Its queue has messages that were interrupted ten times.
@@ -137,6 +138,7 @@ func TestKillsUnderConcurrentDeliveryLoseNoMessage(t *testing.T) {
 }
 
 func TestConsoleOperatesAQueueInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := savePost(t, t.TempDir(), "post", postConsumer, "")
 	u := user{browser.Start(t)}

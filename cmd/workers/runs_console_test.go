@@ -8,9 +8,11 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestConsoleRepairsTheRunsOfAWorkflowInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	u, j := user{browser.Start(t)}, deployJobs(t, false)
 	j.create("both-1", "fail-1", "fail-2", "wait-1")

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // twoChats has a class of rooms in each Worker. The objects of front call a service of back. Those
@@ -70,6 +71,7 @@ var twoChats = files{
 
 // The node that dies owns the table of deployments.
 func TestTwoWorkersGoThroughDeploymentsApart(t *testing.T) {
+	slowtest.Step(t, "rollout")
 	dir := t.TempDir()
 	save(t, dir, twoChats)
 	c := startCluster(t, dir, 3, true, "lan")

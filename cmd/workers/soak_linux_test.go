@@ -21,6 +21,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var (
@@ -52,6 +53,7 @@ var culprits = []culprit{{"leaker", "leak", true}, {"looper", "loop", false}}
 // Three nodes serve more objects than fit into their memory, with uploads, long polls, streams and
 // deployments, while one object leaks and one loops.
 func TestSoak(t *testing.T) {
+	slowtest.Step(t, "soak")
 	dir := t.TempDir()
 	save(t, dir, files{"worker.js": soakWorker, "wrangler.json": soakProject})
 	s := startSoak(t, dir, culprits)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // culpritsWasm is this module:
@@ -49,6 +50,7 @@ func skipWithoutV8(t *testing.T) {
 // The load of TestSoak runs on V8, with two more culprits in WebAssembly. It lasts twice as long,
 // so that the memory can be compared across deployments.
 func TestSoakV8(t *testing.T) {
+	slowtest.Step(t, "soak-v8")
 	skipWithoutV8(t)
 	dir := t.TempDir()
 	save(t, dir, files{"worker.js": soakWorker, "wrangler.json": soakProject,

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -179,6 +180,7 @@ func TestDeployerCannotHideABinding(t *testing.T) {
 }
 
 func TestConsoleTakesTokensInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	u := user{browser.Start(t)}
 	admin, ci, token := startTenants(t)

@@ -14,6 +14,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // saveKiln writes a project whose objects stay busy after a call of start.
@@ -83,6 +84,7 @@ func TestUpdateSettingsAreRememberedAndShown(t *testing.T) {
 }
 
 func TestOlderObjectsAndCutWorkAreCountedInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	dir := t.TempDir()
 	u := user{browser.Start(t)}

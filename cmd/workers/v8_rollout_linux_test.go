@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 //go:embed testdata/engines.js
@@ -30,6 +31,7 @@ const enginesProject = `{"name": "engines", "main": "worker.js", "compatibility_
 // The same code goes from QuickJS to V8 at 10 %, to 100 % and back, while 20 children and the node
 // with the table of deployments are killed.
 func TestV8RolloutUnderKills(t *testing.T) {
+	slowtest.Step(t, "rollout-v8")
 	skipWithoutV8(t)
 	dir := t.TempDir()
 	save(t, dir, files{"worker.js": enginesWorker, "wrangler.json": enginesProject})

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var clip = flag.String("visitors.clip", "",
@@ -115,6 +116,7 @@ func writeSiteCertificate(t *testing.T) string {
 }
 
 func TestBusyPageOverTLSInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	t.Parallel()
 	tab := browser.Start(t)
 	dir, video := t.TempDir(), makeSilence(t)

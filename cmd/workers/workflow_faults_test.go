@@ -18,9 +18,11 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var workflowRuns = flag.Int("workflows.runs", 1000, "the runs that live through the faults")
+var workflowRuns = flag.Int("workflows.runs", slowtest.Pick(200, 1000),
+	"the runs that live through the faults")
 
 // The rounds of a run, by their faults.
 const (
@@ -220,9 +222,13 @@ func (c *runsClient) beginRound(round int) (wait func()) {
 	})
 }
 
-func TestWorkflowsThroughFaults(t *testing.T) { testWorkflowsThroughFaults(t, "quickjs") }
+func TestWorkflowsThroughFaults(t *testing.T) {
+	slowtest.Step(t, "workflows")
+	testWorkflowsThroughFaults(t, "quickjs")
+}
 
 func TestWorkflowsThroughFaultsOnV8(t *testing.T) {
+	slowtest.Step(t, "workflows-v8")
 	findNodeJS(t)
 	testWorkflowsThroughFaults(t, "v8")
 }

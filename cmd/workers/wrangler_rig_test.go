@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var wranglerDir = flag.String("wrangler.npm", "",
@@ -46,12 +47,13 @@ type wranglerCLI struct {
 	env        []string // further variables
 }
 
-// eachWrangler runs a test for both majors, in turn.
+// eachWrangler runs a test for the newest major, and with the tag long for both in turn.
 func eachWrangler(t *testing.T, test func(t *testing.T, major string)) {
+	slowtest.Step(t, "wrangler")
 	if *wranglerDir == "" {
 		t.Skip("it needs Wrangler: .ci/run wrangler")
 	}
-	for _, major := range []string{"3", "4"} {
+	for _, major := range slowtest.Pick([]string{"4"}, []string{"3", "4"}) {
 		t.Run("v"+major, func(t *testing.T) { test(t, major) })
 	}
 }

@@ -65,7 +65,11 @@ type costRow struct {
 // counted for the whole process.
 func TestCosts(t *testing.T) {
 	// Allocations depend on the toolchain, so the quick tests leave them out.
-	columns := costColumns[:slowtest.Pick(costAllocations, len(costColumns))]
+	columns := costColumns[:]
+	if !slowtest.Enabled {
+		columns = columns[:costAllocations]
+	}
+
 	// With one processor, goroutines take turns in nearly the same order on every machine, so the
 	// same work shares a frame or a sync. A collection would disturb that, and empty the pools.
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))

@@ -120,7 +120,7 @@ func again(c Config) string {
 // TestCorpus first runs the seeds that once failed. Each line of testdata/corpus.txt has a Config
 // and what it found.
 func TestCorpus(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "simulation")
 	b, err := os.ReadFile("testdata/corpus.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -1,10 +1,10 @@
-// Package slowtest is the one switch between the quick tests of this module and all of them:
+// Package slowtest chooses which tests of this module run, and at which size:
 //
-//	go test ./...               quick
-//	go test -tags slow ./...    also the slow tests, and more repetitions of the random ones
+//	go test ./...                    the quick tests
+//	go test -tags slow ./...         also the slow tests
+//	go test -tags slow,long ./...    all of them, at their large sizes
 //
-// A test file that would make its package link a whole node has the build tag itself. The package
-// is not for applications.
+// A test file that would make its package link a whole node has the build tag slow itself.
 //
 // Not for applications.
 package slowtest

@@ -2,6 +2,13 @@ package slowtest
 
 import "testing"
 
+const (
+	// Enabled reports whether slow tests are on.
+	Enabled = on
+	// Instrumented reports whether the build has the race detector or the check of locks.
+	Instrumented = instrumented
+)
+
 // Only skips a test unless slow tests are on.
 func Only(t testing.TB) {
 	t.Helper()
@@ -10,11 +17,22 @@ func Only(t testing.TB) {
 	}
 }
 
-// Pick returns the size of a test, such as its number of seeds. With the race detector or the check
-// of locks it is always the quick size, because each repetition takes up to ten times as long.
-func Pick[T any](quick, slow T) T {
-	if on && !instrumented {
-		return slow
+// Step is like Only, and assigns the test to a step of .ci/run, which provides what it needs.
+// The runner reads the name from the source. So it must be a literal, and the call must be in the
+// test or in a plain function of the package's test files.
+func Step(t testing.TB, name string) {
+	t.Helper()
+	if !on {
+		t.Skip("slow: run with .ci/run " + name)
+	}
+}
+
+// Pick returns the size of a test, such as its number of seeds: the large one with the tag long.
+// With the race detector or the check of locks it is always the quick size, because each repetition
+// takes up to ten times as long.
+func Pick[T any](quick, large T) T {
+	if long && !instrumented {
+		return large
 	}
 	return quick
 }

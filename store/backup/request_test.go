@@ -151,7 +151,7 @@ func TestUnreachableBucketIsNoDamage(t *testing.T) {
 
 // Under .ci/with-s3, the server is SeaweedFS.
 func TestRestoreWhileATenthOfRequestsFail(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "s3")
 	var s *s3test.Server
 	if endpoint := os.Getenv("RINGFENCE_TEST_S3"); endpoint != "" {
 		s = s3test.Proxy(t, endpoint)

@@ -27,8 +27,10 @@ import (
 func TestTenThousandMissingBodies(t *testing.T) {
 	slowtest.Only(t)
 	const requests = 10_000
-	// The first is for the race detector, which doubles each stack and adds to the heap.
-	mostMemory := slowtest.Pick[uint64](768<<20, 512<<20)
+	mostMemory := uint64(512 << 20)
+	if slowtest.Instrumented {
+		mostMemory = 768 << 20 // the race detector doubles each stack, and adds to the heap
+	}
 	var files syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil ||
 		files.Cur < requests+maxConns+500 {

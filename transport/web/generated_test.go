@@ -5,11 +5,14 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // A public generator makes a client from the document, and that calls objects. .ci/run installs the
 // generator.
 func TestGeneratedClient(t *testing.T) {
+	slowtest.Step(t, "web")
 	bin, err := filepath.Abs("../../.cache/npm/node_modules/.bin")
 	if err != nil {
 		t.Fatal(err)

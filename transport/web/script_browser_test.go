@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/examples/browser"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/web"
 )
 
@@ -32,6 +33,7 @@ const addingPage = `<!doctype html><script type="module">
 // If a connection that was used before ends without a response, Chromium sends the POST again and
 // tells nobody.
 func TestBrowserRepeatsCallWithoutHarm(t *testing.T) {
+	slowtest.Step(t, "web")
 	h, err := web.NewHandler(web.Config{Client: nodetest.Start(t, 1, stock.Counter()).Client(),
 		Open: true, Pages: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			_, _ = io.WriteString(w, addingPage)

@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -134,6 +135,7 @@ func (l *load) moment(t *testing.T, when string, through *process) moment {
 // TestMomentsAddUp takes moments under load while nodes are killed, cut off and stopped, and after
 // the bucket has hung. It restores each into a cluster with another number of shards.
 func TestMomentsAddUp(t *testing.T) {
+	slowtest.Step(t, "s3")
 	server, ok := strings.CutPrefix(os.Getenv("RINGFENCE_TEST_S3"), "http://")
 	if !ok {
 		t.Skip("needs an S3 server: .ci/run s3")

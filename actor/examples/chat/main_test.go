@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func news(t *testing.T, s *actortest.Socket) (n News) {
@@ -67,6 +68,7 @@ func TestRoom(t *testing.T) {
 
 // Two people talk in a real browser.
 func TestChatInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	browser.Serve(t, classes(), pages, func(url string) {
 		ann := browser.Start(t)
 		ben := ann.New()

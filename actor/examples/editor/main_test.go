@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestAfter: two edits at the same time keep what both have put, in whatever order they come.
@@ -41,6 +42,7 @@ func TestAfter(t *testing.T) {
 
 // Two people type into one text in a real browser, without waiting for each other.
 func TestEditorInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	browser.Serve(t, classes(), pages, func(url string) {
 		one := browser.Start(t)
 		two := one.New()

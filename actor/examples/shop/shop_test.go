@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -52,6 +53,7 @@ func TestStrangers(t *testing.T) {
 
 // A customer buys something in a real browser.
 func TestShopInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	withShop(t, func(url string) {
 		b := browser.Start(t)
 		login(b, url, "tea", "#customer")

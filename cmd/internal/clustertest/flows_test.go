@@ -25,7 +25,8 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-var flowCount = flag.Int("flows.count", 1000, "how many flows TestFlowsUnderFaults runs")
+var flowCount = flag.Int("flows.count", slowtest.Pick(200, 1000),
+	"how many flows TestFlowsUnderFaults runs")
 
 // saleVersion is the variable that gives the tests' program the class Sale, in that version.
 const saleVersion = "RINGFENCE_TEST_SALE_VERSION"
@@ -180,7 +181,7 @@ func untilNil(t *testing.T, fn func() error) {
 // one and all at once, and are updated. The books must be exact, and no step may run again after
 // its result was stored.
 func TestFlowsUnderFaults(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "flows")
 	t.Setenv(saleVersion, "1")
 	m := &services{held: map[string]map[int]int64{}}
 	server := httptest.NewServer(m)

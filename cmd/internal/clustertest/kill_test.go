@@ -25,14 +25,14 @@ import (
 const killCounters = 1000
 
 var (
-	killRounds = flag.Int("kill.rounds", slowtest.Pick(2, 15), "how many nodes TestKill kills")
+	killRounds = flag.Int("kill.rounds", slowtest.Pick(3, 15), "how many nodes TestKill kills")
 	killBinary = flag.String("kill.binary", "", "the nodes' binary in TestKill; default: this one")
 )
 
 // TestKill kills node processes while callers increment counters: first one at a time, and at last
 // all at once. The callers' answers must be linearizable, and no acknowledged call may be lost.
 func TestKill(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "kill")
 	t.Parallel()
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)

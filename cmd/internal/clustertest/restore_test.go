@@ -206,7 +206,7 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 
 // Version 0.1.0 starts on neither an unfinished restore nor a finished one.
 func TestUpgradeOfRestoredDirectory(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "upgrade")
 	older := buildRevision(t, release010)
 	for _, finished := range []bool{false, true} {
 		dir := t.TempDir()

@@ -89,7 +89,10 @@ func callRelays(t *testing.T, nodes []*cmdtest.Node,
 
 // TestRollingRestart stops one node process after the other with SIGTERM and starts it again, under
 // load. No call may fail. Events take up to a second.
-func TestRollingRestart(t *testing.T) { restartInTurn(t, 1, time.Second) }
+func TestRollingRestart(t *testing.T) {
+	slowtest.Step(t, "kill")
+	restartInTurn(t, 1, time.Second)
+}
 
 // TestRollingRestartWithLongEvents restarts all nodes three times, under events of up to 10 s.
 func TestRollingRestartWithLongEvents(t *testing.T) { restartInTurn(t, 3, 10*time.Second) }

@@ -35,7 +35,7 @@ _ringfence`,
 
 // TestShellsComplete has each shell that is installed complete a class, a key and a node.
 func TestShellsComplete(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "shells")
 	c := sharedCluster.get(t)
 	cmdtest.Run(t, "call", "Counter/shell-key", "Increment", "1", "--server", c.server()).Want(t, 0)
 	var s node.Status

@@ -40,7 +40,7 @@ func diskMiB(nodes []*cmdtest.Node) (most int) {
 // TestSpace measures disk and memory of three nodes. It takes some minutes of real time; package
 // nodetest has the same in virtual time.
 func TestSpace(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "space")
 	if *spaceMB == 0 {
 		t.Skip("it takes minutes, so it needs -space.mb: .ci/run space runs it")
 	}

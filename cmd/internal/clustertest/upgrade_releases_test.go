@@ -47,16 +47,17 @@ func beforeRelease(release string) revisionFilter {
 	return func(t *testing.T, rev string) bool { return !sinceRelease(release)(t, rev) }
 }
 
-// runUpgrades runs a slow test for each revision of -upgrade.from to which it applies.
+// runUpgrades runs a test for the last revision of -upgrade.from to which it applies, and with the
+// tag long for each of them.
 func runUpgrades(t *testing.T, applies revisionFilter, test func(t *testing.T, rev string)) {
 	t.Helper()
-	slowtest.Only(t)
+	slowtest.Step(t, "upgrade")
 	revs := slices.DeleteFunc(strings.Split(*upgradeFrom, ","),
 		func(rev string) bool { return !applies(t, rev) })
 	if len(revs) == 0 {
 		t.Skipf("this test does not apply to %s", *upgradeFrom)
 	}
-	for _, rev := range revs {
+	for _, rev := range slowtest.Pick(revs[len(revs)-1:], revs) {
 		t.Run(rev, func(t *testing.T) { test(t, rev) })
 	}
 }

@@ -25,7 +25,7 @@ func TestZoneFlag(t *testing.T) {
 // TestKillZones gives zones to a cluster of six, node by node and under load, and then kills each
 // zone in turn. All shards must be served without it, and no acknowledged call may be lost.
 func TestKillZones(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "zones")
 	nodes := cmdtest.StartNodes(t, 6, "--timing", "slow")
 	h := newHistory(t, nodes)
 	h.waitForMore(t, killCounters, "without zones")

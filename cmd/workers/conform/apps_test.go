@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var appPackages = flag.String("conform.apps", "",
@@ -38,8 +40,8 @@ func TestApps(t *testing.T) {
 			dir := filepath.Join(root, name)
 			prepareApp(t, dir)
 			t.Run("wrangler", func(t *testing.T) {
-				if *engine == "v8" && !*record {
-					t.Skip("the run on QuickJS checks Wrangler's answers")
+				if !*record && slowtest.Pick(true, *engine == "v8") {
+					t.Skip("the long run on QuickJS checks Wrangler's answers")
 				}
 				got := driveUnderWrangler(t, dir)
 				if *record {
@@ -79,6 +81,7 @@ func readFaults(t *testing.T, root, file string) map[string][]string {
 
 // copyApps returns a copy of testdata/apps below the packages, where bundlers find those.
 func copyApps(t *testing.T) string {
+	slowtest.Step(t, "apps")
 	if *appPackages == "" {
 		t.Skip("needs -conform.apps")
 	}

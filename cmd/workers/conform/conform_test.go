@@ -38,12 +38,14 @@ func TestWorkflowsWithAReplayAfterEachStep(t *testing.T) {
 }
 
 func TestLibraries(t *testing.T) {
+	slowtest.Step(t, "workerd")
 	needPackages(t)
 	each(t, "libraries", checkRingfence)
 }
 
 // TestWrangler holds that the transcripts are those of Wrangler.
 func TestWrangler(t *testing.T) {
+	slowtest.Step(t, "transcripts")
 	needPackages(t)
 	test := checkWrangler
 	if *record {

@@ -4,21 +4,28 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestUploadedApps deploys each app with `wrangler deploy`, and holds that it gives its transcript,
-// except for what failing-uploads.txt lists.
+// except for what failing-uploads.txt lists. Without the tag long, it takes a sample.
 func TestUploadedApps(t *testing.T) {
 	root := copyApps(t)
 	listed := readFaults(t, root, "failing-uploads.txt")
 	files, err := filepath.Glob(filepath.Join(root, "*/transcript.txt"))
 	must(t, err)
+	sample := []string{"agents-state", "drizzle", "express"}
+
 	for _, file := range files {
 		dir := filepath.Dir(file)
+		if !slowtest.Pick(slices.Contains(sample, filepath.Base(dir)), true) {
+			continue
+		}
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			faults, want := findFaultsOfUpload(t, dir, read(t, file)), listed[filepath.Base(dir)]
 			if !matchesList(faults, want) {

@@ -8,9 +8,11 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestBackupAgeInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, dir := startBrowser(t), t.TempDir()
 	nodes := start(t, 1, "", func(c *node.Config) { c.Backup = dir })
 	b.do(chromedp.Navigate(nodes[0].url))

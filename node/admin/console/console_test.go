@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -103,6 +104,7 @@ func start(t testing.TB, n int, token string, options ...func(*node.Config)) (al
 
 // An operator looks at a cluster, calls an object, and sees that a node has gone.
 func TestConsoleInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	nodes := start(t, 3, "")
 	client := nodes[0].Client()
@@ -187,6 +189,7 @@ func TestConsoleInBrowser(t *testing.T) {
 
 // The token is typed once.
 func TestTokenInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	url := start(t, 1, "secret")[0].url
 	b.do(chromedp.Navigate(url), chromedp.SendKeys("#token", "wrong\r"))

@@ -12,11 +12,13 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
 // An operator sees the holds, resumes one object with a shift, and the rest without.
 func TestResumeInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	operator := ops.New(m.Client(), []string{m.cfg.Listen}, time.Minute)
 	lines := func(yield func(ops.Line, error) bool) {
@@ -55,6 +57,7 @@ func TestResumeInBrowser(t *testing.T) {
 }
 
 func TestCopyIsLeftOutInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, backup := startBrowser(t), t.TempDir()
 	m := start(t, 1, "", func(c *node.Config) { c.Backup = backup })[0]
 	m.stop()

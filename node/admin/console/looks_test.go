@@ -12,6 +12,8 @@ import (
 
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var pictures = flag.String("console.pictures", "", "`directory` for a picture of each page")
@@ -19,6 +21,7 @@ var pictures = flag.String("console.pictures", "", "`directory` for a picture of
 // TestNarrowInBrowser opens each page on a phone's screen, light and dark, with a long key and one
 // of three nodes dead. No page may scroll sideways.
 func TestNarrowInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	nodes, key := start(t, 3, ""), strings.Repeat("long", 30)
 	values := encode(t, map[string]string{key: key, "<b>key</b>": "<img src=x>"})

@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // till serves five events a second.
@@ -30,6 +31,7 @@ func (t *till) Flood(ctx context.Context, to string) (err error) {
 
 // An operator follows the findings to a hot object, and to the sender of a backlog.
 func TestOverloadInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	m.stop()
 	m.run(t, actor.Define("Till",

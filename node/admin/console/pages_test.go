@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // stubs lets a test answer in the node's place, by a function in `answers`. The page's element
@@ -27,6 +29,7 @@ const stubs = `
 	''`
 
 func TestPagesInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	all := startBrowser(t)
 	url := start(t, 1, "")[0].url
 	run := func(name string, f func(b browser)) {

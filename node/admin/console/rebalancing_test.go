@@ -10,10 +10,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // An operator adds a node, and watches the rebalancing until it ends.
 func TestRebalancingInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	m := start(t, 1, "", func(c *node.Config) { c.SnapshotRate, c.Timing = 1<<20, "slow" })[0]
 	value := make([]byte, 128<<10)

@@ -10,10 +10,12 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // An operator looks at an object's past under another key, rewinds the object, and undoes that.
 func TestRewindInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, backup := startBrowser(t), t.TempDir()
 	m := start(t, 1, "", func(c *node.Config) { c.Backup = backup })[0]
 	const key, other = "<b>a</b>", "<img src=x>"

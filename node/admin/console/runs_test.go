@@ -14,9 +14,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	var open atomic.Bool
 	var refunds atomic.Int32
 	order := flow.Define("Order", 1, func(f *flow.Flow, n int) error {

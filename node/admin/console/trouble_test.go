@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // lot is an object of an auction, which fails in each way that the console tells apart.
@@ -67,6 +68,7 @@ const (
 
 // An operator who knows no key finds the object that crashes, and looks into it.
 func TestTroubleInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	nodes := start(t, 3, "")
 	b.do(chromedp.EmulateViewport(1280, 720))
@@ -175,6 +177,7 @@ func TestTroubleInBrowser(t *testing.T) {
 
 // An update is no fault, and the page says which nodes it has yet to reach.
 func TestUpdateInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b := startBrowser(t)
 	nodes := start(t, 3, "")
 	nodes[2].stop()

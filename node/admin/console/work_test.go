@@ -11,6 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // desk has work that fails, and hostile names for all of it.
@@ -38,6 +39,7 @@ func (d *desk) Heard(ctx context.Context, r actor.Reply) error {
 
 // An operator sees what waits of an object, and drops the message that holds up another.
 func TestWorkInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	m.stop()
 	m.run(t, actor.Define("Desk",

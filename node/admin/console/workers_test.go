@@ -18,6 +18,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/ringfence/ringfence/node/admin/console"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Package cmd/workers tests these pages with real Workers. Here a mock has what would take a day.
@@ -193,6 +194,7 @@ func (b browser) want(script, want string) {
 }
 
 func TestAWorkersDayIsReadByKeysInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, d := openBusyDay(t, 1366)
 	b.pictures("workers")
 	b.want(`[...document.querySelectorAll("tr > :nth-child(n+3)")]
@@ -239,6 +241,7 @@ func TestAWorkersDayIsReadByKeysInBrowser(t *testing.T) {
 }
 
 func TestNarrowWorkersInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
 	b, _ := openBusyDay(t, 380)
 	fits := func(name string) {
 		t.Helper()

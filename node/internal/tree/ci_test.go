@@ -10,65 +10,115 @@ import (
 	"testing"
 )
 
-// script declares steps as .ci/run does. Each prints its name.
+// script declares steps as .ci/run does. Each prints its name. Files in .cache, which git ignores,
+// make a step fail, interrupt the run, or edit the tree.
 const script = `set -euo pipefail
 . "$RUNNER"
-step_quick() { echo ran:quick; }
-step_a() { [ ! -e a/broken ]; echo ran:a; }
-step_c() { [ ! -e c/no-tool ] || exit 77; echo ran:c; }
+prepare() { mkdir -p .cache; }
+step_quick() { [ ! -e .cache/edit ] || touch edited; echo ran:quick; }
+step_a() { [ ! -e .cache/broken ]; echo ran:a; }
+step_c() {
+  [ ! -e .cache/no-tool ] || exit 77
+  [ ! -e .cache/interrupt ] || { kill $$; exit 143; }
+  echo ran:c
+}
 step_slow() { echo "ran:slow$*"; }
 packages_slow() { printf '%s\n' a b c; }
+step_sized() { echo "ran:$size"; }
+step_soak() { echo "ran:soak-$size$*"; }
+packages_soak() { printf '%s\n' a b; }
+in_lists all
 always quick ''
 each slow ''
 when a '' a '*.yml'
 when c '' c
-second_lane=(c)
+in_lists all long
+when sized '' '*.txt'
+in_lists long
+alone soak ''
 main "$@"`
 
 // threePackages makes a module in which b imports a, and the test of c imports b and reads a page.
-const threePackages = `git init -q; mkdir a b c; echo 'module m' >go.mod
+// b has a part of its own below it.
+const threePackages = `git init -q; mkdir a b b/part c; echo 'module m' >go.mod
+echo .cache >.gitignore
 echo 'package a' >a/a.go; touch a/guide.md
-echo 'package b; import _ "m/a"' >b/b.go
+echo 'package part' >b/part/part.go
+echo 'package b; import (_ "m/a"; _ "m/b/part")' >b/b.go
 echo 'package c; import _ "m/b"; const page = "../a/guide.md"' >c/c_test.go
 commit; git branch first; `
 
-// TestRunnerChoosesSteps runs .ci/runner.sh in a small repository, through a series of changes.
+const (
+	dueSteps = "quick slow./a ./b ./c a c"
+	allSteps = dueSteps + " quick"
+)
+
 func TestRunnerChoosesSteps(t *testing.T) {
-	repo := t.TempDir()
-	env := append(os.Environ(), "CI_BASE=", "SCRIPT="+script,
-		"RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
-	const functions = `run() { bash -c "$SCRIPT" run "$@"; }
-commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t; }
-`
-	const all = "quick slow./a ./b ./c a c"
-	for _, c := range []struct {
-		what, line string
-		code       int
-		ran, says  string
-	}{
-		{"a commit without a parent", threePackages + "run due", 0, all, ""},
+	followRuns(t, "rm -rf .cache; ", []ciRun{
+		{"a commit without a parent", threePackages + "run due", 0, allSteps, ""},
 		{"nothing has changed", "CI_BASE=HEAD run due", 0, "quick", ""},
 		{"an unknown step", "run quick quack", 2, "", `unknown step "quack"`},
 		{"all beside a step", "run all quick", 2, "", "all must stand alone"},
 		{"an unknown base", "CI_BASE=nowhere run", 2, "", "CI_BASE=nowhere"},
+		{"an unknown size", "SIZE=huge run sized", 2, "", `unknown SIZE "huge"`},
 		{"a new file below a package", "mkdir a/js; touch a/js/é.js; CI_BASE=HEAD run", 0,
-			"quick slow./a", ""},
-		{"importers are due", "commit; run due", 0, all, ""},
-		{"a pass is not remembered", "run due", 0, all, ""},
+			"quick slow./a ./b", ""},
+		{"importers are due", "commit; run due", 0, dueSteps, ""},
 		{"imported packages are not due", "echo >>b/b.go; commit; run due", 0,
 			"quick slow./b ./c c", ""},
-		{"the list runs nothing", "run list", 0, "", "a           not due"},
+		{"the list runs nothing", "run list", 0, "", "a            all      not due"},
 		{"the upstream is the base", "git branch -qu first; run; git branch --unset-upstream", 0,
-			"quick slow./a ./b", ""},
+			"quick slow./a ./b ./c", ""},
+		{"a part is tested from outside", "echo >>b/part/part.go; commit; run", 0,
+			"quick slow./b ./c", ""},
+		{"a test has no users", "echo 'package b' >b/b_test.go; commit; run", 0, "quick slow./b", ""},
 		{"a page", "echo >>a/guide.md; commit; run due", 0, "quick slow./c c", ""},
 		{"a pattern", "touch x.yml; commit; run due", 0, "quick a", ""},
-		{"all steps", "run all", 0, all, "4 passed, 0 failed"},
-		{"go.mod", "echo >>go.mod; commit; run due", 0, all, ""},
-		{"a step whose first command fails", "touch a/broken; run a c", 1, "c", "failed: a"},
-		{"a step that cannot run", "mv a/broken c/no-tool; run all", 1, "quick slow./a ./b ./c a",
+		{"the list all", "run all", 0, allSteps, "5 passed, 0 failed"},
+		{"the list long", "run long", 0, "long soak-long./a soak-long./b", "3 passed, 0 failed"},
+		{"a step at its large size", "SIZE=long run sized", 0, "long", ""},
+		{"go.mod", "echo >>go.mod; commit; run due", 0, allSteps, ""},
+		{"a step whose first command fails", "flag broken; run a c", 1, "c", "failed: a"},
+		{"a step that cannot run", "flag no-tool; run all", 1, "quick slow./a ./b ./c a quick",
 			"failed: c"},
-	} {
-		sh := exec.Command("bash", "-c", functions+c.line)
+	})
+}
+
+func TestRunnerContinuesAndRetriesNothing(t *testing.T) {
+	followRuns(t, "rm -f .cache/{broken,interrupt,edit}; ", []ciRun{
+		{"an interruption", threePackages + "flag broken; flag interrupt; run all", 130,
+			"quick slow./a ./b ./c", ""},
+		{"the run continues", "run all", 1, "c quick", "failed: a\n4 passed, 1 failed"},
+		{"a named step runs again", "run a", 0, "a", ""},
+		{"its failure stays", "run all", 1, "", "failed: a"},
+		{"another size has no record", "run long", 0, "long soak-long./a soak-long./b", ""},
+		{"a changed tree uses no record", "echo >>c/c_test.go; run all", 0, allSteps, ""},
+		{"and leaves none", "run all", 0, allSteps, "no result is recorded"},
+		{"an edit during the run", "commit; flag edit; run", 0, "quick slow./c", ""},
+		{"leaves none either", "rm edited; run", 0, "quick slow./c", ""},
+		{"some packages do not stand for all", "run all", 0, "slow./a ./b ./c a c quick", ""},
+	})
+}
+
+// A ciRun is a command line with its exit code, the steps that it runs, and a part of its output.
+type ciRun struct {
+	what, line string
+	code       int
+	ran, says  string
+}
+
+// followRuns runs .ci/runner.sh in a small repository. It runs reset before each line.
+func followRuns(t *testing.T, reset string, runs []ciRun) {
+	repo := t.TempDir()
+	env := append(os.Environ(), "CI_BASE=", "SIZE=", "SCRIPT="+script,
+		"RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
+	const functions = `run() { bash -c "$SCRIPT" run "$@"; }
+commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t; }
+flag() { mkdir -p .cache && touch ".cache/$1"; }
+`
+
+	for _, c := range runs {
+		sh := exec.Command("bash", "-c", functions+reset+c.line)
 		sh.Dir, sh.Env = repo, env
 		out, _ := sh.CombinedOutput() // the exit code is checked below
 		var ran []string

@@ -14,6 +14,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func mustOpen(t *testing.T, url string) Bucket {
@@ -65,6 +67,7 @@ func TestConformance(t *testing.T) {
 	})
 	t.Run("mock", func(t *testing.T) { conform(t, mustOpen(t, newMockS3(t).url("a b/ü")), 20) })
 	t.Run("server", func(t *testing.T) {
+		slowtest.Step(t, "s3")
 		endpoint := os.Getenv("RINGFENCE_TEST_S3")
 		if endpoint == "" {
 			t.Skip("needs a server: .ci/run s3")

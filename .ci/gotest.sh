@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# Runs Go tests for the steps. A test names its step in its own code, and .ci/tests reads that.
+# The runner sets step, size, events and scratch.
+
+wrapper='' strict=''
+
+# tests_tool ARG… runs .ci/tests.
+tests_tool() { "$scratch/tests" "$@"; }
+
+# prepare is called by the runner, before the first step.
+prepare() {
+  go build -o "$scratch/tests" ./.ci/tests
+  tests_tool list >"$scratch/tests.txt"
+}
+
+# tests_of STEPS prints the directory and name of each test of some steps, such as 'test|slow'.
+tests_of() { awk -v steps="^($1)\$" '$1 ~ steps { print $2, $3 }' "$scratch/tests.txt"; }
+
+# match_tests reads such lines, and prints a pattern for exactly their names. Without its anchors,
+# the pattern for TestKill would also take TestKillZones.
+match_tests() { echo "^($(awk '{ print $NF }' | sort -u | paste -sd '|'))\$"; }
+
+# match_unrepeated prints a pattern for the tests that instrumented builds leave out, because they
+# need minutes, other programs or old commits. Those of s3 run on a mock, or skip.
+match_unrepeated() {
+  awk '$1 ~ /^(test|slow|kill|s3)$/ { repeated[$3] } { all[$3] }
+    END { for (name in all) if (!(name in repeated)) print name }' "$scratch/tests.txt" | match_tests
+}
+
+# go_test ARG… is go test, and keeps the results for the step listed.
+go_test() { $wrapper go test -json "$@" | tests_tool print ${strict:+-strict} "$events"; }
+
+slow_test() {
+  local tags=slow
+  if [ "$size" = long ]; then tags=slow,long; fi
+  go_test -tags "$tags" -vet=off -count=1 -timeout 60m "$@"
+}
+
+# must_run FUNCTION ARG… also fails if the function has skipped a test, or found none.
+must_run() { strict=true "$@"; }
+
+# run_own_tests FLAG… runs the tests that name the current step, one package at a time.
+run_own_tests() {
+  local packages
+  mapfile -t packages < <(tests_of "$step" | awk '{ print "./" $1 }' | sort -u)
+  must_run slow_test -p 1 "${packages[@]}" -run "$(tests_of "$step" | match_tests)" "$@"
+}
+
+# test_module DIR runs all tests of another module.
+test_module() { (cd "$1" && slow_test ./...); }
+
+# Only a whole list must have run all tests of its steps.
+step_listed() {
+  cat /dev/null "${event_logs[@]}" | tests_tool check "${steps[*]}" "${list:+${wanted[*]}}"
+}

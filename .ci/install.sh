@@ -1,0 +1,84 @@
+# shellcheck shell=bash
+# Installs the programs that steps need. A step whose program cannot be installed fails.
+
+# need TEST PACKAGE… installs Debian packages unless the test passes.
+need() {
+  eval "$1" >/dev/null 2>&1 && return
+  { apt-get update -q && apt-get install -y -q --no-install-recommends "${@:2}"; } >/dev/null 2>&1 &&
+    return
+  echo "cannot install ${*:2}: install them, or run as root"
+  exit 1
+}
+
+# need_promtool unpacks promtool into the cache, unless it is on the PATH. Before Debian 13 it is
+# part of the package prometheus, whose installation would start a server.
+need_promtool() {
+  local dir=$cache/promtool
+  PATH=$PATH:$dir/usr/bin
+  command -v promtool >/dev/null && return
+  mkdir -p "$dir"
+  (
+    cd "$dir" || exit
+    apt-get update -q || true # only root may
+    { apt-get download promtool || apt-get download prometheus; } && dpkg-deb -x ./*.deb .
+    rm -f ./*.deb
+  ) >/dev/null 2>&1 || true
+  command -v promtool >/dev/null && return
+  echo 'cannot fetch promtool: put it on the PATH'
+  exit 1
+}
+
+# need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.
+need_weed() {
+  PATH=$PATH:$cache/seaweedfs/bin
+  command -v weed >/dev/null && return
+  micromamba create -y -q -p "$cache/seaweedfs" -c conda-forge seaweedfs >/dev/null 2>&1 && return
+  echo 'cannot install SeaweedFS: put weed or micromamba on the PATH'
+  exit 1
+}
+
+# Wrangler needs Node 22.
+need_node22() {
+  PATH=$cache/node22/bin:$PATH
+  node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' 2>/dev/null && return
+  micromamba create -y -q -p "$cache/node22" -c conda-forge nodejs=22 >/dev/null 2>&1 &&
+    hash -r && return
+  echo 'cannot install Node 22: put it or micromamba on the PATH'
+  exit 1
+}
+
+# need_node26 puts a Node.js that can run V8 first on the PATH. NODE_MAJOR=24 takes the oldest.
+need_node26() {
+  local major=${NODE_MAJOR:-26} spec
+  PATH=$cache/node$major/bin:$PATH
+  [ -x "$cache/node$major/bin/node" ] && hash -r && return
+  spec=$([ "$major" = 24 ] && echo 24.16 || echo "$major")
+  micromamba create -y -q -p "$cache/node$major" -c conda-forge "nodejs=$spec" >/dev/null 2>&1 &&
+    hash -r && return
+  node -e 'process.exit(parseInt(process.versions.node) < 25 ? 1 : 0)' 2>/dev/null && return
+  echo "cannot install Node $major: put it or micromamba on the PATH"
+  exit 1
+}
+
+# need_packages KIND DIR installs the packages of the conformance tests of a kind, without running
+# their scripts. They stay in DIR, with their lock file, until package.json changes.
+need_packages() {
+  local pinned=cmd/workers/conform/testdata/$1/package.json dir=$2
+  need 'command -v ip' iproute2
+  need_node22
+  cmp -s "$pinned" "$dir/installed" && return
+  mkdir -p "$dir" && cp "$pinned" "$dir"
+  npm install --prefix "$dir" --legacy-peer-deps --ignore-scripts --no-audit --no-fund \
+    --no-update-notifier --loglevel error
+  cp "$dir/package.json" "$dir/installed"
+}
+
+# need_postgres installs PostgreSQL into the cache, unless the machine has it. Debian's package
+# would start a server.
+need_postgres() {
+  PATH=$PATH$(printf ':%s' /usr/lib/postgresql/*/bin "$cache/postgresql/bin")
+  command -v initdb >/dev/null && return
+  micromamba create -y -q -p "$cache/postgresql" -c conda-forge postgresql >/dev/null 2>&1 && return
+  echo 'cannot install PostgreSQL: put initdb or micromamba on the PATH'
+  exit 1
+}

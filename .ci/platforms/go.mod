@@ -1,3 +1,0 @@
-module github.com/ringfence/ringfence/.ci/platforms
-
-go 1.26.0

@@ -1,0 +1,5 @@
+//go:build long
+
+package slowtest
+
+const long = true
