@@ -283,8 +283,8 @@ step_fuzz() {
   for package; do
     for target in $(sed -nE 's/^func (Fuzz\w*).*/\1/p' "$package"/*_test.go | xargs); do
       echo "$package $target"
-      go test "$package" -vet=off -run '^$' -fuzz "^$target\$" -fuzztime "${FUZZ_RUNS:-5000}x" ||
-        code=1
+      go test -tags slow "$package" -vet=off -run '^$' -fuzz "^$target\$" \
+        -fuzztime "${FUZZ_RUNS:-5000}x" || code=1
     done
   done
   return "$code"

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestMessages(t *testing.T) {
@@ -114,6 +115,7 @@ func TestWrongSchedules(t *testing.T) {
 }
 
 func TestSteps(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "steps", func(o *Options) { o.Window = 300 * time.Millisecond })
 	if c := r.Check; c.Counted < r.Ops || len(r.Errors) > 0 ||
 		r.figure(t, "steps in a second") != 5*r.OpsPerSecond {

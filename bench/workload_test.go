@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // virtual is a cluster of whole nodes in virtual time, on which workloads run. Workloads call its
@@ -143,6 +144,7 @@ func (r *Result) phases() (names []string) {
 }
 
 func TestKillAndPause(t *testing.T) {
+	slowtest.Only(t)
 	for _, name := range []string{"kill", "pause"} {
 		r := runVirtual(t, name, nil)
 		if n := r.figure(t, "objects of the node"); n < 1 || n > 15 {
@@ -171,6 +173,7 @@ func TestKillAndPause(t *testing.T) {
 }
 
 func TestRolling(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "rolling", nil)
 	if n := r.figure(t, "failed calls"); n != 0 {
 		t.Errorf("%v calls failed: %v", n, r.Errors)
@@ -186,6 +189,7 @@ func TestRolling(t *testing.T) {
 }
 
 func TestJoin(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "join", func(o *Options) { o.Objects, o.Payload = 300, 100 })
 	// 16 shards have 48 copies, so the fourth node's equal share is 12. With so few shards the
 	// placement is uneven: hundreds of runs gave 7 to 16. No shard gains a copy there twice.
@@ -225,6 +229,7 @@ func TestAlarms(t *testing.T) {
 }
 
 func TestSteadyWorkloads(t *testing.T) {
+	slowtest.Only(t)
 	for _, name := range []string{"twin", "storm", "read"} {
 		runVirtual(t, name, func(o *Options) { o.Window = time.Second })
 	}
@@ -235,6 +240,7 @@ func TestSteadyWorkloads(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "list", func(o *Options) {
 		o.Callers = 1
 		o.Objects = 2500

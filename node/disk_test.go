@@ -11,12 +11,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store"
 )
 
 // TestDiskShows: /readyz, /metrics and what a node says for status tell of a disk that is nearly
 // full, and of one that hangs.
 func TestDiskShows(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	mem, hang := vfs.NewMem(), make(chan struct{})
 	var slow atomic.Bool

@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // TestPortFollowsItsFiles: a running node takes a new token and a new certificate for --http.
 func TestPortFollowsItsFiles(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()

@@ -9,12 +9,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 )
 
 // TestLookingWakesNobody stores 2,000 objects, inspects each and lists them all. None is
 // activated.
 func TestLookingWakesNobody(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	n := launch(t, quietConfig(t, t.TempDir()))
 	waitServing(t, n)

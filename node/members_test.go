@@ -354,6 +354,7 @@ func TestDeadNodesAreReplaced(t *testing.T) {
 }
 
 func TestRefusedChanges(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)
@@ -381,6 +382,7 @@ func TestRefusedChanges(t *testing.T) {
 // TestCopyOfADirectoryIsRefused: a second process with one identity ends by itself, and the first
 // goes on.
 func TestCopyOfADirectoryIsRefused(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
 	cfg.Listen, cfg.Gossip = freeAddr(t), "127.0.0.1:0"

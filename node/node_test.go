@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -246,6 +247,7 @@ func status(t *testing.T, n *running) (st Status) {
 }
 
 func TestWhereNamesTheOwner(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
@@ -270,6 +272,7 @@ func TestWhereNamesTheOwner(t *testing.T) {
 }
 
 func TestANodeStopsAndItsObjectsGoOn(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)
@@ -320,6 +323,7 @@ type writerFunc func([]byte) (int, error)
 func (f writerFunc) Write(p []byte) (int, error) { return f(p) }
 
 func TestDirectoryOfAnotherClusterIsRefused(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, nil)
 	waitServing(t, nodes...)

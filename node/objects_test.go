@@ -14,11 +14,13 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestObjectsWithoutOwner: objects are listed and read while a node is dead, and, from the copy
 // that is left, while there is no majority. A change then waits for one.
 func TestObjectsWithoutOwner(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
@@ -87,6 +89,7 @@ func TestObjectsWithoutOwner(t *testing.T) {
 // TestListWhileShardsMove lists objects page by page while shards change their owners and other
 // objects come and go. What stood still is listed once.
 func TestListWhileShardsMove(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())

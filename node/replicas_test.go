@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -43,6 +44,7 @@ func wrongRing(t *testing.T, r *ring.Ring, members []ring.Member, ahead ring.Epo
 // TestWrongRingEndsNoReplica: a ring of the node's own cluster says that other nodes have its
 // replicas. Its groups know better.
 func TestWrongRingEndsNoReplica(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	// A wrong ring names nobody who could take a shard over.
 	nodes := trio(t, func(_ int, c *Config) { c.DrainTimeout = time.Millisecond })
@@ -74,6 +76,7 @@ func TestWrongRingEndsNoReplica(t *testing.T) {
 // TestDepartedReplicasAreKeptAside: a node that joins takes replicas over, whose data stays where
 // it was, for as long as --quarantine says.
 func TestDepartedReplicasAreKeptAside(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, func(i int, c *Config) {
 		if i == 0 {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -16,6 +17,7 @@ import (
 // who ask. Nobody ends, nothing is removed, and a ring that the sequencer makes replaces it if its
 // epoch can be true.
 func TestWrongRingOfOneMember(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for name, lie := range map[string]func(*ring.Ring, ring.NodeID) *ring.Ring{
 		"the next epoch": func(r *ring.Ring, _ ring.NodeID) *ring.Ring {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -29,6 +30,7 @@ func (r replies) Closed(*tcp.Conn, error) {}
 // generation does, or a reference's calls would overtake one another; a higher generation goes on,
 // and other streams are not concerned.
 func TestRefusalEndsTheGeneration(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)

@@ -25,6 +25,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/transport"
@@ -115,6 +116,7 @@ func listOperations(n *running, admin *secure.AccessToken) []string {
 // expired, a revoked and a used token. The first two also have a certificate and a cookie from the
 // time when they were valid.
 func TestEndedTokensOpenNothing(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	n := launchSigning(t)
 	admin := createToken(t, n, tokens.Spec{Name: "ann", Role: tcp.RoleAdmin})
@@ -197,6 +199,7 @@ func TestEndedTokensOpenNothing(t *testing.T) {
 
 // TestTokensHaveTheirRoles sends every frame, request and route with a token of each role.
 func TestTokensHaveTheirRoles(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	n := launchSigning(t)
 	operations := listOperations(n, createToken(t, n,
@@ -286,6 +289,7 @@ func TestEnrolmentCarriesNoFrames(t *testing.T) {
 }
 
 func TestRevocationEndsConnectionsOnAllNodes(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	dir, byHand := makeSigningDir(t), t.TempDir()
 	nodes := trio(t, func(_ int, c *Config) { c.TLS, c.Shards = dir, 4 })

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestWhoMayReadCodeAndSecrets(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	authority, ctx := t.TempDir(), t.Context()
 	if err := secure.NewAuthority(authority, "shop", time.Hour); err != nil {

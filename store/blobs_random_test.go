@@ -8,12 +8,14 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
 // A blob file that is rewritten again maps its values through each earlier rewrite. And if Pebble
 // cut tables at a range deletion, it would see garbage that no rewrite frees, and never stop.
 func TestBlobFilesSurviveRepeatedRewritesAndComeToRest(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const n = 200
 	e := openTest(t, vfs.NewMem(), "/d")

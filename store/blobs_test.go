@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -242,6 +243,7 @@ func TestFrozenStateOutlivesItsBlobFiles(t *testing.T) {
 }
 
 func TestRewriteWithoutRoomLeavesNothingAndIsRepeated(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const n = 100
 	fs := &meteredFS{FS: vfs.NewMem()}
@@ -285,6 +287,7 @@ func openMortal(t *testing.T, fs vfs.FS) (e *Engine, ended chan error, err error
 // Whichever write or fsync of a blob file fails, the flush is repeated or the node says what it
 // lacks. Nothing panics, and no file is left behind.
 func TestFailedWriteOfABlobFile(t *testing.T) {
+	slowtest.Only(t)
 	const n = 3
 	for k := range int64(2*n + 5) {
 		t.Run(fmt.Sprint(k), func(t *testing.T) {
@@ -400,6 +403,7 @@ func TestDamagedBlobFileEndsTheProcess(t *testing.T) {
 
 // The power fails at changes of blob files, while they are flushed, rewritten and removed.
 func TestCrashWhileBlobFilesAreWritten(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const n = 24
 	type crash struct {

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -170,6 +171,7 @@ func equalStates(a, b map[string]string) string {
 // was after one of the batches, and not before the last synced one. So acknowledged ⊆ recovered ⊆
 // issued holds, in order. Identity and watermark survive.
 func TestCrashAfterEveryStep(t *testing.T) {
+	slowtest.Only(t)
 	for _, percent := range []int{0, 50, 100} {
 		// The smaller ones are trimmed with nearly every batch.
 		for seed, journal := range []int{0, 100, 400} {

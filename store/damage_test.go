@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -17,6 +18,7 @@ import (
 // that starts afterwards has all data, or knows that it has lost some. If it does not start, the
 // error names the directory and says to keep it.
 func TestDamagedFiles(t *testing.T) {
+	slowtest.Only(t)
 	const values = 400
 	dir := filepath.Join(t.TempDir(), "data")
 	opts := Options{Logger: quiet, MemTableBytes: 1 << 20, CacheBytes: 1 << 20}

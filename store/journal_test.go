@@ -232,6 +232,7 @@ func checkLoaded(t *testing.T, e *Engine, g ring.GroupID, when string) bool {
 
 // TestLoadedLogs: what Open has read of a log is correct until the log changes.
 func TestLoadedLogs(t *testing.T) {
+	slowtest.Only(t)
 	for _, limit := range []int{0, 1 << 20} {
 		t.Run(fmt.Sprint("limit=", limit), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(1, uint64(limit)))

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -38,6 +39,7 @@ func files(t *testing.T, fs vfs.FS, dir string) (all []byte) {
 // TestDeletedValuesLeaveTheDisk: they leave tables, the journal and WALs, though nothing more is
 // written and an idle group pins the journal's front.
 func TestDeletedValuesLeaveTheDisk(t *testing.T) {
+	slowtest.Only(t)
 	const values = 60
 	key := func(i int) []byte { return fmt.Appendf(nil, "k%03d", i) }
 	for name, remove := range map[string]func(i int) shard.Write{

@@ -1,3 +1,5 @@
+//go:build slow
+
 package flow_test
 
 import (
@@ -12,7 +14,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // crowd is much work that waits in one way, from the same moment on.
@@ -68,7 +69,6 @@ func (c *crowd) defineClass() actor.Class {
 
 // The quiet class needs a schedule, a step, a message and a reply in each round.
 func TestWorkThatWaitsHoldsUpNoOtherClass(t *testing.T) {
-	slowtest.Only(t)
 	for how, size := range map[string]struct{ all, least, most int64 }{
 		"await": {10_000, 4096, 4096}, "block": {2000, 64, 448}, "call": {2000, 64, 448},
 		"step": {12_000, 8192, 8192}, "message": {6000, 6000, 6000},

@@ -1,10 +1,15 @@
 package js_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
 
 // Cloudflare has no limit for what one event writes, so a loop that awaits its writes must not meet
 // that of a batch.
 func TestAwaitedWritesOutgrowABatch(t *testing.T) {
+	slowtest.Only(t)
 	withPad(t, func(p pad) {
 		p.want(`for (let i = 0; i < 10100; i++) await storage.put("k" + i, i)`, `null`)
 		p.Move()

@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/internal/nodeapi"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // arity is how many arguments a function takes.
@@ -194,6 +195,7 @@ func listEntryModules() []string {
 
 // In a cycle, whether a module finds its imports initialized depends on which is loaded first.
 func TestRuntimeHasNoImportCycles(t *testing.T) {
+	slowtest.Only(t)
 	built := api.Build(api.BuildOptions{EntryPoints: listEntryModules(), Bundle: true,
 		Format: api.FormatESModule, Metafile: true,
 		Outdir: t.TempDir(), External: []string{"node:*", "cloudflare:*"}})

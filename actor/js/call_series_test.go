@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // appends declares functions that call Room/a with one stub. append(n, more) runs more, and then
@@ -55,6 +56,7 @@ func withCallers(t *testing.T, test func(s site, c *nodetest.Cluster, is func(bo
 }
 
 func TestAResetFailsTheCallsBehindItOnItsStub(t *testing.T) {
+	slowtest.Only(t)
 	for name, reset := range map[string]string{
 		"abort":   `ctx.abort()`,
 		"section": `await ctx.blockConcurrencyWhile(() => { throw new Error() })`,
@@ -77,6 +79,7 @@ func TestAResetFailsTheCallsBehindItOnItsStub(t *testing.T) {
 }
 
 func TestAFailureOfOneStubSparesTheOthers(t *testing.T) {
+	slowtest.Only(t)
 	withCallers(t, func(_ site, _ *nodetest.Cluster, is func(body, want string)) {
 		is(`const other = env.Room.get(stub.id)
 			return [await ends([append(1, "ctx.abort()"), append(2), append(3, "", other), append(5),
@@ -85,6 +88,7 @@ func TestAFailureOfOneStubSparesTheOthers(t *testing.T) {
 }
 
 func TestAnExceptionFailsNoOtherCall(t *testing.T) {
+	slowtest.Only(t)
 	withCallers(t, func(_ site, _ *nodetest.Cluster, is func(body, want string)) {
 		is(`const relayed = "await env.Room.getByName('b')" +
 				".fetch('http://b/', { headers: { run: 'ctx.abort()' } })"
@@ -118,6 +122,7 @@ func TestNewCodeFailsTheCallsBehindOneThatItCutsOff(t *testing.T) {
 }
 
 func TestAStubLeavesNoGapWhenTheOwnerChanges(t *testing.T) {
+	slowtest.Only(t)
 	const calls = 2500
 	for name, change := range map[string]func(*nodetest.Cluster){
 		"kill": func(c *nodetest.Cluster) { c.Kill(c.Owner("Room", "a")) },

@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var casesWorkerd = flag.String("cases.workerd", "",
@@ -27,6 +28,7 @@ var casesWorkerd = flag.String("cases.workerd", "",
 
 // TestCasesMatchWorkerd runs the cases for values, console, crypto and process in testdata/cases.
 func TestCasesMatchWorkerd(t *testing.T) {
+	slowtest.Only(t)
 	built := api.Build(api.BuildOptions{EntryPoints: []string{"testdata/cases/worker.js"},
 		Bundle: true, Format: api.FormatESModule, External: []string{"node:*", "cloudflare:*"}})
 	if len(built.Errors) > 0 {

@@ -11,6 +11,7 @@ import (
 )
 
 func TestCPULimitEndsSQLAndCrypto(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
 	const endless = "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) " +

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // streamers adds to siteCode the ways in which an object gets a stream. A source has "pieces" of
@@ -104,6 +105,7 @@ func leave(c *nodetest.Cluster, nodes int, key string) time.Duration {
 }
 
 func TestAnUnwantedBodyDelaysNoStopOrHandOver(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	try := func(way string, nodes int, key string, pieces int, then string) {
 		t.Run(fmt.Sprint(way, nodes, key, pieces, then), func(t *testing.T) {
@@ -139,6 +141,7 @@ func TestAnUnwantedBodyDelaysNoStopOrHandOver(t *testing.T) {
 }
 
 func TestABodyThatIsStillWantedKeepsItsGracePeriod(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const count = `shared.bytes = (shared.bytes ?? 0) + `
 	const whole = `new Response(body).bytes().then(b => ` + count + `b.length)`
@@ -168,6 +171,7 @@ func TestABodyThatIsStillWantedKeepsItsGracePeriod(t *testing.T) {
 }
 
 func TestAStoredBodyStaysReadableWhileOtherShardsMove(t *testing.T) {
+	slowtest.Only(t)
 	withHolders(t, 3, func(s site, c *nodetest.Cluster) {
 		holdStream(s, "fetch", 6, "")
 		c.Move("Room", "other")
@@ -205,6 +209,7 @@ func holdFromHall(h hall, then string) {
 }
 
 func TestAnUnwantedBodyClosesNoSocketOfItsSource(t *testing.T) {
+	slowtest.Only(t)
 	for _, name := range []string{"deployment", "move", "stop"} {
 		t.Run(name, func(t *testing.T) {
 			withHall(t, 3, func(h hall) {
@@ -222,6 +227,7 @@ func TestAnUnwantedBodyClosesNoSocketOfItsSource(t *testing.T) {
 }
 
 func TestOnlyAWantedBodyDefersTheUpdateOfItsSource(t *testing.T) {
+	slowtest.Only(t)
 	for then, want := range map[string]string{
 		"":                                      "false",
 		"setInterval(() => {}, 100)":            "false",

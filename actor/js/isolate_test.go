@@ -96,6 +96,7 @@ func (w tenants) readMiB() int {
 
 // It is not parallel, because it changes the number of CPUs.
 func TestObjectsSpreadOverOneIsolatePerCPU(t *testing.T) {
+	slowtest.Only(t)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(16))
 	for _, c := range []struct{ memoryMiB, budgetMiB, want int }{
 		{128, 8 << 10, 16}, {128, 256, 8}, {8, 256, 8},
@@ -114,6 +115,7 @@ func TestObjectsSpreadOverOneIsolatePerCPU(t *testing.T) {
 }
 
 func TestIsolatesComeAndGoWithTheirObjects(t *testing.T) {
+	slowtest.Only(t)
 	withTenants(t, 256, func(w tenants) {
 		for i := range 40 {
 			w.call(i, "keep", 512)
@@ -210,6 +212,7 @@ func TestALeakerResetsItsNeighboursOnlyOnce(t *testing.T) {
 }
 
 func TestManyLeakersResetTheirNeighboursOnlyOnce(t *testing.T) {
+	slowtest.Only(t)
 	withTenants(t, 256, func(w tenants) {
 		offend := func() {
 			for i := range 12 {
@@ -298,6 +301,7 @@ func TestARouteThatBrokeAnIsolateRunsApart(t *testing.T) {
 }
 
 func TestASlowLeakInTheWorkerFailsNoRequest(t *testing.T) {
+	slowtest.Only(t)
 	withTenants(t, 256, func(w tenants) {
 		for range 100 {
 			if err := w.fetch("/?256"); err != nil || w.readMiB() > 9 {

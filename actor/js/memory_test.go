@@ -10,6 +10,7 @@ import (
 
 // TestCallsLeaveNoMemory makes calls that use storage, a timer, a call, an exception and a section.
 func TestCallsLeaveNoMemory(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	warmUp, calls, room := 100, slowtest.Pick(500, 100_000), 16<<10
 	if js.OnV8 { // its heap also has the code that it compiles while it warms up

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // httpCode adds to siteCode. serve(request, listener) answers with a new server, and notes the
@@ -60,6 +61,7 @@ func (s site) saw(events string) {
 }
 
 func TestNodeResponseWaitsForItsReader(t *testing.T) {
+	slowtest.Only(t)
 	withHTTP(t, func(s site) {
 		const size = 200 << 15
 		body := serving(`const piece = new Uint8Array(1 << 15)
@@ -104,6 +106,7 @@ func (u *countedUpload) post(body string) *js.Request {
 }
 
 func TestNodeRequestWaitsForItsReader(t *testing.T) {
+	slowtest.Only(t)
 	withHTTP(t, func(s site) {
 		u, got := &countedUpload{size: 200 << 20, end: io.EOF}, make(chan string)
 		go func() {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // scratchpad is a class whose method run takes the body of an async function. VERSION tells its
@@ -272,6 +273,7 @@ func TestNewCodeReplacesTheInstance(t *testing.T) {
 }
 
 func TestALoopOrALeakHarmsOnlyItsIsolate(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for body, want := range map[string]string{
 		`for (;;);`: "CPU time limit",

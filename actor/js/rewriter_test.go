@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const rewriting = `import { DurableObject } from "cloudflare:workers"
@@ -52,6 +53,7 @@ export class Test extends DurableObject {
 
 // The limit of the isolate covers what Go keeps too.
 func TestRewriterKeepsToTheMemoryLimit(t *testing.T) {
+	slowtest.Only(t)
 	w := jstest.NewWith(t, js.Config{Memory: 8 << 20}, jstest.NewProgram(rewriting))
 	page := `<div class="row"><a href="/">link</a><img src=a><!-- note --><p>` +
 		strings.Repeat("words ", 700) + "</div>"
@@ -77,6 +79,7 @@ func TestRewriterKeepsToTheMemoryLimit(t *testing.T) {
 }
 
 func TestCPULimitEndsMatching(t *testing.T) {
+	slowtest.Only(t)
 	p := jstest.NewProgram(rewriting)
 	p.CPU = 300 * time.Millisecond
 	got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "match", nil)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Each secret has this text, in a part that no encoding changes.
@@ -52,6 +53,7 @@ func shown(t *testing.T, cfg js.Config, body string) string {
 }
 
 func TestLogsAndErrorsHaveNoSecrets(t *testing.T) {
+	slowtest.Only(t)
 	for name, body := range leaks {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

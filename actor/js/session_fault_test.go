@@ -229,6 +229,7 @@ func TestExportsAndKeptEntrypointsAreCharged(t *testing.T) {
 }
 
 func TestSuccessiveCallbacksDoNotDeepenTheChain(t *testing.T) {
+	slowtest.Only(t)
 	rounds := fmt.Sprint(slowtest.Pick(100, 1000))
 	// Each callback begins the next call, and returns before that.
 	body := `return new Promise((resolve, reject) => {

@@ -146,6 +146,7 @@ func TestTargetsAreDisposedAfterTheirLastStub(t *testing.T) {
 }
 
 func TestCallbacksComeInOrderAndBeforeTheResult(t *testing.T) {
+	slowtest.Only(t)
 	withEachPeer(t, `const seen = []
 		await peer.run("for (let i = 0; i < 300; i++) { a(i); if (i % 7 === 0) await scheduler.wait(0) }",
 		  (n) => { seen.push(n) })
@@ -153,6 +154,7 @@ func TestCallbacksComeInOrderAndBeforeTheResult(t *testing.T) {
 }
 
 func TestOnlyNestedCallsOfStubsHaveADepth(t *testing.T) {
+	slowtest.Only(t)
 	const pair = `const f = await peer.run("const back = a.dup(); return (n) => %s", (n) => %s);`
 	withEachPeer(t,
 		fmt.Sprintf(pair, "n && back(n - 1)", "n && f(n - 1)")+`return f(60)`, "0",
@@ -347,6 +349,7 @@ func TestExportsAreBounded(t *testing.T) {
 }
 
 func TestUndisposedResultsLeaveNothing(t *testing.T) {
+	slowtest.Only(t)
 	withPeers(t, func(s site) {
 		run := func(requests int) int {
 			for range requests {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // scripted is a class whose method run takes the body of an async function.
@@ -75,6 +76,7 @@ func TestPragmasOutliveTheConnectionButNotTheInstance(t *testing.T) {
 }
 
 func TestStatementMayChangeMoreThanABatch(t *testing.T) {
+	slowtest.Only(t)
 	const size = `sql("SELECT count(*), sum(n), page_count > 2000 FROM t, pragma_page_count")`
 	runScripts(t, jstest.New(t, scripted), [][2]string{
 		{`sql("CREATE TABLE t AS SELECT 0 n, randomblob(1e5) b FROM generate_series(1, 100)")

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/actor/stores/r2"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestStoreCallsObeyTheGatesOfTheirObject(t *testing.T) {
@@ -115,6 +116,7 @@ func TestUsedUpStreamIsRefused(t *testing.T) {
 }
 
 func TestBlobsOfD1FailOnlyTheirOwnQuery(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
 		export class Room extends DurableObject {

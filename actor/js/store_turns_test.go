@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/stores/kv"
 	"github.com/ringfence/ringfence/actor/stores/r2"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // withStores runs a test on a site with the bindings KV, FILES and OTHER.
@@ -71,6 +72,7 @@ func (s site) wantOK(r *js.Request) {
 func makePattern(size int) []byte { return bytes.Repeat([]byte("abcdefg"), size/7+1)[:size] }
 
 func TestUploadsBeyondTheBudgetWaitInTheirConnections(t *testing.T) {
+	slowtest.Only(t)
 	for _, store := range []string{"FILES", "KV"} {
 		t.Run(store, func(t *testing.T) {
 			withStores(t, smallBudget, func(s site) {
@@ -178,6 +180,7 @@ func TestCallsThatWaitForTheirTurnKeepTheirOrder(t *testing.T) {
 }
 
 func TestSlowUploadsDoNotHoldUpQuickOnes(t *testing.T) {
+	slowtest.Only(t)
 	withStores(t, js.Config{}, func(s site) {
 		const size = 3 << 20
 		body, resume := makePattern(size), make(chan struct{})
@@ -231,6 +234,7 @@ func TestSlowUploadsTakeOnlyTheMemoryThatTheyHaveFilled(t *testing.T) {
 }
 
 func TestUploadsArriveWholeAtEachSize(t *testing.T) {
+	slowtest.Only(t)
 	withStores(t, smallBudget, func(s site) {
 		const mib = 1 << 20
 		for _, size := range []int{0, 4095, 4096, 4097, 64<<10 + 1, mib, mib + 1, 2*mib + 4096} {

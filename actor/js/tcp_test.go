@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const tcpCode = `import { DurableObject } from "cloudflare:workers"
@@ -160,6 +161,7 @@ func TestAPreviewAvoidsThePortsOfItsParent(t *testing.T) {
 
 // The test has real time, because the sockets are real.
 func TestAnOwnerThatIsCutOffWritesToNoSocket(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	at, lines := listenForLines(t)
 	source := new(jstest.Source)

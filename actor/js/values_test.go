@@ -7,10 +7,12 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestRandomValuesComeBack stores graphs of all kinds of values, the same ones on each run.
 func TestRandomValuesComeBack(t *testing.T) {
+	slowtest.Only(t)
 	got := jstest.Eval(t, `
 		let seed = 1, made
 		const random = (n) => (seed = seed * 48271 % 2147483647) % n
@@ -111,6 +113,7 @@ func TestShortcutForPlainValues(t *testing.T) {
 
 // TestCloningLeavesNoMemory needs more than the isolate has, if a clone leaks its text.
 func TestCloningLeavesNoMemory(t *testing.T) {
+	slowtest.Only(t)
 	w := jstest.NewWith(t, js.Config{Memory: 16 << 20}, jstest.NewProgram(`
 		import { DurableObject } from "cloudflare:workers"
 		export class Test extends DurableObject {

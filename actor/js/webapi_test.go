@@ -6,11 +6,13 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestWebAPIs runs the files of testdata/webapi. None of them leaves a rejection unhandled, so one
 // in the log is the runtime's.
 func TestWebAPIs(t *testing.T) {
+	slowtest.Only(t)
 	read := func(name string) string {
 		b, err := os.ReadFile("testdata/webapi/" + name + ".js")
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // chores has handlers that write, and then take as long as OLD does. Its constructor keeps an alarm
@@ -114,6 +115,7 @@ func (w workshop) wantRuns(kind, want string) {
 }
 
 func TestNewCodeFailsOnlyTheEventsOfTheOldInstance(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const long = `await scheduler.wait(100_000)`
 	for state, old := range map[string]string{

@@ -109,6 +109,7 @@ var disturbances = map[string]func(hall){
 }
 
 func TestSocketsCloseWhenWorkIsLost(t *testing.T) {
+	slowtest.Only(t)
 	works := map[string]string{"timeout": `setTimeout(() => {}, 3_600_000)`}
 	if slowtest.Pick(false, true) {
 		works["interval"] = `setInterval(() => {}, 100)`
@@ -152,6 +153,7 @@ func TestSocketsCloseWhenACrashEndsAHandler(t *testing.T) {
 
 // The room is large enough for its marks to outlast the work.
 func TestSocketsSurviveOnceWorkHasEnded(t *testing.T) {
+	slowtest.Only(t)
 	for name, disturb := range disturbances {
 		t.Run(name, func(t *testing.T) {
 			withHall(t, 3, func(h hall) {
@@ -247,6 +249,7 @@ func TestTheCloseOfAClientReachesNewCode(t *testing.T) {
 }
 
 func TestAStopWaitsOnlyForWorkThatCanEndInTime(t *testing.T) {
+	slowtest.Only(t)
 	for name, c := range map[string]struct {
 		body, saved string
 		seconds     int

@@ -72,6 +72,7 @@ var many = flag.Int("sql.objects", 200, "how many objects have databases in Test
 // TestManyObjects: a node has many objects with databases, and few of these are open. It logs what
 // that costs, which is true with -sql.objects 100000 on a machine that does nothing else.
 func TestManyObjects(t *testing.T) {
+	slowtest.Only(t)
 	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
 	most := max(*many/100, 2)
 	sqlite.SetMaxOpen(most)

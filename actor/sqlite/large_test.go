@@ -65,6 +65,7 @@ func wantTidy(t *testing.T, o *object) {
 }
 
 func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
+	slowtest.Only(t)
 	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		do(t, o, func(ctx context.Context, b *box) error {
@@ -86,6 +87,7 @@ func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
 }
 
 func TestLargeChangeRollsBackWithItsTransaction(t *testing.T) {
+	slowtest.Only(t)
 	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		wantTidy(t, o)
@@ -109,6 +111,7 @@ func TestLargeChangeRollsBackWithItsTransaction(t *testing.T) {
 }
 
 func TestLargeBatchIsOneTransaction(t *testing.T) {
+	slowtest.Only(t)
 	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen+`; CREATE TABLE small (n CHECK (n > 0))`)
 		batch := func(want string, queries ...string) {
@@ -143,6 +146,7 @@ func TestLargeBatchIsOneTransaction(t *testing.T) {
 }
 
 func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
+	slowtest.Only(t)
 	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		applied, lost := 0, 0

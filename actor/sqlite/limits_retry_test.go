@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // loader inserts more rows than fit into a batch.
@@ -34,6 +35,7 @@ func (l *loader) Count(ctx context.Context) (int, error) {
 }
 
 func TestScheduledStatementsSyncAtAFullBatchUnlessAtomic(t *testing.T) {
+	slowtest.Only(t)
 	for want, opts := range map[int][]actor.ClassOption{20: nil, 0: {actor.Atomic()}} {
 		synctest.Test(t, func(t *testing.T) {
 			class := actor.Define("L", func(ctx context.Context, s *actor.State) (*loader, error) {

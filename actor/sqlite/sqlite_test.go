@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // box is an object with a database whose methods the tests write themselves.
@@ -222,6 +223,7 @@ func TestReturning(t *testing.T) {
 // TestRefusedBatch: a statement whose changes do not fit into a batch changes nothing, and the
 // activation and its database go on.
 func TestRefusedBatch(t *testing.T) {
+	slowtest.Only(t)
 	in(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
 		do(t, o, func(ctx context.Context, b *box) error {
 			if _, err := b.db.Exec(ctx, `INSERT INTO t VALUES (1)`); err != nil {
@@ -457,6 +459,7 @@ func TestLoopWithStatements(t *testing.T) {
 // TestLoopBesideStatements: a loop over rows gets each of them once, while other goroutines of the
 // event run statements.
 func TestLoopBesideStatements(t *testing.T) {
+	slowtest.Only(t)
 	in(t, boxes(`CREATE TABLE t (x, y)`), func(t *testing.T, o *object) {
 		exec(t, o, `WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 5000)
 			INSERT INTO t SELECT i, hex(randomblob(50)) FROM c`)

@@ -155,6 +155,7 @@ func checkWide(t *testing.T, o *object, rows int) {
 // TestLargeSteps changes more than a batch holds: in one step, in several small ones, and with a
 // file that shrinks. The class's limit refuses none of them.
 func TestLargeSteps(t *testing.T) {
+	slowtest.Only(t)
 	in(t, boxes(wideTable), func(t *testing.T, o *object) {
 		for range 9 {
 			exec(t, o, wideMB)

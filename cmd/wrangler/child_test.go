@@ -6,10 +6,12 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/subprocess"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // In this process, the code would end the test with a stack overflow.
 func TestDeepNestingEndsOnlyTheBundler(t *testing.T) {
+	slowtest.Only(t)
 	const depth = 2 << 20
 	code := "export default " + strings.Repeat("[", depth) + strings.Repeat("]", depth)
 	_, _, _, formErr := ReadForm(t.Context(), makeForm(t, "", code))

@@ -11,11 +11,13 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestAbsentMeansAbsent: objects that are read for many absent keys, so that their owners filter
 // such reads, have all that calls and imports stored, and nothing that was deleted.
 func TestAbsentMeansAbsent(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Map())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // bell counts, in storage, how often its alarm has rung.
@@ -89,6 +90,7 @@ func (b *bells) want(times int) {
 
 // TestConformanceAlarms has the rows that need a cluster; the others are in package host.
 func TestConformanceAlarms(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	row := func(name string, nodes, delay int, fault func(b *bells)) {
 		t.Run(name, func(t *testing.T) {

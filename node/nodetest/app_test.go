@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // The web port and its sockets outlive the nodes, and an update keeps the rest of the application.
@@ -75,6 +76,7 @@ func (w wakener) Alarm(context.Context, actor.AlarmInfo) error {
 
 // No node runs during Skip, so an alarm fires after it. Each node comes back with its own build.
 func TestSkip(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const night = 8 * time.Hour
 	synctest.Test(t, func(t *testing.T) {

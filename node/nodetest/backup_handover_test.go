@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // purse has two pockets. Each event moves money between two keys, so the sum never changes.
@@ -28,6 +29,7 @@ func (p *purse) Put(ctx context.Context, pockets map[string]any) error {
 // shard is handed over while the export runs. Authorize stands in for the time that the export
 // spends on other objects: it runs after the lease was checked, and before the object is read.
 func TestExportDuringHandOver(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, actor.Define("Purse", newPurse))

@@ -107,6 +107,7 @@ func thenError(lines []ops.Line, err error) iter.Seq2[ops.Line, error] {
 // TestExportIsOfOneMoment writes to a large object before each response. In the middle, its shard
 // is handed over, or the node that reads it is killed.
 func TestExportIsOfOneMoment(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		class := actor.Define("Journal", newJournal)
@@ -159,6 +160,7 @@ func TestExportIsOfOneMoment(t *testing.T) {
 // TestLongReadsOfBusyDatabase reads as `sql` does, and as `export` of 0.1.0 does, which drops the
 // view from its cursor.
 func TestLongReadsOfBusyDatabase(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, actor.Define("Journal", newJournal))
@@ -276,6 +278,7 @@ func (s *renewal) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 // interrupted, then meets an object that is not empty, and succeeds at last while the owner of its
 // shards is killed.
 func TestImportHoldsAlarms(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		classes := []actor.Class{stock.Counter(), actor.Define("Renewal", newRenewal)}

@@ -73,6 +73,7 @@ func askPastSilentNode(t *testing.T, c *nodetest.Cluster, first, second int, nam
 // TestLateRequestChangesNothing: when a command has reported success, none of its attempts may run
 // any more. The connection to the silent node is one for requests, or one that calls keep open.
 func TestLateRequestChangesNothing(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, name := range []string{"delete", "import"} {
 		for _, calls := range []int{0, 30} {
@@ -116,6 +117,7 @@ func lateRequest(t *testing.T, name string, calls int) {
 // TestLostResponseIsNoSecondDeletion loses the response of a deletion. The object is written and
 // gets another owner before the sender tries again.
 func TestLostResponseIsNoSecondDeletion(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())
@@ -214,6 +216,7 @@ func unreliable(t *testing.T, to ops.Sender, rng *rand.Rand, late *sync.WaitGrou
 // while shards move and nodes fail. A change that may have run must have done so before its sender
 // gave up.
 func TestChangesAreLinearizable(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for seed := range uint64(slowtest.Pick(1, 8)) {
 		synctest.Test(t, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // fuse is an object whose code crashes its process. The test simulates the crash: it kills the
@@ -38,6 +39,7 @@ func (f *fuse) Blow(context.Context) error {
 // One object crashes at most two nodes. Then it is quarantined and listed in the status, and all
 // others are served.
 func TestObjectThatEndsProcesses(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for name, light := range map[string]func(ctx context.Context, r actor.Ref) error{
 		"alarm": func(ctx context.Context, r actor.Ref) error {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // friend calls other objects, after a moment.
@@ -71,6 +72,7 @@ func (f *friend) Tell(ctx context.Context, whom string) error {
 // Two objects call each other at the same time. Exactly one of the calls is refused, at once,
 // unless a class lets it in.
 func TestCallsThatCross(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name    string

@@ -58,6 +58,7 @@ func sendOverSocket(ctx context.Context, f *minefield, _ int) {
 // A call without a key that ends the process costs four deaths, and a fifth after its quarantine.
 // No bystander is quarantined with it. Without the tag slow, only the first case runs.
 func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
+	slowtest.Only(t)
 	const ms = time.Millisecond
 	cases := []struct {
 		name        string
@@ -122,6 +123,7 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 // Nodes that die for other reasons leave calls in the log too. That must neither quarantine an
 // object nor fail a call, even if each commit is slow and one object is nearly always busy.
 func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
+	slowtest.Only(t)
 	cases := []struct {
 		kills, size int
 		pause       time.Duration
@@ -167,6 +169,7 @@ func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {
 // A test or a demonstration kills the owner right after each reply. The call has then just returned
 // at every death, and no process lives long enough to clear it.
 func TestKillAfterEachReplyQuarantinesNothing(t *testing.T) {
+	slowtest.Only(t)
 	for _, tc := range []struct {
 		nodes  int
 		method string
@@ -208,6 +211,7 @@ func TestCrashAfterTheReplyIsQuarantinedLate(t *testing.T) {
 
 // A call cannot end all nodes at once, so it matters little that it ran at each power loss.
 func TestPowerLossOfAllQuarantinesNothing(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := startMinefield(t, 3)

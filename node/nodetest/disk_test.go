@@ -19,6 +19,7 @@ var killRounds = flag.Int("nodetest.kills", slowtest.Pick(3, 12),
 // callers that use keys and alarms. No acknowledged call is lost, none takes effect twice, each
 // alarm fires once and not early, and the cluster serves.
 func TestKilledAtDiskChanges(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(

@@ -177,6 +177,7 @@ func TestRollingRestartsInterruptNothing(t *testing.T) {
 
 // Shards go back to a restarted node. They wait for long events and cancel none.
 func TestShardsGoBackWhenLongEventsHaveEnded(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, hops())

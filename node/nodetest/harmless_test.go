@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // settler has an alarm that takes long, and crashes nothing. Its key says where it waits.
@@ -81,6 +82,7 @@ func withSettler(t *testing.T, key string,
 }
 
 func TestOwnerThatWasCutOffHasNotDied(t *testing.T) {
+	slowtest.Only(t)
 	for _, key := range []string{"inside", "outside"} {
 		withSettler(t, key,
 			func(t *testing.T, c *nodetest.Cluster, next func() int, quarantined func() bool) {
@@ -101,6 +103,7 @@ func TestOwnerThatWasCutOffHasNotDied(t *testing.T) {
 
 // TestDeathsOutsideCountFromTheThird: the first death of all leaves no record.
 func TestDeathsOutsideCountFromTheThird(t *testing.T) {
+	slowtest.Only(t)
 	for key, deaths := range map[string]int{"inside": 2, "back": 2, "outside": 4} {
 		withSettler(t, key,
 			func(t *testing.T, c *nodetest.Cluster, next func() int, quarantined func() bool) {
@@ -125,6 +128,7 @@ func TestDeathsOutsideCountFromTheThird(t *testing.T) {
 // TestSlowAlarmsKeepNoCallWaiting: the alarms of a dead owner, and the calls that its callers
 // repeat, are all on probation.
 func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {
+	slowtest.Only(t)
 	for _, where := range []string{"outside", "inside"} {
 		synctest.Test(t, func(t *testing.T) {
 			const alarms = 300

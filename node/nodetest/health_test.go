@@ -80,6 +80,7 @@ func (w *watched) scrape() string {
 
 // TestMonitorSeesWhatDoctorSees harms nodes 1 and 2 where it can, and watches node 0.
 func TestMonitorSeesWhatDoctorSees(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for cause, c := range map[string]struct {
 		harm   func(*watched)

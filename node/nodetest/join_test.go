@@ -5,10 +5,12 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestManyJoinAtOnce checks that a busy member says so, and that a joining node asks again.
 func TestManyJoinAtOnce(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := start(t, 3, 64, stock.Counter())

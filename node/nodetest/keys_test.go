@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // booth sells tickets, and lets everybody watch.
@@ -176,6 +177,7 @@ func TestScriptKeyIsStoredOnlyAfterAnEffect(t *testing.T) {
 }
 
 func TestAutomaticKeysKeepNoObjectListed(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, booths())
 		ctx := t.Context()

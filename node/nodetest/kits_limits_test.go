@@ -21,6 +21,7 @@ type limitCase struct {
 
 // Each case goes to a limit that a class can meet, and beyond it. nodetest runs real nodes.
 func TestKitsHaveTheLimitsOfANode(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, cases := range [][]limitCase{callLimits, storageLimits, socketLimits} {
 		for _, c := range cases {

@@ -43,6 +43,7 @@ func (a *agenda) Fill(ctx context.Context, alarms bool) (err error) {
 // TestLogCarriesWhatTheHostAccepts: otherwise no follower ever gets the entry, nor any entry behind
 // it, and the shard stands still.
 func TestLogCarriesWhatTheHostAccepts(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, actor.Define("Agenda", newAgenda))
@@ -70,6 +71,7 @@ func TestLogCarriesWhatTheHostAccepts(t *testing.T) {
 // TestToleratesIsNeverTooHigh: once status says that one node may fail, any node may. A cluster of
 // one grows to three, and loses a node at that moment.
 func TestToleratesIsNeverTooHigh(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for round := 0; round < slowtest.Pick(3, 30) && !t.Failed(); round++ {
 		synctest.Test(t, func(t *testing.T) {

@@ -96,6 +96,7 @@ func record(f func(t testing.TB)) string {
 }
 
 func TestMisuse(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for want, f := range map[string]func(t testing.TB){
 		"nodetest: 0 nodes: want 1 to 16":  func(t testing.TB) { Start(t, 0) },

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // teller sends messages, and counts those that it gets.
@@ -68,6 +69,7 @@ func wantHeard(t *testing.T, c *nodetest.Cluster, want int) {
 // TestSendWhileAMemberIsDead: nodes that start later never hear the dead member, and must not take
 // it for one of 0.1.0.
 func TestSendWhileAMemberIsDead(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tellers)
@@ -87,6 +89,7 @@ func TestSendWhileAMemberIsDead(t *testing.T) {
 
 // TestMessageFindsANodeWithItsMethod: as a call does, in the middle of an update.
 func TestMessageFindsANodeWithItsMethod(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tellers)

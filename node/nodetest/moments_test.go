@@ -197,6 +197,7 @@ func TestMomentsThroughFaults(t *testing.T) {
 }
 
 func TestCallsGoOnWhileTheBucketHangs(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		m := bucket.NewMemory()

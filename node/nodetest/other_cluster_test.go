@@ -223,6 +223,7 @@ func TestRestoredClusterIsNotToldToJoinTheOldOne(t *testing.T) {
 // The diagnosis knows at once that a node is silent. The sequencer learns it from missing reports,
 // and a new one begins by taking every member for alive. One of the victims has run the sequencer.
 func TestRemoveWorksAsSoonAsItIsAdvised(t *testing.T) {
+	slowtest.Only(t)
 	for victim := range 4 {
 		t.Run(fmt.Sprint(victim), func(t *testing.T) {
 			t.Parallel()

@@ -157,6 +157,7 @@ func (l *laptop) useAllNodes(cl *client.Client, limit time.Duration) {
 }
 
 func TestOneAddressIsEnough(t *testing.T) {
+	slowtest.Only(t)
 	fromLaptop(t, func(t *testing.T, l *laptop) {
 		other := startLaptop(t, map[bool]string{true: "bank"}[l.tls(tcp.RoleAdmin) != ""])
 		for name, private := range map[string]func(context.Context, string) (net.Conn, error){
@@ -185,6 +186,7 @@ func TestOneAddressIsEnough(t *testing.T) {
 }
 
 func TestOneAddressOfALoadBalancerIsEnough(t *testing.T) {
+	slowtest.Only(t)
 	fromLaptop(t, func(t *testing.T, l *laptop) {
 		var turn atomic.Int64
 		l.public = func() int { return int(turn.Add(1) % 3) }
@@ -210,6 +212,7 @@ func TestRelayLendsNoRights(t *testing.T) {
 }
 
 func TestLargeCallsAndExportsPassARelay(t *testing.T) {
+	slowtest.Only(t)
 	fromLaptop(t, func(t *testing.T, l *laptop) {
 		l.net.Limit(l.outside, l.Host(0), 2<<20)
 		cl, entries := l.connect(tcp.RoleAdmin), map[string]any{}
@@ -244,6 +247,7 @@ func (l *laptop) startNap(cl *client.Client, i int) (wait func() error) {
 }
 
 func TestNodesDieAroundARelay(t *testing.T) {
+	slowtest.Only(t)
 	for victim, name := range []string{"the relaying node", "the target"} {
 		t.Run(name, func(t *testing.T) {
 			fromLaptop(t, func(t *testing.T, l *laptop) {
@@ -327,6 +331,7 @@ func TestStopOfARelayingNodeLosesNoCall(t *testing.T) {
 }
 
 func TestClientLeavesARelayWhenItCan(t *testing.T) {
+	slowtest.Only(t)
 	fromLaptop(t, func(t *testing.T, l *laptop) {
 		cl := l.connect(tcp.RoleAdmin)
 		l.useAllNodes(cl, time.Second)

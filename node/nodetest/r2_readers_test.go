@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stores/r2"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func (c *Cluster) saveRoom(content byte) r2.File {
@@ -32,6 +33,7 @@ func (c *Cluster) wantReadable(f r2.File, want bool) {
 }
 
 func TestExportKeepsTheVersionsThatItHasSeen(t *testing.T) {
+	slowtest.Only(t)
 	runCrammed(t, 3, func(t *testing.T, c crammed) {
 		before := c.saveRoom(1) // a view may still have it
 		seen := c.saveRoom(2)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func awaitReady(t *testing.T, c *Cluster, nodes ...int) {
@@ -24,6 +25,7 @@ func awaitReady(t *testing.T, c *Cluster, nodes ...int) {
 // TestReadyMeansCaughtUp: a node that needs a slow snapshot serves long before it has it. Once it
 // is ready, the next node may stop, and no write waits.
 func TestReadyMeansCaughtUp(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, stock.Map())
@@ -74,6 +76,7 @@ func TestQuickRestartIsReadyWhenItCounts(t *testing.T) {
 
 // TestFailoversAreLogged, by the node that loses and by those that take over. A restart is none.
 func TestFailoversAreLogged(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, stock.Map())

@@ -214,6 +214,7 @@ func runInBubble(t *testing.T, name string, test func(*testing.T)) {
 }
 
 func TestToolsTreatRecordsAsTheManualSays(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	matrix := readMatrix(t)
 	for tool := range dataTools {

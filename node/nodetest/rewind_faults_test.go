@@ -253,6 +253,7 @@ func checkRewind(source, undo, now []int, calls []addition, began, ended time.Ti
 
 // TestRewindsUnderFaults takes its seeds from -nodetest.seeds and -nodetest.first.
 func TestRewindsUnderFaults(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for i := range uint64(*linearSeeds) {
 		virtual(t, func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Nodes are stopped one after the other, each as soon as the previous one serves again. After its
@@ -16,6 +17,7 @@ import (
 // before it stops: some shards could go to no other node, and would have no owner until an
 // election.
 func TestRestartsInARowLeaveNoShardWithoutAnOwner(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
@@ -68,6 +70,7 @@ func TestRestartsInARowLeaveNoShardWithoutAnOwner(t *testing.T) {
 // A node that comes back after seconds connects to the others. They must then connect to it at
 // once, and not wait for their own next try.
 func TestWhoComesBackIsDialedAtOnce(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())

@@ -50,6 +50,7 @@ func grind(c actor.Ref, n int, gap, timeout time.Duration,
 }
 
 func TestObjectShedsOnlyWhileItIsOverloaded(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const cost, capacity = 20 * time.Millisecond, 500 // as in "bench overload", for 10 s

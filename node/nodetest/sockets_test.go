@@ -280,6 +280,7 @@ func otherGateway(t *testing.T, c *nodetest.Cluster, latency time.Duration) (*ga
 // TestSubscribeAtAStoppingNode: a gateway follows its object to a node that stops just then. The
 // node must answer it. Otherwise the gateway cannot tell the stop from a death, and resumes.
 func TestSubscribeAtAStoppingNode(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, schools())
 		g, _ := otherGateway(t, c, 30*time.Millisecond)
@@ -346,6 +347,7 @@ func (c *slowSchool) Accept(ctx context.Context, s *actor.Socket, r *actor.Socke
 
 // TestFloodOfConnects: those who talk to an object hardly notice when many others connect to it.
 func TestFloodOfConnects(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, actor.Define("School",

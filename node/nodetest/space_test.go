@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // onDisk returns all files of a node's database, joined.
@@ -54,6 +55,7 @@ func callMaps(t *testing.T, c *Cluster, objects int, method string, arg any) {
 // TestSpaceComesBack: deleted values leave every node, with no further write. The nodes work on
 // afterwards, and start from their empty logs.
 func TestSpaceComesBack(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, stock.Map())
@@ -92,6 +94,7 @@ func TestSpaceComesBack(t *testing.T) {
 
 // TestLogsWaitForANodeThatIsAway: after a reboot of some minutes, a node needs no snapshot.
 func TestLogsWaitForANodeThatIsAway(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, stock.Map())

@@ -58,6 +58,7 @@ func once(what string, n int) actor.CallOption { return actor.Idempotent(fmt.Spr
 // Two holders never have the lock at the same time, and each grant has a higher token than the one
 // before.
 func TestLockWhileOwnersDie(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Classes()...)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // sleeper has events that outlast the time that a node has to stop.
@@ -68,6 +69,7 @@ func stopWhileOneSleeps(t *testing.T, c *nodetest.Cluster) (took time.Duration, 
 // TestStopHasALimit: a node that stops waits for long events until its time is over. Then their
 // callers hear that they may have run, and alarms run again on the next owner.
 func TestStopHasALimit(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		var rang atomic.Int32
@@ -112,6 +114,7 @@ func TestStopWithoutASuccessor(t *testing.T) {
 // TestStopCutsNothingOff: events of up to ten seconds follow one another in every shard, so that
 // none is ever idle. A node that stops hands its shards over all the same, and no call fails.
 func TestStopCutsNothingOff(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		class := actor.Define("Napper", func(context.Context, *actor.State) (napper, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const pageLimit = 100_000
@@ -87,6 +88,7 @@ func (p *page) Fill(ctx context.Context, size int) error {
 // TestConformanceStorageUnderKill checks C-52, C-63, C-65 and C-69 while the owner loses its power
 // again and again.
 func TestConformanceStorageUnderKill(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	c := nodetest.Start(t, 3, actor.Define("Page", newPage, actor.StorageLimit(pageLimit)))
 	ref := c.Client().Object("Page", "p")

@@ -21,6 +21,7 @@ var stormAlarms = slowtest.Pick(200, 1000)
 // again an hour after all alarms were due. Every alarm runs once, and calls of other objects are
 // answered meanwhile.
 func TestConformanceAlarmStorm(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	t.Run("C-86 storm after an outage", func(t *testing.T) { virtual(t, testStorm) })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // accruer writes more in one schedule than a batch has, unless it works in pages.
@@ -41,6 +42,7 @@ func (a *accruer) Accrue(ctx context.Context, from int) error {
 }
 
 func TestDoctorNotesAnAutomaticSyncUntilPagesCureIt(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		paged, synced := new(atomic.Bool), make(chan struct{}, 10)

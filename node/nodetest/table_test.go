@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // slate has no method that callers could call: they come from a table.
@@ -65,6 +66,7 @@ func slates(table map[string]actor.Handler[slate]) actor.Class {
 }
 
 func TestClassFromATable(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.StartApp(t, 3, cmd.App{Classes: []actor.Class{slates(slateTable)},
 			Authenticate: func(*http.Request) (actor.Principal, error) {

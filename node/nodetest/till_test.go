@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Till is a user's class: money in a till, and a limit for what may be taken out in a minute.
@@ -58,6 +59,7 @@ func (t *Till) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 // TestTill shows how a user tests a class with failures. The till keeps its money and its limit
 // while its owners die, and the alarm ends the minute on whichever node owns it then.
 func TestTill(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, actor.Define("Till", NewTill))

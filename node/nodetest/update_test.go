@@ -82,6 +82,7 @@ func writeAll(t *testing.T, c *nodetest.Cluster) {
 // TestOldAndNewCodeMeet checks C-100. One node of three has the new program. Its methods can be
 // called on every object, and state that it has stored never goes back to the old program.
 func TestOldAndNewCodeMeet(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, diaries1())
@@ -220,6 +221,7 @@ func ledgers2() actor.Class {
 // program lacks, and callers of a method that the old one lacks, are all served, also if they call
 // the same object.
 func TestMethodsThatOnlyOneProgramHas(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for name, methods := range map[string][]string{
 		"removed": {"Old"}, "added": {"New"}, "both": {"Old", "New"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // verified runs the verification on a running cluster, which must succeed.
@@ -35,6 +36,7 @@ func groupOf(v *node.Verification, name string) node.VerifiedGroup {
 // Owners are killed, cut off, stopped and moved; a node is added and another removed. The replicas'
 // records show every change of owner, and agree.
 func TestVerify(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())

@@ -225,6 +225,7 @@ func TestCutOwner(t *testing.T) {
 
 // The owner receives messages but cannot send any. Another node takes over, and nothing is lost.
 func TestCutOneWay(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
@@ -275,6 +276,7 @@ func TestBadNetwork(t *testing.T) {
 // In a planned move, the object gets a new activation, the caller sees no error, and the ring takes
 // the shard back.
 func TestMove(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
@@ -312,6 +314,7 @@ func TestMove(t *testing.T) {
 // Rolling restarts and a new fourth node, while callers without idempotency keys are active: no
 // call fails.
 func TestStopAndAdd(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())

@@ -228,6 +228,7 @@ func workUnderFaults(t *testing.T, seed uint64, lease string) {
 // TestWorkUnderFaults takes its seeds from -nodetest.seeds and -nodetest.first. They take turns
 // with the kinds of lease.
 func TestWorkUnderFaults(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for i := range uint64(max(*linearSeeds, 2)) {
 		seed := *linearFirst + i

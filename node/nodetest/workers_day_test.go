@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/internal/day"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // countingEngine is the engine of a gateway that runs no code.
@@ -23,6 +24,7 @@ func (e *countingEngine) Keep([]*program.Program) {}
 func (e *countingEngine) Traffic() *traffic.Meter { return &e.meter }
 
 func TestTheDayOfAWorkerOutlastsRestarts(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := (&nodetest.Workers{}).Start(t, 3)
 		mustDeploy(t, c, roomProject(1, ""), 100)

@@ -22,6 +22,7 @@ import (
 // An object runs version 1, then 2 from the table that gives it that, and then 1 again from the
 // rollback on. Any other order is an older table after a newer one.
 func TestSplitAndRollbackUnderLoad(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		const rooms = 12
 		c := new(nodetest.Workers).Start(t, 3)

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func routedProject(name string, routes ...string) *deploy.Upload {
@@ -30,6 +31,7 @@ func beforeSwitch(c *nodetest.Cluster, fn func()) deploy.Sender {
 }
 
 func TestFortyDeploymentsAtOnceSucceed(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c, ctx := new(nodetest.Workers).Start(t, 1), t.Context()
 		// Slow senders are more likely to end each other's announcements.
@@ -101,6 +103,7 @@ func TestOvertakenDeploymentIsCheckedAgain(t *testing.T) {
 }
 
 func TestDeploymentThatIsAlwaysOvertakenGivesUp(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := new(nodetest.Workers).Start(t, 1)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -6,9 +6,11 @@ import (
 
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestStoredAssetsWaitForTheirDeployment(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := new(nodetest.Workers).Start(t, 1)
 		files, err := deploy.StoreFiles(t.Context(), c.Client(), [][]byte{[]byte("a"), {}, {1}})

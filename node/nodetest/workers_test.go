@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
 )
@@ -310,6 +311,7 @@ func (i *interrupter) Request(ctx context.Context, to, name string, body []byte)
 }
 
 func TestInterruptedDeploysChangeNothingOrAll(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := new(nodetest.Workers).Start(t, 1)
 		mustDeploy(t, c, roomProject(0, ""), 100)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package overlay_test
 
 import (
@@ -17,7 +19,6 @@ import (
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/overlay"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // link delays each request for a page of an export.
@@ -57,7 +58,6 @@ func (l link) Request(ctx context.Context, to, name string, body []byte) ([]byte
 
 // TestFetchOverASlowLink: a copy takes as long as it needs, but ends if it makes no progress.
 func TestFetchOverASlowLink(t *testing.T) {
-	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		cl := nodetest.Start(t, 1, stock.Map()).Client()
 		object := cl.Object("Map", "m")

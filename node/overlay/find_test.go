@@ -1,3 +1,5 @@
+//go:build slow
+
 package overlay_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build slow
+
 package overlay_test
 
 import (
@@ -15,13 +17,11 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/overlay"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestFetch copies objects of all sizes: nothing, one that comes in several answers, and one that
 // is too large.
 func TestFetch(t *testing.T) {
-	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, stock.Map())
 		o := overlay.Of(c.Client(), overlay.Config{}, 14<<20)

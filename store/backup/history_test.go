@@ -97,6 +97,7 @@ func history(t *testing.T, seed uint64) error {
 }
 
 func TestHistories(t *testing.T) {
+	slowtest.Only(t)
 	for seed := range uint64(slowtest.Pick(24, 200)) {
 		if err := history(t, seed); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

@@ -293,6 +293,7 @@ func liveNinetyDays(t *testing.T, seed uint64) (err error) {
 }
 
 func TestNinetyDays(t *testing.T) {
+	slowtest.Only(t)
 	for seed := range uint64(slowtest.Pick(1, 12)) {
 		if err := liveNinetyDays(t, seed); err != nil {
 			t.Errorf("seed %d: %v", seed, err)

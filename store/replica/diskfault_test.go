@@ -580,6 +580,7 @@ func (f *faultWorld) restart(ended map[string]int, nodes ...*faultNode) {
 // acknowledged ⊆ recovered ⊆ issued must hold, in order, even if all nodes lose power at that
 // moment.
 func TestDisksFailUnderDrivers(t *testing.T) {
+	slowtest.Only(t)
 	f := &faultWorld{t: t, w: &wire{nodes: map[ring.NodeID]*Driver{}, cut: map[ring.NodeID]bool{}},
 		rng: rand.New(rand.NewPCG(*faultSeed, 0)), stop: make(chan struct{})}
 	for g := range testGroups {

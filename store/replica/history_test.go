@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/audit"
@@ -102,6 +103,7 @@ func auditStopped(t *testing.T, engines []*store.Engine) (bad []string, keys uin
 // Owners are cut off, logs are truncated, a node is filled by snapshots, and all nodes restart. The
 // histories must record all of that and agree, on running and on stopped nodes.
 func TestHistoriesOfDrivers(t *testing.T) {
+	slowtest.Only(t)
 	const logBytes = 16 << 10
 	// Each batch is an entry, so there are more entries than a window has.
 	w, nodes := startDrivers(t, logBytes, group.Limits{Entry: 1})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -100,6 +101,7 @@ func TestFilterHasEveryKey(t *testing.T) {
 // TestFiltersAcrossOwners: builds begin by themselves, while the shard is handed over, also to a
 // replica that a snapshot has filled.
 func TestFiltersAcrossOwners(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const logBytes = 2 << 10
 	w, nodes := startDrivers(t, logBytes)

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -67,6 +68,7 @@ func startStalling(t *testing.T) (w *wire, nodes []*driverNode, owner *driverNod
 // TestStalledDiskGivesItsShardsAway: while an owner's disk does not finish a write, other nodes own
 // its shards, and the node says what is wrong.
 func TestStalledDiskGivesItsShardsAway(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	_, nodes, owner := startStalling(t)
 	if owner.d.DiskStall() != 0 {
@@ -107,6 +109,7 @@ func TestStalledDiskGivesItsShardsAway(t *testing.T) {
 
 // TestStopDoesNotWaitForAStalledDisk: the process ends even if a write does not.
 func TestStopDoesNotWaitForAStalledDisk(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	_, _, owner := startStalling(t)
 	said := make(chan string, 1)

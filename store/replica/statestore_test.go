@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -235,6 +236,7 @@ func addCrashData(t *testing.T, in *store.Install, index uint64) {
 // the batches since the last fsync: log, hard state and data together. Only the commit index may be
 // higher, because it is at least the applied index.
 func TestReplicaCrashes(t *testing.T) {
+	slowtest.Only(t)
 	for _, percent := range []int{0, 50, 100} {
 		for seed := range uint64(3) {
 			t.Run(fmt.Sprintf("%d%%-seed%d", percent, seed), func(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
@@ -19,6 +20,7 @@ import (
 // in the middle of the driver's round. The lease may refuse a batch. But if it has accepted one,
 // the batch must be stored by the time that its number is acknowledged.
 func TestAcceptedBatchIsNeverDropped(t *testing.T) {
+	slowtest.Only(t)
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	l, large := r.m.lease, make([]byte, 2<<20)
 	var accepted []string

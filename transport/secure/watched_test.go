@@ -8,12 +8,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // TestIdleHolderWarns: nothing uses the certificate, and yet the log has each trouble at once, and
 // again after an hour.
 func TestIdleHolderWarns(t *testing.T) {
+	slowtest.Only(t)
 	holders(t, func(t *testing.T, open func(string) (holder, *log)) {
 		root := mint(t, nil, "root", valid(-day, 100*day))
 		dir := filesOf(root, mint(t, root, nodeURI, valid(-35*time.Minute, 15*time.Minute))).

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/inmem"
@@ -91,6 +92,7 @@ func (w *relayWorld) wantNothingOpen() {
 }
 
 func TestRelayCarriesLargeFramesOnASlowNetwork(t *testing.T) {
+	slowtest.Only(t)
 	inRelayWorld(t, func(t *testing.T, w *relayWorld) {
 		w.net.Limit(w.hosts[0], w.hosts[1], 1<<20)
 		body := bytes.Repeat([]byte("0123456"), 1<<20)

@@ -126,6 +126,7 @@ func (w *world) wantEvents(key, want string) {
 }
 
 func TestBurstReachesReader(t *testing.T) {
+	slowtest.Only(t)
 	for _, c := range [][2]int{{slowtest.Pick(6, 64), 1 << 20},
 		{slowtest.Pick(30_000, 360_000), 40}} {
 		inArchive(t, 1, func(w *world) {

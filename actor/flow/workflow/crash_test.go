@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/kit"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // mixedSteps notes each attempt as +name:number, and each result that it sees as =name:number.
@@ -55,6 +56,7 @@ func (r *rig) runMixedSteps(id string, disturb func()) (interrupted int) {
 }
 
 func TestCrashAtEachAccessRepeatsNoFinishedStep(t *testing.T) {
+	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
 		r.deploy(mixedSteps)
 		interrupted := 0

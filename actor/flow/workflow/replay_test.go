@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestRaceKeepsItsWinner(t *testing.T) {
@@ -146,6 +147,7 @@ func TestCodeThatHangsOutsideOfStepsIsStuck(t *testing.T) {
 }
 
 func TestAttemptThatBreaksItsIsolateIsRetried(t *testing.T) {
+	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
 		r.start(`await pause(1) // until create has answered, in the same isolate
 		return step.do("x", ({ attempt }) => {

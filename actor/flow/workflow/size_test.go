@@ -14,6 +14,7 @@ import (
 
 // The code counts the results that it gets, also in replays. Each costs an order and a read.
 func TestCostGrowsLinearlyWithTheSteps(t *testing.T) {
+	slowtest.Only(t)
 	steps := slowtest.Pick(300, 10_000)
 	for name, c := range map[string]struct {
 		step        string
@@ -44,6 +45,7 @@ func TestCostGrowsLinearlyWithTheSteps(t *testing.T) {
 }
 
 func TestManyStepsInParallel(t *testing.T) {
+	slowtest.Only(t)
 	steps := slowtest.Pick(1100, 10_000)
 	runRigWith(t, false, func(r *rig) {
 		r.start(fmt.Sprintf(`let running = 0, most = 0
@@ -73,6 +75,7 @@ func (r *rig) sweepCrashes(try func(crash func())) {
 }
 
 func TestLargeResultsAtOnceFitIntoBatches(t *testing.T) {
+	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
 		r.deploy(`const large = "x".repeat(2 ** 20 - 16), all = pause(10)
 			const sizes = await Promise.all(Array.from({ length: 10 }, () =>
@@ -108,6 +111,7 @@ func TestResultsWaitForStorageBeforeMoreCallbacksRun(t *testing.T) {
 }
 
 func TestRestartOfALongRunSurvivesACrash(t *testing.T) {
+	slowtest.Only(t)
 	steps := slowtest.Pick(1100, 10_000)
 	for _, crashAt := range slowtest.Pick([]int{1090}, []int{0, 500, 1090, 9500}) {
 		runRigWith(t, false, func(r *rig) {
@@ -128,6 +132,7 @@ func TestRestartOfALongRunSurvivesACrash(t *testing.T) {
 }
 
 func TestSleepingRunsHoldNoMemory(t *testing.T) {
+	slowtest.Only(t)
 	const runs = 100
 	runRigWith(t, false, func(r *rig) {
 		r.deploy(`const ballast = new Array(1e4).fill(1)

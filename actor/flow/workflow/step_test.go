@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestStepsRunOnceAcrossSleeps(t *testing.T) {
@@ -165,6 +167,7 @@ func TestBadArgumentsOfStepsAreNamed(t *testing.T) {
 }
 
 func TestLimitOfStepsLeavesSleepsOut(t *testing.T) {
+	slowtest.Only(t)
 	runRig(t, func(r *rig) {
 		r.props = `{"steps":3}`
 		r.start(`for (let i = 0; ; i++) {

@@ -121,6 +121,7 @@ func checkNoHarm(seeds int) (text string, ok bool) {
 }
 
 func TestWorkloadThatMeetsItsDeadlinesIsServed(t *testing.T) {
+	slowtest.Only(t)
 	text, ok := checkNoHarm(slowtest.Pick(300, 5000))
 	t.Log(text)
 	if !ok {

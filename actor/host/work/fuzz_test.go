@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // full returns a shard whose object has a record of each kind.
@@ -73,6 +75,7 @@ func FuzzCron(f *testing.F) {
 }
 
 func TestDamagedRecordsAndLines(t *testing.T) {
+	slowtest.Only(t)
 	rng, s := rand.New(rand.NewPCG(1, 48)), full()
 	for _, key := range slices.Sorted(maps.Keys(s)) {
 		for i := 0; i < 30 && len(s[key]) > 0; i++ {

@@ -3,6 +3,8 @@ package engine
 import (
 	"regexp"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestStacksOfTheEnginesErrorsBeginWithNameAndMessage(t *testing.T) {
@@ -29,6 +31,7 @@ func TestStacksOfTheEnginesErrorsBeginWithNameAndMessage(t *testing.T) {
 }
 
 func TestErrorsStayOrdinaryObjects(t *testing.T) {
+	slowtest.Only(t)
 	needQuickJS(t)
 	vm, _ := newVM(t)
 	got, err := vm.Call("run", `let e

@@ -179,6 +179,7 @@ func TestExportedTablesComeBackEqual(t *testing.T) {
 }
 
 func TestExportSplitsLargeRows(t *testing.T) {
+	slowtest.Only(t)
 	size := slowtest.Pick(2_200_000, 9_000_000)
 	source := newLocal(t, fmt.Sprintf(`CREATE TABLE t (a NOT NULL, b, c); INSERT INTO t VALUES
 		(CAST(x'00' || randomblob(%d) AS BLOB), 1, printf('%%.*c', %d, 'é'))`, size, size/2))

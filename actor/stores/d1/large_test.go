@@ -3,12 +3,15 @@ package d1
 import (
 	"slices"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const fillTen = `CREATE TABLE t (n, data);
 	INSERT INTO t SELECT 0, randomblob(1e5) FROM generate_series(1, 100)`
 
 func TestCallMayChangeMoreThanABatch(t *testing.T) {
+	slowtest.Only(t)
 	withDatabase(t, func(t *testing.T, db testDB) {
 		db.expect(fillTen, "[]")
 		db.FailCommit() // the retry must not apply it twice
@@ -26,6 +29,7 @@ func TestCallMayChangeMoreThanABatch(t *testing.T) {
 }
 
 func TestVacuumShrinksTheDatabase(t *testing.T) {
+	slowtest.Only(t)
 	for name, vacuum := range map[string]func(testDB){
 		"call":         func(db testDB) { db.expect("DROP TABLE t", "[]"); db.expect("VACUUM", "[]") },
 		"batch":        func(db testDB) { db.expect("DROP TABLE t; vacuum main;", "[]") },

@@ -13,6 +13,7 @@ import (
 )
 
 func TestAsManyBatchesRunAsMaxConcurrencySays(t *testing.T) {
+	slowtest.Only(t)
 	for _, n := range []int{1, 10, 250} {
 		runRig(t, fmt.Sprint(`"max_concurrency": `, n), func(r *rig) {
 			r.send(repeat("10s", 3*n)...)
@@ -156,6 +157,7 @@ func TestRetriesBackOffOnlyAfterAnExceptionWithoutARetryDelay(t *testing.T) {
 }
 
 func TestDroppedMessagesAreReportedForADayOrUntilADeployment(t *testing.T) {
+	slowtest.Only(t)
 	runRig(t, `"max_retries": 0`, func(r *rig) {
 		r.send("throw", "throw", "a")
 		r.Advance(time.Minute)
@@ -210,6 +212,7 @@ func TestADeadLetterQueueThatDoesNotAnswerHoldsUpOnlyOneBatch(t *testing.T) {
 }
 
 func TestALongRetryDelayOutlastsAMoveButNotAPurge(t *testing.T) {
+	slowtest.Only(t)
 	runRig(t, `"retry_delay": 43200`, func(r *rig) {
 		r.send("retry")
 		r.expect(0, "retry")

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -96,6 +97,7 @@ func withApp(t *testing.T, p cmd.App, flags nodecmd.WebFlags,
 }
 
 func TestAuthorizeOfTheManual(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	source, _ := os.ReadFile("authorize_test.go")
 	_, code, _ := strings.Cut(page(t, "docs/security.md"), "```go\n// authenticate")
@@ -135,6 +137,7 @@ func TestAuthorizeOfTheManual(t *testing.T) {
 }
 
 func TestWhichClassesTheWebPortServes(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	classes := []actor.Class{actor.Define("Cart", newCart)}
 	byName := func(r *http.Request) (actor.Principal, error) {
@@ -170,6 +173,7 @@ func TestWhichClassesTheWebPortServes(t *testing.T) {
 }
 
 func TestPagesCallForTheirVisitor(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	p := cmd.App{Classes: []actor.Class{actor.Define("Cart", newCart, actor.Internal("Refund"))},
 		Web: func(c *client.Client) http.Handler {

@@ -14,11 +14,13 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestBackupDrill runs the commands with which docs/backup.md begins, on other ports and with few
 // shards. Then it looks at the backup as an operator does, and damages it.
 func TestBackupDrill(t *testing.T) {
+	slowtest.Only(t)
 	text, metrics := page(t, "docs/backup.md"), page(t, "docs/monitoring.md")
 	at, err := local.FreeAddrs(2)
 	if err != nil {

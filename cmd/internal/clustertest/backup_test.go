@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -85,6 +86,7 @@ func linesOf(class, export string) (lines []string) {
 // TestBackupUnderLoad exports a cluster while its objects change, and imports it into one with
 // another number of nodes and shards.
 func TestBackupUnderLoad(t *testing.T) {
+	slowtest.Only(t)
 	from := sharedCluster.get(t)
 	cl, err := client.Dial(t.Context(), from.servers, nil)
 	if err != nil {

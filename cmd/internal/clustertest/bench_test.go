@@ -39,6 +39,7 @@ func measure(t *testing.T, args ...string) (results []*bench.Result) {
 }
 
 func TestBenchCounter(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	args := []string{
 		"bench", "counter", "--callers", "16", "--objects", "50", "--duration", "500ms", "--warmup",

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Mirror tells callers who they are.
@@ -88,6 +89,7 @@ func wantAdminCall(t *testing.T, at local.Addrs, name, as string, status int, te
 }
 
 func TestOperatorsActAsAUser(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	at, _ := startMirrors(t, "")
 	wantSeenAs(t, askMirror(t, at), ":")
@@ -112,6 +114,7 @@ func TestOperatorsActAsAUser(t *testing.T) {
 
 // A node ignores the user that an admin or a client names. Such a call must not be sent.
 func TestOnlyGatewaysAndNodesNameUsersUnderTLS(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	certs := newCertificates(t, "shop")
 	at, calls := startMirrors(t, certs.issue("node", "n"))

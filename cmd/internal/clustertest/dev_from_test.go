@@ -246,6 +246,7 @@ func must(b []byte, err error) []byte {
 }
 
 func TestDevFromErrors(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	c := sharedCluster.get(t)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")

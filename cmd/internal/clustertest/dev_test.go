@@ -145,6 +145,7 @@ func TestDev(t *testing.T) {
 
 // TestDevStock: without a program in the directory, the stock classes run, and nothing is built.
 func TestDevStock(t *testing.T) {
+	slowtest.Only(t)
 	dir := t.TempDir()
 	t.Setenv("PATH", "")
 	for want := 1; want <= 2; want++ {

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // isText reports whether a terminal shows b as it is.
@@ -30,6 +31,7 @@ func isText(b string) bool {
 // TestHostileTextStaysText stores names and values that a terminal, a browser or a JSON decoder
 // could take for something else, and has every command and the HTTP port show them.
 func TestHostileTextStaysText(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	const key = "hostile/\x1b]0;title\x07\r\n\u202e<script>&%s\u2028"
 	const object = "Map/" + key

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -18,6 +19,7 @@ import (
 // TestCommandsReachAPortWithTLS: the health check of the Dockerfile and `bench` work with
 // --http-tls, though the certificate does not name the address.
 func TestCommandsReachAPortWithTLS(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	dir := newCertificates(t, "shop").issue("node", "n1")
 	port, err := freeport.Run(3)

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestImportOrder: many lines are stored at a time, but those of one object in their order.
@@ -77,6 +78,7 @@ func importText(t *testing.T, lines string) cmdtest.Outcome {
 // TestImportSetsAlarmLast imports objects in many parts. An overdue alarm must not fire on half of
 // its object, and an import can be repeated.
 func TestImportSetsAlarmLast(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	export := func(object string, year int) string {
 		const storage = `"storage":[{"key":"k%03d","value":1}]`
@@ -118,6 +120,7 @@ func importPipe(t *testing.T, text string, flags ...string) cmdtest.Outcome {
 // TestBackupFile follows a file of export --out: it is replaced only by a whole one, and nothing of
 // a cut one is stored.
 func TestBackupFile(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	run := func(args ...string) cmdtest.Outcome {
 		return cmdtest.Run(t, append(args, "--server", c.server())...)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // laptop is a user with a home directory of its own.
@@ -54,6 +55,7 @@ func startSigningNode(t *testing.T, flags ...string) (*cmdtest.Node, string) {
 }
 
 func TestLoginBindsAContextToItsDirectory(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	node, root := startSigningNode(t)
 	l := laptop{t, t.TempDir()}
@@ -113,6 +115,7 @@ func TestLoginBindsAContextToItsDirectory(t *testing.T) {
 }
 
 func TestTokenNeedsTheKeyOfTheCA(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	certs, l := newCertificates(t, "shop"), laptop{t, t.TempDir()}
 	dir := certs.issue("node", "n1")
@@ -131,6 +134,7 @@ func TestTokenNeedsTheKeyOfTheCA(t *testing.T) {
 }
 
 func TestRestoreListsTheTokensThatItRevives(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	backup, l := t.TempDir(), laptop{t, t.TempDir()}
 	node, root := startSigningNode(t, "--backup", backup)
@@ -149,6 +153,7 @@ func TestRestoreListsTheTokensThatItRevives(t *testing.T) {
 }
 
 func TestConcurrentLoginsAreAllKept(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	_, root := startSigningNode(t)
 	l := laptop{t, t.TempDir()}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
@@ -29,6 +30,7 @@ func page(t *testing.T, name string) string {
 // TestManualWorks runs the commands of README.md that make a cluster by hand, in their order. It
 // changes the ports, because other programs may use the usual ones.
 func TestManualWorks(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	text := page(t, "README.md")
 	section := pagetest.FindPart(t, text, "cluster") + pagetest.FindPart(t, text, "resize")
@@ -116,6 +118,7 @@ func shellWords(t *testing.T, line string) []string {
 // TestManualOfOneNode runs the manual's commands for TLS, and then the examples of the other pages
 // against the node that they have started.
 func TestManualOfOneNode(t *testing.T) {
+	slowtest.Only(t)
 	lines := slices.Concat(
 		commandsOf(t, "docs/security.md", "ringfence"),
 		commandsOf(t, "docs/admin-api.md", "curl"),

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestRulesAndDashboardNameWhatExists compares them with the manual's list of metrics, which
@@ -78,6 +79,7 @@ func awaitPage(t *testing.T, url string, status int, text string) (body string) 
 
 // TestGatewayProbes starts a gateway before its node, and later kills the node.
 func TestGatewayProbes(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	at, err := local.FreeAddrs(2)
 	if err != nil {

@@ -10,11 +10,13 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestNodeEndsWithItsParent: a node ends when its parent is killed, without help from the kernel,
 // as on macOS. The parent is a shell, which sets no signal for its death.
 func TestNodeEndsWithItsParent(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	addrs, err := local.FreeAddrs(1)
 	if err != nil {

@@ -6,9 +6,11 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestSetupOfAProgramWithoutWorkers(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	at, err := local.FreeAddrs(1)
 	if err != nil {

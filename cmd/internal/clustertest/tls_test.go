@@ -156,6 +156,7 @@ func TestNewAuthorityByRollingRestarts(t *testing.T) {
 // TestCommandsHearWhyTLSFails: a command that cannot connect says why at once, and not when its
 // time is over.
 func TestCommandsHearWhyTLSFails(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	certs := newCertificates(t, "shop")
 	n1, me := certs.issue("node", "n1"), certs.issue("client", "me")

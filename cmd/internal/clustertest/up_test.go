@@ -80,6 +80,7 @@ func TestFlagsAnywhereAndNegativeNumbers(t *testing.T) {
 }
 
 func TestCallErrors(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	c := sharedCluster.get(t)
 	call := func(args ...string) cmdtest.Outcome {
@@ -226,6 +227,7 @@ func send(t *testing.T, network, addr string, b []byte) {
 // `up` reports a node that was killed, and the others go on. Ctrl-C then ends all of them and
 // removes the temporary directory.
 func TestUpOutlivesANode(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	c, err := startUp()
 	if err != nil {
@@ -307,6 +309,7 @@ func freeBase(t *testing.T, n int) int {
 
 // TestUpTiming: the nodes get the timing that `up` was given.
 func TestUpTiming(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cmdtest.Run(t, "up", "--timing", "never").Want(t, 2, "--timing never", "lan or slow")
 	dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var upgradeMay = flag.Bool("upgrade.refused", false,
@@ -123,6 +124,7 @@ func namesVersions(line string) bool {
 // A data directory of another format is refused by name and left unchanged: the program that wrote
 // it opens it again.
 func TestOtherFormat(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	n := cmdtest.StartNodes(t, 1)[0]
 	n.Terminate(t)

@@ -10,9 +10,11 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestUsageErrors(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, c := range []struct {
 		args string
@@ -96,6 +98,7 @@ func TestNoCommand(t *testing.T) {
 // A mistake in the package that gen reads is an error, not wrong usage. If the stubs are up to
 // date, gen changes and prints nothing.
 func TestGen(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cmdtest.Run(t, "gen", "--package", "nowhere").Want(t, 1, "--package nowhere",
 		"directory of a Go package")
@@ -139,6 +142,7 @@ func TestVersion(t *testing.T) {
 
 // One address has no listener, another has one that does not answer. The error names both.
 func TestNoClusterThere(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package objectcmd
 
 import (
@@ -18,7 +20,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // defineRelease returns a flow with an argument A and steps that return an R. A run's key decides
@@ -50,7 +51,6 @@ func defineRelease[A, R any](began *atomic.Int32, version int, steps ...string) 
 }
 
 func TestRunsCheckNamesWhatABuildWouldBreakAndChangesNothing(t *testing.T) {
-	slowtest.Only(t)
 	type amount struct{ Amount int }
 	type cents struct{ Cents int }
 	synctest.Test(t, func(t *testing.T) {

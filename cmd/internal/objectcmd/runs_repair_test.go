@@ -1,3 +1,5 @@
+//go:build slow
+
 package objectcmd
 
 import (
@@ -16,13 +18,11 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Both compensations always fail. So a repeated retry would show as a further attempt, and a
 // repeated resolve would end the run.
 func TestBulkRepairActsOnceThoughAnOwnerIsKilled(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	for action, step := range map[string]string{runs.Retry: "refund", runs.Resolve: "release"} {
 		t.Run(action, func(t *testing.T) {

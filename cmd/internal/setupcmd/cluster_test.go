@@ -1,3 +1,5 @@
+//go:build slow
+
 package setupcmd_test
 
 import (
@@ -13,7 +15,6 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func (s *server) awaitNodes(n int) {
@@ -30,7 +31,6 @@ func (s *server) awaitNodes(n int) {
 }
 
 func TestServersRestartAndAreReplaced(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	a, b, c := newServer(t), newServer(t), newServer(t)
 	a.found()
@@ -78,7 +78,6 @@ func TestServersRestartAndAreReplaced(t *testing.T) {
 }
 
 func TestRestoreKeepsTheMark(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	a, b, backup := newServer(t), newServer(t), filepath.Join(t.TempDir(), "backup")
 	a.found("--backup", backup)
@@ -103,7 +102,6 @@ func TestRestoreKeepsTheMark(t *testing.T) {
 }
 
 func TestRestoredClusterGetsNoMark(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	old, s := newServer(t), newServer(t)
 	node := cmdtest.Start(t, cmdtest.Command(t.Context(), "node", "--data", old.dir, "--listen",
@@ -142,7 +140,6 @@ func (s *server) visit(host string) string {
 }
 
 func TestMarkDecidesTheDefaultsOfDeployments(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	s := newServer(t)
 	s.found()

@@ -1,3 +1,5 @@
+//go:build slow
+
 package setupcmd_test
 
 import (
@@ -20,7 +22,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/acmetest"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const (
@@ -192,7 +193,6 @@ func (w *internet) readSerial(server string) string {
 
 // TestGoingLive follows the page, on machines whose nodes do not run as root.
 func TestGoingLive(t *testing.T) {
-	slowtest.Only(t)
 	if os.Geteuid() != 0 {
 		t.Skip("setpriv and unshare need root")
 	}

@@ -1,3 +1,5 @@
+//go:build slow
+
 package setupcmd_test
 
 import (
@@ -10,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // The stand-ins. systemctl runs the unit's command as its user, with its one capability.
@@ -98,7 +99,6 @@ func (m machine) must(script string) string {
 }
 
 func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	a, b := newMachine(t), newMachine(t)
 	link := exec.Command("nsenter", "--target", a.pid, "--net", "ip", "link", "add", "eth0", "type",

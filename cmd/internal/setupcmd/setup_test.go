@@ -1,3 +1,5 @@
+//go:build slow
+
 package setupcmd_test
 
 import (
@@ -13,7 +15,6 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/backup/bucket/s3test"
 	"github.com/ringfence/ringfence/transport/secure"
@@ -237,7 +238,6 @@ func TestSecondServerGetsTheClustersSettings(t *testing.T) {
 }
 
 func TestCredentialsReachEveryServerButNoUnit(t *testing.T) {
-	slowtest.Only(t)
 	a, b, url := newServer(t), newServer(t), s3test.Serve(t, bucket.NewMemory()).URL()
 	cmdtest.Unsetenv(t, "AWS_ACCESS_KEY_ID")
 	fails(t, a.setup("localhost", "--backup", url), "sudo -E")
@@ -262,7 +262,6 @@ func TestCredentialsReachEveryServerButNoUnit(t *testing.T) {
 }
 
 func TestAuthorityIsRotatedAsThePageSays(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	s := newServer(t)
 	s.found()

@@ -1,3 +1,5 @@
+//go:build slow
+
 package shell
 
 import (
@@ -13,7 +15,6 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
@@ -22,7 +23,6 @@ import (
 // with a large export on a busy machine. A later attempt must get the time, both at the owner and
 // at a node that forwards the request.
 func TestSlowOwner(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	const slow = 3500 * time.Millisecond
 	port, err := freeport.Run(6)

@@ -1,3 +1,5 @@
+//go:build slow
+
 package statuscmd
 
 import (
@@ -10,14 +12,12 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // A node leaves while the links of the others fail and recover, two at a time, so that there is
 // mostly no majority. The command must wait for one, say what it waits for, and end soon after the
 // network has recovered.
 func TestLeaveWhileNetworkFlaps(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	for seed := range uint64(3) {
 		synctest.Test(t, func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build slow
+
 package statuscmd
 
 import (
@@ -16,7 +18,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // shownEvents counts the records of successful calls that a tail prints.
@@ -44,7 +45,6 @@ func (s *shownEvents) Write(b []byte) (int, error) {
 // back. Each is shown once, unless the tail says that events of the dead node may be missing. Then
 // only the last moments of that node are.
 func TestTailAcrossDeathAndMove(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter())

@@ -1,3 +1,5 @@
+//go:build slow
+
 package conform
 
 import (
@@ -8,11 +10,9 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestSeveralWorkersOnAClusterWithTLS(t *testing.T) {
-	slowtest.Only(t)
 	// Each project has a class of its private Worker, if it has such a Worker.
 	for name, class := range map[string]string{"services": "Tally", "entrypoints": "Room",
 		"bodies": "", "rpc-stubs": "", "workflows": ""} {

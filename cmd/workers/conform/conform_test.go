@@ -1,3 +1,5 @@
+//go:build slow
+
 package conform
 
 import (
@@ -27,7 +29,6 @@ func TestOwnProjects(t *testing.T) { each(t, "own", checkRingfence) }
 
 // In a cluster, a run may replay after any step. No answer may depend on whether it does.
 func TestWorkflowsWithAReplayAfterEachStep(t *testing.T) {
-	slowtest.Only(t)
 	p := project{kind: "own", name: "workflows"}
 	text := string(read(t, p.join("transcript.txt")))
 	p.script = parseTranscript(strings.Replace(text, "\ndev ", "\ndev --replay ", 1))
@@ -66,11 +67,7 @@ func checkRingfence(t *testing.T, p project) {
 		t.Skip("needs -conform.engine " + needs[0])
 	}
 	p.eachDate(t, func(t *testing.T, p project) {
-		needsDev := p.script.has("dev", "run", "output", "cron")
-		if needsDev || p.date != "" || p.script.has("slow") {
-			slowtest.Only(t)
-		}
-		if needsDev {
+		if p.script.has("dev", "run", "output", "cron") {
 			p.check(t, startDev(t, p), *engine)
 		} else {
 			p.check(t, startNode(t, p), *engine)

@@ -6,7 +6,8 @@
 // program. The indented lines are Wrangler's answers. Ringfence must answer the same.
 //
 //	go test -tags slow ./cmd/workers/conform   # our own projects; needs only Go
-//	.ci/run workerd                            # also the libraries, and Wrangler itself
+//	.ci/run workerd                            # the libraries
+//	.ci/run transcripts                        # both under Wrangler
 //	RECORD=NAME .ci/run workerd                # record the projects that match NAME
 //	ENGINE=v8 .ci/run workerd apps             # all on V8, and without Wrangler
 //
@@ -19,7 +20,6 @@
 //	dates DATE…      also run under these compatibility dates; "under DATE" has the other answers
 //	dev FLAG…        flags of both `dev` commands, such as --env, or --config for each Worker
 //	engine v8        run it only with -conform.engine v8
-//	slow             leave it out of the quick tests
 //
 // The commands are these. The parts of a request are separated by " | ".
 //
@@ -53,7 +53,8 @@
 // Four apps also have a disturb.mjs. They share three nodes and a gateway, and are in the middle
 // of their work during a deployment, a new secret, and SIGTERM and SIGKILL for their owner.
 //
-//	.ci/run apps               # all apps under both programs, and each disturbance once
+//	.ci/run apps               # all apps, three uploads, and each disturbance once
+//	SIZE=long .ci/run apps     # also under Wrangler, and all uploads
 //	APPS=NAME .ci/run apps     # only the apps that match NAME
 //	RECORD=NAME .ci/run apps   # the same, and record them
 //	ROUNDS=10 .ci/run apps     # only the disturbances, ten times each

@@ -1,3 +1,5 @@
+//go:build slow
+
 package conform
 
 import (
@@ -91,7 +93,7 @@ func (d *driver) do(command string) ([]string, error) {
 	verb, rest, _ := strings.Cut(command, " ")
 	name, arg, _ := strings.Cut(rest, " ")
 	switch verb, _, _ = strings.Cut(verb, "@"); verb {
-	case "", "#", "differs", "dates", "dev", "engine", "slow":
+	case "", "#", "differs", "dates", "dev", "engine":
 		return nil, nil
 	case "run", "output":
 		return d.runCommand(rest, verb == "output")

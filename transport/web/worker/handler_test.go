@@ -1,3 +1,5 @@
+//go:build slow
+
 package worker
 
 import (
@@ -20,7 +22,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const code = `const bytes = text => new TextEncoder().encode(text)
@@ -177,7 +178,6 @@ func TestSmallBodiesStreamWhenManyAreHeld(t *testing.T) {
 }
 
 func TestAnUploadHasALimit(t *testing.T) {
-	slowtest.Only(t)
 	p, data := newPort(t, nil), make([]byte, maxBody+1)
 	for size, want := range map[int]string{maxBody: "200",
 		maxBody + 1: "413 Request Entity Too Large: a request's body has 100 MiB at most"} {

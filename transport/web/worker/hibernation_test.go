@@ -1,3 +1,5 @@
+//go:build slow
+
 package worker
 
 import (
@@ -74,7 +76,6 @@ func TestHibernatingSocketsOutliveTheirInstance(t *testing.T) {
 }
 
 func TestSocketsSurviveAShortageOfMemory(t *testing.T) {
-	slowtest.Only(t)
 	inSiteWith(t, 1, js.Config{Budget: 16 << 20, Isolates: 1}, func(s *site) {
 		ann, bob := s.open("/room/a?name=ann&tag=x"), s.open("/room/a?name=bob")
 		plain := s.open("/room/b?plain")

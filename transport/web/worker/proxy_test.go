@@ -1,3 +1,5 @@
+//go:build slow
+
 package worker
 
 import (
@@ -11,7 +13,6 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestAnObjectReturnsItsSocketToAnObject(t *testing.T) {
@@ -71,7 +72,6 @@ func (s *site) findRoom(prefix string, node int) string {
 }
 
 func TestASocketBetweenObjectsThroughChangesOfOwners(t *testing.T) {
-	slowtest.Only(t)
 	inSite(t, 3, func(s *site) {
 		near, far := s.findRoom("near", 0), s.findRoom("far", 1)
 		path := "/room/" + near + "?name=ann&pass=" + far

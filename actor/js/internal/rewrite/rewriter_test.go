@@ -183,6 +183,7 @@ func TestTextMakesNoTagWithAnAngleBeforeIt(t *testing.T) {
 }
 
 func TestLongTokensPassInFlatMemoryOrAreRefused(t *testing.T) {
+	slowtest.Only(t)
 	handlers := []handler{{startTag, "main a", ignore}, {text, "main", ignore},
 		{comment, "i", ignore}}
 	long := slowtest.Pick(5, 100)

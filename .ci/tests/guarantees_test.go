@@ -1,0 +1,55 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// guarantees has the tests for each guarantee of the README, by its first words.
+var guarantees = map[string][]string{
+	"Acknowledged writes survive": {"node/nodetest TestOwnersLosePower",
+		"node/nodetest TestAllLosePower", "store TestCrashWhileCommitting"},
+	"Writes of an old and a new owner": {"node/nodetest TestCutOwner", "node/sim TestSeeds"},
+	"A read is never older": {"node/nodetest TestLinearizable",
+		"actor/host TestReadAtTheEndOfTheLease"},
+	"Every failed call reports": {"node/nodetest TestLinearizable", "actor TestOutcome"},
+	"A call with an idempotency key": {"actor/host TestIdempotentKills",
+		"transport/client TestIdempotentCallIsRepeated"},
+	"All objects can be restored": {"node/nodetest TestMomentsThroughFaults"},
+	"A cluster in three zones":    {"node/nodetest TestZoneLosesPower"},
+	"Programs, scripts and data": {"store/shard TestReleasedForm", "store/replica TestReleasedFrame",
+		"node/deploy TestStoredFormat", "node TestMetricsNames"},
+}
+
+// A user who runs only go test ./... must have seen each guarantee hold.
+func TestEachGuaranteeHasQuickTests(t *testing.T) {
+	t.Chdir("../..")
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	tests, err := scanCheckout()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, table, _ := strings.Cut(string(readme), "| guarantee | requires |")
+	table, _, _ = strings.Cut(table, "\n\n")
+	if rows := strings.Count(table, "\n| "); rows != len(guarantees) {
+		t.Errorf("the README has %d guarantees, and %d have tests here", rows, len(guarantees))
+	}
+
+	for guarantee, names := range guarantees {
+		if !strings.Contains(table, "\n| "+guarantee) {
+			t.Errorf("the README has no guarantee %q", guarantee)
+		}
+		for _, name := range names {
+			i := slices.IndexFunc(tests, func(x test) bool { return x.dir+" "+x.name == name })
+			if i < 0 || !slices.Contains(tests[i].steps, "test") {
+				t.Errorf("%s: %s is not a quick test", guarantee, name)
+			}
+		}
+	}
+}
