@@ -46,8 +46,8 @@ run_own_tests() {
   must_run slow_test -p 1 "${packages[@]}" -run "$(tests_of "$step" | match_tests)" "$@"
 }
 
-# test_module DIR runs all tests of another module.
-test_module() { (cd "$1" && slow_test ./...); }
+# test_module DIR FLAG… runs all tests of another module.
+test_module() { (cd "$1" && slow_test ./... "${@:2}"); }
 
 # Only a whole list must have run all tests of its steps.
 step_listed() {

@@ -454,10 +454,10 @@ step_apps_v8() { ENGINE=v8 step_apps; }
 
 step_peers() { test_module bench/peers; }
 
-# GORM's dialect imports a driver in C, which nothing here uses.
-step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries; }
+# GORM's dialect imports a driver in C, which nothing here uses. The flags are those of a release,
+# whose build has compiled SQLite.
+step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries -trimpath; }
 
-# What it compiles stays in .cache.
 step_first() { run_own_tests; }
 
 # The scenarios tell right from wrong here, and not quick from slow: their limits of time are off.

@@ -57,13 +57,14 @@ func TestFirstProgramInstalled(t *testing.T) {
 	// The repository has no tag: the README's lines must work without one.
 	shell(t, "../..", []string{"GIT_DIR=" + repo, "GIT_WORK_TREE=."},
 		"git init -q && git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t")
-	// The directory is always the same, so that the next run can use what this one compiled.
+	// The directory is always the same, so that the next run need not unpack the modules.
 	cache, err := filepath.Abs("../../.cache/modules")
 	if err != nil {
 		t.Fatal(err)
 	}
+	// With the flags of a release, the other modules need not be compiled again for this directory.
 	env := []string{"GOMODCACHE=" + cache, "GOTOOLCHAIN=local", "GOSUMDB=off",
-		"GOFLAGS=-modcacherw"}
+		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0"}
 	forget := func(t *testing.T) {
 		shell(t, ".", nil, "rm -rf "+cache+"/github.com/ringfence "+cache+
 			"/cache/download/github.com/ringfence "+cache+"/cache/vcs")
