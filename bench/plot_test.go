@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // plotted returns a result with latencies, failures and events.
@@ -93,6 +95,7 @@ func TestPlotSVG(t *testing.T) {
 }
 
 func TestPlotPNG(t *testing.T) {
+	slowtest.Only(t)
 	var b bytes.Buffer
 	if err := WritePNG(&b, many(t)[:8]); err != nil {
 		t.Fatal(err)

@@ -91,6 +91,7 @@ func TestWrongMessages(t *testing.T) {
 }
 
 func TestSchedules(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "schedules", func(o *Options) { o.Objects, o.Warmup = 100, 0 })
 	if r.Objects != 100 || r.Check.Counted != 100 || r.figure(t, "heap in use of the nodes") != 3 {
 		t.Errorf("%v, figures %v", r.Check, r.Figures)

@@ -213,6 +213,7 @@ func TestJoin(t *testing.T) {
 }
 
 func TestAlarms(t *testing.T) {
+	slowtest.Only(t)
 	r := runVirtual(t, "alarms", func(o *Options) {
 		o.Objects, o.Callers, o.Window = 200, 4, 2*time.Second
 	})

@@ -376,6 +376,7 @@ var nextSeeds = flag.Int("next.seeds", slowtest.Pick(10, 200),
 // TestNextAgainstAModel: after any sequence of faults, the steps end at the wanted placement, and
 // none costs a group its majority.
 func TestNextAgainstAModel(t *testing.T) {
+	slowtest.Only(t)
 	seeds := uint64(*nextSeeds)
 	for seed := uint64(1); seed <= seeds; seed++ {
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -470,6 +471,7 @@ func (c *toy) wanted(seed uint64) {
 // TestJoinsMoveTheLeast: a node that joins or leaves costs exactly as many new replicas as the
 // placements differ.
 func TestJoinsMoveTheLeast(t *testing.T) {
+	slowtest.Only(t)
 	for n := 3; n <= 6; n++ {
 		c := newToy(t, uint64(n), n, 64, 3)
 		c.settle(uint64(n))

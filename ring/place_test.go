@@ -100,6 +100,7 @@ func TestPlaceEqualsTheRuleWrittenTwice(t *testing.T) {
 }
 
 func TestPlaceNeverPanicsAndKeepsItsBounds(t *testing.T) {
+	slowtest.Only(t)
 	rng := rand.New(rand.NewPCG(3, 4))
 	for n := 1; n <= 24; n++ {
 		ids := randomIDs(rng, n)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // inZones gives node i+1 the zone that letter i names. A blank is no zone.
@@ -130,6 +132,7 @@ func zonesTrial(t *testing.T, seed uint64) string {
 
 // TestZonesAgainstAModel: a settled cluster in three zones survives the loss of each.
 func TestZonesAgainstAModel(t *testing.T) {
+	slowtest.Only(t)
 	for seed := range uint64(*nextSeeds / 2) {
 		if why := zonesTrial(t, seed); why != "" {
 			t.Fatalf("seed %d: %s", seed, why)

@@ -191,6 +191,7 @@ func TestSizesIncludeBlobFiles(t *testing.T) {
 }
 
 func TestDeletingPartOfABlobFileFreesThatPart(t *testing.T) {
+	slowtest.Only(t)
 	const n = 100
 	for _, step := range []int{2, 5, 50} { // Pebble's own rule, a tenth or more, the budget
 		t.Run(fmt.Sprint("one in ", step), func(t *testing.T) {
@@ -323,6 +324,7 @@ func TestFailedWriteOfABlobFile(t *testing.T) {
 }
 
 func TestDamagedBlobFileEndsTheProcess(t *testing.T) {
+	slowtest.Only(t)
 	const n = 10
 	flip := func(at func(size int) int) func([]byte) []byte {
 		return func(b []byte) []byte { b[at(len(b))] ^= 1; return b }

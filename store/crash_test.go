@@ -310,6 +310,7 @@ func TestCrashWhileCommitting(t *testing.T) {
 
 // TestCrashDuringFirstOpen: a directory whose creation was interrupted at any point opens again.
 func TestCrashDuringFirstOpen(t *testing.T) {
+	slowtest.Only(t)
 	for _, percent := range []int{0, 50, 100} {
 		rng := rand.New(rand.NewPCG(3, uint64(percent)))
 		fs := vfs.NewCrashableMem()

@@ -12,6 +12,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // failing makes operations of a file system fail while on has an error.
@@ -72,6 +74,7 @@ func openLater(opts Options) (opened chan *Engine, failed chan string) {
 // TestStartWithoutRoom: if a node cannot write a table at its start, it ends and says what is
 // missing. Pebble alone would try forever.
 func TestStartWithoutRoom(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, tc := range []struct {
 		errno syscall.Errno
@@ -126,6 +129,7 @@ func (l *lines) Write(b []byte) (int, error) {
 
 // TestShortShortage: a short shortage does not end a node.
 func TestShortShortage(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	f := &failing{what: tables}
 	f.set(syscall.EMFILE)

@@ -437,6 +437,7 @@ func largeRecords(t *testing.T, limit int) {
 // TestReadersOfTheJournal reads while entries are appended, replaced and removed, and while entries
 // move and records are removed.
 func TestReadersOfTheJournal(t *testing.T) {
+	slowtest.Only(t)
 	e := openJournal(t, vfs.NewMem(), "/d", 8<<10)
 	const groups, keep = 3, 60
 	var last [groups]atomic.Uint64 // entries up to here are no longer replaced

@@ -192,6 +192,7 @@ func billAll(n int) millBody {
 }
 
 func TestRetriedMethodSendsPastTheCount(t *testing.T) {
+	slowtest.Only(t)
 	withMill(t, billAll(10_001), func(x *millTest) {
 		x.start("message", time.Minute)
 		x.wantBilled(10_001)

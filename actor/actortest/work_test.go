@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // clerk keeps a durable list of notes. Its notes also tell it how to fail.
@@ -212,6 +213,7 @@ func TestMessagesTakeEffectOnceWhereverTheObjectsMove(t *testing.T) {
 }
 
 func TestWorkPastItsLimitsIsRefused(t *testing.T) {
+	slowtest.Only(t)
 	withClerk(t, func(c clerkTest) {
 		soon := actor.At(time.Now().Add(time.Hour))
 		c.do(func(ctx context.Context, s *actor.State) (err error) {

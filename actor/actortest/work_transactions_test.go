@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
+	slowtest.Only(t)
 	runRetried(t, func(ctx context.Context, m *mill) (refusal error) {
 		err := m.transact(ctx, func(ctx context.Context) error {
 			at, _, err := actor.Get[int](ctx, m.s.Storage(), "count")

@@ -43,6 +43,7 @@ func TestNothingOvertakesAWriteThatWaits(t *testing.T) {
 }
 
 func TestWritesThatMustBeAtomicAreNotSplit(t *testing.T) {
+	slowtest.Only(t)
 	withPad(t, func(p pad) {
 		const advice = "error await storage.sync()"
 		p.want(`await storage.transaction(async (txn) => {

@@ -36,6 +36,7 @@ func withBudget(t *testing.T, mib int, test func(pad)) {
 }
 
 func TestFanOutOfOneDocumentWaitsForRoom(t *testing.T) {
+	slowtest.Only(t)
 	withBudget(t, 32, func(p pad) {
 		p.want(fanOut+`const doc = new Uint8Array(1e6)
 			return fanOut(40, (s) => s.run("await new Promise((r) => setTimeout(r, 50))", doc))`,

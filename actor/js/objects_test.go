@@ -143,6 +143,7 @@ func TestEventsInterleaveExceptInSections(t *testing.T) {
 }
 
 func TestTimers(t *testing.T) {
+	slowtest.Only(t)
 	withPad(t, func(p pad) {
 		p.want(`for (let i = 0; i < 2000; i++) setTimeout((n) => this.note(n), 5, i)
 			clearTimeout(setTimeout(() => this.note("cleared"), 1))

@@ -144,6 +144,7 @@ func TestLargeCallsOfAllRequestsShareAWindow(t *testing.T) {
 const putSixty = `await Promise.all(Array.from({ length: 60 }, () => env.KV.put("k", "v")))`
 
 func TestSmallCallsOfAllRequestsShareAWindow(t *testing.T) {
+	slowtest.Only(t)
 	withSlowStore(t, 20, putSixty, func(s site, waiting int32) {
 		if waiting != 1024 {
 			s.t.Errorf("%d calls are in flight", waiting)

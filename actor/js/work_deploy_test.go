@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // update deploys the scratchpad with a version, and a delay.
@@ -122,6 +123,7 @@ func (p pad) overlap(body string, length, total time.Duration) string {
 }
 
 func TestShortOverlappingCallsDoNotDeferAnUpdate(t *testing.T) {
+	slowtest.Only(t)
 	for _, length := range []time.Duration{50 * time.Millisecond, time.Second, 3 * time.Second} {
 		wait := fmt.Sprintf("scheduler.wait(%d)", length.Milliseconds())
 		for name, body := range map[string]string{

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // deploy switches to a new version, and lets the old one go, as a node does.
@@ -77,6 +78,7 @@ func TestImpatientCallersGetNewCode(t *testing.T) {
 }
 
 func TestADeploymentLetsWorkFinish(t *testing.T) {
+	slowtest.Only(t)
 	for name, c := range map[string]struct {
 		work, nextCall, waits int // seconds
 		cut                   uint64

@@ -20,6 +20,7 @@ import (
 // TestOwnersDie counts in databases while their owners lose their power. Each call that was
 // answered has taken effect exactly once.
 func TestOwnersDie(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, boxes(itemTable))
 		const objects = 3

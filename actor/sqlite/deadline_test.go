@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 const pockets = `CREATE TABLE pocket (name TEXT PRIMARY KEY, cents INTEGER);
@@ -88,6 +89,7 @@ func TestDeadlineSplitsNoMethod(t *testing.T) {
 // TestLongStatementAfterDeadline: the caller's deadline ends it, and the writes before it go too. A
 // deadline of the method only ends the statement.
 func TestLongStatementAfterDeadline(t *testing.T) {
+	slowtest.Only(t)
 	o := actortest.New[*box](t, boxes(pockets), "k")
 	for _, loop := range []bool{false, true} {
 		err := late(t, o, func(ctx context.Context, b *box) (err error) {

@@ -187,6 +187,7 @@ func TestLargeSteps(t *testing.T) {
 // TestLargeStepWithinUpgrade: the step joins the upgrade's transaction, and does not count for its
 // time.
 func TestLargeStepWithinUpgrade(t *testing.T) {
+	slowtest.Only(t)
 	in(t, boxes(wideTable), func(t *testing.T, o *object) {
 		for range 3 {
 			exec(t, o, wideMB)

@@ -24,6 +24,7 @@ var D = actor.Define("D", newU)
 
 // Whatever is wrong with class C, class D gets its stub, and the error names C's fault.
 func TestOneBadClassHidesNoOther(t *testing.T) {
+	slowtest.Only(t)
 	shape := constructor + "func (*T) Two(context.Context, int, int) error { return nil }\n"
 	cases := map[string]struct{ src, want string }{
 		"shape":    {shape, "method Two"},

@@ -5,9 +5,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestFlows(t *testing.T) {
+	slowtest.Only(t)
 	file := func(body string) string {
 		return "package p\n\nimport \"github.com/ringfence/ringfence/actor/flow\"\n\n" +
 			"type Sale struct{ Cents int }\n\nfunc settle(*flow.Flow, Sale) error { return nil " +

@@ -97,6 +97,7 @@ func goFiles(dir string) []string {
 }
 
 func TestRefuses(t *testing.T) {
+	slowtest.Only(t)
 	cases := []struct {
 		name, src string
 		o         Options

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/cmd/gen/internal/billing"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -87,6 +88,7 @@ func checkTypes(t *testing.T, list lister, dir, decl string) []error {
 }
 
 func TestMistakesWithSendersDoNotCompile(t *testing.T) {
+	slowtest.Only(t)
 	list := fewLists()
 	for use, want := range map[string]string{
 		`NewInvoiceSender(nil, "k").Strat(nil, Bill{})`:               "Strat undefined",

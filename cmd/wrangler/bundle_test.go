@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func tryLoad(t *testing.T, u *deploy.Upload) (program.Exports, error) {
@@ -64,6 +65,7 @@ func unenvIn(dir string, more files) files {
 
 // TestBundles runs code that throws its result, as it is bundled from files and from Sources.
 func TestBundles(t *testing.T) {
+	slowtest.Only(t)
 	for name, c := range map[string]struct {
 		keys, code, want string
 		files            files

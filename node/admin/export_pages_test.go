@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -91,6 +92,7 @@ func (s pageStore) write(t *testing.T, pages ...int) {
 // between them, as a command of 0.1.0 sees it that has lost its view. What an import stores is the
 // database as it was in the end, never half of each.
 func TestExportWhileDatabaseChanges(t *testing.T) {
+	slowtest.Only(t)
 	for _, change := range []string{"nothing", "changed", "deleted"} {
 		from, to := pageStore{}, pageStore{}
 		all := make([]int, 3*partBytes/pagefile.PageSize)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
@@ -70,6 +71,7 @@ func (fakeDisk) Disk() store.Disk         { return store.Disk{} }
 func (fakeDisk) Identity() store.Identity { return store.Identity{Cluster: ring.ClusterID{1}} }
 
 func TestLeavingNodeIsNotReady(t *testing.T) {
+	slowtest.Only(t)
 	r, err := ring.First(ring.ClusterID{1}, []ring.Member{{ID: 1, Addr: "a:1"},
 		{ID: 2, Addr: "b:1"}, {ID: 3, Addr: "c:1"}, {ID: 4, Addr: "d:1"}}, 8, 3)
 	if err != nil {

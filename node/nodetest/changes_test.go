@@ -325,6 +325,7 @@ func (c *cell) Next(ctx context.Context) (int, error) {
 
 // TestMissingLeaderMayPass: leave gave up if the last node that was asked did not answer.
 func TestMissingLeaderMayPass(t *testing.T) {
+	slowtest.Only(t)
 	for alone := range 3 {
 		synctest.Test(t, func(t *testing.T) {
 			c := nodetest.Start(t, 3)

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Reports keep their connection, and no link keeps dialing a member that has left.
 func TestIdleNodesOpenNoConnections(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var lastDial atomic.Int64

@@ -58,6 +58,7 @@ func (s *stall) Closed(context.Context, *actor.Socket, actor.CloseReason) error 
 }
 
 func TestFindRidesOutChangesOfOwners(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stallClass(new(atomic.Int32)))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 type book struct{}
@@ -19,6 +20,7 @@ func (*book) Page(context.Context) ([]byte, error) { return make([]byte, 1<<20),
 
 // The replies together are larger than a connection's send buffer, so they wait for room.
 func TestLargeAnswersAtOnce(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		cl := nodetest.Start(t, 1, actor.Define("Book", newBook)).Client()

@@ -91,6 +91,7 @@ func (c *Cluster) removeMember(via int, id string) {
 }
 
 func TestServerThatFoundsASecondClusterIsLedBack(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := growFromOne(t, bucket.NewMemory())

@@ -306,6 +306,7 @@ func TestOneSilentConnectionEndsAllThroughItsRelay(t *testing.T) {
 }
 
 func TestStopOfARelayingNodeLosesNoCall(t *testing.T) {
+	slowtest.Only(t)
 	fromLaptop(t, func(t *testing.T, l *laptop) {
 		var at atomic.Int64
 		l.public = func() int { return int(at.Load()) }
@@ -349,6 +350,7 @@ func TestClientLeavesARelayWhenItCan(t *testing.T) {
 }
 
 func TestClientInsideUsesNoRelay(t *testing.T) {
+	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		l := startLaptop(t, "")
 		l.inside.Store(true)

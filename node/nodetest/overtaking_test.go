@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // stall is an argument that takes so long to decode. It holds a call up after it has left the
@@ -30,6 +31,7 @@ func (n *numberer) Next(context.Context, stall) (int, error) {
 }
 
 func TestCallThatWaitsToBeginIsNotOvertakenWhenItsNodeOwnsTheShardAgain(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := Start(t, 3, actor.Define("Numberer",

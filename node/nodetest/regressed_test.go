@@ -87,6 +87,7 @@ func (c *Cluster) incrementCounters(want int) {
 }
 
 func TestRegressedReplicasAreRebuilt(t *testing.T) {
+	slowtest.Only(t)
 	const shards = 4
 	for name, damage := range map[string]func(c *Cluster) (replicas int){
 		"the whole log": func(c *Cluster) int {

@@ -213,6 +213,7 @@ func TestRewindPutsBack(t *testing.T) {
 
 // TestRewindHappensOnce sends the requests of a rewind late, twice, and to later owners.
 func TestRewindHappensOnce(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c, _ := startRewindable(t, 3, memos(nil))
@@ -527,6 +528,7 @@ func TestRewindAndStateVersions(t *testing.T) {
 
 // TestRewindNeedsAllMembersKnown: a member that the owner has never heard may be an older build.
 func TestRewindNeedsAllMembersKnown(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c, _ := startRewindable(t, 3, memos(nil))

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/overdue"
 	"github.com/ringfence/ringfence/store/restore"
@@ -139,6 +140,7 @@ func TestDoctorForgetsAStuckRunThatWasRewoundOrReplaced(t *testing.T) {
 }
 
 func TestHeldStuckRunIsRetriedOnlyAfterResume(t *testing.T) {
+	slowtest.Only(t)
 	for _, key := range []string{"original", "copy"} {
 		t.Run(key, func(t *testing.T) {
 			withAgency(t, func(t *testing.T, a *agency) {

@@ -250,6 +250,7 @@ func TestCutOneWay(t *testing.T) {
 
 // The network is slow and loses packets, and connections break.
 func TestBadNetwork(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
@@ -339,6 +340,7 @@ func TestStopAndAdd(t *testing.T) {
 // where no node answers. The others find it in a few seconds, and the cluster can then lose another
 // node at once.
 func TestRelocate(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())

@@ -164,6 +164,7 @@ func TestLaterOfTwoDeploymentsOfAWorkerFails(t *testing.T) {
 }
 
 func TestOnlyTheOwnerHearsOfADeploymentAndDies(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		if got := versionAfterLoneOwner(t); got != 2 {
 			t.Errorf("the object has gone back to version %d", got)

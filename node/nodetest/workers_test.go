@@ -225,6 +225,7 @@ func TestSecretsOfWorkers(t *testing.T) {
 
 // The IDs that objects have stored must work wherever the objects go.
 func TestIDsOfWorkersTravel(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		w := &nodetest.Workers{Bucket: bucket.NewMemory()}
 		c, ctx := w.Start(t, 1), t.Context()
@@ -353,6 +354,7 @@ func TestInterruptedDeploysChangeNothingOrAll(t *testing.T) {
 }
 
 func TestGatewaysFollowDeployments(t *testing.T) {
+	slowtest.Only(t)
 	virtual(t, func(t *testing.T) {
 		c := new(nodetest.Workers).Start(t, 1)
 		ctx, stop := context.WithCancel(t.Context())

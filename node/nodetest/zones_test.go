@@ -134,6 +134,7 @@ func TestZoneLosesPower(t *testing.T) {
 }
 
 func TestZonesOutliveTheirFlags(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startZoned(t, "aabc", time.Hour)

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -146,6 +147,7 @@ func TestMinimiseKeepsWhatIsNeeded(t *testing.T) {
 }
 
 func TestEveryCutLeavesANodeOnSpeakingTermsWithItself(t *testing.T) {
+	slowtest.Only(t)
 	for class := cutOne; class <= cutLink; class++ {
 		for seed := range uint64(50) {
 			w := &world{scheduler: newScheduler(seed, nil), cfg: Config{Seed: seed}}

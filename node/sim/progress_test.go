@@ -22,6 +22,7 @@ func runProfile(t *testing.T, p Profile, seeds uint64, virtual time.Duration) (s
 }
 
 func TestProgressDespiteSlowness(t *testing.T) {
+	slowtest.Only(t)
 	sum := runProfile(t, slowdowns, slowtest.Pick(1, 2*uint64(slowdownKinds)), slowdownRun)
 	if sum.Sick == 0 || sum.Quick < 100 {
 		t.Errorf("%d nodes fell sick, and %d calls were timed: this test holds nothing", sum.Sick,
@@ -50,6 +51,7 @@ func TestOvertakingBreaksNoRule(t *testing.T) {
 }
 
 func TestProgressUnderPairsOfFaults(t *testing.T) {
+	slowtest.Only(t)
 	seeds := slowtest.Pick[uint64](1, 10)
 	if sum := runProfile(t, pairs, seeds, pairsRun); sum.Pairs < int(seeds) {
 		t.Errorf("%d pairs of faults in %d runs: this test holds nothing", sum.Pairs, seeds)

@@ -230,6 +230,7 @@ func checkBlame(t *testing.T, seed uint64, res Result) {
 
 // TestBatchedInputs checks the protocol while groups get several inputs before each Ready.
 func TestBatchedInputs(t *testing.T) {
+	slowtest.Only(t)
 	for _, p := range []Profile{batched, batchedPauses} {
 		for seed := range slowtest.Pick[uint64](1, 8) {
 			cfg := Config{Seed: seed + 1, Virtual: 40 * time.Second, Profile: p}
@@ -303,6 +304,7 @@ func TestWork(t *testing.T) {
 }
 
 func TestSameSeedSameEvents(t *testing.T) {
+	slowtest.Only(t)
 	var before uint64
 	for seed := range uint64(min(*seedsFlag, 20)) {
 		cfg := Config{Seed: seed + 1, Virtual: 21 * time.Second}
@@ -337,6 +339,7 @@ var register = porcupine.Model{
 
 // TestPorcupineAgrees checks the same histories with porcupine, which knows nothing of versions.
 func TestPorcupineAgrees(t *testing.T) {
+	slowtest.Only(t)
 	for seed := uint64(1); seed <= uint64(min(*seedsFlag/2, 6)); seed++ {
 		res := run(t, Config{Seed: seed, Virtual: 60 * time.Second})
 		if res.Violation != nil {

@@ -83,6 +83,7 @@ func TestFaultyLogFileNamesTheMomentThatWorks(t *testing.T) {
 }
 
 func TestOlderBaseReplacesFaultyOne(t *testing.T) {
+	slowtest.Only(t)
 	for _, damage := range damages {
 		for _, file := range []string{indexName, partName(0)} {
 			m := twoBases(t)

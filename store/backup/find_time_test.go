@@ -63,6 +63,7 @@ func searchWrongClock(ctx context.Context, seed uint64) error {
 }
 
 func TestSearchSurvivesAWrongClock(t *testing.T) {
+	slowtest.Only(t)
 	for seed := range uint64(slowtest.Pick(4, 60)) {
 		if err := searchWrongClock(t.Context(), seed); err != nil {
 			t.Error(err)

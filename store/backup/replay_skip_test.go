@@ -59,6 +59,7 @@ func TestRewindOfAQuietShardNeedsFewRequests(t *testing.T) {
 }
 
 func TestSkippingMissesNoWrite(t *testing.T) {
+	slowtest.Only(t)
 	m := newModel(t, 1, 0)
 	for i := range 150 {
 		switch m.rand.IntN(40) {

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -579,6 +580,7 @@ func TestSnapshotTakenOnTheWordOfTheOwnerIsSent(t *testing.T) {
 // accounts as one batch left them, and that batch must not be older than the last one that the
 // owner was told of.
 func TestLeaseReadsOneMomentAtATime(t *testing.T) {
+	slowtest.Only(t)
 	const accounts, batches = 8, 1500
 	r := newOwnerRig(t, vfs.NewCrashableMem(), nil)
 	l := r.m.lease

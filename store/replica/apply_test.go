@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -247,6 +248,7 @@ func TestApplyQueueIsStoredAtTheEnd(t *testing.T) {
 
 // Tasks stored in one batch have the same result as tasks stored one by one.
 func TestTasksInOneBatchLeaveWhatEachWouldLeave(t *testing.T) {
+	slowtest.Only(t)
 	rng := rand.New(rand.NewPCG(7, 7))
 	key := func() []byte { return fmt.Appendf(nil, "k%02d", rng.IntN(20)) }
 	for round := range 200 {

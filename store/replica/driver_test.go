@@ -14,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -453,6 +454,7 @@ func caughtUp(t *testing.T, n *driverNode, want uint64) {
 }
 
 func TestDriversFillAStoppedNodeBySnapshot(t *testing.T) {
+	slowtest.Only(t)
 	// Logs are truncated early, so a node that was away needs a snapshot.
 	w, nodes := startDrivers(t, 16<<10)
 	owned(t, nodes...)

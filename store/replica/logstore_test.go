@@ -667,6 +667,7 @@ func watermarkWaits(t *testing.T, fails errorfs.OpKind, name string) {
 // TestReadsWhileWriting reads as Raft does, on another goroutine, while entries are appended,
 // replaced and compacted.
 func TestReadsWhileWriting(t *testing.T) {
+	slowtest.Only(t)
 	t.Run("journal", func(t *testing.T) { readsWhileWriting(t, openEngine(t, vfs.NewMem())) })
 	t.Run("small journal", func(t *testing.T) {
 		readsWhileWriting(t, openSmallJournal(t, vfs.NewMem(), smallJournal))

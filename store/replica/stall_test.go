@@ -165,6 +165,7 @@ func (w *writers) String() string { return "writers" }
 // TestDriverNeverWrites: the goroutine that renews leases changes no file, not even when Pebble
 // changes to a new log file. Otherwise it would wait for the disk.
 func TestDriverNeverWrites(t *testing.T) {
+	slowtest.Only(t)
 	w := &writers{from: map[string]bool{}}
 	_, nodes := startDriversWith(t, 64<<10, func(_ *wire, n *driverNode) {
 		n.wrap = func(fs vfs.FS) vfs.FS { return errorfs.Wrap(fs, w) }

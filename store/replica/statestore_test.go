@@ -286,6 +286,7 @@ func (r *replicaRun) explains(got replicaState) bool {
 // TestInstallCrashesWhole crashes at every write to the disk while a snapshot with several chunks
 // is installed.
 func TestInstallCrashesWhole(t *testing.T) {
+	slowtest.Only(t)
 	for _, percent := range []int{0, 40, 100} {
 		rng := rand.New(rand.NewPCG(11, uint64(percent)))
 		fs := vfs.NewCrashableMem()

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestCall(t *testing.T) {
@@ -55,6 +56,7 @@ func TestKeys(t *testing.T) {
 }
 
 func TestProblems(t *testing.T) {
+	slowtest.Only(t)
 	port := newPort(t, nil)
 	send(t, "POST", port.URL+"/v1/objects/Desk/key/Add", "1", "Idempotency-Key: once")
 	for _, c := range []struct {
@@ -137,6 +139,7 @@ func TestIdempotencyKey(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
+	slowtest.Only(t)
 	port := newPort(t, nil)
 	length := port.URL + "/v1/objects/Desk/a/Length"
 	if a := send(t, "POST", length, `"`+strings.Repeat("x", maxBody-2)+`"`); a.body != "8388606" {

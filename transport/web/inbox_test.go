@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -104,6 +105,7 @@ func TestNoMessageAfterLostOne(t *testing.T) {
 
 // A browser that sends more than the port reads ahead waits. It stays connected, and loses nothing.
 func TestReadingAheadIsBounded(t *testing.T) {
+	slowtest.Only(t)
 	for _, all := range []int64{maxAllAhead, 2 << 20, 0} {
 		withClerk(t, func(w *world, k *clerk, c *websocket.Conn) {
 			ahead := &w.h.sockets.ahead

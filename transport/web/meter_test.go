@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // tape is a Meter that passes on what it counts.
@@ -44,6 +46,7 @@ func (m tape) want(t *testing.T, counts ...string) {
 }
 
 func TestMeter(t *testing.T) {
+	slowtest.Only(t)
 	m := make(tape, 100)
 	pages := http.NewServeMux()
 	pages.HandleFunc("/panic", func(http.ResponseWriter, *http.Request) {

@@ -12,6 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Porch is a class that accepts sockets. It answers with what it is told.
@@ -134,6 +135,7 @@ func TestFloodOfConnects(t *testing.T) {
 // TestSocketsStay: browsers say numbers and hear them again, while the nodes behind the port get
 // new code and die. Every second browser is quiet meanwhile.
 func TestSocketsStay(t *testing.T) {
+	slowtest.Only(t)
 	inCluster(t, 3, 100, func(w *world) {
 		type browser struct {
 			*websocket.Conn

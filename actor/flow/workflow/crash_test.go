@@ -162,6 +162,7 @@ func TestLatePassKeepsTheWinnerOfARace(t *testing.T) {
 }
 
 func TestLatePassDoesNotFailSleepUntil(t *testing.T) {
+	slowtest.Only(t)
 	for _, between := range []string{`0`, `step.do("x", () => {})`, `step.sleep("x", 1000)`,
 		`step.waitForEvent("x", { type: "go", timeout: 1000 }).catch(() => {})`} {
 		runRig(t, func(r *rig) {
@@ -189,6 +190,7 @@ func TestSleepUntilCountsTheTimeOfAttempts(t *testing.T) {
 }
 
 func TestFullDiskCostsOneAttemptAtMost(t *testing.T) {
+	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
 		r.start(`await step.do("x", ({ attempt }) => { note("x " + attempt); return pause(1000) })
 			await step.sleep("rest", "1 hour")

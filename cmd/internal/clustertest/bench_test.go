@@ -135,6 +135,7 @@ func TestBenchKill(t *testing.T) {
 
 // A node reports the address of its metrics. Another program listens two ports after --listen.
 func TestBenchFindsMetrics(t *testing.T) {
+	slowtest.Only(t)
 	port, err := freeport.Run(4)
 	if err != nil {
 		t.Fatal(err)

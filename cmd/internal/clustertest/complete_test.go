@@ -5,9 +5,11 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func TestCompletion(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	cmdtest.Run(t, "call", "Counter/complete-me", "Increment", "1", "--server", c.server()).Want(t,
 		0)

@@ -209,6 +209,7 @@ func load(t *testing.T, server string) (stop func() int) {
 // TestDevLive: calls of a live class take effect in the cluster, whoever makes them, and nothing
 // else does.
 func TestDevLive(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	counter, own := c.unused("Counter"), c.unused("Diary")
 	_, key, _ := strings.Cut(counter, "/")

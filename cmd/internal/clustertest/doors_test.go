@@ -13,11 +13,13 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestSecretsStayWhereTheyAre plants secrets as users give them to a node, and looks for them in
 // its command line, log, answers, metrics and files.
 func TestSecretsStayWhereTheyAre(t *testing.T) {
+	slowtest.Only(t)
 	const token, login, password = "planted-token", "planted-login", "planted-password"
 	dir := t.TempDir()
 	file := filepath.Join(dir, "token")

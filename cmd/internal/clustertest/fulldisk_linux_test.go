@@ -133,6 +133,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestDoctorSeesNearlyFullDisk leaves a running node less than a twentieth of its disk.
 func TestDoctorSeesNearlyFullDisk(t *testing.T) {
+	slowtest.Only(t)
 	disk := smallDisk(t, "160m")
 	at, err := local.FreeAddrs(1)
 	if err != nil {

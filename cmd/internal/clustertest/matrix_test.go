@@ -174,6 +174,7 @@ func getsThrough(
 // TestWhoMayOpenWhat tries every HTTP route as a stranger, a user and an operator. Certificates
 // play no part there. With -v it prints the table.
 func TestWhoMayOpenWhat(t *testing.T) {
+	slowtest.Only(t)
 	at, err := local.FreeAddrs(1)
 	if err != nil {
 		t.Fatal(err)

@@ -17,6 +17,7 @@ import (
 )
 
 func TestRewindUsage(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for args, text := range map[string]string{
 		"Map/a --yes":             "missing --at",

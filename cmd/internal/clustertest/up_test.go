@@ -97,6 +97,7 @@ func TestCallErrors(t *testing.T) {
 // Invalid calls are refused with a reason: by the command if it needs no node for that (2),
 // otherwise by the owner (1). The object does not change.
 func TestCallBadInput(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	object := c.unused("Counter")
 	call := func(args ...string) cmdtest.Outcome {
@@ -378,6 +379,7 @@ func TestNodeErrors(t *testing.T) {
 // TestUpCleansUp: when its terminal closes, up ends as with Ctrl-C, and nothing of a temporary
 // cluster stays.
 func TestUpCleansUp(t *testing.T) {
+	slowtest.Only(t)
 	if signal.Ignored(syscall.SIGHUP) {
 		t.Skip("SIGHUP is ignored here, as by nohup, and then up ignores it, too")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -101,6 +102,7 @@ func TestGateway(t *testing.T) {
 
 // A key means the same object on the command line and in a URL.
 func TestKeysOverHTTP(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	at := "http://" + startWeb(t, "gateway", "--server", c.server(), "--web", "127.0.0.1:0",
 		"--web-open")

@@ -7,10 +7,12 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // The test binary does not import cmd/workers. That package has the tests with it.
 func TestWorkersWithoutTheImport(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	const remedy = `add import _ "github.com/ringfence/ringfence/cmd/workers"`
 	dir := t.TempDir()
@@ -32,6 +34,7 @@ func TestWorkersWithoutTheImport(t *testing.T) {
 }
 
 func TestFetchAllowRefusesMistakes(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cmdtest.Run(t, "gateway", "--fetch-allow", "none").Want(t, shell.ExitUsage, "needs --workers")
 	cmdtest.Run(t, "gateway", "--workers", "--fetch-allow", "").Want(t, shell.ExitUsage, "is empty")
@@ -43,6 +46,7 @@ func TestFetchAllowRefusesMistakes(t *testing.T) {
 }
 
 func TestDeployCommandsRefuseMistakes(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	cmdtest.Run(t, "deploy").Want(t, shell.ExitError, "cannot run Workers")
 	cmdtest.Run(t, "deploy", "--percent", "10 %").Want(t, shell.ExitError, "cannot run Workers")
