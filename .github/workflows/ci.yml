@@ -5,6 +5,11 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      list:
+        description: The list of steps
+        type: choice
+        options: [all, long]
 
 permissions:
   contents: read
@@ -36,7 +41,7 @@ jobs:
   nightly:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 200
+    timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6
         with:
@@ -48,7 +53,9 @@ jobs:
       # Root installs the tools of the steps, and makes the network namespaces of the step nemesis.
       - run: |
           sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" .ci/run all
+          sudo env "PATH=$PATH" .ci/run "$LIST"
+        env:
+          LIST: ${{ inputs.list || 'all' }}
       - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
   macos:
