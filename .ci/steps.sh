@@ -337,6 +337,7 @@ step_v8() {
 step_js_v8() {
   need_node26
   RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow
+  run_own_tests
 }
 
 step_rollout_v8() {

@@ -164,6 +164,7 @@ func TestDevRemembersV8(t *testing.T) {
 }
 
 func TestNodeWithoutV8GivesUpItsShards(t *testing.T) {
+	t.Parallel()
 	nodeJS, bin := findNodeJS(t), t.TempDir()
 	c := startCluster(t, t.TempDir(), 2, false, "slow",
 		func(o *local.Options) { o.Flags = append(o.Flags, "--shards", "6") })

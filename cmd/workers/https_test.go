@@ -205,6 +205,7 @@ func (p *public) checkKeysAreHidden() {
 }
 
 func TestClusterSharesItsCertificates(t *testing.T) {
+	t.Parallel()
 	p := newPublic(t, 0)
 	p.ca.Point("*", "127.0.0.20") // a gateway without Workers, which orders none of the names
 	check(t, program(t, p.project, "cert", "init", "test").Run())
@@ -276,6 +277,7 @@ func TestClusterSharesItsCertificates(t *testing.T) {
 }
 
 func TestRenewalOutlivesTheNodeThatOrders(t *testing.T) {
+	t.Parallel()
 	p := newPublic(t, 75*time.Second)
 	p.ca.Point("*", "127.0.0.11")
 	p.startNodes(3, "--workers")
@@ -322,6 +324,7 @@ func TestRenewalOutlivesTheNodeThatOrders(t *testing.T) {
 }
 
 func TestDoctorExplainsMissingCertificates(t *testing.T) {
+	t.Parallel()
 	p := newPublic(t, 0)
 	certificate, key := acmetest.NewCertificate(t, "*.own.test")
 	p.ca.Roots.AppendCertsFromPEM(certificate)

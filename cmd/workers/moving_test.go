@@ -48,6 +48,7 @@ func startOldHome(t *testing.T, dir string) (old *process, npx string) {
 
 // TestMovingFromCloudflare follows moving.md.
 func TestMovingFromCloudflare(t *testing.T) {
+	t.Parallel()
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Fatalf("the page's commands need curl: %v", err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 var orderRounds = flag.Int("orders.rounds", 1, "how often to kill the owner of each store")
@@ -67,10 +68,10 @@ func TestStoresKeepAcknowledgedWritesThroughKills(t *testing.T) {
 func TestRestorePutsAllStoresAtOneInstant(t *testing.T) {
 	c := deployOrders(t, true)
 	findOwner, load := c.owners(), startOrders(c)
-	var points [10]struct {
+	points := make([]struct {
 		bookmark string
 		from, to int64
-	}
+	}, slowtest.Pick(3, 10))
 	for i := range points {
 		var victim *local.Node
 		if i%3 == 0 {

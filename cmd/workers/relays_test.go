@@ -152,6 +152,7 @@ func (a *audience) recoverFrom(what string, disturb func()) {
 func since(t time.Time) time.Duration { return time.Since(t).Round(time.Millisecond) }
 
 func TestRelaysDeliverABroadcast(t *testing.T) {
+	t.Parallel()
 	c := startCluster(t, saveRelays(t), 3, true, "slow")
 	c.does("deploy", "--engine", *relayEngine)
 	began := time.Now()

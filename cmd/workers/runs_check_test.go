@@ -15,6 +15,7 @@ func TestRunsCheckReplaysAProjectOnCopies(t *testing.T) {
 }
 
 func TestRunsCheckReplaysAProjectOnV8(t *testing.T) {
+	t.Parallel()
 	findNodeJS(t)
 	testRunsCheck(t, "v8")
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // tickerProject has an object that counts and calls back. /watch/KEY/MODE subscribes, and answers
@@ -128,6 +129,7 @@ func checkBrokenSession(t *testing.T, response string) {
 func TestSessionsThroughCrashes(t *testing.T) { testSessionsThroughCrashes(t, "quickjs") }
 
 func TestSessionsThroughCrashesOnV8(t *testing.T) {
+	slowtest.Step(t, "js-v8")
 	findNodeJS(t)
 	testSessionsThroughCrashes(t, "v8")
 }
@@ -148,7 +150,7 @@ func testSessionsThroughCrashes(t *testing.T, engine string) {
 	owners := c.owners()
 	findOwner := func(key string) *local.Node { return owners(actor.ID{Class: "Ticker", Key: key}) }
 
-	for round, kills := 0, 0; kills < 3; round++ {
+	for round, kills := 0, 0; kills < slowtest.Pick(1, 3); round++ {
 		if round == 20 {
 			t.Fatal("the sessions break before their owners are killed")
 		}

@@ -105,7 +105,7 @@ func (l largeTable) readCounter(file, name string) int {
 
 func TestLargeStatementsSucceedFromAWorker(t *testing.T) {
 	slowtest.Only(t)
-	for _, path := range []string{"/d1", "/object"} {
+	for _, path := range slowtest.Pick([]string{"/object"}, []string{"/d1", "/object"}) {
 		t.Run(path[1:], func(t *testing.T) {
 			table := fillLargeTable(t, path)
 			t.Logf("%d rows; the peak of memory is %d MiB", *largeRows,
@@ -145,7 +145,7 @@ func (l largeTable) killDuring(statement string, bytes int) error {
 // a method that runs at four crashes is quarantined.
 func TestLargeStatementsAreWholeUnderKills(t *testing.T) {
 	slowtest.Only(t)
-	for _, s := range largeStatements {
+	for _, s := range slowtest.Pick(largeStatements[:1], largeStatements) {
 		t.Run(s.text[:6], func(t *testing.T) {
 			table := fillLargeTable(t, "/d1")
 			var seen []string

@@ -228,6 +228,7 @@ func (r slowReader) Read(p []byte) (int, error) {
 }
 
 func TestAPITakesASlowUploadAndNoHugeOne(t *testing.T) {
+	t.Parallel()
 	c := startAPI(t, t.TempDir(), 1)
 	u := &uploader{cluster: c, token: c.createToken("ci", "--role=deployer", "--worker=app")}
 	encode := func(size int) (string, *bytes.Buffer) {

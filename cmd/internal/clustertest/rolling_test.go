@@ -94,8 +94,10 @@ func TestRollingRestart(t *testing.T) {
 	restartInTurn(t, 1, time.Second)
 }
 
-// TestRollingRestartWithLongEvents restarts all nodes three times, under events of up to 10 s.
-func TestRollingRestartWithLongEvents(t *testing.T) { restartInTurn(t, 3, 10*time.Second) }
+// TestRollingRestartWithLongEvents restarts all nodes under events of up to 10 s.
+func TestRollingRestartWithLongEvents(t *testing.T) {
+	restartInTurn(t, slowtest.Pick(1, 3), 10*time.Second)
+}
 
 // The nodes have slow timing. With the default one, an owner loses its lease if the machine stops
 // it for 400 ms, and then a call may rightly fail.

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -76,6 +77,11 @@ func (s *stage) obey(verb, arg string) any {
 	switch verb {
 	case "rounds":
 		return *rounds
+	case "disturbances":
+		if slowtest.Pick(*rounds == 1, false) {
+			return "deploy kill idle"
+		}
+		return "deploy secret stop kill idle"
 	case "host":
 		return findHost(arg) + ":7423"
 	case "owner":

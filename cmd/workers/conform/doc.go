@@ -53,8 +53,8 @@
 // Four apps also have a disturb.mjs. They share three nodes and a gateway, and are in the middle
 // of their work during a deployment, a new secret, and SIGTERM and SIGKILL for their owner.
 //
-//	.ci/run apps               # all apps, three uploads, and each disturbance once
-//	SIZE=long .ci/run apps     # also under Wrangler, and all uploads
+//	.ci/run apps               # all apps, three uploads, a deployment and a kill
+//	SIZE=long .ci/run apps     # also under Wrangler, all uploads, and each disturbance once
 //	APPS=NAME .ci/run apps     # only the apps that match NAME
 //	RECORD=NAME .ci/run apps   # the same, and record them
 //	ROUNDS=10 .ci/run apps     # only the disturbances, ten times each

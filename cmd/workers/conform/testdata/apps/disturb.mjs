@@ -146,9 +146,11 @@ const checkIdle = () => report("idle", () => idle.check(release), idle.describe)
 await checkIdle()
 
 const rounds = Number(await control("rounds"))
+const disturbances = /** @type {(Scene["how"] | "idle")[]} */ (
+  (await control("disturbances")).split(" "))
 let node = 1
 for (let round = 1; round <= rounds; round++) {
-  for (const how of /** @type {const} */ (["deploy", "secret", "stop", "kill", "idle"])) {
+  for (const how of disturbances) {
     print(`round ${round}, node ${node}, after ${Math.round(process.uptime())} s: ${how}`)
     await (how === "idle" ? stopIdleNode(node) : disturbWork(how, node))
     await control(`heal ${node}`)
