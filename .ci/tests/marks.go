@@ -13,8 +13,9 @@ type marks struct {
 	steps []string // the names that it gives to Step
 }
 
-// A callGraph has the functions of a package's test files by name. It does not follow methods, which
-// would need types. A test that is marked only there is skipped by its step, and check reports that.
+// A callGraph has the functions of a package's test files by name. It does not follow methods,
+// which would need types. A test that is marked only there is skipped by its step, and check
+// reports that.
 type callGraph map[string]*function
 
 type function struct {
