@@ -50,7 +50,8 @@ func startHoard(t *testing.T, nodes int, size string) *hoard {
 		p := &cmdtest.Node{Number: i + 1, Listen: a.Listen, Err: cmdtest.NewOutput(),
 			Args: []string{"node", "--data", filepath.Join(disk, "data"), "--listen", a.Listen,
 				"--gossip", a.Gossip, "--http", "off", "--join", strings.Join(seeds, ","),
-				"--bootstrap-expect", fmt.Sprint(nodes), "--shards", "8", "--timing", "slow"}}
+				"--bootstrap-expect", fmt.Sprint(nodes), "--shards", "8", "--timing", "slow",
+				"--log-level", "info"}}
 		p.Start(t)
 		h.nodes, h.disks = append(h.nodes, p), append(h.disks, disk)
 	}
@@ -156,6 +157,25 @@ func (h *hoard) measureFree() (least int) {
 	return least
 }
 
+// databaseSize returns the MiB of the largest database.
+func (h *hoard) databaseSize() (most int) {
+	for _, disk := range h.disks {
+		files, err := os.ReadDir(filepath.Join(disk, "data", "db"))
+		if err != nil {
+			h.t.Fatal(err)
+		}
+
+		var size int64
+		for _, f := range files {
+			if info, err := f.Info(); err == nil { // a compaction may have removed it
+				size += info.Size()
+			}
+		}
+		most = max(most, int(size>>20))
+	}
+	return most
+}
+
 // deleteHalf deletes every other value, and waits until writes are taken again.
 func (h *hoard) deleteHalf() {
 	h.t.Helper()
@@ -236,15 +256,26 @@ func TestNodesOnFullDisksOutlastAnAbsentOne(t *testing.T) {
 	slowtest.Only(t)
 	h := crashHoard(t)
 	early := &hoard{t: t, nodes: h.nodes[:2], disks: h.disks[:2]}
-	// Logs give way only until the disk is no longer tight, with about 100 MiB free. So a ballast
-	// that happened to be large at the crash must not raise the goal beyond that.
-	free := min(early.measureFree(), 45)
-	for _, p := range early.nodes {
+
+	// A start frees the ballast and the WAL, whose sizes depend on the instant of the crash. With
+	// all of that space, a copy of the logs would sometimes fit. So the other program takes more.
+	const free = 35
+	for i, p := range early.nodes {
+		p.Err = cmdtest.NewOutput()
 		p.Start(t)
+		cmdtest.Eventually(t, "the node has opened its data", func() bool {
+			return strings.Contains(p.Err.String(), "new ring")
+		})
+		one := &hoard{t: t, disks: h.disks[i : i+1]}
+		excess := make([]byte, max(one.measureFree()-free, 0)<<20)
+		if err := os.WriteFile(filepath.Join(h.disks[i], "more"), excess, 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
+
 	cmdtest.EventuallyWithin(t, time.Minute, "the logs give way", func() bool {
 		early.wantRunning()
-		return early.measureFree() > free+len(h.stored)*2/3
+		return early.databaseSize() < len(h.stored)*11/10 // the values, and no entries
 	})
 	h.nodes[2].Start(t)
 	for _, p := range h.nodes {
