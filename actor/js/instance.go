@@ -55,6 +55,8 @@ type callback struct {
 	args    []any
 	trace   traceLabel
 	lineage *lineage // nil: its step begins new work
+	// wanted, if not nil, must not have ended when the isolate is free. Otherwise nothing runs.
+	wanted context.Context
 }
 
 // newInstance returns an instance in an isolate that has loaded p, for o or else for req.
@@ -163,7 +165,7 @@ func (s *step) begin(a engine.Args) (operation, error) {
 // complete settles the operation's promise in a later step. Any goroutine may call it.
 func (op operation) complete(result any, err error) {
 	in := op.sc.in
-	c := callback{"settle", []any{in.number, op.number, true, result}, op.trace, nil}
+	c := callback{"settle", []any{in.number, op.number, true, result}, op.trace, nil, nil}
 	if err != nil {
 		c.args[2], c.args[3] = false, failureOf(err)
 	}

@@ -137,6 +137,9 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	if s.in.life.Err() != nil { // JavaScript may have forgotten the instance
 		return context.Cause(s.in.life)
 	}
+	if c.wanted != nil && c.wanted.Err() != nil {
+		return nil
+	}
 	iso.steppedAt.Store(int64(now))
 	iso.stepping.Store(s.in)
 	defer iso.stepping.Store(nil)

@@ -24,7 +24,7 @@ var timerFuncs = map[string]stepFunc{
 		in.mu.Lock()
 		defer in.mu.Unlock()
 		if !in.loop.SetTimer(&s.sc.Scope, id, int64(s.began-1+delay),
-			callback{"timer", []any{in.number, id}, s.findLabel(), from}) {
+			callback{"timer", []any{in.number, id}, s.findLabel(), from, nil}) {
 			return nil, errPending
 		}
 		return nil, nil

@@ -37,7 +37,7 @@ func (r *request) drivePass(ctx context.Context, e *program.Event) (failure, err
 	p := &pass{r: r, isNews: true}
 	r.trigger.pass = p
 	defer r.endStall()
-	err = p.runHandler(r.trace, "workflow", e.Pass.Export, e.Name, e.Pass.Instance,
+	err = p.runHandler(ctx, r.trace, "workflow", e.Pass.Export, e.Name, e.Pass.Instance,
 		float64(e.Pass.Created), []byte(e.Pass.Params))
 	for waited := time.Duration(0); err == nil && ctx.Err() == nil; {
 		waited, err = p.takeTurn(ctx, e.Pass, waited)
@@ -132,8 +132,8 @@ func (p *pass) obey(ctx context.Context, link *program.Pass, orders []program.Or
 		if o.Trace != nil {
 			label = makeLabel(tracing.With(context.Background(), o.Trace))
 		}
-		if err := p.runHandler(label, "workflowOrder", []any{string(o.Action), o.Ask, o.Attempt,
-			o.Count, o.Try, o.Given, float64(o.Time), listResult(o.Result),
+		if err := p.runHandler(ctx, label, "workflowOrder", []any{string(o.Action), o.Ask,
+			o.Attempt, o.Count, o.Try, o.Given, float64(o.Time), listResult(o.Result),
 			listResult(o.Cause)}); err != nil {
 			return err
 		}
@@ -152,10 +152,17 @@ func listResult(r program.Result) []any {
 }
 
 // runHandler runs a handler that returns no promise.
-func (p *pass) runHandler(label traceLabel, name string, args ...any) error {
+//
+// A pass that was dropped obeys no further order, even one that has been waiting for the isolate.
+// Otherwise an attempt could begin after its retry. Once run() has ended, there is no retry.
+func (p *pass) runHandler(ctx context.Context, label traceLabel, name string, args ...any) error {
 	c, w := p.r.in.handler(name, args...)
 	defer p.r.in.abandon(w)
 	c.trace = label
+	if !p.ended {
+		c.wanted = ctx
+	}
+
 	err := p.r.sc.run(p.r.ctx, c, w)
 	p.r.sc.startOutward(err)
 	if err == nil && w.settled() {

@@ -1,12 +1,15 @@
 package workflow_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/kit"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -69,6 +72,44 @@ func TestCrashAtEachAccessRepeatsNoFinishedStep(t *testing.T) {
 				t.Errorf("only %d crashes have interrupted %d attempts", n, interrupted)
 			}
 		}
+	})
+}
+
+// droppedContext ends without waking anybody, so that an order can overtake the news.
+type droppedContext struct {
+	context.Context
+	isDropped atomic.Bool
+}
+
+func (c *droppedContext) Err() error {
+	if c.isDropped.Load() {
+		return context.Canceled
+	}
+	return c.Context.Err()
+}
+
+func TestDroppedPassBeginsNoAttempt(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.triggers.Run = func(ctx context.Context, p *program.Program,
+			e *program.Event) (program.Outcome, error) {
+			if r.passes.Load() > 0 {
+				return r.runPass(ctx, p, e)
+			}
+
+			dropped := &droppedContext{Context: ctx}
+			from, to := e.Pass.Orders, make(chan []program.Order, 1)
+			e.Pass.Orders = to
+			go func() {
+				orders := <-from
+				time.Sleep(time.Millisecond) // virtual: until the code waits
+				dropped.isDropped.Store(true)
+				to <- orders
+			}()
+			return r.runPass(dropped, p, e)
+		}
+
+		r.start(`await step.do("charge", async () => note("charged"))`)
+		r.expect(time.Minute, "charged")
 	})
 }
 
