@@ -5,6 +5,8 @@
 # interrupted run continues, and a second run cannot turn a flaky test green.
 
 records='' event_logs=()
+# After so many seconds, if set, no further step that takes packages begins.
+deadline='' postponed=()
 
 # clean_commit prints HEAD, unless the files differ from it.
 clean_commit() { [ -n "$(git status --porcelain)" ] || git rev-parse HEAD; }
@@ -31,6 +33,10 @@ run_once() {
   if [ -n "$records" ] && [ -s "$dir/result" ]; then
     echo "recorded in ${dir#"$PWD"/}"
     grep -q '^ok' "$dir/result" || cat "$dir/output"
+  elif [ $# -gt 0 ] && [ -n "$deadline" ] && [ "$SECONDS" -ge "$deadline" ]; then
+    postponed+=("$label")
+    printf -- '--- not run\n\n'
+    return
   else
     dir=$scratch/$key
     execute "$dir" "$label" "$@"
@@ -70,6 +76,10 @@ record() {
 
 # report_results fails if a step has failed.
 report_results() {
+  if [ ${#postponed[@]} -gt 0 ]; then
+    echo "NOT RUN for lack of time: ${postponed[*]}"
+    echo 'commit and run .ci/run again to continue, or raise CI_MINUTES'
+  fi
   awk -v seconds="$SECONDS" '
     { print; wall += $2; cpu += $4 }
     $1 != "ok" { failed++; names = names " " $7 }

@@ -118,6 +118,10 @@ check_arguments() {
     echo "unknown SIZE \"$SIZE\": use quick or long" >&2
     exit 2
   fi
+  if ! [[ ${CI_MINUTES:-0} =~ ^[0-9]+$ ]]; then
+    echo "cannot read CI_MINUTES \"$CI_MINUTES\": use a whole number" >&2
+    exit 2
+  fi
   for name; do
     if [[ $name =~ ^(all|long|due|list)$ ]]; then
       [ $# = 1 ] && return
@@ -134,7 +138,10 @@ check_arguments() {
 choose_steps() {
   local name
   case $* in
-  '') find_changes ;;
+  '')
+    find_changes
+    deadline=$((60 * 10#${CI_MINUTES:-17})) # the longest package then ends within 25 minutes
+    ;;
   due) find_changes deep ;;
   *) list=$1 ;;
   esac

@@ -97,6 +97,10 @@ func TestRunnerContinuesAndRetriesNothing(t *testing.T) {
 		{"an edit during the run", "commit; flag edit; run", 0, "quick slow./c", ""},
 		{"leaves none either", "rm edited; run", 0, "quick slow./c", ""},
 		{"some packages do not stand for all", "run all", 0, "slow./a ./b ./c a c quick", ""},
+		{"time runs out", "echo >>c/c_test.go; commit; CI_MINUTES=0 run", 0, "quick",
+			"NOT RUN for lack of time: slow"},
+		{"the next run does the rest", "run", 0, "slow./c", "2 passed"},
+		{"a whole list takes its time", "CI_MINUTES=0 run all", 0, "slow./a ./b ./c a c quick", ""},
 	})
 }
 
@@ -110,7 +114,7 @@ type ciRun struct {
 // followRuns runs .ci/runner.sh in a small repository. It runs reset before each line.
 func followRuns(t *testing.T, reset string, runs []ciRun) {
 	repo := t.TempDir()
-	env := append(os.Environ(), "CI_BASE=", "SIZE=", "SCRIPT="+script,
+	env := append(os.Environ(), "CI_BASE=", "CI_MINUTES=", "SIZE=", "SCRIPT="+script,
 		"RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
 	const functions = `run() { bash -c "$SCRIPT" run "$@"; }
 commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t; }
