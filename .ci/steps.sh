@@ -217,7 +217,11 @@ run_slow_tests() {
 real_time='bench|node|actor/examples/bank|node/admin/console'
 real_time+='|cmd/(internal/(clustertest|setupcmd)|otel|workers|workers/conform)'
 
-packages_slow() { slow_packages | grep -vxE "$real_time"; }
+# The longest package comes first, or it would end alone beside an idle CPU.
+packages_slow() {
+  echo node/nodetest
+  slow_packages | grep -vxE "$real_time|node/nodetest"
+}
 
 step_slow() {
   # Without it, the round trip of d1 export would skip.
@@ -290,10 +294,13 @@ step_fuzz() {
   return "$code"
 }
 
+# Each test keeps a CPU busy with its load.
 step_upgrade() {
   need_node26
-  run_own_tests
+  run_own_tests -parallel "$(nproc)"
 }
+
+step_large() { run_own_tests; }
 
 step_flows() { run_own_tests; }
 

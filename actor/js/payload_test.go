@@ -140,7 +140,7 @@ func TestBodiesOfRPCInCriticalSections(t *testing.T) {
 }
 
 func TestLargeBodiesOfRPC(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	withStubs(t, 1024, func(s site, stub string) {
 		s.is(stub+`return await stub.run("return count(arg)", drip(0, 29, 1 << 20)) >> 20`, "29")
 		s.is(stub+`await stub.run("", [new Uint8Array(31 << 20), drip(0, 1)])`,

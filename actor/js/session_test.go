@@ -335,7 +335,7 @@ func TestASubscriptionLastsAsLongAsItsHolder(t *testing.T) {
 }
 
 func TestExportsAreBounded(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	withPeers(t, func(s site) {
 		const many = `const many = () => ` + room +
 			`.run("return Array.from({ length: 3000 }, () => () => 1)");`

@@ -114,7 +114,7 @@ func TestDatabasesThatScanInTurnShareHalfOfTheBudget(t *testing.T) {
 
 // SQLite lets a sort take as much memory as the cache.
 func TestSortsFitBesideALargeCache(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	in(t, boxes(fillMegabytes(150)), func(t *testing.T, o *object) {
 		exec(t, o, scan)
 		exec(t, o, scan)

@@ -101,6 +101,7 @@ func (c *cluster) sumFile(name string) string {
 }
 
 func TestManyKeysReturnFromADump(t *testing.T) {
+	t.Parallel()
 	c := startBulkCluster(t, false)
 	file, err := os.Create(filepath.Join(c.project, "keys.json"))
 	check(t, err)
@@ -129,6 +130,7 @@ func TestManyKeysReturnFromADump(t *testing.T) {
 }
 
 func TestManyFilesReturnFromAFolder(t *testing.T) {
+	t.Parallel()
 	c := startBulkCluster(t, false)
 	for i := 0; i < *bulkFiles; i += 100 {
 		c.answers("", fmt.Sprint("/fill/", i), "")

@@ -378,6 +378,7 @@ func TestDoctorExplainsMissingCertificates(t *testing.T) {
 
 // The nodes have no Workers, as in a Go program, and only port 443.
 func TestHeldRestoreOrdersNothing(t *testing.T) {
+	t.Parallel()
 	p := newPublic(t, 0)
 	p.ca.Point("*", "127.0.0.11")
 	p.startNodes(1, "--acme-host", "a.test", "--web-redirect", "off")

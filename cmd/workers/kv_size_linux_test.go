@@ -19,6 +19,7 @@ import (
 var kvKeys = flag.Int("kv.keys", 5000, "the number of keys in TestKVHoldsManyKeys")
 
 func TestKVHoldsManyKeys(t *testing.T) {
+	t.Parallel()
 	c := startKVCluster(t, 3)
 	file, err := os.Create(filepath.Join(c.project, "keys.json"))
 	check(t, err)

@@ -42,6 +42,7 @@ func deployOrders(t *testing.T, backup bool) *cluster {
 }
 
 func TestStoresKeepAcknowledgedWritesThroughKills(t *testing.T) {
+	t.Parallel()
 	c := deployOrders(t, false)
 	findOwner, load := c.owners(), startOrders(c)
 	crash := func(victims ...*local.Node) {
@@ -66,6 +67,7 @@ func TestStoresKeepAcknowledgedWritesThroughKills(t *testing.T) {
 
 // Among other things, no row names a missing file, and no file lacks its blob.
 func TestRestorePutsAllStoresAtOneInstant(t *testing.T) {
+	t.Parallel()
 	c := deployOrders(t, true)
 	findOwner, load := c.owners(), startOrders(c)
 	points := make([]struct {

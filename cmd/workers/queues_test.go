@@ -118,6 +118,7 @@ const jobsCode = `export default {
 }`
 
 func TestKillsUnderConcurrentDeliveryLoseNoMessage(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, files{"w.js": jobsCode, "wrangler.json": `{"name": "jobs", "main": "w.js",
 		"kv_namespaces": [{"binding": "KV"}], "queues": {

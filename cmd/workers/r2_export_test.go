@@ -69,6 +69,7 @@ func startArchives(t *testing.T, n int) (all []*cluster) {
 }
 
 func TestExportDuringWritesHasEveryFile(t *testing.T) {
+	t.Parallel()
 	all := startArchives(t, 2)
 	from, to := all[0], all[1]
 	from.answers("", "/begin/A", "ok")

@@ -155,6 +155,7 @@ func formatConsumers(queue string) string {
 }
 
 func TestAPIMergesConcurrentTriggersAndHosts(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	c := startAPI(t, dir, 3)
 	token := c.createToken("ci", "--role", "deployer", "--worker", "shop", "--worker", "blog")

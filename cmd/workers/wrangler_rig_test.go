@@ -53,6 +53,8 @@ func eachWrangler(t *testing.T, test func(t *testing.T, major string)) {
 	if *wranglerDir == "" {
 		t.Skip("it needs Wrangler: .ci/run wrangler")
 	}
+	t.Parallel()
+
 	for _, major := range slowtest.Pick([]string{"4"}, []string{"3", "4"}) {
 		t.Run("v"+major, func(t *testing.T) { test(t, major) })
 	}

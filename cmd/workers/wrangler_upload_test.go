@@ -168,6 +168,7 @@ func (u *uploader) wantRefusal(got, want string) {
 }
 
 func TestAPITakesManyAssetsOnAllNodes(t *testing.T) {
+	t.Parallel()
 	c := startAPI(t, t.TempDir(), 3)
 	u := &uploader{cluster: c, token: c.createToken("ci", "--role=deployer", "--worker=app,other")}
 	assets := files{"/empty": "", "/twin": "7"}

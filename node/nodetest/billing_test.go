@@ -137,7 +137,7 @@ func restoreMoment(t *testing.T, from, into bucket.Bucket, moment string,
 // TestYearOfBilling bills through kills, a release, a restore and a rollback. The node is off
 // between the billing days, so each release finds the cron of the one before overdue.
 func TestYearOfBilling(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		pay, b := newPaymentMock(t), bucket.NewMemory()

@@ -211,7 +211,7 @@ func TestImportHoldsWork(t *testing.T) {
 // TestImportOfMuchWork has objects of many lines. With the long key, the removal of the messages
 // does not fit into one batch.
 func TestImportOfMuchWork(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	for _, size := range []struct{ key, n, arg int }{{1, 10_000, 1}, {1000, 5000, 1},
 		{1, 100, 64<<10 - 3}} {
 		synctest.Test(t, func(t *testing.T) {

@@ -277,6 +277,9 @@ func TestNodeWithNarrowLinksStaysAsideUntilTheyAreWider(t *testing.T) {
 		"one hot shard":       {3, 125_000, 25_000, 100 * time.Millisecond, true},
 		"five nodes":          {5, 125_000, 25_000, 12 * time.Millisecond, false},
 	} {
+		if slowtest.Pick(name != "five times its rate" && !l.hot, false) {
+			continue
+		}
 		runClinic(t, name, l.nodes, func(t *testing.T, c clinic) {
 			writers := c
 			if l.hot {

@@ -25,7 +25,7 @@ import (
 // TestTenThousandMissingBodies: more requests than the port has connections announce bodies and
 // send none. Other callers get their answers, memory stays bounded, and all these requests end.
 func TestTenThousandMissingBodies(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	const requests = 10_000
 	mostMemory := uint64(512 << 20)
 	if slowtest.Instrumented {

@@ -204,6 +204,7 @@ func (h *hoard) deleteHalf() {
 
 func TestClusterWithFullDisksServesAndRecovers(t *testing.T) {
 	slowtest.Only(t)
+	t.Parallel()
 	h := startHoard(t, 3, "400m")
 	h.fillUp()
 	full := len(h.stored)
@@ -239,6 +240,7 @@ func crashHoard(t *testing.T) *hoard {
 
 func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
 	slowtest.Only(t)
+	t.Parallel()
 	h := crashHoard(t)
 	for _, p := range h.nodes {
 		p.Start(t)
@@ -254,6 +256,7 @@ func TestNodesStartOnDisksWithNoByteLeft(t *testing.T) {
 // The nodes keep their logs for the absent one at first, and have no room for a copy of them.
 func TestNodesOnFullDisksOutlastAnAbsentOne(t *testing.T) {
 	slowtest.Only(t)
+	t.Parallel()
 	h := crashHoard(t)
 	early := &hoard{t: t, nodes: h.nodes[:2], disks: h.disks[:2]}
 
@@ -286,7 +289,7 @@ func TestNodesOnFullDisksOutlastAnAbsentOne(t *testing.T) {
 }
 
 func TestSmallDiskTakesEndlessRewrites(t *testing.T) {
-	slowtest.Only(t)
+	slowtest.Step(t, "large")
 	h := startHoard(t, 1, "64m")
 	value := makeHoarded(0)[:20<<10]
 	for pace, n := time.Tick(10*time.Millisecond), 0; n < 3000; n++ {

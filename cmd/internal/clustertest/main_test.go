@@ -33,6 +33,9 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, err)
 		code = 1
 	}
+	for _, dir := range built.dirs {
+		os.RemoveAll(dir)
+	}
 	os.Exit(code)
 }
 

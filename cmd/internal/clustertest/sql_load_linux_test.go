@@ -115,6 +115,7 @@ func TestTransfersWithShortDeadlines(t *testing.T) {
 // the step is staged or folded, and what it has left is read from outside. The second time, the
 // step runs through while another object of the shard is called.
 func TestLargeStepOnANode(t *testing.T) {
+	slowtest.Step(t, "large")
 	n := startBooks(t)
 	for range *stepMB {
 		n.must("killed", "Fill", nil)

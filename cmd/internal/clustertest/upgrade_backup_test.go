@@ -27,6 +27,7 @@ func runBinary(t *testing.T, binary, stdin string, args ...string) string {
 
 // TestUpgradeOfBackups lets the commands of each version work against the nodes of the other.
 func TestUpgradeOfBackups(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, anyRevision, testUpgradeOfBackups)
 }
 
@@ -59,6 +60,7 @@ func testUpgradeOfBackups(t *testing.T, rev string) {
 // TestUpgradeDropsLateRequests halts the node that an older command is talking to. The command goes
 // on with the next one, and ends. What the first node has received must not run when it wakes up.
 func TestUpgradeDropsLateRequests(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, anyRevision, testUpgradeDropsLateRequests)
 }
 

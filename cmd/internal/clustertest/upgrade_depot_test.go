@@ -23,6 +23,7 @@ import (
 // by node, and rolls it back. Each restart meets waiting flows and messages in flight. Each mix of
 // versions takes a deployment and creates a restore point. Both versions restore the backup.
 func TestUpgradeKeepsWorkRunning(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, sinceRelease(release020), testUpgradeKeepsWorkRunning)
 }
 

@@ -11,6 +11,7 @@ import (
 // TestUpgradeLevelsAfterTheLastNode also stops the last old node, so that a new sequencer runs
 // while a member is still old.
 func TestUpgradeLevelsAfterTheLastNode(t *testing.T) {
+	t.Parallel()
 	is020 := func(t *testing.T, rev string) bool {
 		return resolveRevision(t, rev) == resolveRevision(t, release020)
 	}

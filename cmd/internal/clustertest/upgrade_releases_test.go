@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -128,10 +129,32 @@ func buildProgram(t *testing.T, tree string) string {
 	return buildMain(t, tree, "./cmd/ringfence")
 }
 
+// built has the programs that the tests share, because each link takes seconds. TestMain removes
+// them.
+var built = struct {
+	sync.Mutex
+	dirs map[string]string // by tree and main package
+}{dirs: map[string]string{}}
+
 // buildMain builds a main package, or files from anywhere, with the packages of a tree.
 func buildMain(t *testing.T, tree string, main ...string) string {
 	t.Helper()
-	binary := filepath.Join(t.TempDir(), "ringfence")
+	built.Lock()
+	defer built.Unlock()
+
+	key := fmt.Sprint(tree, main)
+	if built.dirs[key] == "" {
+		dir, err := os.MkdirTemp("", "ringfence-built")
+		if err != nil {
+			t.Fatal(err)
+		}
+		built.dirs[key] = dir
+	}
+	binary := filepath.Join(built.dirs[key], "ringfence")
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+
 	c := exec.Command("go", append([]string{"build", "-ldflags=-w", "-o", binary}, main...)...)
 	c.Dir = tree
 	if out, err := c.CombinedOutput(); err != nil {

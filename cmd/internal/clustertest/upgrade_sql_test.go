@@ -12,6 +12,7 @@ import (
 // TestUpgradeKeepsOldDatabaseForm: a new database is one that 0.1.0 reads, until the last member is
 // updated. Then it stays as it is.
 func TestUpgradeKeepsOldDatabaseForm(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, beforeRelease(release020), testUpgradeKeepsOldDatabaseForm)
 }
 

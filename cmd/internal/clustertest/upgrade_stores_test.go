@@ -15,6 +15,7 @@ import (
 // rolls it back. Each mix of versions takes deployments, and serves the stores at a gateway of each
 // version. Then each version imports what the other has exported.
 func TestUpgradeKeepsStores(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, sinceRelease(release030), testUpgradeKeepsStores)
 }
 

@@ -25,6 +25,7 @@ var upgradeMay = flag.Bool("upgrade.refused", false,
 // other's data, it must name the format and leave the data alone, so that the node can go on with
 // the other version. Going back, this is always allowed; going forward, only with -upgrade.refused.
 func TestUpgrade(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, anyRevision, testUpgrade)
 }
 

@@ -16,6 +16,7 @@ func (r *relay) Post(ctx context.Context, counter string) error {
 
 // TestUpgradeRefusesMessagesBesideAnOldNode: a node of 0.1.0 would never deliver them.
 func TestUpgradeRefusesMessagesBesideAnOldNode(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, beforeRelease(release020), testUpgradeRefusesMessagesBesideAnOldNode)
 }
 

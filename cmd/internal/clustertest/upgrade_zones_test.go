@@ -12,6 +12,7 @@ import (
 // TestUpgradeWithZones updates a cluster and gives it zones in the same restarts, and takes two
 // nodes back. Nodes and commands of 0.1.0 must ignore the zones in all that they receive.
 func TestUpgradeWithZones(t *testing.T) {
+	t.Parallel()
 	runUpgrades(t, anyRevision, testUpgradeWithZones)
 }
 

@@ -13,6 +13,7 @@ import (
 
 func TestBackupAgeInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, dir := startBrowser(t), t.TempDir()
 	nodes := start(t, 1, "", func(c *node.Config) { c.Backup = dir })
 	b.do(chromedp.Navigate(nodes[0].url))

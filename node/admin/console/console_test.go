@@ -190,6 +190,7 @@ func TestConsoleInBrowser(t *testing.T) {
 // The token is typed once.
 func TestTokenInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b := startBrowser(t)
 	url := start(t, 1, "secret")[0].url
 	b.do(chromedp.Navigate(url), chromedp.SendKeys("#token", "wrong\r"))

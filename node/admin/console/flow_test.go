@@ -19,6 +19,7 @@ import (
 // An operator starts a run, follows its steps, and cancels it.
 func TestFlowInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	const name, problem = "<b>charge</b>", "<img src=x> status 500"
 	var tries atomic.Int32
 	order := flow.Define("Order", 1, func(f *flow.Flow, cents int) error {

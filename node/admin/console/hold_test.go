@@ -19,6 +19,7 @@ import (
 // An operator sees the holds, resumes one object with a shift, and the rest without.
 func TestResumeInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	operator := ops.New(m.Client(), []string{m.cfg.Listen}, time.Minute)
 	lines := func(yield func(ops.Line, error) bool) {
@@ -58,6 +59,7 @@ func TestResumeInBrowser(t *testing.T) {
 
 func TestCopyIsLeftOutInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, backup := startBrowser(t), t.TempDir()
 	m := start(t, 1, "", func(c *node.Config) { c.Backup = backup })[0]
 	m.stop()

@@ -22,6 +22,7 @@ var pictures = flag.String("console.pictures", "", "`directory` for a picture of
 // of three nodes dead. No page may scroll sideways.
 func TestNarrowInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b := startBrowser(t)
 	nodes, key := start(t, 3, ""), strings.Repeat("long", 30)
 	values := encode(t, map[string]string{key: key, "<b>key</b>": "<img src=x>"})

@@ -30,6 +30,7 @@ const stubs = `
 
 func TestPagesInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	all := startBrowser(t)
 	url := start(t, 1, "")[0].url
 	run := func(name string, f func(b browser)) {

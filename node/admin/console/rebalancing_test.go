@@ -16,6 +16,7 @@ import (
 // An operator adds a node, and watches the rebalancing until it ends.
 func TestRebalancingInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b := startBrowser(t)
 	m := start(t, 1, "", func(c *node.Config) { c.SnapshotRate, c.Timing = 1<<20, "slow" })[0]
 	value := make([]byte, 128<<10)

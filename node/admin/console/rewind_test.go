@@ -16,6 +16,7 @@ import (
 // An operator looks at an object's past under another key, rewinds the object, and undoes that.
 func TestRewindInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, backup := startBrowser(t), t.TempDir()
 	m := start(t, 1, "", func(c *node.Config) { c.Backup = backup })[0]
 	const key, other = "<b>a</b>", "<img src=x>"

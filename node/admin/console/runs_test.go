@@ -19,6 +19,7 @@ import (
 
 func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	var open atomic.Bool
 	var refunds atomic.Int32
 	order := flow.Define("Order", 1, func(f *flow.Flow, n int) error {

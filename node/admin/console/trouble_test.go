@@ -178,6 +178,7 @@ func TestTroubleInBrowser(t *testing.T) {
 // An update is no fault, and the page says which nodes it has yet to reach.
 func TestUpdateInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b := startBrowser(t)
 	nodes := start(t, 3, "")
 	nodes[2].stop()

@@ -40,6 +40,7 @@ func (d *desk) Heard(ctx context.Context, r actor.Reply) error {
 // An operator sees what waits of an object, and drops the message that holds up another.
 func TestWorkInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, m := startBrowser(t), start(t, 1, "")[0]
 	m.stop()
 	m.run(t, actor.Define("Desk",

@@ -195,6 +195,7 @@ func (b browser) want(script, want string) {
 
 func TestAWorkersDayIsReadByKeysInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, d := openBusyDay(t, 1366)
 	b.pictures("workers")
 	b.want(`[...document.querySelectorAll("tr > :nth-child(n+3)")]
@@ -242,6 +243,7 @@ func TestAWorkersDayIsReadByKeysInBrowser(t *testing.T) {
 
 func TestNarrowWorkersInBrowser(t *testing.T) {
 	slowtest.Step(t, "web")
+	t.Parallel()
 	b, _ := openBusyDay(t, 380)
 	fits := func(name string) {
 		t.Helper()
