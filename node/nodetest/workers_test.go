@@ -124,6 +124,10 @@ func TestWorkersAreOrdinaryObjects(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		w := &nodetest.Workers{Bucket: bucket.NewMemory(), Classes: []actor.Class{stock.Counter()}}
 		c, ctx := w.Start(t, 1), t.Context()
+
+		// The node's first poll may come before the table has an owner, and nothing wakes it from
+		// the pause before its retry. A deployment must wake all later ones.
+		time.Sleep(time.Second / 2) // virtual
 		began := time.Now()
 		if r := mustDeploy(t, c, roomProject(1, ""), 100); r.Classes["Room"] != "Room" ||
 			r.Sent != 2 || time.Since(began) > 100*time.Millisecond {
