@@ -140,7 +140,7 @@ choose_steps() {
   case $* in
   '')
     find_changes
-    deadline=$((60 * 10#${CI_MINUTES:-17})) # the longest package then ends within 25 minutes
+    deadline=$((60 * 10#${CI_MINUTES:-14})) # the longest package then ends within 25 minutes
     ;;
   due) find_changes deep ;;
   *) list=$1 ;;
