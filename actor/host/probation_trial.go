@@ -16,6 +16,7 @@ import (
 type trials struct {
 	mu    sync.Mutex
 	calls []*recordedCall              // on trial, in the order in which they began
+	early []*recordedCall              // suspect replies that are not on trial yet
 	lines map[methodName]chan struct{} // full while a call of the method is the next to begin
 	users map[methodName]actor.ID      // the first object that was recorded with each
 	usual map[methodName]bool          // see blame.Call.Usual
@@ -246,7 +247,11 @@ func (t *trials) review(x *recordedCall) (stored []<-chan struct{}) {
 	if !x.IsOnTrial() || x.Phase == blame.Absent {
 		x.setStake(x.StakeAlone(now))
 	}
-	if x.IsOnTrial() {
+	isEarly := slices.Contains(t.early, x)
+	if !isEarly && !x.IsOnTrial() && x.IsSuspectReply() {
+		t.early, isEarly = append(t.early, x), true
+	}
+	if x.IsOnTrial() || isEarly {
 		stored = t.weigh(now)
 	}
 	return append(stored, x.s.storeInquiry())
@@ -254,14 +259,19 @@ func (t *trials) review(x *recordedCall) (stored []<-chan struct{}) {
 
 // weigh sets the stakes of all calls on trial, and returns the batches that store them.
 func (t *trials) weigh(now int64) (stored []<-chan struct{}) {
-	t.calls = slices.DeleteFunc(t.calls,
-		func(x *recordedCall) bool { return x.Phase == blame.Absent || x.s.over.Load() })
+	isGone := func(x *recordedCall) bool { return x.Phase == blame.Absent || x.s.over.Load() }
+	t.calls, t.early = slices.DeleteFunc(t.calls, isGone), slices.DeleteFunc(t.early, isGone)
 	calls, shards := make([]*blame.Call, len(t.calls)), map[*ownedShard]bool{}
 	for i, x := range t.calls {
 		x.Usual = x.Usual || t.usual[x.name.methodName()]
 		calls[i], shards[x.s] = x.Call, true
 	}
-	for i, stake := range blame.Weigh(calls, now) {
+	for _, x := range t.early {
+		if x.IsSuspectReply() {
+			calls = append(calls, x.Call)
+		}
+	}
+	for i, stake := range blame.Weigh(calls, now)[:len(t.calls)] {
 		t.calls[i].setStake(stake)
 	}
 	for s := range shards {

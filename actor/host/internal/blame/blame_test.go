@@ -14,26 +14,30 @@ func TestAtMostOneCallGetsTheFullStake(t *testing.T) {
 	common := &Call{Phase: Inside, Began: now, Since: now, Usual: true}
 	back := &Call{Phase: Inside, Began: now - 4000, Since: now}
 	poll := &Call{Phase: Outside, Began: now - 500, Since: now - 500, Interleaved: true}
+	reply := func(strikes int) *Call { return &Call{Phase: Returned, Since: now, Strikes: strikes} }
 	crowd := slices.Repeat([]*Call{call(Inside, 1)}, 3)
 	for name, tc := range map[string]struct {
 		calls []*Call
 		want  []int
 	}{
-		"alone":          {[]*Call{call(Outside, 900)}, []int{full}},
-		"beside a poll":  {[]*Call{call(Outside, 10), call(Inside, 10)}, []int{0, full}},
-		"beside slow":    {[]*Call{call(Inside, 500), call(Inside, 10)}, []int{0, full}},
-		"slow":           {[]*Call{call(Inside, 5000), call(Returned, 10)}, []int{full, 0}},
-		"two alike":      {[]*Call{call(Inside, 10), call(Inside, 20)}, []int{half, half}},
-		"beside a reply": {[]*Call{call(Outside, 500), call(Returned, 10)}, []int{full, 0}},
-		"a long poll":    {[]*Call{call(Outside, pollTime)}, []int{slight}},
-		"beside usual":   {[]*Call{call(Outside, 500), usual}, []int{full, 0}},
-		"usual yields":   {[]*Call{common, call(Inside, 10)}, []int{0, full}},
-		"usual alone":    {[]*Call{common, call(Inside, 500)}, []int{full, 0}},
-		"after a wait":   {[]*Call{common, back}, []int{0, full}},
-		"returned":       {[]*Call{call(Returned, 10)}, []int{slight}},
-		"a young poll":   {[]*Call{poll}, []int{half}},
-		"in a line":      {[]*Call{usual, usual, common}, []int{0, 0, half}},
-		"a crowd":        {crowd, []int{slight, slight, slight}},
+		"alone":           {[]*Call{call(Outside, 900)}, []int{full}},
+		"beside a poll":   {[]*Call{call(Outside, 10), call(Inside, 10)}, []int{0, full}},
+		"beside slow":     {[]*Call{call(Inside, 500), call(Inside, 10)}, []int{0, full}},
+		"slow":            {[]*Call{call(Inside, 5000), call(Returned, 10)}, []int{full, 0}},
+		"two alike":       {[]*Call{call(Inside, 10), call(Inside, 20)}, []int{half, half}},
+		"beside a reply":  {[]*Call{call(Outside, 500), call(Returned, 10)}, []int{full, 0}},
+		"a long poll":     {[]*Call{call(Outside, pollTime)}, []int{slight}},
+		"beside usual":    {[]*Call{call(Outside, 500), usual}, []int{full, 0}},
+		"usual yields":    {[]*Call{common, call(Inside, 10)}, []int{0, full}},
+		"usual alone":     {[]*Call{common, call(Inside, 500)}, []int{full, 0}},
+		"after a wait":    {[]*Call{common, back}, []int{0, full}},
+		"returned":        {[]*Call{call(Returned, 10)}, []int{slight}},
+		"a young poll":    {[]*Call{poll}, []int{half}},
+		"in a line":       {[]*Call{usual, usual, common}, []int{0, 0, half}},
+		"usual, suspect":  {[]*Call{common, reply(1)}, []int{half, 0}},
+		"a young suspect": {[]*Call{call(Inside, 10), reply(1)}, []int{full, 0}},
+		"an old suspect":  {[]*Call{call(Inside, 10), reply(2)}, []int{half, 0}},
+		"a crowd":         {crowd, []int{slight, slight, slight}},
 	} {
 		if got := Weigh(tc.calls, now); !slices.Equal(got, tc.want) {
 			t.Errorf("%s: the stakes are %v, want %v", name, got, tc.want)

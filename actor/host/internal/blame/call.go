@@ -59,6 +59,14 @@ func (c *Call) IsOnTrial() bool { return c.Strikes+full >= guilty }
 // IsCleared reports whether the process has survived c.
 func (c *Call) IsCleared(now int64) bool { return c.Phase == Returned && now-c.Since >= lingerTime }
 
+// IsSuspectReply reports whether c has just returned, as it had at an earlier death. A goroutine of
+// such a call may be the cause, although its stake is slight.
+func (c *Call) IsSuspectReply() bool { return c.Phase == Returned && !c.Usual && c.Strikes > 0 }
+
+// yieldsTo reports whether a suspect reply with so many strikes explains the deaths as well as c.
+// One death puts c on trial, and gives such a reply one strike.
+func (c *Call) yieldsTo(strikes int) bool { return strikes > slight || strikes > 0 && c.Usual }
+
 // HoldsUp reports whether c, the last call to begin its trial, keeps one of a method waiting. Calls
 // of one method follow each other closely, because there may be hundreds.
 func (c *Call) HoldsUp(method string, now int64) bool {
@@ -138,10 +146,21 @@ func (c *Call) rank(now int64) int {
 //
 // Nor does a call stand out in a line of one method. While hundreds take turns, one of them runs at
 // any death, whatever its cause.
+//
+// Nor does it beside a suspect reply, which calls may include. That needs many deaths to be
+// convicted, and some harmless call would meanwhile run at two of them.
 func Weigh(calls []*Call, now int64) []int {
 	var count, unusual [rankFreshInside + 1]int
 	top, line := rankNone, map[string]int{}
+	replied := 0 // the most strikes of a suspect reply
 	for _, c := range calls {
+		if c.IsSuspectReply() {
+			replied = max(replied, c.Strikes)
+		}
+		if !c.IsOnTrial() && c.IsSuspectReply() {
+			continue
+		}
+
 		line[c.Method]++
 		rank := c.rank(now)
 		count[rank]++
@@ -158,7 +177,7 @@ func Weigh(calls []*Call, now int64) []int {
 		case rank == top && top > rankUsual && c.Usual && unusual[top] > 0:
 		case rivals > 2:
 			stakes[i] = slight
-		case rivals == 2, c.Usual && line[c.Method] > 2:
+		case rivals == 2, c.Usual && line[c.Method] > 2, c.yieldsTo(replied):
 			stakes[i] = half
 		default:
 			stakes[i] = full
