@@ -251,22 +251,6 @@ func (o *object) Control(ctx context.Context, w stores.Write[Control]) (bool, er
 	})
 }
 
-// Repair does what an operator asks for, and reports whether it has acted.
-func (o *object) Repair(ctx context.Context, q runs.Repair) (acted bool, err error) {
-	if o.run.Head.State == "" {
-		return false, nil
-	}
-	err = o.change(ctx, func() (err error) {
-		acted, err = o.run.Repair(q, o.news != nil, now())
-		return err
-	})
-	if acted && err == nil && q.Action != runs.Wake {
-		o.state.Logger().Info("an operator has repaired a run", "action", q.Action, "step",
-			cmp.Or(q.Step, o.run.Head.Step))
-	}
-	return acted && err == nil, err
-}
-
 // change calls fn with the steps loaded. Unless that fails, it stores the run and lets it go on.
 func (o *object) change(ctx context.Context, fn func() error) error {
 	if err := o.load(ctx); err != nil {
