@@ -14,4 +14,5 @@ const (
 	Format020    Format = 3 // schedules, messages, expiry and index entries
 	Format030    Format = 4 // holds, intervals, paged receipts and trace contexts
 	Format040    Format = 5 // what 0.4.0 adds
+	Format050    Format = 6 // what 0.5.0 adds
 )
