@@ -65,6 +65,9 @@ type Outcome struct {
 	Failure   error
 	Decisions map[int]Decision // by the index of the message
 	NoRetry   bool             // the handler has called controller.noRetry
-	// IsCrowded says that Failure is the end of an isolate in which no instance stood out.
+	// IsCrowded says that Failure is the end of an isolate in which no instance stood out, or for
+	// which the memory budget had no room.
 	IsCrowded bool
+	// IsTransient says that Failure is an error of the system that the code has not caught.
+	IsTransient bool
 }

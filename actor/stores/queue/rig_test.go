@@ -21,6 +21,7 @@ import (
 
 // rig has the queue "jobs" in virtual time. Its consumer does what the words of each body say: a
 // duration waits, "throw" fails, "retry" asks for a retry, and "crash" interrupts all batches.
+// "crowded" and "overloaded" fail for a cause outside of the message.
 type rig struct {
 	*actortest.Object[*queue]
 	t       *testing.T
@@ -118,6 +119,10 @@ func (r *rig) consume(ctx context.Context, _ *program.Program,
 				out.Decisions[i] = program.Decision{Retry: true, Delay: -1}
 			case word == "throw":
 				out.Failure = errors.New("Error: broken")
+				return out, nil
+			case word == "crowded", word == "overloaded":
+				out.Failure = errors.New(word)
+				out.IsCrowded, out.IsTransient = word == "crowded", word == "overloaded"
 				return out, nil
 			case word == "crash":
 				r.change(func() {

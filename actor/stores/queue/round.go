@@ -68,7 +68,6 @@ type batch struct {
 	graceEnds             time.Time // zero unless it is purged, or its code is replaced
 	isCutOff              bool
 	isStraggler           bool // it has outlasted a lull
-	hasCompany            bool // another batch has run beside it
 
 	out program.Outcome // valid once the batch is in round.ended
 	err error
@@ -243,9 +242,6 @@ func (q *queue) addBatch(ctx context.Context, c *consumer, tickets, rest []ticke
 	}
 	q.takeTickets(tickets)
 	b.ctx, b.cancel = trigger.Detach(ctx)
-	if others := q.round.running; len(others) > 0 { // of several, each has had company already
-		b.hasCompany, others[0].hasCompany = true, true
-	}
 	q.round.running = append(q.round.running, b)
 	return nil
 }
@@ -300,8 +296,8 @@ func (q *queue) endBatch(ctx context.Context, b *batch) error {
 	if b.isPurged {
 		return nil
 	}
-	// Otherwise a high max_concurrency could use up the retries of messages that do no wrong.
-	if b.out.IsCrowded && b.hasCompany {
+	// Otherwise other batches or visitors could use up the retries of messages that do no wrong.
+	if b.out.IsCrowded {
 		b.out.Failure, b.err = nil, b.out.Failure
 	}
 	if b.err != nil && !b.isCutOff {

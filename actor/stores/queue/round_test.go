@@ -223,3 +223,30 @@ func TestALongRetryDelayOutlastsAMoveButNotAPurge(t *testing.T) {
 		r.wantLeft(0)
 	})
 }
+
+func TestFailuresOfTheSystemUseUpNoRetry(t *testing.T) {
+	for _, body := range []string{"crowded", "overloaded"} {
+		runRig(t, `"max_retries": 0`, func(r *rig) {
+			r.send(body)
+			r.Advance(10 * time.Second)
+			r.wantLeft(1)
+
+			r.change(func() { r.isFixed = true })
+			r.Advance(time.Minute)
+			if !slices.Equal(r.done, []string{body}) {
+				t.Errorf("%s: the consumer has finished %q", body, r.done)
+			}
+		})
+	}
+}
+
+func TestMessageThatAlwaysOverloadsTheSystemUsesUpItsRetries(t *testing.T) {
+	runRig(t, `"max_retries": 1`, func(r *rig) {
+		r.send("overloaded")
+		r.Advance(time.Hour)
+		r.wantLeft(0)
+		if want := isolateAfter + 1; len(r.begun) != want {
+			t.Errorf("it was delivered %d times, want %d", len(r.begun), want)
+		}
+	})
+}

@@ -45,6 +45,10 @@ func (q *queue) settleBatch(ctx context.Context, b *batch) (err error) {
 			t.Attempts, t.Failures = t.Attempts-1, t.Failures-1
 			delay := max(c.findDelay(t, d, false), fullDiskPause)
 			err = q.moveTickets(ctx, now.Add(delay).UnixMilli(), t)
+		case b.out.IsTransient && !decided && b.tickets[i].countInterruptions() < isolateAfter:
+			t.Failures-- // so it counts as an interruption
+			delay := max(c.findDelay(t, d, false), findBackoff(t.countInterruptions()))
+			err = q.moveTickets(ctx, now.Add(delay).UnixMilli(), t)
 		case t.Failures > c.Retries:
 			spent, err = append(spent, t), q.saveTicket(ctx, t)
 		default:
