@@ -109,6 +109,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Measured:       n.times.Event,
 		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
+		Shards:         func() int { return n.known.engine.Identity().Shards },
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
 		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },

@@ -309,6 +309,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 func (n *Node) leave(ctx context.Context, h *handover.Handover) {
 	failed := n.failed() != nil
 	finishBackup := n.backup.BeginStop(n.cfg.DrainTimeout)
+	n.host.NoteStop()
 	if n.noteStop != nil {
 		n.noteStop()
 	}

@@ -32,10 +32,10 @@ type Backlog struct {
 func (h *Host) Backlogs() []Backlog {
 	var all backlogs
 	limited := map[string]bool{}
-	for name, cl := range h.classes {
-		if b := cl.steps.describe(); b.Waiting > 0 {
+	for l := range h.eachLimiter {
+		if b := l.describe(); b.Waiting > 0 {
 			all.add(b)
-			limited[name] = b.Kind == KindStep
+			limited[b.Class] = b.Kind == KindStep
 		}
 	}
 	h.alarmMu.Lock()

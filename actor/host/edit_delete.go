@@ -49,9 +49,7 @@ func (e *edit) planReset(s *ownedShard, id actor.ID, left time.Duration) (stop f
 
 // mayRetire reports whether the deletion r may hold up the mailbox of its active object.
 func (e *edit) mayRetire(r *run) bool {
-	if cl := r.s.h.classes[r.Object.Class]; cl != nil {
-		cl.steps.dismissRun(r.Object)
-	}
+	r.s.h.dismissRun(r.Object)
 	isAlone := true
 	r.s.mu.Lock()
 	defer r.s.mu.Unlock()

@@ -17,9 +17,8 @@ const defaultSteps = 16_384
 // stepLimiter bounds the attempts of one class's steps on this node. They begin in the order in
 // which they have asked.
 type stepLimiter struct {
-	limit int // 0: defaultSteps
-
 	mu       sync.Mutex // no other lock is taken under it
+	limit    int        // 0: defaultSteps
 	running  int
 	waiting  list.List[stepPlace]
 	byObject map[actor.ID]*stepPlace // the same places
@@ -35,9 +34,82 @@ type stepPlace struct {
 	node    list.Node[stepPlace]
 }
 
+// stepsOf returns the limiter of a class, or nil. Each workflow has its own, although one class
+// serves them all. Otherwise the backlog of one would stop the rest.
+func (h *Host) stepsOf(class string) *stepLimiter {
+	if cl := h.classes[class]; cl != nil {
+		return &cl.steps
+	}
+
+	found, _ := h.workflowSteps.Load(class)
+	l, _ := found.(*stepLimiter)
+	return l
+}
+
+// steps returns the limiter of an activation, and makes that of a workflow if need be.
+func (b *instance) steps() *stepLimiter {
+	h, class := b.s.h, b.id().Class
+	if l := h.stepsOf(class); l != nil {
+		return l
+	}
+
+	l, _ := h.workflowSteps.LoadOrStore(class, new(stepLimiter))
+	return l.(*stepLimiter)
+}
+
+// eachLimiter yields the limiters of all classes and workflows.
+func (h *Host) eachLimiter(yield func(*stepLimiter) bool) {
+	for _, cl := range h.classes {
+		if !yield(&cl.steps) {
+			return
+		}
+	}
+	h.workflowSteps.Range(func(_, l any) bool { return yield(l.(*stepLimiter)) })
+}
+
+// workflowPlaces implements seam.Places.
+type workflowPlaces struct {
+	*stepLimiter
+	h *Host
+}
+
+// Places returns the places of the activation's workflow.
+func (b *instance) Places() seam.Places { return workflowPlaces{b.steps(), b.s.h} }
+
+// CountShards returns how many shards this node owns, and how many the cluster has.
+func (p workflowPlaces) CountShards() (owned, all int) {
+	p.h.each(func(*ownedShard) { owned++ })
+	if p.h.opts.Shards == nil {
+		return owned, max(owned, 1)
+	}
+	return owned, p.h.opts.Shards()
+}
+
+// SetLimit takes no place back, so more than n may be in use for a while.
+func (l *stepLimiter) SetLimit(n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.limit = n
+	l.grantPlaces()
+}
+
+func (l *stepLimiter) Count() (running, waiting int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.running, len(l.byObject)
+}
+
+// grantPlaces must be called with the lock held.
+func (l *stepLimiter) grantPlaces() {
+	for l.waiting.First != nil && l.running < cmp.Or(l.limit, defaultSteps) {
+		l.running++
+		l.waiting.First.Value.decide(true)
+	}
+}
+
 // RequestPlace asks for a place for one attempt.
 func (f flowRun) RequestPlace() seam.Place {
-	l := &f.b.s.h.classOf(f.b).steps
+	l := f.b.steps()
 	p := &stepPlace{l: l, object: f.b.id(), decided: alwaysClosed}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -72,11 +144,9 @@ func (p *stepPlace) Release() {
 	switch {
 	case l.byObject[p.object] == p:
 		p.decide(false)
-	case !p.granted:
-	case l.waiting.First != nil:
-		l.waiting.First.Value.decide(true)
-	default:
+	case p.granted:
 		l.running--
+		l.grantPlaces()
 	}
 	p.granted = false
 }
@@ -90,7 +160,12 @@ func (p *stepPlace) decide(granted bool) {
 }
 
 // dismissRun ends the wait of a run that an operator needs idle. That wait may last for hours.
-func (l *stepLimiter) dismissRun(id actor.ID) {
+func (h *Host) dismissRun(id actor.ID) {
+	l := h.stepsOf(id.Class)
+	if l == nil {
+		return
+	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if p := l.byObject[id]; p != nil {

@@ -52,6 +52,8 @@ type Options struct {
 	Cluster func() ring.ClusterID
 	// ShardOf returns the shard of an object, for actor.Autostart. If it is nil, that is shard 0.
 	ShardOf func(actor.ID) ring.ShardID
+	// Shards returns how many shards the cluster has. If it is nil, this host owns them all.
+	Shards func() int
 	// AllowWork says why a member may not read ring.Format020. It may be nil.
 	//
 	// Deprecated: Use CheckFormat.
@@ -177,6 +179,11 @@ type Host struct {
 	alarmsDone chan struct{}
 	reviewer   *reviewer
 
+	workflowSteps sync.Map // by class: see stepsOf
+
+	stopping     chan struct{} // see NoteStop
+	stoppingOnce sync.Once
+
 	mu     sync.Mutex // orders Opened and Close
 	closed atomic.Bool
 	stop   chan struct{}
@@ -239,7 +246,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		jobs: make(chan job), crowd: make(chan struct{}, 1), activated: make(chan struct{}, 1),
 		alarms: alarm.NewSchedule(alarm.DefaultLimits), alarmKick: make(chan struct{}, 1),
 		alarmsDone: make(chan struct{}), stop: make(chan struct{}), done: make(chan struct{}),
-		maybeClosed: make(chan struct{}, 1)}
+		maybeClosed: make(chan struct{}, 1), stopping: make(chan struct{})}
 	h.watch.init()
 	h.cpu = cpu.NewGate()
 	var errs []error

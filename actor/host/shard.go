@@ -140,9 +140,7 @@ func (s *ownedShard) evict() bool {
 }
 
 func (s *ownedShard) evictObject(id actor.ID) bool {
-	if cl := s.h.classes[id.Class]; cl != nil {
-		cl.steps.dismissRun(id)
-	}
+	s.h.dismissRun(id)
 	var buf acts
 	s.mu.Lock()
 	out, ok := s.t.EvictObject(buf[:0], id)

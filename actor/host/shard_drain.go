@@ -101,6 +101,13 @@ func (h *Host) CutShard(s ring.ShardID) {
 	}
 }
 
+// NoteStop says that the node has begun to stop. A shard that no other node can take is not
+// drained, so its workflows would otherwise go on until the stop cuts their attempts off.
+func (h *Host) NoteStop() { h.stoppingOnce.Do(func() { close(h.stopping) }) }
+
+// Stopping returns a channel that Host.NoteStop closes.
+func (b *instance) Stopping() <-chan struct{} { return b.s.h.stopping }
+
 // open returns a shard that is open here, or nil.
 func (h *Host) open(s ring.ShardID) *ownedShard {
 	if int(s) >= len(h.shards) {

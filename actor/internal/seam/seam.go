@@ -53,6 +53,19 @@ type Run interface {
 	RequestPlace() Place
 }
 
+// Workflow is what the run of a workflow asks its host beyond Flow.
+type Workflow interface {
+	Places() Places
+	Stopping() <-chan struct{}
+}
+
+// Places are those that Run.RequestPlace grants to the runs of one workflow on this node.
+type Places interface {
+	SetLimit(n int)
+	Count() (running, waiting int)
+	CountShards() (owned, all int)
+}
+
 // Place is a request to run one attempt within the class's limit of concurrent steps.
 type Place interface {
 	// Decided is closed when the place is granted, or when the run must stop waiting.
