@@ -24,9 +24,12 @@ type options struct {
 	interruptible bool
 }
 
-// Tries limits the attempts of a step, including those that a crash or the stop of a node cuts off.
-// After the last one the step fails with [ErrGaveUp]. It may have had effect all the same. Without
-// the option, or if n is not positive, there is no limit.
+// Tries limits the failed attempts of a step. After the last one the step fails with [ErrGaveUp].
+// It may have had effect all the same. Without the option, or if n is not positive, there is no
+// limit.
+//
+// An attempt that a crash or the stop of a node cuts off does not count, unless n is 1: such a step
+// runs at most once.
 func Tries(n int) Option { return func(o *options) { o.tries = n } }
 
 // Timeout limits each attempt of a step. Without the option, or if d is not positive, the limit is

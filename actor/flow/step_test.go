@@ -83,16 +83,27 @@ func TestResultsAreTheSameInEachPass(t *testing.T) {
 	})
 }
 
-func TestTriesCountInterruptedAttempts(t *testing.T) {
+func TestInterruptedAttemptsUseUpNoTries(t *testing.T) {
 	started(t, func(r *run, f *flow.Flow) error {
-		return r.take(f, "a", time.Second, errDown, flow.Tries(3))
+		return r.take(f, "a", time.Second, errDown, flow.Tries(2))
 	}, func(r *run) {
 		r.after(1500*time.Millisecond, "running", "a", "is down", "a")
 		r.after(time.Second, "running", "a", "is down", "a a")
 		r.Move()
 		r.after(0, "running", "a", "interrupted", "a a a")
 		r.Move()
-		r.after(0, "failed", "a", "gave-up", "a a a")
+		r.after(0, "running", "a", "interrupted", "a a a a")
+		r.after(time.Second, "failed", "a", "gave-up", "a a a a")
+	})
+}
+
+func TestStepWithOneTryRunsAtMostOnce(t *testing.T) {
+	started(t, func(r *run, f *flow.Flow) error {
+		return r.take(f, "a", time.Second, nil, flow.Tries(1))
+	}, func(r *run) {
+		r.after(500*time.Millisecond, "running", "a", "", "a")
+		r.Move()
+		r.after(0, "failed", "a", "gave-up", "a")
 	})
 }
 

@@ -67,6 +67,13 @@ func (t *thrown) failure() *actor.Error {
 		Message: t.message}
 }
 
+// isTransient reports whether t is an error of the system that a later attempt may not meet.
+func (t *thrown) isTransient() bool {
+	e := t.failure()
+	return e.Code != actor.CodeApp && (e.Retryable || e.Overloaded) ||
+		e.Code == actor.CodeStorageFull && e.Reset
+}
+
 // logThrown logs t with its stack. Use level info if a caller gets it, too.
 func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) {
 	text := in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack)

@@ -43,10 +43,14 @@ func (iso *isolate) findCulprit(in *instance, err error) *instance {
 			all, shares = append(all, other), append(shares, int(other.share.Load()))
 		}
 	}
-	if i := iso.readHeap().Blame(shares); i >= 0 {
-		return all[i]
+
+	h := iso.readHeap()
+	i := h.Blame(shares)
+	// The blame costs a run a retry, and a few large ones can fill an isolate within their limits.
+	if i < 0 || iso.workflow != "" && len(all) > 1 && shares[i] < h.Limit-h.Limit/4 {
+		return nil
 	}
-	return nil
+	return all[i]
 }
 
 // listSuspects returns the objects that have helped to exhaust the memory. If only the largest were

@@ -233,6 +233,9 @@ func (l *inlet) readWhole(limit int, tooLarge error) ([]byte, error) {
 // fill the isolate. It stays charged until JavaScript has it, and closes the inlet.
 func (s *step) readInlet(a engine.Args) (any, error) {
 	whole := a.Bool(3)
+	if l := s.in.iso.inlet(a.Int(1)); l != nil && whole {
+		s.in.countBody(l)
+	}
 	return nil, s.startRead(a, func(l *inlet) ([]byte, error) {
 		if whole {
 			return l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)

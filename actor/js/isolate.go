@@ -22,6 +22,9 @@ type isolate struct {
 	rt      *Runtime
 	version *version
 
+	workflow string // that of its group; it never changes
+	passes   passesMemory
+
 	// Runtime.mu guards these three.
 	group     group
 	users     int
@@ -61,7 +64,7 @@ type isolate struct {
 }
 
 func newIsolate(rt *Runtime, v *version, g group) *isolate {
-	iso := &isolate{rt: rt, version: v, group: g, waits: map[int]*wait{}}
+	iso := &isolate{rt: rt, version: v, group: g, workflow: g.workflow, waits: map[int]*wait{}}
 	iso.life, iso.end = context.WithCancelCause(context.Background())
 	return iso
 }

@@ -66,11 +66,18 @@ func (iso *isolate) chargeBudget(used int) {
 	m, b := &iso.memory, iso.rt.budget
 	growth := used - m.charged
 	m.charged = used
-	b.Add(budget.Isolates, growth)
+	iso.charge(growth)
 	if s := iso.step; s != nil && growth > 0 &&
 		iso.readHeap().Overdraws(int(s.in.share.Load())+used-m.before, b.Room()) {
 		m.limit = used
 		panic(errOverdrawn)
+	}
+}
+
+func (iso *isolate) charge(bytes int) {
+	iso.rt.budget.Add(budget.Isolates, bytes)
+	if iso.workflow != "" {
+		iso.rt.passBytes.Add(int64(bytes))
 	}
 }
 

@@ -14,9 +14,13 @@ import (
 // group names the isolates of a version that may take an instance.
 type group struct {
 	worker bool
-	apart  bool     // for suspects
-	lane   int      // of an object, by its hash
-	owner  actor.ID // of an isolate for one object
+	// Each workflow has its own isolates. An attempt may last for minutes, so beside requests it
+	// would meet many of their accidents, and run again after each.
+	workflow string
+
+	apart bool     // for suspects
+	lane  int      // of an object, by its hash
+	owner actor.ID // of an isolate for one object
 }
 
 // Limits of the separation of suspects.
@@ -45,7 +49,7 @@ var placeSeed = maphash.MakeSeed()
 
 func hashRoute(v *version, req *Request) uint64 {
 	path, _, _ := strings.Cut(req.URL, "?")
-	return maphash.Comparable(placeSeed, [...]string{v.Worker, req.Method, path})
+	return maphash.Comparable(placeSeed, [...]string{v.Worker, req.Method, path, req.run})
 }
 
 func (rt *Runtime) readClock() time.Duration { return time.Since(rt.born) }
@@ -54,8 +58,12 @@ func (rt *Runtime) readClock() time.Duration { return time.Since(rt.born) }
 func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 	s := &rt.suspects
 	if o == nil {
-		return group{worker: true, apart: req != nil && len(s.routes) > 0 &&
-			s.routes.Has(hashRoute(v, req), rt.readClock())}
+		g := group{worker: true}
+		if req != nil {
+			g.workflow = req.workflow
+			g.apart = len(s.routes) > 0 && s.routes.Has(hashRoute(v, req), rt.readClock())
+		}
+		return g
 	}
 	lane := int(maphash.Comparable(placeSeed, o.id)>>33) % rt.cfg.Isolates
 	now := rt.readClock()

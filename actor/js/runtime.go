@@ -85,6 +85,9 @@ type Runtime struct {
 
 	largeMessages atomic.Int32 // events of sockets that chargeMessage has charged
 
+	passBytes     atomic.Int64 // of the isolates of workflows, and the bodies that their passes gather
+	stalledPasses atomic.Int64
+
 	born       time.Time // see readClock
 	stopRelief func()
 	searchAt   time.Duration // only relievePressure uses it

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
-	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/v8"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -67,7 +66,7 @@ func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 }
 
 func (iso *isolate) chargeOverhead(bytes int) {
-	iso.rt.budget.Add(budget.Isolates, bytes-iso.memory.overhead)
+	iso.charge(bytes - iso.memory.overhead)
 	iso.memory.overhead = bytes
 }
 

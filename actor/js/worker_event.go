@@ -33,6 +33,9 @@ type triggered struct {
 func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	e *program.Event) (program.Outcome, error) {
 	req := &Request{Method: e.Handler, URL: "/" + e.Name}
+	if e.Pass != nil {
+		req.workflow, req.run = e.Name, e.Pass.Instance
+	}
 	end, began := func(context.Context, int, error) {}, time.Now()
 	if rt.cfg.Trace != nil {
 		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
@@ -73,11 +76,17 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 	case err == nil:
 	case ctx.Err() != nil || r.in.isBlameless(err):
 		r.in.end(errRequestEnded) // or it could go on beside its repetition
+		if ctx.Err() == nil && errors.Is(err, engine.ErrBroken) {
+			err = fmt.Errorf("other code has broken its isolate: %w", err)
+		}
 		return out, reported, err
 	default:
 		out.Failure = r.in.described(err)
 		iso := r.in.iso
-		out.IsCrowded = errors.Is(err, context.Cause(iso.life)) && iso.culprit.Load() == nil
+		out.IsCrowded = errors.Is(err, context.Cause(iso.life)) &&
+			(iso.culprit.Load() == nil || errors.Is(err, errOverdrawn))
+		t, ok := errors.AsType[*thrown](err)
+		out.IsTransient = ok && t.isTransient()
 	}
 	return out, reported, nil
 }

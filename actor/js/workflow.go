@@ -24,26 +24,29 @@ const maxUnreported = 1 << 20
 // Only the request's goroutine uses it.
 type pass struct {
 	r       *request
+	link    *program.Pass
 	report  program.Report // the next one
 	bytes   int            // of its results
 	isNews  bool           // it differs from the last one
 	ended   bool           // run() has
 	failure error          // of run()
+	memory  passMemory
 }
 
 // drivePass runs a pass until ctx ends. It has no limit of time, because the run's object has the
 // timeouts of the steps. An error says that the isolate has ended.
 func (r *request) drivePass(ctx context.Context, e *program.Event) (failure, err error) {
-	p := &pass{r: r, isNews: true}
+	p := &pass{r: r, link: e.Pass, isNews: true}
 	r.trigger.pass = p
 	defer r.endStall()
+	defer p.uncount()
 	err = p.runHandler(ctx, r.trace, "workflow", e.Pass.Export, e.Name, e.Pass.Instance,
 		float64(e.Pass.Created), []byte(e.Pass.Params))
 	for waited := time.Duration(0); err == nil && ctx.Err() == nil; {
-		waited, err = p.takeTurn(ctx, e.Pass, waited)
+		waited, err = p.takeTurn(ctx, waited)
 	}
 	for err == nil && p.ended && len(e.Pass.Orders) > 0 { // steps that run() has not awaited
-		err = p.obey(ctx, e.Pass, <-e.Pass.Orders)
+		err = p.obey(ctx, <-e.Pass.Orders)
 	}
 	if err != nil || !p.ended { // no catch or finally may run: the code goes on in the next pass
 		r.in.end(errRequestEnded)
@@ -59,8 +62,7 @@ var alwaysReady = func() chan struct{} {
 
 // takeTurn runs at most one callback, and then reports, obeys or waits. waited is for how long the
 // code has been idle.
-func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
-	waited time.Duration) (time.Duration, error) {
+func (p *pass) takeTurn(ctx context.Context, waited time.Duration) (time.Duration, error) {
 	r := p.r
 	var more <-chan struct{} = r.sc.news
 	c, ok, idle := r.next()
@@ -69,7 +71,7 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 		if c.export == released.export {
 			r.holds.Add(-1)
 		} else if c.export != expired.export {
-			if err := r.run(c, nil); err != nil {
+			if err := p.runWithRoom(ctx, func() error { return r.run(c, nil) }); err != nil {
 				return 0, err
 			}
 		}
@@ -86,7 +88,7 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	var again <-chan time.Time
 	switch {
 	case p.isNews:
-		reports = link.Reports
+		reports = p.link.Reports
 		if p.bytes > maxUnreported {
 			more = nil
 		}
@@ -96,8 +98,8 @@ func (p *pass) takeTurn(ctx context.Context, link *program.Pass,
 	select {
 	case reports <- p.report:
 		p.clearReport()
-	case orders := <-link.Orders:
-		return 0, p.obey(ctx, link, orders)
+	case orders := <-p.link.Orders:
+		return 0, p.obey(ctx, orders)
 	case <-again:
 		waited += sharedEvery
 	case <-more:
@@ -115,12 +117,12 @@ func (p *pass) clearReport() {
 
 // obey gives each order a step of its own. So the code has done all that follows from one result
 // before it gets the next, in the first pass as in a replay.
-func (p *pass) obey(ctx context.Context, link *program.Pass, orders []program.Order) error {
+func (p *pass) obey(ctx context.Context, orders []program.Order) error {
 	p.r.endStall()
 	for _, o := range orders {
 		if p.bytes > maxUnreported { // a list may begin a thousand attempts
 			select {
-			case link.Reports <- p.report:
+			case p.link.Reports <- p.report:
 			case <-ctx.Done():
 				if !p.ended {
 					return nil
@@ -134,7 +136,7 @@ func (p *pass) obey(ctx context.Context, link *program.Pass, orders []program.Or
 		}
 		if err := p.runHandler(ctx, label, "workflowOrder", []any{string(o.Action), o.Ask,
 			o.Attempt, o.Count, o.Try, o.Given, float64(o.Time), listResult(o.Result),
-			listResult(o.Cause)}); err != nil {
+			listResult(o.Cause), o.Excused}); err != nil {
 			return err
 		}
 	}
@@ -163,7 +165,7 @@ func (p *pass) runHandler(ctx context.Context, label traceLabel, name string, ar
 		c.wanted = ctx
 	}
 
-	err := p.r.sc.run(p.r.ctx, c, w)
+	err := p.runWithRoom(ctx, func() error { return p.r.sc.run(p.r.ctx, c, w) })
 	p.r.sc.startOutward(err)
 	if err == nil && w.settled() {
 		return w.err // such as a lack of memory for a result
@@ -226,6 +228,7 @@ func (s *step) endAttempt(a engine.Args) (any, error) {
 		t := s.in.iso.version.thrown(a, 4)
 		end.Result.Name = cmp.Or(cutErrorText(t.name), "Error")
 		end.Result.Message = cutErrorText(t.message)
+		end.IsTransient = t.isTransient()
 		if end.Attempt == 0 {
 			p.failure = t
 		} else {

@@ -64,7 +64,8 @@ func (linked) Start(c hook.Config) hook.Process {
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
-	p.workflows = &workflow.Process{Triggers: p.triggers, Table: p.follower, Replays: c.Replays}
+	p.workflows = &workflow.Process{Triggers: p.triggers, Table: p.follower, Replays: c.Replays,
+		IsShortOfMemory: p.IsShortOfMemory}
 	if c.NoTriggers {
 		p.triggers.Run = refuseTrigger
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -163,6 +164,15 @@ func findLateWork(f *Facts) (all []ops.Finding) {
 
 func findLimitedSteps(f *Facts) (all []ops.Finding) {
 	for _, b := range mergeBacklogs(f, "step") {
+		if binding.IsWorkflowClass(b.Class) {
+			all = append(all, ops.Finding{Nodes: b.nodes, Objects: []string{b.Object},
+				Problem: fmt.Sprintf("runs of %s have been queued for up to %v (at least %d "+
+					"waiting, %d running); the oldest is %s", b.Class, roundWait(b.Late), b.Waiting,
+					b.Running, b.Object),
+				Advice: "if that is too long, raise the workflow's concurrency.limit; without " +
+					"one, the runs wait for memory, so raise --workers-budget or add nodes"})
+			continue
+		}
 		all = append(all, ops.Finding{Nodes: b.nodes, Objects: []string{b.Object},
 			Problem: fmt.Sprintf("runs of %s have waited up to %v for its limit of %s on a node "+
 				"(at least %d waiting); the oldest is %s", b.Class, roundWait(b.Late),

@@ -68,12 +68,13 @@ func replayCopy(ctx context.Context, w program.Declared, run RunFunc, key string
 		return "", err
 	case outcome != nil && outcome.Verdict == program.Unstarted:
 		return "", errors.New(outcome.Result.Message)
-	case outcome != nil && outcome.Verdict != program.Returned && before.Undo == "":
-		return "", fmt.Errorf("the run would fail with %s: %s", outcome.Result.Name,
-			outcome.Result.Message)
 	}
 	if why := plan.FindObstacle(); why != "" {
 		return "", errors.New("the run would be stuck: " + why)
+	}
+	if outcome != nil && outcome.Verdict != program.Returned && before.Undo == "" {
+		return "", fmt.Errorf("the run would fail with %s: %s", outcome.Result.Name,
+			outcome.Result.Message)
 	}
 	if names, count := plan.ListUnreached(); count > 0 {
 		warning = "the code does not reach the stored steps " + names + ", so a step that was " +

@@ -33,9 +33,11 @@ type Process struct {
 	Table    Table
 	// Replays makes each run replay after each step, as it may after any step in a cluster.
 	Replays bool
+	// IsShortOfMemory is js.Runtime.IsShortOfMemory. It may be nil.
+	IsShortOfMemory func(workflow string) bool
 
-	tokens sync.Map // by shard: the token under which the table was last read
-	passes sync.Map // by class: an *atomic.Int64 of the ownPlaces in use
+	tokens  sync.Map // by shard: the token under which the table was last read
+	windows sync.Map // by class
 
 	counter counter
 }
@@ -57,6 +59,7 @@ func (p *Process) serves(class string) bool {
 type host interface {
 	seam.Script
 	seam.Flow
+	seam.Workflow
 }
 
 // object is a run. It is interleaved, so its methods answer while a pass waits for the code.
@@ -71,7 +74,8 @@ type object struct {
 	stored scheduler.Head // see save
 	// news is nil unless a pass is under way. That sees what other events change, and sets the
 	// schedule at its end.
-	news chan struct{}
+	news     chan struct{}
+	isQueued bool // a pass waits for its place
 }
 
 func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error) {
@@ -179,7 +183,7 @@ func (o *object) Status(ctx context.Context, withResult bool) (Status, error) {
 	if o.run.Head.State == "" {
 		return Status{}, errNotFound
 	}
-	out := Status{Status: o.run.Head.DescribeStatus()}
+	out := Status{Status: o.status()}
 	key := map[string]string{"complete": journal.OutputKey,
 		"errored": scheduler.FailureKey}[out.Status]
 	if key == "" || !withResult {
@@ -191,6 +195,18 @@ func (o *object) Status(ctx context.Context, withResult bool) (Status, error) {
 		out.Result.Value = r.Value
 	}
 	return out, err
+}
+
+// status adds to scheduler.Head.DescribeStatus what only this node knows. Of a long queue, only the
+// first runs wait in memory.
+func (o *object) status() string {
+	status := o.run.Head.DescribeStatus()
+	switch {
+	case status == "waiting" && o.isQueued,
+		status == "running" && (o.isQueued || o.news == nil && o.newPlace().hasQueue()):
+		return "queued"
+	}
+	return status
 }
 
 // Event is the argument of Send.

@@ -161,18 +161,21 @@ func TestFormerOwnerStartsNothing(t *testing.T) {
 	})
 }
 
-func TestInterruptedAttemptsCountAndOnlyTheLastThrows(t *testing.T) {
+func TestInterruptedAttemptsUseUpNoRetry(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
-		r.start(`return step.do("x", { retries: { limit: 2, delay: "1 day" } }, ({ attempt }) => {
+		r.start(`const retries = { limit: 1, backoff: "linear", delay: () => "1 hour" }
+		return step.do("x", { retries }, async ({ attempt }) => {
 			note(attempt)
-			return pause(300e3)
+			await pause(300e3)
+			throw new Error("failure " + attempt)
 		}).catch((error) => error.message)`)
 		for _, attempt := range []string{"1", "2", "3"} {
 			r.expect(time.Minute, attempt)
 			r.Move()
 		}
-		r.expect(time.Minute, "")
-		r.expectStatus("no result after attempt 3: the attempt was interrupted")
+		r.expect(time.Hour, "4")
+		r.expect(15*time.Minute, "5")
+		r.expectOutput(`"failure 5"`)
 	})
 }
 

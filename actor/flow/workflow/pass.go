@@ -1,6 +1,7 @@
 package workflow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -32,8 +33,9 @@ func (o *object) Wake(ctx context.Context) error {
 		o.notify(ctx)
 		return nil
 	}
-	release, isGranted, err := o.takePlace(ctx)
-	defer release()
+	place := o.newPlace()
+	defer place.release()
+	isGranted, err := place.take(ctx)
 	if err != nil || !goesOn() {
 		return err
 	}
@@ -53,7 +55,7 @@ func (o *object) Wake(ctx context.Context) error {
 	var d scheduler.Decision
 	if declared.Program == nil {
 		d = o.run.Stick("no Worker has its workflow; deploy it again, or delete the run", now())
-	} else if d, err = o.makePass(ctx, declared); err != nil {
+	} else if d, err = o.makePass(ctx, declared, place); err != nil {
 		// The host drops the writes of a method that fails. They may hold the result of a step,
 		// which would then run again. If Sync fails too, nothing can be stored.
 		o.save(ctx)
@@ -63,9 +65,15 @@ func (o *object) Wake(ctx context.Context) error {
 	return o.endPass(ctx, d)
 }
 
-// givesWay reports whether a hand-over, a rewind or a hold waits for the end of the pass. first
-// says that it has begun no attempt yet.
+// givesWay reports whether a stop, a hand-over, a rewind or a hold waits for the end of the pass.
+// first says that it has begun no attempt yet.
 func (o *object) givesWay(ctx context.Context, first bool) bool {
+	select {
+	case <-o.host.Stopping():
+		return true
+	default:
+	}
+
 	_, yes := o.host.GiveWay(ctx, first)
 	return yes || o.host.Run().IsHeld()
 }
@@ -98,23 +106,27 @@ type pass struct {
 	declared program.Declared
 	plan     *scheduler.Pass
 	code     *code
+	place    *place
 	changed  <-chan struct{} // object.news, for use outside of the turn
 
+	hasNoPlace   bool // after a rest, so it must end soon
 	hasAttempted bool
 	spans        map[int]*tracing.Span // of the attempts that run
 	failing      retry.Failure
 }
 
 // makePass returns the decision that has stopped the pass.
-func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.Decision, error) {
+func (o *object) makePass(ctx context.Context, w program.Declared,
+	place *place) (scheduler.Decision, error) {
 	var params actor.Raw
 	_, err := o.state.Storage().Get(ctx, journal.ArgumentKey, &params)
 	if err = errors.Join(err, o.load(ctx)); err != nil {
 		return scheduler.Decision{}, err
 	}
-	p := &pass{object: o, declared: w, changed: o.news, spans: map[int]*tracing.Span{},
-		plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
+	p := &pass{object: o, declared: w, place: place, changed: o.news,
+		spans: map[int]*tracing.Span{}, plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
 		code: newCode(w, o.state.ID().Key, o.run.Head.Started, params)}
+	place.code = p.code.event.Pass
 	own, cancel := trigger.Detach(ctx)
 	defer cancel()
 	defer func() {
@@ -128,6 +140,12 @@ func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.De
 		o.save(ctx)
 		if d.Stops && len(d.Orders) == 0 {
 			return d, nil
+		}
+		if d.Resumes {
+			if err := p.resume(ctx); err != nil {
+				return d, err
+			}
+			continue
 		}
 		orders, err := p.readOrders(ctx, d.Orders)
 		if err != nil {
@@ -168,10 +186,34 @@ func (o *object) makePass(ctx context.Context, w program.Declared) (scheduler.De
 	}
 }
 
-func (p *pass) decide(ctx context.Context) scheduler.Decision {
+// resume ends a rest. The wait for a place does not count for the timeouts of the attempts.
+func (p *pass) resume(ctx context.Context) error {
+	began := now()
+	isGranted, err := p.place.take(ctx)
+	p.hasNoPlace = !isGranted
+	p.code.event.Pass.Stalled.Add(now() - began)
+	return err
+}
+
+func (p *pass) conditions(ctx context.Context) scheduler.Conditions {
 	isOutdated := p.process.Table.FindWorkflow(p.state.ID().Class).Program != p.declared.Program
-	d := p.plan.Decide(scheduler.Conditions{Now: now(), Replays: p.process.Replays,
-		Halts: isOutdated || p.givesWay(ctx, !p.hasAttempted), Hurries: p.givesWay(ctx, false)})
+	p.hasNoPlace = p.hasNoPlace || p.place.isInTheWay()
+	return scheduler.Conditions{
+		Now:     now(),
+		Halts:   isOutdated || p.hasNoPlace || p.givesWay(ctx, !p.hasAttempted),
+		Hurries: p.givesWay(ctx, false) || p.place.isOverdue(),
+		Replays: p.process.Replays,
+		Rests:   p.place.isResting,
+		Stalled: p.code.event.Pass.Stalled.Load(),
+	}
+}
+
+func (p *pass) decide(ctx context.Context) scheduler.Decision {
+	d := p.plan.Decide(p.conditions(ctx))
+	if d.Rests {
+		p.place.rest()
+	}
+
 	p.noteEnded(ctx, d.Ended)
 	if d.Failing != p.failing && (d.Failing.Tries > 0 || len(d.Ended) > 0) {
 		p.failing = d.Failing
@@ -235,8 +277,13 @@ func (p *pass) readOrders(ctx context.Context, all []scheduler.Order) ([]program
 
 // await runs outside of the object's turn, until there may be something to decide.
 func (p *pass) await(ctx context.Context, until int64) (_ *program.Report, hasEnded bool) {
-	wait, moving := reviewEvery, p.host.Moving()
+	wait, moving, stopping := reviewEvery, p.host.Moving(), p.host.Stopping()
+	if p.place.isResting {
+		wait = restReview
+	}
 	select {
+	case <-stopping:
+		wait, moving, stopping = askAgain, nil, nil
 	case <-moving:
 		wait, moving = askAgain, nil
 	default:
@@ -254,21 +301,28 @@ func (p *pass) await(ctx context.Context, until int64) (_ *program.Report, hasEn
 	case <-p.changed:
 	case <-timer.C:
 	case <-moving:
+	case <-stopping:
 	case <-ctx.Done():
 	}
 	return nil, false
 }
 
-// handleBreak deals with code whose isolate has ended. If the run is not to blame, its attempts
-// count as interrupted, and the host repeats the pass.
+// handleBreak deals with code whose isolate has ended. If the run is not to blame, its attempts use
+// up no retry, and the host repeats the pass.
 func (p *pass) handleBreak(ctx context.Context) (scheduler.Decision, error) {
 	out := p.code.outcome
-	switch {
-	case out.Failure == nil:
-		return scheduler.Decision{}, p.code.err
-	case out.IsCrowded:
-		return scheduler.Decision{}, errors.New(trigger.Summarize(out.Failure))
+	if out.IsCrowded {
+		p.place.window.halve(p.place.all, p.place.halvings)
 	}
+
+	if out.Failure == nil || out.IsCrowded || out.IsTransient {
+		cause := trigger.Summarize(cmp.Or(out.Failure, p.code.err))
+		if ctx.Err() == nil {
+			p.noteEnded(ctx, p.plan.Interrupt(cause, now()))
+		}
+		return scheduler.Decision{}, errors.New(cause)
+	}
+
 	d := p.plan.Break(trigger.Summarize(out.Failure), now())
 	p.noteEnded(ctx, d.Ended)
 	return d, nil

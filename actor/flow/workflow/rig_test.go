@@ -45,11 +45,16 @@ func runRig(t *testing.T, test func(*rig)) {
 }
 
 func runRigWith(t *testing.T, replays bool, test func(*rig)) {
+	runRigIn(t, js.Config{Isolates: 1, Memory: 64 << 20}, replays, test)
+}
+
+func runRigIn(t *testing.T, cfg js.Config, replays bool, test func(*rig)) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t}
 		r.triggers = &trigger.Process{Table: r, Run: r.runPass}
-		r.World = jstest.NewWith(t, js.Config{Isolates: 1, Memory: 64 << 20}, jstest.NewProgram(""),
-			workflow.NewClass(&workflow.Process{Triggers: r.triggers, Table: r, Replays: replays}),
+		p := &workflow.Process{Triggers: r.triggers, Table: r, Replays: replays,
+			IsShortOfMemory: func(name string) bool { return r.Runtime.IsShortOfMemory(name) }}
+		r.World = jstest.NewWith(t, cfg, jstest.NewProgram(""), workflow.NewClass(p),
 			actor.Define("Probe", newProbe))
 		test(r)
 	})
@@ -102,6 +107,11 @@ func (p *probe) Token(context.Context) (uint64, error) {
 	return token, nil
 }
 
+// Overload fails as a call to a node without room does.
+func (p *probe) Overload(context.Context) error {
+	return &actor.Error{Code: actor.CodeOverloaded, Overloaded: true}
+}
+
 // findToken returns a number that changes with each crash. Call it while none is planned.
 func (r *rig) findToken() uint64 {
 	token, err := actor.Call[uint64](r.t.Context(), r.Ref("Probe/a"), "Token", nil)
@@ -130,16 +140,17 @@ func (r *rig) makeProgram(body string) *program.Program {
 		const note = (text) => console.log("<" + text + ">")
 		const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 		const once = { retries: { limit: 0, delay: 0 } }
-		class Job extends WorkflowEntrypoint { async run(event, step) {` + body + `
+		class Job extends WorkflowEntrypoint { async run(event, step) {`+body+`
 		} }
 		export { Job }
 		export default { async fetch(request, env) {
 			const call = await request.json()
+			for (const all = []; call.method === "exhaust";) all.push(new Uint8Array(1 << 20))
 			try {
 				const to = call.id ? await env.JOB.get(call.id) : env.JOB
 				return Response.json(await to[call.method](call.arg ?? undefined) ?? null)
 			} catch (error) { return new Response("error: " + error.message) }
-		} }`)
+		} }`, actor.Define("Probe", newProbe))
 	p.External = []binding.Binding{{Kind: binding.Workflow, Name: "JOB", Target: "my-job",
 		Export: "Job", Props: r.props}}
 	return p

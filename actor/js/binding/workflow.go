@@ -63,6 +63,7 @@ func MapWorkflows(all []Binding) map[string]string {
 type WorkflowSettings struct {
 	Worker string `json:"script_name,omitempty"` // unless the binding declares the workflow
 	Steps  int    `json:"steps,omitempty"`
+	Limit  int    `json:"concurrency,omitempty"` // of the runs that work at a time
 	Retention
 }
 

@@ -1,6 +1,8 @@
 package program
 
 import (
+	"sync/atomic"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/tracing"
@@ -17,6 +19,11 @@ type Pass struct {
 
 	Orders  <-chan []Order
 	Reports chan<- Report
+
+	// Stalled counts the milliseconds for which the code could not run through no fault of its own.
+	Stalled atomic.Int64
+	// IsLarge says that the code holds considerable memory.
+	IsLarge atomic.Bool
 }
 
 // Report says what the code has done since the last one.
@@ -73,6 +80,9 @@ type End struct {
 	Verdict Verdict
 	Result  Result
 	Delay   int64 // what the step's delay function has returned
+	// IsTransient says that the exception is an error of the system, such as a lack of memory or
+	// the loss of a node.
+	IsTransient bool
 }
 
 // Result is a value or an exception. Runs store it, so the tags never change.
@@ -106,6 +116,7 @@ type Order struct {
 	Attempt int // unique within the pass
 
 	Count, Try int    // which occurrence of the step's name, and which of its attempts; from 1
+	Excused    int    // how many of the earlier attempts have used up no retry
 	Given      string // see StepConfig
 	Time       int64  // when the event of a wait was sent
 	Result     Result

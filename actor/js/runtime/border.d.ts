@@ -51,7 +51,7 @@ export type Verdict = "returned" | "threw" | "gave-up" | "unfit" | "unstarted"
 export type StoredResult = [value: ArrayBuffer | null, json: string, name: string, message: string]
 export type Order = [action: "settle" | "attempt" | "rollback" | "expire", ask: number,
   attempt: number, count: number, tries: number, given: string, time: number, result: StoredResult,
-  cause: StoredResult]
+  cause: StoredResult, excused: number]
 
 /** A message of a queue. Its type says whether text or data has the body. */
 export type Delivery = [id: string, sent: number, attempts: number, type: string, text: string,
@@ -158,7 +158,7 @@ export interface Host {
     config: StepConfig | null, rollback: StepConfig | null, duration: number, isTime: boolean,
     type: string): void
   endAttempt(context: number, attempt: number, verdict: Verdict, delay: number, value: Tree,
-    name?: string, message?: string, stack?: string): void
+    name?: string, message?: string, stack?: string, origin?: string): void
   parseDuration(text: string): number | null
   beginWork(): number
   endWork(work: number): void

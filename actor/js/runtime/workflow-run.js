@@ -3,7 +3,7 @@
 import { reduceError } from "./call.js"
 import { env, exported } from "./env.js"
 import { flags } from "./flags.js"
-import { bindStores, describeWithCauses, host, useStores } from "./host.js"
+import { bindStores, describeWithCauses, host, origins, useStores } from "./host.js"
 import { clearTimeout, setTimeout } from "./timers.js"
 import { pack, packThrown, unpack } from "./values.js"
 import { isObject } from "./webidl.js"
@@ -135,7 +135,7 @@ class Pass {
   })
 
   /** @param {import("./border.js").Order} order */
-  obey([action, id, attempt, count, tries, given, time, result, cause]) {
+  obey([action, id, attempt, count, tries, given, time, result, cause, excused]) {
     if (action === "expire") return this.#attempts.get(attempt)?.expire(decodeResult(result))
     const asked = /** @type {Asked} */ (this.#asked.get(id)), { name, type } = asked
     if (action === "settle") {
@@ -156,7 +156,7 @@ class Pass {
     const { promise, resolve, reject } = /** @type {any} */ (Promise).withResolvers()
     const ended = promise.then(
       (value) => this.#succeed(attempt, `step "${name}"`, isRollback ? undefined : value),
-      (error) => this.#retry(attempt, work, makeContext(), error))
+      (error) => this.#retry(attempt, work, makeContext(), tries - excused, error))
     this.#attempts.set(attempt, { ended, expire: reject })
     if (this.#ended) this.#context.waitUntil?.(ended)
     bindStores(async () => (0, work.callback)(argument), stores)().then(resolve, reject)
@@ -178,11 +178,14 @@ class Pass {
     }
   }
 
-  /** @param {number} attempt @param {Work} work @param {any} ctx @param {unknown} error */
-  async #retry(attempt, { delay, config: [retries] }, ctx, error) {
+  /**
+   * @param {number} attempt @param {Work} work @param {any} ctx
+   * @param {number} spent the attempts that count, with this one @param {unknown} error
+   */
+  async #retry(attempt, { delay, config: [retries] }, ctx, spent, error) {
     if (isFinal(error)) return this.#fail(attempt, "gave-up", error)
     try {
-      const computes = delay && ctx.attempt <= retries
+      const computes = delay && spent <= retries
       this.#fail(attempt, "threw", error,
         computes ? await computeDelay(delay, ctx, error) : DEFAULT_DELAY)
     } catch (thrown) {
@@ -194,7 +197,7 @@ class Pass {
   #fail(attempt, verdict, error, delay = 0) {
     this.#attempts.delete(attempt)
     host.endAttempt(this.#context.number, attempt, verdict, delay, packThrown(error),
-      ...describeWithCauses(error))
+      ...describeWithCauses(error), origins.get(Object(error)) ?? "")
   }
 }
 

@@ -33,6 +33,7 @@ type Step struct {
 
 	Tries    int       `json:"tries,omitempty"`    // attempts that have begun
 	Trying   bool      `json:"trying,omitempty"`   // the last of them has no recorded end
+	Excused  int       `json:"excused,omitempty"`  // attempts that have used up no retry
 	Since    int64     `json:"since,omitempty"`    // the first failure
 	Failures []Failure `json:"failures,omitempty"` // the last ones
 
@@ -135,9 +136,19 @@ func (s *Step) Retry(now int64, text string, jitter float64) {
 // quarantines code that crashes nodes only if it was due when its owner died.
 func (s *Step) Recover(now int64) {
 	if s.Trying {
-		s.note(now, "the attempt was interrupted: its node stopped, or the run moved")
+		s.Interrupt(now, "its node stopped, or the run moved")
 	}
 }
+
+// Interrupt ends an attempt for a cause outside of the run. The attempt uses up no retry. Otherwise
+// a few restarts of nodes would fail the run, and undo its finished steps.
+func (s *Step) Interrupt(now int64, cause string) {
+	s.note(now, "the attempt was interrupted: "+cause)
+	s.Excused++
+}
+
+// Spent returns the attempts that count against the step's limit.
+func (s *Step) Spent() int { return s.Tries - s.Excused }
 
 // WasInterrupted reports whether the end of the last attempt was never stored.
 func (s *Step) WasInterrupted() bool { return s.Tries > 0 && s.Due == 0 }
@@ -166,11 +177,17 @@ func (s *Step) note(now int64, text string) {
 	s.Failures = append(slices.Clip(kept), Failure{s.Tries, now, retry.Cut(text)})
 }
 
-// GiveUp finishes the step if it has used up its tries, and reports that. 0 is no limit.
+// GiveUp finishes the step if it has used up its tries, and reports that. 0 is no limit. With one
+// try, the code forbids a repetition, so even an interrupted attempt is the last.
 func (s *Step) GiveUp(now int64, tries int) bool {
-	if tries <= 0 || s.Tries < tries {
+	spent := s.Spent()
+	if tries == 1 {
+		spent = s.Tries
+	}
+	if tries <= 0 || spent < tries {
 		return false
 	}
+
 	s.Fail(now, "gave-up", fmt.Sprintf("step %q has no result after attempt %d: %s", s.Name,
 		s.Tries,
 		s.Failing().Error))

@@ -12,32 +12,38 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
+// maxExcuses is how often a step may throw an error of the system without using up a retry. The
+// step may be the cause, as if it needs more memory than the node has.
+const maxExcuses = 10
+
 // beginAttempts begins the attempts that are due. Nested ones begin even if the pass halts, because
 // it waits for their parents.
 func (p *Pass) beginAttempts(halts bool, now int64) (orders []Order) {
 	for _, a := range p.open {
 		s := a.step
-		if s.Kind != journal.Work || s.Trying || s.Finished() || s.Due > now || !p.isWanted(a) ||
-			a.parent == nil && (halts || p.outer >= MaxAttempts) {
+		if !p.mayBegin(a, halts, now) {
 			continue
 		}
-		if number := p.beginAttempt(s, a.parent != nil, now); number != 0 {
-			orders = append(orders, Order{Step: s.Label, Order: program.Order{
-				Action: program.Attempt, Ask: a.id, Attempt: number, Count: s.Count, Try: s.Tries,
-				Given: s.Config.Given}})
-		}
+
+		number := p.beginAttempt(s, a.parent != nil, now)
+		orders = append(orders, Order{Step: s.Label, Order: program.Order{
+			Action: program.Attempt, Ask: a.id, Attempt: number, Count: s.Count, Try: s.Tries,
+			Excused: s.Excused, Given: s.Config.Given}})
 	}
 	return orders
 }
 
-// beginAttempt returns the number of the attempt. If the last one was interrupted and no retry is
-// left, it fails the step and returns 0.
+func (p *Pass) mayBegin(a *ask, halts bool, now int64) bool {
+	return a.step.isAttemptDue(now) && p.isWanted(a) &&
+		(a.parent != nil || !halts && p.outer < MaxAttempts)
+}
+
+func (s *Step) isAttemptDue(now int64) bool {
+	return s.Kind == journal.Work && !s.Trying && !s.Finished() && s.Due <= now
+}
+
+// beginAttempt returns the number of the attempt.
 func (p *Pass) beginAttempt(s *Step, isNested bool, now int64) int {
-	if s.Tries > s.Config.Retries {
-		p.run.giveResult(s, program.Result{Name: "WorkflowInternalError", Message: fmt.Sprintf(
-			"Step %q has no result after attempt %d: %s", s.Label, s.Tries, s.Failing().Error)}, now)
-		return 0
-	}
 	s.Begin()
 	p.run.saveStep(s)
 	p.run.proceed(s)
@@ -89,7 +95,12 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 		s.Retry(now, ended.Failure, 0)
 	}
 	p.ended = append(p.ended, ended)
-	if e.Verdict == program.Threw && s.Tries <= s.Config.Retries {
+	if e.Verdict == program.Threw && e.IsTransient && s.Failed <= s.Config.Retries+maxExcuses {
+		s.Excused++
+		r.saveStep(s)
+		return
+	}
+	if e.Verdict == program.Threw && s.Spent() <= s.Config.Retries {
 		s.Due = findDue(now, computeDelay(s, e.Delay))
 		s.At += s.Due - now
 		r.saveStep(s)
@@ -127,9 +138,9 @@ func computeDelay(s *Step, computed int64) int64 {
 	}
 	switch s.Config.Backoff {
 	case "exponential":
-		delay = math.Ldexp(delay, min(s.Tries-1, 64))
+		delay = math.Ldexp(delay, min(s.Spent()-1, 64))
 	case "linear":
-		delay *= float64(s.Tries)
+		delay *= float64(s.Spent())
 	}
 	return int64(min(delay, binding.LongestDuration))
 }
@@ -149,6 +160,39 @@ func (p *Pass) Break(why string, now int64) (d Decision) {
 			Result: program.Result{Name: "Error", Message: why}}, now)
 	}
 	return Decision{Stops: true, Until: now, Ended: p.takeEnded()}
+}
+
+// Interrupt ends a pass whose code was dropped through no fault of its own.
+func (p *Pass) Interrupt(cause string, now int64) []Ended {
+	if p.isOvertaken() {
+		return nil
+	}
+
+	for _, number := range slices.Sorted(maps.Keys(p.attempts)) {
+		s := p.attempts[number].step
+		s.Interrupt(now, cause)
+		p.run.saveStep(s)
+		p.ended = append(p.ended, Ended{Attempt: number, Step: s.Label, Failure: s.Failing().Error})
+	}
+	clear(p.attempts)
+	return p.takeEnded()
+}
+
+// extendDeadlines takes Conditions.Stalled. Otherwise the memory of other runs could make an
+// attempt time out.
+func (p *Pass) extendDeadlines(stalled, now int64) {
+	delay := stalled - p.stalled
+	if delay == 0 {
+		return
+	}
+
+	p.stalled = stalled
+	p.active = min(p.active+delay, now)
+	for _, a := range p.attempts {
+		if a.deadline != 0 {
+			a.deadline += delay
+		}
+	}
 }
 
 func (p *Pass) takeEnded() []Ended {

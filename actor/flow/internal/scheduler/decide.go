@@ -33,6 +33,10 @@ type Conditions struct {
 	Hurries bool
 	// Replays ends the pass after each new result, to find code that does not survive a replay.
 	Replays bool
+	// Rests says that the pass has given its place up: see Decision.Rests.
+	Rests bool
+	// Stalled is program.Pass.Stalled.
+	Stalled int64
 }
 
 // Decision is what follows once the run's changes are durable.
@@ -42,6 +46,11 @@ type Decision struct {
 	// Otherwise it is when to decide again if nothing happens, or 0.
 	Stops bool
 	Until int64
+
+	// Rests says that all attempts only wait in nested steps, so the pass needs no place.
+	Rests bool
+	// Resumes says that the rest is over. Take a place, and decide again.
+	Resumes bool
 
 	Ended   []Ended
 	Failing retry.Failure // of the step Head.Step, or of the stuck run
@@ -58,6 +67,8 @@ type Order struct {
 
 // Decide changes the run, and says what its code must do next.
 func (p *Pass) Decide(c Conditions) Decision {
+	p.extendDeadlines(c.Stalled, c.Now)
+
 	d := p.decide(c)
 	d.Ended = p.takeEnded()
 	if len(d.Orders) > 0 {
@@ -79,13 +90,7 @@ func (p *Pass) decide(c Conditions) Decision {
 	}
 	halts := c.Halts || h.Pausing || h.State == journal.Paused
 	if len(p.attempts) == 0 && halts {
-		if h.Pausing {
-			r.completePause(c.Now)
-		}
-		if h.State == journal.Paused {
-			return Decision{Stops: true}
-		}
-		return Decision{Stops: true, Until: c.Now}
+		return p.halt(c.Now, c.Now)
 	}
 	// The code may still ask for a step whose result is older than all that are queued.
 	if p.code.Obeyed < p.ordered {
@@ -99,6 +104,9 @@ func (p *Pass) decide(c Conditions) Decision {
 	if c.Replays && len(p.attempts) == 0 && r.records.done >= p.firstNew {
 		return Decision{Stops: true, Until: c.Now}
 	}
+	if c.Rests && !halts && !p.onlyWaits(false, c.Now) {
+		return Decision{Resumes: true}
+	}
 	if until := p.holdResult(c.Now); until != 0 {
 		return Decision{Until: until}
 	}
@@ -108,14 +116,34 @@ func (p *Pass) decide(c Conditions) Decision {
 	if h.Undo != "" && len(p.attempts) == 0 {
 		return p.rollBack(c)
 	}
-	done := r.records.done
-	orders := append(p.expireAttempts(c.Now), p.beginAttempts(halts, c.Now)...)
-	if len(orders) == 0 && r.records.done > done { // a step has failed without an attempt
-		return p.decide(c)
+	if why := p.setback(); why != "" {
+		if len(p.attempts) == 0 {
+			return p.endReplay(why, c.Now)
+		}
+		halts = true
 	}
+
+	p.restoreDeadlines()
+	orders := append(p.expireAttempts(c.Now), p.beginAttempts(halts, c.Now)...)
 	d := p.planWait(c)
 	d.Orders = orders
+	d.Rests = len(orders) == 0 && p.onlyWaits(halts, c.Now)
+	if d.Rests && halts {
+		return p.halt(p.suspendAttempts(c.Now), c.Now)
+	}
 	return d
+}
+
+// halt ends a pass without attempts. The next one is due at until, unless the run pauses.
+func (p *Pass) halt(until, now int64) Decision {
+	h := &p.run.Head
+	if h.Pausing {
+		p.run.completePause(now)
+	}
+	if h.State == journal.Paused {
+		return Decision{Stops: true}
+	}
+	return Decision{Stops: true, Until: until}
 }
 
 // endRun takes the outcome of run(), and ends the run unless it has rollbacks left.
@@ -124,7 +152,7 @@ func (p *Pass) endRun(c Conditions) (d Decision, ends bool) {
 	if p.outcome != nil && p.outcome.Verdict == program.Unstarted {
 		return r.Stick(p.outcome.Result.Message+"; deploy code that has it", c.Now), true
 	}
-	if p.outcome != nil && h.Undo == "" {
+	if p.outcome != nil && h.Undo == "" && p.setback() == "" {
 		out := r.checkSize(*p.outcome, "run()")
 		if out.Verdict == program.Returned {
 			// The code may not have awaited its last steps. They get one attempt, and no result.
@@ -252,6 +280,9 @@ func (p *Pass) reviewOpenSteps(now int64) (at *Step, due int64) {
 		if s.Due > now { // an attempt that is due waits for room, or for the end of a halt
 			due = findEarlier(due, s.Due)
 		}
+		if s.Lead > 0 && s.Due-s.Lead > now {
+			due = findEarlier(due, s.Due-s.Lead)
+		}
 		if s.Kind == journal.Wait && h.Awaits != s.Type {
 			if h.Awaits == "" {
 				h.Awaits = s.Type
@@ -305,7 +336,7 @@ func (p *Pass) FindObstacle() string {
 		if p.outcome == nil && len(p.open) == 0 {
 			return "run() awaits a promise that nothing will settle, and no step is open"
 		}
-		return ""
+		return p.setback()
 	}
 	for s, _ := p.findRollback(); s != nil; s, _ = p.run.findRollback(s.Number - 1) {
 		if a := p.asked[s]; s.Parent == 0 && (a == nil || !a.hasRollback) {

@@ -39,6 +39,10 @@ type Pass struct {
 	active   int64 // when the code last asked, or got a result
 	clock    int64 // the latest Step.At of those results
 	undone   int   // no later step needs a rollback
+	stalled  int64 // the last Conditions.Stalled
+
+	newest *Step       // of the steps that were stored at the beginning, and are not nested
+	before journal.Run // the head at the beginning
 }
 
 // ask is a step that the code has asked for.
@@ -74,7 +78,11 @@ type Ended struct {
 // Begin begins a pass, which needs the steps. maxSteps may be 0.
 func (r *Run) Begin(maxSteps int, now int64) *Pass {
 	var expected []*Step
+	var newest *Step
 	for s := range r.eachStep {
+		if s.Parent == 0 {
+			newest = s
+		}
 		if s.Parent == 0 && s.Finished() {
 			expected = append(expected, s)
 		}
@@ -88,7 +96,7 @@ func (r *Run) Begin(maxSteps int, now int64) *Pass {
 		maxSteps: cmp.Or(maxSteps, binding.DefaultWorkflowSteps), active: now,
 		clock: r.Head.Started, undone: -1, counts: map[identity]int{}, asked: map[*Step]*ask{},
 		attempts: map[int]*attempt{}, code: program.Report{Obeyed: -1}, expected: expected,
-		refusals: map[refusal]int{}}
+		refusals: map[refusal]int{}, newest: newest, before: r.Head.Run}
 }
 
 // isOvertaken reports whether the run has ended or restarted. Nothing of the pass counts then.
@@ -107,7 +115,7 @@ func (p *Pass) Apply(report program.Report, now int64) {
 	for _, e := range report.Ends {
 		p.applyEnd(e, now)
 	}
-	if len(report.Asks)+len(report.Ends) > 0 {
+	if len(report.Asks)+len(report.Ends) > 0 || report.Outcome != nil {
 		p.active = now
 	}
 	p.outcome = cmp.Or(p.outcome, report.Outcome)

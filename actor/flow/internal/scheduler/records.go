@@ -74,6 +74,9 @@ type Step struct {
 	Type     string              `json:"type,omitempty"`    // of a wait
 	Timeout  int64               `json:"timeout,omitempty"` // of a wait
 	IsTime   bool                `json:"is_time,omitempty"` // of sleepUntil, which no pause moves
+	// Lead says how long before Due the suspended attempt of the parent times out. It is relative,
+	// so that a pause or a hold moves it with Due.
+	Lead int64 `json:"lead,omitempty"`
 
 	// At is how far the step would have got by its last record if no pass were ever late.
 	At int64 `json:"at,omitempty"`

@@ -53,6 +53,10 @@ func (p *Pass) rollBack(c Conditions) Decision {
 		return d
 	case a == nil && !p.code.Idle && c.Now < p.active+busyTime:
 		return Decision{Until: p.active + busyTime}
+	case a == nil && p.outcome != nil && describeFailure(p.outcome.Result) != h.Cause &&
+		p.outcome.Verdict == program.Threw:
+		return p.stickBriefly(fmt.Sprintf("the code does not reach the rollback of step %q, "+
+			"because run() has thrown %s", s.Label, describeFailure(p.outcome.Result)), c.Now)
 	case a == nil || !a.hasRollback:
 		return r.Stick(fmt.Sprintf("the code does not reach the rollback of step %q; deploy code "+
 			"that does, or undo the step yourself and use runs resolve", s.Label), c.Now)
@@ -62,12 +66,9 @@ func (p *Pass) rollBack(c Conditions) Decision {
 			Failing: undo.Failing()}
 	default:
 		number := p.beginAttempt(undo, false, c.Now)
-		if number == 0 {
-			return p.rollBack(c)
-		}
 		order := Order{Step: s.Label, CauseKey: FailureKey, Order: program.Order{
 			Action: program.Rollback, Ask: a.id, Attempt: number, Count: s.Count, Try: s.Tries,
-			Given: s.Config.Given}}
+			Excused: s.Tries - undo.Spent(), Given: s.Config.Given}}
 		if s.App == "" {
 			order.ResultKey = s.findValueKey()
 		}
