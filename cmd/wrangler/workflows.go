@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -63,7 +64,7 @@ func (p *Project) readExportedWorkflows(exports *value) map[string]exportedWorkf
 		s, err := readWorkflowSettings(v)
 		b.Props = encodeWorkflowSettings(s)
 		err = cmp.Or(checkWorkflowName(b.Target),
-			checkKeys(v, "type", "name", "limits", "default_retention"), err)
+			checkKeys(v, "type", "name", "limits", "concurrency", "default_retention"), err)
 		all[b.Target] = (exportedWorkflow{b, v.path, err})
 		if err != nil {
 			p.warn(v, "cannot use %s: %v", v.path, err)
@@ -96,13 +97,13 @@ func (p *Project) readWorkflow(v *value) (binding.Binding, error) {
 	if !v.get("script_name").empty() && !workerName.MatchString(script) {
 		return b, errors.New("script_name must be the name of a Worker")
 	}
-	err := checkKeys(v, "binding", "name", "class_name", "script_name", "limits",
+	err := checkKeys(v, "binding", "name", "class_name", "script_name", "limits", "concurrency",
 		"default_retention", "remote", "experimental_remote")
 	s, errSettings := readWorkflowSettings(v)
 	if script != "" && script != p.Name {
 		if s != (binding.WorkflowSettings{}) {
-			errSettings = fmt.Errorf("the Worker %s has the workflow; move limits and "+
-				"default_retention to its file", script)
+			errSettings = fmt.Errorf("the Worker %s has the workflow; move limits, "+
+				"concurrency and default_retention to its file", script)
 		}
 		b.Export, s.Worker = "", script
 	}
@@ -120,23 +121,32 @@ func encodeWorkflowSettings(s binding.WorkflowSettings) string {
 
 func readWorkflowSettings(v *value) (s binding.WorkflowSettings, _ error) {
 	limits, retention := v.get("limits"), v.get("default_retention")
-	if err := cmp.Or(checkKeys(limits, "steps"),
+	concurrency := v.get("concurrency")
+	if err := cmp.Or(checkKeys(limits, "steps"), checkKeys(concurrency, "limit"),
 		checkKeys(retention, "success_retention", "error_retention")); err != nil {
 		return s, err
 	}
-	if steps := limits.get("steps"); steps != nil {
-		number, _ := steps.is.(json.Number)
-		n, err := number.Int64()
-		s.Steps = int(n)
-		if err != nil || n < 1 || n > binding.MaxWorkflowSteps {
-			return s, fmt.Errorf("%s must be a whole number from 1 to %d", steps.path,
-				binding.MaxWorkflowSteps)
-		}
-	}
-	var errSuccess, errError error
+
+	var errSteps, errLimit, errSuccess, errError error
+	s.Steps, errSteps = readCount(limits.get("steps"), binding.MaxWorkflowSteps)
+	s.Limit, errLimit = readCount(concurrency.get("limit"), math.MaxInt32)
 	s.Success, errSuccess = readRetention(retention.get("success_retention"))
 	s.Error, errError = readRetention(retention.get("error_retention"))
-	return s, cmp.Or(errSuccess, errError)
+	return s, cmp.Or(errSteps, errLimit, errSuccess, errError)
+}
+
+// readCount returns 0 if v is nil.
+func readCount(v *value, most int64) (int, error) {
+	if v == nil {
+		return 0, nil
+	}
+
+	number, _ := v.is.(json.Number)
+	n, err := number.Int64()
+	if err != nil || n < 1 || n > most {
+		return 0, fmt.Errorf("%s must be a whole number from 1 to %d", v.path, most)
+	}
+	return int(n), nil
 }
 
 func readRetention(v *value) (int64, error) {

@@ -86,6 +86,14 @@ func TestExportsDeclareWorkflows(t *testing.T) {
 	checkWorkflows(t, Options{}, []binding.Binding{declared, bound})
 }
 
+func TestWorkflowsHaveAConcurrencyLimit(t *testing.T) {
+	p := readConfig(t, `"exports": {"Job": {"type": "workflow", "name": "a",
+		"concurrency": {"limit": 3}}}, "workflows": [{"binding": "B", "name": "b",
+		"class_name": "Job", "concurrency": {"limit": 10}}]`, Options{})
+	same(t, p.upload.External[0].ReadWorkflowSettings().Limit, 3)
+	same(t, p.upload.External[1].ReadWorkflowSettings().Limit, 10)
+}
+
 // None is an error, because 0.3.0 has deployed all of these with --allow-missing.
 func TestWorkflowsWithBadSettingsAreMissing(t *testing.T) {
 	entry := func(rest string) string {
@@ -101,7 +109,9 @@ func TestWorkflowsWithBadSettingsAreMissing(t *testing.T) {
 		{`"workflows": [{"binding": "A", "name": "job"}]`, "class_name must"},
 		{entry(`, "script_name": 5`), "script_name must"},
 		{entry(`, "schedules": "* * * * *"`), "call create in the handler of a cron trigger"},
-		{entry(`, "concurrency": {"limit": 1}`), "concurrency is not supported"},
+		{entry(`, "concurrency": {"limit": 0}`), "limit must be a whole number from 1"},
+		{entry(`, "concurrency": {"key": "a"}`), "concurrency.key is not supported"},
+		{entry(`, "concurrency": 5`), "concurrency must be an object"},
 		{entry(`, "jurisdiction": "eu"`), "jurisdiction is not supported"},
 		{entry(`, "limits": 5`), "limits must be an object"},
 		{entry(`, "limits": {"cpu": 5}`), "limits.cpu is not supported"},

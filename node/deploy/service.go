@@ -49,8 +49,8 @@ type Service struct {
 // those in Go, and reserved those that no binding may name.
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
-	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Format: plan.Format,
-		Classes: classes,
+	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Windows: true,
+		Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
 			reserved...)}
 	s.self.ACME = f != nil && f.acme
@@ -167,6 +167,7 @@ func (s *Service) askMembers(ctx context.Context, q *request) []member {
 			}
 			if is.Silent {
 				is.Format, is.Updates = s.findSharedFormat(), s.hasFormat(ring.Format040)
+				is.Windows = s.hasFormat(ring.Format050)
 			}
 			is.Node, is.Addr = m.ID.String(), m.Addr
 			all[i] = is

@@ -107,6 +107,7 @@ type member struct {
 	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
 	Hides    bool     `json:"hides,omitempty"`    // it honours plan.ExposedAlone
 	Updates  bool     `json:"updates,omitempty"`  // it is known to honour plan.Settings
+	Windows  bool     `json:"windows,omitempty"`  // it is known to honour concurrency.limit
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there

@@ -75,6 +75,9 @@ func (d *deployment) fitWorkflows(ctx context.Context, u *Upload, o *Options) (*
 		return nil, err
 	}
 	if len(outdated) == 0 {
+		if u, err = d.fitConcurrency(u, o); err != nil {
+			return nil, err
+		}
 		if !o.AllowMissing {
 			return u, nil
 		}
@@ -93,6 +96,37 @@ func (d *deployment) fitWorkflows(ctx context.Context, u *Upload, o *Options) (*
 		return nil, unfit[names[0]]
 	} else if !o.AllowMissing {
 		return nil, fmt.Errorf("%w, or pass --allow-missing to let each use throw", unfit[names[0]])
+	}
+	return d.omitWorkflows(u, unfit), nil
+}
+
+// fitConcurrency refuses a concurrency.limit while a node would ignore it, and returns u as it can
+// be deployed. 0.4.0 has deployed such projects with --allow-missing.
+func (d *deployment) fitConcurrency(u *Upload, o *Options) (*Upload, error) {
+	old := slices.IndexFunc(d.members, func(m member) bool { return !m.Windows })
+	unfit := map[string]error{}
+	for _, b := range u.External {
+		if !b.DeclaresWorkflow() {
+			continue
+		}
+
+		switch limit := b.ReadWorkflowSettings().Limit; {
+		case limit == 0:
+		case old >= 0:
+			unfit[b.Target] = fmt.Errorf("the concurrency.limit of the workflow %s needs 0.5.0 on "+
+				"all nodes, but %s may run an older version; update or remove each one, or remove "+
+				"the limit", b.Target, d.nameOf(d.members[old].Node))
+			if !o.AllowMissing {
+				return nil, unfit[b.Target]
+			}
+		case limit < len(d.members):
+			warning := fmt.Sprintf("the workflow %s has a concurrency.limit of %d, but each of the "+
+				"%d nodes runs at least one run; to keep runs apart, let them take a lock from an "+
+				"object", b.Target, limit, len(d.members))
+			if !slices.Contains(d.result.Warnings, warning) {
+				d.result.Warnings = append(d.result.Warnings, warning)
+			}
+		}
 	}
 	return d.omitWorkflows(u, unfit), nil
 }

@@ -73,3 +73,32 @@ func TestDryRunChecksWorkflows(t *testing.T) {
 		t.Errorf("with --allow-missing: got %q, %v", warnings, err)
 	}
 }
+
+func TestConcurrencyLimitNeedsNodesThatHonourIt(t *testing.T) {
+	current, old := member{Windows: true}, member{Node: "b", Addr: "a"}
+	limited := sampleWorkflow
+	limited.Props = `{"concurrency":2}`
+	for i, c := range []struct {
+		members  []member
+		workflow binding.Binding
+		allow    bool
+		want     string
+	}{
+		{[]member{current, current}, limited, false, "1 map[] []"},
+		{[]member{current, old}, sampleWorkflow, false, "1 map[] []"},
+		{[]member{current, old}, limited, false, "needs 0.5.0 on all nodes"},
+		{[]member{current, old}, limited, true, "0 map[JOB:workflows] [the concurrency.limit"},
+		{[]member{current, current, current}, limited, false, "each of the 3 nodes"},
+	} {
+		d := &deployment{members: c.members}
+		u, err := d.fitConcurrency(&Upload{External: []binding.Binding{c.workflow}},
+			&Options{AllowMissing: c.allow})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(len(u.External), u.Missing, d.result.Warnings)
+		}
+		if !strings.Contains(got, c.want) {
+			t.Errorf("case %d: got %q, want %q", i, got, c.want)
+		}
+	}
+}
