@@ -22,12 +22,14 @@ type cluster struct {
 	t       *testing.T
 	project string
 	flags   []string // of each command
+	log     *cmdtest.Output
 }
 
 func startCluster(t *testing.T, project string, nodes int, tls bool, timing string,
 	changes ...func(*local.Options)) *cluster {
 	t.Helper()
-	c, log := &cluster{t: t, project: project}, cmdtest.NewOutput()
+	log := cmdtest.NewOutput()
+	c := &cluster{t: t, project: project, log: log}
 	o := local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "info", Web: true, Log: log,
 		Flags: []string{"--workers", "--timing", timing}, Env: []string{cmdtest.ProgramEnv + "=1"}}
 	if tls {

@@ -187,13 +187,17 @@ func (c *runsClient) post(action, run string, arg, reply any) (status int) {
 
 // forAll repeats do for each run until it succeeds. The result waits for that.
 func (c *runsClient) forAll(do func(run string, try int) bool) (wait func()) {
+	return c.forRuns(*workflowRuns, do)
+}
+
+func (c *runsClient) forRuns(runs int, do func(run string, try int) bool) (wait func()) {
 	var wg sync.WaitGroup
 	var next atomic.Int64
 	c.done.Store(0)
 	deadline := time.Now().Add(patience)
 	for range 16 {
 		wg.Go(func() {
-			for i := next.Add(1); i <= int64(*workflowRuns); i = next.Add(1) {
+			for i := next.Add(1); i <= int64(runs); i = next.Add(1) {
 				for try := 0; !do(fmt.Sprint("run", i), try); try++ {
 					if c.t.Failed() || time.Now().After(deadline) {
 						c.t.Errorf("run%d: gave up after %d tries", i, try+1)
