@@ -61,6 +61,8 @@ type Run struct {
 	// Trace is the traceparent of the Start, and after a space its tracestate.
 	Trace     string `json:"trace,omitempty"`
 	Deferrals uint8  `json:"deferrals,omitempty"` // of that trace context
+
+	Restarts int `json:"restarts,omitempty"` // since version 0.5.0, which counts them
 }
 
 // Active reports whether the run has started and not ended.

@@ -34,6 +34,8 @@ type Head struct {
 	Generation int `json:"generation,omitempty"`
 	// Discard is the number of the first step that a restart has yet to delete, or 0.
 	Discard int `json:"discard,omitempty"`
+	// KeepsEvents says that this restart queues the events of those steps again.
+	KeepsEvents bool `json:"keeps_events,omitempty"`
 
 	Waiting bool   `json:"waiting,omitempty"` // for a time or an event, and no attempt runs
 	Awaits  string `json:"awaits,omitempty"`  // the type of the open waits, or anyType
