@@ -200,3 +200,19 @@ func TestInspectShowsTheEntryOfTheRunningStep(t *testing.T) {
 		}
 	})
 }
+
+func TestRestartedCopyWaitsForResume(t *testing.T) {
+	inCluster(t, 1, payAndShip, func(o operator) {
+		o.do("a", "Start", "0")
+		o.want(time.Second, "a", "failed", "pay ship")
+		o.rewind(o.moment(), "copy")
+		o.do("copy", "Repair", `{"action":"restart","from":"ship"}`)
+		o.want(time.Minute, "copy", "running", "pay ship")
+		if _, err := ops.At(o.Client(), o.Node(0).Addr()).Resume(o.t.Context(),
+			ops.ResumeRequest{Scope: "F/copy"}, nil); err != nil {
+			o.t.Fatal(err)
+		}
+		o.want(time.Second, "copy", "done", "pay ship ship")
+		o.want(0, "a", "failed", "pay ship ship")
+	})
+}

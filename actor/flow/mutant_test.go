@@ -33,6 +33,9 @@ func TestRulesOfFlowsSeeMutants(t *testing.T) {
 		"never-interrupts":     "TestCancelInterruptsAnAttemptThatAllowsIt",
 		"ignores-limit":        "TestWaitForAPlaceCostsNoTryAndNoTime",
 		"never-lingers":        "TestLongRunWaitsWithinItsPass",
+		"restarts-twice":       "TestResentRestartActsOnce",
+		"keeps-compensated":    "TestRestartKeepsNoCompensatedResult",
+		"keeps-keys":           "TestRestartChangesKeysOnlyAfterACompensation",
 		"trusts-clock":         "TestOnlyAnImpossibleBackOffIsPulledIn",
 	} {
 		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^"+test+"$")

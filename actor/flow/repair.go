@@ -15,12 +15,13 @@ import (
 
 // Repair does what an operator asks for, and reports whether it has acted.
 func (o *object[A]) Repair(ctx context.Context, q runs.Repair) (bool, error) {
+	if err := journal.CheckRepair(q); err != nil {
+		return false, err
+	}
+
 	switch head := o.head; {
-	case !slices.Contains([]string{runs.Retry, runs.Resolve, runs.Wake, runs.Cancel}, q.Action):
-		return false, refuseRepair("unknown action %.40q; use retry, resolve, wake or cancel",
-			q.Action)
-	case q.Value != "" && q.Fail != "", q.Action != runs.Resolve && q.Value+q.Fail != "":
-		return false, refuseRepair("only resolve takes a value or a failure, and not both")
+	case q.Action == runs.Restart:
+		return o.restart(ctx, q)
 	case !head.Active(), cmp.Or(q.IfState, head.State) != head.State,
 		cmp.Or(q.IfStep, head.Step) != head.Step:
 		return false, nil

@@ -119,7 +119,7 @@ func (f *Flow) Undo(fn func() error) {
 // Key returns an idempotency key for other systems: 32 hexadecimal digits. It is the same in each
 // pass, and differs between names and between runs, also those that had the same object. A run that
 // starts again for the same cause, as after a restore, has the same keys: see "Keys after a
-// restore" in flows.md.
+// restore" in flows.md. An operator's restart changes the keys if a compensation has run.
 func (f *Flow) Key(name string) string {
 	sum := sha256.Sum256([]byte(f.keys + name))
 	return hex.EncodeToString(sum[:16])

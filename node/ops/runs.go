@@ -61,6 +61,7 @@ type Run struct {
 	Ended    time.Time `json:"ended,omitzero"`
 	Since    time.Time `json:"since,omitzero"` // when it got stuck
 	Canceled bool      `json:"canceled,omitempty"`
+	Restarts int       `json:"restarts,omitempty"`
 	// Held says that the run waits for resume, and Copy that it is a held copy from rewind --as.
 	Held bool `json:"held,omitempty"`
 	Copy bool `json:"copy,omitempty"`
@@ -70,7 +71,7 @@ type Run struct {
 func NewRun(id actor.ID, e runs.Entry) Run {
 	r := Run{Object: id.String(), Key: id.Key, State: e.State, Step: e.Step, Error: e.Error,
 		Version: e.Version, Started: time.UnixMilli(e.Started).UTC(), Canceled: e.Canceled,
-		Held: e.Held, Copy: e.Copy}
+		Restarts: e.Restarts, Held: e.Held, Copy: e.Copy}
 	if e.Ended != 0 {
 		r.Ended = time.UnixMilli(e.Ended).UTC()
 	}

@@ -14,6 +14,7 @@ type Entry struct {
 	Ended    int64  `json:"ended,omitempty"`
 	Since    int64  `json:"since,omitempty"` // when it got stuck
 	Canceled bool   `json:"canceled,omitempty"`
+	Restarts int    `json:"restarts,omitempty"`
 
 	// The owner sets these when it reads the entry. Copy marks a held copy from rewind --as.
 	Held bool `json:"held,omitempty"`
@@ -29,7 +30,8 @@ const (
 	Retry   = "retry"   // runs a failed compensation step again, or ends a back-off; then wakes
 	Resolve = "resolve" // gives a step its result without running it
 	Wake    = "wake"
-	Cancel  = "cancel" // fails with flow.ErrCompensating if the run is stuck in its compensation
+	Cancel  = "cancel"  // fails with flow.ErrCompensating if the run is stuck in its compensation
+	Restart = "restart" // runs the steps of a failed or terminated run again
 )
 
 // Repair is an operator's request to one run.
@@ -45,4 +47,13 @@ type Repair struct {
 	Value string `json:"value,omitempty"`
 	// Fail makes Resolve fail the step with an error of this name.
 	Fail string `json:"fail,omitempty"`
+
+	// IfRestarts must be Entry.Restarts for a Restart, even if it is 0. So a request that is sent
+	// twice acts once.
+	IfRestarts int `json:"if_restarts,omitempty"`
+	// From is the first step that Restart runs again, as NAME or NAME#OCCURRENCE. If it is empty,
+	// all steps run again.
+	From string `json:"from,omitempty"`
+	// DropEvents makes Restart discard the run's events, except those that kept steps have taken.
+	DropEvents bool `json:"drop_events,omitempty"`
 }

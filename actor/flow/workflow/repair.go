@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 )
 
@@ -12,13 +13,24 @@ func (o *object) Repair(ctx context.Context, q runs.Repair) (acted bool, err err
 	if o.run.Head.State == "" {
 		return false, nil
 	}
+	if q.Action == runs.Restart {
+		if err := driver.CheckRestart(o.host); err != nil {
+			return false, err
+		}
+	}
+
 	err = o.change(ctx, func() (err error) {
 		acted, err = o.run.Repair(q, o.news != nil, now())
+		if acted && q.Action == runs.Restart {
+			o.save(ctx)
+			o.notify(ctx) // in the first batch, or a crash would leave the run without a pass
+			o.run.FinishRestart()
+		}
 		return err
 	})
 	if acted && err == nil && q.Action != runs.Wake {
 		o.state.Logger().Info("an operator has repaired a run", "action", q.Action, "step",
-			cmp.Or(q.Step, o.run.Head.Step))
+			cmp.Or(q.Step, q.From, o.run.Head.Step))
 	}
 	return acted && err == nil, err
 }

@@ -26,7 +26,7 @@ func MakeEntry(head journal.Run) runs.Entry {
 	}
 	return runs.Entry{State: head.State, Step: head.Step, Error: head.Error, Version: head.Version,
 		Started: head.Started, Ended: head.Ended, Since: head.Since,
-		Canceled: head.Canceled || head.Cancel}
+		Canceled: head.Canceled || head.Cancel, Restarts: head.Restarts}
 }
 
 // StoreEntry writes the entry, unless it is stored already.

@@ -1,8 +1,6 @@
 package scheduler
 
 import (
-	"slices"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -89,56 +87,4 @@ func (r *Run) Terminate(rollsBack bool, now int64) error {
 		}
 	}
 	return nil
-}
-
-// RestartPoint names the first step that a restart runs again.
-type RestartPoint struct {
-	Kind  string `json:"kind"`
-	Name  string `json:"name"`
-	Count int    `json:"count"`
-}
-
-// BeginRestart changes only Head. Store that, and then call FinishRestart: its deletions may take
-// many batches. from may be nil. BeginRestart needs the steps.
-func (r *Run) BeginRestart(from *RestartPoint) error {
-	first := 1
-	if from != nil {
-		s := r.records.byIdentity[identity{kind: from.Kind, label: from.Name, count: from.Count}]
-		if s == nil {
-			return Refuse("instance.cannot_restart", "Step %q not found in execution history, "+
-				"outside of other steps", from.Name)
-		}
-		first = s.Number
-	}
-	old := r.Head
-	r.Head = Head{Retention: old.Retention, Generation: old.Generation + 1, Discard: first,
-		LastEvent: old.LastEvent, Run: journal.Run{State: journal.Running, Started: old.Started,
-			Trace: old.Trace, Deferrals: old.Deferrals}}
-	return nil
-}
-
-// FinishRestart deletes the steps that are to run again, and the events that no wait has taken.
-func (r *Run) FinishRestart() {
-	steps, events := slices.Collect(r.eachStep), r.records.events
-	r.records = &records{byIdentity: map[identity]*Step{}, events: map[string][]Event{}}
-	remove := func(keys ...string) {
-		keys = slices.DeleteFunc(keys, func(key string) bool { return key == "" })
-		r.changes = append(r.changes, Change{Delete: keys})
-	}
-	r.Head.Bytes, r.Head.Events = 0, 0
-	for _, s := range steps {
-		if s.Number >= r.Head.Discard {
-			remove(s.Key(), s.findValueKey())
-		} else {
-			r.records.add(s)
-			r.Head.Bytes += s.Size
-		}
-	}
-	for _, queue := range events {
-		for _, e := range queue {
-			remove(e.Key(), formatKey(PayloadKey, e.Number))
-		}
-	}
-	remove(journal.OutputKey, FailureKey)
-	r.Head.Discard = 0
 }

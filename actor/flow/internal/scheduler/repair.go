@@ -18,14 +18,16 @@ func refuseRepair(format string, args ...any) error {
 }
 
 // Repair does what an operator asks for, and reports whether it has acted. It needs the steps.
+// It only begins a restart, as BeginRestart does.
 func (r *Run) Repair(q runs.Repair, isPassing bool, now int64) (bool, error) {
+	if err := journal.CheckRepair(q); err != nil {
+		return false, err
+	}
+
 	h := &r.Head
 	switch {
-	case !slices.Contains([]string{runs.Retry, runs.Resolve, runs.Wake, runs.Cancel}, q.Action):
-		return false, refuseRepair("unknown action %.40q; use retry, resolve, wake or cancel",
-			q.Action)
-	case q.Value != "" && q.Fail != "", q.Action != runs.Resolve && q.Value+q.Fail != "":
-		return false, refuseRepair("only resolve takes a value or a failure, and not both")
+	case q.Action == runs.Restart:
+		return r.restartForOperator(q, now)
 	case !h.Active(), cmp.Or(q.IfState, h.State) != h.State, cmp.Or(q.IfStep, h.Step) != h.Step:
 		return false, nil
 	}
@@ -67,10 +69,7 @@ func (r *Run) listObstacles(name string) (open []*Step) {
 }
 
 func (r *Run) isWithinOpenStep(s *Step) bool {
-	if s.Parent < 1 || s.Parent >= s.Number {
-		return false
-	}
-	parent := r.records.steps[s.Parent-1]
+	parent := r.parent(s)
 	return parent != nil && !parent.Finished() && parent.Failed == s.Round
 }
 
