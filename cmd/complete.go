@@ -58,6 +58,14 @@ func addCompletion(a *shell.App, root *cobra.Command) {
 		if f := by[c.Name()]; f != nil {
 			c.ValidArgsFunction = f
 		}
+		if c.Name() == "runs" {
+			for _, repair := range c.Commands() {
+				repair.ValidArgsFunction = by["inspect"]
+				if repair.Flag("from") != nil {
+					_ = repair.RegisterFlagCompletionFunc("from", completeStep) // the flag exists
+				}
+			}
+		}
 		// Without a shell that it knows, completion would print its help and succeed.
 		if c.Name() == "completion" {
 			c.Args, c.RunE = cobra.ArbitraryArgs, shell.NeedCommand
@@ -107,6 +115,28 @@ func completeMethod(a *shell.App, object, typed string) (out []string) {
 		}
 	}
 	return out
+}
+
+// completeStep completes the steps from which the run in args may be restarted.
+func completeStep(c *cobra.Command, args []string,
+	typed string) (out []string, _ cobra.ShellCompDirective) {
+	if len(args) == 0 || !strings.Contains(args[0], "/") {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	askServers(c, func(ctx context.Context, cl *client.Client, servers []string) {
+		found, err := ops.At(cl, servers...).Inspect(ctx, args[0])
+		if err != nil || found.Run == nil {
+			return
+		}
+		for _, s := range found.Run.Steps {
+			name := s.Describe()
+			isShown := !strings.ContainsAny(name, "\n\t") && cli.Plain([]byte(name))
+			if !s.Undo && s.Within == "" && isShown && strings.HasPrefix(name, typed) {
+				out = append(out, name)
+			}
+		}
+	})
+	return out, cobra.ShellCompDirectiveNoFileComp
 }
 
 // completeObject completes first the class, and then the key from the stored objects.

@@ -37,7 +37,7 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/docs/objects.md", "objects, inspect, storage, delete, drop"},
 	{"cmd/docs/restore.md", "restore, resume"},
 	{"cmd/docs/rewind.md", "rewind"},
-	{"cmd/docs/runs.md", "runs, runs retry, runs resolve, runs wake, runs cancel"},
+	{"cmd/docs/runs.md", "runs, runs retry, runs resolve, runs wake, runs cancel, runs restart"},
 	{"cmd/docs/security.md", "node, cert, cert init, cert issue"},
 	{"cmd/docs/troubleshooting.md", "doctor"},
 }

@@ -47,7 +47,9 @@ func TestRunsRefusesUnclearRequests(t *testing.T) {
 	for _, line := range []string{"", "Trip/1", "Trip --state stuk", "Trip --stat stuck",
 		"retyr Trip", "retyr Trip --yes", "cancel Trip/", "cancel Trip --step=",
 		"cancel Trip --version 0", "retry Trip --state failed", "retry Trip --value 1",
-		"resolve Trip/1 --value text", "resolve Trip/1 --value 1 --fail no"} {
+		"resolve Trip/1 --value text", "resolve Trip/1 --value 1 --fail no",
+		"restart Trip --state done", "restart Trip --state stuck", "restart Trip --from=",
+		"retry Trip --from pay"} {
 		var out strings.Builder
 		a := &shell.App{Name: "ringfence", Out: &out, Err: &out}
 		code := execute(t.Context(), a, strings.Fields("runs "+line))

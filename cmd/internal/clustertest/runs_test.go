@@ -134,6 +134,24 @@ func TestStuckRunsAreCountedAfterARestartAndRepaired(t *testing.T) {
 	want("runs wake Trip --yes", 0, "8 of 8")
 	want("runs cancel Trip --yes --json", 0, `"accepted": 8`)
 	await("--state failed", 49)
+
+	want("runs restart Trip", 2, "--yes")
+	want("runs restart Trip --dry-run", 0, "41 runs (41 failed)", "left out 8 canceled runs")
+	want("runs restart Trip/50 --yes", 1, "the run is done")
+	want("runs restart Trip/41 --from sit --yes", 1, `choose "pay", "seat"`)
+	want("runs restart Trip --step seat --from seat --yes --json", 0, `"accepted": 1,`)
+	want("runs restart Trip/41 --yes", 1, "the run is running")
+	want("runs restart Trip/42 --yes", 0, "1 of 1")
+	want("runs restart Trip --state terminated --yes", 0, "7 of 7")
+	await("--state running --step seat", 9)
+	want("inspect Trip/41", 0, "running at seat, after 1 restart")
+	for _, n := range []int{80, 120} { // each run fails again, and refunds again
+		run("runs restart Trip --yes").Want(t, 0)
+		await("--state failed", 40)
+		if refunds, _ := os.ReadDir(bank); len(refunds) != n {
+			t.Errorf("%d refunds, want %d", len(refunds), n)
+		}
+	}
 }
 
 func startTrips(t *testing.T, server string) {
@@ -166,7 +184,8 @@ func TestWhoMayListAndRepairRuns(t *testing.T) {
 		tls := "--tls=" + certs.issue(role, "one")
 		for line, right := range map[string]access.Right{"runs Trip": access.See,
 			"runs wake Trip --yes": access.Change, "runs wake Trip/a --yes": access.Change,
-			`call Trip/a Repair {"action":"wake"}`: access.Change} {
+			`call Trip/a Repair {"action":"restart"}`: access.Change,
+			`call Trip/a Repair {"action":"wake"}`:    access.Change} {
 			o := cmdtest.Run(t, append(strings.Fields(line), server, tls)...)
 			if (o.Code == 0) != right.Allows(role) {
 				t.Errorf("%s: %+v", role, o)

@@ -246,6 +246,9 @@ func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
 	if r.Canceled {
 		text += ", after a Cancel"
 	}
+	if r.Restarts > 0 {
+		text += ", after " + shell.Plural(r.Restarts, "restart")
+	}
 	if r.Version != 0 {
 		text += fmt.Sprint(", version ", r.Version)
 	}

@@ -56,22 +56,31 @@ If the run of a workflow has several open steps, choose one with --step.`),
 run compensates only once it can continue. A run whose compensation has begun
 cannot be canceled; if it is stuck, use retry or resolve. The run of a workflow
 is terminated with its rollbacks, even if it is paused.`),
+		repairCommand(a, runs.Restart, "Restart failed runs, from the beginning or a step",
+			restartHelp),
 	}
 }
 
-func repairCommand(a *shell.App, action, short, long string) *cobra.Command {
-	f := repairFlags{repair: runs.Repair{Action: action}}
-	c := &cobra.Command{
-		Use:   action + " CLASS[/KEY]",
-		Short: short,
-		Long: long + `
+const unfinishedHelp = `
 
 Given a class, the command acts on all its unfinished runs that match the flags,
 except held copies from "rewind --as". It shows them, and asks for confirmation
 unless you pass --yes, which is required without a terminal. It does not wait
-for the runs to continue.`,
-		Example: fmt.Sprintf("  %[1]s runs %[2]s Order/17\n"+
-			"  %[1]s runs %[2]s Order --state stuck --step refund --yes", a.Name, action),
+for the runs to continue.`
+
+func repairCommand(a *shell.App, action, short, long string) *cobra.Command {
+	f := repairFlags{repair: runs.Repair{Action: action}}
+	example := "--step ship --from ship"
+	if action != runs.Restart {
+		long += unfinishedHelp
+		example = "--state stuck --step refund"
+	}
+	c := &cobra.Command{
+		Use:   action + " CLASS[/KEY]",
+		Short: short,
+		Long:  long,
+		Example: fmt.Sprintf("  %[1]s runs %[2]s Order/17\n  %[1]s runs %[2]s Order %[3]s --yes",
+			a.Name, action, example),
 		Args: shell.Exactly(1),
 		RunE: func(c *cobra.Command, args []string) error { return repairRuns(a, c, &f, args[0]) },
 	}
@@ -83,12 +92,20 @@ for the runs to continue.`,
 		fl.StringVar(&f.repair.Value, "value", "", "the step's result, as `JSON`")
 		fl.StringVar(&f.repair.Fail, "fail", "", "fail the step with an error of this `name`")
 	}
+	if action == runs.Restart {
+		fl.StringVar(&f.repair.From, "from", "",
+			"the first `step` to run again, as NAME or NAME#2; by default all run again")
+		fl.BoolVar(&f.repair.DropEvents, "drop-events", false,
+			"discard received events, so that waits need new ones")
+	}
 	return c
 }
 
 func (f *repairFlags) checkRepair(c *cobra.Command) error {
 	hasValue, fails := c.Flags().Changed("value"), c.Flags().Changed("fail")
 	switch {
+	case f.repair.Action == runs.Restart:
+		return f.checkRestart(c)
 	case hasValue && fails:
 		return shell.Usagef(c, "want --value or --fail, not both")
 	case hasValue && !json.Valid([]byte(f.repair.Value)):
@@ -122,6 +139,8 @@ func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) er
 	switch {
 	case single:
 		chosen, err = chooseRun(c.Context(), cl, f, f.filter.Class+"/"+key)
+	case f.repair.Action == runs.Restart:
+		chosen, err = listRestartable(c.Context(), a, cl, &f.runsFlags)
 	case f.filter.State != "":
 		chosen, err = listRuns(c.Context(), a, cl, &f.runsFlags, f.filter.State)
 	default:
@@ -139,11 +158,14 @@ func repairRuns(a *shell.App, c *cobra.Command, f *repairFlags, scope string) er
 				"and %q; choose one with --step", chosen[0].Step, r.Step)
 		}
 	}
+	if f.repair.Action == runs.Restart && f.isWorkflow && len(chosen) > 0 {
+		fmt.Fprintln(a.Err, sameKeysWarning)
+	}
 	if f.dryRun {
 		return writeRunList(a, chosen, f.asJSON, "; dry run: nothing was changed")
 	}
 	if !f.yes && len(chosen) > 0 {
-		question := formatRepairQuestion(f.repair, chosen)
+		question := formatRepairQuestion(f, chosen)
 		if err := shell.Confirm(c, question, "nothing was changed"); err != nil {
 			return err
 		}
@@ -180,7 +202,7 @@ func leaveOutCopies(a *shell.App, all []ops.Run) []ops.Run {
 	return all
 }
 
-// chooseRun returns one run, if it is unfinished and passes the filter.
+// chooseRun returns one run, if the action fits its state and it passes the filter.
 func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object string) ([]ops.Run,
 	error) {
 	i, err := cl.InspectWith(ctx, ops.InspectRequest{Object: object})
@@ -190,8 +212,12 @@ func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object stri
 		return nil, err
 	case i.Run == nil:
 		why = "no such run has started, or its owner is older than 0.3.0"
+	case f.repair.Action == runs.Restart:
+		why = f.explainNoRestart(i.Run.Run)
+	case i.Run.State == "done":
+		why = `the run has ended as "done"`
 	case !slices.Contains(activeStates, i.Run.State):
-		why = fmt.Sprintf("the run has ended as %q", i.Run.State)
+		why = fmt.Sprintf("the run has ended as %q; runs restart runs it again", i.Run.State)
 	case f.isWorkflow:
 		if why = f.chooseStep(i.Run); why == "" && !f.filter.Matches(i.Run.Run) {
 			why = "the run does not match the flags: it is " + i.Run.State
@@ -206,16 +232,20 @@ func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object stri
 	return nil, fmt.Errorf("cannot %s %s: %s", f.repair.Action, cli.OnLine(object), why)
 }
 
-func formatRepairQuestion(r runs.Repair, chosen []ops.Run) string {
+func formatRepairQuestion(f *repairFlags, chosen []ops.Run) string {
+	r := f.repair
 	var b strings.Builder
 	_ = writeRuns(&b, chosen[:min(len(chosen), repairsShown)]) // a Builder does not fail
 	if len(chosen) > repairsShown {
 		fmt.Fprintf(&b, "and %d more\n", len(chosen)-repairsShown)
 	}
-	if r.Fail != "" {
+	switch {
+	case r.Fail != "":
 		fmt.Fprintf(&b, "The step will not run, and fails with %q.\n", r.Fail)
-	} else if r.Action == runs.Resolve {
+	case r.Action == runs.Resolve:
 		b.WriteString("The step will not run, and counts as done.\n")
+	case r.Action == runs.Restart:
+		b.WriteString(f.describeRestart())
 	}
 	fmt.Fprintf(&b, "%s%s %s?", strings.ToUpper(r.Action[:1]), r.Action[1:], countRuns(chosen))
 	return b.String()
@@ -223,9 +253,15 @@ func formatRepairQuestion(r runs.Repair, chosen []ops.Run) string {
 
 // buildRepair returns the request for one run. Retry and resolve apply only to the step that the
 // operator has confirmed: if the run has moved on, resolve would skip a step that nobody has seen.
-// Wake and cancel apply to the whole run, so it only has to still match the filter.
+// Wake and cancel apply to the whole run, so it only has to still match the filter. Restart
+// applies only to the end that the operator has seen.
 func (f *repairFlags) buildRepair(seen ops.Run) runs.Repair {
 	r := f.repair
+	if r.Action == runs.Restart {
+		r.IfState, r.IfRestarts = seen.State, seen.Restarts
+		return r
+	}
+
 	r.IfState, r.IfStep = f.filter.State, f.filter.Step
 	if r.Action == runs.Retry || r.Action == runs.Resolve {
 		r.IfState, r.IfStep = seen.State, seen.Step
@@ -246,10 +282,14 @@ type repairReport struct {
 
 	worst        error // of unknown outcome, if there is such an error
 	compensating int   // skipped runs that have refused a cancel
+	oldNode      error // ends a restart: every run would refuse it
 }
 
-func (r *repairReport) add(object string, accepted bool, err error) {
-	switch {
+func (r *repairReport) add(action, object string, accepted bool, err error) {
+	switch old := explainOldNode(err); {
+	case action == runs.Restart && old != nil:
+		r.Untried++
+		r.oldNode = old
 	case errors.Is(err, flow.ErrCompensating):
 		r.Skipped++
 		r.compensating++
@@ -290,16 +330,17 @@ func sendRepairs(ctx context.Context, a *shell.App, cl *shell.Asker, f *repairFl
 	}
 	for pending, unanswered := 0, 0; ; pending-- {
 		for ; pending < repairsAtOnce && len(chosen) > 0 && ctx.Err() == nil &&
-			unanswered < repairsUnanswered; pending++ {
+			unanswered < repairsUnanswered && report.oldNode == nil; pending++ {
 			go send(chosen[0])
 			chosen = chosen[1:]
 		}
 		if pending == 0 {
-			report.Untried, report.worst = len(chosen), cmp.Or(report.worst, ctx.Err())
+			report.Untried += len(chosen)
+			report.worst = cmp.Or(report.worst, report.oldNode, ctx.Err())
 			return report
 		}
 		r := <-results
-		report.add(r.object, r.accepted, trimLease(r.err))
+		report.add(f.repair.Action, r.object, r.accepted, trimLease(r.err))
 		if r.timedOut {
 			unanswered++
 		}
