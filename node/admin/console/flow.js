@@ -3,7 +3,7 @@ import {ask} from './api.js'
 import {clock, date, h, plural, text, took, visible} from './dom.js'
 import {linkTo} from './failing.js'
 import {repairView} from './repair.js'
-import {drawWorkflowSteps, listOpenSteps} from './workflow.js'
+import {drawWorkflowSteps, listOpenSteps, listRestartPoints} from './workflow.js'
 
 /**
  * @typedef {object} Run
@@ -16,6 +16,7 @@ import {drawWorkflowSteps, listOpenSteps} from './workflow.js'
  * @property {string} [error]
  * @property {boolean} [cancel]
  * @property {boolean} [canceled]
+ * @property {number} [restarts]
  */
 
 /**
@@ -65,7 +66,7 @@ export function flowView(object, changed, signal) {
     if (all === shown) return
     shown = all
     element.hidden = false
-    repair.show([{...run, object, open: listOpenSteps(run)}])
+    repair.show([{...run, object, open: listOpenSteps(run), steps: listRestartPoints(run)}])
     head.replaceChildren(...summary({...run, nonce: '', started: Date.parse(run.started),
       ended: run.ended ? Date.parse(run.ended) : 0}))
     list.replaceChildren(...drawWorkflowSteps(run, lasted))
@@ -86,7 +87,9 @@ export function flowView(object, changed, signal) {
     shown = all
     element.hidden = !run
     if (!run) return
-    repair.show(inspected.run ? [{object, state: run.state, step: run.step}] : [])
+    const target = {object, state: run.state, step: run.step, restarts: run.restarts,
+      steps: steps.filter(s => !s.undo).map(s => s.name)}
+    repair.show(inspected.run ? [target] : [])
     head.replaceChildren(...summary(run))
     list.replaceChildren(...steps.flatMap((s, i) => [
       ...s.undo && !steps[i - 1]?.undo ?
@@ -131,7 +134,8 @@ async function readSteps(object, signal) {
 function summary(run) {
   const bad = ['stuck', 'undoing', 'failed'].includes(run.state)
   const lines = [h('p', {class: 'state'}, h('b', {class: bad ? 'bad' : ''}, visible(run.state)),
-    run.step && [' at ', text(run.step)], describeCancel(run), ' ',
+    run.step && [' at ', text(run.step)], describeCancel(run),
+    run.restarts ? `, after ${plural(run.restarts, 'restart')}` : null, ' ',
     h('small', {}, run.version ? `version ${run.version}, ` : '', `started ${date(run.started)}`,
       run.ended ? `, took ${lasted(run.started, run.ended)}` : null))]
   if (bad && run.error) lines.push(h('p', {class: 'bad'}, text(run.error, '')))

@@ -1,13 +1,17 @@
-// Retries, resolves, wakes or cancels runs of a flow or a workflow, after a confirmation.
+// Retries, resolves, wakes, cancels or restarts runs of a flow or a workflow, after a confirmation.
 import {ask} from './api.js'
 import {clip, h, note, plural, tell, text, visible} from './dom.js'
 
 /**
  * A run of a workflow has version 0. open has its open steps as NAME#OCCURRENCE, if they are known.
- * @typedef {{object: string, state: string, step?: string, version?: number,
- *   open?: string[]}} Target
+ * Only a run's own page has steps: those from which a restart may begin.
+ * @typedef {{object: string, state: string, step?: string, version?: number, canceled?: boolean,
+ *   restarts?: number, open?: string[], steps?: string[]}} Target
  */
-/** @typedef {{action: string, value?: string, fail?: string, step?: string}} Repair */
+/**
+ * @typedef {{action: string, value?: string, fail?: string, step?: string, from?: string,
+ *   drop_events?: boolean}} Repair
+ */
 
 const atOnce = 3 // a browser has only six connections to a host
 
@@ -25,8 +29,23 @@ const workflowEffects = {...effects,
   Cancel: 'The run is terminated, and its rollbacks begin. This cannot be undone.',
 }
 
+const restartEffect = 'The steps run again, with their effects. Earlier ones keep their results. '
+const sameKeys = "Idempotency keys made of the run's ID stay the same, so another system may " +
+  'ignore a step that was rolled back.'
+
 /**
- * repairView offers the repairs for the unfinished runs among those given to show.
+ * explainOldNode returns '' unless a restart was refused because a node is too old. Only an owner
+ * that knows no restart answers cannot-repair.
+ * @param {{app?: string, error?: string}} answer
+ */
+function explainOldNode({app, error = ''}) {
+  if (app === 'needs-upgrade') return error
+  return app === 'cannot-repair' ? 'A node is older than 0.5.0. Update all nodes first.' : ''
+}
+
+/**
+ * repairView offers the repairs for the unfinished runs among those given to show, and a restart
+ * for the failed ones.
  * @param {{state?: string, step?: string}} filter which has selected the runs
  * @param {() => void} changed
  * @returns {{element: HTMLElement, show: (runs: Target[]) => void}}
@@ -34,11 +53,52 @@ const workflowEffects = {...effects,
 export function repairView(filter, changed) {
   /** @type {Target[]} */
   let targets = []
+  /** @type {Target[]} */
+  let failed = []
   let busy = false
   const said = note(), offer = h('div', {class: 'offer'})
-  const buttons = h('p', {hidden: true}, Object.keys(effects).map(verb =>
+  const buttons = h('span', {hidden: true}, Object.keys(effects).map(verb =>
     [h('button', {name: verb.toLowerCase(), onclick: () => busy || propose(verb, targets)},
       verb + '…'), ' ']))
+  const restart = h('button',
+    {name: 'restart', hidden: true, onclick: () => busy || proposeRestart(failed)}, 'Restart…')
+  const bar = h('p', {hidden: true}, buttons, restart)
+
+  /**
+   * A run that somebody has stopped must be asked for. Otherwise a restart after an outage would
+   * bring back the orders that customers have canceled.
+   * @param {Target} run
+   */
+  function isRestartable({state, canceled, steps}) {
+    if (steps || filter.state === 'terminated') return ['failed', 'terminated'].includes(state)
+    return state === 'failed' && !canceled
+  }
+
+  /** @param {Target[]} chosen */
+  function proposeRestart(chosen) {
+    const [{object, version, steps}] = chosen
+    const what = plural(chosen.length, 'run')
+    const from = steps ?
+      h('select', {name: 'from'}, h('option', {value: ''}, 'the beginning'),
+        steps.map(name => h('option', {value: name}, visible(name)))) :
+      h('input', {name: 'from', placeholder: 'the beginning'})
+    const events = h('select', {name: 'events'}, h('option', {value: 'keep'}, 'keep them'),
+      h('option', {value: 'drop'}, 'discard them, and wait for new ones'))
+    const back = h('button', {onclick: () => offer.replaceChildren()}, 'Back')
+    const confirm = () => repairAll(chosen,
+      {action: 'restart', from: from.value, drop_events: events.value === 'drop'})
+    const leavesOut = !steps && filter.state !== 'terminated'
+
+    tell(said, '')
+    offer.replaceChildren(
+      h('p', {}, 'Restart ', chosen.length > 1 ? what : text(clip(object, 300)), '? ',
+        leavesOut ? 'Canceled runs are left out. ' : null, restartEffect,
+        version === 0 ? sameKeys : null),
+      h('p', {class: 'fields'}, h('label', {}, 'From step', from),
+        h('label', {}, 'Received events', events)),
+      h('button', {class: 'main', onclick: confirm}, `Restart ${what}`), back)
+    back.focus()
+  }
 
   /**
    * @param {string} verb
@@ -81,17 +141,22 @@ export function repairView(filter, changed) {
     offer.replaceChildren()
     busy = true
     const left = [...chosen].reverse()
+    const restarts = repair.action === 'restart'
     let accepted = 0, skipped = 0, problem = ''
     const count = () => `Accepted by ${accepted} of ${plural(chosen.length, 'run')}`
     await Promise.all(Array.from({length: atOnce}, async () => {
       for (let run; (run = left.pop());) {
         tell(said, count() + '…')
-        // Retry and resolve must not reach a step that the operator has not seen.
-        const guard = ['retry', 'resolve'].includes(repair.action) ? run : filter
+        // Only wake and cancel may reach a step or an end that the operator has not seen.
+        const guard = ['wake', 'cancel'].includes(repair.action) ? filter : run
         const answer = await ask('call', {object: run.object, method: 'Repair',
-          argument: {...repair, if_state: guard.state, if_step: repair.step ? '' : guard.step}})
+          argument: {...repair, if_state: guard.state, if_step: repair.step ? '' : guard.step,
+            if_restarts: restarts ? run.restarts : undefined}})
           .catch(e => ({outcome: 'may-have-run', error: e.message}))
-        if (answer.outcome === 'may-have-run') {
+        if (restarts && explainOldNode(answer)) {
+          left.length = 0
+          problem = explainOldNode(answer)
+        } else if (answer.outcome === 'may-have-run') {
           left.length = 0
           problem = `Stopped at ${run.object}, which may have accepted: ${answer.error}`
         } else if (answer.error) problem ||= `${run.object}: ${answer.error}`
@@ -106,10 +171,13 @@ export function repairView(filter, changed) {
   }
 
   return {
-    element: h('div', {class: 'repair'}, buttons, offer, said),
+    element: h('div', {class: 'repair'}, bar, offer, said),
     show(runs) {
       targets = runs.filter(r => ['running', 'undoing', 'stuck', 'paused'].includes(r.state))
+      failed = runs.filter(isRestartable)
       buttons.hidden = !targets.length
+      restart.hidden = !failed.length
+      bar.hidden = buttons.hidden && restart.hidden
     },
   }
 }

@@ -22,7 +22,7 @@ import {date, h, plural, text, visible} from './dom.js'
 
 /**
  * @typedef {{state: string, version: number, started: string, ended?: string, step?: string,
- *   error?: string, steps: Step[], omitted?: number}} Run
+ *   error?: string, restarts?: number, steps: Step[], omitted?: number}} Run
  */
 
 /**
@@ -31,6 +31,13 @@ import {date, h, plural, text, visible} from './dom.js'
  */
 export const listOpenSteps = run =>
   run.steps.filter(s => s.open).map(s => `${s.name}#${s.occurrence}`)
+
+/**
+ * listRestartPoints returns the names of the steps from which a restart may begin.
+ * @param {Run} run
+ */
+export const listRestartPoints = run => run.steps.filter(s => !s.undo && !s.within)
+  .map(s => s.occurrence > 1 ? `${s.name}#${s.occurrence}` : s.name)
 
 /**
  * @param {Run} run
