@@ -26,6 +26,9 @@ func (rt *Runtime) HasAI() bool { return rt.cfg.AI != nil }
 
 // fetchAI is fetch for a run of env.AI.
 func (s *step) fetchAI(a engine.Args) (any, error) {
+	if offline := s.in.iso.rt.cfg.Offline; offline != nil {
+		offline.NoteRequest()
+	}
 	var t http.RoundTripper = s.in.iso.rt.ai
 	if parent := s.findLabel().readTrace(); parent != nil {
 		t = &tracedTrip{iso: s.in.iso, parent: parent, next: t}

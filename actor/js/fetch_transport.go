@@ -31,6 +31,7 @@ type fetchTransport struct {
 	memory  budget.Account
 	open    atomic.Int64 // connections, including those being dialed
 	maxOpen int64
+	offline Offline // may be nil
 }
 
 func newTransport(rules *egress.Rules, b *budget.Budget) *fetchTransport {
@@ -75,6 +76,9 @@ func (t *fetchTransport) dialCounted(ctx context.Context, network, address strin
 // count counts the connection that dial opens, until it is closed.
 func (t *fetchTransport) count(ctx context.Context, address string,
 	dial func() (net.Conn, error)) (net.Conn, error) {
+	if t.offline != nil {
+		t.offline.NoteRequest()
+	}
 	if err := t.memory.Wait(ctx, connectionBytes); err != nil {
 		return nil, err
 	}

@@ -64,6 +64,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all := map[string]engine.Func{"done": iso.done, "log": iso.log, "uncaught": iso.uncaught,
 		"mapStack": func(a engine.Args) (any, error) { return iso.version.stacks.mapped(a.Text(0)), nil }}
 	all["notice"] = iso.notice
+	all["noteSecret"] = iso.noteSecret
 	maps.Copy(all, iso.version.idFuncs())
 	all["hasModule"] = hasModule
 	all["disposeStub"] = disposeStub

@@ -93,7 +93,7 @@ func (iso *isolate) load() error {
 	var exports any
 	iso.vm = vm
 	if err == nil {
-		err = vm.Step(loadTime, "configure", v.configuration()...)
+		err = vm.Step(loadTime, "configure", v.configuration(iso.rt.cfg.Offline != nil)...)
 	}
 	if err == nil {
 		exports, err = vm.Import(loadTime, v.module, "loaded")

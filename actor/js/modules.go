@@ -59,7 +59,7 @@ func hasModule(a engine.Args) (any, error) {
 }
 
 // configuration returns the arguments of configure in runtime/env.js.
-func (v *version) configuration() []any {
+func (v *version) configuration(offline bool) []any {
 	var vars, secrets, bindings, missing []any
 	for _, name := range slices.Sorted(maps.Keys(v.Vars)) {
 		vars = append(vars, []any{name, string(v.Vars[name])})
@@ -79,7 +79,7 @@ func (v *version) configuration() []any {
 		assets = v.Assets.Binding
 	}
 	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets,
-		append(v.listExternal(), v.listLocal()...)}
+		append(v.listExternal(), v.listLocal()...), offline}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

@@ -66,6 +66,8 @@ type Config struct {
 	Trace Tracer
 	// NodeJS is the path of the program that runs Workers on V8. Default: node on the PATH.
 	NodeJS string
+	// Offline, if not nil, overrides FetchAllow and AI: no request leaves the process.
+	Offline Offline
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -126,6 +128,9 @@ type version struct {
 func New(cfg Config) *Runtime {
 	cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
+	if cfg.Offline != nil {
+		cfg.FetchAllow, cfg.AI = new(egress.Rules), nil
+	}
 	b := newBudget(cfg)
 	// A lower limit does not make the module smaller, so it must not bring more copies.
 	cfg.Isolates = cmp.Or(cfg.Isolates,
@@ -134,6 +139,7 @@ func New(cfg Config) *Runtime {
 	rt := &Runtime{cfg: cfg, transport: newTransport(cfg.FetchAllow, b), files: files,
 		ai: newAITransport(cfg.AI, b), budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{}}
+	rt.transport.offline = cfg.Offline
 	rt.stopRelief = b.OnPressure(rt.relievePressure)
 	return rt
 }

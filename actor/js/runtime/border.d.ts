@@ -63,6 +63,7 @@ export interface Host {
   log(level: "debug" | "info" | "log" | "warn" | "error", text: string): void
   uncaught(text: string, stack: string): void
   notice(text: string, stack: string): void
+  noteSecret(name: string): void
   /** The stores of AsyncLocalStorage. The engine carries them along each continuation. */
   getStores(): Map<object, any> | undefined
   setStores(stores: Map<object, any> | undefined): void
@@ -302,7 +303,7 @@ export interface Host {
 export interface Exports {
   configure: (jsonVars: Pair[], secrets: Pair[], bindings: [name: string, cls: string,
     isGo: boolean][], missingKinds: Pair[], virtualTime: boolean, assetsBinding: string,
-    external: External[]) => void
+    external: External[], offline: boolean) => void
   loaded: (namespace: Record<string, any>) => [classes: string[], handlers: string[]]
   event: (context: number, wait: number, name: keyof Handlers, ...args: unknown[]) => void
   settle: (context: number, op: number, ok: boolean, resultOrFailure: any) => void

@@ -24,7 +24,8 @@ export function bindStore([module, cls, key, props]) {
 }
 
 /** Fills env before the bundle runs. @type {import("./border.js").Exports["configure"]} */
-export function configure(vars, secrets, bindings, missing, virtualTime, assets, external) {
+export function configure(vars, secrets, bindings, missing, virtualTime, assets, external,
+  offline) {
   for (const [name, json] of vars) env[name] = JSON.parse(json)
   for (const [name, text] of secrets) env[name] = text
   if (flags.nodejs_compat_populate_process_env) {
@@ -32,6 +33,7 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
       processEnv[name] = typeof value === "string" ? value : JSON.stringify(value)
     }
   }
+  if (offline) load("./offline.js").watchSecrets(secrets, env, processEnv)
   for (const [name, cls, plain] of bindings) env[name] = new DurableObjectNamespace(cls, plain)
   for (const [name, kind] of missing) env[name] = refused(`The binding ${name} (${kind})`)
   for (const [name, kind, detail] of external) {
