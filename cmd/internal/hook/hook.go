@@ -134,6 +134,14 @@ type Config struct {
 	NodeJS       string            // empty: node on the PATH
 	Logger       *slog.Logger
 	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
+	// Offline, if not nil, lets no request out. It is for the check before a deployment.
+	Offline Offline
+}
+
+// Offline learns what code has asked for. Its methods are those of js.Offline.
+type Offline interface {
+	NoteRequest()
+	NoteSecret(name string)
 }
 
 // Replay is what the replay of a stored run has found. Its fields are those of traits.Replay.
