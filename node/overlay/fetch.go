@@ -36,6 +36,9 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	}
 	parts, err := o.read(ctx, id)
 	if err != nil {
+		if o.cfg.CopyFailed != nil {
+			o.cfg.CopyFailed(id)
+		}
 		return &actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun, Object: id,
 			Message: "cannot copy the object from the cluster: " + err.Error()}
 	}

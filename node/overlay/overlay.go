@@ -25,6 +25,8 @@ type Config struct {
 	Alarms  bool     // alarms, schedules, messages and expiries of copied objects fire here
 	// CopyLimit is the size limit of a copied object, in bytes. 0 means DefaultCopyLimit.
 	CopyLimit int
+	// CopyFailed, if not nil, is called before a call fails because its object cannot be copied.
+	CopyFailed func(actor.ID)
 }
 
 // dialTime is how long the cluster may take to answer when the node starts.
