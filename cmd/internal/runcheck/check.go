@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -98,9 +99,40 @@ type storedRun struct {
 	storage map[string][]byte
 }
 
+// readRuns returns the runs of an export. Like that, it continues after an *ops.Missing.
+func readRuns(ctx context.Context, cl *ops.Client,
+	o ops.ExportOptions) iter.Seq2[storedRun, error] {
+	return func(yield func(storedRun, error) bool) {
+		var run storedRun
+		for line, err := range cl.Export(ctx, o) {
+			if err != nil {
+				if !yield(storedRun{}, err) {
+					return
+				}
+				continue
+			}
+			part, err := ops.DecodeExported(line.JSON)
+			if err != nil {
+				yield(storedRun{}, err)
+				return
+			}
+
+			if !part.Part {
+				id := actor.ID{Class: o.Class, Key: strings.TrimPrefix(part.Object, o.Class+"/")}
+				run = storedRun{id, part.StateVersion, map[string][]byte{}}
+			}
+			for _, e := range part.Storage {
+				run.storage[string(e.Key)] = e.Value
+			}
+			if part.Next == nil && !part.MorePages && !part.MoreWork && !yield(run, nil) {
+				return
+			}
+		}
+	}
+}
+
 func (c *checker) checkClass(ctx context.Context, cl *ops.Client, class string) error {
-	var run storedRun
-	for line, err := range cl.Export(ctx, ops.ExportOptions{Class: class, Key: c.Scope.Key}) {
+	for run, err := range readRuns(ctx, cl, ops.ExportOptions{Class: class, Key: c.Scope.Key}) {
 		if m, ok := errors.AsType[*ops.Missing](err); ok {
 			c.report.Unread = append(c.report.Unread,
 				fmt.Sprintf("%s of class %s: %v", m.What(), class, m.Err))
@@ -108,23 +140,10 @@ func (c *checker) checkClass(ctx context.Context, cl *ops.Client, class string) 
 		} else if err != nil {
 			return err
 		}
-		part, err := ops.DecodeExported(line.JSON)
-		if err != nil {
+		if err := c.checkInTime(ctx, run); err != nil {
 			return err
 		}
-		if !part.Part {
-			id := actor.ID{Class: class, Key: strings.TrimPrefix(part.Object, class+"/")}
-			run = storedRun{id, part.StateVersion, map[string][]byte{}}
-		}
-		for _, e := range part.Storage {
-			run.storage[string(e.Key)] = e.Value
-		}
-		if part.Next == nil && !part.MorePages && !part.MoreWork {
-			if err := c.checkInTime(ctx, run); err != nil {
-				return err
-			}
-			c.Progress(c.report.Checked)
-		}
+		c.Progress(c.report.Checked)
 	}
 	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -83,10 +84,21 @@ func (p *Project) Start(ctx context.Context) (engine hook.Process, stop func(), 
 	for _, text := range built.Warnings {
 		fmt.Fprintf(p.Warnings, "warning: %s\n", text)
 	}
-	secrets, err := p.collectSecrets(built)
+	secrets, unknown, err := p.collectSecrets(built.Upload, unknownSecret)
 	if err != nil {
 		return nil, nil, err
 	}
+	if len(unknown) > 0 {
+		fmt.Fprintf(p.Warnings, "note: the secrets %s have stand-ins; if code outside of steps "+
+			"needs their values, put them into .dev.vars\n", strings.Join(unknown, ", "))
+	}
+	return p.startPreview(ctx, built.Upload, secrets, nil)
+}
+
+// startPreview runs u until stop is called. offline may be nil.
+func (p *Project) startPreview(ctx context.Context, u *deploy.Upload,
+	secrets map[string]map[string]string,
+	offline hook.Offline) (engine hook.Process, stop func(), _ error) {
 	dir, err := os.MkdirTemp("", "ringfence-check-")
 	if err != nil {
 		return nil, nil, err
@@ -100,7 +112,7 @@ func (p *Project) Start(ctx context.Context) (engine hook.Process, stop func(), 
 			Logger:  slog.New(slog.NewTextHandler(p.Warnings, nil)), Lifetime: math.MaxInt64 / 2,
 			Engine: func(log *slog.Logger) hook.Process {
 				engine = hook.Workers.Start(hook.Config{Dev: true, SkipCopied: true,
-					NoTriggers: true, NodeJS: p.NodeJS, Logger: log})
+					NoTriggers: true, NodeJS: p.NodeJS, Logger: log, Offline: offline})
 				return engine
 			}})
 	}()
@@ -108,7 +120,7 @@ func (p *Project) Start(ctx context.Context) (engine hook.Process, stop func(), 
 		cancel()
 		<-done
 	}
-	if _, err := previewer.Start(ctx, built.Upload); err != nil {
+	if _, err := previewer.Start(ctx, u); err != nil {
 		stop()
 		return nil, nil, fmt.Errorf("cannot run the project: %w", err)
 	}
@@ -116,25 +128,27 @@ func (p *Project) Start(ctx context.Context) (engine hook.Process, stop func(), 
 }
 
 // collectSecrets returns the secrets by Worker. Many libraries throw without their key, although
-// only a step would use it, so each secret that is not known here gets a stand-in.
-func (p *Project) collectSecrets(built *hook.Built) (map[string]map[string]string, error) {
+// only a step would use it, so each secret that is not known here gets a stand-in. unknown names
+// those of u.
+func (p *Project) collectSecrets(u *deploy.Upload,
+	standIn string) (all map[string]map[string]string, unknown []string, _ error) {
 	local, err := hook.Workers.ReadSecrets(p.Project)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	all, u := map[string]map[string]string{}, built.Upload
-	all[u.Worker] = map[string]string{}
+
+	all = map[string]map[string]string{u.Worker: {}}
 	for worker, w := range p.Deployed.Workers {
 		all[worker] = map[string]string{}
 		for name := range w.Secrets {
-			all[worker][name] = unknownSecret
+			all[worker][name] = standIn
 		}
 	}
 	own := all[u.Worker]
 	for _, name := range u.Required {
-		own[name] = unknownSecret
+		own[name] = standIn
 	}
-	var unknown []string
+
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		if value, ok := local[name]; ok {
 			own[name] = value
@@ -142,9 +156,5 @@ func (p *Project) collectSecrets(built *hook.Built) (map[string]map[string]strin
 			unknown = append(unknown, cli.OnLine(name))
 		}
 	}
-	if len(unknown) > 0 {
-		fmt.Fprintf(p.Warnings, "note: the secrets %s have stand-ins; if code outside of steps "+
-			"needs their values, put them into .dev.vars\n", strings.Join(unknown, ", "))
-	}
-	return all, nil
+	return all, unknown, nil
 }

@@ -1,0 +1,243 @@
+package runcheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// Limits of Foresee. A deployment may be an urgent repair, and waits for it.
+const (
+	ForeseeTime    = 15 * time.Second // for all Workers of a deployment; the caller applies it
+	replayTime     = 5 * time.Second  // of one run, and of the listing
+	maxObjectBytes = 8 << 20          // of a run, and of an object that it calls
+	maxSampleBytes = 32 << 20
+)
+
+// ErrMayNotRead is the error of Foresee for a role that may deploy, but not read runs.
+var ErrMayNotRead = errors.New("this token may not read runs")
+
+var (
+	errTooLarge = errors.New("the run stores too much for a deployment to copy")
+	errTooSlow  = errors.New("the replay has not ended in time")
+)
+
+// Verdict says what new code would do to a run.
+type Verdict int
+
+// The verdicts, the most urgent first.
+const (
+	Repeats   Verdict = iota // it does not reach a stored step
+	Breaks                   // the run would fail, or get stuck
+	Unchecked                // the replay proves nothing
+)
+
+// Risk is a verdict on the sampled runs of one workflow that have the same Reason.
+type Risk struct {
+	Workflow ops.Workflow
+	Verdict  Verdict
+	Reason   string
+	Doubt    string   // why Repeats may be wrong; empty if it is certain
+	Runs     []string // as CLASS/KEY
+	Sampled  int      // runs of the workflow
+}
+
+// Foresee replays a sample of the unfinished runs of the workflows that u declares, until ctx ends.
+// Unlike Start, it lets no request out. All that it reads, it reads with the rights of cl and
+// p.From. An error means that there may be runs, and none was checked.
+func (p *Project) Foresee(ctx context.Context, cl *client.Client, u *deploy.Upload) ([]Risk,
+	error) {
+	workflows := ListWorkflows(&hook.Outline{Worker: u.Worker, External: u.External},
+		new(plan.Table)) // the deployment itself warns of one that it removes
+	sample, err := askForSample(ctx, cl, workflows)
+	if err != nil && !hasWorkflows(p.Deployed.Workers[u.Worker]) {
+		return nil, nil // a first deployment, or a cluster that is too old for workflows
+	} else if err != nil || len(sample) == 0 {
+		return nil, err
+	}
+
+	s := sampler{cluster: ops.New(cl, append(slices.Clone(p.From.Servers), ""), replayTime),
+		risks: map[string][]Risk{}, sampled: map[string]int{}, stalled: map[string]bool{}}
+	engine, stop, err := p.startOffline(ctx, u, &s.gaps)
+	if err != nil {
+		return nil, err
+	}
+	defer stop()
+
+	for _, run := range sample {
+		s.check(ctx, engine, run.id)
+	}
+	return s.listRisks(workflows), nil
+}
+
+func askForSample(ctx context.Context, cl *client.Client, all []ops.Workflow) ([]listedRun, error) {
+	if token, ok := cl.DescribeToken(); ok && !access.See.Allows(token.Role) {
+		return nil, ErrMayNotRead // the refusal of Find has no code that says so
+	}
+	ctx, cancel := context.WithTimeout(ctx, replayTime)
+	defer cancel()
+	return chooseSample(ctx, cl, all)
+}
+
+func hasWorkflows(w *plan.Worker) bool {
+	return w != nil && slices.ContainsFunc(w.Running(), func(v *plan.Version) bool {
+		return slices.ContainsFunc(v.External, binding.Binding.DeclaresWorkflow)
+	})
+}
+
+// startOffline runs u as a preview that reaches nothing but copies of its own objects and stores.
+func (p Project) startOffline(ctx context.Context, u *deploy.Upload,
+	g *gaps) (engine hook.Process, stop func(), _ error) {
+	u, withheld := withhold(*u)
+	u.Engine = cmp.Or(u.Engine, p.Deployed.FindEngine(u.Worker))
+	if u.Engine == program.V8 {
+		if err := hook.Workers.CheckNodeJS(p.NodeJS); err != nil {
+			return nil, nil, fmt.Errorf("this machine %w", err)
+		}
+	}
+
+	secrets, _, err := p.collectSecrets(u, offlineStandIn)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, name := range withheld { // as secrets, they report that the code reads them
+		secrets[u.Worker][name] = offlineStandIn
+	}
+
+	p.Classes = nil
+	p.From.CopyLimit = maxObjectBytes
+	p.From.CopyFailed = g.noteCopy
+	return p.startPreview(ctx, u, secrets, g)
+}
+
+// sampler replays runs one at a time. Its maps are by class.
+type sampler struct {
+	cluster *ops.Client
+	gaps    gaps
+	bytes   int64 // read so far
+
+	risks   map[string][]Risk
+	sampled map[string]int
+	stalled map[string]bool // a replay has timed out; more would take the time of other workflows
+}
+
+// check skips a run once a limit is reached, unless its workflow would then pass without any check.
+func (s *sampler) check(ctx context.Context, engine hook.Process, id actor.ID) {
+	isSpent := ctx.Err() != nil || s.bytes >= maxSampleBytes
+	if s.stalled[id.Class] || isSpent && s.sampled[id.Class] > 0 {
+		return
+	}
+	s.sampled[id.Class]++
+	if isSpent {
+		s.add(id, Risk{Verdict: Unchecked, Reason: "the sample has reached its limits"})
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, replayTime)
+	defer cancel()
+	var got hook.Replay
+	storage, err := s.read(ctx, id)
+	if err == nil && storage["flow"] != nil {
+		got = replayUntilDone(ctx, engine, id, storage)
+	}
+	if ctx.Err() != nil {
+		err = errTooSlow
+		s.stalled[id.Class] = true
+	}
+
+	if err != nil {
+		s.add(id, Risk{Verdict: Unchecked, Reason: err.Error()})
+	} else if risk, found := judge(got, &s.gaps); found {
+		s.add(id, risk)
+	}
+}
+
+// replayUntilDone hides the deadline of ctx from the code. Otherwise one of its calls could time
+// out just before ctx ends, and the exception would count as the code's own.
+func replayUntilDone(ctx context.Context, engine hook.Process, id actor.ID,
+	storage map[string][]byte) hook.Replay {
+	own, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	return engine.ReplayRun(own, id, storage)
+}
+
+// read returns the storage of a run, or nil if it has been deleted.
+func (s *sampler) read(ctx context.Context, id actor.ID) (map[string][]byte, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	before := s.bytes
+	count := func(p ops.ExportProgress) {
+		s.bytes = before + p.Bytes
+		if p.Bytes > maxObjectBytes {
+			cancel(errTooLarge)
+		}
+	}
+
+	o := ops.ExportOptions{Class: id.Class, Key: id.Key, Progress: count}
+	for run, err := range readRuns(ctx, s.cluster, o) {
+		return run.storage, cmp.Or(context.Cause(ctx), err)
+	}
+	return nil, nil
+}
+
+// judge blames the code only if the check cannot be the cause. A false alarm would make users roll
+// a sound deployment back, and ignore the next warning.
+//
+// A missing step counts despite a stand-in, with that doubt. Most code hands its key to a library
+// outside of steps, and would otherwise never be warned of a step that charges twice.
+func judge(got hook.Replay, g *gaps) (_ Risk, found bool) {
+	breaks := got.Problem != "" && !got.WasStuck
+	refusal, standIn := g.refusal.Load(), g.standIn.Load()
+	switch {
+	case !breaks && got.Renamed == "":
+		return Risk{}, false
+	case refusal != nil:
+		return Risk{Verdict: Unchecked, Reason: *refusal}, true
+	case breaks && standIn != nil:
+		return Risk{Verdict: Unchecked, Reason: *standIn}, true
+	case breaks:
+		return Risk{Verdict: Breaks, Reason: got.Problem}, true
+	case standIn != nil:
+		return Risk{Verdict: Repeats, Reason: got.Renamed, Doubt: *standIn}, true
+	}
+	return Risk{Verdict: Repeats, Reason: got.Renamed}, true
+}
+
+func (s *sampler) add(id actor.ID, r Risk) {
+	all := s.risks[id.Class]
+	i := slices.IndexFunc(all, func(other Risk) bool { return other.Reason == r.Reason })
+	if i < 0 {
+		i = len(all)
+		all = append(all, r)
+	}
+	all[i].Runs = append(all[i].Runs, id.String())
+	s.risks[id.Class] = all
+}
+
+// listRisks returns the risks by workflow, and those of one by urgency.
+func (s *sampler) listRisks(workflows []ops.Workflow) (all []Risk) {
+	for _, w := range workflows {
+		own := s.risks[w.Class]
+		slices.SortStableFunc(own, func(a, b Risk) int { return cmp.Compare(a.Verdict, b.Verdict) })
+		for _, r := range own {
+			r.Workflow = w
+			r.Sampled = s.sampled[w.Class]
+			all = append(all, r)
+		}
+	}
+	return all
+}
