@@ -56,6 +56,10 @@ loses work close with 1012, unless the Worker has --sockets keep.
 
 Use --percent for a canary or a gradual rollout.
 
+If the project's workflows have unfinished runs, the command first replays copies
+of a sample, and warns of a step that would run again or a run that would break.
+No step begins, and no request leaves. "runs check" replays all of them.
+
 The engine is part of a version. Without --engine, a Worker keeps that of its
 newest deployment in force. A static import of WebAssembly selects V8. V8 needs
 Node.js on all nodes and gateways, and a Worker's first use of it an admin.
@@ -85,7 +89,7 @@ later one fails.`,
 	c.Flags().StringVar(&f.percent, "percent", "100",
 		"`percentage` of objects and requests that get the new version, 0 to 100")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
-		"bundle and check the project without contacting a cluster")
+		"bundle and check the project; only with --server or --context, also replay runs")
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
 		"deploy even if the project needs unsupported features; using one throws an error")
 	c.Flags().BoolVar(&f.yes, "yes", false,
@@ -109,11 +113,16 @@ later one fails.`,
 		switch {
 		case err != nil:
 			return err
-		case f.dryRun:
-			return writeDryRun(a, parts, f.asJSON)
 		case unreached != nil:
 			return unreached
 		}
+		if err := f.checkRuns(a, c, parts); err != nil {
+			return err
+		}
+		if f.dryRun {
+			return writeDryRun(a, parts, f.asJSON)
+		}
+
 		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err

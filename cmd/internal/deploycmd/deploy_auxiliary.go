@@ -16,6 +16,7 @@ import (
 // A part is one Worker of a project: its entry Worker, or one of Vite's auxiliaryWorkers.
 type part struct {
 	*hook.Built
+	project hook.Project
 	uses    []hook.Use
 	options deploy.Options
 }
@@ -61,7 +62,7 @@ func buildParts(ctx context.Context, a *shell.App, f *deployFlags) ([]*part, err
 func buildPart(ctx context.Context, a *shell.App, f *deployFlags,
 	which hook.Project) (*part, error) {
 	built, err := hook.Workers.Build(ctx, which, nil)
-	p := &part{Built: built, options: f.options}
+	p := &part{Built: built, project: which, options: f.options}
 	if which.Auxiliary {
 		p.options.Auxiliary, p.options.Hosts, p.options.Routes = true, nil, false
 	}
