@@ -87,7 +87,8 @@ type Runtime struct {
 
 	largeMessages atomic.Int32 // events of sockets that chargeMessage has charged
 
-	passBytes     atomic.Int64 // of the isolates of workflows, and the bodies that their passes gather
+	passBytes     atomic.Int64 // of the isolates of workflows
+	passBodies    atomic.Int64 // bytes that their passes gather
 	stalledPasses atomic.Int64
 
 	born       time.Time // see readClock

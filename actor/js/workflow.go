@@ -81,8 +81,10 @@ func (p *pass) takeTurn(ctx context.Context, waited time.Duration) (time.Duratio
 		waited = 0
 	}
 	hung := waited > 0 && (p.report.Hung || r.hangs(waited))
-	if idle != p.report.Idle || hung != p.report.Hung {
-		p.report.Idle, p.report.Hung, p.isNews = idle, hung, true
+	dormant := !ok && !idle && r.isDormant()
+	if idle != p.report.Idle || hung != p.report.Hung || dormant != p.report.Dormant {
+		p.report.Idle, p.report.Hung, p.report.Dormant = idle, hung, dormant
+		p.isNews = true
 	}
 	var reports chan<- program.Report
 	var again <-chan time.Time
@@ -108,6 +110,27 @@ func (p *pass) takeTurn(ctx context.Context, waited time.Duration) (time.Duratio
 		return 0, context.Cause(r.in.life)
 	}
 	return waited, nil
+}
+
+// dormantTime is how far ahead a timer may be a leftover, such as the timeout of a finished request.
+const dormantTime = 10 * time.Second
+
+// isDormant decides program.Report.Dormant.
+func (r *request) isDormant() bool {
+	in := r.in
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.loop.Operations() > 0 || r.sc.HasNext() || r.holds.Load() > 0 {
+		return false
+	}
+
+	soon := time.Since(in.born) + dormantTime
+	for at := range in.loop.Timers {
+		if time.Duration(at) < soon {
+			return false
+		}
+	}
+	return true
 }
 
 func (p *pass) clearReport() {

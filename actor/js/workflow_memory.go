@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -9,9 +10,12 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// A pass may take its memory long after its window has admitted it. So while memory is short, small
+// A pass may take its memory long after its window has admitted it. So when memory runs out, small
 // passes stall: they get no callback until large ones have ended. Otherwise runs that wake together
 // would break their isolate, and each would repeat the effects of its step.
+//
+// The large passes may be waiting for small ones, which need no memory. So small passes stall only
+// once one of them, the scout, has taken a further step and become large.
 
 const (
 	largePass  = 256 << 10              // bytes of its heap and of the bodies that it gathers
@@ -26,6 +30,8 @@ type passesMemory struct {
 
 	large, largeBytes atomic.Int64
 	stalled           atomic.Int64
+	scout             atomic.Pointer[pass]
+	lastBody          atomic.Int64 // see countBody; 0: there was none
 }
 
 // passMemory is the part of one pass in passesMemory.
@@ -36,11 +42,15 @@ type passMemory struct {
 	hasEnded bool
 }
 
-// arePassesShort reports whether the passes of all workflows have their half of the budget, or
-// leave no room for objects. Idle objects count only for the latter, because they give way.
+// arePassesShort reports whether the passes of all workflows have their half of the budget.
 func (rt *Runtime) arePassesShort() bool {
-	limit := rt.budget.Limit()
-	return int(rt.passBytes.Load()) > limit/2 || rt.budget.Room() < limit/16
+	return int(rt.passBytes.Load()+rt.passBodies.Load()) > rt.budget.Limit()/2 || rt.isRoomLow()
+}
+
+// isRoomLow reports whether further passes would leave no room for objects. Idle objects are evicted
+// earlier. Bodies count, because they are about to move into isolates.
+func (rt *Runtime) isRoomLow() bool {
+	return rt.budget.Room()-int(rt.passBodies.Load()) < rt.budget.Limit()/10
 }
 
 // isConsiderable reports whether passes have enough memory to be a cause of a shortage. Otherwise a
@@ -69,9 +79,8 @@ func (rt *Runtime) IsShortOfMemory(workflow string) bool {
 	return rt.isConsiderable(held) && rt.arePassesShort()
 }
 
-// mustStall reports whether the pass must leave the memory to larger ones. The largest never stalls,
-// so one always goes on.
-func (p *pass) mustStall() bool {
+// lacksRoom reports whether memory has run out, and larger passes hold it.
+func (p *pass) lacksRoom() bool {
 	iso := p.r.in.iso
 	own, all := p.recount(0), iso.passes.largeBytes.Load()
 	if !iso.rt.isConsiderable(all) || own*iso.passes.large.Load() >= all-all/4 {
@@ -79,7 +88,13 @@ func (p *pass) mustStall() bool {
 	}
 
 	h := iso.readHeap()
-	return h.Used > h.Limit || iso.rt.arePassesShort()
+	return h.Used > h.Limit || iso.rt.isRoomLow()
+}
+
+// mustStall reports whether the pass must wait. The largest never does, so one always goes on.
+func (p *pass) mustStall() bool {
+	scout := p.r.in.iso.passes.scout.Load()
+	return scout != nil && scout != p && p.lacksRoom()
 }
 
 // recount adds bytes of bodies to the pass. It returns the size of the pass if that is large, and
@@ -89,7 +104,7 @@ func (p *pass) recount(bodies int64) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.bodies += bodies
-	iso.rt.passBytes.Add(bodies)
+	iso.rt.passBodies.Add(bodies)
 
 	size := p.r.in.share.Load() + m.bodies
 	if size < largePass || m.hasEnded {
@@ -99,6 +114,9 @@ func (p *pass) recount(bodies int64) int64 {
 	iso.passes.large.Add(min(size, 1) - min(m.counted, 1))
 	m.counted = size
 	p.link.IsLarge.Store(size > 0)
+	if size == 0 {
+		iso.passes.scout.CompareAndSwap(p, nil)
+	}
 	return size
 }
 
@@ -112,17 +130,19 @@ func (p *pass) uncount() {
 }
 
 // countBody counts a body that a pass begins to gather. The budget learns of it only as it arrives,
-// when all other passes may have begun theirs.
+// when all other passes may have begun theirs. A body without a length is taken to be like the last.
 func (in *instance) countBody(l *inlet) {
 	r := in.request
-	if r == nil || r.trigger == nil || r.trigger.pass == nil {
+	if r == nil || r.trigger == nil || r.trigger.pass == nil || l.Body == nil {
 		return
 	}
 
-	size := min(l.Length(), int64(in.iso.rt.maxWholeBody()))
-	if size < 0 {
-		size = largePass
+	size, last := l.Length(), &in.iso.passes.lastBody
+	if size < 0 { // such a body grows by copying
+		size = cmp.Or(3*last.Load(), int64(min(in.iso.rt.budget.Limit()/16, 16<<20)))
+		l.onClose(func() { last.Store(max(l.CountRead(), last.Load()/2, 1)) })
 	}
+	size = min(size, int64(in.iso.rt.maxWholeBody()))
 	r.trigger.pass.recount(size)
 	l.onClose(func() { r.trigger.pass.recount(-size) })
 }
@@ -141,15 +161,18 @@ func (p *pass) runWithRoom(ctx context.Context, step func() error) error {
 }
 
 func (p *pass) tryStep(step func() error) (ran bool, _ error) {
-	turn := &p.r.in.iso.passes.turn
-	turn.Lock()
-	defer turn.Unlock()
+	all := &p.r.in.iso.passes
+	all.turn.Lock()
+	defer all.turn.Unlock()
 	if !p.ended && p.mustStall() {
 		return false, nil
 	}
 
+	scouts := p.lacksRoom()
 	err := step()
-	p.recount(0)
+	if p.recount(0) > 0 && scouts {
+		all.scout.CompareAndSwap(nil, p)
+	}
 	return true, err
 }
 
@@ -167,7 +190,7 @@ func (p *pass) stall(ctx context.Context) error {
 		var reports chan<- program.Report
 		if len(p.report.Ends) > 0 {
 			reports = p.link.Reports
-			p.report.Idle, p.report.Hung = false, false
+			p.report.Idle, p.report.Hung, p.report.Dormant = false, false, false
 		}
 
 		began := time.Now()

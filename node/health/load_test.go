@@ -44,6 +44,16 @@ func TestOverloadNamesTheCulprit(t *testing.T) {
 	}
 }
 
+func TestQueuedRunsOfAWorkflowGetTheirOwnAdvice(t *testing.T) {
+	f := cluster("a")
+	f.Checkups[0].Backlogs = []ops.Backlog{{Class: "Workflow_job", Kind: "step", Late: time.Minute}}
+	x := Diagnose(f).Findings[0]
+	if !strings.Contains(x.Problem, "queued for up to 1m0s") ||
+		!strings.Contains(x.Advice, "concurrency.limit") {
+		t.Errorf("got %+v", x)
+	}
+}
+
 func TestBurstsAndSlowCallsAreNoFindings(t *testing.T) {
 	f := cluster("a")
 	f.Checkups[0].Checkup = ops.Checkup{

@@ -20,6 +20,9 @@ func TestExceptionInAReplayLeavesTheRunStuck(t *testing.T) {
 	for name, code := range map[string]string{
 		"at the top":    throws + order,
 		"between steps": strings.Replace(order, "await step.wait", throws+"await step.wait", 1),
+		"before a step in catch": `try {` + strings.Replace(order, "await step.wait",
+			throws+"await step.wait", 1) + `
+			} catch (error) { await step.do("tell", () => {}); throw error }`,
 		"in a new step": `await step.do("check", once, () => {` + throws + "})\n" + order,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,6 +127,21 @@ func TestErrorsOfTheSystemUseUpNoRetryAtFirst(t *testing.T) {
 		if notes := r.takeNotes(); notes[len(notes)-1] != "failed 11" {
 			t.Errorf("got the notes %q, want a failure of attempt 11", notes)
 		}
+	})
+}
+
+func TestErrorOfTheSystemRepeatsNoNestedStep(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.start(`await step.do("outer", once, async ({ attempt }) => {
+			const packed = step.waitForEvent("packed", { type: "packed" })
+			await step.do("charge", () => note("charge"))
+			if (attempt < 3) await this.env.Probe.getByName("a").Overload()
+			note((await packed).payload)
+		})`)
+		r.expect(time.Minute, "charge")
+		r.send("packed", "7")
+		r.expect(0, "7")
+		r.expectOutput("null")
 	})
 }
 

@@ -74,8 +74,9 @@ type object struct {
 	stored scheduler.Head // see save
 	// news is nil unless a pass is under way. That sees what other events change, and sets the
 	// schedule at its end.
-	news     chan struct{}
-	isQueued bool // a pass waits for its place
+	news chan struct{}
+	// dequeue is nil unless a pass waits for its place. It ends that wait.
+	dequeue func()
 }
 
 func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error) {
@@ -201,9 +202,9 @@ func (o *object) Status(ctx context.Context, withResult bool) (Status, error) {
 // first runs wait in memory.
 func (o *object) status() string {
 	status := o.run.Head.DescribeStatus()
-	switch {
-	case status == "waiting" && o.isQueued,
-		status == "running" && (o.isQueued || o.news == nil && o.newPlace().hasQueue()):
+	switch isQueued := o.dequeue != nil; {
+	case status == "waiting" && isQueued,
+		status == "running" && (isQueued || o.news == nil && o.newPlace().hasQueue()):
 		return "queued"
 	}
 	return status
@@ -283,7 +284,12 @@ func (o *object) change(ctx context.Context, fn func() error) error {
 
 // notify lets the run look at what an event has changed.
 func (o *object) notify(ctx context.Context) {
-	switch h := &o.run.Head; {
+	h := &o.run.Head
+	if o.dequeue != nil && (!h.Active() || h.State == journal.Paused) {
+		o.dequeue()
+	}
+
+	switch {
 	case o.news != nil:
 		select {
 		case o.news <- struct{}{}:

@@ -173,6 +173,7 @@ func (o *object) makePass(ctx context.Context, w program.Declared,
 			return d, err
 		}
 		start = func() {}
+		p.plan.NoteStall(p.code.event.Pass.Stalled.Load(), now())
 		switch {
 		case d.Stops && o.run.Head.Active(): // a restart has come meanwhile
 			return scheduler.Decision{Stops: true, Until: now()}, nil
@@ -191,7 +192,7 @@ func (p *pass) resume(ctx context.Context) error {
 	began := now()
 	isGranted, err := p.place.take(ctx)
 	p.hasNoPlace = !isGranted
-	p.code.event.Pass.Stalled.Add(now() - began)
+	p.plan.NoteStall(p.code.event.Pass.Stalled.Add(now()-began), now())
 	return err
 }
 
@@ -204,7 +205,6 @@ func (p *pass) conditions(ctx context.Context) scheduler.Conditions {
 		Hurries: p.givesWay(ctx, false) || p.place.isOverdue(),
 		Replays: p.process.Replays,
 		Rests:   p.place.isResting,
-		Stalled: p.code.event.Pass.Stalled.Load(),
 	}
 }
 

@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -42,14 +43,14 @@ func (o *object) newPlace() *place {
 // take waits for the place, and reports whether it is granted. Call release in any case.
 func (p *place) take(ctx context.Context) (bool, error) {
 	o := p.object
-	p.halvings = p.window.grow(p.all, 0)
+	p.halvings = p.window.adjust(p.all)
 	request := o.host.Run().RequestPlace()
 
 	var err error
 	if !request.IsGranted() && !o.givesWay(ctx, false) {
-		p.window.grow(p.all, 0) // so that it watches the queue
+		p.window.adjust(p.all) // so that it watches the queue
 		err = p.await(ctx, request)
-		p.halvings = p.window.grow(p.all, 0)
+		p.halvings = p.window.adjust(p.all)
 	}
 	if err != nil || !request.IsGranted() {
 		request.Release()
@@ -65,8 +66,9 @@ func (p *place) take(ctx context.Context) (bool, error) {
 // if memory is short: the passes that have the places may be waiting for its memory.
 func (p *place) await(ctx context.Context, request seam.Place) (err error) {
 	o := p.object
-	o.isQueued = true
-	defer func() { o.isQueued = false }()
+	dequeued := make(chan struct{})
+	o.dequeue = sync.OnceFunc(func() { close(dequeued) })
+	defer func() { o.dequeue = nil }()
 
 	review, moving := placeTime, o.host.Moving()
 	if p.isResting {
@@ -77,6 +79,7 @@ func (p *place) await(ctx context.Context, request seam.Place) (err error) {
 			waits = false
 			select {
 			case <-request.Decided():
+			case <-dequeued:
 			case <-moving:
 			case <-o.host.Stopping():
 			case <-ctx.Done():
@@ -96,7 +99,7 @@ func (p *place) release() {
 		return
 	}
 
-	p.window.grow(p.all, 1) // first, or the next pass would get the place although memory is short
+	p.window.noteEnd(p.all) // first, or the next pass would get the place although memory is short
 	p.granted.Release()
 	p.granted = nil
 }

@@ -88,3 +88,23 @@ func TestSuspendedAttemptIsRolledBack(t *testing.T) {
 		r.expect(0, "withdraw release")
 	})
 }
+
+func TestSuspendedAttemptKeepsItsTimeoutAroundAnyWait(t *testing.T) {
+	for name, inner := range map[string]string{
+		"back-off":   `step.do("inner", { retries: { limit: 1, delay: "1 day" } }, () => null.x)`,
+		"two levels": `step.do("inner", { timeout: "2 days" }, () => step.sleep("x", "1 day"))`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRigWith(t, false, func(r *rig) {
+				body := `await step.do("outer", { ...once, timeout: "5 minutes" }, () => ` + inner + `)`
+				r.start(body)
+				r.expect(time.Minute, "")
+				r.deploy(body)
+				r.expect(3*time.Minute, "")
+				r.expectStatus(`"waiting"`)
+				r.expect(time.Minute+time.Second, "")
+				r.expectStatus("timed out after 300000ms")
+			})
+		})
+	}
+}

@@ -18,9 +18,11 @@ type window struct {
 	class   string
 	resting atomic.Int64 // passes that are in memory, and have no place
 
+	hasEnded atomic.Bool // a pass has, since the last review
+
 	mu        sync.Mutex
 	plan      scheduler.Window
-	isWatched bool // a timer will call grow
+	isWatched bool // a timer will call review
 }
 
 func (p *Process) windowOf(class string) *window {
@@ -47,10 +49,27 @@ func (w *window) load(places seam.Places) scheduler.Load {
 	return l
 }
 
-// grow sets the limit of the places, and adds up to n. It returns scheduler.Window.Halvings.
-func (w *window) grow(places seam.Places, n int) (halvings int) {
-	l := w.load(places)
+// adjust sets the limit of the places. It returns scheduler.Window.Halvings.
+func (w *window) adjust(places seam.Places) int { return w.grow(places, 0, w.load(places)) }
 
+// noteEnd is adjust for a pass that is about to free its place.
+func (w *window) noteEnd(places seam.Places) {
+	w.hasEnded.Store(true)
+	w.grow(places, 1, w.load(places))
+}
+
+// review is adjust after growEvery.
+func (w *window) review(places seam.Places) {
+	w.mu.Lock()
+	w.isWatched = false
+	w.mu.Unlock()
+
+	l := w.load(places)
+	l.IsStill = !w.hasEnded.Swap(false)
+	w.grow(places, scheduler.MaxWindow, l)
+}
+
+func (w *window) grow(places seam.Places, n int, l scheduler.Load) (halvings int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l.Running, l.Waiting = places.Count()
@@ -58,13 +77,7 @@ func (w *window) grow(places seam.Places, n int) (halvings int) {
 
 	if l.Waiting > 0 && !w.isWatched {
 		w.isWatched = true
-		time.AfterFunc(growEvery, func() {
-			w.mu.Lock()
-			w.isWatched = false
-			w.mu.Unlock()
-
-			w.grow(places, scheduler.MaxWindow)
-		})
+		time.AfterFunc(growEvery, func() { w.review(places) })
 	}
 	return w.plan.Halvings()
 }

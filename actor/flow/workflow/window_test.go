@@ -66,7 +66,10 @@ func TestRunsThatWaitHoldNoPlace(t *testing.T) {
 	for name, wait := range map[string]string{
 		"sleep":  `await step.sleep("x", "1 minute")`,
 		"nested": `await step.do("x", once, () => step.sleep("y", "1 minute"))`,
-		"poll":   `for (let i = 0; i < 20; i++) await step.sleep("x", 3000)`,
+		"timer":  `setTimeout(() => {}, 200e3); await step.sleep("x", "1 minute")`,
+		"nested timer": `setTimeout(() => {}, 200e3)
+			await step.do("x", once, () => step.sleep("y", "1 minute"))`,
+		"poll": `for (let i = 0; i < 20; i++) await step.sleep("x", 3000)`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			runRigWith(t, false, func(r *rig) {
@@ -166,5 +169,39 @@ func TestLargeRunsThatRestGiveTheirMemoryToOthers(t *testing.T) {
 		r.expect(time.Hour, strings.TrimSpace(strings.Repeat("mail ", 60)))
 		r.expect(25*time.Hour, "")
 		r.expectAll(60, `"complete"`)
+	})
+}
+
+func TestSmallRunsGoOnWhileLargeOnesWaitForThem(t *testing.T) {
+	slowtest.Only(t)
+	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20, Budget: 64 << 20}, false, func(r *rig) {
+		r.deploy(`await step.do("x", once, async () => {
+			if (event.instanceId.startsWith("child")) return
+			const pdf = new Uint8Array(5 << 20).fill(1)
+			await pause(1000)
+			const child = await this.env.JOB.create({ id: "child-" + event.instanceId })
+			while ((await child.status()).status !== "complete") await pause(1000)
+			return pdf.length
+		})`)
+		r.createMany(8)
+		r.Advance(time.Minute)
+		r.expectAll(8, `"complete"`)
+	})
+}
+
+func TestStallThatFiresATimerUsesUpNoRetry(t *testing.T) {
+	slowtest.Only(t)
+	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20, Budget: 64 << 20}, false, func(r *rig) {
+		r.deploy(`await step.do("x", once, async () => {
+			const began = Date.now()
+			await pause(1000)
+			if (Date.now() - began > 15e3) throw new Error("late")
+			const pdf = new Uint8Array(5 << 20).fill(1)
+			await pause(30e3)
+			return pdf.length
+		})`)
+		r.createMany(20)
+		r.Advance(time.Hour)
+		r.expectAll(20, `"complete"`)
 	})
 }

@@ -36,7 +36,9 @@ type Report struct {
 	Obeyed int
 	// Idle says that no timer, fetch or other operation is pending.
 	Idle bool
-	// Hung adds that no other request may wake the code either.
+	// Dormant says that only timers are pending, and none is due soon.
+	Dormant bool
+	// Hung adds to Idle that no other request may wake the code either.
 	Hung bool
 }
 

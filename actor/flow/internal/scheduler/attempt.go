@@ -34,7 +34,7 @@ func (p *Pass) beginAttempts(halts bool, now int64) (orders []Order) {
 }
 
 func (p *Pass) mayBegin(a *ask, halts bool, now int64) bool {
-	return a.step.isAttemptDue(now) && p.isWanted(a) &&
+	return a.step.isAttemptDue(now) && p.isWanted(a) && !a.awaitsNextPass &&
 		(a.parent != nil || !halts && p.outer < MaxAttempts)
 }
 
@@ -45,6 +45,7 @@ func (s *Step) isAttemptDue(now int64) bool {
 // beginAttempt returns the number of the attempt.
 func (p *Pass) beginAttempt(s *Step, isNested bool, now int64) int {
 	s.Begin()
+	s.Lead, s.LeadOf = 0, 0
 	p.run.saveStep(s)
 	p.run.proceed(s)
 	p.run.Head.Waiting = false
@@ -89,16 +90,20 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 	s.At, a.hasEnded = s.At+now-a.began, true
 	e = r.checkSize(e, fmt.Sprintf("step %q", s.Label))
 	ended := Ended{Attempt: e.Attempt, Step: s.Label}
-	if a.hasLost = e.Verdict != program.Returned; a.hasLost {
+	if e.Verdict != program.Returned {
 		ended.Failure = describeFailure(e.Result)
-		s.Failed++
 		s.Retry(now, ended.Failure, 0)
 	}
 	p.ended = append(p.ended, ended)
-	if e.Verdict == program.Threw && e.IsTransient && s.Failed <= s.Config.Retries+maxExcuses {
-		s.Excused++
-		r.saveStep(s)
+	// A stall lets the code's own timers fire, such as that of an AbortSignal.
+	if e.Verdict == program.Threw && (e.IsTransient || a.hasStalled) && s.Spared < maxExcuses {
+		p.excuse(a)
 		return
+	}
+
+	a.hasLost = e.Verdict != program.Returned
+	if a.hasLost {
+		s.Failed++
 	}
 	if e.Verdict == program.Threw && s.Spent() <= s.Config.Retries {
 		s.Due = findDue(now, computeDelay(s, e.Delay))
@@ -111,6 +116,20 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 		r.beginUndo(journal.Failed, e.Result)
 	}
 	r.giveResult(s, e.Result, now)
+}
+
+// excuse lets an attempt that has thrown use up no retry. As after a crash, its nested steps keep
+// their results. Only a replay gives those to a callback again, so the pass then halts.
+func (p *Pass) excuse(a *attempt) {
+	s := a.step
+	s.Excused++
+	s.Spared++
+	p.run.saveStep(s)
+
+	if a.hasNested {
+		a.continues, p.halts = true, true
+		p.asked[s].awaitsNextPass = true
+	}
 }
 
 // checkSize returns e in a form that the run can store.
@@ -178,9 +197,9 @@ func (p *Pass) Interrupt(cause string, now int64) []Ended {
 	return p.takeEnded()
 }
 
-// extendDeadlines takes Conditions.Stalled. Otherwise the memory of other runs could make an
-// attempt time out.
-func (p *Pass) extendDeadlines(stalled, now int64) {
+// NoteStall takes program.Pass.Stalled before Apply and Decide, and extends the deadlines. Otherwise
+// the memory of other runs could make an attempt time out.
+func (p *Pass) NoteStall(stalled, now int64) {
 	delay := stalled - p.stalled
 	if delay == 0 {
 		return
@@ -192,6 +211,7 @@ func (p *Pass) extendDeadlines(stalled, now int64) {
 		if a.deadline != 0 {
 			a.deadline += delay
 		}
+		a.hasStalled = true
 	}
 }
 

@@ -35,8 +35,6 @@ type Conditions struct {
 	Replays bool
 	// Rests says that the pass has given its place up: see Decision.Rests.
 	Rests bool
-	// Stalled is program.Pass.Stalled.
-	Stalled int64
 }
 
 // Decision is what follows once the run's changes are durable.
@@ -47,7 +45,7 @@ type Decision struct {
 	Stops bool
 	Until int64
 
-	// Rests says that all attempts only wait in nested steps, so the pass needs no place.
+	// Rests says that the code only waits for steps, so the pass needs no place.
 	Rests bool
 	// Resumes says that the rest is over. Take a place, and decide again.
 	Resumes bool
@@ -67,8 +65,6 @@ type Order struct {
 
 // Decide changes the run, and says what its code must do next.
 func (p *Pass) Decide(c Conditions) Decision {
-	p.extendDeadlines(c.Stalled, c.Now)
-
 	d := p.decide(c)
 	d.Ended = p.takeEnded()
 	if len(d.Orders) > 0 {
@@ -88,7 +84,7 @@ func (p *Pass) decide(c Conditions) Decision {
 	if d, ends := p.endRun(c); ends {
 		return d
 	}
-	halts := c.Halts || h.Pausing || h.State == journal.Paused
+	halts := c.Halts || p.halts || h.Pausing || h.State == journal.Paused
 	if len(p.attempts) == 0 && halts {
 		return p.halt(c.Now, c.Now)
 	}
@@ -127,8 +123,8 @@ func (p *Pass) decide(c Conditions) Decision {
 	orders := append(p.expireAttempts(c.Now), p.beginAttempts(halts, c.Now)...)
 	d := p.planWait(c)
 	d.Orders = orders
-	d.Rests = len(orders) == 0 && p.onlyWaits(halts, c.Now)
-	if d.Rests && halts {
+	d.Rests = !d.Stops && len(orders) == 0 && p.onlyWaits(halts, c.Now)
+	if d.Rests && halts && len(p.attempts) > 0 {
 		return p.halt(p.suspendAttempts(c.Now), c.Now)
 	}
 	return d

@@ -39,9 +39,10 @@ type Pass struct {
 	active   int64 // when the code last asked, or got a result
 	clock    int64 // the latest Step.At of those results
 	undone   int   // no later step needs a rollback
-	stalled  int64 // the last Conditions.Stalled
+	stalled  int64 // see NoteStall
+	halts    bool  // an attempt continues in the next pass
 
-	newest *Step       // of the steps that were stored at the beginning, and are not nested
+	newest *Step       // of the steps at the beginning that are neither nested nor detours
 	before journal.Run // the head at the beginning
 }
 
@@ -51,6 +52,8 @@ type ask struct {
 	step        *Step
 	parent      *attempt // may be nil
 	hasRollback bool
+
+	awaitsNextPass bool // see attempt.continues
 }
 
 // refusal is what refusals are counted by.
@@ -66,6 +69,10 @@ type attempt struct {
 	deadline int64 // 0 once it has expired
 	hasEnded bool
 	hasLost  bool // it has ended without a result
+
+	hasNested  bool
+	hasStalled bool // see Pass.NoteStall
+	continues  bool // in the next pass, with the same nested steps
 }
 
 // Ended is an attempt that has ended, for tails and traces.
@@ -80,7 +87,7 @@ func (r *Run) Begin(maxSteps int, now int64) *Pass {
 	var expected []*Step
 	var newest *Step
 	for s := range r.eachStep {
-		if s.Parent == 0 {
+		if s.Parent == 0 && !s.IsDetour {
 			newest = s
 		}
 		if s.Parent == 0 && s.Finished() {
@@ -119,7 +126,8 @@ func (p *Pass) Apply(report program.Report, now int64) {
 		p.active = now
 	}
 	p.outcome = cmp.Or(p.outcome, report.Outcome)
-	p.code = program.Report{Obeyed: report.Obeyed, Idle: report.Idle, Hung: report.Hung}
+	p.code = program.Report{Obeyed: report.Obeyed, Idle: report.Idle, Hung: report.Hung,
+		Dormant: report.Dormant}
 }
 
 func (p *Pass) applyAsk(a program.Ask, now int64) {
@@ -144,10 +152,16 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 		}
 		s = makeStep(id, a, now)
 		s.At = p.clock
+		// Code that waits again has settled on its new path, and must be able to fail there.
+		s.IsDetour = parent == nil && s.Kind == journal.Work && p.newest != nil &&
+			p.asked[p.newest] == nil
 		p.run.addStep(s, now)
 	}
 	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}
 	p.asked[s] = known
+	if parent != nil {
+		parent.hasNested = true
+	}
 	if s.Finished() {
 		p.queueResult(known)
 	} else {

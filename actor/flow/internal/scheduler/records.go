@@ -76,9 +76,16 @@ type Step struct {
 	Type     string              `json:"type,omitempty"`    // of a wait
 	Timeout  int64               `json:"timeout,omitempty"` // of a wait
 	IsTime   bool                `json:"is_time,omitempty"` // of sleepUntil, which no pause moves
-	// Lead says how long before Due the suspended attempt of the parent times out. It is relative,
-	// so that a pause or a hold moves it with Due.
-	Lead int64 `json:"lead,omitempty"`
+
+	// Lead says how long before Due the suspended attempt of the outer step LeadOf times out. It is
+	// relative, so that a pause or a hold moves it with Due.
+	Lead   int64 `json:"lead,omitempty"`
+	LeadOf int   `json:"lead_of,omitempty"`
+	// Spared counts the exceptions that have used up no retry.
+	Spared int `json:"spared,omitempty"`
+	// IsDetour says that a replay has added the step before it reached the newest stored one, as a
+	// catch around code that throws does. Such a step does not prove that the code gets further.
+	IsDetour bool `json:"is_detour,omitempty"`
 
 	// At is how far the step would have got by its last record if no pass were ever late.
 	At int64 `json:"at,omitempty"`

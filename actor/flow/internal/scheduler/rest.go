@@ -1,14 +1,14 @@
 package scheduler
 
-import "github.com/ringfence/ringfence/actor/flow/internal/journal"
-
 // An attempt may wait in a nested step for days. Its pass then rests: it stays in memory, but needs
 // no place. A halt suspends such attempts. Their callbacks run again when the wait is over, and get
 // the stored results of their nested steps.
 
-// onlyWaits reports whether attempts run, and none can go on before a time or an event.
+// onlyWaits reports whether the pass must stay in memory, and cannot go on before a time or an
+// event. It stays for its attempts, or for a distant timer.
 func (p *Pass) onlyWaits(halts bool, now int64) bool {
-	if len(p.attempts) == 0 || !p.code.Idle || len(p.finished)+len(p.refused) > 0 {
+	isQuiet := p.code.Dormant || p.code.Idle && len(p.attempts) > 0
+	if !isQuiet || len(p.open) == 0 || len(p.finished)+len(p.refused) > 0 {
 		return false
 	}
 
@@ -35,13 +35,14 @@ func (p *Pass) onlyWaits(halts bool, now int64) bool {
 func (p *Pass) suspendAttempts(now int64) (until int64) {
 	for _, a := range p.open {
 		s := a.step
-		switch {
-		case s.isAttemptDue(now) && p.isWanted(a): // the halt has held it back
+		if s.isAttemptDue(now) && p.isWanted(a) { // the halt has held it back
 			until = now
-		case s.Kind != journal.Work && a.parent != nil && !a.parent.hasEnded &&
-			s.Due-s.Lead > a.parent.deadline:
-			s.Lead = s.Due - a.parent.deadline
-			p.run.saveStep(s)
+		}
+		for outer := a.parent; outer != nil && !outer.hasEnded; outer = p.asked[outer.step].parent {
+			if s.Due-s.Lead > outer.deadline {
+				s.Lead, s.LeadOf = s.Due-outer.deadline, outer.step.Number
+				p.run.saveStep(s)
+			}
 		}
 	}
 
@@ -52,7 +53,7 @@ func (p *Pass) suspendAttempts(now int64) (until int64) {
 			p.run.saveStep(s)
 		}
 	}
-	if p.run.Head.Undo != "" { // the rollbacks need not wait for them any more
+	if p.run.Head.Undo != "" || p.halts { // a rollback or an attempt need not wait for them
 		until = now
 	}
 	clear(p.attempts)
@@ -65,13 +66,16 @@ func (p *Pass) suspendAttempts(now int64) (until int64) {
 // restoreDeadlines lets an attempt that continues a suspended one time out when that would have. It
 // does not once a wait has ended: an outage may have made the pass late.
 func (p *Pass) restoreDeadlines() {
-	if !p.code.Idle || p.run.records.done >= p.firstNew {
+	if !p.code.Idle && !p.code.Dormant || p.run.records.done >= p.firstNew {
 		return
 	}
 
 	for _, a := range p.open {
-		if s := a.step; s.Lead > 0 && a.parent != nil && a.parent.deadline != 0 {
-			a.parent.deadline = min(a.parent.deadline, s.Due-s.Lead)
+		s := a.step
+		for outer := a.parent; outer != nil && s.Lead > 0; outer = p.asked[outer.step].parent {
+			if outer.step.Number == s.LeadOf && outer.deadline != 0 {
+				outer.deadline = min(outer.deadline, s.Due-s.Lead)
+			}
 		}
 	}
 }

@@ -60,7 +60,7 @@ func (p *Pass) endWaits(now int64) {
 func (p *Pass) abandonNested(now int64) {
 	for _, a := range p.open {
 		s := a.step
-		if a.parent == nil || !a.parent.hasEnded || s.Trying || s.Finished() {
+		if a.parent == nil || !a.parent.hasEnded || a.parent.continues || s.Trying || s.Finished() {
 			continue
 		}
 		if a.parent.hasLost || s.Kind == journal.Wait {

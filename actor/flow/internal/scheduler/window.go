@@ -6,6 +6,8 @@ const (
 	// MaxWindow is more than the passes that the host lets a class have.
 	MaxWindow = 16_384
 
+	// trickle is how many places are added at a time while memory is short and no pass ends.
+	trickle = 8
 	// cautionTime is how long a window grows slowly after a break. If it doubled again at once, the
 	// same passes would break their isolate forever.
 	cautionTime = 10 * 60 * 1000
@@ -26,6 +28,7 @@ type Load struct {
 	Now              int64
 	Running, Waiting int
 	IsShort          bool // of memory
+	IsStill          bool // no pass has ended for a while
 	Cap              int  // the node's part of concurrency.limit; 0: none
 }
 
@@ -48,7 +51,11 @@ func (w *Window) Grow(n int, l Load) (places int) {
 	switch {
 	case l.IsShort:
 		w.size = max(min(w.size, l.Running), 1)
-		return 1 // one pass may always run, because only the end of passes frees their memory
+		// Only the end of passes frees their memory, and those may be waiting for queued runs.
+		if !l.IsStill {
+			return 1
+		}
+		return l.within(l.Running + trickle)
 	case l.Running+l.Waiting == 0 && !isCautious: // the next runs may be larger, or smaller
 		w.size = FirstWindow
 	case l.Waiting == 0 || l.Running < w.size:
@@ -62,10 +69,14 @@ func (w *Window) Grow(n int, l Load) (places int) {
 		}
 	}
 
+	return l.within(w.size)
+}
+
+func (l Load) within(places int) int {
 	if l.Cap > 0 {
-		return min(w.size, l.Cap)
+		return min(places, l.Cap)
 	}
-	return w.size
+	return places
 }
 
 // Halvings returns a number that each Halve changes.

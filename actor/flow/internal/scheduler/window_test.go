@@ -17,6 +17,7 @@ func TestWindowFollowsTheMemory(t *testing.T) {
 	expect("time passes", MaxWindow, Load{Running: 33, Waiting: 1}, 66)
 	expect("a limit", MaxWindow, Load{Running: 5, Waiting: 1, Cap: 5}, 5)
 	expect("memory is short", MaxWindow, Load{Running: 40, Waiting: 1, IsShort: true}, 1)
+	expect("no pass ends", MaxWindow, Load{Running: 40, Waiting: 1, IsShort: true, IsStill: true}, 48)
 	expect("memory is back", 0, Load{Running: 30, Waiting: 1}, 40)
 
 	since := w.Halvings()

@@ -69,6 +69,13 @@ func New(life context.Context, memory *budget.Budget, source io.Reader, length i
 // Length returns the declared length.
 func (b *Body) Length() int64 { return b.length }
 
+// CountRead returns how many bytes the source has given.
+func (b *Body) CountRead() int64 {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.read
+}
+
 // News returns a channel that gets a value when Take may have more.
 func (b *Body) News() chan struct{} { return b.news }
 

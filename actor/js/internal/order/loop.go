@@ -90,6 +90,9 @@ func (l *Loop[C]) EndTask(s *Scope[C]) {
 // Pending returns how many operations and timers have begun and not ended.
 func (l *Loop[C]) Pending() int { return l.pending + len(l.timers) }
 
+// Operations is Pending without the timers.
+func (l *Loop[C]) Operations() int { return l.pending }
+
 // Timers yields the timers that are not weak, with their times.
 func (l *Loop[C]) Timers(yield func(at int64, c C) bool) {
 	if len(l.timers) == l.weak {
