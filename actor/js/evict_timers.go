@@ -25,12 +25,15 @@ func (rt *Runtime) evictTimers(isolates []*isolate, want int) (freed int) {
 		lastEvent time.Time
 	}
 	var all []candidate
+	var stubBytes int64
 	for _, iso := range isolates {
 		for _, in := range iso.listInstances() {
 			if o := in.object; o != nil {
 				o.pins.mu.Lock()
 				if o.pins.count == 0 && in.hasAtMost(pending.Timer) {
 					all = append(all, candidate{in, o.lastEvent})
+				} else if o.pins.count == 0 && in.hasOnlyStubs() {
+					stubBytes += max(in.share.Load(), minShare)
 				}
 				o.pins.mu.Unlock()
 			}
@@ -47,7 +50,16 @@ func (rt *Runtime) evictTimers(isolates []*isolate, want int) (freed int) {
 		}
 	}
 	rt.timerBytes.Store(int64(held))
+	rt.sessions.heldBytes.Store(stubBytes)
 	return freed
+}
+
+// hasOnlyStubs reports whether stubs keep an instance without events from giving way.
+func (in *instance) hasOnlyStubs() bool {
+	in.mu.Lock()
+	hasStubs := in.work.hasStubs
+	in.mu.Unlock()
+	return hasStubs && in.hasAtMost(pending.Timer|pending.Listener)
 }
 
 // evictWithTimers ends the instance if it still has only timers, and no recent event. The object
@@ -68,13 +80,17 @@ func (in *instance) evictWithTimers() bool {
 }
 
 // describeRefusal returns the error for an object that finds no room. Sending less does not help
-// if timers hold the memory.
+// if timers or stubs hold the memory.
 func (rt *Runtime) describeRefusal() actor.Error {
 	refusal := *budget.ErrFull
 	if int(rt.timerBytes.Load()) > rt.budget.Limit()/4 {
 		refusal.Message = "cannot hold more data for Workers: objects with pending timers fill " +
 			"their memory budget, and give way only 70 s after their last event; clear timers " +
 			"that are not needed, use alarms, or raise --workers-budget"
+	} else if int(rt.sessions.heldBytes.Load()) > rt.budget.Limit()/4 {
+		refusal.Message = "cannot hold more data for Workers: objects with open RPC stubs fill " +
+			"their memory budget; dispose each stub after its last use, as `using` does, or " +
+			"raise --workers-budget"
 	}
 	return refusal
 }

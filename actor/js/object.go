@@ -218,7 +218,7 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 var errDropped = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
 	Reset: true, Message: "Durable Object storage is no longer accessible."}
 
-// errUnused ends an instance that only its timers and operations have kept for keptFor.
+// errUnused ends an instance that only its timers, operations and stubs have kept for keptFor.
 var errUnused = new(*errDropped)
 
 // use counts an event as in progress on in. Call the result at its end.
@@ -273,11 +273,13 @@ func (o *object) task(ctx context.Context, in *instance) error {
 	if in != o.alive() {
 		return nil
 	}
+
+	in.noteUse(o.lastEvent)
 	switch do, _, _ := o.decideUpdate(in, false); {
 	case do == pending.Replace:
 		return o.replace(ctx, in)
 	case o.busy > 0:
-	case time.Since(o.lastEvent) > keptFor:
+	case time.Since(o.lastEvent) > keptFor && !in.isKeptByCaller():
 		if in.closeIdleSockets() {
 			o.lastEvent = time.Now() // so that their close events run
 			break

@@ -50,6 +50,7 @@ type sessions struct {
 	stopped   bool                // no poll waits any more
 
 	longPolls atomic.Int32 // in flight; see maxLongPolls
+	heldBytes atomic.Int64 // by objects that only stubs have kept from the last eviction
 }
 
 // party is an instance that has sent or received stubs. Other instances pay nothing for sessions.
@@ -67,6 +68,7 @@ type party struct {
 	replies serial // of its callbacks
 
 	listens bool          // see listen
+	own     int           // sendings and receipts of new RpcStub, on which nobody else depends
 	kept    int           // sendings and receipts that keep an entrypoint alive for its caller
 	unkept  chan struct{} // closed when neither those nor calls are left; nil if nobody waits
 
@@ -86,6 +88,7 @@ type sending struct {
 
 	unclaimed *time.Timer
 	keeps     bool        // it counts in party.kept
+	isOwn     bool        // it counts in party.own
 	link      *objectLink // set if an object has its stubs
 	delivered bool        // that object has them by now, or never will
 }
@@ -178,16 +181,26 @@ func (p *party) sendInOrder(s *step, send func(error)) {
 }
 
 // listen counts one operation while a call may come, or an object holds stubs. So a request does
-// not look hung, and an object stays in memory as it would for a timer. It is not work.
+// not look hung, and the host keeps an object's activation.
+//
+// An object's stubs and targets are also a pending.Listener. Otherwise a move to another isolate,
+// an eviction or a deferred update would break them in a healthy cluster, and a plain callback
+// cannot be told of that.
 func (p *party) listen() {
-	listens := len(p.sent) > 0 || p.in.object != nil && len(p.imports) > 0
-	if listens == p.listens {
-		return
+	in := p.in
+	in.mu.Lock()
+	defer in.mu.Unlock()
+
+	listens := len(p.sent) > 0 || in.object != nil && len(p.imports) > 0
+	if listens != p.listens {
+		p.listens = listens
+		in.loop.Listen(listens)
 	}
-	p.listens = listens
-	p.in.mu.Lock()
-	defer p.in.mu.Unlock()
-	p.in.loop.Listen(listens)
+
+	// The end of the instance releases its stubs, but cutWork must still find them.
+	if in.object != nil && in.life.Err() == nil {
+		in.work.hasStubs = len(p.sent)+len(p.imports) > p.own
+	}
 }
 
 // post runs a handler of runtime/objects.js in a later step.
@@ -249,6 +262,9 @@ func (s *sending) forget() {
 	if s.keeps {
 		p.kept--
 	}
+	if s.isOwn {
+		p.own--
+	}
 	if s.link != nil {
 		delete(s.link.sendings, s.secret)
 	}
@@ -264,8 +280,9 @@ func (s *sending) release(index int) {
 	}
 }
 
-// noteCall counts a call as work of an object, until restTime after endCall. An idle session is not
-// work, or one forgotten stub would delay each deployment. Call it within an event.
+// noteCall counts a call as declared work of an object, until restTime after endCall. Stops,
+// hand-overs and immediate updates wait for no listener, and would otherwise cut a stream or a
+// pipeline between two of its calls. Call it within an event.
 func (p *party) noteCall() {
 	p.running++
 	if p.in.object == nil {

@@ -27,6 +27,7 @@ type objectLink struct {
 	out         []addressed        // messages that have not left
 	posting     bool
 	keep        *time.Timer
+	report      *time.Timer // see reportUse
 }
 
 const (
@@ -46,6 +47,7 @@ func (p *party) findLink(to actor.ID) *objectLink {
 	if l == nil {
 		l = &objectLink{party: p, id: to, secret: rand.Text(), sendings: map[string]*sending{},
 			receipts: map[*receipt]bool{}}
+		l.report = time.AfterFunc(useEvery, l.reportUse)
 		p.links[to] = l
 	}
 	return l
@@ -65,6 +67,7 @@ func (l *objectLink) review() {
 		l.keep = nil
 	}
 	if l.stopPolling == nil && l.keep == nil && p.links[l.id] == l {
+		l.report.Stop()
 		delete(p.links, l.id)
 	}
 }

@@ -20,6 +20,7 @@ const (
 	messageAnswer  = "a" // the mailbox's epoch, the call's number, the reply or nil, whether it ran
 	messageKeep    = "k" // the secrets of the object's sendings that the caller still holds
 	messageClose   = "x" // the caller has no targets left
+	messageUse     = "u" // the milliseconds since the caller's last use, and then as messageKeep
 )
 
 const (
@@ -272,6 +273,8 @@ func (all *sessions) serveMessages(secret string, messages engine.Args) {
 					s.unclaimed.Reset(unclaimedTime)
 				}
 			}
+		case kind == messageUse:
+			all.serveUse(m, a)
 		case m == nil:
 		case kind == messageClose:
 			m.shut()

@@ -88,6 +88,7 @@ type receipt struct {
 	uses    session.Uses
 	adopted bool // JavaScript has them
 	keeps   bool // it counts in party.kept
+	isOwn   bool // it counts in party.own
 	backlog int  // bytes of its unanswered callbacks
 }
 
@@ -118,10 +119,16 @@ func (r *receipt) release(index int) {
 
 // drop forgets stubs that are released or broken.
 func (r *receipt) drop() {
-	if r.adopted || r.uses.IsReleased() {
-		delete(r.party.imports, r.number)
-		r.party.listen()
+	if !r.adopted && !r.uses.IsReleased() {
+		return
 	}
+
+	if r.isOwn {
+		r.isOwn = false
+		r.party.own--
+	}
+	delete(r.party.imports, r.number)
+	r.party.listen()
 }
 
 // disposeAll does nothing for nil.
@@ -171,8 +178,14 @@ func (s *step) receiveOwn(a engine.Args) (any, error) {
 	p := s.in.lockParty()
 	defer p.mu.Unlock()
 	v := &payload{stubs: new(stubList), sending: a.Int(0)}
-	p.describeStubs(v, "call")
-	tree, _ := p.receive(v, localRoute{}, true)
+	sent := p.describeStubs(v, "call")
+	tree, got := p.receive(v, localRoute{}, true)
+
+	if got != nil && !p.ended {
+		sent.isOwn, got.isOwn = true, true
+		p.own += 2
+		p.listen()
+	}
 	return tree[len(tree)-1], nil
 }
 

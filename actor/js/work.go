@@ -21,6 +21,9 @@ type instanceWork struct {
 	operations map[int]*lineage // by their numbers
 	changed    chan struct{}    // closed at the next change; nil if nobody waits for that
 
+	hasStubs         bool      // of others, or others have stubs of it: see party.listen
+	used, callerUsed time.Time // see session_keep.go
+
 	update   pending.Update
 	listed   bool // in the workTable
 	watched  bool // reviewWork has set a timer
@@ -108,12 +111,12 @@ func (in *instance) eachWork(kinds pending.Kind, yield func(pending.Work) bool) 
 	if in.sockets.marks.linger.Load() && stop(pending.Work{Kind: pending.Mark, Began: in.born}) {
 		return
 	}
-	if kinds&pending.Listener != 0 && in.hasListener() {
+	if kinds&pending.Listener != 0 && (in.work.hasStubs || in.hasListeningSocket()) {
 		yield(pending.Work{Kind: pending.Listener, Began: in.born})
 	}
 }
 
-func (in *instance) hasListener() bool {
+func (in *instance) hasListeningSocket() bool {
 	for _, l := range in.links {
 		if k, ok := l.(*socket); !ok || !k.Hibernates {
 			return true

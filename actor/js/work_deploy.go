@@ -59,7 +59,7 @@ func (in *instance) reviewWork() (outdated bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.work.update.Note(now, delay)
-	if !in.work.watched && works && in.life.Err() == nil {
+	if !in.work.watched && (works || in.work.hasStubs) && in.life.Err() == nil {
 		in.work.watched = true
 		wait := reviewEvery
 		if left := in.work.update.Left(now); left > 0 {

@@ -28,16 +28,21 @@ func (in *instance) findCause() error { return context.Cause(in.life) }
 func (in *instance) cutWork(why error) {
 	in.mu.Lock()
 	lost := in.listWork(pending.Lossy)
+	// Only a deferred update has promised to wait for stubs.
+	losesStubs := in.work.hasStubs && why == errUpdated && in.work.update.IsDeferred()
 	in.work.open = nil
 	in.delist()
 	in.mu.Unlock()
-	if len(lost) == 0 {
-		return
-	}
-	if in.object != nil && in.closesSockets() {
+
+	if len(lost) > 0 && in.object != nil && in.closesSockets() {
 		in.object.host.DismissSockets()
 	}
-	in.reportLoss(why, lost)
+	if losesStubs {
+		lost = append(lost, pending.Work{Kind: pending.Listener, Began: in.born})
+	}
+	if len(lost) > 0 {
+		in.reportLoss(why, lost)
+	}
 }
 
 // cutAllWork is for Close: the process may exit before the instances notice their end.
@@ -108,7 +113,8 @@ func (in *instance) reportLoss(why error, lost []pending.Work) {
 	rt.cfg.Logger.Warn("unfinished work was cut off", "worker", in.iso.version.Worker,
 		"in", in.name(), "waitUntil", n[promiseWork], "streams", n[streamWork],
 		"handlers", n[pending.Handler], "operations", n[pending.Operation],
-		"timers", n[pending.Timer], "reason", reason, "advice", remedy.Advise())
+		"timers", n[pending.Timer], "stubs", n[pending.Listener] > 0, "reason", reason,
+		"advice", remedy.Advise())
 }
 
 // add counts an instance, and reports whether the log has room for it.

@@ -11,7 +11,8 @@ const (
 	Stream                     // also a WebSocket that the Worker serves itself
 	Operation                  // such as a fetch or a call, or a callback that is about to run
 	Timer
-	// Listener is a WebSocket of accept(). It ends with the instance, so its client is always told.
+	// Listener is a WebSocket of accept(), or the stubs between an object and other instances. It
+	// ends with the instance, and has no end of its own that a hand-over could wait for.
 	Listener
 	// Mark is no work of the code: its sockets still say that it has some. If the instance ended
 	// now, they would close for no reason.
