@@ -1,6 +1,25 @@
 package host
 
-import "github.com/ringfence/ringfence/actor"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor"
+)
+
+// ConnectionOrder is the Order of a call that may have come over a connection.
+type ConnectionOrder interface {
+	Order
+	// Connection returns a context that ends with the connection. All calls of one connection
+	// return the same.
+	Connection() context.Context
+}
+
+func (c *Call) connection() context.Context {
+	if o, ok := c.Order.(ConnectionOrder); ok {
+		return o.Connection()
+	}
+	return context.Background()
+}
 
 // serveDirect answers a call of the family's DirectMethod, and reports whether c is one.
 func (sh *ownedShard) serveDirect(cl *class, c *Call) bool {
@@ -14,7 +33,7 @@ func (sh *ownedShard) serveDirect(cl *class, c *Call) bool {
 	r := &Result{Encoding: uint8(actor.EncodingMsgpack), Epoch: uint64(sh.lease.Epoch()),
 		Token: uint64(sh.lease.Token())}
 	go func() {
-		r.Value = f.Direct(c.Arg)
+		r.Value = f.Direct(c.connection(), c.Arg)
 		c.Respond(r)
 	}()
 	return true

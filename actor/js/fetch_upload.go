@@ -232,7 +232,7 @@ func (l *inlet) closeUnlessUsed() {
 }
 
 // servePush implements family.Family.Direct. It returns when the body has taken the piece.
-func (rt *Runtime) servePush(arg []byte) []byte {
+func (rt *Runtime) servePush(conn context.Context, arg []byte) []byte {
 	kind, b, _ := unwrap(arg, "")
 	if len(b) < 9 || len(b) < 9+int(b[8]) {
 		return []byte{packedNo}
@@ -242,7 +242,7 @@ func (rt *Runtime) servePush(arg []byte) []byte {
 		rt.serveReview(string(secret), time.Duration(offset)*time.Millisecond)
 		return []byte{packedYes}
 	} else if kind == pushPoll || kind == pushSession {
-		return rt.serveSession(kind, string(secret), piece)
+		return rt.serveSession(conn, kind, string(secret), piece)
 	}
 	account := rt.budget.Account(budget.Bodies)
 	defer account.Close()

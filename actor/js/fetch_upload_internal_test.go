@@ -23,7 +23,7 @@ func FuzzPieces(f *testing.F) {
 		// The other kinds carry no piece of an upload, and are confirmed even for unknown secrets.
 		kind, _, _ := unwrap(data, "")
 		ofUpload := kind != pushReview && kind != pushPoll && kind != pushSession
-		if reply := rt.servePush(data); ofUpload && reply[0] != packedNo {
+		if reply := rt.servePush(t.Context(), data); ofUpload && reply[0] != packedNo {
 			t.Error("a push without an upload is accepted")
 		}
 		if piece, _ := v.decodePiece(data); len(piece) > len(data) {

@@ -3,6 +3,7 @@ package js_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -20,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	cluster "github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/inmem"
 )
 
 func TestManualsExampleOfStubs(t *testing.T) {
@@ -124,5 +126,84 @@ func TestAuthorizeAndTailsSeeTheCallsOfStubs(t *testing.T) {
 				func(r *tail.Record) bool { return r.Method == "run().add" }) {
 			s.t.Errorf("Authorize has seen %q, and the tail %+v, %v", methods, answer, err)
 		}
+	})
+}
+
+// subscriber is a further process, one of whose requests listens to Room/a for a minute.
+type subscriber struct {
+	host    *inmem.Host
+	request sync.WaitGroup
+}
+
+func startSubscriber(s site, c *nodetest.Cluster, ip string) *subscriber {
+	host, err := c.Network().Host(ip)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	client, err := cluster.Dial(s.t.Context(), []string{c.Node(0).Addr()},
+		&cluster.Options{Net: host.Dial})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	s.t.Cleanup(func() { client.Close() })
+
+	source := new(jstest.Source)
+	source.Program.Store(s.program)
+	s.rt = js.New(js.Config{Source: source, Isolates: 1, Logger: slog.New(slog.DiscardHandler),
+		Objects: func(id actor.ID) actor.Ref { return client.Object(id.Class, id.Key) }})
+	s.t.Cleanup(s.rt.Close)
+
+	sub := &subscriber{host: host}
+	sub.request.Go(func() {
+		s.is(`await `+room+`.run("this.listener = a.dup()", () => "heard")
+			await scheduler.wait(60_000); return 1`, "1")
+	})
+	time.Sleep(2 * time.Second) // virtual
+	return sub
+}
+
+const broadcast = `return ` + room + `.run("return this.listener().catch(() => 'lost')")`
+
+func TestABroadcastDoesNotWaitForASubscriberWhoseConnectionIsLost(t *testing.T) {
+	slowtest.Only(t)
+	withPeersOnCluster(t, nil, func(s site, c *nodetest.Cluster) {
+		for i, isPolling := range []bool{true, false} {
+			sub := startSubscriber(s, c, fmt.Sprint("10.0.3.", i+1))
+			owner := c.Host(c.Owner("Room", "a"))
+			if !isPolling { // the poll returns a callback, and no further one arrives
+				c.Network().CutOneWay(sub.host, owner)
+				s.is(`await `+room+`.run("this.listener().catch(() => {})"); return 1`, "1")
+			}
+			sub.host.Unplug()
+			c.Network().Reset(sub.host, owner)
+
+			began := time.Now()
+			s.is(broadcast, `"lost"`)
+			if took := time.Since(began); took > 5*time.Second {
+				s.t.Errorf("with a waiting poll: %v; the broadcast has taken %v", isPolling, took)
+			}
+			sub.request.Wait()
+		}
+	})
+}
+
+func TestASubscriptionOutlastsAReconnect(t *testing.T) {
+	slowtest.Only(t)
+	withPeersOnCluster(t, nil, func(s site, c *nodetest.Cluster) {
+		sub := startSubscriber(s, c, "10.0.3.1")
+		for range 3 {
+			if c.Network().Reset(sub.host, c.Host(c.Owner("Room", "a"))) == 0 {
+				s.t.Error("the subscriber had no connection")
+			}
+			s.is(broadcast, `"heard"`)
+			time.Sleep(10 * time.Second) // virtual
+			s.is(broadcast, `"heard"`)
+		}
+
+		// Its connection to another node ends, and shards move to the object's node.
+		c.Stop((c.Owner("Room", "a") + 1) % c.Len())
+		time.Sleep(10 * time.Second)
+		s.is(broadcast, `"heard"`)
+		sub.request.Wait()
 	})
 }

@@ -1,6 +1,7 @@
 package js
 
 import (
+	"context"
 	"math/rand/v2"
 	"time"
 
@@ -28,6 +29,9 @@ const (
 	// emptyPollTime replaces pullTime while no object uses the mailbox. The call that will use it
 	// may have gone to a new owner.
 	emptyPollTime = time.Second
+	// reconnectTime replaces unclaimedTime once the connection of the last poll has ended. A live
+	// caller pauses for maxPushPause at most, and its client for a second between two dials.
+	reconnectTime = 3 * time.Second
 )
 
 // mailbox has the messages for one objectLink. It outlasts an instance, so that it can tell the
@@ -47,6 +51,8 @@ type mailbox struct {
 	polls    int
 	news     chan struct{} // closed at the next change; nil if no poll waits
 	unpolled *time.Timer
+	conn     context.Context // of the last poll; nil before the first
+	unwatch  func() bool     // stops waiting for its end
 }
 
 // waitingCall is a callback without an answer.
@@ -101,6 +107,9 @@ func (m *mailbox) shut() {
 	m.closed = true
 	delete(m.mailboxes, m.secret)
 	m.unpolled.Stop()
+	if m.conn != nil {
+		m.unwatch()
+	}
 	m.abandonCalls(nil)
 	for r := range m.receipts {
 		r.drop()
@@ -197,17 +206,17 @@ func (m *mailbox) acknowledge(number int) {
 // servePoll takes an epoch, the number up to which the caller has its messages, secrets, and
 // whether it must not wait. It returns the epoch, the number of the first message, the messages,
 // those of the secrets that no object holds, and whether one holds any.
-func (all *sessions) servePoll(secret string, a engine.Args) []any {
+func (all *sessions) servePoll(conn context.Context, secret string, a engine.Args) []any {
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	m := all.openMailbox(secret)
 	if a.Number(0) == m.epoch {
 		m.acknowledge(a.Int(1))
 	}
-	m.unpolled.Reset(unclaimedTime) // not after the wait: the caller may die during that
+	m.notePoll(conn) // not after the wait: the caller may die during that
 	gone := m.listGone(a.List(2))
 	if m.queue.Acked() == m.queue.Last() && len(gone) == 0 && !a.Bool(3) && !all.stopped {
-		m.awaitNews()
+		m.awaitNews(conn)
 	}
 	var messages []any
 	for _, message := range m.queue.Take(pollBytes) {
@@ -219,6 +228,30 @@ func (all *sessions) servePoll(secret string, a engine.Args) []any {
 	reply := []any{m.epoch, float64(m.queue.Acked() + 1), messages, gone, len(m.receipts) > 0}
 	m.review()
 	return reply
+}
+
+// notePoll gives the caller unclaimedTime for its next poll, or reconnectTime from the end of this
+// poll's connection. A process that dies or stops closes its connections, but may send no
+// messageClose. Without the shorter time, each broadcast would wait that long for its answer.
+func (m *mailbox) notePoll(conn context.Context) {
+	if conn.Err() == nil {
+		m.unpolled.Reset(unclaimedTime)
+	}
+	if conn == m.conn {
+		return
+	}
+
+	if m.conn != nil {
+		m.unwatch()
+	}
+	m.conn = conn
+	m.unwatch = context.AfterFunc(conn, func() {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.conn == conn && !m.closed {
+			m.unpolled.Reset(reconnectTime)
+		}
+	})
 }
 
 // listGone returns the secrets of the sendings that no object holds.
@@ -238,7 +271,7 @@ func (m *mailbox) listGone(secrets engine.Args) (gone []any) {
 	return gone
 }
 
-func (m *mailbox) awaitNews() {
+func (m *mailbox) awaitNews(conn context.Context) {
 	limit := pullTime
 	if len(m.receipts) == 0 {
 		limit = emptyPollTime
@@ -253,6 +286,7 @@ func (m *mailbox) awaitNews() {
 	select {
 	case <-news:
 	case <-late.C:
+	case <-conn.Done():
 	}
 	m.mu.Lock()
 	m.polls--
@@ -302,7 +336,8 @@ func (m *mailbox) answer(number int, raw []byte, ran bool) {
 }
 
 // serveSession answers a push of the kinds pushPoll and pushSession.
-func (rt *Runtime) serveSession(kind byte, secret string, encoded []byte) []byte {
+func (rt *Runtime) serveSession(conn context.Context, kind byte, secret string,
+	encoded []byte) []byte {
 	content, err := decodeContent(callPayload, encoded)
 	list, _ := content.([]any)
 	if err != nil {
@@ -311,6 +346,7 @@ func (rt *Runtime) serveSession(kind byte, secret string, encoded []byte) []byte
 		rt.sessions.serveMessages(secret, list)
 		return []byte{packedYes}
 	}
-	reply, _ := encodeContent(callPayload, rt.sessions.servePoll(secret, list)) // it cannot fail
+	answer := rt.sessions.servePoll(conn, secret, list)
+	reply, _ := encodeContent(callPayload, answer) // it cannot fail
 	return reply
 }

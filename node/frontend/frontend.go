@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/ring"
@@ -158,8 +157,7 @@ func (f *Frontend) Handler(c *tcp.Conn) tcp.Handler {
 	if c.Purpose() == transport.PurposeSockets {
 		return &gateway{f: f, c: c, lines: map[uint64]*line{}}
 	}
-	s := &session{f: f, c: c, who: c.Peer().Principal}
-	s.running.last = time.Now()
+	s := newSession(f, c)
 	switch c.Purpose() {
 	case transport.PurposeCalls:
 		s.lane = f.cfg.Host.NewLane(c.Yield)

@@ -37,7 +37,7 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 	s := tcp.NewServer(tcp.ServerConfig{
 		Handshake: func(transport.Hello) transport.HelloReply { return transport.HelloReply{} },
-		Handler:   func(c *tcp.Conn) tcp.Handler { return &session{f: f, c: c} },
+		Handler:   func(c *tcp.Conn) tcp.Handler { return newSession(f, c) },
 	})
 	ctx, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup

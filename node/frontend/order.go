@@ -1,6 +1,8 @@
 package frontend
 
 import (
+	"context"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 )
@@ -35,6 +37,16 @@ func (d *delivery) WouldOvertake() bool {
 	defer b.mu.Unlock()
 	r, ok := b.refused[d.stream]
 	return ok && r.generation == d.generation && r.barrier != 0 && r.barrier < d.place
+}
+
+var _ host.ConnectionOrder = (*delivery)(nil)
+
+// Connection implements host.ConnectionOrder.
+func (d *delivery) Connection() context.Context {
+	if d.from == nil {
+		return context.Background()
+	}
+	return d.from.life
 }
 
 // inSeries is the host.Order of a call that belongs to a transport.Series.

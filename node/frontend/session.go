@@ -1,8 +1,10 @@
 package frontend
 
 import (
+	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -21,7 +23,17 @@ type session struct {
 	late    lateReplies
 	running runningRequests
 
+	life context.Context // ends with the connection
+	end  context.CancelFunc
+
 	class, method string // of the last call; the next one usually has the same
+}
+
+func newSession(f *Frontend, c *tcp.Conn) *session {
+	s := &session{f: f, c: c, who: c.Peer().Principal}
+	s.life, s.end = context.WithCancel(context.Background())
+	s.running.last = time.Now()
+	return s
 }
 
 // Closed implements tcp.Handler.
@@ -30,6 +42,7 @@ func (s *session) Closed(*tcp.Conn, error) {
 		s.lane.End()
 	}
 	s.running.withdrawAll()
+	s.end()
 }
 
 // Frame implements tcp.Handler. It runs on the connection's reading goroutine. It blocks only if

@@ -2,7 +2,10 @@
 // deployments, while a host gets its classes once.
 package family
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // Family says which names a class serves. The class is not served under its own name, and a class
 // that a host was given by name goes first.
@@ -17,7 +20,10 @@ type Family struct {
 	// Direct answers the calls of DirectMethod at the object's owner, in msgpack. It may block.
 	// They are no events, and pass neither Authorize nor the output gate. So Direct must check its
 	// caller, and its result must not depend on storage.
-	Direct       func(arg []byte) []byte
+	//
+	// conn ends with the connection of the call, and is the same for all calls of that connection.
+	// It never ends for a caller in this process.
+	Direct       func(conn context.Context, arg []byte) []byte
 	DirectMethod string
 	Work         Work // may be nil
 	// NoteStop says that all further hand-overs belong to the stop of the process. It may be nil.
