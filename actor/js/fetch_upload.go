@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/internal/pending"
 )
 
 // This file streams the body of a request to an object. The call of fetch has a secret in place of
@@ -33,6 +35,7 @@ const (
 	pushLast   = 'l'
 	pushBroken = 'b'
 	pushReview = 'r' // see askHolder; its offset is the time left, in milliseconds
+	pushKept   = 'k' // see askWhetherKept
 	// These two have the secret of a mailbox: see session_mailbox.go.
 	pushPoll    = 'p'
 	pushSession = 's'
@@ -132,6 +135,7 @@ func (l *inlet) outliveCall() {
 
 // arrival is the object's side of a streamed request.
 type arrival struct {
+	inlet  *inlet
 	to     *io.PipeWriter
 	lost   error       // the reader gets it if the upload breaks
 	silent *time.Timer // ends the upload of a sender that has died
@@ -150,7 +154,7 @@ func (in *instance) openArrival(secret string, length int64, lost error) *inlet 
 	l, all := in.newInlet(in.newNumber()), &in.iso.rt.arrivals
 	from, to := io.Pipe()
 	l.open(from, length)
-	a := &arrival{to: to, lost: lost,
+	a := &arrival{inlet: l, to: to, lost: lost,
 		silent: time.AfterFunc(unpulledTime, func() { to.CloseWithError(lost) })}
 	all.Store(secret, a)
 	l.onClose(func() {
@@ -185,32 +189,38 @@ func (o *object) serveUpload(ctx context.Context, r engine.Args, cf any) (any, e
 
 // keepUpload is inlet.keep within an event. It returns result, unless the event cannot go on.
 func (o *object) keepUpload(ctx context.Context, l *inlet, result error) error {
-	if l == nil || !l.mayBeReadLater() {
+	// Most bodies that nobody has touched are never read, so they must not fill a short budget.
+	if l == nil || !l.mayBeReadLater() || !l.used.Load() && !o.rt.hasPlentyOfRoom() {
 		l.close()
 		return result
 	}
-	defer o.use(l.in)()
-	err := o.state.Await(ctx, func(ctx context.Context) error {
-		l.keep(ctx)
-		return nil
-	})
-	if err != nil {
+
+	if err := o.awaitUpload(ctx, l.in, l.keep); err != nil {
 		return err
 	}
 	return result
 }
 
-// mayBeReadLater reports whether to keep an upload whose response is complete. Most bodies that
-// nobody has touched are never read, so those are kept only while memory is plentiful.
-func (l *inlet) mayBeReadLater() bool {
-	if l.life.Err() != nil {
-		return false
-	}
-	b := l.in.iso.rt.budget
-	l.in.mu.Lock()
-	defer l.in.mu.Unlock()
-	return l.reading.Load() || l.in.loop.Pending() > 0 && (l.used.Load() || b.Room() > b.Limit()/4)
+// awaitUpload lets an event of in wait for a body before it replies.
+func (o *object) awaitUpload(ctx context.Context, in *instance, wait func(context.Context)) error {
+	defer o.use(in)()
+	return o.state.Await(ctx, func(ctx context.Context) error {
+		wait(ctx)
+		return nil
+	})
 }
+
+// mayBeReadLater reports whether code may read a body after its handler has returned.
+//
+// A callback that has yet to run counts as an operation. Otherwise a busy node would drop a body
+// between the end of one read and the step that begins the next.
+func (l *inlet) mayBeReadLater() bool {
+	in := l.in
+	return l.life.Err() == nil && (l.reading.Load() || in.hasWaitUntil() ||
+		in.object != nil && in.hasWork(pending.Operation|pending.Timer))
+}
+
+func (rt *Runtime) hasPlentyOfRoom() bool { return rt.budget.Room() > rt.budget.Limit()/4 }
 
 // keep reads the rest of an upload before its response ends. A sender stops when it has the
 // response, so code that saves the body in the background would lose it.
@@ -243,6 +253,12 @@ func (rt *Runtime) servePush(conn context.Context, arg []byte) []byte {
 		return []byte{packedYes}
 	} else if kind == pushPoll || kind == pushSession {
 		return rt.serveSession(conn, kind, string(secret), piece)
+	} else if kind == pushKept {
+		a, ok := rt.arrivals.Load(strings.TrimPrefix(string(secret), keptPrefix))
+		if ok && a.(*arrival).inlet.kept.Load() {
+			return []byte{packedYes}
+		}
+		return []byte{packedNo}
 	}
 	account := rt.budget.Account(budget.Bodies)
 	defer account.Close()

@@ -291,3 +291,27 @@ func TestAnUnreadSmallResponseHoldsNothing(t *testing.T) {
 		s.want(`return inside("return this.kept")`, "abc")
 	})
 }
+
+// Between the end of one read and its next step, an object has no pending operation.
+func TestAnUploadIsKeptWhileItsReaderWaitsForItsTurn(t *testing.T) {
+	const saves = `const reader = request.body.getReader()
+		ctx.waitUntil((async () => {
+		  let n = (await reader.read()).value.length
+		  for (let r; !(r = await reader.read()).done;) n += r.value.length
+		  console.log("saved", n + ";")
+		})())
+		await ctx.blockConcurrencyWhile(() => scheduler.wait(100))
+		return new Response()`
+	withSite(t, func(s site) {
+		r, to := uploads(forwards(saves), -1)
+		go func() {
+			defer to.Close()
+			for range 3 {
+				to.Write(make([]byte, 40_000))
+				time.Sleep(time.Second) // virtual
+			}
+		}()
+		s.get(r)
+		s.wantSaved(120_000, 1)
+	})
+}

@@ -29,6 +29,7 @@ type inlet struct {
 	// reading says that a read waits, or that the body is passed on and has no response yet.
 	reading atomic.Bool
 	passed  atomic.Bool  // Go reads it in place of JavaScript
+	kept    atomic.Bool  // its sender must not end with the reply: see payload_keep.go
 	usedAt  atomic.Int64 // the age of the instance when it was opened, or last used
 
 	writer *io.PipeWriter // set if JavaScript writes it: see inlet_write.go
@@ -141,7 +142,7 @@ func (l *inlet) open(source io.Reader, length int64) {
 }
 
 // closeUnread spares a body that has travelled in a call while its method runs. That body holds no
-// connection, and keepArguments starts its timer again.
+// connection, and limitArguments starts its timer again.
 func (l *inlet) closeUnread() {
 	if l.returned == nil || closed(l.returned) {
 		l.close()

@@ -9,6 +9,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/internal/body"
@@ -26,6 +27,9 @@ type argumentStream struct {
 	from    *inlet
 	account budget.Account // for pieces
 	detach  func() bool    // lets it outlive its gathering
+
+	flowed atomic.Int64 // pieces that have left
+	kept   bool         // its method may read it after the reply: see payload_keep.go
 
 	// Only the gathering changes these two.
 	ended   bool // pieces have all of it
@@ -64,6 +68,12 @@ func (s *argumentStream) join() []byte {
 
 // next is Body.Next, and begins with the gathered pieces.
 func (s *argumentStream) next(ctx context.Context) (piece []byte, end error) {
+	defer func() {
+		if len(piece) > 0 {
+			s.flowed.Add(1)
+		}
+	}()
+
 	s.mu.Lock()
 	closed := s.closed
 	if len(s.pieces) > 0 {
@@ -99,6 +109,10 @@ func (g *gathering) outliveCall(flowing []*argumentStream) {
 		s.detach()
 		s.from.onClose(s.close)
 		s.from.outliveCall()
+		if s.kept {
+			s.from.reading.Store(true) // so its own sender keeps it too
+			s.keepAlive(s.from.in)
+		}
 	}
 	g.close()
 	g.payload = nil
@@ -122,6 +136,7 @@ func (q *queuedCall) awaitFlowing(ctx context.Context, pending *actor.Pending,
 	} else if err != nil {
 		return err
 	}
+	pusher.askWhetherKept(flowing)
 	q.gathering.outliveCall(flowing)
 	if how, _, _ := unwrap(raw, ""); how == threw {
 		if err := findSystemFailure(flowing); err != nil {

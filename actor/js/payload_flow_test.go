@@ -51,18 +51,6 @@ func TestSlowStreamFlowsWhileItsMethodRuns(t *testing.T) {
 	})
 }
 
-func TestStreamFlowsAfterItsMethodHasReturned(t *testing.T) {
-	withStubs(t, 0, func(s site, stub string) {
-		const saves = `"ctx.waitUntil(read(arg).then(t => console.log('saved', t), console.log))"`
-		s.is(stub+`await stub.run(`+saves+`, drip(700, 5))
-			return scheduler.wait(5000).then(() => 1)`, "1")
-		s.logged("saved aaaaa", 1)
-		s.is(stub+`await stub.run(`+saves+`, drip(700, 5)); return 1`, "1")
-		s.logged("disconnected prematurely", 1)
-		s.logged("saved", 1)
-	})
-}
-
 func TestStreamThatNobodyReadsIsCancelled(t *testing.T) {
 	withStubs(t, 0, func(s site, stub string) {
 		for i, code := range []string{"", "await arg.cancel()", "throw 1"} {

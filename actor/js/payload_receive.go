@@ -41,13 +41,19 @@ func (o *object) servePayload(ctx context.Context, kind byte, method string, con
 	} else if kind == callWithStreams && in.iso.version.GathersStreams {
 		return nil, refuseKind(kind) // the caller then sends them in the call
 	}
-	defer keepArguments(in.openArguments(p, func(secret string, length int64) *inlet {
+
+	inlets := in.openArguments(p, func(secret string, length int64) *inlet {
 		return in.openArrival(secret, length, errArgumentLost)
-	}))
+	})
+	defer limitArguments(inlets)
 	if p.stubs != nil {
-		return o.serveWithStubs(ctx, in, method, p)
+		return o.serveWithStubs(ctx, in, method, p, inlets)
 	}
+
 	result, err := o.eventOn(ctx, in, "method", p.nameMethod(method), p.makeTree())
+	if err == nil {
+		err = o.keepArguments(ctx, inlets, result)
+	}
 	return o.encodeOutcome(ctx, callMethod, method, result, err)
 }
 
@@ -58,18 +64,40 @@ func (r *request) servePayload(ctx context.Context, kind byte, method string, co
 	if err != nil {
 		return nil, err
 	}
-	defer keepArguments(r.in.openArguments(p, func(secret string, _ int64) *inlet {
-		return r.in.openFlowing(flowing[slices.IndexFunc(flowing,
-			func(s *argumentStream) bool { return s.secret == secret })])
-	}))
+
+	sources := map[*inlet]*argumentStream{}
+	inlets := r.in.openArguments(p, func(secret string, _ int64) *inlet {
+		s := flowing[slices.IndexFunc(flowing,
+			func(s *argumentStream) bool { return s.secret == secret })]
+		l := r.in.openFlowing(s)
+		sources[l] = s
+		return l
+	})
+	defer limitArguments(inlets)
+
+	var result any
 	if p.stubs != nil {
-		return r.callWithStubs(ctx, method, p)
+		result, err = r.callWithStubs(ctx, method, p)
+	} else {
+		result, err = r.call(ctx, "method", p.nameMethod(method), p.makeTree())
 	}
-	return r.call(ctx, "method", p.nameMethod(method), p.makeTree())
+	if err == nil {
+		err = r.keepArguments(ctx, inlets, result)
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	for l, s := range sources {
+		if s.kept = l.kept.Load(); s.kept {
+			s.keepAlive(r.in)
+		}
+	}
+	return result, nil
 }
 
 // openArguments replaces the large and the flowing bodies of p with inlets. Give those to
-// keepArguments when the method has returned.
+// limitArguments when the method has returned.
 func (in *instance) openArguments(p *payload,
 	openFlowing func(secret string, length int64) *inlet) (inlets []*inlet) {
 	for i, b := range p.bodies {
@@ -88,8 +116,8 @@ func (in *instance) openArguments(p *payload,
 	return inlets
 }
 
-// keepArguments bounds the memory of the bodies that a method has left open.
-func keepArguments(inlets []*inlet) {
+// limitArguments bounds the memory of the bodies that a method has left open.
+func limitArguments(inlets []*inlet) {
 	for _, l := range inlets {
 		if l.life.Err() != nil {
 			continue

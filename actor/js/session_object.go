@@ -14,15 +14,18 @@ import (
 // ackTime is how long a reply waits until its caller has the callbacks before it.
 const ackTime = 2 * time.Second
 
-// serveWithStubs runs a method whose arguments have stubs.
+// serveWithStubs runs a method whose arguments have stubs. inlets are those of openArguments.
 func (o *object) serveWithStubs(ctx context.Context, in *instance, method string,
-	v *payload) ([]byte, error) {
+	v *payload, inlets []*inlet) ([]byte, error) {
 	p := in.lockParty()
 	box := p.findMailbox(v.stubs)
 	tree, got := p.receive(v, box, false)
 	p.noteCall()
 	p.mu.Unlock()
 	result, err := o.eventOn(ctx, in, "methodWithStubs", v.nameMethod(method), tree)
+	if err == nil {
+		err = o.keepArguments(ctx, inlets, result)
+	}
 	reply, err := o.encodeOutcome(ctx, callMethod, method, result, err)
 	return p.finishEvent(ctx, box, got, reply, err)
 }

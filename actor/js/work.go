@@ -21,6 +21,7 @@ type instanceWork struct {
 	operations map[int]*lineage // by their numbers
 	changed    chan struct{}    // closed at the next change; nil if nobody waits for that
 
+	waitUntils       int       // promises of the code, among open
 	hasStubs         bool      // of others, or others have stubs of it: see party.listen
 	used, callerUsed time.Time // see session_keep.go
 
@@ -202,12 +203,33 @@ const (
 
 var workFuncs = map[string]stepFunc{
 	"beginWork": func(s *step, _ engine.Args) (any, error) {
+		s.in.countWaitUntil(1)
 		return s.in.beginWork(promiseWork).number, nil
 	},
 	"endWork": func(s *step, a engine.Args) (any, error) {
+		s.in.countWaitUntil(-1)
 		s.in.endWork(a.Int(0))
 		return nil, nil
 	},
+	"hasWaitUntil": func(s *step, _ engine.Args) (any, error) {
+		return s.in.hasWaitUntil(), nil
+	},
+}
+
+func (in *instance) countWaitUntil(delta int) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.work.waitUntils += delta
+}
+
+// hasWaitUntil reports whether the code has asked to go on after its events.
+func (in *instance) hasWaitUntil() bool {
+	if in.request != nil {
+		return in.request.lingers.Load()
+	}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	return in.work.waitUntils > 0
 }
 
 // beginWork counts work until its end is called. An object must call it within an event. Otherwise

@@ -163,6 +163,7 @@ export interface Host {
   parseDuration(text: string): number | null
   beginWork(): number
   endWork(work: number): void
+  hasWaitUntil(): boolean
 
   openSocket(op: Op<[Result<Answer>, link: number, lingers: boolean]>, cls: string, key: string,
     request: [...Sent, cf?: string]): void

@@ -151,6 +151,21 @@ func (b *Body) ReadAhead(ctx context.Context, n int64) error {
 	return b.end
 }
 
+// Progress returns how many bytes have arrived, and a channel that is closed when that may have
+// changed. The channel is nil once the source has ended.
+func (b *Body) Progress() (arrived int64, changed <-chan struct{}) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.end != nil {
+		return b.read, nil
+	}
+
+	if b.changed == nil {
+		b.changed = make(chan struct{})
+	}
+	return b.read, b.changed
+}
+
 // Whole returns the whole body without taking it. It returns nil unless all has arrived and nothing
 // was taken.
 func (b *Body) Whole() []byte {
