@@ -83,7 +83,7 @@ func (st stub) finishCall(op operation, sent *sending, raw []byte, err error) {
 	var got *receipt
 	p := st.party
 	p.mu.Lock()
-	if v != nil {
+	if v != nil && !v.isPlain() {
 		tree, got = p.receive(v, st.route, true)
 	}
 	if sent != nil && (sent.link != nil || err != nil) {
@@ -98,6 +98,11 @@ func (st stub) finishCall(op operation, sent *sending, raw []byte, err error) {
 		op.failCall(err)
 	case v == nil:
 		op.complete(p.in.holdResult(string(callMethod), raw))
+	case v.isPlain():
+		op.complete(p.in.holdUntilStep(len(raw), func() (any, error) {
+			tree, err := value.Decode(v.value)
+			return []any{true, tree}, err
+		}))
 	default:
 		result, err := p.in.holdUntilStep(len(raw),
 			func() (any, error) { return []any{true, tree}, nil })
@@ -213,7 +218,7 @@ func (s *step) takeStubCall(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	tree, _ := p.receive(v, c.back, true)
+	tree, _ := p.receiveArguments(v, c.back)
 	return []any{c.target.number, c.index, tree}, nil
 }
 

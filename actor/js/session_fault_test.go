@@ -21,6 +21,7 @@ import (
 // pushPath is the way of polls and answers from a request to its object.
 type pushPath struct {
 	inFlight atomic.Int64
+	calls    atomic.Int64 // all that the request has made, pushes or not
 	// fault replaces each push, which send makes. Its argument begins with 'p' in a poll.
 	fault atomic.Pointer[func(arg []byte, reply *actor.Raw, send func() error) error]
 }
@@ -34,8 +35,15 @@ type pushRef struct {
 	path *pushPath
 }
 
+func (r pushRef) Start(ctx context.Context, method string, arg any,
+	opts ...actor.CallOption) *actor.Pending {
+	r.path.calls.Add(1)
+	return r.Ref.Start(ctx, method, arg, opts...)
+}
+
 func (r pushRef) Call(ctx context.Context, method string, arg, reply any,
 	opts ...actor.CallOption) error {
+	r.path.calls.Add(1)
 	send := func() error { return r.Ref.Call(ctx, method, arg, reply, opts...) }
 	if method != "ringfence_push" {
 		return send()

@@ -50,7 +50,7 @@ func (o *object) serveStub(ctx context.Context, method string, content any) ([]b
 	}
 	p := target.party
 	box := p.findMailbox(v.stubs)
-	tree, got := p.receive(v, box, true)
+	tree, got := p.receiveArguments(v, box)
 	p.noteCall()
 	all.mu.Unlock()
 	o.lastEvent = time.Now()

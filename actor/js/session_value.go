@@ -109,6 +109,18 @@ func (p *party) receive(v *payload, via route, inSession bool) (tree []any, r *r
 	return append(v.makeTree(), []any{number, count, inSession}), r
 }
 
+// isPlain reports whether a payload is only a value. It then crosses as that of a method
+// does, which saves most of the work of a small call.
+func (v *payload) isPlain() bool { return v.stubs == nil && len(v.bodies) == 0 }
+
+// receiveArguments is receive for the arguments of a stub's call.
+func (p *party) receiveArguments(v *payload, via route) (tree any, r *receipt) {
+	if v.isPlain() {
+		return v.value, nil
+	}
+	return p.receive(v, via, true)
+}
+
 func (r *receipt) release(index int) {
 	r.route.release(r, index)
 	if r.uses.IsReleased() {

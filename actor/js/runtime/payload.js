@@ -182,7 +182,7 @@ export function openPayload(bodies, receipt = undefined) {
     if (typeof content === "string") return new Source(content)
     if (number === null) return new Source(new Uint8Array(/** @type {ArrayBuffer} */ (content)))
     if (receipt?.inSession) {
-      const stream = load("./rpc-streams.js").openReadable(receipt.take(number))
+      const stream = load("./rpc-streams.js").openReadable(receipt, number)
       allowByob(stream)
       lengths.set(stream, length)
       return new Source(null, "", stream)

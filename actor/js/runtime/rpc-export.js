@@ -142,6 +142,7 @@ export function callTarget(context, number, index, tree, isEvent = false) {
     if (isEvent) host.notePath(path.length > 0 ? "." + path.join(".") : "()")
     if (target === undefined) throw new Error("RPC stub used after being disposed.")
     const result = await runNested(nesting, () => followPath(target, path.map(String), args))
+    for (const inflow of /** @type {any} */ (tree)?.receipt?.inflows ?? []) inflow.keep()
     return packForSession(result, true)
   })
 }

@@ -1,11 +1,20 @@
-// Streams as targets: each WritableStream in RPC, and the bodies in the calls of stubs. Each chunk
-// is a call, so the slower side sets the pace.
+// Streams as targets: each WritableStream in RPC, and the bodies in the calls of stubs. The chunks
+// that gather during one call share the next, and a full batch makes the faster side wait.
+//
+// A target of 0.4.0 has only read, write and close, each for one chunk.
+import { current, host } from "./host.js"
 import { dispose } from "./language.js"
+import { Batch, BATCH_CHUNKS, batchBytes, unpackBatch } from "./rpc-batch.js"
+import { defer, ignore } from "./streams-promise.js"
+import { sourceOf } from "./streams-readable.js"
+import { Reader } from "./streams-source.js"
 import { ReadableStream, WritableStream } from "./streams.js"
 
 /** @typedef {import("./rpc-stub.js").Handle} Handle */
+/** @typedef {import("./rpc-batch.js").Packed} Packed */
+/** @typedef {import("./streams-source.js").Source} Source */
 
-const ignore = () => {}
+const RESOLVED = Promise.resolve()
 
 /** @param {any} stream @returns {() => object} takes the stream from its owner */
 export function offerWritable(stream) {
@@ -13,57 +22,287 @@ export function offerWritable(stream) {
   return () => {
     const writer = stream.getWriter()
     writer.closed.catch(ignore)
+    /** The last batch. Its sender takes it as written already. @type {Promise<unknown>} */
+    let written = Promise.resolve()
+
+    // It does nothing after a close.
+    const abort = () => writer.abort(new Error("WritableStream received over RPC was " +
+      "disconnected because the remote execution context has ended.")).catch(ignore)
+
     return {
-      write: (/** @type {unknown} */ chunk) => writer.write(chunk),
-      close: () => writer.close(),
-      [dispose]() { // it does nothing after a close
-        writer.abort(new Error("WritableStream received over RPC was disconnected because the " +
-          "remote execution context has ended.")).catch(ignore)
+      /** Its result says that writeBatch exists. @param {unknown} chunk */
+      write: (chunk) => writer.write(chunk).then(() => true),
+      /** @param {Packed} packed */
+      writeBatch(packed) {
+        /** @type {Promise<void>[]} */
+        const writes = []
+        unpackBatch(packed, (chunk) => writes.push(writer.write(chunk)))
+        written = Promise.all(writes).then(ignore)
+        current.waitUntil?.(written.catch(ignore)) // the sender's reply may end this request
+        return written
       },
+      close: () => written.then(() => writer.close()),
+      [dispose]() { written.then(abort, abort) },
     }
   }
 }
 
-/** @param {Handle} handle */
-export function openWritable(handle) {
-  /** @param {unknown} error */
-  const fail = (error) => {
-    handle.dispose()
-    throw error
+/**
+ * The sink of a received WritableStream. After the first write, a write does not wait for its
+ * answer, as in workerd. Otherwise each chunk would cost a round trip.
+ */
+class Outflow {
+  #handle
+  /** @type {{ error(reason: unknown): void } | undefined} */
+  #controller
+  #hasBatches = false
+  #batch = new Batch()
+  /** The calls of writeBatch without an answer. */
+  #calls = 0
+  /** Resolves after the last of them. @type {Promise<unknown>} */
+  #answered = Promise.resolve()
+  /** What was written since a write has last waited. */
+  #bytes = 0
+  #chunks = 0
+  /** The bytes before that. */
+  #sent = 0
+
+  /** @param {Handle} handle */
+  constructor(handle) { this.#handle = handle }
+
+  /** @param {{ error(reason: unknown): void }} controller */
+  start(controller) { this.#controller = controller }
+
+  /** @param {unknown} chunk */
+  write(chunk) {
+    const isData = typeof chunk === "string" || chunk instanceof Uint8Array ||
+      chunk instanceof ArrayBuffer
+    if (!this.#hasBatches || !isData) {
+      return this.#call("write", chunk).then((answer) => { this.#hasBatches = answer === true })
+    }
+
+    const before = this.#batch.size
+    this.#batch.add(chunk)
+    this.#bytes += this.#batch.size - before
+    if (++this.#chunks >= BATCH_CHUNKS || this.#bytes >= batchBytes(this.#sent)) {
+      this.#sent += this.#bytes
+      this.#bytes = this.#chunks = 0
+      return this.flush()
+    }
+
+    if (this.#calls === 0) this.flush()
+    else if (this.#batch.parts.length === 1) this.#flushLater()
   }
-  return new WritableStream({
-    write: (chunk) => handle.use(["write"], [chunk]).catch(fail),
-    close: () => handle.use(["close"], []).then(() => handle.dispose(), fail),
-    abort: () => handle.dispose(),
-  })
+
+  close() { return this.#call("close").then(() => this.#handle.dispose()) }
+
+  abort() {
+    this.flush()
+    this.#handle.dispose()
+  }
+
+  /**
+   * Chunks whose writes have resolved leave after the last answer at the latest, and before any
+   * other call or result of their instance. Otherwise a "commit" could overtake them, or their
+   * request could end without them.
+   */
+  #flushLater() {
+    (current.unsent ??= new Set()).add(this)
+    current.waitUntil?.(this.#answered)
+  }
+
+  /** Sends the batch. It returns the answer, whose failure also fails the stream. */
+  flush() {
+    current.unsent?.delete(this)
+    if (this.#batch.parts.length === 0) return undefined
+
+    const packed = this.#batch.pack()
+    this.#batch = new Batch()
+    this.#calls++
+    const answer = this.#call("writeBatch", packed)
+    this.#answered = answer.then(() => {
+      if (--this.#calls === 0) this.flush()
+    }, (error) => this.#controller?.error(error))
+    return answer
+  }
+
+  /** @param {string} name @param {unknown[]} args */
+  #call(name, ...args) {
+    return this.#handle.use([name], args).catch((error) => {
+      this.#handle.dispose()
+      throw error
+    })
+  }
+}
+
+/** @param {Handle} handle */
+export const openWritable = (handle) => new WritableStream(new Outflow(handle))
+
+/** Reads a stream ahead by one batch. As a Read of streams-source.js, it needs no promises. */
+class Feed {
+  #reader
+  #toBytes
+  #batch = new Batch()
+  #sent = 0
+  #room = batchBytes(0)
+  #isFilling = false
+  /** A read of the stream waits. */
+  #isAsking = false
+  #hasEnded = false
+  /** @type {{ error: unknown } | undefined} */
+  #failure
+  /** Wakes the take that waits. @type {((value?: any) => void) | undefined} */
+  #wake
+
+  /** @param {Reader} reader @param {(chunk: unknown) => Uint8Array} toBytes */
+  constructor(reader, toBytes) {
+    this.#reader = reader
+    this.#toBytes = toBytes
+  }
+
+  /** Returns what is ready, and whether that is all. An error comes after the chunks before it. */
+  async take() {
+    this.#fill()
+    if (this.#batch.parts.length === 0 && this.#isAsking) {
+      await new Promise((resolve) => { this.#wake = resolve })
+    }
+
+    const batch = this.#batch, hasEnded = this.#hasEnded
+    if (this.#failure && batch.parts.length === 0) throw this.#failure.error
+    this.#batch = new Batch()
+    this.#room = batchBytes(this.#sent += batch.size)
+    this.#fill()
+
+    const [bytes, parts] = batch.pack()
+    const isOneSmallChunk = parts.length === 1 && parts[0] === bytes.length
+    return isOneSmallChunk && !hasEnded ? bytes : [bytes, parts, hasEnded]
+  }
+
+  #fill = () => {
+    const batch = this.#batch
+    this.#isFilling = true
+    while (!this.#isAsking && !this.#hasEnded && !this.#failure && batch.size < this.#room &&
+      batch.parts.length < BATCH_CHUNKS) {
+      this.#isAsking = true
+      this.#reader.read(this)
+    }
+    this.#isFilling = false
+  }
+
+  /** @param {unknown} chunk */
+  chunk(chunk) {
+    try {
+      this.#batch.add(chunk instanceof Uint8Array ? chunk : this.#toBytes(chunk))
+    } catch (error) {
+      this.#failure = { error }
+    }
+    this.#noteAnswer()
+    // The next read waits for a job, or the producer's pull would run within its own enqueue.
+    if (!this.#isFilling) RESOLVED.then(this.#fill)
+  }
+
+  close() {
+    this.#hasEnded = true
+    this.#noteAnswer()
+  }
+
+  /** @param {unknown} error */
+  fail(error) {
+    this.#failure = { error }
+    this.#noteAnswer()
+  }
+
+  #noteAnswer() {
+    this.#isAsking = false
+    this.#wake?.()
+    this.#wake = undefined
+  }
 }
 
 /** @param {any} stream @param {(chunk: unknown) => Uint8Array} toBytes */
 export function offerReadable(stream, toBytes) {
-  const reader = stream.getReader()
+  const reader = new Reader(/** @type {Source} */ (sourceOf(stream)))
+  const feed = new Feed(reader, toBytes), disposed = defer()
+  const cancel = () => { reader.cancel(undefined).catch(ignore) }
+
+  /** @returns {Promise<{ chunk: unknown } | null>} */
+  const readOne = () => new Promise((resolve, fail) =>
+    reader.read({ chunk: (chunk) => resolve({ chunk }), close: () => resolve(null), fail }))
+
   return {
-    async read() {
-      const { done, value } = await reader.read()
-      return done ? null : toBytes(value)
+    read: (/** @type {boolean} */ takesBatches) => takesBatches ? feed.take()
+      : readOne().then((next) => next && toBytes(next.chunk)),
+    keep() { current.waitUntil?.(disposed.promise) },
+    cancel,
+    [dispose]() {
+      cancel()
+      disposed.resolve()
     },
-    [dispose]() { reader.cancel().catch(ignore) },
   }
 }
 
-/** @param {Handle} handle */
-export const openReadable = (handle) => new ReadableStream({
+/** The source of a received ReadableStream. */
+class Inflow {
+  #handle
+  #isOpen = true
+  #isReading = false
+
+  /** @param {Handle} handle */
+  constructor(handle) { this.#handle = handle }
+
+  /** @param {{ enqueue(chunk: Uint8Array): void, close(): void }} controller */
   async pull(controller) {
+    let chunks = 0, hasEnded = false
+    const take = (/** @type {Uint8Array} */ chunk) => {
+      if (chunk.length === 0) return
+      chunks++
+      controller.enqueue(chunk)
+    }
+
     try {
-      let piece
-      do piece = await handle.use(["read"], [])
-      while (piece?.length === 0)
-      if (piece !== null) return controller.enqueue(piece)
+      while (chunks === 0 && !hasEnded) {
+        this.#isReading = true
+        const answer = await this.#handle.use(["read"], [true])
+        this.#isReading = false
+        hasEnded = answer === null || answer[2] === true
+        if (Array.isArray(answer)) unpackBatch([answer[0], answer[1]], take)
+        else if (answer !== null) take(answer)
+      }
     } catch (cause) {
-      handle.dispose()
+      this.#close()
       throw new Error("ReadableStream received over RPC disconnected prematurely.", { cause })
     }
-    handle.dispose()
+
+    if (!hasEnded) return
+    this.#close()
     controller.close()
-  },
-  cancel: () => handle.dispose(),
-}, { highWaterMark: 0 })
+  }
+
+  /** The release waits for the read before it, so it alone would not reach an idle source. */
+  cancel() {
+    if (this.#isReading) this.#handle.use(["cancel"], []).catch(ignore)
+    this.#close()
+  }
+
+  /**
+   * Follows the method that has got the stream. If that reads on in the background, the sender's
+   * request must not end with the reply, or the rest would be lost.
+   */
+  keep() {
+    if (this.#isOpen && (this.#isReading || host.hasWaitUntil())) {
+      this.#handle.use(["keep"], []).catch(ignore)
+    }
+  }
+
+  #close() {
+    this.#isOpen = false
+    this.#handle.dispose()
+  }
+}
+
+/** @param {import("./rpc-stub.js").Receipt} receipt @param {number} index */
+export function openReadable(receipt, index) {
+  const inflow = new Inflow(receipt.take(index))
+  receipt.inflows.push(inflow)
+  return new ReadableStream(inflow, { highWaterMark: 0 })
+}

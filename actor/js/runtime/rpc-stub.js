@@ -1,6 +1,6 @@
 // The stubs that an instance has received: see session.go.
 import { resultOf, returned } from "./call.js"
-import { begin, current, host } from "./host.js"
+import { begin, current, flushWrites, host } from "./host.js"
 import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { restoreStub } from "./namespace.js"
@@ -39,6 +39,7 @@ class Import {
 
   /** @type {import("./rpc-promise.js").Use} */
   use(path, args) {
+    flushWrites()
     const call = [path, args, findNesting()]
     return begin((op) => host.useStub(op, this.#native, packForSession(call, false)))
       .then((result) => returned(resultOf(/** @type {any} */ (result))))
@@ -113,6 +114,8 @@ export function makeStub(handle) {
 export class Receipt {
   /** @type {(Handle | undefined)[]} */
   #handles
+  /** The sources of its streams. @type {{ keep(): void }[]} */
+  inflows = []
 
   /** @param {import("./border.js").Received} received */
   constructor([number, length, inSession]) {
@@ -162,6 +165,7 @@ export async function disposeArguments(tree, run) {
   try {
     return await run()
   } finally {
+    flushWrites()
     tree.receipt?.dispose(RETURNED)
   }
 }
