@@ -38,17 +38,15 @@ type sharedRef struct {
 func (in *instance) ref(to actor.ID) *sharedRef {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	ref := in.refs[to]
+	ref := in.refs.find(to)
 	if ref == nil {
-		if in.refs == nil {
-			in.refs = map[actor.ID]*sharedRef{}
-		}
 		if in.object != nil {
 			ref = &sharedRef{Ref: in.object.state.Object(to.Class, to.Key)}
 		} else {
 			ref = &sharedRef{Ref: in.request.findObject(to)}
 		}
-		in.refs[to], ref.isOld = ref, in.iso.version.isOldID(to)
+		ref.isOld = in.iso.version.isOldID(to)
+		in.refs.add(to, ref)
 	}
 	ref.calls++
 	return ref
@@ -58,7 +56,7 @@ func (in *instance) unref(to actor.ID, ref *sharedRef) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if ref.calls--; ref.calls == 0 {
-		delete(in.refs, to)
+		in.refs.remove(to)
 	}
 }
 

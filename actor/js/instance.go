@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/order"
@@ -44,7 +43,7 @@ type instance struct {
 	timer   *time.Timer // for the loop's first timer
 	born    time.Time   // timers count from it
 	keeping bool        // keepAlive has set a timer
-	refs    map[actor.ID]*sharedRef
+	refs    refTable
 	calls   budget.Account
 	window  *window // nil until a call has a large argument
 }

@@ -49,7 +49,10 @@ var placeSeed = maphash.MakeSeed()
 
 func hashRoute(v *version, req *Request) uint64 {
 	path, _, _ := strings.Cut(req.URL, "?")
-	return maphash.Comparable(placeSeed, [...]string{v.Worker, req.Method, path, req.run})
+	if req.pass != nil { // one run must not make all runs of its workflow suspects
+		path += "/" + req.pass.Pass.Instance
+	}
+	return maphash.Comparable(placeSeed, [...]string{v.Worker, req.Method, path})
 }
 
 func (rt *Runtime) readClock() time.Duration { return time.Since(rt.born) }
@@ -59,10 +62,10 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 	s := &rt.suspects
 	if o == nil {
 		g := group{worker: true}
-		if req != nil {
-			g.workflow = req.workflow
-			g.apart = len(s.routes) > 0 && s.routes.Has(hashRoute(v, req), rt.readClock())
+		if req != nil && req.pass != nil {
+			g.workflow = req.pass.Name
 		}
+		g.apart = req != nil && len(s.routes) > 0 && s.routes.Has(hashRoute(v, req), rt.readClock())
 		return g
 	}
 	lane := int(maphash.Comparable(placeSeed, o.id)>>33) % rt.cfg.Isolates

@@ -94,7 +94,7 @@ func (s *step) callStoreAtEnd(a engine.Args) (any, error) {
 func (in *instance) isCallingBlobs() bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	for to := range in.refs {
+	for to := range in.refs.ids {
 		if to.Class == binding.ClassBlob {
 			return true
 		}

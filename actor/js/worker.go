@@ -34,8 +34,8 @@ type Request struct {
 	// CF is request.cf as JSON. If it is empty, so is that object, or absent for a service.
 	CF string
 
-	service       *serviceUse // nil unless the request comes through a service binding
-	workflow, run string      // empty unless it is a pass
+	service *serviceUse    // nil unless the request comes through a service binding
+	pass    *program.Event // nil unless it is the pass of a workflow
 }
 
 // Response is what a Worker answers.

@@ -34,7 +34,7 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	e *program.Event) (program.Outcome, error) {
 	req := &Request{Method: e.Handler, URL: "/" + e.Name}
 	if e.Pass != nil {
-		req.workflow, req.run = e.Name, e.Pass.Instance
+		req.pass = e
 	}
 	end, began := func(context.Context, int, error) {}, time.Now()
 	if rt.cfg.Trace != nil {

@@ -1,7 +1,7 @@
 // Calls to objects, and their results: see call.go.
 import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
-import { begin, expect, flushWrites, host, nextNumber, ORIGIN, origins } from "./host.js"
+import { begin, expect, host, nextNumber, ORIGIN, origins } from "./host.js"
 import { dispose } from "./language.js"
 import { RpcPromise } from "./rpc-classes.js"
 import { disposeNothing, pack, packArguments, unpack } from "./values.js"
@@ -24,7 +24,6 @@ import { disposeNothing, pack, packArguments, unpack } from "./values.js"
  * @param {import("./border.js").Tree} content
  */
 export function call(target, method, kind, content) {
-  flushWrites()
   return begin(host.call, target.cls, target.key, target.stub ?? 0, method, kind, content)
     .then((result) => resultOf(result, target))
 }
@@ -118,7 +117,6 @@ export function callMethod(target, name, args) {
   const { cls, key, plain, stub = 0 } = target
   /** @type {ConstructorParameters<PromiseConstructor>[0]} */
   const start = (resolve, reject) => {
-    flushWrites()
     const number = nextNumber()
     if (!plain) {
       if (host.namesCall(name)) host.call(number, cls, key, stub, name, "m", packArguments(args))

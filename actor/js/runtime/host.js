@@ -29,8 +29,6 @@ export class Context {
   client
   /** Who must learn that its response has failed. @type {Set<{ leave(): void }> | undefined} */
   watchers
-  /** The received WritableStreams whose chunks wait. @type {Set<{ flush(): void }> | undefined} */
-  unsent
 
   /** @param {number} number */
   constructor(number) {
@@ -82,11 +80,6 @@ export function begin(start, ...args) {
  */
 export function expect(number, settlers) {
   (current.operations ??= new Map()).set(number, settlers)
-}
-
-/** Lets the chunks that were written go before a call or a result: see rpc-streams.js. */
-export function flushWrites() {
-  if (current.unsent) for (const stream of current.unsent) stream.flush()
 }
 
 /** @type {Record<string, ErrorConstructor>} */
