@@ -27,13 +27,17 @@ func (sh *ownedShard) serveDirect(cl *class, c *Call) bool {
 		return false
 	}
 	f := cl.Options().Family
-	if f == nil || f.Direct == nil || c.Method != f.DirectMethod {
+	if f == nil || f.ServeDirect == nil && f.Direct == nil || c.Method != f.DirectMethod {
 		return false
 	}
 	r := &Result{Encoding: uint8(actor.EncodingMsgpack), Epoch: uint64(sh.lease.Epoch()),
 		Token: uint64(sh.lease.Token())}
 	go func() {
-		r.Value = f.Direct(c.connection(), c.Arg)
+		if f.ServeDirect != nil {
+			r.Value = f.ServeDirect(c.connection(), c.Arg)
+		} else {
+			r.Value = f.Direct(c.Arg)
+		}
 		c.Respond(r)
 	}()
 	return true

@@ -241,7 +241,7 @@ func (l *inlet) closeUnlessUsed() {
 	l.onClose(func() { idle.Stop() })
 }
 
-// servePush implements family.Family.Direct. It returns when the body has taken the piece.
+// servePush implements family.Family.ServeDirect. It returns when the body has taken the piece.
 func (rt *Runtime) servePush(conn context.Context, arg []byte) []byte {
 	kind, b, _ := unwrap(arg, "")
 	if len(b) < 9 || len(b) < 9+int(b[8]) {

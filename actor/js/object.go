@@ -29,7 +29,7 @@ func (rt *Runtime) Class() actor.Class {
 		map[string]actor.Handler[*object]{"": {Call: serveCharged}},
 		actor.Interleaved(), func(o *actor.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
-				Direct: rt.servePush, DirectMethod: pushMethod,
+				ServeDirect: rt.servePush, DirectMethod: pushMethod,
 				Work: &rt.work, NoteStop: rt.work.noteStop, DelayAlarm: delayAlarm}
 		})
 }

@@ -17,13 +17,15 @@ type Family struct {
 	// Quiet reports whether calls of a method are the family's own, which tails do not show. They
 	// belong to Work, so they may begin while a shard is paused.
 	Quiet func(method string) bool
-	// Direct answers the calls of DirectMethod at the object's owner, in msgpack. It may block.
-	// They are no events, and pass neither Authorize nor the output gate. So Direct must check its
+	// ServeDirect answers the calls of DirectMethod at the object's owner, in msgpack. It may block.
+	// They are no events, and pass neither Authorize nor the output gate. So it must check its
 	// caller, and its result must not depend on storage.
 	//
 	// conn ends with the connection of the call, and is the same for all calls of that connection.
 	// It never ends for a caller in this process.
-	Direct       func(conn context.Context, arg []byte) []byte
+	ServeDirect func(conn context.Context, arg []byte) []byte
+	// Direct is used if ServeDirect is nil.
+	Direct       func(arg []byte) []byte
 	DirectMethod string
 	Work         Work // may be nil
 	// NoteStop says that all further hand-overs belong to the stop of the process. It may be nil.
