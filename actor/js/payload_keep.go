@@ -29,20 +29,22 @@ const (
 // keepArguments is keepUpload for the streams of a method that has returned result.
 func (o *object) keepArguments(ctx context.Context, inlets []*inlet, result any) error {
 	wanted := listWanted(inlets)
-	defer markKept(wanted)
 	if len(wanted) == 0 || needsItsCaller(result) {
+		markKept(wanted)
 		return nil
 	}
+	defer func() { markKept(listClaimed(wanted)) }()
 	return o.awaitUpload(ctx, wanted[0].in, func(ctx context.Context) { awaitArrival(ctx, wanted) })
 }
 
 // keepArguments is object.keepArguments for an entrypoint.
 func (r *request) keepArguments(ctx context.Context, inlets []*inlet, result any) error {
 	wanted := listWanted(inlets)
-	defer markKept(wanted)
 	if len(wanted) == 0 || needsItsCaller(result) {
+		markKept(wanted)
 		return nil
 	}
+	defer func() { markKept(listClaimed(wanted)) }()
 
 	release := r.hold() // it is not hung meanwhile
 	defer release()
@@ -62,6 +64,13 @@ func listWanted(inlets []*inlet) (wanted []*inlet) {
 		}
 	}
 	return wanted
+}
+
+// listClaimed returns the streams that code has begun to read, or for which a promise of waitUntil
+// may be waiting. Otherwise any timer would make a refusal wait for the whole upload.
+func listClaimed(inlets []*inlet) []*inlet {
+	return slices.DeleteFunc(slices.Clone(inlets),
+		func(l *inlet) bool { return !l.used.Load() && !l.in.hasWaitUntil() })
 }
 
 // needsItsCaller reports whether a result has streams or stubs. Its reply must not wait: the
@@ -101,7 +110,8 @@ func awaitArrival(ctx context.Context, all []*inlet) {
 		case <-check.C:
 			before := arrived
 			arrived = countArrived(all)
-			if arrived == before || rest[0].Length() < 0 && time.Since(began) >= replyTime {
+			if arrived == before || len(listClaimed(rest)) == 0 ||
+				rest[0].Length() < 0 && time.Since(began) >= replyTime {
 				return
 			}
 		}

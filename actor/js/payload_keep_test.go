@@ -128,3 +128,12 @@ func TestAVisitorsSlowUploadIsSavedByAMethod(t *testing.T) {
 		s.wantSaved(3, 1)
 	})
 }
+
+func TestARefusalDoesNotWaitForAStreamBesideOtherWork(t *testing.T) {
+	withRPC(t, 0, func(s site) {
+		s.is(roomStub+`const began = Date.now()
+			await stub.run("ctx.waitUntil(scheduler.wait(100))", { stream: drip(700, -1) })
+			return Date.now() - began`, "3000")
+		time.Sleep(time.Minute) // virtual
+	})
+}

@@ -28,14 +28,7 @@ export class Log extends DurableObject {
   open() { return new Session() }
   make(...shape) { return make(...shape) }
   count(stream) { return count(stream) }
-  async fill(sink, n, size, pauses) {
-    const writer = sink.getWriter()
-    while (n--) {
-      if (pauses) await scheduler.wait(1)
-      await writer.write(new Uint8Array(size))
-    }
-    await writer.close()
-  }
+  fill(sink, ...shape) { return make(...shape).pipeTo(sink) }
 }
 const ways = {
   "result/direct": async (log, shape) => count(await log.make(...shape)),

@@ -118,6 +118,22 @@ func TestAReceivedWritableStreamLosesNoChunk(t *testing.T) {
 	)
 }
 
+func TestAWriteThatIsAwaitedHasReachedTheSink(t *testing.T) {
+	const sink = `const seen = [], sink = new WritableStream({
+		  async write(chunk) { await scheduler.wait(10); seen.push(chunk[0]) } });`
+	withEachTarget(t,
+		sink+`await c.run("const w = a.getWriter(); for (const x of 'abcd') await w.write(x)", sink)
+		return seen.slice()`, `["a","b","c","d"]`,
+		sink+`await c.run("await ReadableStream.from('abcd').pipeTo(a, { preventClose: true })", sink)
+		return seen.slice()`, `["a","b","c","d"]`,
+		// The source fills one buffer again and again.
+		sink+`await c.run("const u = new Uint8Array(1); await new ReadableStream({" +
+		  "pull(to) { u[0]++ < 4 ? to.enqueue(u) : to.close() } }, { highWaterMark: 0 }).pipeTo(a)",
+		  sink)
+		return seen`, `[1,2,3,4]`,
+	)
+}
+
 func TestWrittenChunksOutliveTheirRequests(t *testing.T) {
 	withPeers(t, func(s site) {
 		const (

@@ -22,12 +22,6 @@ export function offerWritable(stream) {
   return () => {
     const writer = stream.getWriter()
     writer.closed.catch(ignore)
-    /** The last batch. Its sender takes it as written already. @type {Promise<unknown>} */
-    let written = Promise.resolve()
-
-    // It does nothing after a close.
-    const abort = () => writer.abort(new Error("WritableStream received over RPC was " +
-      "disconnected because the remote execution context has ended.")).catch(ignore)
 
     return {
       /** Its result says that writeBatch exists. @param {unknown} chunk */
@@ -37,93 +31,86 @@ export function offerWritable(stream) {
         /** @type {Promise<void>[]} */
         const writes = []
         unpackBatch(packed, (chunk) => writes.push(writer.write(chunk)))
-        written = Promise.all(writes).then(ignore)
-        current.waitUntil?.(written.catch(ignore)) // the sender's reply may end this request
-        return written
+        return Promise.all(writes).then(ignore)
       },
-      close: () => written.then(() => writer.close()),
-      [dispose]() { written.then(abort, abort) },
+      close: () => writer.close(),
+      [dispose]() { // it does nothing after a close
+        writer.abort(new Error("WritableStream received over RPC was disconnected because the " +
+          "remote execution context has ended.")).catch(ignore)
+      },
     }
   }
 }
 
 /**
- * The sink of a received WritableStream. After the first write, a write does not wait for its
- * answer, as in workerd. Otherwise each chunk would cost a round trip.
+ * The sink of a received WritableStream. The chunks that wait in its queue, as those of a pipe do,
+ * share one call.
+ *
+ * The rule: the last write in the queue resolves only when the other side has written all chunks.
+ * Otherwise the writer's result, or its call of "commit", would overtake them.
  */
 class Outflow {
   #handle
-  /** @type {{ error(reason: unknown): void } | undefined} */
-  #controller
   #hasBatches = false
   #batch = new Batch()
-  /** The calls of writeBatch without an answer. */
-  #calls = 0
-  /** Resolves after the last of them. @type {Promise<unknown>} */
-  #answered = Promise.resolve()
-  /** What was written since a write has last waited. */
-  #bytes = 0
-  #chunks = 0
-  /** The bytes before that. */
   #sent = 0
+  /** The chunks in the stream's queue. @type {unknown[]} */
+  #queue = []
 
   /** @param {Handle} handle */
   constructor(handle) { this.#handle = handle }
 
-  /** @param {{ error(reason: unknown): void }} controller */
-  start(controller) { this.#controller = controller }
-
-  /** @param {unknown} chunk */
-  write(chunk) {
-    const isData = typeof chunk === "string" || chunk instanceof Uint8Array ||
-      chunk instanceof ArrayBuffer
-    if (!this.#hasBatches || !isData) {
-      return this.#call("write", chunk).then((answer) => { this.#hasBatches = answer === true })
+  /**
+   * Returns the share of a batch that a chunk takes. It also copies the chunk, because its owner
+   * may fill the buffer again while the queue has room.
+   * @param {unknown} chunk
+   */
+  size(chunk) {
+    let bytes = Infinity, copy = chunk
+    if (typeof chunk === "string") {
+      bytes = chunk.length
+    } else if (chunk instanceof Uint8Array || chunk instanceof ArrayBuffer) {
+      bytes = chunk.byteLength
+      if (bytes > 0) copy = chunk instanceof Uint8Array ? new Uint8Array(chunk) : chunk.slice(0)
     }
-
-    const before = this.#batch.size
-    this.#batch.add(chunk)
-    this.#bytes += this.#batch.size - before
-    if (++this.#chunks >= BATCH_CHUNKS || this.#bytes >= batchBytes(this.#sent)) {
-      this.#sent += this.#bytes
-      this.#bytes = this.#chunks = 0
-      return this.flush()
-    }
-
-    if (this.#calls === 0) this.flush()
-    else if (this.#batch.parts.length === 1) this.#flushLater()
+    this.#queue.push(copy)
+    return Math.min(Math.max(bytes / batchBytes(this.#sent), 1 / BATCH_CHUNKS), 1)
   }
 
-  close() { return this.#call("close").then(() => this.#handle.dispose()) }
+  write() {
+    const chunk = this.#queue.shift(), batch = this.#batch
+    if (!this.#hasBatches || !(typeof chunk === "string" || chunk instanceof Uint8Array ||
+      chunk instanceof ArrayBuffer)) return this.#writeAlone(chunk)
 
-  abort() {
-    this.flush()
+    batch.add(chunk)
+    const hasRoom = batch.parts.length < BATCH_CHUNKS && batch.size < batchBytes(this.#sent)
+    return hasRoom && this.#queue.length > 0 ? undefined : this.#flush()
+  }
+
+  /** @param {unknown} chunk */
+  async #writeAlone(chunk) {
+    if (this.#batch.parts.length > 0) await this.#flush()
+    this.#hasBatches = await this.#call("write", chunk) === true
+  }
+
+  async close() {
+    await this.#flush()
+    await this.#call("close")
     this.#handle.dispose()
   }
 
-  /**
-   * Chunks whose writes have resolved leave after the last answer at the latest, and before any
-   * other call or result of their instance. Otherwise a "commit" could overtake them, or their
-   * request could end without them.
-   */
-  #flushLater() {
-    (current.unsent ??= new Set()).add(this)
-    current.waitUntil?.(this.#answered)
+  abort() {
+    this.#flush()?.catch(ignore)
+    this.#handle.dispose()
   }
 
-  /** Sends the batch. It returns the answer, whose failure also fails the stream. */
-  flush() {
-    current.unsent?.delete(this)
-    if (this.#batch.parts.length === 0) return undefined
+  #flush() {
+    const batch = this.#batch
+    if (batch.parts.length === 0) return undefined
 
-    const packed = this.#batch.pack()
     this.#batch = new Batch()
-    this.#calls++
-    const answer = this.#call("writeBatch", packed)
-    this.#answered = answer.then(() => {
-      if (--this.#calls === 0) this.flush()
-    }, (error) => this.#controller?.error(error))
-    return answer
+    this.#sent += batch.size
+    return this.#call("writeBatch", batch.pack())
   }
 
   /** @param {string} name @param {unknown[]} args */
@@ -136,7 +123,10 @@ class Outflow {
 }
 
 /** @param {Handle} handle */
-export const openWritable = (handle) => new WritableStream(new Outflow(handle))
+export function openWritable(handle) {
+  const outflow = new Outflow(handle)
+  return new WritableStream(outflow, { size: (/** @type {unknown} */ c) => outflow.size(c) })
+}
 
 /** Reads a stream ahead by one batch. As a Read of streams-source.js, it needs no promises. */
 class Feed {

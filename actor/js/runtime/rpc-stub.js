@@ -1,6 +1,6 @@
 // The stubs that an instance has received: see session.go.
 import { resultOf, returned } from "./call.js"
-import { begin, current, flushWrites, host } from "./host.js"
+import { begin, current, host } from "./host.js"
 import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { restoreStub } from "./namespace.js"
@@ -39,7 +39,6 @@ class Import {
 
   /** @type {import("./rpc-promise.js").Use} */
   use(path, args) {
-    flushWrites()
     const call = [path, args, findNesting()]
     return begin((op) => host.useStub(op, this.#native, packForSession(call, false)))
       .then((result) => returned(resultOf(/** @type {any} */ (result))))
@@ -165,7 +164,6 @@ export async function disposeArguments(tree, run) {
   try {
     return await run()
   } finally {
-    flushWrites()
     tree.receipt?.dispose(RETURNED)
   }
 }
