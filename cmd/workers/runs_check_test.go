@@ -45,7 +45,7 @@ func testRunsCheck(t *testing.T, engine string) {
 	edit("// outside", `if (id === "wait-1") throw new TypeError(this.env.KEY === "mine")`)
 	save(t, j.project, files{".dev.vars": "KEY=mine"})
 	j.refuses("runs", "check", "Job").lacks("stand-ins").
-		says("would fail with TypeError: true\n  Workflow_my_job/wait-1\n", "1 would break")
+		says("would be stuck: .*TypeError: true\n  Workflow_my_job/wait-1\n", "1 would break")
 	edit("// outside", `try { null.x } catch (e) { throw new Error(e.message) }`)
 	j.refuses("runs", "check", "Job/wait-1").
 		says(map[string]string{"quickjs": "property 'x' of null", "v8": "reading 'x'"}[engine])
