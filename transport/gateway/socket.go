@@ -21,6 +21,8 @@ const (
 	eventTime = time.Minute
 	// maxEventPause is the longest time between two attempts, unless the owner asks for more.
 	maxEventPause = time.Second
+	// lastAttemptTime is the least time with which a refused event is sent again.
+	lastAttemptTime = 250 * time.Millisecond
 	// maxClosedPause is the longest time between two rounds of Closed. A failing constructor or a
 	// quarantine may last long.
 	maxClosedPause = 10 * time.Second
@@ -325,6 +327,16 @@ func retryPauseAfter(e *actor.Error, try int) time.Duration {
 	return max(backOff(try, maxEventPause), e.RetryAfter+rand.N(e.RetryAfter/2+1))
 }
 
+// awaitRetry pauses, and reports whether there is time for another attempt. One that the deadline
+// cuts off "may have run", although the object has refused the event each time.
+func awaitRetry(ctx context.Context, pause time.Duration) bool {
+	if sleep.For(ctx, pause) != nil {
+		return false
+	}
+	deadline, ok := ctx.Deadline()
+	return !ok || time.Until(deadline) >= lastAttemptTime
+}
+
 // event sends an event. It retries until ctx ends if the event did not run for a transient reason.
 // arg builds the argument from the subscription's current number.
 func (s *Socket) event(ctx context.Context, method string, arg func(number uint64) any,
@@ -374,7 +386,7 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		case !e.Retryable && !e.Overloaded:
 			return err
 		}
-		if sleep.For(ctx, retryPauseAfter(e, try)) != nil {
+		if !awaitRetry(ctx, retryPauseAfter(e, try)) {
 			return err // one more call would hide the refusal behind the deadline
 		}
 	}

@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -15,4 +17,18 @@ func TestRefusedEventWaitsAsLongAsTheOwnerAsks(t *testing.T) {
 			t.Errorf("try %d: %v if the owner asks for 4s, and %v otherwise", try, asked, own)
 		}
 	}
+}
+
+func TestRefusedEventIsNotSentAgainJustBeforeItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+
+		if !awaitRetry(ctx, time.Second) {
+			t.Error("there is no attempt a second before the deadline")
+		}
+		if awaitRetry(ctx, time.Second-time.Millisecond) {
+			t.Error("there is an attempt a millisecond before the deadline")
+		}
+	})
 }
