@@ -2,6 +2,7 @@ package workflow_test
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -174,6 +175,10 @@ func TestLargeRunsThatRestGiveTheirMemoryToOthers(t *testing.T) {
 
 func TestSmallRunsGoOnWhileLargeOnesWaitForThem(t *testing.T) {
 	slowtest.Only(t)
+	if os.Getenv("RINGFENCE_TEST_ENGINE") == "v8" {
+		t.Skip("the children of V8 leave this budget no room for all large runs")
+	}
+
 	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20, Budget: 64 << 20}, false, func(r *rig) {
 		r.deploy(`await step.do("x", once, async () => {
 			if (event.instanceId.startsWith("child")) return
