@@ -175,3 +175,12 @@ func TestCancellingAStreamOfAStubReachesAnIdleSource(t *testing.T) {
 		return (await c.run("return settle()")).includes("end")`, "true",
 	)
 }
+
+func TestASourceWithoutAQueueIsNotReadAheadOfAStub(t *testing.T) {
+	withEachTarget(t, `const r = (await c.run("shared.taken = 0; return new ReadableStream(" +
+		  "{ pull(to) { to.enqueue(new Uint8Array([++shared.taken])) } }, { highWaterMark: 0 })"))
+		  .getReader()
+		const got = [(await r.read()).value[0], (await r.read()).value[0]]
+		await scheduler.wait(100); await r.cancel()
+		return [got, await c.run("return shared.taken")]`, "[[1,2],2]")
+}

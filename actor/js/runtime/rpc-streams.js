@@ -211,7 +211,7 @@ class Feed {
 
 /** @param {any} stream @param {(chunk: unknown) => Uint8Array} toBytes */
 export function offerReadable(stream, toBytes) {
-  const reader = new Reader(/** @type {Source} */ (sourceOf(stream)))
+  const source = /** @type {Source} */ (sourceOf(stream)), reader = new Reader(source)
   const feed = new Feed(reader, toBytes), disposed = defer()
   const cancel = () => { reader.cancel(undefined).catch(ignore) }
 
@@ -220,7 +220,8 @@ export function offerReadable(stream, toBytes) {
     reader.read({ chunk: (chunk) => resolve({ chunk }), close: () => resolve(null), fail }))
 
   return {
-    read: (/** @type {boolean} */ takesBatches) => takesBatches ? feed.take()
+    // A source on demand may take its chunks from a queue. A cancel would lose those read ahead.
+    read: (/** @type {boolean} */ takesBatches) => takesBatches && !source.onDemand ? feed.take()
       : readOne().then((next) => next && toBytes(next.chunk)),
     keep() { current.waitUntil?.(disposed.promise) },
     cancel,

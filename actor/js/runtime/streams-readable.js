@@ -86,6 +86,7 @@ export class ReadableStream {
       cancel: (reason) => attempt(cancel, underlying, reason),
     }, limit)
     source.bytes = source.byob = bytes
+    source.onDemand = !!pull && strategy?.highWaterMark === 0
     if ("expectedLength" in underlying) lengths.set(this, -1)
     /** @type {object} */
     const controller = bytes

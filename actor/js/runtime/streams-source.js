@@ -31,6 +31,8 @@ export class Source {
   byob = false
   /** Whether a read has found the queue empty, and no chunk has come since. */
   starved = false
+  /** Whether its owner has asked that nothing is pulled before somebody wants it. */
+  onDemand = false
 
   /** @type {Queue<unknown>} */
   #queue = new Queue()
