@@ -4,7 +4,7 @@
 # The rule: the result of a step stands for its commit, whether it has passed or failed. So an
 # interrupted run continues, and a second run cannot turn a flaky test green.
 
-records='' event_logs=()
+records='' event_logs=() failures=()
 # After so many seconds, if set, no further step that takes packages begins.
 deadline='' postponed=()
 
@@ -45,6 +45,7 @@ run_once() {
 
   event_logs+=("$dir/events.json")
   cat "$dir/result" >>"$scratch/results"
+  grep -q '^ok' "$dir/result" || failures+=("$dir")
   printf -- '--- %s\n\n' "$(cat "$dir/result")"
 }
 
@@ -76,6 +77,13 @@ record() {
 
 # report_results fails if a step has failed.
 report_results() {
+  local dir
+  for dir in "${failures[@]}"; do # a service may keep only the end of the log
+    printf '=== the end of the output of %s\n' "$(awk '{ print $7 }' "$dir/result")"
+    tail -n 15 "$dir/output" | cut -c -600
+    echo
+  done
+
   if [ ${#postponed[@]} -gt 0 ]; then
     echo "NOT RUN for lack of time: ${postponed[*]}"
     echo 'commit and run .ci/run again to continue, or raise CI_MINUTES'
