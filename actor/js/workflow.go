@@ -41,7 +41,7 @@ func (r *request) drivePass(ctx context.Context, e *program.Event) (failure, err
 	defer r.endStall()
 	defer p.uncount()
 	err = p.runHandler(ctx, r.trace, "workflow", e.Pass.Export, e.Name, e.Pass.Instance,
-		float64(e.Pass.Created), []byte(e.Pass.Params))
+		float64(e.Pass.Created), []byte(e.Pass.Params), e.Pass.Rollbacks)
 	for waited := time.Duration(0); err == nil && ctx.Err() == nil; {
 		waited, err = p.takeTurn(ctx, waited)
 	}
@@ -267,7 +267,19 @@ func (s *step) endAttempt(a engine.Args) (any, error) {
 	return nil, nil
 }
 
+// noteOutage sets program.Report.Outage.
+func (s *step) noteOutage(a engine.Args) (any, error) {
+	p, err := s.findPass(a)
+	if err != nil {
+		return nil, err
+	}
+
+	p.report.Outage = cutErrorText(s.in.iso.version.redactor.Replace(a.Text(1)))
+	return nil, nil
+}
+
 var workflowFuncs = map[string]stepFunc{
+	"noteOutage": (*step).noteOutage,
 	"askStep":    (*step).askStep,
 	"endAttempt": (*step).endAttempt,
 	"parseDuration": func(_ *step, a engine.Args) (any, error) {

@@ -165,6 +165,39 @@ func TestErrorOfTheSystemOutsideOfStepsFailsNoRun(t *testing.T) {
 	})
 }
 
+func TestErrorOfTheSystemLeadsNoReplayIntoACatch(t *testing.T) {
+	for name, handler := range map[string]string{
+		"with a step":  `await step.do("refund", () => note("caught")); throw error`,
+		"that returns": `return "failed"`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRig(t, func(r *rig) {
+				r.start(`try {
+					const age = Date.now() - event.timestamp
+					if (age > 50e3 && age < 70e3) await this.env.Probe.getByName("a").Overload()
+					` + order + `
+				} catch (error) { ` + handler + ` }`)
+				r.expect(time.Minute, "charge")
+
+				r.send("packed", "1")
+				r.expect(5*time.Second, "")
+				r.expect(time.Minute, "ship")
+				r.expectOutput("null")
+			})
+		})
+	}
+}
+
+func TestReplayMayHandleAnErrorOfTheSystemAndGoOn(t *testing.T) {
+	runRig(t, func(r *rig) {
+		r.start(`await this.env.Probe.getByName("a").Overload().catch(() => {})` + "\n" + order)
+		r.expect(time.Minute, "charge")
+		r.send("packed", "1")
+		r.expect(time.Second, "ship")
+		r.expectOutput("null")
+	})
+}
+
 func TestVisitorWhoExhaustsAnIsolateInterruptsNoAttempt(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
 		r.start(`await step.do("charge", once, () => { note("charge"); return pause(60e3) })`)

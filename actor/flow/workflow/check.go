@@ -58,7 +58,7 @@ func replayCopy(ctx context.Context, w program.Declared, run RunFunc, key string
 	before := r.Head
 	defer func() { r.Head = before }()
 	plan := r.Begin(w.ReadWorkflowSettings().Steps, now())
-	c := newCode(w, key, r.Head.Started, storage[journal.ArgumentKey])
+	c := newCode(w, key, &r.Head, storage[journal.ArgumentKey])
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.start(ctx, run)

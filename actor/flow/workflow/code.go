@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/flow/internal/scheduler"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
@@ -24,12 +25,12 @@ type code struct {
 	err     error
 }
 
-func newCode(w program.Declared, instance string, created int64, params actor.Raw) *code {
+func newCode(w program.Declared, instance string, h *scheduler.Head, params actor.Raw) *code {
 	c := &code{program: w.Program, orders: make(chan []program.Order, 2),
 		reports: make(chan program.Report), ended: make(chan struct{})}
 	c.event = &program.Event{Handler: program.Workflow, Name: w.Target,
-		Pass: &program.Pass{Export: w.Export, Instance: instance, Created: created, Params: params,
-			Orders: c.orders, Reports: c.reports}}
+		Pass: &program.Pass{Export: w.Export, Instance: instance, Created: h.Started,
+			Params: params, Rollbacks: h.Rollbacks, Orders: c.orders, Reports: c.reports}}
 	return c
 }
 

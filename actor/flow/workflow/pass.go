@@ -125,7 +125,7 @@ func (o *object) makePass(ctx context.Context, w program.Declared,
 	}
 	p := &pass{object: o, declared: w, place: place, changed: o.news,
 		spans: map[int]*tracing.Span{}, plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
-		code: newCode(w, o.state.ID().Key, o.run.Head.Started, params)}
+		code: newCode(w, o.state.ID().Key, &o.run.Head, params)}
 	place.code = p.code.event.Pass
 	own, cancel := trigger.Detach(ctx)
 	defer cancel()

@@ -63,6 +63,22 @@ func TestOperatorsRestartKeepsNoRolledBackResult(t *testing.T) {
 	})
 }
 
+func TestOnlyARestartAfterARollbackChangesTheKeys(t *testing.T) {
+	const charge = `await step.do("charge", () => note("charge/" + event.rollbacks),
+		{ rollback: () => note("refund/" + event.rollbacks) });`
+	runRig(t, func(r *rig) {
+		r.start(charge + `await step.sleep("x", "1 day");` + failToShip)
+		r.expect(0, "charge/0")
+		r.use("a", "restart", "", "null")
+		r.expect(25*time.Hour, "charge/0 refund/0")
+
+		r.repair(runs.Repair{Action: runs.Restart, IfRestarts: 1}, "true")
+		r.expect(25*time.Hour, "charge/1 refund/1")
+		r.use("a", "restart", "", "null")
+		r.expect(0, "charge/2")
+	})
+}
+
 func TestOperatorsRestartKeepsEventsInOrder(t *testing.T) {
 	const take = `await step.waitForEvent("w", { type: "go", timeout: "100 days" })
 		.then((e) => step.do("note", () => note(e.payload)));`

@@ -16,6 +16,8 @@ type Pass struct {
 	Instance string // the ID of the run
 	Created  int64  // in Unix milliseconds
 	Params   actor.Raw
+	// Rollbacks counts the restarts that have followed a rollback, for idempotency keys.
+	Rollbacks int
 
 	Orders  <-chan []Order
 	Reports chan<- Report
@@ -31,6 +33,9 @@ type Report struct {
 	Asks    []Ask
 	Ends    []End
 	Outcome *End // of run(); it has no Attempt
+	// Outage is the message of a passing error of the system that code outside of steps has got in
+	// this pass. It precedes the Asks and the Outcome that may follow from it.
+	Outage string
 
 	// Obeyed counts the lists of orders after which all promise jobs have run.
 	Obeyed int

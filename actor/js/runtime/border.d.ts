@@ -160,6 +160,7 @@ export interface Host {
     type: string): void
   endAttempt(context: number, attempt: number, verdict: Verdict, delay: number, value: Tree,
     name?: string, message?: string, stack?: string, origin?: string): void
+  noteOutage(context: number, message: string): void
   parseDuration(text: string): number | null
   beginWork(): number
   endWork(work: number): void
@@ -337,7 +338,7 @@ export interface Handlers {
   queue: (c: Context, queue: string, deliveries: Delivery[], count: number, bytes: number,
     oldest: number) => Promise<void>
   workflow: (c: Context, exported: string, workflow: string, instance: string, created: number,
-    params: ArrayBuffer) => void
+    params: ArrayBuffer, rollbacks: number) => void
   workflowOrder: (c: Context, order: Order) => void
   pump: (c: Context, pipe: number, resumes: boolean) => void
   disconnect: (c: Context) => void

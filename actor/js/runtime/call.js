@@ -1,7 +1,7 @@
 // Calls to objects, and their results: see call.go.
 import { DOMException } from "./exception.js"
 import { flags } from "./flags.js"
-import { begin, expect, host, nextNumber, ORIGIN, origins } from "./host.js"
+import { begin, expect, host, markOrigin, nextNumber, ORIGIN, origins } from "./host.js"
 import { dispose } from "./language.js"
 import { RpcPromise } from "./rpc-classes.js"
 import { disposeNothing, pack, packArguments, unpack } from "./values.js"
@@ -39,7 +39,7 @@ export function resultOf(result, target = undefined) {
   let error = Object(thrown) === thrown ? thrown : new Error(`${thrown}`)
   if (ORIGIN in error) {
     if (`${error[ORIGIN]}`.startsWith(RECEIVER)) nameVersions(error)
-    else origins.set(error, error[ORIGIN])
+    else markOrigin(error, error[ORIGIN])
     delete error[ORIGIN]
   } else if (!flags.enhanced_error_serialization) {
     error = reduceError(error)

@@ -29,6 +29,8 @@ export class Context {
   client
   /** Who must learn that its response has failed. @type {Set<{ leave(): void }> | undefined} */
   watchers
+  /** Hears of errors of the system. @type {((error: any) => void) | undefined} */
+  onSystemError
 
   /** @param {number} number */
   constructor(number) {
@@ -91,6 +93,15 @@ const errorClasses = { Error, TypeError, RangeError, SyntaxError, ReferenceError
  */
 export const origins = new WeakMap()
 
+/**
+ * Notes an error of the system that code is about to get.
+ * @param {object} error @param {string} origin
+ */
+export function markOrigin(error, origin) {
+  origins.set(error, origin)
+  current.onSystemError?.(error)
+}
+
 /** The property as which an origin travels to a caller. */
 export const ORIGIN = "ringfence:origin"
 
@@ -111,7 +122,7 @@ export function failure(name, message, call) {
   if (overloaded) error.overloaded = true
   if (remote) error.remote = true
   if (reset) error.durableObjectReset = true
-  if (origin) origins.set(error, origin)
+  if (origin) markOrigin(error, origin)
   return error
 }
 

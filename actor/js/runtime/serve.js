@@ -177,10 +177,10 @@ handlers.scheduled = (context, cron, time) =>
 handlers.queue = (context, queue, deliveries, count, bytes, oldest) => load("./triggers.js")
   .runQueue(context, new ExecutionContext(context), queue, deliveries, { count, bytes, oldest })
 
-handlers.workflow = (context, name, workflow, instance, created, params) => {
+handlers.workflow = (context, name, workflow, instance, created, params, rollbacks) => {
   context.waitUntil = waitUntil
-  load("./workflow-run.js")
-    .beginPass(context, new ExecutionContext(context), name, workflow, instance, created, params)
+  load("./workflow-run.js").beginPass(context, new ExecutionContext(context), name, workflow,
+    instance, created, params, rollbacks)
 }
 
 handlers.workflowOrder = ({ self }, order) => self.obey(order)

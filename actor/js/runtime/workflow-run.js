@@ -94,10 +94,21 @@ class Pass {
   /** @type {Map<number, { ended: Promise<void>, expire: (error: unknown) => void }>} */
   #attempts = new Map()
   #ended = false
+  /** The message of a passing error that code outside of steps has got, until Go knows it. */
+  #outage = ""
 
   /** @param {Context} context */
   constructor(context) {
     this.#context = context
+    context.onSystemError = ({ retryable, overloaded, message }) => {
+      if ((retryable || overloaded) && this.#attempts.size === 0) this.#outage = `${message}`
+    }
+  }
+
+  /** Precedes whatever the code may have decided because of that error. */
+  #reportOutage() {
+    if (this.#outage) host.noteOutage(this.#context.number, this.#outage)
+    this.#outage = ""
   }
 
   /** @param {string} name @param {object} ctx @param {() => object} makeEvent */
@@ -109,6 +120,7 @@ class Pass {
     }
     try {
       const output = await new Workflow(ctx, env).run(makeEvent(), makeStep(this.#ask))
+      this.#reportOutage()
       this.#succeed(0, "run()", output)
     } catch (thrown) {
       this.#fail(0, "threw", thrown)
@@ -128,6 +140,7 @@ class Pass {
       throw makeFatal(`Step "${ask.name}" is nested in another, and cannot have a rollback; ` +
         "give the rollback to the outer step")
     }
+    this.#reportOutage()
     host.askStep(this.#context.number, id, parent?.attempt ?? 0, ask.kind, ask.name,
       ask.work?.config ?? null, ask.rollback?.config ?? null, ask.duration ?? 0, !!ask.isTime,
       ask.type ?? "")
@@ -204,10 +217,15 @@ class Pass {
 /**
  * @param {Context} context @param {object} ctx
  * @param {string} name of the class @param {string} workflowName @param {string} instanceId
- * @param {number} created @param {ArrayBuffer} params
+ * @param {number} created @param {ArrayBuffer} params @param {number} rollbacks
  */
-export function beginPass(context, ctx, name, workflowName, instanceId, created, params) {
+export function beginPass(context, ctx, name, workflowName, instanceId, created, params,
+  rollbacks) {
+  // Cloudflare lacks rollbacks, so a copy or a comparison of the event must not see it.
+  const makeEvent = () => Object.defineProperty({ timestamp: new Date(created),
+    payload: unpack(host.decodeMessage(params)), instanceId, workflowName },
+  "rollbacks", { value: rollbacks, writable: true, configurable: true })
+
   context.self = new Pass(context)
-  context.self.run(name, ctx, () => ({ timestamp: new Date(created),
-    payload: unpack(host.decodeMessage(params)), instanceId, workflowName }))
+  context.self.run(name, ctx, makeEvent)
 }

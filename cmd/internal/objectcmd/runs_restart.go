@@ -25,8 +25,9 @@ asks for confirmation unless you pass --yes, which is required without a
 terminal. It does not wait for the runs to continue.`
 
 // sameKeysWarning is for workflows, whose keys are the code's own.
-const sameKeysWarning = "warning: idempotency keys made of a run's ID stay the same, so another " +
-	"system may ignore a step that runs again after its rollback"
+const sameKeysWarning = "warning: idempotency keys made of a run's ID stay the same unless they " +
+	"have event.rollbacks too, so another system may ignore a step that runs again after its " +
+	"rollback"
 
 func (f *repairFlags) checkRestart(c *cobra.Command) error {
 	switch {

@@ -30,8 +30,8 @@ const workflowEffects = {...effects,
 }
 
 const restartEffect = 'The steps run again, with their effects. Earlier ones keep their results. '
-const sameKeys = "Idempotency keys made of the run's ID stay the same, so another system may " +
-  'ignore a step that was rolled back.'
+const sameKeys = "Idempotency keys made of the run's ID stay the same unless they have " +
+  'event.rollbacks too, so another system may ignore a step that was rolled back.'
 
 /**
  * explainOldNode returns '' unless a restart was refused because a node is too old. Only an owner

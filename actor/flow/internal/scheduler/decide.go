@@ -329,7 +329,7 @@ func (p *Pass) Probe(now int64) (d Decision, outcome *program.End) {
 // FindObstacle says why a run whose Probe has stopped would be stuck, or returns "".
 func (p *Pass) FindObstacle() string {
 	if p.run.Head.Undo == "" {
-		if p.outcome == nil && len(p.open) == 0 {
+		if p.outcome == nil && len(p.open) == 0 && !p.isMisled {
 			return "run() awaits a promise that nothing will settle, and no step is open"
 		}
 		return p.setback()

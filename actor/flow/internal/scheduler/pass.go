@@ -44,6 +44,9 @@ type Pass struct {
 
 	newest *Step       // of the steps at the beginning that are neither nested nor detours
 	before journal.Run // the head at the beginning
+
+	outage   string // see program.Report.Outage
+	isMisled bool   // the code has asked for a new step while isAstray
 }
 
 // ask is a step that the code has asked for.
@@ -116,6 +119,7 @@ func (p *Pass) Apply(report program.Report, now int64) {
 	if p.isOvertaken() {
 		return
 	}
+	p.outage = report.Outage
 	for _, a := range report.Asks { // first, because their parents may be among the ends
 		p.applyAsk(a, now)
 	}
@@ -146,6 +150,10 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 		if p.run.Head.Undo != "" && parent == nil {
 			return // the code waits here, and the rollbacks run beside it
 		}
+		if parent == nil && p.isAstray() {
+			p.isMisled = true
+			return
+		}
 		if refusal := p.checkNewStep(a); refusal.Name != "" {
 			p.refuse(a, refusal)
 			return
@@ -153,8 +161,7 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 		s = makeStep(id, a, now)
 		s.At = p.clock
 		// Code that waits again has settled on its new path, and must be able to fail there.
-		s.IsDetour = parent == nil && s.Kind == journal.Work && p.newest != nil &&
-			p.asked[p.newest] == nil
+		s.IsDetour = parent == nil && s.Kind == journal.Work && p.isBehind()
 		p.run.addStep(s, now)
 	}
 	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}

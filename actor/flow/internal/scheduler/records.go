@@ -32,6 +32,9 @@ type Head struct {
 
 	// Generation counts the restarts. A pass of an earlier one has no effect.
 	Generation int `json:"generation,omitempty"`
+	// Rollbacks counts the restarts that have followed a rollback. An idempotency key must change
+	// with it, or a provider would take the new charge for the refunded one.
+	Rollbacks int `json:"rollbacks,omitempty"`
 	// Discard is the number of the first step that a restart has yet to delete, or 0.
 	Discard int `json:"discard,omitempty"`
 	// KeepsEvents says that this restart queues the events of those steps again.

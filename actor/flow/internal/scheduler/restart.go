@@ -35,7 +35,10 @@ func (r *Run) BeginRestart(from *RestartPoint) error {
 func (r *Run) restartAt(first int, keepsEvents bool) {
 	old := r.Head
 	r.Head = Head{Run: old.Restarted(), Retention: old.Retention, Generation: old.Generation + 1,
-		Discard: first, KeepsEvents: keepsEvents, LastEvent: old.LastEvent}
+		Discard: first, KeepsEvents: keepsEvents, LastEvent: old.LastEvent, Rollbacks: old.Rollbacks}
+	if r.findRolledBack() != nil {
+		r.Head.Rollbacks++
+	}
 }
 
 // restartForOperator is stricter than BeginRestart, which follows Cloudflare.

@@ -14,13 +14,19 @@ import (
 // fail the run. Nor does an error of the system. Otherwise a bad deployment, or the loss of a node,
 // would roll finished work back, and nothing reverses that.
 func (p *Pass) setback() string {
-	if p.outcome == nil || p.outcome.Verdict != program.Threw || p.run.Head.Undo != "" {
+	const metOutage = "code outside of steps has met an error of the cluster, and is tried again: "
+	switch {
+	case p.run.Head.Undo != "":
+		return ""
+	case p.isMisled, p.outcome != nil && p.isAstray():
+		return metOutage + p.outage
+	case p.outcome == nil || p.outcome.Verdict != program.Threw:
 		return ""
 	}
 
 	thrown := describeFailure(p.outcome.Result)
 	if p.outcome.IsTransient {
-		return "code outside of steps has met an error of the cluster, and is tried again: " + thrown
+		return metOutage + thrown
 	}
 	for s := range p.run.eachStep {
 		// New code may drop other steps, and must still be able to fail its run.
@@ -32,6 +38,14 @@ func (p *Pass) setback() string {
 	}
 	return ""
 }
+
+// isBehind reports whether the replay has yet to reach the newest stored step.
+func (p *Pass) isBehind() bool { return p.newest != nil && p.asked[p.newest] == nil }
+
+// isAstray reports whether an error of the system may have led the replay off its stored steps. It
+// may then neither begin a new step nor end the run. Otherwise a catch around the whole run would
+// refund a paid order because a node has died.
+func (p *Pass) isAstray() bool { return p.outage != "" && p.isBehind() }
 
 // endReplay ends a pass after a setback, once no other branch can reach the stored steps.
 func (p *Pass) endReplay(why string, now int64) Decision {
