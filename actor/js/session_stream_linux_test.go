@@ -20,6 +20,10 @@ const make = (n, size, pauses) => new ReadableStream({ pull(to) {
   return pauses ? scheduler.wait(1).then(next) : next()
 } })
 const count = async (stream) => (await new Response(stream).arrayBuffer()).byteLength
+async function drain(fill, size = 0) {
+  await fill(new WritableStream({ write(chunk) { size += chunk.length } }))
+  return size
+}
 class Session extends RpcTarget {
   make(...shape) { return make(...shape) }
   count(stream) { return count(stream) }
@@ -35,10 +39,8 @@ const ways = {
   "result/stub": async (log, shape) => count(await log.open().make(...shape)),
   "argument/direct": (log, shape) => log.count(make(...shape)),
   "argument/stub": (log, shape) => log.open().count(make(...shape)),
-  async writable(log, shape, size = 0) {
-    await log.fill(new WritableStream({ write(chunk) { size += chunk.length } }), ...shape)
-    return size
-  },
+  "writable/direct": (log, shape) => drain(async (sink) => (await log.make(...shape)).pipeTo(sink)),
+  "writable/stub": (log, shape) => drain((sink) => log.fill(sink, ...shape)),
 }
 export default { async fetch({ url }, env) {
   const { pathname, search } = new URL(url), shape = search.slice(1).split(",").map(Number)
@@ -67,7 +69,7 @@ func BenchmarkStreams(b *testing.B) {
 		for _, c := range []struct{ name, direct, stub string }{
 			{"result", "result/direct", "result/stub"},
 			{"argument", "argument/direct", "argument/stub"},
-			{"writable", "result/direct", "writable"},
+			{"writable", "writable/direct", "writable/stub"},
 		} {
 			b.Run(shape.name+"/"+c.name, func(b *testing.B) {
 				run(b, c.direct) // these load the modules
