@@ -81,10 +81,7 @@ func (d *Driver) checkSpace(now time.Duration, ticked bool) {
 // so one is short before the others. At full speed, it would be full before it has cleaned up, or
 // before they are short too. If it stays short, the cause is another, and writes speed up again.
 func (m *member) judgeStrain(now time.Duration) bool {
-	if !slices.ContainsFunc(m.g.Voters(), func(voter uint64) bool {
-		short, heard := m.judgeVoter(voter)
-		return short && heard
-	}) {
+	if !hearsShortVoter(m.g.Voters(), m.judgeVoter) {
 		m.strainedUntil = 0
 	} else if m.strainedUntil == 0 {
 		m.strainedUntil = now + strainTime
@@ -98,12 +95,8 @@ func (m *member) judgeVoter(voter uint64) (short, heard bool) {
 }
 
 func (m *member) judgeSpace(now time.Duration) shard.Space {
-	isShort := func(voter uint64) bool {
-		short, _ := m.judgeVoter(voter)
-		return short
-	}
 	switch {
-	case lacksRoom(m.g.Voters(), isShort):
+	case lacksRoom(m.g.Voters(), countSilentAsShort(m.g.Voters(), m.judgeVoter)):
 		m.shortUntil = now + shortageMemory
 		return shard.SpaceShort
 	case now < m.shortUntil:
@@ -114,9 +107,30 @@ func (m *member) judgeSpace(now time.Duration) shard.Space {
 	return shard.SpaceAmple
 }
 
+// voterJudge reports what a voter has last said of its space, and whether that was lately.
+type voterJudge func(voter uint64) (short, heard bool)
+
+func hearsShortVoter(voters []uint64, judge voterJudge) bool {
+	return slices.ContainsFunc(voters, func(voter uint64) bool {
+		short, heard := judge(voter)
+		return short && heard
+	})
+}
+
+// countSilentAsShort returns the argument of lacksRoom. A silent voter counts as it last said: it
+// may have ended because its disk was full. But once a voter that is heard is short, the room of a
+// silent one does not count. It takes no writes, so the short disk would fill up, and end the
+// majority.
+func countSilentAsShort(voters []uint64, judge voterJudge) func(voter uint64) bool {
+	isNeeded := hearsShortVoter(voters, judge)
+	return func(voter uint64) bool {
+		short, heard := judge(voter)
+		return short || isNeeded && !heard
+	}
+}
+
 // lacksRoom reports whether the voters that are not short are no majority. One full disk among
-// three must not stop the writes that the other two can take. A silent voter counts as it last
-// said: it may have ended because its disk was full.
+// three must not stop the writes that the other two can take.
 func lacksRoom(voters []uint64, isShort func(voter uint64) bool) bool {
 	roomy := slices.DeleteFunc(slices.Clone(voters), isShort)
 	return len(voters) > 0 && len(roomy) <= len(voters)/2
