@@ -214,7 +214,7 @@ func (al *alarmEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 	if r.res.Err == nil || al.orphan {
 		return append(writes, al.removal()...)
 	}
-	return append(writes, al.retry(r.res.Err)...)
+	return append(writes, al.retry(r.s, r.res.Err)...)
 }
 
 func (al *alarmEvent) submitted(r *run) {
@@ -249,7 +249,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 	}
 	al.result = 0
 	al.noRetry = al.noRetry || actor.RefusesAlarmRetry(err)
-	ws := al.retry(err)
+	ws := al.retry(s, err)
 	out, busy := s.commit(out, ws, nil)
 	if busy == nil && !s.t.IsLost() {
 		out = s.t.Submit(out, a, ws)
@@ -262,7 +262,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 // retry returns the writes after an alarm has failed with err. If the handler never began, the
 // failure does not count. Otherwise a release whose constructor fails would drop every alarm that
 // falls due.
-func (al *alarmEvent) retry(err *actor.Error) []shard.Write {
+func (al *alarmEvent) retry(s *ownedShard, err *actor.Error) []shard.Write {
 	if isReplaced(err, al.call.Object) {
 		al.again = true
 		next := al.rec.AfterInterruption(nowMilli())
@@ -273,6 +273,13 @@ func (al *alarmEvent) retry(err *actor.Error) []shard.Write {
 	al.again = again && !al.noRetry
 	if al.givenUp = !al.again; al.givenUp {
 		return al.removal()
+	}
+	switch {
+	case !seam.IsNoSpace(err.Message):
+	case s.gaugeSpace() == shard.SpaceShort:
+		s.h.reviewer.awaitSpace(s)
+	default:
+		next = next.PollForSpace(afterMilli())
 	}
 	return next.Set(al.call.Object, al.rec.Due)
 }

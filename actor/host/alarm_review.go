@@ -16,12 +16,16 @@ const (
 	reviewPause  = 50 * time.Millisecond // so that a new owner's calls come first
 	reviewChores = 64                    // corrections under way
 	reviewAgain  = time.Minute           // after a failure, or the end of a hold
+	spaceLook    = time.Second           // between two looks whether a shortage of space has ended
 	stepBack     = time.Minute           // a smaller step of the clock starts no review
 )
 
 // reviewer searches the due index for times that a wrong clock has stored, and pulls them in.
 // They would not fall due for as long as the clock was wrong by, so the scheduler cannot find them.
 // A shard is reviewed once under each token, and again when the clock has stepped back.
+//
+// It also wakes the alarms that the system has failed, under a new token and when a shortage of
+// space has ended. The cause may be gone then, and their next retry could be 21 minutes away.
 type reviewer struct {
 	backfill backfill
 
@@ -79,6 +83,22 @@ func (v *reviewer) retryShard(s *ownedShard) {
 	}
 }
 
+// awaitSpace has s reviewed when its shortage of space has ended.
+func (v *reviewer) awaitSpace(s *ownedShard) {
+	if s.over.Load() || !s.work.awaitsSpace.CompareAndSwap(false, true) {
+		return
+	}
+
+	time.AfterFunc(spaceLook, func() {
+		s.work.awaitsSpace.Store(false)
+		if s.gaugeSpace() == shard.SpaceShort {
+			v.awaitSpace(s)
+		} else {
+			v.addShard(s)
+		}
+	})
+}
+
 // loop reviews one shard at a time. It ends with the host.
 func (v *reviewer) loop() {
 	defer close(v.done)
@@ -101,6 +121,9 @@ func (v *reviewer) loop() {
 func (v *reviewer) reviewShard(s *ownedShard) {
 	page := alarm.Step{Shard: s.lease.Shard(), Limit: reviewPage}
 	warned := false
+	if s.gaugeSpace() == shard.SpaceShort { // an earlier owner may have left alarms waiting
+		v.awaitSpace(s)
+	}
 	for page.From, _ = shard.AlarmRange(); page.From != nil && !s.over.Load(); {
 		select {
 		case <-v.h.stop:
@@ -115,12 +138,12 @@ func (v *reviewer) reviewShard(s *ownedShard) {
 			return
 		}
 		for _, e := range entries {
-			id, _ := work.Split(e.ID)
+			id, part := work.Split(e.ID)
 			// A record that cannot be read is reported when it is used.
-			if ws, _ := planPull(work.Stored(s.lease, id), e); len(ws) == 0 {
+			if ws, _ := s.planPull(work.Stored(s.lease, id), e); len(ws) == 0 {
 				continue
 			}
-			if !warned {
+			if !warned && (part != "" || e.At > nowMilli()+alarm.FarRetry) {
 				warned = true
 				v.h.log.Warn("a clock was wrong, because crons or retries are impossibly far ahead",
 					"effect", "they continue from now", "shard", page.Shard, "object", id)
@@ -146,7 +169,7 @@ func (v *reviewer) pullEntry(s *ownedShard, e alarm.Entry) {
 		if fires { // a write would count as a new alarm
 			return nil, nil
 		}
-		ws, err := planPull(r.work(), e)
+		ws, err := s.planPull(r.work(), e)
 		wrote.Store(len(ws) > 0)
 		return ws, instanceOf(r.a).workFailed(err)
 	}, func(result alarm.Result, _ int64) {
@@ -161,17 +184,21 @@ func (v *reviewer) pullEntry(s *ownedShard, e alarm.Entry) {
 }
 
 // planPull returns the writes that pull in what is behind an entry of the due index.
-func planPull(o work.Object, e alarm.Entry) ([]shard.Write, error) {
+func (s *ownedShard) planPull(o work.Object, e alarm.Entry) ([]shard.Write, error) {
 	now := nowMilli()
 	switch _, part := work.Split(e.ID); {
 	case part == work.PartSchedules: // even a near entry, which stands for later schedules too
 		return o.PullIn(now)
-	case part != "" || e.At <= now+alarm.FarRetry:
+	case part != "" || e.At <= now:
 		return nil, nil
 	}
 	raw, _, err := o.Get(alarm.RecordKey(o.ID))
 	old, ok := alarm.DecodeRecord(raw)
 	if rec, pulled := old.PullIn(now); ok && pulled {
+		return rec.Set(o.ID, old.Due), nil
+	}
+	// With another time than e, the alarm was woken already, and has failed again.
+	if rec, woke := old.Wake(now); woke && old.Due == e.At && s.gaugeSpace() != shard.SpaceShort {
 		return rec.Set(o.ID, old.Due), nil
 	}
 	return nil, err

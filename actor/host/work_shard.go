@@ -21,6 +21,7 @@ type shardWork struct {
 	holds holdTable
 
 	reviewed, reviewWaits atomic.Bool // the reviewer has got the shard; it will get it again
+	awaitsSpace           atomic.Bool // it will once the shard has room
 	sweepWaits            atomic.Bool // the indexer will sweep the shard
 
 	// The shard's lock guards the rest.

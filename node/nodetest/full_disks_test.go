@@ -216,10 +216,42 @@ func TestAlarmsAndMessagesOutlastFullDisks(t *testing.T) {
 		time.Sleep(10 * time.Minute) // more than an alarm's six retries take
 		c.wantAnswer("mail", "Keys", nil, "")
 		c.leaveFree(1<<40, 0)
-		time.Sleep(12 * time.Minute) // the ninth pause of an alarm lasts up to 640 s
+		time.Sleep(3 * time.Second) // the next retry would be minutes away
 		c.wantAnswer("own", "Keys", nil, "changes rang ")
 		c.wantAnswer("far", "Keys", nil, "changes relayed ")
+		time.Sleep(7 * time.Minute)
 		c.wantAnswer("mail", "Keys", nil, "changes sent ")
+	})
+}
+
+func TestAlarmRunsWhenItsNodeComesBackWithALargerDisk(t *testing.T) {
+	slowtest.Only(t)
+	runCrammed(t, 1, func(t *testing.T, c crammed) {
+		c.leaveFree(1<<20, 0)
+		c.wantDone(c.call("own", "Later", nil))
+		time.Sleep(3 * time.Minute)
+		c.Stop(0)
+		c.leaveFree(1<<40, 0)
+		c.Restart(0)
+		time.Sleep(3 * time.Second)
+		c.wantAnswer("own", "Keys", nil, "changes rang ")
+	})
+}
+
+func TestRoomOfANodeThatIsDownDoesNotCount(t *testing.T) {
+	runCrammed(t, 3, func(t *testing.T, c crammed) {
+		c.wantDone(c.call("a", "Store", "x"))
+		c.leaveFree(1<<30, 0, 1, 2)
+		c.Stop(2)
+		time.Sleep(5 * time.Second)
+		c.wantDone(c.call("a", "Store", "y"))
+
+		c.leaveFree(1<<20, 1)
+		c.wantRefused(c.call("a", "Store", "more"))
+		c.wantDone(c.call("a", "Discard", "x"))
+		c.Restart(2)
+		time.Sleep(2 * time.Second)
+		c.wantDone(c.call("a", "Store", "more"))
 	})
 }
 
