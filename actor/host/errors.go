@@ -48,6 +48,8 @@ func moved(id actor.ID, l shard.Lease, why *shard.MovedError) *actor.Error {
 	if why.CurrentToken != 0 || why.CurrentEpoch != 0 {
 		e.Message = fmt.Sprintf("%s (now epoch %d, token %d)", actor.MovedText, why.CurrentEpoch,
 			why.CurrentToken)
+	} else if why.IsCutOff {
+		e.Message += " (or a majority of its nodes is down; see `ringfence doctor`)"
 	}
 	return e.WithCause(why)
 }

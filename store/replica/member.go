@@ -183,6 +183,8 @@ func (m *member) lost(t shard.Token, reason string) {
 	why := &shard.MovedError{Shard: l.shard, HeldToken: l.token, HeldEpoch: l.epoch, Reason: reason}
 	if f.Token != l.token {
 		why.CurrentToken, why.CurrentEpoch, why.CurrentOwner = f.Token, f.Epoch, f.Holder.Node
+	} else {
+		why.IsCutOff = group.MayLackMajority(reason)
 	}
 	l.end(why)
 	m.owner.Lost(l.shard, t, why)

@@ -128,6 +128,8 @@ type MovedError struct {
 	CurrentEpoch ring.Epoch
 	CurrentOwner ring.NodeID
 	Reason       string
+	// IsCutOff says that no other owner is known, and the majority may have stopped answering.
+	IsCutOff bool
 }
 
 func (e *MovedError) Error() string {

@@ -111,7 +111,7 @@ func (l *leading) appliedUpTo(pos uint64) {
 func (g *Group) observeRole(ss *raft.SoftState) {
 	if g.lead != nil && ((ss != nil && ss.RaftState != raft.StateLeader) || g.lead.term != g.term) {
 		if !mutKeepLease(g) {
-			g.endToken("leadership was lost")
+			g.endToken(lostLeadership)
 		}
 		g.lead = nil
 	}
@@ -187,7 +187,7 @@ func (g *Group) tickLeading() {
 	g.ExpireHold(g.now)
 	l := g.lead
 	if len(l.flight) > 0 && g.ticks-l.flight[0].tick > g.cfg.Timing.CommitTicks {
-		g.endToken("a batch was not committed in time")
+		g.endToken(lateCommit)
 	}
 	if l.round.waiting && g.ticks-l.round.tick >= g.cfg.Timing.HeartbeatTicks {
 		// An unanswered round is repeated with a new context, because Raft may have dropped the old
@@ -334,6 +334,14 @@ func (g *Group) confirmed(ctx []byte) {
 	}
 	g.events = append(g.events, Event{Kind: EventConfirmed, Token: l.token, Pos: n})
 }
+
+const (
+	lostLeadership = "leadership was lost"
+	lateCommit     = "a batch was not committed in time"
+)
+
+// MayLackMajority reports whether a token ends for this reason when its group has no majority.
+func MayLackMajority(reason string) bool { return reason == lostLeadership || reason == lateCommit }
 
 // HandedOver is the reason with which HandOver ends a token.
 const HandedOver = "handed over"
