@@ -75,21 +75,18 @@ func (e *Engine) checkBlobs() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, pin.Close()) }()
-	sizes := map[string]uint64{}
-	for b := range dbOf(e).DebugCurrentVersion().BlobFiles.All() {
-		sizes[b.Physical.FileNum.String()+blobSuffix] = b.Physical.Size
-	}
-	for name, size := range sizes {
-		path := e.fs.PathJoin(e.dir, dirDatabase, name)
-		info, err := e.fs.Stat(path)
+
+	files, err := e.listBlobFiles()
+	for _, f := range files {
+		info, err := e.fs.Stat(f.path)
 		if err != nil {
 			return err
 		}
-		if uint64(info.Size()) != size {
-			return fmt.Errorf("%s: %w: %d bytes, not %d", path, errBlobSize, info.Size(), size)
+		if uint64(info.Size()) != f.size {
+			return fmt.Errorf("%s: %w: %d bytes, not %d", f.path, errBlobSize, info.Size(), f.size)
 		}
 	}
-	return nil
+	return err
 }
 
 var errBlobSize = errors.New("the file has the wrong size")

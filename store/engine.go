@@ -38,6 +38,9 @@ const (
 	fileWatermark = "WATERMARK"
 	fileBallast   = "BALLAST"
 	fileErrors    = "ERRORS"
+	fileMember    = "MEMBER"
+	fileDamaged   = "DAMAGED"
+	fileRebuilds  = "REBUILDS"
 	dirDatabase   = "db"
 )
 
@@ -69,6 +72,8 @@ type Options struct {
 	// engine's locks. A test in virtual time plays a slow disk with it. A slow FS would stop that
 	// time as soon as a goroutine waits for a lock that is held during the fsync.
 	BeforeSync func()
+	// Rescue is what Open may do about damage. By default it only remembers it.
+	Rescue Rescue
 
 	flushPatience time.Duration // for tests; 0 means flushPatience
 }
@@ -87,6 +92,14 @@ type Engine struct {
 	gate  *gate
 
 	beforeSync func() // see Options
+	rescue     Rescue
+	isReadOnly bool
+
+	damage        atomic.Pointer[string] // see KnownDamage
+	scrubbed      atomic.Pointer[time.Time]
+	isMemberStale atomic.Bool // the file MEMBER differs from the database
+	rebuilds      []Rebuild   // not changed after Open
+	isRebuilt     bool
 
 	journal journal
 	space   space
@@ -115,11 +128,9 @@ func Open(dir string, opts Options) (*Engine, error) {
 	if err := e.acquireLock(); err != nil {
 		return nil, err
 	}
-	if err := e.openLocked(opts); err != nil {
-		if e.db != nil {
-			err = errors.Join(err, e.db.Close())
-		}
-		return nil, errors.Join(err, e.lock.Close())
+	e, err := e.openOrRebuild(opts)
+	if err != nil {
+		return nil, errors.Join(e.abandon(err), e.lock.Close())
 	}
 	return e, nil
 }
@@ -135,6 +146,8 @@ func newEngine(dir string, opts Options) *Engine {
 		frozen:  make(map[*Frozen]struct{}),
 	}
 	e.beforeSync = opts.BeforeSync
+	e.rescue = opts.Rescue
+	e.isMemberStale.Store(true)
 	e.space.fixed = opts.Reserve
 	e.space.measure, e.space.reclaim = make(chan struct{}, 1), make(chan struct{}, 1)
 	if e.fs == nil {
@@ -161,6 +174,11 @@ func (e *Engine) openLocked(opts Options) error {
 	if err != nil {
 		return err
 	}
+	if known != 0 && e.checkManifest() != nil {
+		if err := e.checkTornManifest(opts, known); err != nil {
+			return err
+		}
+	}
 	return e.openKnown(opts, known)
 }
 
@@ -182,6 +200,14 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	if err != nil {
 		return e.openError(err)
 	}
+	if err := e.load(known); err != nil {
+		return err
+	}
+	return e.finishOpen()
+}
+
+// load reads what the engine keeps in memory.
+func (e *Engine) load(known ring.NodeID) error {
 	if err := e.loadIdentity(known); err != nil {
 		return err
 	}
@@ -191,10 +217,13 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	if err := e.loadJournal(); err != nil {
 		return err
 	}
-	if err := e.firstWatermark(); err != nil {
+	return e.firstWatermark()
+}
+
+func (e *Engine) finishOpen() error {
+	if err := e.disk.arm(); err != nil {
 		return err
 	}
-	e.disk.armed.Store(true)
 	e.judgeSpace(e.measureContents())
 	return e.sweep()
 }
@@ -228,7 +257,7 @@ func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
 				e.disk.rewriteEnd(i.Input.Size, i.Err)
 			},
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
-				e.Fatal(e.Damaged(fmt.Errorf("%s: %w", i.Path, i.Details)))
+				e.disk.failRead(e.Damaged(fmt.Errorf("%s: %w", i.Path, i.Details)))
 			},
 		},
 	}
@@ -281,11 +310,12 @@ func (e *Engine) Close() error {
 func (e *Engine) Dir() string { return e.dir }
 
 // Fatal ends the process because of err and does not return. It is for errors after which the
-// contents of the disk are unknown.
+// contents of the disk are unknown. It remembers damage first.
 func (e *Engine) Fatal(err error) {
 	if s := e.shortage(err); s != nil {
 		err = s
 	}
+	e.NoteDamage(err)
 	e.fatal(err.Error())
 }
 
@@ -335,9 +365,8 @@ func (e *Engine) Stats() Stats {
 	}
 	defer e.gate.leave()
 	m := dbOf(e).Metrics()
-	tables := m.DiskSpaceUsage() - m.WAL.PhysicalSize - m.WAL.ObsoletePhysicalSize
 	return Stats{
-		DiskBytes:      tables + e.walBytes(),
+		DiskBytes:      e.measureFiles(),
 		WALBytes:       m.WAL.Size,
 		CompactionDebt: m.Compact.EstimatedDebt,
 		L0Sublevels:    int(m.Levels[0].Sublevels),
@@ -366,6 +395,9 @@ func (l pebbleLogger) Fatalf(format string, args ...any) {
 		fmt.Sprintf("data directory %s: pebble: "+format, append([]any{l.e.dir}, args...)...),
 		args,
 	}) // its text rarely names a file
+	if pebble.IsCorruptionError(err) {
+		err = l.e.Damaged(err)
+	}
 	l.e.Fatal(err)
 }
 
@@ -428,9 +460,13 @@ func parseFormat(b []byte) (n ring.NodeID, format uint64, err error) {
 func (e *Engine) unfinished() bool {
 	names, err := e.fs.List(e.dir)
 	return err == nil && !slices.Contains(names, fileWatermark) &&
-		!slices.Contains(names, fileFormat)
+		!slices.Contains(names, fileFormat) && !slices.Contains(names, fileMember)
 }
 
 func (e *Engine) writeFormat(n ring.NodeID) error {
-	return e.writeFile(fileFormat, fmt.Appendf(nil, "ringfence-data %d node %v\n", dataFormat, n))
+	return e.writeFile(fileFormat, formatFile(n))
+}
+
+func formatFile(n ring.NodeID) []byte {
+	return fmt.Appendf(nil, "ringfence-data %d node %v\n", dataFormat, n)
 }

@@ -43,9 +43,10 @@ func Damage(err error) error {
 
 // keepRemedy says what to do with a data directory that cannot be used. It must never advise
 // emptying or removing it: if the other replicas are lost too, the directory holds the only copy.
-const keepRemedy = "keep it, as it may hold the only copy of some data; if `ringfence status` " +
-	"shows that the other nodes serve all shards, start this node with another, " +
-	"empty --data and with --join: it joins as a new node, and gets its data from the others"
+const keepRemedy = "keep it, as it may hold the only copy of some data; a start rebuilds it from " +
+	"a sound majority; if that fails although `ringfence status` shows all shards served, use " +
+	"another, empty --data, which joins as a new node; without a majority, run `ringfence " +
+	"restore --data NEW --survivors` with all nodes' directories, and --from for a backup"
 
 // shortages are the errors that say nothing about the data: the machine is out of a resource, or
 // denies access. The directory is undamaged, and the node can use it again once the cause is
@@ -106,6 +107,10 @@ func (e *Engine) shortage(err error) error {
 // openError tells the operator why the data directory cannot be used, and what to do. It reports
 // damage only if Pebble is certain.
 func (e *Engine) openError(err error) error {
+	if u, ok := errors.AsType[*unusableError](err); ok { // Pebble has passed on that of the guard
+		return u
+	}
+
 	switch {
 	case e.shortage(err) != nil:
 		return e.shortage(err)
@@ -130,10 +135,13 @@ func (e *Engine) Damaged(err error) error {
 	if errors.Is(err, ErrClosed) {
 		return err
 	}
+	if u, ok := errors.AsType[*unusableError](err); ok {
+		return u
+	}
 	if s := e.shortage(err); s != nil {
 		return s
 	}
-	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ENOENT {
+	if isRefusal(err) {
 		return &unusableError{e.dir, "cannot be read", err}
 	}
 	return &unusableError{e.dir, "is damaged", err}

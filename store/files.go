@@ -144,9 +144,20 @@ func (e *Engine) readLimited(name string, limit int) ([]byte, error) {
 	return b, errors.Join(err, f.Close())
 }
 
-// writeFile replaces a whole file of the directory. After a crash there is either the old file or
-// the new one. A failed fsync ends the process.
+// writeFile is replaceFile for the files on which promises rest. A failed fsync ends the process.
 func (e *Engine) writeFile(name string, data []byte) error {
+	err := e.replaceFile(name, data)
+	if errors.Is(err, errSync) {
+		e.Fatal(err)
+	}
+	return err
+}
+
+var errSync = errors.New("fsync")
+
+// replaceFile replaces a whole file of the directory. After a crash there is either the old file or
+// the new one.
+func (e *Engine) replaceFile(name string, data []byte) error {
 	path := e.fs.PathJoin(e.dir, name)
 	f, err := e.fs.Create(path+".tmp", vfs.WriteCategoryUnspecified)
 	if err != nil {
@@ -156,22 +167,36 @@ func (e *Engine) writeFile(name string, data []byte) error {
 		return errors.Join(fmt.Errorf("data directory %s: %w", e.dir, err), f.Close())
 	}
 	if err := f.Sync(); err != nil {
-		e.Fatal(fmt.Errorf("fsync of %s: %w", path, err))
+		return errors.Join(fmt.Errorf("%w of %s: %w", errSync, path, err), f.Close())
 	}
 	if err := f.Close(); err != nil {
 		return fmt.Errorf("data directory %s: %w", e.dir, err)
 	}
+
 	if err := e.fs.Rename(path+".tmp", path); err != nil {
 		return fmt.Errorf("data directory %s: %w", e.dir, err)
 	}
-	d, err := e.fs.OpenDir(e.dir)
+	d, err := e.fs.OpenDir(e.fs.PathDir(path))
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", e.dir, err)
 	}
 	if err := errors.Join(d.Sync(), d.Close()); err != nil {
-		e.Fatal(fmt.Errorf("fsync of directory %s: %w", e.dir, err))
+		return fmt.Errorf("%w of directory %s: %w", errSync, e.dir, err)
 	}
 	return nil
+}
+
+// measureFiles returns the size of the database's files. Pebble's own figure lacks the blob files
+// that it has found at its start, and includes WALs that were removed.
+func (e *Engine) measureFiles() (bytes uint64) {
+	dir := e.fs.PathJoin(e.dir, dirDatabase)
+	names, _ := e.fs.List(dir) // the figure is only for display
+	for _, name := range names {
+		if info, err := e.fs.Stat(e.fs.PathJoin(dir, name)); err == nil {
+			bytes += uint64(info.Size())
+		}
+	}
+	return bytes
 }
 
 func (e *Engine) syncDir(dir string) error {

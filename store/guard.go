@@ -25,7 +25,7 @@ import (
 //
 // Before a marker file changes, the guard makes file names durable: see syncNames.
 //
-// Blob files need more: see guard_blobs.go.
+// Reads and blob files need more: see guard_reads.go and guard_blobs.go.
 type diskGuard struct {
 	vfs.FS
 	dir      string
@@ -42,8 +42,9 @@ type diskGuard struct {
 	flush    atomic.Pointer[failure] // the first error since the last successful flush, or nil
 	writing  atomic.Int64            // when the present operation on a WAL began, or 0
 
-	damaged   func(error) error // see Engine.Damaged
-	rewriting atomic.Bool       // the output of a blob file's rewrite is open
+	damaged   func(error) error     // see Engine.Damaged
+	unread    atomic.Pointer[error] // see failRead
+	rewriting atomic.Bool           // the output of a blob file's rewrite is open
 }
 
 type failure struct {
@@ -200,7 +201,7 @@ func (g *diskGuard) Remove(name string) error {
 
 // Create implements vfs.FS.
 func (g *diskGuard) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	if strings.HasSuffix(name, ".sst") {
+	if isTable(name) {
 		return g.createTable(name, category)
 	}
 	if isBlob(name) {

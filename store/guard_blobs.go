@@ -7,10 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"io/fs"
 	"math/bits"
 	"strings"
-	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -37,23 +35,6 @@ const (
 
 func isBlob(name string) bool { return strings.HasSuffix(name, blobSuffix) }
 
-// Open implements vfs.FS.
-func (g *diskGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	f, err := g.FS.Open(name, opts...)
-	if !isBlob(name) {
-		return f, err
-	}
-	if err != nil {
-		return nil, g.reportDamage(name, err)
-	}
-	size, err := checkFooter(f)
-	if err != nil {
-		_ = f.Close()
-		return nil, g.reportDamage(name, err)
-	}
-	return blobInput{f, g, name, size}, nil
-}
-
 // checkFooter returns the size of a blob file whose footer is sound. It leaves f open.
 func checkFooter(f vfs.File) (size int64, err error) {
 	r, err := sstable.NewSimpleReadable(f)
@@ -62,17 +43,6 @@ func checkFooter(f vfs.File) (size int64, err error) {
 	}
 	_, err = blob.NewFileReader(context.Background(), r, blob.FileReaderOptions{})
 	return r.Size(), err
-}
-
-// reportDamage ends the process because a blob file cannot be read, unless the system has refused
-// the read. If the directory is open read-only, it returns an error that Pebble only passes on.
-func (g *diskGuard) reportDamage(name string, err error) error {
-	if _, refused := errors.AsType[syscall.Errno](err); refused && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	err = g.damaged(fmt.Errorf("%s: %s", name, err.Error()))
-	g.fatal(err)
-	return err
 }
 
 // blobInput is a blob file that is being read. Each read is the footer, or one whole block.

@@ -139,6 +139,7 @@ func (e *Engine) SetCluster(c ring.ClusterID, shards, replicas int, timing strin
 		e.mu.Lock()
 		e.identity = want
 		e.mu.Unlock()
+		e.isMemberStale.Store(true)
 		return nil
 	case have.Cluster != c:
 		return fmt.Errorf("data directory %s belongs to cluster %v, not %v: "+
@@ -163,6 +164,7 @@ func (e *Engine) PutRecord(name string, value []byte) error {
 			"store: record %.40q of %d bytes: want a name of 1 to %d bytes and at most %d bytes",
 			name, len(value), MaxRecordName, MaxRecordBytes)
 	}
+	defer e.noteRecord(name)
 	return e.put(nodeRecordKey(name), value)
 }
 
@@ -176,6 +178,7 @@ func (e *Engine) PutRecords(records map[string][]byte) error {
 				"at most %d bytes", name, len(value), MaxRecordName, MaxRecordBytes)
 		}
 		b.set(nodeRecordKey(name), value)
+		defer e.noteRecord(name)
 	}
 	return b.commit(true)
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringfence/ringfence/ring"
 )
 
 // OpenReadOnly opens the data directory of a stopped node and never changes it. It creates, repairs
@@ -15,15 +17,7 @@ import (
 // readers can. After a crash, it replays the WAL as a node would, but in memory. If a call finds
 // damage it returns an error; the process does not end.
 func OpenReadOnly(dir string, opts Options) (*Engine, error) {
-	under, shared := opts.FS, false
-	if under == nil {
-		under, shared = vfs.Default, true
-	}
-	opts.FS = readOnlyFS{under, shared}
-	e := newEngine(dir, opts)
-	e.fatal = func(msg string) {
-		e.log.Error("cannot read the data directory", "dir", dir, "error", msg)
-	}
+	e := newReader(dir, &opts)
 	if info, err := e.fs.Stat(dir); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	} else if !info.IsDir() {
@@ -40,28 +34,56 @@ func OpenReadOnly(dir string, opts Options) (*Engine, error) {
 	if e.lock, err = e.fs.Lock(e.fs.PathJoin(dir, fileLock)); err != nil {
 		return nil, fmt.Errorf("%w; or ask the node with --server", e.lockError(err))
 	}
+	if err := e.loadReadOnly(opts, known); err != nil {
+		return nil, errors.Join(e.abandon(err), e.lock.Close())
+	}
+	return e, nil
+}
+
+// newReader returns an engine that can change nothing, and gives opts its file system.
+func newReader(dir string, opts *Options) *Engine {
+	under, shared := opts.FS, false
+	if under == nil {
+		under, shared = vfs.Default, true
+	}
+	opts.FS = readOnlyFS{under, shared}
+
+	e := newEngine(dir, *opts)
+	e.isReadOnly = true
+	e.fatal = func(msg string) {
+		e.log.Error("cannot read the data directory", "dir", dir, "error", msg)
+	}
+	return e
+}
+
+func (e *Engine) loadReadOnly(opts Options, known ring.NodeID) error {
 	o := pebbleOptions(e, opts, true)
 	o.ReadOnly = true
 	o.EventListener.DataCorruption = func(i pebble.DataCorruptionInfo) {
-		e.log.Error("damaged", "dir", dir, "path", i.Path, "error", i.Details.Error())
+		e.log.Error("damaged", "dir", e.dir, "path", i.Path, "error", i.Details.Error())
 	}
-	if err = openDatabase(e, o); err == nil {
-		if err = e.loadIdentity(known); err == nil {
-			err = e.loadWatermark()
-		}
-		if err == nil {
-			err = e.loadJournal()
-		}
-	} else {
-		err = e.openError(err)
+	if err := openDatabase(e, o); err != nil {
+		return e.openError(err)
 	}
-	if err != nil {
-		if e.db != nil {
-			err = errors.Join(err, e.db.Close())
-		}
-		return nil, errors.Join(err, e.lock.Close())
+
+	if err := e.loadIdentity(known); err != nil {
+		return err
 	}
-	return e, nil
+	if err := e.loadWatermark(); err != nil {
+		return err
+	}
+	return e.loadJournal()
+}
+
+// checkTornManifest tells a MANIFEST that a crash has torn from one that has lost its end. Pebble
+// would open both, and delete the files of the lost part, which may be the only copy of their data.
+func (e *Engine) checkTornManifest(opts Options, known ring.NodeID) error {
+	r := newReader(e.dir, &opts)
+	_ = r.abandon(r.loadReadOnly(opts, known)) // Open meets the same error, and deletes nothing
+	if r.watermark.behind {
+		return e.Damaged(errors.New("the MANIFEST of its database has lost its end"))
+	}
+	return nil
 }
 
 var errReadOnly = errors.New("store: the data directory is open read-only")

@@ -191,6 +191,7 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 	}
 	d.loose = e.measureBlobGarbage()
 	d.bytes, d.garbage = d.bytes+d.loose, d.loose
+	hasBlobs := dbOf(e).Metrics().BlobFiles.ValueSize > 0
 	piece, most := uint64(0), uint64(pieceBytes)
 	if disk := e.Disk(); disk.Total > 0 {
 		most = min(most, max(disk.Free/4, 1))
@@ -204,7 +205,7 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 			if level < len(levels)-1 {
 				d.layered = true
 				d.garbage += t.TableStats.PointDeletionsBytesEstimate +
-					t.TableStats.RangeDeletionsBytesEstimate
+					measureDeletedRanges(e, &t, hasBlobs)
 				continue
 			}
 			if piece >= most {

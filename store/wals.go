@@ -47,17 +47,6 @@ func (e *Engine) replaceWALs(ctx context.Context) error {
 	return nil
 }
 
-// walBytes returns the size of all WALs. Pebble's own figure includes those that were removed.
-func (e *Engine) walBytes() (n uint64) {
-	paths, _ := e.wals() // the figure is only for display
-	for _, path := range paths {
-		if info, err := e.fs.Stat(path); err == nil {
-			n += uint64(info.Size())
-		}
-	}
-	return n
-}
-
 // ReuseForWrite implements vfs.FS.
 func (g *diskGuard) ReuseForWrite(old, name string,
 	category vfs.DiskWriteCategory) (f vfs.File, err error) {

@@ -34,10 +34,11 @@ type Mark struct {
 // open the database has a lower number than the file, the WAL has lost its end, and no replica that
 // this directory had may run again.
 type watermark struct {
-	none  bool // there was no file at open; not stored
-	seq   uint64
-	lost  bool   // the database was once behind the file; this never changes back
-	marks []Mark // ascending by group
+	none   bool // there was no file at open; not stored
+	behind bool // the database was behind the file at open; not stored
+	seq    uint64
+	lost   bool   // the database was once behind the file; this never changes back
+	marks  []Mark // ascending by group
 }
 
 const (
@@ -131,6 +132,7 @@ func (e *Engine) loadWatermark() error {
 		}
 	}
 	behind := highWater < e.watermark.seq
+	e.watermark.behind = behind
 	e.watermark.lost = e.watermark.lost || behind
 	e.wmSeq = max(e.watermark.seq, highWater)
 	if e.watermark.lost && !behind {
@@ -173,6 +175,7 @@ func (e *Engine) WriteWatermark(marks []Mark) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
+	e.saveMember()
 	return e.writeFile(fileWatermark,
 		appendWatermark(nil, watermark{seq: seq, lost: e.watermark.lost, marks: marks}))
 }

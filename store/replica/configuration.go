@@ -25,12 +25,26 @@ func ReadConfiguration(e *store.Engine, g ring.GroupID) (c Configuration, ok boo
 	if err != nil || rec.Replica == 0 {
 		return c, false, err
 	}
+	conf, err := readConf(e, g)
+	if err != nil {
+		return c, false, err
+	}
+	return NewConfiguration(rec.Replica, conf), true, nil
+}
+
+// ReadVoters reads the voters of that configuration, and whether it is a joint one.
+func ReadVoters(e *store.Engine, g ring.GroupID) (_ []ring.ReplicaID, isJoint bool, _ error) {
+	conf, err := readConf(e, g)
+	return NewConfiguration(0, conf).Voters, len(conf.GetVotersOutgoing()) > 0, err
+}
+
+func readConf(e *store.Engine, g ring.GroupID) (*raftpb.ConfState, error) {
 	b, ok, err := e.GroupRecord(g, store.RecordConf)
 	conf, err := decodeConf(g, b, ok, err)
 	if err != nil {
-		return c, false, e.Damaged(err)
+		return nil, e.Damaged(err)
 	}
-	return NewConfiguration(rec.Replica, conf), true, nil
+	return conf, nil
 }
 
 // NewConfiguration returns the Configuration of a replica that has applied conf.

@@ -87,6 +87,7 @@ func (l *pulseLoop) beat(now time.Duration) {
 	}
 	l.monitor.NoteClock(l.d.cfg.ClockIsWrong != nil && l.d.cfg.ClockIsWrong())
 	l.monitor.NoteEngine(l.d.cfg.LacksEngine != nil && l.d.cfg.LacksEngine())
+	l.monitor.NoteDamage(l.d.cfg.Engine != nil && l.d.cfg.Engine.KnownDamage() != "")
 	for _, o := range l.d.out {
 		l.noteLink(now, o)
 	}
@@ -174,6 +175,8 @@ var verdictTexts = [...]struct {
 		"this node no longer stands aside for a broken link"},
 	{pulse.LacksEngine, "this node lacks an engine, and stands aside for others that have it",
 		"this node no longer lacks an engine"},
+	{pulse.Damaged, "this node has damaged files, and stands aside for the others",
+		"this node no longer stands aside for its files"},
 }
 
 func (l *pulseLoop) logVerdicts(old pulse.State, own pulse.Vitals) {

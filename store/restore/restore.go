@@ -135,6 +135,8 @@ func (r *run) openSources(ctx context.Context) (old backup.Settings, err error) 
 		if err := r.openSurvivors(ctx); err != nil {
 			return old, err
 		}
+	}
+	if len(r.engines) > 0 {
 		id := r.engines[0].Identity()
 		old = backup.Settings{Cluster: id.Cluster, Shards: id.Shards, Replicas: id.Replicas,
 			Timing: id.Timing}
@@ -166,7 +168,7 @@ func (r *run) openSources(ctx context.Context) (old backup.Settings, err error) 
 	if r.point, err = find(ctx, at); err != nil {
 		return old, err
 	}
-	if len(r.Survivors) > 0 && r.point.Settings != old {
+	if len(r.engines) > 0 && r.point.Settings != old {
 		return old, fmt.Errorf("cannot restore: the backup of cluster %s has other settings than "+
 			"the survivors; use only one of them", cluster)
 	}

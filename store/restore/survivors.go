@@ -39,9 +39,9 @@ func (r *run) openSurvivors(ctx context.Context) error {
 			return err
 		}
 	}
-	if len(r.engines) == 0 {
+	if len(r.engines) == 0 && r.Bucket == nil {
 		return fmt.Errorf("cannot restore: no survivor can be read, so all shards are missing: "+
-			"%s; restore from a backup with --from alone", strings.Join(r.report.Notes, "; "))
+			"%s; restore from a backup with --from", strings.Join(r.report.Notes, "; "))
 	}
 	return nil
 }

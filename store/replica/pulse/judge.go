@@ -49,6 +49,7 @@ func (m *Monitor) judgeNode() {
 	m.own.State = SlowLinks.keepIf(m.links.confirmed) | SlowDisk.keepIf(m.disk.confirmed) |
 		WrongClock.keepIf(m.clock.confirmed) | CutOff.keepIf(m.cut.confirmed) |
 		NarrowLinks.keepIf(m.narrow.confirmed) | LacksEngine.keepIf(m.lacksEngine) |
+		Damaged.keepIf(m.isDamaged) |
 		Doubtful.keepIf(m.narrow.confirmed && m.narrow.isLikely()) |
 		Doubtful.keepIf(m.links.isLikely() || m.disk.isLikely() || m.clock.isLikely()) |
 		Far.keepIf(m.far.confirmed && m.far.isLikely()) | m.own.State&ShortOfSpace

@@ -27,11 +27,14 @@ const ShortOfSpace State = 1 << 7
 // LacksEngine says that the node is sick because it cannot run the code of some objects.
 const LacksEngine State = 1 << 8
 
+// Damaged says that the node is sick because some of its files are damaged.
+const Damaged State = 1 << 9
+
 // IsSick reports whether the node gives up its shards.
 func (s State) IsSick() bool { return s&(SlowLinks|SlowDisk|laterVerdicts) != 0 }
 
 // laterVerdicts are the kinds of sickness that nodes of 0.3.0 do not know.
-const laterVerdicts = WrongClock | CutOff | NarrowLinks | LacksEngine
+const laterVerdicts = WrongClock | CutOff | NarrowLinks | LacksEngine | Damaged
 
 // Vitals are what a node has measured of itself. A duration is 0 if it is unknown.
 type Vitals struct {
@@ -79,6 +82,7 @@ type Monitor struct {
 
 	wrongClock  bool
 	lacksEngine bool
+	isDamaged   bool
 	throttled   time.Duration // see NoteThrottle
 	probed      time.Duration // when probes were last wanted
 
@@ -178,6 +182,9 @@ func (m *Monitor) NoteClock(wrong bool) { m.wrongClock = wrong }
 // NoteEngine reports whether the node lacks the engine of some objects.
 func (m *Monitor) NoteEngine(lacks bool) { m.lacksEngine = lacks }
 
+// NoteDamage reports whether the node knows that its files are damaged.
+func (m *Monitor) NoteDamage(is bool) { m.isDamaged = is }
+
 // WantsSync reports whether the caller should do an fsync only to measure it. Without that, an idle
 // node would be judged by its last write forever, and against old figures of its peers. It is false
 // while no node has signs of sickness.
@@ -216,7 +223,7 @@ func (s State) rankUnfitness() int {
 		return 3
 	case s&CutOff != 0:
 		return 2
-	case s&LacksEngine != 0:
+	case s&(LacksEngine|Damaged) != 0:
 		return 1
 	}
 	return 0

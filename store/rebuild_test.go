@@ -1,0 +1,222 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring"
+)
+
+// rescueOptions are those of a node whose cluster gives a fixed answer.
+func rescueOptions(fs vfs.FS, approves bool) Options {
+	o := testOptions(fs)
+	o.Rescue = Rescue{Records: []string{"ring"}, Approve: func(Salvage) bool { return approves }}
+	return o
+}
+
+// makeMember returns the directory of a stopped member, with tables and a blob file.
+func makeMember(t *testing.T) (*vfs.MemFS, Identity) {
+	t.Helper()
+	fs := vfs.NewCrashableMem()
+	e, err := Open("/d", rescueOptions(fs, false))
+	must(t, err)
+	must(t, e.SetCluster(ring.ClusterID{1}, 4, 3, "lan"))
+	must(t, e.PutRecords(map[string][]byte{"ring": []byte("r"), "other": []byte("o")}))
+	must(t, e.WriteWatermark(nil))
+	storeLarge(t, e, 4)
+	must(t, e.WriteWatermark(nil))
+	must(t, e.replaceWALs(t.Context()))
+	id := e.Identity()
+	must(t, e.Close())
+	return fs, id
+}
+
+// findFile returns the newest file of the database whose name begins or ends with part.
+func findFile(t *testing.T, fs vfs.FS, part string) (path string) {
+	t.Helper()
+	names, err := fs.List("/d/db")
+	must(t, err)
+	for _, name := range names {
+		if strings.HasPrefix(name, part) || strings.HasSuffix(name, part) {
+			path = max(path, "/d/db/"+name)
+		}
+	}
+	if path == "" {
+		t.Fatalf("no file has %q in its name: %q", part, names)
+	}
+	return path
+}
+
+// spoilers change a file's bytes. nil removes it.
+var spoilers = map[string]func([]byte) []byte{
+	"changed": func(b []byte) []byte { b[len(b)/3] ^= 0x55; return b },
+	"cut":     func(b []byte) []byte { return b[:len(b)-9] },
+	"removed": func([]byte) []byte { return nil },
+}
+
+func spoil(t *testing.T, fs vfs.FS, path, how string) {
+	t.Helper()
+	f, err := fs.Open(path)
+	must(t, err)
+	b, err := io.ReadAll(f)
+	must(t, errors.Join(err, f.Close(), fs.Remove(path)))
+	if b = spoilers[how](b); b == nil {
+		return
+	}
+
+	f, err = fs.Create(path, vfs.WriteCategoryUnspecified)
+	must(t, err)
+	_, err = f.Write(b)
+	must(t, errors.Join(err, f.Sync(), f.Close(), newEngine("/d", Options{FS: fs}).syncDir("/d/db")))
+}
+
+func listData(t *testing.T, fs vfs.FS, dir string) []string {
+	t.Helper()
+	names, err := fs.List(dir + "/db")
+	must(t, err)
+	slices.Sort(names)
+	return slices.DeleteFunc(names, func(name string) bool { return !isTable(name) && !isBlob(name) })
+}
+
+// wantRebuilt checks that e is the same member with an empty database, and returns its folder.
+func wantRebuilt(t *testing.T, e *Engine, id Identity) string {
+	t.Helper()
+	kept, _, err := e.Record("ring")
+	must(t, err)
+	replicas, err := e.Replicas()
+	must(t, err)
+	if e.Identity() != id || string(kept) != "r" || len(replicas) > 0 || e.KnownDamage() != "" {
+		t.Fatalf("got %v, the record %q, %v, and the damage %q", e.Identity(), kept, replicas,
+			e.KnownDamage())
+	}
+	if err := e.CreateReplica(1, 1, nil); err == nil {
+		t.Fatal("the directory takes a replica that it has had")
+	}
+
+	all := e.Rebuilds()
+	return "/d/" + all[len(all)-1].Folder
+}
+
+func TestDatabaseThatDoesNotOpenIsRebuiltOnlyWithApproval(t *testing.T) {
+	for _, c := range [][2]string{{"MANIFEST", "changed"}, {"MANIFEST", "cut"},
+		{"MANIFEST", "removed"}, {".sst", "cut"}, {".sst", "removed"}, {".blob", "cut"},
+		{".blob", "removed"}, {fileFormat, "changed"}, {fileWatermark, "changed"},
+		{fileWatermark, "removed"}} {
+		t.Run(c[0]+" "+c[1], func(t *testing.T) {
+			fs, id := makeMember(t)
+			path := "/d/" + c[0]
+			if c[0] != fileFormat && c[0] != fileWatermark {
+				path = findFile(t, fs, c[0])
+			}
+			spoil(t, fs, path, c[1])
+			had := listData(t, fs, "/d")
+
+			_, err := Open("/d", rescueOptions(fs, false))
+			wantError(t, err, "data directory /d", "keep it")
+			if strings.HasPrefix(path, "/d/db") && !slices.Equal(listData(t, fs, "/d"), had) {
+				t.Errorf("a start without approval has left %q of %q", listData(t, fs, "/d"), had)
+			}
+
+			e, err := Open("/d", rescueOptions(fs, true))
+			must(t, err)
+			defer e.Close()
+			if kept := listData(t, fs, wantRebuilt(t, e, id)); len(kept) == 0 {
+				t.Error("the damaged files are gone")
+			}
+		})
+	}
+}
+
+func TestReadErrorIsDamageThatTheNextStartKnows(t *testing.T) {
+	for _, suffix := range []string{tableSuffix, blobSuffix} {
+		for _, kind := range []errorfs.OpKind{errorfs.OpOpen, errorfs.OpFileReadAt} {
+			fs, _ := makeMember(t)
+			f := &failing{what: func(o errorfs.Op) bool {
+				return o.Kind == kind && strings.HasSuffix(o.Path, suffix)
+			}}
+			f.set(syscall.EIO)
+			e, ended, err := openMortal(t, errorfs.Wrap(fs, f))
+			if err == nil {
+				go e.StateReader(1).Get(makeLarge(1).Key)
+				err = <-ended
+			}
+			wantError(t, err, "data directory /d", "input/output error")
+
+			next := openTest(t, fs.CrashClone(vfs.CrashCloneCfg{}), "/d")
+			if !strings.Contains(next.KnownDamage(), "input/output error") {
+				t.Errorf("%s, %v: the next start knows of %q", suffix, kind, next.KnownDamage())
+			}
+		}
+	}
+}
+
+func TestLackOfDescriptorsIsNoDamage(t *testing.T) {
+	fs, _ := makeMember(t)
+	f := &failing{what: func(o errorfs.Op) bool { return o.Kind == errorfs.OpOpen && isBlob(o.Path) }}
+	e := openTest(t, errorfs.Wrap(fs, f), "/d")
+
+	f.set(syscall.EMFILE)
+	_, _, err := e.StateReader(1).Get(makeLarge(1).Key)
+	errCheck := e.CheckFiles(t.Context())
+	f.on.Store(nil)
+	if !errors.Is(err, syscall.EMFILE) || Damage(errCheck) != nil || e.KnownDamage() != "" {
+		t.Fatalf("got %v and %v, and the damage %q", err, errCheck, e.KnownDamage())
+	}
+	expectLarge(t, e.StateReader(1), 0, 4)
+}
+
+// The power fails at each change of a rebuild. The next start has the old database or a rebuilt
+// one, and no file is lost. It needs no second approval once a file has moved.
+func TestCrashWhileRebuilding(t *testing.T) {
+	slowtest.Only(t)
+	base, id := makeMember(t)
+	spoil(t, base, findFile(t, base, blobSuffix), "changed")
+	e, err := Open("/d", rescueOptions(base, false))
+	must(t, err)
+	e.NoteDamage(e.CheckFiles(t.Context()))
+	must(t, e.Close())
+	blob := base.PathBase(findFile(t, base, blobSuffix))
+
+	for k := int64(1); ; k++ {
+		fs := base.CrashClone(vfs.CrashCloneCfg{})
+		var count atomic.Int64
+		var crashed atomic.Pointer[vfs.MemFS]
+		e, err := Open("/d", rescueOptions(errorfs.Wrap(fs, errorfs.InjectorFunc(
+			func(o errorfs.Op) error {
+				if o.Kind.ReadOrWrite() == errorfs.OpIsWrite && count.Add(1) == k {
+					crashed.Store(fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: int(k%2) * 100,
+						RNG: rand.New(rand.NewPCG(uint64(k), 0))}))
+				}
+				return nil
+			})), true))
+		must(t, err)
+		must(t, e.Close())
+		if crashed.Load() == nil {
+			return
+		}
+
+		t.Run(fmt.Sprint(k), func(t *testing.T) {
+			e, err := Open("/d", rescueOptions(crashed.Load(), false))
+			must(t, err)
+			defer e.Close()
+			dir := "/d"
+			if e.KnownDamage() == "" {
+				dir = wantRebuilt(t, e, id)
+			}
+			if !slices.Contains(listData(t, crashed.Load(), dir), blob) {
+				t.Errorf("%s lacks %s", dir, blob)
+			}
+		})
+	}
+}
