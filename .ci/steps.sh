@@ -313,6 +313,11 @@ step_workflows_v8() {
 
 step_zones() { run_own_tests; }
 
+step_damage() {
+  need 'command -v strace' strace
+  run_own_tests
+}
+
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
 in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console cmd/workers)

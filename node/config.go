@@ -94,9 +94,14 @@ type Config struct {
 	// MovePause is how long this node may pause a busy shard to hand it over while it keeps
 	// running. Longer events can hold up the move, but are not canceled. Default 4 seconds.
 	MovePause time.Duration
-	// Quarantine is how long the data of a replica is kept after its group has removed it.
-	// Default 1 hour.
+	// Quarantine is how long the data of a replica is kept after its group has removed it, and the
+	// files of a damaged database after it was rebuilt. Default 1 hour.
 	Quarantine time.Duration
+	// ScrubEvery is how often the node reads all its files to find damage. Default 1 week.
+	ScrubEvery time.Duration
+	// Restart, if not nil, is called before the process ends because a read has found new damage. It
+	// should replace the process with a new one, which then rebuilds the directory: see ErrRebuild.
+	Restart func()
 	// SnapshotRate is how many bytes of snapshots this node sends in a second, to all others
 	// together. It keeps a joining node from starving callers of network and disk bandwidth.
 	// Default 64 MiB.
@@ -159,6 +164,7 @@ const (
 	DefaultDrainTimeout = 25 * time.Second
 	DefaultMovePause    = 4 * time.Second
 	DefaultQuarantine   = time.Hour
+	DefaultScrubEvery   = 7 * 24 * time.Hour
 	DefaultBackupEvery  = 2 * time.Second
 	DefaultBackupKeep   = 7 * 24 * time.Hour
 	DefaultSnapshotRate = peers.DefaultSnapshotRate
@@ -293,6 +299,12 @@ func (c *Config) fillFormation() error {
 	}
 	if c.Quarantine == 0 {
 		c.Quarantine = DefaultQuarantine
+	}
+	if c.ScrubEvery == 0 {
+		c.ScrubEvery = DefaultScrubEvery
+	}
+	if c.ScrubEvery < 0 {
+		return fmt.Errorf("--scrub-every %v: want a positive time, such as 24h", c.ScrubEvery)
 	}
 	if c.Quarantine < 0 {
 		return fmt.Errorf("--quarantine %v: want at least 0, which keeps nothing", c.Quarantine)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/bootstrap"
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/internal/clockwatch"
+	"github.com/ringfence/ringfence/node/internal/heal"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
@@ -174,6 +175,7 @@ func (n *Node) collectHandlers() map[string]func(context.Context, []byte) ([]byt
 	maps.Copy(answers, n.backup.Requests())
 	maps.Copy(answers, n.workers.Requests())
 	maps.Copy(answers, n.tokens.Requests())
+	answers[heal.Request] = n.healer.Answer
 	answers[vault.Request] = n.vault.Answer
 	answers[index.RequestFind] = n.answerFind
 	return answers

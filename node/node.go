@@ -28,6 +28,7 @@ import (
 	"github.com/ringfence/ringfence/node/handover"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/internal/clockwatch"
+	"github.com/ringfence/ringfence/node/internal/heal"
 	"github.com/ringfence/ringfence/node/internal/overlap"
 	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/overlay"
@@ -59,6 +60,7 @@ type Node struct {
 	admin     *admin.Admin
 	backup    *backup.Service
 	rewinds   *rewind.Service
+	healer    *heal.Healer
 	workers   *deploy.Service
 	vault     *vault.Service
 	tokens    *tokens.Service
@@ -78,6 +80,8 @@ type Node struct {
 	server   atomic.Pointer[tcp.Server]        // nil before Run
 	handover atomic.Pointer[handover.Handover] // nil before the node belongs to a cluster
 	serving  chan struct{}
+
+	isCurable atomic.Bool // the node stops in order to rebuild its directory
 
 	mu      sync.Mutex
 	failure error // why the node ends
@@ -213,12 +217,15 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	if err != nil {
 		return err
 	}
-	if n.engine, err = store.Open(n.cfg.Data, n.cfg.store(component(n.log, "store"))); err != nil {
+	if n.self.Boot, err = newBoot(); err != nil {
+		return err
+	}
+	if err := n.openEngine(); err != nil {
 		return err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, n.engine.Close())
+			err = errors.Join(n.explainEnd(err), n.engine.Close())
 		}
 	}()
 	engine := n.engine
@@ -230,9 +237,6 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	}
 	id := n.engine.Identity()
 	if err := n.cfg.check(id); err != nil {
-		return err
-	}
-	if n.self.Boot, err = newBoot(); err != nil {
 		return err
 	}
 	n.self.ID = id.Node
@@ -265,6 +269,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	b.AllNew = func() bool { return n.known.hasFormat(ring.Format030) }
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()
+	n.healer = n.newHealer()
 	n.build = build.New(program(), classes)
 	if i := slices.IndexFunc(classes, isFamily); i >= 0 {
 		f := classes[i].Options().Family
@@ -394,6 +399,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
 
+		Files:         n.healer.Describe,
+		IsRebuilt:     n.engine.IsRebuilt(),
 		ReadMark:      n.readMark,
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,

@@ -99,7 +99,7 @@ func (n *Node) Run(ctx context.Context) error {
 	stopServing()
 	n.stop(err)
 	wg.Wait()
-	return errors.Join(n.failed(), err)
+	return n.explainEnd(errors.Join(n.failed(), err))
 }
 
 func (n *Node) startGossip() (*gossip.Gossip, error) {
@@ -238,6 +238,8 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { h.Run(ctx) })
 	wg.Go(func() { n.admin.CatchUp(ctx) })
 	wg.Go(func() { n.engine.Reclaim(ctx) })
+	wg.Go(func() { n.engine.Scrub(ctx, n.cfg.ScrubEvery) })
+	wg.Go(func() { n.heal(ctx) })
 	wg.Go(func() { n.rewinds.Run(driving) })
 	wg.Go(func() { n.workers.Follow(driving) })
 	wg.Go(func() { n.workers.KeepDay(driving, n.engine, component(n.log, "node")) })

@@ -60,8 +60,8 @@ var damages = []damage{
 	{"watermark cut off", "WATERMARK", cutOff},
 }
 
-// TestDamage damages the files of a stopped node and starts it. The node must refuse its directory
-// with a useful error, or serve only correct data.
+// TestDamage damages the files of a stopped node and starts it. The node must serve only correct
+// data, and rebuild itself if it meets the damage.
 func TestDamage(t *testing.T) {
 	needsNemesis(t)
 	c := startCluster(t, 3, 64)
@@ -71,19 +71,20 @@ func TestDamage(t *testing.T) {
 	for range rounds(1, 10) {
 		for _, d := range damages {
 			u.damage(victim, d)
-			victim = c.nodes[len(c.nodes)-1]
 		}
 	}
 	u.finish()
 }
 
-// damage applies one damage. If the node refuses to start, its disk is erased, as the error says,
-// and it comes back as another node.
+// damage applies one damage.
 func (u *user) damage(victim *process, d damage) {
 	t, c := u.t, u.c
 	t.Helper()
 	from := now()
 	victim.kill(t)
+	if err := os.RemoveAll(filepath.Join(victim.args[2], "REBUILDS")); err != nil { // a new disk
+		t.Fatal(err)
+	}
 	path := newest(t, filepath.Join(victim.args[2], d.files))
 	good, err := os.ReadFile(path)
 	if err != nil {
@@ -108,42 +109,15 @@ func (u *user) damage(victim *process, d damage) {
 	u.fault("damage", from, nil)
 	select {
 	case <-victim.ended:
+		t.Fatalf("%s: the node has ended: %s", what, victim.lastWords(t))
 	default:
-		regressed := bytes.Contains(victim.lines(t), []byte("has lost what it had written"))
-		remark(t, "%s: the node goes on; its replicas are rebuilt: %v", what, regressed)
-		c.waitWhole(t, 30*time.Second)
-		return
 	}
-	last := victim.lastWords(t)
-	if code := victim.cmd.ProcessState.ExitCode(); code != 1 ||
-		!strings.Contains(last, victim.args[2]) {
-		t.Errorf(
-			"%s: the node ended with code %d, and its last words should name its directory: %s",
-			what, code, last,
-		)
-	}
-	// it was not opened: restored, the directory is as it was
-	if strings.HasPrefix(last, "ringfence: ") {
-		remark(t, "%s: refused: %s", what, cause(last))
-		if err := os.WriteFile(path, good, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		victim.start(t)
-		victim.waitServing(t)
-	} else {
-		remark(t, "%s: the process ended when it came upon it: %s", what, cause(last))
-		c.restartWiped(t, victim)
-	}
-	c.waitWhole(t, 30*time.Second)
-}
 
-// cause returns the end of an error's text, which has the cause.
-func cause(words string) string {
-	const enough = 140
-	if len(words) > enough {
-		return "… " + strings.ToValidUTF8(words[len(words)-enough:], "")
-	}
-	return words
+	log := victim.lines(t)
+	remark(t, "%s: its replicas are rebuilt: %v", what,
+		bytes.Contains(log, []byte("has lost what it had written")) ||
+			bytes.Contains(log, []byte("is rebuilt from the other nodes")))
+	c.waitWhole(t, 30*time.Second)
 }
 
 func newest(t *testing.T, pattern string) string {

@@ -135,6 +135,7 @@ var Requests = map[string]Right{
 	"form.promise":  Member,
 	"form.abort":    Member,
 	"form.outcome":  Member,
+	"soundness":     Member,
 
 	"summaries.here": Member,
 	"failing.here":   Member,

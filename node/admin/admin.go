@@ -111,6 +111,8 @@ type Config struct {
 	Described   []actor.Class // the subset that operators see
 	Stock       []string      // names of the classes that the program has without asking for them
 	Data        DataDir
+	Files       func() ops.Files // may be nil
+	IsRebuilt   bool             // the node has begun without any of its replicas
 	Host        Host
 	Changes     Changes
 	Rewinds     Rewinds

@@ -71,17 +71,17 @@ func (a *Admin) CatchUp(ctx context.Context) {
 // no voters, so behind would not miss them. An older sequencer replaces none, and only the rest of
 // the update cures that, so with older members there is no wait.
 func (a *Admin) awaitRebuild(ctx context.Context) error {
-	for lost := false; !a.lacksFormat(ring.Format040); {
+	for lost := a.cfg.IsRebuilt; !a.lacksFormat(ring.Format040); {
 		r := a.cfg.Ring()
 		me, _ := r.Member(a.cfg.Node)
 		missing := listShortGroups(r)
 		for g := range ring.GroupID(r.Shards() + 1) {
 			placed, _ := r.Group(g)
 			rep, here := placed.On(me.ID)
-			h, _ := a.cfg.Groups().Hint(g)
+			h, runs := a.cfg.Groups().Hint(g)
 			if slices.Contains(missing, g) {
 				lost = lost || h.Regressed != 0 || here && rep.Role != ring.Voter && me.State == ring.Up
-			} else if here && h.Regressed == rep.ID {
+			} else if here && (h.Regressed == rep.ID || a.cfg.IsRebuilt && !runs) {
 				lost, missing = true, append(missing, g)
 			}
 		}

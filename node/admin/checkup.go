@@ -64,6 +64,9 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
 		w.FetchUnrestricted = a.cfg.FetchUnrestricted
 		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == ""
 	}
+	if a.cfg.Files != nil {
+		out.Files = a.cfg.Files()
+	}
 	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -253,6 +254,16 @@ var diskFigures = []figure[store.Disk]{
 		func(d *store.Disk) float64 { return d.Stalled.Seconds() }),
 }
 
+var fileFigures = []figure[ops.Files]{
+	gauge("store_damaged", "1 while the node knows of damage in its files, and has not rebuilt them.",
+		func(f *ops.Files) float64 { return bit(f.Damage != nil) }),
+	gauge("store_rebuilds_recent", "How often the node has rebuilt its database within a week.",
+		func(f *ops.Files) float64 { return float64(len(f.Rebuilds)) }),
+	gauge("store_scrub_end_timestamp_seconds",
+		"When the node has last read all its files with their checksums; 0 before the first time.",
+		func(f *ops.Files) float64 { return float64(max(f.Scrubbed.Unix(), 0)) }),
+}
+
 var serverFigures = []figure[tcp.Stats]{
 	gauge("connections", "Open connections, including those in the handshake.",
 		func(s *tcp.Stats) float64 { return float64(s.Open) }),
@@ -288,6 +299,7 @@ func (collector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, sqlFigures)
 	describe(to, storeFigures)
 	describe(to, diskFigures)
+	describe(to, fileFigures)
 	describe(to, backupFigures)
 	describe(to, serverFigures)
 }
@@ -315,6 +327,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	collect(to, sqlFigures, resources.Now())
 	collect(to, storeFigures, a.cfg.Data.Stats())
 	collect(to, diskFigures, a.cfg.Data.Disk())
+	if a.cfg.Files != nil {
+		collect(to, fileFigures, a.cfg.Files())
+	}
 	if b := a.backup(); b != nil {
 		collect(to, backupFigures, *b)
 	}

@@ -138,6 +138,14 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"workers-nodejs": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoV8: "cannot run V8"}
 		},
+		"damaged": func(f facts) { f.Checkups[0].Files.Damage = &ops.Damage{Node: "a"} },
+		"rebuilt": func(f facts) { f.Checkups[0].Files.Rebuilds = []ops.Rebuild{{}} },
+		"scrub-late": func(f facts) {
+			f.Checkups[0].Uptime, f.Checkups[0].Files.ScrubEvery = 3*time.Hour, time.Hour
+		},
+		"downgrade": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{NewFeatures: []string{"a limit"}}
+		},
 		"workers-v8": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NodeJS: "v24.16.0"}
 		},
@@ -204,6 +212,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems workers-unsupported")
 		delete(want, "problems workers-heavy")
 		delete(want, "problems workers-v8")
+		delete(want, "problems rebuilt")
+		delete(want, "problems scrub-late")
+		delete(want, "problems downgrade")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
 				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
@@ -222,7 +233,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
 				"workers-v8", "held-objects", "backup-beside", "step-limit",
-				"workers-unsupported"}, cause) ||
+				"workers-unsupported", "rebuilt", "scrub-late", "downgrade"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

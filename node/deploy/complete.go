@@ -102,6 +102,9 @@ func (d *deployment) announce(ctx context.Context) error {
 	if err := d.checkUnchanged(ctx, r.Pending.Worker); err != nil {
 		return err
 	}
+	if err := d.checkRollback(ctx, r.Pending.Worker); err != nil {
+		return err
+	}
 	if hidden := r.Pending.Hides; hidden != "" {
 		if err := d.checkPrivacy(ctx, hidden); err != nil {
 			return err

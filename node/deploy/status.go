@@ -34,6 +34,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	if v != nil {
 		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
 		s.Progress = f.readProgress()
+		for _, w := range v.table.Workers {
+			s.NewFeatures = append(s.NewFeatures, listNewFeatures(w)...)
+		}
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())

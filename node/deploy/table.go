@@ -84,7 +84,7 @@ func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error
 func valuesOf(t *plan.Table) map[string]any {
 	values := map[string]any{keyHead: t.Head, KeyNames: t.Names}
 	for name, w := range t.Workers {
-		values[prefixWorker+name] = w
+		values[prefixWorker+name] = w.Shelve(t.Head.Format)
 	}
 	for _, p := range t.Pending {
 		values[prefixPending+p.ID] = encodePending(p)
@@ -127,7 +127,9 @@ func decodeTable(values map[string][]byte) (*plan.Table, error) {
 		case key == KeyNames:
 			err = actor.Unmarshal(b, &t.Names)
 		case isWorker:
-			t.Workers[name], err = decode[plan.Worker](b)
+			if t.Workers[name], err = decode[plan.Worker](b); err == nil {
+				t.Workers[name].Unshelve()
+			}
 		case strings.HasPrefix(key, prefixPending):
 			var p *plan.Pending
 			if p, err = decodePending(b); err == nil && p != nil {

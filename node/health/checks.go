@@ -5,6 +5,7 @@ var checks = []check{
 	{cause: "unchecked", find: unchecked,
 		advice: "see /readyz and the log of that node, and ask another one"},
 	{cause: "other-cluster", find: findOtherClusters}, // the advice depends on who has the address
+	{cause: "damaged", find: findDamage},              // the advice depends on the other nodes
 	{cause: "no-majority", find: noMajority,
 		advice: "start the nodes that are down, or repair the network between them: " +
 			"a shard needs a majority"},
@@ -132,6 +133,12 @@ var checks = []check{
 	{cause: "automatic-sync", note: true, find: findSyncedMethods,
 		advice: "do the work in pages: handle a part, and Send the object a message with the " +
 			"cursor for the rest; this note ends when the same work fits, or after 25 hours"},
+	{cause: "rebuilt", note: true, find: findRebuilds,
+		advice: "check its disk (dmesg, smartctl), and replace it if it has errors"},
+	{cause: "scrub-late", note: true, find: findLateScrubs,
+		advice: "see the node's log; if it only has too much data for that time, raise --scrub-every"},
+	{cause: "downgrade", note: true, find: findNewFeatures,
+		advice: "before a downgrade, deploy without it"},
 	{cause: "zones", note: true, find: zones}, // each finding has its own advice
 	{cause: "workers-exposed", note: true, find: findExposedWorkers},
 	// A note: the code may have a fallback.

@@ -44,6 +44,7 @@ func Causes() (all []string) {
 // Diagnose runs all checks.
 func Diagnose(f *Facts) ops.Health {
 	h := ops.Health{OK: true, Findings: []ops.Finding{}} // JSON must have [] and not null
+	h.Scrubbed = listScrubs(f)
 	for _, c := range checks {
 		for _, x := range c.find(f) {
 			x.Cause, x.Note = c.cause, c.note

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -34,18 +35,53 @@ func mixedBuilds(f *Facts) []ops.Finding {
 	if len(classes) > 0 {
 		x.Problem += ", which differ in class " + list(classes)
 	}
+	var from, to string // versions
 	if newest, ok := f.newest(&g); ok {
 		for _, n := range f.Status.Nodes {
-			if !silent(n) && !slices.Contains(newest, n.ID) {
-				x.Nodes = append(x.Nodes, n.ID)
+			switch {
+			case silent(n):
+			case slices.Contains(newest, n.ID):
+				to = n.Version
+			default:
+				x.Nodes, from = append(x.Nodes, n.ID), n.Version
 			}
 		}
 	}
-	if len(x.Nodes) > 0 {
-		x.Problem += "; " + nodes(x.Nodes) + " still " + pick(x.Nodes, "runs", "run") +
-			" the older one"
+	if len(x.Nodes) == 0 {
+		return []ops.Finding{x}
+	}
+
+	x.Problem += "; " + nodes(x.Nodes) + " still " + pick(x.Nodes, "runs", "run")
+	if slices.Compare(parseVersion(to), parseVersion(from)) < 0 {
+		x.Problem += " the newer version " + from
+		x.Advice = "finish the downgrade: restart those nodes with " + to
+	} else {
+		x.Problem += " the older one"
 	}
 	return []ops.Finding{x}
+}
+
+// parseVersion returns the numbers of a version such as 0.5.0-dev.
+func parseVersion(text string) []int {
+	n := make([]int, 3)
+	fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d", &n[0], &n[1], &n[2]) // or they stay 0
+	return n
+}
+
+// findNewFeatures finds what closes the way back to the last release.
+func findNewFeatures(f *Facts) []ops.Finding {
+	var all []string
+	for _, c := range f.Checkups {
+		if c.Workers != nil {
+			all = append(all, c.Workers.NewFeatures...)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+
+	slices.Sort(all)
+	return []ops.Finding{{Problem: "a downgrade to 0.4.0 would ignore " + list(slices.Compact(all))}}
 }
 
 // program returns a text that is equal for the nodes that run one program.

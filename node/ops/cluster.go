@@ -143,7 +143,8 @@ type Checkup struct {
 	// CutOff says that the node gives up its shards because it cannot reach one that others reach.
 	CutOff bool `json:"cut_off,omitempty"`
 	// Slow are the slow ones among this node and its peers, whose own checkups may come too late.
-	Slow []SlowNode `json:"slow,omitempty"`
+	Slow  []SlowNode `json:"slow,omitempty"`
+	Files Files      `json:"files,omitzero"`
 	// CanHold says that all members know holds.
 	CanHold bool `json:"can_hold,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
@@ -217,6 +218,8 @@ type WorkersStatus struct {
 	// lacks.
 	NodeJS string `json:"nodejs,omitempty"`
 	NoV8   string `json:"no_v8,omitempty"`
+	// NewFeatures describes what running versions use, and the last release lacks.
+	NewFeatures []string `json:"new_features,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.
 	Heavy []string `json:"heavy,omitempty"`
 }

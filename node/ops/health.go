@@ -1,11 +1,16 @@
 package ops
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // Health is the answer to the request "health", and what the command doctor prints as JSON.
 type Health struct {
 	OK       bool      `json:"ok"`       // all findings are notes
 	Findings []Finding `json:"findings"` // the most serious first
+	// Scrubbed says when each node has last read all its files, if it has.
+	Scrubbed map[string]time.Time `json:"scrubbed,omitempty"`
 }
 
 // Finding describes a problem and its remedy.

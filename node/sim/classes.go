@@ -54,6 +54,7 @@ const (
 	lateRequest
 	crashInChange
 	wrongMember
+	damagedFiles
 	classes
 )
 
@@ -99,6 +100,7 @@ var classNames = [classes]string{
 	"late request for a promise",
 	"crash in a change",
 	"a node has a bug",
+	"files damaged",
 }
 
 func (c Class) String() string { return classNames[c] }
@@ -150,7 +152,7 @@ var discrete = set(
 	cutOne, cutHalves, cutOneWay, cutBridge, cutRing, cutLink, cutEcho, pause, crash, powerLoss,
 	powerAfterReply, wipe, syncError, slowDisk, rawTransfer, handOver, quickRestart, lateCall,
 	joinNode, leaveNode, lostTail, cloneDisk, drainNode, slowLinks, hungDisk, absence, plannedMoves,
-	lateRequest,
+	lateRequest, damagedFiles,
 )
 
 // drawClasses switches each class on with an even chance. At least three are on, and at least one

@@ -28,6 +28,8 @@ type disk struct {
 	inLog, inFile uint64  // number of the newest watermark in the log and in its file
 	before        []saved // synced states at the newest watermarks, in order
 
+	isDamaged bool // see damage.go
+
 	lived []bool // by group: the replica existed when the process started
 }
 

@@ -76,6 +76,8 @@ func (w *world) strike(c Class) {
 		w.leaveNode()
 	case lostTail:
 		w.loseTail(n)
+	case damagedFiles:
+		w.damage(n)
 	case cloneDisk:
 		w.cloneDisk(n)
 	case drainNode:

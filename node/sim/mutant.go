@@ -33,6 +33,7 @@ const (
 	bundleGoesOn   // the messages of a bundle run behind one that has failed
 	sendsProposals // frames carry the proposals that Raft forwards
 	oneLane        // all messages of a link wait in one line
+	rebuildsAlone  // a damaged node takes all other replicas to be sound
 )
 
 func (m weakness) has(x weakness) bool { return m&x != 0 }

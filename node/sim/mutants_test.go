@@ -166,6 +166,8 @@ var mutantCases = []mutantCase{
 		ring.Mutant.ReusedID = on
 	}, profile: moving},
 	{name: "end of a log lost, and not noticed", set: weak(noWatermark), profile: tails},
+	{name: "a damaged node rebuilds without a sound majority", set: weak(rebuildsAlone),
+		profile: damaging, by: "I32"},
 	{name: "commit index written apart from its entries", set: weak(commitApart),
 		profile: movingAndCrashing},
 	{name: "a copy of a directory runs beside it", set: weak(cloneRuns), profile: copying},

@@ -70,7 +70,7 @@ var Profiles = byName(
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
 	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
 	slowdowns, sickNodes, overtaking, overtakenLeases, overtakenChanges,
-	workLimits, pairs,
+	workLimits, pairs, damaging,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -135,6 +135,15 @@ var (
 		Name:       "tails",
 		Nodes:      3,
 		Only:       set(lostTail, rawTransfer, cutOne, crash, powerLoss),
+		FaultEvery: 500 * time.Millisecond,
+		Think:      10 * time.Millisecond,
+	}
+
+	// damaging damages files while nodes crash, lose data in other ways, come, go and are cut off.
+	damaging = Profile{
+		Name: "damage",
+		Only: set(damagedFiles, lostTail, wipe, joinNode, leaveNode, crash, powerLoss, cutOne, pause,
+			drop, delay, handOver),
 		FaultEvery: 500 * time.Millisecond,
 		Think:      10 * time.Millisecond,
 	}

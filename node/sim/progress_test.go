@@ -57,3 +57,12 @@ func TestProgressUnderPairsOfFaults(t *testing.T) {
 		t.Errorf("%d pairs of faults in %d runs: this test holds nothing", sum.Pairs, seeds)
 	}
 }
+
+func TestDamageAmongOtherFaults(t *testing.T) {
+	slowtest.Only(t)
+	sum := runProfile(t, damaging, slowtest.Pick[uint64](6, 200), 30*time.Second)
+	if sum.Faults[damagedFiles] == 0 || sum.Regressed == 0 {
+		t.Errorf("%d damages and %d lost replicas: this test holds nothing",
+			sum.Faults[damagedFiles], sum.Regressed)
+	}
+}

@@ -242,13 +242,16 @@ func (n *node) heartbeat() {
 			if !n.up {
 				return
 			}
-			if n.ring != nil && (w.on.Has(wrongMember) || w.on.Has(lostTail)) {
+			if n.ring != nil && w.on&set(wrongMember, lostTail, damagedFiles) != 0 {
 				n.carryOut() // a replica may have departed since the ring came
 			}
 			for range 2 {
 				n.fetchRing()
 			}
 			n.giveBack()
+			if n.up && n.ring != nil {
+				n.heal()
+			}
 		})
 	})
 }

@@ -20,7 +20,8 @@ func TestMain(m *testing.M) {
 			Classes: append(append(saleClasses(), tripClasses()...),
 				actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
-				actor.Define("Several", newSeveral), actor.Define("Books", newBooks)),
+				actor.Define("Several", newSeveral), actor.Define("Books", newBooks),
+				actor.Define("Crate", newCrate)),
 			Web:          newFront,
 			Authenticate: knowUser,
 		}.Main()

@@ -80,6 +80,9 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.MovePause == 0 { // Config would take it for the default
 		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
 	}
+	if f.cfg.ScrubEvery == 0 { // likewise
+		return shell.Usagef(c, "--scrub-every 0: want a positive time, such as 24h")
+	}
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}
@@ -157,7 +160,24 @@ func HTTPAddr(given, listen string) string {
 	return net.JoinHostPort(h, strconv.Itoa(port))
 }
 
+// runNode runs a node, and starts the command again if that lets it rebuild a damaged directory.
 func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
+	log := f.cfg.Logger
+	f.cfg.Restart = func() {
+		if c.Context().Err() == nil {
+			restart(log)
+		}
+	}
+
+	err := runNodeOnce(a, c, f)
+	if errors.Is(err, node.ErrRebuild) {
+		log.Error("the node has stopped, and starts again", "component", "node", "error", err)
+		f.cfg.Restart()
+	}
+	return err
+}
+
+func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	cfg := f.cfg
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)

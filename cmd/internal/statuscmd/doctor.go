@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -29,9 +31,9 @@ func NewDoctor(a *shell.App) *cobra.Command {
 are any.
 
 The command checks each node's disk, certificates, clock and connectivity. It
-also reports a second cluster at a member's address, objects that reject calls,
-dropped alarms, a lagging backup, and schedules, messages and flows that have
-been failing for 10 minutes.`,
+also reports damaged files, a second cluster at a member's address, objects that
+reject calls, dropped alarms, a lagging backup, and schedules, messages and flows
+that have been failing for 10 minutes.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.Name),
 		Args:    shell.Exactly(0),
 	}
@@ -73,6 +75,10 @@ been failing for 10 minutes.`,
 
 func writeDiagnosis(a *shell.App, d *ops.Health) error {
 	var b strings.Builder
+	for _, id := range slices.Sorted(maps.Keys(d.Scrubbed)) {
+		fmt.Fprintf(&b, "node %s last finished a scrub of its files at %s\n", cli.OnLine(id),
+			d.Scrubbed[id].Format(time.RFC3339))
+	}
 	for _, x := range d.Findings {
 		fmt.Fprintf(&b, "%s\n    %s\n", cli.OnLine(x.Problem), cli.OnLine(x.Advice))
 	}

@@ -121,6 +121,8 @@ type Version struct {
 	External []binding.Binding `json:"external,omitempty"`
 	// Exports are all names that the code exports. If it is empty, as in 0.2.0, they are unknown.
 	Exports []string `json:"exports,omitempty"`
+	// Shelved is its place in Worker.Versions, from 1, while it is stored among the uploads.
+	Shelved int `json:"shelved,omitempty"`
 }
 
 // Deployment is an entry of a Worker's history.
@@ -156,13 +158,12 @@ type Pending struct {
 // removes reports whether the switch removes another Worker.
 func (p *Pending) removes(worker string) bool { return p.Alone && !slices.Contains(p.Keep, worker) }
 
-// findFormat returns the lowest format that can express w. Versions that do not run count too,
-// because a rollback needs their bindings.
+// findFormat returns the lowest format that can express w. Versions that do not run count for
+// their bindings, which a rollback needs, but not for their workflows: see Shelve.
 func (w *Worker) findFormat() int {
 	binds := func(v Version) bool { return len(v.External) > 0 }
-	hasWorkflows := func(v Version) bool { return len(listWorkflows(v.External)) > 0 }
 	switch {
-	case slices.ContainsFunc(w.Hosts, IsPattern), slices.ContainsFunc(w.Versions, hasWorkflows):
+	case slices.ContainsFunc(w.Hosts, IsPattern), w.RunsWorkflows():
 		return Format
 	case w.Private || slices.ContainsFunc(w.Versions, binds):
 		return BindingFormat

@@ -28,6 +28,9 @@ func Data(ctx context.Context, dirs []string, log *slog.Logger,
 			return nil, err
 		}
 	}
+	if err := s.checkFiles(ctx); err != nil {
+		return nil, err
+	}
 	if err := s.newestRing(); err != nil {
 		return nil, err
 	}
@@ -80,6 +83,20 @@ func (s *dataAudit) open(dir string, log *slog.Logger) error {
 	s.engines[id.Node] = e
 	s.v.Cluster = id.Cluster.String()
 	s.v.Nodes = append(s.v.Nodes, ops.VerifiedNode{ID: id.Node.String(), From: dir})
+	return nil
+}
+
+// checkFiles finds the damage that no comparison would: there may be no other copy to compare with.
+func (s *dataAudit) checkFiles(ctx context.Context) error {
+	for i, e := range s.order {
+		s.v.step(i, len(s.order), "the files of "+e.Dir())
+		err := e.CheckFiles(ctx)
+		if cause := store.Damage(err); cause != nil {
+			s.v.bad(fmt.Sprintf("data directory %s is damaged: %v", e.Dir(), cause))
+		} else if err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

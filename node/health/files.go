@@ -1,0 +1,103 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+const restoreAdvice = "stop all nodes, and make a new cluster with restore --data NEW " +
+	"--survivors and their directories; add --from if there is a backup, and start a node on NEW"
+
+// AdviseOnDamage returns the remedy for an ops.Damage.Obstacle.
+func AdviseOnDamage(obstacle string) string {
+	switch obstacle {
+	case ops.NoSoundMajority:
+		return "the other nodes have no sound majority, so keep its directory; unless one of them " +
+			"is being rebuilt, " + restoreAdvice
+	case ops.WornOut:
+		return "its disk keeps failing, so it is not rebuilt again; replace the disk, and start the " +
+			"node with an empty --data and --join; or repair it, delete the file REBUILDS in " +
+			"--data, and restart the node"
+	}
+	return "start the nodes that are down, and finish any update; it then rebuilds itself, if it " +
+		"runs or is started; if they are lost for good, " + restoreAdvice
+}
+
+func findDamage(f *Facts) (all []ops.Finding) {
+	var known []string // a node's own word counts before what it has told others
+	add := func(d ops.Damage) {
+		known = append(known, d.Node)
+		all = append(all, ops.Finding{Nodes: []string{d.Node}, Advice: AdviseOnDamage(d.Obstacle),
+			Problem: "the data directory of node " + d.Node + " is damaged: " + d.Cause})
+	}
+
+	for _, c := range f.Checkups {
+		if d := c.Files.Damage; d != nil {
+			add(*d)
+		} else if c.Files.IsRebuilding {
+			all = append(all, ops.Finding{Nodes: []string{c.Node},
+				Problem: "the data directory of node " + c.Node + " was damaged, and is being rebuilt",
+				Advice:  "keep all other nodes running until it has its replicas again"})
+		}
+	}
+	silent := f.Silent()
+	for _, c := range f.Checkups {
+		for _, d := range c.Files.Reported {
+			if slices.Contains(silent, d.Node) && !slices.Contains(known, d.Node) {
+				add(d)
+			}
+		}
+	}
+	return all
+}
+
+func findRebuilds(f *Facts) (all []ops.Finding) {
+	for _, c := range f.Checkups {
+		if len(c.Files.Rebuilds) == 0 || c.Files.IsRebuilding {
+			continue
+		}
+		last := c.Files.Rebuilds[len(c.Files.Rebuilds)-1]
+		times := pick(c.Files.Rebuilds, "once", fmt.Sprint(len(c.Files.Rebuilds), " times"))
+		all = append(all, ops.Finding{Nodes: []string{c.Node},
+			Problem: fmt.Sprintf("node %s has rebuilt its data directory %s within a week, last at "+
+				"%s: %s", c.Node, times, last.At.Format(time.RFC3339), last.Cause)})
+	}
+	return all
+}
+
+// findLateScrubs gives a scrub two periods, since the last one or since the node's start.
+func findLateScrubs(f *Facts) []ops.Finding {
+	var ids []string
+	for _, c := range f.Checkups {
+		age := c.Uptime
+		if !c.Files.Scrubbed.IsZero() {
+			age = c.Now.Sub(c.Files.Scrubbed)
+		}
+		every := c.Files.ScrubEvery
+		if every > 0 && c.Files.Damage == nil && age > 2*max(every, time.Hour) && c.Uptime > time.Hour {
+			ids = append(ids, c.Node)
+		}
+	}
+	if len(ids) == 0 {
+		return nil
+	}
+	return []ops.Finding{{Nodes: ids, Problem: nodes(ids) + pick(ids, " has", " have") +
+		" not read all files within twice --scrub-every"}}
+}
+
+// listScrubs returns when the nodes have last read all their files.
+func listScrubs(f *Facts) (ends map[string]time.Time) {
+	for _, c := range f.Checkups {
+		if c.Files.Scrubbed.IsZero() {
+			continue
+		}
+		if ends == nil {
+			ends = map[string]time.Time{}
+		}
+		ends[c.Node] = c.Files.Scrubbed
+	}
+	return ends
+}

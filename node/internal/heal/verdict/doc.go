@@ -1,0 +1,2 @@
+// Package verdict decides whether a damaged node may give its copy up. It only computes.
+package verdict
