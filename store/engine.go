@@ -158,6 +158,7 @@ func newEngine(dir string, opts Options) *Engine {
 	}
 	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log, dir: dir, space: &e.space,
 		damaged: e.Damaged, patience: cmp.Or(opts.flushPatience, flushPatience)}
+	e.disk.isKnownDamaged = func() bool { return e.KnownDamage() != "" }
 	hook := opts.Fatal
 	e.fatal = func(msg string) {
 		if hook != nil {

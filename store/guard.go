@@ -42,9 +42,10 @@ type diskGuard struct {
 	flush    atomic.Pointer[failure] // the first error since the last successful flush, or nil
 	writing  atomic.Int64            // when the present operation on a WAL began, or 0
 
-	damaged   func(error) error     // see Engine.Damaged
-	unread    atomic.Pointer[error] // see failRead
-	rewriting atomic.Bool           // the output of a blob file's rewrite is open
+	damaged        func(error) error // see Engine.Damaged
+	isKnownDamaged func() bool
+	unread         atomic.Pointer[error] // see failRead
+	rewriting      atomic.Bool           // the output of a blob file's rewrite is open
 }
 
 type failure struct {

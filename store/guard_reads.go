@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -15,8 +16,14 @@ import (
 // The rule: a table or a blob file that cannot be read is damaged, and ends the process. Pebble
 // only returns the error, so the node would keep its shards and fail their calls, beside replicas
 // that are sound.
+//
+// A node that already knows of damage has no sound majority to rebuild from, or is about to use it.
+// Its reads only fail. Otherwise one bad sector in a cluster's only copy would stop all objects.
 
 const tableSuffix = ".sst"
+
+// failedReadPause slows Pebble down, which reads the statistics of a table until it succeeds.
+const failedReadPause = 50 * time.Millisecond
 
 func isTable(name string) bool { return strings.HasSuffix(name, tableSuffix) }
 
@@ -64,8 +71,13 @@ func (g *diskGuard) reportDamage(name string, err error) error {
 	return err
 }
 
-// failRead ends the process, or else makes Open fail. Open can then rebuild the database.
+// failRead ends the process for new damage, or else makes Open fail, which can then rebuild.
 func (g *diskGuard) failRead(err error) {
+	if g.isKnownDamaged() {
+		time.Sleep(failedReadPause)
+		return
+	}
+
 	g.unread.CompareAndSwap(nil, &err)
 	if g.armed.Load() {
 		g.fatal(err)

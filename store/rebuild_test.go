@@ -161,6 +161,21 @@ func TestReadErrorIsDamageThatTheNextStartKnows(t *testing.T) {
 	}
 }
 
+func TestKnownDamageFailsOnlyTheReadsThatMeetIt(t *testing.T) {
+	fs, _ := makeMember(t)
+	spoil(t, fs, findFile(t, fs, blobSuffix), "changed") // within the second value
+	e := openTest(t, fs, "/d")
+	e.NoteDamage(e.CheckFiles(t.Context()))
+	must(t, e.Close())
+
+	e = openTest(t, fs, "/d")
+	_, _, err := e.StateReader(1).Get(makeLarge(1).Key)
+	wantError(t, err, "wrong checksum")
+	if v, _, err := e.StateReader(1).Get(makeLarge(3).Key); !slices.Equal(v, makeLarge(3).Value) {
+		t.Errorf("a sound value has %d bytes: %v", len(v), err)
+	}
+}
+
 func TestLackOfDescriptorsIsNoDamage(t *testing.T) {
 	fs, _ := makeMember(t)
 	f := &failing{what: func(o errorfs.Op) bool { return o.Kind == errorfs.OpOpen && isBlob(o.Path) }}
