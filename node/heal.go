@@ -18,8 +18,7 @@ import (
 
 // ErrRebuild is returned by New and Run when the data directory is damaged. The next node on it
 // rebuilds it from the other members, if they have a sound majority.
-var ErrRebuild = errors.New("the data directory is damaged; start the node again, and it " +
-	"rebuilds itself from the others")
+var ErrRebuild = errors.New("the data directory is damaged, and the next start rebuilds it")
 
 // memberRecords are the records that a rebuilt directory keeps. Without the tokens, it would admit
 // revoked certificates until it has read their list again.
@@ -36,9 +35,10 @@ func (n *Node) openEngine() error {
 		return obstacle == ""
 	}}
 	if n.cfg.Restart != nil {
-		o.Fatal = func(msg string) {
+		o.Fatal = func(string) {
 			if e := opened.Load(); e != nil && e.KnownDamage() != "" {
-				o.Logger.Error("the data directory is unusable; the node starts again", "error", msg)
+				o.Logger.Error("the data directory is damaged; the node starts again", "dir", e.Dir(),
+					"error", e.KnownDamage())
 				n.cfg.Restart()
 			}
 		}

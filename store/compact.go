@@ -49,7 +49,7 @@ func openDatabase(e *Engine, o *pebble.Options) (err error) {
 		}
 		return err
 	}
-	if err := e.checkBlobs(); err != nil {
+	if err := e.checkBlobs(); err != nil && !e.isSalvage {
 		err, e.db = errors.Join(err, e.db.Close()), nil
 		return err
 	}

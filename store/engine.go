@@ -94,6 +94,8 @@ type Engine struct {
 	beforeSync func() // see Options
 	rescue     Rescue
 	isReadOnly bool
+	isSalvage  bool // see OpenDamaged
+	lacksLogs  bool
 
 	damage        atomic.Pointer[string] // see KnownDamage
 	scrubbed      atomic.Pointer[time.Time]
@@ -201,14 +203,6 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 	if err != nil {
 		return e.openError(err)
 	}
-	if err := e.load(known); err != nil {
-		return err
-	}
-	return e.finishOpen()
-}
-
-// load reads what the engine keeps in memory.
-func (e *Engine) load(known ring.NodeID) error {
 	if err := e.loadIdentity(known); err != nil {
 		return err
 	}
@@ -218,7 +212,10 @@ func (e *Engine) load(known ring.NodeID) error {
 	if err := e.loadJournal(); err != nil {
 		return err
 	}
-	return e.firstWatermark()
+	if err := e.firstWatermark(); err != nil {
+		return err
+	}
+	return e.finishOpen()
 }
 
 func (e *Engine) finishOpen() error {

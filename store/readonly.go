@@ -17,7 +17,20 @@ import (
 // readers can. After a crash, it replays the WAL as a node would, but in memory. If a call finds
 // damage it returns an error; the process does not end.
 func OpenReadOnly(dir string, opts Options) (*Engine, error) {
+	return openReader(dir, opts, false)
+}
+
+// OpenDamaged is OpenReadOnly for a directory that it refuses as damaged. It needs only the list of
+// the database's files, and a read that meets another damaged file fails. All replicas count as
+// regressed. If the journal is damaged, they have only their applied state: see HasLogs.
+func OpenDamaged(dir string, opts Options) (*Engine, error) { return openReader(dir, opts, true) }
+
+// HasLogs reports whether the Raft logs can be read.
+func (e *Engine) HasLogs() bool { return !e.lacksLogs }
+
+func openReader(dir string, opts Options, isSalvage bool) (*Engine, error) {
 	e := newReader(dir, &opts)
+	e.isSalvage = isSalvage
 	if info, err := e.fs.Stat(dir); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	} else if !info.IsDir() {
@@ -59,20 +72,66 @@ func newReader(dir string, opts *Options) *Engine {
 func (e *Engine) loadReadOnly(opts Options, known ring.NodeID) error {
 	o := pebbleOptions(e, opts, true)
 	o.ReadOnly = true
+	o.DisableConsistencyCheck = e.isSalvage
 	o.EventListener.DataCorruption = func(i pebble.DataCorruptionInfo) {
 		e.log.Error("damaged", "dir", e.dir, "path", i.Path, "error", i.Details.Error())
 	}
-	if err := openDatabase(e, o); err != nil {
+	err := openDatabase(e, o)
+	if err == nil && e.isSalvage {
+		err = reopenWithMissingBlobs(e, o)
+	}
+	if err != nil {
 		return e.openError(err)
 	}
 
 	if err := e.loadIdentity(known); err != nil {
 		return err
 	}
+	if e.isSalvage {
+		e.watermark.lost = true
+		e.lacksLogs = e.loadJournal() != nil
+		return nil
+	}
 	if err := e.loadWatermark(); err != nil {
 		return err
 	}
 	return e.loadJournal()
+}
+
+// reopenWithMissingBlobs lets Pebble find the names of the blob files that are gone. It panics when
+// it needs one that it has not listed at its start, and only fails the read of one that does not
+// open.
+func reopenWithMissingBlobs(e *Engine, o *pebble.Options) error {
+	files, err := e.listBlobFiles()
+	if err != nil {
+		return err
+	}
+	var missing []string
+	for _, f := range files {
+		if !e.hasFile(f.path) {
+			missing = append(missing, e.fs.PathBase(f.path))
+		}
+	}
+	if len(missing) == 0 {
+		return nil
+	}
+
+	if err := e.abandon(nil); err != nil {
+		return err
+	}
+	o.FS = paddedFS{o.FS, missing}
+	return openDatabase(e, o)
+}
+
+// paddedFS lists further names in each directory.
+type paddedFS struct {
+	vfs.FS
+	names []string
+}
+
+func (p paddedFS) List(dir string) ([]string, error) {
+	names, err := p.FS.List(dir)
+	return append(names, p.names...), err
 }
 
 // checkTornManifest tells a MANIFEST that a crash has torn from one that has lost its end. Pebble

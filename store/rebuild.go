@@ -167,7 +167,8 @@ func (e *Engine) setAside(folder string, id Identity) error {
 // version that opened it otherwise would create the node's replicas anew, and they would vote
 // twice.
 func (e *Engine) createAgain(opts Options, id Identity, records map[string][]byte) error {
-	if err := e.writeFile(fileWatermark, appendWatermark(nil, watermark{lost: true})); err != nil {
+	e.watermark = watermark{lost: true}
+	if err := e.writeFile(fileWatermark, appendWatermark(nil, e.watermark)); err != nil {
 		return err
 	}
 	if err := openDatabase(e, pebbleOptions(e, opts, false)); err != nil {
@@ -179,7 +180,10 @@ func (e *Engine) createAgain(opts Options, id Identity, records map[string][]byt
 	if err := e.put([]byte{spaceNode, nodeIdentity}, appendIdentity(nil, id)); err != nil {
 		return err
 	}
-	return e.load(0)
+	if err := e.loadIdentity(0); err != nil {
+		return err
+	}
+	return e.loadJournal()
 }
 
 // loadRebuilds reads the file. Without it, the disk counts as one that has never failed.

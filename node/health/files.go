@@ -8,19 +8,19 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-const restoreAdvice = "stop all nodes, and make a new cluster with restore --data NEW " +
-	"--survivors and their directories; add --from if there is a backup, and start a node on NEW"
+const restoreAdvice = "save what export can still read; then stop all nodes, run restore --data " +
+	"NEW --survivors with their directories, add --from if there is a backup, and start a node on NEW"
 
 // AdviseOnDamage returns the remedy for an ops.Damage.Obstacle.
 func AdviseOnDamage(obstacle string) string {
 	switch obstacle {
 	case ops.NoSoundMajority:
-		return "the other nodes have no sound majority, so keep its directory; unless one of them " +
-			"is being rebuilt, " + restoreAdvice
+		return "there is no sound majority of other copies, so keep its directory; unless another " +
+			"node is being rebuilt, " + restoreAdvice
 	case ops.WornOut:
-		return "its disk keeps failing, so it is not rebuilt again; replace the disk, and start the " +
-			"node with an empty --data and --join; or repair it, delete the file REBUILDS in " +
-			"--data, and restart the node"
+		return "its disk keeps failing, so it is not rebuilt again; replace the disk, start the " +
+			"node with an empty --data and --join, and remove its old ID; or repair the disk, " +
+			"delete the file REBUILDS in --data, and restart the node"
 	}
 	return "start the nodes that are down, and finish any update; it then rebuilds itself, if it " +
 		"runs or is started; if they are lost for good, " + restoreAdvice
@@ -52,6 +52,15 @@ func findDamage(f *Facts) (all []ops.Finding) {
 		}
 	}
 	return all
+}
+
+// isBeyondAStart reports whether a node has told the others of damage that a start does not cure.
+func (f *Facts) isBeyondAStart(node string) bool {
+	return slices.ContainsFunc(f.Checkups, func(c Checkup) bool {
+		return slices.ContainsFunc(c.Files.Reported, func(d ops.Damage) bool {
+			return d.Node == node && d.Obstacle != ops.SilentPeers
+		})
+	})
 }
 
 func findRebuilds(f *Facts) (all []ops.Finding) {

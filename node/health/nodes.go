@@ -41,7 +41,7 @@ func nodesDown(f *Facts) []ops.Finding {
 	for _, n := range f.Status.Nodes {
 		if silent(n) && !slices.Contains(late, n.ID) {
 			down++
-			if !f.isDisplaced(n.ID) && f.findSuccessor(n) == "" {
+			if !f.isDisplaced(n.ID) && f.findSuccessor(n) == "" && !f.isBeyondAStart(n.ID) {
 				ids = append(ids, n.ID)
 			}
 		}

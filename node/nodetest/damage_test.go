@@ -193,7 +193,12 @@ func TestFailingDiskIsRebuiltOnlyThreeTimes(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), "REBUILDS") {
 			c.t.Fatalf("a start gives %v", err)
 		}
-		c.awaitDiagnosis(0, "(?s)damaged: .*keeps failing.*node-down")
+		c.awaitDiagnosis(0, "damaged: .*keeps failing")
+		time.Sleep(10 * time.Second)
+		if text := c.diagnose(0); !strings.Contains(text, "keeps failing") ||
+			strings.Contains(text, "start it again") {
+			c.t.Errorf("while the node is down, doctor says:\n%s", text)
+		}
 
 		if err := c.members[2].disk.Remove("/data/REBUILDS"); err != nil {
 			c.t.Fatal(err)

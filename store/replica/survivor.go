@@ -55,6 +55,27 @@ func OpenSurvivor(e *store.Engine, g ring.GroupID) (*Survivor, error) {
 	return s, nil
 }
 
+// OpenAppliedState is OpenSurvivor for a replica whose log cannot be read. What it has applied is
+// committed, but it has no term, and proves nothing about later entries.
+func OpenAppliedState(e *store.Engine, g ring.GroupID) (*Survivor, error) {
+	rec, err := e.Replica(g)
+	if err != nil || rec.Replica == 0 {
+		return nil, err
+	}
+	m, err := loadMeta(g,
+		func(r store.GroupRecord) ([]byte, bool, error) { return e.GroupRecord(g, r) })
+	if err != nil || m.Index == 0 {
+		return nil, err
+	}
+
+	s := &Survivor{Replica: rec.Replica, Last: m.Index, Regressed: true,
+		applied: shard.Position{Index: m.Index, Fence: m.Fence}, state: e.StateReader(g)}
+	return s, s.findVoters(m.Conf)
+}
+
+// HasAllOf reports whether the replica has all that another one has applied.
+func (s *Survivor) HasAllOf(other *Survivor) (bool, error) { return s.Has(other.applied) }
+
 // findVoters follows the changes of voters from the applied configuration to the end of the log.
 func (s *Survivor) findVoters(conf *raftpb.ConfState) error {
 	now := NewConfiguration(s.Replica, conf).Voters

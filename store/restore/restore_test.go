@@ -423,3 +423,37 @@ func TestCrashAtEveryWrite(t *testing.T) {
 		}
 	}
 }
+
+// breakJournal takes the blob file of a record of the journal from a directory.
+func breakJournal(t *testing.T, fs vfs.FS, dir string) {
+	t.Helper()
+	e, err := store.Open(dir, options(fs))
+	must(t, err)
+	entry := make([]byte, 64<<10) // so large that its record gets a blob file
+	rand.NewChaCha8([32]byte{}).Read(entry)
+	b := e.NewBatch()
+	b.SetEntry(ring.ShardID(0).Group(), 2, nil, entry)
+	must(t, errors.Join(b.Commit(true), b.Close(), e.Close()))
+
+	e, err = store.Open(dir, options(fs)) // a start writes the blob file
+	must(t, err)
+	must(t, e.Close())
+	names, err := fs.List(dir + "/db")
+	must(t, err)
+	blob := slices.IndexFunc(names, func(name string) bool { return strings.HasSuffix(name, ".blob") })
+	must(t, fs.Remove(dir+"/db/"+names[blob]))
+}
+
+func TestDamagedJournalCostsNoAppliedState(t *testing.T) {
+	fs := vfs.NewMem()
+	survivor(t, fs, "only", old.Cluster, 1, 0, 1)
+	breakJournal(t, fs, "only")
+
+	r, err := Run(t.Context(), Config{Data: "new", Survivors: []string{"only"}, Store: options(fs)})
+	must(t, err)
+	for s, m := range contents(t, fs, "new") {
+		if m[string(valueKey(in(ring.ShardID(s)), "k"))] != "only" || r.Shards[s].State != MayLack {
+			t.Errorf("shard %d has %q, and is reported as %+v", s, m, r.Shards[s])
+		}
+	}
+}

@@ -14,7 +14,8 @@ import (
 // survivorCache is the block cache of a survivor's directory, whose blocks are read in order.
 const survivorCache = 8 << 20
 
-// openSurvivors opens the directories for reading. It leaves a damaged one out, with a note.
+// openSurvivors opens the directories for reading. It leaves one out, with a note, if it is too
+// damaged for that.
 func (r *run) openSurvivors(ctx context.Context) error {
 	opts := r.Store
 	opts.CacheBytes = survivorCache
@@ -24,6 +25,12 @@ func (r *run) openSurvivors(ctx context.Context) error {
 		}
 		r.Progress("opening the survivors", int64(i), int64(len(r.Survivors)))
 		e, err := store.OpenReadOnly(dir, opts)
+		if damage := store.Damage(err); damage != nil {
+			if rest, errRest := store.OpenDamaged(dir, opts); errRest == nil {
+				r.note("%s is damaged, so its intact replicas count for no majority: %v", dir, damage)
+				e, err = rest, nil
+			}
+		}
 		switch damage := store.Damage(err); {
 		case damage != nil:
 			r.note("%s is damaged, and is left out: %v", dir, damage)
@@ -72,8 +79,8 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 	var copies []*replica.Survivor
 	var dirs []string
 	for _, e := range r.engines {
-		c, err := replica.OpenSurvivor(e, s.Group())
-		if c != nil {
+		c, err := openCopy(e, s.Group())
+		if c != nil && err == nil {
 			err = c.Check(ctx)
 		}
 		switch {
@@ -85,7 +92,7 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 			}
 			r.note("the replica of shard %d in %s is damaged, and is left out: %v", s, e.Dir(), err)
 		case c != nil:
-			if c.Regressed {
+			if c.Regressed && e.HasLogs() {
 				r.note("the replica of shard %d in %s has lost the end of its log, and does not "+
 					"count for a majority", s, e.Dir())
 			}
@@ -96,6 +103,15 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 		return nil, nil
 	}
 	c := replica.ChooseSurvivor(copies)
+	for i, other := range copies { // a copy without its log wins no election, but may be ahead
+		has, err := copies[c.Best].HasAllOf(other)
+		if err != nil {
+			return nil, err
+		}
+		if !has && other.Term == 0 {
+			c.Best, c.Complete = i, false
+		}
+	}
 	result := Shard{Shard: int(s), State: MayLack, Source: dirs[c.Best], Present: c.Present,
 		Voters: c.Voters}
 	if c.Complete {
@@ -103,4 +119,15 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 	}
 	r.report.Shards[s] = result
 	return copies[c.Best], nil
+}
+
+// openCopy returns a directory's replica of a group, or nil. Without its log, it has its state
+// alone.
+func openCopy(e *store.Engine, g ring.GroupID) (*replica.Survivor, error) {
+	if e.HasLogs() {
+		if c, err := replica.OpenSurvivor(e, g); err == nil {
+			return c, nil
+		}
+	}
+	return replica.OpenAppliedState(e, g)
 }

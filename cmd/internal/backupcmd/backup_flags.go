@@ -84,6 +84,13 @@ var (
 	errDays  = errors.New("want a time with its unit, such as 36h or 30d, or 0 to delete nothing")
 )
 
+// ParseDays reads a duration that may have days and weeks.
+func ParseDays(s string) (time.Duration, error) {
+	var d days
+	err := d.Set(s)
+	return time.Duration(d), err
+}
+
 func (d *days) Set(s string) error {
 	if strings.Contains(s, "M") {
 		return errors.New("the unit M could mean months or minutes; write days, such as 180d")

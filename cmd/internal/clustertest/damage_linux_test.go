@@ -301,17 +301,47 @@ func TestRemedyForDamageWithoutAMajorityRestoresTheData(t *testing.T) {
 					t.Errorf("a damaged file was discarded: %v", err)
 				}
 			}
-			fresh := filepath.Join(t.TempDir(), "new")
-			cmdtest.Run(t, "restore", "--data", fresh, "--survivors", strings.Join(dirs, ","),
-				"--from", backup).Want(t, 0)
-
-			first := y.nodes[0]
-			first.Args = []string{"node", "--data", fresh, "--listen", first.Listen, "--http", "off",
-				"--gossip", first.Args[6]}
-			y.nodes = y.nodes[:1]
-			first.Start(t)
-			first.WaitServing(t)
+			y.restore(dirs, "--from", backup)
 			y.wantValue()
 		})
 	}
+}
+
+func TestRestoreTakesTheStateOfDamagedNodesBeforeAStaleOne(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	y := startYard(t, 3)
+	y.awaitDoctor(0, "nothing is wrong")
+	y.nodes[2].Terminate(t)
+	y.value = []byte("newer")
+	if err := y.dial().Object("Crate", "a").Call(t.Context(), "Put", y.value, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	var dirs []string
+	for _, n := range y.nodes {
+		dirs = append(dirs, dirOf(n))
+	}
+	for _, n := range y.nodes[:2] {
+		n.Terminate(t)
+		for _, path := range findFiles(t, n, "db/*.blob") { // the journal's, and the old value's
+			harm(t, path, "removed")
+		}
+	}
+	y.restore(dirs)
+	y.wantValue()
+}
+
+// restore follows the advice of doctor, and leaves the yard with one node on the new directory.
+func (y *yard) restore(survivors []string, flags ...string) {
+	t, fresh := y.t, filepath.Join(y.t.TempDir(), "new")
+	cmdtest.Run(t, append([]string{"restore", "--data", fresh, "--survivors",
+		strings.Join(survivors, ",")}, flags...)...).Want(t, 0)
+
+	first := y.nodes[0]
+	first.Args = []string{"node", "--data", fresh, "--listen", first.Listen, "--http", "off",
+		"--gossip", first.Args[6]}
+	y.nodes = y.nodes[:1]
+	first.Start(t)
+	first.WaitServing(t)
 }

@@ -80,9 +80,6 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.cfg.MovePause == 0 { // Config would take it for the default
 		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
 	}
-	if f.cfg.ScrubEvery == 0 { // likewise
-		return shell.Usagef(c, "--scrub-every 0: want a positive time, such as 24h")
-	}
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}

@@ -99,9 +99,10 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
 		"how long to keep the data of a removed replica, or damaged files that were rebuilt",
 	)
-	fl.DurationVar(
-		&f.cfg.ScrubEvery, "scrub-every", node.DefaultScrubEvery,
-		"how often to read all files in the background, with their checksums, to find damage",
+	f.cfg.ScrubEvery = node.DefaultScrubEvery
+	fl.Var(
+		(*period)(&f.cfg.ScrubEvery), "scrub-every",
+		"`time` between two reads of all files in the background, which find damage",
 	)
 	f.backup.Add(c)
 	shell.AddTLS(c, &f.cfg.TLS)
