@@ -70,6 +70,10 @@ func scrubOnce(b *testing.B, dir string) (wall, cpu time.Duration) {
 	}
 	e := openForScrub(b, dir)
 	defer e.Close()
+	for e.Stats().L0Sublevels > 1 || e.Stats().CompactionDebt > 0 { // or their CPU time would count
+		time.Sleep(100 * time.Millisecond)
+	}
+
 	readCPU := func() time.Duration {
 		var u syscall.Rusage
 		_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u)

@@ -17,7 +17,7 @@ import (
 
 const (
 	// A scrub reads fast enough to end in half of its period, within these bytes per second.
-	leastScrubRate, mostScrubRate = 4 << 20, 64 << 20
+	leastScrubRate, mostScrubRate = 2 << 20, 64 << 20
 
 	firstScrub = 10 * time.Minute // after a start, which has enough to do
 	scrubRetry = time.Minute      // after an error that says nothing about the files

@@ -95,8 +95,8 @@ func TestScrubKeepsItsRateAndItsPeriodThroughARestart(t *testing.T) {
 		time.Sleep(time.Hour)
 		stop()
 		ended := e.Scrubbed()
-		if took := ended.Sub(began); took < 1900*time.Millisecond || took > 2200*time.Millisecond {
-			t.Errorf("8 MiB took %v, want 2 s", took)
+		if took := ended.Sub(began); took < 3800*time.Millisecond || took > 4400*time.Millisecond {
+			t.Errorf("8 MiB took %v, want 4 s", took)
 		}
 
 		must(t, e.Close())
