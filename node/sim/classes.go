@@ -54,7 +54,6 @@ const (
 	lateRequest
 	crashInChange
 	wrongMember
-	damagedFiles
 	classes
 )
 
@@ -100,7 +99,6 @@ var classNames = [classes]string{
 	"late request for a promise",
 	"crash in a change",
 	"a node has a bug",
-	"files damaged",
 }
 
 func (c Class) String() string { return classNames[c] }
@@ -152,7 +150,7 @@ var discrete = set(
 	cutOne, cutHalves, cutOneWay, cutBridge, cutRing, cutLink, cutEcho, pause, crash, powerLoss,
 	powerAfterReply, wipe, syncError, slowDisk, rawTransfer, handOver, quickRestart, lateCall,
 	joinNode, leaveNode, lostTail, cloneDisk, drainNode, slowLinks, hungDisk, absence, plannedMoves,
-	lateRequest, damagedFiles,
+	lateRequest,
 )
 
 // drawClasses switches each class on with an even chance. At least three are on, and at least one

@@ -18,7 +18,7 @@ func (w *world) damage(n *node) {
 		return
 	}
 
-	w.count(damagedFiles)
+	w.stats.Damaged++
 	w.trace("damaged", uint64(n.name), 0, 0)
 	n.disk.isDamaged = true
 	if w.chance(0.5) {

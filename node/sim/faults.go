@@ -75,9 +75,11 @@ func (w *world) strike(c Class) {
 	case leaveNode:
 		w.leaveNode()
 	case lostTail:
-		w.loseTail(n)
-	case damagedFiles:
-		w.damage(n)
+		if w.cfg.Profile.Damage && w.chance(0.7) {
+			w.damage(n)
+		} else {
+			w.loseTail(n)
+		}
 	case cloneDisk:
 		w.cloneDisk(n)
 	case drainNode:

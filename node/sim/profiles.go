@@ -40,6 +40,9 @@ type Profile struct {
 	Pulses     bool // nodes are slow for long, and identify the sick node
 	Progress   bool // one slowdown takes the place of those of Lanes and Pulses
 	Pairs      bool // slowness meets the loss of an owner, again and again
+
+	// Damage lets the class "end of a log lost" also damage files, which nodes then rebuild.
+	Damage bool
 }
 
 func (p *Profile) fill() {
@@ -142,8 +145,9 @@ var (
 	// damaging damages files while nodes crash, lose data in other ways, come, go and are cut off.
 	damaging = Profile{
 		Name: "damage",
-		Only: set(damagedFiles, lostTail, wipe, joinNode, leaveNode, crash, powerLoss, cutOne, pause,
+		Only: set(lostTail, wipe, joinNode, leaveNode, crash, powerLoss, cutOne, pause,
 			drop, delay, handOver),
+		Damage:     true,
 		FaultEvery: 500 * time.Millisecond,
 		Think:      10 * time.Millisecond,
 	}

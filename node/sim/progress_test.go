@@ -61,8 +61,8 @@ func TestProgressUnderPairsOfFaults(t *testing.T) {
 func TestDamageAmongOtherFaults(t *testing.T) {
 	slowtest.Only(t)
 	sum := runProfile(t, damaging, slowtest.Pick[uint64](6, 200), 30*time.Second)
-	if sum.Faults[damagedFiles] == 0 || sum.Regressed == 0 {
+	if sum.Damaged == 0 || sum.Regressed == 0 {
 		t.Errorf("%d damages and %d lost replicas: this test holds nothing",
-			sum.Faults[damagedFiles], sum.Regressed)
+			sum.Damaged, sum.Regressed)
 	}
 }

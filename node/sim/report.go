@@ -39,6 +39,7 @@ type Stats struct {
 	Left       int                     // nodes that are no longer members
 	GivenUp    int                     // members that were dead for too long and were given up
 	Steps      [ring.StepOrder + 1]int // steps of the planner
+	Damaged    int                     // nodes that found damage
 	Regressed  int                     // replicas found behind their watermark
 	Abstaining int                     // starts of such replicas
 	Halted     int                     // of these replicas, how many halted
@@ -77,6 +78,7 @@ func (s *Stats) Add(o *Stats) {
 		{&s.Waited, &o.Waited},
 		{&s.Asked, &o.Asked}, {&s.Promised, &o.Promised}, {&s.Quiet, &o.Quiet},
 		{&s.Removed, &o.Removed}, {&s.Left, &o.Left}, {&s.GivenUp, &o.GivenUp},
+		{&s.Damaged, &o.Damaged},
 		{&s.Regressed, &o.Regressed}, {&s.Abstaining, &o.Abstaining}, {&s.Halted, &o.Halted},
 		{&s.Chunks, &o.Chunks}, {&s.Unsent, &o.Unsent},
 		{&s.AlarmsSet, &o.AlarmsSet}, {&s.Rang, &o.Rang}, {&s.NotDue, &o.NotDue},

@@ -242,7 +242,7 @@ func (n *node) heartbeat() {
 			if !n.up {
 				return
 			}
-			if n.ring != nil && w.on&set(wrongMember, lostTail, damagedFiles) != 0 {
+			if n.ring != nil && (w.on.Has(wrongMember) || w.on.Has(lostTail)) {
 				n.carryOut() // a replica may have departed since the ring came
 			}
 			for range 2 {

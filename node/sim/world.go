@@ -251,7 +251,7 @@ func (w *world) drawCopies() {
 		w.members = max(w.members, 5)
 	}
 	w.least = w.copies
-	if w.on&set(wipe, lostTail, cloneDisk, damagedFiles) == 0 {
+	if w.on&set(wipe, lostTail, cloneDisk) == 0 {
 		w.least = 3
 	}
 }
