@@ -43,7 +43,7 @@ func (b *instance) SetAlarm(ctx context.Context, at int64) error {
 	if ok && old == rec && !b.alarmRuns(r) {
 		return nil
 	}
-	return b.add(r, rec.Set(b.id(), old.Due), true)
+	return b.add(r, rec.Set(b.id(), old.Due), gated)
 }
 
 // Alarm implements actor.AlarmBackend.
@@ -69,7 +69,7 @@ func (b *instance) DeleteAlarm(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return b.add(r, ws, true)
+	return b.add(r, ws, gated)
 }
 
 // clearAlarm returns the writes that remove the object's alarm. DeleteAll needs them, because the

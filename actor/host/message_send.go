@@ -52,7 +52,7 @@ func (l limiting) send(m *post.Message) (limit.Verdict, error) {
 		office.Stamp(ws)
 		b.s.mu.Unlock()
 	}
-	return b.addLocked(r, ws, true)
+	return b.addLocked(r, ws, gated)
 }
 
 // checkMessage says why an object of the class cannot send m.

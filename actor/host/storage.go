@@ -92,13 +92,13 @@ func (b *instance) Put(ctx context.Context, entries []actor.Entry, o actor.PutOp
 	}
 	if len(entries) == 1 { // saves allocating a slice
 		w := [1]shard.Write{b.write(entries[0].Key, actor.SharedBytes(entries[0].Value), false)}
-		return b.change(r, w[:], !o.Unconfirmed)
+		return b.change(r, w[:], modeOf(o))
 	}
 	ws := make([]shard.Write, len(entries))
 	for i := range entries {
 		ws[i] = b.write(entries[i].Key, actor.SharedBytes(entries[i].Value), false)
 	}
-	return b.change(r, ws, !o.Unconfirmed)
+	return b.change(r, ws, modeOf(o))
 }
 
 // Delete implements actor.Backend. It writes nothing for a key that does not exist.
@@ -117,7 +117,7 @@ func (b *instance) Delete(ctx context.Context, keys []string) (int, error) {
 			ws = append(ws, b.write(key, nil, true))
 		}
 	}
-	return len(ws), b.change(r, ws, true)
+	return len(ws), b.change(r, ws, gated)
 }
 
 // DeleteAll implements actor.Backend. It removes the storage and what is shard.Cleared.
@@ -182,13 +182,28 @@ func (b *instance) write(key string, value []byte, del bool) shard.Write {
 	return shard.Write{Key: append(b.prefix(len(key)), key...), Value: value, Delete: del}
 }
 
-// add adds writes to the event's batch: all or none. If gates is set, replies wait for the batch.
-func (b *instance) add(r *run, ws []shard.Write, gates bool) error {
-	return limiting{r}.admit(func() (limit.Verdict, error) { return b.addLocked(r, ws, gates) })
+// writeMode says how writes join a batch.
+type writeMode uint8
+
+const (
+	gated   writeMode = 1 << iota // replies wait for the batch
+	unsplit                       // the host must not sync to make room
+)
+
+func modeOf(o actor.PutOptions) writeMode {
+	if o.Unconfirmed {
+		return 0
+	}
+	return gated
+}
+
+// add adds writes to the event's batch: all or none.
+func (b *instance) add(r *run, ws []shard.Write, mode writeMode) error {
+	return limiting{r}.admit(func() (limit.Verdict, error) { return b.addLocked(r, ws, mode) })
 }
 
 // addLocked is one try of add, for limiting.admit.
-func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) (limit.Verdict, error) {
+func (b *instance) addLocked(r *run, ws []shard.Write, mode writeMode) (limit.Verdict, error) {
 	if r.over {
 		return limit.Refuse, b.ended()
 	}
@@ -197,6 +212,7 @@ func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) (limit.Verdic
 		var alone limit.Batch
 		alone.Keys, alone.Bytes = new(batch.Pending).After(ws)
 		event := limiting{r}.describe()
+		event.Whole = event.Whole || mode&unsplit != 0
 		if event.AdmitWrite(alone, limit.Batch{Keys: keys, Bytes: size}) == limit.Sync {
 			return limit.Sync, nil
 		}
@@ -210,6 +226,6 @@ func (b *instance) addLocked(r *run, ws []shard.Write, gates bool) (limit.Verdic
 	for _, w := range ws {
 		r.pending.Add(w)
 	}
-	r.pending.Gates = r.pending.Gates || gates && len(ws) > 0
+	r.pending.Gates = r.pending.Gates || mode&gated != 0 && len(ws) > 0
 	return limit.Proceed, nil
 }

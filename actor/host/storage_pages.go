@@ -38,7 +38,17 @@ func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error 
 	if err != nil {
 		return err
 	}
-	return b.change(r, b.pageWrites(entries), true)
+	return b.change(r, b.pageWrites(entries), gated)
+}
+
+// TryPages is WritePages, but fails where the host would sync to make room. A database that has
+// another way to store the pages can then keep its event whole.
+func (b *instance) TryPages(ctx context.Context, entries []actor.Entry) error {
+	r, err := b.enter(ctx)
+	if err != nil {
+		return err
+	}
+	return b.changeUpTo(r, b.pageWrites(entries), gated|unsplit, b.limit())
 }
 
 func (b *instance) pageWrites(entries []actor.Entry) []shard.Write {
@@ -61,7 +71,7 @@ func (b *instance) WritePagesOver(ctx context.Context, entries []actor.Entry, al
 	if always {
 		limit = math.MaxInt64
 	}
-	return b.changeUpTo(r, b.pageWrites(entries), true, limit)
+	return b.changeUpTo(r, b.pageWrites(entries), gated, limit)
 }
 
 // WriteScratch stores scratch pages at once, beside the event's batch: see shard.Scratch. No

@@ -33,15 +33,15 @@ func (b *instance) quotaKey() []byte {
 }
 
 // change adds writes to the event's batch, with the update of the size record. It adds all or none.
-func (b *instance) change(r *run, ws []shard.Write, gates bool) error {
-	return b.changeUpTo(r, ws, gates, b.limit())
+func (b *instance) change(r *run, ws []shard.Write, mode writeMode) error {
+	return b.changeUpTo(r, ws, mode, b.limit())
 }
 
 // changeUpTo is change with another limit than that of the class, if the class has one.
-func (b *instance) changeUpTo(r *run, ws []shard.Write, gates bool, limit int64) error {
+func (b *instance) changeUpTo(r *run, ws []shard.Write, mode writeMode, limit int64) error {
 	q := &b.quota
 	if b.limit() == 0 && q.none.Load() {
-		return b.add(r, ws, gates)
+		return b.add(r, ws, mode)
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -55,7 +55,7 @@ func (b *instance) changeUpTo(r *run, ws []shard.Write, gates bool, limit int64)
 	if err != nil {
 		return err
 	}
-	return b.add(r, append(ws, record...), gates)
+	return b.add(r, append(ws, record...), mode)
 }
 
 // unmeasured removes the record of an object whose class no longer has a limit. It would be wrong

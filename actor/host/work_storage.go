@@ -82,7 +82,7 @@ func (b *instance) changeWork(ctx context.Context, what string,
 	if !r.usesWork() {
 		ws = append(ws, shard.Write{Key: shard.UsesKey(r.Object.Class), Value: []byte{}})
 	}
-	return b.add(r, ws, true)
+	return b.add(r, ws, gated)
 }
 
 // addLast adds the host's records to the last batch of r, whose method has returned. It first

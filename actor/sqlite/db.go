@@ -149,6 +149,7 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		err = db.markOversized(u.ctx, e, err)
 	}
 	e.vacuums, e.mayRerun, e.position = false, false, position{}
+	db.store.mayStage = false
 	if db.deferred != nil {
 		db.deferred.observe(e, err)
 	}

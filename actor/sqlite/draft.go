@@ -18,6 +18,8 @@ type draft struct {
 	written map[string]draftValue
 	spill   spill
 	slots   int64
+	// overflows says that the pages have not fitted into the batch. Another try would sync it.
+	overflows bool
 }
 
 // draftValue is the place of a value in the spill. Each key keeps its slot of a page's size.

@@ -34,6 +34,10 @@ func (pagesOnly) Moving() <-chan struct{}                     { return nil }
 func (pagesOnly) NewFormats() bool                            { return false }
 func (pagesOnly) Notice(string)                               {}
 
+func (p pagesOnly) TryPages(ctx context.Context, entries []actor.Entry) error {
+	return p.WritePages(ctx, entries)
+}
+
 func (p pagesOnly) WritePagesOver(ctx context.Context, entries []actor.Entry, _ bool) error {
 	return p.WritePages(ctx, entries)
 }

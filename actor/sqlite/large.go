@@ -150,6 +150,7 @@ func (db *DB) runOnDraft(ctx context.Context, o *oversized, fn func(*engine) err
 	defer db.host.Untimed(ctx)()
 	db.close()
 	d := newDraft(db.host)
+	d.overflows = errors.Is(o, actor.ErrBatchTooLarge) && !errors.Is(o, errVacuum)
 	defer d.spill.Close()
 	session, _ := db.findSession(ctx)
 	before := *session

@@ -63,6 +63,7 @@ func (r *result) query(text string, args []any) error {
 // start is query within a use of the engine.
 func (r *result) start(e *engine, text string, args []any) error {
 	e.mayRerun = r.mayRerun
+	r.db.store.mayStage = r.mayRerun && r.db.large.stages < maxStages
 	st, err := e.last(text)
 	if err != nil {
 		return err

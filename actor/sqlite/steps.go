@@ -152,7 +152,7 @@ func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...act
 		return err
 	}
 	first, second := whole, staged
-	if len(d.written) > pagefile.StagedPages {
+	if len(d.written) > pagefile.StagedPages || d.overflows {
 		first, second = staged, whole
 	}
 	if err := first(); !errors.Is(err, actor.ErrBatchTooLarge) {

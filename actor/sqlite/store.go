@@ -19,6 +19,8 @@ type store struct {
 	host seam.SQL
 	// template stands in for the database while none is stored. The first write stores it too.
 	template template
+	// mayStage says that pages which do not fit can be staged. A sync would split the event.
+	mayStage bool
 }
 
 // Page implements pagefile.Store.
@@ -44,7 +46,12 @@ func (s *store) WritePages(ctx context.Context, entries []actor.Entry) error {
 		}
 		return err
 	}
-	err := s.host.WritePages(ctx, entries)
+	var err error
+	if s.mayStage {
+		err = s.host.TryPages(ctx, entries)
+	} else {
+		err = s.host.WritePages(ctx, entries)
+	}
 	if err == nil || !errors.Is(err, actor.ErrStorageFull) {
 		return err
 	}

@@ -15,6 +15,7 @@ type SQL interface {
 	actor.PageBackend
 	WriteScratch(ctx context.Context, entries []actor.Entry) error
 	DropScratch(ctx context.Context) error
+	TryPages(ctx context.Context, entries []actor.Entry) error
 	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
 
 	Event(ctx context.Context) (number uint32, deadline time.Time)
