@@ -20,6 +20,16 @@ func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 		}
 		return w, string(c), string(k), nil
 	}
+	// A restore point may fall anywhere in a large event. The first owner finishes or drops it.
+	if class, key, name, ok := shard.ParsePartKey(w.Key); ok {
+		if w.IsRange() && bytes.Compare(w.End, shard.PrefixEnd(shard.PartKey(class, key, nil))) > 0 {
+			return w, "", "", errRange(&w)
+		}
+		if noAlarms && shard.IsMessagePart(name) {
+			return w, "", "", nil
+		}
+		return w, class, key, nil
+	}
 	if w.IsRange() {
 		return w, "", "", errRange(&w)
 	}

@@ -77,7 +77,7 @@ func (r *Report) count(key, value []byte) {
 	r.Bytes += int64(len(key) + len(value))
 	if _, _, _, ok := shard.ParseAlarmKey(key); ok {
 		r.Alarms++
-	} else if _, _, ok := shard.ParseImportKey(key); ok {
+	} else if _, _, ok := shard.ParseImportKey(key); ok && !shard.IsFold(value) {
 		r.Imports++
 	} else if _, _, ok := shard.ParseRewindKey(key); ok {
 		r.Rewinds++

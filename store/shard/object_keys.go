@@ -113,7 +113,7 @@ func ImportRange() (start, end []byte) { return []byte{kindImport}, []byte{kindI
 func IsShared[T string | []byte](key T) bool {
 	return len(key) > 0 && (key[0] == kindAlarm || key[0] == kindState || key[0] == kindReceipt ||
 		key[0] == kindImport || key[0] == kindRewind ||
-		kindPost <= key[0] && key[0] <= kindHold)
+		kindPost <= key[0] && key[0] <= kindPart)
 }
 
 // AppendVersion appends the stored form of a version.
@@ -145,6 +145,9 @@ func DescribeKey(key []byte) string {
 	}
 	if class, k, ok := ParseRewindKey(key); ok {
 		return fmt.Sprintf("the record of the unfinished rewind of %s/%s", class, k)
+	}
+	if class, k, _, ok := ParsePartKey(key); ok {
+		return fmt.Sprintf("a part of a large event of %s/%s", class, k)
 	}
 	if class, k, ok := ParseHoldKey(key); ok {
 		return describeHold(class, k)

@@ -51,6 +51,7 @@ var records = []Record{
 	{MetaSchedules, "schedules", Work | Uses | userData | Versioned | Cleared | Fires},
 	{MetaMessages, "waiting messages", Work | Post | Listed | Exported | Restored | Fires},
 	{MetaReceipts, "receipts", Work | Post | Expires | Restored}, // a week after the rest
+	{MetaFolding, "unfolded event", Small | Listed | Expires | Restored},
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 

@@ -165,6 +165,7 @@ const (
 	kindUses     byte = 14 // classes whose objects may have schedules, an expiry or index entries
 	kindStarted  byte = 15 // objects that Autostart has activated
 	kindHold     byte = 16 // holds of the shard, of classes and of objects
+	kindPart     byte = 17 // the writes of large events, until they are folded
 )
 
 // The host's records about an object. New records get higher numbers, and a number keeps its
@@ -185,6 +186,9 @@ const (
 	MetaSchedules byte = 11 // begins the keys of its schedules
 	MetaMessages  byte = 12 // begins the keys of the messages that it has sent, while they wait
 	MetaReceipts  byte = 13 // begins the keys that say which messages it has received
+	// MetaFolding says that a large event is committed, and not yet folded. Version 0.4.0 does not
+	// know it, and so refuses to delete an object that it takes for half imported.
+	MetaFolding byte = 14
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128

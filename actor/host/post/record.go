@@ -214,6 +214,9 @@ func (m *Message) Writes(from actor.ID, place int) []shard.Write {
 		{Key: shard.PostKey(from.Class, from.Key, name), Value: head}}
 }
 
+// FindPlace returns the place that Message.Writes was given for w, until Office.Stamp replaces it.
+func FindPlace(w *shard.Write) int { return int(binary.BigEndian.Uint64(w.Key[len(w.Key)-8:])) }
+
 // IsNew reports whether w is the second of the writes of Message.Writes.
 func IsNew(w *shard.Write) bool {
 	if w.Delete || !shard.IsPostKey(w.Key) {

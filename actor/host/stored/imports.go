@@ -8,15 +8,18 @@ import (
 
 // Unfinished reports whether an import has stored only a part of an object.
 func Unfinished(r shard.Reader, id actor.ID) (bool, error) {
-	_, ok, err := r.Get(shard.ImportKey(id.Class, id.Key))
-	return ok, err
+	value, ok, err := r.Get(shard.ImportKey(id.Class, id.Key))
+	return ok && !shard.IsFold(value), err
 }
 
 // AwaitingImport returns an object that is half imported, or whose alarm or work an import holds.
 // It returns the zero ID if there is none.
 func AwaitingImport(r shard.Reader) (id actor.ID, err error) {
 	start, end := shard.ImportRange()
-	err = r.Scan(start, end, false, func(key, _ []byte) bool {
+	err = r.Scan(start, end, false, func(key, value []byte) bool {
+		if shard.IsFold(value) {
+			return true
+		}
 		id.Class, id.Key, _ = shard.ParseImportKey(key)
 		return false
 	})
