@@ -48,7 +48,6 @@ const IdempotentHours = 24
 //     [ErrInterrupted] and MayHaveRun.
 //   - A reply of more than 256 KiB is not stored. A later call with its key fails with
 //     [ErrNotStored] and Ran.
-//   - A batch has at most 8,000 keys and 6 MiB.
 func Idempotent(key string) CallOption {
 	return func(o *CallOptions) {
 		o.Idempotent = key

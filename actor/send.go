@@ -40,7 +40,7 @@ type Reply struct {
 //
 // The argument has at most 64 KiB. With 10,000 messages of the object waiting, Send fails with
 // [ErrOverloaded], except in the method of a schedule, a message or an alarm. There it goes on, up
-// to a bound in bytes. At that bound or a full batch it syncs and waits for room, or fails if it is
+// to a bound in bytes. At that bound it syncs and waits for room, or fails if it is
 // in a transaction or the class is [Atomic]. Neither DeleteAll nor expiry recalls a message.
 func (s *State) Send(ctx context.Context, to ID, method string, arg any, opts ...SendOption) error {
 	b, err := s.storage.work("Send")

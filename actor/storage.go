@@ -12,9 +12,10 @@ import (
 const (
 	MaxStorageKey   = 2048    // bytes; at least one
 	MaxStorageValue = 2 << 20 // bytes, encoded
-	MaxBatchBytes   = 8 << 20 // keys and values of one batch
-	MaxBatchKeys    = 10_000
-	MaxKeysPerCall  = 128 // of GetMany and Delete
+	// A batch beyond one of these is replicated twice, and may have up to 1 GiB.
+	MaxBatchBytes  = 8 << 20
+	MaxBatchKeys   = 10_000
+	MaxKeysPerCall = 128 // of GetMany and Delete
 )
 
 // Storage is an object's durable storage. It holds values, encoded by [Marshal], under keys in the

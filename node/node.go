@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
@@ -28,6 +29,7 @@ import (
 	"github.com/ringfence/ringfence/node/handover"
 	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/internal/clockwatch"
+	"github.com/ringfence/ringfence/node/internal/garbage"
 	"github.com/ringfence/ringfence/node/internal/heal"
 	"github.com/ringfence/ringfence/node/internal/overlap"
 	"github.com/ringfence/ringfence/node/internal/rewind"
@@ -117,6 +119,15 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
 		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },
+		Disk: func() (limit.Disk, bool) {
+			d := n.known.engine.Disk()
+			return limit.Disk{Free: d.Free, Reserve: d.Reserve}, d.Total > 0
+		},
+		StoreLags: func() bool { return n.known.engine.IsFlushing() },
+		BackupLags: func(ctx context.Context) bool {
+			d := n.known.driver.Load()
+			return d != nil && d.LogsFill(ctx)
+		},
 	}
 	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
 		return n.client.Find(ctx, q)
@@ -126,6 +137,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	}
 	if cfg.Machine == nil {
 		resources.SetTempDir(cfg.Data)
+		opts.TempDir, opts.LargeEvent = cfg.Data, garbage.Restrain
 	}
 	if cfg.From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }

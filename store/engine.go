@@ -346,6 +346,15 @@ func (e *Engine) Disk() Disk {
 	return d
 }
 
+// IsFlushing reports whether a full memtable waits to be written to the disk.
+func (e *Engine) IsFlushing() bool {
+	if !e.gate.enter() {
+		return false
+	}
+	defer e.gate.leave()
+	return dbOf(e).Metrics().MemTable.Count > 1
+}
+
 // Stats are statistics of the database, for status and metrics.
 type Stats struct {
 	DiskBytes      uint64 // all files

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +36,8 @@ type world struct {
 
 	gateways map[actor.ID]*gateway // hold the WebSockets; guarded by the shard's lock
 	sockets  uint64                // the number of the newest gateway
+
+	hasOldMember atomic.Bool // see kit.AddOldMember
 }
 
 func (w *world) host() *host.Host { return w.s.h.Load() }
@@ -66,7 +69,7 @@ func New[T any](t testing.TB, c actor.Class, key string, opts ...Option) *Object
 	o.apply(opts)
 	w := &world{t: t, s: newShard()}
 	o.host.Objects = func(id actor.ID) actor.Ref { return &ref{w, id} }
-	o.host.Find = w.find
+	o.host.Find, o.host.CheckFormat = w.find, w.checkFormat
 	h, err := host.New(o.classes, o.host)
 	if err != nil {
 		close(w.s.work)
@@ -109,6 +112,8 @@ func (o *Object[T]) Object(class, key string) actor.Ref {
 // Inside runs fn as an event of the object, with the value that its constructor returned. Use it to
 // inspect or change the object's memory. Storage works with fn's context. Inside returns the error
 // of fn, or one that says why fn could not run.
+//
+// Unlike in a method, a PutMany fails if it would be the first write to outgrow the batch.
 func (o *Object[T]) Inside(ctx context.Context,
 	fn func(ctx context.Context, object T) error) error {
 	o.w.t.Helper()

@@ -159,8 +159,8 @@ func TestUpgradesThatFail(t *testing.T) {
 			_ = s.Storage().Put(ctx, "text", "half")
 			panic("no way")
 		},
-		"too many writes": func(ctx context.Context, s *actor.State, _ int) error {
-			return fill(ctx, s, actor.MaxBatchKeys+1)
+		"an error after many writes": func(ctx context.Context, s *actor.State, _ int) error {
+			return errors.Join(fill(ctx, s, actor.MaxBatchKeys+1), errors.New("no way"))
 		},
 		"a Sync": func(ctx context.Context, s *actor.State, _ int) error {
 			return errors.Join(s.Storage().Put(ctx, "text", "half"), s.Storage().Sync(ctx))

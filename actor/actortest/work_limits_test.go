@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -209,19 +210,49 @@ func TestRetriedMethodSendsManyBatches(t *testing.T) {
 	})
 }
 
-func TestRetriedMethodSyncsAtAFullBatch(t *testing.T) {
+// besideOldMember returns body in a cluster where no event may outgrow a batch.
+func besideOldMember(body millBody) millBody {
+	return func(ctx context.Context, m *mill) error {
+		kit.AddOldMember(m.test.Object)
+		return body(ctx, m)
+	}
+}
+
+// The first attempt ends as by a crash. With a sync, its retry would count and bill again.
+func TestRetriedMethodIsWholeAtAnySize(t *testing.T) {
+	const bills = 200 // more than a batch holds
+	runRetried(t, func(ctx context.Context, m *mill) error {
+		err := errors.Join(m.count(ctx), m.fill(ctx, 0, 9))
+		for i := 0; i < bills && err == nil; i++ {
+			err = m.send(ctx, "b", i, 50<<10)
+		}
+		if m.test.runs.Load() == 1 {
+			m.s.Abort(nil)
+		}
+		return err
+	}, func(x *millTest) {
+		x.wantCount(1)
+		x.wantBilled(bills)
+		x.want("keys", len(x.Stored()), 10)
+		x.wantLogged("was synced", 0)
+	})
+}
+
+func TestRetriedMethodSyncsAtAFullBatchBesideAnOldMember(t *testing.T) {
 	check := func(x *millTest) {
 		x.want("keys", len(x.Stored()), 9)
 		x.want("runs", int(x.runs.Load()), 1)
 		x.wantLogged("was synced", 1)
 	}
-	runRetried(t, func(ctx context.Context, m *mill) error { return m.fill(ctx, 0, 9) }, check)
-	runRetried(t, func(ctx context.Context, m *mill) (err error) {
+	runRetried(t, besideOldMember(func(ctx context.Context, m *mill) error {
+		return m.fill(ctx, 0, 9)
+	}), check)
+	runRetried(t, besideOldMember(func(ctx context.Context, m *mill) (err error) {
 		for i := 0; i < 9 && err == nil; i++ {
 			err = m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, i, 1) })
 		}
 		return err
-	}, check)
+	}), check)
 }
 
 func TestRetriedMethodWaitsForRoomBeyondItsTime(t *testing.T) {
@@ -288,10 +319,10 @@ func writeAndFail(err error) millBody {
 func TestRefusedAttemptLeavesNothing(t *testing.T) {
 	overfill := func(ctx context.Context, m *mill) error { return m.fill(ctx, 0, 9) }
 	runRetried(t, writeThen(overfill), wantNothingLeft, actor.StorageLimit(1000))
-	runRetried(t, writeThen(overfill), wantNothingLeft, actor.Atomic())
-	runRetried(t, writeThen(func(ctx context.Context, m *mill) error {
+	runRetried(t, besideOldMember(writeThen(overfill)), wantNothingLeft, actor.Atomic())
+	runRetried(t, besideOldMember(writeThen(func(ctx context.Context, m *mill) error {
 		return m.transact(ctx, func(ctx context.Context) error { return overfill(ctx, m) })
-	}), wantNothingLeft)
+	})), wantNothingLeft)
 	runRetried(t, writeThen(func(ctx context.Context, m *mill) error {
 		return fmt.Errorf("billing: %w", m.send(ctx, "b", 1, 65<<10))
 	}), wantNothingLeft)

@@ -23,12 +23,16 @@ func (f *findings) readAtStart(r *run) {
 	if f.Facts = admission.Late.If(r.expired()) | admission.Moved.If(s.over.Load()); f.Facts != 0 {
 		return
 	}
-	if f.err = r.awaitLease(); f.err != nil || s.closed.empty() && s.work.using.empty() {
+	f.err = r.awaitLease()
+	if f.err != nil || s.closed.empty() && s.work.using.empty() && s.unfinished.empty() {
 		return
 	}
 	_, err := s.closedObjects()
 	if err == nil {
 		err = s.loadWork()
+	}
+	if err == nil {
+		err = r.foldFirst()
 	}
 	_, isTask := r.kind.(task)
 	_, byOperator := r.kind.(*chore)

@@ -2,6 +2,7 @@ package host
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
@@ -17,8 +18,15 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 	}
 	var buf acts
 	r.codeEnded()
+	var staged *staging
+	if r.isLarge() {
+		defer r.large.ended()
+		if e, staged = r.stageLast(e); staged != nil {
+			defer staged.end()
+		}
+	}
 	writes := r.seal(e)
-	if p := (spacing{r}); e == returned && len(writes) > 0 && p.applies() {
+	if p := (spacing{r}); e == returned && len(writes) > 0 && staged == nil && p.applies() {
 		if err := p.admit(writes); err != nil {
 			e = r.fail(resetting, err)
 		}
@@ -37,6 +45,9 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		out, err := buf[:0], error(nil)
 		if commits && len(ws) > 0 {
 			out, err = s.commit(out, ws, small)
+		}
+		if err == nil && staged != nil && commits && !s.t.IsLost() {
+			return s.endLarge(slices.Clone(out), staged, ws)
 		}
 		if err == nil {
 			out = s.afterCommit(out, r, e, ws, commits)

@@ -45,8 +45,8 @@ func isReplaced(err error, id actor.ID) bool {
 
 func (l limiting) settleFailure(err error, again bool) (dropped bool) {
 	r := l.r
-	r.mu.Lock()
-	wrote, limited := len(r.pending.Writes) > 0, r.fate == limitFailed || r.fate == limitOpen
+	r.lockBatch()
+	wrote, limited := !r.pending.IsEmpty(), r.fate == limitFailed || r.fate == limitOpen
 	f := limit.Failure{Err: err, Again: again, Atomic: r.class.Options().Atomic,
 		Written: wrote || limited || r.box.Load() != nil, Handled: r.fate == limitHandled}
 	if x := l.state(); x != nil {
@@ -85,7 +85,7 @@ func (l limiting) noteRefusal() {
 	case r.over || r.fate == writesDropped:
 	case r.class.Options().Atomic:
 		r.fate = limitFailed
-	case len(r.pending.Marks) > 0:
+	case r.pending.Top != nil:
 		r.fate = limitOpen
 	}
 }
@@ -93,7 +93,7 @@ func (l limiting) noteRefusal() {
 // endTransaction sets the fate if an outermost transaction has ended in which a limit has failed.
 // Call it with the run's lock held.
 func (l limiting) endTransaction(to fate) {
-	if r := l.r; !r.over && r.fate == limitOpen && len(r.pending.Marks) == 0 {
+	if r := l.r; !r.over && r.fate == limitOpen && r.pending.Top == nil {
 		r.fate = to
 	}
 }

@@ -49,14 +49,28 @@ func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) e
 	r.mu.Unlock()
 	r.paceBatch(bytes, ctx.Done())
 	small := b.listSmallRanges(ranges)
+	for {
+		err := b.submitWhenFree(ctx.Done(), r, nil, small, waiter, outward)
+		if err != errOverflow {
+			return err
+		}
+		if err := r.pushLarge(outward); err != nil {
+			return err
+		}
+	}
+}
+
+// submitWhenFree calls submit until the lease has room. done may be nil.
+func (b *instance) submitWhenFree(done <-chan struct{}, r *run, staged *staging, small *smallRanges,
+	waiter any, outward bool) error {
 	var full spaceWait
 	for {
-		space, err := b.submit(r, small, waiter, outward)
+		space, err := b.submit(r, staged, small, waiter, outward)
 		if space == nil {
 			return err
 		}
 		r.waits()
-		if err := full.wait(ctx.Done(), b.s.h.opts.CommitTimeout, space); err != nil {
+		if err := full.wait(done, b.s.h.opts.CommitTimeout, space); err != nil {
 			err.Reset, err.Object, err.Remote = false, b.id(), true
 			return err
 		}
@@ -64,12 +78,17 @@ func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) e
 }
 
 // submit submits what r has written as one batch. waiter wakes when it is applied. If the lease is
-// too busy, submit returns a channel that is closed when there may be room.
-func (b *instance) submit(r *run, small *smallRanges, waiter any,
+// too busy, submit returns a channel that is closed when there may be room. staged is nil unless
+// the batch commits parts.
+func (b *instance) submit(r *run, staged *staging, small *smallRanges, waiter any,
 	outward bool) (space chan struct{}, _ error) {
 	var buf acts
 	s := b.s
-	r.mu.Lock()
+	if staged == nil {
+		r.lockBatch()
+	} else {
+		r.mu.Lock()
+	}
 	if r.over {
 		r.mu.Unlock()
 		return nil, b.ended()
@@ -77,6 +96,10 @@ func (b *instance) submit(r *run, small *smallRanges, waiter any,
 	if err := r.within(textDurableInTx); err != nil {
 		r.mu.Unlock()
 		return nil, err
+	}
+	if r.pending.Overflow != nil || r.large != nil && r.large.spoiled != nil {
+		r.mu.Unlock()
+		return nil, errOverflow
 	}
 	if outward || len(r.pending.Writes) > 0 || r.box.Load() != nil {
 		r.markBegun()
@@ -129,8 +152,8 @@ func (b *instance) submit(r *run, small *smallRanges, waiter any,
 // publish submits what r has written, if another event may run while r is outside. That event must
 // see the writes.
 func (b *instance) publish(ctx context.Context, r *run) error {
-	r.mu.Lock()
-	needless := len(r.pending.Writes) == 0 && len(r.pending.Marks) == 0 || r.isOutside() ||
+	r.lockBatch()
+	needless := r.pending.IsEmpty() && r.pending.Top == nil || r.isOutside() ||
 		!r.class.policy.Interleaved && !r.class.policy.Reentrant
 	r.mu.Unlock()
 	if needless {
@@ -177,7 +200,7 @@ func (b *instance) resetError() error {
 func (b *instance) leave(r *run) {
 	r.waits()
 	var buf acts
-	r.mu.Lock()
+	r.lockBatch()
 	if r.isOutside() || r.over {
 		r.mu.Unlock()
 		return
@@ -465,6 +488,8 @@ func (t *sectionTimer) fire() {
 	switch now := t.r.addUntimed(0); {
 	case t.stopped.Load():
 	case now != t.untimed || now%2 == 1: // untimed work has run, or still runs
+		t.start()
+	case t.r.inOvertime():
 		t.start()
 	default:
 		b := t.r.b

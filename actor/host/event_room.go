@@ -40,8 +40,11 @@ func (l limiting) state() *retried {
 func (l limiting) describe() limit.Event {
 	r := l.r
 	keys, size := r.room()
+	if r.mayOverflow() {
+		keys = r.bound()
+	}
 	e := limit.Event{Atomic: r.class.Options().Atomic,
-		Whole: len(r.pending.Marks) > 0 || !instanceOf(r.a).constructed(),
+		Whole: r.pending.Top != nil || !instanceOf(r.a).constructed(),
 		Limits: limit.Limits{Batch: limit.Batch{Keys: keys, Bytes: size, Sent: limit.MaxSent},
 			Waiting: post.MaxWaiting, Excess: limit.MaxExcess}}
 	if x := l.state(); x != nil {
@@ -51,16 +54,32 @@ func (l limiting) describe() limit.Event {
 	return e
 }
 
+// measureBatch returns the size of the unsubmitted writes. Call it with the run's lock held.
+func (l limiting) measureBatch() (b limit.Batch) {
+	p := &l.r.pending
+	switch {
+	case p.Overflow != nil:
+		b.Keys, b.Bytes = p.Overflow.Weight(), p.Bytes-p.Data
+	case l.r.mayOverflow():
+		b.Bytes = p.Bytes - p.Data
+	default:
+		b.Keys, b.Bytes = p.After(nil)
+	}
+	return b
+}
+
 // measure returns the sizes of the batch and the outbox. Call it with the run's lock held.
 func (l limiting) measure() (b limit.Batch, o limit.Outbox) {
 	r := l.r
-	b.Keys, b.Bytes = r.pending.After(nil)
+	b = l.measureBatch()
 	r.s.mu.Lock()
 	o.Count, o.Bytes = r.s.work.office.Waiting(r.Object), r.s.work.office.Weight(r.Object)
 	r.s.mu.Unlock()
 	if b.Sent = int(r.pending.Sent); b.Sent > 0 {
 		o.Count, o.Bytes = o.Count+b.Sent, o.Bytes+b.Bytes+b.Sent*post.Overhead
 	}
+	spilled, bytes := r.pending.Overflow.Sent()
+	o.Count, o.Bytes = o.Count+spilled, o.Bytes+bytes+spilled*post.Overhead
 	return b, o
 }
 
@@ -70,9 +89,9 @@ func (l limiting) admit(try func() (limit.Verdict, error)) error {
 	r := l.r
 	var wait outboxWait
 	for {
-		r.mu.Lock()
+		r.lockBatch()
 		v, err := try()
-		written := len(r.pending.Writes) > 0
+		written := !r.pending.IsEmpty()
 		if v == limit.Refuse {
 			l.noteRefusal()
 		}
@@ -123,7 +142,7 @@ func (l limiting) sync() error {
 	x.split = true
 	r.mu.Unlock()
 	if first {
-		r.s.h.log.Warn("a method has filled its batch or its outbox, and was synced",
+		r.s.h.log.Warn("a method has reached the limit of its writes or its outbox, and was synced",
 			"effect", "if it fails or its node dies now, its retry repeats what it has written",
 			"advice", "do the work by pages, each in an event of its own",
 			"object", r.Object, "method", r.calledName())

@@ -55,6 +55,7 @@ type run struct {
 	back        chan struct{}
 	attempt     *ledger.Attempt // nil until a method with an idempotency key begins
 	pending     batch.Pending
+	large       *largeEvent            // nil unless the event has proved large
 	box         atomic.Pointer[outbox] // the event's socket operations; nil if none
 	inner       context.Context        // made by the first Done
 	cancelInner context.CancelFunc
@@ -67,6 +68,7 @@ const (
 	hasRewritten                    // see limit.Growth.Rewrites
 	wasDenied                       // storage has refused the event, because the lease was over
 	wentOutside                     // and has released the turn; cleared when it is back
+	isLarge                         // run.large is set
 	foundedUnit                     // the bits from here on: see spacing.noteConstructed
 )
 
@@ -222,8 +224,10 @@ func (r *run) callersDeadline(ctx context.Context) bool {
 // remaining returns how long the event may wait until the lease accepts its batch.
 func (r *run) remaining() time.Duration {
 	limit := r.s.h.opts.CommitTimeout
-	// No caller waits for a message, whose method may have waited for room beyond its deadline.
-	if _, isMessage := r.kind.(*messageEvent); !isMessage && !r.call.Deadline.IsZero() {
+	// No caller waits for a message, whose method may have waited for room beyond its deadline. A
+	// large event that has come so far must not fail for that either.
+	_, isMessage := r.kind.(*messageEvent)
+	if !isMessage && !r.isLarge() && !r.call.Deadline.IsZero() {
 		limit = min(limit, time.Until(r.call.Deadline))
 	}
 	return limit

@@ -11,9 +11,9 @@ import (
 
 // The method may be gone, or have another name, so that no later run ends its mark.
 func TestMarkOfASyncEndsByItself(t *testing.T) {
-	inAlarms(t, Options{}, func(w *alarmTest) {
+	inAlarms(t, Options{MaxEventBytes: 1 << 20}, func(w *alarmTest) {
 		w.handle(func(ctx context.Context, p *probe, _ actor.AlarmInfo) (err error) {
-			for i := 0; i <= actor.MaxBatchKeys && err == nil; i++ {
+			for i := 0; i <= 2*actor.MaxBatchKeys && err == nil; i++ {
 				err = p.s.Storage().Put(ctx, fmt.Sprint(i), 1)
 			}
 			return err

@@ -84,8 +84,8 @@ func (b *instance) Submit(ctx context.Context, passed func(error)) error {
 		}
 		return b.push(context.WithoutCancel(ctx), r, gateWaiter{b, passed}, true)
 	}
-	r.mu.Lock()
-	empty := len(r.pending.Writes) == 0 && r.box.Load() == nil
+	r.lockBatch()
+	empty := r.pending.IsEmpty() && r.box.Load() == nil
 	r.mu.Unlock()
 	if empty {
 		return nil

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cpu"
@@ -83,6 +84,20 @@ type Options struct {
 	// Essential names the classes that may store data while the disks are short of space.
 	Essential []string
 
+	// TempDir is where large events keep their values. "": the system's directory for such files.
+	TempDir string
+	// Disk returns the space of the disk of TempDir and the shards, if that is known. It may be nil.
+	Disk func() (_ limit.Disk, known bool)
+	// BackupLags reports whether the log that is kept for the backup will soon reach its limit. It
+	// may be nil.
+	BackupLags func(context.Context) bool
+	// StoreLags reports whether earlier writes wait in memory for the disk. It may be nil.
+	StoreLags func() bool
+	// LargeEvent is called when an event proves large, and ended when that is over. It may be nil.
+	LargeEvent func() (ended func())
+	// MaxEventBytes bounds what an event writes between two commits. Default limit.MaxEvent.
+	MaxEventBytes int
+
 	IdleTimeout time.Duration // for classes that set none; default 1 min
 	// MailboxLimit is for classes that set none: how many calls of one object may wait besides the
 	// running one. Default 4,096.
@@ -122,6 +137,7 @@ func (o *Options) fill() {
 	def(&o.HeldBytes, 16<<20)
 	def(&o.CacheBytes, 64<<10)
 	def(&o.MaxBytes, 512<<20)
+	def(&o.MaxEventBytes, limit.MaxEvent)
 	def(&o.MaxActivations, 200_000)
 	def(&o.Tick, time.Second)
 	def(&o.CommitTimeout, 30*time.Second)
@@ -162,6 +178,8 @@ type Host struct {
 	ticked    atomic.Uint64 // number of the janitor's ticks
 
 	maybeClosed chan struct{} // capacity 1; see ClosedObjects
+
+	bucketIsDead atomic.Bool // see backupPatience
 
 	limiter limiter // limits events on probation
 	trials  trials

@@ -194,6 +194,11 @@ func (b *instance) Sync(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.isLarge() {
+		r.lockBatch()
+		r.forgive()
+		r.mu.Unlock()
+	}
 	wait := make(chan tenure.Why, 1)
 	if err := b.push(ctx, r, wait, false); err != nil {
 		return err

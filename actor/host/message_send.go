@@ -38,10 +38,11 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 func (l limiting) send(m *post.Message) (limit.Verdict, error) {
 	r, b, office := l.r, l.r.b, l.r.s.work.office
 	size, outbox := l.measure()
+	spilled, _ := r.pending.Overflow.Sent()
 	if v := l.describe().AdmitSend(size, outbox); v == limit.Refuse {
 		return v, b.overloaded(fmt.Sprintf("cannot send %s to %v: %d messages of this object "+
 			"wait, %d of them from this event; send less at a time, or see with inspect what "+
-			"holds them up", m.Method, m.To, outbox.Count, size.Sent))
+			"holds them up", m.Method, m.To, outbox.Count, size.Sent+spilled))
 	} else if v != limit.Proceed {
 		return v, nil
 	}
@@ -51,6 +52,12 @@ func (l limiting) send(m *post.Message) (limit.Verdict, error) {
 		b.s.mu.Lock()
 		office.Stamp(ws)
 		b.s.mu.Unlock()
+	}
+
+	// The other half of the batch is left to schedules and the like, which cannot overflow.
+	_, room := r.room()
+	if spilled > 0 || (size.Bytes > room/2 || size.Sent > limit.MaxSent/2) && r.mayOverflow() {
+		return l.overflowMessage(ws[0].Value)
 	}
 	return b.addLocked(r, ws, gated)
 }

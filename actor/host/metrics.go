@@ -10,7 +10,7 @@ import (
 type counters struct {
 	started, ended, failed, refused, lost, resets, evicted, confirms, batches atomic.Uint64
 
-	noSpace                                                           atomic.Uint64
+	noSpace, largeEvents                                              atomic.Uint64
 	alarmsFired, alarmsFailed, alarmsRetried, alarmsDropped           atomic.Uint64
 	schedulesRun, schedulesFailed, expired                            atomic.Uint64
 	messagesDelivered, messagesFailed, messagesDropped, unheardErrors atomic.Uint64
@@ -30,6 +30,7 @@ type Metrics struct {
 	Evicted  uint64 // activations dropped because they were idle
 	Confirms uint64 // confirming rounds asked for
 	Batches  uint64 // batches submitted
+	Large    uint64 // commits of more than a batch
 
 	AlarmsFired   uint64 // alarms whose handler has begun
 	AlarmsFailed  uint64 // alarms that failed, before or after their handler began
@@ -60,8 +61,8 @@ func (h *Host) Metrics() Metrics {
 	c := &h.counts
 	m := Metrics{Started: c.started.Load(), Ended: c.ended.Load(), Failed: c.failed.Load(),
 		Refused: c.refused.Load(), Lost: c.lost.Load(),
-		NoSpace: c.noSpace.Load(),
-		Resets:  c.resets.Load(), Evicted: c.evicted.Load(), Confirms: c.confirms.Load(),
+		NoSpace: c.noSpace.Load(), Large: c.largeEvents.Load(),
+		Resets: c.resets.Load(), Evicted: c.evicted.Load(), Confirms: c.confirms.Load(),
 		Batches:     c.batches.Load(),
 		AlarmsFired: c.alarmsFired.Load(), AlarmsFailed: c.alarmsFailed.Load(),
 		AlarmsRetried: c.alarmsRetried.Load(), AlarmsDropped: c.alarmsDropped.Load(),

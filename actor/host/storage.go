@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/internal/seam"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -31,15 +32,15 @@ func (b *instance) get(r *run, key string) ([]byte, bool, error) {
 
 // read returns what r sees under a key of the shard. It does not retain k.
 func (b *instance) read(r *run, k []byte) ([]byte, bool, error) {
-	r.mu.Lock()
+	r.lockBatch()
 	if r.over {
 		r.mu.Unlock()
 		return nil, false, b.ended()
 	}
-	value, present, found := r.pending.Lookup(k)
+	value, present, found, err := r.lookUp(k)
 	r.mu.Unlock()
-	if found {
-		return value, present, nil
+	if found || err != nil {
+		return value, present, err
 	}
 	return b.recall(k)
 }
@@ -98,7 +99,11 @@ func (b *instance) Put(ctx context.Context, entries []actor.Entry, o actor.PutOp
 	for i := range entries {
 		ws[i] = b.write(entries[i].Key, actor.SharedBytes(entries[i].Value), false)
 	}
-	return b.change(r, ws, modeOf(o))
+	mode := modeOf(o)
+	if r.call.Visit != nil {
+		mode |= oneBatch
+	}
+	return b.change(r, ws, mode)
 }
 
 // Delete implements actor.Backend. It writes nothing for a key that does not exist.
@@ -144,7 +149,7 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	ranges := []shard.Write{b.removal(b.prefix(0))}
 	if pages, _, err := b.pages(r, "", 1, 0); err != nil {
 		return err
-	} else if len(pages) > 0 {
+	} else if len(pages) > 0 || r.isLarge() { // the overflow may be all that hides stored ones
 		ranges = append(ranges, b.removal(b.pageKey("")))
 	}
 	var records []shard.Write
@@ -156,7 +161,7 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	if len(records) > 0 && records[0].IsRange() {
 		ranges, records = append(ranges, records[0]), records[1:]
 	}
-	r.mu.Lock()
+	r.lockBatch()
 	defer r.mu.Unlock()
 	if r.over {
 		return b.ended()
@@ -188,6 +193,9 @@ type writeMode uint8
 const (
 	gated   writeMode = 1 << iota // replies wait for the batch
 	unsplit                       // the host must not sync to make room
+	// oneBatch refuses writes that would begin an overflow. Tests that were written for earlier
+	// releases expect that of PutMany within actortest's Inside, and must keep passing.
+	oneBatch
 )
 
 func modeOf(o actor.PutOptions) writeMode {
@@ -208,24 +216,34 @@ func (b *instance) addLocked(r *run, ws []shard.Write, mode writeMode) (limit.Ve
 		return limit.Refuse, b.ended()
 	}
 	maxKeys, maxBytes := r.room()
-	if keys, size := r.pending.After(ws); keys > maxKeys || size > maxBytes {
+	keys, size := r.pending.After(ws)
+	full := keys > maxKeys || size > maxBytes
+	if r.pending.Overflow != nil || full && mode&oneBatch == 0 && r.mayOverflow() {
+		return limiting{r}.overflow(ws, mode)
+	}
+	if full {
 		var alone limit.Batch
 		alone.Keys, alone.Bytes = new(batch.Pending).After(ws)
 		event := limiting{r}.describe()
-		event.Whole = event.Whole || mode&unsplit != 0
+		event.Batch.Keys, event.Whole = maxKeys, event.Whole || mode&unsplit != 0
 		if event.AdmitWrite(alone, limit.Batch{Keys: keys, Bytes: size}) == limit.Sync {
 			return limit.Sync, nil
 		}
-		return limit.Refuse, &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
-			Remote: true, Object: b.id(),
-			Message: fmt.Sprintf("cannot write: the event's batch would have %d keys and %d "+
-				"bytes, counting the object's name in each key, and at most %d and %d are "+
-				"allowed; call Sync first, or write less",
-				keys, size, maxKeys, maxBytes)}
+		return limit.Refuse, r.refuseWrite("the event's batch would have %d keys and %d bytes, "+
+			"counting the object's name in each key, and at most %d and %d are allowed%s",
+			keys, size, maxKeys, maxBytes, b.explainSmallBatch())
 	}
 	for _, w := range ws {
 		r.pending.Add(w)
 	}
 	r.pending.Gates = r.pending.Gates || mode&gated != 0 && len(ws) > 0
 	return limit.Proceed, nil
+}
+
+// explainSmallBatch names the member because of which an event cannot overflow, if there is one.
+func (b *instance) explainSmallBatch() string {
+	if err := b.CheckFormat(ring.Format050); err != nil {
+		return fmt.Sprintf(" for now (%v)", err)
+	}
+	return ""
 }

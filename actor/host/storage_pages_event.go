@@ -41,7 +41,7 @@ func (b *instance) Running(number uint32) (yes bool) {
 func (r *run) hasWrites() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending.Writes) > 0
+	return !r.pending.IsEmpty()
 }
 
 // AbortIfWritten resets the activation if the event of ctx has writes that are not submitted. They
@@ -107,7 +107,7 @@ func (b *instance) Begin(ctx context.Context) (actor.Savepoint, error) {
 	if err := (limiting{r}).admitTransaction(); err != nil {
 		return nil, err
 	}
-	r.mu.Lock()
+	r.lockBatch()
 	defer r.mu.Unlock()
 	if r.over {
 		return nil, b.ended()
@@ -115,7 +115,7 @@ func (b *instance) Begin(ctx context.Context) (actor.Savepoint, error) {
 	return &savepoint{r, r.pending.Mark()}, nil
 }
 
-// MaySync reports whether a Sync now would split no method's writes, and no transaction.
+// MaySync reports whether a Sync now would split neither the event's writes nor a transaction.
 func (b *instance) MaySync(ctx context.Context) bool {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -123,8 +123,7 @@ func (b *instance) MaySync(ctx context.Context) bool {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.pending.Marks) == 0 &&
-		(!b.constructed() || len(r.pending.Writes) == 0 && r.attempt == nil)
+	return r.pending.Top == nil && r.pending.IsEmpty() && r.attempt == nil
 }
 
 // NewFormats reports whether every member of the cluster reads the formats that came after 0.1.0.

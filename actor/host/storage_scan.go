@@ -44,18 +44,28 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 
 // merge fills m with what r sees from start to end, or with what is submitted if r is nil.
 func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) error {
+	if r != nil {
+		r.lockBatch()
+	}
 	b.s.mu.Lock()
 	mem, all := b.s.t.Unapplied(&b.act, start, end)
 	b.s.mu.Unlock()
+
+	var done func()
 	if r != nil {
-		r.mu.Lock()
-		over := r.over
+		var err error
 		mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
+		if r.over {
+			err = b.ended()
+		} else if r.pending.Overflow != nil && shard.IsObjectKey(start) {
+			mem, start, done, err = r.listOverflow(m, mem, start, end, reverse)
+		}
 		r.mu.Unlock()
-		if over {
-			return b.ended()
+		if err != nil || done != nil && bytes.Compare(start, end) >= 0 {
+			return err
 		}
 	}
+
 	m.mem, m.less = mem, -1
 	if reverse {
 		slices.Reverse(m.mem)
@@ -67,6 +77,9 @@ func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) err
 		}
 	}
 	m.rest()
+	if done != nil {
+		done()
+	}
 	return nil
 }
 

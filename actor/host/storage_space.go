@@ -5,7 +5,9 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -66,7 +68,7 @@ func (p spacing) CountSpareRemovals() int {
 func (p spacing) applies() bool {
 	s := p.r.s
 	if p.IsShort() {
-		return !slices.Contains(s.h.opts.Essential, p.r.Object.Class)
+		return p.isLimited()
 	}
 	if s.allowance.Load() != nil {
 		s.allowance.Store(nil)
@@ -74,10 +76,13 @@ func (p spacing) applies() bool {
 	return false
 }
 
+// isLimited reports whether a lack of space may refuse the event's batches.
+func (p spacing) isLimited() bool { return !slices.Contains(p.r.s.h.opts.Essential, p.r.Object.Class) }
+
 // admit returns an error if a batch of the event must not be stored. Call it without a lock.
 func (p spacing) admit(ws []shard.Write) *actor.Error {
 	r, s := p.r, p.r.s
-	g, err := p.measure(ws)
+	g, err := p.measure(ws, nil)
 	if err != nil {
 		return actor.Returned(err)
 	}
@@ -118,11 +123,11 @@ func (p spacing) admitPending() error {
 	return nil
 }
 
-// copyPending returns the event's writes, unless they cannot be submitted now.
+// copyPending returns the event's writes, unless they cannot be submitted as they are.
 func (p spacing) copyPending() []shard.Write {
-	p.r.mu.Lock()
+	p.r.lockBatch()
 	defer p.r.mu.Unlock()
-	if p.r.over || len(p.r.pending.Marks) > 0 {
+	if p.r.over || p.r.pending.Top != nil || p.r.pending.Overflow != nil {
 		return nil
 	}
 	return slices.Clone(p.r.pending.Writes)
@@ -132,18 +137,23 @@ func (p spacing) copyPending() []shard.Write {
 // object that sets itself up could not be read.
 func (p spacing) noteConstructed() {
 	if p.applies() {
-		g, _ := p.measure(p.copyPending()) // admit meets the error again
+		g, _ := p.measure(p.copyPending(), nil) // admit meets the error again
 		p.r.deeds.Or(uint32(min(max(g.Data, 0), actor.MaxBatchBytes)) * foundedUnit)
 	}
 }
 
-// measure compares writes with what is stored.
-func (p spacing) measure(ws []shard.Write) (limit.Growth, error) {
-	m := growthMeter{b: instanceOf(p.r.a), writes: ws}
+// measure compares writes with what is stored. large has more of them, and may be nil.
+func (p spacing) measure(ws []shard.Write, large *batch.Overflow) (limit.Growth, error) {
+	m := growthMeter{b: instanceOf(p.r.a), writes: ws, bytes: measureBatch(ws)}
 	m.database = slices.ContainsFunc(ws, func(w shard.Write) bool {
 		page, _ := shard.PageName(w.Key)
 		return string(page) == seam.HeadPage
 	})
+	if large != nil {
+		if err := m.addOverflow(large); err != nil {
+			return m.Growth, err
+		}
+	}
 	for i := range ws {
 		if err := m.add(&ws[i]); err != nil {
 			return m.Growth, err
@@ -165,6 +175,7 @@ type growthMeter struct {
 	limit.Growth
 	b        *instance
 	writes   []shard.Write
+	bytes    int  // of all that the event writes
 	database bool // the batch has the head of a database, which says how much that has grown
 	orders   int  // bytes of small new messages
 }
@@ -208,6 +219,27 @@ func (m *growthMeter) add(w *shard.Write) error {
 	return err
 }
 
+func (m *growthMeter) addOverflow(o *batch.Overflow) (err error) {
+	_, sent := o.Sent()
+	m.bytes, m.Written = m.bytes+o.Bytes(), m.Written+sent
+	if _, m.database, err = o.Lookup(m.b.pageKey(seam.HeadPage)); err != nil {
+		return err
+	}
+
+	for from := []byte(nil); ; {
+		ws, err := o.Part(from)
+		if err != nil || ws == nil {
+			return err
+		}
+		for i := range ws {
+			if err := m.add(&ws[i]); err != nil {
+				return err
+			}
+		}
+		from = parts.After(ws)
+	}
+}
+
 // readOld returns the value that a write replaces, unless addRange has counted it.
 func (m *growthMeter) readOld(key []byte) ([]byte, bool, error) {
 	for i := 0; i < len(m.writes) && m.writes[i].IsRange(); i++ {
@@ -218,10 +250,17 @@ func (m *growthMeter) readOld(key []byte) ([]byte, bool, error) {
 	return m.b.recall(key)
 }
 
-// addRange counts what a range frees. It reads no further than a batch could write.
+// addRange counts what a range frees. It reads little further than the event writes.
 func (m *growthMeter) addRange(w *shard.Write) error {
-	found := merger{maxBytes: measureBatch(m.writes) + 1<<20}
-	err := m.b.merge(nil, &found, w.Key, w.End, false)
-	m.Data, m.Deletes = m.Data-found.bytes, m.Deletes || len(found.out) > 0
-	return err
+	const step = 1 << 20
+	for start, freed := w.Key, 0; ; {
+		found := merger{maxBytes: step}
+		err := m.b.merge(nil, &found, start, w.End, false)
+		freed += found.bytes
+		m.Data, m.Deletes = m.Data-found.bytes, m.Deletes || len(found.out) > 0
+		if err != nil || !found.full() || freed > m.bytes+step {
+			return err
+		}
+		start = []byte(found.out[len(found.out)-1].Key + "\x00")
+	}
 }

@@ -2,7 +2,6 @@ package host
 
 import (
 	"context"
-	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
@@ -30,7 +29,7 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 		return err
 	}
 	err = b.section(r, func() error {
-		r.mu.Lock()
+		r.lockBatch()
 		if r.over {
 			r.mu.Unlock()
 			return b.ended()
@@ -51,28 +50,25 @@ func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) err
 // within returns the error for an operation that is not allowed in a transaction, or nil outside of
 // one. Call it with the run's lock held.
 func (r *run) within(text string) error {
-	if len(r.pending.Marks) == 0 {
+	if r.pending.Top == nil {
 		return nil
 	}
 	return &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
 		Object: r.Object, Message: text}
 }
 
-// index returns the place of the mark among those that are open, or -1.
-func (s *savepoint) index() int { return slices.Index(s.r.pending.Marks, s.m) }
-
 // Open implements actor.Savepoint.
 func (s *savepoint) Open() bool {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
-	return s.index() >= 0
+	return s.r.pending.IsOpen(s.m)
 }
 
 // Commit implements actor.Savepoint.
 func (s *savepoint) Commit() bool {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
-	if i := s.index(); i < 0 || i < len(s.r.pending.Marks)-1 {
+	if s.r.pending.Top != s.m {
 		return false
 	}
 	s.r.pending.Release()
@@ -86,14 +82,16 @@ func (s *savepoint) Rollback(inner bool) bool {
 	defer s.r.b.quota.mu.Unlock()
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
-	i := s.index()
-	if i < 0 {
+	if !s.r.pending.IsOpen(s.m) {
 		return true
 	}
-	if !inner && i < len(s.r.pending.Marks)-1 {
+	if !inner && s.r.pending.Top != s.m {
 		return false
 	}
-	s.r.pending.Undo(i)
+	s.r.pending.Undo(s.m)
+	if s.r.pending.IsEmpty() {
+		s.r.forgive()
+	}
 	limiting{s.r}.endTransaction(limitFailed)
 	return true
 }

@@ -135,9 +135,10 @@ func (r *run) upgrade(from int) (err error) {
 	r.pending.Gates = true
 	keys, size := r.pending.After(nil)
 	maxKeys, maxBytes := r.room()
+	overflows := r.pending.Overflow != nil
 	r.mu.Unlock()
 	// Leave the event room in its batch. Otherwise it could never succeed.
-	if keys > maxKeys/2 || size > maxBytes/2 {
+	if overflows || keys > maxKeys/2 || size > maxBytes/2 {
 		return b.Sync(construction{r})
 	}
 	return nil

@@ -68,6 +68,9 @@ func (s *ownedShard) loadWork() error {
 		s.autostart()
 		indexer{s}.planSweep(0)
 	}
+	if err := s.tidyStages(); err != nil {
+		return err
+	}
 	_, err := s.work.using.load(s.lease)
 	return err
 }

@@ -96,7 +96,7 @@ func (b *instance) addLast(r *run, decide func() ([]shard.Write, error)) error {
 	}
 	b.quota.mu.Lock()
 	defer b.quota.mu.Unlock()
-	r.mu.Lock()
+	r.lockBatch()
 	r.pending.Rollback()
 	r.mu.Unlock()
 	ws, err := decide()

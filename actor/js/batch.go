@@ -13,42 +13,29 @@ import (
 // written. So each step's writes are submitted before the next step, and deleteAll resolves in a
 // step of its own. Otherwise `await storage.deleteAll(); ctx.abort()` would delete nothing.
 //
-// A batch has a limit, and an event on Cloudflare has none. So when its batch is half full, the
-// promise of a write waits until the batch is durable. Writes with no await between them are in one
-// step, and so still in one batch.
-
-// written estimates the batch of an event. It counts a key each time it is written, and no SQL.
-type written struct{ keys, bytes int }
-
-// crowded leaves room for the largest value, also in the smaller batch of an idempotent call.
-func (w written) crowded() bool {
-	const most = actor.IdempotentBatchBytes - actor.MaxStorageValue - 1<<16
-	return w.keys >= actor.MaxBatchKeys/2 || w.bytes >= most
-}
-
-// wrote counts a write.
-func (s *step) wrote(key string, value int) {
-	w, id := &s.sc.event.written, s.in.object.id
-	w.keys++
-	w.bytes += len(id.Class) + len(id.Key) + len(key) + value
-}
+// An event may outgrow a batch, unless a member of the cluster runs an older version. Until that is
+// updated, the promise of a write waits for a sync when the batch is half full, because an event on
+// Cloudflare has no limit. Writes with no await between them are in one step, and still in one
+// batch.
 
 // room returns the operation that waits for the batch after this step, or 0 if the batch has enough
 // room and the write does not insist.
 func (s *step) room(a engine.Args) (any, error) {
-	if s.waitsForRoom == 0 && (a.Bool(1) || s.sc.needsRoom()) {
+	if s.waitsForRoom == 0 && (a.Bool(1) || s.sc.needsRoom(s.ctx)) {
 		s.waitsForRoom = a.Int(0)
 	}
 	return s.waitsForRoom, nil
 }
 
 // hasRoom is the result of a write. It saves a child the round trip of room.
-func (s *step) hasRoom() bool { return s.waitsForRoom == 0 && !s.sc.needsRoom() }
+func (s *step) hasRoom() bool { return s.waitsForRoom == 0 && !s.sc.needsRoom(s.ctx) }
 
-func (sc *scope) needsRoom() bool { return !sc.inTx && sc.event.written.crowded() }
+func (sc *scope) needsRoom(ctx context.Context) bool {
+	return !sc.inTx && sc.in.object.host.IsCrowded(ctx)
+}
 
 // beginBatch notes that the event's batch is being submitted.
-func (sc *scope) beginBatch() { sc.event.written, sc.event.split = written{}, true }
+func (sc *scope) beginBatch() { sc.event.split = true }
 
 // submit comes before a step. It submits what the steps before have written and sent, and lets what
 // they have begun leave once that is durable. It keeps the turn, so no other event comes between.
@@ -97,4 +84,11 @@ func inTermsOfJS(err error) error {
 	cause, _, _ := strings.Cut(err.Error(), "; call Sync")
 	return &actor.Error{Code: actor.CodeBatchTooLarge, Message: cause + "; write in parts, with " +
 		"`await storage.sync()` between them and no transaction around them"}
+}
+
+// inOvertime reports whether the running step is that of a large event, which has a limit of its
+// own.
+func (iso *isolate) inOvertime() bool {
+	s := iso.step
+	return s != nil && s.in.object != nil && s.in.object.host.InOvertime(s.ctx)
 }

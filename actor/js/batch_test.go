@@ -3,14 +3,18 @@ package js_test
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
+
+// These tests run beside an old member, where no event may outgrow a batch.
 
 // Cloudflare has no limit for what one event writes, so a loop that awaits its writes must not meet
 // that of a batch.
 func TestAwaitedWritesOutgrowABatch(t *testing.T) {
 	slowtest.Only(t)
 	withPad(t, func(p pad) {
+		kit.AddOldMember(p.Object)
 		p.want(`for (let i = 0; i < 10100; i++) await storage.put("k" + i, i)`, `null`)
 		p.Move()
 		p.want(`const keys = [...(await storage.list()).keys()]
@@ -30,6 +34,7 @@ func TestAwaitedWritesOutgrowABatch(t *testing.T) {
 // their order.
 func TestNothingOvertakesAWriteThatWaits(t *testing.T) {
 	withPad(t, func(p pad) {
+		kit.AddOldMember(p.Object)
 		p.want(`const big = new Uint8Array(1.5e6)
 			storage.sync().then(() => this.note("other"))
 			await ctx.blockConcurrencyWhile(() => {}).then(() => {}, () => {})
@@ -45,6 +50,7 @@ func TestNothingOvertakesAWriteThatWaits(t *testing.T) {
 func TestWritesThatMustBeAtomicAreNotSplit(t *testing.T) {
 	slowtest.Only(t)
 	withPad(t, func(p pad) {
+		kit.AddOldMember(p.Object)
 		const advice = "error await storage.sync()"
 		p.want(`await storage.transaction(async (txn) => {
 			for (let i = 0; i < 5; i++) await txn.put("k" + i, new Uint8Array(2e6)) })`, advice)
@@ -52,8 +58,5 @@ func TestWritesThatMustBeAtomicAreNotSplit(t *testing.T) {
 			"error no")
 		p.want(`return (await storage.list()).size`, `0`)
 		p.want(`for (let i = 0; i < 5; i++) storage.kv.put("k" + i, new Uint8Array(2e6))`, advice)
-		p.want(`storage.sql.exec("CREATE TABLE t (b); PRAGMA defer_foreign_keys = ON")
-			for (let i = 0; i < 45; i++) storage.sql.exec("INSERT INTO t VALUES (zeroblob(1e6))")`,
-			advice)
 	})
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 )
 
@@ -85,6 +86,7 @@ func TestErrorsOfTheSystemKeepTheirCode(t *testing.T) {
 
 func TestFullBatchKeepsItsCode(t *testing.T) {
 	withPad(t, func(p pad) {
+		kit.AddOldMember(p.Object)
 		err := p.Ref("Pad/a").Call(p.t.Context(), "run", `ctx.storage.transactionSync(() => {
 			for (let i = 0; i < 9; i++) ctx.storage.kv.put("k" + i, new Uint8Array(1e6))
 		})`, nil)

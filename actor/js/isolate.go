@@ -83,7 +83,7 @@ func (iso *isolate) load() error {
 	cfg := engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
 		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
 		Module: findModule, Failure: failureOf, Route: iso.route,
-		Resized: iso.chargeBudget,
+		Resized: iso.chargeBudget, Overtime: iso.inOvertime,
 		Stopped: func() bool { return iso.life.Err() != nil }}
 	var vm *engine.VM
 	err := iso.chooseEngine(&cfg)

@@ -84,9 +84,9 @@ func (s *step) put(a engine.Args) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.wrote(pairs.Text(i), len(b))
 		if len(pairs) == 2 {
-			return s.hasRoom(), s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
+			err := s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
+			return s.hasRoom(), err
 		}
 		if entries == nil {
 			entries = make(map[string]any, len(pairs)/2)
@@ -103,9 +103,6 @@ func (s *step) delete(a engine.Args) (any, error) {
 		n, err := s.storage().Delete(s.ctx, some...)
 		if err != nil {
 			return nil, err
-		}
-		for _, key := range some {
-			s.wrote(key, 0)
 		}
 		existed, keys = existed+n, keys[len(some):]
 	}

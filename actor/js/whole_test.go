@@ -5,7 +5,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/internal/kit"
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // nightly runs a body as its alarm. The first attempt is reset at its end, as by a crash.
@@ -43,12 +46,87 @@ func (p pad) runNightly(body string) {
 }
 
 func TestStatementsOfAnAlarmCommitTogether(t *testing.T) {
-	withNightly(t, func(p pad) {
-		p.want(`sql("CREATE TABLE t AS SELECT 1 n, zeroblob(1e5) b FROM generate_series(1, 45)")
-			await storage.sync(); sql("CREATE TABLE u AS SELECT * FROM t")`, "null")
+	for name, prepare := range map[string]func(any){
+		"as a large event":     func(any) {},
+		"beside an old member": kit.AddOldMember,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withNightly(t, func(p pad) {
+				prepare(p.Object)
+				p.want(`sql("CREATE TABLE t AS SELECT 1 n, zeroblob(1e5) b FROM generate_series(1, 45)")
+					await storage.sync(); sql("CREATE TABLE u AS SELECT * FROM t")`, "null")
 
-		p.runNightly(`sql("UPDATE t SET n = n - 1, b = randomblob(1e5)")
-			sql("UPDATE u SET n = n + 1, b = randomblob(1e5)")`)
-		p.want(`return sql("SELECT max(t.n), max(u.n) FROM t, u")`, `"0,2"`)
+				p.runNightly(`sql("UPDATE t SET n = n - 1, b = randomblob(1e5)")
+					sql("UPDATE u SET n = n + 1, b = randomblob(1e5)")`)
+				p.want(`return sql("SELECT max(t.n), max(u.n) FROM t, u")`, `"0,2"`)
+			})
+		})
+	}
+}
+
+func TestAwaitedWritesOfAnAlarmCommitTogether(t *testing.T) {
+	withNightly(t, func(p pad) {
+		p.runNightly(`const pad = new Uint8Array(2e6)
+			for (const key of "abcdef") await storage.put(key, [(await storage.get(key) ?? [0])[0] + 1, pad])`)
+		p.want(`return [..."abcdef"].map((key) => storage.kv.get(key)[0])`, "[1,1,1,1,1,1]")
+	})
+}
+
+func TestDeleteAllAndALargeChangeCommitTogether(t *testing.T) {
+	withNightly(t, func(p pad) {
+		const replace = `storage.deleteAll(); storage.kv.put("new", 1)
+			sql("CREATE TABLE u AS SELECT randomblob(1e5) FROM generate_series(1, 100)")`
+		const look = `return [...storage.kv.list()].join() + " " + sql("SELECT name FROM sqlite_schema")`
+		p.want(`storage.kv.put("old", 1); sql("CREATE TABLE t (n)")`, "null")
+
+		p.want(replace+`; ctx.abort("crash")`, "error crash")
+		p.want(look, `"old,1 t"`)
+		p.want(replace, "null")
+		p.Move()
+		p.want(look, `"new,1 u"`)
+	})
+}
+
+func TestFiftyThousandInsertsInOneTransaction(t *testing.T) {
+	slowtest.Only(t)
+	withNightly(t, func(p pad) {
+		const insert = `storage.transactionSync(() => {
+			for (let i = 0; i < 5e4; i++) storage.sql.exec("INSERT INTO t VALUES (?, randomblob(1000))", i)
+			if (storage.kv.delete("fail")) throw Error("rolled back")
+		})`
+		p.want(`sql("CREATE TABLE t (n INTEGER PRIMARY KEY, b)"); storage.kv.put("fail", 1)`, "null")
+		p.want(insert, "error rolled back")
+		p.want(`storage.kv.delete("fail");`+insert, "null")
+		p.Move()
+		p.want(`return sql("SELECT count(*), (SELECT * FROM pragma_integrity_check) FROM t")`,
+			`"50000,ok"`)
+	})
+}
+
+func TestDeferredKeysMayCoverALargeChange(t *testing.T) {
+	slowtest.Only(t)
+	withNightly(t, func(p pad) {
+		p.want(`sql("CREATE TABLE p (n PRIMARY KEY); CREATE TABLE c (n REFERENCES p, b)")
+			sql("PRAGMA defer_foreign_keys = ON")
+			for (let i = 0; i < 45; i++) sql("INSERT INTO c VALUES (1, randomblob(1e6))")
+			try { storage.transactionSync(() => { sql("UPDATE c SET b = 0"); throw 1 }) } catch {}
+			sql("INSERT INTO p VALUES (1)")`, "null")
+		p.Move()
+		p.want(`return sql("SELECT sum(length(b)), (SELECT * FROM pragma_integrity_check) FROM c")`,
+			`"45000000,ok"`)
+	})
+}
+
+func TestLargeEventOutlastsItsLimitOfCPUTime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		code := jstest.NewProgram(nightly)
+		code.CPU = 50 * time.Millisecond
+		p := pad{jstest.NewWith(t, js.Config{}, code), t}
+		const work = `for (let i = 0; i < 30; i++) sql("SELECT sum(value) FROM generate_series(1, 2e5)")`
+
+		p.want(`const pad = new Uint8Array(2e6); for (const k of "abcde") storage.kv.put(k, pad);`+work,
+			"null")
+		p.want(work, "error CPU")
 	})
 }

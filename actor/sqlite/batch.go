@@ -48,9 +48,9 @@ func (db *DB) Batch(ctx context.Context, maxBytes int, statements ...Statement) 
 		}
 	}
 	results := make([]BatchResult, len(statements))
-	err := db.runWhole(ctx, func(e *engine) error {
+	err := db.run(ctx, func(e *engine) error {
 		db.finishReading()
-		return e.runAtomically(func() error {
+		return db.runBatch(ctx, e, func() error {
 			size := 0
 			for i, s := range statements {
 				r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0), size: size}

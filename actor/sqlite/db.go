@@ -122,13 +122,18 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 		return d.lost
 	}
 	db.used.Store(ticks())
+	if db.large.stages >= maxStages {
+		if err := db.foldIfFree(u); err != nil {
+			return err
+		}
+	}
 	head, err := db.currentHead(u)
 	if err != nil {
 		return err
 	}
 	if db.engine == nil {
 		db.reserveCache()
-		e, err := db.openEngine(u.ctx, &db.store, forObject)
+		e, err := db.openEngine(u.ctx, &change{db: db}, forObject)
 		if err != nil {
 			resources.Add(-db.size, 0)
 			db.size = 0
@@ -145,13 +150,12 @@ func (db *DB) runLocked(u *use, fn func(*engine) error) error {
 	e.session, e.interrupt.deadline = db.findSession(u.ctx)
 	err = e.use(u.ctx, func() error { return fn(e) })
 	u.byCaller = e.interrupt.byCaller
-	if err != nil && db.large.allowed {
-		err = db.markOversized(u.ctx, e, err)
-	}
-	e.vacuums, e.mayRerun, e.position = false, false, position{}
-	db.store.mayStage = false
+	e.vacuums, e.inBatch, e.text = false, false, ""
 	if db.deferred != nil {
 		db.deferred.observe(e, err)
+	}
+	if db.engine == e && e.file.change.spoiled && !e.tx.open {
+		db.close()
 	}
 	return err
 }

@@ -9,17 +9,15 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-// draft is a database on which steps and scripts run before anything is stored. It reads the
-// object's pages, and keeps what is written in a spill. So a step needs no journal and little
-// memory, and one that fails leaves nothing. It implements pagefile.Store.
+// draft is a database on which steps, scripts and very large transactions run before anything is
+// stored. It reads the object's pages, and keeps what is written in a spill. So a step needs no
+// journal and little memory, and one that fails leaves nothing. It implements pagefile.Store.
 type draft struct {
 	base    pagefile.Store // nil: the draft begins empty
 	head    []byte
 	written map[string]draftValue
 	spill   spill
 	slots   int64
-	// overflows says that the pages have not fitted into the batch. Another try would sync it.
-	overflows bool
 }
 
 // draftValue is the place of a value in the spill. Each key keeps its slot of a page's size.
@@ -98,6 +96,48 @@ func (d *draft) entries(ctx context.Context) ([]actor.Entry, error) {
 		}
 	}
 	return out, nil
+}
+
+// size returns about the bytes that were written.
+func (d *draft) size() int64 { return d.slots * pagefile.PageSize }
+
+// fill adds the pages of a template that the draft has not changed.
+func (d *draft) fill(ctx context.Context, t template) error {
+	var entries []actor.Entry
+	for key, raw := range t {
+		if key != pagefile.HeadKey && !d.changed(key) {
+			entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(raw)})
+		}
+	}
+	return d.WritePages(ctx, entries)
+}
+
+// each passes all that was written to fn, some pages at a time, and the head last. It leaves out
+// the removal of what is not in stored.
+func (d *draft) each(ctx context.Context, stored pagefile.Store,
+	fn func([]actor.Entry) error) error {
+	keys := append(slices.Sorted(maps.Keys(d.written)), pagefile.HeadKey)
+	for some := range slices.Chunk(keys, pagefile.StagedPages) {
+		entries := make([]actor.Entry, 0, len(some))
+		for _, key := range some {
+			raw, ok, err := d.Page(ctx, key)
+			if ok {
+				entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(raw)})
+			} else if err == nil {
+				if _, ok, err = stored.Page(ctx, key); ok {
+					entries = append(entries, actor.Entry{Key: key})
+				}
+			}
+			if err != nil {
+				return err
+			}
+		}
+
+		if err := fn(entries); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // file returns the draft as it is now.

@@ -33,11 +33,11 @@ const (
 	forConstants                // queries that name no table
 )
 
-// setups are what databases begin with. The journal of an object is in memory, because the event's
-// batch is atomic. A draft needs none, because it is dropped if a step fails. Sorts spill to files.
-// Only the object's own class makes its schema, so views and triggers may use any function.
+// setups are what databases begin with. A draft needs no journal, because it is dropped if a step
+// fails. Sorts spill to files. Only the object's own class makes its schema, so views and triggers
+// may use any function.
 var setups = map[purpose]string{
-	forObject: `PRAGMA journal_mode = MEMORY`,
+	forObject: `PRAGMA journal_mode = DELETE; PRAGMA synchronous = OFF`,
 	forSteps:  `PRAGMA journal_mode = OFF; PRAGMA cache_size = -8192`,
 }
 
@@ -56,9 +56,9 @@ type engine struct {
 	streak      streak
 	tx          transaction
 	session     *session
-	position    position
+	text        string // of the statement that runs
 	vacuums     bool   // the transaction has met a VACUUM
-	mayRerun    bool   // the statement can run again on a draft
+	inBatch     bool   // see DB.Batch
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection
@@ -79,6 +79,7 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 	e := &engine{purpose: p, cache: cache, prepared: map[string]*statement{},
 		rules: rules{purpose: p}, session: new(session)}
 	e.file = &file{File: pagefile.New(ctx, s), draft: p == forSteps}
+	e.file.change, _ = s.(*change)
 	e.interrupt = interrupt{Context: context.Background(), file: e.file}
 	name, done := offer(e.file)
 	defer done()
@@ -182,6 +183,10 @@ func (e *engine) close() {
 	defer e.conn.Close()
 	_ = e.file.keep(errDropped) // a statement that is finalized would commit what it has changed
 	e.file.Context = context.Background()
+	if c := e.file.change; c != nil {
+		defer c.dropDraft(e.file)
+		defer e.file.Close()
+	}
 	for _, st := range slices.Collect(e.conn.Stmts()) {
 		_ = st.Close()
 	}

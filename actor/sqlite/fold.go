@@ -9,9 +9,9 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-// Checkpoint moves the pages of a large committed [Script] to their final place, and frees those
-// that they replace. If there are such pages, it calls [actor.Storage.Sync]. Without it, that work
-// follows the next [Open].
+// Checkpoint moves staged pages to their final place, and frees those that they replace. If there
+// are such pages, it calls [actor.Storage.Sync]. Without it, that work follows the next [Open].
+// Pages are staged only by versions before 0.5.0, and while a member of the cluster runs one.
 func (db *DB) Checkpoint(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
@@ -22,6 +22,28 @@ func (db *DB) Checkpoint(ctx context.Context) error {
 	defer db.ended.Add(1)
 	defer db.host.Untimed(ctx)()
 	return db.fold(ctx)
+}
+
+// foldIfFree folds before a statement, unless that would split its event. Otherwise a row of large
+// changes could outrun the tasks that fold them. Call it with the lock held.
+func (db *DB) foldIfFree(u *use) error {
+	if db.script != nil || db.reading != nil || db.engine != nil && db.engine.tx.open ||
+		!db.host.MaySync(u.ctx) {
+		return nil
+	}
+
+	db.ended.Add(1) // u.head is no longer current
+	defer db.host.Untimed(u.ctx)()
+	return db.fold(context.WithoutCancel(u.ctx))
+}
+
+func (db *DB) foldLaterIfStaged(ctx context.Context) error {
+	f := pagefile.New(ctx, db.host)
+	err := f.Begin()
+	if err == nil && f.Staged() {
+		db.foldLater()
+	}
+	return err
 }
 
 // fold moves all staged pages to their own names.

@@ -32,7 +32,15 @@ func (pagesOnly) Untimed(context.Context) func()              { return func() {}
 func (pagesOnly) MaySync(context.Context) bool                { return false }
 func (pagesOnly) Moving() <-chan struct{}                     { return nil }
 func (pagesOnly) NewFormats() bool                            { return false }
+func (pagesOnly) MayOverflow() bool                           { return false }
+func (pagesOnly) ExceedBound(context.Context, error)          {}
+func (pagesOnly) BeginOvertime(context.Context)               {}
+func (pagesOnly) InOvertime(context.Context) bool             { return false }
 func (pagesOnly) Notice(string)                               {}
+
+func (pagesOnly) WriteWhole(context.Context, int, int, func() error) error {
+	return actor.ErrBatchTooLarge
+}
 
 func (p pagesOnly) TryPages(ctx context.Context, entries []actor.Entry) error {
 	return p.WritePages(ctx, entries)

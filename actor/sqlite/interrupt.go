@@ -77,7 +77,7 @@ func (i *interrupt) Err() error {
 	if i.effort.asked++; i.began == 0 && i.effort.asked > shortAsked && !i.deadline.IsZero() {
 		i.began = ticks()
 	}
-	if err := i.ctx.Err(); err != nil {
+	if err := i.ctx.Err(); err != nil && !i.inOvertime(err) {
 		callers := i.callers(err)
 		if spent := i.spent(); !callers || spent.time >= longStatement || spent.asked >= longAsked {
 			f.failure = newInterruptedError(err)
@@ -91,6 +91,10 @@ func (i *interrupt) Err() error {
 		f.alive()
 	}
 	return f.failure
+}
+
+func (i *interrupt) inOvertime(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) && i.file.change.inOvertime(i.ctx)
 }
 
 func newInterruptedError(cause error) *Error {

@@ -4,37 +4,29 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
-	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-// A change that does not fit into the event's batch has changed nothing when it fails. So it can
-// run again on a draft, whose pages are staged beside the batch. Only the new head joins the batch,
-// and the change still commits or rolls back with the event's other writes.
+// The pages of a transaction stay in memory until it commits, and then join the event's writes,
+// which may outgrow a batch. Past maxPages they go to a draft first, so memory does not grow with
+// them.
 
 const (
-	// maxStages bounds the large changes between two folds. Each stages the pages of the earlier
-	// ones again, so a loop over them would take quadratic time and space.
-	maxStages = 8
-	// maxGrowth is what one change may add to twice the size of its database. An INSERT that never
-	// ends would otherwise fill the disk.
+	// maxPages is how many changed pages stay in memory. Up to there a page is stored as its
+	// difference, which is often a few bytes.
+	maxPages = actor.MaxBatchKeys
+	// largePages is how many changed pages show that a transaction will outgrow a batch.
+	largePages = actor.MaxBatchBytes / pagefile.PageSize
+	// maxGrowth is what one transaction may add to twice the size of its database. An INSERT that
+	// never ends would otherwise fill the disk.
 	maxGrowth = 1 << 30
-	// maxDraftTime takes the place of the usual limits once a change has proved to be large. If a
-	// clean-up ran out of time, each later one would have more to delete.
-	maxDraftTime = 5 * time.Minute
 )
 
-// AllowLargeChanges lets [DB.Table] and [DB.Batch] change more than a batch holds, and lets Batch
-// run VACUUM. Such a change runs a second time, on a temporary copy of its pages. That run may
-// take five minutes, whatever its deadline, and the class's storage limit does not apply to it.
-//
-// If the pages of an earlier large change have not reached their final place yet, Batch first calls
-// [DB.Checkpoint].
+// AllowLargeChanges lifts two limits for a statement or a [DB.Batch] that changes more than a batch
+// holds. Its event may run for five minutes, whatever its deadline, and the class's storage limit
+// may not refuse it. It also lets Batch run VACUUM.
 //
 // It has no effect on a database with schema steps. Call it before the first statement.
 func (db *DB) AllowLargeChanges() { db.large.allowed = len(db.steps) == 0 }
@@ -47,159 +39,128 @@ type largeChanges struct {
 	stages  int  // since the last fold has ended
 }
 
-// oversized is the error of a change that may succeed on a draft.
-type oversized struct {
-	error
-	position // of the statement that has failed
+// change is the pagefile.Store of an object's engine. It sees to transactions that grow large.
+type change struct {
+	db    *DB
+	draft *draft // nil unless the open transaction has one
+	// spoiled says that a large transaction was rolled back. The engine must be closed, because its
+	// cache may have pages that the journal could not restore.
+	spoiled bool
 }
 
-func (o *oversized) Unwrap() error { return o.error }
-
-// markOversized returns err as an oversized, if it is one. Call it with the lock held.
-func (db *DB) markOversized(ctx context.Context, e *engine, err error) error {
-	// The journal is in memory, and has every page that a DELETE frees. It can overflow before the
-	// batch does.
-	tooLarge := errors.Is(err, actor.ErrBatchTooLarge) ||
-		errors.Is(err, NoMemory) && e.file.writes && !e.file.committed
-	switch {
-	case !tooLarge && !e.vacuums:
-		return err
-	case db.deferred != nil && e.tx.open: // the transaction's earlier statements are lost
-		return err
-	case tooLarge && !e.vacuums && seam.FindDisk(ctx).IsShort():
-		return errNoRoomToStage // staging would be refused, even for a DELETE
+// Page implements pagefile.Store.
+func (c *change) Page(ctx context.Context, key string) ([]byte, bool, error) {
+	if c.draft != nil {
+		return c.draft.Page(ctx, key)
 	}
-	return &oversized{err, e.position}
+	return c.db.store.Page(ctx, key)
 }
 
-// resumeTable goes on with the statements of [DB.Table] after one of them has failed with err.
-// Those before it have taken effect, and must not run again.
-func (r *result) resumeTable(err error, args []any) error {
-	db, ctx := r.db, r.ctx
-	for {
-		o, ok := err.(*oversized)
-		if !ok {
-			return err
-		}
-		isLast, own := isBlank(o.tail), []any(nil)
-		if isLast {
-			own, _ = convert(args) // it has succeeded before
-		}
-		r.clear()
-		err = db.rerun(ctx, o, db.host.MaySync(ctx),
-			func(e *engine) error { return r.start(e, o.statement, own) })
-		if err != nil || isLast {
-			return err
-		}
-		r.clear()
-		err = r.query(o.tail, args)
+// WritePages implements pagefile.Store.
+func (c *change) WritePages(ctx context.Context, entries []actor.Entry) error {
+	if c.draft != nil {
+		return c.draft.WritePages(ctx, entries)
 	}
+	return c.db.store.write(ctx, entries, c.db.mayStage())
 }
 
-func (r *result) clear() {
-	*r = result{db: r.db, ctx: r.ctx, all: r.all, most: r.most, mayRerun: r.mayRerun}
-}
+// makeRoom comes before SQLite writes a page of f.
+func (c *change) makeRoom(f *file) error {
+	if f.Dirty() == largePages {
+		c.db.host.BeginOvertime(f.Context)
+	}
+	if f.Dirty() < maxPages {
+		return nil
+	}
 
-// runWhole is run for a transaction, which can start over.
-func (db *DB) runWhole(ctx context.Context, fn func(*engine) error) error {
-	var before settings
-	if db.large.allowed && len(db.settings) > 0 {
-		before = maps.Clone(db.settings)
+	if !c.db.host.MayOverflow() && !c.db.mayStage() {
+		return errTooManyPages
 	}
-	err := db.run(ctx, fn)
-	o, ok := err.(*oversized)
-	if !ok {
-		return err
-	}
-	// A pragma at the end of the transaction must not hold for its beginning.
-	clear(db.settings)
-	maps.Copy(db.settings, before)
-	return db.rerun(ctx, o, true, fn)
-}
-
-// rerun runs an oversized change again. If it may sync, it first folds the one before.
-func (db *DB) rerun(ctx context.Context, o *oversized, maySync bool, fn func(*engine) error) error {
-	if limited, ok := ctx.(limit.Context); ok {
-		defer limited.PauseCPU()()
-	}
-	ctx = context.WithoutCancel(ctx)
-	if maySync {
-		if err := db.Checkpoint(ctx); err != nil {
-			return err
-		}
-	}
-	return db.runOnDraft(ctx, o, fn)
-}
-
-// runOnDraft is run with a draft in place of the database. If fn succeeds, the draft becomes a part
-// of the event's batch.
-func (db *DB) runOnDraft(ctx context.Context, o *oversized, fn func(*engine) error) error {
-	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
-		return err
-	}
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	switch {
-	case db.dropped:
-		return errDropped
-	case db.large.stages == maxStages:
-		db.foldLater() // the last task may have failed
-		return o.error
-	}
-	defer db.ended.Add(1)
-	defer db.host.Untimed(ctx)()
-	db.close()
-	d := newDraft(db.host)
-	d.overflows = errors.Is(o, actor.ErrBatchTooLarge) && !errors.Is(o, errVacuum)
-	defer d.spill.Close()
-	session, _ := db.findSession(ctx)
-	before := *session
-	shortTimes, err := db.fillDraft(ctx, d, session, fn)
-	if err == nil && d.head != nil { // without a head, it has only read
-		err = db.commit(ctx, d, shortTimes)
-	}
-	if err != nil {
-		*session = before
-		return err
-	}
-	db.large.stages++
-	db.foldLater()
+	c.beginDraft(f)
 	return nil
 }
 
-// fillDraft runs fn with an engine of its own. That has no journal, so any error spoils the draft.
-func (db *DB) fillDraft(ctx context.Context, d *draft, s *session,
-	fn func(*engine) error) (shortTimes bool, _ error) {
-	head, _, err := db.host.Page(ctx, pagefile.HeadKey)
-	if err != nil {
-		return false, err
+// inOvertime reports whether a statement goes on although its deadline has passed.
+func (c *change) inOvertime(ctx context.Context) bool {
+	return c != nil && c.db.large.allowed && c.db.host.InOvertime(ctx)
+}
+
+func (c *change) beginDraft(f *file) {
+	c.draft = newDraft(&c.db.store)
+	f.maxSize = 2*f.StoredSize() + maxGrowth
+}
+
+// commit follows the last Flush of a transaction, which has returned err.
+func (c *change) commit(f *file, err error) error {
+	// A draft can still be staged, or make the host sync before it.
+	if c.draft == nil && errors.Is(err, actor.ErrBatchTooLarge) && c.db.mayStage() {
+		c.beginDraft(f)
+		_, err = f.Flush()
 	}
-	e, err := db.openEngine(ctx, d, forSteps)
-	if err != nil {
-		return false, err
+	if c.draft == nil || err != nil {
+		return err
 	}
-	db.engine = e // for result.end
-	defer func() {
-		db.engine = nil
-		e.close()
-	}()
-	e.rules.purpose, e.session = forObject, s
-	e.file.maxSize = 2*pagefile.SizeOf(head) + maxGrowth
-	db.chooseTimes(e, head)
-	ctx, cancel := context.WithTimeout(ctx, maxDraftTime)
-	defer cancel()
-	return e.shortTimes, e.use(ctx, func() error {
-		if err := fn(e); err != nil {
-			return err
+
+	err = c.db.commitChange(context.WithoutCancel(f.Context), c.draft, f.ShortTimes)
+	c.dropDraft(f)
+	c.spoiled = err != nil
+	if err == nil {
+		// If the pages were staged, the stored head is not the draft's. The next use meets an error.
+		_ = f.File.Begin()
+	}
+	return err
+}
+
+// dropDraft ends the draft of a transaction, if it has one.
+func (c *change) dropDraft(f *file) {
+	if c.draft != nil {
+		_ = c.draft.spill.Close() // nothing reads it again
+		c.draft, c.spoiled, f.maxSize = nil, true, 0
+	}
+}
+
+// commitChange adds the draft of a transaction to the event's writes.
+func (db *DB) commitChange(ctx context.Context, d *draft, shortTimes bool) error {
+	defer db.host.Untimed(ctx)()
+	if !db.host.MayOverflow() {
+		return db.stageChange(ctx, d, shortTimes)
+	}
+
+	head, _, err := db.store.Page(ctx, pagefile.HeadKey)
+	if err == nil {
+		err = d.fill(ctx, db.store.template)
+	}
+	if err != nil {
+		return err
+	}
+
+	size := pagefile.SizeOf(head)
+	err = db.writeDraft(ctx, d, 2*size, func(entries []actor.Entry) error {
+		if !db.large.allowed && pagefile.SizeOf(d.head) > size {
+			return db.host.WritePages(ctx, entries)
 		}
-		return e.vacuumIfDue()
+		return db.host.WritePagesOver(ctx, entries, db.large.allowed) // see store.write
+	})
+	if err == nil {
+		db.store.template = nil
+	}
+	return err
+}
+
+// writeDraft passes all pages of a draft to write, which adds them to the event's writes. The event
+// may write extra bytes beyond its usual bound.
+func (db *DB) writeDraft(ctx context.Context, d *draft, extra int64,
+	write func([]actor.Entry) error) error {
+	return db.host.WriteWhole(ctx, int(d.size()), int(extra), func() error {
+		return d.each(ctx, db.host, write)
 	})
 }
 
 var (
-	errGrowth = &Error{Code: Full, Message: fmt.Sprintf("cannot add more than %d GiB and the "+
-		"database's own size in one transaction; insert fewer rows at a time", maxGrowth>>30)}
-	errNoRoomToStage = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
-		Message: "cannot change so much at once: " + seam.NoSpace +
-			"; delete fewer rows at a time, with LIMIT"}
+	errGrowth = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
+		Message: fmt.Sprintf("cannot add more than %d GiB and the database's own size in one "+
+			"transaction; insert fewer rows at a time", maxGrowth>>30)}
+	errTooManyPages = &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true,
+		Message: "cannot change more than 10,000 pages of 4 KiB in one statement while a member " +
+			"of the cluster runs a version before 0.5.0; update all nodes, or change fewer rows"}
 )

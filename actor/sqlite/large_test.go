@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
@@ -36,8 +37,22 @@ const (
 	fillTen = `CREATE TABLE t (n, data);
 		INSERT INTO t SELECT 0, randomblob(1e5) FROM generate_series(1, 100)`
 	rewriteTen = `UPDATE t SET n = n + 1, data = randomblob(1e5)`
+	addSixty   = `INSERT INTO t SELECT 0, zeroblob(1e6) FROM generate_series(1, 60)`
 	summary    = `SELECT count(*) c, sum(n) n, (SELECT * FROM pragma_quick_check) s FROM t`
 )
+
+// inBoth runs a test in a cluster whose events may outgrow a batch, and in one that stages pages.
+func inBoth(t *testing.T, c actor.Class, test func(*testing.T, *object)) {
+	t.Run("overflow", func(t *testing.T) { in(t, c, test) })
+	t.Run("beside an old member", func(t *testing.T) { besideOldMember(t, c, test) })
+}
+
+func besideOldMember(t *testing.T, c actor.Class, test func(*testing.T, *object)) {
+	in(t, c, func(t *testing.T, o *object) {
+		kit.AddOldMember(o)
+		test(t, o)
+	})
+}
 
 func runTable(ctx context.Context, b *box, query string, args ...any) error {
 	_, err := b.db.Table(ctx, 0, query, args...)
@@ -66,7 +81,7 @@ func wantTidy(t *testing.T, o *object) {
 
 func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
 	slowtest.Only(t)
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		do(t, o, func(ctx context.Context, b *box) error {
 			err := runTable(ctx, b, `INSERT INTO t (n) VALUES (1000);`+rewriteTen+`;
@@ -86,19 +101,20 @@ func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
 	})
 }
 
-func TestLargeChangeRollsBackWithItsTransaction(t *testing.T) {
+func TestStagedChangesRollBackWithTheirTransaction(t *testing.T) {
 	slowtest.Only(t)
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		wantTidy(t, o)
 		do(t, o, func(ctx context.Context, b *box) error {
 			changes := 0
 			err := b.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-				for ; ; changes++ {
+				for ; changes < 20; changes++ {
 					if err := runTable(ctx, b, rewriteTen); err != nil {
 						return err
 					}
 				}
+				return nil
 			})
 			if changes != 8 || !errors.Is(err, actor.ErrBatchTooLarge) {
 				t.Errorf("after %d changes: %v", changes, err)
@@ -112,7 +128,7 @@ func TestLargeChangeRollsBackWithItsTransaction(t *testing.T) {
 
 func TestLargeBatchIsOneTransaction(t *testing.T) {
 	slowtest.Only(t)
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen+`; CREATE TABLE small (n CHECK (n > 0))`)
 		batch := func(want string, queries ...string) {
 			t.Helper()
@@ -147,7 +163,7 @@ func TestLargeBatchIsOneTransaction(t *testing.T) {
 
 func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 	slowtest.Only(t)
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		applied, lost := 0, 0
 		for at := 1; at < 40_000; at += slowtest.Pick(12007, 1499) {
@@ -173,7 +189,7 @@ func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 }
 
 func TestFoldGoesOnAfterAScriptIsDiscarded(t *testing.T) {
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
 		var script *sqlite.Script
 		do(t, o, func(ctx context.Context, b *box) (err error) {
 			if err = runTable(ctx, b, fillTen); err == nil {
@@ -207,7 +223,7 @@ func TestVacuumKeepsRowIDs(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			in(t, largeBoxes, func(t *testing.T, o *object) {
+			inBoth(t, largeBoxes, func(t *testing.T, o *object) {
 				table(t, o, `CREATE TABLE "a'""b" (x); CREATE TABLE t (x, data);
 					CREATE VIRTUAL TABLE f USING fts5(x, content = t);
 					INSERT INTO t VALUES ('a', zeroblob(1e6)), ('b', 0), ('c', 0);
@@ -221,14 +237,80 @@ func TestVacuumKeepsRowIDs(t *testing.T) {
 	}
 }
 
-// SQLite does not write the pages that it frees, but has them in its journal.
+// SQLite does not write the pages that it frees, but has them in its journal. A disk that is nearly
+// full has no room for that.
 func TestDeletionMayExceedTheMemoryOfSQLite(t *testing.T) {
 	slowtest.Only(t)
-	in(t, largeBoxes, func(t *testing.T, o *object) {
+	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, `CREATE TABLE t (n, data);
 			INSERT INTO t SELECT 1, zeroblob(1000) FROM generate_series(1, 150000)`)
+		resources.SetTempRoom(func(uint64) bool { return false })
+		defer resources.SetTempRoom(func(uint64) bool { return true })
 		table(t, o, `DELETE FROM t WHERE rowid > 10`)
 		want(t, o, summary, "map[c:10 n:10 s:ok]")
+	})
+}
+
+// Past its first MiB, the journal reads the old pages from the stored database.
+func TestLargeStatementThatFailsChangesNothing(t *testing.T) {
+	slowtest.Only(t)
+	in(t, boxes(`CREATE TABLE t (n CHECK (n < 1000), data)`), func(t *testing.T, o *object) {
+		exec(t, o, addSixty+`; DELETE FROM t WHERE rowid % 6 = 0; UPDATE t SET n = 1`)
+		do(t, o, func(ctx context.Context, b *box) error {
+			const update = `UPDATE t SET data = randomblob(11e5), n = iif(rowid = 59, 1000, 2)`
+			if _, err := b.db.Exec(ctx, update); !errors.Is(err, sqlite.ConstraintCheck) {
+				t.Errorf("got %v", err)
+			}
+			_, err := b.db.Exec(ctx, `INSERT INTO t VALUES (100, 0)`)
+			return err
+		})
+
+		want(t, o, summary, "map[c:51 n:150 s:ok]")
+		want(t, o, `SELECT count(*) c FROM t WHERE data = zeroblob(1e6)`, "map[c:50]")
+	})
+}
+
+func TestConstructorIsWholeWithTwoLargeStatements(t *testing.T) {
+	failure := errWanted
+	class := actor.Define("Box", func(ctx context.Context, s *actor.State) (*box, error) {
+		b, err := newBox()(ctx, s)
+		if err != nil || failure == nil {
+			return b, err
+		}
+		b.db.AllowLargeChanges()
+		return b, errors.Join(runTable(ctx, b, fillTen), runTable(ctx, b, rewriteTen), failure)
+	})
+
+	inBoth(t, class, func(t *testing.T, o *object) {
+		failure = errWanted
+		if err := o.Inside(t.Context(), nothing); !errors.Is(err, actor.ErrConstructor) {
+			t.Fatal(err)
+		}
+		failure = nil
+		want(t, o, `SELECT count(*) c FROM sqlite_schema`, "map[c:0]")
+	})
+}
+
+// 0.4.0 may have been stopped before its fold.
+func TestStagedPagesAreFoldedAfterTheUpdate(t *testing.T) {
+	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
+		do(t, o, func(ctx context.Context, b *box) error {
+			err := runTable(ctx, b, fillTen)
+			if err == nil {
+				_, err = b.db.BeginScript(ctx) // the fold yields to it
+			}
+			return err
+		})
+		synctest.Wait()
+		if headOf(t, o)[0]&4 == 0 {
+			t.Fatal("no pages are staged")
+		}
+
+		kit.RemoveOldMember(o)
+		o.Move()
+		table(t, o, rewriteTen)
+		wantTidy(t, o)
+		want(t, o, summary, "map[c:100 n:100 s:ok]")
 	})
 }
 
@@ -237,7 +319,7 @@ func TestTemporaryFileLeavesTheDiskItsReserve(t *testing.T) {
 	defer resources.SetTempRoom(func(uint64) bool { return true })
 	in(t, largeBoxes, func(t *testing.T, o *object) {
 		do(t, o, func(ctx context.Context, b *box) error {
-			if err := runTable(ctx, b, fillTen); !errors.Is(err, sqlite.Full) {
+			if err := runTable(ctx, b, `CREATE TABLE t (n, data);`+addSixty); !errors.Is(err, sqlite.Full) {
 				t.Errorf("got %v", err)
 			}
 			return runTable(ctx, b, `INSERT INTO t VALUES (1, randomblob(5e6))`)

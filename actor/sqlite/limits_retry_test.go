@@ -34,9 +34,10 @@ func (l *loader) Count(ctx context.Context) (int, error) {
 	return sqlite.One[int](ctx, l.db, `SELECT count(*) FROM t`)
 }
 
-func TestScheduledStatementsSyncAtAFullBatchUnlessAtomic(t *testing.T) {
+func TestScheduledStatementsMayOutgrowABatch(t *testing.T) {
 	slowtest.Only(t)
-	for want, opts := range map[int][]actor.ClassOption{20: nil, 0: {actor.Atomic()}} {
+	const want = 20
+	for _, opts := range [][]actor.ClassOption{nil, {actor.Atomic()}} {
 		synctest.Test(t, func(t *testing.T) {
 			class := actor.Define("L", func(ctx context.Context, s *actor.State) (*loader, error) {
 				db, err := sqlite.Open(ctx, s, `CREATE TABLE t (b BLOB)`)

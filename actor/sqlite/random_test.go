@@ -154,11 +154,12 @@ func (p *program) statements(ctx context.Context, b *box, depth int) error {
 			if p.rnd.IntN(8) > 0 {
 				continue
 			}
-			_, err = b.db.Exec(ctx, `INSERT INTO t (b) VALUES (randomblob(9000000))`)
-			if errors.Is(err, actor.ErrBatchTooLarge) {
-				err = nil
-			} else if err == nil {
-				p.t.Error("a batch of 9 MB was accepted")
+			// From here on, the event's pages overflow.
+			for _, query := range []string{`CREATE TABLE large AS SELECT randomblob(9000000)`,
+				`DROP TABLE large`} {
+				p.plain(query)
+				_, failed := b.db.Exec(ctx, query)
+				err = errors.Join(err, failed)
 			}
 		case 3:
 			v := p.rnd.IntN(100)

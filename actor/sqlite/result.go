@@ -18,8 +18,6 @@ type result struct {
 	all  bool // read all rows at once
 	one  bool // more than one row is an error
 	most int  // bytes of all rows; 0: no limit
-	// mayRerun says that resumeTable follows a failure.
-	mayRerun bool
 	// fits checks the rows of a statement that writes, before it commits. nil: any row fits.
 	fits func(columns []string) (func(row []any) error, error)
 
@@ -62,8 +60,6 @@ func (r *result) query(text string, args []any) error {
 
 // start is query within a use of the engine.
 func (r *result) start(e *engine, text string, args []any) error {
-	e.mayRerun = r.mayRerun
-	r.db.store.mayStage = r.mayRerun && r.db.large.stages < maxStages
 	st, err := e.last(text)
 	if err != nil {
 		return err

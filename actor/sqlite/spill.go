@@ -21,6 +21,7 @@ const (
 // spill is a temporary file: of a sort, of a subquery, or of a draft. It is in memory while it is
 // small. Where no file can be made, it stays there up to maxMemory. It implements vfs.File.
 type spill struct {
+	inert
 	limit  int64 // 0: none
 	memory []byte
 	file   *os.File
@@ -82,10 +83,14 @@ func (s *spill) Close() error {
 	return nil
 }
 
-func (s *spill) Size() (int64, error)                            { return s.size, nil }
-func (s *spill) Sync(vfs.SyncFlag) error                         { return nil }
-func (s *spill) Lock(vfs.LockLevel) error                        { return nil }
-func (s *spill) Unlock(vfs.LockLevel) error                      { return nil }
-func (s *spill) CheckReservedLock() (bool, error)                { return false, nil }
-func (s *spill) SectorSize() int                                 { return 0 }
-func (s *spill) DeviceCharacteristics() vfs.DeviceCharacteristic { return 0 }
+func (s *spill) Size() (int64, error) { return s.size, nil }
+
+// inert has the methods of a vfs.File that only one connection uses, and that no crash survives.
+type inert struct{}
+
+func (inert) Sync(vfs.SyncFlag) error                         { return nil }
+func (inert) Lock(vfs.LockLevel) error                        { return nil }
+func (inert) Unlock(vfs.LockLevel) error                      { return nil }
+func (inert) CheckReservedLock() (bool, error)                { return false, nil }
+func (inert) SectorSize() int                                 { return 0 }
+func (inert) DeviceCharacteristics() vfs.DeviceCharacteristic { return 0 }

@@ -224,7 +224,7 @@ func TestReturning(t *testing.T) {
 // activation and its database go on.
 func TestRefusedBatch(t *testing.T) {
 	slowtest.Only(t)
-	in(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
+	besideOldMember(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
 		do(t, o, func(ctx context.Context, b *box) error {
 			if _, err := b.db.Exec(ctx, `INSERT INTO t VALUES (1)`); err != nil {
 				return err

@@ -24,9 +24,6 @@ type statement struct {
 	columns     []string // shared by all its results
 }
 
-// position is the statement of a text that runs, and the text behind it.
-type position struct{ statement, tail string }
-
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
 // notices when a statement was prepared for another number. A prepared statement from before the
 // changes has the right number again, and would run with what SQLite remembers of the changes.
@@ -64,7 +61,7 @@ func (e *engine) exec(text string, args []any) (Result, error) {
 // last runs all statements of a text but the last one, and returns that.
 func (e *engine) last(text string) (*statement, error) {
 	e.interrupt.resume(effort{})
-	e.position = position{statement: text}
+	e.text = text
 	// Steps have transactions of their own, and no rollbacks. Within a transaction, refresh would
 	// drop the pages that SQLite has written so far.
 	if e.purpose != forSteps && !e.tx.open {
@@ -80,12 +77,11 @@ func (e *engine) last(text string) (*statement, error) {
 		return st, nil
 	}
 	for rest := text; ; {
-		e.position = position{statement: rest}
 		st, tail, err := e.prepare(rest)
 		if err != nil {
 			return nil, err
 		}
-		e.position = position{rest[:len(rest)-len(tail)], tail}
+		e.text = rest[:len(rest)-len(tail)]
 		if isBlank(tail) {
 			if rest == text && !e.rules.usesSetting { // such a pragma acts when it is prepared
 				st.text = text

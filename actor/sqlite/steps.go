@@ -1,7 +1,6 @@
 package sqlite
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -71,8 +70,15 @@ func (db *DB) migrate(ctx context.Context) error {
 			return err
 		}
 	}
-	if !maySync { // staged pages serve as they are, until a later activation folds them
-		return nil
+
+	if !maySync {
+		return db.foldLaterIfStaged(ctx)
+	}
+	// A large step must not run again because the method that follows fails.
+	if db.host.InOvertime(ctx) {
+		if err := db.state.Storage().Sync(ctx); err != nil {
+			return err
+		}
 	}
 	return db.fold(ctx)
 }
@@ -125,40 +131,15 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 	return nil
 }
 
-// commit puts a draft into the event's batch. A large one is staged, so that the event keeps its
-// room.
+// commit adds the draft of steps or of a script to the event's writes. No limit refuses it.
 func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...actor.Entry) error {
-	whole := func() error {
-		if len(d.written) > actor.MaxBatchKeys {
-			return actor.ErrBatchTooLarge
-		}
-		entries, err := d.entries(ctx)
-		if err != nil {
-			return err
-		}
+	if !db.host.MayOverflow() {
+		return db.stageOrWrite(ctx, d, shortTimes, len(d.written) > pagefile.StagedPages, also...)
+	}
+
+	return db.writeDraft(ctx, d, 2*d.size(), func(entries []actor.Entry) error {
 		return db.host.WritePagesOver(ctx, entries, true)
-	}
-	staged := func() error {
-		f := pagefile.New(ctx, unlimited{db.host})
-		f.ShortTimes = shortTimes
-		next, err := d.file(ctx)
-		if err = cmp.Or(err, f.Begin()); err != nil {
-			return err
-		}
-		wasStaged := f.Staged()
-		if err = f.Replace(db.host, next, d.changed, also...); err != nil && !wasStaged {
-			_ = db.host.DropScratch(ctx) // or they could keep the disk full; Open tries again
-		}
-		return err
-	}
-	first, second := whole, staged
-	if len(d.written) > pagefile.StagedPages || d.overflows {
-		first, second = staged, whole
-	}
-	if err := first(); !errors.Is(err, actor.ErrBatchTooLarge) {
-		return err
-	}
-	return second()
+	})
 }
 
 // compareSteps reports the steps that differ from those that the database has had. That does not

@@ -156,7 +156,7 @@ func checkWide(t *testing.T, o *object, rows int) {
 // file that shrinks. The class's limit refuses none of them.
 func TestLargeSteps(t *testing.T) {
 	slowtest.Only(t)
-	in(t, boxes(wideTable), func(t *testing.T, o *object) {
+	inBoth(t, boxes(wideTable), func(t *testing.T, o *object) {
 		for range 9 {
 			exec(t, o, wideMB)
 		}

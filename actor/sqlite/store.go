@@ -19,8 +19,6 @@ type store struct {
 	host seam.SQL
 	// template stands in for the database while none is stored. The first write stores it too.
 	template template
-	// mayStage says that pages which do not fit can be staged. A sync would split the event.
-	mayStage bool
 }
 
 // Page implements pagefile.Store.
@@ -37,8 +35,14 @@ func (s *store) Page(ctx context.Context, key string) ([]byte, bool, error) {
 	return raw, ok, nil
 }
 
-// WritePages implements pagefile.Store. The last entry is the head.
+// WritePages implements pagefile.Store.
 func (s *store) WritePages(ctx context.Context, entries []actor.Entry) error {
+	return s.write(ctx, entries, false)
+}
+
+// write adds entries to the event's writes. The last is the head. If unsplit is set, it fails where
+// the host would sync the earlier ones.
+func (s *store) write(ctx context.Context, entries []actor.Entry, unsplit bool) error {
 	if s.template != nil {
 		err := s.host.WritePages(ctx, s.template.with(entries))
 		if err == nil {
@@ -47,7 +51,7 @@ func (s *store) WritePages(ctx context.Context, entries []actor.Entry) error {
 		return err
 	}
 	var err error
-	if s.mayStage {
+	if unsplit {
 		err = s.host.TryPages(ctx, entries)
 	} else {
 		err = s.host.WritePages(ctx, entries)

@@ -33,8 +33,8 @@ func (e *engine) allowQuotedText() {
 // about maxBytes, it fails with [ErrTooManyRows], and that statement changes nothing. 0 is no
 // limit.
 func (db *DB) Table(ctx context.Context, maxBytes int, query string, args ...any) (Table, error) {
-	r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0), mayRerun: db.large.allowed}
-	if err := r.resumeTable(r.query(query, args), args); err != nil {
+	r := &result{db: db, ctx: ctx, all: true, most: max(maxBytes, 0)}
+	if err := r.query(query, args); err != nil {
 		return Table{}, err
 	}
 	return r.table(), nil

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"cmp"
+	"context"
 	"regexp"
 
 	"github.com/ringfence/ringfence/actor"
@@ -10,25 +11,69 @@ import (
 // plainVacuum matches the essence of a VACUUM of the object's own database.
 var plainVacuum = regexp.MustCompile(`(?i)^;*vacuum(main)?;?$`)
 
-// errVacuum reaches the caller only if the VACUUM cannot run again on a draft.
-var errVacuum = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
-	Message: "cannot VACUUM right after so many large changes; run it in a later event"}
-
-// vacuum runs a VACUUM, on a draft where it can: see vacuumIfDue. SQLite refuses one within a
-// transaction. A draft is atomic without that, so there it runs after the commit.
+// vacuum runs a VACUUM. SQLite refuses one within a transaction, so in a script or a batch it runs
+// after the commit.
 func (e *engine) vacuum(st *statement) error {
-	if (e.tx.open || e.mayRerun) && plainVacuum.Match(essence(e.position.statement)) {
+	c := e.file.change
+	switch {
+	case !plainVacuum.Match(essence(e.text)):
+	case e.tx.open && (e.file.draft || e.inBatch):
 		e.vacuums = true
-		switch {
-		case e.file.draft:
-			return nil
-		case !e.tx.open:
-			return errVacuum
-		}
+		return nil
+	case !e.tx.open && c != nil && c.db.large.allowed:
+		return c.db.vacuumOnDraft(e.file.Context)
 	}
+
 	e.rules.off = true // it consists of statements that objects may not run
 	defer func() { e.rules.off = false }()
 	return st.Exec()
+}
+
+// runBatch runs the statements of fn in one transaction, and then the VACUUM among them, if any.
+func (db *DB) runBatch(ctx context.Context, e *engine, fn func() error) error {
+	var whole actor.Savepoint
+	e.inBatch = db.large.allowed
+	err := e.runAtomically(func() (err error) {
+		if err = fn(); err == nil && e.vacuums {
+			whole, err = db.host.Begin(ctx)
+		}
+		return err
+	})
+	if whole == nil {
+		return err
+	}
+
+	if err == nil {
+		err = db.vacuumOnDraft(ctx)
+	}
+	if err != nil || !whole.Commit() {
+		whole.Rollback(true)
+		e.file.change.spoiled = true
+		return cmp.Or(err, errLost)
+	}
+	return nil
+}
+
+// vacuumOnDraft runs VACUUM with an engine of its own. Keeping the rowids takes three transactions,
+// which the draft makes one. Call it with the lock held.
+func (db *DB) vacuumOnDraft(ctx context.Context) error {
+	db.host.BeginOvertime(ctx)
+	ctx = context.WithoutCancel(ctx)
+	d := newDraft(db.host)
+	defer d.spill.Close()
+	e, err := db.openEngine(ctx, d, forSteps)
+	if err != nil {
+		return err
+	}
+	defer e.close()
+
+	e.vacuums, e.file.ShortTimes = true, db.engine.shortTimes
+	if err := e.use(ctx, e.vacuumIfDue); err != nil || d.head == nil {
+		return err
+	}
+
+	db.engine.file.head = nil
+	return db.commitChange(ctx, d, e.file.ShortTimes)
 }
 
 // pinRowIDs makes the statements that add and drop an empty index for each table without any key.

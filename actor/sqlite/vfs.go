@@ -3,13 +3,13 @@ package sqlite
 import (
 	"io"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/vfs"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -25,8 +25,9 @@ func init() {
 type files struct{ spillLimit int64 }
 
 var (
-	offered  sync.Map // *file by name
-	lastFile atomic.Uint64
+	offered   sync.Map // *file by name
+	journaled sync.Map // the same, while a file with a journal is open
+	lastFile  atomic.Uint64
 )
 
 // offer gives a file a name under which SQLite can open it until done is called.
@@ -40,20 +41,29 @@ func offer(f *file) (name string, done func()) {
 	return "file:" + path + "?vfs=" + system, func() { offered.Delete(path) }
 }
 
-// Open implements vfs.VFS. Temporary files have no name. SQLite keeps its journal in memory, so it
-// asks for no other file, unless a statement names one.
+// Open implements vfs.VFS. Temporary files have no name. SQLite asks for no other file than those
+// and its journal, unless a statement names one.
 func (fs files) Open(name string, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
 	if name == "" {
 		return &spill{limit: fs.spillLimit}, flags, nil
+	}
+	if flags&vfs.OPEN_MAIN_JOURNAL != 0 {
+		if f, ok := journaled.Load(strings.TrimSuffix(name, "-journal")); ok {
+			return f.(*file).openJournal(), flags, nil
+		}
 	}
 	f, ok := offered.LoadAndDelete(name)
 	if !ok || flags&vfs.OPEN_MAIN_DB == 0 {
 		return nil, flags, sqlite3.CANTOPEN
 	}
+	if f := f.(*file); f.change != nil {
+		f.name = name
+		journaled.Store(name, f)
+	}
 	return f.(*file), flags | vfs.OPEN_MEMORY, nil
 }
 
-func (files) Delete(string, bool) error                   { return sqlite3.IOERR_DELETE_NOENT }
+func (files) Delete(string, bool) error                   { return nil }
 func (files) Access(string, vfs.AccessFlag) (bool, error) { return false, nil }
 func (files) FullPathname(name string) (string, error)    { return name, nil }
 
@@ -62,10 +72,13 @@ func (files) FullPathname(name string) (string, error)    { return name, nil }
 // not taken place.
 type file struct {
 	*pagefile.File
+	change    *change // nil unless the engine runs an object's statements
+	journal   journal
+	name      string // under which it is journaled
 	lock      vfs.LockLevel
 	draft     bool   // it is flushed also within a transaction, to bound its memory
 	reads     int64  // of pages: see growCache
-	maxSize   int64  // of a draft; 0: none
+	maxSize   int64  // while the change has a draft; 0: none
 	writes    bool   // SQLite has begun to write during this use
 	failure   error  // why the statement must not commit
 	committed bool   // the statement has taken effect
@@ -107,6 +120,9 @@ func (f *file) Lock(l vfs.LockLevel) error {
 func (f *file) Unlock(l vfs.LockLevel) error {
 	if f.lock > vfs.LOCK_SHARED && l <= vfs.LOCK_SHARED {
 		f.Discard()
+		if f.change != nil {
+			f.change.dropDraft(f)
+		}
 	}
 	f.lock = min(f.lock, l)
 	return nil
@@ -127,26 +143,25 @@ func (f *file) ReadAt(b []byte, off int64) (int, error) {
 	return n, f.keep(err)
 }
 
-// maxPages is how many pages a transaction may change: more do not fit into a batch.
-const maxPages = actor.MaxBatchKeys
-
 // WriteAt implements vfs.File.
 func (f *file) WriteAt(b []byte, off int64) (int, error) {
 	if f.failure != nil { // SQLite rolls back, and what it restores is still stored
 		return len(b), nil
 	}
 	if f.maxSize > 0 && off >= f.maxSize {
+		f.change.db.host.ExceedBound(f.Context, errGrowth)
 		return 0, f.keep(errGrowth)
 	}
-	if f.draft && f.Dirty() >= pagefile.StagedPages {
-		if err := f.Spill(); err != nil {
-			return 0, f.keep(err)
-		}
+
+	var err error
+	switch c := f.change; {
+	case c != nil && c.draft == nil:
+		err = c.makeRoom(f)
+	case f.Dirty() >= pagefile.StagedPages && (c != nil || f.draft):
+		err = f.Spill()
 	}
-	if f.Dirty() >= maxPages {
-		return 0, f.keep(&actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
-			Remote: true, Message: "one SQL statement changes more than 10,000 pages of 4 KiB: " +
-				"change fewer rows at a time and Sync between the parts, or make it a schema step"})
+	if err != nil {
+		return 0, f.keep(err)
 	}
 	return f.File.WriteAt(b, off)
 }
@@ -158,6 +173,9 @@ func (f *file) CommitPhaseTwo() error {
 	}
 	f.head = nil
 	_, err := f.Flush()
+	if f.change != nil {
+		err = f.change.commit(f, err)
+	}
 	f.committed = err == nil && !f.draft
 	return f.keep(err)
 }
@@ -166,7 +184,11 @@ func (f *file) Size() (int64, error)             { return f.File.Size(), nil }
 func (f *file) Sync(vfs.SyncFlag) error          { return nil }
 func (f *file) CheckReservedLock() (bool, error) { return f.lock >= vfs.LOCK_RESERVED, nil }
 func (f *file) SectorSize() int                  { return pagefile.PageSize }
-func (f *file) Close() error                     { return nil }
+
+func (f *file) Close() error {
+	journaled.Delete(f.name)
+	return nil
+}
 
 func (f *file) DeviceCharacteristics() vfs.DeviceCharacteristic {
 	return vfs.IOCAP_POWERSAFE_OVERWRITE | vfs.IOCAP_SAFE_APPEND | vfs.IOCAP_SEQUENTIAL

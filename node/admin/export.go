@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // Bounds of a response to an export.
@@ -122,6 +124,11 @@ func (x *exporter) add(from *ExportCursor) error {
 		return nil
 	} else if access.Reserved(from.Class) && !x.code {
 		return x.addNames(at)
+	}
+	if err := parts.CheckMessages(at.Reader, at.object); errors.Is(err, parts.ErrFolding) {
+		return transport.Refuse(transport.CodeBusy, "%v: %v", at.object, err) // asks for a new view
+	} else if err != nil {
+		return err
 	}
 	x.a.keepBlobs(at)
 	if !x.q.KeepGoing {

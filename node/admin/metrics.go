@@ -162,6 +162,8 @@ var hostFigures = []figure[host.Metrics]{
 	counter("batches_refused_disk_total",
 		"Batches that were not stored, because a majority of their shard's disks was short of space.",
 		func(m *host.Metrics) float64 { return float64(m.NoSpace) }),
+	counter("large_commits_total", "Commits of more than a batch, which are written twice.",
+		func(m *host.Metrics) float64 { return float64(m.Large) }),
 	counter("activations_evicted_total", "Activations dropped because they were idle.",
 		func(m *host.Metrics) float64 { return float64(m.Evicted) }),
 	counter("lease_confirms_total", "Lease confirmations requested before replies could leave.",

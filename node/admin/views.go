@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -37,6 +38,7 @@ type sharedView struct {
 
 func (p place) retain() place {
 	p.view.users.Add(1)
+	p.Reader = parts.Share(p.Reader)
 	return p
 }
 
@@ -72,7 +74,12 @@ func (a *Admin) place(s ring.ShardID, copied, read bool) (place, error) {
 	} else if err != nil {
 		return place{}, err
 	}
-	return place{Reader: v, shard: s, token: token, view: &sharedView{View: v}}.retain(), nil
+	at := place{shard: s, token: token, view: &sharedView{View: v}}.retain()
+	if at.Reader, err = parts.View(v); err != nil {
+		at.release()
+		return place{}, err
+	}
+	return at, nil
 }
 
 // Bounds of the views that a node keeps. A view keeps overwritten data on disk.

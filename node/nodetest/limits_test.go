@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
@@ -25,19 +24,21 @@ func (*agenda) Alarm(context.Context, actor.AlarmInfo) error { return nil }
 
 func (a *agenda) Note(ctx context.Context) error { return a.s.Put(ctx, "note", 1) }
 
-// Fill stores items until the host says that the batch is full. Their size makes it reach the
-// limits of keys and of bytes at about the same time.
-func (a *agenda) Fill(ctx context.Context, alarms bool) (err error) {
+// Fill stores about as much as a batch holds. The items reach the limits of keys and of bytes at
+// about the same time.
+func (a *agenda) Fill(ctx context.Context, f filling) (err error) {
 	at, item := time.Now().Add(24*time.Hour), make([]byte, 707)
-	for n := 0; err == nil; n++ {
-		if err = a.s.Put(ctx, fmt.Sprintf("%0120d", n), item); err == nil && alarms {
+	for n := 0; n < f.Items && err == nil; n++ {
+		if err = a.s.Put(ctx, fmt.Sprintf("%0120d", n), item); err == nil && f.Alarms {
 			err = a.s.SetAlarm(ctx, at.Add(time.Duration(n)*time.Second))
 		}
 	}
-	if errors.Is(err, actor.ErrBatchTooLarge) {
-		return nil
-	}
 	return err
+}
+
+type filling struct {
+	Items  int
+	Alarms bool
 }
 
 // TestLogCarriesWhatTheHostAccepts: otherwise no follower ever gets the entry, nor any entry behind
@@ -57,9 +58,10 @@ func TestLogCarriesWhatTheHostAccepts(t *testing.T) {
 			defer cancel()
 			return c.Client().Object("Agenda", key).Call(ctx, method, arg, nil)
 		}
-		for _, alarms := range []bool{false, true} {
-			if err := call("a", "Fill", alarms); err != nil {
-				t.Errorf("a batch within the limits, with alarms %v: %v", alarms, err)
+		// The first of each pair just fits into a batch, and the second overflows.
+		for _, f := range []filling{{10_000, false}, {10_001, false}, {9_690, true}, {9_750, true}} {
+			if err := call("a", "Fill", f); err != nil {
+				t.Errorf("%+v: %v", f, err)
 			}
 			if err := call(neighbour, "Note", nil); err != nil {
 				t.Errorf("another object of the shard: %v", err)

@@ -18,6 +18,9 @@ import (
 func TestManualHasEveryRecordWithItsTraits(t *testing.T) {
 	matrix := readMatrix(t)
 	for number := range 256 {
+		if byte(number) == shard.MetaFolding { // no tool meets it: see whole_test.go
+			continue
+		}
 		rec, err := shard.RecordOf(shard.MetaKey("C", "k", byte(number)))
 		row := matrix[rowsByNumber[byte(number)]]
 		if (err == nil) != (row != nil) {

@@ -27,10 +27,9 @@ func (p *pile) Grow(ctx context.Context, n int) error {
 	return p.s.Storage().PutMany(ctx, values)
 }
 
-// startWithPile starts a node with the object Pile/p, which is much larger than the log that a
-// replica keeps for the backup. It returns a moment that has the object, and a function that sets
-// how long the upload of a log file takes.
-func startWithPile(t *testing.T) (c *nodetest.Cluster, moment string, delay func(time.Duration)) {
+// startWithSlowBucket starts a node with a backup. delay sets how long the upload of a log file
+// takes.
+func startWithSlowBucket(t *testing.T, class actor.Class) (_ *nodetest.Cluster, delay func(time.Duration)) {
 	var upload atomic.Int64
 	b := bucket.NewMemory()
 	b.Before = func(ctx context.Context, op, name string) error {
@@ -42,7 +41,13 @@ func startWithPile(t *testing.T) (c *nodetest.Cluster, moment string, delay func
 		}
 		return ctx.Err()
 	}
-	c = nodetest.StartWithBucket(t, 1, b, actor.Define("Pile",
+	return nodetest.StartWithBucket(t, 1, b, class), func(d time.Duration) { upload.Store(int64(d)) }
+}
+
+// startWithPile is startWithSlowBucket with the object Pile/p, which is much larger than the log
+// that a replica keeps for the backup. It also returns a moment that has the object.
+func startWithPile(t *testing.T) (c *nodetest.Cluster, moment string, delay func(time.Duration)) {
+	c, delay = startWithSlowBucket(t, actor.Define("Pile",
 		func(_ context.Context, s *actor.State) (*pile, error) { return &pile{s}, nil }))
 	for i := range 128 {
 		if err := c.Client().Object("Pile", "p").Call(t.Context(), "Grow", i, nil); err != nil {
@@ -52,7 +57,7 @@ func startWithPile(t *testing.T) (c *nodetest.Cluster, moment string, delay func
 			moment = mustMoment(t, c)
 		}
 	}
-	return c, moment, func(d time.Duration) { upload.Store(int64(d)) }
+	return c, moment, delay
 }
 
 func TestLargeRewindWaitsForASlowBucket(t *testing.T) {

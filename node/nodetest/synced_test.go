@@ -2,7 +2,6 @@ package nodetest
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -14,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// accruer writes more in one schedule than a batch has, unless it works in pages.
+// accruer writes more in one schedule than an event may, unless it works in pages.
 type accruer struct {
 	s      *actor.State
 	paged  *atomic.Bool
@@ -25,12 +24,14 @@ func (a *accruer) Plan(ctx context.Context) error {
 	return a.s.Schedule(ctx, "plan", actor.At(time.Now()), "Accrue", 0)
 }
 
+func (a *accruer) Remind(context.Context, []byte) error { return nil }
+
 func (a *accruer) Accrue(ctx context.Context, from int) error {
-	for i := from; i <= actor.MaxBatchKeys; i++ {
-		if a.paged.Load() && i == from+4000 {
+	for i := from; i < manySchedules; i++ {
+		if a.paged.Load() && i == from+50 {
 			return a.s.Send(ctx, a.s.ID(), "Accrue", i)
 		}
-		if err := a.s.Storage().Put(ctx, fmt.Sprint(i), 1); err != nil {
+		if err := setLargeSchedule(ctx, a.s, i); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package nodetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -25,15 +26,25 @@ func (f *flooder) Start(ctx context.Context, method string) error {
 	return f.s.Send(ctx, f.s.ID(), method, 0)
 }
 
-// Fill stores one key more than a batch has.
+// Fill sets more schedules than a batch holds.
 func (f *flooder) Fill(ctx context.Context, from int) (err error) {
-	for i := from; i <= actor.MaxBatchKeys && err == nil; i++ {
-		if f.paged.Load() && i == from+4000 {
+	for i := from; i < manySchedules && err == nil; i++ {
+		if f.paged.Load() && i == from+50 {
 			return f.s.Send(ctx, f.s.ID(), "Fill", i)
 		}
-		err = f.s.Storage().Put(ctx, string(rune('a'+i)), 0)
+		err = setLargeSchedule(ctx, f.s, i)
 	}
 	return err
+}
+
+func (f *flooder) Remind(context.Context, []byte) error { return nil }
+
+// manySchedules of setLargeSchedule are beyond what one event may write.
+const manySchedules = 130
+
+func setLargeSchedule(ctx context.Context, s *actor.State, n int) error {
+	return s.Schedule(ctx, fmt.Sprint(n), actor.At(time.Now().AddDate(1, 0, 0)), "Remind",
+		make([]byte, 60<<10))
 }
 
 const flooded = 70_000

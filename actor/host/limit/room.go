@@ -9,7 +9,8 @@ const (
 	maxStretch = 8
 )
 
-// Batch is the size of an event's unsubmitted writes.
+// Batch is the size of an event's unsubmitted writes. Where the event may outgrow one entry of the
+// log, Keys is the weight of its keys and pages (see Weigh), and Bytes has only its other records.
 type Batch struct{ Keys, Bytes, Sent int }
 
 // Outbox is the size of an object's waiting messages, including the unsubmitted ones.

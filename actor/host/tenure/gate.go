@@ -21,8 +21,8 @@ type held struct {
 	round  uint64 // a later round must be confirmed,
 	after  uint64 // or a later batch applied,
 	free   bool   // unless free is set
+	bytes  int32  // of reply
 	reply  any
-	bytes  int
 	waiter any
 
 	seq  uint64 // place in the order in which events ended
@@ -36,7 +36,7 @@ type held struct {
 func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	h := &ev.held
 	*h = held{ev: ev, o: o, pos: o.gate, round: h.round, after: h.after, reply: e.Reply,
-		bytes: e.Bytes,
+		bytes: int32(e.Bytes),
 		free:  o.policy.AllowStaleReplies || e.Proved || mutNoConfirm()}
 	if mutMemoryReadsNotHeld() && !e.Touched {
 		h.pos = 0
@@ -50,8 +50,8 @@ func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	if m := o.meter; m != nil && m.timed == nil {
 		m.timed, m.timedAt = h, t.clock.Now()
 	}
-	o.heldBytes += h.bytes
-	o.bytes += h.bytes
+	o.heldBytes += int(h.bytes)
+	o.bytes += int(h.bytes)
 	t.enqueue(h)
 	if t.needsRound(h) {
 		return t.confirm(out, h)
@@ -131,8 +131,8 @@ func (t *Tenure) release(out []Action) []Action {
 		t.held.Remove(&h.Node)
 		t.holding--
 		if h.ev != nil {
-			o.heldBytes -= h.bytes
-			o.bytes -= h.bytes
+			o.heldBytes -= int(h.bytes)
+			o.bytes -= int(h.bytes)
 		}
 		out = t.respond(out, h)
 		out = t.start(out, o) // the held bytes may have kept the next event waiting

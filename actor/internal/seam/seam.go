@@ -18,6 +18,12 @@ type SQL interface {
 	TryPages(ctx context.Context, entries []actor.Entry) error
 	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
 
+	MayOverflow() bool
+	WriteWhole(ctx context.Context, bytes, extra int, write func() error) error
+	ExceedBound(ctx context.Context, err error)
+	BeginOvertime(ctx context.Context)
+	InOvertime(ctx context.Context) bool
+
 	Event(ctx context.Context) (number uint32, deadline time.Time)
 	Running(number uint32) bool
 	AbortIfWritten(ctx context.Context, why error) error
@@ -99,6 +105,8 @@ type Script interface {
 	Check(context.Context) error
 	Submit(ctx context.Context, passed func(error)) error
 	HasReceipt(context.Context) bool
+	IsCrowded(context.Context) bool
+	InOvertime(context.Context) bool
 	EnterScript(context.Context) error
 	ReplaceScript()
 	Moving() <-chan struct{}

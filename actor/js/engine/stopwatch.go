@@ -123,7 +123,7 @@ func (vm *VM) checkLimits() {
 		vm.Measure()
 	default:
 		vm.readClock()
-		if w.limit > 0 && w.spent > w.limit {
+		if w.limit > 0 && w.spent > w.limit && (vm.cfg.Overtime == nil || !vm.cfg.Overtime()) {
 			vm.broken = ErrTime
 		}
 	}

@@ -35,6 +35,9 @@ type Config struct {
 	Failure func(error) []any
 	// Stopped, unless it is nil, is asked now and then during a step. If it says so, the VM breaks.
 	Stopped func() bool
+	// Overtime, unless it is nil, is asked while a step is past its limit of time. The step goes on
+	// as long as it says so.
+	Overtime func() bool
 	// Resized, unless it is nil, gets the result of Used whenever that has changed by 256 KiB, and
 	// 0 from Close. It must not run JavaScript. Except in Close, it may panic with ErrMemory.
 	Resized func(used int)

@@ -94,6 +94,9 @@ func (f *File) Schema() uint32 { return binary.BigEndian.Uint32(f.head.count[cou
 // Size returns the file's size in bytes.
 func (f *File) Size() int64 { return int64(f.pages) * PageSize }
 
+// StoredSize returns the size without what waits for Flush.
+func (f *File) StoredSize() int64 { return int64(f.head.pages) * PageSize }
+
 // Dirty returns how many pages wait for Flush.
 func (f *File) Dirty() int { return len(f.dirty) }
 

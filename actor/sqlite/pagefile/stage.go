@@ -10,10 +10,10 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// A change that is larger than a batch takes three steps. Its pages are staged under other names,
-// where no reader looks. One write of the head puts them into effect. Then they are folded back to
-// their own names, a batch at a time. So the file is sound after each batch: for an export, and for
-// the next owner, which goes on folding.
+// Where an event cannot outgrow a batch, a larger change takes three steps. Its pages are staged
+// under other names, where no reader looks. One write of the head puts them into effect. Then they
+// are folded back to their own names, a batch at a time. So the file is sound after each batch: for
+// an export, and for the next owner, which goes on folding.
 
 // stage is the part of the head that names staged pages. The zero value says that there are none.
 type stage struct {

@@ -94,6 +94,10 @@ func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
 	err = p.Replay(ctx, backup.Selection{Shards: []ring.ShardID{in}, Keys: c.Keys(),
 		Progress: func(done, total int64) { j.progress(transport.RewindReading, done, total) }},
 		func(_ ring.ShardID, ws []shard.Write) error { return c.Add(ws) })
+	if keys := c.Unfolded(); err == nil && keys != nil {
+		err = p.Replay(ctx, backup.Selection{Shards: []ring.ShardID{in}, Keys: keys},
+			func(_ ring.ShardID, ws []shard.Write) error { return c.AddParts(ws) })
+	}
 	if err != nil {
 		return nil, last, err
 	}

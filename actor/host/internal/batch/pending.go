@@ -14,18 +14,25 @@ type Pending struct {
 	Writes  []shard.Write
 	index   map[string]int // index of each key in writes; nil while there are few
 	Bytes   int
-	records int32   // writes of the host's own records
-	Sent    uint16  // new messages
-	cleared uint8   // writes that remove ranges
-	Gates   bool    // some of the writes are confirmed, so replies wait for the batch
-	Marks   []*Mark // savepoints, outermost first
+	Data    int    // the share of Bytes that keys and pages have
+	records int32  // writes of the host's own records
+	Sent    uint16 // new messages
+	cleared uint8  // writes that remove ranges
+	Gates   bool   // some of the writes are confirmed, so replies wait for the batch
+	Top     *Mark  // the innermost savepoint; nil outside of transactions
+	// Overflow has the keys and pages that were written after Writes was full. They hide those in
+	// Writes. It is nil until then.
+	Overflow *Overflow
 }
 
 // Mark is a savepoint, to which writes can be undone. While one is open, nothing is submitted or
 // cleared.
 type Mark struct {
-	n, bytes int  // len(Pending.Writes) and Pending.Bytes when the mark was made
-	gates    bool // Pending.Gates when the mark was made
+	outer    *Mark
+	n, bytes int       // len(Pending.Writes) and Pending.Bytes when the mark was made
+	gates    bool      // Pending.Gates when the mark was made
+	data     int       // Pending.Data
+	overflow *contents // of Pending.Overflow; nil if there was none
 	// saved holds the old values of the first n writes, if they were overwritten since. A later
 	// Mark may have them instead.
 	saved map[int]shard.Write
@@ -48,8 +55,11 @@ func (p *Pending) Find(key []byte) int {
 	return -1
 }
 
-// Lookup returns what the event would read under key. found is false if the event has not written
-// there.
+// IsEmpty reports whether the event has no unsubmitted writes.
+func (p *Pending) IsEmpty() bool { return len(p.Writes) == 0 && p.Overflow == nil }
+
+// Lookup returns what the event would read under key, unless Overflow has the key. found is false
+// if the event has not written there.
 func (p *Pending) Lookup(key []byte) (value []byte, present, found bool) {
 	if i := p.Find(key); i >= 0 {
 		return p.Writes[i].Value, !p.Writes[i].Delete, true
@@ -64,10 +74,11 @@ func removed(ranges []shard.Write, key []byte) bool {
 	return slices.ContainsFunc(ranges, func(w shard.Write) bool { return w.Removes(key) })
 }
 
-// Clear puts the removal of ranges before all other writes, and drops those in the ranges.
+// Clear puts the removal of ranges before all other writes, and drops those in the ranges. The
+// ranges must cover the keys and pages of Overflow.
 func (p *Pending) Clear(ranges ...shard.Write) {
 	old, before := p.Writes, p.cleared
-	*p = Pending{}
+	*p = Pending{Overflow: p.Overflow.keepMessages()}
 	for i := range ranges {
 		p.Add(ranges[i])
 	}
@@ -127,13 +138,26 @@ func (p *Pending) After(ws []shard.Write) (keys, size int) {
 	return keys, size
 }
 
+// IsData reports whether w writes a key or a page of its object.
+func IsData(w *shard.Write) bool { return !w.IsRange() && shard.IsObjectKey(w.Key) }
+
+// count adds the weight of w, or takes it away if sign is -1.
+func (p *Pending) count(w *shard.Write, sign int) {
+	n := sign * Weight(w)
+	p.Bytes += n
+	if IsData(w) {
+		p.Data += n
+	}
+}
+
+// Add adds a write to Writes. While there is an Overflow, keys and pages need Spill instead.
 func (p *Pending) Add(w shard.Write) {
-	p.Bytes += Weight(&w)
+	p.count(&w, 1)
 	if i := p.Find(w.Key); i >= 0 {
-		p.Bytes -= Weight(&p.Writes[i])
+		p.count(&p.Writes[i], -1)
 		p.records += countRecord(&w) - countRecord(&p.Writes[i])
-		if len(p.Marks) > 0 {
-			p.Marks[len(p.Marks)-1].save(i, p.Writes[i])
+		if p.Top != nil {
+			p.Top.save(i, p.Writes[i])
 		}
 		p.Writes[i] = w
 		return
@@ -158,9 +182,21 @@ func (p *Pending) Add(w shard.Write) {
 
 // Mark makes a savepoint.
 func (p *Pending) Mark() *Mark {
-	m := &Mark{n: len(p.Writes), bytes: p.Bytes, gates: p.Gates}
-	p.Marks = append(p.Marks, m)
+	m := &Mark{outer: p.Top, n: len(p.Writes), bytes: p.Bytes, data: p.Data, gates: p.Gates}
+	if p.Overflow != nil {
+		m.overflow = p.Overflow.clone()
+	}
+	p.Top = m
 	return m
+}
+
+// IsOpen reports whether a savepoint is neither released nor undone.
+func (p *Pending) IsOpen(m *Mark) bool {
+	open := p.Top
+	for open != nil && open != m {
+		open = open.outer
+	}
+	return open != nil
 }
 
 // save remembers write i as it was when m was made.
@@ -176,26 +212,31 @@ func (m *Mark) save(i int, w shard.Write) {
 
 // Release closes the innermost savepoint. Its writes then belong to the one around it.
 func (p *Pending) Release() {
-	last := len(p.Marks) - 1
-	m := p.Marks[last]
-	p.Marks = p.Marks[:last]
-	if last > 0 {
+	m := p.Top
+	p.Top = m.outer
+	if p.Top != nil {
 		for i, w := range m.saved {
-			p.Marks[last-1].save(i, w)
+			p.Top.save(i, w)
 		}
 	}
 }
 
-// Undo closes savepoint i and those within it, and undoes the writes made since.
-func (p *Pending) Undo(i int) {
-	for j := len(p.Marks) - 1; j >= i; j-- {
-		for k, w := range p.Marks[j].saved {
+// Undo closes the open savepoint m and those within it, and undoes the writes made since.
+func (p *Pending) Undo(m *Mark) {
+	for ; p.Top != m.outer; p.Top = p.Top.outer {
+		for k, w := range p.Top.saved {
 			p.records += countRecord(&w) - countRecord(&p.Writes[k])
 			p.Writes[k] = w
 		}
 	}
-	m := p.Marks[i]
-	p.Marks, p.Bytes, p.Gates = p.Marks[:i], m.bytes, m.gates
+
+	p.Bytes, p.Gates = m.bytes, m.gates
+	p.Data = m.data
+	if m.overflow == nil {
+		p.Overflow = nil
+	} else {
+		p.Overflow.restore(m.overflow)
+	}
 	for k := m.n; k < len(p.Writes); k++ {
 		if isRecord(&p.Writes[k]) {
 			p.records--
@@ -211,19 +252,22 @@ func (p *Pending) Undo(i int) {
 
 // Rollback undoes the writes of transactions that have not ended.
 func (p *Pending) Rollback() {
-	if len(p.Marks) > 0 {
-		p.Undo(0)
+	for p.Top != nil {
+		p.Undo(p.Top)
 	}
 }
 
 // Stores reports whether the event stores a value in the object's storage, or a versioned record.
 func (p *Pending) Stores() bool {
+	if p.Overflow != nil && p.Overflow.stores {
+		return true
+	}
 	return slices.ContainsFunc(p.Writes, func(w shard.Write) bool {
 		return !w.Delete && (shard.IsObjectKey(w.Key) || shard.IsRecord(w.Key, shard.Versioned))
 	})
 }
 
-// Drain returns the writes and empties Pending. No transaction may be open.
+// Drain returns Writes and empties Pending, which drops an Overflow. No transaction may be open.
 func (p *Pending) Drain() []shard.Write {
 	ws := p.Writes
 	*p = Pending{}
@@ -243,10 +287,15 @@ func (p *Pending) Over(base []shard.Write, start, end []byte) []shard.Write {
 			own = append(own, w)
 		}
 	}
+	slices.SortFunc(own, byKey)
+	return Merge(base, own)
+}
+
+// Merge returns the writes of base and own, which are sorted. Those of own win.
+func Merge(base, own []shard.Write) []shard.Write {
 	if len(own) == 0 {
 		return base
 	}
-	slices.SortFunc(own, byKey)
 	out := make([]shard.Write, 0, len(base)+len(own))
 	for _, w := range own {
 		for len(base) > 0 && byKey(base[0], w) < 0 {

@@ -9,6 +9,4 @@ type Context interface {
 	context.Context
 	// CheckCPU returns an error if the work must end. Only the working goroutine may call it.
 	CheckCPU() error
-	// PauseCPU begins work that has a limit of its own. The same goroutine must call resume.
-	PauseCPU() (resume func())
 }

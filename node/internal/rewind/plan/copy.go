@@ -31,6 +31,7 @@ type Copy struct {
 	head    []byte            // the key of the schedules' head, which waits with the records
 	posted  bool              // the source had messages or receipts
 	records map[string][]byte // by their keys in the source
+	parts   map[string]bool   // the keys of the parts of large events that are stored
 
 	removed [4]bool                // the batch begins by removing these spaces
 	writes  map[string]shard.Write // of the batch, by their keys in the source
@@ -41,8 +42,8 @@ type Copy struct {
 // write for each key.
 func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 	return &Copy{from: from, to: to, emit: emit, records: map[string][]byte{},
-		writes: map[string]shard.Write{},
-		head:   work.Object{ID: from}.SchedulesKey(),
+		writes: map[string]shard.Write{}, parts: map[string]bool{},
+		head: work.Object{ID: from}.SchedulesKey(),
 		spaces: [4][]byte{shard.ObjectPrefix(from.Class, from.Key),
 			shard.PagePrefix(from.Class, from.Key),
 			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
@@ -56,7 +57,7 @@ func (c *Copy) Keys() []shard.ObjectRange {
 	}
 	return []shard.ObjectRange{shard.PrefixRange(c.spaces[0]), shard.PrefixRange(c.recordPrefix()),
 		one(shard.ImportKey(c.from.Class, c.from.Key)),
-		one(shard.RewindKey(c.from.Class, c.from.Key))}
+		one(shard.RewindKey(c.from.Class, c.from.Key)), shard.PrefixRange(c.partPrefix())}
 }
 
 func (c *Copy) recordPrefix() []byte {
@@ -82,6 +83,8 @@ func (c *Copy) Add(ws []shard.Write) error {
 			if c.takesRecord(w.Key) {
 				err = c.put(w)
 			}
+		case bytes.HasPrefix(w.Key, c.partPrefix()):
+			c.notePart(w)
 		case shard.IsRecord(w.Key, shard.Post):
 			c.posted = true
 		case w.Delete:
@@ -138,6 +141,7 @@ func (c *Copy) remove(w *shard.Write) error {
 		}
 	}
 	maps.DeleteFunc(c.records, func(key string, _ []byte) bool { return w.Removes([]byte(key)) })
+	maps.DeleteFunc(c.parts, func(key string, _ bool) bool { return w.Removes([]byte(key)) })
 	return nil
 }
 
@@ -180,9 +184,11 @@ type Last struct {
 var ErrHalfWritten = errors.New("the object was half written at that restore point, by a rewind " +
 	"or an import; choose another restore point")
 
-// End emits the last batches, and returns what must wait until the object opens.
+// End emits the last batches, and returns what must wait until the object opens. It comes after
+// AddParts, if Unfolded asks for that.
 func (c *Copy) End() (last Last, _ error) {
-	if _, ok := c.records[string(shard.ImportKey(c.from.Class, c.from.Key))]; ok {
+	b, importing := c.records[string(shard.ImportKey(c.from.Class, c.from.Key))]
+	if importing && !shard.IsFold(b) || c.Unfolded() != nil {
 		return last, ErrHalfWritten
 	}
 	if b, ok := c.records[string(shard.RewindKey(c.from.Class, c.from.Key))]; ok {
