@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
@@ -275,6 +276,8 @@ var mutantCases = []mutantCase{
 		profile: workLimits, by: "I28"},
 	{name: "limits: any error drops writes", set: rule(&limit.Mutant.OwnErrorDrops),
 		profile: workLimits, by: "I28"},
+	{name: "parts: folded before the commit", set: rule(&parts.Mutant.FoldsBeforeCommit),
+		profile: largeEvents, by: "I33"},
 }
 
 var mutFlag = flag.String("sim.mutant", "", "only mutants whose name contains this")

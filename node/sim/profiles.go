@@ -34,6 +34,7 @@ type Profile struct {
 	Moments    bool // a backup takes one moment after another
 	Work       bool // more objects use messages, schedules, expiry and Find
 	Limits     bool // tiny limits strike in the middle of their methods
+	Large      bool // further objects of Work commit their events in parts
 	Fading     bool // the links of a leader fail while it changes its group
 	Batched    bool // a group gets several inputs before Ready
 	Lanes      bool // links are narrow, and messages overtake the appends that wait
@@ -73,7 +74,7 @@ var Profiles = byName(
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
 	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
 	slowdowns, sickNodes, overtaking, overtakenLeases, overtakenChanges,
-	workLimits, pairs, damaging,
+	workLimits, largeEvents, pairs, damaging,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -217,6 +218,9 @@ var (
 
 	// workLimits is working under tiny limits.
 	workLimits = Profile{Name: "work-limits", Work: true, Limits: true, Clients: 1}
+
+	// largeEvents is working with events that are larger than a batch.
+	largeEvents = Profile{Name: "large", Work: true, Large: true, Clients: 1}
 
 	// workMoments takes moments of such objects.
 	workMoments = Profile{

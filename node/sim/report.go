@@ -23,6 +23,7 @@ type Stats struct {
 	Moments    int          // that have counted
 	Void       int          // tries to take one that have not
 	Work       [workCounts]int
+	Large      [largeCounts]int
 	Bundled    int // messages behind another in a bundle
 	Overtook   int // messages that passed waiting appends
 	Sick       int // nodes that found themselves sick
@@ -97,6 +98,9 @@ func (s *Stats) Add(o *Stats) {
 		s.Kinds[i] += o.Kinds[i]
 	}
 	s.Bundled += o.Bundled
+	for i := range s.Large {
+		s.Large[i] += o.Large[i]
+	}
 	for i := range s.Work {
 		s.Work[i] += o.Work[i]
 	}
@@ -182,6 +186,11 @@ func (s *Stats) lines() []line {
 		out = append(out, line{"messages that overtook appends", s.Overtook},
 			line{"nodes that fell sick", s.Sick}, line{"calls that had to be quick", s.Quick},
 			line{"pairs of faults", s.Pairs})
+	}
+	if s.Large != [largeCounts]int{} {
+		for i, n := range s.Large {
+			out = append(out, line{largeNames[i], n})
+		}
 	}
 	if s.Work != [workCounts]int{} {
 		for i, n := range s.Work {

@@ -126,6 +126,9 @@ func (w *world) checkWork() {
 	slices.SortStableFunc(facts, func(a, b fact) int { return cmp.Compare(a.index, b.index) })
 	w.checkCauses(facts)
 	w.checkMessages(facts)
+	if w.cfg.Profile.Large {
+		w.checkLedgers()
+	}
 	for i := range workShards * workers {
 		id := worker(1+i/workers, i%workers)
 		o := work.Stored(state(w.models[groupOf(id)].state), id)

@@ -32,6 +32,9 @@ func (s *serving) openWork() {
 	s.work = &workshop{inc: s.r.n.inc, office: must(post.Open(origin, s.token, state(s.r.kv()))),
 		running: map[actor.ID][]string{}, memory: map[*tenure.Activation]int64{}}
 	s.work.office.AllowBundles(func() bool { return s.token%8 != 0 }) // else as beside 0.2.0
+	if s.r.n.w.cfg.Profile.Large {
+		s.tidyStages()
+	}
 	s.dispatch()
 }
 

@@ -290,6 +290,9 @@ func (w *world) run() {
 		w.diary = new(diary)
 		w.callWorkers()
 	}
+	if w.cfg.Profile.Large {
+		w.callLedgers()
+	}
 	for i := range w.cfg.Profile.Clients {
 		w.clients = append(w.clients, newClient(w, i, 0))
 	}
