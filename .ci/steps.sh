@@ -185,7 +185,8 @@ step_seeds() {
   done
   seeds 300 1 'SameSeed|Sockets|PorcupineAgrees' &&
     slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40 &&
-    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40
+    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40 &&
+    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=large -sim.seeds=20 -sim.seconds=40
 }
 
 # seeds N FIRST OTHERS runs N seeds of the simulation and other tests of it. One simulation uses one
@@ -301,6 +302,8 @@ step_upgrade() {
 }
 
 step_large() { run_own_tests; }
+
+step_whole() { run_own_tests; }
 
 step_flows() { run_own_tests; }
 

@@ -13,15 +13,21 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 )
 
 // TestMain also is a program that imports the package.
+// goClassesEnv names the entry of goClasses that the nodes of a test have beside the built-in ones.
+const goClassesEnv = "TEST_GO_CLASSES"
+
+var goClasses = map[string][]actor.Class{}
+
 func TestMain(m *testing.M) {
 	if cmdtest.BecomeProgram() {
-		cmd.Main()
+		cmd.App{Classes: goClasses[os.Getenv(goClassesEnv)]}.Main()
 	}
 	os.Exit(m.Run())
 }
