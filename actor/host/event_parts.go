@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -24,7 +25,6 @@ type staging struct {
 	r        *run
 	overflow *batch.Overflow
 	feed     feed
-	deletes  bool // it makes room, and so may go on while the disks are short
 	ended    bool
 }
 
@@ -111,6 +111,9 @@ func (r *run) stageLast(e ending) (_ ending, st *staging) {
 	case e != returned || r.fate == writesDropped || r.b.broken.Load() != nil:
 	case r.large.spoiled != nil:
 		failure = r.large.spoiled
+	case r.large.lacksSpace && r.res.Err != nil:
+		own := *r.res.Err
+		own.Reset, failure = true, &own
 	case r.pending.Overflow != nil:
 		st, others, failure = r.beginStaging()
 	}
@@ -158,18 +161,21 @@ func (s *ownedShard) endLarge(out []tenure.Action, st *staging,
 func (st *staging) store(others []shard.Write) *actor.Error {
 	r, space := st.r, spacing{st.r}
 	r.waits()
-	if space.isLimited() && !r.s.h.opts.measureDisk().AdmitsParts(uint64(st.overflow.Bytes())) {
-		if err := st.admitDeletion(others); err != nil {
+	disk := r.s.h.opts.measureDisk()
+	if space.isLimited() && !disk.AdmitsParts(uint64(st.overflow.Bytes())) {
+		if err := st.admitDeletion(others, disk); err != nil {
 			return err
 		}
 	}
 
+	fitsReplicas := false
 	for from := []byte(nil); ; {
 		// The other replicas may have less room than this one. After the commit it is too late.
-		if !st.deletes && space.applies() {
-			if err := st.admitDeletion(others); err != nil {
+		if !fitsReplicas && space.applies() {
+			if err := st.admitDeletion(others, disk.AtReserve()); err != nil {
 				return err
 			}
+			fitsReplicas = true
 		}
 
 		ws, err := st.overflow.Part(from)
@@ -187,15 +193,14 @@ func (st *staging) store(others []shard.Write) *actor.Error {
 }
 
 // admitDeletion refuses an event for which the disks have no room, unless it makes some.
-func (st *staging) admitDeletion(others []shard.Write) *actor.Error {
+func (st *staging) admitDeletion(others []shard.Write, disk limit.Disk) *actor.Error {
 	r := st.r
 	g, err := spacing{r}.measure(others, st.overflow)
 	if err != nil {
 		return st.explain(err)
 	}
 
-	st.deletes = r.s.h.opts.measureDisk().AdmitsDeletion(g, uint64(st.overflow.Bytes()))
-	if st.deletes {
+	if disk.AdmitsDeletion(g, uint64(st.overflow.Bytes())) {
 		return nil
 	}
 

@@ -207,10 +207,15 @@ func TestLargeEventIsJudgedByTheFreeSpace(t *testing.T) {
 			}
 		}
 
-		each(func(ctx context.Context, p *probe, key string) error {
+		// Even the keys that an event deletes need room.
+		remove := func(ctx context.Context, p *probe, key string) error {
 			_, err := p.st.Delete(ctx, key)
 			return err
-		}).want("")
+		}
+		disk.Free = 100 << 10
+		each(remove).fails(actor.ErrStorageFull, actor.Ran)
+		disk.Free = 4 << 20
+		each(remove).want("")
 		if len(w.l.data) > 0 {
 			t.Errorf("%d keys are left", len(w.l.data))
 		}

@@ -34,6 +34,9 @@ type largeEvent struct {
 	// spoiled is the refusal of a write beyond the bound. The writes before it are half of what the
 	// method meant, so only a Sync may store them.
 	spoiled *actor.Error
+	// lacksSpace says that the disk had no room for a statement. If the method then fails, it keeps
+	// no writes: the fault is not its own, and each retry would repeat the earlier ones.
+	lacksSpace bool
 }
 
 // becomeLarge returns r.large, which it makes if necessary. Call it with the run's lock held.
@@ -118,6 +121,10 @@ func (l limiting) overflow(ws []shard.Write, mode writeMode) (limit.Verdict, err
 		return v, err
 	}
 
+	if l.deletesInParts(ws, mode) {
+		return limit.Sync, nil
+	}
+
 	r.beginOverflow()
 	for i := range ws {
 		if !batch.IsData(&ws[i]) {
@@ -127,6 +134,23 @@ func (l limiting) overflow(ws []shard.Write, mode writeMode) (limit.Verdict, err
 		}
 	}
 	return limit.Proceed, nil
+}
+
+// deletesInParts reports whether an event must sync before it deletes more keys, because the disk
+// has no room to delete them together. Call it with the run's lock held.
+func (l limiting) deletesInParts(ws []shard.Write, mode writeMode) bool {
+	r, event := l.r, l.describe()
+	event.Whole = event.Whole || mode&unsplit != 0
+	hasValues := r.large != nil && r.large.file.size > 0
+	if len(ws) == 0 || !ws[0].Delete || hasValues || r.pending.IsEmpty() || !event.MaySync() {
+		return false
+	}
+
+	bytes := r.pending.Data
+	if o := r.pending.Overflow; o != nil {
+		bytes += o.Bytes()
+	}
+	return r.s.h.opts.measureDisk().IsFilledBy(uint64(bytes))
 }
 
 // overflowMessage is overflow for the record of a new message.
@@ -308,6 +332,15 @@ func (b *instance) ExceedBound(ctx context.Context, err error) {
 		defer r.mu.Unlock()
 		limiting{r}.spoilCall(&actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran,
 			Remote: true, Object: r.Object, Message: err.Error()})
+	}
+}
+
+// LackSpace says that a large statement has failed, because the disk has no room for it.
+func (b *instance) LackSpace(ctx context.Context) {
+	if r, _ := ctx.Value(runKey{}).(*run); r != nil && r.isLarge() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.large.lacksSpace = true
 	}
 }
 

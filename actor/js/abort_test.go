@@ -52,7 +52,7 @@ func TestAnAbortKeepsTheStatementsAndTheAlarmOfEarlierCallbacks(t *testing.T) {
 	})
 }
 
-func TestAResetNeverUndoesAnAwaitedDeleteAll(t *testing.T) {
+func TestAResetByTheCodeKeepsAnAwaitedDeleteAll(t *testing.T) {
 	const fill = `storage.put("k", 1); storage.sql.exec("CREATE TABLE t (n)"); storage.setAlarm(4e12)`
 	withPad(t, func(p pad) {
 		for _, body := range []string{

@@ -10,8 +10,9 @@ import (
 )
 
 // A reset discards what its event has not submitted, and in workerd only what its own callback has
-// written. So each step's writes are submitted before the next step, and deleteAll resolves in a
-// step of its own. Otherwise `await storage.deleteAll(); ctx.abort()` would delete nothing.
+// written. So each step's writes are submitted before the next step. deleteAll stays in its
+// step, so that an object that clears and rebuilds its data has the old data or the new. But
+// `await storage.deleteAll(); ctx.abort()` is how objects end themselves: see keepCleared.
 //
 // An event may outgrow a batch, unless a member of the cluster runs an older version. Until that is
 // updated, the promise of a write waits for a sync when the batch is half full, because an event on
@@ -19,9 +20,13 @@ import (
 // batch.
 
 // room returns the operation that waits for the batch after this step, or 0 if the batch has enough
-// room and the write does not insist.
+// room. Beside an older member, no large change can follow deleteAll in its batch.
 func (s *step) room(a engine.Args) (any, error) {
-	if s.waitsForRoom == 0 && (a.Bool(1) || s.sc.needsRoom(s.ctx)) {
+	insists := a.Bool(1) && !s.in.object.host.MayOverflow()
+	if a.Bool(1) && !insists {
+		s.sc.event.cleared = true
+	}
+	if s.waitsForRoom == 0 && (insists || s.sc.needsRoom(s.ctx)) {
 		s.waitsForRoom = a.Int(0)
 	}
 	return s.waitsForRoom, nil
@@ -35,7 +40,19 @@ func (sc *scope) needsRoom(ctx context.Context) bool {
 }
 
 // beginBatch notes that the event's batch is being submitted.
-func (sc *scope) beginBatch() { sc.event.split = true }
+func (sc *scope) beginBatch() { sc.event.split, sc.event.cleared = true, false }
+
+// keepCleared comes before a reset that the code asks for, and stores an awaited deleteAll.
+// Deleting again discards what the step has written since. If that fails, the reset leaves the old
+// data.
+func (s *step) keepCleared() {
+	if !s.sc.event.cleared || s.sc.inTx {
+		return
+	}
+	if _, err := s.deleteAll(nil); err == nil && s.commitDeferred() == nil {
+		_ = s.sc.sync(s.ctx)
+	}
+}
 
 // submit comes before a step. It submits what the steps before have written and sent, and lets what
 // they have begun leave once that is durable. It keeps the turn, so no other event comes between.

@@ -17,6 +17,7 @@ type scope struct {
 	inTx  bool
 	// outward is what begins once the object's earlier writes are durable. Only event has it.
 	outward []func(error)
+	cleared bool // the batch has an awaited deleteAll. Only event has it
 	split   bool // it has submitted a batch, or waited. Only event has it
 }
 

@@ -61,6 +61,7 @@ func (sc *scope) section(ctx context.Context, s section) error {
 		if t, ok := errors.AsType[*thrown](err); !ok {
 			broken = err
 		} else if s.kind == blocking {
+			(&step{in: sc.in, sc: inner, ctx: ctx}).keepCleared()
 			return sc.in.resetBy(ctx, t)
 		}
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -84,6 +85,36 @@ func TestDeleteAllAndALargeChangeCommitTogether(t *testing.T) {
 		p.want(replace, "null")
 		p.Move()
 		p.want(look, `"new,1 u"`)
+	})
+}
+
+func TestAwaitedDeleteAllCommitsWithTheRebuild(t *testing.T) {
+	withNightly(t, func(p pad) {
+		const look = `return [...storage.kv.list()].join()`
+		p.want(`storage.kv.put("old", 1)`, "null")
+
+		// A violated foreign key resets the object at the end of the step.
+		p.Call("Pad/a", "run", `await storage.deleteAll(); await storage.put("new", 1)
+			sql("CREATE TABLE a (n PRIMARY KEY)")
+			sql("CREATE TABLE b (n REFERENCES a DEFERRABLE INITIALLY DEFERRED)")
+			sql("INSERT INTO b VALUES (1)")`)
+		p.want(look, `"old,1"`)
+
+		p.want(`await storage.deleteAll(); storage.kv.put("new", 1); ctx.abort("end")`, "error end")
+		p.want(look, `""`)
+	})
+}
+
+func TestRetriesRepeatNothingWhileTheDiskIsFull(t *testing.T) {
+	resources.SetTempRoom(func(uint64) bool { return false })
+	defer resources.SetTempRoom(func(uint64) bool { return true })
+	synctest.Test(t, func(t *testing.T) {
+		p := pad{jstest.New(t, nightly), t}
+		p.want(`sql("CREATE TABLE bank AS SELECT 0 fees")`, "null")
+		p.Call("Pad/a", "plan", `sql("UPDATE bank SET fees = fees + 100")
+			sql("CREATE TABLE t AS SELECT randomblob(1e6) FROM generate_series(1, 60)")`)
+		time.Sleep(5 * time.Second)
+		p.want(`return sql("SELECT fees FROM bank")`, `"0"`)
 	})
 }
 

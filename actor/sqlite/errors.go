@@ -82,6 +82,10 @@ func (e *engine) explain(err error) error {
 		return nil
 	}
 	code, ok := errors.AsType[sqlite3.ExtendedErrorCode](err)
+	if c := e.file.change; ok && c != nil && e.file.Context != nil &&
+		(Code(code)&0xff == Full || errors.Is(e.file.failure, Full)) {
+		c.db.host.LackSpace(e.file.Context)
+	}
 	if ok && e.file.failure != nil {
 		return e.file.failure
 	}

@@ -34,6 +34,7 @@ func (pagesOnly) Moving() <-chan struct{}                     { return nil }
 func (pagesOnly) NewFormats() bool                            { return false }
 func (pagesOnly) MayOverflow() bool                           { return false }
 func (pagesOnly) ExceedBound(context.Context, error)          {}
+func (pagesOnly) LackSpace(context.Context)                   {}
 func (pagesOnly) BeginOvertime(context.Context)               {}
 func (pagesOnly) InOvertime(context.Context) bool             { return false }
 func (pagesOnly) Notice(string)                               {}

@@ -24,7 +24,14 @@ func (d Disk) AdmitsFile(size, more uint64) bool {
 func (d Disk) AdmitsParts(bytes uint64) bool { return d.Free >= d.Reserve+2*bytes }
 
 // AdmitsDeletion reports whether an event of so many bytes may use the reserve, because it makes
-// room. If it writes values too, it must leave half of the free space.
+// room. It must leave half of the free space: even the keys that it deletes are written twice.
 func (d Disk) AdmitsDeletion(g Growth, bytes uint64) bool {
-	return g.Deletes && g.Data <= maxBeside && (g.Written <= maxRewrite || 4*bytes <= d.Free)
+	return g.Deletes && g.Data <= maxBeside && 4*bytes <= d.Free
 }
+
+// IsFilledBy reports whether an event that deletes keys should commit at so many bytes, if it can.
+// With more, AdmitsDeletion might refuse it, and each retry too: the disk would stay full.
+func (d Disk) IsFilledBy(bytes uint64) bool { return 8*bytes > d.Free }
+
+// AtReserve returns the disk that a replica has at most, if it is short of space.
+func (d Disk) AtReserve() Disk { return Disk{min(d.Free, d.Reserve), d.Reserve} }

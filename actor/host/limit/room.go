@@ -45,9 +45,9 @@ const (
 	Refuse          // fail the operation
 )
 
-// maySync reports whether the host may end the batch in the middle of the method. Atomic and a
+// MaySync reports whether the host may end the batch in the middle of the method. Atomic and a
 // transaction promise all or nothing, and a sync would keep the first part.
-func (e Event) maySync() bool {
+func (e Event) MaySync() bool {
 	return e.Retried && (!e.Atomic || mutSyncsAtomic()) && (!e.Whole || mutSyncsTransaction())
 }
 
@@ -84,7 +84,7 @@ func (e Event) AdmitWrite(alone, after Batch) Verdict {
 	switch {
 	case e.fill(after) <= 1:
 		return Proceed
-	case e.fill(alone) <= 1 && e.maySync() && !mutRefusesFullBatch():
+	case e.fill(alone) <= 1 && e.MaySync() && !mutRefusesFullBatch():
 		return Sync
 	}
 	return Refuse
@@ -107,7 +107,7 @@ func (e Event) AdmitSend(b Batch, o Outbox) Verdict {
 		return Refuse
 	case !full && e.fill(b) < 15.0/16:
 		return Proceed
-	case !e.maySync():
+	case !e.MaySync():
 		return Refuse
 	case full:
 		return Wait
@@ -131,7 +131,7 @@ type Stride struct {
 // within one, so room is made before it if one like the earlier ones might not fit. Otherwise a
 // loop of small transactions would fail at the same place in each attempt.
 func (e Event) AdmitTransaction(s *Stride, b Batch, o Outbox) Verdict {
-	if !e.maySync() || e.Whole || mutNoRoomBeforeTransaction() {
+	if !e.MaySync() || e.Whole || mutNoRoomBeforeTransaction() {
 		return Proceed
 	}
 	fill := e.fill(b)

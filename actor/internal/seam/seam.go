@@ -21,6 +21,7 @@ type SQL interface {
 	MayOverflow() bool
 	WriteWhole(ctx context.Context, bytes, extra int, write func() error) error
 	ExceedBound(ctx context.Context, err error)
+	LackSpace(ctx context.Context)
 	BeginOvertime(ctx context.Context)
 	InOvertime(ctx context.Context) bool
 
@@ -105,6 +106,7 @@ type Script interface {
 	Check(context.Context) error
 	Submit(ctx context.Context, passed func(error)) error
 	HasReceipt(context.Context) bool
+	MayOverflow() bool
 	IsCrowded(context.Context) bool
 	InOvertime(context.Context) bool
 	EnterScript(context.Context) error

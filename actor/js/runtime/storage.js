@@ -73,10 +73,10 @@ let roomMade
 /**
  * Returns a promise if the next write should wait: see batch.go.
  * @param {Context} context
- * @param {boolean} [insists] it waits even if the batch has room
+ * @param {boolean} [cleared] deleteAll is about to resolve
  */
-function room(context, insists = false) {
-  const number = nextNumber(), waiting = host.room(context.number, number, insists)
+function room(context, cleared = false) {
+  const number = nextNumber(), waiting = host.room(context.number, number, cleared)
   if (waiting === 0) return undefined
   if (waiting === number) {
     roomMade = new Promise((resolve, reject) => {
@@ -243,6 +243,7 @@ export class DurableObjectStorage extends Operations {
 
   async deleteAll() {
     host.deleteAll(this.#context.number)
+    await undefined // a reset before this undoes it, as it does any other write
     await room(this.#context, true)
   }
 
