@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // checksPerKeepAlive is how often the monitor checks each connection within Options.KeepAlive.
@@ -113,10 +114,7 @@ func (c *Client) countingDialer(
 ) func(ctx context.Context, addr string) (net.Conn, error) {
 	connect := c.opts.Net
 	if connect == nil {
-		connect = func(ctx context.Context, addr string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "tcp", addr)
-		}
+		connect = hedge.Dial
 	}
 	return func(ctx context.Context, addr string) (net.Conn, error) {
 		nc, err := connect(ctx, addr)

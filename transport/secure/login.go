@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -39,9 +40,7 @@ const renewPause = time.Minute
 func NewLogin(t *AccessToken, addrs func() []string,
 	dial func(context.Context, string) (net.Conn, error)) *Login {
 	if dial == nil {
-		dial = func(ctx context.Context, addr string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "tcp", addr)
-		}
+		dial = hedge.Dial
 	}
 	return &Login{token: t, addrs: addrs, dial: dial}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // RefusedError is a peer's refusal in the handshake. The text is the peer's, and says what to do.
@@ -50,10 +51,7 @@ func Dial(ctx context.Context, addr string, hello transport.Hello,
 	defer cancel()
 	connect := opts.Net
 	if connect == nil {
-		connect = func(ctx context.Context, addr string) (net.Conn, error) {
-			var d net.Dialer
-			return d.DialContext(ctx, "tcp", addr)
-		}
+		connect = hedge.Dial
 	}
 	connecting, connected := ctx, func() {}
 	if opts.ConnectTimeout > 0 {
