@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 )
 
 // object is a JSON object whose values pass unchanged.
@@ -37,6 +38,13 @@ var otherInputs = []string{"audio", "image", "image_b64", "mask", "num_steps", "
 	"input_text", "source_lang", "target_lang", "speaker", "lang", "query", "contexts", "requests",
 	"lora", "raw"}
 
+// chatInputs are those that Cloudflare's chat models take, and that reach the server. Any other may
+// mean more there: a router's fallbacks or api_base would get past the operator's list of models.
+var chatInputs = []string{"chat_template_kwargs", "frequency_penalty", "guided_json", "logit_bias",
+	"logprobs", "max_completion_tokens", "max_tokens", "n", "parallel_tool_calls",
+	"presence_penalty", "reasoning_effort", "repetition_penalty", "seed", "stop", "stream_options",
+	"temperature", "tool_choice", "top_k", "top_logprobs", "top_p", "user"}
+
 // convertInputs returns the task for the inputs of a run.
 func convertInputs(inputs object, model string) (*task, error) {
 	for _, key := range otherInputs {
@@ -64,7 +72,7 @@ func convertInputs(inputs object, model string) (*task, error) {
 func (t *task) convertChat(inputs object) (err error) {
 	t.path, t.streams, t.body = pathChat, inputs.has("stream"), maps.Clone(inputs)
 	maps.DeleteFunc(t.body, func(key string, value json.RawMessage) bool {
-		return string(value) == "null" || key == "prompt" || key == "raw" || key == "functions"
+		return string(value) == "null" || !slices.Contains(chatInputs, key)
 	})
 	t.body.set("stream", t.streams)
 	if t.streams && !inputs.has("stream_options") {
