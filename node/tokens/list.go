@@ -194,6 +194,12 @@ func (l *List) add(t Token, by tcp.Principal, now time.Time) error {
 	}
 	isValid := func(o Token) bool { return o.FindState(now) == StateValid }
 	hasName := func(o Token) bool { return o.Name == t.Name && isValid(o) }
+	// After a restore on a new server, the earlier tokens name an authority that is lost.
+	isLost := func(o Token) bool { return hasName(o) && !bytes.Equal(o.Authority, t.Authority) }
+	if i := slices.IndexFunc(l.Tokens, isLost); i >= 0 {
+		l.Tokens = slices.Clone(l.Tokens)
+		l.Tokens[i].Revoked = now
+	}
 	switch {
 	case len(t.ID) != 16 || len(t.Hash) != 32 || l.find(t.ID) != nil:
 		return errors.New("the request is incomplete")

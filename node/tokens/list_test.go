@@ -97,6 +97,14 @@ func TestListRefuses(t *testing.T) {
 	}
 }
 
+func TestTokenOfALostAuthorityYieldsItsName(t *testing.T) {
+	l, lost, next := new(List), makeToken("ann", tcp.RoleAdmin), makeToken("ann", tcp.RoleAdmin)
+	lost.Authority, next.Authority = []byte("lost"), []byte("new")
+	old := mustAdd(t, l, lost, root)
+	mustAdd(t, l, next, root)
+	wantError(t, l.admit(old, noon), "was revoked")
+}
+
 func TestNodeTokenBindsToItsFirstKey(t *testing.T) {
 	l, token := new(List), makeToken("server", tcp.RoleNode)
 	token.Expires = noon.Add(NodeTime)
