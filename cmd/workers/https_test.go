@@ -278,6 +278,9 @@ func TestClusterSharesItsCertificates(t *testing.T) {
 
 func TestRenewalOutlivesTheNodeThatOrders(t *testing.T) {
 	t.Parallel()
+	if !cmdtest.Isolate(t) { // after a failed challenge, the probes ask the system's DNS
+		return
+	}
 	p := newPublic(t, 75*time.Second)
 	p.ca.Point("*", "127.0.0.11")
 	p.startNodes(3, "--workers")
@@ -325,6 +328,9 @@ func TestRenewalOutlivesTheNodeThatOrders(t *testing.T) {
 
 func TestDoctorExplainsMissingCertificates(t *testing.T) {
 	t.Parallel()
+	if !cmdtest.Isolate(t) { // the probes ask the system's DNS
+		return
+	}
 	p := newPublic(t, 0)
 	certificate, key := acmetest.NewCertificate(t, "*.own.test")
 	p.ca.Roots.AppendCertsFromPEM(certificate)
@@ -357,7 +363,11 @@ func TestDoctorExplainsMissingCertificates(t *testing.T) {
 
 	p.ca.Point("shop.test", node.ip)
 	p.ca.Intercept(acmetest.LimitRate)
+	orders := p.ca.Count(acmetest.NewOrder)
 	p.deploy("shop", routes[:3]...)
+	cmdtest.Eventually(t, "a visitor causes an order", func() bool {
+		return p.shake(node, "shop.test") == nil && p.ca.Count(acmetest.NewOrder) > orders
+	})
 	p.awaitDoctor("for shop.test: the CA's rate limit is reached: too many new orders")
 	p.ca.Intercept(nil)
 	p.deploy("shop", routes[:3]...) // the same again: otherwise the next order is in an hour

@@ -49,11 +49,11 @@ func TestFailedOrdersBackOff(t *testing.T) {
 		{protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized}, 12, 16},
 		{protocol.Problem{Status: 429, Type: protocol.ProblemTypeRateLimited}, 24, 24},
 	} {
-		h, orders, now := host{deployment: 1, record: new(record)}, 0, epoch
+		h, orders, now := host{record: new(record)}, 0, epoch
 		for ; now.Before(epoch.Add(day)); now = now.Add(time.Second) {
 			if h.isDue(now) {
 				orders++
-				r := h.record.addFailure(c.err, h.deployment)
+				r := h.record.addFailure(c.err, noSign)
 				r.version = uint64(orders)
 				h.adopt(r, now)
 			}
@@ -61,10 +61,45 @@ func TestFailedOrdersBackOff(t *testing.T) {
 		if orders < c.least || orders > c.most {
 			t.Errorf("%v: %d orders in a day", c.err, orders)
 		}
-		h.deployment++
-		if !h.isDue(h.changed) {
-			t.Errorf("%v: a deployment does not retry at once", c.err)
+	}
+}
+
+// The bucket is Let's Encrypt's: it holds five failures, and gains one every 12 minutes.
+func TestVisitorsLeaveAFailureForTheMoveOfDNS(t *testing.T) {
+	const refill = 12 * time.Minute
+	refused := protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized}
+	h, credit := host{record: new(record)}, 5*refill
+	for now := epoch; now.Before(epoch.Add(day)); now = now.Add(time.Second) {
+		credit = min(credit+time.Second, 5*refill)
+		if h.noteVisitor(now); h.isDue(now) {
+			r := h.record.addFailure(refused, h.sign)
+			r.version, credit = uint64(now.Unix()), credit-2*refill
+			h.adopt(r, now)
 		}
+
+		moved := h
+		moved.sign = signProbe
+		if credit < refill || !moved.isDue(now) {
+			t.Fatalf("after %v, with a credit of %v, a probe is in vain", now.Sub(epoch), credit)
+		}
+	}
+}
+
+func TestAdviceRenewsOnce(t *testing.T) {
+	var h host
+	h.adopt(issueAt(epoch), epoch)
+	now := epoch.Add(day)
+	if h.advice = (advice{end: epoch.Add(61 * day), at: epoch.Add(59 * day)}); h.isDue(now) {
+		t.Error("the usual window is due")
+	}
+
+	revoked := advice{end: now, at: now.Add(-time.Hour)}
+	if h.advice = revoked; !h.isDue(now) {
+		t.Error("a revoked certificate stays")
+	}
+	h.adopt(issueAt(now), now)
+	if h.advice = revoked; h.isDue(now.Add(time.Minute)) || !h.isDue(now.Add(advisedPause)) {
+		t.Error("a CA that always advises a renewal gets no pause, or no renewal")
 	}
 }
 
@@ -72,7 +107,7 @@ func TestFailedOrdersBackOff(t *testing.T) {
 func TestLinkOfTheCAStaysWhole(t *testing.T) {
 	detail := "Please visit: https://ca.test/unpause?jwt=" + strings.Repeat("x", 900)
 	r := new(record).addFailure(protocol.Problem{Status: 429, Detail: detail,
-		Type: protocol.ProblemTypeRateLimited}, 1)
+		Type: protocol.ProblemTypeRateLimited}, noSign)
 	if reason, _ := r.Failure.explain(); !strings.HasSuffix(reason, detail) {
 		t.Errorf("got %s", reason)
 	}
@@ -91,7 +126,8 @@ func TestOnlyPublicNamesAreWanted(t *testing.T) {
 	c := Config{Hosts: []string{"x.e.test"}, ConsoleHost: "ops.test"}
 	wanted, uncovered := c.listWanted(table.ListSites(),
 		func(name string) bool { return name == "own.test" || name == "*.own.test" })
-	want := map[string]uint64{"a.test": 3, "b.test": 5, "c.test": 5, "x.e.test": 9, "ops.test": 9}
+	want := map[string]bool{"a.test": true, "b.test": true, "c.test": true, "x.e.test": true,
+		"ops.test": true}
 	if !maps.Equal(wanted, want) || !slices.Equal(uncovered, []string{"*.c.test", "*.d.test"}) {
 		t.Errorf("got %v, and %v uncovered", wanted, uncovered)
 	}

@@ -9,11 +9,15 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"net/http"
 	"slices"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/caddyserver/certmagic"
+	protocol "github.com/mholt/acmez/v3/acme"
 	"go.uber.org/zap"
 )
 
@@ -31,18 +35,33 @@ type issuer struct {
 	// These answer challenges. Visitors reach them, so they read cheaply and log no warnings.
 	answering *certmagic.ACMEIssuer
 	alpn      *certmagic.Config
+
+	retryAfter atomic.Pointer[string] // of the last response that has refused for the moment
 }
 
-func newIssuer(ctx context.Context, c *Config, l *locks) *issuer {
+// maxWait bounds what a Retry-After can ask for.
+const maxWait = 24 * time.Hour
+
+// busyError is that of an order which the CA wants repeated later.
+type busyError struct {
+	error
+	wait time.Duration
+}
+
+func (e *busyError) Unwrap() error { return e.error }
+
+func newIssuer(ctx context.Context, c *Config, l *locks, generation func() string) *issuer {
 	raiseRate()
 	i := &issuer{cache: certmagic.NewCache(certmagic.CacheOptions{Logger: zap.NewNop(),
 		GetConfigForCert: func(certmagic.Certificate) (*certmagic.Config, error) {
 			return nil, errors.ErrUnsupported
 		}})}
-	_, i.ordering = i.configure(c, adaptLog(c.Logger, slog.LevelWarn),
-		&storage{vault: l.vault, get: l.vault.GetLatest, locks: l, running: ctx})
+	_, i.ordering = i.configure(c, watchResponses(adaptLog(c.Logger, slog.LevelWarn), i.noteResponse),
+		&storage{vault: l.vault, get: l.vault.GetLatest, locks: l, running: ctx,
+			generation: generation})
 	i.alpn, i.answering = i.configure(c, adaptLog(c.Logger, slog.LevelDebug),
-		&storage{vault: l.vault, get: l.vault.Get, locks: l, running: ctx})
+		&storage{vault: l.vault, get: l.vault.Get, locks: l, running: ctx,
+			generation: generation})
 	return i
 }
 
@@ -88,7 +107,7 @@ func (i *issuer) order(ctx context.Context, name string) ([]byte, error) {
 	}
 	issued, err := i.ordering.Issue(ctx, request)
 	if err != nil {
-		return nil, err
+		return nil, i.addWait(err)
 	}
 	private, err := certmagic.PEMEncodePrivateKey(key)
 	text := slices.Concat(issued.Certificate, []byte("\n"), private)
@@ -96,4 +115,28 @@ func (i *issuer) order(ctx context.Context, name string) ([]byte, error) {
 		err = errors.New("it has sent no certificate for our key")
 	}
 	return text, err
+}
+
+func (i *issuer) noteResponse(status int64, h http.Header) {
+	if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
+		i.retryAfter.Store(new(h.Get("Retry-After")))
+	}
+}
+
+// addWait adds the CA's Retry-After to the error of an order (RFC 8555, section 6.6).
+func (i *issuer) addWait(err error) error {
+	text := i.retryAfter.Swap(nil)
+	p, _ := errors.AsType[protocol.Problem](err)
+	if text == nil || p.Type != protocol.ProblemTypeRateLimited &&
+		p.Status != http.StatusServiceUnavailable {
+		return err
+	}
+
+	if seconds, bad := strconv.ParseUint(*text, 10, 31); bad == nil {
+		return &busyError{err, max(time.Duration(seconds), 1) * time.Second}
+	}
+	if at, bad := http.ParseTime(*text); bad == nil {
+		return &busyError{err, max(time.Until(at), 0) + time.Second}
+	}
+	return err
 }

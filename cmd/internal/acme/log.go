@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -59,3 +60,38 @@ func convertFields(fields []zapcore.Field) (attrs []any) {
 	}
 	return attrs
 }
+
+// watchResponses adds to a logger that f gets the head of each response of the CA. certmagic's
+// errors lack the headers, and its client for HTTP cannot be replaced. Only a debug line has them.
+func watchResponses(log *zap.Logger, f func(status int64, h http.Header)) *zap.Logger {
+	return zap.New(zapcore.NewTee(log.Core(), responseCore{zapcore.DebugLevel, f}))
+}
+
+// responseCore implements zapcore.Core.
+type responseCore struct {
+	zapcore.LevelEnabler
+	note func(int64, http.Header)
+}
+
+func (c responseCore) With([]zapcore.Field) zapcore.Core { return c }
+
+func (c responseCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
+	return checked.AddCore(e, c)
+}
+
+func (c responseCore) Write(_ zapcore.Entry, fields []zapcore.Field) error {
+	var status int64
+	var header http.Header
+	for _, f := range fields {
+		switch f.Key {
+		case "status_code":
+			status = f.Integer
+		case "response_headers":
+			header, _ = f.Interface.(http.Header)
+		}
+	}
+	c.note(status, header)
+	return nil
+}
+
+func (responseCore) Sync() error { return nil }

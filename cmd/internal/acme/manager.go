@@ -25,10 +25,13 @@ import (
 const DefaultDirectory = certmagic.LetsEncryptProductionCA
 
 const (
-	roundTime   = 500 * time.Millisecond
-	maxRereads  = 50 // records in a round
-	maxOrders   = 8  // of one process at a time
+	roundTime  = 500 * time.Millisecond
+	maxRereads = 50 // records in a round
+	// rereadTime bounds how long a process misses a certificate that another has renewed early.
+	rereadTime  = time.Minute
+	maxOrders   = 8 // of one process at a time
 	discardTime = 24 * time.Hour
+	sitesPrefix = "sites/"
 )
 
 // Config is that of a Manager.
@@ -45,7 +48,8 @@ type Config struct {
 	HasPlainPort bool
 	Logger       *slog.Logger
 
-	roots *x509.CertPool // of the CA's HTTPS, for tests. Default: those of the system.
+	roots *x509.CertPool                                  // of the CA's HTTPS, for tests. Default: those of the system.
+	dial  func(context.Context, string) (net.Conn, error) // of probes, for tests
 }
 
 // Manager keeps the certificates of a web port. It is safe for concurrent use.
@@ -55,17 +59,19 @@ type Manager struct {
 	issuer atomic.Pointer[issuer] // nil until Run
 
 	// Set by Run.
-	vault  store
-	locks  *locks
-	prefix string // of the records' keys. It names the CA, so another one issues everything anew.
+	vault          store
+	locks          *locks
+	prefix         string // of the records' keys. It names the CA, so another one issues everything anew.
+	generationRead time.Time
 
 	saving sync.Mutex // orders the changes of copies; taken before mu
 
-	mu        sync.Mutex
-	hosts     map[string]*host
-	sites     *plan.Sites // that hosts follow; nil while they are those of the copies
-	uncovered []string
-	blocked   *obstacle // why nothing can be ordered
+	mu         sync.Mutex
+	hosts      map[string]*host
+	sites      *plan.Sites // that hosts follow; nil while they are those of the copies
+	uncovered  []string
+	generation string    // see Rekey
+	blocked    *obstacle // why nothing can be ordered
 }
 
 type obstacle struct{ reason, advice string }
@@ -80,6 +86,9 @@ func New(c Config) *Manager {
 	if c.Sites == nil {
 		none := new(plan.Sites)
 		c.Sites = func() *plan.Sites { return none }
+	}
+	if c.dial == nil {
+		c.dial = dialName
 	}
 	m := &Manager{cfg: c, copies: copies(c.Copies), hosts: map[string]*host{}}
 	saved, err := m.copies.load()
@@ -99,12 +108,14 @@ func (m *Manager) Run(ctx context.Context, s ops.Sender) {
 
 func (m *Manager) run(ctx context.Context, s store) {
 	m.vault, m.locks = s, &locks{vault: s, seen: map[string]sighting{}}
-	i := newIssuer(ctx, &m.cfg, m.locks)
+	i := newIssuer(ctx, &m.cfg, m.locks, m.getGeneration)
 	defer i.cache.Stop()
-	m.prefix = "sites/" + i.ordering.IssuerKey() + "/"
+	m.prefix = sitesPrefix + i.ordering.IssuerKey() + "/"
 	m.issuer.Store(i)
 	var orders sync.WaitGroup
 	defer orders.Wait()
+	orders.Go(func() { m.followAdvice(ctx) })
+
 	var discarded time.Time
 	for starting := true; ctx.Err() == nil; _ = sleep.For(ctx, roundTime) {
 		sites := m.cfg.Sites()
@@ -112,10 +123,17 @@ func (m *Manager) run(ctx context.Context, s store) {
 			continue
 		}
 		m.follow(sites)
-		err := m.readRecords(ctx, starting)
+		rekeyed, err := m.readGeneration(ctx)
+		if rekeyed {
+			orders.Go(func() { m.retireAccounts(ctx) })
+		}
+		if err == nil {
+			err = m.readRecords(ctx, starting)
+		}
 		var blocked *obstacle
 		if err == nil {
 			starting = false
+			m.beginProbes(ctx, &orders)
 			blocked, err = m.beginOrder(ctx, &orders)
 		}
 		if err != nil {
@@ -138,16 +156,17 @@ func (m *Manager) follow(sites *plan.Sites) {
 	var dropped []string
 	m.mu.Lock()
 	for name := range m.hosts {
-		if _, ok := wanted[name]; !ok {
+		if !wanted[name] {
 			delete(m.hosts, name)
 			dropped = append(dropped, name)
 		}
 	}
-	for name, deployment := range wanted {
+	for name := range wanted {
 		if m.hosts[name] == nil {
-			m.hosts[name] = &host{name: name}
+			m.hosts[name] = &host{name: name, generation: m.generation}
+		} else if m.sites != nil && m.sites.Deployment != sites.Deployment {
+			m.hosts[name].noteDeployment()
 		}
-		m.hosts[name].deployment = deployment
 	}
 	before := m.uncovered
 	m.sites, m.uncovered = sites, uncovered
@@ -170,7 +189,7 @@ func (m *Manager) readRecords(ctx context.Context, starting bool) error {
 	for h := range maps.Values(m.hosts) {
 		if h.record == nil {
 			unread = append(unread, h)
-		} else if !h.ordering && h.needsCertificate(now) {
+		} else if !h.ordering && (h.needsCertificate(now) || now.Sub(h.looked) > rereadTime) {
 			others = append(others, h)
 		}
 	}

@@ -1,7 +1,9 @@
 package acme
 
 import (
+	"bytes"
 	"context"
+	"crypto"
 	"crypto/tls"
 	"fmt"
 	"log/slog"
@@ -15,6 +17,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	protocol "github.com/mholt/acmez/v3/acme"
 
 	"github.com/ringfence/ringfence/cmd/internal/acmetest"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -30,6 +34,7 @@ type port struct {
 	ca    *acmetest.CA
 	vault *memory
 	sites atomic.Pointer[plan.Sites]
+	open  atomic.Value // the port, 80 or 443, at which probes arrive
 }
 
 func startPort(t *testing.T, lifetime time.Duration) *port {
@@ -48,7 +53,14 @@ func startPort(t *testing.T, lifetime time.Duration) *port {
 	p.ca.Point("*", "127.0.0.1")
 	p.Manager = New(Config{Directory: p.ca.URL, Email: "ops@example.com", Sites: p.sites.Load,
 		Copies: filepath.Join(t.TempDir(), "acme"), Addr: addr, HasPlainPort: true, Logger: log,
-		roots: p.ca.Roots})
+		roots: p.ca.Roots, dial: func(ctx context.Context, to string) (net.Conn, error) {
+			_, asked, _ := net.SplitHostPort(to)
+			if asked != p.open.Load() {
+				return nil, os.ErrNotExist
+			}
+			ln := listeners[slices.Index([]string{"443", "80"}, asked)]
+			return new(net.Dialer).DialContext(ctx, "tcp", ln.Addr().String())
+		}})
 	answer := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p.AnswerChallenge(w, r)
 	})
@@ -119,7 +131,7 @@ func TestFewOfManyFailuresAreNamed(t *testing.T) {
 	m := New(Config{})
 	for i := range 1000 {
 		name := fmt.Sprintf("n%d.test", i)
-		m.hosts[name] = &host{name: name, record: new(record).addFailure(os.ErrClosed, 1)}
+		m.hosts[name] = &host{name: name, record: new(record).addFailure(os.ErrClosed, noSign)}
 	}
 	if all := m.States(); len(all) != maxNamed+1 || all[maxNamed].Name != "other names (990)" {
 		t.Errorf("got %v", all)
@@ -187,4 +199,82 @@ func TestDroppedNameIsNotRenewed(t *testing.T) {
 	}
 	p.ca.Intercept(nil)
 	p.await("the renewal succeeds", func() bool { return p.States()[0].Failed == "" })
+}
+
+func TestProbeFindsThatDNSHasMoved(t *testing.T) {
+	t.Parallel()
+	for _, open := range []string{"80", "443"} {
+		t.Run(open, func(t *testing.T) {
+			p, name := startPort(t, 0), "moved"+open+".test"
+			p.ca.Point(name, "")
+			p.deploy(name)
+			p.awaitTrouble(name + ": the CA does not reach this cluster")
+
+			p.ca.Point(name, "127.0.0.1")
+			p.open.Store(open)
+			p.await("it is served, without a visitor", func() bool {
+				served, _ := p.ListNames()
+				return served == name
+			})
+		})
+	}
+}
+
+func TestOrderIsRepeatedWhenTheCASays(t *testing.T) {
+	p := startPort(t, 0)
+	p.ca.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		w.Header().Set("Retry-After", "1")
+		return acmetest.LimitRate(w, r)
+	})
+	p.deploy("limited.test")
+	p.awaitTrouble("limited.test: the CA's rate limit is reached")
+	p.ca.Intercept(nil)
+	p.await("it is served", func() bool { return p.has("limited.test") })
+}
+
+func TestRevokedCertificateIsReplaced(t *testing.T) {
+	p := startPort(t, 0)
+	var once sync.Once
+	p.ca.Intercept(func(w http.ResponseWriter, r *http.Request) (answered bool) {
+		if strings.Contains(r.URL.Path, "renewalInfo") && p.has("revoked.test") {
+			once.Do(func() {
+				w.Header().Set("Content-Type", "application/json")
+				fmt.Fprint(w, `{"suggestedWindow":
+					{"start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z"}}`)
+				answered = true
+			})
+		}
+		return answered
+	})
+	p.deploy("revoked.test")
+	p.await("a second one is issued", func() bool { return p.ca.Count(acmetest.Finalize) == 2 })
+}
+
+func TestRekeyReplacesAndRevokesAllKeys(t *testing.T) {
+	p := startPort(t, 0)
+	p.deploy("stolen.test")
+	p.await("it is stored", func() bool {
+		keys, _ := p.vault.List(t.Context(), sitesPrefix)
+		return len(keys) == 1
+	})
+	old, _ := p.findCertificate("stolen.test")
+
+	var names []string
+	left, err := rekey(t.Context(), p.vault, func(name string) { names = append(names, name) })
+	if now, _ := p.findCertificate("stolen.test"); err != nil || len(left) > 0 || len(names) != 1 ||
+		bytes.Equal(now.Leaf.RawSubjectPublicKeyInfo, old.Leaf.RawSubjectPublicKeyInfo) {
+		t.Fatalf("it has replaced %v and left %v: %v", names, left, err)
+	}
+
+	p.await("only a new account is stored", func() bool {
+		keys, _ := p.vault.List(t.Context(), storagePrefix)
+		isOld := func(key string) bool { return !strings.Contains(key, "#") }
+		return len(keys) == 2 && !slices.ContainsFunc(keys, isOld)
+	})
+	p.await("the CA hears of it", func() bool { return p.ca.Count("revoke-cert") == 1 })
+	err = p.newClient().RevokeCertificate(t.Context(), protocol.Account{}, old.Leaf,
+		old.PrivateKey.(crypto.Signer), protocol.ReasonKeyCompromise)
+	if !strings.Contains(fmt.Sprint(err), "alreadyRevoked") {
+		t.Errorf("a second revocation gets %v", err)
+	}
 }

@@ -19,19 +19,18 @@ func IsPublic(name string) bool {
 		!slices.ContainsFunc(localDomains, isIn)
 }
 
-// listWanted returns the names that need a certificate, each with the last deployment that has
-// asked for it. uncovered are the wildcards for which nothing has a certificate. covers reports
-// whether that of --web-tls is valid for a name.
+// listWanted returns the names that need a certificate. uncovered are the wildcards for which
+// nothing has one. covers reports whether that of --web-tls is valid for a name.
 func (c *Config) listWanted(sites *plan.Sites,
-	covers func(string) bool) (wanted map[string]uint64, uncovered []string) {
-	wanted = map[string]uint64{}
-	for name, deployment := range sites.Hosts {
+	covers func(string) bool) (wanted map[string]bool, uncovered []string) {
+	wanted = map[string]bool{}
+	for name := range sites.Hosts {
 		domain, wild := strings.CutPrefix(name, "*")
 		isBelow := func(name string) bool { return strings.HasSuffix(name, domain) }
 		switch {
 		case !wild:
 			if IsPublic(name) && !covers(name) {
-				wanted[name] = deployment
+				wanted[name] = true
 			}
 		case IsPublic("any"+domain) && !covers(name) && !slices.ContainsFunc(c.Hosts, isBelow):
 			uncovered = append(uncovered, name)
@@ -39,7 +38,7 @@ func (c *Config) listWanted(sites *plan.Sites,
 	}
 	for _, name := range append(slices.Clip(c.Hosts), c.ConsoleHost) {
 		if IsPublic(name) && !covers(name) {
-			wanted[name] = sites.Deployment
+			wanted[name] = true
 		}
 	}
 	slices.Sort(uncovered)

@@ -78,7 +78,7 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	old := decodeRecord(e)
 	m.adopt(h, old)
 	m.mu.Lock()
-	due, deployment := h.isDue(time.Now()), h.deployment
+	due, sign, generation := h.isDue(time.Now()), h.sign, h.generation
 	m.mu.Unlock()
 	if !due {
 		return nil
@@ -86,11 +86,18 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	m.cfg.Logger.Info("ordering a certificate", "name", h.name)
 	text, err := m.issuer.Load().order(locked, h.name)
 	if err == nil {
-		return m.keepCertificate(ctx, h, &record{PEM: text, pair: parsePair(text)})
+		err = m.keepCertificate(ctx, h,
+			&record{PEM: text, Generation: generation, pair: parsePair(text)})
+		if err == nil && old.pair != nil && old.Generation != generation {
+			// The other processes must have the new one first.
+			_ = sleep.For(ctx, 2*generationPause)
+			m.revoke(ctx, h.name, old.pair)
+		}
+		return err
 	} else if locked.Err() != nil { // the lock's new holder goes on
 		return nil
 	}
-	failed := old.addFailure(err, deployment)
+	failed := old.addFailure(err, sign)
 	reason, advice := failed.Failure.explain()
 	m.cfg.Logger.Warn("cannot order a certificate", "name", h.name, "error", reason,
 		"advice", advice)

@@ -1,6 +1,7 @@
 package acme
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -16,8 +17,9 @@ import (
 
 // record is what the cluster knows of a name. It is stored under the names in the tags.
 type record struct {
-	PEM     []byte   `json:"pem,omitempty"`     // the chain and its key
-	Failure *failure `json:"failure,omitempty"` // of the last order
+	PEM        []byte   `json:"pem,omitempty"`        // the chain and its key
+	Failure    *failure `json:"failure,omitempty"`    // of the last order
+	Generation string   `json:"generation,omitempty"` // of the key: see Rekey
 
 	version uint64           // of its entry in the vault
 	pair    *tls.Certificate // nil without a usable PEM
@@ -25,11 +27,22 @@ type record struct {
 
 // failure says why an order has failed.
 type failure struct {
-	Cause      cause  `json:"cause"`
-	Detail     string `json:"detail"`
-	Count      int    `json:"count"`      // orders in a row that have failed for this cause
-	Deployment uint64 `json:"deployment"` // the last one that had asked for the name
+	Cause  cause  `json:"cause"`
+	Detail string `json:"detail"`
+	Count  int    `json:"count"`           // orders in a row that have failed for this cause
+	Sign   sign   `json:"sign,omitempty"`  // the best one that any of them has had
+	Token  string `json:"token,omitempty"` // of the probes
+	Wait   int    `json:"wait,omitempty"`  // seconds, from the CA's Retry-After
 }
+
+// A sign says that a name leads to this cluster. The values are stored, and a higher one is better.
+type sign int
+
+const (
+	noSign      sign = iota
+	signVisitor      // behind NAT that does not loop back, no probe ever arrives
+	signProbe
+)
 
 type cause string
 
@@ -68,21 +81,24 @@ func parsePair(text []byte) *tls.Certificate {
 }
 
 // addFailure returns the record after an order that has failed.
-func (r *record) addFailure(err error, deployment uint64) *record {
-	f := &failure{Cause: causeDown, Detail: err.Error(), Count: 1, Deployment: deployment}
+func (r *record) addFailure(err error, s sign) *record {
+	f := &failure{Cause: causeDown, Detail: err.Error(), Count: 1, Sign: s, Token: rand.Text()}
+	if busy, ok := errors.AsType[*busyError](err); ok {
+		f.Wait = int(busy.wait / time.Second)
+	}
 	p, answered := errors.AsType[protocol.Problem](err)
 	if answered && p.Status < http.StatusInternalServerError {
 		f.Cause, f.Detail = findCause(p.Type), p.Detail
 	}
 	// It may end with a long link, at which Let's Encrypt ends the pause of a name.
 	f.Detail = fmt.Sprintf("%.1500s", strings.Join(strings.Fields(f.Detail), " "))
-	if old := r.Failure; old != nil {
-		f.Deployment = max(deployment, old.Deployment)
-		if old.Cause == f.Cause {
+	if old := r.Failure; old != nil && old.Cause == f.Cause {
+		f.Sign = max(s, old.Sign)
+		if s < signProbe || old.Sign == signProbe { // the pauses begin anew with the first probe
 			f.Count += old.Count
 		}
 	}
-	return &record{PEM: r.PEM, Failure: f}
+	return &record{PEM: r.PEM, Generation: r.Generation, Failure: f}
 }
 
 func findCause(problem string) cause {
@@ -99,7 +115,7 @@ func findCause(problem string) cause {
 
 // explain returns the reason and the remedy.
 func (f *failure) explain() (reason, advice string) {
-	const retry = "; to retry at once, deploy again or restart a node"
+	const retry = "; to retry at once, restart a node"
 	switch f.Cause {
 	case causeDown:
 		return "the CA does not answer: " + f.Detail,
@@ -107,25 +123,40 @@ func (f *failure) explain() (reason, advice string) {
 	case causeChallenge:
 		return "the CA does not reach this cluster under that name: " + f.Detail,
 			"point the name's DNS records (A and AAAA) at this cluster, and open the ports 80 " +
-				"and 443" + retry
+				"and 443; the nodes notice that within seconds, or else when you restart one"
 	case causeLimit:
 		return "the CA's rate limit is reached: " + f.Detail,
-			"do what the CA says, or wait: the order is repeated every hour"
+			"do what the CA says, or wait: the order is repeated when the CA allows it"
 	}
 	return "the CA refuses: " + f.Detail, "correct that, or use --web-tls for the name" + retry
 }
 
-// getPause returns the time from a failure to the next order. Let's Encrypt allows five failed
-// challenges an hour for a name, and an order tries two. Asking a CA that is down costs nothing.
-func (r *record) getPause() time.Duration {
-	n := max(r.Failure.Count-1, 0)
-	pauses := []time.Duration{time.Minute, 15 * time.Minute, time.Hour, 2 * time.Hour}
+// getPause returns the time from a failure to the next order, after a sign.
+//
+// Let's Encrypt allows five failed challenges for a name, and one more every 12 minutes. An order
+// tries two. So the first order and one for a visitor leave one for the moment at which DNS moves,
+// and the pauses earn more than they spend. Asking a CA that is down costs nothing.
+func (r *record) getPause(s sign) time.Duration {
+	f := r.Failure
+	if f.Wait > 0 {
+		return min(time.Duration(f.Wait), maxWait/time.Second) * time.Second
+	}
+
+	n := max(f.Count-1, 0)
+	pauses := []time.Duration{30 * time.Minute, time.Hour, 2 * time.Hour}
+	if s == signProbe || f.Cause == causeRefused {
+		pauses = []time.Duration{time.Minute, 15 * time.Minute, time.Hour, 2 * time.Hour}
+	}
 	pause := pauses[min(n, len(pauses)-1)]
-	switch r.Failure.Cause {
-	case causeDown:
+	switch {
+	case f.Cause == causeDown:
 		pause = min(2*time.Second<<min(n, 10), 10*time.Minute)
-	case causeLimit:
+	case f.Cause == causeLimit:
 		pause = time.Hour
+	case s == signProbe && f.Sign < signProbe, s == signVisitor && n == 0 && f.Sign == noSign:
+		pause = 0
+	case s == signVisitor:
+		pause = pauses[0]
 	}
 	if r.pair != nil { // a short-lived certificate needs several attempts before it expires too
 		pause = min(pause, max(getLifetime(r.pair)/20, time.Second))

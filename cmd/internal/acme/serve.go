@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
@@ -32,6 +33,10 @@ func (m *Manager) TLSConfig() *tls.Config {
 			if i := m.issuer.Load(); isChallenge && i != nil && name != "" {
 				return i.alpn.GetCertificate(hello)
 			}
+			isProbe := func(text string) bool { return m.noteProbe(name, text, probeMarker) }
+			if slices.ContainsFunc(hello.SupportedProtos, isProbe) {
+				return nil, errNoCertificate
+			}
 			if !m.cfg.Site.Covers(name) {
 				if pair := m.awaitCertificate(hello.Context(), name); pair != nil {
 					return pair, nil
@@ -44,7 +49,7 @@ func (m *Manager) TLSConfig() *tls.Config {
 		}}
 }
 
-// awaitCertificate returns nil if the name has none. It only waits: a visitor causes no order.
+// awaitCertificate returns nil if the name has none.
 func (m *Manager) awaitCertificate(ctx context.Context, name string) *tls.Certificate {
 	for began := time.Now(); ; {
 		pair, awaited := m.findCertificate(name)
@@ -62,16 +67,25 @@ func (m *Manager) findCertificate(name string) (_ *tls.Certificate, awaited bool
 	if h != nil && h.serving != nil {
 		return h.serving, false
 	}
+	now := time.Now()
+	if h != nil {
+		h.noteVisitor(now)
+	}
 	behind := m.sites == nil || m.sites != sites
-	return nil, m.blocked == nil && IsPublic(name) && (behind || h != nil && h.isAwaited())
+	return nil, m.blocked == nil && IsPublic(name) && (behind || h != nil && h.isAwaited(now))
 }
 
-// AnswerChallenge reports whether a request of the plain port was a challenge of the CA, for an
-// order of any process. m may be nil.
+// AnswerChallenge reports whether a request was a probe, or a challenge of the CA for an order of
+// any process. m may be nil.
 func (m *Manager) AnswerChallenge(w http.ResponseWriter, r *http.Request) bool {
-	if m == nil {
+	if m == nil || !strings.HasPrefix(r.URL.Path, "/.well-known/") {
 		return false
 	}
+	if m.noteProbe(plan.Host(r.Host), r.URL.Path, probePath) {
+		w.WriteHeader(http.StatusNoContent)
+		return true
+	}
+
 	i := m.issuer.Load()
 	return i != nil && i.answering.HandleHTTPChallenge(w, r)
 }

@@ -69,3 +69,26 @@ func (m *Manager) describe(h *host, now time.Time) secure.State {
 	}
 	return s
 }
+
+// ListNames returns a name for which a handshake succeeds, or "". It also returns the names that
+// still wait for their first order. States has those whose order has failed.
+func (m *Manager) ListNames() (served string, waiting []string) {
+	var wanted map[string]bool // it may be ahead of the hosts, just after a deployment
+	if sites := m.cfg.Sites(); sites != nil {
+		wanted, _ = m.cfg.listWanted(sites, m.cfg.Site.Covers)
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	now := time.Now()
+	for name := range wanted {
+		if h := m.hosts[name]; h != nil && h.serving != nil {
+			served = max(served, name)
+		} else if h == nil || m.describe(h, now).Failed == "" {
+			waiting = append(waiting, name)
+		}
+	}
+	slices.Sort(waiting)
+	return served, waiting
+}

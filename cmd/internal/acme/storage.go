@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,21 +26,40 @@ type store interface {
 
 // storage implements certmagic.Storage, for the account and the challenges.
 type storage struct {
-	vault   store
-	get     func(ctx context.Context, key string) (*vault.Entry, error)
-	locks   *locks
-	running context.Context // that of the Manager
-	unlocks sync.Map        // by the name of the lock
+	vault      store
+	get        func(ctx context.Context, key string) (*vault.Entry, error)
+	locks      *locks
+	running    context.Context // that of the Manager
+	generation func() string
+	unlocks    sync.Map // by the name of the lock
 }
 
-const storagePrefix = "certmagic/"
+const (
+	storagePrefix = "certmagic/"
+	accountsPart  = "/users/" // of certmagic's keys
+)
+
+// locate returns the key in the vault. Each generation has an account of its own.
+func (s *storage) locate(key string) string {
+	if strings.Contains(key, accountsPart) {
+		key += formatGeneration(s.generation())
+	}
+	return storagePrefix + key
+}
+
+func formatGeneration(generation string) string {
+	if generation == "" {
+		return ""
+	}
+	return "#" + generation
+}
 
 func (s *storage) Store(ctx context.Context, key string, value []byte) error {
-	return s.vault.Put(ctx, storagePrefix+key, value)
+	return s.vault.Put(ctx, s.locate(key), value)
 }
 
 func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
-	e, err := s.get(ctx, storagePrefix+key)
+	e, err := s.get(ctx, s.locate(key))
 	if err != nil {
 		return nil, err
 	} else if e == nil {
@@ -53,7 +73,7 @@ func (s *storage) Load(ctx context.Context, key string) ([]byte, error) {
 func (s *storage) Delete(_ context.Context, key string) error {
 	ctx, cancel := outlast(s.running)
 	defer cancel()
-	return s.vault.Put(ctx, storagePrefix+key, nil)
+	return s.vault.Put(ctx, s.locate(key), nil)
 }
 
 // Exists cannot fail. It reports true during an outage, or certmagic would order again.
