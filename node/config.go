@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/handover/move"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -40,6 +41,8 @@ type Config struct {
 	// Certificates, if not nil, returns the states of other certificates that the process holds,
 	// which the node reports with its own: for package cmd, which serves the web port.
 	Certificates func() []secure.State
+	// CheckWeb, if not nil, tries the web port for doctor: for package cmd, too.
+	CheckWeb func(context.Context) *ops.WebStatus
 	// WebMetrics, if not nil, are served with the node's own: for package cmd, too.
 	WebMetrics *admin.WebMetrics
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
@@ -221,6 +224,9 @@ func (c *Config) fill() error {
 	}
 	return c.fillFormation()
 }
+
+// Check returns the error with which New would refuse c, as far as that does not depend on files.
+func (c Config) Check() error { return c.fill() }
 
 func (c *Config) fillFormation() error {
 	if c.Shards == 0 && !c.ShardsSet {

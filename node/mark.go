@@ -38,8 +38,8 @@ func (n *Node) rememberMark(marked bool) error {
 	return n.engine.PutRecord(markRecord, []byte{1})
 }
 
-// readMark reports whether the cluster has the mark.
-func (n *Node) readMark(ctx context.Context) (bool, error) {
+// ReadMark reports whether the cluster has the mark.
+func (n *Node) ReadMark(ctx context.Context) (bool, error) {
 	if known := n.mark.known.Load(); known != nil {
 		return *known, nil
 	}

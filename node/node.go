@@ -8,9 +8,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/netip"
 	"reflect"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 
@@ -410,10 +412,11 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Network:      func() tcp.Stats { return n.server.Load().Stats() },
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
+		CheckWeb:     n.cfg.CheckWeb,
 
 		Files:         n.healer.Describe,
 		IsRebuilt:     n.engine.IsRebuilt(),
-		ReadMark:      n.readMark,
+		ReadMark:      n.ReadMark,
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
@@ -453,6 +456,16 @@ func (n *Node) ID() ring.NodeID { return n.self.ID }
 
 // Addr is the node's --listen address as others reach it.
 func (n *Node) Addr() string { return n.self.Addr }
+
+// LocalAddr is the node's --listen address as this machine reaches it. Addr may lead elsewhere:
+// behind NAT, or after the machine has got another address.
+func (n *Node) LocalAddr() string {
+	at, err := netip.ParseAddrPort(n.ln.Addr().String())
+	if err != nil || !at.Addr().IsUnspecified() {
+		return n.ln.Addr().String()
+	}
+	return net.JoinHostPort("127.0.0.1", strconv.Itoa(int(at.Port())))
+}
 
 // GossipAddr is the node's --gossip address as others reach it; empty before Run.
 func (n *Node) GossipAddr() string {

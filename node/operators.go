@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 
@@ -18,6 +19,16 @@ import (
 type operators struct {
 	*scope.Guard
 	changes *changes.Log
+	uploads *vault.Client
+}
+
+// DeleteSecrets deletes those that wait for the uploads of a Worker.
+func (o operators) DeleteSecrets(ctx context.Context, worker string) error {
+	keys, err := o.uploads.List(ctx, vault.HeldSecrets(worker))
+	for _, key := range keys {
+		err = errors.Join(err, o.uploads.Put(ctx, key, nil))
+	}
+	return err
 }
 
 func (o operators) NoteChange(ctx context.Context, action, subject string) {
@@ -48,7 +59,7 @@ func (n *Node) openOperators() (err error) {
 		return n.admin.HasData(ctx, id) // which does not exist yet
 	}
 	n.operators = operators{&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable,
-		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log}
+		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log, n.Uploads()}
 	n.workers.Protect(n.operators, n.cfg.ConsoleHost)
 	return nil
 }

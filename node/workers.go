@@ -77,8 +77,6 @@ func (w forWorkers) AllUpdated() bool { return w.known.hasFormat(ring.Format030)
 
 func (w forWorkers) HasFormat(f ring.Format) bool { return w.known.hasFormat(f) }
 
-func (w forWorkers) ReadMark(ctx context.Context) (bool, error) { return w.readMark(ctx) }
-
 func (w forWorkers) Ask(ctx context.Context, id ring.NodeID, name string,
 	body []byte) ([]byte, error) {
 	p := w.inbound.peers.Load()

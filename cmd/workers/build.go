@@ -8,6 +8,7 @@ import (
 	"log/slog"
 
 	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
@@ -60,9 +61,9 @@ func (linked) Build(ctx context.Context, which hook.Project,
 	switch {
 	case err != nil:
 	case which.Dev:
-		b.Load = func(ctx context.Context) []string {
+		b.Load = func(ctx context.Context) []binding.Lack {
 			exports, _ := l.try(ctx, b.Upload, b.Secrets, which.Output) // the node has loaded it
-			return wrangler.MissingHandlers(exports)
+			return wrangler.UncalledHandlers(exports)
 		}
 	case b.NoV8 != nil: // the members load the code, and check its classes
 		b.CheckSecrets = func(context.Context) []string { return nil }
@@ -72,7 +73,7 @@ func (linked) Build(ctx context.Context, which hook.Project,
 			b.Upload.Exports = exports
 			p.Warnings = append(p.Warnings, listUnhandledTriggers(b.Upload.External, exports)...)
 		}
-		p.Missing = append(p.Missing, wrangler.MissingHandlers(exports)...)
+		p.Lacks = append(p.Lacks, wrangler.UncalledHandlers(exports)...)
 		if b.Upload.Engine != program.V8 && (wrangler.ImportsNewModules(b.Upload.Code) ||
 			bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`))) {
 			b.LowerAwait = func() (*deploy.Upload, error) { return lowerAwait(p, b.Upload.Exports) }
@@ -85,7 +86,7 @@ func (linked) Build(ctx context.Context, which hook.Project,
 		return l.findUnsupported(ctx, p, b.Upload)
 	}
 	b.Warnings = p.Warnings
-	b.Missing = p.Missing
+	b.Lacks = p.Lacks
 	b.Files = p.Files
 	b.Trees = p.Trees
 	return b, err

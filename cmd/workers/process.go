@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/drain"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 	"github.com/ringfence/ringfence/transport/web/worker"
 )
@@ -130,19 +131,32 @@ func (p *process) configureTraces(events *tail.Hub) worker.Config {
 		}}
 }
 
-func (p *process) Web(c *web.Config, events *tail.Hub) {
+func (p *process) Web(c *web.Config, events *tail.Hub, d *drain.Drain) {
 	p.client.Store(c.Client)
 	w := p.configureTraces(events)
 	w.Runtime, w.Pick, w.Next = p.Runtime, p.follower.Pick, c.Pages
-	w.ShowErrors, w.TrustedProxies = p.cfg.ShowErrors, p.cfg.Proxies
+	w.ShowErrors, w.TrustedProxies, w.Drain = p.cfg.ShowErrors, p.cfg.Proxies, d
 	if p.cfg.Dev {
 		w.DevWorkers = p.follower
 	}
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts
 		w.Pick = p.follower.PickByHost
+	} else {
+		w.Next = http.HandlerFunc(p.refuseUnrouted)
 	}
 	c.Pages, c.TrustedProxies = worker.New(w), p.cfg.Proxies
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
+}
+
+// refuseUnrouted answers a request that no Worker gets. Before the first table nobody knows that,
+// and caches and search engines would believe a 404.
+func (p *process) refuseUnrouted(w http.ResponseWriter, r *http.Request) {
+	if p.follower.Sites() != nil {
+		http.NotFound(w, r)
+		return
+	}
+	w.Header().Set("Retry-After", "1")
+	http.Error(w, "the deployments cannot be read yet", http.StatusServiceUnavailable)
 }
 
 // logRequest writes the access log of a gateway. The log has the console's lines already.

@@ -11,8 +11,8 @@ import (
 )
 
 func (p *process) ServeWrangler(n hook.Node) (_ http.Handler, stop func()) {
-	s := wranglerapi.New(wranglerapi.Config{Addr: n.Addr(), Node: n.Client(), Tokens: n.Tokens(),
-		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload})
+	s := wranglerapi.New(wranglerapi.Config{Addr: n.LocalAddr(), Node: n.Client(), Tokens: n.Tokens(),
+		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload, ReadMark: n.ReadMark})
 	return s, s.Close
 }
 

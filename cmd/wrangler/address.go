@@ -13,6 +13,17 @@ func prefersPrivate(keys *value) bool {
 	return dev != nil && dev.is == false && keys.get("route").empty() && keys.get("routes").empty()
 }
 
+// readWorkersDev applies Cloudflare's default: a project with routes has no host of its own.
+func readWorkersDev(keys *value) plan.WorkersDev {
+	switch dev := keys.get("workers_dev"); {
+	case dev != nil && dev.is == true:
+		return plan.WorkersDevOn
+	case dev == nil && keys.get("route").empty() && keys.get("routes").empty():
+		return plan.WorkersDevDefault
+	}
+	return plan.WorkersDevOff
+}
+
 // readAddress reads the keys that say where the Worker answers.
 func (p *Project) readAddress(keys *value) {
 	if p.o.Dev {
@@ -23,6 +34,7 @@ func (p *Project) readAddress(keys *value) {
 		p.warn(v, "the key %s has no effect, so the Worker may be public; write true or false, "+
 			"without quotes", v.path)
 	}
+	p.upload.WorkersDev = readWorkersDev(keys)
 	if p.routesOf != p.Name {
 		p.upload.RoutesOf = p.routesOf
 	}

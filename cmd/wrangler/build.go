@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -55,10 +56,15 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 }
 
 // MissingHandlers names the handlers that Ringfence never calls, as Project.Missing would.
-func MissingHandlers(e program.Exports) (missing []string) {
+func MissingHandlers(e program.Exports) []string {
+	return binding.DescribeLacks(UncalledHandlers(e))
+}
+
+// UncalledHandlers is MissingHandlers in the form of Project.Lacks.
+func UncalledHandlers(e program.Exports) (missing []binding.Lack) {
 	for _, name := range []string{"email", "tail"} {
 		if slices.Contains(e.Handlers, name) {
-			missing = append(missing, "the handler "+name)
+			missing = append(missing, binding.Lack{Handler: name})
 		}
 	}
 	return missing

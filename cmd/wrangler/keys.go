@@ -115,12 +115,14 @@ func (p *Project) only(v *value, known ...string) {
 
 func (p *Project) missBinding(v *value, kind, name string) {
 	p.upload.Missing[name] = kind
-	p.miss(v, describeBinding(name, kind))
+	p.miss(v, binding.LackBinding(name, kind))
 }
 
-func (p *Project) miss(v *value, what string) {
-	p.Missing = append(p.Missing, what)
-	p.missingAt = append(p.missingAt, Use{v.place(), what})
+func (p *Project) miss(v *value, l binding.Lack) {
+	p.Lacks, p.Missing = append(p.Lacks, l), append(p.Missing, l.String())
+	if !l.IsMistake() {
+		p.missingAt = append(p.missingAt, Use{v.place(), l.String()})
+	}
 }
 
 // readMissing names the bindings in the value of an unsupported key, or else the key.
@@ -149,9 +151,9 @@ func (p *Project) readMissing(kind string, v *value, names bindingNames) {
 			p.readMissing(kind, e, names)
 		}
 	default:
-		what, _, _ := strings.Cut(v.path, "[")
-		if !slices.Contains(p.Missing, what) {
-			p.miss(v, what)
+		key, _, _ := strings.Cut(v.path, "[")
+		if l := (binding.Lack{Key: key}); !slices.Contains(p.Lacks, l) {
+			p.miss(v, l)
 		}
 	}
 }

@@ -38,8 +38,10 @@ type Project struct {
 	Compat compat.Settings
 	// Warnings are about the configuration, and after Build or Bundle also about the code.
 	Warnings []string
-	// Missing names each thing that the project asks for and Ringfence lacks. Build and Bundle add
-	// to it. Only those that are bindings are also in the Upload.
+	// Lacks has each thing that the project asks for and does not get. Build and Bundle add to it.
+	// Only those that are bindings are also in the Upload.
+	Lacks []binding.Lack
+	// Missing has the text of each of Lacks.
 	Missing []string
 	// Files and Trees are what was read, or looked for: files, and directories with all in them.
 	Files, Trees []string

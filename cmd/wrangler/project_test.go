@@ -152,7 +152,8 @@ func TestFormatsAsPeopleSaveThem(t *testing.T) {
 					Vars: map[string]json.RawMessage{"TEXT": []byte(`"größer"`),
 						"DEEP": []byte(`{"z":1,"a":[true,2.5]}`)},
 					Bindings: map[string]string{"ROOM": "Room"}, Missing: map[string]string{},
-					CPU: 50 * time.Second, ExportNames: []string{"default"}, Compat: u.Compat,
+					WorkersDev: plan.WorkersDevDefault,
+					CPU:        50 * time.Second, ExportNames: []string{"default"}, Compat: u.Compat,
 					Migrations: []plan.Migration{{Tag: "v1", New: []string{"Old"}}, {Tag: "v2",
 						Renamed: map[string]string{"Old": "Room"}, Deleted: []string{"X"}}}})
 				secrets, err := p.Secrets()

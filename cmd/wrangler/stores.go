@@ -120,7 +120,7 @@ func (p *Project) readStore(kind binding.Kind, v *value, names bindingNames) {
 	b.Props, err = p.readSettings(kind, v)
 	if err = cmp.Or(err, actor.ID{Class: kind.Class(), Key: b.Target}.Validate()); err != nil {
 		p.warn(v, "cannot use %s: %v", v.path, err)
-		p.miss(v, b.Describe())
+		p.miss(v, binding.Lack{Binding: b})
 		if b.Name != "" {
 			p.upload.Missing[b.Name] = string(kind)
 		}
@@ -237,14 +237,14 @@ func (p *Project) readCrons(v *value) {
 	lines, ok := v.is.(list)
 	if !ok {
 		p.warn(v, "%s must be a list", v.path)
-		p.miss(v, v.path)
+		p.miss(v, binding.Lack{Key: v.path})
 	}
 	for _, e := range lines {
 		line, _ := e.is.(string)
 		b := binding.Binding{Kind: binding.Cron, Target: line}
 		if _, err := binding.ParseCron(line); err != nil {
 			p.warn(e, "cannot use the cron expression %.60q: %v", line, err)
-			p.miss(e, b.Describe())
+			p.miss(e, binding.Lack{Binding: b})
 		} else if !slices.Contains(p.upload.External, b) {
 			p.upload.External = append(p.upload.External, b)
 		}

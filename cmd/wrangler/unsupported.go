@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/evanw/esbuild/pkg/api"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
 // A Use is a place where a project names a binding or an API that Ringfence lacks.
@@ -50,15 +52,11 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	}
 	for _, m := range found {
 		if m.isBinding {
-			m.path = describeBinding(m.path, p.upload.Missing[m.path])
+			m.path = binding.LackBinding(m.path, p.upload.Missing[m.path]).String()
 		}
 		uses = append(uses, Use{fmt.Sprintf("%s:%d:%d", b.shown(m.file), m.line, m.column), m.path})
 	}
 	return uses, err
-}
-
-func describeBinding(name, kind string) string {
-	return fmt.Sprintf("the binding %s (%s)", name, kind)
 }
 
 // A gap is the first part of a path that the runtime lacks.

@@ -68,7 +68,7 @@ func (p *Project) readExportedWorkflows(exports *value) map[string]exportedWorkf
 		all[b.Target] = (exportedWorkflow{b, v.path, err})
 		if err != nil {
 			p.warn(v, "cannot use %s: %v", v.path, err)
-			p.miss(v, v.path)
+			p.miss(v, binding.Lack{Key: v.path})
 			continue
 		}
 		p.upload.External = append(p.upload.External, b)

@@ -170,6 +170,7 @@ type Config struct {
 	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
 	SyncedMethods func() []host.SyncedMethod                // nil: none
 	Web           *WebMetrics                               // nil without a web port
+	CheckWeb      func(context.Context) *ops.WebStatus      // nil without a web port
 	// ReadMark reports whether the command setup has founded the cluster; nil: it has not.
 	ReadMark func(context.Context) (bool, error)
 	// OtherClusters and Restored fill those fields of a checkup; nil: none.

@@ -45,8 +45,14 @@ func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) 
 }
 
 // checkup returns this node's own view. It does not ping members that answered within trust.
-func (a *Admin) checkup(ctx context.Context, trust time.Duration) Checkup {
-	out := Checkup{
+func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) {
+	if a.cfg.CheckWeb != nil { // beside the pings: a survey has no time for both in turn
+		web := make(chan *ops.WebStatus, 1)
+		go func() { web <- a.cfg.CheckWeb(ctx) }()
+		defer func() { out.Web = <-web }()
+	}
+
+	out = Checkup{
 		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
 		AwaitsImport: a.awaitsImport(),
 		Closed:       a.closedObjects(),

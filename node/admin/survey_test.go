@@ -69,6 +69,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"renewal": func(f facts) {
 			f.Checkups[1].Certificates = []ops.Certificate{{Kind: "token", Failed: "it is empty"}}
 		},
+		"web-port": func(f facts) { f.Checkups[1].Web = &ops.WebStatus{Failure: "refused"} },
+		"web-certificate": func(f facts) {
+			f.Checkups[1].Web = &ops.WebStatus{Uncovered: []string{"shop.test"}}
+		},
 		"halted": func(f facts) { f.Status.Halted = []HaltedReplica{{Group: "system", Node: "a"}} },
 		"impossible-messages": func(f facts) {
 			f.Status.Refused = []RefusedMessages{{From: "a", By: "b", Refused: 1}}

@@ -2,13 +2,14 @@ package deploy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -31,11 +32,11 @@ func mayServeRPC(code []byte) bool {
 
 // warnOfCompat names what the date and flags of u change. A version that 0.2.0 stored has neither,
 // so even an unchanged project can behave differently after its next deployment.
-func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {
+func (d *deployment) warnOfCompat(ctx context.Context, t *plan.Table, u *Upload) {
 	warn := func(format string, args ...any) {
 		d.result.Warnings = append(d.result.Warnings, fmt.Sprintf(format, args...))
 	}
-	if old, err := d.readStable(ctx, u.Worker); err != nil {
+	if old, err := d.readStable(ctx, t.Workers[u.Worker]); err != nil {
 		warn("cannot tell what compatibility_date changes: %v", err)
 	} else if old != nil {
 		var lines strings.Builder
@@ -47,22 +48,14 @@ func (d *deployment) warnOfCompat(ctx context.Context, u *Upload) {
 				"undo a change, set the flag beside it:%s", &lines)
 		}
 	}
-	ignoresDates := func(m member) bool { return !m.Silent && !m.Dates }
-	if slices.ContainsFunc(d.members, ignoresDates) &&
-		len(u.Compat.ListChanges(compat.Settings{})) > 0 {
-		warn("a member runs 0.2.0, which ignores compatibility_date and compatibility_flags, so " +
-			"the Worker behaves differently there; update all nodes")
-	}
 }
 
 // readStable returns the manifest of a Worker's stable version, or nil if it has none. A deployer
 // may read no files, and gets only the date and the flags.
-func (d *deployment) readStable(ctx context.Context, worker string) (*manifest, error) {
-	r, err := d.ask(ctx, requestList, &request{})
-	if err != nil || r.Table == nil || r.Table.Workers[worker] == nil {
-		return nil, err
+func (d *deployment) readStable(ctx context.Context, w *plan.Worker) (*manifest, error) {
+	if w == nil {
+		return nil, nil
 	}
-	w := r.Table.Workers[worker]
 	v := w.Version(w.Split.Stable)
 	if v == nil {
 		return nil, nil
@@ -71,7 +64,8 @@ func (d *deployment) readStable(ctx context.Context, worker string) (*manifest, 
 	if transport.CodeOf(err) != transport.CodeForbidden {
 		return m, err
 	}
-	if r, err = d.ask(ctx, requestCompat, &request{Worker: worker}); err != nil {
+	r, err := d.ask(ctx, requestCompat, &request{Worker: w.Name})
+	if err != nil {
 		return nil, err
 	}
 	return &manifest{Date: r.Date, Flags: r.Flags}, nil
@@ -83,7 +77,13 @@ func (s *Service) answerCompat(ctx context.Context, q *request, r *response) ([]
 	}
 	own, cancel := detached(ctx)
 	defer cancel()
-	m, err := (&deployment{asker: asker{sender: s}}).readStable(own, q.Worker)
+	d := &deployment{asker: asker{sender: s}}
+	list, err := d.ask(own, requestList, &request{})
+	if err != nil {
+		return nil, err
+	}
+
+	m, err := d.readStable(own, cmp.Or(list.Table, new(plan.Table)).Workers[q.Worker])
 	if err != nil {
 		return nil, err
 	} else if m != nil {

@@ -50,22 +50,18 @@ func TestVersionKeepsItsDateAndFlags(t *testing.T) {
 }
 
 func TestDeploymentNamesWhatTheDateChanges(t *testing.T) {
-	current := member{Dates: true}
-	for _, c := range []struct {
-		worker, from, to string
-		member           member
-		want             string
-	}{
-		{"w", "", "2025-01-01", current, "deleteAll keeps the alarm (delete_all_deletes_alarm)"},
-		{"w", "2025-01-01", "2026-06-01", current, "as Blob (no_websocket_standard_binary_type)"},
-		{"w", "2025-01-01", "2025-01-01", member{Silent: true}, ""},
-		{"w", "", "2026-06-01", member{}, ""},
-		{"new", "", "2025-01-01", current, ""},
-		{"new", "", "2025-01-01", member{}, "a member runs 0.2.0"},
+	for _, c := range []struct{ worker, from, to, want string }{
+		{"w", "", "2025-01-01", "deleteAll keeps the alarm (delete_all_deletes_alarm)"},
+		{"w", "2025-01-01", "2026-06-01", "as Blob (no_websocket_standard_binary_type)"},
+		{"w", "2025-01-01", "2025-01-01", ""},
+		{"w", "", "2026-06-01", ""},
+		{"new", "", "2025-01-01", ""},
 	} {
 		s, _ := storeVersion(t, compat.Settings{Date: c.from})
-		d := &deployment{asker: asker{sender: s}, members: []member{c.member}}
-		d.warnOfCompat(t.Context(), &Upload{Worker: c.worker, Compat: compat.Settings{Date: c.to}})
+		list, _ := s(requestList)
+		d := &deployment{asker: asker{sender: s}}
+		d.warnOfCompat(t.Context(), list.Table,
+			&Upload{Worker: c.worker, Compat: compat.Settings{Date: c.to}})
 		got := strings.Join(d.result.Warnings, "\n")
 		if !strings.Contains(got, c.want) || c.want == "" && got != "" {
 			t.Errorf("%+v: got %q", c, got)
@@ -132,19 +128,5 @@ func TestOnlyEarlierVersionsGatherStreams(t *testing.T) {
 		if err != nil || p.GathersStreams != want {
 			t.Errorf("%s runs as %+v, %v", stored, p, err)
 		}
-	}
-}
-
-func TestOlderMemberGetsNoNodeServerSilently(t *testing.T) {
-	s := senderFunc(func(string) (*response, error) { return &response{}, nil })
-	d := &deployment{asker: asker{sender: s}, members: []member{{Node: "b"}}}
-	u := &Upload{Code: []byte(`import { handleAsNodeRequest } from "cloudflare:node";`)}
-	err := d.checkLocal(t.Context(), u, &Options{})
-	if !strings.Contains(fmt.Sprint(err), "cloudflare:node needs 0.4.0") {
-		t.Errorf("got %v", err)
-	}
-	err = d.checkLocal(t.Context(), u, &Options{AllowMissing: true})
-	if err != nil || len(d.result.Warnings) != 1 {
-		t.Errorf("got %v, and the warnings %q", err, d.result.Warnings)
 	}
 }

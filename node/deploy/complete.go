@@ -102,18 +102,8 @@ func (d *deployment) announce(ctx context.Context) error {
 	if err := d.checkUnchanged(ctx, r.Pending.Worker); err != nil {
 		return err
 	}
-	if err := d.checkRollback(ctx, r.Pending.Worker); err != nil {
+	if err := d.checkPending(ctx, r.Pending); err != nil {
 		return err
-	}
-	if hidden := r.Pending.Hides; hidden != "" {
-		if err := d.checkPrivacy(ctx, hidden); err != nil {
-			return err
-		}
-	}
-	if d.change.Kind == plan.KindRollback && r.Pending.ChoosesV8() { // only now is it known
-		if err := d.checkV8(ctx); err != nil {
-			return err
-		}
 	}
 	d.describe(r.Pending)
 	if err := d.sendFiles(ctx); err != nil { // once more: see fileObject.Alarm

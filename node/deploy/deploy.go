@@ -6,9 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -70,6 +69,8 @@ type Result struct {
 	Engine, EngineBefore program.Engine
 	// Hosts are those of plan.Worker.
 	Hosts []string
+	// URL is that of the Worker's own host, if it has one.
+	URL string
 	// ACME says that a node orders certificates for the hosts.
 	ACME bool
 	// Delay is how long busy objects may stay on older code.
@@ -247,75 +248,36 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
-	followsFile := o.Hosts == nil // before fitAddress names one
-	u, err := d.fitEngine(ctx, u)
+	decision, t, err := d.fit(ctx, u, o)
 	if err != nil {
 		return err
 	}
-	if err := d.fitAuxiliary(ctx, u, o); err != nil {
+	if err := d.describeCode(*u, o, &decision); err != nil {
 		return err
 	}
-	routes, err := d.fitRoutes(ctx, u, o)
-	if err != nil {
-		return err
-	}
-	if err := d.fitAddress(ctx, u, o); err != nil {
-		return err
-	}
-	if err := d.fitSettings(ctx, u, o); err != nil {
-		return err
-	}
-	if err := d.checkLocal(ctx, u, o); err != nil {
-		return err
-	}
-	if u, err = d.fitWorkflows(ctx, u, o); err != nil {
-		return err
-	}
-	u, err = d.fitFormat(ctx, u, o)
-	if err != nil {
-		return err
-	}
-	if err := d.describeCode(u, o, routes, followsFile); err != nil {
-		return err
-	}
-	if err := d.fitPercent(ctx, o); err != nil {
-		return err
-	}
+
 	code := d.change.Code
+	if w := t.Workers[u.Worker]; o.Together && w != nil &&
+		w.Split.Stable == plan.VersionOf(code.Manifest) {
+		code.Percent = 100 // so that the other Workers can be split
+	}
+	d.result.EngineBefore, d.routes = t.FindEngine(u.Worker), decision.Expected
+	d.lacksRoutes = len(u.Routes) == 0 && o.Over == nil && !o.KeepsAddress && !o.Dev
+
 	if err := d.sendFiles(ctx); err != nil {
 		return err
 	}
-	d.warnOfCompat(ctx, u)
+	d.warnOfCompat(ctx, t, u)
 	d.warnOfAssetRules(u)
 	code.Empty, err = d.emptyClasses(ctx, code.Exports)
 	return err
 }
 
-// checkMissing refuses the bindings that Ringfence lacks, or warns of them.
-func (d *deployment) checkMissing(u *Upload, o *Options) error {
-	var missing, refused []string
-	for _, name := range slices.Sorted(maps.Keys(u.Missing)) {
-		what := fmt.Sprintf("%s (%s)", name, u.Missing[name])
-		missing = append(missing, what)
-		if u.Missing[name] != string(binding.Images) {
-			refused = append(refused, what)
-		}
-	}
-	if len(refused) > 0 && !o.AllowMissing && !o.Dev {
-		return fmt.Errorf("it needs what Ringfence does not have: %s; remove that, or pass "+
-			"--allow-missing to let each use throw", strings.Join(refused, ", "))
-	} else if len(missing) > 0 {
-		d.result.Warnings = append(d.result.Warnings,
-			"not supported, and each use throws: "+strings.Join(missing, ", "))
-	}
-	return nil
-}
+// describeCode packs u as it was decided, and sets the Code of the change. It asks no cluster.
+func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) error {
+	u.Engine, u.External, u.Missing = decision.Engine, decision.External, decision.Missing
+	d.result.Warnings = append(d.result.Warnings, decision.Warnings...)
 
-// describeCode packs u, and sets the Code of the change. It asks no cluster.
-func (d *deployment) describeCode(u *Upload, o *Options, routes []string, followsFile bool) error {
-	if err := d.checkMissing(u, o); err != nil {
-		return err
-	}
 	p, err := u.pack()
 	if err != nil {
 		return err
@@ -327,9 +289,12 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 		Exports: u.Exports.Classes, Migrations: u.Migrations, Declared: u.Declared,
 		External: u.External, ExportNames: u.ExportNames, PrefersPrivate: u.PrefersPrivate,
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
-		Routes: routes, FollowsFile: followsFile, OnlyRoutes: o.Routes, HasStrategy: u.HasStrategy,
-		Sockets: o.Sockets, AllUpdated: !slices.ContainsFunc(d.members, ignoresSettings)}
-	code.Following, code.Engine = o.Following, u.Engine
+		Routes: decision.Routes, FollowsFile: o.Hosts == nil, OnlyRoutes: decision.OnlyRoutes,
+		HasStrategy: u.HasStrategy, Sockets: o.Sockets, AllUpdated: d.storesSettings()}
+	if decision.Whole {
+		code.Percent = 100
+	}
+	code.Following, code.Engine, code.WorkersDev = o.Following, u.Engine, u.WorkersDev
 	code.KeepsAddress, code.Tag, code.Amends = o.KeepsAddress, o.Tag, o.Amends
 	d.change.Secrets = map[string]*string{}
 	for name, value := range o.MoreSecrets {
@@ -338,8 +303,8 @@ func (d *deployment) describeCode(u *Upload, o *Options, routes []string, follow
 	if o.Delay != nil {
 		code.Delay = new(o.Delay.Milliseconds())
 	}
-	if o.Hosts != nil {
-		code.Hosts = &o.Hosts
+	if decision.Hosts != nil {
+		code.Hosts = &decision.Hosts
 	}
 	if o.Secrets != nil {
 		code.Secrets = &o.Secrets
@@ -405,7 +370,8 @@ func (d *deployment) describe(p *plan.Pending) {
 	r, w := &d.result, p.Worker
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
-	d.warnOfRoutes(w)
+	d.warnOfRoutes(&plan.Table{Names: p.Names}, w)
+	r.URL = d.formatURL(p.Names.FindOwnHost(w))
 	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
 	r.Stores, r.Engine = map[string]string{}, p.Names.FindEngine(w.Name, r.Version)
@@ -461,7 +427,7 @@ func (d *deployment) await(ctx context.Context,
 func (d *deployment) nameOf(process string) string {
 	for _, m := range d.members {
 		if m.Node == process {
-			return fmt.Sprintf("node %s at %s", m.Node, m.Addr)
+			return m.name()
 		}
 	}
 	return process

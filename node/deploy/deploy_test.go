@@ -95,7 +95,7 @@ func TestUploadsBeyondTheLimits(t *testing.T) {
 	_, err := Deploy(t.Context(), members,
 		&Upload{Worker: "chat", Missing: map[string]string{"DB": "D1", "KV": "KV"}}, Options{})
 	if err == nil || !strings.Contains(err.Error(),
-		"DB (D1), KV (KV); remove that, or pass --allow") {
+		"DB (D1), the binding KV (KV); remove that, or pass --allow") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
@@ -31,11 +32,11 @@ func TestWorkflowThatNoLongerRunsLeavesTheWayBackOpen(t *testing.T) {
 		Props: `{"concurrency":5}`}
 	apply(deploy("first"), plan.FirstFormat)
 	apply(deploy("second", job), plan.Format)
-	if got := listNewFeatures(table.Workers["shop"]); len(got) != 1 {
+	if got := fit.ListNewFeatures(table.Workers["shop"]); len(got) != 1 {
 		t.Errorf("doctor would name %q", got)
 	}
 	apply(deploy("third"), plan.BindingFormat)
-	if got := listNewFeatures(table.Workers["shop"]); len(got) != 0 {
+	if got := fit.ListNewFeatures(table.Workers["shop"]); len(got) != 0 {
 		t.Errorf("doctor would still name %q", got)
 	}
 

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,51 +10,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
-
-// fitEngine returns u with the engine that it gets, or refuses that engine.
-func (d *deployment) fitEngine(ctx context.Context, u *Upload) (*Upload, error) {
-	r, err := d.ask(ctx, requestList, &request{})
-	if err != nil {
-		return nil, err
-	}
-	fitted, before := *u, cmp.Or(r.Table, new(plan.Table)).FindEngine(u.Worker)
-	fitted.Engine = u.chooseEngine(before)
-	d.result.EngineBefore = before
-	if fitted.Engine == program.V8 {
-		err = d.checkV8(ctx)
-	}
-	return &fitted, err
-}
-
-// chooseEngine returns the engine of u for a Worker that has run on another so far.
-func (u *Upload) chooseEngine(before program.Engine) program.Engine {
-	if u.Engine == "" && len(u.Wasm) > 0 {
-		return program.V8
-	}
-	return cmp.Or(u.Engine, before)
-}
-
-// checkV8 refuses unless every member that answers can run V8. Gateways have their say when they
-// load the announcement. A silent member that returns without Node.js gives up its shards.
-func (d *deployment) checkV8(ctx context.Context) error {
-	outdated, _, err := d.findOutdated(ctx, plan.Format)
-	if err != nil {
-		return err
-	} else if len(outdated) > 0 {
-		return refusePatterns("V8", outdated)
-	}
-	r, err := d.ask(ctx, requestMembers, &request{WithV8: true})
-	if err != nil {
-		return err
-	}
-	var errs []error
-	for _, m := range r.Members {
-		if m.NoV8 != "" {
-			errs = append(errs, fmt.Errorf("node %s at %s %s", m.Node, m.Addr, m.NoV8))
-		}
-	}
-	return errors.Join(errs...)
-}
 
 // describeSelf returns what this node can do. It looks for Node.js only if the request asks for
 // that, because the search starts a process.
@@ -108,6 +62,12 @@ func (f *Follower) readNodeJS() nodeJS {
 		return *found
 	}
 	return nodeJS{}
+}
+
+// UsesV8 reports whether a running version does.
+func (f *Follower) UsesV8() bool {
+	v := f.view.Load()
+	return v != nil && v.usesV8
 }
 
 // LacksEngine reports whether a version runs on V8, and this node has no fit Node.js. It does not

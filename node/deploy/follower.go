@@ -44,10 +44,11 @@ type secretHider interface{ HideSecrets([]*program.Program) }
 // Follower keeps a process on the newest table. It is a program.Source, and safe for concurrent
 // use.
 type Follower struct {
-	log    *slog.Logger
-	engine Engine
-	born   time.Time
-	acme   bool // see AnnounceACME
+	log     *slog.Logger
+	engine  Engine
+	born    time.Time
+	acme    bool   // see AnnounceACME
+	console string // see AnnounceConsole
 
 	asker   *asker        // set before started is closed
 	started chan struct{} // closed by run
@@ -94,6 +95,10 @@ func (f *Follower) SetEngine(e Engine) { f.engine = e }
 // AnnounceACME tells deployments that this node orders certificates for the Sites. Call it before
 // the node is made.
 func (f *Follower) AnnounceACME() { f.acme = true }
+
+// AnnounceConsole tells deployments the URL of the console, whose scheme and port the Workers' own
+// hosts share. Call it before the node is made.
+func (f *Follower) AnnounceConsole(url string) { f.console = url }
 
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
 // node.Config.Workers, and runs it itself.

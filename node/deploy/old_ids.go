@@ -4,9 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -38,14 +38,14 @@ func (d *deployment) markClasses(ctx context.Context, classes []string) error {
 	if err := d.checkMembers(ctx); err != nil {
 		return err
 	}
-	outdated, _, err := d.findOutdated(ctx, plan.BindingFormat)
+	c, err := d.readCluster(ctx, func(*plan.Table) bool { return false })
+	if err == nil {
+		err = fit.CheckOldIDs(c)
+	}
 	if err != nil {
 		return err
 	}
-	if len(outdated) > 0 {
-		return fmt.Errorf("they need 0.3.0 on all nodes and gateways, but %s; update or remove "+
-			"each one", strings.Join(outdated, ", and "))
-	}
+
 	names, _ := actor.Marshal(plan.Names{OldIDs: classes}) // these types cannot fail
 	line, _ := json.Marshal(&ops.Exported{Object: TableID.String(),
 		Storage: []ops.Entry{{Key: KeyNames, Value: names}}})

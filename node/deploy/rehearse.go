@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
@@ -16,19 +16,17 @@ type Rehearsal struct{ table plan.Table }
 // What depends on the cluster is only a warning.
 func (r *Rehearsal) Deploy(u *Upload, o Options) ([]string, error) {
 	d := newDeployment(nil, plan.KindDeploy, u.Worker, &o)
-	followsFile := o.Hosts == nil
 	if o.Percent != nil && *o.Percent < 100 {
 		o.Percent = nil
 		d.result.Warnings = append(d.result.Warnings, "--percent fails unless the cluster runs "+
 			"another version with the same classes")
 	}
-	if o.Auxiliary {
-		o.withholdOtherHosts(u)
-	}
-	fitted := *d.omitUnfitWorkflows(&r.table, u, &o)
-	fitted.Engine = u.chooseEngine(program.QuickJS)
+
 	var warnings []string
-	err := d.describeCode(&fitted, &o, u.Routes, followsFile)
+	decision, err := fit.Decide(&fit.Cluster{Table: &r.table, Offline: true}, newFitRequest(u, &o))
+	if err == nil {
+		err = d.describeCode(*u, &o, &decision)
+	}
 	if err == nil {
 		warnings, err = r.table.Rehearse(d.change)
 	}

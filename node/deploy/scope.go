@@ -182,10 +182,26 @@ func describeSwitch(p *plan.Pending) *switched {
 	return &switched{string(d.Kind), p.Worker.Name}
 }
 
-// noteSwitch logs a deployment on the node that has received it, which knows its sender.
+// secretsKeeper is a Guard that holds secrets outside the table.
+type secretsKeeper interface {
+	DeleteSecrets(ctx context.Context, worker string) error
+}
+
+// noteSwitch logs a deployment on the node that has received it, which knows its sender. After an
+// undeploy, it deletes the secrets that waited for the Worker's uploads.
 func (s *Service) noteSwitch(ctx context.Context, answer []byte) {
-	if r, err := decode[response](answer); err == nil && r.Switched != nil && s.guard != nil {
-		s.guard.NoteChange(ctx, r.Switched.Kind, fmt.Sprintf("%s, deployment %d", r.Switched.Worker,
-			r.Number))
+	r, err := decode[response](answer)
+	if err != nil || r.Switched == nil || s.guard == nil {
+		return
 	}
+
+	subject := fmt.Sprintf("%s, deployment %d", r.Switched.Worker, r.Number)
+	if k, ok := s.guard.(secretsKeeper); ok && r.Switched.Kind == string(plan.KindUndeploy) {
+		own, cancel := context.WithTimeout(context.Background(), askTime) // the sender may leave
+		defer cancel()
+		if err := k.DeleteSecrets(own, r.Switched.Worker); err != nil {
+			subject += "; cannot delete the secrets of its uploads: " + err.Error()
+		}
+	}
+	s.guard.NoteChange(ctx, r.Switched.Kind, subject)
 }

@@ -53,7 +53,9 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 		Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
 			reserved...)}
-	s.self.ACME = f != nil && f.acme
+	if f != nil {
+		s.self.ACME, s.self.Console = f.acme, f.console
+	}
 	s.self.AI = f.hasAI()
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s

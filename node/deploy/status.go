@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -35,7 +36,7 @@ func (f *Follower) Status() *ops.WorkersStatus {
 		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
 		s.Progress = f.readProgress()
 		for _, w := range v.table.Workers {
-			s.NewFeatures = append(s.NewFeatures, listNewFeatures(w)...)
+			s.NewFeatures = append(s.NewFeatures, fit.ListNewFeatures(w)...)
 		}
 	}
 	if e, ok := f.engine.(budgeted); ok {

@@ -3,7 +3,6 @@ package deploy
 import (
 	"fmt"
 	"runtime"
-	"strings"
 	"testing"
 	"time"
 
@@ -74,38 +73,6 @@ func TestWorkerFromBeforeTheSettingKeepsSockets(t *testing.T) {
 	}
 }
 
-func TestOlderMemberIgnoresNoSettingSilently(t *testing.T) {
-	var closing plan.Table
-	applyChange(t, &closing, "chat", 0)
-	inherited := &plan.Table{Workers: closing.Workers}
-	current, old := member{Updates: true}, member{Node: "b", Addr: "a"}
-	for i, c := range []struct {
-		member  member
-		table   *plan.Table
-		delay   time.Duration
-		sockets plan.Sockets
-		want    string
-	}{
-		{current, nil, time.Second, plan.SocketsClose, "<nil> []"},
-		{old, inherited, 0, "", "<nil> []"},
-		{old, inherited, 0, plan.SocketsKeep, "<nil> []"},
-		{old, nil, 0, plan.SocketsKeep, "<nil> []"},
-		{old, inherited, 0, plan.SocketsClose, "close needs 0.4.0 on all nodes, but node b at a"},
-		{member{Silent: true}, nil, 0, plan.SocketsClose, "does not answer and may run"},
-		{old, &closing, 0, plan.SocketsKeep, "--sockets keep needs 0.4.0"},
-		{old, nil, 0, "", "<nil> [node b at a runs a version before 0.4.0, which keeps sockets"},
-		{old, inherited, time.Second, "", "which ignores code_update_strategy"},
-	} {
-		s := senderFunc(func(string) (*response, error) { return &response{Table: c.table}, nil })
-		d := &deployment{asker: asker{sender: s}, members: []member{current, c.member}}
-		err := d.fitSettings(t.Context(), &Upload{Worker: "chat", MaxDelay: c.delay,
-			Exports: program.Exports{Classes: []string{"Room"}}}, &Options{Sockets: c.sockets})
-		if got := fmt.Sprint(err, " ", d.result.Warnings); !strings.Contains(got, c.want) {
-			t.Errorf("case %d: got %q, want %q", i, got, c.want)
-		}
-	}
-}
-
 func TestProgramComesBackWhileAnInstanceRunsIt(t *testing.T) {
 	f, key := NewFollower(nil), programKey{manifest: "a"}
 	f.view.Store(newView(new(plan.Table), nil))
@@ -123,15 +90,5 @@ func TestProgramComesBackWhileAnInstanceRunsIt(t *testing.T) {
 	f.prune()
 	if len(f.retired) != 0 {
 		t.Error("a program that nothing runs stays in memory")
-	}
-}
-
-// A node of 0.3.0 that asks the others drops the fields that it does not know from their answers.
-func TestAWarningBlamesNoUpdatedNode(t *testing.T) {
-	s := senderFunc(func(string) (*response, error) { return new(response), nil })
-	d := &deployment{asker: asker{sender: s}, members: []member{{Node: "new"}, {Node: "old"}}}
-	err := d.fitSettings(t.Context(), &Upload{Worker: "chat"}, &Options{Sockets: plan.SocketsClose})
-	if !strings.Contains(fmt.Sprint(err), "but at least one node runs a version before 0.4.0") {
-		t.Error(err)
 	}
 }

@@ -112,6 +112,7 @@ type member struct {
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there
 	NoV8     string   `json:"no_v8,omitempty"`    // why it cannot run V8, if it was asked
+	Console  string   `json:"console,omitempty"`  // its URL on the web port
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

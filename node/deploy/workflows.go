@@ -1,18 +1,15 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
 // mapWorkflows returns the workflows by their classes. A stable version runs its workflows. The
@@ -62,107 +59,6 @@ func (s *Service) IsOrphaned(class string) bool {
 	v := s.follower.view.Load()
 	return v != nil && v.declared[class].Program == nil && !s.follower.Serves(class) &&
 		!slices.Contains(s.self.Classes, class)
-}
-
-// fitWorkflows refuses workflows while a process lacks them, and returns u as it can be deployed.
-func (d *deployment) fitWorkflows(ctx context.Context, u *Upload, o *Options) (*Upload, error) {
-	names := slices.Sorted(maps.Keys(binding.MapWorkflows(u.External)))
-	if len(names) == 0 {
-		return u, nil
-	}
-	outdated, raised, err := d.findOutdated(ctx, plan.Format)
-	if err != nil {
-		return nil, err
-	}
-	if len(outdated) == 0 {
-		if u, err = d.fitConcurrency(u, o); err != nil {
-			return nil, err
-		}
-		if !o.AllowMissing {
-			return u, nil
-		}
-		r, err := d.ask(ctx, requestList, &request{})
-		if err != nil {
-			return nil, err
-		}
-		return d.omitUnfitWorkflows(cmp.Or(r.Table, new(plan.Table)), u, o), nil
-	}
-	unfit := map[string]error{}
-	for _, name := range names {
-		unfit[name] = fmt.Errorf("the workflow %s needs 0.4.0 on all nodes and gateways, but %s; "+
-			"update or remove each one, and deploy again", name, strings.Join(outdated, ", and "))
-	}
-	if raised { // the workflow may have runs
-		return nil, unfit[names[0]]
-	} else if !o.AllowMissing {
-		return nil, fmt.Errorf("%w, or pass --allow-missing to let each use throw", unfit[names[0]])
-	}
-	return d.omitWorkflows(u, unfit), nil
-}
-
-// fitConcurrency refuses a concurrency.limit while a node would ignore it, and returns u as it can
-// be deployed. 0.4.0 has deployed such projects with --allow-missing.
-func (d *deployment) fitConcurrency(u *Upload, o *Options) (*Upload, error) {
-	old := slices.IndexFunc(d.members, func(m member) bool { return !m.Windows })
-	unfit := map[string]error{}
-	for _, b := range u.External {
-		if !b.DeclaresWorkflow() {
-			continue
-		}
-
-		switch limit := b.ReadWorkflowSettings().Limit; {
-		case limit == 0:
-		case old >= 0:
-			unfit[b.Target] = fmt.Errorf("the concurrency.limit of the workflow %s needs 0.5.0 on "+
-				"all nodes, but %s may run an older version; update or remove each one, or remove "+
-				"the limit", b.Target, d.nameOf(d.members[old].Node))
-			if !o.AllowMissing {
-				return nil, unfit[b.Target]
-			}
-		case limit < len(d.members):
-			warning := fmt.Sprintf("the workflow %s has a concurrency.limit of %d, but each of the "+
-				"%d nodes runs at least one run; to keep runs apart, let them take a lock from an "+
-				"object", b.Target, limit, len(d.members))
-			if !slices.Contains(d.result.Warnings, warning) {
-				d.result.Warnings = append(d.result.Warnings, warning)
-			}
-		}
-	}
-	return d.omitWorkflows(u, unfit), nil
-}
-
-// omitUnfitWorkflows makes --allow-missing cover the new workflows that the table would refuse.
-// 0.3.0 has deployed such projects with that flag, such as two environments with one workflow name.
-func (d *deployment) omitUnfitWorkflows(t *plan.Table, u *Upload, o *Options) *Upload {
-	if !o.AllowMissing || o.Dev {
-		return u
-	}
-	code := &plan.Code{External: u.External, ExportNames: u.ExportNames}
-	for _, m := range d.members {
-		code.GoClasses = append(code.GoClasses, m.Classes...)
-	}
-	return d.omitWorkflows(u, t.FindUnfitWorkflows(u.Worker, code))
-}
-
-// omitWorkflows returns u with some workflows missing, and warns with the reason for each.
-func (d *deployment) omitWorkflows(u *Upload, why map[string]error) *Upload {
-	if len(why) == 0 {
-		return u
-	}
-	rest := *u
-	rest.External, rest.Missing = nil, map[string]string{}
-	maps.Copy(rest.Missing, u.Missing)
-	for _, b := range u.External {
-		if b.Kind != binding.Workflow || why[b.Target] == nil {
-			rest.External = append(rest.External, b)
-		} else if b.Name != "" {
-			rest.Missing[b.Name] = string(b.Kind)
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(why)) {
-		d.result.Warnings = append(d.result.Warnings, why[name].Error())
-	}
-	return &rest
 }
 
 // warnOfOrphans counts the unfinished runs of the workflows that the deployment has removed. The

@@ -23,6 +23,9 @@ var checks = []check{
 		advice: "issue a new certificate into its --tls directory"},
 	{cause: "renewal", find: renewals,
 		advice: "repair the files: the node has the earlier ones only until it restarts"},
+	{cause: "web-port", find: findFailingWebPorts,
+		advice: "see the node's log, and restart it; until then, take it out of DNS"},
+	{cause: "web-certificate", find: findMissingCertificates}, // the advice depends on --acme
 	{cause: "halted", find: halted,
 		advice: "restart the node; if it halts again, let it join as a new node, with a new, " +
 			"empty --data directory"},
@@ -33,7 +36,8 @@ var checks = []check{
 		advice: "the sender's software or hardware is faulty: stop it, and check both"},
 	{cause: "silent", find: unanswered,
 		advice: "programs on this machine may not reach it either: " +
-			"look for a firewall, or a wrong --advertise-listen"},
+			"look for a firewall, or a wrong --advertise-listen; if its address has changed, " +
+			"restart it"},
 	{cause: "one-way", find: oneWay,
 		advice: "look for a firewall or route that lets traffic pass in only one direction"},
 	{cause: "backup-foreign", find: backupForeign,

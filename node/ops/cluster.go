@@ -187,6 +187,17 @@ type Checkup struct {
 	Workers *WorkersStatus `json:"workers,omitempty"` // nil without --workers
 	// WorkersUnserved says that this node stores deployments, and runs without --workers.
 	WorkersUnserved bool `json:"workers_unserved,omitempty"`
+
+	Web *WebStatus `json:"web,omitempty"` // nil without a web port, and before 0.5.0
+}
+
+// WebStatus is what a node has found when it tried its own web port.
+type WebStatus struct {
+	Failure string `json:"failure,omitempty"` // why a request has failed
+	// Unordered are names whose first certificate is on its way. Uncovered are those that have
+	// none, and get none.
+	Unordered []string `json:"unordered,omitempty"`
+	Uncovered []string `json:"uncovered,omitempty"`
 }
 
 // WorkersStatus is what a process with --workers says of itself. Readers see it, so it has no text

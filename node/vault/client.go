@@ -18,6 +18,9 @@ const (
 	Uploads = "uploads" // has what Wrangler's requests leave for each other; like Cluster
 )
 
+// HeldSecrets returns the prefix of the keys in Uploads whose secrets wait for a Worker's uploads.
+func HeldSecrets(worker string) string { return "secrets/" + worker + "/" }
+
 // Request is the name of the request that gateways, and a node's web port, send to any node.
 const Request = "vault"
 

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/transport/web/drain"
 )
 
 // Limits of the port. They bound the resources that untrusted clients can hold, not the work of the
@@ -55,11 +57,12 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 		streams: map[*stream]struct{}{}}
 	stopped := make(chan error, 1)
 	shutDown := func() {
+		grace := drain.LimitGrace(ctx, grace)
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 		defer cancel()
 		err := srv.Shutdown(ending)
 		if err != nil {
-			err = errors.Join(fmt.Errorf("requests were still in progress after %v", grace),
+			err = errors.Join(fmt.Errorf("%w after %v", drain.ErrUnfinished, grace),
 				srv.Close())
 		}
 		if err == nil { // no request is left that could open another WebSocket

@@ -119,6 +119,10 @@ func writeRestoredNext(a *shell.App, b *strings.Builder, r *restore.Report, noAl
 	fmt.Fprintf(b, "\nNext:\n  1. Start one node on it: %s node --data %s\n", a.Name, r.Data)
 	fmt.Fprintln(b, "     Add the old nodes' flags, such as --backup URL, --backup-key-file "+
 		"and --workers: a restore keeps none.")
+	if r.Data == "/var/lib/ringfence/node" {
+		fmt.Fprintf(b, "     On a server for setup, run this instead: %s setup NAME --backup URL "+
+			"--backup-key-file FILE\n", a.Name)
+	}
 	switch nodes := r.Settings.Shards; { // at most one node for each shard
 	case min(nodes, r.Settings.Replicas) >= 3:
 		fmt.Fprintln(b, "  2. Start the other nodes on empty directories, with --join.\n"+

@@ -246,12 +246,12 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 }
 
 // FindUnsupported also returns a warning for each use. None is an error, because the line may never
-// run. The entries of built.Missing have other warnings, and get one here only if all is set.
+// run. The entries of built.Lacks have other warnings, and get one here only if all is set.
 func FindUnsupported(ctx context.Context, built *hook.Built,
 	all bool) (uses []hook.Use, warnings []string) {
 	uses, err := built.FindUnsupported(ctx)
 	for _, use := range uses {
-		if all || !slices.Contains(built.Missing, use.Name) {
+		if all || !slices.Contains(binding.DescribeLacks(built.Lacks), use.Name) {
 			warnings = append(warnings, use.Place+": "+use.Name+" is not supported by Ringfence"+
 				suggestV8(built.Upload.Engine, use.Name))
 		}
@@ -269,27 +269,6 @@ func suggestV8(engine program.Engine, name string) string {
 		return " on QuickJS; use --engine v8"
 	}
 	return ""
-}
-
-// explainMissing returns the causes and remedies for the entries of Built.Missing. A cron trigger
-// is among them only if its expression is invalid, and a warning has said why.
-func explainMissing(missing []string) string {
-	var features, causes []string
-	for _, what := range missing {
-		if expression, ok := strings.CutPrefix(what, "the cron trigger "); ok {
-			causes = append(causes, "invalid cron expression "+expression)
-		} else {
-			features = append(features, what)
-		}
-	}
-	if len(causes) > 0 {
-		causes = append(causes, "correct that, or pass --allow-missing to deploy without it")
-	}
-	if len(features) > 0 {
-		causes = append(causes, "Ringfence does not have "+strings.Join(features, ", "),
-			"remove that, or pass --allow-missing to let each use throw")
-	}
-	return strings.Join(causes, "; ")
 }
 
 // checkBuilt takes the results of a build, and refuses what can be refused without a cluster.
@@ -316,19 +295,12 @@ func checkBuilt(ctx context.Context, a *shell.App, p *part, err error, f *deploy
 	if err := p.Upload.Check(); err != nil {
 		return fmt.Errorf("cannot deploy %s: %w", p.Upload.Worker, err)
 	}
-	refused := slices.DeleteFunc(slices.Clone(p.Missing), isHarmless)
-	if len(refused) > 0 && !f.options.AllowMissing {
-		return fmt.Errorf("cannot deploy %s: %s", p.Upload.Worker, explainMissing(refused))
+	err = binding.CheckLacks(p.Lacks, "pass --allow-missing")
+	if err != nil && !f.options.AllowMissing {
+		return fmt.Errorf("cannot deploy %s: %w", p.Upload.Worker, err)
 	}
-	p.warn(a, MissingWarnings(p.Missing))
+	p.warn(a, binding.WarnOfLacks(p.Lacks))
 	return nil
-}
-
-// isHarmless reports whether an entry of Built.Missing stops no deployment. Frameworks generate
-// these, so the user could not remove them.
-func isHarmless(what string) bool {
-	return strings.HasPrefix(what, "the handler ") ||
-		strings.HasSuffix(what, " ("+string(binding.Images)+")")
 }
 
 // NewRollback returns the command rollback.

@@ -52,7 +52,7 @@ type dryRunReport struct {
 func newDryRunReport(p *part) dryRunReport {
 	u := p.Upload
 	r := dryRunReport{Worker: u.Worker, Bytes: len(u.Code), Exports: orEmpty(u.Exports.Classes),
-		Missing: orEmpty(p.Missing), Unsupported: orEmpty(p.uses),
+		Missing: orEmpty(binding.DescribeLacks(p.Lacks)), Unsupported: orEmpty(p.uses),
 		DateChanges: map[string]string{}, Stores: binding.MapStores(u.External)}
 	r.Engine, r.Loaded = cmp.Or(u.Engine, program.QuickJS), p.NoV8 == nil
 	r.Workflows = binding.MapWorkflows(u.External)

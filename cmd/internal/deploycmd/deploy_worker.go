@@ -156,14 +156,15 @@ type deployedReport struct {
 	Delay   float64           `json:"max_delay"` // seconds
 	Engine  program.Engine    `json:"engine"`    // of Version
 
-	Workflows map[string]string `json:"workflows"` // their classes, by their names
+	URL       string            `json:"url,omitempty"` // of the Worker's own host
+	Workflows map[string]string `json:"workflows"`     // their classes, by their names
 	Auxiliary []deployedReport  `json:"auxiliary,omitempty"`
 }
 
 func newDeployedReport(r *deploy.Result) deployedReport {
 	return deployedReport{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted),
 		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), r.Engine,
-		r.Workflows, nil}
+		r.URL, r.Workflows, nil}
 }
 
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
@@ -204,16 +205,9 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 		fmt.Fprintf(&b, "Class %s is deleted. To remove its data: %s delete %s --all\n", class,
 			a.Name, class)
 	}
+	if r.URL != "" {
+		fmt.Fprintf(&b, "Its URL is %s\n", r.URL)
+	}
 	_, err := io.WriteString(a.Out, b.String())
 	return err
-}
-
-// MissingWarnings leaves out the bindings, which the deployment names.
-func MissingWarnings(missing []string) (all []string) {
-	for _, what := range missing {
-		if !strings.HasPrefix(what, "the binding ") {
-			all = append(all, what+" is not supported by Ringfence")
-		}
-	}
-	return all
 }

@@ -71,12 +71,12 @@ func (w *devWorker) listInputs() (files, trees []string) {
 func sameBuild(a, b *hook.Built) bool {
 	return b != nil &&
 		reflect.DeepEqual(a.Upload, b.Upload) && maps.Equal(a.Secrets, b.Secrets) &&
-		slices.Equal(a.Missing, b.Missing) && slices.Equal(a.Warnings, b.Warnings)
+		slices.Equal(a.Lacks, b.Lacks) && slices.Equal(a.Warnings, b.Warnings)
 }
 
 func (w *devWorker) reportDeployed(ctx context.Context, r *deploy.Result, took time.Duration) {
 	built := w.deployed
-	missing := deploycmd.MissingWarnings(slices.Concat(built.Missing, built.Load(ctx)))
+	missing := binding.WarnOfLacks(slices.Concat(built.Lacks, built.Load(ctx)))
 	_, unsupported := deploycmd.FindUnsupported(ctx, built, false)
 	if ctx.Err() != nil {
 		return

@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/drain"
 )
 
 // Import is the package that sets Workers.
@@ -92,12 +93,12 @@ type Built struct {
 	// LowerAwait bundles again, for nodes of 0.2.0. It is nil if those can run Upload.
 	LowerAwait func() (*deploy.Upload, error)
 	// Load is set for Project.Dev, where Build loads nothing, so that a change answers sooner. It
-	// prints what the code logs at its top level, and returns what Missing lacks.
-	Load     func(context.Context) (missing []string)
+	// prints what the code logs at its top level, and returns further Lacks.
+	Load     func(context.Context) []binding.Lack
 	Warnings []string
-	// Missing names all that the project asks for and Ringfence lacks: the bindings of
-	// Upload.Missing, and also triggers and handlers.
-	Missing []string
+	// Lacks has all that the project asks for and does not get: the bindings of Upload.Missing, and
+	// also triggers and handlers.
+	Lacks []binding.Lack
 	// FindUnsupported searches the project for missing bindings and APIs. After an error, the list
 	// is incomplete.
 	FindUnsupported func(context.Context) ([]Use, error)
@@ -156,7 +157,8 @@ type Replay struct {
 // Node is what Cloudflare's API needs of a *node.Node. Every command can reach this package's
 // types, and with the node's own type each would compile the generic types within it again.
 type Node interface {
-	Addr() string
+	LocalAddr() string
+	ReadMark(context.Context) (bool, error)
 	Client() *client.Client
 	Tokens() *tokens.Service
 	Uploads() *vault.Client
@@ -176,8 +178,8 @@ type Process interface {
 	// SetClockCheck keeps the stores from deleting expired data while isFar reports true.
 	SetClockCheck(isFar func() bool)
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
-	// events is the node's tail, or nil in a gateway.
-	Web(c *web.Config, events *tail.Hub)
+	// events is the node's tail, or nil in a gateway. d may be nil.
+	Web(c *web.Config, events *tail.Hub, d *drain.Drain)
 	// ServeWrangler returns the handler of Cloudflare's API, for the paths below /client/v4/.
 	ServeWrangler(Node) (_ http.Handler, stop func())
 	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.

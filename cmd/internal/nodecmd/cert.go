@@ -32,7 +32,7 @@ func NewCert(a *shell.App) *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 		RunE:    shell.NeedCommand,
 	}
-	c.AddCommand(certInitCommand(a), certIssueCommand(a))
+	c.AddCommand(certInitCommand(a), certIssueCommand(a), certRekeyCommand(a))
 	return c
 }
 

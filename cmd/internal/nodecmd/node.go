@@ -20,7 +20,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
-	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -58,28 +57,19 @@ the security guide before you expose its ports.`,
 // configureNode makes the node's configuration from its flags.
 func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	shell.OutliveReaders()
-	a.Err = newLogWriter(a.Err)
+	a.Err = newLogWriter(addPriorities(a.Err))
 	log, err := a.Logger(c)
 	if err != nil {
 		return err
 	}
 	log = f.workers.redactLog(log)
-	if f.cfg.Data == "" {
-		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
-	}
-	if f.renews && f.cfg.TLS == "" {
-		return shell.Usagef(c, "--tls-renew needs --tls")
+	if err := f.check(c); err != nil {
+		return err
 	}
 	if err := f.checkBootstrap(a, c); err != nil {
 		return err
 	}
-	if err := f.backup.Check(c); err != nil {
-		return err
-	}
 	f.backup.Configure(&f.cfg)
-	if f.cfg.MovePause == 0 { // Config would take it for the default
-		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
-	}
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
 	}
@@ -88,14 +78,6 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	if i, err := os.Stat(f.tokenFile); err == nil && i.Mode().IsRegular() {
 		f.cfg.AdminTokenFile = f.tokenFile // a pipe can be read only once
-	}
-	if f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "" {
-		return shell.Usagef(c, "--http-tls needs --http")
-	}
-	if f.cfg.ConsoleHost != "" {
-		if f.cfg.ConsoleHost, err = plan.CleanName(f.cfg.ConsoleHost); err != nil {
-			return shell.Usagef(c, "--console-host: %v", err)
-		}
 	}
 	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
@@ -112,18 +94,12 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		f.cfg.Switch, a.Classes = &k.Net, append(slices.Clone(a.Classes), k.Class())
 		go k.Run(c.InOrStdin())
 	}
-	if err := f.web.check(c); err != nil {
-		return err
-	}
 	f.cfg.Origins, f.cfg.Described = f.web.Origins, describeClasses(a)
 	f.cfg.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
 	f.web.https.consoleHost, f.web.https.data = f.cfg.ConsoleHost, f.cfg.Data
 	if f.web.https.directory != "" && (f.workers.under == "dev" || f.cfg.From != nil) {
 		return shell.Usagef(c, "dev orders no certificates: leave --acme out")
-	}
-	if err := f.workers.check(c); err != nil {
-		return err
 	}
 	if a.Workers = f.workers.start(log, f.from); a.Workers == nil {
 		return nil
@@ -202,14 +178,20 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	defer port.hold()()
 	if port != nil {
 		cfg.Certificates, cfg.WebMetrics = port.describeSites, port.metrics
+		cfg.CheckWeb, port.consoleHost = port.check, cfg.ConsoleHost
+		port.hasProxy = c.Flags().Changed("trusted-proxies")
 	}
+	if port != nil && a.Workers != nil && cfg.ConsoleHost != "" {
+		a.Workers.Follower().AnnounceConsole(port.formatConsole())
+	}
+	followAddress(c.Context(), &cfg)
 	classes, previews := a.Classes, preview.New()
 	if a.Workers != nil {
 		classes = append(slices.Clip(classes), a.Workers.Classes()...)
 		cfg.Preview = previews
 	}
 	var n *node.Node
-	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(c, &cfg, n) }
+	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(a, c, f, n) }
 	n, err = node.New(cfg, classes...)
 	if err != nil {
 		return errors.Join(err, port.close())
@@ -218,18 +200,18 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		a.Workers.Node(n.Client(), n.Tail())
 		a.Workers.AvoidCluster(n.CopiedFrom())
 		a.Workers.SetClockCheck(n.ClockIsFar)
-		defer runPreviews(c.Context(), a, previews, f, n.Addr())()
+		defer runPreviews(c.Context(), a, previews, f, n.LocalAddr())()
 	}
 	if port != nil {
 		port.events = n.Tail()
 	}
 	if port != nil && cfg.ConsoleHost != "" {
-		port.console, port.consoleHost = n.Console(), cfg.ConsoleHost
+		port.console = n.Console()
 		if a.Workers != nil {
 			api, stop := a.Workers.ServeWrangler(n)
 			defer stop()
 			port.console = addWranglerAPI(api, port.console)
-			n.Tokens().SetAPI(port.formatAPI(c.Flags().Changed("trusted-proxies")))
+			n.Tokens().SetAPI(port.formatConsole() + "/client/v4")
 		}
 	}
 	go func() {
@@ -248,7 +230,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		case <-stopped:
 		}
 	}()
-	return port.beside(c.Context(), []string{n.Addr()}, cfg.DrainTimeout, n.Run)
+	return port.beside(c.Context(), n, cfg.DrainTimeout)
 }
 
 // readToken reads the operators' token from a file, or else from the environment; "" without one.

@@ -1,11 +1,18 @@
 package nodecmd
 
 import (
+	"cmp"
+	"fmt"
+
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // nodeFlags are the flags of `node`.
@@ -135,4 +142,49 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	} {
 		_ = fl.MarkHidden(name) // fails only for an unknown flag
 	}
+}
+
+// check refuses flags that contradict each other, or are invalid. It changes no file.
+func (f *nodeFlags) check(c *cobra.Command) (err error) {
+	switch {
+	case f.cfg.Data == "":
+		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
+	case f.renews && f.cfg.TLS == "":
+		return shell.Usagef(c, "--tls-renew needs --tls")
+	case f.cfg.MovePause == 0: // Config would take it for the default
+		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")
+	case f.cfg.HTTP == "off" && f.cfg.HTTPTLS != "":
+		return shell.Usagef(c, "--http-tls needs --http")
+	}
+
+	if f.cfg.ConsoleHost != "" {
+		if f.cfg.ConsoleHost, err = plan.CleanName(f.cfg.ConsoleHost); err != nil {
+			return shell.Usagef(c, "--console-host: %v", err)
+		}
+	}
+	return cmp.Or(f.backup.Check(c), f.web.check(c), f.workers.check(c))
+}
+
+// CheckFlags returns the error with which the command node would refuse its flags. inherited are
+// those of all commands.
+func CheckFlags(inherited *pflag.FlagSet, args []string) error {
+	var f nodeFlags
+	c := &cobra.Command{Use: "node", Args: cobra.NoArgs}
+	f.add(c)
+	c.Flags().AddFlagSet(inherited)
+	cli.LenientFlags(c)
+	if err := c.ParseFlags(args); err != nil {
+		return cli.FlagError(err)
+	}
+	if err := f.check(c); err != nil {
+		return err
+	}
+
+	if f.web.secure != "" {
+		if _, err := secure.OpenSite(secure.KindWeb, f.web.secure, nil); err != nil {
+			return fmt.Errorf("--web-tls: %w", err)
+		}
+	}
+	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
+	return f.cfg.Check()
 }

@@ -28,6 +28,8 @@ type JoinSettings struct {
 	Env        map[string]string `json:"env"`     // see ReadBucketEnv
 	AdminToken string            `json:"admin_token"`
 	BackupKeys string            `json:"backup_keys"`
+	AIKey      string            `json:"ai_key,omitempty"`
+	UsesV8     bool              `json:"uses_v8,omitempty"` // a Worker does
 }
 
 // BackupKeyFile is the name that setup gives the backup's key, beside the operators' token.
@@ -36,7 +38,7 @@ const BackupKeyFile = "backup.key"
 // sharedFlags should be the same on all nodes, and name no file of one machine.
 var sharedFlags = []string{"console-host", "acme", "acme-host", "acme-email", "workers",
 	"workers-memory", "fetch-allow", "trusted-proxies", "web-origin", "backup", "backup-every",
-	"backup-keep", "replace-after"}
+	"backup-keep", "replace-after", "ai-server", "ai-model"}
 
 // ReadBucketEnv returns the variables of this process that a backup in S3 depends on.
 func ReadBucketEnv() map[string]string {
@@ -51,8 +53,9 @@ func ReadBucketEnv() map[string]string {
 }
 
 // encodeJoinSettings reads the files anew, because their secrets may have been rotated.
-func encodeJoinSettings(c *cobra.Command, cfg *node.Config, n *node.Node) (_ []byte, err error) {
-	r := n.Ring()
+func encodeJoinSettings(a *shell.App, c *cobra.Command, flags *nodeFlags,
+	n *node.Node) (_ []byte, err error) {
+	r, cfg := n.Ring(), &flags.cfg
 	if r == nil {
 		return nil, errors.New("the node has no cluster yet; try again")
 	}
@@ -72,6 +75,10 @@ func encodeJoinSettings(c *cobra.Command, cfg *node.Config, n *node.Node) (_ []b
 			}
 		}
 	}
+	if ai := flags.workers.ai.Server; ai != nil {
+		s.AIKey = ai.Key
+	}
+	s.UsesV8 = a.Workers != nil && a.Workers.Follower().UsesV8()
 	if b, err := bucket.Open(cfg.Backup); err == nil && filepath.IsAbs(b.String()) {
 		s.Flags["backup"] = b.String()
 	} else if err == nil {

@@ -21,12 +21,14 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/ports"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
+	"github.com/ringfence/ringfence/transport/web/drain"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -93,7 +95,9 @@ type WebPort struct {
 
 	console     http.Handler // nil without --console-host
 	consoleHost string
+	hasProxy    bool // --trusted-proxies is given
 
+	drain   *drain.Drain
 	metrics *admin.WebMetrics
 	client  atomic.Pointer[client.Client] // nil until a node has answered
 	files   atomic.Pointer[secure.Files]  // of --tls, for certificates; nil until they can be read
@@ -101,7 +105,7 @@ type WebPort struct {
 
 // NewWebPort returns a web port that does not listen yet.
 func NewWebPort(a *shell.App, f WebFlags, log *slog.Logger) *WebPort {
-	return &WebPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics()}
+	return &WebPort{a: a, flags: f, log: log, metrics: admin.NewWebMetrics(), drain: drain.New()}
 }
 
 // openWeb opens the port at once, so that the command fails at its start if the address is in use.
@@ -170,20 +174,41 @@ func (p *WebPort) close() error {
 // beside runs a node and serves the port at the same time. If one of them ends, so does the other.
 // The port has its own client, which outlives the node's. So requests in progress can end while the
 // node stops.
-func (p *WebPort) beside(ctx context.Context, servers []string, grace time.Duration,
-	run func(context.Context) error) error {
+//
+// The visitors of a cluster's only node have nowhere else to go. So that one goes on serving until
+// the requests in progress have ended, and closes its port last.
+func (p *WebPort) beside(ctx context.Context, n *node.Node, grace time.Duration) error {
 	if p == nil {
-		return run(ctx)
+		return n.Run(ctx)
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+
+	running, stopNode := context.WithCancel(context.WithoutCancel(ctx))
+	defer stopNode()
+	serving, stopPort := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer stopPort(nil)
+	defer context.AfterFunc(ctx, func() {
+		if r := n.Ring(); r != nil && len(r.Members()) == 1 {
+			waiting, cancel := context.WithTimeout(running, grace*4/5) // the node needs the rest
+			defer cancel()
+			p.drain.Wait(waiting)
+			stopPort(drain.ErrDrained)
+		}
+		stopPort(nil)
+		stopNode()
+	})()
+
 	ended := make(chan error, 1)
 	go func() {
-		defer cancel()
-		ended <- p.serve(ctx, servers, grace)
+		defer stopNode()
+		err := p.serve(serving, []string{n.LocalAddr()}, grace)
+		if ctx.Err() != nil && errors.Is(err, drain.ErrUnfinished) {
+			p.log.Warn("the stop has cut responses off", "error", err)
+			err = nil // a visitor who never leaves is no failure of the service
+		}
+		ended <- err
 	}()
-	err := run(ctx)
-	cancel()
+	err := n.Run(running)
+	stopPort(nil)
 	return errors.Join(err, <-ended)
 }
 
@@ -198,8 +223,9 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	ended := make(chan error, 1)
 	go func() {
 		defer cancel()
-		ended <- web.Serve(ctx, p.ln, p.configureTLS(), p.addConsole(&h), grace, p.log)
+		ended <- web.Serve(ctx, p.ln, p.configureTLS(), p.addOwnPaths(&h), grace, p.log)
 	}()
+	context.AfterFunc(ctx, p.drain.Close)
 	wg.Go(func() { p.site.Watch(ctx) })
 	wg.Go(func() { p.servePlain(ctx) })
 	cl, err := awaitCluster(ctx, servers, client.Options{TLS: p.flags.tls, Logger: p.log})
@@ -238,6 +264,19 @@ func (p *WebPort) serve(ctx context.Context, servers []string, grace time.Durati
 	return err
 }
 
+// addOwnPaths puts what the port answers by itself before the application. A CA follows a proxy's
+// redirect to HTTPS (RFC 8555, section 8.3), so its challenges arrive here too.
+func (p *WebPort) addOwnPaths(app *lateHandler) http.Handler {
+	next := p.addConsole(p.drain.Track(app))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == checkPath {
+			answerCheck(w, r, app)
+		} else if !p.acme.AnswerChallenge(w, r) {
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
 // awaitWorkers waits for the waitUntil of requests that have responded. They need the client.
 func (p *WebPort) awaitWorkers(ctx context.Context) {
 	for p.a.Workers != nil && p.a.Workers.Requests() > 0 {
@@ -262,7 +301,7 @@ func (p *WebPort) Handler(cl *client.Client) (http.Handler, error) {
 		c.Pages = p.a.Program.Web(cl)
 	}
 	if p.a.Workers != nil {
-		p.a.Workers.Web(&c, p.events)
+		p.a.Workers.Web(&c, p.events, p.drain)
 	}
 	return web.NewHandler(c)
 }

@@ -36,16 +36,16 @@ func addWranglerAPI(api, console http.Handler) http.Handler {
 	})
 }
 
-// formatAPI returns CLOUDFLARE_API_BASE_URL. It assumes that a proxy serves HTTPS at port 443.
-func (p *WebPort) formatAPI(hasProxy bool) string {
+// formatConsole returns the console's URL. It assumes that a proxy serves HTTPS at port 443.
+func (p *WebPort) formatConsole() string {
 	scheme, host := "https", p.consoleHost
 	_, port, _ := net.SplitHostPort(p.ln.Addr().String())
 	switch {
-	case hasProxy:
+	case p.hasProxy:
 	case p.site == nil && p.acme == nil:
 		scheme, host = "http", net.JoinHostPort(host, port)
 	case port != "443":
 		host = net.JoinHostPort(host, port)
 	}
-	return scheme + "://" + host + "/client/v4"
+	return scheme + "://" + host
 }

@@ -90,7 +90,7 @@ func (s *session) run(c *Config) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.end(n.Run(s.ctx)) })
-	s.end(s.serve(n.Serving(), host, func(w *web.Config) { engine.Web(w, n.Tail()) }))
+	s.end(s.serve(n.Serving(), host, func(w *web.Config) { engine.Web(w, n.Tail(), nil) }))
 	return nil
 }
 

@@ -161,6 +161,17 @@ func adviseContext(c *cobra.Command) string {
 	return "\nyou have not logged in from this directory; " + all.Advise()
 }
 
+// NoteLocal tells a user with a login that a command has reached this machine in its place.
+func NoteLocal(c *cobra.Command, cl *client.Client) {
+	if _, isLogin := cl.DescribeToken(); isLogin || NamesCluster(c) || Setting(ServerEnv) != "" {
+		return
+	}
+	if all, err := contexts.Read(); err == nil && all.FindBound(contexts.FindDirectory()) != nil {
+		fmt.Fprintln(c.ErrOrStderr(), "Using the local data; for the cluster of your login, pass "+
+			"--remote.")
+	}
+}
+
 // NamesCluster reports whether a flag selects the cluster.
 func NamesCluster(c *cobra.Command) bool {
 	return c.Flags().Changed("server") || c.Flags().Changed("context")

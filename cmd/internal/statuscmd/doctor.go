@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -30,10 +31,10 @@ func NewDoctor(a *shell.App) *cobra.Command {
 		Long: `Diagnose problems in the cluster, and suggest fixes. The exit code is 1 if there
 are any.
 
-The command checks each node's disk, certificates, clock and connectivity. It
-also reports damaged files, a second cluster at a member's address, objects that
-reject calls, dropped alarms, a lagging backup, and schedules, messages and flows
-that have been failing for 10 minutes.`,
+The command checks each node's disk, certificates, clock, connectivity and web
+port. It also reports damaged files, a second cluster at a member's address,
+objects that reject calls, dropped alarms, a lagging backup, and schedules,
+messages and flows that have been failing for 10 minutes.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.Name),
 		Args:    shell.Exactly(0),
 	}
@@ -45,14 +46,15 @@ that have been failing for 10 minutes.`,
 			return err
 		}
 		defer cl.Close()
-		ctx, cancel := context.WithTimeout(c.Context(), f.Timeout)
-		defer cancel()
-		s, err := shell.StatusFrom(ctx, cl.Conn, cl.Servers)
+		facts, err := gatherFacts(c.Context(), cl, &f)
+		for end := time.Now().Add(orderTime); err == nil && awaitsOrder(facts) &&
+			time.Now().Before(end) && sleep.For(c.Context(), time.Second) == nil; {
+			facts, err = gatherFacts(c.Context(), cl, &f)
+		}
 		if err != nil {
 			return err
 		}
-		facts := examine(ctx, cl, &s)
-		addOtherClusters(ctx, cl, f.TLS, facts)
+
 		d := health.Diagnose(facts)
 		wrong := 0
 		for _, x := range d.Findings {
@@ -71,6 +73,28 @@ that have been failing for 10 minutes.`,
 		return err
 	}
 	return c
+}
+
+// orderTime is how long doctor waits for certificates that are on their way, so that a script can
+// run it right after a deployment.
+const orderTime = 20 * time.Second
+
+func awaitsOrder(f *health.Facts) bool {
+	return slices.ContainsFunc(f.Checkups,
+		func(c health.Checkup) bool { return c.Web != nil && len(c.Web.Unordered) > 0 })
+}
+
+func gatherFacts(ctx context.Context, cl *shell.Asker, f *shell.ClientFlags) (*health.Facts, error) {
+	ctx, cancel := context.WithTimeout(ctx, f.Timeout)
+	defer cancel()
+	s, err := shell.StatusFrom(ctx, cl.Conn, cl.Servers)
+	if err != nil {
+		return nil, err
+	}
+
+	facts := examine(ctx, cl, &s)
+	addOtherClusters(ctx, cl, f.TLS, facts)
+	return facts, nil
 }
 
 func writeDiagnosis(a *shell.App, d *ops.Health) error {

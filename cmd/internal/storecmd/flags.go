@@ -49,6 +49,9 @@ func addTarget(c *cobra.Command) *target {
 		if err != nil {
 			return nil, nil, nil, err
 		}
+		if cluster.Saved == shell.NoContext {
+			shell.NoteLocal(c, cl)
+		}
 		return c.Context(), cl, func() { cl.Close() }, nil
 	}
 	return &f

@@ -15,6 +15,11 @@ import (
 func ListWarnings(ctx context.Context, cl *client.Client, o *hook.Outline) (all []string) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // a busy database must not hold them up
 	defer cancel()
+
+	place := ""
+	if _, isLogin := cl.DescribeToken(); isLogin { // without the flag, the command reaches dev
+		place = " --remote"
+	}
 	for _, db := range o.Databases {
 		switch m, err := findMigrations(ctx, cl, db); {
 		case errors.Is(err, errNoMigrations):
@@ -27,7 +32,7 @@ func ListWarnings(ctx context.Context, cl *client.Client, o *hook.Outline) (all 
 				names += fmt.Sprintf(" and %d more", len(m.pending)-shown)
 			}
 			all = append(all, fmt.Sprintf("the database %s has pending migrations (%s); run "+
-				"`d1 migrations apply %s`", db.Binding, names, db.Binding))
+				"`d1 migrations apply %s%s`", db.Binding, names, db.Binding, place))
 		}
 	}
 	return all

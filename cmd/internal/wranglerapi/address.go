@@ -19,8 +19,8 @@ func (s *Server) listAddressRoutes() []route {
 	}
 	none := []any{}
 	return []route{
-		// Wrangler prints NAME.SUBDOMAIN.workers.dev. Nobody can register one with an underscore.
-		answerWith("GET "+account+"/workers/subdomain", map[string]string{"subdomain": "not_on"}),
+		{pattern: "GET " + account + "/workers/subdomain", right: access.Deploy,
+			answer: s.getAccountSubdomain},
 		// Wrangler looks for conflicts with these, which the plan finds later.
 		answerWith("GET "+root+"/zones", []any{map[string]string{"id": "ringfence"}}),
 		answerWith("GET "+root+"/zones/{zone}/workers/routes", none),
@@ -38,9 +38,21 @@ func (s *Server) listAddressRoutes() []route {
 	}
 }
 
+// getAccountSubdomain makes Wrangler print a URL that works. It prints
+// https://NAME.SUBDOMAIN.workers.dev, so the subdomain turns that ending into a fragment.
+func (s *Server) getAccountSubdomain(q *request) (any, error) {
+	subdomain := "not_on" // nobody can register one with an underscore
+	marked, err := s.ReadMark(q.Context())
+	if marked {
+		subdomain = q.Host + "/#"
+	}
+	return map[string]string{"subdomain": subdomain}, err
+}
+
 // describeSubdomain has no previews_enabled, so that Wrangler 3 always sends workers_dev.
-func describeSubdomain(w *plan.Worker) map[string]bool {
-	return map[string]bool{"enabled": w.IsDefault() && len(w.Hosts) == 0}
+func describeSubdomain(w *workerState) map[string]bool {
+	return map[string]bool{
+		"enabled": w.IsDefault() && len(w.Hosts) == 0 || w.table.Names.FindOwnHost(w.Worker) != ""}
 }
 
 func (s *Server) getSubdomain(q *request) (any, error) {
@@ -48,24 +60,25 @@ func (s *Server) getSubdomain(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describeSubdomain(w.Worker), nil
+	return describeSubdomain(w), nil
 }
 
 // place deploys the running code again, with the address of a Wrangler file.
 func (s *Server) place(q *request, w *workerState, routes []string,
-	prefersPrivate bool) (*deploy.Result, error) {
+	dev plan.WorkersDev) (*deploy.Result, error) {
 	_, newest, err := w.openRunning()
 	if err != nil {
 		return nil, err
 	}
 	u, o := newest.copyUpload(), w.newOptions("Wrangler has changed the address")
-	u.Routes, u.PrefersPrivate, u.Migrations = routes, prefersPrivate, w.listApplied(newest)
+	u.Routes, u.WorkersDev, u.Migrations = routes, dev, w.listApplied(newest)
+	u.PrefersPrivate = dev == plan.WorkersDevOff
 	o.KeepsAddress = false
 	return s.redeploy(q, w, u, o)
 }
 
-// postSubdomain takes workers_dev. As with `ringfence deploy`, that gives a new Worker all other
-// hosts, and changes the address of no other one: it only tells doctor whether to warn.
+// postSubdomain takes workers_dev. As with `ringfence deploy`, that gives or takes the Worker's own
+// host. Without those, it gives a new Worker all other hosts, and tells doctor whether to warn.
 //
 // It is also false if routes follow, so a new Worker then stays unplaced.
 func (s *Server) postSubdomain(q *request) (any, error) {
@@ -73,17 +86,19 @@ func (s *Server) postSubdomain(q *request) (any, error) {
 	if err := q.readJSON(&body); err != nil {
 		return nil, err
 	}
+	marked, err := s.ReadMark(q.Context())
+	if err != nil {
+		return nil, err
+	}
+
 	var out map[string]bool
-	err := s.changeWorker(q, func(w *workerState) error {
-		out = describeSubdomain(w.Worker)
-		differs := w.Unplaced || w.Exposed == plan.ExposedAlone || w.Exposed == plan.ExposedBefore
-		if !body.Enabled {
-			differs = out["enabled"] && w.FollowsFile && w.Exposed == ""
-		}
-		if !differs {
+	err = s.changeWorker(q, func(w *workerState) error {
+		out = describeSubdomain(w)
+		dev := chooseWorkersDev(w, body.Enabled, marked)
+		if dev == "" {
 			return w.checkDeployed()
 		}
-		_, err := s.place(q, w, nil, !body.Enabled)
+		_, err := s.place(q, w, nil, dev)
 		if err != nil && w.Unplaced {
 			return fmt.Errorf("%w; with Wrangler, set workers_dev = false, and add routes if "+
 				"visitors should reach it", err)
@@ -96,6 +111,22 @@ func (s *Server) postSubdomain(q *request) (any, error) {
 	// It answers with the state before, or Wrangler would explain Cloudflare's defaults.
 	out["previews_enabled"] = false
 	return out, nil
+}
+
+// chooseWorkersDev returns what Wrangler's workers_dev means, or "" if it changes nothing.
+func chooseWorkersDev(w *workerState, enabled, marked bool) plan.WorkersDev {
+	hasOwn := w.table.Names.FindOwnHost(w.Worker) != ""
+	switch {
+	case !enabled && (hasOwn || describeSubdomain(w)["enabled"] && w.FollowsFile && w.Exposed == ""):
+		return plan.WorkersDevOff
+	case !enabled || hasOwn:
+		return ""
+	case w.Unplaced || w.Exposed == plan.ExposedAlone || w.Exposed == plan.ExposedBefore:
+		return plan.WorkersDevDefault
+	case marked && w.FollowsFile && (w.table.Names.HadOwnHost(w.Worker) || len(w.Routes) > 0):
+		return plan.WorkersDevOn // it was off, so the file has changed
+	}
+	return ""
 }
 
 func isDomain(route string) bool {
@@ -162,7 +193,7 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 		if err := s.checkOwnRoutes(q, w, hosts); err != nil {
 			return err
 		}
-		r, err := s.place(q, w, want, false)
+		r, err := s.place(q, w, want, "")
 		if err != nil {
 			return err
 		}
@@ -184,7 +215,7 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 // follows its file holds those routes, so the plan refuses them. For any other TOP they look free,
 // and `wrangler deploy --env staging` would take the visitors of production.
 func (s *Server) checkOwnRoutes(q *request, w *workerState, hosts []string) error {
-	if len(w.Hosts) > 0 || !strings.Contains(w.Name, "-") {
+	if len(w.table.ListRoutes(w.Worker)) > 0 || !strings.Contains(w.Name, "-") {
 		return nil
 	}
 	t, _, err := deploy.List(q.Context(), s.Node) // the token may not see TOP

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/vault"
 )
 
 // listSecretRoutes returns the endpoints of `wrangler secret`. A Worker may have secrets before it
@@ -133,11 +134,9 @@ func (s *Server) patchSettings(q *request) (any, error) {
 // Secrets belong to no version. Those that come with an upload wait in the vault, and its first
 // deployment sets them. So a rollback does not bring back one that has leaked.
 
-func formatHeldPrefix(worker string) string { return "secrets/" + worker + "/" }
-
 // holdSecrets replaces the secrets that wait for an upload, and drops those of lost uploads.
 func (s *Server) holdSecrets(q *request, uuid string, secrets map[string]string) error {
-	prefix := formatHeldPrefix(q.worker)
+	prefix := vault.HeldSecrets(q.worker)
 	keys, err := s.Vault.List(q.Context(), prefix)
 	if err != nil || len(keys)+len(secrets) == 0 {
 		return err
@@ -168,7 +167,7 @@ func (s *Server) readHeldSecrets(w *workerState, uuid string) (secrets map[strin
 	if !slices.ContainsFunc(uploads, func(v *openVersion) bool { return v.uuid == uuid }) {
 		return nil, err // the vault may have those of a removed Worker with this name
 	}
-	e, err := s.Vault.GetLatest(w.ctx, formatHeldPrefix(w.Name)+uuid)
+	e, err := s.Vault.GetLatest(w.ctx, vault.HeldSecrets(w.Name)+uuid)
 	if err == nil && e != nil {
 		err = json.Unmarshal(e.Value, &secrets)
 	}

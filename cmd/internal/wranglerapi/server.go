@@ -42,6 +42,8 @@ type Config struct {
 	Tokens Tokens
 	Vault  *vault.Client
 	Logger *slog.Logger
+	// ReadMark reports whether setup has founded the cluster.
+	ReadMark func(context.Context) (bool, error)
 	// Load loads code once, outside the cluster, and returns what it exports.
 	Load func(context.Context, *deploy.Upload) (program.Exports, error)
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"mime"
 	"mime/multipart"
-	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -101,7 +100,7 @@ func (s *Server) bundleForm(q *request, f *wrangler.Form) (*upload, error) {
 	defer s.intake.bundler.Release(1)
 	p, bundled, secrets, err := wrangler.ReadForm(q.Context(), f)
 	if err == nil {
-		err = checkMissing(p)
+		err = checkLacks(p)
 	}
 	if err != nil {
 		return nil, err
@@ -114,22 +113,15 @@ func (s *Server) bundleForm(q *request, f *wrangler.Form) (*upload, error) {
 			u.Exports = exports
 		}
 	}
-	for _, what := range wrangler.MissingHandlers(u.Exports) {
-		u.Warnings = append(u.Warnings, what+" is not supported by Ringfence")
-	}
+	u.Warnings = append(u.Warnings, binding.WarnOfLacks(wrangler.UncalledHandlers(u.Exports))...)
 	return u, nil
 }
 
-// checkMissing lets images pass, as `ringfence deploy` does: frameworks generate that binding.
-func checkMissing(p *wrangler.Project) error {
-	refused := slices.DeleteFunc(slices.Clone(p.Missing), func(what string) bool {
-		return strings.HasSuffix(what, " ("+string(binding.Images)+")")
-	})
-	if len(refused) == 0 {
+func checkLacks(p *wrangler.Project) error {
+	err := binding.CheckLacks(p.Lacks, "run `ringfence deploy --allow-missing`")
+	if err == nil {
 		return nil
 	}
-	text := "Ringfence does not have " + strings.Join(refused, ", ") + "; remove that from the " +
-		"Wrangler file, or run `ringfence deploy --allow-missing` to let each use throw"
 	// A warning has the cause if a binding is missing for a bad setting.
-	return errors.New(strings.Join(append([]string{text}, p.Warnings...), "\n"))
+	return errors.New(strings.Join(append([]string{err.Error()}, p.Warnings...), "\n"))
 }

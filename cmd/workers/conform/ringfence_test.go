@@ -66,7 +66,7 @@ func startNode(t *testing.T, p project) target {
 	_, err = deploy.Deploy(ctx, c, built.Upload, deploy.Options{Dev: true, Secrets: built.Secrets})
 	must(t, err)
 	config := web.Config{Client: c, Logger: log}
-	workers.Web(&config, n.Tail())
+	workers.Web(&config, n.Tail(), nil)
 	handler, err := web.NewHandler(config)
 	must(t, err)
 	server := httptest.NewServer(handler)

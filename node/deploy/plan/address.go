@@ -53,19 +53,9 @@ func (w *Worker) setHosts(hosts []string) (err error) {
 	return err
 }
 
-// setAddress holds that each request has at most one Worker.
-func (d *draft) setAddress(code *Code) error {
+// setRoutes holds that each request has at most one Worker.
+func (d *draft) setRoutes(code *Code) error {
 	w := d.Worker
-	switch isEditor := d.c.Over != nil && code.Hosts == nil; {
-	case code.KeepsAddress && w.Split.Stable == "":
-		w.Private, w.Unplaced, w.FollowsFile = true, true, true
-		return nil
-	case code.KeepsAddress, w.Unplaced && isEditor:
-		return nil
-	case w.Unplaced: // it gets the address of a new Worker, which is one without a split
-		defer func(split Split) { w.Split = split }(w.Split)
-		w.Split, w.Private, w.Unplaced = Split{}, false, false
-	}
 	if code.Hosts != nil {
 		w.Routes = nil
 		if err := w.setHosts(*code.Hosts); err != nil {

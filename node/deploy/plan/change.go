@@ -85,6 +85,8 @@ type Code struct {
 	Following []string `json:"following,omitempty"`
 	// PrefersPrivate makes a new Worker without Hosts private, once another one has an address.
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
+	// WorkersDev decides on the Worker's own host. 0.4.0 ignores it.
+	WorkersDev WorkersDev `json:"workers_dev,omitempty"`
 
 	// Routes are those of the Wrangler file, for ParseRoute. Without any, the address stays.
 	Routes []string `json:"routes,omitempty"`

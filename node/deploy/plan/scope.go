@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -125,7 +126,33 @@ func (d *draft) checkScope() error {
 			return err
 		}
 	}
-	return d.checkOverlaps(before)
+	return cmp.Or(d.checkAllHosts(before), d.checkOverlaps(before))
+}
+
+// checkAllHosts refuses a new route that names no domain. It would get the visitors of each site
+// that the cluster does not serve yet, with their cookies.
+//
+// A cluster without the mark has no other address for a project without routes. So there, a Worker
+// still gets all other hosts if it has not asked for them.
+func (d *draft) checkAllHosts(before *Worker) error {
+	isAsked := d.c.Marked
+	if code := d.c.Code; code != nil {
+		for _, given := range slices.Concat(code.Routes, *cmp.Or(code.Hosts, new([]string))) {
+			r, _ := ParseRoute(given)
+			isAsked = isAsked || r == otherHosts
+		}
+	}
+	if isAsked && d.Worker.IsDefault() && !before.IsDefault() {
+		return fmt.Errorf("it would get the requests of all other hosts, so give it routes with "+
+			"a domain; otherwise %w", ErrScope)
+	}
+
+	for _, c := range d.listNewClaims(before) {
+		if c.getDomain() == "" {
+			return fmt.Errorf("the route %v names no domain; %w", c.Route, ErrScope)
+		}
+	}
+	return nil
 }
 
 func (d *draft) checkReach(v *Version, before *Worker) error {
@@ -205,9 +232,11 @@ func (d *draft) checkOverlaps(before *Worker) error {
 	return nil
 }
 
+// listNewClaims leaves out the Worker's own host, which comes with its name.
 func (d *draft) listNewClaims(before *Worker) []*claim {
 	return slices.DeleteFunc(d.Worker.listClaims(), func(c *claim) bool {
-		return c.Route == otherHosts || before != nil && slices.Contains(before.Hosts, c.String())
+		return c.Route == otherHosts || c.String() == d.Names.FindOwnHost(d.Worker) ||
+			before != nil && slices.Contains(before.Hosts, c.String())
 	})
 }
 

@@ -74,7 +74,6 @@ func TestDeployerNeedsAnAdminOnce(t *testing.T) {
 	for options, refusal := range map[string]string{
 		"hosts=shop.test":                   "",
 		"hosts=ops.other.test,shop.test/a*": "",
-		"hosts=*":                           "",
 		"d1_databases=new":                  "",
 		"queues=orders consumers=orders":    "",
 		"services=cart":                     "",
@@ -83,7 +82,9 @@ func TestDeployerNeedsAnAdminOnce(t *testing.T) {
 
 		"hosts=blog.test/admin/*":   "overlaps one of another Worker",
 		"file=*.test/*":             "overlaps one of another Worker",
-		"hosts=*/login":             "overlaps one of another Worker",
+		"hosts=*/login":             "names no domain",
+		"hosts=*":                   "all other hosts",
+		"file=*/*":                  "all other hosts",
 		"d1_databases=posts":        "which another Worker uses",
 		"d1_databases=left-behind":  "has data from elsewhere",
 		"queues=mail":               "which another Worker uses",

@@ -27,7 +27,8 @@ func TestScripts(t *testing.T) {
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
 //	upload WORKER VERSION [OPTION…]
-//	mark: setup has founded the cluster; old-class WORKER CLASS
+//	mark [NAME]: setup has founded the cluster; old-class WORKER CLASS
+//	as WORKER COMMAND…: a deployer of that Worker sends it
 func play(text string) string {
 	p := player{}
 	for line := range strings.Lines(text) {
@@ -47,6 +48,8 @@ type player struct {
 	out   strings.Builder
 	count int
 	mark  bool
+	name  string // of the cluster
+	scope *Scope
 	first map[string]*Worker // of each announcement
 }
 
@@ -60,7 +63,11 @@ func (p *player) do(w []string) {
 	p.count++
 	switch w[0] {
 	case "mark":
-		p.mark = true
+		p.mark, p.name = true, strings.Join(w[1:], "")
+	case "as":
+		p.scope = &Scope{Workers: w[1:2]}
+		p.do(w[2:])
+		p.scope = nil
 	case "announce":
 		p.announce(w[1], w[2:])
 	case "switch":
@@ -134,7 +141,8 @@ func (p *player) listWorkers() {
 }
 
 func (p *player) announce(id string, w []string) bool {
-	c := &Change{ID: id, Worker: w[1], Seed: []byte(id), Marked: p.mark}
+	c := &Change{ID: id, Worker: w[1], Seed: []byte(id), Marked: p.mark,
+		ConsoleHost: p.name, Scope: p.scope}
 	switch w = append(w, ""); w[0] {
 	case "deploy":
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
@@ -270,6 +278,8 @@ func parseCode(version string, options []string) *Code {
 			c.Hosts = &list
 		case "file": // a Wrangler file with these routes, and no --host
 			c.Routes, c.FollowsFile = list, true
+		case "workers-dev":
+			c.WorkersDev = WorkersDev(value)
 		case "keeps-address":
 			c.KeepsAddress = true
 		case "only-routes":

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/web/drain"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 	"github.com/ringfence/ringfence/transport/web/internal/edge"
 )
@@ -44,6 +45,8 @@ type Config struct {
 	TrustedProxies []netip.Prefix
 	// DevWorkers lets any visitor fire the cron triggers of these Workers. It is for development.
 	DevWorkers program.Workers
+	// Drain ends event streams when the port stops. Default: they get its grace period.
+	Drain *drain.Drain
 }
 
 type handler struct {
@@ -113,6 +116,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if resp.Socket != nil {
 		upgrade(w, r, resp)
 		return
+	}
+	if resp.Stream != nil && h.Drain != nil &&
+		drain.IsEventStream(r, resp.Header.Get("Content-Type")) {
+		var release func()
+		r, release = h.Drain.Bind(r)
+		defer release()
 	}
 	if err := h.respond(w, r, resp, u); err != nil {
 		if r.Context().Err() == nil {

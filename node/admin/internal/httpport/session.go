@@ -29,8 +29,44 @@ func (g *guard) sign(text string) string {
 // cookieName differs between clusters: browsers send a host's cookies to all its ports.
 func (g *guard) cookieName() string { return "ringfence_" + g.sign("name")[:8] }
 
+// hostPrefix makes a browser take a cookie only from the host itself. Workers serve hosts below the
+// console's, and could otherwise set its cookie: the operator would then work in their session.
+const hostPrefix = "__Host-"
+
+// isSecure reports whether the browser is known to use TLS, if only up to a proxy.
+func isSecure(r *http.Request) bool {
+	return r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
+		strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https")
+}
+
+// listCookies returns the cookies with a name that may count for a request.
+func (g *guard) listCookies(r *http.Request, name string) []*http.Cookie {
+	if !g.isPublic {
+		return r.CookiesNamed(name)
+	}
+
+	// A browser sends even a strict cookie for the pages of a Worker, which are of the same site.
+	unsafe := *r
+	unsafe.Method = http.MethodPost
+	if g.pages.Check(&unsafe) != nil {
+		return nil
+	}
+	if own := r.CookiesNamed(hostPrefix + name); len(own) > 0 || isSecure(r) {
+		return own
+	}
+	return r.CookiesNamed(name)
+}
+
+// setCookie sets a cookie under the name that listCookies looks for.
+func (g *guard) setCookie(w http.ResponseWriter, c http.Cookie) {
+	if g.isPublic && c.Secure {
+		c.Name, c.Path = hostPrefix+c.Name, "/"
+	}
+	http.SetCookie(w, &c)
+}
+
 func (g *guard) hasSession(r *http.Request) bool {
-	return slices.ContainsFunc(r.CookiesNamed(g.cookieName()), g.isSession)
+	return slices.ContainsFunc(g.listCookies(r, g.cookieName()), g.isSession)
 }
 
 func (g *guard) isSession(c *http.Cookie) bool {
@@ -73,15 +109,15 @@ func (g *guard) login(w http.ResponseWriter, r *http.Request) {
 	default:
 		g.endTokenSession(w, r) // it would come first
 	}
-	http.SetCookie(w, c)
+	g.setCookie(w, *c)
 	w.WriteHeader(http.StatusNoContent)
 }
 
 // endTokenSession removes the cookie of a token of the cluster, if the request has one.
 func (g *guard) endTokenSession(w http.ResponseWriter, r *http.Request) {
 	ended := g.cookie(r, "", -1)
-	if ended.Name = nameTokenCookie(r); len(r.CookiesNamed(ended.Name)) > 0 {
-		http.SetCookie(w, ended)
+	if ended.Name = nameTokenCookie(r); len(g.listCookies(r, ended.Name)) > 0 {
+		g.setCookie(w, *ended)
 	}
 }
 
@@ -92,9 +128,9 @@ func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	ended := g.cookie(r, "", -1)
-	http.SetCookie(w, ended)
+	g.setCookie(w, *ended)
 	ended.Path = "/v1/admin/" // as nodes of 0.1.0 set it
-	http.SetCookie(w, ended)
+	g.setCookie(w, *ended)
 	g.endTokenSession(w, r)
 	w.WriteHeader(http.StatusNoContent)
 }
@@ -104,7 +140,5 @@ func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 // otherwise one http:// link to the site would send it in plain text.
 func (g *guard) cookie(r *http.Request, value string, age int) *http.Cookie {
 	return &http.Cookie{Name: g.cookieName(), Value: value, MaxAge: age, HttpOnly: true,
-		SameSite: http.SameSiteStrictMode,
-		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
-			strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https")}
+		SameSite: http.SameSiteStrictMode, Secure: isSecure(r)}
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"net"
 	"net/http"
 	"strconv"
@@ -49,13 +50,17 @@ func signSession(t *tokens.Token, until string, proof []byte) string {
 		hex.EncodeToString(proof)
 }
 
+var errTwoSessions = errors.New("the browser has the cookies of two tokens; delete this site's " +
+	"cookies, and serve the console over HTTPS")
+
 // findSession returns the token of a request's cookie. Without one, it returns nil and no error.
 func (g *guard) findSession(r *http.Request) (*tokens.Token, error) {
 	if g.tokens == nil {
 		return nil, nil
 	}
+	var found *tokens.Token
 	var refusal error
-	for _, c := range r.CookiesNamed(nameTokenCookie(r)) { // a Worker's site may have set one too
+	for _, c := range g.listCookies(r, nameTokenCookie(r)) {
 		id, rest, _ := strings.Cut(c.Value, ".")
 		until, _, _ := strings.Cut(rest, ".")
 		end, _ := strconv.ParseInt(until, 10, 64)
@@ -66,11 +71,17 @@ func (g *guard) findSession(r *http.Request) (*tokens.Token, error) {
 		proof, _ := hex.DecodeString(rest[strings.LastIndex(rest, ".")+1:])
 		if err == nil && hmac.Equal(secure.HashProof(proof), t.Hash) &&
 			hmac.Equal([]byte(c.Value), []byte(signSession(t, until, proof))) {
-			return t, nil
+			if found != nil && found.ID != t.ID { // without TLS, a Worker's site can set one too
+				return nil, errTwoSessions
+			}
+			found = t
 		}
 		if transport.CodeOf(err) == transport.CodeBusy { // other errors would name the token
 			refusal = err
 		}
+	}
+	if found != nil {
+		return found, nil
 	}
 	return nil, refusal
 }

@@ -1,0 +1,150 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+)
+
+// In a cluster that setup has founded, a Worker can have a host of its own: its name, below that of
+// the cluster. It stands for Cloudflare's NAME.SUBDOMAIN.workers.dev.
+//
+// The host is an ordinary entry of Worker.Hosts, so that 0.4.0 routes it and renews its
+// certificate. An entry of Names.Tags says which one it is. That stays when the host is taken away,
+// and so tells the Workers that follow workers_dev from those that must opt in.
+const suffixOwnHost = "/own_host"
+
+// WorkersDev is what a project says of its own host. The empty value keeps what the Worker has.
+type WorkersDev string
+
+// The choices. They are sent, so their values never change.
+const (
+	WorkersDevOff WorkersDev = "off"
+	WorkersDevOn  WorkersDev = "on"
+	// WorkersDevDefault is Cloudflare's default for a project without routes. It is not enough for a
+	// Worker that has been deployed without its own host: that would be a way in which nobody knows.
+	WorkersDevDefault WorkersDev = "default"
+)
+
+// FindOwnHost returns the own host of w, or "".
+func (n Names) FindOwnHost(w *Worker) string {
+	if host := n.Tags[w.Name+suffixOwnHost]; slices.Contains(w.Hosts, host) {
+		return host
+	}
+	return ""
+}
+
+// HadOwnHost reports whether w has its own host, or once had it.
+func (n Names) HadOwnHost(w *Worker) bool { return n.Tags[w.Name+suffixOwnHost] != "" }
+
+// ListRoutes returns the Hosts that w would have without its own.
+func (t *Table) ListRoutes(w *Worker) []string {
+	without := *w
+	without.removeHost(t.Names.FindOwnHost(w))
+	return without.Hosts
+}
+
+func (w *Worker) removeHost(host string) {
+	if host == "" {
+		return
+	}
+
+	w.Hosts = slices.DeleteFunc(slices.Clone(w.Hosts), func(h string) bool { return h == host })
+	w.Private = len(w.Hosts) == 0
+	if w.Private || slices.Equal(w.Hosts, []string{OtherHosts}) {
+		w.Hosts = nil
+	}
+}
+
+func (w *Worker) addHost(host string) {
+	if w.IsDefault() || len(w.Hosts) == 0 && !w.Private {
+		w.Hosts = append(slices.Clip(w.Hosts), OtherHosts)
+	}
+	w.Hosts = slices.Compact(slices.Sorted(slices.Values(append(slices.Clip(w.Hosts), host))))
+	w.Private, w.Exposed = false, ""
+}
+
+// chooseOwnHost returns the own host that the Worker gets, or "". had is the one that it had.
+func (d *draft) chooseOwnHost(code *Code, had string) string {
+	w := d.Worker
+	hidden := w.Private && had == "" && !w.FollowsFile && code.Hosts == nil ||
+		code.Hosts != nil && !code.FollowsFile && slices.ContainsFunc(*code.Hosts, IsNoHost)
+	switch {
+	case hidden, d.dev:
+		return ""
+	case code.WorkersDev == "":
+		return had
+	case code.WorkersDev == WorkersDevOn:
+	case code.WorkersDev == WorkersDevDefault && code.Hosts == nil &&
+		(w.Split.Stable == "" || d.Names.HadOwnHost(w) && w.FollowsFile):
+	default:
+		return ""
+	}
+	if !d.c.Marked || d.c.ConsoleHost == "" {
+		return had
+	}
+
+	label := strings.ToLower(strings.ReplaceAll(w.Name, "_", "-"))
+	r, err := ParseRoute(label + "." + d.c.ConsoleHost)
+	if err != nil || len(label) > 63 || strings.Trim(label, "-") != label {
+		d.warn("%s gets no host of its own, because its name is not a label of DNS; use at most 63 "+
+			"letters, digits and inner dashes", w.Name)
+		return ""
+	}
+	if err := checkFree(r, d.listTaken()); err != nil {
+		d.warn("%s gets no host of its own: %v", w.Name, err)
+		return ""
+	}
+	return r.String()
+}
+
+// setAddress gives the Worker its routes, and its own host.
+func (d *draft) setAddress(code *Code) error {
+	w := d.Worker
+	switch isEditor := d.c.Over != nil && code.Hosts == nil; {
+	case code.KeepsAddress && w.Split.Stable == "":
+		w.Private, w.Unplaced, w.FollowsFile = true, true, true
+		return nil
+	case code.KeepsAddress, w.Unplaced && isEditor:
+		return nil
+	case w.Unplaced: // it gets the address of a new Worker, which is one without a split
+		defer func(split Split) { w.Split = split }(w.Split)
+		w.Split, w.Private, w.Unplaced = Split{}, false, false
+	}
+
+	had := d.Names.FindOwnHost(w)
+	own := d.chooseOwnHost(code, had)
+	w.removeHost(had)
+	if d.withholdsOtherHosts(code, had, own) {
+		w.Private = true
+	}
+	if err := d.setRoutes(code); err != nil {
+		return err
+	}
+
+	switch key := w.Name + suffixOwnHost; {
+	case slices.Contains(w.Hosts, d.Names.Tags[key]), slices.Contains(w.Hosts, own):
+		delete(d.Names.Tags, key) // a route has it now
+	case own != "":
+		w.addHost(own)
+		d.Names.Tags[key] = own
+		d.hideExposed()
+	case had != "":
+		d.warn("%s no longer answers at %s; to keep that, set workers_dev = true", w.Name, had)
+	}
+	return nil
+}
+
+// withholdsOtherHosts reports whether a Worker without routes has at most its own host.
+//
+// Scripts for 0.4.0 rely on the first such Worker getting all other hosts too. It loses them with
+// its own host, or workers_dev = false would leave it public.
+func (d *draft) withholdsOtherHosts(code *Code, had, own string) bool {
+	w := d.Worker
+	switch {
+	case code.Hosts != nil || len(code.Routes) > 0 || len(w.Hosts) > 0:
+		return false
+	case w.Split.Stable == "":
+		return own != "" && (d.c.Scope != nil || checkFree(otherHosts, d.listTaken()) != nil)
+	}
+	return had != "" && code.PrefersPrivate && w.FollowsFile
+}
