@@ -305,6 +305,25 @@ step_large() { run_own_tests; }
 
 step_whole() { run_own_tests; }
 
+# The containers have a network of their own, and never see this machine's service manager.
+step_systemd() {
+  local root=$cache/trixie programs=$PWD/.cache/systemd old
+  need 'command -v debootstrap && command -v pgrep && command -v systemd-analyze && command -v ip' \
+    debootstrap procps systemd iproute2
+  if [ ! -d "$root" ]; then
+    rm -rf "$root.new"
+    debootstrap --variant=minbase \
+      --include=systemd,systemd-sysv,systemd-container,dbus,sudo,curl,ca-certificates \
+      trixie "$root.new" >/dev/null
+    mv "$root.new" "$root"
+  fi
+
+  old=$(checkout b27f2b41)
+  go build -o "$programs/new" ./cmd/ringfence
+  go build -C "$old" -buildvcs=false -o "$programs/0.4.0" ./cmd/ringfence
+  RINGFENCE_TEST_DEBIAN=$root RINGFENCE_TEST_PROGRAMS=$programs run_own_tests
+}
+
 step_flows() { run_own_tests; }
 
 step_workflows() { run_own_tests; }

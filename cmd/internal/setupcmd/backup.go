@@ -34,9 +34,17 @@ func (s *setup) decideBackup(ctx context.Context) error {
 			s.givenKeys, s.PlainBackup = keys, false
 		}
 	}
-	if s.backupURL == "" {
+	switch s.backupURL {
+	case "":
+		return nil
+	case "off":
+		s.HadBackup, s.Env = s.HadBackup || s.backup() != "", nil
+		for _, name := range []string{"backup", "backup-every", "backup-keep"} {
+			delete(s.Flags, name)
+		}
 		return nil
 	}
+
 	env := nodecmd.ReadBucketEnv()
 	switch {
 	case isDirectory(s.backupURL):

@@ -5,6 +5,7 @@ package setupcmd_test
 import (
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -167,5 +168,15 @@ func TestMarkDecidesTheDefaultsOfDeployments(t *testing.T) {
 	}
 	if got := s.visit("any.test"); got != "chat" {
 		t.Errorf("the Worker without routes lacks the other hosts: %s", got)
+	}
+
+	_, port, _ := net.SplitHostPort(s.Web)
+	says(t, s.deploy("blog", `"vars": {}`, "").Stdout, "Its URL is http://blog.localhost:"+port+"\n")
+	if got := s.visit("blog.localhost"); got != "blog" {
+		t.Errorf("a second Worker without routes lacks its own host: %s", got)
+	}
+	s.deploy("blog", `"workers_dev": false`, "")
+	if s.visit("blog.localhost") == "blog" {
+		t.Error("workers_dev = false leaves the host")
 	}
 }

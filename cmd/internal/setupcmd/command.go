@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
@@ -29,7 +30,8 @@ const defaultShards = 24
 // options are the arguments of one run. An empty string keeps the setting.
 type options struct {
 	host                     string // NAME
-	renames                  bool
+	renames, forces          bool
+	removes, deletesData     bool
 	token                    *secure.AccessToken // of --join
 	via, dir                 string
 	listen, advertise, web   string
@@ -47,7 +49,7 @@ func NewSetup(a *shell.App) *cobra.Command {
 	var o options
 	var join string
 	c := &cobra.Command{
-		Use:   "setup {NAME | --join TOKEN} [-- NODE FLAGS]",
+		Use:   "setup {NAME | --join TOKEN | --remove} [-- NODE FLAGS]",
 		Short: "Set this server up as the first or a further node, with HTTPS",
 		Long: `Set this server up as a node: create a user, certificates, keys and a systemd
 unit, and start the service. Run it as root.
@@ -56,8 +58,11 @@ With NAME, the DNS name of this server, it founds a cluster and prints the
 command that logs you in. With --join, it adds this server to a cluster; get the
 token from "token create --role node".
 
-Repeating it changes only what its flags name. Flags after -- go to the node,
-and replace those given there before.
+Repeating it changes only what its flags name, and brings the unit up to date,
+so it is a step of every upgrade. Flags after -- go to the node. They replace
+all that were given there before, or that a join has copied.
+
+With --remove, it stops and removes the service, and keeps the data.
 
 Every such server has the key of the cluster's CA. If one is stolen, rotate the
 CA.`,
@@ -71,7 +76,7 @@ CA.`,
 		"with --join: a node's `address`, if the token's does not reach one")
 	fl.StringVar(&o.dir, "dir", "",
 		"only write the files to this `directory`, and print the command that starts the node")
-	fl.StringVar(&o.backupURL, "backup", "", "`URL` of the continuous backup, as for node")
+	fl.StringVar(&o.backupURL, "backup", "", "`URL` of the continuous backup, as for node, or off")
 	fl.StringVar(&o.keyFrom, "backup-key-file", "",
 		"`file` with the backup's key, after a restore (default: a new key)")
 	fl.IntVar(&o.shards, "shards", defaultShards, "number of shards of a new cluster")
@@ -85,9 +90,14 @@ CA.`,
 	fl.StringVar(&o.listen, "listen", "", "`address` for commands and other nodes; the next two "+
 		"ports are used too (default "+defaultListen+")")
 	fl.StringVar(&o.advertise, "advertise", "",
-		"`host` at which other servers reach this one (default: the address that reaches them)")
+		"`host` at which other servers reach this one, or auto (default: auto, which follows "+
+			"the address that reaches them)")
 	o.nodeJS.Add(c)
 	fl.BoolVar(&o.renames, "rename", false, "let NAME replace the name that this server has")
+	fl.BoolVar(&o.forces, "force", false,
+		"overwrite an edited unit or node.env; with --remove, also remove a member of a cluster")
+	fl.BoolVar(&o.removes, "remove", false, "stop and remove the service")
+	fl.BoolVar(&o.deletesData, "delete-data", false, "with --remove: also delete the data and the keys")
 	fl.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait for the node")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if err := o.parse(a, c, args, join); err != nil {
@@ -100,8 +110,16 @@ CA.`,
 		if err != nil {
 			return err
 		}
-		s := &setup{options: o, app: a, log: log, shardsSet: fl.Changed("shards")}
-		if err := s.run(c.Context()); err != nil {
+		s := &setup{options: o, app: a, log: log, shardsSet: fl.Changed("shards"),
+			inherited: c.InheritedFlags()}
+		if s.machine, s.layout, err = openMachine(s.dir); err == nil && s.removes {
+			err = s.remove(c.Context())
+		} else if err == nil {
+			err = s.run(c.Context())
+		}
+		if err != nil && s.removes {
+			return fmt.Errorf("cannot remove the service: %w", err)
+		} else if err != nil {
 			return fmt.Errorf("cannot set this server up: %w", err)
 		}
 		return nil
@@ -130,6 +148,11 @@ func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join stri
 		o.acme, args = args[i], slices.Concat(args[:i], args[i+1:])
 	}
 	switch {
+	case o.removes:
+		o.host = cleanHost(strings.Join(args, ""))
+		return checkRemoveFlags(c, args)
+	case o.deletesData:
+		return errors.New("--delete-data needs --remove")
 	case join != "" && len(args) == 0:
 		if o.token, err = secure.ParseAccessToken(join); err != nil {
 			return fmt.Errorf("--join: %w", err)
@@ -146,13 +169,31 @@ func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join stri
 	case o.via != "":
 		return errors.New("--via needs --join")
 	default:
-		o.host = strings.TrimSuffix(strings.ToLower(strings.TrimSpace(args[0])), ".")
+		o.host = cleanHost(args[0])
 		if !dnsName.MatchString(o.host) || len(o.host) > 253 {
 			return fmt.Errorf("%s is not a DNS name; want one such as ops.example.com, without a "+
 				"scheme or a port, and in Punycode", cli.Shown(args[0]))
 		}
 	}
 	return o.check()
+}
+
+func cleanHost(given string) string {
+	return strings.TrimSuffix(strings.ToLower(strings.TrimSpace(given)), ".")
+}
+
+// checkRemoveFlags takes the server's name, as each other repetition does.
+func checkRemoveFlags(c *cobra.Command, args []string) (err error) {
+	c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !slices.Contains([]string{"remove", "delete-data", "force", "dir",
+			"timeout"}, f.Name) {
+			err = fmt.Errorf("--remove excludes --%s", f.Name)
+		}
+	})
+	if len(args) > 1 || c.ArgsLenAtDash() >= 0 {
+		return errors.New("--remove takes no arguments")
+	}
+	return err
 }
 
 func (o *options) check() error {
@@ -175,8 +216,10 @@ func (o *options) check() error {
 		return fmt.Errorf("--acme %s: want a URL with https://, or off", cli.Shown(o.acme))
 	case o.timeout <= 0:
 		return fmt.Errorf("--timeout %v: want a duration above 0, such as 5m", o.timeout)
-	case o.backupURL == "":
+	case o.backupURL == "" || o.backupURL == "off":
 		return nil
+	case o.backupURL == "none" || o.backupURL == "no" || o.backupURL == "false":
+		return fmt.Errorf("--backup %s: want off, a URL, or a directory such as ./%[1]s", o.backupURL)
 	}
 	b, err := bucket.Open(o.backupURL)
 	if err != nil {

@@ -67,3 +67,13 @@ func readSettings(path string) (*settings, error) {
 	}
 	return s, nil
 }
+
+// isSameProgram reports false only if both files can be read, and differ.
+func isSameProgram(a, b string) bool {
+	if a == b {
+		return true
+	}
+	first, err := os.ReadFile(a)
+	second, other := os.ReadFile(b)
+	return err != nil || other != nil || bytes.Equal(first, second)
+}

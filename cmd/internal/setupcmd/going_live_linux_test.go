@@ -8,11 +8,13 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,7 +51,7 @@ const (
 type internet struct {
 	t        *testing.T
 	ca       *acmetest.CA
-	machines map[string]machine
+	machines map[string]*machine
 	page     string
 	token    string   // that a command has printed last
 	tokens   []string // all of them
@@ -60,21 +62,21 @@ var addresses = map[string]string{"one": "198.51.100.1", "two": "198.51.100.2",
 	"three": "198.51.100.3", "four": "198.51.100.4", "laptop": "198.51.100.10",
 	"ci": "198.51.100.11"}
 
-func newInternet(t *testing.T) *internet {
+// newInternet makes the named machines. lifetime is that of certificates, or 0 for 90 days.
+func newInternet(t *testing.T, lifetime time.Duration, names ...string) *internet {
 	cmdtest.Host{}.Shell(t, "ip link add net type bridge", "ip addr add 198.51.100.254/24 dev net",
 		"ip link set net up")
-	w := &internet{t: t, machines: map[string]machine{},
+	w := &internet{t: t, machines: map[string]*machine{},
 		page: pagetest.Read(t, "../../docs/going-live.md"),
-		ca:   acmetest.Start(t, acmetest.Options{IP: "198.51.100.254", Lifetime: 2 * time.Minute})}
+		ca:   acmetest.Start(t, acmetest.Options{IP: "198.51.100.254", Lifetime: lifetime})}
 	shared := t.TempDir()
 	for name, text := range map[string]string{"wrangler.json": shopConfig, "index.js": shopCode,
 		"sudo": "#!/bin/sh\nexec \"$@\"\n"} {
 		check(t, os.WriteFile(filepath.Join(shared, name), []byte(text), 0o755))
 	}
-	for name, ip := range addresses {
-		m := newMachine(t)
-		cmdtest.Host{}.Shell(t, "ip link add to-"+name+" type veth peer name eth0 netns "+m.pid,
-			"ip link set to-"+name+" master net up")
+	for _, name := range names {
+		m, ip := newMachine(t), addresses[name]
+		w.connect(name, m.pid)
 		m.must(fmt.Sprintf(`ip addr add %s/24 dev eth0; ip link set eth0 up
 			mkdir -p /etc/ssl/certs /mnt/backup /mnt/home %[3]s/backup; cd %[3]s
 			cat %[2]s > /etc/ssl/certs/ca-certificates.crt
@@ -86,9 +88,15 @@ func newInternet(t *testing.T) *internet {
 	return w
 }
 
+// connect gives the network namespace of a process an interface eth0 on the bridge.
+func (w *internet) connect(name, pid string) {
+	cmdtest.Host{}.Shell(w.t, "ip link add to-"+name+" type veth peer name eth0 netns "+pid,
+		"ip link set to-"+name+" master net up")
+}
+
 // point sets the DNS records of all names. The CA asks the last server.
 func (w *internet) point(servers ...string) {
-	var hosts string
+	hosts := "127.0.0.1 localhost one two three four\n"
 	for _, name := range servers {
 		hosts += addresses[name] + " ops.example.com\n"
 		w.ca.Point("*", addresses[name])
@@ -114,7 +122,7 @@ func (w *internet) follow(heading string) {
 	for _, l := range lines {
 		line, began := strings.NewReplacer("TOKEN", w.token, "NODE", w.dead).Replace(l[2]),
 			time.Now()
-		if strings.Contains(line, "setup ops") { // never the real CA
+		if strings.Contains(line, "setup ops") && heading != "Upgrading" { // never the real CA
 			line += " --acme " + w.ca.URL + " --timing slow"
 		}
 		if strings.HasSuffix(line, "doctor") {
@@ -199,7 +207,7 @@ func TestGoingLive(t *testing.T) {
 	if !cmdtest.Isolate(t) {
 		return
 	}
-	w := newInternet(t)
+	w := newInternet(t, 2*time.Minute, slices.Collect(maps.Keys(addresses))...)
 	w.point("one")
 	w.follow("One server")
 	says(t, w.machines["one"].must("cat /proc/$(cat /mnt/pid)/status"), "Uid:\t4242")

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -45,7 +46,7 @@ func (s *setup) checkShared(flags map[string]string) error {
 	switch {
 	case s.acme != "" && s.acme != cmp.Or(flags["acme"], "off"):
 		return fmt.Errorf(differs, "acme")
-	case s.backupURL != "" && s.backupURL != flags["backup"]:
+	case s.backupURL != "" && s.backupURL != cmp.Or(flags["backup"], "off"):
 		return fmt.Errorf(differs, "backup")
 	}
 	return nil
@@ -105,7 +106,9 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 	if err != nil {
 		return err
 	}
-	s.Advertise = cmp.Or(s.Advertise, source)
+	if s.AdvertiseChosen {
+		s.Advertise = source
+	}
 	// A server that is replaced may have had this one's address.
 	others := slices.DeleteFunc(given.Gossip, func(addr string) bool {
 		return addr == s.formatGossip(s.Advertise)
@@ -113,7 +116,19 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 	s.Join, s.Flags, s.Env = others, given.Flags, given.Env
 	s.PlainBackup = s.backup() != "" && given.BackupKeys == ""
 	s.Cluster, s.members = given.Cluster, len(others)+1
-	return nil
+
+	if given.UsesV8 {
+		if err := hook.Workers.CheckNodeJS(s.NodeJS); err != nil {
+			s.problems = append(s.problems, ops.Finding{Cause: causeNodeJS,
+				Problem: "the cluster has a Worker on V8, and this server " + err.Error(),
+				Advice:  "install Node.js, and repeat the command"})
+		}
+	}
+	if given.AIKey == "" {
+		return nil
+	}
+	s.Flags["ai-key-file"] = s.aiKeyFile()
+	return writeSecret(s.aiKeyFile(), given.AIKey+"\n")
 }
 
 // loadKey returns the node's key, and stores a new one first. A token binds to the first key that

@@ -26,6 +26,10 @@ type machine interface {
 	canUse(ctx context.Context, dir string) bool
 	// start gives files to the node's user, and reports whether it has made the node run.
 	start(ctx context.Context, own []string, changed bool) (bool, error)
+	// runsOther reports whether the service runs another file than the program that is there now.
+	runsOther(ctx context.Context, program string) bool
+	// uninstall stops the service, and removes its unit.
+	uninstall(ctx context.Context, unit string) error
 }
 
 func openMachine(dir string) (machine, layout, error) {
@@ -48,6 +52,9 @@ func (directory) prepare(context.Context, string) error { return nil }
 func (directory) makeOwnDir(dir string) error           { return os.MkdirAll(dir, 0o700) }
 
 func (directory) start(context.Context, []string, bool) (bool, error) { return false, nil }
+
+func (directory) runsOther(context.Context, string) bool         { return false }
+func (directory) uninstall(_ context.Context, unit string) error { return removeFiles(unit) }
 
 func (directory) chooseProgram(old string) (string, error) {
 	if exists(old) {

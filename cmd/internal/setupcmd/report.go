@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -60,13 +63,7 @@ func (s *setup) awaitNode(ctx context.Context) error {
 				readTheLog)
 		}
 	}
-	servers := []string{s.formatServer()}
-	cl, err := shell.DialServers(ctx, servers, client.Options{TLS: s.tlsDir(), Logger: s.log})
-	if err != nil {
-		return err
-	}
-	defer cl.Close()
-	status, err := shell.StatusFrom(ctx, cl, servers)
+	status, err := s.readStatus(ctx)
 	if err != nil {
 		return err
 	}
@@ -74,6 +71,9 @@ func (s *setup) awaitNode(ctx context.Context) error {
 		return s.refuseData()
 	}
 	s.members = len(status.Nodes)
+	if err := s.examine(ctx, status); err != nil {
+		return err
+	}
 	s.say("\nThe node serves at %s. The cluster has %s.", s.Advertise,
 		shell.Plural(s.members, "server"))
 	for _, n := range status.Nodes {
@@ -83,6 +83,32 @@ func (s *setup) awaitNode(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (s *setup) dialNode(ctx context.Context) (*client.Client, error) {
+	return shell.DialServers(ctx, []string{s.formatServer()},
+		client.Options{TLS: s.tlsDir(), Logger: s.log})
+}
+
+func (s *setup) readStatus(ctx context.Context) (ops.Status, error) {
+	cl, err := s.dialNode(ctx)
+	if err != nil {
+		return ops.Status{}, err
+	}
+	defer cl.Close()
+	return shell.StatusFrom(ctx, cl, []string{s.formatServer()})
+}
+
+// warnOfLeftovers names what this run has not brought up to date.
+func (s *setup) warnOfLeftovers(files []editable) {
+	if unit := files[1]; unit.edited {
+		s.warn("%s has been edited, so it is not brought up to date; %s; then add --force",
+			unit.path, unit.remedy)
+	}
+	if self, err := os.Executable(); err == nil && s.dir == "" && !isSameProgram(self, s.Program) {
+		s.warn("the service runs %s, which is another program than this one; to upgrade, run "+
+			"`install %s %[1]s`, and repeat the command", s.Program, self)
+	}
 }
 
 func (s *setup) isReady(ctx context.Context) bool {
@@ -128,8 +154,13 @@ func (s *setup) printAdvice() {
 	if s.Unfinished {
 		s.say("This server has the CA's key. If it is stolen, you must rotate the CA.")
 	}
-	if s.token != nil {
+	switch {
+	case len(s.problems) > 0:
+	case s.token != nil:
 		s.say("\nAdd this server to the DNS records of the cluster's name and of your sites.")
+	case s.Login != "" && s.hasFlag("workers"):
+		s.say("\nA Worker without routes answers at NAME.%s. Point *.%[1]s at this server too.",
+			s.name())
 	}
 	if s.restored {
 		s.say("\nThe cluster has a new CA, so everybody needs a new token. Revoke the old " +
@@ -140,5 +171,12 @@ func (s *setup) printAdvice() {
 			"shown only once:\n  %s login %s", loginDays, s.app.Name, s.Login)
 	} else if s.token == nil {
 		s.say("\nFor a token to log in with, run: %s token create NAME --role admin", program)
+	}
+
+	for _, p := range s.problems {
+		s.warn("%s\n  %s", cli.OnLine(p.Problem), cli.OnLine(p.Advice))
+	}
+	if len(s.problems) > 0 && s.token != nil {
+		s.warn("send no visitors to this server until `%s doctor` finds nothing", program)
 	}
 }

@@ -157,6 +157,29 @@ func (server) start(ctx context.Context, own []string, changed bool) (bool, erro
 	return true, nil
 }
 
+func (server) runsOther(ctx context.Context, program string) bool {
+	pid, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=MainPID", "--value",
+		unitName).Output()
+	running, notRunning := os.Stat("/proc/" + strings.TrimSpace(string(pid)) + "/exe")
+	installed, err := os.Stat(program)
+	return err == nil && notRunning == nil && !os.SameFile(running, installed)
+}
+
+func (server) uninstall(ctx context.Context, unit string) error {
+	if !exists(unit) {
+		return nil
+	}
+	if err := runTool(ctx, "systemctl", "disable", "--now", unitName); err != nil {
+		return err
+	}
+
+	_ = runTool(ctx, "systemctl", "reset-failed", unitName) // an error says that it has not failed
+	if err := os.Remove(unit); err != nil {
+		return err
+	}
+	return runTool(ctx, "systemctl", "daemon-reload")
+}
+
 // giveAway gives a file or a tree to a user. That user may already own parts of it, so no link may
 // lead root outside.
 func giveAway(path string, u *syscall.Credential) error {

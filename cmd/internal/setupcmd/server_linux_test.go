@@ -3,6 +3,7 @@
 package setupcmd_test
 
 import (
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
@@ -39,11 +41,12 @@ echo $! > /mnt/pid
 
 // machine is a set of namespaces with its own /etc, /var/lib, network and processes.
 type machine struct {
-	t   *testing.T
-	pid string
+	t           *testing.T
+	pid         string
+	isContainer bool
 }
 
-func newMachine(t *testing.T) machine {
+func newMachine(t *testing.T) *machine {
 	if os.Geteuid() != 0 {
 		t.Skip("setpriv needs root")
 	}
@@ -73,22 +76,27 @@ func newMachine(t *testing.T) machine {
 	_, err := c.StdinPipe() // when cat ends, so do all processes of the machine
 	check(t, err)
 	cmdtest.Start(t, c, nil).AwaitLine(t, "ready")
-	return machine{t, strconv.Itoa(c.Process.Pid)}
+	return &machine{t: t, pid: strconv.Itoa(c.Process.Pid)}
 }
 
 // run runs lines of shell, in which $R is the program.
-func (m machine) run(script string) (string, error) {
+func (m *machine) run(script string) (string, error) {
 	exe, err := os.Executable()
 	check(m.t, err)
-	c := exec.CommandContext(m.t.Context(), "nsenter", "--target", m.pid, "--mount", "--net",
-		"--pid", "sh", "-ec", script)
+	args := []string{"--target", m.pid, "--mount", "--net", "--pid"}
+	if m.isContainer {
+		args = append(args, "--all")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // also in a clean-up
+	defer cancel()
+	c := exec.CommandContext(ctx, "nsenter", append(args, "sh", "-ec", script)...)
 	c.Env = []string{"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "R=" + exe,
 		cmdtest.ProgramEnv + "=1"}
 	out, err := c.CombinedOutput()
 	return string(out), err
 }
 
-func (m machine) must(script string) string {
+func (m *machine) must(script string) string {
 	m.t.Helper()
 	out, err := m.run(script)
 	if err != nil {
@@ -106,7 +114,7 @@ func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 	if out, err := link.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for i, m := range []machine{a, b} { // the only private address is that of docker0
+	for i, m := range []*machine{a, b} { // the only private address is that of docker0
 		m.must(`ip addr add 198.51.100.` + strconv.Itoa(i+1) + `/24 dev eth0; ip link set eth0 up
 			ip link add docker0 type veth peer name container
 			ip addr add 172.17.0.1/16 dev docker0; ip link set docker0 up

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 )
@@ -27,10 +26,16 @@ func (l layout) serverFile() string   { return filepath.Join(l.config, "server.j
 func (l layout) tokenFile() string    { return filepath.Join(l.config, "token") }
 func (l layout) keyFile() string      { return filepath.Join(l.config, nodecmd.BackupKeyFile) }
 func (l layout) envFile() string      { return filepath.Join(l.config, "node.env") }
+func (l layout) addressFile() string  { return filepath.Join(l.config, nodecmd.ChosenAddressFile) }
+func (l layout) aiKeyFile() string    { return filepath.Join(l.config, "ai.key") }
 func (l layout) tlsDir() string       { return filepath.Join(l.config, "tls") }
+
+// settingsFormat is that of this release. 0.4.0 has none, and drops the fields that it lacks.
+const settingsFormat = 1
 
 // settings are the contents of setup.json. Later versions read them, so the tags never change.
 type settings struct {
+	Format    int               `json:"format,omitempty"`
 	Program   string            `json:"program"`
 	Listen    string            `json:"listen"`
 	Advertise string            `json:"advertise"` // a host
@@ -40,6 +45,10 @@ type settings struct {
 	Flags     map[string]string `json:"flags"` // those that all nodes share; "" is a flag alone
 	NodeArgs  []string          `json:"node_args,omitempty"`
 	Env       map[string]string `json:"env,omitempty"`
+	// AdvertiseChosen says that the user has not given Advertise, so it follows the server.
+	AdvertiseChosen bool `json:"advertise_chosen,omitempty"`
+	// HadBackup says that a backup was turned off, and may still need the key.
+	HadBackup bool `json:"had_backup,omitempty"`
 	// NodeJS is no entry of Flags, because each server has its own.
 	NodeJS string `json:"nodejs,omitempty"`
 	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.
@@ -132,13 +141,8 @@ func (s *settings) formatCommand(l layout) []string {
 		args = append(args, "--join", strings.Join(s.Join, ","))
 	}
 	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
-		switch value := s.Flags[name]; {
-		case value == "" || value == "true" || value == acme.DefaultDirectory:
-			args = append(args, "--"+name)
-		case name == "acme" || value == "false": // an optional value needs the =
-			args = append(args, "--"+name+"="+value)
-		default:
-			args = append(args, "--"+name, value)
+		if !s.namesFlag(name) {
+			args = append(args, formatFlag(name, s.Flags[name])...)
 		}
 	}
 	if s.backup() != "" && !s.PlainBackup {

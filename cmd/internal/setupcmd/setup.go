@@ -11,10 +11,16 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
+
+	"github.com/ringfence/ringfence/cmd/internal/address"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
 )
@@ -23,6 +29,7 @@ import (
 type setup struct {
 	options
 	shardsSet bool
+	inherited *pflag.FlagSet // of all commands
 	app       *shell.App
 	log       *slog.Logger
 	machine   machine
@@ -31,15 +38,13 @@ type setup struct {
 	old       *settings // nil the first time
 	settings            // as they will be
 	hasData   bool
-	restored  bool   // the data is from a restore, and setup has not run here before
-	givenKeys string // of --backup-key-file, if the server lacks them
-	members   int    // of the cluster, with this server; 0 if unknown
+	restored  bool          // the data is from a restore, and setup has not run here before
+	givenKeys string        // of --backup-key-file, if the server lacks them
+	members   int           // of the cluster, with this server; 0 if unknown
+	problems  []ops.Finding // of this server
 }
 
 func (s *setup) run(ctx context.Context) (err error) {
-	if s.machine, s.layout, err = openMachine(s.dir); err != nil {
-		return err
-	}
 	if err := s.inspect(); err != nil {
 		return err
 	}
@@ -49,12 +54,23 @@ func (s *setup) run(ctx context.Context) (err error) {
 	if err := s.checkPorts(); err != nil {
 		return err
 	}
-	if s.Unfinished || s.needsEnrolment() || s.givenKeys != "" || !exists(s.unit) ||
-		!reflect.DeepEqual(s.old, &s.settings) {
+	files, err := s.check()
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case s.Unfinished || s.needsEnrolment() || s.givenKeys != "" || !exists(s.serverFile()) ||
+		s.AdvertiseChosen != exists(s.addressFile()) || !reflect.DeepEqual(s.old, &s.settings) ||
+		slices.ContainsFunc(files, editable.isOutdated):
 		err = s.write(ctx)
-	} else {
+	case s.machine.runsOther(ctx, s.Program):
+		s.say("The service still runs the program that was installed before, so it restarts.")
+		s.Unfinished = true
+	default:
 		s.say("This server is already set up, so nothing changes.")
 	}
+	s.warnOfLeftovers(files)
 	if err == nil {
 		err = s.start(ctx)
 	}
@@ -64,6 +80,17 @@ func (s *setup) run(ctx context.Context) (err error) {
 	s.printAdvice()
 	s.Unfinished, s.Login = false, ""
 	return s.save()
+}
+
+// check refuses settings with which the node would not start, before the running one is stopped. It
+// returns the files that users edit.
+func (s *setup) check() ([]editable, error) {
+	if !s.needsEnrolment() || s.members > 0 { // a join learns its flags later
+		if err := nodecmd.CheckFlags(s.inherited, s.formatCommand(s.layout)[2:]); err != nil {
+			return nil, fmt.Errorf("the node would not start: %v", err)
+		}
+	}
+	return s.listEditable()
 }
 
 func (s *setup) save() error { return writeJSON(s.settingsFile(), &s.settings) }
@@ -82,6 +109,10 @@ func (s *setup) inspect() (err error) {
 	s.hasData = state == store.TargetUsed
 	claimed := s.old != nil
 	if claimed && s.old.Program != "" {
+		if twice := s.old.migrate(); len(twice) > 0 && s.nodeArgs == nil {
+			s.warn("the node keeps %s beside your flags, as it did so far; to take that back, "+
+				"give your flags after -- again", strings.Join(twice, " "))
+		}
 		return nil
 	}
 	s.old = nil // if there is one, its run failed before it had settings to keep
@@ -117,18 +148,22 @@ func (s *setup) decide(ctx context.Context) (err error) {
 		s.settings = *s.old
 		s.Flags = maps.Clone(s.Flags)
 	} else {
-		s.Flags = map[string]string{"acme": ""}
+		s.Format, s.Flags = settingsFormat, map[string]string{"acme": ""}
 		if hook.Workers != nil {
-			s.Flags["workers"], s.Flags["fetch-allow"] = "", "public"
+			s.Flags["workers"] = ""
 		}
+		s.addDefaults()
 	}
 	s.Listen, s.Redirect = cmp.Or(s.listen, s.Listen, defaultListen), cmp.Or(s.redirect, s.Redirect)
-	s.Web, s.Advertise = cmp.Or(s.web, s.Web, defaultWeb), cmp.Or(s.advertise, s.Advertise)
-	if host, _ := splitAddr(s.listen); s.advertise == "" && !isWildcard(host) {
-		s.Advertise = host
-	}
-	if s.nodeArgs != nil {
+	s.Web = cmp.Or(s.web, s.Web, defaultWeb)
+	s.decideAddress(ctx)
+	if s.nodeArgs != nil && s.token != nil { // a join takes the other flags from the cluster
 		s.NodeArgs = append([]string(nil), s.nodeArgs...)
+	} else if s.nodeArgs != nil {
+		if gone := s.replaceArgs(s.nodeArgs); len(gone) > 0 {
+			s.warn("the flags after -- replace the earlier ones, so these are dropped: %s",
+				strings.Join(gone, " "))
+		}
 	}
 	if !s.founds() &&
 		(s.shardsSet && s.shards != s.Shards || s.timing != "" && s.timing != s.Timing) {
@@ -165,24 +200,13 @@ func (s *setup) decide(ctx context.Context) (err error) {
 		s.Flags["acme"] = s.acme
 	}
 	if s.old == nil || s.renames {
-		found := resolve(ctx, s.host)
-		s.checkDNS(found)
-		if s.Advertise == "" {
-			s.Advertise = chooseAddress(found)
-		}
+		s.checkDNS(address.Resolve(ctx, s.host))
 	}
 	return s.decideBackup(ctx)
 }
 
 // write writes all files. setup.json comes first, so that a repetition knows the others as its own.
 func (s *setup) write(ctx context.Context) error {
-	if _, err := formatUnit(&s.settings, s.layout); err != nil {
-		return err
-	}
-	if b, err := os.ReadFile(s.unit); err == nil && !isUnedited(string(b)) {
-		return fmt.Errorf("%s has been edited; move it away, and give your flags after --, or use "+
-			"`systemctl edit`", s.unit)
-	}
 	s.printPlan()
 	s.Unfinished = true
 	if err := s.machine.makeDirs(s.layout); err != nil {
@@ -204,6 +228,10 @@ func (s *setup) write(ctx context.Context) error {
 	if err := obtain(ctx); err != nil {
 		return err
 	}
+	files, err := s.check()
+	if err != nil {
+		return err
+	}
 	if err := s.checkBackupDirectory(ctx); err != nil {
 		return err
 	}
@@ -216,13 +244,20 @@ func (s *setup) write(ctx context.Context) error {
 	if s.token != nil {
 		s.JoinedWith = s.token.ID()
 	}
-	unit, err := formatUnit(&s.settings, s.layout)
-	if err != nil {
+
+	// node.env comes before setup.json, or after an interruption it would look edited.
+	if err := files[0].write(); err != nil {
 		return err
 	}
-	return errors.Join(s.save(), writeSecret(s.envFile(), formatEnv(s.Env)),
-		writeJSON(s.serverFile(), map[string]string{"server": s.formatServer(), "tls": s.tlsDir()}),
-		writeFile(s.unit, []byte(unit), 0o644))
+	return errors.Join(s.save(), s.writeAddress(), files[1].write(),
+		writeJSON(s.serverFile(), map[string]string{"server": s.formatServer(), "tls": s.tlsDir()}))
+}
+
+func (s *setup) writeAddress() error {
+	if !s.AdvertiseChosen {
+		return removeFiles(s.addressFile())
+	}
+	return writeSecret(s.addressFile(), s.Advertise+"\n")
 }
 
 // writeSecrets writes the operators' token and the backup's keys. Where one is not given and has no
@@ -252,6 +287,11 @@ func (s *setup) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
 	own := []string{filepath.Dir(s.data), s.tlsDir(), s.tokenFile(), s.keyFile()}
+	for _, path := range []string{s.addressFile(), s.aiKeyFile()} {
+		if exists(path) {
+			own = append(own, path)
+		}
+	}
 	if started, err := s.machine.start(ctx, own, s.Unfinished); err != nil || !started {
 		return err
 	}

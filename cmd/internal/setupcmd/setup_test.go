@@ -6,6 +6,8 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -111,6 +113,88 @@ func TestRepetitionChangesOnlyWhatItNames(t *testing.T) {
 	}
 }
 
+func TestPermissionsCanBeTakenBack(t *testing.T) {
+	t.Parallel()
+	a, b, key := newServer(t), newServer(t), filepath.Join(t.TempDir(), "key")
+	check(t, os.WriteFile(key, []byte("the key of the models\n"), 0o600))
+	a.found("--", "--fetch-allow", "10.0.5.0/24", "--trusted-proxies", "127.0.0.0/8", "--ai-server",
+		"http://127.0.0.1:1/v1", "--ai-model", "a=b", "--ai-model", "c=d", "--ai-key-file", key)
+	a.start()
+	succeeds(t, b.setup("--join", a.createNodeToken("b")))
+	says(t, b.read("ringfence.service"), "--trusted-proxies 127", "--ai-model a=b,c=d",
+		"--ai-key-file "+b.path("ai.key"))
+	says(t, b.read("ai.key"), "the key of the models")
+
+	for _, s := range []*server{a, b} {
+		if unit := s.read("ringfence.service"); strings.Contains(unit, "public") {
+			t.Errorf("the range is added to the default:\n%s", unit)
+		}
+		o := succeeds(t, s.setup("localhost", "--", "--fetch-allow", "none"))
+		says(t, o.Stderr, "are dropped", "--trusted-proxies")
+		if args := strings.Join(s.readArgs(), " "); strings.Contains(args, "trusted") ||
+			strings.Count(args, "--fetch-allow") != 1 || !strings.HasSuffix(args, "allow none") {
+			t.Errorf("got %s", args)
+		}
+	}
+}
+
+func TestSetupStopsNoNodeForFlagsThatItRefuses(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	s.found()
+	unchanged := s.keepFiles()
+	for _, args := range []string{"--fetch-allow none,public", "--trusted-proxies 0.0.0.0/0",
+		"--zone=a/b", "--backup-keep 1h", "--web-tls /nowhere"} {
+		fails(t, s.setup(append([]string{"localhost", "--"}, strings.Fields(args)...)...),
+			"the node would not start")
+	}
+	unchanged()
+}
+
+func TestSetupRefreshesOnlyWhatNobodyHasEdited(t *testing.T) {
+	t.Parallel()
+	s, backup := newServer(t), filepath.Join(t.TempDir(), "backup")
+	s.found("--backup", backup)
+	header, body, _ := strings.Cut(s.read("ringfence.service"), "\n")
+	body += "# of another release\n"
+	check(t, os.WriteFile(s.path("ringfence.service"),
+		fmt.Appendf(nil, "%s%.4x\n%s", header[:len(header)-8], sha256.Sum256([]byte(body)), body), 0o644))
+	check(t, os.WriteFile(s.path("node.env"), []byte("GOGC=50\n"), 0o600))
+
+	succeeds(t, s.setup("localhost", "--backup", "off"))
+	if unit := s.read("ringfence.service"); strings.Contains(unit, "another release") ||
+		strings.Contains(unit, "--backup") || s.read("node.env") != "GOGC=50\n" {
+		t.Errorf("got %q and\n%s", s.read("node.env"), unit)
+	}
+
+	check(t, os.WriteFile(s.path("ringfence.service"), []byte("# mine\n"), 0o644))
+	says(t, succeeds(t, s.setup("localhost")).Stderr, "not brought up to date", "--force")
+	fails(t, cmdtest.Run(t, "setup", "--dir", s.dir, "--remove"), "has been edited")
+	succeeds(t, s.setup("localhost", "--force"))
+	says(t, s.read("ringfence.service"), "ExecStart=")
+
+	says(t, succeeds(t, cmdtest.Run(t, "setup", "--dir", s.dir, "--remove")).Stdout, "data stays")
+	succeeds(t, s.setup("localhost"))
+	s.start()
+	fails(t, cmdtest.Run(t, "setup", "--dir", s.dir, "--remove", "--delete-data"), "is running")
+	s.node.Terminate(t)
+	succeeds(t, cmdtest.Run(t, "setup", "--dir", s.dir, "--remove", "--delete-data"))
+	if left, _ := os.ReadDir(s.dir); len(left) != 1 || left[0].Name() != "backup.key" {
+		t.Errorf("the removal has left %v", left)
+	}
+}
+
+func TestNodeServesVisitorsAtAnAddressThatItCannotReach(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	s.found("--advertise", "127.0.0.99") // as behind NAT
+	s.start()
+	s.deploy("shop", `"workers_dev": true`, "")
+	if got := s.visit("shop.localhost"); got != "shop" {
+		t.Errorf("visitors get %q", got)
+	}
+}
+
 func TestACMEAloneReturnsToLetsEncrypt(t *testing.T) {
 	t.Parallel()
 	s, staging := newServer(t), "https://127.0.0.1:1/dir"
@@ -193,7 +277,7 @@ func TestSetupRefusesMistakes(t *testing.T) {
 func TestSecondServerGetsTheClustersSettings(t *testing.T) {
 	t.Parallel()
 	a, b, backup := newServer(t), newServer(t), filepath.Join(t.TempDir(), "backup")
-	a.found("--backup", backup, "--", "--fetch-allow", "10.0.5.0/24")
+	a.found("--backup", backup, "--", "--fetch-allow", "public,10.0.5.0/24")
 	a.start()
 	succeeds(t, a.run("backup", "now"))
 	token := a.createNodeToken("b")

@@ -27,13 +27,12 @@ func formatUnit(s *settings, l layout) (string, error) {
 			return "", errors.New("a setting has a line break or a control character; remove it")
 		}
 	}
-	fields := struct{ Command, Env, Writable, Backup string }{
+	fields := struct{ Command, Env, Writable string }{
 		Command:  strings.ReplaceAll(quoteForUnit(command...), "$", "$$"),
 		Env:      strings.ReplaceAll(l.envFile(), "%", "%%"), // systemd takes no quotes here
 		Writable: quoteForUnit(l.tlsDir(), "-"+l.data),
 	}
 	if isDirectory(s.backup()) {
-		fields.Backup = quoteForUnit(s.backup())
 		fields.Writable += " " + quoteForUnit("-"+s.backup())
 	}
 	var b strings.Builder
