@@ -150,7 +150,8 @@ func (l limiting) deletesInParts(ws []shard.Write, mode writeMode) bool {
 	if o := r.pending.Overflow; o != nil {
 		bytes += o.Bytes()
 	}
-	return r.s.h.opts.measureDisk().IsFilledBy(uint64(bytes))
+	// After a sync the event is no longer whole, and parts would only write each key twice.
+	return event.Split || r.s.h.opts.measureDisk().IsFilledBy(uint64(bytes))
 }
 
 // overflowMessage is overflow for the record of a new message.
