@@ -24,6 +24,7 @@ const (
 func (m *Manager) followAdvice(ctx context.Context) {
 	for pause := roundTime; sleep.For(ctx, pause) == nil; {
 		pause = roundTime
+		m.revokeRetired(ctx)
 		if h, pair := m.pickUnadvised(); h != nil {
 			m.askAdvice(ctx, h, pair)
 			pause = betweenRequests

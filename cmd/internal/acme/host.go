@@ -22,6 +22,8 @@ type host struct {
 	renewed time.Time // when its certificate was seen to replace another, or none
 	probed  time.Time // when this process has last begun a probe
 
+	revoking time.Time // when this process has last tried to revoke the retired certificates
+
 	advice  advice    // of the CA, for the record's certificate
 	advised time.Time // when a certificate was last replaced on such advice
 }

@@ -63,6 +63,7 @@ type Manager struct {
 	locks          *locks
 	prefix         string // of the records' keys. It names the CA, so another one issues everything anew.
 	generationRead time.Time
+	rekeyed        atomic.Bool // the process has begun a generation by itself, which it does only once
 
 	saving sync.Mutex // orders the changes of copies; taken before mu
 
@@ -189,7 +190,8 @@ func (m *Manager) readRecords(ctx context.Context, starting bool) error {
 	for h := range maps.Values(m.hosts) {
 		if h.record == nil {
 			unread = append(unread, h)
-		} else if !h.ordering && (h.needsCertificate(now) || now.Sub(h.looked) > rereadTime) {
+		} else if !h.ordering && (h.needsCertificate(now) || len(h.record.Retired) > 0 ||
+			now.Sub(h.looked) > rereadTime) {
 			others = append(others, h)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -259,6 +260,10 @@ func TestRekeyReplacesAndRevokesAllKeys(t *testing.T) {
 	})
 	old, _ := p.findCertificate("stolen.test")
 
+	p.vault.mu.Lock()
+	backup := maps.Clone(p.vault.entries)
+	p.vault.mu.Unlock()
+
 	var names []string
 	left, err := rekey(t.Context(), p.vault, func(name string) { names = append(names, name) })
 	if now, _ := p.findCertificate("stolen.test"); err != nil || len(left) > 0 || len(names) != 1 ||
@@ -271,10 +276,23 @@ func TestRekeyReplacesAndRevokesAllKeys(t *testing.T) {
 		isOld := func(key string) bool { return !strings.Contains(key, "#") }
 		return len(keys) == 2 && !slices.ContainsFunc(keys, isOld)
 	})
-	p.await("the CA hears of it", func() bool { return p.ca.Count("revoke-cert") == 1 })
 	err = p.newClient().RevokeCertificate(t.Context(), protocol.Account{}, old.Leaf,
 		old.PrivateKey.(crypto.Signer), protocol.ReasonKeyCompromise)
 	if !strings.Contains(fmt.Sprint(err), "alreadyRevoked") {
 		t.Errorf("a second revocation gets %v", err)
 	}
+
+	// A restore brings the deactivated account back.
+	p.vault.mu.Lock()
+	p.vault.entries = backup
+	p.vault.mu.Unlock()
+	p.mu.Lock()
+	p.generation = ""
+	clear(p.hosts)
+	p.mu.Unlock()
+	p.deploy("stolen.test", "later.stolen.test")
+	p.await("all keys are new", func() bool {
+		now, _ := p.findCertificate("stolen.test")
+		return p.has("later.stolen.test") && now != nil && !now.Leaf.Equal(old.Leaf)
+	})
 }

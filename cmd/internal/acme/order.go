@@ -86,17 +86,18 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	m.cfg.Logger.Info("ordering a certificate", "name", h.name)
 	text, err := m.issuer.Load().order(locked, h.name)
 	if err == nil {
-		err = m.keepCertificate(ctx, h,
-			&record{PEM: text, Generation: generation, pair: parsePair(text)})
-		if err == nil && old.pair != nil && old.Generation != generation {
-			// The other processes must have the new one first.
-			_ = sleep.For(ctx, 2*generationPause)
-			m.revoke(ctx, h.name, old.pair)
+		r := &record{PEM: text, Generation: generation, Retired: old.Retired, pair: parsePair(text)}
+		if old.pair != nil && old.Generation != generation {
+			r.Retired = append(slices.Clip(r.Retired), old.PEM)
 		}
-		return err
+		return m.keepCertificate(ctx, h, r)
 	} else if locked.Err() != nil { // the lock's new holder goes on
 		return nil
 	}
+	if isAccountGone(err) && !m.rekeyed.Swap(true) {
+		return m.beginGeneration(locked, generation)
+	}
+
 	failed := old.addFailure(err, sign)
 	reason, advice := failed.Failure.explain()
 	m.cfg.Logger.Warn("cannot order a certificate", "name", h.name, "error", reason,

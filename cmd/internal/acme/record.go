@@ -20,6 +20,8 @@ type record struct {
 	PEM        []byte   `json:"pem,omitempty"`        // the chain and its key
 	Failure    *failure `json:"failure,omitempty"`    // of the last order
 	Generation string   `json:"generation,omitempty"` // of the key: see Rekey
+	// Retired are certificates with their keys, of earlier generations, that are not revoked yet.
+	Retired [][]byte `json:"retired,omitempty"`
 
 	version uint64           // of its entry in the vault
 	pair    *tls.Certificate // nil without a usable PEM
@@ -98,7 +100,15 @@ func (r *record) addFailure(err error, s sign) *record {
 			f.Count += old.Count
 		}
 	}
-	return &record{PEM: r.PEM, Generation: r.Generation, Failure: f}
+	return &record{PEM: r.PEM, Generation: r.Generation, Retired: r.Retired, Failure: f}
+}
+
+// isAccountGone reports whether the CA has refused a request because the account is deactivated.
+// RFC 8555 has no type of its own for that.
+func isAccountGone(err error) bool {
+	p, _ := errors.AsType[protocol.Problem](err)
+	return p.Type == protocol.ProblemTypeUnauthorized && strings.HasPrefix(p.Detail, "Account ") &&
+		strings.Contains(p.Detail, "deactivated")
 }
 
 func findCause(problem string) cause {

@@ -1,12 +1,13 @@
 package acme
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"crypto/rand"
 	"crypto/tls"
 	"encoding/json"
-	"fmt"
+	"errors"
 	"net/http"
 	"path"
 	"strings"
@@ -40,6 +41,8 @@ func Rekey(ctx context.Context, s ops.Sender, replaced func(name string)) (left 
 // Unserved is the reason for a certificate that no process has tried to replace.
 const Unserved = "no running node or gateway of this version serves it"
 
+const unrevoked = "it has a new key, but the CA has not revoked the old certificate yet"
+
 func rekey(ctx context.Context, s store, replaced func(string)) (map[string]string, error) {
 	generation := rand.Text()
 	if err := s.Put(ctx, generationKey, []byte(generation)); err != nil {
@@ -59,6 +62,8 @@ func rekey(ctx context.Context, s store, replaced func(string)) (map[string]stri
 			case err != nil:
 				return nil, err
 			case r.pair == nil:
+			case r.Generation == generation && len(r.Retired) > 0:
+				left[name], waiting = unrevoked, append(waiting, key)
 			case r.Generation == generation:
 				progress = time.Now()
 				replaced(name)
@@ -98,7 +103,7 @@ func (m *Manager) readGeneration(ctx context.Context) (changed bool, _ error) {
 	defer m.mu.Unlock()
 	m.generation = string(e.Value)
 	for _, h := range m.hosts {
-		h.generation = m.generation
+		h.generation, h.changed = m.generation, time.Time{} // that ends the pause after a failure
 	}
 	return true, nil
 }
@@ -116,20 +121,69 @@ func (m *Manager) newClient() *protocol.Client {
 			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: m.cfg.roots}}}}
 }
 
-// revoke ends a certificate whose key has been replaced. That key signs the request, which proves
-// to the CA that it is compromised (RFC 8555, section 7.6).
-func (m *Manager) revoke(ctx context.Context, name string, old *tls.Certificate) {
-	key, ok := old.PrivateKey.(crypto.Signer)
-	if !ok || time.Now().After(old.Leaf.NotAfter) {
+// beginGeneration is for an account that the CA has deactivated. A restore has then brought back
+// the keys from before a Rekey, and none of them may stay.
+func (m *Manager) beginGeneration(ctx context.Context, old string) error {
+	e, err := m.vault.GetLatest(ctx, generationKey)
+	if e = cmp.Or(e, new(vault.Entry)); err == nil && string(e.Value) == old {
+		m.cfg.Logger.Warn("the account at the CA is deactivated, so all keys are replaced")
+		_, _, err = m.vault.Swap(ctx, generationKey, e.Version, []byte(rand.Text()))
+	}
+	// The name stays locked until this process has read it, or the next order would fail too.
+	return cmp.Or(err, sleep.For(ctx, generationPause+2*roundTime))
+}
+
+// revokePause is the time between two attempts to revoke the certificates of a name.
+const revokePause = time.Minute
+
+// revokeRetired revokes the retired certificates of one name, once the other processes have had
+// time to take the new one. They stay in the record until the CA has confirmed it.
+func (m *Manager) revokeRetired(ctx context.Context) {
+	var due *host
+	var r record
+	m.mu.Lock()
+	for _, h := range m.hosts {
+		if h.record != nil && len(h.record.Retired) > 0 && !h.ordering &&
+			time.Since(h.changed) > 2*generationPause && time.Since(h.revoking) > revokePause {
+			due, r, h.revoking = h, *h.record, time.Now()
+			break
+		}
+	}
+	m.mu.Unlock()
+	if due == nil {
 		return
 	}
 
+	var err error
+	for _, text := range r.Retired {
+		err = cmp.Or(err, m.revoke(ctx, parsePair(text)))
+	}
+	if r.Retired = nil; err == nil {
+		var e *vault.Entry
+		if e, _, err = m.vault.Swap(ctx, m.prefix+due.name, r.version, r.encode()); err == nil {
+			m.adopt(due, decodeRecord(e))
+		}
+	}
+	if err != nil && ctx.Err() == nil {
+		m.cfg.Logger.Warn("cannot revoke the certificate with the old key", "name", due.name,
+			"error", err, "effect", "it is tried again every minute")
+	}
+}
+
+// revoke signs its request with the certificate's own key, which proves to the CA that the key is
+// compromised (RFC 8555, section 7.6). old may be nil.
+func (m *Manager) revoke(ctx context.Context, old *tls.Certificate) error {
+	if old == nil || time.Now().After(old.Leaf.NotAfter) {
+		return nil
+	}
+
+	key, _ := old.PrivateKey.(crypto.Signer) // as all keys of package tls are
 	err := m.newClient().RevokeCertificate(ctx, protocol.Account{}, old.Leaf, key,
 		protocol.ReasonKeyCompromise)
-	if err != nil {
-		m.cfg.Logger.Warn("cannot revoke the certificate with the old key", "name", name,
-			"serial", fmt.Sprintf("%x", old.Leaf.SerialNumber), "error", err)
+	if p, _ := errors.AsType[protocol.Problem](err); p.Type == protocol.ProblemTypeAlreadyRevoked {
+		return nil
 	}
+	return err
 }
 
 // retireAccounts deactivates and deletes the accounts of earlier generations. The CA remembers
@@ -174,7 +228,7 @@ func (m *Manager) retireAccount(ctx context.Context, accountKey, secretKey strin
 	}
 	a = protocol.Account{Location: a.Location, PrivateKey: a.PrivateKey,
 		Status: protocol.StatusDeactivated}
-	if _, err := m.newClient().UpdateAccount(locked, a); err != nil {
+	if _, err := m.newClient().UpdateAccount(locked, a); err != nil && !isAccountGone(err) {
 		return err
 	}
 

@@ -69,7 +69,7 @@ func reportRekey(a *shell.App, count int, left map[string]string) error {
 	failed := count == 0 && len(left) > 0
 	for _, name := range slices.Sorted(maps.Keys(left)) {
 		failed = failed || left[name] != acme.Unserved
-		fmt.Fprintf(a.Err, "warning: %s keeps its key: %s\n", cli.OnLine(name),
+		fmt.Fprintf(a.Err, "warning: %s is not done: %s\n", cli.OnLine(name),
 			cli.OnLine(left[name]))
 	}
 
