@@ -8,6 +8,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -20,6 +21,27 @@ const (
 	RecordRings = "rings"
 	recordLeft  = "left" // this node has left its cluster
 )
+
+// CountOthers returns the number of other members that count on the node of a directory, by the
+// last ring that it has seen.
+func CountOthers(e *store.Engine) (int, error) {
+	if _, left, err := e.Record(recordLeft); err != nil || left {
+		return 0, err
+	}
+	b, ok, err := e.Record(RecordRing)
+	if err != nil || !ok {
+		return 0, err
+	}
+
+	r, err := ring.Decode(b)
+	if err != nil {
+		return 0, err
+	}
+	if _, ok := r.Member(e.Identity().Node); !ok {
+		return 0, nil
+	}
+	return len(r.Members()) - 1, nil
+}
 
 // RequestRings asks for the rings that a node adopted, see DecodeRings.
 const (

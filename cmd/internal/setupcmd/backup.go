@@ -38,7 +38,10 @@ func (s *setup) decideBackup(ctx context.Context) error {
 	case "":
 		return nil
 	case "off":
-		s.HadBackup, s.Env = s.HadBackup || s.backup() != "", nil
+		if s.namesFlag("backup") {
+			return errors.New("--backup is among the flags after --; give those again without it")
+		}
+		s.Env = nil
 		for _, name := range []string{"backup", "backup-every", "backup-keep"} {
 			delete(s.Flags, name)
 		}
@@ -96,9 +99,16 @@ func (s *setup) checkBucket(ctx context.Context) error {
 // restored.
 func (s *setup) checkBackupDirectory(ctx context.Context) error {
 	dir := s.backup()
+	lost := s.machine.findLostMount(dir)
 	switch {
 	case !isDirectory(dir):
 		return nil
+	case lost != "" && s.backupURL == "" && !s.needsEnrolment(): // an upgrade must not wait for it
+		s.warn("%s is not mounted, so the backup pauses", lost)
+		return nil
+	case lost != "":
+		return fmt.Errorf("%s is not mounted, so the backup would be on this server's own disk; "+
+			"mount it, and repeat the command", lost)
 	case s.token != nil:
 		if !s.machine.canUse(ctx, filepath.Join(dir, s.Cluster)) {
 			return fmt.Errorf("the cluster's backup is the directory %s, and this server's node "+

@@ -48,6 +48,7 @@ func TestServersRestartAndAreReplaced(t *testing.T) {
 	for _, s := range []*server{a, b, c} {
 		s.node.Kill(t)
 	}
+	fails(t, cmdtest.Run(t, "setup", "--dir", c.dir, "--remove", "--delete-data"), "counts on this one")
 	a.launch()
 	cmdtest.Eventually(t, "a status without a majority", func() bool {
 		return a.run("status").Code == 0

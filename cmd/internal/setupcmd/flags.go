@@ -3,6 +3,7 @@ package setupcmd
 import (
 	"maps"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 
@@ -62,11 +63,33 @@ func (s *settings) addDefaults() {
 	}
 }
 
+// dropReplaced deletes the entries of Flags that NodeArgs replace. After a rollback, 0.4.0 would
+// add them up.
+func (s *settings) dropReplaced() {
+	maps.DeleteFunc(s.Flags, func(name, _ string) bool {
+		return s.namesFlag(name) && !slices.Contains(ownFlags, name)
+	})
+}
+
+// findFlag returns the value that the node gets for a flag, or the last one of several.
+func (s *settings) findFlag(name string) string {
+	value := s.Flags[name]
+	for i, arg := range s.NodeArgs {
+		if given, ok := strings.CutPrefix(arg, "--"+name+"="); ok {
+			value = given
+		} else if arg == "--"+name && i+1 < len(s.NodeArgs) {
+			value = s.NodeArgs[i+1]
+		}
+	}
+	return value
+}
+
 // migrate brings the settings of 0.4.0 up to date. It returns the flags that the node has twice.
 //
 // That release added NodeArgs to Flags. The node keeps both, since an upgrade must not cut its
-// Workers off. It also did not note whether the user had given the address.
-func (s *settings) migrate() (twice []string) {
+// Workers off. It also did not note whether the user had given the address, so that
+// counts as chosen, unless this is the way back from a rollback and the file for it says otherwise.
+func (s *settings) migrate(l layout) (twice []string) {
 	if s.Format >= settingsFormat {
 		return nil
 	}
@@ -75,15 +98,19 @@ func (s *settings) migrate() (twice []string) {
 	host, _ := splitAddr(s.Listen)
 	ip, _ := netip.ParseAddr(s.Advertise)
 	s.AdvertiseChosen = isWildcard(host) && address.IsLocal(ip)
+	if b, err := os.ReadFile(l.addressFile()); err == nil {
+		s.AdvertiseChosen = strings.TrimSpace(string(b)) == s.Advertise
+	}
 
 	for _, name := range slices.Sorted(maps.Keys(s.Flags)) {
 		// With none, the node has refused to start.
-		isNone := slices.Contains(s.NodeArgs, "none") || slices.Contains(s.NodeArgs, "--"+name+"=none")
-		if s.namesFlag(name) && !(name == "fetch-allow" && isNone) {
+		isNone := name == "fetch-allow" && s.findFlag(name) == "none"
+		if s.namesFlag(name) && !isNone && !slices.Contains(ownFlags, name) {
 			flag := formatFlag(name, s.Flags[name])
 			s.NodeArgs = slices.Concat(flag, s.NodeArgs)
 			twice = append(twice, strings.Join(flag, " "))
 		}
 	}
+	s.dropReplaced()
 	return twice
 }

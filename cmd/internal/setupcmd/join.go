@@ -114,6 +114,7 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 		return addr == s.formatGossip(s.Advertise)
 	})
 	s.Join, s.Flags, s.Env = others, given.Flags, given.Env
+	s.dropReplaced()
 	s.PlainBackup = s.backup() != "" && given.BackupKeys == ""
 	s.Cluster, s.members = given.Cluster, len(others)+1
 
@@ -124,7 +125,7 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 				Advice:  "install Node.js, and repeat the command"})
 		}
 	}
-	if given.AIKey == "" {
+	if given.AIKey == "" || s.namesFlag("ai-server") || s.namesFlag("ai-key-file") {
 		return nil
 	}
 	s.Flags["ai-key-file"] = s.aiKeyFile()

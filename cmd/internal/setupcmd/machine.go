@@ -24,6 +24,8 @@ type machine interface {
 	makeOwnDir(dir string) error
 	// canUse reports whether the node's user can read and write a directory.
 	canUse(ctx context.Context, dir string) bool
+	// findLostMount returns a mount point above a directory that should be mounted, and is not.
+	findLostMount(dir string) string
 	// start gives files to the node's user, and reports whether it has made the node run.
 	start(ctx context.Context, own []string, changed bool) (bool, error)
 	// runsOther reports whether the service runs another file than the program that is there now.
@@ -53,6 +55,7 @@ func (directory) makeOwnDir(dir string) error           { return os.MkdirAll(dir
 
 func (directory) start(context.Context, []string, bool) (bool, error) { return false, nil }
 
+func (directory) findLostMount(string) string                    { return "" }
 func (directory) runsOther(context.Context, string) bool         { return false }
 func (directory) uninstall(_ context.Context, unit string) error { return removeFiles(unit) }
 

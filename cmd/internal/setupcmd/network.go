@@ -27,9 +27,9 @@ func (s *setup) checkPorts() error {
 		}
 	}
 	for _, p := range s.listPorts() {
-		_, number := splitAddr(p.addr)
-		if own[number] {
-			continue
+		host, number := splitAddr(p.addr)
+		if own[number] { // the node has the port, but perhaps at another address
+			p.addr = joinAddr(host, 0)
 		}
 		ln, err := net.Listen("tcp", p.addr)
 		if errors.Is(err, fs.ErrPermission) {

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/store"
 )
 
 // remove uninstalls the service. The data stays unless --delete-data is given, and with it all that
@@ -56,29 +58,46 @@ func (s *setup) checkRemoval(ctx context.Context) error {
 		return nil
 	}
 
-	if err == nil && len(status.Nodes) > 1 {
-		return fmt.Errorf("the cluster of %s counts on this one; first run `%s leave NODE` with "+
-			"its ID from `status`, or add --force", shell.Plural(len(status.Nodes), "server"),
-			s.app.Name)
+	others := len(status.Nodes) - 1
+	if err != nil {
+		if others, err = s.countOthers(); err != nil {
+			return fmt.Errorf("cannot tell whether a cluster counts on this server: %w; check that "+
+				"with `status` on another one, and add --force", err)
+		}
 	}
+	if others > 0 {
+		return fmt.Errorf("the cluster of %s counts on this one; first run `%s leave NODE` with "+
+			"its ID from `status`, while it runs; or `remove` it there, and add --force",
+			shell.Plural(others+1, "server"), s.app.Name)
+	}
+
 	if b, err := os.ReadFile(s.unit); err == nil && !isUnedited(string(b)) {
 		return fmt.Errorf("%s has been edited; save what you need, and add --force", s.unit)
 	}
 	return nil
 }
 
+// countOthers asks the directory of a node that does not run.
+func (s *setup) countOthers() (int, error) {
+	if state, err := store.InspectTarget(s.data, store.Options{}); state != store.TargetUsed {
+		return 0, err
+	}
+
+	e, err := store.OpenReadOnly(s.data, store.Options{Logger: s.log})
+	if err != nil {
+		return 0, err
+	}
+	defer e.Close()
+	return control.CountOthers(e)
+}
+
 // deleteData deletes setup.json last, so that an interrupted run can be repeated. It never deletes
-// the key of a backup: that may be the only copy, and the backup is all that is left.
+// the backup's key: that may be the only copy, and the settings do not know of earlier backups.
 func (s *setup) deleteData() error {
 	if err := errors.Join(os.RemoveAll(s.data), os.RemoveAll(s.tlsDir())); err != nil {
 		return err
 	}
-	keepsKey := (s.backup() != "" || s.HadBackup) && exists(s.keyFile())
-	files := []string{s.tokenFile(), s.envFile(), s.addressFile(), s.aiKeyFile()}
-	if !keepsKey {
-		files = append(files, s.keyFile())
-	}
-	if err := removeFiles(files...); err != nil {
+	if err := removeFiles(s.tokenFile(), s.envFile(), s.addressFile(), s.aiKeyFile()); err != nil {
 		return err
 	}
 	if err := removeFiles(s.settingsFile()); err != nil {
@@ -86,11 +105,9 @@ func (s *setup) deleteData() error {
 	}
 
 	s.say("The data is deleted.")
-	if keepsKey {
-		s.say("The backup stays, and so does its key, in %s.", s.keyFile())
-	}
+	s.say("Any backup stays, and so does its key. If none needs that, delete %s.", s.keyFile())
 	if s.dir == "" {
-		_, _ = os.Remove(s.config), os.Remove(filepath.Dir(s.data)) // unless they have more
+		_ = os.Remove(filepath.Dir(s.data)) // unless it has more, or is a disk
 		s.say("The program %s and the user ringfence stay.", s.Program)
 	}
 	return nil

@@ -47,8 +47,6 @@ type settings struct {
 	Env       map[string]string `json:"env,omitempty"`
 	// AdvertiseChosen says that the user has not given Advertise, so it follows the server.
 	AdvertiseChosen bool `json:"advertise_chosen,omitempty"`
-	// HadBackup says that a backup was turned off, and may still need the key.
-	HadBackup bool `json:"had_backup,omitempty"`
 	// NodeJS is no entry of Flags, because each server has its own.
 	NodeJS string `json:"nodejs,omitempty"`
 	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.

@@ -61,7 +61,7 @@ func (s *setup) run(ctx context.Context) (err error) {
 
 	switch {
 	case s.Unfinished || s.needsEnrolment() || s.givenKeys != "" || !exists(s.serverFile()) ||
-		s.AdvertiseChosen != exists(s.addressFile()) || !reflect.DeepEqual(s.old, &s.settings) ||
+		!exists(s.addressFile()) || !reflect.DeepEqual(s.old, &s.settings) ||
 		slices.ContainsFunc(files, editable.isOutdated):
 		err = s.write(ctx)
 	case s.machine.runsOther(ctx, s.Program):
@@ -90,6 +90,10 @@ func (s *setup) check() ([]editable, error) {
 			return nil, fmt.Errorf("the node would not start: %v", err)
 		}
 	}
+	if dir := s.findFlag("data"); dir != "" && !exists(dir) {
+		return nil, fmt.Errorf("the node would not start: --data %s does not exist; leave that out, "+
+			"and mount a disk at %s", dir, filepath.Dir(s.data))
+	}
 	return s.listEditable()
 }
 
@@ -109,7 +113,7 @@ func (s *setup) inspect() (err error) {
 	s.hasData = state == store.TargetUsed
 	claimed := s.old != nil
 	if claimed && s.old.Program != "" {
-		if twice := s.old.migrate(); len(twice) > 0 && s.nodeArgs == nil {
+		if twice := s.old.migrate(s.layout); len(twice) > 0 && s.nodeArgs == nil {
 			s.warn("the node keeps %s beside your flags, as it did so far; to take that back, "+
 				"give your flags after -- again", strings.Join(twice, " "))
 		}
@@ -164,7 +168,13 @@ func (s *setup) decide(ctx context.Context) (err error) {
 			s.warn("the flags after -- replace the earlier ones, so these are dropped: %s",
 				strings.Join(gone, " "))
 		}
+		if s.old != nil && s.hasFlag("workers") && !s.namesFlag("fetch-allow") &&
+			!strings.Contains(s.old.findFlag("fetch-allow"), "public") {
+			s.warn("Workers may now connect to the whole internet; to keep the limit, repeat the "+
+				"command with `--fetch-allow %s` after --", s.old.findFlag("fetch-allow"))
+		}
 	}
+	s.dropReplaced()
 	if !s.founds() &&
 		(s.shardsSet && s.shards != s.Shards || s.timing != "" && s.timing != s.Timing) {
 		s.warn("--shards and --timing count only when a cluster is founded")
@@ -255,7 +265,7 @@ func (s *setup) write(ctx context.Context) error {
 
 func (s *setup) writeAddress() error {
 	if !s.AdvertiseChosen {
-		return removeFiles(s.addressFile())
+		return writeSecret(s.addressFile(), "given\n")
 	}
 	return writeSecret(s.addressFile(), s.Advertise+"\n")
 }

@@ -135,6 +135,10 @@ func TestPermissionsCanBeTakenBack(t *testing.T) {
 			strings.Count(args, "--fetch-allow") != 1 || !strings.HasSuffix(args, "allow none") {
 			t.Errorf("got %s", args)
 		}
+		if strings.Contains(s.read("setup.json"), "public") {
+			t.Error("0.4.0 would add the default after a rollback")
+		}
+		says(t, succeeds(t, s.setup("localhost", "--")).Stderr, "whole internet", "--fetch-allow none")
 	}
 }
 
@@ -144,10 +148,12 @@ func TestSetupStopsNoNodeForFlagsThatItRefuses(t *testing.T) {
 	s.found()
 	unchanged := s.keepFiles()
 	for _, args := range []string{"--fetch-allow none,public", "--trusted-proxies 0.0.0.0/0",
-		"--zone=a/b", "--backup-keep 1h", "--web-tls /nowhere"} {
+		"--zone=a/b", "--backup-keep 1h", "--web-tls /nowhere", "--data /nowhere"} {
 		fails(t, s.setup(append([]string{"localhost", "--"}, strings.Fields(args)...)...),
 			"the node would not start")
 	}
+	_, port, _ := net.SplitHostPort(s.Web)
+	fails(t, s.setup("localhost", "--web", "192.0.2.1:"+port), "pass --web")
 	unchanged()
 }
 

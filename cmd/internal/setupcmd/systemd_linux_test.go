@@ -168,6 +168,8 @@ func TestSecondDayUnderSystemd(t *testing.T) {
 	w.awaitSite("one", "https://shop.example.com/?a", "2")
 	w.await("laptop", "ringfence status", "198.51.100.21:7420")
 	w.await("laptop", "ringfence doctor", "/mnt/backup/shop")
+	refused, _ := one.run("ringfence setup ops.example.com --backup /mnt/backup/other")
+	says(t, refused, "/mnt/backup is not mounted")
 	says(t, one.must("journalctl -u ringfence -p warning -b"), "another address")
 	check(t, os.WriteFile(filepath.Join(w.nas, "up"), nil, 0o644))
 	one.must("systemctl start mnt-backup.mount")

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -118,6 +119,9 @@ func (d *draft) setAddress(code *Code) error {
 		w.Private = true
 	}
 	if err := d.setRoutes(code); err != nil {
+		if own == "" && len(d.Warnings) > 0 { // say why it has needed all other hosts
+			err = fmt.Errorf("%s; and %w", d.Warnings[0], err)
+		}
 		return err
 	}
 
@@ -128,6 +132,9 @@ func (d *draft) setAddress(code *Code) error {
 		w.addHost(own)
 		d.Names.Tags[key] = own
 		d.hideExposed()
+		if had != "" && had != own {
+			d.warn("%s no longer answers at %s, because the cluster has another name", w.Name, had)
+		}
 	case had != "":
 		d.warn("%s no longer answers at %s; to keep that, set workers_dev = true", w.Name, had)
 	}
