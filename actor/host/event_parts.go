@@ -92,7 +92,8 @@ func (r *run) pushLarge(outward bool) error {
 
 // resetAfter resets the object, whose memory may hold what was not stored.
 func (r *run) resetAfter(err *actor.Error) {
-	if b := r.b; !r.s.over.Load() {
+	b := r.b
+	if !r.s.over.Load() {
 		b.broken.CompareAndSwap(nil, &fatal{err: err, unsure: err.Outcome == actor.MayHaveRun})
 		b.interrupt(b.broken.Load())
 	}

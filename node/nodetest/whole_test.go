@@ -142,7 +142,8 @@ func TestToolsSeeAWholeEventInEachPhase(t *testing.T) {
 				time.Sleep(20 * time.Millisecond)
 				continue
 			}
-			if point := mustMoment(t, c); findPhase(c) == phase {
+			point := mustMoment(t, c)
+			if findPhase(c) == phase {
 				points[phase] = point
 			}
 		}

@@ -71,7 +71,8 @@ func TestVisitorsLeaveAFailureForTheMoveOfDNS(t *testing.T) {
 	h, credit := host{record: new(record)}, 5*refill
 	for now := epoch; now.Before(epoch.Add(day)); now = now.Add(time.Second) {
 		credit = min(credit+time.Second, 5*refill)
-		if h.noteVisitor(now); h.isDue(now) {
+		h.noteVisitor(now)
+		if h.isDue(now) {
 			r := h.record.addFailure(refused, h.sign)
 			r.version, credit = uint64(now.Unix()), credit-2*refill
 			h.adopt(r, now)
@@ -89,16 +90,19 @@ func TestAdviceRenewsOnce(t *testing.T) {
 	var h host
 	h.adopt(issueAt(epoch), epoch)
 	now := epoch.Add(day)
-	if h.advice = (advice{end: epoch.Add(61 * day), at: epoch.Add(59 * day)}); h.isDue(now) {
+	h.advice = advice{end: epoch.Add(61 * day), at: epoch.Add(59 * day)}
+	if h.isDue(now) {
 		t.Error("the usual window is due")
 	}
 
 	revoked := advice{end: now, at: now.Add(-time.Hour)}
-	if h.advice = revoked; !h.isDue(now) {
+	h.advice = revoked
+	if !h.isDue(now) {
 		t.Error("a revoked certificate stays")
 	}
 	h.adopt(issueAt(now), now)
-	if h.advice = revoked; h.isDue(now.Add(time.Minute)) || !h.isDue(now.Add(advisedPause)) {
+	h.advice = revoked
+	if h.isDue(now.Add(time.Minute)) || !h.isDue(now.Add(advisedPause)) {
 		t.Error("a CA that always advises a renewal gets no pause, or no renewal")
 	}
 }

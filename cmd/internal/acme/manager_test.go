@@ -23,6 +23,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/acmetest"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/web"
@@ -203,6 +204,7 @@ func TestDroppedNameIsNotRenewed(t *testing.T) {
 }
 
 func TestProbeFindsThatDNSHasMoved(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	for _, open := range []string{"80", "443"} {
 		t.Run(open, func(t *testing.T) {
@@ -252,6 +254,7 @@ func TestRevokedCertificateIsReplaced(t *testing.T) {
 }
 
 func TestRekeyReplacesAndRevokesAllKeys(t *testing.T) {
+	slowtest.Only(t)
 	p := startPort(t, 0)
 	p.deploy("stolen.test")
 	p.await("it is stored", func() bool {

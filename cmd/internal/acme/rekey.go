@@ -158,7 +158,8 @@ func (m *Manager) revokeRetired(ctx context.Context) {
 	for _, text := range r.Retired {
 		err = cmp.Or(err, m.revoke(ctx, parsePair(text)))
 	}
-	if r.Retired = nil; err == nil {
+	r.Retired = nil
+	if err == nil {
 		var e *vault.Entry
 		if e, _, err = m.vault.Swap(ctx, m.prefix+due.name, r.version, r.encode()); err == nil {
 			m.adopt(due, decodeRecord(e))

@@ -43,7 +43,8 @@ It needs a node's certificate, so run it as root on a server.`,
 
 		replaced := []string{}
 		left, err := acme.Rekey(c.Context(), cl, func(name string) {
-			if replaced = append(replaced, name); !asJSON {
+			replaced = append(replaced, name)
+			if !asJSON {
 				fmt.Fprintf(a.Out, "%s has a new key.\n", cli.OnLine(name))
 			}
 		})

@@ -22,7 +22,8 @@ func (s *setup) remove(ctx context.Context) (err error) {
 		s.say("This server is not set up, so nothing changes.")
 		return nil
 	}
-	if s.settings = *s.old; s.host != "" && s.host != s.name() {
+	s.settings = *s.old
+	if s.host != "" && s.host != s.name() {
 		return fmt.Errorf("this server is set up as %s; check where you are", s.name())
 	}
 	if err := s.checkRemoval(ctx); err != nil {

@@ -59,6 +59,15 @@ func (w *secondDay) addServer(name, program string) *container {
 	return c
 }
 
+// move reboots a server, which then has another address.
+func (w *secondDay) move(name, ip string) {
+	c := w.servers[name]
+	c.shutDown()
+	addresses[name] = ip
+	c.net.Shell(w.t, "ip addr flush dev eth0", "ip addr add "+ip+"/24 dev eth0")
+	c.boot()
+}
+
 func (w *secondDay) lose(name string) {
 	w.servers[name].cutPower()
 	w.servers[name].net.Shell(w.t, "ip link set eth0 down")
@@ -160,10 +169,7 @@ func TestSecondDayUnderSystemd(t *testing.T) {
 
 	// The server comes back at another address, and its file server does not.
 	check(t, os.Remove(filepath.Join(w.nas, "up")))
-	one.shutDown()
-	addresses["one"] = "198.51.100.21"
-	one.net.Shell(t, "ip addr flush dev eth0", "ip addr add 198.51.100.21/24 dev eth0")
-	one.boot()
+	w.move("one", "198.51.100.21")
 	w.point("one")
 	w.awaitSite("one", "https://shop.example.com/?a", "2")
 	w.await("laptop", "ringfence status", "198.51.100.21:7420")
@@ -183,6 +189,11 @@ func TestSecondDayUnderSystemd(t *testing.T) {
 	w.await("laptop", "ringfence doctor", "nothing is wrong")
 	out, _ := w.machines["two"].run("ringfence setup --remove")
 	says(t, out, "counts on this one")
+
+	// A member comes back at another address.
+	w.move("three", "198.51.100.23")
+	w.await("laptop", "ringfence status", "198.51.100.23:7420")
+	w.await("laptop", "ringfence doctor", "nothing is wrong")
 
 	// The first address of the name is that of a dead server.
 	key := one.must("cat /etc/ringfence/backup.key")
