@@ -186,7 +186,7 @@ func (k *kit) crowd(n int, each string) []error {
 	return errs
 }
 
-// fills returns how many items fit into a batch, and the error of the next one.
+// fills returns how many items an event can write, and the error of the next one.
 func fills(size int) func(*kit) string {
 	return func(k *kit) string {
 		return k.inside(func(ctx context.Context, s *actor.State) string {
@@ -209,8 +209,16 @@ var storageLimits = []limitCase{
 					put(ctx, long, 1), put(ctx, "v", make([]byte, 2<<20-4)))
 			})
 		}},
-	{name: "bytes of a batch", want: "7 batch-too-large/ran", run: fills(1 << 20)},
-	{name: "keys of a batch", want: "10000 batch-too-large/ran", run: fills(1)},
+	{name: "more bytes than a batch", want: "ok", run: func(k *kit) string {
+		return k.inside(func(ctx context.Context, s *actor.State) string {
+			var err error
+			for n := 0; n < 10 && err == nil; n++ {
+				err = s.Storage().Put(ctx, fmt.Sprint(n), make([]byte, 1<<20))
+			}
+			return verdict(err)
+		})
+	}},
+	{name: "more keys than a batch", want: "no limit", run: fills(1)},
 	{name: "StorageLimit", want: "2 storage-full/ran", run: fills(400),
 		opts: []actor.ClassOption{actor.StorageLimit(1000)}},
 	{name: "time of a transaction", want: "ok true", run: func(k *kit) string {

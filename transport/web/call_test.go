@@ -65,7 +65,7 @@ func TestProblems(t *testing.T) {
 		code, outcome, app string
 	}{
 		{"/Desk/a/Sold", "", "", 422, "App", "ran", "sold-out"},
-		{"/Desk/a/Fill", "", "", 422, "BatchTooLarge", "ran", ""},
+		{"/Desk/a/Overfill", "", "", 422, "BatchTooLarge", "ran", ""},
 		{"/Small/a/Fill", "", "", 422, "StorageFull", "ran", ""},
 		{"/Desk/a/Relay", `"Nothing"`, "", 422, "UnknownMethod", "ran", ""},
 		{"/Desk/a/Relay", `"Panic"`, "", 422, "Panic", "ran", ""},

@@ -64,6 +64,11 @@ func (d *Desk) Fill(ctx context.Context) error {
 	return nil
 }
 
+// Overfill returns the error of an event that is beyond its limit.
+func (d *Desk) Overfill(context.Context) error {
+	return &actor.Error{Code: actor.CodeBatchTooLarge, Message: "cannot write so much"}
+}
+
 func classes() []actor.Class {
 	return []actor.Class{actor.Define("Desk", newDesk), actor.Define("Porch", newPorch),
 		actor.Define("Small", newDesk, actor.StorageLimit(10))}

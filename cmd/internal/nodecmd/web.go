@@ -21,8 +21,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/ports"
@@ -171,13 +171,20 @@ func (p *WebPort) close() error {
 	return p.ln.Close()
 }
 
+// runner is a *node.Node. With that type, package cmd would compile the host's generic types too.
+type runner interface {
+	Run(context.Context) error
+	Ring() *ring.Ring
+	LocalAddr() string
+}
+
 // beside runs a node and serves the port at the same time. If one of them ends, so does the other.
 // The port has its own client, which outlives the node's. So requests in progress can end while the
 // node stops.
 //
 // The visitors of a cluster's only node have nowhere else to go. So that one goes on serving until
 // the requests in progress have ended, and closes its port last.
-func (p *WebPort) beside(ctx context.Context, n *node.Node, grace time.Duration) error {
+func (p *WebPort) beside(ctx context.Context, n runner, grace time.Duration) error {
 	if p == nil {
 		return n.Run(ctx)
 	}
