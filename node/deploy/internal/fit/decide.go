@@ -132,7 +132,7 @@ func (d *draft) checkSettings() {
 		d.use(closing, "closing WebSockets")
 	}
 	if q.HasClasses && (q.Defers || stored.Delay > 0) {
-		d.use(deferring, "code_update_strategy")
+		d.use(deferring, "a deferred update")
 	}
 	if len(q.Compat.ListChanges(compat.Settings{})) > 0 {
 		d.use(dates, "compatibility_date")

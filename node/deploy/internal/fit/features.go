@@ -48,7 +48,8 @@ var (
 		effect: "it keeps sockets open when an object loses work; when all nodes are updated, " +
 			"deploy with --sockets close"}
 	deferring = &feature{since: V040, fallback: warn, onlyNodes: true,
-		effect: "it updates objects at once; when all nodes are updated, deploy again"}
+		effect: "it ignores code_update_strategy, and updates objects at once; when all nodes are " +
+			"updated, deploy again"}
 	consumers = &feature{since: V040, fallback: warn, onlyNodes: true,
 		effect: "on newer nodes, the order of the queue is no longer kept"}
 
