@@ -82,11 +82,21 @@ func TestWorkerBelowTheConsoleNeitherUsesNorReplacesItsCookie(t *testing.T) {
 	}
 	run(`fetch("` + console + `/v1/admin/logout",
 		{ method: "POST", mode: "no-cors", credentials: "include" })`)
-	// The page cannot read a response of the console, but an object tells success from failure.
-	if got := run(`new Promise(done => document.body.append(Object.assign(
-		document.createElement("object"), { data: "` + console + `/v1/admin/status",
-			onload: () => done("loaded"), onerror: () => done("refused") })))`); got != "refused" {
-		t.Errorf("a request of the Worker's page is %s", got)
+
+	// A page cannot read the status of its GET, so the test sends the browser's header itself.
+	for site, want := range map[string]int{"same-origin": 403, "same-site": 401} {
+		q, err := http.NewRequestWithContext(t.Context(), http.MethodGet,
+			"https://"+c.All[0].Web+"/v1/admin/status", nil)
+		check(t, err)
+		q.Host = "ops.site.localhost:" + port
+		q.Header.Set("Sec-Fetch-Site", site)
+		q.AddCookie(own)
+		r, err := shell.AnyCertificate().Do(q)
+		check(t, err)
+		r.Body.Close()
+		if r.StatusCode != want {
+			t.Errorf("a deployer's cookie gets %s from a page that is %s", r.Status, site)
+		}
 	}
 
 	// A deployer may not read the status, so 200 shows that the session is still the admin's.
