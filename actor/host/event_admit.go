@@ -70,7 +70,7 @@ func (r *run) admitCode(repeated bool) ending {
 
 // readForConstructor finds what concerns a new instance.
 func (f *findings) readForConstructor(r *run) {
-	// The call may have waited long since its start. Refused now, it has not run, and is sent again.
+	// The call may have waited long. If it is refused now, it has not run, and is sent again.
 	if f.Facts = admission.Moved.If(r.s.over.Load()); f.Facts != 0 {
 		return
 	}

@@ -86,7 +86,7 @@ type Options struct {
 
 	// TempDir is where large events keep their values. "": the system's directory for such files.
 	TempDir string
-	// Disk returns the space of the disk of TempDir and the shards, if that is known. It may be nil.
+	// Disk returns the space of the disk of TempDir and the shards, if known. It may be nil.
 	Disk func() (_ limit.Disk, known bool)
 	// BackupLags reports whether the log that is kept for the backup will soon reach its limit. It
 	// may be nil.

@@ -105,7 +105,7 @@ func (c *change) commit(f *file, err error) error {
 	c.dropDraft(f)
 	c.spoiled = err != nil
 	if err == nil {
-		// If the pages were staged, the stored head is not the draft's. The next use meets an error.
+		// Staged pages have another head than the draft. The next use meets any error again.
 		_ = f.File.Begin()
 	}
 	return err

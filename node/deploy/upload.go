@@ -29,7 +29,7 @@ type Upload struct {
 	Local    []binding.Binding // the bindings that each process provides by itself
 	// PrefersPrivate says that the project asks for no address. It is not part of the version.
 	PrefersPrivate bool
-	// WorkersDev says whether the project asks for a host of its own. It is not part of the version.
+	// WorkersDev says whether the project asks for its own host. It is not part of the version.
 	WorkersDev plan.WorkersDev
 	// Routes are the project's, for plan.ParseRoute. They are not part of the version.
 	Routes []string

@@ -21,8 +21,8 @@ type WorkersDev string
 const (
 	WorkersDevOff WorkersDev = "off"
 	WorkersDevOn  WorkersDev = "on"
-	// WorkersDevDefault is Cloudflare's default for a project without routes. It is not enough for a
-	// Worker that has been deployed without its own host: that would be a way in which nobody knows.
+	// WorkersDevDefault is Cloudflare's default for a project without routes. It gives no host to
+	// an existing Worker that never had one: its owner would not expect visitors there.
 	WorkersDevDefault WorkersDev = "default"
 )
 
