@@ -60,7 +60,7 @@ func TestUsageErrors(t *testing.T) {
 		{"bench counter --start 3 --server 127.0.0.1:1", []string{"only one of them"}},
 		{"bench counter --start 0", []string{"0 nodes"}},
 		{"bench counter --rate=-1", []string{"a rate of -1"}},
-		{"bench frobnicate", []string{"hot, spread", "counter or all"}},
+		{"bench frobnicate", []string{"hot, spread", "counter, call or all"}},
 		{"bench hot now", []string{"1 argument:"}},
 		{"bench hot --plot latency.gif", []string{"--plot latency.gif", ".svg or .png"}},
 		{"bench hot --shards 8 --server 127.0.0.1:1", []string{"--shards 8"}},
