@@ -46,8 +46,12 @@ func Open(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID) (*Backup
 }
 
 // open is Open, but the head may be nil.
-func open(ctx context.Context, f files) (*Backup, error) {
+func open(ctx context.Context, f files) (*Backup, error) { return openFrom(ctx, f, 0) }
+
+// openFrom is open for a reader that needs no file before a number.
+func openFrom(ctx context.Context, f files, floor uint64) (*Backup, error) {
 	b := &Backup{chain: newChain(f), whole: map[string]bool{}}
+	b.floor = floor
 	if err := b.findHead(ctx); err != nil {
 		return nil, err
 	}

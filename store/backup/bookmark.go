@@ -58,3 +58,9 @@ func ChooseAt(ctx context.Context, b bucket.Bucket, cluster string, w When) (*Ba
 func (b *Backup) Bookmark(n Name) string {
 	return b.head.formatBookmark(n)
 }
+
+// Selects reports whether what a user has given, which may be nothing, allows a cluster.
+func Selects(cluster string, w When, c ring.ClusterID) bool {
+	return strings.HasPrefix(c.String(), strings.ToLower(strings.TrimSpace(cluster))) &&
+		strings.HasPrefix(c.String(), w.cluster)
+}

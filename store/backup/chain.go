@@ -23,6 +23,7 @@ type chain struct {
 	beyond []error // why the files after head do not count
 	top    ref     // the last file of the highest token, readable or not
 	fork   uint64  // of an earlier chain: the last file that it shares with a later one
+	floor  uint64  // runs that end before this number may be left out
 
 	dirs    map[Name][]entry // by the token and the first number of a directory
 	headers map[Name]*header
@@ -86,7 +87,7 @@ func (c *chain) follow(ctx context.Context, h *header) (err error) {
 	for last := h.Log.File.Number; h != nil; {
 		before := h.Log.Before
 		c.runs = append(c.runs, run{h.Log.File.Token, before.Number + 1, last})
-		if last = before.Number; last == 0 {
+		if last = before.Number; last == 0 || last < c.floor {
 			break
 		}
 		// Every file of a token has the same link, so any will do.

@@ -36,6 +36,8 @@ type need struct {
 	base   *base // nil if there is none
 	end    *header
 	faults []error // of newer bases
+	// continues says that base is the reader's own state at a Mark.
+	continues bool
 }
 
 // errNoBase means that all files are intact, but a shard has no base yet.
@@ -241,9 +243,8 @@ func (b *Backup) plan(ctx context.Context, h *header, toEnd, lenient bool) (*Poi
 func (b *Backup) planShards(ctx context.Context, h *header, only *ring.ShardID,
 	toEnd, lenient bool) (*Point, error) {
 	n := h.Settings.Shards
-	p := &Point{Moment: h.Log.File.moment(), IsMoment: h.Log.isMoment() && !toEnd,
-		Settings: h.Settings, Shards: make([]ShardPoint, n), b: b, needs: make([]need, n),
-		Bookmark: h.bookmark()}
+	p := b.newPoint(h)
+	p.IsMoment = p.IsMoment && !toEnd
 	find := func(ctx context.Context, s int, end *header) (err error) {
 		if only != nil && s != int(*only) {
 			p.Shards[s].Missing = true
@@ -307,6 +308,13 @@ func (b *Backup) planShards(ctx context.Context, h *header, only *ring.ShardID,
 		}
 	}
 	return p, nil
+}
+
+// newPoint returns the point at the end of h, without the way to it.
+func (b *Backup) newPoint(h *header) *Point {
+	n := h.Settings.Shards
+	return &Point{Moment: h.Log.File.moment(), IsMoment: h.Log.isMoment(), Settings: h.Settings,
+		Shards: make([]ShardPoint, n), b: b, needs: make([]need, n), Bookmark: h.bookmark()}
 }
 
 func (p *Point) lose(s int, why error) {

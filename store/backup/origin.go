@@ -17,6 +17,9 @@ type Origin struct {
 	Cluster  string `msgpack:"cluster,omitempty"`  // the source; a restore by 0.2.0 kept none
 	Bookmark string `msgpack:"bookmark,omitempty"` // empty if the source was no restore point
 	Millis   int64  `msgpack:"time,omitempty"`     // of that restore point
+	// Replaces says that the source must stand down. Declared is when an operator has said so.
+	Replaces bool  `msgpack:"replaces,omitempty"`
+	Declared int64 `msgpack:"declared,omitempty"`
 }
 
 func (o Origin) String() string {

@@ -19,7 +19,8 @@ type Selection struct {
 }
 
 // Replay yields writes. Applied in order to an empty state, they give the state at the point. A key
-// may come many times. The receiver may keep the writes. Missing shards are left out.
+// may come many times. The receiver may keep the writes. Missing shards are left out. After
+// [FindSince], only the shards of [Point.Reloaded] begin empty.
 func (p *Point) Replay(ctx context.Context, sel Selection,
 	apply func(ring.ShardID, []shard.Write) error) error {
 	for _, s := range sel.Shards {
@@ -28,7 +29,9 @@ func (p *Point) Replay(ctx context.Context, sel Selection,
 		}
 	}
 	err := (&replay{Point: p, sel: sel, apply: apply}).run(ctx)
-	if isFault(err) {
+	if isFault(err) && len(p.Reloaded()) < len(p.Shards) {
+		return fmt.Errorf("%w: %w", ErrBroken, err)
+	} else if isFault(err) {
 		return p.b.explain(ctx, err, p.Name.Number, sel)
 	}
 	return err

@@ -139,3 +139,6 @@ func parseUnit(s string) time.Duration {
 	d, _ := time.ParseDuration("1" + s) // 0 after an error
 	return d
 }
+
+// IsEnd reports whether w is the end of the backup, which is not a restore point.
+func (w When) IsEnd() bool { return w.end }

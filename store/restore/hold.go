@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// oldHolds has the records of holds in the old cluster that route drops, by shard and key.
+// oldHolds has the records of holds in the old cluster that Route drops, by shard and key.
 type oldHolds struct {
 	records []map[string]shard.Hold
 	saved   int64 // when the data was saved, in milliseconds; 0 unless both clusters are held

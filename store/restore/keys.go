@@ -7,12 +7,12 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// route decides what becomes of one write of an old shard. It returns the write for the new shard
+// Route decides what becomes of one write of an old shard. It returns the write for the new shard
 // of an object, or an empty class if the write is dropped.
 //
 // A key of an unknown kind is refused. It may belong to an object or to its shard, so both keeping
 // and dropping it could give the new cluster a state that the old one never had.
-func route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ error) {
+func Route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ error) {
 	if c, k, rest, ok := shard.ParseObject(w.Key); ok {
 		keep, err := keepOfObject(&w, rest, noAlarms)
 		if !keep {

@@ -61,7 +61,7 @@ func (l *loader) close() error {
 func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) error {
 	for _, w := range ws {
 		l.held.addWrite(old, w)
-		w, class, key, err := route(w, l.noAlarms)
+		w, class, key, err := Route(w, l.noAlarms)
 		if err != nil {
 			return fmt.Errorf("cannot restore shard %d: %w", old, err)
 		}

@@ -240,7 +240,7 @@ func FuzzRoute(f *testing.F) {
 		if remove {
 			w = shard.Write{Key: key, End: rest, Delete: true}
 		}
-		w, class, object, err := route(w, false)
+		w, class, object, err := Route(w, false)
 		if err != nil || class == "" || !w.IsRange() || !w.Removes(other) {
 			return
 		}
