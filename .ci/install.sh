@@ -37,6 +37,15 @@ need_weed() {
   exit 1
 }
 
+# need_datasette installs Datasette into the cache, unless it is on the PATH.
+need_datasette() {
+  PATH=$PATH:$cache/datasette/bin
+  command -v datasette >/dev/null && return
+  micromamba create -y -q -p "$cache/datasette" -c conda-forge datasette >/dev/null 2>&1 && return
+  echo 'cannot install Datasette: put it or micromamba on the PATH'
+  exit 1
+}
+
 # Wrangler needs Node 22.
 need_node22() {
   PATH=$cache/node22/bin:$PATH

@@ -419,6 +419,12 @@ step_release() {
   must_run slow_test "$clusters" -run '^TestKill$' -kill.binary "$binary"
 }
 
+step_mirror() {
+  need 'command -v sqlite3 && command -v ip' sqlite3 iproute2
+  need_datasette
+  run_own_tests
+}
+
 step_s3() {
   need 'command -v curl' curl
   need_weed

@@ -84,7 +84,8 @@ func newRoot(a *shell.App) *cobra.Command {
 		objectcmd.NewSchedule(a))
 	addGroup(root, "Back up and recover", backupcmd.NewBackup(a), backupcmd.NewRestore(a),
 		backupcmd.NewRewind(a),
-		backupcmd.NewResume(a), backupcmd.NewExport(a), backupcmd.NewImport(a))
+		backupcmd.NewResume(a), backupcmd.NewExport(a), backupcmd.NewImport(a),
+		backupcmd.NewMirror(a))
 	root.AddCommand(versionCommand(a))
 	addCompletion(a, root)
 	addHelp(a, root)
@@ -105,7 +106,7 @@ func explainFlagError(c *cobra.Command, err error) error {
 // bench starts nodes depends on its flags, so it checks by itself.
 func checkSystem(c *cobra.Command) error {
 	switch c.Name() {
-	case "node", "gateway", "up", "dev", "demo", "restore", "setup":
+	case "node", "gateway", "up", "dev", "demo", "restore", "mirror", "setup":
 		if c.Parent() == c.Root() {
 			return system.CheckServer(c.Name())
 		}

@@ -20,28 +20,41 @@ func read(ctx context.Context, s pagefile.Store, query string,
 	}
 	defer e.close()
 	return e.use(ctx, func() error {
-		if err := e.internal("PRAGMA query_only = ON"); err != nil {
+		if err := e.forbidWrites(); err != nil {
 			return err
 		}
-		st, err := e.last(query)
-		if err != nil {
-			return err
-		}
-		r := &result{st: st, columns: st.columns}
+
 		none := true
-		for ; st.Step(); none = false {
-			if err := checkRow(st); err != nil {
-				return err
-			}
-			if err := row(r.columns, r.row()); err != nil {
-				return err
-			}
-		}
-		if err := st.Err(); err != nil || !none {
+		columns, err := e.readRows(query, func(columns []string, values []any) error {
+			none = false
+			return row(columns, values)
+		})
+		if err != nil || !none {
 			return err
 		}
-		return row(r.columns, nil)
+		return row(columns, nil)
 	})
+}
+
+func (e *engine) forbidWrites() error { return e.internal("PRAGMA query_only = ON") }
+
+// readRows calls row for each row of a query, and returns the names of its columns.
+func (e *engine) readRows(query string, row func([]string, []any) error) ([]string, error) {
+	st, err := e.last(query)
+	if err != nil {
+		return nil, err
+	}
+
+	r := &result{st: st, columns: st.columns}
+	for st.Step() {
+		if err := checkRow(st); err != nil {
+			return nil, err
+		}
+		if err := row(r.columns, r.row()); err != nil {
+			return nil, err
+		}
+	}
+	return r.columns, st.Err()
 }
 
 // checkRow refuses a row that is too large to copy. SQLite's bound on its own memory does not see

@@ -21,7 +21,8 @@ func TestMain(m *testing.M) {
 				actor.Define("Stuck", newStuck), actor.Define("Relay", newRelay),
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
 				actor.Define("Several", newSeveral), actor.Define("Books", newBooks),
-				actor.Define("Crate", newCrate)),
+				actor.Define("Crate", newCrate), actor.Define("Till", newTill),
+				actor.Define("Shelf", newShelf)),
 			Web:          newFront,
 			Authenticate: knowUser,
 		}.Main()

@@ -1,0 +1,183 @@
+package mirror
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+)
+
+const (
+	objectColumn = "_object"
+	storageTable = "_storage"
+	maxColumns   = 2000 // SQLite's limit
+)
+
+// catalog maps the names in objects to those in the file. _tables and _columns keep it, so a name
+// never changes its meaning.
+type catalog struct {
+	tables map[source]*table
+}
+
+// source is a table as the objects of a class know it.
+type source struct {
+	class     string
+	name      string // folded
+	isStorage bool
+}
+
+// table is a table of the file.
+type table struct {
+	name    string
+	columns map[string]string // by their folded names in objects
+	taken   map[string]bool   // the folded names in the file
+}
+
+func newTable(name string) *table {
+	return &table{name, map[string]string{}, map[string]bool{objectColumn: true}}
+}
+
+// fold returns one text for all names that SQLite takes as equal. It knows only the case of ASCII.
+func fold(name string) string {
+	b := []byte(name)
+	for i, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[i] += 'a' - 'A'
+		}
+	}
+	return string(b)
+}
+
+// chooseName returns wanted, or the first of wanted_2, wanted_3 and so on that is free.
+func chooseName(wanted string, isTaken func(string) (bool, error)) (string, error) {
+	wanted = strings.ToValidUTF8(wanted, "\uFFFD") // most readers refuse any other name
+	for name, n := wanted, 2; ; name, n = fmt.Sprintf("%s_%d", wanted, n), n+1 {
+		if taken, err := isTaken(name); !taken || err != nil {
+			return name, err
+		}
+	}
+}
+
+func (f *file) loadCatalog() error {
+	tables, err := f.queryRows(`SELECT name, class, source FROM _tables`)
+	if err != nil {
+		return err
+	}
+	columns, err := f.queryRows(`SELECT table_name, name, source FROM _columns`)
+	if err != nil {
+		return err
+	}
+
+	c, byName := &catalog{map[source]*table{}}, map[string]*table{}
+	for _, row := range tables {
+		t := newTable(asText(row[0]))
+		c.tables[source{asText(row[1]), fold(asText(row[2])), row[2] == nil}] = t
+		byName[t.name] = t
+	}
+	for _, row := range columns {
+		if t := byName[asText(row[0])]; t != nil {
+			t.columns[fold(asText(row[2]))] = asText(row[1])
+			t.taken[fold(asText(row[1]))] = true
+		}
+	}
+	f.names = c
+	return nil
+}
+
+// findTable returns the file's table for one of a class, and creates it if there is none.
+//
+// keyed has the columns of a table that comes from the storage. Its rows are also found by the
+// first of them. Only such a table gets the name storageTable.
+func (r *round) findTable(class, name string, keyed []string) (*table, error) {
+	if r.file.names == nil {
+		if err := r.file.loadCatalog(); err != nil {
+			return nil, err
+		}
+	}
+	isStorage := keyed != nil && name == storageTable
+	key, stored := source{class, fold(name), false}, any(name)
+	if isStorage {
+		key, stored = source{class: class, isStorage: true}, nil
+	}
+	if t := r.file.names.tables[key]; t != nil {
+		return t, nil
+	}
+
+	usual := class + "." + name
+	wanted := usual
+	if strings.HasPrefix(fold(wanted), "sqlite_") { // SQLite keeps those for itself
+		wanted = "_" + wanted
+	}
+	chosen, err := chooseName(wanted, func(try string) (bool, error) {
+		if !isStorage && fold(try) == fold(class+"."+storageTable) {
+			return true, nil
+		}
+		row, err := r.file.queryRow(`SELECT 1 FROM sqlite_schema WHERE name = ? COLLATE NOCASE`, try)
+		return row != nil, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	if chosen != usual {
+		r.note("the table %q of class %s is named %q in the file", name, class, chosen)
+	}
+
+	t := newTable(chosen)
+	r.file.names.tables[key] = t
+	return t, r.createTable(t, class, stored, keyed)
+}
+
+// createTable creates a table with an index by object.
+func (r *round) createTable(t *table, class string, source any, keyed []string) error {
+	err := r.file.exec(fmt.Sprintf(`CREATE TABLE %s (%s TEXT)`, quote(t.name), objectColumn))
+	if err != nil {
+		return err
+	}
+	if _, err := r.planInsert(t, keyed); err != nil {
+		return err
+	}
+
+	indexed := objectColumn
+	if len(keyed) > 0 {
+		indexed += ", " + quote(keyed[0])
+	}
+	return errors.Join(
+		r.file.exec(fmt.Sprintf(`CREATE INDEX %s ON %s (%s)`, quote("_mirror_"+t.name),
+			quote(t.name), indexed)),
+		r.file.exec(`INSERT INTO _tables VALUES (?, ?, ?)`, t.name, class, source))
+}
+
+var errTooWide = fmt.Errorf("with those of other objects, it has more than %d columns",
+	maxColumns-1)
+
+// planInsert returns the statement that inserts an object's key and a row with these columns. It
+// adds the columns that the table lacks. They have no type, or SQLite would convert values.
+func (r *round) planInsert(t *table, columns []string) (string, error) {
+	names := []string{objectColumn}
+	for _, column := range columns {
+		name, ok := t.columns[fold(column)]
+		if !ok {
+			var err error
+			if name, err = r.addColumn(t, column); err != nil {
+				return "", err
+			}
+		}
+		names = append(names, quote(name))
+	}
+	return fmt.Sprintf(`INSERT INTO %s (%s) VALUES (?%s)`, quote(t.name), strings.Join(names, ", "),
+		strings.Repeat(", ?", len(columns))), nil
+}
+
+func (r *round) addColumn(t *table, column string) (string, error) {
+	if len(t.taken) == maxColumns {
+		return "", fmt.Errorf("cannot copy the table %q: %w", t.name, errTooWide)
+	}
+
+	name, _ := chooseName(column, func(try string) (bool, error) { return t.taken[fold(try)], nil })
+	if name != column {
+		r.note("the column %q of %q is named %q in the file", column, t.name, name)
+	}
+	t.columns[fold(column)], t.taken[fold(name)] = name, true
+	return name, errors.Join(
+		r.file.exec(fmt.Sprintf(`ALTER TABLE %s ADD COLUMN %s`, quote(t.name), quote(name))),
+		r.file.exec(`INSERT INTO _columns VALUES (?, ?, ?)`, t.name, name, column))
+}
