@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -66,10 +68,34 @@ func (connDriver) OpenFile(ctx context.Context, path string) (pagefile.Conn, err
 	}
 
 	conn.SetInterrupt(ctx)
-	if err := registerModules(conn); err != nil { // users may add virtual tables
+	// A checkpoint at the end would lock readers out for a moment.
+	_, err = conn.Config(sqlite3.DBCONFIG_NO_CKPT_ON_CLOSE, true)
+	if err == nil {
+		err = conn.BusyTimeout(openPatience)
+	}
+	if err == nil {
+		err = registerModules(conn) // users may add virtual tables
+	}
+	if err == nil {
+		err = conn.Exec(`SELECT count(*) FROM sqlite_schema`) // this creates the journals
+	}
+	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
+
+	shareIndex(path)
 	return &fileConn{conn, map[string]*sqlite3.Stmt{}}, nil
+}
+
+// openPatience is how long OpenFile waits for another connection that recovers or removes the log.
+const openPatience = 30 * time.Second
+
+// shareIndex gives the index of a write-ahead log the mode of its database. The library creates it
+// for all to read, and whoever opens it can hold locks.
+func shareIndex(path string) {
+	if info, err := os.Stat(path); err == nil {
+		_ = os.Chmod(path+"-shm", info.Mode()) // there may be none, or it is another user's
+	}
 }
 
 var escapeAmpersands = strings.NewReplacer("&", "%26")

@@ -65,8 +65,8 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 		return out, err
 	}
 	db := &databaseReader{r, id}
-	err = pagefile.Read(ctx, db, `SELECT name FROM pragma_table_list WHERE schema = 'main' AND
-		type <> 'shadow' AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
+	err = pagefile.Read(ctx, db, `SELECT name FROM pragma_table_list AS t WHERE schema = 'main' AND
+		NOT `+pagefile.IsShadow+` AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
 		func(_ []string, row []any) error {
 			if row != nil {
 				out.Tables = append(out.Tables, fmt.Sprint(row[0]))

@@ -38,3 +38,8 @@ func FindDriver() (Driver, error) {
 	}
 	return *d, nil
 }
+
+// IsShadow is an SQL condition on a row t of pragma_table_list: a virtual table has created it.
+// SQLite goes by the name alone, and would hide a user's table that FTS5 has as external content.
+const IsShadow = `(t.type = 'shadow' AND (t.name NOT LIKE '%\_content' ESCAPE '\' OR
+	(SELECT sql FROM sqlite_schema WHERE name = t.name) GLOB '*(id INTEGER PRIMARY KEY, [cl][0-9]*'))`

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -130,7 +131,7 @@ func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 		source: sourceWatch{bucket: f.cfg.Bucket, isChosen: f.cfg.Cluster != "" || f.at != ""}}
 	f.cfg.Progress = func(done, total int64) { r.steps.SetShare("reading the backup", done, total) }
 	f.cfg.Copying = func(objects int64) {
-		if objects%100 == 1 {
+		if objects%100 == 0 {
 			r.steps.SetText("writing %s: %s", f.cfg.Out, shell.Plural(int(objects), "object"))
 		}
 	}
@@ -151,7 +152,7 @@ func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 	}
 	if err == nil && r.last != nil && r.last.DamagedCount > 0 {
 		err = fmt.Errorf("cannot copy the databases of %s: their rows in %s are missing or old; see "+
-			"the column error of _objects, and rewind or delete them",
+			"the column error of _objects, and repair, rewind or delete them",
 			shell.Plural(int(r.last.DamagedCount), "object"), f.cfg.Out)
 	}
 	return err
@@ -180,9 +181,13 @@ func (r *mirrorRun) keepCurrent(ctx context.Context) error {
 func (r *mirrorRun) runRound(ctx context.Context) error {
 	steps := r.a.ShowSteps("looking for a restore point")
 	r.steps = steps
+	stopRepeating := r.repeatWhileWaiting(ctx)
 	result, err := r.mirror.Update(ctx)
+	stopRepeating()
 	steps.Stop()
-	if err != nil {
+	if err != nil && r.isMonitored() && ctx.Err() == nil {
+		return errors.Join(err, r.print(r.last.Repeat(shell.OneLine(err.Error()))))
+	} else if err != nil {
 		return err
 	}
 
@@ -195,6 +200,26 @@ func (r *mirrorRun) runRound(ctx context.Context) error {
 	err = r.print(result)
 	r.last = result
 	return errors.Join(err, stale)
+}
+
+// isMonitored reports whether the output is a stream of lags. It must go on when the rounds do not.
+func (r *mirrorRun) isMonitored() bool { return r.asJSON && r.follow && r.last != nil }
+
+// repeatPause is the time between two lines about a round that takes long.
+const repeatPause = 15 * time.Second
+
+func (r *mirrorRun) repeatWhileWaiting(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for r.isMonitored() && sleep.For(ctx, repeatPause) == nil {
+			_ = r.print(r.last.Repeat("the round has not ended yet")) // the round's own line fails too
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
 }
 
 func (r *mirrorRun) print(result *mirror.Result) error {

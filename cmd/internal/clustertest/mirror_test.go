@@ -223,13 +223,14 @@ func TestMirrorFromS3(t *testing.T) {
 
 	said := cmdtest.NewOutput()
 	follower := cmdtest.Start(t,
-		cmdtest.Command(t.Context(), append(args, "--follow", "--every", "20ms")...), said)
-	follower.AwaitLine(t, "nothing is new")
+		cmdtest.Command(t.Context(), append(args, "--follow", "--every", "20ms", "--json")...), said)
+	follower.AwaitLine(t, `"changed":false`)
 	cmdtest.Run(t, args...).Want(t, 1, "another process writes it")
 	server.SetFaults(func(s3test.Request) s3test.Fault { return s3test.Deny })
 	if !said.Wait(time.After(cmdtest.Patience), follower.Ended, "trying again") {
 		t.Fatalf("the outage is not reported: %s", said)
 	}
+	follower.AwaitLine(t, `"error":"cannot update`)
 	putCounter(old, "a", 2)
 	server.SetFaults(nil)
 	awaitBookmark(t, out, old.StorePoint())

@@ -3,14 +3,17 @@ package mirror
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-const listTables = `SELECT name, type FROM pragma_table_list WHERE schema = 'main' AND
-	type IN ('table', 'virtual') AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`
+// listTables returns each table, and whether it is virtual.
+const listTables = `SELECT name, type = 'virtual' FROM pragma_table_list AS t WHERE schema = 'main'
+	AND type <> 'view' AND NOT ` + pagefile.IsShadow + `
+	AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`
 
 // database is the copying of one object's database. It implements pagefile.Store.
 type database struct {
@@ -57,7 +60,7 @@ func (d *database) copyTables() (filled []string, _ error) {
 
 	var names []string
 	_, err = conn.Query(listTables, nil, func(_ []string, row []any) error {
-		if name := asText(row[0]); row[1] == "table" {
+		if name := asText(row[0]); asInt(row[1]) == 0 {
 			names = append(names, name)
 		} else {
 			d.note("the virtual table %q of class %s is left out", name, d.id.Class)
@@ -69,41 +72,44 @@ func (d *database) copyTables() (filled []string, _ error) {
 	}
 
 	for _, name := range names {
-		t, err := d.findTable(d.id.Class, name, nil)
+		t, err := d.copyTable(conn, name)
 		if err != nil {
-			return nil, d.fail(err)
-		}
-
-		before := d.result.Rows
-		if err := d.copyTable(conn, name, t); err != nil {
 			return nil, err
 		}
-		if d.result.Rows > before {
+		if t != nil {
 			filled = append(filled, t.name)
 		}
 	}
 	return filled, nil
 }
 
-func (d *database) copyTable(conn pagefile.Conn, name string, t *table) error {
+// copyTable returns the file's table if that has got rows.
+func (d *database) copyTable(conn pagefile.Conn, name string) (t *table, _ error) {
 	var insert string
+	prepare := func(columns []string) (err error) {
+		if t, err = d.findTable(d.id.Class, name, columns, false); err == nil {
+			insert, err = d.planInsert(t, columns)
+		}
+		return d.fail(err)
+	}
+
 	var args []any
 	columns, err := conn.Query(`SELECT * FROM `+quote(name), nil,
-		func(columns []string, row []any) (err error) {
-			if insert == "" {
-				if insert, err = d.planInsert(t, columns); err != nil {
-					return d.fail(err)
+		func(columns []string, row []any) error {
+			if t == nil {
+				if err := prepare(columns); err != nil {
+					return err
 				}
 			}
 			args = append(append(args[:0], d.id.Key), row...)
 			return d.fail(d.insert(insert, args...))
 		})
-	if err != nil || insert != "" {
-		return err
+	if err != nil {
+		return nil, fmt.Errorf("table %q: %w", name, err)
+	} else if t != nil {
+		return t, nil
 	}
-
-	_, err = d.planInsert(t, columns) // queries may name the columns of an empty table too
-	return d.fail(err)
+	return nil, prepare(columns) // queries may name the columns of an empty table too
 }
 
 // fail returns an error of the state or of the file, and remembers it.

@@ -26,7 +26,7 @@ var schema = []string{
 	fmt.Sprint("PRAGMA application_id = ", applicationID),
 	fmt.Sprint("PRAGMA user_version = ", fileFormat),
 	`CREATE TABLE _mirror (cluster TEXT, bookmark TEXT, time TEXT, round INTEGER, classes TEXT,
-		created TEXT)`,
+		rebuilt TEXT)`,
 	`CREATE TABLE _objects (class TEXT NOT NULL, key TEXT NOT NULL, state_version INTEGER,
 		alarm TEXT, changed INTEGER, deleted INTEGER, changed_at TEXT, error TEXT, tables TEXT,
 		PRIMARY KEY (class, key))`,
@@ -73,7 +73,7 @@ type status struct {
 	time              time.Time
 	round             int64
 	classes           string
-	created           string // tells a loader that the rounds have begun again
+	rebuilt           string // when all objects were last copied; rounds may have gone back then
 }
 
 // point names the restore point among those of all clusters.
@@ -102,12 +102,12 @@ func openFile(ctx context.Context, d pagefile.Driver, path string) (*file, error
 
 	f := &file{info: info}
 	if f.conn, err = d.OpenFile(ctx, path); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("%w; this user must be able to write the file, its directory, and "+
+			"the files -wal and -shm beside it", err)
 	}
 	if err := f.prepare(); err != nil {
 		return nil, errors.Join(err, f.conn.Close())
 	}
-	_ = os.Chmod(path+"-shm", info.Mode()) // it has no data, but whoever opens it can hold locks
 	return f, nil
 }
 
@@ -142,7 +142,7 @@ func (f *file) prepare() error {
 		return err
 	}
 
-	v, err := f.queryRow(`SELECT cluster, bookmark, time, round, classes, created FROM _mirror`)
+	v, err := f.queryRow(`SELECT cluster, bookmark, time, round, classes, rebuilt FROM _mirror`)
 	if err != nil {
 		return err
 	} else if v == nil {

@@ -114,6 +114,7 @@ func TestFileAndStateMayBeLostOrReplaced(t *testing.T) {
 	s.close()
 	s.must(os.WriteFile(s.cfg.Out, old, 0o600))
 	change()
+	s.want(`SELECT round, rebuilt >= time FROM _mirror`, "2|1") // a loader has seen round 2
 
 	s.close()
 	s.must(os.RemoveAll(s.cfg.Out + StateSuffix))

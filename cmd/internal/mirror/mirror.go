@@ -50,6 +50,14 @@ type Result struct {
 	Damaged      []Damage `json:"damaged,omitempty"` // the first ones
 	DamagedCount int64    `json:"damaged_count"`
 	Notes        []string `json:"notes,omitempty"`
+	// Error says why a command that follows has no newer restore point.
+	Error string `json:"error,omitempty"`
+}
+
+// Repeat describes the same file later, after a round that has failed or not ended.
+func (r *Result) Repeat(why string) *Result {
+	return &Result{Out: r.Out, Cluster: r.Cluster, Bookmark: r.Bookmark, Time: r.Time, Round: r.Round,
+		Lag: time.Since(r.Time).Seconds(), DamagedCount: r.DamagedCount, Error: why}
 }
 
 // Cost is the time that one object has taken.
@@ -223,10 +231,10 @@ func (m *Mirror) publish(ctx context.Context, result *Result) (err error) {
 	r.next.classes = m.state.Classes
 	switch {
 	case m.file == nil:
-		r.next.round, r.next.created = 1, formatTime(time.Now())
+		r.next.round = 1
 		err = m.createFile(r)
 	case m.file.point() != r.next.point():
-		r.next.round, r.next.created = m.file.round+1, m.file.created
+		r.next.round, r.next.rebuilt = m.file.round+1, m.file.rebuilt
 		err = r.run(m.state.Published != m.file.point())
 	case m.state.Published == r.next.point():
 		return nil
@@ -294,8 +302,9 @@ func (m *Mirror) explain(err error) error {
 	case errors.Is(err, pagefile.ErrBusy):
 		err = errLocked
 	case ofFile && !errors.Is(err, shard.ErrUnknownRecord):
-		err = fmt.Errorf("%w; check the disk and its free space. If the file is damaged, or one of "+
-			"its tables was changed, remove it, and it is written again", err)
+		err = fmt.Errorf("%w; check the disk and its free space, and drop an index or trigger of "+
+			"yours that refuses rows. If the file is damaged, or one of its tables was changed, "+
+			"remove it, repeat the command, and restart its readers", err)
 	}
 	return fmt.Errorf("cannot update %s: %w", m.cfg.Out, err)
 }

@@ -1,8 +1,8 @@
 package mirror
 
 import (
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -85,15 +85,15 @@ func (f *file) loadCatalog() error {
 
 // findTable returns the file's table for one of a class, and creates it if there is none.
 //
-// keyed has the columns of a table that comes from the storage. Its rows are also found by the
-// first of them. Only such a table gets the name storageTable.
-func (r *round) findTable(class, name string, keyed []string) (*table, error) {
+// A keyed table comes from the storage, and its rows are also found by their first column. Only
+// such a table gets the name storageTable.
+func (r *round) findTable(class, name string, columns []string, isKeyed bool) (*table, error) {
 	if r.file.names == nil {
 		if err := r.file.loadCatalog(); err != nil {
 			return nil, err
 		}
 	}
-	isStorage := keyed != nil && name == storageTable
+	isStorage := isKeyed && name == storageTable
 	key, stored := source{class, fold(name), false}, any(name)
 	if isStorage {
 		key, stored = source{class: class, isStorage: true}, nil
@@ -123,34 +123,38 @@ func (r *round) findTable(class, name string, keyed []string) (*table, error) {
 
 	t := newTable(chosen)
 	r.file.names.tables[key] = t
-	return t, r.createTable(t, class, stored, keyed)
+	if err := r.file.exec(`INSERT INTO _tables VALUES (?, ?, ?)`, chosen, class, stored); err != nil {
+		return nil, err
+	}
+	return t, r.createTable(t, columns, isKeyed)
 }
 
-// createTable creates a table with an index by object.
-func (r *round) createTable(t *table, class string, source any, keyed []string) error {
-	err := r.file.exec(fmt.Sprintf(`CREATE TABLE %s (%s TEXT)`, quote(t.name), objectColumn))
-	if err != nil {
-		return err
-	}
-	if _, err := r.planInsert(t, keyed); err != nil {
-		return err
+// createTable creates a table with an index by object. Its columns have no type, or SQLite would
+// convert values.
+func (r *round) createTable(t *table, columns []string, isKeyed bool) error {
+	defined := []string{objectColumn + " TEXT"}
+	for _, column := range columns {
+		name, err := r.nameColumn(t, column, nil)
+		if err != nil {
+			return err
+		}
+		defined = append(defined, quote(name))
 	}
 
 	indexed := objectColumn
-	if len(keyed) > 0 {
-		indexed += ", " + quote(keyed[0])
+	if isKeyed {
+		indexed += ", " + defined[1]
 	}
-	return errors.Join(
-		r.file.exec(fmt.Sprintf(`CREATE INDEX %s ON %s (%s)`, quote("_mirror_"+t.name),
-			quote(t.name), indexed)),
-		r.file.exec(`INSERT INTO _tables VALUES (?, ?, ?)`, t.name, class, source))
+	return r.file.execAll(
+		fmt.Sprintf(`CREATE TABLE %s (%s)`, quote(t.name), strings.Join(defined, ", ")),
+		fmt.Sprintf(`CREATE INDEX %s ON %s (%s)`, quote("_mirror_"+t.name), quote(t.name), indexed))
 }
 
 var errTooWide = fmt.Errorf("with those of other objects, it has more than %d columns",
 	maxColumns-1)
 
 // planInsert returns the statement that inserts an object's key and a row with these columns. It
-// adds the columns that the table lacks. They have no type, or SQLite would convert values.
+// adds the columns that the table lacks.
 func (r *round) planInsert(t *table, columns []string) (string, error) {
 	names := []string{objectColumn}
 	for _, column := range columns {
@@ -167,17 +171,29 @@ func (r *round) planInsert(t *table, columns []string) (string, error) {
 		strings.Repeat(", ?", len(columns))), nil
 }
 
+// rowidNames are those that SQLite allows only for the columns with which a table is created.
+var rowidNames = []string{"rowid", "oid", "_rowid_"}
+
 func (r *round) addColumn(t *table, column string) (string, error) {
+	name, err := r.nameColumn(t, column, rowidNames)
+	if err != nil {
+		return "", err
+	}
+	return name, r.file.exec(fmt.Sprintf(`ALTER TABLE %s ADD COLUMN %s`, quote(t.name), quote(name)))
+}
+
+// nameColumn chooses the name of a column in the file, and records it.
+func (r *round) nameColumn(t *table, column string, forbidden []string) (string, error) {
 	if len(t.taken) == maxColumns {
-		return "", fmt.Errorf("cannot copy the table %q: %w", t.name, errTooWide)
+		return "", errTooWide
 	}
 
-	name, _ := chooseName(column, func(try string) (bool, error) { return t.taken[fold(try)], nil })
+	name, _ := chooseName(column, func(try string) (bool, error) {
+		return t.taken[fold(try)] || slices.Contains(forbidden, fold(try)), nil
+	})
 	if name != column {
 		r.note("the column %q of %q is named %q in the file", column, t.name, name)
 	}
 	t.columns[fold(column)], t.taken[fold(name)] = name, true
-	return name, errors.Join(
-		r.file.exec(fmt.Sprintf(`ALTER TABLE %s ADD COLUMN %s`, quote(t.name), quote(name))),
-		r.file.exec(`INSERT INTO _columns VALUES (?, ?, ?)`, t.name, name, column))
+	return name, r.file.exec(`INSERT INTO _columns VALUES (?, ?, ?)`, t.name, name, column)
 }

@@ -39,11 +39,13 @@ func (r *round) run(all bool) (err error) {
 	if r.reader, err = parts.View(r.state); err != nil {
 		return err
 	}
+	r.cfg.Copying(0)
 	if err := r.file.exec(`BEGIN IMMEDIATE`); err != nil {
 		return err
 	}
 
 	if all {
+		r.next.rebuilt = formatTime(time.Now())
 		err = r.copyAll()
 	} else {
 		err = r.copyTouched()
@@ -126,9 +128,9 @@ func (r *round) commit() error {
 		r.file.exec(`DELETE FROM _objects WHERE deleted AND changed_at < ?`,
 			formatTime(n.time.Add(-keepDeleted))),
 		r.file.exec(`DELETE FROM _mirror`),
-		r.file.exec(`INSERT INTO _mirror (cluster, bookmark, time, round, classes, created)
+		r.file.exec(`INSERT INTO _mirror (cluster, bookmark, time, round, classes, rebuilt)
 			VALUES (?, ?, ?, ?, ?, ?)`,
-			n.cluster, n.bookmark, formatTime(n.time), n.round, n.classes, n.created))
+			n.cluster, n.bookmark, formatTime(n.time), n.round, n.classes, n.rebuilt))
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -89,6 +90,8 @@ func openState(dir string, c classes, fatal func(error)) (_ *state, err error) {
 	}
 
 	s.db, err = pebble.Open(dir, &pebble.Options{
+		// Pebble panics if it cannot begin its next log.
+		FS:                          vfs.OnDiskFull(vfs.Default, func() { fatal(syscall.ENOSPC) }),
 		Lock:                        s.lock,
 		Logger:                      fatalLogger(fatal),
 		FormatMajorVersion:          pebble.FormatWALSyncChunks, // finds damage in its log

@@ -24,9 +24,9 @@ type storage struct {
 
 func (r *round) openStorage(id actor.ID) (s *storage, err error) {
 	s = &storage{round: r, id: id, prefix: shard.ObjectPrefix(id.Class, id.Key)}
-	s.table, err = r.findTable(id.Class, storageTable, storageColumns)
+	s.table, err = r.findTable(id.Class, storageTable, storageColumns, true)
 	if err == nil && id.Class == binding.ClassKV {
-		s.entries, err = r.findTable(id.Class, kvTable, kvColumns)
+		s.entries, err = r.findTable(id.Class, kvTable, kvColumns, true)
 	}
 	return s, err
 }

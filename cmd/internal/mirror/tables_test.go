@@ -116,3 +116,21 @@ func TestTooManyColumnsAreOneObjectsFault(t *testing.T) {
 	}
 	s.want(`SELECT * FROM "Wide.t"`, "a|1")
 }
+
+func TestColumnsMayBeNamedLikeTheRowid(t *testing.T) {
+	s := newSite(t)
+	s.putDatabase("Shop/a", `CREATE TABLE t (oid, n); INSERT INTO t VALUES ('order', 1)`)
+	s.putDatabase("Shop/b", `CREATE TABLE t (n, ROWID); INSERT INTO t VALUES (2, 'row')`)
+	s.wantNote(s.update(), `"ROWID_2"`)
+	s.want(`SELECT oid, n, rowid_2 FROM "Shop.t"`, "order|1|; |2|row")
+}
+
+// SQLite takes a table for a shadow by its name alone.
+func TestExternalContentIsNoShadow(t *testing.T) {
+	s := newSite(t)
+	s.putDatabase("Doc/a", `CREATE TABLE docs_content (id INTEGER PRIMARY KEY, body);
+		INSERT INTO docs_content VALUES (1, 'real');
+		CREATE VIRTUAL TABLE docs USING fts5(body, content = 'docs_content', content_rowid = 'id')`)
+	s.update()
+	s.want(`SELECT body FROM "Doc.docs_content"`, "real")
+}
