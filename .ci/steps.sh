@@ -419,6 +419,12 @@ step_release() {
   must_run slow_test "$clusters" -run '^TestKill$' -kill.binary "$binary"
 }
 
+step_standby() {
+  need 'command -v curl && command -v ip' curl iproute2
+  need_weed
+  run_own_tests
+}
+
 step_mirror() {
   need 'command -v sqlite3 && command -v ip' sqlite3 iproute2
   need_datasette

@@ -22,6 +22,10 @@ const minBackupEvery = 50 * time.Millisecond
 // backup checks the settings of the backup, and returns them. It does not ask the bucket: a node
 // must start while that is down.
 func (c *Config) backup() (b backup.Config, err error) {
+	if err := c.checkSuccessors(); err != nil {
+		return b, err
+	}
+
 	b.Every = cmp.Or(c.BackupEvery, DefaultBackupEvery)
 	b.Keep = max(cmp.Or(c.BackupKeep, DefaultBackupKeep), 0)
 	switch {

@@ -130,6 +130,9 @@ type Config struct {
 	// BackupKeyFiles are files with keys from `backup keygen`. The first key encrypts the backup
 	// once all members have it; the others only decrypt. Default: no encryption.
 	BackupKeyFiles []string
+	// IgnoreSuccessors are the IDs of clusters that do not end this node, although they were restored
+	// with --replace from its cluster. The data directory remembers them. See [ErrReplaced].
+	IgnoreSuccessors []string
 	// Authorize may refuse requests that are about objects: see cmd.App. Default: none is refused.
 	Authorize func(context.Context, actor.Access) error
 	Logger    *slog.Logger

@@ -84,6 +84,8 @@ type Node struct {
 	server   atomic.Pointer[tcp.Server]        // nil before Run
 	handover atomic.Pointer[handover.Handover] // nil before the node belongs to a cluster
 	serving  chan struct{}
+	// workBegins is closed when the bucket has named no successor, or has not answered in time.
+	workBegins chan struct{}
 
 	isCurable atomic.Bool // the node stops in order to rebuild its directory
 
@@ -99,7 +101,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, log: cfg.Logger, serving: make(chan struct{}), times: admin.NewTimes()}
-	n.known = new(known)
+	n.known, n.workBegins = new(known), make(chan struct{})
 	n.known.clock = clockwatch.New(cfg.findTimeOfDay(), n.known.compareClock)
 	var err error
 	objects := func(id actor.ID) actor.Ref { return n.client.Object(id.Class, id.Key) }
@@ -120,6 +122,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Shards:         func() int { return n.known.engine.Identity().Shards },
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
+		WorkBegins:     n.workBegins,
 		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },
 		Disk: func() (limit.Disk, bool) {
 			d := n.known.engine.Disk()
@@ -281,6 +284,10 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	b.Ring = n.known.Ring
 	b.Logger = component(n.log, "backup")
 	b.AllNew = func() bool { return n.known.hasFormat(ring.Format030) }
+	b.AllStandDown = func() bool { return n.known.hasFormat(ring.Format050) }
+	if b.Succession, err = n.openSuccession(); err != nil {
+		return err
+	}
 	n.backup = backup.New(b)
 	n.rewinds = n.newRewinds()
 	n.healer = n.newHealer()

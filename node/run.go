@@ -90,7 +90,9 @@ func (n *Node) Run(ctx context.Context) error {
 	wg.Go(func() { n.security.watch(serving) })
 	wg.Go(func() { n.tokens.Follow(serving) })
 	wg.Go(func() { n.saveErrors(serving) })
-	err = n.join(ctx)
+	if err = n.join(ctx); err == nil && ctx.Err() == nil {
+		n.watchSuccessors(ctx, &wg)
+	}
 	if err == nil && ctx.Err() == nil {
 		err = n.serve(ctx)
 	} else {

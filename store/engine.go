@@ -434,6 +434,10 @@ func (e *Engine) readFormat() (ring.NodeID, error) {
 	if err != nil {
 		return 0, e.openError(err)
 	}
+	if _, ok := parseStandby(b); ok {
+		return 0, fmt.Errorf("data directory %s holds a standby, a restore that has not finished: "+
+			"to take over, run the command restore again, without --follow", e.dir)
+	}
 	if e.stage, b = cutStage(b); e.stage == stageRestoring {
 		return 0, fmt.Errorf("data directory %s holds a restore that has not finished: "+
 			"run the command restore again", e.dir)

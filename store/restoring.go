@@ -123,6 +123,9 @@ func (e *Engine) beginRestore(opts Options) error {
 	if _, err := e.checkRestore(); err != nil {
 		return err
 	}
+	if b, _ := e.readFile(fileFormat); strings.Contains(string(b), wordStandby) {
+		return fmt.Errorf("cannot restore into %s: it has become a standby; repeat the command", e.dir)
+	}
 	e.stage = stageRestoring
 	if err := e.writeFile(fileFormat, []byte("ringfence-data "+stageRestoring+"\n")); err != nil {
 		return err

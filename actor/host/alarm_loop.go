@@ -28,6 +28,11 @@ func (h *Host) alarmLoop() {
 	defer close(h.alarmsDone)
 	go h.reviewer.loop()
 	defer func() { <-h.reviewer.done }()
+	if !h.awaitWork() {
+		return
+	}
+	h.beginPost()
+
 	timer := time.NewTimer(alarmLook)
 	timer.Stop()
 	warned := map[string]bool{} // unknown classes that were logged
@@ -305,3 +310,16 @@ func (s *ownedShard) closeAlarms() {
 func nowMilli() int64 { return time.Now().UnixMilli() }
 
 func afterMilli() int64 { return time.Now().Add(time.Millisecond - 1).UnixMilli() }
+
+// awaitWork waits for Options.WorkBegins, and returns false if the host stops first.
+func (h *Host) awaitWork() bool {
+	if h.opts.WorkBegins == nil {
+		return true
+	}
+	select {
+	case <-h.opts.WorkBegins:
+		return true
+	case <-h.stop:
+		return false
+	}
+}

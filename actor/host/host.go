@@ -70,6 +70,9 @@ type Options struct {
 	// due work begins while it is, and other events wait for the next owner for a while. It is called
 	// for every event, must not block, and may be nil.
 	ClockIsUnsafe func() bool
+	// WorkBegins, if not nil, is closed when background work may begin: whatever falls due, messages
+	// and Autostart. Calls run before.
+	WorkBegins <-chan struct{}
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
@@ -190,6 +193,7 @@ type Host struct {
 	// posting is the context of the deliveries of messages. It ends with the host.
 	posting    context.Context
 	endPosting context.CancelFunc
+	postWaits  atomic.Bool // for Options.WorkBegins
 
 	alarmMu    sync.Mutex // taken after a shard's lock, never before
 	alarms     *alarm.Schedule
@@ -297,6 +301,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 	go h.janitor()
 	go h.watch.run(h.stop)
 	h.reviewer = newReviewer(h)
+	h.postWaits.Store(opts.WorkBegins != nil)
 	go h.alarmLoop()
 	return h, nil
 }

@@ -51,6 +51,20 @@ func (s *ownedShard) pausePost(paused bool) {
 	}
 }
 
+// beginPost lets the messages leave that have waited for Options.WorkBegins.
+func (h *Host) beginPost() {
+	if !h.postWaits.Swap(false) {
+		return
+	}
+	h.each(func(s *ownedShard) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.work.office != nil {
+			s.dispatch()
+		}
+	})
+}
+
 func (s *ownedShard) retryMessage(ref post.Ref, at int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -60,7 +74,7 @@ func (s *ownedShard) retryMessage(ref post.Ref, at int64) {
 
 // dispatch begins the deliveries that may begin. Call it with the lock held.
 func (s *ownedShard) dispatch() {
-	for !s.over.Load() {
+	for !s.over.Load() && !s.h.postWaits.Load() {
 		d, ok := s.work.office.Next()
 		if !ok {
 			s.work.courier.watchSlow()

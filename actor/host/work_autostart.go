@@ -33,6 +33,10 @@ func (s *ownedShard) autostart() {
 
 // start tries until the object has been activated, or the token or the host ends.
 func (s *ownedShard) start(cl *class, id actor.ID) {
+	if !s.h.awaitWork() {
+		return
+	}
+
 	key := failingKey{id, KindAutostart, ""}
 	defer s.recovers(key)
 	for f := (retry.Failure{}); !s.over.Load(); {

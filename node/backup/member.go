@@ -34,6 +34,7 @@ func (b *Service) allRequests() map[string]handler {
 		requestLift:       handle(b, b.answerLift),
 		requestLog:        handle(b, b.answerLog),
 		requestPage:       handle(b, b.answerPage),
+		requestReplaced:   handle(b, b.answerReplaced),
 	}
 }
 

@@ -1,9 +1,11 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
@@ -16,13 +18,31 @@ func (w *writer) findOrigin() *backup.Origin {
 	if !w.service.allNew() {
 		return nil
 	}
+
+	o := w.Origin
 	all, _ := w.memberFacts() // any founder will do
 	for _, f := range all {
 		if f.Origin != (backup.Origin{}) {
-			return &f.Origin
+			o = f.Origin
+			break
 		}
 	}
-	return &w.Origin
+	o.Replaces = o.Replaces && !w.staleClaim.Load()
+	return &o
+}
+
+// checkClaim decides whether the first file may tell the source to stand down.
+func (w *writer) checkClaim(ctx context.Context, files *backup.Writer) error {
+	o := cmp.Or(w.findOrigin(), &w.Origin)
+	claim, err := files.CheckClaim(ctx, *o, time.Now())
+	if claim.IsStale {
+		w.staleClaim.Store(true)
+	}
+	if claim.Warning != "" {
+		w.log.Error("the cluster that this one replaces may keep running; stop one of them yourself",
+			"source", o.Cluster, "cause", claim.Warning)
+	}
+	return err
 }
 
 // warnOfOthers tells the operator that a backup begins beside those of other clusters. After the
@@ -31,7 +51,7 @@ func (w *writer) warnOfOthers(ctx context.Context) {
 	b := w.service.cfg.Bucket
 	all, _ := backup.Clusters(ctx, b) // the writer's own requests report a failing bucket
 	others := slices.DeleteFunc(all, func(c ring.ClusterID) bool { return c == w.Settings.Cluster })
-	if len(others) == 0 {
+	if len(others) == 0 || w.Origin.Replaces {
 		return
 	}
 	advice := "if this server belongs to a cluster that still runs, restart it with --join and " +

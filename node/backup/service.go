@@ -55,6 +55,9 @@ type Config struct {
 	Logger *slog.Logger
 	// AllNew reports whether every member runs 0.3.0 or later. nil means no.
 	AllNew func() bool
+	// AllStandDown reports whether every member heeds a successor. nil means no.
+	AllStandDown func() bool
+	Succession   Succession
 }
 
 // Cluster is what a Service needs once its node belongs to a cluster.
@@ -71,6 +74,7 @@ type Service struct {
 	packer   backup.Packer
 	requests map[string]handler
 	leases   chan shard.Lease // the newest news of Lead
+	ignored  sync.Map         // the IDs of successors that were logged as ignored
 
 	mu      sync.Mutex
 	cluster *Cluster    // nil before Run

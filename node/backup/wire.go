@@ -25,6 +25,7 @@ const (
 	requestLift       = "backup.lift"
 	requestLog        = "backup.log"
 	requestPage       = "backup.page"
+	requestReplaced   = "backup.replaced"
 )
 
 // notice is what the writer tells all members with its look.

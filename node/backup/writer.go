@@ -44,6 +44,7 @@ type writer struct {
 	remembering chan struct{} // the lock of remember
 	troubled    chan struct{} // an error has occurred since the last tidy
 	sawFiles    atomic.Bool
+	staleClaim  atomic.Bool  // see backup.Claim
 	fullWishes  atomic.Int32 // requests for a full backup that wait now
 
 	choiceWishes chan chan struct{} // each is closed when watchChoice has looked
@@ -99,9 +100,12 @@ func (w *writer) open(ctx context.Context) bool {
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
 			HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
-			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin})
+			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown})
 		if err == nil {
 			err = files.CheckSource(ctx, *cmp.Or(w.findOrigin(), &w.Origin))
+		}
+		if err == nil {
+			err = w.checkClaim(ctx, files)
 		}
 		if ctx.Err() != nil {
 			return false

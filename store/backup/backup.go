@@ -62,7 +62,7 @@ func openFrom(ctx context.Context, f files, floor uint64) (*Backup, error) {
 }
 
 // Choose opens the cluster whose ID begins as given. If that is empty, there must be only one
-// apart from restore tests, which the notes of each [Point] then name.
+// apart from restore tests and replaced ones, which the notes of each [Point] then name.
 func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, error) {
 	all, err := Clusters(ctx, b)
 	if err != nil {

@@ -85,7 +85,7 @@ func (p *Point) CopyTo(ctx context.Context, to bucket.Bucket, o CopyOptions) (Co
 func detachLog(l *log) *log {
 	n := l.File.Number
 	c := &log{Copy: true, File: l.File, Writer: l.Writer, Prev: l.Prev, Last: l.File,
-		KeySince: new(l.File), Origin: l.Origin}
+		KeySince: new(l.File), Origin: l.Origin, StandsDown: l.StandsDown}
 	for _, s := range l.Shards {
 		c.Shards = append(c.Shards, shardLog{Index: s.Index, Fence: s.Fence, Since: n, Base: n})
 	}

@@ -43,6 +43,11 @@ type need struct {
 // errNoBase means that all files are intact, but a shard has no base yet.
 var errNoBase = errors.New("has no base snapshot there: the backup had just begun, or had a gap")
 
+var errNoMoment = errors.New("no restore point had been created")
+
+// IsEarly reports whether Find has failed only because the writer has not stored enough yet.
+func IsEarly(err error) bool { return errors.Is(err, errNoBase) || errors.Is(err, errNoMoment) }
+
 // Find returns the point that is wanted. It never returns an earlier one in place of one that a
 // fault has spoiled: it fails, and says what there is.
 func (b *Backup) Find(ctx context.Context, w When) (*Point, error) { return b.find(ctx, w, false) }
@@ -162,8 +167,7 @@ func (b *Backup) locate(ctx context.Context, w When) (*header, error) {
 
 func (b *Backup) lastMoment(ctx context.Context, h *header) (*header, error) {
 	if h.Log.Last.Number == 0 {
-		return nil, refuse("no restore point had been created by %s",
-			h.Log.File.time().Format(timeShown))
+		return nil, refuse("%w by %s", errNoMoment, h.Log.File.time().Format(timeShown))
 	}
 	return b.read(ctx, h.Log.Last)
 }

@@ -67,7 +67,8 @@ func ChooseLatest(ctx context.Context, b bucket.Bucket) (Choice, error) {
 	return c, err
 }
 
-// passOverTests opens the clusters, and leaves those that are not known to be restore tests.
+// passOverTests opens the clusters, and leaves those that are not known to be restore tests or
+// replaced.
 func passOverTests(ctx context.Context, b bucket.Bucket,
 	ids []ring.ClusterID) (all []*Backup, _ Choice, _ error) {
 	for _, id := range ids {
@@ -81,6 +82,10 @@ func passOverTests(ctx context.Context, b bucket.Bucket,
 	for _, k := range all {
 		source := findSource(all, k)
 		if source == nil {
+			continue
+		}
+		if source.isReplacedBy(k) {
+			c.passOver(source.cluster, fmt.Sprintf("because %v has replaced it", k.cluster))
 			continue
 		}
 		// A cluster whose files cannot tell stays a candidate.

@@ -28,11 +28,16 @@ func (o Origin) String() string {
 		return "founded empty"
 	case !o.Restored:
 		return ""
-	case o.Bookmark == "":
-		return "restored from " + cmp.Or(o.Cluster, "another cluster")
 	}
-	return fmt.Sprintf("restored from %s at %s (%s)", o.Cluster, o.Bookmark,
-		time.UnixMilli(o.Millis).UTC().Format(timeShown))
+
+	text := "restored from " + cmp.Or(o.Cluster, "another cluster")
+	if o.Bookmark != "" {
+		text += fmt.Sprintf(" at %s (%s)", o.Bookmark, time.UnixMilli(o.Millis).UTC().Format(timeShown))
+	}
+	if o.Replaces {
+		text += ", which it replaces"
+	}
+	return text
 }
 
 // Origin returns how the cluster began.

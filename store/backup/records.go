@@ -21,6 +21,8 @@ type log struct {
 	Offset int64 `msgpack:"offset,omitempty"`
 	// Origin is nil until every member runs 0.3.0.
 	Origin *Origin `msgpack:"origin,omitempty"`
+	// StandsDown says that every member heeds a successor, as those since 0.5.0 do.
+	StandsDown bool `msgpack:"stands_down,omitempty"`
 	// Copy marks a file that CopyTo has stored. It has no writes, and all bases begin at it.
 	Copy bool `msgpack:"copy,omitempty"`
 }

@@ -17,7 +17,8 @@ type Mark struct {
 	Hash     hash     `msgpack:"hash"`
 	Bookmark string   `msgpack:"bookmark"`
 	Bytes    []int64  `msgpack:"bytes"` // shardLog.Bytes, by shard
-	Origin   *Origin  `msgpack:"origin"`
+	// StandsDown is that of [Activity].
+	StandsDown bool `msgpack:"stands_down"`
 }
 
 // IsZero reports whether m stands for the empty state.
@@ -30,7 +31,7 @@ func (m *Mark) Moment() Moment { return m.File.moment() }
 func (p *Point) Mark() Mark {
 	h := p.needs[0].end
 	m := Mark{Settings: h.Settings, File: h.Log.File, Hash: h.hash, Bookmark: h.bookmark(),
-		Origin: h.Log.Origin}
+		StandsDown: h.Log.StandsDown}
 	for _, s := range h.Log.Shards {
 		m.Bytes = append(m.Bytes, s.Bytes)
 	}

@@ -178,7 +178,8 @@ func (w *Writer) readLog(ctx context.Context, s ring.ShardID, c *logCopy) int {
 // next returns the header of the file after prev, which may be nil.
 func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Time,
 	isMoment bool) *header {
-	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev)}
+	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev),
+		StandsDown: w.cfg.StandsDown != nil && w.cfg.StandsDown()}
 	if prev != nil {
 		l.Prev = prev.Log.File
 		l.PrevHash = prev.hash

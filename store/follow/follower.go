@@ -84,7 +84,7 @@ func (f *Follower) Mark() backup.Mark { return f.mark }
 
 // IsPassing reports whether an error of Advance may end without an operator, as an outage does.
 func IsPassing(err error) bool {
-	return backup.IsBucketError(err) || errors.Is(err, backup.ErrBehind)
+	return backup.IsBucketError(err) || backup.IsEarly(err) || errors.Is(err, backup.ErrBehind)
 }
 
 // Advance runs one round.

@@ -3,4 +3,6 @@
 //
 // [Run] first chooses a source for each old shard, and refuses before it has written anything. Then
 // one loader takes the sources' writes, and puts each into the new shard of its object.
+//
+// A [Standby] gives that loader one round of package follow after the other. Run finishes it.
 package restore

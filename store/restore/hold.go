@@ -80,6 +80,8 @@ func (r *run) planHold(old *oldHolds) error {
 	// shift too little, and objects would expire.
 	if r.point != nil {
 		last, survivors = r.point.Time, nil
+	} else if r.report.Moment != nil { // of a standby
+		last = r.report.Moment.Time
 	}
 	for _, e := range survivors {
 		if err := findLastWrite(cmp.Or(r.Store.FS, vfs.Default), e.Dir(), &last); err != nil {

@@ -23,7 +23,7 @@ type loader struct {
 	Settings
 	noAlarms bool
 	see      func(shard.Write) // may be nil
-	overdue  *overdueCounter
+	overdue  *overdueCounter   // nil while a standby follows
 	held     *oldHolds
 	e        *store.Engine // nil in a dry run, which only checks the writes
 	b        *store.Batch
@@ -68,7 +68,9 @@ func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) 
 		if class == "" {
 			continue
 		}
-		l.overdue.addWrite(class, w)
+		if l.overdue != nil {
+			l.overdue.addWrite(class, w)
+		}
 		if l.see != nil {
 			l.see(w)
 		}
@@ -120,24 +122,14 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 				ws, errHold = append(ws, hold...), cmp.Or(errHold, err)
 			}
 			if rest[0] == shard.MetaState {
-				// A class without a record is not looked at, so an unreadable version needs one
-				// too.
-				v, readable := shard.DecodeVersion(value)
-				if !readable {
-					v = 1
-				}
-				versions[string(class)] = max(versions[string(class)], v)
+				versions[string(class)] = max(versions[string(class)], readVersion(value))
 			}
 			return ctx.Err() == nil
 		})
 		if err := errors.Join(err, errHold, context.Cause(ctx)); err != nil {
 			return err
 		}
-		ws = append(ws,
-			shard.Write{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, r.Restored)})
-		if !r.HeldSince.IsZero() {
-			ws = append(ws, shard.Hold{Since: r.HeldSince.UnixMilli()}.Write("", ""))
-		}
+		ws = append(ws, planMarks(r.Restored, r.HeldSince)...)
 		for class, v := range versions {
 			ws = append(ws,
 				shard.Write{Key: shard.StateKey(class), Value: shard.AppendVersion(nil, v)})
@@ -149,6 +141,31 @@ func (l *loader) finish(ctx context.Context, r *Report, progress progressFunc) e
 			return err
 		}
 	}
+	return l.complete(r)
+}
+
+// readVersion decodes a state version. A class without a record is not looked at, so an unreadable
+// version needs one too.
+func readVersion(b []byte) int {
+	if v, ok := shard.DecodeVersion(b); ok {
+		return v
+	}
+	return 1
+}
+
+// planMarks returns the records that each new shard gets. Without a hold, it removes the one that
+// an interrupted attempt may have left in a standby.
+func planMarks(restored, heldSince time.Time) []shard.Write {
+	var hold shard.Hold
+	if !heldSince.IsZero() {
+		hold.Since = heldSince.UnixMilli()
+	}
+	return []shard.Write{{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, restored)},
+		hold.Write("", "")}
+}
+
+// complete makes the directory one on which a node starts.
+func (l *loader) complete(r *Report) error {
 	if err := l.b.Commit(false); err != nil {
 		return err
 	}

@@ -13,6 +13,9 @@ const recordOrigin = "origin"
 
 func storeOrigin(e *store.Engine, r *Report) error {
 	o := backup.Origin{Restored: true, Cluster: r.Cluster}
+	if r.Replaces {
+		o.Replaces, o.Declared = true, r.Restored.UnixMilli()
+	}
 	if r.Moment != nil {
 		o.Bookmark, o.Millis = r.Moment.Name, r.Moment.Time.UnixMilli()
 	}

@@ -1,10 +1,12 @@
 package restore
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/overdue"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -14,6 +16,12 @@ type Settings struct {
 	Shards   int    `json:"shards"`
 	Replicas int    `json:"replicas"`
 	Timing   string `json:"timing"`
+}
+
+// or fills the zero fields from the old cluster.
+func (s Settings) or(old backup.Settings) Settings {
+	return Settings{cmp.Or(s.Shards, old.Shards), cmp.Or(s.Replicas, old.Replicas),
+		cmp.Or(s.Timing, old.Timing)}
 }
 
 // State says how much of an old shard was restored.
@@ -61,6 +69,10 @@ type Report struct {
 	Overdue []overdue.Count `json:"overdue,omitempty"`
 	// HeldSince is when the lost time began, if the new cluster is held.
 	HeldSince time.Time `json:"held_since,omitzero"`
+	// Replaces says that the old cluster stands down once the new one writes to its backup.
+	Replaces bool `json:"replaces,omitempty"`
+	// Estimated says that a standby was finished: Bytes is its size on disk, and Keys is unknown.
+	Estimated bool `json:"estimated,omitempty"`
 
 	// What the new directory holds. A dry run does not know.
 	Restored time.Time `json:"restored,omitzero"` // as State.Restored returns it

@@ -1,7 +1,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,11 +31,19 @@ type Config struct {
 	Hold         bool // all work waits until an operator resumes it
 	AllowMissing bool // shards without a source stay empty, and are no error
 	DryRun       bool // all is read and checked, and nothing is written
+	Offline      bool // a standby is finished as it is, without the Bucket
+
+	// Replace declares that the new cluster succeeds the old one, which then stands down. Confirm, if
+	// not nil, is asked first if the old one may be running, and is told why.
+	Replace bool
+	Confirm func(doubt string) error
 
 	Store    store.Options
 	Progress progressFunc // may be nil
 	// See, if not nil, is shown the writes to objects, in their order for each key.
 	See func(shard.Write)
+	// SeeClass is the one class whose storage a standby shows to See when it is finished.
+	SeeClass string
 }
 
 // run is one call of Run.
@@ -49,8 +56,16 @@ type run struct {
 	point   *backup.Point
 }
 
-// Run restores. After an error no node starts on the directory, and Run may be repeated.
+// Run restores. After an error no node starts on the directory, and Run may be repeated. If
+// the directory is that of a [Standby], Run catches up and finishes it.
 func Run(ctx context.Context, cfg Config) (*Report, error) {
+	if store.IsStandby(cfg.Data, cfg.Store) {
+		return finishStandby(ctx, cfg)
+	} else if cfg.Offline {
+		return nil, fmt.Errorf("cannot restore --offline: %s is not a standby; give the --data of "+
+			"`restore --follow`, or leave --offline out", cfg.Data)
+	}
+
 	r := &run{Config: cfg, report: Report{Data: cfg.Data, DryRun: cfg.DryRun}}
 	if r.Progress == nil {
 		r.Progress = func(string, int64, int64) {}
@@ -95,8 +110,7 @@ func (r *run) plan(ctx context.Context) error {
 		return err
 	}
 	r.report.Cluster = old.Cluster.String()
-	r.report.Settings = Settings{cmp.Or(r.Shards, old.Shards), cmp.Or(r.Replicas, old.Replicas),
-		cmp.Or(r.Timing, old.Timing)}
+	r.report.Settings = r.Settings.or(old)
 	r.report.Shards, r.copies = make([]Shard, old.Shards), make([]*replica.Survivor, old.Shards)
 	for s := range ring.ShardID(old.Shards) {
 		if len(r.engines) > 0 {
@@ -120,7 +134,7 @@ func (r *run) plan(ctx context.Context) error {
 			"sources with --survivors and --from, or give up their objects with --allow-missing", n,
 			old.Shards, list, text)
 	}
-	return nil
+	return r.declareOfRestore(old.Cluster)
 }
 
 // notesShown bounds the notes in an error.

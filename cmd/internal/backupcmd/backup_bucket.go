@@ -33,10 +33,14 @@ const retryCausePause = 30 * time.Second
 // ShowBucketRetries makes a command say that it waits for its bucket. The cause gets a line that
 // stays, because it is too long to be overwritten.
 func ShowBucketRetries(ctx context.Context, a *shell.App) context.Context {
+	return backup.WithRetryReport(ctx, newRetryReport(a))
+}
+
+func newRetryReport(a *shell.App) func(backup.Retry) {
 	var mu sync.Mutex
 	var said time.Time
 	p := a.NewProgress()
-	return backup.WithRetryReport(ctx, func(r backup.Retry) {
+	return func(r backup.Retry) {
 		mu.Lock()
 		defer mu.Unlock()
 		left := r.Left.Round(time.Second)
@@ -46,5 +50,5 @@ func ShowBucketRetries(ctx context.Context, a *shell.App) context.Context {
 		}
 		said = time.Now()
 		p.Say("retrying for up to %v: %s", left, shell.OneLine(r.Err.Error()))
-	})
+	}
 }

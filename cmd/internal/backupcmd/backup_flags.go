@@ -21,6 +21,8 @@ type Flags struct {
 	every time.Duration
 	keep  days
 	keys  *keyFiles
+
+	ignored []string // successors
 }
 
 func (f *Flags) Add(c *cobra.Command) {
@@ -31,6 +33,10 @@ func (f *Flags) Add(c *cobra.Command) {
 		"interval between restore points")
 	c.Flags().Var(&f.keep, "backup-keep",
 		"retention `time` for restore points, such as 36h or 30d; 0 keeps them forever")
+	if c.Name() == "node" {
+		c.Flags().StringSliceVar(&f.ignored, "ignore-successor", nil,
+			"keep running although the cluster with this `ID` was restored with --replace")
+	}
 }
 
 func (f *Flags) Check(c *cobra.Command) error {
@@ -52,6 +58,7 @@ func (f *Flags) Check(c *cobra.Command) error {
 }
 
 func (f *Flags) Configure(cfg *node.Config) {
+	cfg.IgnoreSuccessors = f.ignored
 	if f.url == "" {
 		return
 	}

@@ -167,7 +167,7 @@ func (r *mirrorRun) keepCurrent(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && (r.last == nil || !mirror.IsPassing(err)):
+		case err != nil && (r.last == nil && !backup.IsEarly(err) || !mirror.IsPassing(err)):
 			return err // in the first round, a mistyped URL looks like an outage
 		}
 		trouble.report(r.a, err)

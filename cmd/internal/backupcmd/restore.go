@@ -1,6 +1,8 @@
 package backupcmd
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -9,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
@@ -19,7 +22,9 @@ type restoreFlags struct {
 	cfg      restore.Config
 	from, at string
 	asJSON   bool
+	yes      bool
 	ifEmpty  emptyFlags
+	follow   standbyFlags
 	notes    []string // about the choice of the cluster
 }
 
@@ -36,6 +41,13 @@ other nodes with empty directories. The result is a new cluster with its own ID;
 the old one is neither stopped nor changed. For a restore test, pass --hold, and
 start the node without --backup.
 
+With --replace, the new cluster succeeds the old one: once it writes to the same
+backup, the old nodes exit, and refuse to start again.
+
+With --follow, the command is a standby, and applies each new restore point. To
+take over, stop it, and repeat it with --replace in place of --follow. That
+takes seconds. If the backup is lost too, add --offline.
+
 --from uses the backup's latest restore point, or the one selected by --at.
 --survivors reads the most complete replica of each shard from the directories
 of stopped nodes, without modifying them. With both, a shard comes from the
@@ -45,11 +57,13 @@ With --if-empty, it can run before every start of a node, for example as an init
 container. If several nodes do this, add --pod, --peers and --bootstrap-expect;
 otherwise each forms a separate cluster.`,
 		Example: fmt.Sprintf("  %[1]s restore --data new --from /mnt/backup --at 10m\n"+
-			"  %[1]s restore --data new --survivors /var/lib/ringfence", a.Name),
+			"  %[1]s restore --data new --survivors /var/lib/ringfence\n"+
+			"  %[1]s restore --data new --from /mnt/backup --follow", a.Name),
 		Args: shell.Exactly(0),
 	}
 	addKeyFlag(c)
 	f.ifEmpty.add(c)
+	f.follow.add(c)
 	fl := c.Flags()
 	fl.StringVar(&f.cfg.Data, "data", "", "empty or new `directory` to restore into (required)")
 	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as given to --backup")
@@ -69,6 +83,11 @@ otherwise each forms a separate cluster.`,
 		"discard all alarms, schedules, pending messages and expiries; --hold keeps them")
 	fl.BoolVar(&f.cfg.AllowMissing, "allow-missing", false,
 		"continue even if no replica of a shard survives; its objects are then empty")
+	fl.BoolVar(&f.cfg.Replace, "replace", false,
+		"make the old cluster stand down once the new one writes to the same backup")
+	fl.BoolVar(&f.yes, "yes", false, "with --replace: do not ask, even if the old cluster may run")
+	fl.BoolVar(&f.cfg.Offline, "offline", false,
+		"finish a standby at the restore point that it has, without the backup")
 	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "print the report without writing anything")
 	fl.BoolVar(&f.asJSON, "json", false, "print JSON")
 	// This fails only for an unknown flag.
@@ -97,12 +116,17 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	switch {
 	case cfg.Data == "":
 		return shell.Usagef(c, "--data is required: the empty directory to fill")
-	case f.from == "" && len(cfg.Survivors) == 0:
+	case cfg.Replace && f.ifEmpty.on:
+		return shell.Usagef(c, "--replace and --if-empty: only a person may retire a cluster, not a "+
+			"start script")
+	case cfg.Offline && (f.at != "" || f.ifEmpty.on):
+		return shell.Usagef(c, "--offline excludes --at and --if-empty: a standby has one restore point")
+	case f.from == "" && len(cfg.Survivors) == 0 && !cfg.Offline:
 		return shell.Usagef(c, "want --from URL, --survivors DIR, or both")
 	case f.at != "" && len(cfg.Survivors) > 0:
 		return shell.Usagef(c, "--at and --survivors: survivors have only their last state; for "+
 			"a restore point, use --from alone")
-	case given(keyFlag) && f.from == "":
+	case given(keyFlag) && f.from == "" && !cfg.Offline:
 		return shell.Usagef(c, "--%s needs --from", keyFlag)
 	case given("shards") && (cfg.Shards < 1 || cfg.Shards > ring.MaxShards):
 		return shell.Usagef(c, "--shards %d: want 1 to %d", cfg.Shards, ring.MaxShards)
@@ -114,12 +138,12 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	if cfg.At, err = backup.ParseWhen(f.at, time.Now()); err != nil {
 		return shell.Usagef(c, "--at: %v", err)
 	}
-	return f.ifEmpty.check(c)
+	return cmp.Or(f.follow.check(c), f.ifEmpty.check(c))
 }
 
 // openSource opens the bucket of --from.
 func (f *restoreFlags) openSource(c *cobra.Command) (err error) {
-	if f.from != "" {
+	if f.from != "" && !f.cfg.Offline {
 		if _, err := readKeyFlag(c); err != nil {
 			return err
 		}
@@ -140,13 +164,25 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	if !c.Flags().Changed("log-level") {
 		f.cfg.Store.Logger = slog.New(slog.DiscardHandler)
 	}
-	step := a.ShowSteps("finding what to restore")
-	f.cfg.Progress = step.SetShare
 	f.cfg.Store.Fatal = func(msg string) { // the process ends when this returns
-		step.Say("ringfence: cannot restore: %s; no node starts on it until you repeat this", msg)
+		a.NewProgress().Say("ringfence: cannot restore: %s; no node starts on it until you repeat "+
+			"this", msg)
+	}
+	if f.follow.on {
+		return runStandby(c.Context(), a, f)
+	}
+
+	step := a.ShowSteps("finding what to restore")
+	f.cfg.Progress = func(what string, done, total int64) { step.SetShare(what, done, total) }
+	if !f.yes {
+		f.cfg.Confirm = func(doubt string) error {
+			step.Stop() // it would overwrite the question
+			defer func() { step = a.ShowSteps("restoring") }()
+			return confirmReplace(c, doubt)
+		}
 	}
 	var list tokens.Finder
-	f.cfg.See = list.See
+	f.cfg.See, f.cfg.SeeClass = list.See, access.ClassVault
 	r, err := restore.Run(c.Context(), f.cfg)
 	step.Stop()
 	if err == nil {
@@ -161,4 +197,14 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 		return shell.WriteJSON(a.Out, r)
 	}
 	return writeRestored(a, r, &f.cfg)
+}
+
+func confirmReplace(c *cobra.Command, doubt string) error {
+	err := shell.Confirm(c, fmt.Sprintf("%s. Its nodes will stop for good, and what they have "+
+		"written since the restore point is lost. Replace it?", doubt), "nothing was restored")
+	if _, ok := errors.AsType[*shell.UsageError](err); ok {
+		return shell.Usagef(c, "%s, and --replace would stop it for good; there is no terminal to "+
+			"confirm that: pass --yes", doubt)
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -26,6 +27,10 @@ func writeRestored(a *shell.App, r *restore.Report, cfg *restore.Config) error {
 	} else if len(cfg.Survivors) == 0 {
 		fmt.Fprintln(&b, "the end of the backup: this is not a restore point")
 	}
+	if r.Moment != nil && (r.Replaces || r.Estimated) {
+		fmt.Fprintf(&b, "That was %v ago. Later writes of the old cluster are lost.\n",
+			max(time.Since(r.Moment.Time), 0).Round(time.Second))
+	}
 	writeRestoredLosses(&b, r)
 	s := r.Settings
 	settings := fmt.Sprintf("%s, %s, timing %s", shell.Plural(s.Shards, "shard"),
@@ -43,8 +48,11 @@ func writeRestored(a *shell.App, r *restore.Report, cfg *restore.Config) error {
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
 	} else {
-		fmt.Fprintf(&b, "\nrestored %s (%s) into %s: %s\n", shell.Plural(int(r.Keys), "key"),
-			shell.MiB(r.Bytes), r.Data, settings)
+		size := fmt.Sprintf("%s (%s)", shell.Plural(int(r.Keys), "key"), shell.MiB(r.Bytes))
+		if r.Estimated {
+			size = "about " + shell.MiB(r.Bytes)
+		}
+		fmt.Fprintf(&b, "\nrestored %s into %s: %s\n", size, r.Data, settings)
 		writeRestoredNext(a, &b, r, cfg.NoAlarms)
 	}
 	_, err := io.WriteString(a.Out, b.String())
@@ -132,6 +140,11 @@ func writeRestoredNext(a *shell.App, b *strings.Builder, r *restore.Report, noAl
 			"  3. Restart the clients. This cluster will not tolerate the loss of a node.")
 	default:
 		fmt.Fprintln(b, "  2. Restart the clients.")
+	}
+	if r.Replaces {
+		fmt.Fprintln(b, "\nThe old cluster stands down once the new one has written to the same "+
+			"--backup, and it can\nread that. Until then it may serve, so move DNS and clients first.")
+		return
 	}
 	fmt.Fprintln(b, "\nFor a test, omit --backup and its key, or the test writes beside the real "+
 		"backup.")

@@ -52,7 +52,7 @@ func (w *sourceWatch) check(ctx context.Context, cluster string, newest time.Tim
 
 		text := fmt.Sprintf("cluster %v was restored from cluster %v, which has written nothing "+
 			"since; to follow the new one, repeat the command with --cluster %[1]v", h.Cluster, id)
-		if !w.isChosen && (h.Origin.Replaces || !patient || silence > silentAfter) {
+		if h.Origin.Replaces && patient || !w.isChosen && (!patient || silence > silentAfter) {
 			return notes, errors.New(text)
 		}
 		say(text)

@@ -29,11 +29,11 @@ func mustDo(t testing.TB, err error) {
 }
 
 // newBackup returns a cluster without nodes, and the directory of its backup.
-func newBackup(b *testing.B) (*backuptest.Cluster, string) {
+func newBackup(b testing.TB, shards int) (*backuptest.Cluster, string) {
 	url := b.TempDir()
 	files, err := bucket.Open(url)
 	mustDo(b, err)
-	return backuptest.New(b, files, 1, 64), url
+	return backuptest.New(b, files, 1, shards), url
 }
 
 // makeTickets returns the pages of a database with so many rows of 200 bytes.
@@ -101,7 +101,7 @@ func (p mirrorProcess) reportFirstRound(b *testing.B) {
 
 // BenchmarkMirrorLarge is the first run over 1 GB in 1,000 databases.
 func BenchmarkMirrorLarge(b *testing.B) {
-	c, url := newBackup(b)
+	c, url := newBackup(b, 64)
 	kinds := [][]actor.Entry{makeTickets(b, 5000), makeTickets(b, 5000), makeTickets(b, 5000)}
 	for board := range 1000 {
 		putBoard(c, board, kinds[board%len(kinds)])
@@ -115,7 +115,7 @@ func BenchmarkMirrorLarge(b *testing.B) {
 func BenchmarkMirrorFollows(b *testing.B) {
 	for _, boards := range []int{1000, 100_000} {
 		b.Run(fmt.Sprint(boards), func(b *testing.B) {
-			c, url := newBackup(b)
+			c, url := newBackup(b, 64)
 			pages := makeTickets(b, 10)
 			for board := range boards {
 				putBoard(c, board, pages)

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -223,7 +224,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		}
 		select {
 		case <-n.Ready():
-			if err := notifyReady(); err != nil {
+			if err := system.NotifyReady(); err != nil {
 				cfg.Logger.Warn("cannot notify systemd that the node is ready",
 					"component", "node", "error", err)
 			}

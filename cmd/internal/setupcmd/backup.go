@@ -68,6 +68,9 @@ func (s *setup) decideBackup(ctx context.Context) error {
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and pass them on with `sudo -E`")
 	}
 	s.Flags["backup"] = s.backupURL
+	if s.offline {
+		return nil
+	}
 	return s.checkBucket(ctx)
 }
 

@@ -1,6 +1,7 @@
 package setupcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -42,6 +43,7 @@ type options struct {
 	timing                   string
 	timeout                  time.Duration
 	nodeArgs                 []string // nil without --
+	standbyOptions
 }
 
 // NewSetup returns the command setup.
@@ -61,6 +63,10 @@ token from "token create --role node".
 Repeating it changes only what its flags name, and brings the unit up to date,
 so it is a step of every upgrade. Flags after -- go to the node. They replace
 all that were given there before, or that a join has copied.
+
+With --standby and --backup, the service follows the backup of another site.
+With --take-over, that standby becomes the first node of a cluster that replaces
+the other site's.
 
 With --remove, it stops and removes the service, and keeps the data.
 
@@ -96,6 +102,15 @@ CA.`,
 	fl.BoolVar(&o.renames, "rename", false, "let NAME replace the name that this server has")
 	fl.BoolVar(&o.forces, "force", false,
 		"overwrite an edited unit or node.env; with --remove, also remove a member of a cluster")
+	fl.BoolVar(&o.standby, "standby", false, "follow the --backup of another site, and run no node")
+	fl.StringVar(&o.cluster, "cluster", "",
+		"with --standby or --take-over: the `ID` of the cluster, if the backup contains several")
+	fl.BoolVar(&o.takesOver, "take-over", false,
+		"make this standby a node, whose cluster replaces the one that it follows")
+	fl.BoolVar(&o.yes, "yes", false, "with --take-over: do not ask, even if the other site may run")
+	fl.BoolVar(&o.offline, "offline", false,
+		"with --take-over: do not catch up, as the backup is lost")
+	fl.BoolVar(&o.hold, "hold", false, "with --take-over: hold all background work until resume")
 	fl.BoolVar(&o.removes, "remove", false, "stop and remove the service")
 	fl.BoolVar(&o.deletesData, "delete-data", false, "with --remove: also delete the data and the keys")
 	fl.DurationVar(&o.timeout, "timeout", 5*time.Minute, "how long to wait for the node")
@@ -175,7 +190,7 @@ func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join stri
 				"scheme or a port, and in Punycode", cli.Shown(args[0]))
 		}
 	}
-	return o.check()
+	return cmp.Or(o.checkStandby(), o.check())
 }
 
 func cleanHost(given string) string {

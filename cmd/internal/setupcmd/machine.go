@@ -28,6 +28,8 @@ type machine interface {
 	findLostMount(dir string) string
 	// start gives files to the node's user, and reports whether it has made the node run.
 	start(ctx context.Context, own []string, changed bool) (bool, error)
+	// stop stops the service, and leaves its unit.
+	stop(ctx context.Context) error
 	// runsOther reports whether the service runs another file than the program that is there now.
 	runsOther(ctx context.Context, program string) bool
 	// uninstall stops the service, and removes its unit.
@@ -55,6 +57,7 @@ func (directory) makeOwnDir(dir string) error           { return os.MkdirAll(dir
 
 func (directory) start(context.Context, []string, bool) (bool, error) { return false, nil }
 
+func (directory) stop(context.Context) error                     { return nil }
 func (directory) findLostMount(string) string                    { return "" }
 func (directory) runsOther(context.Context, string) bool         { return false }
 func (directory) uninstall(_ context.Context, unit string) error { return removeFiles(unit) }

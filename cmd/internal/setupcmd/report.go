@@ -3,7 +3,9 @@ package setupcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"slices"
@@ -57,7 +59,7 @@ func (s *setup) printPlan() {
 
 // awaitNode waits until the node serves, and names the members that do not.
 func (s *setup) awaitNode(ctx context.Context) error {
-	for !s.isReady(ctx) {
+	for s.askReady(ctx) != nil {
 		if sleep.For(ctx, 200*time.Millisecond) != nil {
 			return fmt.Errorf("the node does not serve yet (%w); %s", context.Cause(ctx),
 				readTheLog)
@@ -76,6 +78,9 @@ func (s *setup) awaitNode(ctx context.Context) error {
 	}
 	s.say("\nThe node serves at %s. The cluster has %s.", s.Advertise,
 		shell.Plural(s.members, "server"))
+	if s.takesOver {
+		s.awaitClaim(ctx, status.Cluster)
+	}
 	for _, n := range status.Nodes {
 		if n.State == "dead" {
 			s.warn("the server at %s is dead; if it is gone for good, run `%s remove %s`", n.Addr,
@@ -111,13 +116,32 @@ func (s *setup) warnOfLeftovers(files []editable) {
 	}
 }
 
-func (s *setup) isReady(ctx context.Context) bool {
+// askReady returns why the service is not ready, or nil.
+func (s *setup) askReady(ctx context.Context) error {
 	q, err := http.NewRequestWithContext(ctx, "GET", "http://"+s.formatHTTP()+"/readyz", nil)
 	if err != nil {
-		return false
+		return err
 	}
 	r, err := shell.AnyCertificate().Do(q)
-	return err == nil && r.Body.Close() == nil && r.StatusCode == http.StatusOK
+	if err != nil {
+		return err
+	}
+	defer r.Body.Close()
+
+	if r.StatusCode == http.StatusOK {
+		return nil
+	}
+	why, _ := io.ReadAll(io.LimitReader(r.Body, 1000)) // the status is enough
+	return errors.New(strings.TrimSpace(string(why)))
+}
+
+// printStart says how to start the service of --dir.
+func (s *setup) printStart(what string) {
+	s.say("\nStart %s with:", what)
+	if len(s.Env) > 0 {
+		s.say("  set -a; . %s; set +a", system.QuoteWord(s.envFile()))
+	}
+	s.say("  %s", joinWords(s.formatService(s.layout), system.QuoteWord))
 }
 
 func (s *setup) printAdvice() {
@@ -136,11 +160,7 @@ func (s *setup) printAdvice() {
 	program := "sudo " + s.app.Name
 	if s.dir != "" {
 		program = s.app.Name
-		s.say("\nStart the node with:")
-		if len(s.Env) > 0 {
-			s.say("  set -a; . %s; set +a", system.QuoteWord(s.envFile()))
-		}
-		s.say("  %s", joinWords(s.formatCommand(s.layout), system.QuoteWord))
+		s.printStart("the node")
 		s.say("Commands on this machine reach it with:\n  --server %s --tls %s", s.formatServer(),
 			system.QuoteWord(s.tlsDir()))
 	}

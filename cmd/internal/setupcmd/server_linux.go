@@ -182,6 +182,8 @@ func (server) start(ctx context.Context, own []string, changed bool) (bool, erro
 	return true, nil
 }
 
+func (server) stop(ctx context.Context) error { return runTool(ctx, "systemctl", "stop", unitName) }
+
 func (server) runsOther(ctx context.Context, program string) bool {
 	pid, _ := exec.CommandContext(ctx, "systemctl", "show", "--property=MainPID", "--value",
 		unitName).Output()

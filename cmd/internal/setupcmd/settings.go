@@ -61,6 +61,11 @@ type settings struct {
 	JoinedWith string `json:"joined_with,omitempty"`
 	// Cluster is the ID of the cluster that this token was from.
 	Cluster string `json:"cluster,omitempty"`
+	// Standby says that the service follows the backup of the cluster Follows, and runs no node.
+	// TookOver says that it has done so, and now runs the successor.
+	Standby  bool   `json:"standby,omitempty"`
+	Follows  string `json:"follows,omitempty"`
+	TookOver bool   `json:"took_over,omitempty"`
 	// Unfinished says that the service may not have the files yet.
 	Unfinished bool `json:"unfinished,omitempty"`
 	// Login is the first admin's token, until it has been printed.

@@ -35,13 +35,14 @@ type setup struct {
 	machine   machine
 	layout
 
-	old       *settings // nil the first time
-	settings            // as they will be
-	hasData   bool
-	restored  bool          // the data is from a restore, and setup has not run here before
-	givenKeys string        // of --backup-key-file, if the server lacks them
-	members   int           // of the cluster, with this server; 0 if unknown
-	problems  []ops.Finding // of this server
+	old         *settings // nil the first time
+	settings              // as they will be
+	hasData     bool
+	isFollowing bool          // the data directory is that of a standby
+	restored    bool          // the data is from a restore, and setup has not run here before
+	givenKeys   string        // of --backup-key-file, if the server lacks them
+	members     int           // of the cluster, with this server; 0 if unknown
+	problems    []ops.Finding // of this server
 }
 
 func (s *setup) run(ctx context.Context) (err error) {
@@ -57,6 +58,11 @@ func (s *setup) run(ctx context.Context) (err error) {
 	files, err := s.check()
 	if err != nil {
 		return err
+	}
+	if s.takesOver && !s.hasData {
+		if err := s.takeOver(ctx); err != nil {
+			return err
+		}
 	}
 
 	switch {
@@ -77,7 +83,11 @@ func (s *setup) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	s.printAdvice()
+	if s.Standby {
+		s.printStandbyAdvice()
+	} else {
+		s.printAdvice()
+	}
 	s.Unfinished, s.Login = false, ""
 	return s.save()
 }
@@ -107,7 +117,10 @@ func (s *setup) inspect() (err error) {
 	state, err := store.InspectTarget(s.data, store.Options{})
 	if err != nil {
 		return err
-	} else if state == store.TargetUnfinished {
+	}
+	s.isFollowing = s.old != nil && store.IsStandby(s.data, store.Options{})
+	if state == store.TargetUnfinished && !s.isFollowing && !s.standby &&
+		(s.old == nil || !s.old.Standby) {
 		return fmt.Errorf("the restore into %s was interrupted; repeat it first", s.data)
 	}
 	s.hasData = state == store.TargetUsed
@@ -144,7 +157,9 @@ func (s *setup) isRestored() bool {
 }
 
 // founds reports whether this run founds a cluster.
-func (s *setup) founds() bool { return s.token == nil && !s.hasData && s.JoinedWith == "" }
+func (s *setup) founds() bool {
+	return s.token == nil && !s.hasData && s.JoinedWith == "" && !s.Standby && !s.takesOver
+}
 
 // decide computes the settings, as far as they do not come from a cluster. It changes nothing.
 func (s *setup) decide(ctx context.Context) (err error) {
@@ -157,6 +172,9 @@ func (s *setup) decide(ctx context.Context) (err error) {
 			s.Flags["workers"] = ""
 		}
 		s.addDefaults()
+	}
+	if err := s.decideRole(); err != nil {
+		return err
 	}
 	s.Listen, s.Redirect = cmp.Or(s.listen, s.Listen, defaultListen), cmp.Or(s.redirect, s.Redirect)
 	s.Web = cmp.Or(s.web, s.Web, defaultWeb)
@@ -209,10 +227,13 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	} else if s.acme != "" {
 		s.Flags["acme"] = s.acme
 	}
-	if s.old == nil || s.renames {
+	if s.old == nil && !s.Standby || s.renames || s.takesOver {
 		s.checkDNS(address.Resolve(ctx, s.host))
 	}
-	return s.decideBackup(ctx)
+	if err := s.decideBackup(ctx); err != nil || !s.Standby {
+		return err
+	}
+	return s.checkSource(ctx)
 }
 
 // write writes all files. setup.json comes first, so that a repetition knows the others as its own.
@@ -296,14 +317,22 @@ func (s *setup) writeSecrets(token, keys string) (err error) {
 func (s *setup) start(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
+	if started, err := s.machine.start(ctx, s.listOwn(), s.Unfinished); err != nil || !started {
+		return err
+	}
+	if s.Standby {
+		return s.awaitStandby(ctx)
+	}
+	return s.awaitNode(ctx)
+}
+
+// listOwn returns the paths that belong to the service's user.
+func (s *setup) listOwn() []string {
 	own := []string{filepath.Dir(s.data), s.tlsDir(), s.tokenFile(), s.keyFile()}
 	for _, path := range []string{s.addressFile(), s.aiKeyFile()} {
 		if exists(path) {
 			own = append(own, path)
 		}
 	}
-	if started, err := s.machine.start(ctx, own, s.Unfinished); err != nil || !started {
-		return err
-	}
-	return s.awaitNode(ctx)
+	return own
 }

@@ -21,7 +21,7 @@ const unitHeader = "# Written by setup. Change it with setup, or `systemctl edit
 
 // formatUnit returns the unit. Its first line has a checksum of the rest.
 func formatUnit(s *settings, l layout) (string, error) {
-	command := s.formatCommand(l)
+	command := s.formatService(l)
 	for _, text := range slices.Concat(command, slices.Collect(maps.Values(s.Env))) {
 		if strings.ContainsFunc(text, unicode.IsControl) { // it could begin a line of its own
 			return "", errors.New("a setting has a line break or a control character; remove it")

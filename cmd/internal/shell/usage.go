@@ -9,6 +9,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -60,12 +62,18 @@ const (
 	ExitError   = 1
 	ExitUsage   = 2
 	ExitUnknown = 3 // a call or a change failed and may have run
+	// ExitReplaced is ExitError for a service whose cluster has been replaced. Its unit names it in
+	// RestartPreventExitStatus, which could not tell this end from others by ExitError.
+	ExitReplaced = 78
 )
 
 // ExitCode returns the exit code for a command's error.
 func ExitCode(err error) int {
 	if _, ok := errors.AsType[*UsageError](err); ok {
 		return ExitUsage
+	}
+	if errors.Is(err, node.ErrReplaced) && system.IsService() {
+		return ExitReplaced
 	}
 	if errors.Is(err, ops.ErrMayHaveRun) || errors.Is(err, deploy.ErrInDoubt) {
 		return ExitUnknown

@@ -38,6 +38,7 @@ type Cluster struct {
 	ID     ring.ClusterID
 	States []State       // by shard
 	Ahead  time.Duration // of its clock
+	IsOld  bool          // its nodes would ignore a successor
 	Origin backup.Origin // counts until the first restore point
 
 	t      testing.TB
@@ -80,10 +81,11 @@ func (c *Cluster) ChangeWriter() {
 	var err error
 	c.writer, err = backup.NewWriter(c.t.Context(), backup.WriterConfig{
 		Bucket: c.bucket, Token: c.token, Boot: ring.BootID(c.token), Source: (*source)(c),
-		Settings: backup.Settings{Cluster: c.ID, Shards: len(c.States), Replicas: 3, Timing: "lan"},
-		Failed:   func(err error) { c.t.Log("the writer:", err) },
-		Gap:      func(ring.ShardID, error) {},
-		Origin:   func() *backup.Origin { return new(c.Origin) },
+		Settings:   backup.Settings{Cluster: c.ID, Shards: len(c.States), Replicas: 3, Timing: "lan"},
+		Failed:     func(err error) { c.t.Log("the writer:", err) },
+		StandsDown: func() bool { return !c.IsOld },
+		Gap:        func(ring.ShardID, error) {},
+		Origin:     func() *backup.Origin { return new(c.Origin) },
 	})
 	c.must(err)
 }

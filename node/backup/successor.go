@@ -1,0 +1,134 @@
+package backup
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store/backup"
+)
+
+// A node ends only for a file that it has read, and whose origin says that it replaces this very
+// cluster. No error, delay or absence of files ends it: a bucket must never stop a healthy cluster.
+
+const (
+	// successorEvery is the time between two looks. It also bounds how long background work waits
+	// for the first one.
+	successorEvery = 10 * time.Second
+	successorRetry = 500 * time.Millisecond // until the first look has succeeded
+	tellTime       = time.Second
+)
+
+// Succession is what a node does about clusters that claim to replace its own.
+type Succession struct {
+	// IsOverruled reports whether an operator has told the node to ignore a successor.
+	IsOverruled func(ring.ClusterID) bool
+	// StandDown ends the node. It must not block.
+	StandDown func(ring.ClusterID)
+	// BeginWork lets background work begin. It may be called again.
+	BeginWork func()
+}
+
+// successor is a cluster that claims to replace this one, as a member tells the others.
+type successor struct {
+	Cluster ring.ClusterID `msgpack:"cluster"`
+	Sealed  bool           `msgpack:"sealed"`
+}
+
+// WatchSuccessors looks for a successor of a cluster until ctx ends. It calls looked, perhaps
+// repeatedly, when a look has ended and the node goes on.
+func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looked func()) {
+	s := b.cfg.Succession
+	patience := time.AfterFunc(successorEvery, s.BeginWork)
+	defer patience.Stop()
+
+	ctx = backup.WithoutRetries(ctx)
+	lookout := backup.Lookout{Bucket: b.cfg.Bucket, Source: own, ListTime: successorEvery,
+		Wants: func(o backup.Origin) bool { return o.Replaces }}
+	for began, first := time.Now(), true; ; {
+		next := time.Now().Add(successorEvery)
+		if first || b.isOnWatch() {
+			heirs, err := lookout.FindHeirs(ctx) // the writer reports a failing bucket
+			for _, h := range heirs {
+				if x := (successor{h.Cluster, h.Sealed}); b.accepts(x) {
+					patience.Stop()
+					b.tellSuccessor(ctx, x)
+					s.StandDown(x.Cluster)
+					return
+				}
+			}
+
+			looked()
+			if first = err != nil && time.Since(began) < successorEvery; first {
+				next = time.Now().Add(successorRetry)
+			} else {
+				s.BeginWork()
+			}
+		}
+		if sleep.For(ctx, time.Until(next)) != nil {
+			return
+		}
+	}
+}
+
+// isOnWatch reports whether this node has to look. A bucket charges for each listing, so the others
+// rely on a writer that reaches both them and the bucket.
+func (b *Service) isOnWatch() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.writer != nil || time.Since(b.taken) > successorEvery
+}
+
+// accepts decides whether a claim ends this node, and logs once why not.
+func (b *Service) accepts(x successor) bool {
+	var why string
+	switch {
+	case b.cfg.Succession.IsOverruled(x.Cluster):
+		why = "--ignore-successor has named it; stop it, and move its directory out of the backup"
+	case !x.Sealed && b.cfg.Bucket != nil && len(backup.KeysOf(b.cfg.Bucket).IDs()) > 0:
+		why = "its files are not encrypted, so anyone with access to the bucket may have written them"
+	default:
+		return true
+	}
+
+	if _, said := b.ignored.LoadOrStore(x.Cluster, true); !said {
+		b.cfg.Logger.Warn("another cluster claims to replace this one, and is ignored",
+			"successor", x.Cluster, "cause", why)
+	}
+	return false
+}
+
+// tellSuccessor tells the members that answer at once. The others will miss the writer, and look
+// for themselves.
+func (b *Service) tellSuccessor(ctx context.Context, x successor) {
+	b.mu.Lock()
+	c := b.cluster
+	b.mu.Unlock()
+	r := b.cfg.Ring()
+	body, err := msgpack.Marshal(x)
+	if c == nil || r == nil || err != nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, tellTime)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, m := range r.Members() {
+		if m.ID != b.cfg.Node {
+			wg.Go(func() { _, _ = c.Peers.AskOften(ctx, m.ID, requestReplaced, body) })
+		}
+	}
+	wg.Wait()
+}
+
+func (b *Service) answerReplaced(_ context.Context, _ Groups, x successor) (bool, error) {
+	accepted := b.cfg.Succession.StandDown != nil && b.accepts(x)
+	if accepted {
+		b.cfg.Succession.StandDown(x.Cluster)
+	}
+	return accepted, nil
+}

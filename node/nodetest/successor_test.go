@@ -1,0 +1,326 @@
+package nodetest
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/backuptest"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/restore"
+)
+
+// line is the way from one site to the bucket.
+type line struct {
+	bucket.Bucket
+	isCut atomic.Bool
+	delay atomic.Int64
+}
+
+func (l *line) cross(ctx context.Context) error {
+	if l.isCut.Load() {
+		<-ctx.Done()
+	}
+	return sleep.For(ctx, time.Duration(l.delay.Load()))
+}
+
+func (l *line) Put(ctx context.Context, name string, data []byte) error {
+	if err := l.cross(ctx); err != nil {
+		return err
+	}
+	return l.Bucket.Put(ctx, name, data)
+}
+
+func (l *line) List(ctx context.Context, dir string) ([]bucket.Entry, error) {
+	if err := l.cross(ctx); err != nil {
+		return nil, err
+	}
+	return l.Bucket.List(ctx, dir)
+}
+
+// payer pays each second: in an alarm, and in a message that this sends.
+type payer struct {
+	s        *actor.State
+	payments *atomic.Int64
+}
+
+func (p *payer) Begin(ctx context.Context) error {
+	return p.s.Storage().SetAlarm(ctx, time.Now().Add(time.Second))
+}
+
+func (p *payer) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+	p.payments.Add(1)
+	return p.Begin(ctx)
+}
+
+// Post sends a message that waits until Pay succeeds.
+func (p *payer) Post(ctx context.Context) error {
+	return p.s.Send(ctx, actor.ID{Class: "Payer", Key: "other"}, "Pay", nil)
+}
+
+func (p *payer) Pay(context.Context) error {
+	p.payments.Add(1)
+	return nil
+}
+
+// site is a cluster with its own line to a shared bucket, and its own count of effects.
+type site struct {
+	*Cluster
+	line     line
+	payments atomic.Int64
+	keys     []string
+}
+
+func newSite(t *testing.T, files bucket.Bucket, keys ...string) *site {
+	s := &site{line: line{Bucket: files}, keys: keys}
+	s.Cluster = &Cluster{t: t, bucket: &s.line, classes: []actor.Class{actor.Define("Payer",
+		func(_ context.Context, state *actor.State) (*payer, error) {
+			return &payer{state, &s.payments}, nil
+		})}}
+	s.prepare = func(m *member) []actor.Class {
+		m.cfg.BackupKeyFiles, m.cfg.BackupEvery = s.keys, 5*time.Second
+		return nil
+	}
+	return s
+}
+
+func startSite(t *testing.T, files bucket.Bucket, nodes int, keys ...string) *site {
+	s := newSite(t, files, keys...)
+	s.form(nodes, 3)
+	s.call("Begin")
+	s.awaitPoint()
+	return s
+}
+
+func (s *site) call(method string) {
+	s.t.Helper()
+	_, err := actor.Call[any](s.t.Context(), s.client.Object("Payer", "p"), method, nil)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) awaitPoint() {
+	s.t.Helper()
+	if _, err := s.bookmark(0, time.Minute); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) findID() ring.ClusterID { return s.members[0].n.Ring().Cluster() }
+
+// restore starts another site on the newest restore point.
+func (s *site) restore(t *testing.T, cfg restore.Config) *site {
+	next := newSite(t, s.line.Bucket, s.keys...)
+	keys, _ := backup.ReadKeys(s.keys...)
+	cfg.Bucket = backup.WithKeys(s.line.Bucket, keys)
+	next.startRestored(t, cfg)
+	next.awaitPoint()
+	return next
+}
+
+func (s *site) wantRunning(after time.Duration) {
+	s.t.Helper()
+	time.Sleep(after)
+	for i, m := range s.members {
+		select {
+		case <-m.done:
+			s.t.Fatalf("node %d has ended: %v", i, m.err)
+		default:
+		}
+	}
+
+	before := s.payments.Load()
+	if time.Sleep(3 * time.Second); s.payments.Load() == before {
+		s.t.Fatal("the site runs no alarm")
+	}
+}
+
+func (s *site) wantReplaced(by ring.ClusterID, within time.Duration) {
+	s.t.Helper()
+	deadline := time.After(within)
+	for i, m := range s.members {
+		select {
+		case <-m.done:
+		case <-deadline:
+			s.t.Fatalf("node %d still runs", i)
+		}
+		if !errors.Is(m.err, node.ErrReplaced) || !strings.Contains(m.err.Error(), by.String()) {
+			s.t.Fatalf("node %d has ended with: %v", i, m.err)
+		}
+		m.err = nil
+	}
+}
+
+func (s *site) launchAll() {
+	for i, m := range s.members {
+		s.waitEnded(i, m)
+		if m.killed.Load() {
+			m.restore()
+			m.host.Plug()
+		}
+		s.run(m)
+	}
+}
+
+func TestReplacedClusterStandsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startSite(t, bucket.NewMemory(), 3)
+		a.line.isCut.Store(true)
+		b := a.restore(t, restore.Config{Replace: true})
+		a.wantRunning(30 * time.Second) // this is not a lease
+
+		a.line.isCut.Store(false)
+		a.wantReplaced(b.findID(), 20*time.Second)
+		a.line.isCut.Store(true)
+		for _, m := range a.members {
+			m.cfg.Machine = m.nodeMachine() // without the bucket
+			if _, err := node.New(m.cfg); !errors.Is(err, node.ErrReplaced) {
+				t.Fatalf("a restart: %v", err)
+			}
+			m.cfg.IgnoreSuccessors = []string{b.findID().String()}
+		}
+		b.wantRunning(0)
+
+		// The remedy works, and outlasts its flag.
+		a.line.isCut.Store(false)
+		for range 2 {
+			a.launchAll()
+			a.wantRunning(25 * time.Second)
+			for i, m := range a.members {
+				a.Kill(i)
+				m.cfg.IgnoreSuccessors = nil
+			}
+		}
+	})
+}
+
+// TestReturningSiteRunsNoWork has a site that was off during the takeover, and a slow bucket.
+func TestReturningSiteRunsNoWork(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startSite(t, bucket.NewMemory(), 1)
+		a.Kill(0)
+		b := a.restore(t, restore.Config{Replace: true})
+
+		before := a.payments.Load()
+		a.line.delay.Store(int64(2 * time.Second))
+		a.launchAll()
+		a.wantReplaced(b.findID(), 10*time.Second)
+		if n := a.payments.Load() - before; n > 0 {
+			t.Errorf("the old site has paid %d times", n)
+		}
+	})
+}
+
+func TestWorkBeginsWithoutTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startSite(t, bucket.NewMemory(), 1)
+		a.Kill(0)
+		a.line.isCut.Store(true)
+		before := a.payments.Load()
+		a.launchAll()
+		a.await(0)
+		a.call("Post")
+		if time.Sleep(5 * time.Second); a.payments.Load() != before {
+			t.Error("work has not waited")
+		}
+		a.wantRunning(5 * time.Second)
+	})
+}
+
+func writeKey(t *testing.T) string {
+	key, _ := backup.GenerateKey()
+	path := filepath.Join(t.TempDir(), "key")
+	if err := os.WriteFile(path, []byte(key), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestHealthyClusterNeverStandsDown(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	key := writeKey(t)
+	for name, trouble := range map[string]func(*testing.T, *site){
+		"an hour without the bucket": func(_ *testing.T, a *site) {
+			a.line.isCut.Store(true)
+			time.Sleep(time.Hour)
+			a.line.isCut.Store(false)
+		},
+		"restore tests, of which one replaces another": func(t *testing.T, a *site) {
+			test := a.restore(t, restore.Config{Cluster: a.findID().String()})
+			next := test.restore(t, restore.Config{Cluster: test.findID().String(), Replace: true})
+			test.wantReplaced(next.findID(), 20*time.Second)
+		},
+		"a claim without the key": func(t *testing.T, a *site) {
+			forged := backuptest.New(t, a.line.Bucket, 1, 3)
+			forged.Origin = backup.Origin{Restored: true, Cluster: a.findID().String(), Replaces: true}
+			forged.StorePoint()
+		},
+		"a rehearsal with --replace that gets the backup later": func(t *testing.T, a *site) {
+			keys, _ := backup.ReadKeys(key)
+			late := newSite(t, nil)
+			late.bucket = nil
+			late.startRestored(t, restore.Config{Bucket: backup.WithKeys(a.line.Bucket, keys),
+				Replace: true})
+			late.Kill(0)
+			time.Sleep(11 * time.Minute)
+
+			late.bucket, late.keys = a.line.Bucket, a.keys
+			late.launchAll()
+			late.awaitPoint()
+			if log := late.members[0].log.String(); !strings.Contains(log, "no longer counts") {
+				t.Errorf("the successor does not say that it has not replaced:\n%s", log)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a := startSite(t, bucket.NewMemory(), 1, key)
+				trouble(t, a)
+				a.wantRunning(time.Minute)
+				a.Kill(0)
+				a.launchAll()
+				a.wantRunning(time.Minute)
+			})
+		})
+	}
+}
+
+// TestFailingBackAgainAndAgain needs no --cluster. The last successor rotates its key while its
+// source is away.
+func TestFailingBackAgainAndAgain(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	key, nextKey := writeKey(t), writeKey(t)
+	synctest.Test(t, func(t *testing.T) {
+		serving := startSite(t, bucket.NewMemory(), 1, key)
+		for range 3 {
+			next := serving.restore(t, restore.Config{Replace: true})
+			serving.wantReplaced(next.findID(), 20*time.Second)
+			next.wantRunning(time.Minute)
+			serving = next
+		}
+
+		serving.Kill(0)
+		last := serving.restore(t, restore.Config{Replace: true})
+		last.Kill(0)
+		last.keys = []string{nextKey, key}
+		last.launchAll()
+		last.wantRunning(time.Minute)
+		serving.launchAll()
+		serving.wantReplaced(last.findID(), 20*time.Second)
+	})
+}

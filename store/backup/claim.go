@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+)
+
+// A cluster with Origin.Replaces makes its source stand down. This file has the doubts about that.
+
+const (
+	// claimTime is how long a source may have gone on backing up since it was declared replaced.
+	claimTime = 10 * time.Minute
+	// standDownTime is how long a replaced cluster may write after its successor's newest file: that
+	// one may be idle for a minute.
+	standDownTime = 2 * time.Minute
+)
+
+// Activity describes the newest file of a cluster.
+type Activity struct {
+	Written    time.Time
+	IsCopy     bool // it is an archive, which says nothing about the cluster
+	Sealed     bool
+	StandsDown bool // all members would heed a successor
+}
+
+// Activity describes the newest file.
+func (b *Backup) Activity() Activity {
+	l := b.head.Log
+	return Activity{l.File.time(), l.Copy, b.head.key != nil, l.StandsDown}
+}
+
+// FindActivity describes the newest file of a cluster, and reads no other.
+func FindActivity(ctx context.Context, b bucket.Bucket, c ring.ClusterID) (Activity, error) {
+	k, err := openFrom(ctx, files{b, c}, math.MaxUint64)
+	if err != nil {
+		return Activity{}, err
+	} else if k.head == nil {
+		return Activity{}, fmt.Errorf("%v has no log file of cluster %v: check the URL", b, c)
+	}
+	return k.Activity(), nil
+}
+
+// Settings returns those of the cluster.
+func (b *Backup) Settings() Settings { return b.head.Settings }
+
+// Cluster returns the cluster whose backup b is.
+func (b *Backup) Cluster() ring.ClusterID { return b.cluster }
+
+// Claim is what a writer finds before it first says that its cluster replaces another.
+type Claim struct {
+	// IsStale says that the source has long outlived the declaration. Then the directory is that of
+	// a rehearsal or of a takeover that was called off, and the source has the real data.
+	IsStale bool
+	// Warning says why the source will not, or may not, stand down.
+	Warning string
+}
+
+// CheckClaim looks at the source of a cluster that has no file yet.
+func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Claim, _ error) {
+	source, err := ring.ParseClusterID(o.Cluster)
+	if err != nil || !o.Replaces || w.State().File != "" {
+		return c, nil
+	}
+	k, err := open(ctx, files{w.bucket, source})
+	if IsBucketError(err) {
+		return c, err
+	} else if err != nil || k.head == nil {
+		c.Warning = fmt.Sprintf("%v has no readable backup of it, so it may look elsewhere", w.bucket)
+		return c, nil
+	}
+
+	// A source that has only just returned has no file from that long ago.
+	declared, earlier := time.UnixMilli(o.Declared), now.Add(-claimTime/2)
+	if earlier.Sub(declared) > claimTime/2 {
+		n, err := k.findListedBy(ctx, earlier)
+		var e entry
+		if err == nil {
+			e, err = k.entry(ctx, n)
+		}
+		if IsBucketError(err) {
+			return c, err
+		}
+		c.IsStale = err == nil && e.time().Sub(declared) > claimTime/2
+	}
+
+	switch keys := KeysOf(w.bucket).IDs(); {
+	case c.IsStale:
+		c.Warning = fmt.Sprintf("it has gone on for more than %v since restore --replace, so that "+
+			"no longer counts", claimTime)
+	case len(keys) > 0 && keys[0] != k.head.key.String():
+		c.Warning = "it may lack the key " + keys[0] + ", with which this cluster encrypts"
+	}
+	return c, nil
+}
+
+// isReplacedBy reports whether b has stood down for a successor, as far as their files tell.
+func (b *Backup) isReplacedBy(next *Backup) bool {
+	return next.Origin().Replaces && !next.head.Log.Copy &&
+		b.head.Log.File.time().Sub(next.head.Log.File.time()) < standDownTime
+}
