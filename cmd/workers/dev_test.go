@@ -160,7 +160,7 @@ func TestDevFromAndGateway(t *testing.T) {
 	if page := gateway.get("/index"); strings.Contains(page, "index.ts") {
 		t.Errorf("a gateway shows the stack: %s", page)
 	}
-	gateway.find(`level=ERROR.*INDEX`)
+	gateway.find(`level=ERROR.*TypeError`)
 	gateway.stop()
 
 	d := startDev(t, shop(t), "--from", cluster.server)

@@ -53,8 +53,7 @@ func saveEngineProject(t *testing.T, dir, head, word string) {
 		"w.js": head + `
 import { DurableObject } from "cloudflare:workers"
 function findEngine() {
-  try { return WebAssembly.validate(new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0])) && "v8" }
-  catch { return "quickjs" }
+  return WebAssembly.validate(new Uint8Array([0, 97, 115, 109, 1, 0, 0, 0])) ? "v8" : "quickjs"
 }
 export class Box extends DurableObject {
   async count() {

@@ -95,7 +95,7 @@ func TestAWorkflowMovesWithItsRuns(t *testing.T) {
 	back := saveJob(t, t.TempDir(), "back", "back")
 	editJob(t, back)
 	c.refuses("deploy", back, "--host", "none").says("first deploy front without it")
-	c.does("deploy", back, "--host", "none", "--allow-missing").says("throws: JOB .workflows.")
+	c.does("deploy", back, "--host", "none", "--allow-missing").says("undefined in env: JOB .workflows.")
 	saveJob(t, c.project, "front", "back")
 	c.does("deploy").says("my-job is removed", "unfinished runs of Workflow_my_job: 2;",
 		"which the Worker back does not have")
