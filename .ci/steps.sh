@@ -16,6 +16,7 @@ hidden=(./.ci/{ifinit,lockorder/mutex,lockorder/rewrite,platforms,tests})
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
+workers=cmd/internal/workerstest
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
 dirs_with() {
@@ -142,7 +143,7 @@ step_race() { detect "${raced[@]/#/./}"; }
 # detector's time.
 packages_race_more() {
   local others='ring|node/(sim|internal/tree)|store/audit|actor/host/tenure|actor/examples/.*'
-  others+="|cmd/(gen|ringfence|nemesis|workers)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
+  others+="|cmd/(gen|ringfence|nemesis|workers|internal/workerstest)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
   dirs_with '^func Test' '*_test.go' | grep -vxE "$others"
 }
 
@@ -216,7 +217,7 @@ run_slow_tests() {
 # The nodes of these packages are processes or use real time, so they lose their leases if other
 # tests take the CPUs.
 real_time='bench|node|actor/examples/bank|node/admin/console'
-real_time+='|cmd/(internal/(clustertest|setupcmd)|otel|workers|workers/conform)'
+real_time+='|cmd/(internal/(clustertest|setupcmd|workerstest)|otel|workers/conform)'
 
 # The longest package comes first, or it would end alone beside an idle CPU.
 packages_slow() {
@@ -342,7 +343,8 @@ step_damage() {
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
-in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console cmd/workers)
+in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console
+  cmd/internal/workerstest)
 
 # The generator's packages run no script of their own.
 step_web() {

@@ -1,0 +1,224 @@
+//go:build slow
+
+package workerstest
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+)
+
+const (
+	repeatsCharge = `Warning: in the workflow my-job .*does not reach the stored steps "charge"`
+	isUnchecked   = "Warning: cannot check the workflow my-job .*"
+	blamesCode    = "Warning: in the workflow"
+)
+
+// edit saves workflowJobs with replacements, and with a path that resumes a run.
+func (j jobs) edit(oldnew ...string) {
+	const pause = `if (action === "pause")`
+	oldnew = append(oldnew, pause, `if (action === "resume") await run.resume(); `+pause)
+	save(j.t, j.project, files{"w.js": strings.NewReplacer(oldnew...).Replace(workflowJobs)})
+}
+
+// rehearse makes a dry run with some code outside of steps.
+func (j jobs) rehearse(outside string, oldnew ...string) ran {
+	j.t.Helper()
+	j.edit(append(oldnew, "// outside", outside)...)
+	return j.does("deploy", "--dry-run")
+}
+
+// configure adds keys to the Wrangler file.
+func (j jobs) configure(keys string) {
+	config := strings.TrimSuffix(fmt.Sprintf(jobsConfig, j.url), "}")
+	save(j.t, j.project, files{"wrangler.json": config + ", " + keys + "}"})
+}
+
+// createPaused creates runs that no deployment wakes.
+func (j jobs) createPaused(ids ...string) {
+	j.t.Helper()
+	j.create(ids...)
+	for _, id := range ids {
+		j.answers("", "/pause/"+id, "ok")
+		j.awaitOutput(id+" +paused", "runs", "my-job")
+	}
+}
+
+func onBothEngines(t *testing.T, test func(*testing.T, jobs)) {
+	t.Parallel()
+	for _, engine := range []string{"quickjs", "v8"} {
+		t.Run(engine, func(t *testing.T) {
+			if engine == "v8" {
+				findNodeJS(t)
+			}
+			j := deployJobs(t, false)
+			j.edit()
+			j.does("deploy", "--engine", engine).lacks("Warning")
+			test(t, j)
+		})
+	}
+}
+
+func TestDeployWarnsOfAStepThatWouldRunAgain(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.createPaused("wait-1", "wait-2")
+		j.edit(`"ship"`, `"deliver"`) // no run has reached it
+		j.does("deploy").lacks("Warning")
+
+		j.edit(`"charge", async`, `"bill", async`)
+		offline := &cluster{t: t, project: j.project}
+		offline.does("deploy", "--dry-run").lacks("Warning")
+		j.does("deploy", "--dry-run").says(repeatsCharge, "2 of 2 sampled runs", "you deploy\n")
+		j.does("deploy", "--percent", "10").says(repeatsCharge, "before you deploy at 100 %")
+		r := j.does("deploy", "--json").says(repeatsCharge, "rollback --name jobs`")
+		if r.deployed().Split.Next != "" {
+			t.Errorf("the warning has held the deployment up: %s", r.out)
+		}
+
+		j.does("rollback", "--name", "jobs")
+		j.answers("", "/resume/wait-1", "ok")
+		j.answers("", "/send/wait-1", "ok")
+		j.awaitOutput("wait-1 +done", "runs", "my-job")
+		if n := j.bank.count("/charge/wait-1"); n != 1 {
+			t.Errorf("after the remedy, the run has charged %d times", n)
+		}
+	})
+}
+
+func TestDeployWarnsOfARunThatWouldBreak(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.createPaused("wait-1")
+		j.create("fail-1") // it is stuck already
+		j.rehearse(`if (id === "wait-1") throw new TypeError("no price")`).
+			says(blamesCode + ".*1 of 2 sampled runs, such as Workflow_my_job/wait-1.*no price")
+
+		j.edit("// outside", `if (id === "wait-1") await new Promise(() => {})`)
+		j.does("deploy").says(blamesCode+".*nothing will settle",
+			"runs wake Workflow_my_job --state stuck`")
+		j.answers("", "/resume/wait-1", "ok")
+		j.answers("", "/send/wait-1", "ok")
+		j.awaitOutput("wait-1 +stuck", "runs", "my-job")
+
+		j.edit()
+		j.does("deploy").lacks("Warning")
+		j.does("runs", "wake", "Workflow_my_job", "--state", "stuck", "--yes")
+		j.awaitOutput("wait-1 +done", "runs", "my-job")
+	})
+}
+
+func TestDeployLetsNothingOutOfAReplay(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.createPaused("wait-1")
+		j.configure(`"ai": {"binding": "AI"}, "hyperdrive": [{"binding": "PG", "id": "a"}],
+			"queues": {"producers": [{"binding": "Q", "queue": "mail"}]},
+			"services": [{"binding": "FAR", "service": "far"}],
+			"durable_objects": {"bindings": [{"name": "GO", "class_name": "Counter"}]}`)
+		j.run(0, "postgres://a:b@127.0.0.1:1/c", "secret", "put", binding.HyperdrivePrefix+"PG")
+		describe := func() string { return j.does("export").out + j.bank.describe() }
+		before := describe()
+
+		for outside, cause := range map[string]string{
+			`await ask("audit")`:                          "sends a request",
+			`try { await ask("audit") } catch { return }`: "sends a request",
+			`const { connect } = await import("cloudflare:sockets")
+				await connect(new URL(this.env.BANK).host).opened`: "sends a request",
+			`await this.env.PG.connect().opened`:          "sends a request",
+			`await this.env.AI.run("m", { prompt: "a" })`: "sends a request",
+			`await this.env.FAR.fetch("http://far/")`:     "reads env.FAR",
+			`await this.env.GO.getByName("a").Add(1)`:     "reads env.GO",
+		} {
+			j.rehearse(outside).lacks(blamesCode).says(isUnchecked + cause + ".*runs check`")
+		}
+		j.rehearse(`console.log("no" + "ise"); console.error("no" + "ise")
+			if (await this.env.KV.get(id) !== "charged") throw new Error("no copy")
+			await this.env.KV.put(id, "changed")
+			await this.env.Q.send("mail")
+			await this.env.JOB.create({ id: "child", params: {} })
+			await ask("audit").catch(() => {})`).lacks("noise|the workflow|unfinished")
+		if after := describe(); after != before {
+			t.Errorf("a replay has had an effect:\n%s\nwas\n%s", after, before)
+		}
+	})
+}
+
+func TestDeployBlamesNoCodeForASecretThatItLacks(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.configure(`"compatibility_flags": ["nodejs_compat"]`)
+		j.run(0, `{"user": "ann"}`, "secret", "put", "KEY")
+		j.createPaused("wait-1")
+
+		for _, env := range []string{"this.env", "process.env"} {
+			j.rehearse("JSON.parse(" + env + ".KEY)").lacks(blamesCode).
+				says(isUnchecked + "reads env.KEY.*runs check`")
+		}
+		j.rehearse(`throw new Error("no price")`).says(blamesCode + ".*no price")
+		j.rehearse(`const client = { key: this.env.KEY }`, `"charge", async`, `"bill", async`).
+			says(repeatsCharge + ".*another cause may be .*env.KEY")
+
+		save(t, j.project, files{".dev.vars": `KEY='{"user": "sesame"}'`})
+		j.rehearse("JSON.parse(this.env.KEY)").lacks("Warning")
+		j.rehearse("throw new Error(JSON.parse(this.env.KEY).user)").lacks("sesame").
+			says(isUnchecked)
+	})
+}
+
+func TestAnEndlessReplayDoesNotStopADeployment(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.configure(`"durable_objects": {"bindings": [{"name": "O", "class_name": "O"}]},
+			"migrations": [{"tag": "v1", "new_sqlite_classes": ["O"]}]`)
+		j.createPaused("wait-1", "wait-2")
+		const object = `export class O { fetch() { for (;;) {} } }; export default`
+		for _, outside := range []string{"for (;;) {}",
+			`await this.env.O.getByName("a").fetch("http://o/")`} {
+			j.edit("// outside", outside, "export default", object)
+			began := time.Now()
+			j.does("deploy", "--timeout", "5s").lacks(blamesCode).
+				says("cannot check .*runs check`", "Deployed jobs")
+			if took := time.Since(began); took > 25*time.Second { // a step may take 30 s
+				t.Errorf("the deployment has waited %v for %s", took, outside)
+			}
+		}
+	})
+}
+
+func TestDeployCopiesNothingLarge(t *testing.T) {
+	t.Parallel()
+	j := deployJobs(t, false)
+	j.edit("// outside", `if (id === "wait-large") for (let i = 0; i < 10; i++) {
+		await step.do("fill", async () => {
+			await this.env.KV.put("large" + i, "x".repeat(1e6))
+			return "x".repeat(1e6)
+		})
+	}`)
+	j.does("deploy")
+	j.createPaused("wait-large", "wait-small")
+	j.rehearse(`await this.env.KV.get("large0")`).lacks(blamesCode).
+		says(isUnchecked+"wait-large.*stores too much", isUnchecked+"wait-small.*too large to copy")
+}
+
+func TestDeployNeedsNoNodeJSForItsRuns(t *testing.T) {
+	findNodeJS(t)
+	j := deployJobs(t, false)
+	j.does("deploy", "--engine", "v8")
+	j.createPaused("wait-1")
+	t.Setenv("PATH", t.TempDir()) // of the commands
+	j.does("deploy").lacks(blamesCode).says("cannot check .*install Node.js.*runs check`")
+}
+
+func TestDeployerLearnsNothingOfRunsFromADeployment(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	admin, ci, token := startTenants(t)
+	ci.run(0, token, "login")
+	deploy := []string{"deploy", saveJob(t, ci.project, "shop", "shop"), "--host", "shop.test"}
+	ci.does(deploy...).lacks("runs check")
+	_, _, err := fetch(admin.All[0], "shop.test", "/create/order-17")
+	check(t, err)
+	admin.awaitOutput(true, "waiting", "inspect", "Workflow_my_job/order-17")
+
+	save(t, ci.project, files{"w.js": strings.Replace(jobCode, `"first"`, `"second"`, 1)})
+	admin.does("deploy", ci.project, "--dry-run").says(`order-17.*stored steps "first"`)
+	ci.does(deploy...).lacks("order-17|first").says("may not read runs.*runs check` in ")
+}
