@@ -247,6 +247,7 @@ var Commands = map[string]Right{
 	"queues":      Deploy, // list needs Watch
 
 	"restore": Local,
+	"mirror":  Local,
 	"setup":   Local, // --join needs a token
 	"up":      Local,
 	"dev":     Local, // with --from it reads objects of a cluster: See

@@ -205,7 +205,7 @@ func (s *setup) awaitStandby(ctx context.Context) error {
 
 		p.Show("waiting: %s", cli.OnLine(shell.OneLine(why.Error())))
 		if sleep.For(ctx, 200*time.Millisecond) != nil {
-			return fmt.Errorf("the standby is not ready yet: %w; it goes on, so see `journalctl -u "+
+			return fmt.Errorf("the standby is not ready yet: %w; it continues, so see `journalctl -u "+
 				"ringfence`, and repeat the command", why)
 		}
 	}

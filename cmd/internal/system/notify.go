@@ -5,14 +5,14 @@ import (
 	"os"
 )
 
-const notifyEnv = "NOTIFY_SOCKET"
+func notifySocket() string { return os.Getenv("NOTIFY_SOCKET") }
 
 // IsService reports whether systemd runs the process as a service of Type=notify.
-func IsService() bool { return os.Getenv(notifyEnv) != "" }
+func IsService() bool { return notifySocket() != "" }
 
 // NotifyReady tells systemd that a service of Type=notify has started. Elsewhere it does nothing.
 func NotifyReady() error {
-	socket := os.Getenv(notifyEnv)
+	socket := notifySocket()
 	if socket == "" {
 		return nil
 	}
