@@ -156,6 +156,8 @@ var Requests = map[string]Right{
 	"workers.count":    Code,
 	"workers.list":     Watch,
 	"workers.day":      See,
+	"workers.week":     See,
+	"workers.latest":   Member, // operators ask over HTTP, where Authorize decides as for a tail
 	"workers.members":  Deploy,
 	"workers.put":      Deploy,
 	"workers.announce": Deploy,

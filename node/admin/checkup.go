@@ -63,6 +63,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) 
 		ClockIsFar:   a.clockIsFar(),
 		ClockIsWrong: readOwnState(a.cfg.Groups())&pulse.WrongClock != 0,
 		CutOff:       readOwnState(a.cfg.Groups())&pulse.CutOff != 0,
+		Usage:        a.readUsage(),
 		CanHold:      a.hasFormat(ring.Format030),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()

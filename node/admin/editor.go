@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/editor"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -25,9 +26,17 @@ type editorOperation struct {
 	answer func(context.Context, []byte) ([]byte, error)
 }
 
+// webSource is a Workers that knows the node's web port.
+type webSource interface{ WebURL() string }
+
+var _ webSource = (*deploy.Service)(nil)
+
 func (a *Admin) editorOperations() []editorOperation {
 	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
 	e.HasFormat = a.hasFormat
+	if w, ok := a.cfg.Workers.(webSource); ok {
+		e.Web = w.WebURL()
+	}
 	day := func(ctx context.Context, q *editor.DayRequest) (*editor.Day, error) {
 		d, err := e.Day(ctx, q)
 		scope := a.cfg.Guard.FindScope(ctx)
@@ -37,12 +46,27 @@ func (a *Admin) editorOperations() []editorOperation {
 		}
 		return d, err
 	}
+	visits := func(ctx context.Context, q *struct {
+		Worker string `json:"worker"`
+	}) (*editor.Visits, error) {
+		// They show what a tail shows, and count as one.
+		if err := a.admitTail(ctx, []string{q.Worker}); err != nil {
+			return nil, err
+		}
+		if !a.cfg.Guard.FindScope(ctx).Has(q.Worker) { // a deployer may tail its classes too
+			return &editor.Visits{}, nil
+		}
+		return e.Visits(ctx, q.Worker)
+	}
+
 	// The others find Workers in the list, which has only those of the sender. A preview runs with
 	// the rights of the node, so it is not for deployers.
 	return []editorOperation{
 		{name: "worker-list", right: access.Watch, answer: withoutBody(e.List)},
 		{name: "worker-traffic", right: access.Watch, answer: withoutBody(e.Traffic)},
 		{name: "worker-day", right: access.Watch, answer: inJSON(day)},
+		{name: "worker-requests", right: access.Watch, answer: inJSON(visits)},
+		{name: "worker-secret", right: access.Deploy, answer: signed(e.ChangeSecret)},
 		{name: "worker-files", right: access.Deploy, answer: inJSON(e.Files)},
 		{name: "worker-patch", right: access.Deploy, answer: inJSON(e.Patch)},
 		{name: "worker-diff", right: access.Deploy, answer: inJSON(e.Diff)},
@@ -101,9 +125,9 @@ func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Conte
 
 // signed names the caller in a deployment. The token of --admin-token-file has no name, so the
 // address stands for it.
-func signed(f func(context.Context, string, *editor.Deployment) (*editor.Deployed,
+func signed[Q any](f func(context.Context, string, *Q) (*editor.Deployed,
 	error)) func(context.Context, []byte) ([]byte, error) {
-	return inJSON(func(ctx context.Context, d *editor.Deployment) (*editor.Deployed, error) {
+	return inJSON(func(ctx context.Context, d *Q) (*editor.Deployed, error) {
 		by := actor.Caller(ctx).Role
 		if name := access.FindPeer(ctx).Name; name != "" {
 			by += "/" + name

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 
@@ -39,7 +40,10 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 	served := map[string]httpport.Operation{
 		callAs:   a.overHTTP(&operation{name: callAs, changes: true, answer: a.answerCallAs}),
 		listRuns: a.overHTTP(&operation{name: listRuns, answer: a.answerRuns}),
+
+		listServers: a.overHTTP(&operation{name: listServers, answer: a.answerServers}),
 	}
+	maps.Copy(served, a.tokenOperations())
 	for name, o := range a.operations {
 		if !o.msgpack {
 			served[name] = a.overHTTP(o)
@@ -81,7 +85,7 @@ func (a *Admin) overHTTP(o *operation) httpport.Operation {
 	switch o.name { // only HTTP serves these
 	case callAs:
 		right = access.Change
-	case listRuns:
+	case listRuns, listServers:
 		right = access.See
 	}
 	answer := func(ctx context.Context, body []byte) ([]byte, error) {

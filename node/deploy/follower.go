@@ -49,6 +49,7 @@ type Follower struct {
 	born    time.Time
 	acme    bool   // see AnnounceACME
 	console string // see AnnounceConsole
+	web     string // see AnnounceWeb
 
 	asker   *asker        // set before started is closed
 	started chan struct{} // closed by run
@@ -99,6 +100,10 @@ func (f *Follower) AnnounceACME() { f.acme = true }
 // AnnounceConsole tells deployments the URL of the console, whose scheme and port the Workers' own
 // hosts share. Call it before the node is made.
 func (f *Follower) AnnounceConsole(url string) { f.console = url }
+
+// AnnounceWeb tells the console a URL of the node's web port, for its links to the Workers' sites.
+// Call it before the node is made.
+func (f *Follower) AnnounceWeb(url string) { f.web = url }
 
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
 // node.Config.Workers, and runs it itself.

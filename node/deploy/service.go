@@ -82,12 +82,20 @@ func (s *Service) Follow(ctx context.Context) {
 	}
 }
 
+// WebURL returns what Follower.AnnounceWeb was given, or "".
+func (s *Service) WebURL() string {
+	if s.follower == nil {
+		return ""
+	}
+	return s.follower.web
+}
+
 // Requests returns the handlers of the requests, by name.
 func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
-		requestPut, requestCompat, day.RequestCount, day.RequestRead,
-		requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
+		requestPut, requestCompat, day.RequestCount, day.RequestRead, day.RequestWeek,
+		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
 		}
@@ -106,8 +114,8 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	switch name {
 	case day.RequestCount:
 		return nil, s.day.Count(body)
-	case day.RequestRead:
-		return s.day.Read(ctx, s.node, body)
+	case day.RequestRead, day.RequestWeek, day.RequestLatest:
+		return s.day.Read(ctx, s.node, name, body)
 	}
 	q, err := decode[request](body)
 	if err != nil {

@@ -189,6 +189,17 @@ type Checkup struct {
 	WorkersUnserved bool `json:"workers_unserved,omitempty"`
 
 	Web *WebStatus `json:"web,omitempty"` // nil without a web port, and before 0.5.0
+
+	Usage Usage `json:"usage,omitzero"` // zero before 0.5.0
+}
+
+// Usage is how much of its disk and memory a node uses, in bytes. What is not known is 0.
+type Usage struct {
+	DiskFree    uint64 `json:"disk_free"`
+	DiskTotal   uint64 `json:"disk_total"`
+	DiskIsLow   bool   `json:"disk_is_low"`
+	Memory      int64  `json:"memory"`       // resident, without child processes
+	MemoryLimit int64  `json:"memory_limit"` // of the container, or else of the machine
 }
 
 // WebStatus is what a node has found when it tried its own web port.

@@ -24,6 +24,7 @@ const (
 type Meter struct {
 	mu       sync.Mutex // nothing is locked under it
 	versions map[versionKey]*version
+	visits   map[string]*visits // by Worker
 }
 
 // versionKey is not the Program, because a new secret makes a new Program of the same version.

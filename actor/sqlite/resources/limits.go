@@ -8,3 +8,6 @@ func ReadMemoryLimits() (goLimit, total int64) {
 	limits := memory.ReadLimits()
 	return limits.Go, limits.Total()
 }
+
+// ReadResident returns the physical memory that the process uses, or 0 if that is not known.
+func ReadResident() int64 { return memory.ReadResident() }

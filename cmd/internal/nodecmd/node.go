@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -182,8 +183,11 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		cfg.CheckWeb, port.consoleHost = port.check, cfg.ConsoleHost
 		port.hasProxy = c.Flags().Changed("trusted-proxies")
 	}
-	if port != nil && a.Workers != nil && cfg.ConsoleHost != "" {
-		a.Workers.Follower().AnnounceConsole(port.formatConsole())
+	if port != nil && a.Workers != nil {
+		a.Workers.Follower().AnnounceWeb(port.formatURL(cmp.Or(cfg.ConsoleHost, "localhost")))
+		if cfg.ConsoleHost != "" {
+			a.Workers.Follower().AnnounceConsole(port.formatURL(cfg.ConsoleHost))
+		}
 	}
 	followAddress(c.Context(), &cfg)
 	classes, previews := a.Classes, preview.New()
@@ -212,7 +216,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 			api, stop := a.Workers.ServeWrangler(n)
 			defer stop()
 			port.console = addWranglerAPI(api, port.console)
-			n.Tokens().SetAPI(port.formatConsole() + "/client/v4")
+			n.Tokens().SetAPI(port.formatURL(cfg.ConsoleHost) + "/client/v4")
 		}
 	}
 	go func() {

@@ -36,9 +36,10 @@ func addWranglerAPI(api, console http.Handler) http.Handler {
 	})
 }
 
-// formatConsole returns the console's URL. It assumes that a proxy serves HTTPS at port 443.
-func (p *WebPort) formatConsole() string {
-	scheme, host := "https", p.consoleHost
+// formatURL returns the URL of a host at this port. It assumes that a proxy serves HTTPS at port
+// 443.
+func (p *WebPort) formatURL(host string) string {
+	scheme := "https"
 	_, port, _ := net.SplitHostPort(p.ln.Addr().String())
 	switch {
 	case p.hasProxy:

@@ -187,14 +187,9 @@ func TestConsoleTakesTokensInBrowser(t *testing.T) {
 	admin.does("deploy", ci.project)
 	admin.answers("blog.test", "/", "blog")
 	admin.answers("shop.test", "/", "shop")
-	logIn := func(token string) {
-		u.Do(chromedp.WaitVisible("#token"))
-		u.retype("#token", "", token)
-		u.click(".login button")
-	}
 	u.Do(chromedp.EmulateViewport(1366, 1000),
 		chromedp.Navigate("http://"+admin.All[1].HTTP+"/ui/"))
-	logIn(token)
+	u.logIn(token)
 	u.shows("#health", "limited access")
 	u.shows(".worker-list", "shop")
 	u.Until(`!document.body.innerText.includes("blog")`)
@@ -205,10 +200,10 @@ func TestConsoleTakesTokensInBrowser(t *testing.T) {
 	u.shows(".chart:nth-child(1) .figure", "3")
 
 	admin.does("token", "revoke", "ci")
-	logIn(token) // the page asks again by itself
+	u.logIn(token) // the page asks again by itself
 	u.shows(".login .note", "the token ci was revoked")
 	u.Do(chromedp.Reload())
-	logIn(admin.does("token", "create", "bob", "--role", "reader").out[:len(token)])
+	u.logIn(admin.does("token", "create", "bob", "--role", "reader").out[:len(token)])
 	u.shows("#health", "nodes answer")
 	u.click(`[data-page=workers]`)
 	u.shows(".worker-list", "blog")

@@ -3,6 +3,7 @@ import {failingTable} from './failing.js'
 import {drawFindings, isUpdate} from './findings.js'
 import {holdView} from './hold.js'
 import {showRebalancing} from './rebalancing.js'
+import {serversView} from './servers.js'
 import {h, plural, text} from './dom.js'
 
 // page shows the nodes, and what is wrong.
@@ -27,15 +28,22 @@ export function page(_, __, signal) {
         [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
     ].filter(Boolean))
   }, signal)
-  return h('section', {class: 'page'}, element, failingTable(signal))
+  return h('section', {class: 'page'}, element, failingTable(signal), serversView(signal))
 }
 
-const console_ = n => n.http && h('a',
-  {href: `${n.http_url ?? `${location.protocol}//${n.http}`}/ui/`}, n.http)
+const isLoopback = host => /^(localhost|127\.[\d.]+|\[::1\])(:\d+)?$/.test(host)
+
+// A browser on another machine would look for such a console on its own.
+const isInReach = n => n.http && (!isLoopback(n.http) || isLoopback(location.host))
+
+const console_ = n => n.http && (isInReach(n) ?
+  h('a', {href: `${n.http_url ?? `${location.protocol}//${n.http}`}/ui/`}, n.http) :
+  h('span', {class: 'dim'}, 'only on its server'))
 
 // elsewhere names the consoles of the other nodes when this one is gone.
 function elsewhere(status) {
-  const others = (status?.nodes ?? []).filter(n => n.http && n.http !== location.host && !silent(n))
+  const others = (status?.nodes ?? [])
+    .filter(n => isInReach(n) && n.http !== location.host && !silent(n))
   return others.length > 0 && [' Other nodes have this page too: ',
     others.map((n, i) => [i > 0 && ', ', console_(n)])].flat(2)
 }

@@ -1,8 +1,8 @@
-// The charts of a Worker's last day. They share a cursor, which a pointer or the keys move.
+// The charts of a Worker's traffic. They share a cursor, which a pointer or the keys move.
 import {bars, countScale, label, line, path, picture, timeScale} from './charts.js'
 import {clock, date, h, plural, text, zone} from './dom.js'
 import {splitText} from './drafts.js'
-import {dayTime, fillSteps, findDay} from './listing.js'
+import {fillSteps, findDay} from './listing.js'
 import {redraw} from './live.js'
 import {formatBound, formatCount, formatTime, round} from './traffic.js'
 
@@ -67,16 +67,48 @@ const changeText = c => (changeNames[c.kind] ?? c.kind) +
   (c.kind.includes('secret') ? '' : ' ' + splitText(c.split))
 
 /**
- * listTimes returns the indexes of the steps that begin a quarter of the browser's day.
- * @param {Day} day
+ * @typedef {object} Period
+ * @property {string} button
+ * @property {string} name
+ * @property {RegExp} labelled matches the browser's time at the steps that get a label
+ * @property {(at: number) => string} label
  */
-const listTimes = ({from, step_ms: step}) => Array.from({length: dayTime / step}, (_, i) => i)
-  .filter(i => /^(00|06|12|18):00$/.test(minuteOf(from + i * step)))
+
+/** @type {Record<string, Period>} */
+export const periods = {
+  hour: {button: 'Hour', name: 'hour', labelled: /:(00|15|30|45)$/, label: minuteOf},
+  day: {button: 'Day', name: '24 hours', labelled: /^(00|06|12|18):00$/, label: minuteOf},
+  // In some zones, no whole hour begins at midnight.
+  week: {button: 'Week', name: '7 days', labelled: /^00:/,
+    label: at => new Date(at).toLocaleDateString('en', {weekday: 'short'})},
+}
+
+/** @type {(day: Day, period: Period) => number[]} the indexes of the steps that get a label */
+const listTimes = ({from, step_ms: step, length_ms: length}, {labelled}) =>
+  Array.from({length: length / step}, (_, i) => i)
+    .filter(i => labelled.test(minuteOf(from + i * step)))
+
+/** @type {Record<string, string>} */
+const statusNames = {0: 'others', 499: 'client left'}
+
+/** @param {Record<string, number>} statuses */
+const drawStatuses = statuses => Object.entries(statuses)
+  .sort(([a], [b]) => (Number(a) || 1000) - (Number(b) || 1000))
+  .map(([status, n]) => h('li', {}, drawStatus(Number(status)), ' ', n.toLocaleString('en')))
+
+/** @param {number} status */
+export const drawStatus = status =>
+  h('span', {class: `status of-${Math.floor(status / 100)}xx`}, statusNames[status] ?? status)
 
 export class DayCharts {
-  /** @param {string} worker */
-  constructor(worker) {
+  /**
+   * @param {string} worker
+   * @param {(period: string) => void} choose asks for another of the periods
+   */
+  constructor(worker, choose) {
     this.worker = worker
+    /** @type {Period} that of this.day */
+    this.period = periods.day
     /** @type {Day | undefined} */
     this.day = undefined
     /** @type {Change[]} */
@@ -91,6 +123,10 @@ export class DayCharts {
         this.chosen = kind
         this.draw()
       }, title: kind === 'others' && 'Of objects, cron triggers and queues'}, kindNames[kind])}))
+    this.choices = Object.entries(periods).map(([name, period]) => ({period,
+      element: h('button', {'data-period': name, onclick: () => choose(name)}, period.button)}))
+    this.heading = h('h2', {}, 'Traffic')
+    this.statuses = h('ul', {class: 'statuses', 'aria-label': 'Responses by status'})
     this.charts = measures.map(measure => ({measure, name: h('span', {}, measure.name('requests')),
       figure: h('span', {class: 'figure'}), plot: this.newPlot(),
       values: h('div', {class: 'axis', 'aria-hidden': 'true'}),
@@ -100,12 +136,14 @@ export class DayCharts {
     this.changes = h('ul', {})
     this.details = h('details', {hidden: true}, this.summary, this.changes)
     this.element = h('div', {class: 'day'},
-      h('div', {class: 'head'}, h('h2', {}, 'Last 24 hours'),
+      h('div', {class: 'head'}, this.heading,
+        h('div', {class: 'kinds', role: 'group', 'aria-label': 'Period'},
+          this.choices.map(c => c.element)),
         h('div', {class: 'kinds', role: 'group', 'aria-label': 'What the charts show'},
           this.buttons.map(b => b.element))),
       h('div', {class: 'charts'}, this.charts.map(c => h('figure', {class: 'chart'},
         h('figcaption', {}, c.name, ' ', c.figure), c.values, c.plot, c.times))),
-      h('div', {class: 'legend'}, this.details, this.reading))
+      this.statuses, h('div', {class: 'legend'}, this.details, this.reading))
   }
 
   /** A plot is a slider, so a screen reader speaks each step that the keys reach. */
@@ -124,9 +162,9 @@ export class DayCharts {
       // A finger leaves when it is lifted, and only then can its owner read.
       onpointerleave: (/** @type {PointerEvent} */ e) => e.pointerType !== 'touch' && leave(),
       onkeydown: (/** @type {KeyboardEvent} */ e) => {
-        const at = this.index ?? this.length, hour = this.length / 24
+        const at = this.index ?? this.length, page = this.period === periods.week ? 24 : 12
         const to = {ArrowLeft: at - 1, ArrowDown: at - 1, ArrowRight: at + 1, ArrowUp: at + 1,
-          PageDown: at - hour, PageUp: at + hour, Home: 0, End: this.length}[e.key]
+          PageDown: at - page, PageUp: at + page, Home: 0, End: this.length}[e.key]
         if (e.key === 'Escape') leave()
         if (to === undefined || e.altKey || e.ctrlKey || e.metaKey) return
         e.preventDefault()
@@ -136,7 +174,7 @@ export class DayCharts {
   }
 
   get length() {
-    return this.day ? dayTime / this.day.step_ms : 0
+    return this.day ? this.day.length_ms / this.day.step_ms : 0
   }
 
   get index() {
@@ -158,9 +196,14 @@ export class DayCharts {
     this.drawCursor()
   }
 
-  /** @param {Day} day */
-  show(day) {
+  /**
+   * @param {Day} day
+   * @param {Period} period
+   */
+  show(day, period) {
+    if (period !== this.period) this.cursor = undefined
     this.day = day
+    this.period = period
     this.draw()
   }
 
@@ -176,24 +219,28 @@ export class DayCharts {
   }
 
   draw() {
-    const {day, kind, length} = this
+    const {day, kind, length, period} = this
     if (!day) return
-    const found = findDay(day, this.worker), changes = this.listChanges(day.from, dayTime)
+    const found = findDay(day, this.worker), changes = this.listChanges(day.from, day.length_ms)
+    this.heading.textContent = `Last ${period.name}`
+    for (const c of this.choices) c.element.setAttribute('aria-pressed', c.period === period)
+    const statuses = kind === 'requests' && found.statuses || {}
+    redraw(this.statuses, statuses, () => drawStatuses(statuses))
     for (const b of this.buttons) {
       const {errors} = found[b.kind].total
       b.element.setAttribute('aria-pressed', b.kind === kind)
       redraw(b.element, errors, () => [kindNames[b.kind],
         errors && h('small', {class: 'bad'}, ` ${formatCount(errors)} failed`)])
     }
-    const times = listTimes(day)
+    const times = listTimes(day, period)
     for (const c of this.charts) {
       const {scale, shapes} = c.measure.draw(fillSteps(day, found[kind]))
       c.name.textContent = c.measure.name(kind)
       redraw(c.values, scale.ticks,
         () => scale.ticks.map(n => label(c.measure.format(n), 'top', scale.place(n))))
-      redraw(c.times, day.from, () =>
-        times.map(i => label(minuteOf(day.from + i * day.step_ms), 'left', 100 * i / length)))
-      redraw(c.plot, [day.from, found[kind], changes], () => picture(length,
+      redraw(c.times, [day.from, length], () =>
+        times.map(i => label(period.label(day.from + i * day.step_ms), 'left', 100 * i / length)))
+      redraw(c.plot, [day.from, length, found[kind], changes], () => picture(length,
         path('grid', [...scale.ticks.map(n => `M0 ${scale.place(n)}h${length}`),
           ...times.map(i => `M${i} 0V103`)]),
         ...shapes, path('marks', changes.map(({at}) => `M${(at - day.from) / day.step_ms} -6V100`)),
@@ -211,7 +258,7 @@ export class DayCharts {
     if (!day) return
     const series = findDay(day, this.worker)[this.kind], at = day.from + (index ?? 0) * day.step_ms
     const figures = index === undefined ? series.total : series.steps.find(s => s.at === at)
-    const when = index === undefined ? 'All 24 hours' :
+    const when = index === undefined ? `The last ${this.period.name}` :
       [`${date(at).slice(0, 16)} to ${minuteOf(at + day.step_ms)}`,
         ...this.listChanges(at, day.step_ms).map(changeText)].join(', ')
     this.reading.textContent = index === undefined ?

@@ -42,7 +42,7 @@ async function pollStatus() {
       cluster.status = await ask('status')
       cluster.error = null
     } catch (e) {
-      cluster.error = e
+      cluster.error = e.status === 401 ? null : e // the page asks for a token
     }
     changes.dispatchEvent(new Event('change'))
   }

@@ -13,7 +13,7 @@ import {cluster} from './health.js'
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
 /**
  * @typedef {{number: number, workers: Worker[], processes: Process[], uncounted: string[],
- *   old_gateways: string[]}} Listing
+ *   old_gateways: string[], web?: string}} Listing
  */
 
 /**
@@ -21,10 +21,14 @@ import {cluster} from './health.js'
  *   p99_ms: number | null}} Figures
  */
 /** @typedef {{total: Figures, steps: (Figures & {at: number})[]}} Series */
-/** @typedef {{worker: string, requests: Series, others: Series}} WorkerDay */
-/** @typedef {{from: number, step_ms: number, workers: WorkerDay[], silent: string[]}} Day */
-
-export const dayTime = 24 * 3600_000
+/**
+ * @typedef {{worker: string, requests: Series, others: Series,
+ *   statuses?: Record<string, number>}} WorkerDay
+ */
+/**
+ * @typedef {{from: number, step_ms: number, length_ms: number, workers: WorkerDay[],
+ *   silent: string[]}} Day a period, which may also be an hour or a week
+ */
 
 /** @type {Series} */
 const empty = {total: {requests: 0, errors: 0, mean_ms: 0, p50_ms: 0, p99_ms: 0}, steps: []}
@@ -37,9 +41,9 @@ export const findDay = (day, worker) =>
  * fillSteps returns the figures of each step of the day, or undefined for one without events.
  * @type {(day: Day, series: Series) => (Figures | undefined)[]}
  */
-export function fillSteps({from, step_ms: step}, series) {
+export function fillSteps({from, step_ms: step, length_ms: length}, series) {
   const found = new Map(series.steps.map(s => [s.at, s]))
-  return Array.from({length: dayTime / step}, (_, i) => found.get(from + i * step))
+  return Array.from({length: length / step}, (_, i) => found.get(from + i * step))
 }
 
 /** @param {Worker} w */
@@ -66,7 +70,7 @@ const nameSome = ids => ids.slice(0, 3).map(addressOf).join(', ') +
 
 /** @type {(what: string, silent: string[]) => string} */
 export const silenceText = (what, silent) => silent.length ?
-  `The ${what} of ${nameSome(silent)} are missing: no response, or a version before 0.4.0. ` : ''
+  `The ${what} of ${nameSome(silent)} are missing: no response, or an older version. ` : ''
 
 /**
  * gapsText says whose events the day lacks, or returns ''.

@@ -12,6 +12,7 @@ const pages = {
   runs: () => import('./runs.js'),
   store: () => import('./store.js'),
   tail: () => import('./tail.js'),
+  tokens: () => import('./tokens.js'),
   workers: () => import('./workers.js'),
 }
 const main = document.querySelector('main')
@@ -110,7 +111,7 @@ addEventListener('keydown', e => {
     field.focus()
     e.preventDefault()
   }
-  document.querySelector(`header nav a:nth-child(${/^[1-4]$/.test(e.key) ? e.key : 9})`)?.click()
+  document.querySelector(`header nav a:nth-child(${/^[1-5]$/.test(e.key) ? e.key : 9})`)?.click()
 })
 
 refused.addEventListener('login', login)

@@ -1,11 +1,14 @@
-// The page of one Worker: its last day, its errors, its versions, and what each process runs.
+// The page of one Worker: its traffic, errors, versions and secrets, and what each process runs.
 import {ask} from './api.js'
-import {DayCharts} from './day.js'
+import {DayCharts, periods} from './day.js'
 import {date, h, note, tell, text, visible} from './dom.js'
 import {buildTime, draftsOf, editorLink, shareOf, splitText} from './drafts.js'
 import {errorsOf} from './errors.js'
-import {addressOf, gapsText, headings, hostsText} from './listing.js'
+import {addressOf, gapsText, headings} from './listing.js'
 import {redraw, repeat, say} from './live.js'
+import {requestsOf} from './requests.js'
+import {secretsOf} from './secrets.js'
+import {drawSites} from './sites.js'
 import {drawStores} from './stores.js'
 import {trafficTable} from './traffic.js'
 import {drawUpdates} from './updates.js'
@@ -56,9 +59,14 @@ export function workerPage(name, search, signal) {
   const trouble = note(), dayTrouble = note(), gaps = note(), said = note()
   const [edit, about, versions, stores, runs] = Array.from({length: 5}, () => h('div', {}))
   const updates = h('div', {class: 'updates'}), traffic = h('div', {class: 'traffic'})
+  const secrets = secretsOf(name, refresh)
   const deployed = h('div', {hidden: true}, h('h2', {}, 'Versions'), updates, traffic, said,
-    versions, stores, h('h2', {}, 'Nodes and gateways'), runs)
-  const charts = new DayCharts(name)
+    versions, stores, secrets.element, h('h2', {}, 'Nodes and gateways'), runs)
+  let period = sessionStorage.getItem('period') ?? 'day'
+  const charts = new DayCharts(name, chosen => {
+    sessionStorage.setItem('period', period = chosen)
+    refreshCharts().catch(e => say(dayTrouble, visible(e.message), true))
+  })
   gaps.classList.add('system')
   /** @type {Listing | undefined} */
   let listing
@@ -82,9 +90,9 @@ export function workerPage(name, search, signal) {
     const current = w.split.next || w.split.stable
     redraw(edit, current, () =>
       current && h('a', {class: 'edit', href: editorLink(name, current)}, 'Edit the code'))
-    redraw(about, [hostsText(w), w.secrets], () => [
-      h('p', {class: 'dim'}, 'Hosts: ', text(hostsText(w), '')),
-      h('p', {class: 'dim'}, 'Secrets: ', text(w.secrets.join(', ') || 'none', ''))])
+    redraw(about, [w.hosts, w.private],
+      () => h('p', {class: 'dim'}, 'Hosts: ', drawSites(w, found.web)))
+    secrets.show(w.secrets)
     redraw(updates, [w, found.uncounted], () => drawUpdates(w, found.uncounted))
     redraw(versions, [w.split, w.versions],
       () => [versionsTable(w, sendAll), orphanedDrafts(name, w.versions)])
@@ -114,16 +122,20 @@ export function workerPage(name, search, signal) {
     redraw(traffic, [w.split, recent], () => trafficTable(name, w.split, recent))
   }
 
-  repeat(2000, signal, trouble, refresh)
-  repeat(5000, signal, dayTrouble, async () => {
-    charts.show(await ask('worker-day', {worker: name}, signal))
+  async function refreshCharts() {
+    const asked = period, day = await ask('worker-day', {worker: name, period: asked}, signal)
+    if (asked !== period) return
+    charts.show(day, periods[asked])
     say(gaps, gapsText(charts.day, listing))
-  })
+  }
+
+  repeat(2000, signal, trouble, refresh)
+  repeat(5000, signal, dayTrouble, refreshCharts)
   about.className = 'about'
   return h('div', {class: 'page workers'},
     h('div', {class: 'head'},
       h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ', text(name, '')), edit),
     trouble, about,
     h('section', {}, charts.element, dayTrouble, gaps),
-    errorsOf(name, search, signal), deployed)
+    errorsOf(name, search, signal), requestsOf(name, signal), deployed)
 }

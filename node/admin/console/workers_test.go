@@ -120,8 +120,8 @@ func (d *busyDay) day(worker string) object {
 	if worker == longName {
 		silent = []string{"00000000000000a1"}
 	}
-	return object{"from": d.from.UnixMilli(), "step_ms": width * 300_000, "workers": workers,
-		"silent": silent}
+	return object{"from": d.from.UnixMilli(), "length_ms": 24 * time.Hour.Milliseconds(),
+		"step_ms": width * 300_000, "workers": workers, "silent": silent}
 }
 
 func (d *busyDay) errors(worker, search string) object {
@@ -164,6 +164,10 @@ func (d *busyDay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		response = d.list()
 	case name == "worker-day":
 		response = d.day(q.Worker)
+	case name == "worker-requests":
+		response = object{"silent": []string{}, "requests": []object{{"at": d.at(incident),
+			"version": "b81d44aa09c5", "method": "POST", "host": "shop.test", "status": 500,
+			"path": "/" + hostile + longName, "took_ns": 2.5e9}}}
 	case name == "errors" && d.refuses.Load():
 		w.WriteHeader(http.StatusForbidden)
 		response = object{"detail": "only the owners may tail"}

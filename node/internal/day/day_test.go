@@ -61,7 +61,7 @@ func TestASlotHasBoundedWorkers(t *testing.T) {
 		h.add(1, oneRequest(fmt.Sprint(i)))
 	}
 	h.add(1, oneRequest("0"))
-	got := describe(h.list(Query{"0", 0, 1}))
+	got := describe(h.list(Query{Worker: "0", Step: 1}))
 	if got != "0@1:2+0" || len(h[0].Workers) != maxWorkers {
 		t.Errorf("the slot has %d Workers, and %s", len(h[0].Workers), got)
 	}
@@ -129,7 +129,7 @@ func startKeeper(t *testing.T, d *disk, m *traffic.Meter) (_ *Keeper, stop func(
 func wantRows(t *testing.T, k *Keeper, from time.Time, want string) {
 	t.Helper()
 	synctest.Wait()
-	sum, err := k.list(Query{From: SlotAt(from), Step: 1})
+	sum, err := k.list(&readRequest{Query: Query{From: SlotAt(from), Step: 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -157,8 +157,8 @@ func TestAStopLosesNothingAndACrashOneMinute(t *testing.T) {
 		time.Sleep(time.Hour)
 		count(m, "2", traffic.Request)
 		stop()
-		if d.writes != 2 {
-			t.Errorf("two changes in an hour took %d writes", d.writes)
+		if d.writes != 4 {
+			t.Errorf("two changes, each of a slot and of an hour, took %d writes", d.writes)
 		}
 		k, _ := startKeeper(t, d, m)
 		count(m, "2", traffic.Queue)
@@ -200,7 +200,7 @@ func (l *link) Request(ctx context.Context, _, _ string, body []byte) ([]byte, e
 	if err := errors.Join(ctx.Err(), l.before); err != nil {
 		return nil, err
 	}
-	if b, err := decode[batch](body); err != nil || len(b.Workers) == 0 {
+	if b, err := decode[batch](body); err != nil || len(b.Workers)+len(b.Visits) == 0 {
 		return nil, err
 	}
 	return nil, errors.Join(l.to.Count(body), l.after)
@@ -265,9 +265,9 @@ func TestAKeeperThatCannotSaveRefuses(t *testing.T) {
 
 // FuzzCount checks that no batch stores what the console or the next start cannot read.
 func FuzzCount(f *testing.F) {
-	for _, b := range []batch{{0, oneRequest("a")}, {-1, oneRequest("a")},
-		{0, oneRequest(strings.Repeat("a", maxName+1))},
-		{0, map[string]Events{"a": {Others: traffic.Counts{Seconds: math.NaN()}}}}} {
+	for _, b := range []batch{{Workers: oneRequest("a")}, {Age: -1, Workers: oneRequest("a")},
+		{Workers: oneRequest(strings.Repeat("a", maxName+1))},
+		{Workers: map[string]Events{"a": {Others: traffic.Counts{Seconds: math.NaN()}}}}} {
 		body, _ := actor.Marshal(&b)
 		f.Add(body)
 	}
@@ -278,8 +278,9 @@ func FuzzCount(f *testing.F) {
 			return
 		}
 		k.save(d, log)
-		for _, s := range load(d, log) {
-			b := batch{SlotAt(time.Now()) - s.Number, s.Workers}
+		k.day.load(d, log)
+		for _, s := range k.day.slots {
+			b := batch{Age: SlotAt(time.Now()) - s.Number, Workers: s.Workers}
 			b.Age = min(b.Age, Slots-1)
 			if !b.isValid() || len(s.Workers) == 0 {
 				t.Errorf("it has stored %+v", s)

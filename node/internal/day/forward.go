@@ -2,6 +2,8 @@ package day
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -15,6 +17,7 @@ import (
 // events of the last day wait.
 func Forward(ctx context.Context, m *traffic.Meter, s ops.Sender, pick func() string) {
 	var unsent history
+	unsentVisits := latest{}
 	tick, node := time.Tick(takeTime), ""
 	for last := false; !last; {
 		select {
@@ -26,11 +29,21 @@ func Forward(ctx context.Context, m *traffic.Meter, s ops.Sender, pick func() st
 		if picked := pick(); picked != "" || ctx.Err() == nil {
 			node = picked
 		}
-		if workers := byWorker(m.Take()); workers != nil {
+
+		workers, visits := take(m)
+		if workers != nil {
 			unsent.add(SlotAt(time.Now()), workers)
 		}
+		unsentVisits.add(visits)
+
 		if node != "" && len(unsent) > 0 {
 			unsent = flush(context.WithoutCancel(ctx), s, node, unsent)
+		}
+		if node != "" && len(unsent) == 0 && len(unsentVisits) > 0 {
+			// They get one attempt, apart from the counts: newer ones soon replace them.
+			b := batch{Visits: slices.Concat(slices.Collect(maps.Values(unsentVisits))...)}
+			_ = send(context.WithoutCancel(ctx), s, node, b)
+			clear(unsentVisits)
 		}
 	}
 }
@@ -43,7 +56,8 @@ func Forward(ctx context.Context, m *traffic.Meter, s ops.Sender, pick func() st
 func flush(ctx context.Context, s ops.Sender, node string, unsent history) history {
 	err := send(ctx, s, node, batch{})
 	for began := time.Now(); err == nil && len(unsent) > 0 && time.Since(began) < takeTime; {
-		if b := (batch{max(SlotAt(began)-unsent[0].Number, 0), unsent[0].Workers}); b.Age < Slots {
+		b := batch{Age: max(SlotAt(began)-unsent[0].Number, 0), Workers: unsent[0].Workers}
+		if b.Age < Slots {
 			err = send(ctx, s, node, b)
 		}
 		if transport.CodeOf(err) != transport.CodeBusy {

@@ -3,11 +3,10 @@ package day
 import (
 	"context"
 	"log/slog"
-	"strconv"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/traffic"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -16,7 +15,8 @@ const (
 	takeTime = time.Second // between two looks at a Meter
 	saveTime = time.Minute // from a change to its write: what a crash loses
 
-	recordPrefix = "workers.day." // and the index of a slot
+	recordPrefix = "workers.day."
+	hourPrefix   = "workers.hour."
 )
 
 // Records are the durable values of one node. *store.Engine is one.
@@ -25,28 +25,32 @@ type Records interface {
 	PutRecords(map[string][]byte) error
 }
 
-// Keeper has one node's share of the day. It is safe for concurrent use.
+// Keeper has one node's share of the counts. It is safe for concurrent use.
 type Keeper struct {
 	changed chan struct{}
 
-	mu      sync.Mutex // nothing is locked under it
-	open    bool       // Run has loaded the slots, and will save them
-	slots   history
-	unsaved map[int]bool // by index
+	mu        sync.Mutex // nothing is locked under it
+	open      bool       // Run has loaded the slots, and will save them
+	day, week *ledger
+	latest    latest
 }
 
 // NewKeeper returns a Keeper that refuses all requests until Run is called.
 func NewKeeper() *Keeper {
-	return &Keeper{changed: make(chan struct{}, 1), unsaved: map[int]bool{}}
+	return &Keeper{changed: make(chan struct{}, 1), day: newLedger(recordPrefix, 1),
+		week: newLedger(hourPrefix, HourSlots), latest: latest{}}
 }
 
 // Run counts the events of m and saves the changes, until ctx ends. m is nil in a node without
 // --workers, which may still get the events of gateways. Until it does, Run has no timer.
 func (k *Keeper) Run(ctx context.Context, r Records, m *traffic.Meter, log *slog.Logger) {
-	slots := load(r, log)
+	k.day.load(r, log) // nobody else uses them until k is open
+	k.week.load(r, log)
+	k.week.fill(k.day.slots)
 	k.mu.Lock()
-	k.slots, k.open = slots, true
+	k.open = true
 	k.mu.Unlock()
+
 	var tick, due <-chan time.Time
 	if m != nil {
 		tick = time.Tick(takeTime)
@@ -54,7 +58,7 @@ func (k *Keeper) Run(ctx context.Context, r Records, m *traffic.Meter, log *slog
 	for {
 		select {
 		case <-tick:
-			k.add(0, byWorker(m.Take()))
+			k.take(m)
 		case <-k.changed:
 			if due == nil {
 				due = time.After(saveTime)
@@ -64,7 +68,7 @@ func (k *Keeper) Run(ctx context.Context, r Records, m *traffic.Meter, log *slog
 			k.save(r, log)
 		case <-ctx.Done():
 			if m != nil {
-				k.add(0, byWorker(m.Take()))
+				k.take(m)
 			}
 			k.mu.Lock()
 			k.open = false
@@ -75,61 +79,54 @@ func (k *Keeper) Run(ctx context.Context, r Records, m *traffic.Meter, log *slog
 	}
 }
 
+func (k *Keeper) take(m *traffic.Meter) {
+	workers, visits := take(m)
+	k.add(&batch{Workers: workers, Visits: visits})
+}
+
 // add reports whether k has taken the events.
-func (k *Keeper) add(age int64, workers map[string]Events) bool {
+func (k *Keeper) add(b *batch) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.open && len(workers) > 0 {
-		k.unsaved[k.slots.add(SlotAt(time.Now())-age, workers)] = true
+	if !k.open {
+		return false
+	}
+
+	now := time.Now()
+	for i, v := range b.Visits {
+		if v.At.After(now) { // a gateway's wrong clock would keep its visits on top of the list
+			b.Visits[i].At = now.UTC()
+		}
+	}
+	k.latest.add(b.Visits)
+
+	if len(b.Workers) > 0 {
+		k.day.add(SlotAt(now)-b.Age, b.Workers)
+		k.week.add(SlotAt(now)-b.Age, b.Workers)
 		select {
 		case k.changed <- struct{}{}:
 		default:
 		}
 	}
-	return k.open
-}
-
-// load stops at the first record that is missing, since a history fills from its beginning.
-func load(r Records, log *slog.Logger) (h history) {
-	for i := range int(maxSlots) {
-		b, ok, err := r.Record(recordPrefix + strconv.Itoa(i))
-		if err == nil && !ok {
-			break
-		}
-		var s *slot
-		if err == nil {
-			s, err = decode[slot](b)
-		}
-		if err != nil {
-			log.Warn("cannot read some counts of Workers", "error", err,
-				"effect", "the console's charts lack five minutes of this node")
-			s = new(slot)
-		}
-		h = append(h, *s)
-	}
-	return h
+	return true
 }
 
 func (k *Keeper) save(r Records, log *slog.Logger) {
 	records := map[string][]byte{}
 	k.mu.Lock()
-	for i := range k.unsaved {
-		records[recordPrefix+strconv.Itoa(i)], _ = actor.Marshal(&k.slots[i]) // it cannot fail
-	}
-	saving := k.unsaved
-	k.unsaved = map[int]bool{}
+	undoDay, undoWeek := k.day.takeUnsaved(records), k.week.takeUnsaved(records)
 	k.mu.Unlock()
 	if len(records) == 0 {
 		return
 	}
+
 	if err := r.PutRecords(records); err != nil {
 		log.Warn("cannot save the counts of Workers", "error", err,
 			"effect", "a restart would leave a gap in the console's charts")
 		k.mu.Lock()
 		defer k.mu.Unlock()
-		for i := range saving {
-			k.unsaved[i] = true
-		}
+		undoDay()
+		undoWeek()
 	}
 }
 
@@ -141,17 +138,23 @@ func (k *Keeper) Count(body []byte) error {
 	if err != nil || !b.isValid() {
 		return transport.Refuse(transport.CodeOther, "cannot read the request %q", RequestCount)
 	}
-	if !k.add(b.Age, b.Workers) {
+	if !k.add(b) {
 		return errClosed
 	}
 	return nil
 }
 
-func (k *Keeper) list(q Query) (*Sum, error) {
+func (k *Keeper) list(q *readRequest) (*Sum, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if !k.open {
+
+	switch {
+	case !k.open:
 		return nil, errClosed
+	case q.Latest:
+		return &Sum{Visits: selectNewest(slices.Clone(k.latest[q.Query.Worker]))}, nil
+	case q.Query.needsHours():
+		return &Sum{Rows: k.week.slots.list(q.Query)}, nil
 	}
-	return &Sum{Rows: k.slots.list(q)}, nil
+	return &Sum{Rows: k.day.slots.list(q.Query)}, nil
 }

@@ -7,15 +7,25 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js/traffic"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
 
 // Read returns the events of all nodes and gateways.
-func Read(ctx context.Context, s ops.Sender, q Query) (sum *Sum, _ error) {
-	body, _ := actor.Marshal(&readRequest{Query: q}) // it has no value that could fail
-	b, err := s.Request(ctx, "", RequestRead, body)
+func Read(ctx context.Context, s ops.Sender, q Query) (*Sum, error) {
+	return read(ctx, s, &readRequest{Query: q})
+}
+
+// ReadLatest returns the latest visits of a Worker, at all nodes and gateways.
+func ReadLatest(ctx context.Context, s ops.Sender, worker string) (*Sum, error) {
+	return read(ctx, s, &readRequest{Query: Query{Worker: worker, Step: 1}, Latest: true})
+}
+
+func read(ctx context.Context, s ops.Sender, q *readRequest) (sum *Sum, _ error) {
+	body, _ := actor.Marshal(q) // it has no value that could fail
+	b, err := s.Request(ctx, "", q.name(), body)
 	if err == nil {
 		sum, err = decode[Sum](b)
 	}
@@ -35,34 +45,36 @@ type Node interface {
 // membersTime leaves time for the response within transport.MinAttemptTimeout.
 const membersTime = 1500 * time.Millisecond
 
-// Read answers RequestRead.
-func (k *Keeper) Read(ctx context.Context, n Node, body []byte) ([]byte, error) {
+// Read answers RequestRead, RequestWeek and RequestLatest.
+func (k *Keeper) Read(ctx context.Context, n Node, name string, body []byte) ([]byte, error) {
 	q, err := decode[readRequest](body)
-	if err != nil || q.Query.Step < 1 {
-		return nil, transport.Refuse(transport.CodeOther, "cannot read the request %q", RequestRead)
+	// The sender's rights were checked for name, so the body must not ask for something else.
+	if err != nil || q.Query.Step < 1 || q.name() != name {
+		return nil, transport.Refuse(transport.CodeOther, "cannot read the request %q", name)
 	}
 	if n.Ring() == nil {
 		return nil, errClosed
 	}
 	if !q.Alone {
-		return actor.Marshal(k.askMembers(ctx, n, q.Query))
+		return actor.Marshal(k.askMembers(ctx, n, *q))
 	}
-	own, err := k.list(q.Query)
+	own, err := k.list(q)
 	if err != nil {
 		return nil, err
 	}
 	return actor.Marshal(own)
 }
 
-func (k *Keeper) askMembers(ctx context.Context, n Node, q Query) *Sum {
+func (k *Keeper) askMembers(ctx context.Context, n Node, q readRequest) *Sum {
 	ctx, cancel := context.WithTimeout(ctx, membersTime)
 	defer cancel()
-	body, _ := actor.Marshal(&readRequest{Query: q, Alone: true})
+	q.Alone = true
+	body, _ := actor.Marshal(&q)
 	ask := func(id ring.NodeID) (*Sum, error) {
 		if id == n.ID() {
-			return k.list(q)
+			return k.list(&q)
 		}
-		b, err := n.Ask(ctx, id, RequestRead, body)
+		b, err := n.Ask(ctx, id, q.name(), body)
 		if err != nil {
 			return nil, err
 		}
@@ -80,13 +92,15 @@ func (k *Keeper) askMembers(ctx context.Context, n Node, q Query) *Sum {
 		}()
 	}
 	rows, silent := sums{}, []string{}
+	var visits []traffic.Visit
 	for range members {
 		share := <-shares
 		for _, r := range share.Rows {
 			rows.add(r)
 		}
 		silent = append(silent, share.Silent...)
+		visits = append(visits, share.Visits...)
 	}
 	slices.Sort(silent)
-	return &Sum{rows.sorted(), silent}
+	return &Sum{rows.sorted(), silent, selectNewest(visits)}
 }

@@ -16,6 +16,9 @@ const (
 	SlotTime = 5 * time.Minute
 	// Slots make a day.
 	Slots int64 = 288
+	// HourSlots make an hour, and WeekSlots a week.
+	HourSlots int64 = 12
+	WeekSlots       = 7 * Slots
 
 	maxSlots   = Slots + 12          // leaves room for those of a wrong clock
 	maxWorkers = 2 * plan.MaxWorkers // in a slot, during which some may be replaced
@@ -30,12 +33,30 @@ type Events struct {
 	// Others are the events of objects, cron triggers and queues. In one sum with the requests, a
 	// request that calls an object would count twice.
 	Others traffic.Counts `json:"others"`
+	// Statuses are those of the requests that came through a web port.
+	Statuses traffic.Statuses `json:"statuses,omitempty"`
 }
 
 // Add adds other to e.
 func (e *Events) Add(other *Events) {
 	e.Requests.Add(&other.Requests)
 	e.Others.Add(&other.Others)
+	e.Statuses = e.Statuses.Plus(other.Statuses)
+}
+
+// take returns the events and the latest visits that m has seen since the last call.
+func take(m *traffic.Meter) (map[string]Events, []traffic.Visit) {
+	statuses, visits := m.TakeVisits()
+	workers := byWorker(m.Take())
+	for name, s := range statuses {
+		if workers == nil {
+			workers = map[string]Events{}
+		}
+		e := workers[name]
+		e.Statuses = s
+		workers[name] = e
+	}
+	return workers, visits
 }
 
 // byWorker returns nil if there are no rows.
@@ -103,12 +124,15 @@ func (h *history) add(number int64, workers map[string]Events) int {
 	return at
 }
 
-// Query asks for a day, in steps.
+// Query asks for a period, in steps. One of over a day has whole hours.
 type Query struct {
-	Worker string `json:"worker"` // empty: all
-	From   int64  `json:"from"`   // the first slot
-	Step   int64  `json:"step"`   // slots
+	Worker string `json:"worker"`           // empty: all
+	From   int64  `json:"from"`             // the first slot
+	Step   int64  `json:"step"`             // slots
+	Length int64  `json:"length,omitempty"` // slots; 0: a day
 }
+
+func (q Query) needsHours() bool { return q.Length > Slots }
 
 // Row has the events of one Worker in one step.
 type Row struct {
@@ -121,7 +145,7 @@ func (h history) list(q Query) []Row {
 	sum := sums{}
 	for _, s := range h {
 		offset := s.Number - q.From
-		if offset < 0 || offset >= Slots {
+		if offset < 0 || offset >= cmp.Or(q.Length, Slots) {
 			continue
 		}
 		for name, e := range s.Workers {

@@ -31,6 +31,8 @@ type trace struct {
 	rpc                  bool
 	batch                int           // the number of a queue's messages
 	span                 *traffic.Span // nil for a service, or if the request is not sampled
+	status               int           // end sets these two
+	took                 time.Duration
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
@@ -147,10 +149,26 @@ func (t *trace) countBrokenStream(status int) {
 // end notes the status of the response, or why there is none.
 func (t *trace) end(ctx context.Context, status int, err error) {
 	left := err != nil && ctx.Err() != nil
-	t.h.Runtime.Traffic().Count(t.program, traffic.Request, time.Since(t.came),
-		!left && status >= http.StatusInternalServerError)
+	t.status, t.took = status, time.Since(t.came)
+	if left {
+		t.status = traffic.StatusLeft
+	}
+
+	meter := t.h.Runtime.Traffic()
+	meter.Count(t.program, traffic.Request, t.took, t.status >= http.StatusInternalServerError)
+	meter.NoteVisit(t.worker, t.status, t)
 	t.span.Finish(status, err)
 	t.report(ctx, status, err)
+}
+
+// Visit implements traffic.Visitor.
+func (t *trace) Visit() traffic.Visit {
+	cut := func(text string) string {
+		// What is short may still be a part of the whole request line, with its query.
+		return strings.Clone(t.cutText(text[:min(len(text), searchedPath)], tracePath))
+	}
+	return traffic.Visit{At: t.came.UTC(), Worker: t.worker, Version: t.program.Version,
+		Method: cut(t.method), Host: cut(t.host), Path: cut(t.path), Status: t.status, Took: t.took}
 }
 
 // report logs a failure, and makes the first record.

@@ -25,6 +25,8 @@ type Editor struct {
 
 	// HasFormat reports whether all members read a format. If it is nil, some may not.
 	HasFormat func(ring.Format) bool
+	// Web is a URL with the scheme and the port at which visitors reach this node, or "".
+	Web string
 }
 
 // New returns the Editor of a node. b and p are nil without --workers.
@@ -42,6 +44,7 @@ type Listing struct {
 	Uncounted []string  `json:"uncounted"` // see deploy.Overview
 
 	OldGateways []string `json:"old_gateways"` // see deploy.Overview
+	Web         string   `json:"web"`          // see Editor.Web
 }
 
 // Worker is a deployed project.
@@ -89,7 +92,7 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 		return nil, err
 	}
 	t := o.Table
-	l := &Listing{t.Head.Number, []Worker{}, []Process{}, o.Uncounted, o.OldGateways}
+	l := &Listing{t.Head.Number, []Worker{}, []Process{}, o.Uncounted, o.OldGateways, e.Web}
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
