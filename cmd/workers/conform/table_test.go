@@ -59,12 +59,12 @@ func TestManualListsResultsOfPackages(t *testing.T) {
 		}
 		switch {
 		case reasons[app+"@quickjs"] != "":
-			onV8 = append(onV8, fmt.Sprintf("| %s | the same, but **only on V8**: %s |\n", label,
+			onV8 = append(onV8, fmt.Sprintf("| %s | the same, but only on V8: %s |\n", label,
 				reasons[app+"@quickjs"]))
 		case reasons[app] == "":
 			same = append(same, label)
 		default:
-			failing = append(failing, fmt.Sprintf("| %s | **fails**: %s |\n", label, reasons[app]))
+			failing = append(failing, fmt.Sprintf("| %s | fails: %s |\n", label, reasons[app]))
 		}
 	}
 	want := "| packages | result |\n|---|---|\n| " + strings.Join(same, ", ") +
