@@ -6,7 +6,6 @@ import (
 	"go/constant"
 	"go/parser"
 	"go/token"
-	"os"
 	"path"
 	"path/filepath"
 	"regexp"
@@ -16,58 +15,90 @@ import (
 	"time"
 )
 
-const limitsPage = "cmd/docs/limits.md"
+const (
+	limitsPage     = "cmd/docs/limits.md"
+	thresholdsPage = "cmd/docs/thresholds.md"
+
+	// maxLimitRows keeps limitsPage short enough to read before designing an application.
+	maxLimitRows = 100
+)
 
 var (
 	limitCell   = regexp.MustCompile(`(?m)^\|[^|\n]*\|([^|<\n]*)(?:<!--(.*?)-->)?`)
 	limitNumber = regexp.MustCompile(`(\d[\d,]*(?:\.\d+)?)(?: ([KMG]iB|ms|s|minute|hour)s?\b)?`)
 
-	// units has those of the page, and the constants of package time.
+	// units has those of the pages, and the constants of package time.
 	units = map[string]time.Duration{"": 1, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30,
 		"ms": time.Millisecond, "s": time.Second, "minute": time.Minute, "hour": time.Hour,
 		"Millisecond": time.Millisecond, "Second": time.Second, "Minute": time.Minute,
 		"Hour": time.Hour}
 )
 
-// TestLimits: each number in the second column of the page's tables equals the constant that the
-// cell's comment names, as FOLDER.NAME or FOLDER.NAME*UNIT. And each limit that package actor
-// exports has a row.
+// TestLimits: each number in the second column of the two pages' tables equals the constant that
+// the cell's comment names, as FOLDER.NAME or FOLDER.NAME*UNIT. Each limit that package actor
+// exports has a row, and the page of limits stays short.
 func TestLimits(t *testing.T) {
-	b, err := os.ReadFile(filepath.Join(root(t), limitsPage))
-	if err != nil {
-		t.Fatal(err)
-	}
+	pages, _ := readPages(t)
 	src := &constants{t: t, folders: map[string]map[string][]definition{}}
 	named := map[string]bool{}
-	for _, cell := range limitCell.FindAllStringSubmatch(string(b), -1) {
-		numbers, names := limitNumber.FindAllStringSubmatch(cell[1], -1), strings.Fields(cell[2])
-		if len(numbers) != len(names) {
-			t.Errorf("%s: %d numbers, and %d constants", cell[0], len(numbers), len(names))
-			continue
+	for _, page := range []string{limitsPage, thresholdsPage} {
+		if countRows(pages[page]) == 0 {
+			t.Fatalf("%s has no table", page)
 		}
-		for i, n := range numbers {
-			ref, unit, _ := strings.Cut(names[i], "*")
+		for _, ref := range checkNumbers(t, src, page, pages[page]) {
 			named[ref] = true
-			folder, name, _ := strings.Cut(ref, ".")
-			v, err := src.value(folder, name)
-			if err != nil {
-				t.Errorf("%s names %s: %v", limitsPage, ref, err)
-				continue
-			}
-			actual, _ := constant.Float64Val(v)
-			documented, _ := strconv.ParseFloat(strings.ReplaceAll(n[1], ",", ""), 64)
-			if documented*float64(units[n[2]]) != actual*float64(units[unit]) {
-				t.Errorf("%s says %s, but %s is %v", limitsPage, n[0], ref, v)
-			}
 		}
 	}
+
 	for name := range src.folder("actor") {
 		limit := strings.HasPrefix(name, "Max") ||
 			strings.HasPrefix(name, "Idempotent") && name != "IdempotentHours" // that is deprecated
 		if limit && !named["actor."+name] {
-			t.Errorf("%s has no row for actor.%s", limitsPage, name)
+			t.Errorf("neither %s nor %s has a row for actor.%s", limitsPage, thresholdsPage, name)
 		}
 	}
+
+	if rows := countRows(pages[limitsPage]); rows > maxLimitRows {
+		t.Errorf("%s has %d rows, want at most %d; move those that few programs meet to %s",
+			limitsPage, rows, maxLimitRows, thresholdsPage)
+	}
+}
+
+// countRows returns the number of rows in a page's tables, without their headers.
+func countRows(text string) int {
+	const headerLines = 2
+	return strings.Count(text, "\n|") - headerLines*strings.Count(text, "\n|---")
+}
+
+// checkNumbers compares a page's numbers with their constants, and returns the constants' names.
+func checkNumbers(t *testing.T, src *constants, page, text string) []string {
+	t.Helper()
+	var refs []string
+	for _, cell := range limitCell.FindAllStringSubmatch(text, -1) {
+		numbers, names := limitNumber.FindAllStringSubmatch(cell[1], -1), strings.Fields(cell[2])
+		if len(numbers) != len(names) {
+			t.Errorf("%s: %s: %d numbers, and %d constants", page, cell[0], len(numbers), len(names))
+			continue
+		}
+
+		for i, n := range numbers {
+			ref, unit, _ := strings.Cut(names[i], "*")
+			refs = append(refs, ref)
+			folder, name, _ := strings.Cut(ref, ".")
+			v, err := src.value(folder, name)
+			if err != nil {
+				t.Errorf("%s names %s: %v", page, ref, err)
+				continue
+			}
+
+			actual, _ := constant.Float64Val(v)
+			documented, _ := strconv.ParseFloat(strings.ReplaceAll(n[1], ",", ""), 64)
+			if documented*float64(units[n[2]]) != actual*float64(units[unit]) {
+				t.Errorf("%s says %s, but %s is %v", page, n[0], ref, v)
+			}
+		}
+	}
+	return refs
 }
 
 // constants evaluates numbers in the module's source, so that unexported ones count too.
