@@ -46,6 +46,18 @@ need_datasette() {
   exit 1
 }
 
+# need_mdbook puts mdBook first on the PATH. Its version is fixed, because the site's style and
+# tests name elements of its theme.
+need_mdbook() {
+  local version=0.5.2
+  PATH=$cache/mdbook-$version/bin:$PATH
+  [ "$(mdbook --version 2>/dev/null)" = "mdbook v$version" ] && return
+  micromamba create -y -q -p "$cache/mdbook-$version" -c conda-forge "mdbook=$version" \
+    >/dev/null 2>&1 && hash -r && return
+  echo "cannot install mdBook $version: put it or micromamba on the PATH"
+  exit 1
+}
+
 # Wrangler needs Node 22.
 need_node22() {
   PATH=$cache/node22/bin:$PATH

@@ -12,7 +12,7 @@ staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # the package comment stands.
 checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 # The packages of the main module that ./... leaves out.
-hidden=(./.ci/{ifinit,lockorder/mutex,lockorder/rewrite,platforms,tests})
+hidden=(./.ci/{ifinit,lockorder/mutex,lockorder/rewrite,platforms,site,tests})
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/clustertest
@@ -395,6 +395,14 @@ step_nginx() {
   need 'command -v chromium' chromium
   need 'command -v nginx || [ -x /usr/sbin/nginx ]' nginx
   run_own_tests
+}
+
+# The site must work without other hosts, so the browser gets none.
+step_site() {
+  need 'command -v chromium && command -v ip' chromium iproute2
+  need_mdbook
+  go run -exec "$PWD/.ci/offline" ./.ci/site build
+  run_own_tests -exec "$PWD/.ci/offline"
 }
 
 step_shells() {
