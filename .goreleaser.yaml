@@ -26,6 +26,9 @@ archives:
       - src: .cache/release/THIRD_PARTY_NOTICES
         strip_parent: true
         info: *text
+      - src: .cache/release/llms-full.txt
+        strip_parent: true
+        info: *text
 
 checksum: {disable: true}
 changelog: {disable: true}

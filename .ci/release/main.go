@@ -11,6 +11,7 @@ import (
 const (
 	root       = "../.."
 	dist       = root + "/dist"
+	manual     = root + "/.cache/release/llms-full.txt" // the script build writes it
 	repository = "https://github.com/ringfence/ringfence"
 )
 

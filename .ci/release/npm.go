@@ -34,13 +34,14 @@ func (r release) writeNPMPackages(binaries []artifact) error {
 			return err
 		}
 	}
+	command := []string{"npm/command/ringfence", "npm/command/launch.cjs", "npm/command/README.md"}
 	if err := r.packFiles(fields{
 		"name":                 "ringfence",
 		"description":          "Self-hosted Durable Objects: one binary, replicated with Raft",
 		"bin":                  fields{"ringfence": "ringfence"},
 		"os":                   slices.Sorted(maps.Values(npmOS)),
 		"optionalDependencies": optional,
-	}, "npm/command/ringfence", "npm/command/launch.cjs", "npm/command/README.md"); err != nil {
+	}, append(command, manual)...); err != nil {
 		return err
 	}
 	const client = root + "/transport/web/ringfence"

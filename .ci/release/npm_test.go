@@ -67,6 +67,9 @@ func TestPackagesHaveALicenceAndNoScripts(t *testing.T) {
 		if manifest["cpu"] != nil {
 			want = append(want, "package/THIRD_PARTY_NOTICES")
 		}
+		if manifest["name"] == "ringfence" {
+			want = append(want, "package/llms-full.txt")
+		}
 		if strings.Contains(file, "win32") {
 			want = append(want, "package/ringfence.exe")
 		}

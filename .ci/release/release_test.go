@@ -38,7 +38,8 @@ func (m *machine) unpackZip(file string) {
 	archive, err := zip.OpenReader(file)
 	m.check(err)
 	defer archive.Close()
-	for _, name := range []string{"ringfence.exe", "LICENSE", "THIRD_PARTY_NOTICES"} {
+	names := []string{"ringfence.exe", "LICENSE", "THIRD_PARTY_NOTICES", "llms-full.txt"}
+	for _, name := range names {
 		data, err := fs.ReadFile(archive, name)
 		m.check(err)
 		m.check(os.WriteFile(filepath.Join(m.home, name), data, 0o644))
@@ -54,6 +55,18 @@ func TestArchivesHaveTheLicenceOfEveryLinkedModule(t *testing.T) {
 	for _, file := range m.listZips() {
 		m.unpackZip(file)
 		m.wantNotices("ringfence.exe")
+	}
+}
+
+func TestArchivesHaveTheManual(t *testing.T) {
+	const page = "\nPage: cmd/docs/install.md\n\n# Installing Ringfence\n"
+	m := newMachine(t, "tar", "gzip")
+	for file := range strings.FieldsSeq(m.runScript("echo dist/*.tar.gz")) {
+		m.wantText(m.runScript("tar -xOf "+file+" llms-full.txt"), page)
+	}
+	for _, file := range m.listZips() {
+		m.unpackZip(file)
+		m.wantText(m.readFile(m.home+"/llms-full.txt"), page)
 	}
 }
 
