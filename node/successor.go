@@ -81,8 +81,9 @@ func (n *Node) storeOverruled() ([]string, error) {
 
 func (n *Node) explainReplaced(successor string) error {
 	return fmt.Errorf("cannot serve: %w by cluster %s, which was restored with --replace; use that "+
-		"one. The data stays in %s. If that was a mistake, stop the successor, and start all nodes "+
-		"with --ignore-successor %[2]s", ErrReplaced, successor, n.cfg.Data)
+		"one. The data stays in %s. If that was a mistake, stop the successor, move its directory "+
+		"out of the backup, and start all nodes with --ignore-successor %[2]s", ErrReplaced,
+		successor, n.cfg.Data)
 }
 
 // watchSuccessors starts the watch, and gives the bucket a moment. Mostly it answers, so a replaced

@@ -436,7 +436,8 @@ func (e *Engine) readFormat() (ring.NodeID, error) {
 	}
 	if _, ok := parseStandby(b); ok {
 		return 0, fmt.Errorf("data directory %s holds a standby, a restore that has not finished: "+
-			"to take over, run the command restore again, without --follow", e.dir)
+			"to take over, run `setup --take-over`, or else the command restore again with "+
+			"--replace in place of --follow", e.dir)
 	}
 	if e.stage, b = cutStage(b); e.stage == stageRestoring {
 		return 0, fmt.Errorf("data directory %s holds a restore that has not finished: "+

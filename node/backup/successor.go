@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -21,6 +22,7 @@ const (
 	successorEvery = 10 * time.Second
 	successorRetry = 500 * time.Millisecond // until the first look has succeeded
 	tellTime       = time.Second
+	checkTime      = 30 * time.Second // for reading the files that may make a claim void
 )
 
 // Succession is what a node does about clusters that claim to replace its own.
@@ -54,12 +56,19 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 		if first || b.isOnWatch() {
 			heirs, err := lookout.FindHeirs(ctx) // the writer reports a failing bucket
 			for _, h := range heirs {
-				if x := (successor{h.Cluster, h.Sealed}); b.accepts(x) {
-					patience.Stop()
+				x := successor{h.Cluster, h.Sealed}
+				if !b.accepts(x) {
+					continue
+				}
+
+				patience.Stop() // work waits for the result
+				holds, failed := b.checkHeir(ctx, &lookout, h)
+				if holds {
 					b.tellSuccessor(ctx, x)
 					s.StandDown(x.Cluster)
 					return
 				}
+				err = cmp.Or(err, failed)
 			}
 
 			looked()
@@ -73,6 +82,18 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 			return
 		}
 	}
+}
+
+// checkHeir reports whether this cluster's own files agree with a claim.
+func (b *Service) checkHeir(ctx context.Context, l *backup.Lookout, h backup.Heir) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTime)
+	defer cancel()
+
+	why, err := l.CheckHeir(ctx, h)
+	if why != "" {
+		b.logIgnored(h.Cluster, why+"; move its directory out of the backup")
+	}
+	return why == "" && err == nil, err
 }
 
 // isOnWatch reports whether this node has to look. A bucket charges for each listing, so the others
@@ -95,11 +116,15 @@ func (b *Service) accepts(x successor) bool {
 		return true
 	}
 
-	if _, said := b.ignored.LoadOrStore(x.Cluster, true); !said {
-		b.cfg.Logger.Warn("another cluster claims to replace this one, and is ignored",
-			"successor", x.Cluster, "cause", why)
-	}
+	b.logIgnored(x.Cluster, why)
 	return false
+}
+
+func (b *Service) logIgnored(c ring.ClusterID, why string) {
+	if _, said := b.ignored.LoadOrStore(c, true); !said {
+		b.cfg.Logger.Warn("another cluster claims to replace this one, and is ignored",
+			"successor", c, "cause", why)
+	}
 }
 
 // tellSuccessor tells the members that answer at once. The others will miss the writer, and look

@@ -100,7 +100,8 @@ func (w *writer) open(ctx context.Context) bool {
 		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
 			HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
-			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown})
+			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown,
+			Every: cfg.Every})
 		if err == nil {
 			err = files.CheckSource(ctx, *cmp.Or(w.findOrigin(), &w.Origin))
 		}

@@ -158,7 +158,8 @@ var checks = []check{
 		advice: "start all nodes with --tls; until then, keep these ports private"},
 	{cause: "backup-ambiguous", note: true, find: findAmbiguousBackup,
 		advice: "stop any test that writes there, and move the directories of tests and retired " +
-			"clusters out of that URL; or give these commands --cluster"},
+			"clusters out of that URL, unless they have replaced a site that may return; or give " +
+			"these commands --cluster"},
 	{cause: "backup-beside", note: true, find: findBackupsBeside,
 		advice: "if this server belongs to a cluster that still runs, restart it with --join and " +
 			"an empty --data; if that cluster is lost, stop this one and run restore with " +

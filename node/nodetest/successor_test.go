@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -249,6 +250,55 @@ func writeKey(t *testing.T) string {
 	return path
 }
 
+// copyFiles adds the files below dir that to lacks.
+func copyFiles(t *testing.T, from, to bucket.Bucket, dir string) {
+	entries, err := from.List(t.Context(), dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range entries {
+		name := path.Join(dir, e.Name)
+		if e.Dir {
+			copyFiles(t, from, to, name)
+			continue
+		}
+		data, err := from.Get(t.Context(), name, 0, e.Size)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = to.Put(t.Context(), name, data) // it refuses a file that exists
+	}
+}
+
+// rehearseInCopy takes over in a copy of a site's bucket. It pauses before and after that.
+func rehearseInCopy(t *testing.T, a *site, before, after time.Duration) {
+	files := bucket.NewMemory()
+	copyFiles(t, a.line.Bucket, files, "")
+	time.Sleep(before)
+	newSite(t, files, a.keys...).restore(t, restore.Config{Replace: true}).Kill(0)
+	time.Sleep(after)
+	copyFiles(t, files, a.line.Bucket, "")
+}
+
+// TestReturningSiteHeedsASuccessorThatHasEnded has a site that was cut off, and wrote its last file
+// into the outage.
+func TestReturningSiteHeedsASuccessorThatHasEnded(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := startSite(t, bucket.NewMemory(), 1)
+		a.line.isCut.Store(true)
+		time.Sleep(2 * time.Minute)
+		b := a.restore(t, restore.Config{Replace: true})
+		id := b.findID()
+		b.Kill(0)
+
+		time.Sleep(5 * time.Minute)
+		a.line.isCut.Store(false)
+		a.wantReplaced(id, 20*time.Second)
+	})
+}
+
 func TestHealthyClusterNeverStandsDown(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
@@ -268,6 +318,13 @@ func TestHealthyClusterNeverStandsDown(t *testing.T) {
 			forged := backuptest.New(t, a.line.Bucket, 1, 3)
 			forged.Origin = backup.Origin{Restored: true, Cluster: a.findID().String(), Replaces: true}
 			forged.StorePoint()
+		},
+		"a rehearsal in a copy of the bucket, which is copied back at once": func(t *testing.T,
+			a *site) {
+			rehearseInCopy(t, a, 2*time.Minute, 0)
+		},
+		"a confirmed rehearsal in a copy, which is copied back later": func(t *testing.T, a *site) {
+			rehearseInCopy(t, a, 0, 5*time.Minute)
 		},
 		"a rehearsal with --replace that gets the backup later": func(t *testing.T, a *site) {
 			keys, _ := backup.ReadKeys(key)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -14,9 +15,10 @@ import (
 // Backup is what a bucket had of one cluster when it was opened. One goroutine uses it.
 type Backup struct {
 	*chain
-	bases [][]*base       // by shard; nil until they are listed
-	whole map[string]bool // files that were read in full, and are intact
-	notes []string        // why Choose has taken this cluster
+	bases  [][]*base       // by shard; nil until they are listed
+	whole  map[string]bool // files that were read in full, and are intact
+	notes  []string        // why Choose has taken this cluster
+	opened time.Time       // before the newest file was looked for
 }
 
 // Clusters returns the clusters that have a directory in a bucket.
@@ -50,7 +52,7 @@ func open(ctx context.Context, f files) (*Backup, error) { return openFrom(ctx, 
 
 // openFrom is open for a reader that needs no file before a number.
 func openFrom(ctx context.Context, f files, floor uint64) (*Backup, error) {
-	b := &Backup{chain: newChain(f), whole: map[string]bool{}}
+	b := &Backup{chain: newChain(f), whole: map[string]bool{}, opened: time.Now()}
 	b.floor = floor
 	if err := b.findHead(ctx); err != nil {
 		return nil, err

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -23,7 +24,10 @@ const (
 // Activity describes the newest file of a cluster.
 type Activity struct {
 	Written    time.Time
-	IsCopy     bool // it is an archive, which says nothing about the cluster
+	Read       time.Time     // when it was the newest
+	Every      time.Duration // the writer's interval, if that exceeds a minute
+	Replaces   bool          // the cluster makes its source stand down
+	IsCopy     bool          // it is an archive, which says nothing about the cluster
 	Sealed     bool
 	StandsDown bool // all members would heed a successor
 }
@@ -31,7 +35,9 @@ type Activity struct {
 // Activity describes the newest file.
 func (b *Backup) Activity() Activity {
 	l := b.head.Log
-	return Activity{l.File.time(), l.Copy, b.head.key != nil, l.StandsDown}
+	return Activity{Written: l.File.time(), Read: b.opened,
+		Every: time.Duration(l.Every) * time.Millisecond, Replaces: b.Origin().Replaces,
+		IsCopy: l.Copy, Sealed: b.head.key != nil, StandsDown: l.StandsDown}
 }
 
 // FindActivity describes the newest file of a cluster, and reads no other.
@@ -96,6 +102,70 @@ func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Cla
 		c.Warning = "it may lack the key " + keys[0] + ", with which this cluster encrypts"
 	}
 	return c, nil
+}
+
+// clockMargin is how far the clocks of two sites may differ without making a claim void.
+const clockMargin = time.Minute
+
+// CheckHeir returns why the claim of an heir is void, or "". It is void if the source's own files
+// show that it was not made in this bucket: then it is that of a rehearsal in a copy, whose files
+// were copied back. It is also void if the source has outlived the heir.
+func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
+	if v, ok := l.void[h.Cluster]; ok && v.written.Equal(h.Written) {
+		return v.why, nil
+	}
+
+	o := h.Origin
+	var source *Backup
+	for _, doubt := range []struct {
+		from, to time.Time
+		why      string
+	}{
+		{time.UnixMilli(o.QuietFrom), time.UnixMilli(o.QuietTo),
+			"it was restored from a copy of the bucket, in which its source seemed to have ended"},
+		{h.Written.Add(clockMargin), time.Now().Add(-clockMargin),
+			"it has stopped writing, and its source has continued"},
+	} {
+		if !doubt.from.Before(doubt.to) {
+			continue
+		}
+
+		var err error
+		if source == nil {
+			source, err = open(ctx, files{l.Bucket, l.Source})
+		}
+		isVoid := false
+		if err == nil && source.head != nil {
+			isVoid, err = source.wroteBetween(ctx, doubt.from, doubt.to)
+		}
+		if IsBucketError(err) || ctx.Err() != nil {
+			return "", cmp.Or(err, context.Cause(ctx))
+		} else if isVoid {
+			l.void[h.Cluster] = voidClaim{h.Written, doubt.why}
+			return doubt.why, nil
+		}
+	}
+	return "", nil
+}
+
+// voidClaim is a result of CheckHeir. It holds until the heir writes again.
+type voidClaim struct {
+	written time.Time
+	why     string
+}
+
+// wroteBetween reports whether the cluster has two files of a period. One proves nothing: it may
+// have been sent into an outage, and have arrived after that.
+func (b *Backup) wroteBetween(ctx context.Context, from, to time.Time) (bool, error) {
+	if !b.head.Log.Prev.time().After(from) {
+		return false, nil
+	}
+	last, err := b.findListedBy(ctx, to)
+	if err != nil || last.Number < 2 {
+		return false, err
+	}
+	before, err := b.entry(ctx, b.nameOf(last.Number-1))
+	return err == nil && before.time().After(from), err
 }
 
 // isReplacedBy reports whether b has stood down for a successor, as far as their files tell.

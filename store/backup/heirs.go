@@ -32,6 +32,7 @@ type Lookout struct {
 
 	unrelated map[ring.ClusterID]bool
 	unclear   map[ring.ClusterID]int // how many looks have met a cluster without a readable origin
+	void      map[ring.ClusterID]voidClaim
 }
 
 // After eagerLooks, only one look in lazyLooks reads a cluster whose origin is unclear. A new one
@@ -46,7 +47,7 @@ const (
 func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
 	if l.unrelated == nil {
 		l.unrelated = map[ring.ClusterID]bool{l.Source: true}
-		l.unclear = map[ring.ClusterID]int{}
+		l.unclear, l.void = map[ring.ClusterID]int{}, map[ring.ClusterID]voidClaim{}
 	}
 	all, err := l.listClusters(ctx)
 	if err != nil {

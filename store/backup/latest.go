@@ -59,7 +59,7 @@ func ChooseLatest(ctx context.Context, b bucket.Bucket) (Choice, error) {
 	}
 	for _, next := range all {
 		source := findSource(all, next)
-		if source != nil && next.Origin().Millis == source.head.Log.Last.Millis {
+		if source != nil && !next.Origin().Replaces && next.Origin().Millis == source.head.Log.Last.Millis {
 			c.passOver(source.cluster,
 				fmt.Sprintf("because %v was restored from its last restore point", next.cluster))
 		}
@@ -85,7 +85,12 @@ func passOverTests(ctx context.Context, b bucket.Bucket,
 			continue
 		}
 		if source.isReplacedBy(k) {
-			c.passOver(source.cluster, fmt.Sprintf("because %v has replaced it", k.cluster))
+			// Until the successor has a restore point, the source has the only copy of the data.
+			if _, err := k.Find(ctx, When{}); err == nil {
+				c.passOver(source.cluster, fmt.Sprintf("because %v has replaced it", k.cluster))
+			} else if IsBucketError(err) || ctx.Err() != nil {
+				return nil, Choice{}, cmp.Or(err, context.Cause(ctx))
+			}
 			continue
 		}
 		// A cluster whose files cannot tell stays a candidate.

@@ -20,6 +20,10 @@ type Origin struct {
 	// Replaces says that the source must stand down. Declared is when an operator has said so.
 	Replaces bool  `msgpack:"replaces,omitempty"`
 	Declared int64 `msgpack:"declared,omitempty"`
+	// If nobody was asked because the source seemed to have ended, its newest file was that of
+	// QuietFrom, and it had no other at QuietTo.
+	QuietFrom int64 `msgpack:"quiet_from,omitempty"`
+	QuietTo   int64 `msgpack:"quiet_to,omitempty"`
 }
 
 func (o Origin) String() string {

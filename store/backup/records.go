@@ -23,6 +23,8 @@ type log struct {
 	Origin *Origin `msgpack:"origin,omitempty"`
 	// StandsDown says that every member heeds a successor, as those since 0.5.0 do.
 	StandsDown bool `msgpack:"stands_down,omitempty"`
+	// Every is the writer's interval in milliseconds, if that exceeds a minute.
+	Every int64 `msgpack:"every,omitempty"`
 	// Copy marks a file that CopyTo has stored. It has no writes, and all bases begin at it.
 	Copy bool `msgpack:"copy,omitempty"`
 }

@@ -50,6 +50,7 @@ type WriterConfig struct {
 	Boot     ring.BootID
 	Source   Source
 	Keep     time.Duration // how far back moments reach; 0: nothing is deleted
+	Every    time.Duration // between restore points
 	// Failed is told of each error that the writer gets over by itself.
 	Failed func(error)
 	// Origin returns how the cluster began, or nil while a member may run 0.2.0. It may be nil.

@@ -180,6 +180,9 @@ func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Ti
 	isMoment bool) *header {
 	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev),
 		StandsDown: w.cfg.StandsDown != nil && w.cfg.StandsDown()}
+	if w.cfg.Every > time.Minute {
+		l.Every = w.cfg.Every.Milliseconds()
+	}
 	if prev != nil {
 		l.Prev = prev.Log.File
 		l.PrevHash = prev.hash

@@ -15,6 +15,7 @@ func storeOrigin(e *store.Engine, r *Report) error {
 	o := backup.Origin{Restored: true, Cluster: r.Cluster}
 	if r.Replaces {
 		o.Replaces, o.Declared = true, r.Restored.UnixMilli()
+		o.QuietFrom, o.QuietTo = r.quietFrom, r.quietTo
 	}
 	if r.Moment != nil {
 		o.Bookmark, o.Millis = r.Moment.Name, r.Moment.Time.UnixMilli()

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -10,7 +11,7 @@ import (
 )
 
 // aliveTime is how lately a cluster has written if it may still run. An idle one writes a file in
-// the first round after a minute.
+// the first round after a minute. A longer interval is added.
 const aliveTime = time.Minute + 3*time.Second
 
 // declare records that the new cluster replaces its source, if that is wanted and confirmed. newest
@@ -24,9 +25,11 @@ func (r *run) declare(source ring.ClusterID, newest *backup.Activity, standsDown
 	switch {
 	case newest == nil || newest.IsCopy:
 		doubt = fmt.Sprintf("cluster %v may still be running", source)
-	case time.Since(newest.Written) < aliveTime:
+	case time.Since(newest.Written) < aliveTime+newest.Every:
 		doubt = fmt.Sprintf("cluster %v has written to its backup %v ago", source,
 			max(time.Since(newest.Written), 0).Round(time.Second))
+	default:
+		r.report.quietFrom, r.report.quietTo = newest.Written.UnixMilli(), newest.Read.UnixMilli()
 	}
 	if doubt != "" && !r.DryRun && r.Confirm != nil {
 		if err := r.Confirm(doubt); err != nil {
@@ -58,6 +61,10 @@ func (r *run) checkSuccessors(ctx context.Context, source ring.ClusterID) error 
 		Wants: func(o backup.Origin) bool { return o.Replaces }}
 	// Another cluster's files must not delay a takeover.
 	heirs, _ := lookout.FindHeirs(backup.WithoutRetries(ctx))
+	heirs = slices.DeleteFunc(heirs, func(h backup.Heir) bool {
+		why, _ := lookout.CheckHeir(backup.WithoutRetries(ctx), h)
+		return why != ""
+	})
 	if len(heirs) == 0 || r.Cluster != "" {
 		return nil
 	}

@@ -74,6 +74,8 @@ type Report struct {
 	// Estimated says that a standby was finished: Bytes is its size on disk, and Keys is unknown.
 	Estimated bool `json:"estimated,omitempty"`
 
+	quietFrom, quietTo int64 // see backup.Origin
+
 	// What the new directory holds. A dry run does not know.
 	Restored time.Time `json:"restored,omitzero"` // as State.Restored returns it
 	Keys     int64     `json:"keys"`

@@ -276,3 +276,30 @@ func TestStandbyFindsDamageBeforeTheDay(t *testing.T) {
 	_, err = Run(t.Context(), s.cfg)
 	wantError(t, err, "a scrub has found it")
 }
+
+func TestReplaceAsksWithinALongInterval(t *testing.T) {
+	s := newSites(t, 3, 0)
+	s.Ahead, s.Every = -4*time.Minute, 5*time.Minute
+	s.ChangeWriter()
+	s.StorePoint()
+	s.cfg.Replace, s.cfg.Confirm = true, errors.New
+	_, err := Run(t.Context(), s.cfg)
+	wantError(t, err, "has written to its backup 4m")
+}
+
+// A successor whose disk was damaged never gets a restore point.
+func TestSuccessorWithoutARestorePointHidesNoBackup(t *testing.T) {
+	s := newSites(t, 3, 0)
+	s.StorePoint()
+	next := backuptest.New(t, s.cfg.Bucket, 2, 4)
+	next.Origin = backup.Origin{Restored: true, Cluster: s.ID.String(), Replaces: true}
+	next.StoreLog()
+	s.cfg.DryRun = true
+	_, err := Run(t.Context(), s.cfg)
+	wantError(t, err, "--cluster", s.ID.String())
+
+	next.StorePoint()
+	if r, err := Run(t.Context(), s.cfg); err != nil || r.Cluster != next.ID.String() {
+		t.Errorf("%+v, %v", r, err)
+	}
+}

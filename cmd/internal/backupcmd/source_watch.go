@@ -50,8 +50,16 @@ func (w *sourceWatch) check(ctx context.Context, cluster string, newest time.Tim
 			continue // a restore test that has ended
 		}
 
-		text := fmt.Sprintf("cluster %v was restored from cluster %v, which has written nothing "+
-			"since; to follow the new one, repeat the command with --cluster %[1]v", h.Cluster, id)
+		how := "was restored from cluster " + cluster + ", which has written nothing since"
+		if h.Origin.Replaces {
+			if why, _ := w.lookout.CheckHeir(backup.WithoutRetries(ctx), h); why != "" {
+				continue
+			}
+			how = "has replaced cluster " + cluster + " (if that was called off, move its directory " +
+				"out of the backup)"
+		}
+		text := fmt.Sprintf("cluster %v %s; to follow the new one, repeat the command with "+
+			"--cluster %[1]v", h.Cluster, how)
 		if h.Origin.Replaces && patient || !w.isChosen && (!patient || silence > silentAfter) {
 			return notes, errors.New(text)
 		}

@@ -63,6 +63,9 @@ func (s *setup) run(ctx context.Context) (err error) {
 		if err := s.takeOver(ctx); err != nil {
 			return err
 		}
+	} else if s.takesOver {
+		s.say("note: the directory was finished before. The first site stands down only if that " +
+			"was done by --take-over or with --replace.")
 	}
 
 	switch {

@@ -222,7 +222,12 @@ func (s *setup) awaitClaim(ctx context.Context, cluster string) {
 	id, _ := ring.ParseClusterID(cluster) // a node has reported it
 	b, err := s.openBucket()
 	for b != nil && ctx.Err() == nil {
-		if _, err = backup.FindActivity(ctx, b, id); err == nil {
+		var newest backup.Activity
+		if newest, err = backup.FindActivity(ctx, b, id); err == nil && !newest.Replaces {
+			s.warn("the first site does not stand down, so stop it yourself: this directory was " +
+				"restored without --replace, or that was too long ago")
+			return
+		} else if err == nil {
 			s.say("The backup names this cluster as the successor, so the first site stands down " +
 				"when it can read that.")
 			return

@@ -38,6 +38,7 @@ type Cluster struct {
 	ID     ring.ClusterID
 	States []State       // by shard
 	Ahead  time.Duration // of its clock
+	Every  time.Duration // between its restore points; counts from ChangeWriter on
 	IsOld  bool          // its nodes would ignore a successor
 	Origin backup.Origin // counts until the first restore point
 
@@ -83,6 +84,7 @@ func (c *Cluster) ChangeWriter() {
 		Bucket: c.bucket, Token: c.token, Boot: ring.BootID(c.token), Source: (*source)(c),
 		Settings:   backup.Settings{Cluster: c.ID, Shards: len(c.States), Replicas: 3, Timing: "lan"},
 		Failed:     func(err error) { c.t.Log("the writer:", err) },
+		Every:      c.Every,
 		StandsDown: func() bool { return !c.IsOld },
 		Gap:        func(ring.ShardID, error) {},
 		Origin:     func() *backup.Origin { return new(c.Origin) },
