@@ -18,7 +18,11 @@ var guarantees = map[string][]string{
 	"A call with an idempotency key": {"actor/host TestIdempotentKills",
 		"transport/client TestIdempotentCallIsRepeated"},
 	"All objects can be restored": {"node/nodetest TestMomentsThroughFaults"},
-	"A cluster in three zones":    {"node/nodetest TestZoneLosesPower"},
+	"A second site takes over": {"node/nodetest TestReplacedClusterStandsDown",
+		"store/restore TestStandbyEqualsARestoreAfterAnyCrash"},
+	"A [mirror]": {"cmd/internal/mirror TestLargeEventIsWhole",
+		"cmd/internal/mirror TestMessagesAreListedUntilTheyRun"},
+	"A cluster in three zones": {"node/nodetest TestZoneLosesPower"},
 	"Programs, scripts and data": {"store/shard TestReleasedForm", "store/replica TestReleasedFrame",
 		"node/deploy TestStoredFormat", "node TestMetricsNames"},
 }

@@ -13,7 +13,7 @@ func TestEditorChecksItsCaller(t *testing.T) {
 	for _, o := range a.editorOperations() {
 		served := a.editorOverHTTP(o)
 		forReaders := o.name == "worker-list" || o.name == "worker-traffic" ||
-			o.name == "worker-day"
+			o.name == "worker-day" || o.name == "worker-requests"
 		if served.Changes == forReaders {
 			t.Errorf("%s: Changes is %v", o.name, served.Changes)
 		}
