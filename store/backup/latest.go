@@ -59,7 +59,8 @@ func ChooseLatest(ctx context.Context, b bucket.Bucket) (Choice, error) {
 	}
 	for _, next := range all {
 		source := findSource(all, next)
-		if source != nil && !next.Origin().Replaces && next.Origin().Millis == source.head.Log.Last.Millis {
+		if source != nil && !next.Origin().Replaces &&
+			next.Origin().Millis == source.head.Log.Last.Millis {
 			c.passOver(source.cluster,
 				fmt.Sprintf("because %v was restored from its last restore point", next.cluster))
 		}
