@@ -144,7 +144,8 @@ func (s *site) wantRunning(after time.Duration) {
 	}
 
 	before := s.payments.Load()
-	if time.Sleep(3 * time.Second); s.payments.Load() == before {
+	time.Sleep(3 * time.Second)
+	if s.payments.Load() == before {
 		s.t.Fatal("the site runs no alarm")
 	}
 }
@@ -234,7 +235,8 @@ func TestWorkBeginsWithoutTheBucket(t *testing.T) {
 		a.launchAll()
 		a.await(0)
 		a.call("Post")
-		if time.Sleep(5 * time.Second); a.payments.Load() != before {
+		time.Sleep(5 * time.Second)
+		if a.payments.Load() != before {
 			t.Error("work has not waited")
 		}
 		a.wantRunning(5 * time.Second)

@@ -146,7 +146,10 @@ func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 
 	if f.follow {
 		err = r.keepCurrent(ctx)
-	} else if err = r.runRound(ctx); ctx.Err() != nil {
+	} else {
+		err = r.runRound(ctx)
+	}
+	if !f.follow && ctx.Err() != nil {
 		err = fmt.Errorf("interrupted; %s is at a restore point or absent: repeat the command",
 			f.cfg.Out)
 	}

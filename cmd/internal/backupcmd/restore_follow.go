@@ -76,7 +76,8 @@ var errLoading = errors.New("the standby has not caught up yet")
 func (s *standbyStatus) set(mark backup.Mark, trouble error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.trouble = trouble; !mark.IsZero() {
+	s.trouble = trouble
+	if !mark.IsZero() {
 		s.point = mark.Moment().Time
 	}
 }

@@ -184,7 +184,8 @@ func TestMirrorEqualsARestore(t *testing.T) {
 	early, exported := run("backup", "now"), filepath.Join(dir, "export.jsonl")
 	run("export", "--out", exported)
 	change := func() {
-		switch key := strconv.Itoa(r.IntN(shelves)); r.IntN(40) {
+		key := strconv.Itoa(r.IntN(shelves))
+		switch r.IntN(40) {
 		case 0:
 			run("rewind", "Shelf/"+key, "--at", early, "--yes")
 		case 1:

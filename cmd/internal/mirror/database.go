@@ -60,7 +60,8 @@ func (d *database) copyTables() (filled []string, _ error) {
 
 	var names []string
 	_, err = conn.Query(listTables, nil, func(_ []string, row []any) error {
-		if name := asText(row[0]); asInt(row[1]) == 0 {
+		name := asText(row[0])
+		if asInt(row[1]) == 0 {
 			names = append(names, name)
 		} else {
 			d.note("the virtual table %q of class %s is left out", name, d.id.Class)
