@@ -56,7 +56,15 @@ func (a *Admin) editorOperations() []editorOperation {
 		if !a.cfg.Guard.FindScope(ctx).Has(q.Worker) { // a deployer may tail its classes too
 			return &editor.Visits{}, nil
 		}
-		return e.Visits(ctx, q.Worker)
+		v, err := e.Visits(ctx, q.Worker)
+		return hideSecrets(a, v), err // a path may be older than the secret in it
+	}
+	secret := func(ctx context.Context, by string, c *editor.SecretChange) (*editor.Deployed, error) {
+		if !a.cfg.Guard.FindScope(ctx).Has(c.Worker) {
+			return nil, transport.Refuse(transport.CodeForbidden, "cannot change a secret of %.255q: "+
+				"the token is for other Workers, so that needs an admin", c.Worker)
+		}
+		return e.ChangeSecret(ctx, by, c)
 	}
 
 	// The others find Workers in the list, which has only those of the sender. A preview runs with
@@ -66,7 +74,7 @@ func (a *Admin) editorOperations() []editorOperation {
 		{name: "worker-traffic", right: access.Watch, answer: withoutBody(e.Traffic)},
 		{name: "worker-day", right: access.Watch, answer: inJSON(day)},
 		{name: "worker-requests", right: access.Watch, answer: inJSON(visits)},
-		{name: "worker-secret", right: access.Deploy, answer: signed(e.ChangeSecret)},
+		{name: "worker-secret", right: access.Deploy, answer: signed(secret)},
 		{name: "worker-files", right: access.Deploy, answer: inJSON(e.Files)},
 		{name: "worker-patch", right: access.Deploy, answer: inJSON(e.Patch)},
 		{name: "worker-diff", right: access.Deploy, answer: inJSON(e.Diff)},

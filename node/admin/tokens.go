@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // tokenSource is a Tokens that also answers the requests of the command token.
@@ -28,9 +29,15 @@ type ownTokens struct{ source httpport.Tokens }
 func (o ownTokens) Request(ctx context.Context, _, name string, body []byte) ([]byte, error) {
 	s, ok := o.source.(tokenSource)
 	if !ok {
-		return nil, errors.New("this node has no tokens")
+		return nil, transport.Refuse(transport.CodeOther, "this node has no tokens")
 	}
-	return s.Requests()[name](ctx, body)
+
+	b, err := s.Requests()[name](ctx, body)
+	if _, isAnswer := transport.Answer(err); err != nil && !isAnswer {
+		// As over the network. Any other error counts as a lost request, and is tried again.
+		err = transport.Refuse(transport.CodeOther, "%v", err)
+	}
+	return b, err
 }
 
 // tokenOperations are the command token, for the console. Only HTTP serves them.
@@ -109,9 +116,15 @@ func (a *Admin) createToken(ctx context.Context, q *tokenRequest) (*newToken, er
 }
 
 type revocation struct {
-	Name string `json:"name"` // or an ID
+	Name string `json:"name"` // or an ID, or the token itself
 }
 
 func (a *Admin) revokeToken(ctx context.Context, q *revocation) (*tokens.Revoked, error) {
-	return tokens.Revoke(ctx, ownTokens{a.cfg.Tokens}, []string{a.cfg.Addr}, q.Name)
+	name := strings.TrimSpace(q.Name)
+	if t, err := secure.ParseAccessToken(name); err == nil {
+		name = t.ID()
+	} else if strings.HasPrefix(name, secure.AccessTokenPrefix) && len(name) > 63 {
+		return nil, errors.New("cannot revoke it: the token is damaged; give its name")
+	}
+	return tokens.Revoke(ctx, ownTokens{a.cfg.Tokens}, []string{a.cfg.Addr}, name)
 }

@@ -12,7 +12,7 @@ const (
 	// StatusLeft stands for a request whose client left before the response, as in nginx.
 	StatusLeft = 499
 	// maxStatuses bounds the memory of Statuses: a proxy passes on whatever it gets.
-	maxStatuses = 16
+	maxStatuses = 24
 )
 
 // Visit is a request that came through a web port. Its texts are cut and redacted, and it has no
@@ -32,7 +32,7 @@ type Visit struct {
 // a request, so a Meter asks only for those that are still the latest when they are taken.
 type Visitor interface{ Visit() Visit }
 
-// Statuses counts responses by their status. Those that find no room count under 0.
+// Statuses counts responses by their status. Those that find no room count under their first digit.
 type Statuses map[int]uint64
 
 // Plus returns the sum of s and other, and changes neither.
@@ -51,9 +51,16 @@ func (s Statuses) Plus(other Statuses) Statuses {
 
 func (s Statuses) add(status int, n uint64) {
 	if len(s) >= maxStatuses && s[status] == 0 {
-		status = 0
+		status = classOf(status)
 	}
 	s[status] += n
+}
+
+func classOf(status int) int {
+	if status >= 100 {
+		return min(status/100, 9)
+	}
+	return max(min(status, 9), 0) // it is a class already
 }
 
 // visits are those of one Worker since they were last taken.

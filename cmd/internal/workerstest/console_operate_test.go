@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/ringfence/ringfence/actor/examples/browser"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -60,14 +61,17 @@ func TestRequestsAndSecretsOfAWorkerInBrowser(t *testing.T) {
 
 	const secret = "first-line-of-the-key\nsecond-line"
 	u.retype(".secrets input", "", "KEY")
-	u.retype(".secrets textarea", "", secret+"\n")
+	u.click(".secrets textarea")
+	u.Until(fmt.Sprintf(`document.execCommand("insertText", false, %q)`, secret+"\n")) // a paste
 	u.click(".secrets form button")
 	u.shows(".secrets .note", "KEY is set")
 	u.shows(".secrets li", "KEY")
+	gateway.get("/early/hook-4711-secret?status=201")
+	u.shows(".requests tbody", "/early/hook-4711-secret")
 	u.retype(".secrets input", "", "HOOK")
-	u.retype(".secrets textarea", "", "hook-4711-secret")
-	u.click(".secrets form button")
+	u.retype(".secrets textarea", "", "hook-4711-secret"+kb.Enter)
 	u.shows(".secrets .note", "HOOK is set")
+	u.shows(".requests tbody", "/early/[secret HOOK]")
 	c.answers("", "/", secret)
 
 	for range 60 {
@@ -91,7 +95,7 @@ func TestRequestsAndSecretsOfAWorkerInBrowser(t *testing.T) {
 		u.click("[data-period=" + p.period + "]")
 		u.shows(".day h2", p.heading)
 		u.shows(".reading", p.steps)
-		u.shows(".chart:nth-child(1) .figure", "66")
+		u.shows(".chart:nth-child(1) .figure", "67")
 		u.looksAt(strings.ToUpper(p.period) + "_TRAFFIC_PICTURE")
 	}
 	u.click(".requests > button")
@@ -139,6 +143,9 @@ func TestServersAndTokensInBrowser(t *testing.T) {
 	ci.does("deploy")
 
 	u.Until(`!!(window.confirm = () => true)`)
+	u.click(`[aria-label="Revoke ci"]`)
+	u.shows(".tokens", "ci is revoked")
+	u.shows(".tokens .secret", token)
 	u.click(`[aria-label="Revoke bob"]`)
 	u.shows(".tokens tbody tr", "revoked")
 	u.Until(`!document.body.innerHTML.includes("rf1_")`)
@@ -150,6 +157,7 @@ func TestOnlyAdminsChangeTokensAndOthersSecrets(t *testing.T) {
 	admin, ci, deployer := startTenants(t)
 	admin.does("deploy", ci.project)
 	reader := strings.TrimSpace(admin.does("token", "create", "bob", "--role", "reader").out)
+	eve := strings.TrimSpace(admin.does("token", "create", "eve", "--role", "admin").out)
 	const ofPort = "so that this machine must log in too"
 	secretOf := func(worker string) string {
 		return fmt.Sprintf(`{"worker": %q, "name": "KEY", "value": "changed"}`, worker)
@@ -165,8 +173,8 @@ func TestOnlyAdminsChangeTokensAndOthersSecrets(t *testing.T) {
 		{reader, "token-list", "{}", 403},
 		{reader, "token-create", `{"name": "x", "role": "reader", "expires": "1h"}`, 403},
 		{reader, "token-revoke", `{"name": "ci"}`, 403},
-		{deployer, "worker-secret", secretOf("blog"), 400},
-		{deployer, "worker-secret", `{"worker": "blog", "name": "KEY", "delete": true}`, 400},
+		{deployer, "worker-secret", secretOf("blog"), 403},
+		{deployer, "worker-secret", `{"worker": "blog", "name": "KEY", "delete": true}`, 403},
 		{deployer, "worker-secret", secretOf("shop"), 200},
 		{deployer, "worker-requests", `{"worker": "blog"}`, 403},
 		{deployer, "worker-requests", `{"worker": "shop"}`, 200},
@@ -174,6 +182,9 @@ func TestOnlyAdminsChangeTokensAndOthersSecrets(t *testing.T) {
 		{deployer, "token-create", `{"name": "x", "role": "admin", "expires": "1h"}`, 403},
 		{deployer, "token-revoke", `{"name": "bob"}`, 403},
 		{ofPort, "token-create", `{"name": "x", "role": "node", "expires": "1h"}`, 403},
+		{eve, "token-create", `{"name": "Ann Smith", "role": "reader", "expires": "1h"}`, 400},
+		{eve, "token-revoke", fmt.Sprintf(`{"name": %q}`, reader), 200},
+		{reader, "servers", "{}", 401},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost,
 			"http://"+admin.All[0].HTTP+"/v1/admin/"+c.operation, strings.NewReader(c.body))
@@ -183,8 +194,7 @@ func TestOnlyAdminsChangeTokensAndOthersSecrets(t *testing.T) {
 		check(t, err)
 		body, _ := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		if resp.StatusCode != c.want ||
-			c.want == 400 && !strings.Contains(string(body), "needs an admin") {
+		if resp.StatusCode != c.want {
 			t.Errorf("%s %s: got %s %s, want %d", c.operation, c.body, resp.Status, body, c.want)
 		}
 	}

@@ -88,17 +88,19 @@ const listTimes = ({from, step_ms: step, length_ms: length}, {labelled}) =>
   Array.from({length: length / step}, (_, i) => i)
     .filter(i => labelled.test(minuteOf(from + i * step)))
 
-/** @type {Record<string, string>} */
-const statusNames = {0: 'others', 499: 'client left'}
+/** @param {number} status or the first digit of those that are not counted apart */
+export const drawStatus = status => h('span', {class: `status of-${String(status)[0]}xx`},
+  status === 499 ? 'client left' : status < 100 ? `other ${status}xx` : status)
 
-/** @param {Record<string, number>} statuses */
-const drawStatuses = statuses => Object.entries(statuses)
-  .sort(([a], [b]) => (Number(a) || 1000) - (Number(b) || 1000))
-  .map(([status, n]) => h('li', {}, drawStatus(Number(status)), ' ', n.toLocaleString('en')))
-
-/** @param {number} status */
-export const drawStatus = status =>
-  h('span', {class: `status of-${Math.floor(status / 100)}xx`}, statusNames[status] ?? status)
+/** @type {(statuses: Record<string, number>, requests: number) => unknown} */
+function drawStatuses(statuses, requests) {
+  const rest = Object.values(statuses).reduce((left, n) => left - n, requests)
+  return [
+    Object.keys(statuses).sort((a, b) => a.padEnd(4, '9').localeCompare(b.padEnd(4, '9'))).map(s =>
+      h('li', {}, drawStatus(Number(s)), ' ', statuses[s].toLocaleString('en'))),
+    rest > 0 && h('li', {class: 'dim'}, rest.toLocaleString('en'),
+      ' without a status: from other Workers, or at an older node or gateway')]
+}
 
 export class DayCharts {
   /**
@@ -224,8 +226,9 @@ export class DayCharts {
     const found = findDay(day, this.worker), changes = this.listChanges(day.from, day.length_ms)
     this.heading.textContent = `Last ${period.name}`
     for (const c of this.choices) c.element.setAttribute('aria-pressed', c.period === period)
-    const statuses = kind === 'requests' && found.statuses || {}
-    redraw(this.statuses, statuses, () => drawStatuses(statuses))
+    const {statuses = {}, requests: {total}} = found
+    redraw(this.statuses, [kind, statuses, total.requests],
+      () => kind === 'requests' && drawStatuses(statuses, total.requests))
     for (const b of this.buttons) {
       const {errors} = found[b.kind].total
       b.element.setAttribute('aria-pressed', b.kind === kind)

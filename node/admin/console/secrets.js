@@ -15,7 +15,12 @@ export function secretsOf(worker, refresh) {
   let known = []
   const name = h('input', {required: true, autocomplete: 'off', spellcheck: 'false'})
   // A password field would drop the line breaks of a key, and the browser would offer to keep it.
-  const value = h('textarea', {required: true, rows: 1, autocomplete: 'off', spellcheck: 'false'})
+  const value = h('textarea', {required: true, rows: 1, autocomplete: 'off', spellcheck: 'false',
+    onkeydown: (/** @type {KeyboardEvent} */ e) => {
+      if (e.key !== 'Enter' || e.isComposing) return
+      e.preventDefault() // nobody would see the line break
+      button.click()
+    }})
   const button = h('button', {}, 'Set')
 
   /** @type {(change: object, done: string) => Promise<boolean>} */

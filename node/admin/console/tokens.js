@@ -20,7 +20,7 @@ const drawTable = (tokens, revoke) => h('table', {class: 'versions'},
     h('td', {}, text(t.name)),
     h('td', {}, t.role, t.workers && [' of ', text(t.workers.join(', '), '')]),
     h('td', {}, t.state, t.state === 'valid' &&
-      (t.expires ? ` until ${date(t.expires).slice(0, 10)}` : ', never expires')),
+      (t.expires ? ` until ${date(t.expires).slice(0, 16)}` : ', never expires')),
     h('td', {}, text(t.by, '')),
     h('td', {}, t.state === 'valid' && h('button',
       {class: 'quiet', 'aria-label': `Revoke ${t.name}`, onclick: () => revoke(t)}, 'Revoke'))))))
@@ -69,6 +69,8 @@ export function page(_, __, signal) {
     } catch (e) {
       tell(said, visible(/** @type {Error} */ (e).message), true)
       return false
+    } finally {
+      said.scrollIntoView({block: 'nearest'})
     }
     await refresh().catch(() => {}) // the next round reports that
     return true
@@ -78,13 +80,14 @@ export function page(_, __, signal) {
   const revoke = t => confirm(`Revoke the token ${t.name}? Its holder loses access at once.`) &&
     change('token-revoke', {name: t.id}, (/** @type {{created: Token[] | null}} */ {created}) => {
       const left = (created ?? []).map(c => c.name).join(', ')
-      shown.replaceChildren()
+      if (shown.dataset.id === t.id) shown.replaceChildren()
       tell(said, visible(`${t.name} is revoked.` +
         (left && ` That does not end what its holder has created: ${left}.`)))
     })
 
   const form = newForm(spec => change('token-create', spec, created => {
     tell(said, '')
+    shown.dataset.id = created.id
     shown.replaceChildren(...drawNew(created))
   }))
 

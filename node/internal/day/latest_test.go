@@ -39,7 +39,7 @@ func TestAGatewaysVisitsAndStatusesAreBounded(t *testing.T) {
 		for _, n := range statuses {
 			total += n
 		}
-		if total != 300 || len(statuses) > 17 || statuses[200] != 1 {
+		if total != 300 || len(statuses) > 27 || statuses[200] != 1 || statuses[4] != 100 {
 			t.Errorf("the statuses are %v", statuses)
 		}
 	})

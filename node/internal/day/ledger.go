@@ -47,14 +47,28 @@ func (l *ledger) load(r Records, log *slog.Logger) {
 	}
 }
 
-// fill adds the slots of finer for which l has none. A node before 0.5.0 has kept no hours.
+// fill takes the sums of finer wherever they have more events than l. A node before 0.5.0 keeps no
+// hours, and may have run in between.
 func (l *ledger) fill(finer history) {
-	known := slices.Clone(l.slots)
+	sums := newLedger("", l.width)
 	for _, s := range finer {
-		isKnown := slices.ContainsFunc(known,
-			func(k slot) bool { return k.Number == s.Number-s.Number%l.width })
-		if !isKnown && len(s.Workers) > 0 {
-			l.add(s.Number, s.Workers)
+		if len(s.Workers) > 0 {
+			sums.add(s.Number, s.Workers)
+		}
+	}
+
+	size := func(e Events) uint64 { return e.Requests.Events + e.Others.Events }
+	for _, sum := range sums.slots {
+		i := slices.IndexFunc(l.slots, func(s slot) bool { return s.Number == sum.Number })
+		if i < 0 {
+			l.add(sum.Number, sum.Workers)
+			continue
+		}
+		for name, e := range sum.Workers {
+			if size(e) > size(l.slots[i].Workers[name]) {
+				delete(l.slots[i].Workers, name)
+				l.add(sum.Number, map[string]Events{name: e})
+			}
 		}
 	}
 }

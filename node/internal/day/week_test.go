@@ -38,17 +38,24 @@ func TestAWeekOutlastsItsSlotsAndARestart(t *testing.T) {
 	})
 }
 
-func TestTheDayOfAnOlderNodeBeginsTheWeek(t *testing.T) {
+func TestTheDayOfAnOlderNodeFillsTheWeek(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, began := newDisk(), time.Now()
 		k, stop := startKeeper(t, d, nil)
-		for range 30 {
+		var early *disk
+		for i := range 30 {
 			k.add(&batch{Workers: oneRequest("a")})
 			time.Sleep(SlotTime)
+			if i == 3 {
+				early = d.crash()
+			}
 		}
 		stop()
+
+		// It was rolled back within its first hour.
 		maps.DeleteFunc(d.records,
 			func(name string, _ []byte) bool { return strings.HasPrefix(name, hourPrefix) })
+		d.records[hourPrefix+"0"] = early.records[hourPrefix+"0"]
 
 		for range 2 { // the second start must not count them again
 			k, stop = startKeeper(t, d, nil)
