@@ -122,7 +122,7 @@ func (in *instance) reviewStreams() {
 	now := time.Now()
 	in.mu.Lock()
 	in.reviews.planned = false
-	deadline := now.Add(max(in.work.update.Left(now), pending.GraceTime))
+	deadline := now.Add(max(in.work.update().Left(now), pending.GraceTime))
 	in.mu.Unlock()
 	served, held := in.listStreams()
 	if d := in.iso.rt.work.findDeparture(in.shard()); d != nil {

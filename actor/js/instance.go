@@ -22,9 +22,6 @@ type instance struct {
 	request *request     // nil for an object
 	logger  *slog.Logger // nil until an object logs
 
-	usesSQL bool // it has run a statement. Guarded by the turn of its object
-	hinted  hintedKeys
-
 	links   map[int]link // see addLink
 	sockets socketTable
 	work    instanceWork
@@ -38,6 +35,9 @@ type instance struct {
 	life   context.Context
 	cancel context.CancelCauseFunc
 	ended  sync.Once
+
+	usesSQL bool // it has run a statement. Guarded by the turn of its object
+	hinted  hintedKeys
 
 	mu      sync.Mutex // taken under the isolate's lock, never before
 	loop    order.Loop[callback]

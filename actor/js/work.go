@@ -25,11 +25,20 @@ type instanceWork struct {
 	hasStubs         bool      // of others, or others have stubs of it: see party.listen
 	used, callerUsed time.Time // see session_keep.go
 
-	update   pending.Update
-	listed   bool // in the workTable
-	watched  bool // reviewWork has set a timer
-	guarded  bool // a task of guardWork is queued or runs
-	reported bool // work was cut off
+	underway *pending.Update // see update
+	listed   bool            // in the workTable
+	watched  bool            // reviewWork has set a timer
+	guarded  bool            // a task of guardWork is queued or runs
+	reported bool            // work was cut off
+}
+
+// update returns the state of the instance's update. Each request has an instance, and few meet an
+// update, so it is made on demand. The caller holds instance.mu.
+func (w *instanceWork) update() *pending.Update {
+	if w.underway == nil {
+		w.underway = new(pending.Update)
+	}
+	return w.underway
 }
 
 // lineage is shared by the timers and operations that descend from one event, through their steps.

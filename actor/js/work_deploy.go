@@ -50,7 +50,7 @@ func (in *instance) reviewWork() (outdated bool) {
 	if !in.isOutdated() { // perhaps after a rollback
 		in.mu.Lock()
 		defer in.mu.Unlock()
-		in.work.update = pending.Update{}
+		in.work.underway = nil
 		return false
 	}
 	in.planReview(firstReviewPause)
@@ -58,11 +58,11 @@ func (in *instance) reviewWork() (outdated bool) {
 	works, now := in.hasWork(pending.Lossy), time.Now()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.work.update.Note(now, delay)
+	in.work.update().Note(now, delay)
 	if !in.work.watched && (works || in.work.hasStubs) && in.life.Err() == nil {
 		in.work.watched = true
 		wait := reviewEvery
-		if left := in.work.update.Left(now); left > 0 {
+		if left := in.work.update().Left(now); left > 0 {
 			wait = min(wait, left)
 		}
 		time.AfterFunc(wait, in.expireWork)
@@ -84,7 +84,7 @@ func (in *instance) expireWork() {
 		return
 	}
 	now := time.Now()
-	age, deferred := in.work.update.Age(now), in.work.update.Left(now) > 0
+	age, deferred := in.work.update().Age(now), in.work.update().Left(now) > 0
 	in.mu.Unlock()
 	// The stream may carry the work of an object, so it lasts as long as that may.
 	if age >= outdatedStreamTime && !deferred ||
@@ -106,7 +106,7 @@ func (o *object) decideUpdate(in *instance, asked bool) (do pending.Action, unti
 	now, serves := time.Now(), false
 	var all []pending.Work
 	in.eachWork(pending.Any, func(w pending.Work) bool {
-		all, serves = append(all, w), in.work.update.ServesBeside(now, w, asked)
+		all, serves = append(all, w), in.work.update().ServesBeside(now, w, asked)
 		return !serves
 	})
 	if serves {
@@ -115,7 +115,7 @@ func (o *object) decideUpdate(in *instance, asked bool) (do pending.Action, unti
 	if o.busy > len(in.listWork(pending.Handler)) { // an event has more to do than its handler
 		all = append(all, pending.Work{Kind: pending.Handler, Began: now})
 	}
-	if do, until = in.work.update.Decide(now, all, asked); do == pending.Hold {
+	if do, until = in.work.update().Decide(now, all, asked); do == pending.Hold {
 		changed = in.watchWork()
 	}
 	return do, until, changed

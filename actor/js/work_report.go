@@ -29,7 +29,7 @@ func (in *instance) cutWork(why error) {
 	in.mu.Lock()
 	lost := in.listWork(pending.Lossy)
 	// Only a deferred update has promised to wait for stubs.
-	losesStubs := in.work.hasStubs && why == errUpdated && in.work.update.IsDeferred()
+	losesStubs := in.work.hasStubs && why == errUpdated && in.work.update().IsDeferred()
 	in.work.open = nil
 	in.delist()
 	in.mu.Unlock()
@@ -88,7 +88,7 @@ func (in *instance) reportLoss(why error, lost []pending.Work) {
 		n[w.Kind]++
 	}
 	in.mu.Lock()
-	first, deferred := !in.work.reported, in.work.update.IsDeferred()
+	first, deferred := !in.work.reported, in.work.update().IsDeferred()
 	in.work.reported = true
 	in.mu.Unlock()
 	rt, remedy := in.iso.rt, in.findRemedy(why, lost, deferred)

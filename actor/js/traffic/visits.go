@@ -1,6 +1,7 @@
 package traffic
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -90,7 +91,7 @@ func (m *Meter) NoteVisit(worker string, status int, from Visitor) {
 
 // TakeVisits returns what was noted since its last call: the statuses by Worker, and the latest
 // visits of each Worker, the oldest first.
-func (m *Meter) TakeVisits() (statuses map[string]Statuses, latest []Visit) {
+func (m *Meter) TakeVisits() (statuses map[string]Statuses, latest iter.Seq[Visit]) {
 	m.mu.Lock()
 	taken := m.visits
 	m.visits = nil
@@ -99,9 +100,14 @@ func (m *Meter) TakeVisits() (statuses map[string]Statuses, latest []Visit) {
 	statuses = map[string]Statuses{}
 	for worker, v := range taken {
 		statuses[worker] = v.statuses
-		for i := max(v.count-MaxVisits, 0); i < v.count; i++ {
-			latest = append(latest, v.latest[i%MaxVisits].Visit())
+	}
+	return statuses, func(yield func(Visit) bool) {
+		for _, v := range taken {
+			for i := max(v.count-MaxVisits, 0); i < v.count; i++ {
+				if !yield(v.latest[i%MaxVisits].Visit()) {
+					return
+				}
+			}
 		}
 	}
-	return statuses, latest
 }

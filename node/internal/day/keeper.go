@@ -81,7 +81,11 @@ func (k *Keeper) Run(ctx context.Context, r Records, m *traffic.Meter, log *slog
 
 func (k *Keeper) take(m *traffic.Meter) {
 	workers, visits := take(m)
-	k.add(&batch{Workers: workers, Visits: visits})
+	k.add(&batch{Workers: workers})
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.latest.add(visits)
 }
 
 // add reports whether k has taken the events.
@@ -98,7 +102,7 @@ func (k *Keeper) add(b *batch) bool {
 			b.Visits[i].At = now.UTC()
 		}
 	}
-	k.latest.add(b.Visits)
+	k.latest.add(slices.Values(b.Visits))
 
 	if len(b.Workers) > 0 {
 		k.day.add(SlotAt(now)-b.Age, b.Workers)

@@ -1,6 +1,7 @@
 package day
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 // latest has the last visits of each Worker, in the order of their arrival.
 type latest map[string][]traffic.Visit
 
-func (l latest) add(visits []traffic.Visit) {
-	for _, v := range visits {
+func (l latest) add(visits iter.Seq[traffic.Visit]) {
+	for v := range visits {
 		kept := l[v.Worker]
 		if kept == nil && len(l) >= maxWorkers {
 			delete(l, l.findQuietest())

@@ -3,6 +3,7 @@ package day
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,8 +49,8 @@ func TestAGatewaysVisitsAndStatusesAreBounded(t *testing.T) {
 func TestTheQuietestWorkerLosesItsVisits(t *testing.T) {
 	l := latest{}
 	for i := range maxWorkers + 1 {
-		l.add([]traffic.Visit{{Worker: fmt.Sprint(i), At: time.Unix(int64(i), 0)},
-			{Worker: "0", At: time.Unix(int64(i), 1)}})
+		l.add(slices.Values([]traffic.Visit{{Worker: fmt.Sprint(i), At: time.Unix(int64(i), 0)},
+			{Worker: "0", At: time.Unix(int64(i), 1)}}))
 	}
 	if len(l) != maxWorkers || l["1"] != nil || len(l["0"]) != traffic.MaxVisits {
 		t.Errorf("%d Workers are kept, and of the second %v", len(l), l["1"])

@@ -2,6 +2,7 @@ package day
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -45,7 +46,7 @@ func (e *Events) Add(other *Events) {
 }
 
 // take returns the events and the latest visits that m has seen since the last call.
-func take(m *traffic.Meter) (map[string]Events, []traffic.Visit) {
+func take(m *traffic.Meter) (map[string]Events, iter.Seq[traffic.Visit]) {
 	statuses, visits := m.TakeVisits()
 	workers := byWorker(m.Take())
 	for name, s := range statuses {
