@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 	"syscall"
@@ -58,13 +59,27 @@ type ledger struct {
 type state struct {
 	ledger
 	classes classes
-	lock    *pebble.Lock
-	db      *pebble.DB
-	batch   *pebble.Batch
+
+	// These are interfaces for the reason in store/handles.go.
+	lock  io.Closer
+	db    io.Closer
+	batch pebbleBatch
 
 	reloading []ring.ShardID // in this round
 	lastNote  []byte
 }
+
+// pebbleBatch is a *pebble.Batch.
+type pebbleBatch interface {
+	Set(key, value []byte, _ *pebble.WriteOptions) error
+	Delete(key []byte, _ *pebble.WriteOptions) error
+	DeleteRange(start, end []byte, _ *pebble.WriteOptions) error
+	Commit(*pebble.WriteOptions) error
+	Len() int
+	Close() error
+}
+
+func dbOf(s *state) *pebble.DB { return s.db.(*pebble.DB) }
 
 // fatalLogger passes on only what ends the process.
 type fatalLogger func(error)
@@ -81,18 +96,19 @@ func openState(dir string, c classes, fatal func(error)) (_ *state, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, err
 	}
-	s := &state{classes: c}
-	if s.lock, err = pebble.LockDirectory(dir, vfs.Default); err != nil {
+	lock, err := pebble.LockDirectory(dir, vfs.Default)
+	if err != nil {
 		if _, ok := errors.AsType[*os.PathError](err); !ok {
 			err = errInUse
 		}
 		return nil, err
 	}
 
+	s := &state{classes: c, lock: lock}
 	s.db, err = pebble.Open(dir, &pebble.Options{
 		// Pebble panics if it cannot begin its next log.
 		FS:                          vfs.OnDiskFull(vfs.Default, func() { fatal(syscall.ENOSPC) }),
-		Lock:                        s.lock,
+		Lock:                        lock,
 		Logger:                      fatalLogger(fatal),
 		FormatMajorVersion:          pebble.FormatWALSyncChunks, // finds damage in its log
 		CacheSize:                   80 << 20,                   // with the memtables
@@ -110,7 +126,7 @@ func openState(dir string, c classes, fatal func(error)) (_ *state, err error) {
 		return nil, errors.Join(stateError{err}, s.lock.Close())
 	}
 
-	s.batch = s.db.NewBatch()
+	s.batch = dbOf(s).NewBatch()
 	if err := s.loadLedger(); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
@@ -141,7 +157,7 @@ func (e stateError) Unwrap() error { return e.error }
 
 // Get implements shard.Reader.
 func (s *state) Get(key []byte) ([]byte, bool, error) {
-	value, closer, err := s.db.Get(key)
+	value, closer, err := dbOf(s).Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
 	} else if err != nil {
@@ -155,7 +171,7 @@ func (s *state) Scan(start, end []byte, reverse bool, fn func(key, value []byte)
 	if end != nil && bytes.Compare(start, end) >= 0 {
 		return nil
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
+	it, err := dbOf(s).NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
 		return stateError{err}
 	}
@@ -291,7 +307,7 @@ func (s *state) flushIfFull(ctx context.Context) error {
 
 func (s *state) flush(o *pebble.WriteOptions) error {
 	err := errors.Join(s.batch.Commit(o), s.batch.Close())
-	s.batch = s.db.NewBatch()
+	s.batch = dbOf(s).NewBatch()
 	if err != nil {
 		return stateError{err}
 	}

@@ -43,7 +43,8 @@ func TestGenericTypesStayInThePackagesThatUseThem(t *testing.T) {
 	slices.Sort(withPebble)
 	slices.Sort(withHost)
 
-	if want := []string{"store", "store/backup"}; !slices.Equal(withPebble, want) {
+	want := []string{"cmd/internal/mirror", "store", "store/backup"}
+	if !slices.Equal(withPebble, want) {
 		t.Errorf("%v compile Pebble's generic types, want %v", withPebble, want)
 	}
 	runNodes := []string{"cmd/internal/nodecmd", "cmd/internal/preview", "cmd/internal/setupcmd"}
