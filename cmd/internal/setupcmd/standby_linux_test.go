@@ -151,7 +151,7 @@ func TestStandbyUnderSystemd(t *testing.T) {
 	w.followStandby("Change the number of shards")
 	w.awaitSite("two", "https://shop.example.com/add", "order 4")
 	w.awaitSite("two", "https://shop.example.com/done", "paid alarm queue workflow .")
-	says(t, two.must("ringfence status"), "48 shards")
+	says(t, two.must("ringfence status"), "shards 48")
 }
 
 func countEffects(c *container) int {
