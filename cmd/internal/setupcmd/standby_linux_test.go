@@ -80,7 +80,7 @@ func (w *secondDay) followStandby(heading string) (out string) {
 			line = "systemd-run --unit rehearsal --same-dir " + node
 		}
 		if strings.Contains(line, "resume") {
-			w.await(l[1], line, "Orders")
+			w.await(l[1], line, "oldest held data") // its node is still starting
 		}
 
 		said := w.do(l[1], line)
