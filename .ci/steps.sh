@@ -489,7 +489,7 @@ step_transcripts() {
 
 step_wrangler() {
   local dir=$PWD/.cache/wrangler
-  need_packages ../../testdata/wrangler "$dir"
+  need_packages ../../../internal/workerstest/testdata/wrangler "$dir"
   run_own_tests -exec "$PWD/.ci/offline" -wrangler.npm "$dir"
 }
 
