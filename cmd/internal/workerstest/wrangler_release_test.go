@@ -186,7 +186,7 @@ func TestWranglerGivesAWorkerWithoutRoutesAllHosts(t *testing.T) {
 		c.answers("any.test", "/", "front")
 		if major == "4" {
 			saveProject("front", `, "migrations": [{"tag": "1", "new_sqlite_classes": ["A"]}]`)
-			w.does("deploy").says(`\[Ringfence\] front: this update is immediate`)
+			w.does("deploy").says("Warning: this update is immediate")
 			save(t, dir, files{"secrets.json": `{"KEY": "k"}`})
 			w.does("deploy", "--secrets-file", "secrets.json")
 			c.answers("any.test", "/", "k")
