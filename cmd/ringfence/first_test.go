@@ -33,7 +33,10 @@ func TestFirstProgram(t *testing.T) {
 func TestFirstProgramOfTutorial(t *testing.T) {
 	slowtest.Step(t, "first")
 	tutorial := read(t, "../../actor/docs/tutorial.md")
-	follow(t, tutorial, 4, 19, nil, fromClone)
+	const gen = "\n    go run . gen --package ./show "
+	tutorial = strings.Replace(tutorial, gen,
+		gen+"--out showapi/refs.go # prints showapi/refs.go"+gen, 1)
+	follow(t, tutorial, 4, 20, nil, fromClone)
 	for _, c := range command.FindAllStringSubmatch(read(t, "../../actor/docs/dev.md"), -1) {
 		if strings.HasPrefix(c[1], "go run ") && !strings.Contains(c[1], "--from") &&
 			!strings.Contains(tutorial, "\n    "+c[1]) {
