@@ -28,21 +28,13 @@ need_promtool() {
   exit 1
 }
 
-# need_weed installs SeaweedFS into the cache, unless it is on the PATH. Debian does not have it.
-need_weed() {
-  PATH=$PATH:$cache/seaweedfs/bin
-  command -v weed >/dev/null && return
-  micromamba create -y -q -p "$cache/seaweedfs" -c conda-forge seaweedfs >/dev/null 2>&1 && return
-  echo 'cannot install SeaweedFS: put weed or micromamba on the PATH'
-  exit 1
-}
-
-# need_datasette installs Datasette into the cache, unless it is on the PATH.
-need_datasette() {
-  PATH=$PATH:$cache/datasette/bin
-  command -v datasette >/dev/null && return
-  micromamba create -y -q -p "$cache/datasette" -c conda-forge datasette >/dev/null 2>&1 && return
-  echo 'cannot install Datasette: put it or micromamba on the PATH'
+# need_conda PROGRAM PACKAGE installs a package of conda-forge into the cache, unless its program is
+# on the PATH.
+need_conda() {
+  PATH=$PATH:$cache/$2/bin
+  command -v "$1" >/dev/null && return
+  micromamba create -y -q -p "$cache/$2" -c conda-forge "$2" >/dev/null 2>&1 && return
+  echo "cannot install $2: put $1 or micromamba on the PATH"
   exit 1
 }
 

@@ -431,19 +431,19 @@ step_release() {
 
 step_standby() {
   need 'command -v curl && command -v ip' curl iproute2
-  need_weed
+  need_conda weed seaweedfs
   run_own_tests
 }
 
 step_mirror() {
   need 'command -v sqlite3 && command -v ip' sqlite3 iproute2
-  need_datasette
+  need_conda datasette datasette
   run_own_tests
 }
 
 step_s3() {
   need 'command -v curl' curl
-  need_weed
+  need_conda weed seaweedfs
   wrapper=.ci/with-s3 run_own_tests
 }
 
