@@ -219,7 +219,7 @@ func TestReturningSiteRunsNoWork(t *testing.T) {
 		before := a.payments.Load()
 		a.line.delay.Store(int64(2 * time.Second))
 		a.launchAll()
-		a.wantReplaced(b.findID(), 10*time.Second)
+		a.wantReplaced(b.findID(), 12*time.Second) // a look takes five listings
 		if n := a.payments.Load() - before; n > 0 {
 			t.Errorf("the old site has paid %d times", n)
 		}
@@ -275,6 +275,7 @@ func copyFiles(t *testing.T, from, to bucket.Bucket, dir string) {
 // rehearseInCopy takes over in a copy of a site's bucket. It pauses before and after that.
 func rehearseInCopy(t *testing.T, a *site, before, after time.Duration) {
 	files := bucket.NewMemory()
+	time.Sleep(time.Second) // no copy is made in the instant of its original
 	copyFiles(t, a.line.Bucket, files, "")
 	time.Sleep(before)
 	newSite(t, files, a.keys...).restore(t, restore.Config{Replace: true}).Kill(0)
@@ -327,6 +328,11 @@ func TestHealthyClusterNeverStandsDown(t *testing.T) {
 		},
 		"a confirmed rehearsal in a copy, which is copied back later": func(t *testing.T, a *site) {
 			rehearseInCopy(t, a, 0, 5*time.Minute)
+		},
+		"a confirmed rehearsal in a copy, which is copied back at once": func(t *testing.T, a *site) {
+			rehearseInCopy(t, a, 0, 0)
+			a.Kill(0)
+			a.launchAll()
 		},
 		"a rehearsal with --replace that gets the backup later": func(t *testing.T, a *site) {
 			keys, _ := backup.ReadKeys(key)

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -11,7 +10,8 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// A cluster with Origin.Replaces makes its source stand down. This file has the doubts about that.
+// A cluster with Origin.Replaces makes its source stand down. This file has the successor's doubts
+// about that, and heirs_check.go has the source's.
 
 const (
 	// claimTime is how long a source may have gone on backing up since it was declared replaced.
@@ -102,70 +102,6 @@ func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Cla
 		c.Warning = "it may lack the key " + keys[0] + ", with which this cluster encrypts"
 	}
 	return c, nil
-}
-
-// clockMargin is how far the clocks of two sites may differ without making a claim void.
-const clockMargin = time.Minute
-
-// CheckHeir returns why the claim of an heir is void, or "". It is void if the source's own files
-// show that it was not made in this bucket: then it is that of a rehearsal in a copy, whose files
-// were copied back. It is also void if the source has outlived the heir.
-func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
-	if v, ok := l.void[h.Cluster]; ok && v.written.Equal(h.Written) {
-		return v.why, nil
-	}
-
-	o := h.Origin
-	var source *Backup
-	for _, doubt := range []struct {
-		from, to time.Time
-		why      string
-	}{
-		{time.UnixMilli(o.QuietFrom), time.UnixMilli(o.QuietTo),
-			"it was restored from a copy of the bucket, in which its source seemed to have ended"},
-		{h.Written.Add(clockMargin), time.Now().Add(-clockMargin),
-			"it has stopped writing, and its source has continued"},
-	} {
-		if !doubt.from.Before(doubt.to) {
-			continue
-		}
-
-		var err error
-		if source == nil {
-			source, err = open(ctx, files{l.Bucket, l.Source})
-		}
-		isVoid := false
-		if err == nil && source.head != nil {
-			isVoid, err = source.wroteBetween(ctx, doubt.from, doubt.to)
-		}
-		if IsBucketError(err) || ctx.Err() != nil {
-			return "", cmp.Or(err, context.Cause(ctx))
-		} else if isVoid {
-			l.void[h.Cluster] = voidClaim{h.Written, doubt.why}
-			return doubt.why, nil
-		}
-	}
-	return "", nil
-}
-
-// voidClaim is a result of CheckHeir. It holds until the heir writes again.
-type voidClaim struct {
-	written time.Time
-	why     string
-}
-
-// wroteBetween reports whether the cluster has two files of a period. One proves nothing: it may
-// have been sent into an outage, and have arrived after that.
-func (b *Backup) wroteBetween(ctx context.Context, from, to time.Time) (bool, error) {
-	if !b.head.Log.Prev.time().After(from) {
-		return false, nil
-	}
-	last, err := b.findListedBy(ctx, to)
-	if err != nil || last.Number < 2 {
-		return false, err
-	}
-	before, err := b.entry(ctx, b.nameOf(last.Number-1))
-	return err == nil && before.time().After(from), err
 }
 
 // isReplacedBy reports whether b has stood down for a successor, as far as their files tell.

@@ -36,12 +36,14 @@ type Settings struct {
 	Timing   string         `msgpack:"timing"`
 }
 
-// header begins every file. A log file has Log, the index of a base has Index, a part has neither.
+// header begins every file. A log file has Log, the index of a base has Index, and the claim file
+// has Claim. A part has none of them.
 type header struct {
 	Settings Settings  `msgpack:"settings"`
 	Path     string    `msgpack:"name"`
 	Log      *log      `msgpack:"log,omitempty"`
 	Index    *index    `msgpack:"index,omitempty"`
+	Claim    *Origin   `msgpack:"claim,omitempty"`
 	Sections []section `msgpack:"sections"`
 
 	hash hash

@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
-	"github.com/ringfence/ringfence/store/shard"
 )
 
 // Heir is a cluster that was restored from another, and writes to the same bucket.
@@ -16,7 +15,9 @@ type Heir struct {
 	Cluster ring.ClusterID
 	Origin  Origin
 	Written time.Time // of its newest file
-	Sealed  bool      // that file is encrypted with one of the bucket's keys
+	Sealed  bool      // the file with the origin is encrypted with one of the bucket's keys
+
+	stored time.Time // Written by the bucket's clock
 }
 
 // Lookout finds the heirs of one cluster, again and again. An origin never changes, so it reads
@@ -63,22 +64,21 @@ func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
 			continue
 		}
 
-		h, failed := l.readHeader(ctx, c)
+		h, failed := l.readHeir(ctx, c)
 		if IsBucketError(failed) {
 			err = failed // one directory that is forbidden must not hide the others
 		}
-		if h == nil || h.Log.Origin == nil || *h.Log.Origin == (Origin{}) {
+		if h.Origin == (Origin{}) {
 			l.unclear[c]++
 			continue
 		}
 
 		delete(l.unclear, c)
-		o := *h.Log.Origin
-		if o.Cluster != l.Source.String() || h.Log.Copy || l.Wants != nil && !l.Wants(o) {
+		if h.Origin.Cluster != l.Source.String() || l.Wants != nil && !l.Wants(h.Origin) {
 			l.unrelated[c] = true
 			continue
 		}
-		heirs = append(heirs, Heir{c, o, h.Log.File.time(), h.key != nil})
+		heirs = append(heirs, h)
 	}
 	return heirs, err
 }
@@ -93,30 +93,52 @@ func (l *Lookout) listClusters(ctx context.Context) ([]ring.ClusterID, error) {
 	return Clusters(ctx, l.Bucket)
 }
 
-// readHeader returns the newest file of a cluster, or nil. If that needs another key, it tries the
-// oldest: an heir may have rotated its key while its source was away.
-func (l *Lookout) readHeader(ctx context.Context, c ring.ClusterID) (*header, error) {
+// readHeir describes a cluster as if it were an heir. Its origin is zero if no file tells it. A
+// copy counts as founded empty.
+func (l *Lookout) readHeir(ctx context.Context, c ring.ClusterID) (Heir, error) {
 	f := files{l.Bucket, c}
 	k, err := openFrom(ctx, f, math.MaxUint64)
-	if err == nil {
-		return k.head, nil
-	} else if !errors.Is(err, ErrKey) {
-		return nil, err
+	if errors.Is(err, ErrKey) {
+		return readLockedHeir(ctx, f)
+	} else if err != nil || k.head == nil {
+		return Heir{}, err
+	} else if k.head.Log.Copy {
+		return Heir{Origin: Origin{Empty: true}}, nil
 	}
 
-	all := newChain(f)
-	tokens, err := all.numbers(ctx, logsDir(c))
-	if len(tokens) == 0 {
-		return nil, err
+	newest, err := k.entry(ctx, k.head.Log.File.name())
+	if err != nil {
+		return Heir{}, err
 	}
-	first := shard.Token(tokens[0])
-	thousands, err := all.numbers(ctx, tokenDir(c, first))
-	if len(thousands) == 0 {
-		return nil, err
+	o := k.Origin()
+	if o.Cluster == l.Source.String() && !o.Replaces {
+		claim, err := f.readClaim(ctx)
+		if err != nil {
+			return Heir{}, err
+		} else if claim != nil {
+			return newHeir(claim, *claim.Claim, newest), nil
+		}
 	}
-	entries, err := all.dir(ctx, Name{first, thousands[0] * perDir})
+	return newHeir(k.head, o, newest), nil
+}
+
+// readLockedHeir is readHeir for a cluster whose newest file needs another key. A successor may
+// have rotated its key while its source was away.
+func readLockedHeir(ctx context.Context, f files) (Heir, error) {
+	claim, err := f.readClaim(ctx)
+	if claim == nil {
+		return Heir{}, err
+	}
+
+	entries, err := newChain(f).listNewest(ctx)
 	if len(entries) == 0 {
-		return nil, err
+		return Heir{}, err
 	}
-	return all.read(ctx, entries[0].ref)
+	return newHeir(claim, *claim.Claim, entries[len(entries)-1]), nil
+}
+
+// newHeir takes the file that has the origin, and the cluster's newest log file.
+func newHeir(h *header, o Origin, newest entry) Heir {
+	return Heir{Cluster: h.Settings.Cluster, Origin: o, Written: newest.time(),
+		Sealed: h.key != nil, stored: newest.modified}
 }

@@ -24,6 +24,8 @@ type Origin struct {
 	// QuietFrom, and it had no other at QuietTo.
 	QuietFrom int64 `msgpack:"quiet_from,omitempty"`
 	QuietTo   int64 `msgpack:"quiet_to,omitempty"`
+	// Place says in which bucket the cluster has first written its claim.
+	Place Stamp `msgpack:"place,omitempty"`
 }
 
 func (o Origin) String() string {
@@ -49,15 +51,21 @@ func (b *Backup) Origin() Origin { return *cmp.Or(b.head.Log.Origin, &Origin{}) 
 
 // nextOrigin returns the origin for the file after prev, which may be nil. Each file passes it on,
 // so it outlasts retention and the founders.
-func (w *Writer) nextOrigin(prev *header) *Origin {
+func (w *Writer) nextOrigin(ctx context.Context, prev *header) (_ *Origin, err error) {
 	var last *Origin
 	if prev != nil {
 		last = prev.Log.Origin
 	}
 	if w.cfg.Origin == nil || last != nil && *last != (Origin{}) {
-		return last
+		return w.recallClaim(ctx, last), nil
 	}
-	return cmp.Or(w.cfg.Origin(), last)
+
+	first := cmp.Or(w.cfg.Origin(), last)
+	if first != nil && first.Replaces {
+		first = new(*first)
+		first.Place, err = w.takeStamp(ctx, first)
+	}
+	return first, err
 }
 
 // CheckSource refuses to begin a backup without a key beside the encrypted one from which the

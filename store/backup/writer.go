@@ -75,6 +75,8 @@ type Writer struct {
 	files
 	gone atomic.Bool // the last look did not find the backup: see checkPlace
 
+	claimChecked bool // the claim file needs no further look; only Append uses it
+
 	mu      sync.Mutex
 	head    *header    // the newest file; nil before the first
 	stored  time.Time  // when this writer stored it

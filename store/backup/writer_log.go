@@ -75,7 +75,12 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 			more, failed = more || c.at != c.to && !c.failed, failed || c.failed
 		}
 		reached = r.IsMoment && !more && !failed
+		origin, err := w.nextOrigin(ctx, head)
+		if err != nil {
+			return false, err
+		}
 		head = w.next(head, copies, pieces, r.Time, reached)
+		head.Log.Origin = origin
 		if err := w.store(ctx, head, pieces); err != nil {
 			return false, err
 		}
@@ -92,6 +97,9 @@ func (w *Writer) Append(ctx context.Context, r Round) (reached bool, _ error) {
 				w.cfg.Gap(ring.ShardID(s), c.gap)
 				c.gap = nil
 			}
+		}
+		if err := w.storeClaim(ctx, origin); err != nil {
+			return false, err
 		}
 		if !more {
 			return reached, nil
@@ -178,7 +186,7 @@ func (w *Writer) readLog(ctx context.Context, s ring.ShardID, c *logCopy) int {
 // next returns the header of the file after prev, which may be nil.
 func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Time,
 	isMoment bool) *header {
-	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), Origin: w.nextOrigin(prev),
+	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)),
 		StandsDown: w.cfg.StandsDown != nil && w.cfg.StandsDown()}
 	if w.cfg.Every > time.Minute {
 		l.Every = w.cfg.Every.Milliseconds()

@@ -1,0 +1,220 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// site writes files without data, by a clock of its own.
+type site struct {
+	t     *testing.T
+	cfg   WriterConfig
+	w     *Writer
+	ahead time.Duration
+}
+
+var sourceID, heirID = ring.ClusterID{1}, ring.ClusterID{2}
+
+func newSite(t *testing.T, b bucket.Bucket, id ring.ClusterID, o Origin) *site {
+	s := &site{t: t, cfg: WriterConfig{Bucket: b, Settings: Settings{id, 1, 1, "lan"},
+		Origin: func() *Origin { return new(o) }, Failed: func(err error) { t.Error(err) }}}
+	s.restart()
+	return s
+}
+
+func newSuccessor(t *testing.T, b bucket.Bucket) *site {
+	return newSite(t, b, heirID, Origin{Restored: true, Cluster: sourceID.String(), Replaces: true,
+		Declared: time.Now().UnixMilli()})
+}
+
+func (s *site) restart() {
+	s.cfg.Token++
+	var err error
+	if s.w, err = NewWriter(s.t.Context(), s.cfg); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *site) write() {
+	_, err := s.w.Append(s.t.Context(), Round{Positions: map[ring.ShardID]shard.Position{0: {}},
+		IsMoment: true, Force: true, Time: time.Now().Add(s.ahead)})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// runSites lets each site write a file every minute.
+func runSites(minutes int, sites ...*site) {
+	for range minutes {
+		time.Sleep(time.Minute)
+		for _, s := range sites {
+			s.write()
+		}
+	}
+}
+
+// judgeClaim returns "" if the source has to stand down, or else why not.
+func judgeClaim(t *testing.T, b bucket.Bucket) string {
+	t.Helper()
+	l := Lookout{Bucket: b, Source: sourceID, Wants: func(o Origin) bool { return o.Replaces }}
+	heirs, err := l.FindHeirs(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	} else if len(heirs) == 0 {
+		return "there is no claim"
+	}
+
+	why, err := l.CheckHeir(t.Context(), heirs[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	return why
+}
+
+// deleteOldLogs leaves only the files of a site's present writer.
+func (s *site) deleteOldLogs(b bucket.Bucket) {
+	c := newChain(files{b, s.cfg.Settings.Cluster})
+	for token := range s.cfg.Token {
+		entries, _ := c.ofToken(s.t.Context(), token, 0)
+		for _, e := range entries {
+			_ = b.Delete(s.t.Context(), logPath(c.cluster, e.ref))
+		}
+	}
+}
+
+func TestClaimOutlastsADowngradeOfTheSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := bucket.NewMemory()
+		runSites(3, newSite(t, b, sourceID, Origin{Empty: true}))
+		heir := newSuccessor(t, b)
+		runSites(1, heir)
+
+		// 0.4.0 passes on only the fields that it knows, and the founders may be gone.
+		heir.cfg.Origin = func() *Origin { return &Origin{} }
+		heir.restart()
+		old := heir.w.next(heir.w.head, make([]logCopy, 1), nil, time.Now(), true)
+		old.Log.Origin = &Origin{Restored: true, Cluster: sourceID.String()}
+		if err := heir.w.store(t.Context(), old, nil); err != nil {
+			t.Fatal(err)
+		}
+		heir.deleteOldLogs(b)
+		if why := judgeClaim(t, b); why != "" {
+			t.Errorf("after the downgrade: %s", why)
+		}
+
+		heir.restart()
+		runSites(1, heir)
+		if a, err := FindActivity(t.Context(), b, heirID); err != nil || !a.Replaces {
+			t.Errorf("after the next upgrade: %+v, %v", a, err)
+		}
+	})
+}
+
+func TestClaimOutlastsTheKeyThatItsSourceHas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, first, second := bucket.NewMemory(), newKeyText(t), newKeyText(t)
+		source := newSite(t, withTestKeys(t, b, first), sourceID, Origin{Empty: true})
+		runSites(3, source)
+		heir := newSuccessor(t, source.cfg.Bucket)
+		runSites(1, heir, source)
+
+		heir.cfg.Bucket = withTestKeys(t, b, second, first)
+		heir.restart()
+		runSites(5, heir, source)
+		heir.deleteOldLogs(b)
+		if why := judgeClaim(t, source.cfg.Bucket); why != "" {
+			t.Error(why)
+		}
+	})
+}
+
+func TestClaimHoldsWhateverTheClocksSay(t *testing.T) {
+	for _, ahead := range []time.Duration{-time.Hour, -5 * time.Minute, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			b := bucket.NewMemory()
+			source := newSite(t, b, sourceID, Origin{Empty: true})
+			runSites(10, source)
+			heir := newSuccessor(t, b)
+			heir.ahead = ahead
+			heir.write()
+			if why := judgeClaim(t, b); why != "" {
+				t.Errorf("with a successor that is %v ahead: %s", ahead, why)
+			}
+		})
+	}
+}
+
+// TestClaimFromACopyNeedsASilentSource stands for buckets that replicate each other, too.
+func TestClaimFromACopyNeedsASilentSource(t *testing.T) {
+	for name, c := range map[string]struct {
+		meanwhile func(source *site)
+		holds     bool
+	}{
+		"at once":         {func(*site) {}, false},
+		"the source runs": {func(s *site) { runSites(10, s) }, false},
+		"the source runs, and later has an outage": {func(s *site) {
+			runSites(10, s)
+			time.Sleep(time.Hour)
+		}, false},
+		"the source is lost": {func(*site) { time.Sleep(5 * time.Minute) }, true},
+		"the source returns": {func(s *site) {
+			time.Sleep(5 * time.Minute)
+			s.write()
+			s.write()
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				b, other := bucket.NewMemory(), bucket.NewMemory()
+				source := newSite(t, b, sourceID, Origin{Empty: true})
+				runSites(3, source)
+				copyDir(t, b, other, sourceID.String())
+				heir := newSuccessor(t, other)
+				heir.write()
+
+				c.meanwhile(source)
+				heir.write()
+				copyDir(t, other, b, heirID.String())
+				why := judgeClaim(t, b)
+				if c.holds && why != "" || !c.holds && !strings.Contains(why, "copy") {
+					t.Errorf("the claim is judged %q", why)
+				}
+			})
+		})
+	}
+}
+
+func copyDir(t *testing.T, from, to bucket.Bucket, dir string) {
+	entries, _ := from.List(t.Context(), dir)
+	for _, e := range entries {
+		name := dir + "/" + e.Name
+		if e.Dir {
+			copyDir(t, from, to, name)
+			continue
+		}
+
+		data, err := from.Get(t.Context(), name, 0, e.Size)
+		if err == nil {
+			err = to.Put(t.Context(), name, data)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func withTestKeys(t *testing.T, b bucket.Bucket, keys ...string) bucket.Bucket {
+	var ks Keys
+	for _, text := range keys {
+		if err := ks.addText(text); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return WithKeys(b, ks)
+}
