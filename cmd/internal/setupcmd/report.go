@@ -118,7 +118,15 @@ func (s *setup) warnOfLeftovers(files []editable) {
 
 // askReady returns why the service is not ready, or nil.
 func (s *setup) askReady(ctx context.Context) error {
-	q, err := http.NewRequestWithContext(ctx, "GET", "http://"+s.formatHTTP()+"/readyz", nil)
+	scheme := "http"
+	if !s.Standby && s.findFlag("http") == "off" {
+		_, err := s.readStatus(ctx)
+		return err
+	} else if !s.Standby && s.findFlag("http-tls") != "" {
+		scheme = "https"
+	}
+
+	q, err := http.NewRequestWithContext(ctx, "GET", scheme+"://"+s.formatHTTP()+"/readyz", nil)
 	if err != nil {
 		return err
 	}

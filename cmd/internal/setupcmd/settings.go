@@ -87,8 +87,13 @@ func (s *settings) formatGossip(host string) string {
 	return joinAddr(host, port+1)
 }
 
-// formatHTTP returns the address for metrics, which are not for the public.
+// formatHTTP returns the address for metrics, which are not for the public unless the user says so.
 func (s *settings) formatHTTP() string {
+	given := s.findFlag("http")
+	if _, port := splitAddr(given); port != 0 {
+		return given
+	}
+
 	host, port := splitAddr(s.Listen)
 	if ip, _ := netip.ParseAddr(host); !ip.IsLoopback() {
 		host = "127.0.0.1"
@@ -131,9 +136,12 @@ func (s *settings) listPorts() []port {
 // formatCommand returns the node's command line.
 func (s *settings) formatCommand(l layout) []string {
 	args := []string{s.Program, "node", "--data", l.data, "--no-bootstrap",
-		"--listen", s.Listen, "--advertise-listen", s.Advertise, "--http", s.formatHTTP(),
-		"--tls", l.tlsDir(), "--tls-renew", "--admin-token-file", l.tokenFile(),
-		"--log-level", "info", "--web", s.Web}
+		"--listen", s.Listen, "--advertise-listen", s.Advertise}
+	if !s.namesFlag("http") {
+		args = append(args, "--http", s.formatHTTP())
+	}
+	args = append(args, "--tls", l.tlsDir(), "--tls-renew", "--admin-token-file", l.tokenFile(),
+		"--log-level", "info", "--web", s.Web)
 	if s.Redirect != "" {
 		args = append(args, "--web-redirect", s.Redirect)
 	}
