@@ -33,6 +33,7 @@ func TestRulesAndDashboardNameWhatExists(t *testing.T) {
 			}
 		}
 	}
+	series = append(series, pagetest.FindAll("`(ringfence_\\w+)`", page(t, "docs/standby.md"))...)
 	const dir = "ringfence/deploy/"
 	rules, tests := page(t, dir+"alerts.yaml"), page(t, dir+"alerts_test.yaml")
 	dashboard := page(t, dir+"dashboard.json")

@@ -91,7 +91,7 @@ later one fails.`,
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
 		"bundle and check the project; only with --server or --context, also replay runs")
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
-		"deploy even if the project needs unsupported features; using one throws an error")
+		"deploy even if the project needs unsupported features; their bindings are undefined")
 	c.Flags().BoolVar(&f.yes, "yes", false,
 		"do not ask if a binding leaves its data, or shares a database under another name")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,

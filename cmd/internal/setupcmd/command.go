@@ -56,7 +56,7 @@ func NewSetup(a *shell.App) *cobra.Command {
 		Long: `Set this server up as a node: create a user, certificates, keys and a systemd
 unit, and start the service. Run it as root.
 
-With NAME, the DNS name of this server, it founds a cluster and prints the
+With NAME, the DNS name of this server, it creates a cluster and prints the
 command that logs you in. With --join, it adds this server to a cluster; get the
 token from "token create --role node".
 

@@ -35,7 +35,8 @@ func NewVerify(a *shell.App) *cobra.Command {
 
 By default, the command checks a running cluster without interrupting it. With
 --data, it reads the directories of stopped nodes without modifying them. It
-then also replays the remaining logs, and compares the replicas key by key.
+then also looks for damaged files, replays the remaining logs, and compares the
+replicas key by key.
 
 The exit code is 1 if a check fails. Checks that could not run are listed, but
 are not errors.`,

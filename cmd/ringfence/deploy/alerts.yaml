@@ -222,6 +222,13 @@ groups:
         annotations:
           summary: Objects keep panicking, aborting, or failing in their constructors.
           description: ringfence tail --since 10m shows the errors.
+      - alert: RingfenceStandbyBehind
+        expr: ringfence_standby_ready == 0 or ringfence_standby_age_seconds > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby {{ $labels.instance }} does not keep up with the backup.
+          description: Its /readyz says why. If that succeeds, check the first site's backup.
       - alert: RingfenceGatewayNotReady
         expr: ringfence_gateway_ready == 0
         for: 2m

@@ -303,3 +303,16 @@ tests:
       - expr: *firing
         eval_time: 45m
         exp_samples: []
+  - name: a standby fails a round at minute 2, and its first site stops backing up at minute 10
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_standby_ready{job="shop",instance="two"}', values: 1 1 0 1x20}
+      - {series: 'ringfence_standby_age_seconds{job="shop",instance="two"}', values: 60x10 120+60x12}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="RingfenceStandbyBehind"}', value: 1}
