@@ -3,12 +3,14 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 )
 
@@ -39,10 +41,38 @@ func (w *writer) checkClaim(ctx context.Context, files *backup.Writer) error {
 		w.staleClaim.Store(true)
 	}
 	if claim.Warning != "" {
-		w.log.Error("the cluster that this one replaces may keep running; stop one of them yourself",
-			"source", o.Cluster, "cause", claim.Warning)
+		w.log.Error(sourceMayRun, "source", o.Cluster, "cause", claim.Warning)
 	}
 	return err
+}
+
+const sourceMayRun = "the cluster that this one replaces may keep running; stop one of them " +
+	"yourself"
+
+// A source that runs waits for the confirmation of a claim, so a new writer looks often. A source
+// that returns later seldom needs one, and a bucket charges for each listing.
+const (
+	confirmSoon    = time.Second
+	confirmSoonFor = 2 * time.Minute
+	confirmEvery   = time.Minute
+)
+
+// confirmClaim watches the source of a successor, until that writes again.
+func (w *writer) confirmClaim(ctx context.Context) {
+	for began, pause := time.Now(), confirmSoon; sleep.For(ctx, pause) == nil; {
+		// The writer's own requests report a failing bucket.
+		done, err := w.files.ConfirmClaim(backup.WithoutRetries(ctx))
+		if errors.Is(err, backup.ErrLapsed) {
+			w.log.Error(sourceMayRun, "cause", err)
+		}
+		if done {
+			return
+		}
+
+		if time.Since(began) > confirmSoonFor {
+			pause = confirmEvery
+		}
+	}
 }
 
 // warnOfOthers tells the operator that a backup begins beside those of other clusters. After the

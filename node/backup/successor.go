@@ -23,6 +23,13 @@ const (
 	successorRetry = 500 * time.Millisecond // until the first look has succeeded
 	tellTime       = time.Second
 	checkTime      = 30 * time.Second // for reading the files that may make a claim void
+	// awayAfter is the time without a look after which a node has been away from the bucket.
+	awayAfter = 3 * successorEvery
+	// challengeTime bounds the wait for the restore point that a successor has to see.
+	challengeTime = 5 * time.Second
+	// confirmTime is how long a node expects a new claim to be confirmed, and looks more often.
+	confirmTime = 90 * time.Second
+	confirmLook = 2 * time.Second
 )
 
 // Succession is what a node does about clusters that claim to replace its own.
@@ -49,12 +56,14 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 	defer patience.Stop()
 
 	ctx = backup.WithoutRetries(ctx)
-	lookout := backup.Lookout{Bucket: b.cfg.Bucket, Source: own, ListTime: successorEvery,
-		Wants: func(o backup.Origin) bool { return o.Replaces }}
-	for began, first := time.Now(), true; ; {
+	began := time.Now()
+	w := watch{service: b, met: map[ring.ClusterID]time.Time{}, informed: began, isStarting: true,
+		lookout: backup.Lookout{Bucket: b.cfg.Bucket, Source: own, ListTime: successorEvery,
+			Wants: func(o backup.Origin) bool { return o.Replaces }}}
+	for first := true; ; {
 		next := time.Now().Add(successorEvery)
 		if first || b.isOnWatch() {
-			heirs, err := lookout.FindHeirs(ctx) // the writer reports a failing bucket
+			heirs, err := w.look(ctx) // the writer reports a failing bucket
 			for _, h := range heirs {
 				x := successor{h.Cluster, h.Sealed}
 				if !b.accepts(x) {
@@ -62,38 +71,32 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 				}
 
 				patience.Stop() // work waits for the result
-				holds, failed := b.checkHeir(ctx, &lookout, h)
+				holds, failed := w.check(ctx, h)
 				if holds {
 					b.tellSuccessor(ctx, x)
 					s.StandDown(x.Cluster)
 					return
 				}
 				err = cmp.Or(err, failed)
+				if w.awaitsConfirmation(h.Cluster) {
+					next = time.Now().Add(confirmLook)
+				}
 			}
 
+			w.finish(err)
 			looked()
 			if first = err != nil && time.Since(began) < successorEvery; first {
 				next = time.Now().Add(successorRetry)
 			} else {
 				s.BeginWork()
 			}
+		} else {
+			w.inform(time.Now())
 		}
 		if sleep.For(ctx, time.Until(next)) != nil {
 			return
 		}
 	}
-}
-
-// checkHeir reports whether this cluster's own files agree with a claim.
-func (b *Service) checkHeir(ctx context.Context, l *backup.Lookout, h backup.Heir) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTime)
-	defer cancel()
-
-	why, err := l.CheckHeir(ctx, h)
-	if why != "" {
-		b.logIgnored(h.Cluster, why+"; move its directory out of the backup")
-	}
-	return why == "" && err == nil, err
 }
 
 // isOnWatch reports whether this node has to look. A bucket charges for each listing, so the others

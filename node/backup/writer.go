@@ -77,6 +77,7 @@ func (w *writer) run(ctx context.Context) {
 	}
 	w.wg.Go(func() { w.keepTidy(ctx) })
 	w.wg.Go(func() { w.watchChoice(ctx) })
+	w.wg.Go(func() { w.confirmClaim(ctx) })
 	for ctx.Err() == nil {
 		began, every := time.Now(), w.service.cfg.Every
 		pause, ok := w.round(ctx)

@@ -219,9 +219,35 @@ func TestReturningSiteRunsNoWork(t *testing.T) {
 		before := a.payments.Load()
 		a.line.delay.Store(int64(2 * time.Second))
 		a.launchAll()
-		a.wantReplaced(b.findID(), 12*time.Second) // a look takes five listings
+		a.wantReplaced(b.findID(), 20*time.Second) // a look takes up to nine listings
 		if n := a.payments.Load() - before; n > 0 {
 			t.Errorf("the old site has paid %d times", n)
+		}
+	})
+}
+
+func TestReturningSiteRunsNoWorkAfterAnErrorOfTheBucket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var forbidden atomic.Value
+		files := bucket.NewMemory()
+		files.Before = func(_ context.Context, op, name string) error {
+			if op == "list" && forbidden.CompareAndSwap(name, "-") {
+				return errors.New("slow down")
+			}
+			return nil
+		}
+		a := startSite(t, files, 1)
+		a.Kill(0)
+		b := a.restore(t, restore.Config{Replace: true})
+		id := b.findID()
+		b.Kill(0)
+
+		before := a.payments.Load()
+		forbidden.Store(id.String() + "/log")
+		a.launchAll()
+		a.wantReplaced(id, 10*time.Second)
+		if n := a.payments.Load() - before; n > 0 || forbidden.Load() != "-" {
+			t.Errorf("the old site has paid %d times, with %q", n, forbidden.Load())
 		}
 	})
 }
@@ -272,10 +298,12 @@ func copyFiles(t *testing.T, from, to bucket.Bucket, dir string) {
 	}
 }
 
+// successorLook is the time in which a running cluster sees a claim.
+const successorLook = 12 * time.Second
+
 // rehearseInCopy takes over in a copy of a site's bucket. It pauses before and after that.
 func rehearseInCopy(t *testing.T, a *site, before, after time.Duration) {
 	files := bucket.NewMemory()
-	time.Sleep(time.Second) // no copy is made in the instant of its original
 	copyFiles(t, a.line.Bucket, files, "")
 	time.Sleep(before)
 	newSite(t, files, a.keys...).restore(t, restore.Config{Replace: true}).Kill(0)
@@ -299,6 +327,24 @@ func TestReturningSiteHeedsASuccessorThatHasEnded(t *testing.T) {
 		time.Sleep(5 * time.Minute)
 		a.line.isCut.Store(false)
 		a.wantReplaced(id, 20*time.Second)
+	})
+}
+
+// An idle cluster has no file that the rehearsal lacks, so it must write one.
+func TestIdleClusterTellsASuccessorFromARehearsal(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		a := newSite(t, bucket.NewMemory())
+		a.form(3, 3)
+		a.awaitPoint()
+		rehearseInCopy(t, a, 0, 0)
+		time.Sleep(successorLook)
+		a.call("Begin")
+		a.wantRunning(2 * time.Minute)
+
+		b := a.restore(t, restore.Config{Cluster: a.findID().String(), Replace: true})
+		a.wantReplaced(b.findID(), 20*time.Second)
 	})
 }
 
@@ -331,8 +377,19 @@ func TestHealthyClusterNeverStandsDown(t *testing.T) {
 		},
 		"a confirmed rehearsal in a copy, which is copied back at once": func(t *testing.T, a *site) {
 			rehearseInCopy(t, a, 0, 0)
-			a.Kill(0)
-			a.launchAll()
+			a.wantRunning(successorLook)
+			a.line.isCut.Store(true)
+			time.Sleep(5 * time.Minute)
+			a.line.isCut.Store(false)
+		},
+		"a restore from an old copy, whose node gets the real bucket": func(t *testing.T, a *site) {
+			files := bucket.NewMemory()
+			copyFiles(t, a.line.Bucket, files, "")
+			time.Sleep(2 * time.Minute)
+			keys, _ := backup.ReadKeys(key)
+			next := newSite(t, a.line.Bucket, key)
+			next.startRestored(t, restore.Config{Bucket: backup.WithKeys(files, keys), Replace: true})
+			next.awaitPoint()
 		},
 		"a rehearsal with --replace that gets the backup later": func(t *testing.T, a *site) {
 			keys, _ := backup.ReadKeys(key)

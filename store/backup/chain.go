@@ -42,7 +42,6 @@ type entry struct {
 	ref
 	size     int64
 	modified time.Time
-	arrived  time.Time // see Stamp
 }
 
 func newChain(f files) *chain {
@@ -168,7 +167,7 @@ func (c *chain) dir(ctx context.Context, n Name) ([]entry, error) {
 	for _, e := range all {
 		r, ok := parseLogName(n.Token, e.Name)
 		if ok && !e.Dir && logPath(c.cluster, r) == dir+"/"+e.Name {
-			found = append(found, entry{r, e.Size, e.Modified, cmp.Or(e.Arrived, e.Modified)})
+			found = append(found, entry{r, e.Size, e.Modified})
 		}
 	}
 	slices.SortStableFunc(found, func(a, b entry) int { return cmp.Compare(a.Number, b.Number) })

@@ -59,8 +59,9 @@ func (b *Backup) Cluster() ring.ClusterID { return b.cluster }
 
 // Claim is what a writer finds before it first says that its cluster replaces another.
 type Claim struct {
-	// IsStale says that the source has long outlived the declaration. Then the directory is that of
-	// a rehearsal or of a takeover that was called off, and the source has the real data.
+	// IsStale says that the source has long outlived the declaration, or was running when the
+	// restore took it for ended. Then the directory is that of a rehearsal or of a takeover that was
+	// called off, and the source has the real data.
 	IsStale bool
 	// Warning says why the source will not, or may not, stand down.
 	Warning string
@@ -81,21 +82,23 @@ func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Cla
 	}
 
 	// A source that has only just returned has no file from that long ago.
-	declared, earlier := time.UnixMilli(o.Declared), now.Add(-claimTime/2)
-	if earlier.Sub(declared) > claimTime/2 {
-		n, err := k.findListedBy(ctx, earlier)
-		var e entry
-		if err == nil {
-			e, err = k.entry(ctx, n)
-		}
-		if IsBucketError(err) {
-			return c, err
-		}
-		c.IsStale = err == nil && e.time().Sub(declared) > claimTime/2
+	hasOutlived, err := k.wroteBetween(ctx, time.UnixMilli(o.Declared).Add(claimTime/2),
+		now.Add(-claimTime/2), 1)
+	if err != nil {
+		return c, err
+	}
+	// One file proves nothing: it may have been sent into an outage, and have arrived after that.
+	wasRunning, err := k.wroteBetween(ctx, time.UnixMilli(o.QuietFrom), time.UnixMilli(o.QuietTo), 2)
+	if err != nil {
+		return c, err
 	}
 
+	c.IsStale = hasOutlived || wasRunning
 	switch keys := KeysOf(w.bucket).IDs(); {
-	case c.IsStale:
+	case wasRunning:
+		c.Warning = "it was running when restore --replace found it silent, as in an old copy of " +
+			"the bucket, so that does not count"
+	case hasOutlived:
 		c.Warning = fmt.Sprintf("it has gone on for more than %v since restore --replace, so that "+
 			"no longer counts", claimTime)
 	case len(keys) > 0 && keys[0] != k.head.key.String():
@@ -104,8 +107,40 @@ func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Cla
 	return c, nil
 }
 
+// wroteBetween reports whether the cluster has n files of a period. It fails only if the bucket
+// does.
+func (b *Backup) wroteBetween(ctx context.Context, from, to time.Time, n uint64) (bool, error) {
+	if !from.Before(to) {
+		return false, nil
+	}
+
+	last, err := b.findListedBy(ctx, to)
+	var first entry
+	if err == nil && last.Number >= n {
+		first, err = b.entry(ctx, b.nameOf(last.Number-n+1))
+	}
+	if IsBucketError(err) {
+		return false, err
+	}
+	return first.time().After(from), nil
+}
+
 // isReplacedBy reports whether b has stood down for a successor, as far as their files tell.
-func (b *Backup) isReplacedBy(next *Backup) bool {
-	return next.Origin().Replaces && !next.head.Log.Copy &&
-		b.head.Log.File.time().Sub(next.head.Log.File.time()) < standDownTime
+func (b *Backup) isReplacedBy(ctx context.Context, next *Backup) (bool, error) {
+	if next.head.Log.Copy || b.head.Log.File.time().Sub(next.head.Log.File.time()) >= standDownTime {
+		return false, nil
+	}
+
+	o := next.Origin()
+	if !o.Replaces {
+		claim, err := next.readClaim(ctx)
+		if claim == nil {
+			return false, err
+		}
+		o = *claim.Claim
+	}
+	if b.head.Log.File.name().compareAge(o.Saw) <= 0 {
+		return true, nil
+	}
+	return next.isConfirmed(ctx)
 }

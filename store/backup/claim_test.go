@@ -1,7 +1,7 @@
 package backup
 
 import (
-	"strings"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -55,6 +55,9 @@ func runSites(minutes int, sites ...*site) {
 		time.Sleep(time.Minute)
 		for _, s := range sites {
 			s.write()
+			if _, err := s.w.ConfirmClaim(s.t.Context()); err != nil {
+				s.t.Fatal(err)
+			}
 		}
 	}
 }
@@ -107,6 +110,9 @@ func TestClaimOutlastsADowngradeOfTheSuccessor(t *testing.T) {
 		if why := judgeClaim(t, b); why != "" {
 			t.Errorf("after the downgrade: %s", why)
 		}
+		if replaced, err := isSourceReplaced(t, b); !replaced {
+			t.Errorf("a restore would not take the successor: %v", err)
+		}
 
 		heir.restart()
 		runSites(1, heir)
@@ -142,7 +148,7 @@ func TestClaimHoldsWhateverTheClocksSay(t *testing.T) {
 			runSites(10, source)
 			heir := newSuccessor(t, b)
 			heir.ahead = ahead
-			heir.write()
+			runSites(5, heir, source)
 			if why := judgeClaim(t, b); why != "" {
 				t.Errorf("with a successor that is %v ahead: %s", ahead, why)
 			}
@@ -150,44 +156,66 @@ func TestClaimHoldsWhateverTheClocksSay(t *testing.T) {
 	}
 }
 
-// TestClaimFromACopyNeedsASilentSource stands for buckets that replicate each other, too.
-func TestClaimFromACopyNeedsASilentSource(t *testing.T) {
-	for name, c := range map[string]struct {
-		meanwhile func(source *site)
-		holds     bool
-	}{
-		"at once":         {func(*site) {}, false},
-		"the source runs": {func(s *site) { runSites(10, s) }, false},
-		"the source runs, and later has an outage": {func(s *site) {
-			runSites(10, s)
-			time.Sleep(time.Hour)
-		}, false},
-		"the source is lost": {func(*site) { time.Sleep(5 * time.Minute) }, true},
-		"the source returns": {func(s *site) {
-			time.Sleep(5 * time.Minute)
-			s.write()
-			s.write()
-		}, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				b, other := bucket.NewMemory(), bucket.NewMemory()
-				source := newSite(t, b, sourceID, Origin{Empty: true})
-				runSites(3, source)
-				copyDir(t, b, other, sourceID.String())
-				heir := newSuccessor(t, other)
-				heir.write()
+func TestClaimNeedsAConfirmationOnceItsSourceHasWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, other := bucket.NewMemory(), bucket.NewMemory()
+		source := newSite(t, b, sourceID, Origin{Empty: true})
+		runSites(3, source)
+		copyDir(t, b, other, sourceID.String())
+		heir := newSuccessor(t, other)
+		runSites(2, heir, source)
+		copyDir(t, other, b, heirID.String())
 
-				c.meanwhile(source)
-				heir.write()
-				copyDir(t, other, b, heirID.String())
-				why := judgeClaim(t, b)
-				if c.holds && why != "" || !c.holds && !strings.Contains(why, "copy") {
-					t.Errorf("the claim is judged %q", why)
-				}
-			})
-		})
+		time.Sleep(time.Hour)
+		if why := judgeClaim(t, b); why != whyUnconfirmed {
+			t.Errorf("the claim is judged %q", why)
+		}
+		if replaced, err := isSourceReplaced(t, b); replaced || err != nil {
+			t.Errorf("a restore would take the rehearsal: %v", err)
+		}
+
+		heir.cfg.Bucket = b
+		heir.restart()
+		runSites(1, heir)
+		if why := judgeClaim(t, b); why != "" {
+			t.Errorf("once the successor has seen its source: %s", why)
+		}
+		if replaced, err := isSourceReplaced(t, b); !replaced {
+			t.Errorf("a restore would not take the successor: %v", err)
+		}
+	})
+}
+
+func TestClaimLapsesIfItsSourceRunsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := bucket.NewMemory()
+		source := newSite(t, b, sourceID, Origin{Empty: true})
+		runSites(3, source)
+		heir := newSuccessor(t, b)
+		runSites(1, heir)
+		runSites(15, source)
+
+		heir.restart()
+		heir.write()
+		if _, err := heir.w.ConfirmClaim(t.Context()); !errors.Is(err, ErrLapsed) {
+			t.Errorf("got %v", err)
+		}
+		if judgeClaim(t, b) == "" {
+			t.Error("the claim counts")
+		}
+	})
+}
+
+func isSourceReplaced(t *testing.T, b bucket.Bucket) (bool, error) {
+	source, err := Open(t.Context(), b, sourceID)
+	if err != nil {
+		return false, err
 	}
+	heir, err := Open(t.Context(), b, heirID)
+	if err != nil {
+		return false, err
+	}
+	return source.isReplacedBy(t.Context(), heir)
 }
 
 func copyDir(t *testing.T, from, to bucket.Bucket, dir string) {

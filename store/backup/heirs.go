@@ -30,10 +30,16 @@ type Lookout struct {
 	// ListTime, if not 0, bounds the first request of a look. One that was sent into an outage may
 	// hang for long after it.
 	ListTime time.Duration
+	// AwaySince, if not zero, is since when the source could not look. It has written its later
+	// files without knowing of a claim, so they do not count against one.
+	AwaySince time.Time
+	// Listed is when the last look began that could list the bucket. FindHeirs sets it.
+	Listed time.Time
 
 	unrelated map[ring.ClusterID]bool
-	unclear   map[ring.ClusterID]int // how many looks have met a cluster without a readable origin
-	void      map[ring.ClusterID]voidClaim
+	unclear   map[ring.ClusterID]int       // how many looks have found no readable origin
+	continued map[ring.ClusterID]bool      // the source has written since the claim
+	outlived  map[ring.ClusterID]time.Time // the Written that the source has outlived
 }
 
 // After eagerLooks, only one look in lazyLooks reads a cluster whose origin is unclear. A new one
@@ -48,12 +54,17 @@ const (
 func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
 	if l.unrelated == nil {
 		l.unrelated = map[ring.ClusterID]bool{l.Source: true}
-		l.unclear, l.void = map[ring.ClusterID]int{}, map[ring.ClusterID]voidClaim{}
+		l.unclear = map[ring.ClusterID]int{}
+		l.continued = map[ring.ClusterID]bool{}
+		l.outlived = map[ring.ClusterID]time.Time{}
 	}
+
+	began := time.Now()
 	all, err := l.listClusters(ctx)
 	if err != nil {
 		return nil, err
 	}
+	l.Listed = began
 
 	for _, c := range all {
 		if l.unrelated[c] {
@@ -130,11 +141,11 @@ func readLockedHeir(ctx context.Context, f files) (Heir, error) {
 		return Heir{}, err
 	}
 
-	entries, err := newChain(f).listNewest(ctx)
-	if len(entries) == 0 {
+	newest, err := f.findNewest(ctx)
+	if newest.Number == 0 {
 		return Heir{}, err
 	}
-	return newHeir(claim, *claim.Claim, entries[len(entries)-1]), nil
+	return newHeir(claim, *claim.Claim, newest), nil
 }
 
 // newHeir takes the file that has the origin, and the cluster's newest log file.

@@ -85,7 +85,10 @@ func passOverTests(ctx context.Context, b bucket.Bucket,
 		if source == nil {
 			continue
 		}
-		if source.isReplacedBy(k) {
+		isReplaced, err := source.isReplacedBy(ctx, k)
+		if err != nil {
+			return nil, Choice{}, err
+		} else if isReplaced {
 			// Until the successor has a restore point, the source has the only copy of the data.
 			if _, err := k.Find(ctx, When{}); err == nil {
 				c.passOver(source.cluster, fmt.Sprintf("because %v has replaced it", k.cluster))

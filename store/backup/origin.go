@@ -24,8 +24,8 @@ type Origin struct {
 	// QuietFrom, and it had no other at QuietTo.
 	QuietFrom int64 `msgpack:"quiet_from,omitempty"`
 	QuietTo   int64 `msgpack:"quiet_to,omitempty"`
-	// Place says in which bucket the cluster has first written its claim.
-	Place Stamp `msgpack:"place,omitempty"`
+	// Saw is the source's newest file when the cluster first wrote its claim.
+	Saw Name `msgpack:"saw,omitempty"`
 }
 
 func (o Origin) String() string {
@@ -63,7 +63,7 @@ func (w *Writer) nextOrigin(ctx context.Context, prev *header) (_ *Origin, err e
 	first := cmp.Or(w.cfg.Origin(), last)
 	if first != nil && first.Replaces {
 		first = new(*first)
-		first.Place, err = w.takeStamp(ctx, first)
+		first.Saw, err = w.findNewestOfSource(ctx, first)
 	}
 	return first, err
 }

@@ -32,6 +32,4 @@ type Entry struct {
 	Dir      bool
 	Size     int64
 	Modified time.Time // by the bucket's clock
-	// Arrived is when the file came into a place where copies can keep Modified. It may be zero.
-	Arrived time.Time
 }

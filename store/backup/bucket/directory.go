@@ -215,8 +215,8 @@ func (d *directory) list(ctx context.Context, dir string) ([]Entry, error) {
 		case info.IsDir():
 			entries = append(entries, Entry{Name: e.Name(), Dir: true})
 		case info.Mode().IsRegular():
-			entries = append(entries, Entry{Name: e.Name(), Size: info.Size(),
-				Modified: info.ModTime(), Arrived: arrivalTime(info)})
+			entries = append(entries,
+				Entry{Name: e.Name(), Size: info.Size(), Modified: info.ModTime()})
 		}
 	}
 	if d.wrote.Load() {
