@@ -183,7 +183,7 @@ func (l *library) call(ctx context.Context, d *Object[*document]) {
 func (l *library) finish(ctx context.Context) {
 	l.docs[0].MoveAt(0)
 	l.docs[0].w.s.mu.Lock()
-	l.docs[0].w.s.faults = faults{}
+	l.docs[0].w.s.faults.failCommit = false
 	l.docs[0].w.s.mu.Unlock()
 	l.update(versions - 1)
 	l.docs[0].Advance(3 * time.Minute)
