@@ -123,6 +123,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
 		WorkBegins:     n.workBegins,
+		WorkWaits:      func() bool { return n.backup.HoldsWork() },
 		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },
 		Disk: func() (limit.Disk, bool) {
 			d := n.known.engine.Disk()

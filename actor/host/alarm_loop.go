@@ -40,7 +40,7 @@ func (h *Host) alarmLoop() {
 	for {
 		h.reviewer.watchClock(time.Now())
 		now := nowMilli() // before the check, or the clock could jump in between
-		if h.opts.hasUnsafeClock() {
+		if h.opts.hasUnsafeClock() || h.opts.WorkWaits != nil && h.opts.WorkWaits() {
 			select {
 			case <-h.stop:
 				return

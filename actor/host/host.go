@@ -73,6 +73,9 @@ type Options struct {
 	// WorkBegins, if not nil, is closed when background work may begin: whatever falls due, messages
 	// and Autostart. Calls run before.
 	WorkBegins <-chan struct{}
+	// WorkWaits reports whether due work must wait again for now. It is called only after
+	// WorkBegins, must not block, and may be nil.
+	WorkWaits func() bool
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -75,6 +76,8 @@ type Service struct {
 	requests map[string]handler
 	leases   chan shard.Lease // the newest news of Lead
 	ignored  sync.Map         // the IDs of successors that were logged as ignored
+	beat     atomic.Int64     // when WatchSuccessors last saw the process run, in Unix milliseconds
+	isWaking atomic.Bool      // the first look after a start or a pause has not ended
 
 	mu      sync.Mutex
 	cluster *Cluster    // nil before Run

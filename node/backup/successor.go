@@ -48,16 +48,15 @@ type successor struct {
 	Sealed  bool           `msgpack:"sealed"`
 }
 
-// WatchSuccessors looks for a successor of a cluster until ctx ends. It calls looked, perhaps
-// repeatedly, when a look has ended and the node goes on.
-func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looked func()) {
-	s := b.cfg.Succession
-	patience := time.AfterFunc(successorEvery, s.BeginWork)
+// keepLooking is WatchSuccessors for a node that has not looked since some time.
+func (b *Service) keepLooking(ctx context.Context, own ring.ClusterID, since time.Time,
+	looked func()) {
+	patience := time.AfterFunc(successorEvery, b.beginWork)
 	defer patience.Stop()
 
 	ctx = backup.WithoutRetries(ctx)
 	began := time.Now()
-	w := watch{service: b, met: map[ring.ClusterID]time.Time{}, informed: began, isStarting: true,
+	w := watch{service: b, met: map[ring.ClusterID]time.Time{}, informed: since, isStarting: true,
 		lookout: backup.Lookout{Bucket: b.cfg.Bucket, Source: own, ListTime: successorEvery,
 			Wants: func(o backup.Origin) bool { return o.Replaces }}}
 	for first := true; ; {
@@ -74,7 +73,7 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 				holds, failed := w.check(ctx, h)
 				if holds {
 					b.tellSuccessor(ctx, x)
-					s.StandDown(x.Cluster)
+					b.cfg.Succession.StandDown(x.Cluster)
 					return
 				}
 				err = cmp.Or(err, failed)
@@ -83,12 +82,15 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 				}
 			}
 
+			if ctx.Err() != nil {
+				return
+			}
 			w.finish(err)
 			looked()
 			if first = err != nil && time.Since(began) < successorEvery; first {
 				next = time.Now().Add(successorRetry)
 			} else {
-				s.BeginWork()
+				b.beginWork()
 			}
 		} else {
 			w.inform(time.Now())
@@ -131,8 +133,15 @@ func (b *Service) logIgnored(c ring.ClusterID, why string) {
 }
 
 // tellSuccessor tells the members that answer at once. The others will miss the writer, and look
-// for themselves.
+// for themselves. It also confirms the claim: this node may have written a file since it returned,
+// and they or a restore would take that for a sign that the cluster has continued.
 func (b *Service) tellSuccessor(ctx context.Context, x successor) {
+	ctx, cancel := context.WithTimeout(ctx, tellTime)
+	defer cancel()
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { _ = backup.Confirm(ctx, b.cfg.Bucket, x.Cluster) }) // or the successor will
+
 	b.mu.Lock()
 	c := b.cluster
 	b.mu.Unlock()
@@ -141,16 +150,11 @@ func (b *Service) tellSuccessor(ctx context.Context, x successor) {
 	if c == nil || r == nil || err != nil {
 		return
 	}
-
-	ctx, cancel := context.WithTimeout(ctx, tellTime)
-	defer cancel()
-	var wg sync.WaitGroup
 	for _, m := range r.Members() {
 		if m.ID != b.cfg.Node {
 			wg.Go(func() { _, _ = c.Peers.AskOften(ctx, m.ID, requestReplaced, body) })
 		}
 	}
-	wg.Wait()
 }
 
 func (b *Service) answerReplaced(_ context.Context, _ Groups, x successor) (bool, error) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
 // The files of a rehearsal in a copy of the bucket look like those of a takeover, once somebody
@@ -19,7 +20,8 @@ func confirmationPath(c ring.ClusterID) string { return c.String() + "/claim-con
 // ErrLapsed means that a source has outlived the claim to replace it.
 var ErrLapsed = errors.New("the claim to replace it no longer counts")
 
-// isConfirmed reports whether the cluster has seen a later file of its source.
+// isConfirmed reports whether the cluster has seen a later file of its source, or that has stood
+// down.
 func (f files) isConfirmed(ctx context.Context) (bool, error) {
 	_, err := f.get(ctx, confirmationPath(f.cluster), 0, 1)
 	if errors.Is(err, errMissing) {
@@ -79,6 +81,12 @@ func (w *Writer) ConfirmClaim(ctx context.Context) (done bool, _ error) {
 		return true, fmt.Errorf("cluster %v has continued until %s, for over %v: %w", source,
 			newest.time().Format(time.RFC3339), claimTime, ErrLapsed)
 	}
-	err = w.put(ctx, confirmationPath(w.cluster), []byte("This cluster has seen its source write.\n"))
+	err = Confirm(ctx, w.bucket, w.cluster)
 	return err == nil, err
+}
+
+// Confirm makes the claim of a successor count, whatever its source has written since.
+func Confirm(ctx context.Context, b bucket.Bucket, successor ring.ClusterID) error {
+	return files{b, successor}.put(ctx, confirmationPath(successor),
+		[]byte("This cluster replaces the one from which it was restored.\n"))
 }

@@ -63,9 +63,14 @@ func runSites(minutes int, sites ...*site) {
 }
 
 // judgeClaim returns "" if the source has to stand down, or else why not.
-func judgeClaim(t *testing.T, b bucket.Bucket) string {
+func judgeClaim(t *testing.T, b bucket.Bucket) string { return judgeBy(t, newLookout(b)) }
+
+func newLookout(b bucket.Bucket) *Lookout {
+	return &Lookout{Bucket: b, Source: sourceID, Wants: func(o Origin) bool { return o.Replaces }}
+}
+
+func judgeBy(t *testing.T, l *Lookout) string {
 	t.Helper()
-	l := Lookout{Bucket: b, Source: sourceID, Wants: func(o Origin) bool { return o.Replaces }}
 	heirs, err := l.FindHeirs(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -149,7 +154,10 @@ func TestClaimHoldsWhateverTheClocksSay(t *testing.T) {
 			heir := newSuccessor(t, b)
 			heir.ahead = ahead
 			runSites(5, heir, source)
-			if why := judgeClaim(t, b); why != "" {
+			l := newLookout(b)
+			judgeBy(t, l) // it may need the successor's next file
+			runSites(1, heir)
+			if why := judgeBy(t, l); why != "" {
 				t.Errorf("with a successor that is %v ahead: %s", ahead, why)
 			}
 		})
@@ -182,6 +190,28 @@ func TestClaimNeedsAConfirmationOnceItsSourceHasWritten(t *testing.T) {
 		}
 		if replaced, err := isSourceReplaced(t, b); !replaced {
 			t.Errorf("a restore would not take the successor: %v", err)
+		}
+	})
+}
+
+func TestConfirmedClaimCountsWhileTheSuccessorRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := bucket.NewMemory()
+		source := newSite(t, b, sourceID, Origin{Empty: true})
+		runSites(3, source)
+		heir := newSuccessor(t, b)
+		heir.cfg.Every = 10 * time.Minute
+		heir.restart()
+		runSites(2, heir, source)
+		runSites(9, source)
+		if why := judgeClaim(t, b); why != "" {
+			t.Errorf("within the successor's interval: %s", why)
+		}
+
+		runSites(10, source)
+		copyDir(t, b, b, heirID.String()) // the bucket's times are new, as after cp -r
+		if why := judgeClaim(t, b); why != whyOutlived {
+			t.Errorf("the claim is judged %q", why)
 		}
 	})
 }

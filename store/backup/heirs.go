@@ -17,7 +17,7 @@ type Heir struct {
 	Written time.Time // of its newest file
 	Sealed  bool      // the file with the origin is encrypted with one of the bucket's keys
 
-	stored time.Time // Written by the bucket's clock
+	every time.Duration // see Activity.Every
 }
 
 // Lookout finds the heirs of one cluster, again and again. An origin never changes, so it reads
@@ -117,20 +117,18 @@ func (l *Lookout) readHeir(ctx context.Context, c ring.ClusterID) (Heir, error) 
 		return Heir{Origin: Origin{Empty: true}}, nil
 	}
 
-	newest, err := k.entry(ctx, k.head.Log.File.name())
-	if err != nil {
-		return Heir{}, err
-	}
-	o := k.Origin()
-	if o.Cluster == l.Source.String() && !o.Replaces {
+	newest := k.Activity()
+	h := newHeir(k.head, k.Origin(), newest.Written)
+	if h.Origin.Cluster == l.Source.String() && !h.Origin.Replaces {
 		claim, err := f.readClaim(ctx)
 		if err != nil {
 			return Heir{}, err
 		} else if claim != nil {
-			return newHeir(claim, *claim.Claim, newest), nil
+			h = newHeir(claim, *claim.Claim, newest.Written)
 		}
 	}
-	return newHeir(k.head, o, newest), nil
+	h.every = newest.Every
+	return h, nil
 }
 
 // readLockedHeir is readHeir for a cluster whose newest file needs another key. A successor may
@@ -145,11 +143,10 @@ func readLockedHeir(ctx context.Context, f files) (Heir, error) {
 	if newest.Number == 0 {
 		return Heir{}, err
 	}
-	return newHeir(claim, *claim.Claim, newest), nil
+	return newHeir(claim, *claim.Claim, newest.time()), nil
 }
 
-// newHeir takes the file that has the origin, and the cluster's newest log file.
-func newHeir(h *header, o Origin, newest entry) Heir {
-	return Heir{Cluster: h.Settings.Cluster, Origin: o, Written: newest.time(),
-		Sealed: h.key != nil, stored: newest.modified}
+// newHeir takes the file that has the origin, and the time of the cluster's newest log file.
+func newHeir(h *header, o Origin, newest time.Time) Heir {
+	return Heir{Cluster: h.Settings.Cluster, Origin: o, Written: newest, Sealed: h.key != nil}
 }

@@ -34,13 +34,18 @@ func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
 		return whyUnconfirmed, nil
 	}
 
-	if !l.outlived[h.Cluster].Equal(h.Written) {
-		isOutlived, err := l.hasOutlived(ctx, h)
-		if err != nil || !isOutlived {
-			return "", err
-		}
-		l.outlived[h.Cluster] = h.Written
+	// An heir that seemed outlived and writes again is running. Its clock may be behind.
+	if written, ok := l.outlived[h.Cluster]; ok && written.Equal(h.Written) {
+		return whyOutlived, nil
+	} else if ok {
+		return "", nil
 	}
+
+	isOutlived, err := l.hasOutlived(ctx, h)
+	if err != nil || !isOutlived {
+		return "", err
+	}
+	l.outlived[h.Cluster] = h.Written
 	return whyOutlived, nil
 }
 
@@ -59,15 +64,14 @@ func (l *Lookout) hasContinued(ctx context.Context, after Name) (continued bool,
 // hasOutlived reports whether the source has two files from well after the heir's last. One proves
 // nothing: it may have been sent into an outage, and have arrived after that.
 func (l *Lookout) hasOutlived(ctx context.Context, h Heir) (bool, error) {
-	until := time.Now().Add(-clockMargin)
-	if until.Sub(h.Written) < clockMargin {
+	from, until := h.Written.Add(h.every+clockMargin), time.Now().Add(-clockMargin)
+	if !from.Before(until) {
 		return false, nil
 	}
 
 	later := 0
 	err := files{l.Bucket, l.Source}.walkBack(ctx, func(e entry) bool {
-		// The bucket's clock must agree, or a successor whose clock is behind would be ignored.
-		if e.time().Sub(h.Written) <= clockMargin || e.modified.Sub(h.stored) <= clockMargin {
+		if !e.time().After(from) {
 			return false
 		}
 		if e.time().Before(until) {
