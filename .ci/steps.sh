@@ -372,7 +372,9 @@ step_v8() {
 
 step_js_v8() {
   need_node26
-  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow
+  # The tests of the step streams run no Worker, and need the Node.js of their record.
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow \
+    -skip "$(tests_of streams | match_tests)"
   run_own_tests
 }
 

@@ -65,7 +65,7 @@ func TestBacklogsHoldUpNoOtherWorkflow(t *testing.T) {
 		create(class, "quiet")
 		time.Sleep(100 * time.Millisecond)
 		expectComplete(class, "quiet")
-		time.Sleep(30 * time.Second)
+		time.Sleep(50 * time.Second) // two waves of steps, and the time in which the windows grow
 		forCrowds(expectComplete)
 		if strings.Contains(r.Log(), "level=ERROR") {
 			t.Error("the log has errors")

@@ -169,6 +169,7 @@ func TestQueueOfEventsIsBounded(t *testing.T) {
 			await Promise.race(["go", "stop"].map((type) => step.waitForEvent(type, { type })))
 			await step.waitForEvent("x", { type: "other" })
 			await step.sleep("x", "1 day")`)
+		r.expect(0, "") // until the run waits, its event would be one too many
 		send := func() string {
 			return r.Call(class+"/a", "Send",
 				stores.Write[workflow.Event]{Arg: workflow.Event{Type: "other", Payload: []byte{1}}})
