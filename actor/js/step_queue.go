@@ -89,7 +89,9 @@ func (iso *isolate) serveSteps(wake <-chan struct{}) {
 			rest, wasDeep = rest[count:], wasDeep || isDeep
 		}
 		clear(steps)
-		q.loadedUntil.Store(int64(q.load.Add(began, iso.rt.readClock())))
+		if !hasEnded { // or else another goroutine may be serving the queue already
+			q.loadedUntil.Store(int64(q.load.Add(began, iso.rt.readClock())))
+		}
 
 		// Deep recursion grows the stack to megabytes, and Go takes many collections to shrink it.
 		if wasDeep && !hasEnded {
