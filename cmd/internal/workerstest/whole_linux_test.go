@@ -209,7 +209,7 @@ func TestAlarmMovesMoneyOnceUnderKills(t *testing.T) {
 			}
 
 			points := map[string]int{}
-			for round := 3; round < 3+*wholeKills; round++ {
+			for round := 3; round < 3+2**wholeKills; round += 2 {
 				owner := b.findOwner(class + "/a")
 				check(t, b.call(class, "a", "Plan", nil, nil))
 				time.Sleep(time.Duration(rnd.Float64() * float64(lasts))) // the kill's random time
@@ -221,6 +221,12 @@ func TestAlarmMovesMoneyOnceUnderKills(t *testing.T) {
 				check(t, b.Start(owner))
 				b.serving()
 				b.awaitRound(class, round)
+
+				// If owners keep dying within a second of each alarm, it looks like the cause, and
+				// the bank is rightly quarantined. So the new owner survives one for longer.
+				check(t, b.call(class, "a", "Plan", nil, nil))
+				b.awaitRound(class, round+1)
+				time.Sleep(1500 * time.Millisecond)
 			}
 
 			after := 0
