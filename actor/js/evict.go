@@ -9,7 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/pending"
@@ -180,7 +179,7 @@ func (rt *Runtime) relievePressure() {
 			rt.searchAt = rt.readClock() + searchPause
 		}
 		if freed := excess - want; room+freed <= 0 && rt.budget.Usage().Waiting > 0 {
-			rt.resetLargestBreaker()
+			rt.resetLargestLeak()
 		}
 	}
 	for _, iso := range all {
@@ -188,33 +187,6 @@ func (rt *Runtime) relievePressure() {
 			iso.collectSoon(true)
 		}
 	}
-}
-
-// resetLargestBreaker closes the largest isolate of an object that has broken one before. Otherwise
-// a few leaks, each below its own limit, would fill the budget and keep all new instances out.
-func (rt *Runtime) resetLargestBreaker() {
-	var largest *isolate
-	var owner actor.ID
-	all, most := rt.listIsolates(), 0
-	rt.mu.Lock()
-	for _, iso := range all {
-		h := iso.readHeap()
-		if n := h.Used - h.Base; n > most && h.IsLarge(n) &&
-			rt.suspects.breakers.Has(iso.group.owner, rt.readClock()) {
-			largest, owner, most = iso, iso.group.owner, n
-		}
-	}
-	if largest == nil {
-		rt.mu.Unlock()
-		return
-	}
-	largest.end(errOverdrawn)
-	largest.discard()
-	rt.broken++
-	rt.mu.Unlock()
-	rt.cfg.Logger.Error("an object that has broken an isolate holds memory that others wait for",
-		"effect", "it is reset", "object", owner, "bytes", most,
-		"advice", "look for a leak, or raise --workers-budget")
 }
 
 // isWorthCollecting is hasMuchGarbage under pressure.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/actor/js/engine"
@@ -23,10 +24,11 @@ type isolate struct {
 	workflow string // that of its group; it never changes
 	passes   passesMemory
 
-	// Runtime.mu guards these three.
-	group     group
-	users     int
-	temporary bool // it closes when it has no users
+	// Runtime.mu guards these four.
+	group      group
+	users      int
+	temporary  bool          // it closes when it has no users
+	closableAt time.Duration // 0 unless it has leaked: see resetLargestLeak
 
 	memory   isolateMemory
 	draining atomic.Bool              // see drain
@@ -150,7 +152,11 @@ func (iso *isolate) dropLeft() {
 	numbers := make([]any, len(iso.left.instances))
 	for i, in := range iso.left.instances {
 		numbers[i] = in.number
-		iso.addShare(in, -int(in.share.Load()))
+		share := int(in.share.Load())
+		if in.object != nil {
+			iso.memory.leaks.NoteEnd(iso.readHeap(), in.object.id, share)
+		}
+		iso.addShare(in, -share)
 	}
 	clear(iso.left.instances)
 	iso.left.instances = iso.left.instances[:0]

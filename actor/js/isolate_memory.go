@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/place"
@@ -20,6 +21,8 @@ type isolateMemory struct {
 	charged       int // to the budget
 	overhead      int // of a child, which is charged too
 	before, limit int // the size before the step, and the step's limit
+
+	leaks place.Leaks[actor.ID]
 }
 
 // minGarbage is the least garbage that is worth a collection while memory is not short.
@@ -118,9 +121,9 @@ func (iso *isolate) limitMemory(in *instance) {
 	iso.vm.SetMemory(m.limit)
 }
 
-// collectGarbage also replaces an isolate that its module's variables have nearly filled.
+// collectGarbage also replaces an isolate that has leaked.
 func (iso *isolate) collectGarbage() {
-	m, rt := &iso.memory, iso.rt
+	m := &iso.memory
 	iso.dropLeft()
 	garbage := m.garbage.Load()
 	_ = iso.vm.Collect() // if the VM breaks, its next use says so
@@ -128,12 +131,5 @@ func (iso *isolate) collectGarbage() {
 	iso.scaleShares()
 	m.garbage.Add(-garbage)
 	m.lowest.Store(m.used.Load())
-	if iso.readHeap().HasLeaked() && !iso.draining.Load() {
-		rt.cfg.Logger.Warn("a module's variables have nearly filled an isolate",
-			"effect", "it is replaced", "worker", iso.version.Worker,
-			"advice", "look for a leak, or raise --workers-memory")
-		rt.mu.Lock()
-		defer rt.mu.Unlock()
-		iso.drain()
-	}
+	iso.replaceIfLeaked()
 }

@@ -24,6 +24,7 @@ export class Tenant extends DurableObject {
   hold(kib) { setTimeout(() => {}, 40_000); return this.keep(kib) }
   limit(kib) { AbortSignal.timeout(40_000); return this.keep(kib) }
   leak(kib) { leaked.push(new ArrayBuffer(kib << 10)) }
+  abort() { this.ctx.abort() }
   wait() { return scheduler.wait(30_000) }
   where() { return isolate[0] ??= crypto.randomUUID() }
   compute(n) { for (let i = 0; i < n; i++); }
@@ -81,6 +82,12 @@ func (w tenants) startBystander() func() {
 			w.t.Errorf("the bystander: %v", err)
 		}
 	}
+}
+
+func (w tenants) leakAndEnd(kib int) {
+	w.call("leaker", "leak", kib)
+	_ = w.try("leaker", "abort", nil) // it always fails
+	synctest.Wait()
 }
 
 func (w tenants) fetch(path string) error {
@@ -244,6 +251,36 @@ func TestKnownLeakersCannotKeepOthersOut(t *testing.T) {
 		w.call("newcomer", "keep", 1)
 		if got := w.call(1, "keep", 1) + w.call(0, "keep", 1); got != "21" {
 			t.Errorf("the smaller and the larger leaker have %s buffers", got)
+		}
+	})
+}
+
+// A share ends with its instance, so no break names such a leaker.
+func TestALeakerThatKeepsEndingIsSeparated(t *testing.T) {
+	withTenants(t, 256, func(w tenants) {
+		w.call("neighbour", "keep", 1)
+		for range 32 {
+			w.leakAndEnd(256)
+		}
+
+		if w.call("leaker", "where", nil) == w.call("neighbour", "where", nil) {
+			w.t.Error("the leaker still shares an isolate")
+		}
+		if !strings.Contains(w.Log(), "keeps leaving memory") || w.Runtime.Broken() > 0 {
+			w.t.Errorf("%d isolates have broken, or the leaker is not named", w.Runtime.Broken())
+		}
+	})
+}
+
+func TestAReplacedIsolateCannotKeepOthersOut(t *testing.T) {
+	withTenants(t, 16, func(w tenants) {
+		w.call("neighbour", "hold", 1) // it keeps the isolate open
+		w.leakAndEnd(3200)
+		w.leakAndEnd(3200)
+		w.call("large", "hold", 6000)
+		w.call("newcomer", "keep", 1)
+		if got := w.call("large", "keep", 1); got != "2" {
+			w.t.Errorf("an object of another isolate has %s buffers", got)
 		}
 	})
 }

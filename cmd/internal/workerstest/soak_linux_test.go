@@ -114,11 +114,11 @@ type span struct{ from, to time.Time }
 
 func (a span) overlaps(b span) bool { return !a.to.Before(b.from) && !b.to.Before(a.from) }
 
-// offence is the break of an isolate.
+// offence is the break of an isolate, or a leak that has it replaced.
 type offence struct {
 	span
 	node    int
-	culprit string // empty if the node has blamed an innocent object
+	culprit string // a key, someLeak, or empty if the node has blamed an innocent object
 	line    string
 }
 
@@ -130,7 +130,14 @@ type breakLog struct {
 	offences []offence
 }
 
-var breakLine = regexp.MustCompile(`(\d+).*an isolate has broken.*`)
+// someLeak is the culprit if a node can name none. Shares of memory are estimates, and garbage
+// dilutes them on V8.
+const someLeak = "some leak"
+
+var (
+	breakLine = regexp.MustCompile(`(\d+).*(isolate has broken|that has leaked|keeps leaving).*`)
+	namesNone = regexp.MustCompile(`that has leaked|in="many instances together"`)
+)
 
 func (l *breakLog) Write(b []byte) (int, error) {
 	if m := breakLine.FindStringSubmatch(string(b)); m != nil {
@@ -138,6 +145,9 @@ func (l *breakLog) Write(b []byte) (int, error) {
 		now := time.Now()
 		o := offence{span: span{now.Add(-time.Second), now.Add(time.Second)}, line: m[0]}
 		o.node, _ = strconv.Atoi(m[1]) // digits
+		if namesNone.MatchString(o.line) {
+			o.culprit = someLeak
+		}
 		for _, c := range l.culprits {
 			if strings.Contains(o.line, c.key) {
 				o.culprit = c.key
@@ -158,21 +168,27 @@ func (l *breakLog) find(culprit string) []offence {
 }
 
 // checkOffences returns the first offence of each culprit on each node.
-func (l *breakLog) checkOffences(t *testing.T) (first []offence) {
+func (l *breakLog) checkOffences(t *testing.T) []offence {
 	for _, o := range l.find("") {
 		t.Errorf("an innocent object is blamed: %s", o.line)
 	}
+
+	first, leakers := l.find(someLeak), 0
+	unnamed := len(first)
 	for _, c := range l.culprits {
+		if c.leaks {
+			leakers++
+		}
 		all, nodes := l.find(c.key), map[int]bool{}
 		for _, o := range all {
 			if !nodes[o.node] {
 				nodes[o.node], first = true, append(first, o)
 			}
 		}
-		t.Logf("the %s broke %d isolates", c.key, len(all))
-		if len(all) == len(nodes) {
-			t.Errorf("the %s never offended twice on a node, so the run shows nothing", c.key)
-		}
+		t.Logf("the %s has cost %d isolates", c.key, len(all))
+	}
+	if unnamed > leakers { // after one, a leaker must be kept apart
+		t.Errorf("%d leakers have cost %d shared isolates without being named", leakers, unnamed)
 	}
 	return first
 }

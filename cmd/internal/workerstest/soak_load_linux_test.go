@@ -104,18 +104,32 @@ func (s *soak) start(ctx context.Context, objects int, period time.Duration) {
 		})
 	}
 
-	// On a slow machine the culprits need extra time for their second offence.
 	for _, c := range s.breaks.culprits {
-		o, every := s.add(c.key, request{operation: c.operation}), 10*time.Second
-		if c.leaks {
-			every = period / 600
-		}
-		limit := time.Now().Add(patience)
-		s.repeat(ctx, every, func(int) bool {
-			s.write(o)
-			return len(s.breaks.find(o.key)) < 2 && time.Now().Before(limit)
-		})
+		s.startCulprit(ctx, c, period)
 	}
+}
+
+// startCulprit lets a culprit offend, and do so again when it is known. On a slow machine, that
+// takes longer than the load. A known leaker may never break its own isolate: under pressure it is
+// evicted first, which frees the leak. So it only has to leak twice the limit.
+func (s *soak) startCulprit(ctx context.Context, c culprit, period time.Duration) {
+	o, every, repeats := s.add(c.key, request{operation: c.operation}), 10*time.Second, 1
+	if c.leaks {
+		every, repeats = period/600, 256 // of 1 MiB
+	}
+
+	limit := time.Now().Add(patience)
+	s.repeat(ctx, every, func(int) bool {
+		if len(s.breaks.find(o.key)) > 0 {
+			repeats--
+		}
+		s.write(o)
+		if repeats > 0 && time.Now().After(limit) {
+			s.t.Errorf("the %s never offended twice, so the run shows nothing", c.key)
+			repeats = 0
+		}
+		return repeats > 0
+	})
 }
 
 func (s *soak) add(key string, r request) *tenant {

@@ -1,9 +1,36 @@
 package place
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
+
+func TestLeaks(t *testing.T) {
+	type instance struct{ share, stays int }
+	for name, c := range map[string]struct {
+		ended []instance
+		want  int // how many have ended when the object is found, or 0
+	}{
+		"a leak":                 {slices.Repeat([]instance{{4, 4}}, 5), 4},
+		"a quick leak":           {[]instance{{100, 100}, {2, 2}}, 2},
+		"a large object":         {slices.Repeat([]instance{{40, 0}}, 5), 0},
+		"the builder of a cache": {[]instance{{40, 40}, {9, 1}, {9, 0}}, 0},
+	} {
+		var leaks Leaks[string]
+		h, got := Heap{Limit: 128}, 0
+		for i, in := range c.ended {
+			leaks.NoteEnd(h, "a", in.share)
+			h.Used += in.stays
+			if slices.Equal(leaks.Settle(h), []string{"a"}) {
+				got = i + 1
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s is found after %d instances, want %d", name, got, c.want)
+		}
+	}
+}
 
 func TestHeap(t *testing.T) {
 	type verdict struct {
