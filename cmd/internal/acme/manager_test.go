@@ -140,6 +140,22 @@ func TestFewOfManyFailuresAreNamed(t *testing.T) {
 	}
 }
 
+func TestCertificateIsStoredBeforeItIsServed(t *testing.T) {
+	p := startPort(t, 0)
+	watch := func(key string) {
+		if strings.HasPrefix(key, sitesPrefix) && p.has("stored.test") {
+			t.Error("a stop would now lose a certificate that visitors have seen")
+		}
+	}
+	p.vault.beforePut.Store(&watch)
+
+	p.deploy("stored.test")
+	p.await("it is stored and served", func() bool {
+		keys, _ := p.vault.List(t.Context(), sitesPrefix)
+		return p.has("stored.test") && len(keys) == 1
+	})
+}
+
 func TestCertificateOutlivesAnOutageOfTheVault(t *testing.T) {
 	p := startPort(t, 0)
 	p.ca.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {

@@ -109,19 +109,27 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	return err
 }
 
+// storeWait is how long a new certificate waits for the vault before it is served all the same.
+const storeWait = 5 * time.Second
+
 // keepCertificate stores a new certificate, however long the vault is away: a CA issues only a few
-// for a name each week.
+// for a name each week. It is first stored and then served. Otherwise a stop or a backup that
+// follows the first handshake could miss it.
 func (m *Manager) keepCertificate(ctx context.Context, h *host, r *record) error {
 	m.cfg.Logger.Info("a certificate has been issued", "name", h.name,
 		"expires", r.pair.Leaf.NotAfter.UTC().Format(time.DateTime))
-	r.version = 2 // no entry has an even one
-	m.adopt(h, r)
+	key, value := m.prefix+h.name, r.encode()
 	writing, cancel := outlast(ctx)
 	defer cancel()
-	for {
-		err := m.vault.Put(writing, m.prefix+h.name, r.encode())
-		if err == nil || sleep.For(ctx, roundTime) != nil {
-			return err
-		}
+
+	first, endFirst := context.WithTimeout(writing, storeWait)
+	err := m.vault.Put(first, key, value)
+	endFirst()
+	r.version = 2 // no entry has an even one
+	m.adopt(h, r)
+
+	for err != nil && sleep.For(ctx, roundTime) == nil {
+		err = m.vault.Put(writing, key, value)
 	}
+	return err
 }

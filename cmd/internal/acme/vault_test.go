@@ -16,6 +16,7 @@ import (
 // memory is a vault whose owner's clock is random.
 type memory struct {
 	down, full atomic.Bool
+	beforePut  atomic.Pointer[func(key string)]
 
 	mu      sync.Mutex
 	entries map[string]*vault.Entry
@@ -47,6 +48,9 @@ func (m *memory) List(ctx context.Context, prefix string) ([]string, error) {
 }
 
 func (m *memory) Put(ctx context.Context, key string, value []byte) error {
+	if f := m.beforePut.Load(); f != nil {
+		(*f)(key)
+	}
 	for known := uint64(0); ; {
 		e, swapped, err := m.Swap(ctx, key, known, value)
 		known = 0
