@@ -64,6 +64,7 @@ func decodeAs(t reflect.Type, isJSON bool, b []byte) error {
 func allowedBytes(n int) uint64 { return 3*(limitBase+limitPerByte*uint64(n)) + 1<<20 }
 
 func TestValidateForRefusesBombs(t *testing.T) {
+	slowtest.Only(t)
 	type links struct{ L *links }
 	tableType := reflect.TypeFor[table]()
 	const many = 4 << 20

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -334,6 +335,7 @@ func (m *overflowModel) compare(ctx context.Context, o actor.ListOptions) error 
 }
 
 func TestOverflowAgainstAMap(t *testing.T) {
+	slowtest.Only(t)
 	inWorld(t, Options{}, func(t *testing.T, w *world) {
 		w.l.auto = true
 		m := &overflowModel{t: t, rnd: rand.New(rand.NewPCG(1, 2)), want: map[string]string{}}

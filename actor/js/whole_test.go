@@ -106,6 +106,7 @@ func TestAwaitedDeleteAllCommitsWithTheRebuild(t *testing.T) {
 }
 
 func TestRetriesRepeatNothingWhileTheDiskIsFull(t *testing.T) {
+	slowtest.Only(t)
 	resources.SetTempRoom(func(uint64) bool { return false })
 	defer resources.SetTempRoom(func(uint64) bool { return true })
 	synctest.Test(t, func(t *testing.T) {
@@ -149,6 +150,7 @@ func TestDeferredKeysMayCoverALargeChange(t *testing.T) {
 }
 
 func TestLargeEventOutlastsItsLimitOfCPUTime(t *testing.T) {
+	slowtest.Only(t)
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		code := jstest.NewProgram(nightly)

@@ -91,6 +91,7 @@ func (c *Cluster) restartForRebuild(i int) {
 }
 
 func TestScrubHasADamagedNodeRebuilt(t *testing.T) {
+	slowtest.Only(t)
 	runDamaged(t, 3, func(c *Cluster) {
 		had := c.listReplicas(c.Node(2).ID())
 		name := c.spoil(2, "MANIFEST")

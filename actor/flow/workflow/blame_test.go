@@ -16,6 +16,7 @@ const order = `await step.do("charge", () => note("charge"), { rollback: () => n
 	await step.do("ship", () => note("ship"))`
 
 func TestExceptionInAReplayLeavesTheRunStuck(t *testing.T) {
+	slowtest.Only(t)
 	const throws = "event.payload.address.country\n"
 	for name, code := range map[string]string{
 		"at the top":    throws + order,

@@ -80,6 +80,7 @@ func TestOnlyARestartAfterARollbackChangesTheKeys(t *testing.T) {
 }
 
 func TestOperatorsRestartKeepsEventsInOrder(t *testing.T) {
+	slowtest.Only(t)
 	const take = `await step.waitForEvent("w", { type: "go", timeout: "100 days" })
 		.then((e) => step.do("note", () => note(e.payload)));`
 	for _, c := range []struct {

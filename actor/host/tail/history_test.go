@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/redact"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func failure(worker, text string) *Record {
@@ -81,6 +82,7 @@ func randomWords(r *rand.Rand, letters int) string {
 }
 
 func TestFloodsLeaveOtherErrors(t *testing.T) {
+	slowtest.Only(t)
 	r := rand.New(rand.NewPCG(1, 2))
 	for name, flood := range map[string]func(i int) *Record{
 		"one message": func(int) *Record { return failure("shop", "order 1 is lost") },

@@ -201,6 +201,7 @@ func TestVaultThatRefusesWritesIsReported(t *testing.T) {
 }
 
 func TestDroppedNameIsNotRenewed(t *testing.T) {
+	slowtest.Only(t)
 	p := startPort(t, 3*time.Second)
 	p.deploy("dropped.test")
 	p.await("it is served", func() bool { return p.has("dropped.test") })

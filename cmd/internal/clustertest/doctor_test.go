@@ -6,11 +6,13 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // TestDoctor: the exit code says whether something is wrong. What is found may depend on how busy
 // the machine is.
 func TestDoctor(t *testing.T) {
+	slowtest.Only(t)
 	c := sharedCluster.get(t)
 	o := cmdtest.Run(t, "doctor", "--json", "--server", c.server())
 	var d ops.Health

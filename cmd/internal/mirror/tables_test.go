@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -104,6 +105,7 @@ func TestDamagedDatabaseStopsNoOther(t *testing.T) {
 }
 
 func TestTooManyColumnsAreOneObjectsFault(t *testing.T) {
+	slowtest.Only(t)
 	s := newSite(t)
 	var columns []string
 	for i := range maxColumns {
