@@ -144,7 +144,6 @@ func (s *sites) compare(hold bool) {
 }
 
 func TestStandbyEqualsARestoreAfterAnyCrash(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
 	for seed := range uint64(slowtest.Pick(2, 20)) {
 		s := newSites(t, seed, []int{7, 0}[seed%2])
