@@ -21,12 +21,13 @@ func newVMWithFunc(t testing.TB, f func()) *VM {
 }
 
 // The loops are too short for the engine's own polls. The watchdog must ignore virtual time.
+// Each program would run far longer than two v8.Ticks, which is when a child is first checked.
 func TestTimeLimitCoversSlowFunctions(t *testing.T) {
 	data := make([]byte, 2<<20)
 	for _, code := range []string{
 		`for (let i = 0; i < 2000; i++) __host.f()`,
-		`const a = Array(2e5); for (let i = 0; i < 2000; i++) a.includes(1)`, // allocates nothing
-		`let a = [1e-300]; for (let i = 0; i < 21; i++) a = [a, a]; JSON.stringify(a)`,
+		`const a = Array(2e6); for (let i = 0; i < 2000; i++) a.includes(1)`, // allocates nothing
+		`let a = [1e-300]; for (let i = 0; i < 22; i++) a = [a, a]; JSON.stringify(a)`,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			vm := newVMWithFunc(t, func() { sha512.Sum512(data) })
