@@ -71,9 +71,21 @@ func (vm *VM) settleHeap() error {
 	})
 }
 
-// collectChild collects garbage. The finalizers of natives run only in a later step, so it searches
-// for those that are unused if they have much memory.
+// collectChild collects garbage. If V8 has begun to mark by itself, a collection only finishes
+// that, and keeps all that was allocated meanwhile. So a second one must confirm a large growth, or
+// garbage would break the VM.
 func (vm *VM) collectChild() error {
+	c := vm.child
+	plausible := min(c.live+c.limit/16, vm.cfg.Memory)
+	if err := vm.collectOnce(); err != nil || vm.mem.used <= plausible {
+		return err
+	}
+	return vm.collectOnce()
+}
+
+// collectOnce orders a collection. The finalizers of natives run only in a later step, so it
+// searches for those that are unused if they have much memory.
+func (vm *VM) collectOnce() error {
 	c := vm.child
 	searches := vm.mem.used-c.heap > c.limit/16 && len(vm.natives.open) > 0
 	result, err := vm.ask(opCollect, searches)
