@@ -151,6 +151,9 @@ func TestDeferredKeysMayCoverALargeChange(t *testing.T) {
 
 func TestLargeEventOutlastsItsLimitOfCPUTime(t *testing.T) {
 	slowtest.Only(t)
+	if slowtest.Instrumented {
+		t.Skip("the writes would use up the limit before they have made the event large")
+	}
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		code := jstest.NewProgram(nightly)
