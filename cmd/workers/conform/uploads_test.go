@@ -98,7 +98,7 @@ func startAPI(t *testing.T, workers string) (*local.Cluster, string) {
 	c, err := local.Start(local.Options{Nodes: 1, Dir: t.TempDir(), TLS: own, BasePort: 7420,
 		Web: true, Level: "warn", Log: newLog(t), Env: append(r.env, "TZ=UTC"),
 		Flags: []string{"--workers", "--timing=slow", "--shards=1",
-			"--fetch-allow=127.0.0.1:9432", "--console-host=localhost"}})
+			"--fetch-allow=127.0.0.1:9100,127.0.0.1:9432", "--console-host=localhost"}})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())
