@@ -384,6 +384,7 @@ func (d *Driver) tick(now time.Duration) {
 	d.checkDisk()
 	d.tickLinks()
 	d.tickReceivers()
+	d.sweepTransfers()
 	if d.holds.holding {
 		d.expireHolds(now)
 	}

@@ -53,6 +53,7 @@ type incoming struct {
 	in     *store.Install
 	last   time.Time
 	parts  []byte // the front of the next data chunk
+	swept  bool   // sweepTransfers is discarding it
 }
 
 // addData loads the data of a chunk after the first.
@@ -267,9 +268,13 @@ func (m *member) dropInstall() {
 func (d *Driver) abort(in *store.Install) {
 	go func() {
 		defer d.transfers.whole.Add(-1)
-		if err := in.Abort(); err != nil {
-			d.cfg.Logger.Warn("an unused snapshot was not removed; the next start removes it",
-				"error", err)
-		}
+		d.removeUnused(in)
 	}()
+}
+
+func (d *Driver) removeUnused(in *store.Install) {
+	if err := in.Abort(); err != nil {
+		d.cfg.Logger.Warn("an unused snapshot was not removed; the next start removes it",
+			"error", err)
+	}
 }
