@@ -15,4 +15,5 @@ const (
 	Format030    Format = 4 // holds, intervals, paged receipts and trace contexts
 	Format040    Format = 5 // what 0.4.0 adds
 	Format050    Format = 6 // what 0.5.0 adds
+	Format060    Format = 7 // what 0.6.0 adds
 )

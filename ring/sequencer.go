@@ -58,7 +58,8 @@ type Sequencer struct {
 	leaders map[GroupID]leaderReport
 	// regressed has each member's last Report.Regressed.
 	regressed map[NodeID][]ReplicaID
-	zones     Zones // replaced, never changed
+	zones     Zones    // replaced, never changed
+	replaced  []NodeID // likewise
 	mixed     bool
 }
 
@@ -189,6 +190,7 @@ func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
 		// An error means that the change would cost a group its majority now. It is tried again
 		// while the member is dead.
 		if next, err := q.current.Lose(m.ID, facts); err == nil {
+			q.noteReplaced(m)
 			return next, m.ID
 		}
 	}

@@ -22,6 +22,9 @@ func (e *Engine) KnownDamage() string {
 	return ""
 }
 
+// IsDamageLasting reports whether the known damage justifies a rebuild.
+func (e *Engine) IsDamageLasting() bool { return e.KnownDamage() != "" }
+
 // NoteDamage remembers err if it says that the directory is damaged, and reports whether it does.
 // The first cause stays.
 func (e *Engine) NoteDamage(err error) bool {
