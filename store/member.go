@@ -72,5 +72,5 @@ func (e *Engine) readMember() (Identity, map[string][]byte, error) {
 // CanRebuild reports whether a start would find what it needs to rebuild the directory.
 func (e *Engine) CanRebuild() bool {
 	_, _, err := e.readMember()
-	return err == nil && !e.isMemberStale.Load()
+	return err == nil
 }

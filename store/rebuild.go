@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/ringfence/ringfence/ring"
 )
 
 // Rescue lets Open replace a damaged database with an empty one of the same node. That directory
@@ -19,14 +22,47 @@ type Rescue struct {
 	// Approve reports whether the other nodes have all that the database has acknowledged. Open
 	// calls it at most once. Without approval, Open goes on with the damaged database if it can.
 	Approve func(Salvage) bool
+	// Choose, if not nil, is called instead of Approve: before Open tries a database with known
+	// damage, and after one has failed to open.
+	Choose func(Salvage) Cure
+}
+
+// Cure is what Open does with a damaged database.
+type Cure uint8
+
+// The results of Rescue.Choose.
+const (
+	CureNone    Cure = iota // continue with it, if it opens
+	CureRebuild             // replace it with an empty one of the same node
+	CureNewNode             // replace it with an empty one of a new node: see PlanNewNode
+)
+
+// chooser returns Choose, or else Approve in its form.
+func (r Rescue) chooser() func(Salvage) Cure {
+	if r.Choose != nil {
+		return r.Choose
+	}
+
+	return func(s Salvage) Cure {
+		approve := r.Approve
+		r.Approve = nil
+		if approve != nil && s.Identity.Node != 0 && approve(s) {
+			return CureRebuild
+		}
+		return CureNone
+	}
 }
 
 // Salvage is what is known of a damaged directory without its database.
 type Salvage struct {
-	Identity Identity
+	Identity Identity          // zero if the file MEMBER cannot be read
 	Records  map[string][]byte // of Rescue.Records
 	Cause    string
 	Rebuilds []Rebuild // the earlier ones
+
+	IsLasting   bool // see Engine.IsDamageLasting
+	FailsToOpen bool
+	IsReadError bool // it fails to open because the disk returns an error
 }
 
 // Rebuild is one replacement of a database. The file REBUILDS has the last ones.
@@ -37,6 +73,8 @@ type Rebuild struct {
 	Folder string `json:"folder"`
 	// IsUnfinished says that the new database is not complete. It has then never served.
 	IsUnfinished bool `json:"unfinished,omitempty"`
+	// NewNode is the node of the new database, if that is another one.
+	NewNode ring.NodeID `json:"new_node,omitempty"`
 }
 
 const (
@@ -48,9 +86,14 @@ const (
 func (e *Engine) openOrRebuild(opts Options) (*Engine, error) {
 	e.loadDamage()
 	e.loadRebuilds()
-	hasAsked := e.KnownDamage() != ""
-	if n := len(e.rebuilds); n > 0 && e.rebuilds[n-1].IsUnfinished || hasAsked && e.mayRebuild() {
-		return e.rebuild(opts)
+	if n := len(e.rebuilds); n > 0 && e.rebuilds[n-1].IsUnfinished {
+		return e.rebuild(opts, e.rebuilds)
+	}
+	choose := e.rescue.chooser()
+	if e.KnownDamage() != "" {
+		if c := choose(e.salvage(nil)); c != CureNone {
+			return e.cure(opts, c)
+		}
 	}
 
 	err := e.openLocked(opts)
@@ -63,10 +106,12 @@ func (e *Engine) openOrRebuild(opts Options) (*Engine, error) {
 	if !e.NoteDamage(err) && Damage(err) != nil && errors.Is(err, syscall.EIO) {
 		e.remember(Damage(err))
 	}
-	if hasAsked || e.KnownDamage() == "" || !e.mayRebuild() {
-		return e, err
+	if e.KnownDamage() != "" && Damage(err) != nil {
+		if c := choose(e.salvage(err)); c != CureNone {
+			return e.cure(opts, c)
+		}
 	}
-	return e.rebuild(opts)
+	return e, err
 }
 
 // abandon closes the database of an engine that has failed to open.
@@ -78,52 +123,102 @@ func (e *Engine) abandon(err error) error {
 	return err
 }
 
-// mayRebuild asks for approval, and then adds an unfinished rebuild.
-func (e *Engine) mayRebuild() bool {
-	if e.rescue.Approve == nil {
-		return false
-	}
-	id, records, err := e.readMember()
-	if err != nil {
-		e.log.Warn("cannot rebuild the damaged data directory", "dir", e.dir, "error", err)
-		return false
-	}
-	if !e.rescue.Approve(Salvage{id, records, e.KnownDamage(), e.Rebuilds()}) {
-		return false
+// salvage describes the damaged directory. errOpen is nil if the database has not been tried.
+func (e *Engine) salvage(errOpen error) Salvage {
+	s := Salvage{Cause: e.KnownDamage(), Rebuilds: e.Rebuilds(), IsLasting: e.IsDamageLasting()}
+	if errOpen != nil {
+		// The guard gives Pebble only the text of an error.
+		s.FailsToOpen = true
+		s.IsReadError = strings.Contains(errOpen.Error(), syscall.EIO.Error()) ||
+			strings.Contains(errOpen.Error(), syscall.ESTALE.Error())
 	}
 
-	now := time.Now().UTC()
-	e.rebuilds = append(e.rebuilds[max(len(e.rebuilds)-rebuildsKept+1, 0):], Rebuild{At: now,
-		Cause: e.KnownDamage(), Folder: fmt.Sprint(folderPrefix, now.UnixNano()), IsUnfinished: true})
-	return true
+	id, records, err := e.readMember()
+	if err == nil {
+		s.Identity, s.Records = id, records
+	} else if len(e.rescue.Records) > 0 {
+		e.log.Warn("cannot rebuild the damaged data directory", "dir", e.dir, "error", err)
+	}
+	return s
 }
 
-// rebuild does the last of e.rebuilds. After a crash, the next start does it again.
-func (e *Engine) rebuild(opts Options) (*Engine, error) {
+func (e *Engine) cure(opts Options, c Cure) (*Engine, error) {
+	rebuilds, err := e.withUnfinished(c)
+	if err != nil {
+		return e, err
+	}
+	return e.rebuild(opts, rebuilds)
+}
+
+// PlanNewNode has the next Open set the database aside, and create an empty one for a new node of
+// the same cluster, with the Rescue.Records. Call it only when the cluster has forgotten this node.
+func (e *Engine) PlanNewNode() error {
+	e.watermarkMu.Lock()
+	defer e.watermarkMu.Unlock()
+	if err := e.writeMember(); err != nil && !e.CanRebuild() {
+		return err
+	}
+
+	rebuilds, err := e.withUnfinished(CureNewNode)
+	if err != nil {
+		return err
+	}
+	return e.saveRebuilds(rebuilds)
+}
+
+// withUnfinished returns the directory's rebuilds, and one more.
+func (e *Engine) withUnfinished(c Cure) (rebuilds []Rebuild, err error) {
+	now := time.Now().UTC()
+	r := Rebuild{At: now, Cause: e.KnownDamage(), Folder: fmt.Sprint(folderPrefix, now.UnixNano()),
+		IsUnfinished: true}
+	if c == CureNewNode {
+		r.NewNode, err = newNodeID()
+	}
+	return append(e.Rebuilds()[max(len(e.rebuilds)-rebuildsKept+1, 0):], r), err
+}
+
+// rebuild does the last of the rebuilds. After a crash, the next start does it again.
+func (e *Engine) rebuild(opts Options, rebuilds []Rebuild) (*Engine, error) {
+	last := len(rebuilds) - 1
+	r := rebuilds[last]
+	r.IsUnfinished = false
 	fresh := newEngine(e.dir, opts)
-	fresh.lock, fresh.rebuilds, fresh.isRebuilt = e.lock, e.rebuilds, true
-	r := &fresh.rebuilds[len(fresh.rebuilds)-1]
+	fresh.lock = e.lock
+	fresh.isRebuilt = r.NewNode == 0
+	fresh.rebuilds = slices.Clone(rebuilds[:last])
+	if r.Cause != "" { // an absence says nothing about the disk
+		fresh.rebuilds = append(fresh.rebuilds, r)
+	}
 
 	id, records, err := fresh.readMember()
 	if err == nil {
-		err = fresh.saveRebuilds()
+		err = fresh.saveRebuilds(rebuilds)
 	}
 	if err == nil {
 		err = fresh.setAside(r.Folder, id)
 	}
 	if err == nil {
+		id.Node = cmp.Or(r.NewNode, id.Node)
 		err = fresh.createAgain(opts, id, records)
 	}
+	if err == nil && r.NewNode != 0 {
+		err = fresh.writeMember()
+	}
 	if err == nil {
-		r.IsUnfinished = false
-		err = fresh.saveRebuilds()
+		err = fresh.saveRebuilds(fresh.rebuilds)
 	}
 	if err != nil {
 		return fresh, fresh.abandon(e.openError(fmt.Errorf("cannot rebuild it: %w", err)))
 	}
 
-	e.log.Warn("the data directory was damaged, and is rebuilt from the other nodes", "dir", e.dir,
-		"cause", r.Cause, "kept", e.fs.PathJoin(e.dir, r.Folder), "advice", "check the disk")
+	log := e.log.With("dir", e.dir, "kept", e.fs.PathJoin(e.dir, r.Folder))
+	if r.Cause != "" {
+		log.Warn("the data directory was damaged, and is rebuilt from the other nodes",
+			"cause", r.Cause, "advice", "check the disk")
+	}
+	if r.NewNode != 0 {
+		log.Warn("the cluster has replaced this node, so it joins as a new one", "node", r.NewNode)
+	}
 	return fresh, fresh.finishOpen()
 }
 
@@ -165,9 +260,9 @@ func (e *Engine) setAside(folder string, id Identity) error {
 //
 // The rule: the watermark says that all is lost before the database has the node's identity. Any
 // version that opened it otherwise would create the node's replicas anew, and they would vote
-// twice.
+// twice. A new node has had no replicas.
 func (e *Engine) createAgain(opts Options, id Identity, records map[string][]byte) error {
-	e.watermark = watermark{lost: true}
+	e.watermark = watermark{lost: e.isRebuilt}
 	if err := e.writeFile(fileWatermark, appendWatermark(nil, e.watermark)); err != nil {
 		return err
 	}
@@ -200,8 +295,8 @@ func isFolder(name string) bool {
 	return ok && number != "" && strings.Trim(number, "0123456789") == ""
 }
 
-func (e *Engine) saveRebuilds() error {
-	b, err := json.Marshal(e.rebuilds)
+func (e *Engine) saveRebuilds(rebuilds []Rebuild) error {
+	b, err := json.Marshal(rebuilds)
 	if err != nil {
 		return err
 	}
@@ -211,7 +306,7 @@ func (e *Engine) saveRebuilds() error {
 // Rebuilds returns the last rebuilds of the directory, the newest last.
 func (e *Engine) Rebuilds() []Rebuild { return slices.Clone(e.rebuilds) }
 
-// IsRebuilt reports whether Open has replaced the database.
+// IsRebuilt reports whether Open has replaced the database with one of the same node.
 func (e *Engine) IsRebuilt() bool { return e.isRebuilt }
 
 // ListDamagedFolders returns the folders that rebuilds have left, with the times of those.
