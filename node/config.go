@@ -102,8 +102,8 @@ type Config struct {
 	Quarantine time.Duration
 	// ScrubEvery is how often the node reads all its files to find damage. Default 1 week.
 	ScrubEvery time.Duration
-	// Restart, if not nil, is called before the process ends because a read has found new damage. It
-	// should replace the process with a new one, which then rebuilds the directory: see ErrRebuild.
+	// Restart, if not nil, is called before Run returns ErrRebuild. It should replace the process
+	// with a new one, which then rebuilds the directory.
 	Restart func()
 	// SnapshotRate is how many bytes of snapshots this node sends in a second, to all others
 	// together. It keeps a joining node from starving callers of network and disk bandwidth.

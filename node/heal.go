@@ -3,21 +3,17 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
-	"sync/atomic"
 
 	"github.com/ringfence/ringfence/node/control"
-	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/internal/heal"
-	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
-	"github.com/ringfence/ringfence/store"
 )
 
-// ErrRebuild is returned by New and Run when the data directory is damaged. The next node on it
-// rebuilds it from the other members, if they have a sound majority.
+// ErrRebuild is returned by New and Run when the data directory is damaged, or the cluster has
+// replaced the node after Config.ReplaceAfter. The next node on the directory rebuilds it from the
+// other members, if they have a sound majority.
 var ErrRebuild = errors.New("the data directory is damaged, and the next start rebuilds it")
 
 // memberRecords are the records that a rebuilt directory keeps. Without the tokens, it would admit
@@ -26,51 +22,22 @@ var memberRecords = []string{control.RecordRing, "left", "founding", "restored",
 	allReadRecord, markRecord}
 
 // openEngine opens the data directory, and rebuilds it if it is damaged and may be.
-func (n *Node) openEngine() error {
-	var obstacle string
-	var opened atomic.Pointer[store.Engine] // unless it has known damage
+func (n *Node) openEngine() (err error) {
 	o := n.cfg.store(component(n.log, "store"))
-	o.Rescue = store.Rescue{Records: memberRecords, Approve: func(s store.Salvage) bool {
-		obstacle = n.findObstacle(s)
-		return obstacle == ""
-	}}
-	if n.cfg.Restart != nil {
-		o.Fatal = func(string) {
-			if e := opened.Load(); e != nil && e.KnownDamage() != "" {
-				o.Logger.Error("the data directory is damaged; the node starts again", "dir", e.Dir(),
-					"error", e.KnownDamage())
-				n.cfg.Restart()
-			}
-		}
-	}
-
-	var err error
-	n.engine, err = store.Open(n.cfg.Data, o)
-	switch cause := store.Damage(err); {
-	case cause != nil && obstacle != "":
-		return fmt.Errorf("data directory %s is damaged: %w; %s", n.cfg.Data, cause,
-			health.AdviseOnDamage(obstacle))
-	case err == nil && n.engine.KnownDamage() == "":
-		opened.Store(n.engine)
-	}
+	o.Rescue.Records = memberRecords
+	n.engine, err = heal.Open(n.cfg.Data, o, n.connectSalvaged, component(n.log, "node"))
 	return err
 }
 
-// findObstacle asks the other members, before the node runs. See heal.Approve.
-func (n *Node) findObstacle(s store.Salvage) string {
-	r, err := ring.Decode(s.Records[control.RecordRing])
-	if err != nil { // it has never been a member
-		return ops.NoSoundMajority
-	}
-
-	p := peers.New(peers.Config{Node: s.Identity.Node, Boot: n.self.Boot, Members: salvaged{r},
+// connectSalvaged is a heal.ConnectFunc.
+func (n *Node) connectSalvaged(self ring.NodeID, r *ring.Ring) (heal.AskFunc, func()) {
+	p := peers.New(peers.Config{Node: self, Boot: n.self.Boot, Members: salvaged{r},
 		Dial: n.cfg.dial(), Security: n.security.connections(), Heard: func(ring.Epoch) {},
 		Unreachable: func(ring.NodeID) {}, Logger: component(n.log, "peers")})
-	defer p.Close()
 	ask := func(ctx context.Context, to ring.Member, body []byte) ([]byte, error) {
 		return p.AskAt(ctx, to.Addr, to.ID, heal.Request, body)
 	}
-	return heal.Approve(s, r, ask, component(n.log, "node"))
+	return ask, p.Close
 }
 
 // salvaged implements peers.Members without a database.
@@ -87,8 +54,13 @@ func (n *Node) newHealer() *heal.Healer {
 		Ring:   n.known.Ring,
 		Hint:   n.known.Hint,
 		Ask: func(ctx context.Context, to ring.Member, body []byte) ([]byte, error) {
-			return n.inbound.peers.Load().AskOften(ctx, to.ID, heal.Request, body)
+			p := n.inbound.peers.Load()
+			if p.Address(to.ID) == "" { // only a newer ring has it
+				return p.AskAt(ctx, to.Addr, to.ID, heal.Request, body)
+			}
+			return p.AskOften(ctx, to.ID, heal.Request, body)
 		},
+		Visible:    n.known.visibleMembers,
 		Ready:      n.Ready,
 		Quarantine: n.cfg.Quarantine,
 		ScrubEvery: n.cfg.ScrubEvery,

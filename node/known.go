@@ -96,6 +96,17 @@ func (k *known) epoch() ring.Epoch {
 	return 0
 }
 
+// visibleMembers returns the other nodes of this cluster that gossip shows. The ring may lack them.
+func (k *known) visibleMembers() (out []ring.Member) {
+	id := k.engine.Identity()
+	for _, m := range k.View().Members {
+		if m.ID != id.Node && m.Meta.Cluster == id.Cluster {
+			out = append(out, ring.Member{ID: m.ID, Addr: m.Meta.Listen})
+		}
+	}
+	return out
+}
+
 // gossipAddrs returns the gossip addresses of the ring's other members.
 func (k *known) gossipAddrs() (out []string) {
 	if r := k.Ring(); r != nil {

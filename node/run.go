@@ -30,6 +30,15 @@ const gatewaysTime = 5 * time.Second
 // Run serves until ctx ends, then stops cleanly and returns nil. An error says why the node cannot
 // go on.
 func (n *Node) Run(ctx context.Context) error {
+	err := n.run(ctx)
+	if errors.Is(err, ErrRebuild) && n.cfg.Restart != nil && ctx.Err() == nil {
+		n.cfg.Restart()
+	}
+	return err
+}
+
+func (n *Node) run(ctx context.Context) error {
+	caller := ctx
 	n.security.warnUnencrypted(n.self.Addr)
 	n.warnOfWorkers()
 	ctx, n.stop = context.WithCancelCause(ctx)
@@ -101,6 +110,13 @@ func (n *Node) Run(ctx context.Context) error {
 	stopServing()
 	n.stop(err)
 	wg.Wait()
+
+	if refusal := n.failed(); transport.CodeOf(refusal) == transport.CodeNoMember {
+		if err := n.healer.PrepareReturn(caller, refusal); err != nil {
+			return err
+		}
+		return replacedError{refusal}
+	}
 	return n.explainEnd(errors.Join(n.failed(), err))
 }
 
@@ -172,6 +188,9 @@ func (n *Node) join(ctx context.Context) error {
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
+	}
+	if err := n.rejoin(ctx, p); err != nil || ctx.Err() != nil {
+		return err
 	}
 	checking, cancel := context.WithTimeout(ctx, peers.AskTime)
 	defer cancel()
@@ -265,26 +284,28 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 	}
 	g, p := n.known.gossip.Load(), n.inbound.peers.Load()
 	return control.New(control.Config{
-		Self:         n.self,
-		Zone:         n.cfg.Zone,
-		Engine:       n.engine,
-		Groups:       d,
-		Peers:        controlPeers{p},
-		Gossip:       g,
-		Owner:        n.frontend.Owner(n.host),
-		First:        first,
-		Newest:       &n.known.ring,
-		Serving:      n.serving,
-		Leads:        n.backup.Lead,
-		Seeds:        len(n.cfg.Join) > 0 && !restored,
-		Moving:       h.Groups,
-		Refuse:       n.refusals.Refuse,
-		End:          n.end,
-		ReplaceAfter: n.cfg.ReplaceAfter,
-		Quarantine:   n.cfg.Quarantine,
-		Plan:         n.cfg.plan,
-		Mixed:        func() bool { return !n.known.hasFormat(ring.Format030) },
-		Logger:       component(n.log, "control"),
+		Self:          n.self,
+		Zone:          n.cfg.Zone,
+		Engine:        n.engine,
+		Groups:        d,
+		Peers:         controlPeers{p},
+		Gossip:        g,
+		Owner:         n.frontend.Owner(n.host),
+		First:         first,
+		Newest:        &n.known.ring,
+		Serving:       n.serving,
+		Leads:         n.backup.Lead,
+		Seeds:         len(n.cfg.Join) > 0 && !restored,
+		Moving:        h.Groups,
+		Refuse:        n.refusals.Refuse,
+		End:           n.end,
+		ReplaceAfter:  n.cfg.ReplaceAfter,
+		Quarantine:    n.cfg.Quarantine,
+		Plan:          n.cfg.plan,
+		Mixed:         func() bool { return !n.known.hasFormat(ring.Format030) },
+		ListsReplaced: func() bool { return n.known.hasFormat(ring.Format060) },
+		Visible:       n.known.visibleMembers,
+		Logger:        component(n.log, "control"),
 		Followers: []func(old, r *ring.Ring){
 			// The driver is first: a token that a replica acquires because of the ring carries the
 			// ring's epoch.

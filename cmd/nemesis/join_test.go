@@ -81,7 +81,7 @@ func (c *cluster) leave(t *testing.T, p *process) {
 }
 
 // TestReplace kills two of five nodes for good, one after the other. Other nodes replace their
-// replicas, nothing is lost, and a node that comes back too late is refused.
+// replicas, nothing is lost, and a node that comes back too late joins as a new one.
 func TestReplace(t *testing.T) {
 	needsNemesis(t)
 	c := startCluster(t, 5, 64, "--replace-after", "5s")
@@ -103,10 +103,9 @@ func TestReplace(t *testing.T) {
 	}
 	for _, p := range dead {
 		p.start(t)
-		p.wantEnd(t, 30*time.Second, 1, "is no member of this cluster any more",
-			"another, empty --data")
+		c.nodes = append(c.nodes, p)
 	}
-	c.waitSettled(t, 30*time.Second)
+	c.waitSettled(t, 2*time.Minute)
 	v := u.finish()
 	v.wantOutages(t, 2*time.Second)
 }

@@ -76,6 +76,11 @@ type Config struct {
 	Plan         ring.PlanConfig
 	Mixed        func() bool // reports ring.Facts.Mixed; may be nil
 	Logger       *slog.Logger
+
+	// ListsReplaced reports whether all members know the list of replaced nodes. It may be nil.
+	ListsReplaced func() bool
+	// Visible returns the other nodes of the cluster that gossip shows. It may be nil.
+	Visible func() []ring.Member
 }
 
 // Control keeps a node's ring and replicas as the cluster wants them. Its methods are safe for

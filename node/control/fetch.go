@@ -64,6 +64,7 @@ func (c *Control) Fetch(ctx context.Context) (found bool, err error) {
 			return m.ID == c.cfg.Self.ID ||
 				slices.ContainsFunc(voters, func(v ring.Member) bool { return v.ID == m.ID })
 		})
+		others = append(c.unlistedMembers(known), others...)
 		if hint, _ := newerRing(ctx, others, epoch, c.ringOf); hint != nil {
 			r, _ = newerRing(ctx, c.systemVoters(hint), epoch, c.ringOf)
 		}
@@ -72,6 +73,18 @@ func (c *Control) Fetch(ctx context.Context) (found bool, err error) {
 		return false, nil
 	}
 	return true, c.adopt(ctx, r)
+}
+
+// unlistedMembers returns the visible members that r lacks. After a long absence of this node, no
+// others may be left.
+func (c *Control) unlistedMembers(r *ring.Ring) []ring.Member {
+	if c.cfg.Visible == nil {
+		return nil
+	}
+	return slices.DeleteFunc(c.cfg.Visible(), func(m ring.Member) bool {
+		_, isListed := r.Member(m.ID)
+		return isListed
+	})
 }
 
 // known returns the newest ring, or else the cluster's first ring. It returns nil on a node that

@@ -7,6 +7,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
@@ -85,35 +86,51 @@ func MayServe(
 	probe func(ctx context.Context, addr string, id ring.NodeID) error,
 ) error {
 	id := e.Identity().Node
-	if _, left, err := e.Record(recordLeft); err != nil {
-		return err
-	} else if left {
-		return errLeft(e)
-	}
-	b, ok, err := e.Record(RecordRing)
-	if err != nil || !ok {
-		return err
-	}
-	r, err := ring.Decode(b)
+	_, hasLeft, err := e.Record(RecordLeft)
 	if err != nil {
-		return e.Damaged(err)
+		return err
 	}
-	m, ok := r.Member(id)
-	if !ok || m.Addr == addr { // the original cannot listen at our own address
-		return nil
+	last, err := lastAddress(e)
+	if err != nil {
+		return err
 	}
-	if err := probe(ctx, m.Addr, id); transport.CodeOf(err) == transport.CodeInUse {
+
+	f := verdict.Facts{HasLeft: hasLeft}
+	if last != "" && last != addr && !hasLeft { // the original cannot listen at our own address
+		f.IsCopy = transport.CodeOf(probe(ctx, last, id)) == transport.CodeInUse
+	}
+
+	switch verdict.Decide(f).Reason {
+	case verdict.NoMember:
+		return errLeft(e)
+	case verdict.Copy:
 		return fmt.Errorf("data directory %s is a copy: its node %s already runs at %s; "+
-			"give this process another, empty --data to join as a new node", e.Dir(), id, m.Addr)
+			"give this process another, empty --data to join as a new node", e.Dir(), id, last)
 	}
 	return nil
 }
 
-func errLeft(e *store.Engine) error {
-	return fmt.Errorf("data directory %s: %w", e.Dir(), errNoMember(e.Identity().Node))
+// lastAddress returns the node's address in its stored ring, or "".
+func lastAddress(e *store.Engine) (string, error) {
+	b, ok, err := e.Record(RecordRing)
+	if err != nil || !ok {
+		return "", err
+	}
+	r, err := ring.Decode(b)
+	if err != nil {
+		return "", e.Damaged(err)
+	}
+
+	m, _ := r.Member(e.Identity().Node)
+	return m.Addr, nil
 }
 
-func errNoMember(id ring.NodeID) error {
+func errLeft(e *store.Engine) error {
+	return fmt.Errorf("data directory %s: %w", e.Dir(), NoMemberError(e.Identity().Node))
+}
+
+// NoMemberError returns the refusal of a node that the ring has dropped.
+func NoMemberError(id ring.NodeID) error {
 	return transport.Refuse(transport.CodeNoMember, "node %s is no member of this cluster any "+
 		"more: give it another, empty --data to join as a new node", id)
 }

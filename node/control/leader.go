@@ -121,6 +121,9 @@ func (l *leader) here(ctx context.Context, name string, body []byte) ([]byte, er
 		return nil, err
 	}
 	_, err := l.sequencer.change(ctx, func(r *ring.Ring, f *ring.Facts) (*ring.Ring, error) {
+		if next := l.sequencer.keepOut(r, ring.NodeID(id)); next != nil {
+			return next, nil
+		}
 		if name == RequestLeave {
 			return r.Leave(ring.NodeID(id))
 		}

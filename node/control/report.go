@@ -146,7 +146,7 @@ func (p *reporter) removed() {
 	e, log := p.cfg.Engine, p.cfg.Logger
 	if r := p.cfg.Newest.Load(); r != nil {
 		if me, ok := r.Member(p.cfg.Self.ID); ok && me.State == ring.Leaving {
-			if err := e.PutRecord(recordLeft, []byte{1}); err != nil {
+			if err := e.PutRecord(RecordLeft, []byte{1}); err != nil {
 				log.Warn("cannot record in the data directory that this node has left",
 					"error", err)
 			}

@@ -19,13 +19,14 @@ const (
 	RecordRing = "ring"
 	// RecordRings says which rings the node adopted: the answer to RequestRings.
 	RecordRings = "rings"
-	recordLeft  = "left" // this node has left its cluster
+	// RecordLeft says that the node has left its cluster.
+	RecordLeft = "left"
 )
 
 // CountOthers returns the number of other members that count on the node of a directory, by the
 // last ring that it has seen.
 func CountOthers(e *store.Engine) (int, error) {
-	if _, left, err := e.Record(recordLeft); err != nil || left {
+	if _, left, err := e.Record(RecordLeft); err != nil || left {
 		return 0, err
 	}
 	b, ok, err := e.Record(RecordRing)

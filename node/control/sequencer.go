@@ -27,6 +27,7 @@ type sequencer struct {
 	cfg     ring.SequencerConfig
 	first   *ring.Ring  // from ring.First; the same on every founder, nil on other nodes
 	mixed   func() bool // see Config.Mixed
+	lists   func() bool // see Config.ListsReplaced
 	publish func(context.Context, *ring.Ring)
 	wake    chan struct{}
 
@@ -41,6 +42,9 @@ type sequencer struct {
 	zones   zoneTable // as this tenure has read or written them
 	planAt  time.Time // the planner does not run before this
 	planDue bool      // a step has skipped the planner
+
+	replaced []ring.NodeID // as this tenure has read or written them
+	mayList  bool          // the last result of lists
 
 	progress measuredProgress
 }
@@ -64,6 +68,7 @@ func newSequencer(cfg *Config, publish func(context.Context, *ring.Ring)) *seque
 		start:   time.Now(),
 		first:   cfg.First,
 		mixed:   cfg.Mixed,
+		lists:   cfg.ListsReplaced,
 		publish: publish,
 		wake:    make(chan struct{}, 1),
 	}
@@ -103,6 +108,7 @@ func (q *sequencer) end() {
 	q.asked = nil
 	q.serving = nil
 	q.zones = zoneTable{}
+	q.replaced = nil
 	q.progress = measuredProgress{}
 }
 
@@ -194,6 +200,7 @@ func (q *sequencer) runs() bool {
 // if this node does not know it.
 func (q *sequencer) step(now time.Time) *ring.Ring {
 	mixed := q.mixed != nil && q.mixed() // outside our lock, because it takes gossip's
+	mayList := q.lists != nil && q.lists()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.lease == nil {
@@ -217,6 +224,7 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 		}
 	}
 	q.machine.SetMixed(mixed)
+	q.mayList = mayList
 	q.decide(now)
 	if q.lease == nil {
 		return nil
@@ -224,7 +232,7 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 	return q.machine.Current()
 }
 
-// read reads the committed ring and the zones from the system shard.
+// read reads the committed ring, the zones and the replaced nodes from the system shard.
 func (q *sequencer) read() error {
 	b, ok, err := q.lease.Get(ringKey)
 	if err != nil || !ok {
@@ -235,6 +243,10 @@ func (q *sequencer) read() error {
 		err = q.readZones()
 	}
 	if err == nil {
+		q.replaced, err = readReplaced(q.lease.Get)
+	}
+	if err == nil {
+		q.machine.SetReplaced(q.replaced)
 		q.machine.Committed(time.Since(q.start), r)
 	}
 	return err
@@ -279,6 +291,9 @@ func (q *sequencer) decide(at time.Time) {
 		q.failed = err.Error() // it is logged once, not at every step
 		q.log.Error("cannot compute the next ring", "error", err)
 	}
+	if lost != 0 && !q.mayList {
+		q.machine.KeepOut(lost)
+	}
 	if lost != 0 {
 		q.log.Warn("a member has been dead for too long",
 			"effect", "its replicas are rebuilt on other nodes",
@@ -300,11 +315,16 @@ func (q *sequencer) put(r *ring.Ring) {
 		zones = newZoneTable(q.machine.Zones())
 		writes = append(writes, shard.Write{Key: zonesKey, Value: zones.encode()})
 	}
+	replaced := q.machine.Replaced()
+	if !slices.Equal(replaced, q.replaced) {
+		writes = append(writes, replacedWrite(replaced))
+	}
 	pos, err := q.lease.Commit(writes)
 	if err != nil {
 		return // the tenure is over; the next sequencer goes on
 	}
 	q.next, q.commit, q.zones = r, pos, zones
+	q.replaced = replaced
 }
 
 // hear handles a member's report. It returns the groups that the member cannot know about; its
@@ -353,7 +373,7 @@ func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 		}
 		return nil, errNotSequencer
 	case err != nil:
-		return nil, errNoMember(rep.Node)
+		return nil, NoMemberError(rep.Node)
 	}
 	if news != nil && len(q.asked) < changesMax {
 		m := *news

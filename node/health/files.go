@@ -14,6 +14,13 @@ const restoreAdvice = "save what export can still read; then stop all nodes, run
 // AdviseOnDamage returns the remedy for an ops.Damage.Obstacle.
 func AdviseOnDamage(obstacle string) string {
 	switch obstacle {
+	case ops.Unconfirmed:
+		return "check its disk (dmesg, smartctl), and wait a minute; it reads the file again, and " +
+			"forgets an error that has passed"
+	case ops.NoMemberFile:
+		return "its file MEMBER is unusable too, so it cannot rebuild itself; keep its directory, " +
+			"and if status shows all shards served by other nodes, start the node with an empty " +
+			"--data and --join, and remove its old ID"
 	case ops.NoSoundMajority:
 		return "there is no sound majority of other copies, so keep its directory; unless another " +
 			"node is being rebuilt, " + restoreAdvice
@@ -58,7 +65,7 @@ func findDamage(f *Facts) (all []ops.Finding) {
 func (f *Facts) isBeyondAStart(node string) bool {
 	return slices.ContainsFunc(f.Checkups, func(c Checkup) bool {
 		return slices.ContainsFunc(c.Files.Reported, func(d ops.Damage) bool {
-			return d.Node == node && d.Obstacle != ops.SilentPeers
+			return d.Node == node && d.Obstacle != ops.SilentPeers && d.Obstacle != ops.Unconfirmed
 		})
 	})
 }

@@ -207,7 +207,10 @@ func (c *Cluster) await(i int) {
 	select {
 	case <-m.n.Serving():
 	case <-m.done:
-		c.t.Fatalf("nodetest: node %d ended: %v", i, m.err)
+		if !c.restartIfReplaced(m) {
+			c.t.Fatalf("nodetest: node %d ended: %v", i, m.err)
+		}
+		c.await(i)
 	case <-time.After(serveTime):
 		c.t.Fatalf("nodetest: node %d is not serving after %v", i, serveTime)
 	}
@@ -283,7 +286,8 @@ func (c *Cluster) waitEnded(i int, m *member) {
 		return
 	}
 	m.cancel()
-	if m.err != nil && !(m.killed.Load() && errors.Is(m.err, node.ErrPowerLoss)) {
+	isKilled := m.killed.Load() && errors.Is(m.err, node.ErrPowerLoss)
+	if m.err != nil && !isKilled && !wasReplaced(m.err) {
 		c.t.Errorf("nodetest: node %d: %v", i, m.err)
 	}
 	m.n = nil
@@ -350,7 +354,7 @@ func (c *Cluster) Stop(i int) {
 
 // Restart starts killed or stopped nodes with their disks and addresses, and waits until they
 // serve. Nodes serve only with a majority. If there is none without the given nodes, start enough
-// of them in one call.
+// of them in one call. A node that the cluster has replaced meanwhile joins with a new ID.
 func (c *Cluster) Restart(nodes ...int) {
 	c.t.Helper()
 	c.restart(nodes, c.run)
@@ -417,7 +421,7 @@ func (c *Cluster) Cut(i int) {
 	m.host.Unplug()
 }
 
-// Heal reconnects node i.
+// Heal reconnects node i. If the cluster has replaced it meanwhile, it joins again during Settle.
 func (c *Cluster) Heal(i int) {
 	c.t.Helper()
 	m := c.member(i)

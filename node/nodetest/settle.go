@@ -19,6 +19,9 @@ func (c *Cluster) waitFor(limit time.Duration, what string, good func() (why str
 	c.t.Helper()
 	deadline := time.Now().Add(limit)
 	for {
+		for _, m := range c.reachable() {
+			c.restartIfReplaced(m)
+		}
 		why := good()
 		if why == "" {
 			return

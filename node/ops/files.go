@@ -25,6 +25,8 @@ type Damage struct {
 
 // The values of Damage.Obstacle.
 const (
+	Unconfirmed     = "unconfirmed"       // the damage is recent, and may pass
+	NoMemberFile    = "no-member-file"    // the file that a rebuild begins with cannot be read
 	SilentPeers     = "silent-peers"      // members that it needs do not answer
 	NoSoundMajority = "no-sound-majority" // the other copies are too few
 	WornOut         = "worn-out"          // the disk has needed too many rebuilds

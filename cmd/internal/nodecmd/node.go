@@ -135,19 +135,13 @@ func HTTPAddr(given, listen string) string {
 	return net.JoinHostPort(h, strconv.Itoa(port))
 }
 
-// runNode runs a node, and starts the command again if that lets it rebuild a damaged directory.
+// runNode runs a node, and starts the command again if that lets it rebuild its directory.
 func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	log := f.cfg.Logger
-	f.cfg.Restart = func() {
-		if c.Context().Err() == nil {
-			restart(log)
-		}
-	}
-
 	err := runNodeOnce(a, c, f)
-	if errors.Is(err, node.ErrRebuild) {
+	if errors.Is(err, node.ErrRebuild) && c.Context().Err() == nil {
 		log.Error("the node has stopped, and starts again", "component", "node", "error", err)
-		f.cfg.Restart()
+		restart(log)
 	}
 	return err
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"maps"
 	"path/filepath"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -24,6 +23,9 @@ import (
 
 const (
 	lookPause = time.Second
+	// recoveryTime delays a rebuild that other damaged members have prevented. If they have just
+	// recovered, the cause may be one that all have shared, and this node's next read succeeds too.
+	recoveryTime = 10 * time.Second
 	// reportLife is how long the report of another node counts. A supervisor's restarts repeat it.
 	reportLife = 10 * time.Minute
 )
@@ -34,6 +36,8 @@ type Config struct {
 	Ring   func() *ring.Ring // nil before the first
 	Hint   func(ring.GroupID) (replica.Hint, bool)
 	Ask    AskFunc
+	// Visible returns the other nodes of the cluster that gossip shows.
+	Visible func() []ring.Member
 	// Ready is closed when the node has all its replicas, and they have caught up.
 	Ready func() <-chan struct{}
 
@@ -49,6 +53,10 @@ type Healer struct {
 	self     ring.NodeID
 	obstacle atomic.Pointer[string]                 // of the last poll
 	reports  atomic.Pointer[map[ring.NodeID]report] // replaced as a whole
+
+	// Only Run uses these.
+	hasReported bool      // the members know of this node's damage
+	tooFewAt    time.Time // of the last poll that has found too few sound replicas
 }
 
 // report is the damage of another node.
@@ -60,7 +68,7 @@ type report struct {
 // New returns a Healer.
 func New(cfg Config) *Healer {
 	h := &Healer{cfg: cfg, self: cfg.Engine.Identity().Node}
-	h.obstacle.Store(new(ops.SilentPeers))
+	h.obstacle.Store(new(ops.Unconfirmed))
 	h.reports.Store(&map[ring.NodeID]report{})
 	return h
 }
@@ -78,24 +86,51 @@ func (h *Healer) Run(ctx context.Context) bool {
 			continue
 		}
 		h.removeFolders(ctx, r, folders)
-		if damage := h.describeOwn(); damage != nil && h.mayRebuild(ctx, r, damage) {
+		if h.mayRebuild(ctx, r) {
 			return true
 		}
 	}
 	return false
 }
 
-func (h *Healer) mayRebuild(ctx context.Context, r *ring.Ring, damage *ops.Damage) bool {
-	obstacle := takePoll(ctx, h.cfg.Ask, h.self, r, damage).findObstacle(h.cfg.Engine.Rebuilds())
-	if obstacle == "" {
-		return ctx.Err() == nil && h.cfg.Engine.CanRebuild()
+// mayRebuild acts on no other decision: a node that the ring has dropped ends when the sequencer
+// says so.
+func (h *Healer) mayRebuild(ctx context.Context, r *ring.Ring) bool {
+	if !h.cfg.Engine.IsDamageLasting() {
+		if h.hasReported {
+			h.hasReported = false
+			h.obstacle.Store(new(ops.Unconfirmed))
+			takePoll(ctx, h.cfg.Ask, h.self, r, nil, nil)
+		}
+		return false
 	}
 
-	if *h.obstacle.Swap(&obstacle) != obstacle {
+	h.hasReported = true
+	d := verdict.Decide(takePoll(ctx, h.cfg.Ask, h.self, r, nil, h.describeOwn()).addTo(h.diskFacts()))
+	if d.Action == verdict.Rebuild {
+		return ctx.Err() == nil && time.Since(h.tooFewAt) >= recoveryTime
+	}
+	if d.Reason == verdict.NoSoundMajority {
+		h.tooFewAt = time.Now()
+	}
+
+	obstacle := obstacles[d.Reason]
+	if obstacle != "" && *h.obstacle.Swap(&obstacle) != obstacle {
 		h.cfg.Logger.Error("the data directory is damaged, and is not rebuilt",
-			"cause", damage.Cause, "advice", health.AdviseOnDamage(obstacle))
+			"cause", h.cfg.Engine.KnownDamage(), "advice", health.AdviseOnDamage(obstacle))
 	}
 	return false
+}
+
+func (h *Healer) diskFacts() verdict.Facts {
+	e := h.cfg.Engine
+	f := verdict.Facts{LacksMember: !e.CanRebuild(), IsWornOut: isWornOut(e.Rebuilds())}
+	if e.IsDamageLasting() {
+		f.Damage = verdict.Lasting
+	} else if e.KnownDamage() != "" {
+		f.Damage = verdict.Recent
+	}
+	return f
 }
 
 // removeFolders deletes the damaged files whose time is up, or whose space the rebuild needs. None
@@ -104,7 +139,7 @@ func (h *Healer) removeFolders(ctx context.Context, r *ring.Ring, folders map[st
 	e := h.cfg.Engine
 	for name, since := range folders {
 		isDue := h.isReady() && time.Since(since) >= h.cfg.Quarantine || e.Disk().Low()
-		if !isDue || !takePoll(ctx, h.cfg.Ask, h.self, r, h.describeOwn()).hasMajority() {
+		if !isDue || !takePoll(ctx, h.cfg.Ask, h.self, r, nil, h.describeOwn()).hasMajority() {
 			continue
 		}
 
@@ -144,28 +179,50 @@ func (h *Healer) Answer(_ context.Context, body []byte) ([]byte, error) {
 	if r == nil {
 		return nil, errStarting
 	}
+
+	var answer response
 	if _, isMember := r.Member(q.Node); isMember {
 		h.noteReport(q.Node, q.Damage)
+		sound, err := h.listSound(r)
+		if err != nil {
+			return nil, err
+		}
+		answer = response{Sound: sound, Damaged: h.damagedNodes(), IsUnsure: true}
+	} else if r.Epoch() < q.Epoch { // the sender may have joined since
+		return nil, errUnsure
+	} else {
+		answer = h.answerForgotten(&q)
 	}
 
-	sound, err := h.listSound(r)
-	if err != nil {
-		return nil, err
-	}
-	answer := response{Sound: sound, Damaged: slices.Collect(maps.Keys(h.listReports()))}
 	if r.Epoch() > q.Epoch {
 		answer.Ring = r.Encode()
 	}
 	return msgpack.Marshal(answer)
 }
 
-var errStarting = errors.New("this node is starting; try again")
+var (
+	errStarting = errors.New("this node is starting; try again")
+	errUnsure   = errors.New("this node cannot tell yet; try again")
+)
+
+// damagedNodes returns the nodes that have lately reported lasting damage.
+func (h *Healer) damagedNodes() (ids []ring.NodeID) {
+	for id, r := range h.listReports() {
+		if r.Obstacle != ops.Unconfirmed {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
 
 // listSound returns the replicas that run here, and have all that they have acknowledged.
 func (h *Healer) listSound(r *ring.Ring) (map[ring.ReplicaID]verdict.Sound, error) {
 	e := h.cfg.Engine
-	if e.KnownDamage() != "" {
+	if e.IsDamageLasting() {
 		return nil, nil
+	}
+	if e.KnownDamage() != "" { // an empty list would have the sender advise a restore
+		return nil, errUnsure
 	}
 
 	sound := map[ring.ReplicaID]verdict.Sound{}

@@ -2,49 +2,153 @@ package heal
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"time"
 
+	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store"
 )
 
 const (
-	// startPatience is how long a start waits for silent members. They may be starting too.
-	startPatience = 15 * time.Second
-	startPause    = 250 * time.Millisecond
+	// openPatience is how long a database must fail to open before its damage counts as lasting.
+	// The store measures that too, but a failing disk may not keep the store's record.
+	openPatience = 30 * time.Second
+	// peerPatience is how long a node waits for silent members. They may be starting too.
+	peerPatience = 15 * time.Second
 )
 
-// Approve implements store.Rescue.Approve. r is the ring among the salvaged records. It returns the
-// ops.Damage.Obstacle, or "" if the node may rebuild.
-func Approve(s store.Salvage, r *ring.Ring, ask AskFunc, log *slog.Logger) (obstacle string) {
-	ctx, self := context.Background(), s.Identity.Node
-	damage := &ops.Damage{Node: self.String(), Cause: s.Cause, Obstacle: ops.SilentPeers}
-	log.Warn("the data directory is damaged; asking the other members for their replicas",
-		"cause", s.Cause)
+// ConnectFunc reaches the members of a ring before the node runs.
+type ConnectFunc func(self ring.NodeID, r *ring.Ring) (ask AskFunc, disconnect func())
 
-	for end := time.Now().Add(startPatience); ; sleep.For(ctx, startPause) {
-		p := takePoll(ctx, ask, self, r, damage)
-		r, obstacle = p.ring, p.findObstacle(s.Rebuilds)
-		if obstacle != ops.SilentPeers || time.Now().After(end) {
+// opener is one call of Open.
+type opener struct {
+	connect ConnectFunc
+	log     *slog.Logger
+
+	failedAt    time.Time // when the database has first failed to open
+	confirmedAt time.Time // when it has first failed with lasting damage
+	self        ring.NodeID
+	newest      *ring.Ring // that any member has sent
+	decision    verdict.Decision
+}
+
+// Open opens a data directory. If that is damaged, it does what verdict.Decide says.
+func Open(dir string, opts store.Options, connect ConnectFunc,
+	log *slog.Logger) (*store.Engine, error) {
+	o := &opener{connect: connect, log: log}
+	opts.Rescue.Choose = o.choose
+
+	for {
+		last := o.decision
+		o.decision = verdict.Decision{}
+		e, err := store.Open(dir, opts)
+		if err == nil {
+			return e, nil
+		}
+		if o.decision.Action != verdict.Wait || store.Damage(err) == nil {
+			return nil, o.explain(dir, err)
+		}
+
+		if o.decision != last {
+			log.Warn("cannot open the data directory; retrying", "cause", store.Damage(err).Error())
+		}
+		time.Sleep(lookPause)
+	}
+}
+
+// choose implements store.Rescue.Choose.
+func (o *opener) choose(s store.Salvage) store.Cure {
+	f := o.diskFacts(s)
+	r, err := ring.Decode(s.Records[control.RecordRing])
+	if err != nil && !f.LacksMember { // it has never been a member
+		f.Replicas = verdict.TooFew
+	}
+
+	o.self = s.Identity.Node
+	o.decision = verdict.Decide(f)
+	if err == nil && !f.HasLeft && (f.FailsToOpen || f.Damage == verdict.Lasting) {
+		o.decision = o.askMembers(r, f, s.Cause)
+	}
+
+	switch o.decision.Action {
+	case verdict.Rebuild:
+		return store.CureRebuild
+	case verdict.JoinAsNew:
+		return store.CureNewNode
+	}
+	return store.CureNone
+}
+
+func (o *opener) diskFacts(s store.Salvage) verdict.Facts {
+	f := verdict.Facts{
+		Damage:      verdict.Recent,
+		FailsToOpen: s.FailsToOpen,
+		IsReadError: s.IsReadError,
+		LacksMember: s.Identity.Node == 0,
+		IsWornOut:   isWornOut(s.Rebuilds),
+		HasLeft:     s.Records[control.RecordLeft] != nil,
+	}
+	if s.IsLasting || s.FailsToOpen && sinceFirst(&o.failedAt) >= openPatience {
+		f.Damage = verdict.Lasting
+		f.TimedOut = s.FailsToOpen && sinceFirst(&o.confirmedAt) >= peerPatience
+	}
+	return f
+}
+
+// sinceFirst returns the time since its first call with the same argument.
+func sinceFirst(at *time.Time) time.Duration {
+	if at.IsZero() {
+		*at = time.Now()
+	}
+	return time.Since(*at)
+}
+
+// askMembers polls twice. The second poll reaches the members that only a newer ring has, and
+// reports the outcome of the first, because the node may be unable to run and to tell doctor.
+func (o *opener) askMembers(r *ring.Ring, f verdict.Facts, cause string) verdict.Decision {
+	if o.newest == nil {
+		o.newest = r
+	}
+	ask, disconnect := o.connect(o.self, r)
+	defer disconnect()
+
+	d := o.decision
+	for range 2 {
+		var damage *ops.Damage
+		if obstacle := obstacles[d.Reason]; obstacle != "" {
+			damage = &ops.Damage{Node: o.self.String(), Cause: cause, Obstacle: obstacle}
+		}
+		p := takePoll(context.Background(), ask, o.self, o.newest, nil, damage)
+		o.newest = p.ring
+		d = verdict.Decide(p.addTo(f))
+		if d.Action == verdict.Serve {
 			break
 		}
 	}
-
-	// The members learn the outcome, because the database may not open.
-	damage.Obstacle = obstacle
-	if obstacle == "" {
-		damage = nil
-	}
-	return takePoll(ctx, ask, self, r, damage).confirm(obstacle, s.Rebuilds)
+	return d
 }
 
-// confirm lets the last poll withdraw an approval: a member may have found damage meanwhile.
-func (p *poll) confirm(obstacle string, rebuilds []store.Rebuild) string {
-	if obstacle != "" {
-		return obstacle
+// explain adds the remedy to the error of a database that does not open.
+func (o *opener) explain(dir string, err error) error {
+	cause := store.Damage(err)
+	if cause == nil || o.decision.Action != verdict.Refuse {
+		return err
 	}
-	return p.findObstacle(rebuilds)
+
+	remedy := errors.New(health.AdviseOnDamage(obstacles[o.decision.Reason]))
+	switch o.decision.Reason {
+	case verdict.NoMemberFile:
+		return err
+	case verdict.NoMember:
+		remedy = control.NoMemberError(o.self)
+	case verdict.NoVerdict:
+		remedy = fmt.Errorf("%w; %s", control.NoMemberError(o.self), noVerdictAdvice)
+	}
+	return fmt.Errorf("data directory %s is damaged: %w; %w", dir, cause, remedy)
 }

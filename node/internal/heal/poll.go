@@ -30,6 +30,10 @@ type response struct {
 	Sound map[ring.ReplicaID]verdict.Sound `msgpack:"sound"`
 	// Damaged are the nodes that have lately reported damage to the sender.
 	Damaged []ring.NodeID `msgpack:"damaged,omitempty"`
+
+	// These answer a node that the ring lacks. With neither, it was removed.
+	IsReplaced bool `msgpack:"replaced,omitempty"`
+	IsUnsure   bool `msgpack:"unsure,omitempty"`
 }
 
 // AskFunc sends Request to a member.
@@ -40,15 +44,17 @@ type poll struct {
 	self    ring.NodeID
 	ring    *ring.Ring // the newest that any of them has
 	sound   map[ring.Replica]*verdict.Sound
-	decided map[ring.NodeID]bool // it has answered, or is known to be damaged
+	decided map[ring.NodeID]bool             // it has answered, or is known to be damaged
+	says    map[ring.NodeID]verdict.Standing // counts only if the ring lacks self
 }
 
 const pollTime = 3 * time.Second
 
+// takePoll asks the members of r, and the visible ones, which r may be too old to have.
 func takePoll(ctx context.Context, ask AskFunc, self ring.NodeID, r *ring.Ring,
-	damage *ops.Damage) *poll {
+	visible []ring.Member, damage *ops.Damage) *poll {
 	p := &poll{self: self, ring: r, sound: map[ring.Replica]*verdict.Sound{},
-		decided: map[ring.NodeID]bool{}}
+		decided: map[ring.NodeID]bool{}, says: map[ring.NodeID]verdict.Standing{}}
 	body, err := msgpack.Marshal(request{self, r.Epoch(), damage})
 	if err != nil {
 		return p
@@ -62,6 +68,11 @@ func takePoll(ctx context.Context, ask AskFunc, self ring.NodeID, r *ring.Ring,
 	defer cancel()
 	others := slices.DeleteFunc(slices.Clone(r.Members()),
 		func(m ring.Member) bool { return m.ID == self })
+	for _, m := range visible {
+		if _, isKnown := r.Member(m.ID); !isKnown {
+			others = append(others, m)
+		}
+	}
 	for a := range hedge.Answers(ctx, others, func(ctx context.Context, m ring.Member) *answer {
 		a := &answer{from: m.ID}
 		b, err := ask(ctx, m, body)
@@ -86,8 +97,14 @@ func (p *poll) add(from ring.NodeID, r *response) {
 		p.sound[ring.Replica{ID: id, Node: from}] = &s
 	}
 
+	if r.IsReplaced {
+		p.says[from] = verdict.Replaced
+	} else if !r.IsUnsure {
+		p.says[from] = verdict.Removed
+	}
+
 	newer, err := ring.Decode(r.Ring)
-	if err == nil && newer.Cluster() == p.ring.Cluster() && newer.Epoch() > p.ring.Epoch() {
+	if err == nil && p.ring.Doubt(newer) == "" && newer.Epoch() > p.ring.Epoch() {
 		p.ring = newer
 	}
 }
@@ -98,12 +115,8 @@ func (p *poll) findSound(rep ring.Replica) *verdict.Sound {
 
 func (p *poll) hasMajority() bool { return verdict.HasSoundMajority(p.ring, p.self, p.findSound) }
 
-// findObstacle returns the ops.Damage.Obstacle of a directory with these rebuilds, or "".
-func (p *poll) findObstacle(rebuilds []store.Rebuild) string {
-	var times []time.Time
-	for _, r := range rebuilds {
-		times = append(times, r.At)
-	}
+// addTo returns the facts with what the members have said.
+func (p *poll) addTo(f verdict.Facts) verdict.Facts {
 	mayBeSound := func(rep ring.Replica) *verdict.Sound { // once all answer, and all changes end
 		if p.findSound(rep) == nil && p.decided[rep.Node] {
 			return nil
@@ -111,13 +124,28 @@ func (p *poll) findObstacle(rebuilds []store.Rebuild) string {
 		return &verdict.Sound{}
 	}
 
-	switch {
-	case !verdict.HasSoundMajority(p.ring, p.self, mayBeSound):
-		return ops.NoSoundMajority
-	case verdict.IsWornOut(times, time.Now()):
-		return ops.WornOut
-	case !p.hasMajority():
-		return ops.SilentPeers
+	f.Standing = verdict.StandingOf(p.ring, p.self, p.says)
+	if p.hasMajority() {
+		f.Replicas = verdict.Enough
+	} else if !verdict.HasSoundMajority(p.ring, p.self, mayBeSound) {
+		f.Replicas = verdict.TooFew
 	}
-	return ""
+	return f
+}
+
+func isWornOut(rebuilds []store.Rebuild) bool {
+	var times []time.Time
+	for _, r := range rebuilds {
+		times = append(times, r.At)
+	}
+	return verdict.IsWornOut(times, time.Now())
+}
+
+// obstacles has the ops.Damage.Obstacle for each reason not to rebuild.
+var obstacles = map[verdict.Reason]string{
+	verdict.Unconfirmed:     ops.Unconfirmed,
+	verdict.NoMemberFile:    ops.NoMemberFile,
+	verdict.NoSoundMajority: ops.NoSoundMajority,
+	verdict.WornOut:         ops.WornOut,
+	verdict.SilentPeers:     ops.SilentPeers,
 }

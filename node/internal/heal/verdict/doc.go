@@ -1,2 +1,3 @@
-// Package verdict decides whether a damaged node may give its copy up. It only computes.
+// Package verdict decides what a node does with its data directory: serve, wait, rebuild it, join
+// as a new node, or refuse to run. It only computes.
 package verdict

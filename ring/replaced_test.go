@@ -1,0 +1,24 @@
+package ring
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestListOfReplacedNodesKeepsTheNewestThatWereMeantToStay(t *testing.T) {
+	q := NewSequencer(SequencerConfig{})
+	for id := range NodeID(maxReplaced + 2) {
+		q.noteReplaced(Member{ID: id + 1, State: Up})
+	}
+	q.noteReplaced(Member{ID: 9999, State: Leaving})
+
+	before := q.Replaced()
+	if len(before) != maxReplaced || before[0] != 3 || slices.Contains(before, 9999) {
+		t.Fatalf("got %d entries, from %v to %v", len(before), before[0], before[len(before)-1])
+	}
+
+	q.KeepOut(3)
+	if q.Replaced()[0] != 4 || before[0] != 3 {
+		t.Errorf("the list begins with %v, and the driver's with %v", q.Replaced()[0], before[0])
+	}
+}
