@@ -72,6 +72,8 @@ type Gossip struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 
+	listConfig *memberlist.Config // of list
+
 	mu      sync.Mutex
 	meta    Meta
 	members map[ring.NodeID]Member
@@ -125,6 +127,7 @@ func begin(cfg Config) (*Gossip, error) {
 			trying:   make(map[string]bool),
 			tried:    make(map[string]bool),
 			resolved: make(map[string][]string),
+			answers:  make(map[string]Seed),
 			allTried: make(chan struct{}),
 		},
 	}
@@ -132,6 +135,7 @@ func begin(cfg Config) (*Gossip, error) {
 	if err != nil {
 		return nil, bindError(cfg.Bind, err)
 	}
+	g.listConfig = mc
 	if g.list, err = memberlist.Create(mc); err != nil {
 		if mc.Transport != nil && cfg.Transport == nil {
 			err = errors.Join(err, mc.Transport.Shutdown())
@@ -194,13 +198,14 @@ func (g *Gossip) ViewOf(id ring.NodeID) View {
 func (g *Gossip) JoinError() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.alone() {
+	if !g.alone() || len(g.join.answers) > 0 {
 		return nil
 	}
 	return g.join.err
 }
 
-// Foreign returns the last refusal of a node from another cluster, or nil.
+// Foreign returns the last refusal of a node from another cluster, or nil. If this node has a
+// cluster name, only nodes of that name count: the others are neighbours, and no reason to stop.
 func (g *Gossip) Foreign() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -247,8 +252,16 @@ func (g *Gossip) spread(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-g.told:
+			seeds := g.takeOwnSeeds()
+
 			// An error means that the update was not sent in time. It is still being spread.
 			_ = g.list.UpdateNode(100 * time.Millisecond)
+
+			// Members without this node's name accept it only now that it announces their cluster.
+			// If an attempt fails, rejoin repeats it.
+			for _, addr := range seeds {
+				go func() { _, _ = g.list.Join([]string{addr}) }()
+			}
 		}
 	}
 }
@@ -383,13 +396,18 @@ func (g *Gossip) admits(n *memberlist.Node) error {
 	if err != nil {
 		return err
 	}
+	if err := g.checkName(theirs); err != nil {
+		return err
+	}
 	if theirs.Meta.Cluster.IsZero() {
 		return nil
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if err := g.foreignTo(theirs); err != nil {
-		g.foreign = err
+		if name := g.meta.ClusterName; name == "" || name == theirs.Meta.ClusterName {
+			g.foreign = err
+		}
 		// The node may be in view from a time when it had no cluster. memberlist keeps that old
 		// metadata.
 		if _, ok := g.members[theirs.ID]; ok {
@@ -414,12 +432,17 @@ func (g *Gossip) foreignTo(theirs Member) error {
 	for _, m := range g.members {
 		if ours := m.Meta.Cluster; m.ID != theirs.ID && !ours.IsZero() &&
 			ours != theirs.Meta.Cluster {
-			return fmt.Errorf("--join leads to two clusters: node %s at %s belongs to %s, "+
-				"and node %s at %s to %s: list only nodes of one cluster", m.ID, m.Gossip, ours,
-				theirs.ID, theirs.Gossip, theirs.Meta.Cluster)
+			return TwoClustersError(m, theirs)
 		}
 	}
 	return nil
+}
+
+// TwoClustersError says that a new node cannot choose between the clusters of a and b.
+func TwoClustersError(a, b Member) error {
+	return fmt.Errorf("--join leads to two clusters: node %s at %s belongs to %s, "+
+		"and node %s at %s to %s: list only nodes of one cluster", a.ID, a.Gossip, a.Meta.Cluster,
+		b.ID, b.Gossip, b.Meta.Cluster)
 }
 
 // member returns what memberlist knows about a node.

@@ -232,6 +232,7 @@ func FuzzDecodeMeta(f *testing.F) {
 		f.Fatal(err)
 	}
 	f.Add(b)
+	f.Add(append(bytes.Clone(b), "\x04shop\x03"...))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)

@@ -40,6 +40,7 @@ type joiner struct {
 	contested time.Time       // when another node last had an old address of this one
 
 	resolved map[string][]string // the numeric addresses of each seed
+	answers  map[string]Seed     // by numeric address; see Seeds
 }
 
 // SeedsTried returns a channel that is closed when every seed has answered or failed to answer
@@ -115,11 +116,12 @@ func (g *Gossip) warnAlone(err error) {
 // keeps only their texts.
 var hungUp = regexp.MustCompile(`(EOF|connection reset by peer|broken pipe)$`)
 
-// settled reports whether this node is in touch with others and they have its present address.
+// settled reports whether this node is in touch with others and they have its present address. A
+// node that seeks a name is not: its view does not show what becomes of its seeds.
 func (g *Gossip) settled() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return !g.alone() && time.Since(g.join.contested) > 2*joinAlone
+	return !g.alone() && !g.meta.seeksName() && time.Since(g.join.contested) > 2*joinAlone
 }
 
 // alone reports whether no other member is in view. The caller must hold the lock.
@@ -149,7 +151,8 @@ func (g *Gossip) targets() []string {
 	contested := time.Since(g.join.contested) <= 2*joinAlone
 	var out []string
 	for _, a := range known {
-		if g.join.trying[a] || g.inView(a) && !contested || a == g.addr {
+		evenInView := contested || g.meta.seeksName() && slices.Contains(g.cfg.Seeds, a)
+		if g.join.trying[a] || g.inView(a) && !evenInView || a == g.addr {
 			continue
 		}
 		if len(g.join.trying) == joinAtOnce {
@@ -175,10 +178,9 @@ func (g *Gossip) inView(addr string) bool {
 // that a silent one does not delay the others.
 func (g *Gossip) try(ctx context.Context, target string) {
 	addrs, err := resolve(ctx, target)
-	if slices.Contains(g.cfg.Seeds, target) {
-		g.mu.Lock()
-		g.join.resolved[target] = addrs
-		g.mu.Unlock()
+	isSeed := slices.Contains(g.cfg.Seeds, target)
+	if isSeed {
+		g.noteResolved(target, addrs)
 	}
 	errs := make([]error, len(addrs))
 	var wg sync.WaitGroup
@@ -186,8 +188,13 @@ func (g *Gossip) try(ctx context.Context, target string) {
 		g.mu.Lock()
 		// A seed's name may resolve to this node or to a member in view.
 		skip := a != target && (a == g.addr || g.inView(a))
+		seeksName := g.meta.seeksName()
 		g.mu.Unlock()
-		if !skip {
+
+		switch {
+		case isSeed && seeksName && a != g.addr:
+			wg.Go(func() { errs[i] = g.trySeed(a) })
+		case !skip:
 			wg.Go(func() { _, errs[i] = g.list.Join([]string{a}) })
 		}
 	}
@@ -198,7 +205,7 @@ func (g *Gossip) try(ctx context.Context, target string) {
 	if err = errors.Join(append(errs, err)...); err != nil {
 		g.join.err = err
 	}
-	if slices.Contains(g.cfg.Seeds, target) && !g.join.tried[target] {
+	if isSeed && !g.join.tried[target] {
 		g.join.tried[target] = true
 		g.checkTried()
 	}

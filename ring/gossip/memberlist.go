@@ -137,7 +137,9 @@ func (d delegate) NotifyMerge(peers []*memberlist.Node) error {
 		if err == nil && !m.Meta.Cluster.IsZero() {
 			return nil
 		}
-		refused = errors.Join(refused, err)
+		if !errors.Is(err, errApart) { // it says nothing of the other nodes in the state
+			refused = errors.Join(refused, err)
+		}
 	}
 	d.g.reportRefusal(peers)
 	return refused

@@ -26,6 +26,8 @@ type Meta struct {
 	// AllRead is one more than the Formats that all members of its cluster read, as far as the node
 	// knows. It is 0 if the node cannot tell.
 	AllRead uint8
+	// ClusterName is its --cluster-name. Versions before 0.6.0 have none.
+	ClusterName string
 }
 
 const metaFormat = 1
@@ -33,8 +35,21 @@ const metaFormat = 1
 var errMeta = errors.New("gossip: cannot read metadata")
 
 // encode returns the metadata in binary form: format, cluster, uvarints, strings with a length
-// byte, Formats and AllRead.
+// byte, Formats and AllRead. A node with a cluster name appends the name and Expect.
 func (m Meta) encode() ([]byte, error) {
+	if err := CheckClusterName(m.ClusterName); err != nil {
+		return nil, fmt.Errorf("gossip: cluster name: %w", err)
+	}
+
+	// Versions without names read 0 for Expect. Otherwise they would count this node as a founder,
+	// and wait for it forever.
+	var named []byte
+	if m.ClusterName != "" {
+		named = append([]byte{byte(len(m.ClusterName))}, m.ClusterName...)
+		named = binary.AppendUvarint(named, uint64(m.Expect))
+		m.Expect = 0
+	}
+
 	b := append([]byte{metaFormat}, m.Cluster[:]...)
 	for _, v := range [...]uint64{uint64(m.Boot), uint64(m.Epoch), uint64(m.Expect),
 		uint64(m.Shards), uint64(m.Replicas)} {
@@ -47,6 +62,7 @@ func (m Meta) encode() ([]byte, error) {
 		b = append(append(b, byte(len(s))), s...)
 	}
 	b = append(b, m.Formats, m.AllRead)
+	b = append(b, named...)
 	if len(b) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf(
 			"gossip: metadata of %d bytes; at most %d fit: pass a shorter --advertise-listen",
@@ -89,5 +105,25 @@ func decodeMeta(b []byte) (m Meta, err error) {
 	if len(b) > 1 {
 		m.AllRead = b[1]
 	}
-	return m, nil
+	if len(b) > 2 && b[2] > 0 {
+		err = m.decodeName(b[2:])
+	}
+	return m, err
+}
+
+// decodeName decodes what a node with a cluster name appends.
+func (m *Meta) decodeName(b []byte) error {
+	end := 1 + int(b[0])
+	if end > len(b) {
+		return errMeta
+	}
+
+	name := string(b[1:end])
+	expect, n := binary.Uvarint(b[end:])
+	if n <= 0 || CheckClusterName(name) != nil {
+		return errMeta
+	}
+	m.ClusterName = name
+	m.Expect = int(expect & 0xffff)
+	return nil
 }
