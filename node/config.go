@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -82,6 +83,11 @@ type Config struct {
 	// BootstrapExpect nodes that list each other form one cluster. Default: 1 without Join; with
 	// Join 0, which never forms a cluster.
 	BootstrapExpect int
+	// ClusterName keeps a new node out of other clusters: 1 to 63 letters, digits, dots, dashes and
+	// underscores. The node forms a cluster only with nodes of that name. It joins a cluster of that
+	// name, or else an unnamed one that Join reaches. A member stays in its cluster whatever the
+	// name, so a rolling restart changes it. Default: none; the node joins any cluster that it meets.
+	ClusterName string
 	// Zone names the nodes that may fail together, such as those of one data center: 1 to 63
 	// letters, digits, dots and dashes. Once all members have one, the copies of each shard are
 	// spread over the zones, and a node without one cannot join. Default: the node's last zone, or
@@ -224,6 +230,9 @@ func (c *Config) fill() error {
 	}
 	if err := ring.CheckZone(c.Zone); c.Zone != "" && err != nil {
 		return fmt.Errorf("--zone %q: %w", c.Zone, err)
+	}
+	if err := gossip.CheckClusterName(c.ClusterName); err != nil {
+		return fmt.Errorf("--cluster-name %q: %w", c.ClusterName, err)
 	}
 	if err := c.checkBackup(); err != nil {
 		return err

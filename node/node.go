@@ -367,6 +367,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		CheckFormat: func(f ring.Format) error { return n.known.checkFormat(f) },
 		Build:       n.build,
 		Expect:      n.cfg.BootstrapExpect,
+		ClusterName: n.cfg.ClusterName,
 		Classes:     classes,
 		Described:   slices.DeleteFunc(slices.Clone(described), isFamily),
 		Stock:       n.cfg.Stock,

@@ -140,6 +140,8 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 			Shards:   n.cfg.Shards,
 			Replicas: n.cfg.Replicas,
 			Timing:   n.cfg.Timing,
+
+			ClusterName: n.cfg.ClusterName,
 		},
 	}
 	if n.cfg.Switch != nil {
@@ -178,10 +180,13 @@ func (n *Node) join(ctx context.Context) error {
 				Shards:   n.cfg.Shards,
 				Replicas: n.cfg.Replicas,
 				Timing:   n.cfg.Timing,
+				Name:     n.cfg.ClusterName,
 			},
 			Gossip: n.known.gossip.Load(),
 			Ask:    p.AskAt,
-			Join: func(ctx context.Context, addrs []string) (bool, error) {
+			Join: func(ctx context.Context, via gossip.Member) (bool, error) {
+				a.Via = via.ID
+				addrs := []string{via.Meta.Listen}
 				return control.Join(ctx, n.engine, component(n.log, "control"), a, addrs, p)
 			},
 		})

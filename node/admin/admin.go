@@ -107,6 +107,7 @@ type Config struct {
 	Version     string
 	Build       *build.Build // of the node's program
 	Expect      int          // --bootstrap-expect
+	ClusterName string       // --cluster-name
 	Classes     []actor.Class
 	Described   []actor.Class // the subset that operators see
 	Stock       []string      // names of the classes that the program has without asking for them

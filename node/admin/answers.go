@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -44,6 +45,8 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 			Disk:    diskTrouble(a.cfg.Data.Disk()),
 			Build:   a.cfg.Build.Program,
 			Zone:    a.zone(),
+
+			ClusterName: a.cfg.ClusterName,
 		},
 		Classes: a.cfg.Build,
 		Backup:  a.backup(),
@@ -142,6 +145,10 @@ func (a *Admin) status(ctx context.Context) (*Status, error) {
 	}
 	s := statusOf(r, answers)
 	s.Setup = marked
+	s.ClusterName = a.cfg.ClusterName
+	for _, n := range s.Nodes {
+		s.ClusterName = cmp.Or(s.ClusterName, n.ClusterName)
+	}
 	return s, nil
 }
 

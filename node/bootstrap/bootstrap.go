@@ -44,7 +44,7 @@ type Bootstrap struct {
 	mu      sync.Mutex
 	founder *founding.Founder  // nil before Run, and once this node has joined a cluster
 	cluster *founding.Proposal // the founding proposal; nil if this node is not a founder
-	joining bool               // gossip shows a cluster, and this node asks to be admitted
+	joining bool               // this node asks to be admitted, or still looks for a cluster
 	formed  chan struct{}      // closed once there is a cluster
 }
 

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ const (
 	// seedsTime is how long a node waits for silent seeds before it joins the cluster of the
 	// others.
 	seedsTime = time.Second
+	// nameTime is how long a node with a name waits for silent seeds before it forms a cluster, or
+	// joins one without a name. A slow seed may belong to a better one.
+	nameTime = 5 * time.Second
 
 	logPause  = time.Second     // between two log lines about what the node waits for
 	logRepeat = 2 * time.Minute // between two equal ones
@@ -29,6 +33,7 @@ const (
 type Gossip interface {
 	View() gossip.View
 	Changed() <-chan struct{}
+	Seeds() []gossip.Seed
 	SeedsTried() <-chan struct{}
 	JoinError() error
 	Foreign() error
@@ -43,9 +48,8 @@ type Config struct {
 	Self   founding.Candidate
 	Gossip Gossip
 	Ask    Ask
-	// Join asks the nodes at addrs, which have a cluster, to admit this node. joined is false if it
-	// should ask again later.
-	Join func(ctx context.Context, addrs []string) (joined bool, err error)
+	// Join asks a member of a cluster to admit this node. joined is false if it cannot do so now.
+	Join func(ctx context.Context, via gossip.Member) (joined bool, err error)
 }
 
 // run is one call of Run.
@@ -101,16 +105,26 @@ func (b *Bootstrap) Run(ctx context.Context, cfg Config) error {
 
 // step advances the protocol with the current gossip view.
 func (r *run) step(ctx context.Context) error {
+	// The order matters: a seed that counts as tried has left its answer.
+	mayJoin := r.hasAwaitedSeeds(seedsTime)
+	maySettle := r.hasAwaitedSeeds(nameTime)
 	seen, members := r.candidates()
+	seeds := r.Gossip.Seeds()
+	chosen := chooseCluster(r.Self.Name, members, seeds)
+	isEarly := !chosen.isFinal && !maySettle
+
 	r.mu.Lock()
 	if r.cluster != nil || r.founder == nil { // formed is closed
 		r.mu.Unlock()
 		return nil
 	}
 	promised := r.founder.Promised()
-	if r.joining = len(members) > 0 && !promised; r.joining {
+	if r.joining = (len(chosen.members) > 0 || isEarly) && !promised; r.joining {
 		r.mu.Unlock()
-		return r.join(ctx, members)
+		if isEarly || !mayJoin {
+			return nil
+		}
+		return r.join(ctx, chosen)
 	}
 	actions := r.founder.See(seen)
 	err := r.store(actions)
@@ -118,13 +132,18 @@ func (r *run) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.waits.say(r.reason(seen, promised))
+
+	reason := r.reason(seen, promised)
+	if why := nameMismatch(r.Self.Name, seeds); why != "" {
+		reason += "; " + why
+	}
+	r.waits.say(reason)
 	r.send(ctx, actions)
 	return nil
 }
 
-// candidates returns the nodes without a cluster, and the addresses of those that have one.
-func (r *run) candidates() (seen []founding.Candidate, members []string) {
+// candidates returns the nodes without a cluster, and those that have one.
+func (r *run) candidates() (seen []founding.Candidate, members []gossip.Member) {
 	for _, m := range r.Gossip.View().Members {
 		switch {
 		case m.ID == r.Self.Member.ID:
@@ -140,40 +159,47 @@ func (r *run) candidates() (seen []founding.Candidate, members []string) {
 				Shards:   m.Meta.Shards,
 				Replicas: m.Meta.Replicas,
 				Timing:   m.Meta.Timing,
+				Name:     m.Meta.ClusterName,
 			})
 		default:
-			members = append(members, m.Meta.Listen)
+			members = append(members, m)
 		}
 	}
 	return seen, members
 }
 
-// join makes this node a member of the cluster that gossip shows. It waits until all seeds have had
-// the time to say which cluster they belong to. Otherwise a --join that names two clusters would go
-// unnoticed.
-func (r *run) join(ctx context.Context, addrs []string) error {
+// hasAwaitedSeeds reports whether all seeds have had the time to say which cluster they belong to.
+// Without that wait, a --join that names two clusters would go unnoticed.
+func (r *run) hasAwaitedSeeds(limit time.Duration) bool {
 	select {
 	case <-r.Gossip.SeedsTried():
+		return true
 	default:
-		if time.Since(r.began) <= seedsTime {
+		return time.Since(r.began) > limit
+	}
+}
+
+// join asks the members of the chosen cluster to admit this node, until one does.
+func (r *run) join(ctx context.Context, chosen choice) error {
+	if err := cmp.Or(r.Gossip.Foreign(), chosen.check()); err != nil {
+		return err
+	}
+
+	for _, m := range chosen.members {
+		joined, err := r.Join(ctx, m)
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		if joined {
+			r.mu.Lock()
+			r.founder = nil
+			close(r.formed)
+			r.mu.Unlock()
 			return nil
 		}
 	}
-	if err := r.Gossip.Foreign(); err != nil {
-		return err
-	}
-	joined, err := r.Join(ctx, addrs)
-	switch {
-	case err != nil || ctx.Err() != nil:
-		return err
-	case !joined:
-		r.waits.say("waiting to be admitted to the cluster that the seeds belong to")
-		return nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.founder = nil
-	close(r.formed)
+
+	r.waits.say("waiting to be admitted to the cluster that the seeds belong to")
 	return nil
 }
 
@@ -184,6 +210,9 @@ func (r *run) reason(seen []founding.Candidate, promised bool) string {
 		return "waiting for the other founders to agree"
 	case err != nil && len(seen) == 0:
 		return "waiting: no seed answers"
+	case r.Self.Expect == 0 && r.Self.Name != "":
+		return "waiting for a cluster named " + founding.QuoteName(r.Self.Name) +
+			"; this node has no --bootstrap-expect, so it does not form one itself"
 	case r.Self.Expect == 0:
 		return "waiting for the seeds' cluster to form; this node has --join but no " +
 			"--bootstrap-expect, so it does not form one itself"

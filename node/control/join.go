@@ -21,6 +21,9 @@ type Admission struct {
 	Zone     string      `msgpack:"zone,omitempty"`
 	// KnowsHolds is false for versions before 0.3.0.
 	KnowsHolds bool `msgpack:"knows_holds,omitempty"`
+	// Via is the only node that may receive the request; 0: any. Without it, a node of another
+	// cluster that has taken over the address would admit the new one.
+	Via ring.NodeID `msgpack:"-"`
 }
 
 // admitted answers an Admission.
@@ -44,7 +47,7 @@ func Join(
 		return false, err
 	}
 	for _, addr := range addrs {
-		b, err := peers.AskAt(ctx, addr, 0, requestAdmit, body)
+		b, err := peers.AskAt(ctx, addr, a.Via, requestAdmit, body)
 		if err == nil {
 			return true, enter(e, log, a.Member.ID, b)
 		}

@@ -46,6 +46,8 @@ type Status struct {
 	Rebalancing *Rebalancing `json:"rebalancing,omitempty" msgpack:"rebalancing,omitempty"`
 	// Setup says that the command setup has founded the cluster, or the one it was restored from.
 	Setup bool `json:"setup,omitempty" msgpack:"setup,omitempty"`
+	// ClusterName is the answering node's --cluster-name, or else that of another member.
+	ClusterName string `json:"cluster_name,omitempty" msgpack:"cluster_name,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.
@@ -69,6 +71,8 @@ type NodeStatus struct {
 	Certificate string `json:"certificate,omitempty" msgpack:"certificate,omitempty"`
 	// Zone is empty if the node has none, or if it is silent and its zone is not known.
 	Zone string `json:"zone,omitempty" msgpack:"zone,omitempty"`
+	// ClusterName is the node's --cluster-name; empty if it has none, or is silent.
+	ClusterName string `json:"cluster_name,omitempty" msgpack:"cluster_name,omitempty"`
 
 	// Messages of the node's objects: those that wait, and those delivered since it started. They
 	// tell an export whether any were under way.

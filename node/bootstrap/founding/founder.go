@@ -16,6 +16,7 @@ type Candidate struct {
 	Shards   int
 	Replicas int
 	Timing   string
+	Name     string // its --cluster-name
 }
 
 // Proposal describes a cluster to be formed. ID becomes the cluster's ID.
@@ -26,6 +27,8 @@ type Proposal struct {
 	Shards   int            `msgpack:"shards"`
 	Replicas int            `msgpack:"replicas"`
 	Timing   string         `msgpack:"timing"`
+	// Name is the proposer's --cluster-name. It counts only until the cluster exists.
+	Name string `msgpack:"name,omitempty"`
 }
 
 // Outcome is how a proposal ended, as its proposer says.
@@ -121,6 +124,7 @@ func (f *Founder) propose(seen []Candidate) []Action {
 		Shards:   f.self.Shards,
 		Replicas: f.self.Replicas,
 		Timing:   f.self.Timing,
+		Name:     f.self.Name,
 	}
 	for _, c := range group[:f.self.Expect] {
 		p.Members = append(p.Members, c.Member)
@@ -199,6 +203,7 @@ func (f *Founder) Promise(p *Proposal) (refusal string, actions []Action) {
 		Shards:   p.Shards,
 		Replicas: p.Replicas,
 		Timing:   p.Timing,
+		Name:     p.Name,
 	}
 	if why := f.Mismatch(c); why != "" {
 		return why, nil
@@ -237,6 +242,14 @@ func (f *Founder) Outcome(id ring.ClusterID) Outcome {
 	return OutcomePending
 }
 
+// QuoteName returns a --cluster-name as messages show it.
+func QuoteName(name string) string {
+	if name == "" {
+		return "not set"
+	}
+	return "'" + name + "'"
+}
+
 // Mismatch says why a candidate cannot form a cluster with this node, "" if it can.
 func (f *Founder) Mismatch(c Candidate) string {
 	var why []string
@@ -245,6 +258,7 @@ func (f *Founder) Mismatch(c Candidate) string {
 			why = append(why, fmt.Sprintf("%s is %v here and %v there", flag, mine, theirs))
 		}
 	}
+	differ("--cluster-name", QuoteName(f.self.Name), QuoteName(c.Name))
 	differ("--bootstrap-expect", f.self.Expect, c.Expect)
 	differ("--shards", f.self.Shards, c.Shards)
 	differ("--replicas", f.self.Replicas, c.Replicas)

@@ -25,12 +25,31 @@ type contact struct {
 
 func isRecent(t, now time.Time) bool { return now.Sub(t) < contactLife }
 
+// haveOtherNames reports whether all live members of two clusters have names, and none has a name
+// of the other cluster. Then a seed that leads to both misleads no new node.
+func haveOtherNames(view, theirs []gossip.Member, ours ring.ClusterID) bool {
+	compared := false
+	for _, m := range view {
+		if m.Meta.Cluster != ours {
+			continue
+		}
+		for _, n := range theirs {
+			if a, b := m.Meta.ClusterName, n.Meta.ClusterName; a == "" || b == "" || a == b {
+				return false
+			}
+			compared = true
+		}
+	}
+	return compared
+}
+
 // findOverlap decides whether the contact is a problem for the cluster with ring r. A contact alone
 // is none: otherwise any node with a wrong --join would raise an alert in a healthy cluster.
 func (c *contact) findOverlap(r *ring.Ring, view gossip.View,
 	now time.Time) (o ops.OtherCluster, overlaps bool) {
 	o.ID = c.cluster.String()
 	o.Expects = isRecent(c.dialed, now)
+	isNeighbour := haveOtherNames(view.Members, c.nodes, r.Cluster())
 	count := 0
 	for _, n := range c.nodes {
 		if slices.ContainsFunc(view.Members,
@@ -44,7 +63,7 @@ func (c *contact) findOverlap(r *ring.Ring, view gossip.View,
 		}
 		count++
 		o.Gossip = n.Gossip
-		if slices.Contains(c.seeds, n.Gossip) {
+		if slices.Contains(c.seeds, n.Gossip) && !isNeighbour {
 			o.Seeds = append(o.Seeds, n.Gossip)
 		}
 		for _, m := range r.Members() {
@@ -54,7 +73,7 @@ func (c *contact) findOverlap(r *ring.Ring, view gossip.View,
 		}
 	}
 	// After it has removed the lost member, the old cluster comes only through its --join.
-	o.Expects = o.Expects || count > len(r.Members())
+	o.Expects = o.Expects || count > len(r.Members()) && !isNeighbour
 	for _, m := range view.Members {
 		if _, member := r.Member(m.ID); member && o.Join == "" {
 			o.Join = m.Gossip
