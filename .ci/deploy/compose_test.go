@@ -31,7 +31,7 @@ func TestComposeStartsThreePrivateNodes(t *testing.T) {
 		}
 		checkGrace(t, name, grace)
 		for _, want := range []string{name + ":7421", "--bootstrap-expect=3",
-			"--data=/var/lib/ringfence/"} {
+			"--data=/var/lib/ringfence/", "--cluster-name=${COMPOSE_PROJECT_NAME}"} {
 			if !strings.Contains(strings.Join(s.Command, " "), want) {
 				t.Errorf("%s: %q lacks %s", name, s.Command, want)
 			}

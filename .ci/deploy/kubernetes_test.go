@@ -75,6 +75,16 @@ func TestKubernetes(t *testing.T) {
 	}
 	checkArgs(t, args)
 
+	isNamed := false
+	for _, v := range node.Env {
+		if slices.Contains(args, "--cluster-name=$("+v.Name+")") {
+			isNamed = v.ValueFrom.FieldRef.FieldPath == "metadata.namespace"
+		}
+	}
+	if !isNamed {
+		t.Error("the cluster is not named after its namespace")
+	}
+
 	// What selects pods finds these.
 	labels := set.Spec.Template.Labels
 	apart := pod.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].LabelSelector.MatchLabels

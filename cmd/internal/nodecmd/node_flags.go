@@ -56,6 +56,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.BootstrapExpect, "bootstrap-expect", 0,
 		"form a cluster with this many nodes that list each other in --join",
 	)
+	fl.StringVar(&f.cfg.ClusterName, "cluster-name", "",
+		"the cluster's `name`, which keeps a new node out of other clusters")
 	fl.BoolVar(&f.noBootstrap, "no-bootstrap", false,
 		"refuse an empty directory without --join, rather than form a cluster")
 	fl.StringVar(&f.cfg.Zone, "zone", "",

@@ -27,6 +27,7 @@ func (s *settings) namesFlag(name string) bool {
 
 func formatFlag(name, value string) []string {
 	switch {
+	case name == "cluster-name": // "true" is a name too
 	case value == "" || value == "true" || value == acme.DefaultDirectory:
 		return []string{"--" + name}
 	case name == "acme" || value == "false": // an optional value needs the =

@@ -118,11 +118,12 @@ func TestPermissionsCanBeTakenBack(t *testing.T) {
 	a, b, key := newServer(t), newServer(t), filepath.Join(t.TempDir(), "key")
 	check(t, os.WriteFile(key, []byte("the key of the models\n"), 0o600))
 	a.found("--", "--fetch-allow", "10.0.5.0/24", "--trusted-proxies", "127.0.0.0/8", "--ai-server",
-		"http://127.0.0.1:1/v1", "--ai-model", "a=b", "--ai-model", "c=d", "--ai-key-file", key)
+		"http://127.0.0.1:1/v1", "--ai-model", "a=b", "--ai-model", "c=d", "--ai-key-file", key,
+		"--cluster-name", "shop")
 	a.start()
 	succeeds(t, b.setup("--join", a.createNodeToken("b")))
 	says(t, b.read("ringfence.service"), "--trusted-proxies 127", "--ai-model a=b,c=d",
-		"--ai-key-file "+b.path("ai.key"))
+		"--ai-key-file "+b.path("ai.key"), "--cluster-name shop")
 	says(t, b.read("ai.key"), "the key of the models")
 
 	for _, s := range []*server{a, b} {
@@ -177,7 +178,8 @@ func TestSetupStopsNoNodeForFlagsThatItRefuses(t *testing.T) {
 	s.found()
 	unchanged := s.keepFiles()
 	for _, args := range []string{"--fetch-allow none,public", "--trusted-proxies 0.0.0.0/0",
-		"--zone=a/b", "--backup-keep 1h", "--web-tls /nowhere", "--data /nowhere"} {
+		"--zone=a/b", "--backup-keep 1h", "--web-tls /nowhere", "--data /nowhere",
+		"--cluster-name=a/b"} {
 		fails(t, s.setup(append([]string{"localhost", "--"}, strings.Fields(args)...)...),
 			"the node would not start")
 	}

@@ -50,6 +50,20 @@ func NewStatus(a *shell.App) *cobra.Command {
 	return c
 }
 
+// writeOtherNames lists the nodes that a change of the cluster's name has not reached, or reached
+// first.
+func writeOtherNames(w io.Writer, s *ops.Status) {
+	for _, n := range s.Nodes {
+		switch {
+		case n.ClusterName == s.ClusterName:
+		case n.ClusterName != "":
+			fmt.Fprintf(w, "node %s has --cluster-name %s\n", n.ID, cli.OnLine(n.ClusterName))
+		case n.State == "up": // a silent node's name is not known
+			fmt.Fprintf(w, "node %s has no --cluster-name\n", n.ID)
+		}
+	}
+}
+
 // writeStatus prints a status. If h is nil, it prints the problems that the status itself shows.
 func writeStatus(w io.Writer, s *ops.Status, h *ops.Health) error {
 	fmt.Fprintf(
@@ -61,7 +75,11 @@ func writeStatus(w io.Writer, s *ops.Status, h *ops.Health) error {
 		fmt.Fprintf(w, "  tolerates_zones %d", s.ToleratesZones)
 		zone = func(name string) string { return cli.OnLine(cmp.Or(name, "-")) + "\t" }
 	}
+	if s.ClusterName != "" {
+		fmt.Fprintf(w, "  name %s", cli.OnLine(s.ClusterName))
+	}
 	fmt.Fprintln(w)
+	writeOtherNames(w, s)
 	if s.Setup {
 		fmt.Fprintln(w, "founded by setup, with its defaults for Workers")
 	}

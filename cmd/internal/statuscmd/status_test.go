@@ -82,6 +82,24 @@ func TestStatusShowsZones(t *testing.T) {
 	}
 }
 
+func TestStatusShowsTheNameAndWhoLacksIt(t *testing.T) {
+	s := &ops.Status{ClusterName: "shop", Nodes: []ops.NodeStatus{
+		{ID: "1", State: "up", ClusterName: "shop"},
+		{ID: "2", State: "up", ClusterName: "store"},
+		{ID: "3", State: "up"},
+		{ID: "4", State: "dead"},
+	}}
+	var b strings.Builder
+	if err := writeStatus(&b, s, &ops.Health{OK: true}); err != nil {
+		t.Fatal(err)
+	}
+
+	want := "  name shop\nnode 2 has --cluster-name store\nnode 3 has no --cluster-name\nID"
+	if !strings.Contains(b.String(), want) {
+		t.Errorf("the status lacks %q:\n%s", want, b.String())
+	}
+}
+
 func TestStatusNamesFullDisks(t *testing.T) {
 	var out strings.Builder
 	s := ops.Status{Nodes: []ops.NodeStatus{{ID: "1f", Disk: "the disk is nearly full"},

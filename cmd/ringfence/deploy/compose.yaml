@@ -10,6 +10,7 @@ x-node: &node
     - --listen=0.0.0.0:7420
     - --join=node1:7421,node2:7421,node3:7421
     - --bootstrap-expect=3
+    - --cluster-name=${COMPOSE_PROJECT_NAME} # on a shared network, node1 names other stacks too
   environment:
     RINGFENCE_TOKEN: ${RINGFENCE_TOKEN:?set it to the admin token}
   restart: unless-stopped

@@ -117,6 +117,7 @@ spec:
             - --advertise-listen=$(POD_IP)
             - --join=ringfence-nodes:7421
             - --bootstrap-expect=3 # stays when you add nodes
+            - --cluster-name=$(POD_NAMESPACE) # a new pod may get another cluster's old address
             # - --zone=$(ZONE) # ZONES
             # - --backup=$(BACKUP_URL) # BACKUP
           # envFrom: [{secretRef: {name: ringfence-backup}}] # BACKUP
@@ -124,6 +125,9 @@ spec:
             - name: POD_IP
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.namespace}
             # - name: ZONE # ZONES
             #   valueFrom: # ZONES
             #     fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"} # ZONES
