@@ -116,6 +116,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
 		Processes:      processes{n},
+		Code:           codeOf(classes, cfg.Workers),
 		Measured:       n.times.Event,
 		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },

@@ -60,6 +60,25 @@ func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
 	return deploy.NewService(forWorkers{n}, n.cfg.Workers, inGo, reserved)
 }
 
+// codeOf returns host.Options.Code for a program with these classes. workers may be nil.
+func codeOf(classes []actor.Class, workers *deploy.Follower) func(actor.ID) host.Code {
+	inGo := map[string]bool{}
+	for _, c := range classes {
+		inGo[c.Name()] = !binding.IsStoreClass(c.Name())
+	}
+
+	return func(id actor.ID) host.Code {
+		isTrigger := id.Class == binding.ClassQueue || id.Class == binding.ClassCron
+		switch {
+		case inGo[id.Class]:
+			return host.Code{}
+		case workers == nil, binding.IsStoreClass(id.Class) && !isTrigger:
+			return host.Code{Builtin: true}
+		}
+		return host.Code{Deployed: true, Version: workers.VersionOf(id)}
+	}
+}
+
 func (n *Node) warnOfWorkers() {
 	if n.cfg.Workers != nil && n.cfg.TLS == "" && !onLoopback(n.ln.Addr().String()) {
 		n.security.log.Warn("anyone who reaches this node can run code on it, and read the "+

@@ -54,6 +54,7 @@ func (r *run) admitCode(repeated bool) ending {
 	s, f := r.s, findings{Facts: admission.Repeated.If(repeated)}
 	if !s.probation.none.Load() {
 		f.err = instanceOf(r.a).workFailed(s.loadCrashes())
+		s.reviewVersion(r.Object)
 		s.mu.Lock()
 		if x := s.probation.records[r.Object]; x != nil {
 			f.crash = new(x.Record)
@@ -112,10 +113,13 @@ func (r *run) admit(f *findings) ending {
 		}
 		err = closedError(r.Object)
 	case admission.RefuseQuarantined:
-		if al, ok := r.kind.(*alarmEvent); ok {
-			al.await(f.crash.Until - nowMilli())
+		// As a failure, the schedule of a workflow would wait for its retry after a deployment.
+		_, isAlarm := r.kind.(*alarmEvent)
+		if due, ok := r.kind.(dueKind); ok && (isAlarm || r.s.h.codeOf(r.Object).Deployed) {
+			due.await(f.crash.Until - nowMilli())
 		}
-		err = refused(actor.CodeQuarantined, r.Object, "%s", quarantineText(r.Object, f.crash))
+		err = refused(actor.CodeQuarantined, r.Object, "%s",
+			r.s.h.quarantineText(r.Object, f.crash))
 	case admission.RefuseImporting:
 		err = overloaded(r.Object, "an import has stored only a part of the object; "+
 			"if the import has ended, repeat it or delete the object")

@@ -79,6 +79,8 @@ type Options struct {
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
+	// Code says whose code an object runs, for its quarantine. It must take no lock, and may be nil.
+	Code func(actor.ID) Code
 
 	// Measured is called for a sample of events, with how long each waited for its turn, ran, and
 	// waited until its reply could leave. If it is nil, nothing is measured. It must not block.

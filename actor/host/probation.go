@@ -67,6 +67,7 @@ func (s *ownedShard) beginProbation(r *run) error {
 		}
 		rec := x.Begin(s.lease.Token(), r.calledName())
 		rec.Crowded = r.slot.crowded
+		rec.Version = s.h.codeOf(r.Object).Version
 		rec.Process = (quarantine.Process{})
 		if s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
@@ -240,6 +241,11 @@ func (s *ownedShard) loadCrashes() error {
 			go s.awaitLife(p)
 		}
 	}
+	for id, x := range records {
+		if x.Quarantined(nowMilli()) && s.h.codeOf(id).Deployed {
+			go s.awaitVersion(id)
+		}
+	}
 	out := buf[:0]
 	if len(writes) > 0 { // if there is no room for them, the next owner finds the same deaths
 		out, _ = s.note(out, nil, writes...)
@@ -270,15 +276,15 @@ func (s *ownedShard) convict(records map[actor.ID]*crashRecord,
 }
 
 func (s *ownedShard) logQuarantine(id actor.ID, rec *quarantine.Record) {
-	s.h.log.Error("an object may end the process that runs it", "effect", quarantineText(id, rec),
-		"object", id, "method", rec.Method, "deaths", rec.Deaths)
+	s.h.log.Error("an object may end the process that runs it",
+		"effect", s.h.quarantineText(id, rec), "object", id, "method", rec.Method, "deaths", rec.Deaths)
 }
 
-func quarantineText(id actor.ID, rec *quarantine.Record) string {
+func (h *Host) quarantineText(id actor.ID, rec *quarantine.Record) string {
 	return "the object is quarantined until " +
 		"" + time.UnixMilli(rec.Until).UTC().Format(time.RFC3339) +
 		": nodes stopped answering while they ran " + id.Class + "." + rec.Method +
-		", which may have crashed them; if their logs show that, correct the class and deploy it"
+		", which may have crashed them; if their logs show that, " + h.codeOf(id).remedy()
 }
 
 // Quarantined is an object in quarantine. It does not run, because it may crash nodes.
@@ -305,7 +311,7 @@ func (h *Host) Quarantined() (out []Quarantined) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		for id, x := range s.probation.records {
-			if x.Quarantined(now) {
+			if x.WithVersion(h.codeOf(id).Version).Quarantined(now) {
 				out = append(out, Quarantined{id, x.Method, time.UnixMilli(x.Until)})
 			}
 		}

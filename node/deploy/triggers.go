@@ -3,6 +3,7 @@ package deploy
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
@@ -19,6 +20,21 @@ type triggerReporter interface{ DescribeTriggers() ops.WorkersTriggers }
 func (f *Follower) ListStable() []*program.Program {
 	if v := f.view.Load(); v != nil {
 		return v.stable
+	}
+	return nil
+}
+
+// triggeredBy returns the Program whose handler a cron or queue object runs, or nil.
+func (f *Follower) triggeredBy(id actor.ID) *program.Program {
+	consumes := func(b binding.Binding) bool {
+		return b.Kind == binding.Consumer && b.Target == id.Key
+	}
+
+	for _, p := range f.ListStable() {
+		if id.Class == binding.ClassCron && id.Key == p.Worker ||
+			id.Class == binding.ClassQueue && slices.ContainsFunc(p.External, consumes) {
+			return p
+		}
 	}
 	return nil
 }

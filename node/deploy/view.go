@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -178,6 +179,16 @@ func (f *Follower) ForObject(id actor.ID) *program.Program {
 		}
 	}
 	return nil
+}
+
+// VersionOf returns the ID of the version that a Durable Object, a workflow's run, a queue or a cron
+// trigger would run now. It is empty if the process knows none. It takes no lock.
+func (f *Follower) VersionOf(id actor.ID) string {
+	p := cmp.Or(f.ForObject(id), f.FindWorkflow(id.Class).Program, f.triggeredBy(id))
+	if p == nil {
+		return ""
+	}
+	return p.Version
 }
 
 // ForWorker implements program.Workers.

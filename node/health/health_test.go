@@ -72,6 +72,17 @@ func TestEqualProblemsAreOneFinding(t *testing.T) {
 	}
 }
 
+func TestAdviceForAQuarantineFitsTheClass(t *testing.T) {
+	for object, want := range map[string]string{"Job/a": "fix the method and deploy",
+		"RingfenceQueue/a": "fix the Worker's handler", "RingfenceD1/a": "smaller requests"} {
+		f := cluster("abc")
+		f.Status.Quarantined = []ops.Quarantined{{Object: object, Method: "Run"}}
+		if x := only(t, f); !strings.Contains(x.Advice, want) {
+			t.Errorf("%+v, want %q", x, want)
+		}
+	}
+}
+
 // TestAdviceForADeadNode: nothing is promised that the cluster cannot do.
 func TestAdviceForADeadNode(t *testing.T) {
 	for ids, want := range map[string]string{"ab": "majority is lost",

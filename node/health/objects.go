@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -133,9 +134,23 @@ func quarantined(f *Facts) (all []ops.Finding) {
 			"object %s does not run until %s: nodes stopped answering while its",
 			"objects %s do not run, the last until %s: nodes stopped answering while their")+
 			" method %s ran, which may have crashed them",
-			list(objects), stamp(last[key].Until), last[key].Method)})
+			list(objects), stamp(last[key].Until), last[key].Method),
+			Advice: quarantineAdvice(objects[0])})
 	}
 	return all
+}
+
+// quarantineAdvice is empty unless the object is a store, whose methods the user cannot fix.
+func quarantineAdvice(object string) string {
+	switch class, _, _ := strings.Cut(object, "/"); {
+	case class == binding.ClassQueue, class == binding.ClassCron:
+		return "if the logs of those nodes show a crash, fix the Worker's handler and deploy it; " +
+			"otherwise wait"
+	case binding.IsStoreClass(class):
+		return "wait; if the logs of those nodes show a crash, send this store smaller requests, " +
+			"or give the nodes more memory"
+	}
+	return ""
 }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -14,6 +14,7 @@ type Record struct {
 	Until   int64       // end of the quarantine
 	Program uint64      // the build for which Until holds; 0: unknown
 	Method  string      // the last method that ran on probation
+	Version string      // of the Worker whose code ran; empty: none, or not known yet
 
 	// Process runs the event. After Found it is the owner that counts as dead, or zero.
 	Process Process
@@ -91,7 +92,25 @@ func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died 
 func (r Record) Convict(method string, dead Process, program uint64, now int64) Record {
 	r.Deaths = max(r.Deaths+min(1, 255-r.Deaths), 3)
 	r.Method, r.Process = method, dead
+	r.Version = "" // that of an earlier probation would end this quarantine at once
 	r.Until, r.Program = now+duration(r.Deaths), program
+	return r
+}
+
+// WithVersion returns the record of an object in quarantine that would now run a version of its
+// Worker. Another version ends the quarantine, as another build does.
+//
+// A node that has just started knows no version. That is no change, or each crash would free its
+// cause. If such a node has written the record, the first version that becomes known is blamed.
+func (r Record) WithVersion(v string) Record {
+	if v == "" {
+		return r
+	}
+
+	if r.Version != "" && r.Version != v {
+		r.Until = 0
+	}
+	r.Version = v
 	return r
 }
 
@@ -132,7 +151,13 @@ func (r Record) Encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Node))
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Process.Boot))
 	b = append(b, r.Excused, encodeBool(r.Outside), encodeBool(r.Crowded))
-	return binary.BigEndian.AppendUint64(b, uint64(r.Spared))
+	b = binary.BigEndian.AppendUint64(b, uint64(r.Spared))
+	if r.Version == "" {
+		return b
+	}
+
+	b = binary.AppendUvarint(b, uint64(len(r.Version)))
+	return append(b, r.Version...)
 }
 
 func encodeBool(v bool) byte {
@@ -163,6 +188,10 @@ func Decode(b []byte) (r Record, ok bool) {
 	}
 	if len(b) >= 3*8+3 { // those of 0.2.0 too
 		r.Crowded, r.Spared = b[18] != 0, int64(binary.BigEndian.Uint64(b[19:]))
+		b = b[3*8+3:]
+		if n, size := binary.Uvarint(b); size > 0 && n <= uint64(len(b)-size) {
+			r.Version = string(b[size:][:n])
+		}
 	}
 	return r, true
 }
