@@ -3,6 +3,7 @@ package host
 import (
 	"time"
 
+	"github.com/ringfence/ringfence/actor/host/internal/claim"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -28,8 +29,9 @@ const (
 // take them.
 type feed struct {
 	r       *run
-	unasked int  // bytes since the last look at the backup
-	isOpen  bool // it has submitted a batch, and not finished a fold since
+	claim   *claim.Claim // nil for the fold of an interrupted event
+	unasked int          // bytes since the last look at the backup
+	isOpen  bool         // it has submitted a batch, and not finished a fold since
 }
 
 // store submits a batch, and waits until it is applied.
@@ -46,6 +48,10 @@ func (f *feed) store(ws []shard.Write) error {
 
 	f.awaitStore()
 	r.paceBatch(bytes, nil)
+	if f.claim != nil {
+		r.s.h.withClaims(func(*claim.Queue) { f.claim.NoteStored(uint64(bytes)) })
+	}
+
 	f.isOpen = true
 	return r.store(ws)
 }

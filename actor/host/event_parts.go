@@ -12,7 +12,6 @@ import (
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/tenure"
-	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -26,6 +25,9 @@ type staging struct {
 	overflow *batch.Overflow
 	feed     feed
 	ended    bool
+
+	growth      *limit.Growth // nil until the event has lacked room
+	usesReserve bool          // it was admitted during a shortage, because it deletes
 }
 
 // errOverflow says that a batch cannot be submitted before its overflow is staged.
@@ -39,7 +41,7 @@ func (r *run) beginStaging() (*staging, []shard.Write, *actor.Error) {
 	}
 
 	st := &staging{Stage: parts.Stage{Object: r.Object, Name: rand.Uint64()}, r: r,
-		overflow: r.pending.Overflow, feed: feed{r: r}}
+		overflow: r.pending.Overflow, feed: feed{r: r, claim: &r.large.file.claim}}
 	for _, w := range st.Commit() {
 		r.pending.Add(w)
 	}
@@ -162,21 +164,13 @@ func (s *ownedShard) endLarge(out []tenure.Action, st *staging,
 func (st *staging) store(others []shard.Write) *actor.Error {
 	r, space := st.r, spacing{st.r}
 	r.waits()
-	disk := r.s.h.opts.measureDisk()
-	if space.isLimited() && !disk.AdmitsParts(uint64(st.overflow.Bytes())) {
-		if err := st.admitDeletion(others, disk); err != nil {
-			return err
-		}
-	}
 
-	fitsReplicas := false
 	for from := []byte(nil); ; {
 		// The other replicas may have less room than this one. After the commit it is too late.
-		if !fitsReplicas && space.applies() {
-			if err := st.admitDeletion(others, disk.AtReserve()); err != nil {
+		if from == nil || !st.usesReserve && space.applies() {
+			if err := st.awaitRoom(others); err != nil {
 				return err
 			}
-			fitsReplicas = true
 		}
 
 		ws, err := st.overflow.Part(from)
@@ -191,27 +185,6 @@ func (st *staging) store(others []shard.Write) *actor.Error {
 		}
 		from = parts.After(ws)
 	}
-}
-
-// admitDeletion refuses an event for which the disks have no room, unless it makes some.
-func (st *staging) admitDeletion(others []shard.Write, disk limit.Disk) *actor.Error {
-	r := st.r
-	g, err := spacing{r}.measure(others, st.overflow)
-	if err != nil {
-		return st.explain(err)
-	}
-
-	if disk.AdmitsDeletion(g, uint64(st.overflow.Bytes())) {
-		return nil
-	}
-
-	r.s.h.counts.noSpace.Add(1)
-	e := noSpaceError(r.Object)
-	if g.Deletes {
-		e.Message = "cannot change so much at once: " + seam.NoSpace + ", so nothing was stored; " +
-			"delete less at a time, or enlarge the disks that `ringfence doctor` names"
-	}
-	return e
 }
 
 // explain returns the error of an event that could not store a batch, or nil.

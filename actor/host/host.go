@@ -188,6 +188,7 @@ type Host struct {
 	maybeClosed chan struct{} // capacity 1; see ClosedObjects
 
 	bucketIsDead atomic.Bool // see backupPatience
+	claims       claims
 
 	limiter limiter // limits events on probation
 	trials  trials

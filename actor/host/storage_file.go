@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/ringfence/ringfence/actor/host/internal/claim"
 	"github.com/ringfence/ringfence/actor/host/limit"
 )
 
@@ -16,10 +17,11 @@ var errFileFull = errors.New("no room for the temporary file of a large event")
 
 // overflowFile is the batch.File of an event. It vanishes when it is closed.
 type overflowFile struct {
-	opts *Options
-	file *os.File // nil until the first flush
-	size int64    // of file
-	tail []byte   // follows the file
+	h     *Host
+	claim claim.Claim // ends when the file is closed
+	file  *os.File    // nil until the first flush
+	size  int64       // of file
+	tail  []byte      // follows the file
 }
 
 // split returns how many of n bytes at off are in the file, and where the others are in the tail.
@@ -62,12 +64,17 @@ func (f *overflowFile) WriteAt(b []byte, off int64) (int, error) {
 
 func (f *overflowFile) flush() (err error) {
 	// A node ends if its log cannot be written, so an event must not take the last bytes.
-	if !f.opts.measureDisk().AdmitsFile(uint64(f.size), uint64(len(f.tail))) {
+	disk := f.h.opts.measureDisk()
+	var admitted bool
+	f.h.withClaims(func(q *claim.Queue) {
+		admitted = q.Grow(&f.claim, disk, uint64(f.size), uint64(len(f.tail)))
+	})
+	if !admitted {
 		return errFileFull
 	}
 
 	if f.file == nil {
-		if f.file, err = os.CreateTemp(f.opts.TempDir, ".event-*"); err != nil {
+		if f.file, err = os.CreateTemp(f.h.opts.TempDir, ".event-*"); err != nil {
 			return err
 		}
 		_ = os.Remove(f.file.Name()) // so that not even kill -9 leaves it behind
@@ -83,7 +90,9 @@ func (f *overflowFile) close() {
 		_ = f.file.Close()           // its content is not needed
 		_ = os.Remove(f.file.Name()) // Windows keeps the name of an open file
 	}
-	*f = overflowFile{opts: f.opts}
+
+	f.h.withClaims(func(q *claim.Queue) { q.Release(&f.claim, f.h.clock()) })
+	*f = overflowFile{h: f.h}
 }
 
 // measureDisk returns the space of the node's disk. If that is not known, there is plenty.

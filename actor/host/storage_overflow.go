@@ -43,7 +43,7 @@ type largeEvent struct {
 func (r *run) becomeLarge() *largeEvent {
 	if r.large == nil {
 		h := r.s.h
-		r.large = &largeEvent{until: h.clock() + overtime, file: overflowFile{opts: &h.opts},
+		r.large = &largeEvent{until: h.clock() + overtime, file: overflowFile{h: h},
 			ended: func() {}}
 		r.deeds.Or(isLarge)
 		if h.opts.LargeEvent != nil && !r.over {
