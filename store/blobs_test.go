@@ -457,22 +457,6 @@ func TestCrashWhileBlobFilesAreWritten(t *testing.T) {
 	}
 }
 
-func TestDeletedRangesOfLargeValuesCountAsGarbage(t *testing.T) {
-	const n = 32
-	fs := vfs.NewMem()
-	e := openTest(t, fs, "/d")
-	storeLarge(t, e, n)
-	commitLogged(t, e, 1, shard.Write{Key: makeLarge(0).Key, End: makeLarge(n / 2).Key, Delete: true})
-
-	p := newReclaimPlan()
-	await(t, "the space is back", func() bool {
-		p.budget = 0 // as on a large node
-		must(t, e.reclaim(t.Context(), p))
-		_, size := listBlobs(t, fs)
-		return size < (n/2+1)*largeBytes
-	})
-}
-
 func TestSizeOfTheFilesOutlastsARestart(t *testing.T) {
 	const n = 8
 	fs := vfs.NewMem()

@@ -53,6 +53,7 @@ func openDatabase(e *Engine, o *pebble.Options) (err error) {
 		err, e.db = errors.Join(err, e.db.Close()), nil
 		return err
 	}
+	e.space.opened, _ = dbOf(e).EstimateDiskUsage([]byte{spaceState}, lastKeyOf(spaceState))
 	c.mu.Lock()
 	c.opening = false
 	c.mu.Unlock()

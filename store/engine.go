@@ -75,7 +75,8 @@ type Options struct {
 	// Rescue is what Open may do about damage. By default it only remembers it.
 	Rescue Rescue
 
-	flushPatience time.Duration // for tests; 0 means flushPatience
+	flushPatience  time.Duration // for tests; 0 means flushPatience
+	baseLevelBytes int64         // for tests, so that little data has several levels
 }
 
 // Engine is a node's one Pebble database. It has the Raft logs, which are synced, and the state of
@@ -243,7 +244,7 @@ func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
 		WALBytesPerSync:             walBytesPerSync,
 		L0CompactionThreshold:       2,
 		L0StopWritesThreshold:       1000, // the log must not stall when compactions fall behind
-		LBaseMaxBytes:               64 << 20,
+		LBaseMaxBytes:               cmp.Or(opts.baseLevelBytes, 64<<20),
 		CompactionConcurrencyRange:  func() (int, int) { return 1, compactions },
 		EventListener: &pebble.EventListener{
 			DiskSlow: func(i vfs.DiskSlowInfo) {
@@ -323,11 +324,13 @@ type Disk struct {
 	Stalled     time.Duration // how long the WAL's present write or sync has taken, or 0
 	Reserve     uint64        // see Options.Reserve
 	Short       bool          // see PressureShort
+	Refusing    bool          // a snapshot waits for room: see ErrSnapshotTooLarge
 }
 
-// Low reports whether the disk will soon be full.
+// Low reports whether the disk will soon be full, or would be with a snapshot that it refuses.
+// Data that is set aside gives way then. Otherwise the snapshot would wait for the quarantine.
 func (d Disk) Low() bool {
-	return d.Free < d.Total/20 && d.Free < lowBytes || d.Free/2 < d.Reserve
+	return d.Free < d.Total/20 && d.Free < lowBytes || d.Free/2 < d.Reserve || d.Refusing
 }
 
 // lowBytes is enough free space on any disk: a twentieth of a large disk lasts for weeks.
@@ -342,6 +345,7 @@ func (e *Engine) Disk() Disk {
 	if usage, err := e.fs.GetDiskUsage(e.dir); err == nil && usage.TotalBytes > 0 {
 		d.Free, d.Total, d.Reserve = usage.AvailBytes, usage.TotalBytes, e.space.reserve.Load()
 		d.Short = e.Pressure() == PressureShort
+		d.Refusing = e.space.admissions.isRefusing()
 	}
 	return d
 }

@@ -27,6 +27,9 @@ type Install struct {
 	batch pebbleBatch
 	key   []byte
 	ended bool
+
+	offer      installOffer // see AdmitInstall
+	hasWritten bool
 }
 
 // NewInstall begins an installation. The group must have a replica here.
@@ -60,7 +63,7 @@ func (e *Engine) NewInstall(g ring.GroupID) (*Install, error) {
 
 func (i *Install) prefix() []byte { return appendDataPrefix(nil, i.g, i.rec.generation) }
 
-// Add adds a key. It copies the bytes.
+// Add adds a key. It copies the bytes. It returns ErrSnapshotTooLarge before the disk is full.
 func (i *Install) Add(key, value []byte) error {
 	if i.ended {
 		return ErrClosed
@@ -72,9 +75,8 @@ func (i *Install) Add(key, value []byte) error {
 	if i.batch.Len() < installChunk {
 		return nil
 	}
-	if s := &i.e.space; s.isTight() && i.e.disk.hasLess(s.floor.Load()) {
-		return errors.New("cannot store a snapshot: the disk is nearly full; delete data, or " +
-			"enlarge the disk")
+	if err := i.makeRoom(); err != nil {
+		return err
 	}
 	return i.flush()
 }
@@ -87,6 +89,8 @@ func (i *Install) flush() error {
 	}
 	defer i.e.gate.leave()
 	i.e.space.noteWritten(i.batch.Len())
+	i.e.space.admissions.noteWritten(i.g, uint64(i.batch.Len()))
+	i.hasWritten = true
 	if err := i.batch.Commit(pebble.NoSync); err != nil {
 		return err
 	}
@@ -124,7 +128,7 @@ func (i *Install) Committed(bool) {
 		i.e.log.Warn("cannot remove the data that a snapshot replaced; the next start removes it",
 			"group", i.g, "error", err)
 	}
-	i.end()
+	i.end(true)
 }
 
 // Abort discards the loaded data. It does nothing after a committed Stage or an earlier Abort.
@@ -132,17 +136,23 @@ func (i *Install) Abort() error {
 	if i.ended {
 		return nil
 	}
-	defer i.end()
+	defer i.end(false)
 	if !i.e.gate.enter() {
 		return nil // the next Open removes the data
 	}
 	defer i.e.gate.leave()
 	from := i.prefix()
-	return dbOf(i.e).DeleteRange(from, shard.PrefixEnd(from), pebble.NoSync)
+	err := dbOf(i.e).DeleteRange(from, shard.PrefixEnd(from), pebble.NoSync)
+	if i.hasWritten {
+		// No log changes with this deletion, so Reclaim would see no reason to flush it.
+		i.e.space.discarded.Store(true)
+	}
+	return err
 }
 
-func (i *Install) end() {
+func (i *Install) end(isInstalled bool) {
 	i.ended = true
+	i.e.space.admissions.noteEnd(i.g, isInstalled)
 	i.gs.installing.Store(false)
 	_ = i.batch.Close()
 }

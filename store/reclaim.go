@@ -82,7 +82,20 @@ func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
 	if p.isRacing() {
 		return e.dropJournal(ctx, now.first)
 	}
+
+	isDamaged := e.KnownDamage() != ""
+	if e.space.discarded.Swap(false) || p.wasDamaged && !isDamaged {
+		p.flushed = journalSpan{}
+	}
+	p.wasDamaged = isDamaged
 	flush := p.flush(now, idle)
+	if isDamaged { // a compaction would meet the damage, and fail in every round
+		if !flush {
+			return nil
+		}
+		return e.dropJournal(ctx, now.first)
+	}
+
 	if flush {
 		// Without room for the logs, the state may still have some to give.
 		if err := e.compactLogs(ctx, now.first); err != nil && !errors.Is(err, errNoRoom) {
@@ -93,6 +106,9 @@ func (e *Engine) reclaim(ctx context.Context, p *reclaimPlan) error {
 	if err != nil {
 		return err
 	}
+	// Pebble may have freed part of a deletion before the first round.
+	p.peak = max(p.peak, e.space.opened)
+	e.space.opened = 0
 	after := before
 	if p.rewrite(before, flush || idle) {
 		if before.layered {
@@ -158,6 +174,9 @@ func lastKeyOf(space byte) []byte { return []byte{space, 0xff, 0xff, 0xff, 0xff,
 func (e *Engine) compactData(ctx context.Context, cuts [][]byte) (skipped error) {
 	from := []byte{spaceState}
 	for _, to := range append(cuts, lastKeyOf(spaceState)) {
+		if e.KnownDamage() != "" {
+			break
+		}
 		size, err := dbOf(e).EstimateDiskUsage(from, to)
 		if err != nil {
 			return err
@@ -191,7 +210,7 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 	}
 	d.loose = e.measureBlobGarbage()
 	d.bytes, d.garbage = d.bytes+d.loose, d.loose
-	hasBlobs := dbOf(e).Metrics().BlobFiles.ValueSize > 0
+	var state []stateTable
 	piece, most := uint64(0), uint64(pieceBytes)
 	if disk := e.Disk(); disk.Total > 0 {
 		most = min(most, max(disk.Free/4, 1))
@@ -202,10 +221,11 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 				bytes.Compare(t.Smallest.UserKey, to) > 0 {
 				continue
 			}
+			state = append(state, stateTable{&t, level, level == len(levels)-1})
 			if level < len(levels)-1 {
 				d.layered = true
 				d.garbage += t.TableStats.PointDeletionsBytesEstimate +
-					measureDeletedRanges(e, &t, hasBlobs)
+					t.TableStats.RangeDeletionsBytesEstimate
 				continue
 			}
 			if piece >= most {
@@ -221,7 +241,13 @@ func (e *Engine) dataTables() (d dataTables, cuts [][]byte, err error) {
 			piece += size
 		}
 	}
-	return d, cuts, nil
+
+	if e.Pressure() == PressureShort { // any garbage goes, and must not wait for a measurement
+		return d, cuts, nil
+	}
+	share, err := measureDeletedShare(e, state)
+	d.garbage = max(d.garbage, d.loose+uint64(share*float64(d.bytes-d.loose)))
+	return d, cuts, err
 }
 
 // splitSpaces makes Pebble keep the shards' state in tables of its own. Otherwise a compaction of

@@ -17,8 +17,11 @@ const (
 
 	// garbageShare: data is rewritten at once if deletions cover one part in this many.
 	garbageShare = 10
-	// Pebble's estimate misses overwritten values, and large values among many small ones. So data
-	// is also rewritten without such evidence, as far as a budget of 1 GiB an hour allows.
+	// leftoverShare: Pebble frees some deleted data by itself, and the rest may be less than a
+	// garbageShare. That rest is rewritten too, unless it is below one part in this many.
+	leftoverShare = 100
+	// The estimate of the garbage misses overwritten values. So data is also rewritten without such
+	// evidence, as far as a budget of 1 GiB an hour allows.
 	budgetPerRound = (1 << 30) / uint64(time.Hour/reclaimRound)
 	budgetSaved    = 2 << 30 // at the start; more is saved only for data that is larger
 )
@@ -29,7 +32,7 @@ type journalSpan struct{ first, next uint64 }
 // dataTables describes the tables that hold the shards' state.
 type dataTables struct {
 	bytes   uint64
-	garbage uint64 // what deletions above the last level cover, by Pebble's estimate, and loose
+	garbage uint64 // about what deletions above the last level cover, and loose
 	layered bool   // some table is above the last level, so it may hide older values
 	loose   uint64 // the garbage in blob files, which no table refers to
 }
@@ -40,6 +43,9 @@ type reclaimPlan struct {
 	flushed journalSpan          // the journal at the last flush
 	waited  int                  // rounds in which a flush was put off
 	budget  uint64
+	peak    uint64 // the most live data since the last rewrite
+
+	wasDamaged bool // in the last round, which therefore compacted nothing
 
 	pressure Pressure
 	busy     bool // see trend.isBusy
@@ -93,15 +99,21 @@ func (p *reclaimPlan) rewrite(d dataTables, may bool) bool {
 	if !p.hurried {
 		p.budget = min(p.budget+budgetPerRound, max(budgetSaved, d.bytes))
 	}
+	live := d.bytes - min(d.bytes, d.garbage)
+	p.peak = max(p.peak, live)
+	hasShrunk := p.peak-live >= p.peak/garbageShare
+
 	switch {
 	case !may || !d.layered && d.loose == 0:
 		return false
 	case d.garbage >= d.bytes/garbageShare, p.pressure == PressureShort,
-		p.pressure == PressureTight && d.garbage >= leastReserve:
-		return true
+		p.pressure == PressureTight && d.garbage >= leastReserve,
+		hasShrunk && d.garbage >= d.bytes/leftoverShare:
 	case d.bytes <= p.budget && !p.hurried:
 		p.budget -= d.bytes
-		return true
+	default:
+		return false
 	}
-	return false
+	p.peak = live
+	return true
 }

@@ -28,6 +28,12 @@ type space struct {
 	// interrupt ends the wait of a round of Reclaim for its compactions; nil if there is none.
 	interrupt atomic.Pointer[context.CancelFunc]
 
+	admissions admissions
+	discarded  atomic.Bool // an aborted snapshot waits for a flush, which frees its data
+
+	samples map[uint64]*tableSamples // by table; only for Reclaim
+	opened  uint64                   // the size of the state at Open, until Reclaim takes it
+
 	trend trend // only for Open, and then for watchSpace
 
 	measure chan struct{} // wakes watchSpace; capacity 1

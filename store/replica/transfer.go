@@ -25,6 +25,9 @@ import (
 // value, repeated. The last chunk (end) is empty. The receiver loads the data beside its current
 // state, so both sides need little memory. On a slow link, the front of a data chunk's body goes
 // ahead in parts, unless the receiver is older than 0.3.0.
+//
+// The MsgSnap has the estimated size of the data in RejectHint, which Raft does not read in such a
+// message. Nodes up to 0.5.0 send no size, and ignore it.
 const (
 	chunkVersion = 1
 
@@ -199,7 +202,7 @@ func (d *Driver) begin(from ring.NodeID, c chunk) error {
 	if len(t.groups)+int(t.whole.Load()) >= incomingMax {
 		return ErrBusy
 	}
-	in, err := d.cfg.Engine.NewInstall(c.group)
+	in, err := d.cfg.Engine.AdmitInstall(c.group, msg.GetRejectHint())
 	if err != nil {
 		return err
 	}

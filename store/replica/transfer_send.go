@@ -109,7 +109,8 @@ type SnapshotSource struct {
 
 	msg    *raftpb.Message
 	state  *FrozenState
-	splits bool // the receiver knows chunkPart
+	splits bool      // the receiver knows chunkPart
+	sized  time.Time // when msg got its size
 
 	sizes  pace.Chunks
 	number uint64 // of the next chunk
@@ -138,6 +139,7 @@ func (s *SnapshotSource) Next() ([]byte, error) {
 		if err := s.awaitState(); err != nil {
 			return nil, err
 		}
+		s.announceSize()
 		return proto.MarshalOptions{}.MarshalAppend(append(b, chunkBegin), s.msg)
 	}
 	if len(s.unsent) == 0 {
@@ -154,6 +156,20 @@ func (s *SnapshotSource) Next() ([]byte, error) {
 	b, s.unsent = append(append(b, kind), s.unsent[:n]...), s.unsent[n:]
 	s.progress.Add(int64(n))
 	return b, nil
+}
+
+// sizeLifetime is how long a postponed snapshot keeps the estimate of its size.
+const sizeLifetime = 15 * time.Second
+
+// announceSize lets a receiver without room refuse the snapshot before its data is sent.
+func (s *SnapshotSource) announceSize() {
+	if time.Since(s.sized) < sizeLifetime {
+		return
+	}
+	if size, err := s.state.EstimateSize(); err == nil { // readKeys reports a failed read
+		s.msg.RejectHint = new(max(size, 1)) // 0 means unknown
+		s.sized = time.Now()
+	}
 }
 
 // awaitState has the driver freeze the state, and retries while that is unfit for a snapshot.
