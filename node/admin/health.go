@@ -244,6 +244,9 @@ func diskTrouble(d store.Disk) string {
 		return fmt.Sprintf("the disk is nearly full: %d MB of %d MB are free, too few for its "+
 			"reserve of %d MB, so shards with a majority on such disks refuse new data",
 			d.Free/1e6, d.Total/1e6, d.Reserve/1e6)
+	case d.Refusing:
+		return fmt.Sprintf("the disk has no room for a replica's snapshot: %d MB of %d MB are free",
+			d.Free/1e6, d.Total/1e6)
 	case d.Low() && d.Reserve > 0:
 		return fmt.Sprintf("the disk is nearly full: %d MB of %d MB are free, "+
 			"and new data may be refused below %d MB", d.Free/1e6, d.Total/1e6, d.Reserve/1e6)

@@ -349,6 +349,34 @@ func TestLogsForAnAbsentNodeYieldToFullDisks(t *testing.T) {
 	})
 }
 
+func TestNodeWithoutRoomGetsNoSnapshotUntilItsDiskGrows(t *testing.T) {
+	slowtest.Only(t)
+	runCrammed(t, 1, func(t *testing.T, c crammed) {
+		c.wantDone(c.call("a", "Exec", insertRows(60, 100_000)))
+		time.Sleep(3 * time.Minute) // the data is flushed, and the log has expired
+
+		m := c.newMember()
+		m.cfg.Join = c.seeds
+		c.leaveFree(10<<20, 1) // room for each chunk, so only the announced size can refuse
+		c.run(m)
+		time.Sleep(time.Minute)
+		if !strings.Contains(m.log.String(), "no room for a snapshot") ||
+			len(onDisk(t, m)) > 1<<20 {
+			t.Fatalf("the node logs no refusal, or has taken %d bytes", len(onDisk(t, m)))
+		}
+		if strings.Contains(c.members[0].log.String(), "cannot store a snapshot") {
+			t.Error("the sender gives the snapshot up, and does not wait")
+		}
+		c.wantDone(c.call("a", "Store", "x"))
+
+		c.leaveFree(1<<39, 1)
+		time.Sleep(5 * time.Second)
+		if size := len(onDisk(t, m)); size < 6e6 {
+			t.Errorf("the larger disk has only %d bytes", size)
+		}
+	})
+}
+
 func TestNodeJoinsAndBackupGoesOnWithFullDisks(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()

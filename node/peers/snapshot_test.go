@@ -43,3 +43,28 @@ func TestRetryBusy(t *testing.T) {
 		}
 	})
 }
+
+func TestPauseDoublesForAnOlderReceiverWithoutRoom(t *testing.T) {
+	full := (&transport.Response{Error: "cannot store a snapshot: the disk is nearly full; " +
+		"delete data, or enlarge the disk"}).Err()
+	synctest.Test(t, func(t *testing.T) {
+		var attempts []time.Time
+		err := retryBusy(t.Context(), func() error {
+			attempts = append(attempts, time.Now())
+			if len(attempts) < 10 {
+				return full
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatalf("the sender gives up, so Raft begins again at once: %v", err)
+		}
+
+		for i, at := range attempts[1:] {
+			want := min(fullFirst<<i, fullMost)
+			if got := at.Sub(attempts[i]); got < want/2 || got > want*3/2 {
+				t.Errorf("pause %d takes %v, want about %v", i, got, want)
+			}
+		}
+	})
+}
