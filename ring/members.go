@@ -17,7 +17,7 @@ func (s *stepper) members(want [][]NodeID) {
 	kept := s.n.members[:0]
 	for _, m := range s.n.members {
 		switch {
-		case m.State == Joining && !share[m.ID]:
+		case m.State == Joining && !share[m.ID] && !s.waiting[m.ID]:
 			m.State = Up
 			s.steps = append(s.steps, Step{Kind: StepUp, Node: m.ID})
 		case !m.State.Stays() && !holds[m.ID]:

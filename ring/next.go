@@ -15,6 +15,10 @@ type Facts struct {
 	// Regressed are the replicas that have lost what they had written, and must be rebuilt.
 	Regressed []ReplicaID
 	Mixed     bool // a member may be older than 0.3.0: see [PlaceMixed]
+
+	// unconfirmed are the members that have not reported since the last admission, or in this
+	// tenure. A deleted machine still counts as alive when its replacement joins.
+	unconfirmed []NodeID
 }
 
 // NodeFacts is what is known about a member.
@@ -94,7 +98,7 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	p.watch(r)
 	n := r.clone()
 	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{}, groupsMax: p.limitMoves(r),
-		zones: f.Zones.spreading(r.staying()) != nil}
+		zones: f.Zones.spreading(r.staying()) != nil, waiting: r.waitingMembers(f)}
 	st.count()
 	for g := range want {
 		st.group(GroupID(g), want[g])

@@ -61,6 +61,8 @@ type Sequencer struct {
 	zones     Zones    // replaced, never changed
 	replaced  []NodeID // likewise
 	mixed     bool
+
+	confirmed map[NodeID]bool // see Facts.unconfirmed
 }
 
 type leaderReport struct {
@@ -78,6 +80,7 @@ func NewSequencer(cfg SequencerConfig) *Sequencer {
 		leaders: map[GroupID]leaderReport{},
 
 		regressed: map[NodeID][]ReplicaID{},
+		confirmed: map[NodeID]bool{},
 	}
 }
 
@@ -89,6 +92,7 @@ func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 	for _, m := range r.Members() {
 		if _, known := q.heard[m.ID]; !known {
 			q.heard[m.ID] = now
+			clear(q.confirmed)
 		}
 	}
 }
@@ -113,6 +117,7 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 		return nil, ErrNoMember
 	}
 	q.heard[m.ID] = now
+	q.confirmed[m.ID] = true
 	q.setZone(m.ID, rep.Zone)
 	q.regressed[m.ID] = q.current.keepOwn(m.ID, rep.Regressed)
 	led := map[GroupID]bool{}
@@ -150,6 +155,9 @@ func (q *Sequencer) Facts(now time.Duration) *Facts {
 	for _, m := range q.current.Members() {
 		f.Nodes[m.ID] = NodeFacts{Alive: now-q.heard[m.ID] < q.cfg.Alive}
 		f.Regressed = append(f.Regressed, q.regressed[m.ID]...)
+		if !q.confirmed[m.ID] {
+			f.unconfirmed = append(f.unconfirmed, m.ID)
+		}
 	}
 	for g, r := range q.leaders {
 		if f.Nodes[r.from].Alive {
@@ -173,6 +181,7 @@ func (q *Sequencer) Next(now time.Duration) (next *Ring, steps []Step, lost Node
 
 // giveUp gives up a member that has been dead for too long. It does so only if enough live members
 // remain for all copies. Otherwise nothing could replace the member, and it may as well come back.
+// blocksJoins has the exception.
 func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
 	able := 0
 	for _, m := range q.current.Members() {
@@ -180,11 +189,11 @@ func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
 			able++
 		}
 	}
-	if able < q.current.Replicas() {
-		return nil, 0
-	}
 	for _, m := range q.current.Members() {
 		if m.State == Lost || now-q.heard[m.ID] < q.cfg.ReplaceAfter {
+			continue
+		}
+		if able < q.current.Replicas() && !q.current.blocksJoins(m) {
 			continue
 		}
 		// An error means that the change would cost a group its majority now. It is tried again

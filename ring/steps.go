@@ -16,6 +16,8 @@ type stepper struct {
 	filling   map[NodeID]int // number of learners on each node
 	prefers   int
 	zones     bool // zones affect placement
+
+	waiting map[NodeID]bool // see waitingMembers
 }
 
 // prefersMax limits how many shards change their preferred owner in one ring.
@@ -26,20 +28,27 @@ const prefersMax = 16
 func (s *stepper) count() {
 	for g := range GroupID(len(s.n.shards) + 1) {
 		a := s.n.groupRef(g)
-		if s.fills(a) {
+		if s.fills(g, a) {
 			s.groups++
 		}
 		for _, rep := range a.Replicas {
-			if rep.Role == Learner {
+			if s.isFilling(g, rep) {
 				s.filling[rep.Node]++
 			}
 		}
 	}
 }
 
-func (s *stepper) fills(a *Assignment) bool {
+func (s *stepper) fills(g GroupID, a *Assignment) bool {
 	return slices.ContainsFunc(a.Replicas,
-		func(rep Replica) bool { return rep.Role == Learner && s.alive(rep.Node) })
+		func(rep Replica) bool { return s.isFilling(g, rep) && s.alive(rep.Node) })
+}
+
+// isFilling reports whether a replica counts against the limits on learners. A filled learner of a
+// waiting member does not: it would block the very moves that end the wait.
+func (s *stepper) isFilling(g GroupID, rep Replica) bool {
+	return rep.Role == Learner &&
+		!(s.waiting[rep.Node] && slices.Contains(s.f.Groups[g].Filled, rep.ID))
 }
 
 func (s *stepper) did(k StepKind, g GroupID, rep Replica) {
@@ -152,6 +161,9 @@ func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFact
 			trial[i].Role = Outgoing
 		}
 	}
+	if s.dependsOnWaiting(trial, a.Replicas, gf) {
+		return s.retireDead(g, a, want, gf)
+	}
 	if !s.safe(trial, a.Replicas, gf) {
 		return false
 	}
@@ -232,7 +244,7 @@ func (s *stepper) order(a *Assignment, want []NodeID) {
 
 // join adds learners for missing replicas, within the limits.
 func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
-	busy := s.fills(a)
+	busy := s.fills(g, a)
 	for _, node := range want {
 		if _, there := a.On(node); there || !s.alive(node) || s.filling[node] >= s.p.cfg.PerNode ||
 			len(a.Replicas) >= maxCopies || (!busy && s.groups >= s.groupsMax) {
@@ -337,6 +349,10 @@ func (s *stepper) retire(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts
 			rep.Role = Outgoing
 			gone = append(gone, *rep)
 		}
+	}
+	if s.dependsOnWaiting(trial, a.Replicas, gf) {
+		s.retireDead(g, a, want, gf)
+		return
 	}
 	if len(gone) == 0 || !s.safe(trial, a.Replicas, gf) {
 		return

@@ -112,7 +112,7 @@ func (c *Cluster) Move(class, key string) int {
 // Settle waits until all changes are finished. Then all reachable nodes have the same ring, and
 // every shard has its planned replicas and is served by its preferred owner, or by another node if
 // that one is away. This takes seconds after Add, and half a minute or more after moves back and
-// forth.
+// forth. While a member is away, an added node gets its replicas, but may not get their votes.
 func (c *Cluster) Settle() {
 	c.t.Helper()
 	c.waitFor(settleTime, "the cluster has not settled", c.unsettled)
@@ -126,9 +126,11 @@ func (c *Cluster) unsettled() string {
 	}
 	owners := make(map[ring.ShardID]ring.NodeID)
 	away := make(map[ring.NodeID]bool)
-	var stay []ring.NodeID
+	var stay, joining []ring.NodeID
 	for _, m := range r.Members() {
-		if m.State != ring.Up {
+		if m.State == ring.Joining {
+			joining = append(joining, m.ID)
+		} else if m.State != ring.Up {
 			return fmt.Sprintf("node %s is %s", m.ID, m.State)
 		}
 		stay = append(stay, m.ID)
@@ -146,6 +148,11 @@ func (c *Cluster) unsettled() string {
 			owners[s] = m.n.ID()
 		}
 	}
+	for _, id := range joining {
+		if len(away) == 0 || away[id] {
+			return fmt.Sprintf("node %s is joining", id)
+		}
+	}
 	if c.placedFor != r { // Placing the replicas is slow, so remember the result.
 		placed, err := ring.PlaceInZones(r, stay, c.zoneOf)
 		if err != nil {
@@ -154,11 +161,29 @@ func (c *Cluster) unsettled() string {
 		c.placedFor, c.placed = r, placed
 	}
 	for i, want := range c.placed {
+		if s := ring.ShardID(i); owners[s] != 0 && awaitsMember(r.Shard(s), want, joining, away) {
+			continue
+		}
 		if why := unsettledShard(r, ring.ShardID(i), want, owners, away); why != "" {
 			return why
 		}
 	}
 	return ""
+}
+
+// awaitsMember reports whether a shard has all the planned replicas that it can get, and its votes
+// cannot move until a member is back: too many would be on nodes that are joining or away.
+func awaitsMember(a ring.Assignment, want, joining []ring.NodeID, away map[ring.NodeID]bool) bool {
+	established := 0
+	for _, id := range want {
+		if _, there := a.On(id); !there && !away[id] {
+			return false
+		}
+		if !away[id] && !slices.Contains(joining, id) {
+			established++
+		}
+	}
+	return len(joining) > 0 && established <= len(want)/2
 }
 
 func unsettledShard(
