@@ -26,6 +26,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/backup"
 	"github.com/ringfence/ringfence/node/bootstrap"
+	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/node/handover"
@@ -426,6 +427,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 
 		Files:         n.healer.Describe,
 		IsRebuilt:     n.engine.IsRebuilt(),
+		IsNew:         func() bool { return control.IsNew(n.engine) },
+		NoteReady:     func() error { return control.NoteReady(n.engine) },
 		ReadMark:      n.ReadMark,
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,

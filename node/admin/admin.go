@@ -127,6 +127,11 @@ type Config struct {
 	Times       *Times
 	Serving     <-chan struct{} // closed once the node serves
 
+	// IsNew reports whether the node was admitted and has never been ready; nil: it is not new.
+	// NoteReady ends that state durably.
+	IsNew     func() bool
+	NoteReady func() error
+
 	Preview deploy.Previewer // nil without --workers
 
 	Client  func() *client.Client           // calls objects

@@ -37,12 +37,15 @@ type indices = map[ring.GroupID]uint64
 type catchUp struct {
 	behind atomic.Int64 // replicas
 	done   chan struct{}
+
+	awaited atomic.Pointer[error] // what a new member waits for; nil: nothing
 }
 
 // Ready is closed once the node serves and its replicas have caught up.
 func (a *Admin) Ready() <-chan struct{} { return a.catchUp.done }
 
-// CatchUp closes Ready when it is time, unless ctx ends before.
+// CatchUp closes Ready when it is time, unless ctx ends before. On a new member, it then
+// waits until /readyz may succeed too.
 func (a *Admin) CatchUp(ctx context.Context) {
 	select {
 	case <-a.cfg.Serving:
@@ -64,7 +67,14 @@ func (a *Admin) CatchUp(ctx context.Context) {
 			}
 		}
 	}
+
+	if a.cfg.IsNew == nil || !a.cfg.IsNew() {
+		close(a.catchUp.done)
+		return
+	}
+	a.catchUp.awaited.Store(&errNotAsked) // first, or a probe could succeed in between
 	close(a.catchUp.done)
+	a.awaitRedundancy(ctx)
 }
 
 // awaitRebuild waits until the replicas that this node has lost are replaced. Until then they are

@@ -57,6 +57,7 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 		Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),
 		Healthy:    func(ctx context.Context) (string, error) { return "ok", a.sick(ctx) },
 		Ready:      func(context.Context) (string, error) { return a.ready(), a.unready(draining) },
+		NewMember:  a.newMemberWait,
 		Operations: served,
 		Tails:      httpport.Tails{Authorize: a.admitTail, Members: a.members, Read: a.askTail},
 	}

@@ -68,8 +68,14 @@ func enter(e *store.Engine, log *slog.Logger, id ring.NodeID, b []byte) error {
 	if err != nil {
 		return err
 	}
-	if _, ok := r.Member(id); !ok {
+	me, ok := r.Member(id)
+	if !ok {
 		return fmt.Errorf("cluster %s answered with a ring that this node is not in", r.Cluster())
+	}
+	if me.State == ring.Joining { // a founder that missed the founding is up already
+		if err := e.PutRecord(RecordNew, []byte{1}); err != nil {
+			return err
+		}
 	}
 	if err := e.PutRecord(RecordRing, a.Ring); err != nil {
 		return err

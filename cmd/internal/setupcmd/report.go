@@ -126,7 +126,9 @@ func (s *setup) askReady(ctx context.Context) error {
 		scheme = "https"
 	}
 
-	q, err := http.NewRequestWithContext(ctx, "GET", scheme+"://"+s.formatHTTP()+"/readyz", nil)
+	// A server that replaces a dead one must not wait for it: awaitNode says how to remove it.
+	probe := scheme + "://" + s.formatHTTP() + "/readyz?serving"
+	q, err := http.NewRequestWithContext(ctx, "GET", probe, nil)
 	if err != nil {
 		return err
 	}

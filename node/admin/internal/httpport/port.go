@@ -48,6 +48,8 @@ type Config struct {
 	Healthy, Ready func(context.Context) (string, error)
 	Operations     map[string]Operation // by name
 	Tails          Tails
+	// NewMember returns what a new member waits for although Ready succeeds. It may be nil.
+	NewMember func() error
 }
 
 // Operation is served at /v1/admin/NAME. The transport.Code of an error decides the status.
@@ -70,7 +72,7 @@ func (c *Config) Handler() http.Handler {
 func (c *Config) listRoutes() map[string]http.Handler {
 	routes := map[string]http.Handler{
 		"GET /healthz": probe(c.Healthy),
-		"GET /readyz":  probe(c.Ready),
+		"GET /readyz":  http.HandlerFunc(c.serveReady),
 		"GET /metrics": promhttp.HandlerFor(c.Metrics,
 			promhttp.HandlerOpts{ErrorLog: c.quietLog(), MaxRequestsInFlight: scrapes}),
 	}
@@ -191,4 +193,15 @@ func probe(check func(context.Context) (string, error)) http.HandlerFunc {
 		}
 		_, _ = io.WriteString(w, text+"\n")
 	}
+}
+
+// serveReady serves /readyz. With ?serving, it leaves out the wait of a new member.
+func (c *Config) serveReady(w http.ResponseWriter, r *http.Request) {
+	probe(func(ctx context.Context) (string, error) {
+		text, err := c.Ready(ctx)
+		if err == nil && c.NewMember != nil && !r.URL.Query().Has("serving") {
+			err = c.NewMember()
+		}
+		return text, err
+	})(w, r)
 }
