@@ -18,7 +18,8 @@ VOLUME /var/lib/ringfence
 EXPOSE 7420 7421 7421/udp 7422
 # The commands ask the node in their own container.
 ENV RINGFENCE_SERVER=127.0.0.1:7420
-HEALTHCHECK --start-period=1m --timeout=10s CMD ["/ringfence", "probe", "http://127.0.0.1:7422/readyz"]
+# Swarm kills an unhealthy container, and a new node may be unready for longer than --replace-after.
+HEALTHCHECK --start-period=15m --timeout=10s CMD ["/ringfence", "probe", "http://127.0.0.1:7422/readyz"]
 ENTRYPOINT ["/ringfence"]
 # Mount the token: -v /etc/ringfence/token:/etc/ringfence/token:ro
 CMD ["node", "--data=/var/lib/ringfence/node", "--listen=0.0.0.0:7420", \
