@@ -30,23 +30,19 @@ func (r *Ring) waitingMembers(f *Facts) map[NodeID]bool {
 	return waiting
 }
 
-// dependsOnWaiting reports whether a change of voters breaks the rule. A group that a live member
+// dependsOnWaiting reports whether the next voters would break the rule. A group that a live member
 // is leaving is exempt: an operator waits for that change.
-func (s *stepper) dependsOnWaiting(next, now []Replica, gf *GroupFacts) bool {
+func (s *stepper) dependsOnWaiting(next []Replica, gf *GroupFacts) bool {
 	isLeaving := func(rep Replica) bool {
 		m, _ := s.n.Member(rep.Node)
 		return m.State == Leaving && !s.f.isSilent(m.ID)
 	}
-	if len(s.waiting) == 0 || slices.ContainsFunc(now, isLeaving) {
+	if len(s.waiting) == 0 || slices.ContainsFunc(next, isLeaving) {
 		return false
 	}
-	return s.spareVotes(next, gf) < min(s.spareVotes(now, gf), 0)
-}
 
-// spareVotes returns how many votes above a majority remain without silent and waiting members.
-func (s *stepper) spareVotes(reps []Replica, gf *GroupFacts) int {
 	voters, remaining := 0, 0
-	for _, rep := range reps {
+	for _, rep := range next {
 		if rep.Role != Voter {
 			continue
 		}
@@ -55,7 +51,7 @@ func (s *stepper) spareVotes(reps []Replica, gf *GroupFacts) int {
 			remaining++
 		}
 	}
-	return remaining - (voters/2 + 1)
+	return remaining <= voters/2
 }
 
 // retireDead is the step of a group whose usual step breaks the rule. It retires one dead, unwanted

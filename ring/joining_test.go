@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 func (c *toy) admit(id NodeID) {
@@ -31,6 +33,7 @@ func (c *toy) checkWithout(nodes []NodeID) {
 // Until a dead member is forgotten, all new nodes may be deleted at any instant. Its replacement
 // ends nevertheless.
 func TestNoMajorityDependsOnWaitingMembers(t *testing.T) {
+	slowtest.Only(t)
 	for seed := range uint64(24) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c := newToy(t, seed, 3+int(seed%3), 16, 3)
@@ -60,9 +63,16 @@ func TestNoMajorityDependsOnWaitingMembers(t *testing.T) {
 					c.work(i)
 				}
 				c.checkWithout(added)
-				if r, err := c.ring.Lose(1, c.facts()); round > 100 && err == nil && r != c.ring {
+
+				f := c.facts()
+				if round%5 == 0 { // as after an admission
+					f.unconfirmed = []NodeID{2, 3}
+				}
+				if r, err := c.ring.Lose(1, f); round > 100 && err == nil && r != c.ring {
 					c.accept(r, "lose")
-				} else if r, _ := c.next(); r != nil {
+				} else if r, _, err := c.plan.Next(c.ring, f); err != nil {
+					t.Fatal(err)
+				} else if r != nil {
 					c.accept(r, "next")
 				}
 			}

@@ -161,7 +161,7 @@ func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFact
 			trial[i].Role = Outgoing
 		}
 	}
-	if s.dependsOnWaiting(trial, a.Replicas, gf) {
+	if s.dependsOnWaiting(trial, gf) {
 		return s.retireDead(g, a, want, gf)
 	}
 	if !s.safe(trial, a.Replicas, gf) {
@@ -350,7 +350,7 @@ func (s *stepper) retire(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts
 			gone = append(gone, *rep)
 		}
 	}
-	if s.dependsOnWaiting(trial, a.Replicas, gf) {
+	if s.dependsOnWaiting(trial, gf) {
 		s.retireDead(g, a, want, gf)
 		return
 	}

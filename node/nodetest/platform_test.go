@@ -99,6 +99,22 @@ func (p platform) startEmpty(m *member) {
 	p.run(m)
 }
 
+// reapRefused reports whether node i has exited, because dead members fill the ring.
+func (p platform) reapRefused(i int) bool {
+	m := p.members[i]
+	select {
+	case <-m.done:
+	default:
+		return false
+	}
+
+	if strings.Contains(fmt.Sprint(m.err), "members are too many") {
+		m.err = nil
+	}
+	p.waitEnded(i, m)
+	return true
+}
+
 // load increments a counter in each shard. The result ends the load. The test fails if an increment
 // is lost, or if a shard does not serve for ten seconds.
 func (p platform) load() (stop func()) {
@@ -190,7 +206,15 @@ func TestPlatformKillsUnreadyNodes(t *testing.T) {
 						if p.answersWithin(grace, added, "/readyz", "200") {
 							break
 						}
-						p.Kill(added)
+						if !p.reapRefused(added) {
+							p.Kill(added)
+						}
+						added = p.launch()
+					}
+					for range 10 {
+						if p.answersWithin(5*time.Second, added, "/readyz", "200") || !p.reapRefused(added) {
+							break
+						}
 						added = p.launch()
 					}
 
