@@ -34,7 +34,8 @@ var flushCompression = func() *sstable.CompressionProfile {
 
 // chooseBlobPolicy is called by Pebble, with its lock held, whenever it looks for a compaction. The
 // policy has no minimum age: an idle database would never look again when a file has reached it.
-func (s *space) chooseBlobPolicy() pebble.ValueSeparationPolicy {
+func (e *Engine) chooseBlobPolicy() pebble.ValueSeparationPolicy {
+	s := &e.space
 	p := pebble.ValueSeparationPolicy{Enabled: true, MinimumSize: leastBlobValue,
 		MaxBlobReferenceDepth: blobDepth, TargetGarbageRatio: usualBlobGarbage}
 	if s.isTight() { // copies need room
@@ -42,6 +43,9 @@ func (s *space) chooseBlobPolicy() pebble.ValueSeparationPolicy {
 	}
 	if s.purge.Load() > 0 {
 		p.TargetGarbageRatio = 0
+	}
+	if e.KnownDamage() != "" { // copy no value: Pebble would pick the damaged file again and again
+		p.MaxBlobReferenceDepth, p.TargetGarbageRatio = math.MaxInt32, 1
 	}
 	return p
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -323,7 +324,7 @@ func TestFailedWriteOfABlobFile(t *testing.T) {
 	}
 }
 
-func TestDamagedBlobFileEndsTheProcess(t *testing.T) {
+func TestDamagedBlobFileIsNoted(t *testing.T) {
 	slowtest.Only(t)
 	const n = 10
 	flip := func(at func(size int) int) func([]byte) []byte {
@@ -382,13 +383,15 @@ func TestDamagedBlobFileEndsTheProcess(t *testing.T) {
 		for what, use := range uses {
 			t.Run(how+" "+what, func(t *testing.T) {
 				fs, name := prepare(t, damage)
-				e, ended, err := openMortal(t, fs)
+				e, err := Open("/d", testOptions(fs))
 				if err == nil {
-					go func() { _ = use(e) }()
-					await(t, "the process ends", func() bool { return len(ended) > 0 })
-					err = <-ended
+					err = use(e)
+					await(t, "it is noted", func() bool { return strings.Contains(e.KnownDamage(), name) })
+					must(t, e.Close())
 				}
-				wantError(t, err, "data directory /d is damaged", "keep it", name)
+				if err != nil || what != "rewrite" {
+					wantError(t, err, "data directory /d is damaged", "keep it", name)
+				}
 			})
 		}
 		t.Run(how+" read-only", func(t *testing.T) { // as verify --data

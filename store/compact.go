@@ -21,6 +21,8 @@ type compactions struct {
 	stop chan struct{}
 	done chan struct{}
 
+	isResting func() bool // see diskGuard.compactionEnd
+
 	mu      sync.Mutex
 	running int
 	opening bool // pebble.Open has not returned yet
@@ -32,6 +34,8 @@ func newCompactions() *compactions {
 		poke: make(chan struct{}, 1),
 		stop: make(chan struct{}),
 		done: make(chan struct{}),
+
+		isResting: func() bool { return false },
 	}
 }
 
@@ -41,6 +45,7 @@ func newCompactions() *compactions {
 func openDatabase(e *Engine, o *pebble.Options) (err error) {
 	c := newCompactions()
 	c.opening = true
+	c.isResting = e.disk.isResting
 	o.Experimental.CompactionScheduler = c
 	if e.db, err = pebble.Open(e.fs.PathJoin(e.dir, dirDatabase), o); err != nil {
 		e.db = nil
@@ -97,7 +102,7 @@ func (c *compactions) UpdateGetAllowedWithoutPermission() {
 func (c *compactions) reserve() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.opening || c.over || c.running >= c.db.GetAllowedWithoutPermission() {
+	if c.opening || c.over || c.isResting() || c.running >= c.db.GetAllowedWithoutPermission() {
 		return false
 	}
 	c.running++

@@ -3,30 +3,51 @@ package store
 import (
 	"errors"
 	"io/fs"
-	"strings"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"syscall"
+	"time"
 )
 
-// The rule: damage that was found once is remembered, in the file DAMAGED, until the database is
-// rebuilt or a whole scrub has found nothing. Otherwise the node would come back from its restart
-// as a sound one, and the cluster would count on a copy that it does not have.
+// The rule: damage is remembered, in the file DAMAGED, until the database is rebuilt or the part
+// that failed is found intact. Otherwise the node would come back from a restart as an intact one,
+// and the cluster would count on a replica that it does not have.
+//
+// One observation justifies no rebuild. Reads of a network volume fail for some seconds, often on
+// all nodes at once, and a rebuild leaves the cluster without a spare replica.
 
-// maxCause is how many bytes of the text of an error are kept.
-const maxCause = 500
+// ErrLostWrites says that another node has proof of acknowledged writes which the directory lacks.
+// No read can refute such damage, so it is lasting at once.
+var ErrLostWrites = errors.New("store: acknowledged writes are lost")
+
+// damage is what an engine knows of its damage.
+type damage struct {
+	worst  atomic.Pointer[suspect] // of suspects
+	isOpen atomic.Bool             // Open has succeeded
+	news   chan struct{}           // wakes recheck; capacity 1
+
+	mu       sync.Mutex // also held while the file is written
+	suspects suspects
+}
 
 // KnownDamage returns the cause of the directory's damage, or "" if none is known.
 func (e *Engine) KnownDamage() string {
-	if cause := e.damage.Load(); cause != nil {
-		return *cause
+	if s := e.damage.worst.Load(); s != nil {
+		return s.Cause
 	}
 	return ""
 }
 
-// IsDamageLasting reports whether the known damage justifies a rebuild.
-func (e *Engine) IsDamageLasting() bool { return e.KnownDamage() != "" }
+// IsDamageLasting reports whether the known damage justifies a rebuild: it was observed again half
+// a minute after the first time, and no read in between has found it gone.
+func (e *Engine) IsDamageLasting() bool {
+	s := e.damage.worst.Load()
+	return s != nil && s.IsLasting
+}
 
-// NoteDamage remembers err if it says that the directory is damaged, and reports whether it does.
-// The first cause stays.
+// NoteDamage counts err as an observation if it says that the directory is damaged, and reports
+// whether it does.
 func (e *Engine) NoteDamage(err error) bool {
 	u, ok := errors.AsType[*unusableError](err)
 	if !ok || isRefusal(u.cause) {
@@ -48,44 +69,103 @@ func isBadMedium(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || isUnclean(err)
 }
 
+// remember counts err as an observation of damage.
 func (e *Engine) remember(err error) {
-	cause := strings.Join(strings.Fields(err.Error()), " ")
-	cause = strings.ToValidUTF8(cause[:min(len(cause), maxCause)], "")
-	if !e.damage.CompareAndSwap(nil, &cause) || e.isReadOnly {
-		return
+	e.damage.mu.Lock()
+	defer e.damage.mu.Unlock()
+
+	part := partUnknown
+	isOpen := e.damage.isOpen.Load()
+	switch path := unreadablePath(err); {
+	case errors.Is(err, ErrLostWrites):
+		part = partWrites
+	case path != "" && (isOpen || len(e.damage.suspects) < maxSuspects):
+		part = e.fs.PathBase(path)
+	case !isOpen:
+		part = partOpen
 	}
 
-	// A disk that refuses this has the next start find the damage again.
-	if err := e.replaceFile(fileDamaged, []byte(cause+"\n")); err != nil {
-		e.log.Warn("cannot record that the data directory is damaged", "error", err)
+	if e.damage.suspects.observe(part, err.Error(), time.Now()) {
+		e.saveDamage()
+		poke(e.damage.news)
 	}
 }
 
-// loadDamage reads what an earlier process has remembered.
+// suspects returns a copy of the known damage.
+func (e *Engine) suspects() suspects {
+	e.damage.mu.Lock()
+	defer e.damage.mu.Unlock()
+	return slices.Clone(e.damage.suspects)
+}
+
+// forget clears a suspect that was found intact, unless it has failed since s was copied.
+func (e *Engine) forget(s suspect) {
+	d := &e.damage
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if i := d.suspects.index(s.Part); i >= 0 && d.suspects[i].repeats == s.repeats {
+		d.suspects = slices.Delete(d.suspects, i, i+1)
+		e.saveDamage()
+	}
+}
+
+// forgetFailedOpen follows an Open that has succeeded.
+func (e *Engine) forgetFailedOpen() {
+	e.damage.isOpen.Store(true)
+	all := e.suspects()
+	if i := all.index(partOpen); i >= 0 {
+		e.forget(all[i])
+	}
+}
+
+// saveDamage stores, publishes and logs a change of the suspects. Call it with damage.mu held.
+func (e *Engine) saveDamage() {
+	was := e.damage.worst.Load()
+	is := e.damage.suspects.worst()
+	defer e.damage.worst.Store(is) // last: the start that follows a verdict must find it on disk
+	if e.isReadOnly {
+		return
+	}
+
+	switch {
+	case is == nil:
+		e.log.Info("all files are sound again", "dir", e.dir, "was", was.Cause)
+	case is.IsLasting && (was == nil || !was.IsLasting):
+		e.log.Error("the damage of the data directory is lasting", "dir", e.dir, "error", is.Cause)
+	case was == nil:
+		e.log.Warn("cannot read a part of the data directory; retrying", "dir", e.dir,
+			"error", is.Cause)
+	}
+
+	// A disk that refuses the file has the next start find the damage again.
+	if err := e.writeSuspects(e.damage.suspects); err != nil {
+		e.log.Warn("cannot record whether the data directory is damaged", "error", err)
+	}
+}
+
+func (e *Engine) writeSuspects(all suspects) error {
+	if len(all) == 0 {
+		err := e.fs.Remove(e.fs.PathJoin(e.dir, fileDamaged))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return e.syncDir(e.dir)
+	}
+
+	b, err := all.encode()
+	if err != nil {
+		return err
+	}
+	return e.replaceFile(fileDamaged, b)
+}
+
+// loadDamage reads what an earlier process has remembered. Call it before the database opens.
 func (e *Engine) loadDamage() {
 	b, err := e.readFile(fileDamaged)
 	if errors.Is(err, fs.ErrNotExist) || isRefusal(err) {
 		return
 	}
 
-	cause := strings.ToValidUTF8(strings.TrimSpace(string(b[:min(len(b), maxCause)])), "")
-	if cause == "" {
-		cause = "the file " + fileDamaged + " gives no cause"
-	}
-	e.damage.Store(&cause)
-}
-
-// forgetDamage follows a scrub that began after the damage was known, and has found nothing.
-func (e *Engine) forgetDamage(known *string) error {
-	if known == nil {
-		return nil
-	}
-	err := e.fs.Remove(e.fs.PathJoin(e.dir, fileDamaged))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-
-	e.damage.Store(nil)
-	e.log.Info("all files are sound again", "dir", e.dir, "was", *known)
-	return e.syncDir(e.dir)
+	e.damage.suspects = decodeSuspects(b)
+	e.damage.worst.Store(e.damage.suspects.worst())
 }

@@ -98,14 +98,15 @@ type Engine struct {
 	isSalvage  bool // see OpenDamaged
 	lacksLogs  bool
 
-	damage        atomic.Pointer[string] // see KnownDamage
+	damage        damage
 	scrubbed      atomic.Pointer[time.Time]
 	isMemberStale atomic.Bool // the file MEMBER differs from the database
 	rebuilds      []Rebuild   // not changed after Open
 	isRebuilt     bool
 
-	journal journal
-	space   space
+	journal  journal
+	replicas replicaRecords
+	space    space
 
 	admin sync.Mutex // held for one change of the identity or the replicas; locked before mu
 	stage string     // stageRestoring or stageRestored, if FORMAT says so; guarded by admin
@@ -119,6 +120,7 @@ type Engine struct {
 	wmSeq       uint64        // number of the newest watermark
 	firstSound  atomic.Uint64 // see recordFirstSound; 0 while it is unknown
 	watermark   watermark     // as read at Open, never changed
+	lastLoss    time.Time     // see LastLoss
 }
 
 // Open locks and opens the data directory. If there is none, it creates one with mode 0700. Its
@@ -160,8 +162,8 @@ func newEngine(dir string, opts Options) *Engine {
 		e.log = slog.Default()
 	}
 	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log, dir: dir, space: &e.space,
-		damaged: e.Damaged, patience: cmp.Or(opts.flushPatience, flushPatience)}
-	e.disk.isKnownDamaged = func() bool { return e.KnownDamage() != "" }
+		noteRead: e.noteRead, patience: cmp.Or(opts.flushPatience, flushPatience)}
+	e.damage.news = make(chan struct{}, 1)
 	hook := opts.Fatal
 	e.fatal = func(msg string) {
 		if hook != nil {
@@ -220,11 +222,20 @@ func (e *Engine) openKnown(opts Options, known ring.NodeID) error {
 }
 
 func (e *Engine) finishOpen() error {
-	if err := e.disk.arm(); err != nil {
+	if err := e.loadReplicas(); err != nil {
+		return e.openError(err)
+	}
+	if err := e.loadLastLoss(); err != nil {
+		return e.openError(err)
+	}
+
+	e.disk.armed.Store(true)
+	e.judgeSpace(e.measureContents())
+	if err := e.sweep(); err != nil && !IsUnreadable(err) { // a sweep only frees space
 		return err
 	}
-	e.judgeSpace(e.measureContents())
-	return e.sweep()
+	e.forgetFailedOpen()
+	return nil
 }
 
 func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
@@ -245,23 +256,28 @@ func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
 		L0CompactionThreshold:       2,
 		L0StopWritesThreshold:       1000, // the log must not stall when compactions fall behind
 		LBaseMaxBytes:               cmp.Or(opts.baseLevelBytes, 64<<20),
-		CompactionConcurrencyRange:  func() (int, int) { return 1, compactions },
+		CompactionConcurrencyRange: func() (int, int) {
+			if e.KnownDamage() != "" { // Pebble's first choice may fail each time
+				return compactions + 1, compactions + 1
+			}
+			return 1, compactions
+		},
 		EventListener: &pebble.EventListener{
 			DiskSlow: func(i vfs.DiskSlowInfo) {
 				e.log.Warn("the disk is slow", "dir", e.dir, "what", i.String())
 			},
 			BackgroundError: e.disk.backgroundError,
 			FlushEnd:        func(i pebble.FlushInfo) { e.disk.flushEnd(i.Err) },
-			BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {
-				e.disk.rewriteEnd(i.Input.Size, i.Err)
+			CompactionEnd:   func(i pebble.CompactionInfo) { e.disk.compactionEnd(i.Duration, i.Err) },
+			BlobFileRewriteBegin: func(i pebble.BlobFileRewriteInfo) {
+				e.disk.rewriteBegin(i.Input.DiskFileNum.String(), i.Input.Size)
 			},
-			DataCorruption: func(i pebble.DataCorruptionInfo) {
-				e.disk.failRead(e.Damaged(fmt.Errorf("%s: %w", i.Path, i.Details)))
-			},
+			BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) { e.disk.rewriteEnd(i.Err) },
+			DataCorruption:     func(i pebble.DataCorruptionInfo) { _ = e.disk.failRead(i.Path, i.Details) },
 		},
 	}
 	o.Experimental.SpanPolicyFunc = splitSpaces()
-	o.Experimental.ValueSeparationPolicy = e.space.chooseBlobPolicy
+	o.Experimental.ValueSeparationPolicy = e.chooseBlobPolicy
 	if o.CacheSize <= 0 {
 		o.CacheSize = defaultCacheBytes
 	}

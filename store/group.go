@@ -1,9 +1,12 @@
 package store
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -30,6 +33,39 @@ type ReplicaRecord struct {
 	MinNext ring.ReplicaID // replicas with lower IDs were here and must never return
 
 	generation uint32
+}
+
+// replicaRecords is a copy of the replicas' records in memory. The writer of the logs and each
+// change of the ring need them, and a failed read there would end the process.
+type replicaRecords struct {
+	isLoaded bool     // not changed after Open; a read-only engine has no copy
+	byGroup  sync.Map // ring.GroupID → ReplicaRecord
+}
+
+func (c *replicaRecords) put(r ReplicaRecord) { c.byGroup.Store(r.Group, r) }
+
+func (c *replicaRecords) of(g ring.GroupID) ReplicaRecord {
+	if r, ok := c.byGroup.Load(g); ok {
+		return r.(ReplicaRecord)
+	}
+	return ReplicaRecord{Group: g}
+}
+
+func (c *replicaRecords) sorted() (all []ReplicaRecord) {
+	for _, r := range c.byGroup.Range {
+		all = append(all, r.(ReplicaRecord))
+	}
+	slices.SortFunc(all, func(a, b ReplicaRecord) int { return cmp.Compare(a.Group, b.Group) })
+	return all
+}
+
+func (e *Engine) loadReplicas() error {
+	all, err := e.Replicas()
+	for _, r := range all {
+		e.replicas.put(r)
+	}
+	e.replicas.isLoaded = err == nil
+	return err
 }
 
 const replicaFormat = 1
@@ -62,6 +98,9 @@ func (e *Engine) Replica(g ring.GroupID) (ReplicaRecord, error) {
 		return ReplicaRecord{}, ErrClosed
 	}
 	defer e.gate.leave()
+	if e.replicas.isLoaded {
+		return e.replicas.of(g), nil
+	}
 	return readReplica(e, dbOf(e), g)
 }
 
@@ -83,6 +122,10 @@ func (e *Engine) Replicas() ([]ReplicaRecord, error) {
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
+	if e.replicas.isLoaded {
+		return e.replicas.sorted(), nil
+	}
+
 	it, err := dbOf(e).NewIter(
 		&pebble.IterOptions{LowerBound: []byte{spaceReplica}, UpperBound: []byte{spaceReplica + 1}},
 	)
@@ -159,6 +202,7 @@ func (e *Engine) replaceReplica(r ReplicaRecord, fill func(b *Batch)) error {
 	if err := b.commit(true); err != nil {
 		return err
 	}
+	e.replicas.put(r)
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if gs := e.groups[r.Group]; gs != nil {

@@ -25,7 +25,7 @@ import (
 //
 // Before a marker file changes, the guard makes file names durable: see syncNames.
 //
-// Reads and blob files need more: see guard_reads.go and guard_blobs.go.
+// Reads and blob files need more: see guard_reads.go, guard_blobs.go and guard_rewrite.go.
 type diskGuard struct {
 	vfs.FS
 	dir      string
@@ -42,10 +42,9 @@ type diskGuard struct {
 	flush    atomic.Pointer[failure] // the first error since the last successful flush, or nil
 	writing  atomic.Int64            // when the present operation on a WAL began, or 0
 
-	damaged        func(error) error // see Engine.Damaged
-	isKnownDamaged func() bool
-	unread         atomic.Pointer[error] // see failRead
-	rewriting      atomic.Bool           // the output of a blob file's rewrite is open
+	noteRead   func(path string, err error) error // see Engine.noteRead
+	rewrite    atomic.Pointer[rewrite]            // the one that runs, or nil
+	restsUntil atomic.Int64                       // see compactionEnd
 }
 
 type failure struct {
@@ -78,14 +77,30 @@ func since(at int64) time.Duration { return time.Duration(clock() - at) }
 // backgroundError is called when a flush or compaction fails. It must be quick, because Pebble
 // holds a lock that all writers need.
 func (g *diskGuard) backgroundError(err error) {
-	g.cramped.Store(errors.Is(err, errNoRoom))
-	g.failed.Store(clock())
+	if !IsUnreadable(err) { // flushes read nothing, and must not wait because of a damaged file
+		g.cramped.Store(errors.Is(err, errNoRoom))
+		g.failed.Store(clock())
+	}
 	if last := g.reported.Load(); last != 0 && since(last) < reportPause {
 		return
 	}
 	g.reported.Store(clock())
 	g.log.Error("the database cannot write or compact its tables; retrying",
 		"error", err.Error()) // printing err itself would add a stack trace
+}
+
+// compactionEnd is called when a compaction ends. Pebble would repeat one that has met damage at
+// once and forever, and each time write all that comes before the damage.
+func (g *diskGuard) compactionEnd(took time.Duration, err error) {
+	if IsUnreadable(err) {
+		g.restsUntil.Store(clock() + int64(min(restFactor*took, lastingDamage)))
+	}
+}
+
+// isResting reports whether compactions must wait.
+func (g *diskGuard) isResting() bool {
+	until := g.restsUntil.Load()
+	return until != 0 && clock() < until
 }
 
 // flushEnd is called when a flush ends.

@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"math/bits"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -27,8 +25,6 @@ import (
 
 const (
 	blobSuffix = ".blob"
-	// categoryRewrite is the category with which Pebble copies the live values of a blob file.
-	categoryRewrite vfs.DiskWriteCategory = "pebble-blob-file-rewrite"
 	// lastWriteBytes is the size of Pebble's buffer. A larger write is not the last of its file.
 	lastWriteBytes = 4096
 )
@@ -54,17 +50,18 @@ type blobInput struct {
 }
 
 func (f blobInput) ReadAt(b []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(b, offset)
-	if n == len(b) && err == io.EOF {
-		err = nil
+	if r := f.g.rewrite.Load(); r != nil && r.contents != nil && r.input.path == f.name {
+		return len(b), readFull(r.contents, b, offset)
 	}
-	if err == nil && offset+int64(n) < f.size && !isSoundBlock(b) {
+
+	err := f.g.read(f.File, f.name, b, offset)
+	if err == nil && offset+int64(len(b)) < f.size && !isSoundBlock(b) {
 		err = fmt.Errorf("the block at %d has a wrong checksum", offset)
 	}
 	if err != nil {
-		return 0, f.g.reportDamage(f.name, err)
+		return 0, f.g.failRead(f.name, err)
 	}
-	return n, nil
+	return len(b), nil
 }
 
 // isSoundBlock reports whether b ends with Pebble's masked CRC-32C of the rest. Pebble's own check
@@ -77,25 +74,25 @@ func isSoundBlock(b []byte) bool {
 
 // createBlob creates a blob file for a flush or compaction.
 func (g *diskGuard) createBlob(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if category == categoryRewrite {
+		return g.createRewritten(name)
+	}
+
 	f, err := g.createTable(name, category)
 	if err != nil {
 		return nil, err
 	}
-	out := &blobOutput{File: f, g: g, name: name, isRewrite: category == categoryRewrite}
-	if out.isRewrite {
-		g.rewriting.Store(true)
-	}
-	return out, nil
+	return &blobOutput{File: f, g: g, name: name}, nil
 }
 
 // blobOutput is a blob file that is being written.
 type blobOutput struct {
 	vfs.File
-	g         *diskGuard
-	name      string
-	isRewrite bool
-	failed    error // of the first write that has failed
-	told      bool  // Write has returned that error, so Pebble gives the file up
+	g        *diskGuard
+	name     string
+	isClosed bool
+	failed   error // of the first write that has failed
+	told     bool  // Write has returned that error, so Pebble gives the file up
 }
 
 // Write never fails a write that may be the last. The next larger one fails in its place, or else
@@ -137,25 +134,10 @@ func (f *blobOutput) finish(sync func() error) error {
 
 func (f *blobOutput) Close() error {
 	err := f.File.Close()
-	if f.isRewrite {
-		f.g.rewriting.Store(false)
-	}
+	f.isClosed = true
 	if f.failed != nil {
 		return errors.Join(err, f.g.Remove(f.name))
 	}
 	f.g.check("closing", f.name, err)
 	return err
-}
-
-// rewriteEnd is called when the rewrite of a blob file ends. Pebble runs one at a time.
-func (g *diskGuard) rewriteEnd(inputBytes uint64, err error) {
-	switch {
-	case err == nil:
-		g.space.purge.Add(-int64(inputBytes))
-	case g.rewriting.Load():
-		// A read has failed. Pebble then closes neither file, and panics when it removes the input.
-		g.fatal(g.damaged(err))
-	case !errors.Is(err, pebble.ErrCancelledCompaction):
-		g.backgroundError(err)
-	}
 }

@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"slices"
@@ -10,15 +9,14 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// The rule: a table or a blob file that cannot be read is damaged, and ends the process. Pebble
-// only returns the error, so the node would keep its shards and fail their calls, beside replicas
-// that are sound.
-//
-// A node that already knows of damage has no sound majority to rebuild from, or is about to use it.
-// Its reads only fail. Otherwise one bad sector in a cluster's only copy would stop all objects.
+// The rule: a read of a table or a blob file that fails makes the file a suspect, and ends nothing.
+// Pebble only returns the error, so the node would keep its shards and fail their calls, beside
+// replicas that are intact. Ending the process would let one bad sector in a cluster's only copy
+// stop all objects.
 
 const tableSuffix = ".sst"
 
@@ -35,6 +33,40 @@ func isPassing(err error) bool {
 	return slices.ContainsFunc(passingErrors, func(p error) bool { return errors.Is(err, p) })
 }
 
+// readError is a failed read of a file of the database.
+type readError struct {
+	path string
+	err  error
+}
+
+func (r *readError) Error() string { return r.path + ": " + r.err.Error() }
+
+// Unwrap returns only a cause that says nothing about the file. Pebble panics if it learns that a
+// blob file is corrupt or missing.
+func (r *readError) Unwrap() error {
+	if isPassing(r.err) || errors.Is(r.err, fs.ErrPermission) {
+		return r.err
+	}
+	return nil
+}
+
+// IsUnreadable reports whether err comes from a failed read of a file. The engine has noted the
+// file, and a later attempt may succeed.
+func IsUnreadable(err error) bool { return unreadablePath(err) != "" }
+
+func unreadablePath(err error) string {
+	if err == nil {
+		return ""
+	}
+	if r, ok := errors.AsType[*readError](err); ok {
+		return r.path
+	}
+	if info := pebble.ExtractDataCorruptionInfo(err); info != nil {
+		return info.Path
+	}
+	return ""
+}
+
 // Open implements vfs.FS.
 func (g *diskGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	f, err := g.FS.Open(name, opts...)
@@ -42,7 +74,7 @@ func (g *diskGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) 
 	case !isBlob(name) && !isTable(name):
 		return f, err
 	case err != nil:
-		return nil, g.reportDamage(name, err)
+		return nil, g.failRead(name, err)
 	case isTable(name):
 		return tableInput{f, g, name}, nil
 	}
@@ -50,48 +82,48 @@ func (g *diskGuard) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) 
 	size, err := checkFooter(f)
 	if err != nil {
 		_ = f.Close()
-		return nil, g.reportDamage(name, err)
+		return nil, g.failRead(name, err)
 	}
 	return blobInput{f, g, name, size}, nil
 }
 
-// reportDamage ends the process because a file cannot be read, unless the cause will pass. While
-// the database opens, or if it is read-only, it returns an error that Pebble only passes on.
-func (g *diskGuard) reportDamage(name string, err error) error {
-	if isPassing(err) {
-		return err
+// failRead notes a failed read, and returns an error that Pebble only passes on.
+func (g *diskGuard) failRead(name string, cause error) error {
+	err := g.noteRead(name, cause)
+	if errors.Is(cause, fs.ErrPermission) && g.armed.Load() {
+		g.fatal(err) // it is no damage, and lasts until the operator acts
 	}
 
-	if errors.Is(err, fs.ErrPermission) { // the operator can repair that
-		err = g.damaged(err)
-	} else {
-		err = g.damaged(fmt.Errorf("%s: %s", name, err.Error()))
-	}
-	g.failRead(err)
+	time.Sleep(failedReadPause)
 	return err
 }
 
-// failRead ends the process for new damage, or else makes Open fail, which can then rebuild.
-func (g *diskGuard) failRead(err error) {
-	if g.isKnownDamaged() {
-		time.Sleep(failedReadPause)
-		return
+// read fills b from f. A handle stays stale for good, and Pebble keeps it, although the file may be
+// intact under its name.
+func (g *diskGuard) read(f vfs.File, name string, b []byte, offset int64) error {
+	err := readFull(f, b, offset)
+	if errors.Is(err, syscall.ESTALE) {
+		return g.readAfresh(name, b, offset)
 	}
-
-	g.unread.CompareAndSwap(nil, &err)
-	if g.armed.Load() {
-		g.fatal(err)
-	}
+	return err
 }
 
-// arm ends the opening of the database. It returns the first error of failRead.
-func (g *diskGuard) arm() error {
-	g.armed.Store(true) // first, so that no error falls between the two
-	if err := g.unread.Load(); err != nil {
-		g.armed.Store(false)
-		return *err
+// readAfresh fills b through a new handle.
+func (g *diskGuard) readAfresh(name string, b []byte, offset int64) error {
+	f, err := g.FS.Open(name)
+	if err != nil {
+		return err
 	}
-	return nil
+	defer f.Close()
+	return readFull(f, b, offset)
+}
+
+func readFull(f vfs.File, b []byte, offset int64) error {
+	n, err := f.ReadAt(b, offset)
+	if n == len(b) && err == io.EOF {
+		return nil
+	}
+	return err
 }
 
 // tableInput is a table that is being read. Pebble checks its checksums.
@@ -102,9 +134,8 @@ type tableInput struct {
 }
 
 func (f tableInput) ReadAt(b []byte, offset int64) (int, error) {
-	n, err := f.File.ReadAt(b, offset)
-	if err == nil || n == len(b) && err == io.EOF {
-		return n, nil
+	if err := f.g.read(f.File, f.name, b, offset); err != nil {
+		return 0, f.g.failRead(f.name, err)
 	}
-	return 0, f.g.reportDamage(f.name, err)
+	return len(b), nil
 }

@@ -203,7 +203,12 @@ func (e *Engine) get(key []byte) ([]byte, bool, error) {
 		return nil, false, ErrClosed
 	}
 	defer e.gate.leave()
-	return getCopy(dbOf(e), key)
+
+	value, ok, err := getCopy(dbOf(e), key)
+	if pebble.IsCorruptionError(err) {
+		err = e.Damaged(err)
+	}
+	return value, ok, err
 }
 
 // find is get for keys that usually do not exist. Pebble's Get does not use the Bloom filters of
@@ -224,7 +229,10 @@ func (e *Engine) find(key []byte) (value []byte, ok bool, err error) {
 		v, err = it.ValueAndErr()
 		value = append(make([]byte, 0, len(v)), v...)
 	}
-	return value, ok, errors.Join(err, it.Close())
+	if err = errors.Join(err, it.Close()); err != nil {
+		return nil, false, err
+	}
+	return value, ok, nil
 }
 
 var findOptions = pebble.IterOptions{UseL6Filters: true}
@@ -239,5 +247,8 @@ func getCopy(r pebble.Reader, key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	out := append(make([]byte, 0, len(v)), v...)
-	return out, true, c.Close()
+	if err := c.Close(); err != nil { // only here Pebble says that it could not read a large value
+		return nil, false, err
+	}
+	return out, true, nil
 }

@@ -122,6 +122,7 @@ func (i *Install) Stage(b *Batch) error {
 
 // Committed switches readers to the new state and then removes the old one. Batch.Commit calls it.
 func (i *Install) Committed(bool) {
+	i.e.replicas.put(i.rec)
 	i.gs.generation.Store(i.rec.generation)
 	old := appendDataPrefix(nil, i.g, i.rec.generation-1)
 	if err := dbOf(i.e).DeleteRange(old, shard.PrefixEnd(old), pebble.NoSync); err != nil {

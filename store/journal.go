@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 )
@@ -49,7 +50,8 @@ type journal struct {
 
 	// order is held while a record is committed and while the front is trimmed. So records are
 	// numbered in the order in which they take effect.
-	order sync.Mutex
+	order    sync.Mutex
+	unreadAt time.Time // when a record at the front last could not be read; guarded by order
 
 	mu    sync.RWMutex // guards the fields below; never held while the disk is read or written
 	logs  map[ring.GroupID]*places
@@ -91,6 +93,8 @@ type places struct {
 	hard  uint64   // record of the hard state; 0: it has its own key, if it exists
 	from  uint64   // entries in [from, to) may have keys of their own
 	to    uint64
+
+	hardState []byte // a copy of the one in record hard: see Engine.needed
 }
 
 func (p *places) of(index uint64) uint64 {
@@ -141,6 +145,25 @@ func (j *journal) setHard(p *places, rec uint64) {
 	if rec != 0 {
 		j.recs[rec-j.first].live++
 	}
+}
+
+// hardStates returns copies of the hard states, by the numbers of their records.
+func (j *journal) hardStates() map[uint64][]journalItem {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	all := map[uint64][]journalItem{}
+	for g, p := range j.logs {
+		all[p.hard] = append(all[p.hard],
+			journalItem{kind: itemHardState, group: g, value: append([]byte{}, p.hardState...)})
+	}
+	return all
+}
+
+// liveItems returns how many entries and hard states are read from a record.
+func (j *journal) liveItems(rec uint64) int {
+	j.mu.RLock()
+	defer j.mu.RUnlock()
+	return int(j.recs[rec-j.first].live)
 }
 
 // setPlace notes that an entry is in record rec.
@@ -234,6 +257,7 @@ func (j *journal) index(size int, body []byte) error {
 			j.forget(p, it.from, it.to)
 		case itemHardState:
 			j.setHard(p, number)
+			p.hardState = append(p.hardState[:0], it.value...)
 		case itemClear:
 			j.forget(p, 0, math.MaxUint64)
 			j.setHard(p, 0)

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -91,7 +92,7 @@ func (e *Engine) findMoved() error {
 				p.to, err = entryIndex(it.Key())
 				p.to++
 			}
-			ok = it.SeekGE(to)
+			ok = it.Error() == nil && it.SeekGE(to) // a seek clears the error
 		}
 	}
 	if err = errors.Join(err, it.Close()); err != nil {
@@ -156,9 +157,11 @@ func (e *Engine) removeMoved(b *Batch) error {
 // sync, because the WAL has the copies before the removal.
 func (e *Engine) trim(move bool, added int) error {
 	j := &e.journal
-	if move {
+	if move && time.Since(j.unreadAt) >= recheckPause {
 		_, err := e.moveFront(max(e.journal.chunk, added), math.MaxUint64, math.MaxUint64)
-		if err != nil {
+		if IsUnreadable(err) { // nothing has moved
+			j.unreadAt = time.Now()
+		} else if err != nil {
 			return err
 		}
 		j.due()
@@ -196,6 +199,9 @@ func (e *Engine) retire(end, room uint64) (left uint64, more bool) {
 	}
 	j.due()
 	needs, err := e.moveFront(j.chunk, end, room)
+	if IsUnreadable(err) {
+		return room, false
+	}
 	j.due()
 	if err == nil {
 		err = e.trim(false, 0)
@@ -264,9 +270,18 @@ func (e *Engine) moveFront(chunk int, end, room uint64) (needs uint64, err error
 
 // needed returns copies of the items that are still read from the records in [from, to), sorted
 // by group, each once. The caller must hold order.
+//
+// It reads only records with needed entries, and those expire. The hard state of an idle group
+// never does: in a damaged record, it would keep all later records on the disk.
 func (e *Engine) needed(from, to uint64) ([]journalItem, error) {
 	var live []journalItem
+	hard := e.journal.hardStates()
 	for number := from; number < to; number++ {
+		if len(hard[number]) == e.journal.liveItems(number) {
+			live = append(live, hard[number]...)
+			continue
+		}
+
 		err := e.record(number, func(it *journalItem) {
 			if e.journal.where(it) == number {
 				c := *it

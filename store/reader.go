@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"sync"
@@ -120,7 +121,7 @@ func newDataIter(from pebble.Reader, prefix, start, end []byte) (*pebble.Iterato
 
 // scanIter passes the pairs of a data iterator to fn and closes the iterator.
 func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool) (err error) {
-	defer func() { err = errors.Join(err, it.Close()) }() // also if fn panics
+	defer func() { err = cmp.Or(err, it.Close()) }() // also if fn panics
 	step, ok := it.Next, false
 	if reverse {
 		step, ok = it.Prev, it.Last()
@@ -130,7 +131,7 @@ func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool
 	for ; ok; ok = step() {
 		v, err := it.ValueAndErr()
 		if err != nil {
-			return err
+			return &shard.ValueError{Key: bytes.Clone(it.Key()[dataPrefixLen:]), Err: err}
 		}
 		if !fn(it.Key()[dataPrefixLen:], v) {
 			return nil

@@ -146,10 +146,10 @@ func TestReadErrorIsDamageThatTheNextStartKnows(t *testing.T) {
 				return o.Kind == kind && strings.HasSuffix(o.Path, suffix)
 			}}
 			f.set(syscall.EIO)
-			e, ended, err := openMortal(t, errorfs.Wrap(fs, f))
+			e, err := Open("/d", testOptions(errorfs.Wrap(fs, f)))
 			if err == nil {
-				go e.StateReader(1).Get(makeLarge(1).Key)
-				err = <-ended
+				_, _, err = e.StateReader(1).Get(makeLarge(1).Key)
+				must(t, e.Close())
 			}
 			wantError(t, err, "data directory /d", "input/output error")
 

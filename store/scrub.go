@@ -4,9 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -56,10 +55,15 @@ func (e *Engine) Scrubbed() time.Time {
 	return time.Time{}
 }
 
-// Scrub reads all files once in each period, until ctx ends. Damage does not end the process: see
-// KnownDamage. A node that starts with known damage scrubs at once, because the disk may have been
-// repaired.
+// Scrub reads all files once in each period, until ctx ends. It also reads the files again whose
+// reads have failed: see KnownDamage and IsDamageLasting.
 func (e *Engine) Scrub(ctx context.Context, every time.Duration) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() { e.recheck(ctx) })
+	defer wg.Wait()
+	defer cancel()
+
 	var s scrubState
 	if b, _, err := e.Record(recordScrub); err != nil || json.Unmarshal(b, &s) != nil {
 		s = scrubState{}
@@ -67,10 +71,12 @@ func (e *Engine) Scrub(ctx context.Context, every time.Duration) {
 	e.scrubbed.Store(new(s.Ended))
 
 	wait := max(s.planWait(time.Now(), every), min(firstScrub, every))
-	if e.KnownDamage() != "" {
-		wait, s.Last = 0, 0
-	}
 	for sleep.For(ctx, wait) == nil {
+		if e.KnownDamage() != "" { // the scrub continues once the damage has gone
+			wait = min(scrubRetry, every)
+			continue
+		}
+
 		err := e.scrub(ctx, &s, every)
 		wait = max(s.planWait(time.Now(), every), min(every, time.Second))
 		switch {
@@ -78,7 +84,7 @@ func (e *Engine) Scrub(ctx context.Context, every time.Duration) {
 			return
 		case e.NoteDamage(err):
 			e.log.Error("a scrub has found damage", "dir", e.dir, "error", Damage(err).Error())
-			s.Last, wait = 0, every
+			wait = min(scrubRetry, every)
 		case err != nil:
 			e.log.Warn("cannot scrub the data directory; retrying", "dir", e.dir, "error", err)
 			wait = scrubRetry
@@ -92,13 +98,12 @@ func (e *Engine) scrub(ctx context.Context, s *scrubState, every time.Duration) 
 	if err != nil {
 		return err
 	}
-	var known *string // only a whole scrub refutes it
 	var bytes uint64
 	for _, f := range files {
 		bytes += f.size
 	}
 	if s.Last == 0 {
-		known, s.Began, s.Next = e.damage.Load(), time.Now(), 0
+		s.Began, s.Next = time.Now(), 0
 		if len(files) > 0 {
 			s.Last = files[len(files)-1].number
 		}
@@ -126,7 +131,7 @@ func (e *Engine) scrub(ctx context.Context, s *scrubState, every time.Duration) 
 
 	s.Ended, s.Next, s.Last = time.Now(), 0, 0
 	e.scrubbed.Store(new(s.Ended))
-	return errors.Join(e.saveScrub(s), e.forgetDamage(known))
+	return e.saveScrub(s)
 }
 
 func (e *Engine) saveScrub(s *scrubState) error {
@@ -169,15 +174,22 @@ func (e *Engine) checkLiveFile(ctx context.Context, f dataFile, pace func(int) e
 
 // judgeRead returns the error of a read as damage, unless it says nothing about the file.
 func (e *Engine) judgeRead(path string, err error) error {
-	if isPassing(err) || errors.Is(err, fs.ErrPermission) {
-		return err
+	r := &readError{path, err}
+	if isPassing(err) {
+		return r
 	}
-	return e.Damaged(fmt.Errorf("%s: %s", path, err.Error()))
+	return e.Damaged(r)
 }
 
-// scrubSmallFiles covers the files that only a start reads. The watermark and the write-ahead logs
-// need no scrub: they are replaced within minutes of any write.
-func (e *Engine) scrubSmallFiles(ctx context.Context) error {
+// noteRead is judgeRead, and remembers the damage.
+func (e *Engine) noteRead(path string, err error) error {
+	err = e.judgeRead(path, err)
+	e.NoteDamage(err)
+	return err
+}
+
+// checkLiveManifest is checkManifest for an open database.
+func (e *Engine) checkLiveManifest(ctx context.Context) error {
 	// No write of the MANIFEST lasts through three looks at it.
 	err := e.checkManifest()
 	for try := 0; err != nil && try < 2; try++ {
@@ -187,7 +199,16 @@ func (e *Engine) scrubSmallFiles(ctx context.Context) error {
 		err = e.checkManifest()
 	}
 	if err != nil {
-		return e.judgeRead(dirDatabase, err)
+		return e.judgeRead(partManifest, err)
+	}
+	return nil
+}
+
+// scrubSmallFiles covers the files that only a start reads. The watermark and the write-ahead logs
+// need no scrub: they are replaced within minutes of any write.
+func (e *Engine) scrubSmallFiles(ctx context.Context) error {
+	if err := e.checkLiveManifest(ctx); err != nil {
+		return err
 	}
 
 	e.isMemberStale.Store(true)

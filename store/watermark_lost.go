@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/ringfence/ringfence/ring"
 )
@@ -66,4 +67,24 @@ func (e *Engine) forgetFirstSound() error {
 func (e *Engine) lostTail() error {
 	return fmt.Errorf("data directory %s has lost the end of its write-ahead log (watermark %d): "+
 		"none of its replicas may vote: %s", e.dir, e.watermark.seq, keepRemedy)
+}
+
+// recordLastLoss has the result of LastLoss, in milliseconds since 1970.
+const recordLastLoss = "last-loss"
+
+// LastLoss returns when a start last found that the end of the WAL was lost, or the zero time.
+func (e *Engine) LastLoss() time.Time { return e.lastLoss }
+
+// loadLastLoss reads the record, or writes it if this start has found a loss.
+func (e *Engine) loadLastLoss() error {
+	if e.watermark.behind {
+		e.lastLoss = time.Now()
+		return e.PutRecord(recordLastLoss, binary.AppendVarint(nil, e.lastLoss.UnixMilli()))
+	}
+
+	b, _, _ := e.Record(recordLastLoss) // the time is only for display
+	if at, n := binary.Varint(b); n > 0 {
+		e.lastLoss = time.UnixMilli(at)
+	}
+	return nil
 }

@@ -86,12 +86,13 @@ func (s *Standby) begin(ctx context.Context) (position []byte, _ error) {
 }
 
 // resume opens the directory of a standby.
-func (s *Standby) resume(context.Context) (position []byte, err error) {
+func (s *Standby) resume(ctx context.Context) (position []byte, err error) {
 	cfg, l := &s.cfg, s.sink.loader
 	if l.e, err = store.OpenStandby(cfg.Data, cfg.Store); err != nil {
 		return nil, err
 	}
 	l.b = l.e.NewBatch()
+	l.e.RecheckDamage(ctx)
 	if err := s.checkDisk(); err != nil {
 		return nil, err
 	}
@@ -142,8 +143,8 @@ func (s *Standby) explain(err error) error {
 		err = fmt.Errorf("%w: %w", errDamaged, cause)
 	}
 	if errors.Is(err, errDamaged) {
-		return fmt.Errorf("cannot use the standby in %s: %w; check the disk, and follow or restore "+
-			"into an empty directory", s.cfg.Data, err)
+		return fmt.Errorf("cannot use the standby in %s: %w; if this lasts, check the disk, and "+
+			"follow or restore into an empty directory", s.cfg.Data, err)
 	}
 	return err
 }

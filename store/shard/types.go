@@ -46,6 +46,15 @@ type Reader interface {
 	Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error
 }
 
+// ValueError ends a Scan at a key whose value cannot be read. Other keys may be intact.
+type ValueError struct {
+	Key []byte
+	Err error
+}
+
+func (e *ValueError) Error() string { return e.Err.Error() }
+func (e *ValueError) Unwrap() error { return e.Err }
+
 // View is a shard's state at one moment. It keeps old data on disk, so close it soon.
 type View interface {
 	Reader

@@ -1,0 +1,202 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// The reads of a rewrite fail from the k-th on. Nothing panics, and no file is left behind.
+func TestRewriteSurvivesEachFailedRead(t *testing.T) {
+	const n = 10
+	for k := range int64(8) {
+		t.Run(fmt.Sprint(k), func(t *testing.T) {
+			t.Parallel()
+			var reads atomic.Int64
+			f := &failing{what: func(o errorfs.Op) bool {
+				return o.Kind == errorfs.OpFileReadAt && reads.Add(1) > k
+			}}
+			fs := errorfs.Wrap(vfs.NewMem(), f)
+			e := openTest(t, fs, "/d")
+			storeLarge(t, e, n)
+			deleteEvery(t, e, n, n)
+			must(t, e.compactData(t.Context(), nil))
+
+			f.set(syscall.EIO)
+			must(t, e.purgeBlobs(t.Context()))
+			await(t, "the rewrite ends", func() bool {
+				return e.KnownDamage() != "" || dbOf(e).Metrics().Compact.BlobFileRewriteCount > 0
+			})
+			f.on.Store(nil)
+
+			await(t, "the garbage is gone", func() bool {
+				e.RecheckDamage(t.Context())
+				must(t, e.purgeBlobs(t.Context()))
+				paths, size := listBlobs(t, fs)
+				return len(paths) == 1 && size < n*largeBytes
+			})
+			expectLarge(t, e.StateReader(1), n, n)
+		})
+	}
+}
+
+// Reads fail at random beside flushes, compactions and trims of the journal.
+func TestFailedReadGivesNoWrongResult(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	const keys = 200
+	f := &failing{what: func(o errorfs.Op) bool {
+		return o.Kind == errorfs.OpFileReadAt && rand.N(60) == 0
+	}}
+	opts := testOptions(errorfs.Wrap(vfs.NewMem(), f))
+	opts.CacheBytes = 1
+	opts.MemTableBytes = 256 << 10
+	opts.JournalBytes = 1 << 20
+	e, err := Open("/d", opts)
+	must(t, err)
+	must(t, e.CreateReplica(1, 1, nil))
+
+	var want [keys][]byte
+	key := func(i int) []byte { return []byte{byte(i)} }
+	check := func(r shard.Reader, i int, mayFail bool) {
+		v, ok, err := r.Get(key(i))
+		if mayFail && IsUnreadable(err) && !ok {
+			return
+		}
+		if err != nil || ok != (want[i] != nil) || !bytes.Equal(v, want[i]) {
+			t.Fatalf("key %d has %d bytes, want %d: %v, %v", i, len(v), len(want[i]), ok, err)
+		}
+	}
+
+	f.set(syscall.EIO)
+	for index := 1; f.hits.Load() < 100; index++ {
+		i := rand.N(keys - 3)
+		w := shard.Write{Key: key(i), Value: makeLarge(index).Value[:1+rand.N(40<<10)]}
+		want[i] = w.Value
+		if index%10 == 0 {
+			w = shard.Write{Key: key(i), End: key(i + 3), Delete: true}
+			clear(want[i : i+3])
+		}
+		commitLogged(t, e, index, w)
+
+		check(e.StateReader(1), rand.N(keys), true)
+		if frozen, err := e.Freeze(1); err == nil {
+			check(frozen, rand.N(keys), true)
+			must(t, frozen.Close())
+		}
+		var got [keys][]byte
+		i = rand.N(keys - 3)
+		err := e.StateReader(1).Scan(key(i), key(i+3), index%2 == 0, func(k, v []byte) bool {
+			got[k[0]] = bytes.Clone(v)
+			return true
+		})
+		for k := i; k < i+3; k++ {
+			if (err == nil || got[k] != nil) && !bytes.Equal(got[k], want[k]) {
+				t.Fatalf("a scan gives key %d %d bytes, want %d: %v", k, len(got[k]), len(want[k]), err)
+			}
+		}
+		for _, s := range e.suspects() { // or no blob file would be rewritten
+			e.forget(s)
+		}
+	}
+
+	f.on.Store(nil)
+	for i := range keys {
+		check(e.StateReader(1), i, false)
+	}
+	must(t, e.Close())
+}
+
+func TestDamagedTableNeitherSpinsNorFillsTheDisk(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		e := openTest(t, fs, "/d")
+		must(t, e.CreateReplica(1, 1, nil))
+		for i := range 9 {
+			commitLogged(t, e, i+1, shard.Write{Key: makeLarge(i).Key, Value: makeLarge(i).Value[:8<<10]})
+		}
+		must(t, e.flush(t.Context()))
+		synctest.Wait()
+		levels, err := dbOf(e).SSTables()
+		must(t, errors.Join(err, e.Close()))
+		for _, table := range slices.Concat(levels...) {
+			if table.Largest.UserKey[0] == spaceState {
+				spoil(t, fs, describeTable(e, &table).path, "changed")
+			}
+		}
+		e = openTest(t, fs, "/d")
+		failures := func() int64 { return dbOf(e).Metrics().Compact.FailedCount }
+
+		const writes, bytes = 2000, 16 << 10
+		w := makeLarge(1)
+		for i := range writes {
+			commitLogged(t, e, i+10, shard.Write{Key: w.Key, Value: w.Value[:bytes]})
+			time.Sleep(50 * time.Millisecond)
+		}
+		hits := failures()
+		time.Sleep(time.Minute)
+
+		s := e.Stats()
+		t.Logf("%+v, %d failed compactions, and %d in an idle minute", s, hits, failures()-hits)
+		if hits == 0 || failures()-hits > 120 || s.DiskBytes > writes*bytes/2 || s.L0Sublevels > 20 {
+			t.Fail()
+		}
+	})
+}
+
+func TestJournalIsTrimmedPastADamagedRecord(t *testing.T) {
+	f := &failing{what: blobReads}
+	e := openTest(t, errorfs.Wrap(vfs.NewMem(), f), "/d")
+	must(t, e.CreateReplica(1, 1, func(b *Batch) {
+		b.SetRecord(1, RecordHardState, []byte("idle"))
+		b.SetEntry(1, 1, nil, makeLarge(1).Value)
+	}))
+	must(t, e.flush(t.Context()))
+	f.set(syscall.EIO)
+
+	end := e.journal.span().next
+	e.retire(end, 1<<20)
+	if e.journal.span().first == end {
+		t.Fatal("a needed entry is gone")
+	}
+
+	commitLogged(t, e, 2, shard.Write{Key: []byte("k")})
+	e.retire(end, 1<<20)
+	v, _, err := e.GroupRecord(1, RecordHardState)
+	if e.journal.span().first != end || string(v) != "idle" {
+		t.Errorf("the journal is %+v, and the hard state %q: %v", e.journal.span(), v, err)
+	}
+}
+
+func TestStaleHandleIsNoDamage(t *testing.T) {
+	var isStale atomic.Bool // until the next Open
+	fs, _ := makeMember(t)
+	e := openTest(t, errorfs.Wrap(fs, errorfs.InjectorFunc(func(o errorfs.Op) error {
+		if o.Kind == errorfs.OpOpen && isBlob(o.Path) {
+			isStale.Store(false)
+		}
+		if blobReads(o) && isStale.Load() {
+			return syscall.ESTALE
+		}
+		return nil
+	})), "/d")
+	expectLarge(t, e.StateReader(1), 0, 1)
+
+	isStale.Store(true)
+	expectLarge(t, e.StateReader(1), 0, 4)
+	wantDamage(t, e, false, false)
+}
