@@ -224,6 +224,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Refused: n.refusals.Refuse,
 		Synced:  n.times.Fsync,
 		Alive:   n.known.alive,
+		End:     n.end,
 
 		ClockIsWrong: n.known.clockIsWrong,
 		LacksEngine:  n.workers.LacksEngine,

@@ -178,13 +178,13 @@ func (c *Control) adopt(ctx context.Context, r *ring.Ring) error {
 		c.reporter.removed()
 		return nil
 	}
-	adopted, err := c.adopted(r)
-	if err != nil {
+	records := map[string][]byte{RecordRing: r.Encode()}
+	if adopted, err := c.adopted(r); err == nil {
+		records[RecordRings] = adopted
+	} else if !store.IsUnreadable(err) { // only verify needs the list, and it may have gaps
 		return err
 	}
-	if err := c.cfg.Engine.PutRecords(
-		map[string][]byte{RecordRing: r.Encode(), RecordRings: adopted},
-	); err != nil {
+	if err := c.cfg.Engine.PutRecords(records); err != nil {
 		return err
 	}
 	c.cfg.Newest.Store(r)

@@ -64,6 +64,9 @@ type DriverConfig struct {
 	// KeepLogs keeps the entries that a backup's bucket lacks, within limits. Until the first call
 	// of Driver.KeepLogs, that is all of them.
 	KeepLogs bool
+	// End stops the node, whose replicas have all halted because it has lost acknowledged writes.
+	// It must not block. If it is nil, the process ends.
+	End func(error)
 }
 
 // Driver runs all groups of a node. One goroutine steps and applies them. Another writes to disk,
@@ -92,9 +95,10 @@ type Driver struct {
 	led      bool // whether all groups had leaders at the last tick
 	declines bool // see DeclineLeadership
 
-	pulse     *pulseLoop
-	failovers failovers
-	stalled   bool // the disk status last passed to the groups: see checkDisk
+	pulse      *pulseLoop
+	failovers  failovers
+	lostWrites error // see haltAll
+	stalled    bool  // the disk status last passed to the groups: see checkDisk
 
 	assemblers assemblers
 	large      largeBatches
@@ -103,7 +107,10 @@ type Driver struct {
 	inBucket   atomic.Pointer[[]uint64] // see KeepLogs
 	keepLimits keepLimits
 
-	starting  chan struct{} // semaphore: groups start one at a time
+	unreadable map[ring.GroupID]unreadable // only the driver's goroutine uses it
+	reopens    chan struct{}               // wakes reopenAll; capacity 1
+
+	starting  chan struct{} // semaphore: groups start and stop one at a time
 	hints     sync.Map      // GroupID → *atomic.Pointer[Hint]
 	marks     watermarkWriter
 	transfers transfers
@@ -132,6 +139,9 @@ func NewDriver(cfg DriverConfig) *Driver {
 		inbox:    newInbox(),
 		starting: make(chan struct{}, 1),
 		groups:   make(map[ring.GroupID]*member),
+
+		unreadable: make(map[ring.GroupID]unreadable),
+		reopens:    make(chan struct{}, 1),
 	}
 	d.disk = newAppender(cfg.Engine, d.inbox, cfg.Synced)
 	d.pulse = newPulseLoop(d)
@@ -196,6 +206,10 @@ func (d *Driver) Hint(g ring.GroupID) (h Hint, ok bool) {
 // Run steps the groups until ctx ends. Then it ends every lease. Batches that were submitted by
 // then may or may not take effect.
 func (d *Driver) Run(ctx context.Context) error {
+	var reopener sync.WaitGroup
+	reopener.Go(func() { d.reopenAll(ctx) })
+	defer reopener.Wait()
+
 	stopDisk := d.disk.start()
 	period := d.cfg.Timing.Tick
 	ticker := time.NewTicker(period)

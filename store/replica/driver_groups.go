@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -38,7 +40,7 @@ func (d *Driver) on(ctx context.Context, f func() error) error {
 // Start runs a group from its stored log and state. If the engine has no replica, Start creates
 // one. If the group runs already, Start only gives it the targets of the newer ring. It returns an
 // error if the engine has a different replica of the group: see Departed and Remove. It returns
-// when the group runs. Safe from any goroutine.
+// when the group runs, or has halted until its files can be read. Safe from any goroutine.
 func (d *Driver) Start(ctx context.Context, spec GroupSpec) error {
 	errc := make(chan error, 1)
 	// startGroup waits for the disk, maybe after ctx has ended.
@@ -51,27 +53,56 @@ func (d *Driver) Start(ctx context.Context, spec GroupSpec) error {
 	}
 }
 
-func (d *Driver) startGroup(ctx context.Context, spec *GroupSpec) error {
+func (d *Driver) lockStarts(ctx context.Context) error {
 	select {
 	case d.starting <- struct{}{}:
-		defer func() { <-d.starting }()
+		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+}
+
+func (d *Driver) unlockStarts() { <-d.starting }
+
+func (d *Driver) startGroup(ctx context.Context, spec *GroupSpec) error {
+	if err := d.lockStarts(ctx); err != nil {
+		return err
+	}
+	defer d.unlockStarts()
+
 	if err := d.on(ctx, func() error { return d.update(spec) }); !errors.Is(err, errNotHere) {
 		return err
 	}
+	return d.openAndAdd(ctx, spec)
+}
+
+// openAndAdd runs a replica, now or when it can be read. The caller has called lockStarts.
+func (d *Driver) openAndAdd(ctx context.Context, spec *GroupSpec) error {
 	r, err := d.open(spec)
-	if err != nil {
+	return d.on(ctx, func() error {
+		if err == nil {
+			err = d.add(r, spec)
+		}
+		if store.IsUnreadable(err) {
+			d.postpone(spec, err)
+			return nil
+		}
+		delete(d.unreadable, spec.Group)
 		return err
-	}
-	return d.on(ctx, func() error { return d.add(r, spec) })
+	})
 }
 
 var errNotHere = errors.New("replica: the group does not run here")
 
 // update gives a running group the targets of a newer ring.
 func (d *Driver) update(spec *GroupSpec) error {
+	if u, ok := d.unreadable[spec.Group]; ok {
+		if spec.Epoch >= u.spec.Epoch {
+			d.unreadable[spec.Group] = unreadable{spec, u.mark}
+		}
+		return nil
+	}
+
 	m := d.groups[spec.Group]
 	if m == nil {
 		return errNotHere
@@ -94,9 +125,23 @@ func otherReplica(g ring.GroupID, have, want ring.ReplicaID) error {
 // runs the group again. It returns when no write of the group is under way. Safe from any
 // goroutine.
 func (d *Driver) Stop(ctx context.Context, g ring.GroupID) error {
+	if err := d.lockStarts(ctx); err != nil {
+		return err
+	}
+	defer d.unlockStarts()
+
+	return d.stopGroup(ctx, g, func() {
+		delete(d.unreadable, g)
+		d.hints.Delete(g)
+	})
+}
+
+// stopGroup drops a group, calls dropped on the driver's goroutine, and waits for its writes.
+func (d *Driver) stopGroup(ctx context.Context, g ring.GroupID, dropped func()) error {
 	flushed := make(chan struct{})
 	if err := d.on(ctx, func() error {
 		d.drop(g, func() { close(flushed) })
+		dropped()
 		return nil
 	}); err != nil {
 		return err
@@ -140,7 +185,6 @@ func (d *Driver) drop(g ring.GroupID, done func()) {
 	m.dropInstall()
 	delete(d.groups, g)
 	d.pulse.regroup = true
-	d.hints.Delete(g)
 	for i := range d.order {
 		if d.order[i] == m {
 			d.order = append(d.order[:i:i], d.order[i+1:]...)
@@ -262,7 +306,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 	}
 	m.hint.Store(&Hint{})
 	d.hints.Store(m.id, m.hint)
-	if err := m.g.Err(); err != nil {
+	if err := cmp.Or(d.lostWrites, m.g.Err()); err != nil {
 		m.halt(err)
 	}
 	d.enqueue(m)
@@ -295,6 +339,7 @@ func (m *member) setTargets(spec *GroupSpec) {
 		return
 	}
 	m.epoch = spec.Epoch
+	m.spec = spec
 	m.d.pulse.regroup = true
 	m.nodes = make(addresses, 0, len(spec.Replicas))
 	t := group.Target{Epoch: spec.Epoch}
@@ -342,7 +387,11 @@ func (d *Driver) open(spec *GroupSpec) (*opened, error) {
 	if r.applied, r.fence, err = r.state.Load(); err != nil {
 		return nil, err
 	}
-	if r.history, err = loadHistory(e, log, r.applied, r.fence); err != nil {
+	r.history, err = loadHistory(e, log, r.applied, r.fence)
+	if store.IsUnreadable(err) && !e.IsDamageLasting() {
+		return nil, err
+	}
+	if err != nil {
 		d.cfg.Logger.Warn("cannot read a replica's history",
 			"effect", "the history starts again, without earlier owners", "group", g, "error", err)
 	}

@@ -53,12 +53,12 @@ func (l *LogStore) Snapshot() (*raftpb.Snapshot, error) {
 }
 
 // Entries implements raft.Storage. The caller must not modify the entries. Those that are no longer
-// in memory are read from disk. If that fails the process ends, because Raft cannot use a log with
-// holes.
+// in memory are read from disk. If a read fails, Raft panics with the error: see member.suspend. If
+// the log has holes, the process ends.
 func (l *LogStore) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	out, err := l.entries(lo, hi, maxSize)
 	if err != nil && !errors.Is(err, raft.ErrCompacted) && !errors.Is(err, raft.ErrUnavailable) &&
-		!errors.Is(err, store.ErrClosed) {
+		!errors.Is(err, store.ErrClosed) && !store.IsUnreadable(err) {
 		l.e.Fatal(err)
 	}
 	return out, err

@@ -37,6 +37,7 @@ type member struct {
 	state   *StateStore
 	nodes   addresses
 	epoch   ring.Epoch // of the ring that nodes comes from
+	spec    *GroupSpec // by that ring
 	notices []notice
 	commit  heldCommit
 	owner   shard.Owner
@@ -234,16 +235,20 @@ func (m *member) hintNow() Hint {
 
 // guard runs a step of a group and recovers from panics. Raft panics when its state is impossible.
 // Then this replica halts and the others continue. The exception is a log that has lost entries.
-// Then the whole directory is damaged, and votes of other replicas may be lost too, so the process
-// ends.
+// Then the whole directory is damaged, and votes of other replicas may be lost too, so the node ends.
 func (m *member) guard(f func()) {
 	if m.halted {
 		return
 	}
 	defer func() {
 		if p := recover(); p != nil {
+			if err, ok := p.(error); ok && store.IsUnreadable(err) {
+				m.suspend(err)
+				return
+			}
 			if lost, ok := p.(lostLog); ok {
-				m.d.cfg.Engine.Fatal(m.d.cfg.Engine.Damaged(fmt.Errorf("%s: %w", m.id, lost)))
+				m.d.haltAll(m.d.cfg.Engine.Damaged(fmt.Errorf("%s: %w", m.id, lost)))
+				return
 			}
 			m.d.cfg.Logger.Error("a replica hit an impossible state", "group", m.id,
 				"panic", p, "stack", string(debug.Stack()))
@@ -251,6 +256,20 @@ func (m *member) guard(f func()) {
 		}
 	}()
 	f()
+}
+
+// haltAll ends a node that has lost acknowledged writes. No replica votes while it stops.
+func (d *Driver) haltAll(err error) {
+	if d.cfg.End == nil {
+		d.cfg.Engine.Fatal(err)
+	}
+
+	d.cfg.Engine.NoteDamage(err)
+	d.lostWrites = err
+	for _, m := range d.order {
+		m.halt(store.ErrLostWrites)
+	}
+	d.cfg.End(err)
 }
 
 func (m *member) halt(err error) {

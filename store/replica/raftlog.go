@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"go.etcd.io/raft/v3"
+
+	"github.com/ringfence/ringfence/store"
 )
 
 // raftLogger passes Raft's log lines to slog, one level lower except for errors. Panic lines panic,
@@ -52,6 +54,8 @@ func (l lostLog) Error() string {
 	return "a leader relies on entries that this replica acknowledged, " +
 		"but its log has lost them: " + string(l)
 }
+
+func (lostLog) Unwrap() error { return store.ErrLostWrites }
 
 // RaftLogger makes Raft log to l.
 func RaftLogger(l *slog.Logger) raft.Logger { return raftLogger{l} }

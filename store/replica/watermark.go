@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -60,5 +61,11 @@ func (d *Driver) watermarks() []store.Mark {
 	for _, m := range d.order {
 		marks = append(marks, m.log.Mark())
 	}
+	for g, u := range d.unreadable {
+		if d.groups[g] == nil && u.mark != nil {
+			marks = append(marks, *u.mark)
+		}
+	}
+	slices.SortFunc(marks, func(a, b store.Mark) int { return cmp.Compare(a.Group, b.Group) })
 	return marks
 }
