@@ -215,7 +215,7 @@ func (h *Host) scanAlarms(step *alarm.Step) {
 	}
 	if err != nil {
 		if !leaseEnded(err) {
-			h.log.Error("cannot read the alarm index; retrying",
+			h.logFailedRead("cannot read the alarm index; retrying",
 				"shard", step.Shard, "error", err)
 		}
 		h.withAlarms(func(a *alarm.Schedule) { a.ScanFailed(step.Shard, step.Token, nowMilli()) })

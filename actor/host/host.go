@@ -216,6 +216,8 @@ type Host struct {
 	closed atomic.Bool
 	stop   chan struct{}
 	done   chan struct{}
+
+	failedReadLogged atomic.Pointer[time.Time] // see logFailedRead
 }
 
 var _ shard.Owner = (*Host)(nil)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
@@ -171,6 +172,18 @@ func (b *instance) ended() error {
 			"goroutines that it starts"}
 }
 
+// failedReadsPause is the time between two log lines about failed reads. Each call to a damaged
+// object would otherwise write one.
+const failedReadsPause = 10 * time.Second
+
+func (h *Host) logFailedRead(msg string, args ...any) {
+	last := h.failedReadLogged.Load()
+	isDue := last == nil || time.Since(*last) >= failedReadsPause
+	if isDue && h.failedReadLogged.CompareAndSwap(last, new(time.Now())) {
+		h.log.Error(msg, args...)
+	}
+}
+
 // failed returns the error for a read that has failed. Call it without the shard's lock.
 func (b *instance) failed(what string, err error) error {
 	if why, ok := errors.AsType[*shard.MovedError](err); ok {
@@ -180,7 +193,7 @@ func (b *instance) failed(what string, err error) error {
 		}
 		return moved(b.id(), b.s.lease, why)
 	}
-	b.s.h.log.Error("storage failed", "object", b.id(), "operation", what, "error", err)
+	b.s.h.logFailedRead("storage failed", "object", b.id(), "operation", what, "error", err)
 	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Object: b.id(),
 		Message: "storage failed on the owner: see its log"}
 	if errors.Is(err, shard.ErrUnknownRecord) {

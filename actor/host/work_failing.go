@@ -82,8 +82,8 @@ func (b *instance) FlowFails(step string, f retry.Failure, stuck bool) {
 		return
 	}
 	b.s.fails(key, failing{step: step, stuck: stuck, Failure: f, still: func(o work.Object) bool {
-		_, scheduled, _ := o.Get(o.SchedulesKey())
-		return scheduled
+		_, scheduled, err := o.Get(o.SchedulesKey())
+		return scheduled || err != nil
 	}})
 }
 

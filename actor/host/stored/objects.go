@@ -2,6 +2,7 @@ package stored
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
@@ -68,7 +69,7 @@ func distinct(r shard.Reader, in shard.ObjectRange,
 	for jump := true; jump && err == nil; {
 		jump = false
 		same := 0
-		err = r.Scan(in.Start, in.End, false, func(k, _ []byte) bool {
+		err = scanKeys(r, in.Start, in.End, func(k []byte) bool {
 			class, key, rest, ok := shard.ParseObject(k)
 			if !ok || shard.IsRecord(k, 0) &&
 				(!shard.IsRecord(k, shard.Listed) || shard.IsAutomaticRecord(rest)) {
@@ -92,6 +93,36 @@ func distinct(r shard.Reader, in shard.ObjectRange,
 		})
 	}
 	return ids, more, err
+}
+
+// scanKeys is a forward Scan that continues past unreadable values. Otherwise one damaged value
+// would keep all objects of its shard out of an export.
+func scanKeys(r shard.Reader, start, end []byte, fn func(key []byte) bool) error {
+	next := bytes.Clone(start)
+	more := true
+	visit := func(key, _ []byte) bool {
+		next = append(append(next[:0], key...), 0)
+		more = fn(key)
+		return more
+	}
+
+	for more {
+		err := r.Scan(bytes.Clone(next), end, false, visit)
+		bad, ok := errors.AsType[*shard.ValueError](err)
+		if !ok {
+			return err
+		}
+
+		// Writes that are not stored yet may come before the key, or delete it.
+		if err := r.Scan(bytes.Clone(next), bad.Key, false, visit); err != nil || !more {
+			return err
+		}
+		if _, exists, err := r.Get(bad.Key); exists || err != nil {
+			more = fn(bad.Key)
+		}
+		next = append(bytes.Clone(bad.Key), 0)
+	}
+	return nil
 }
 
 // Part is a list of objects in order. More says that others follow, which are not in it.
