@@ -61,6 +61,16 @@ func findDamage(f *Facts) (all []ops.Finding) {
 	return all
 }
 
+// ownDamage returns what a node says of its own damage, or nil.
+func (f *Facts) ownDamage(node string) *ops.Damage {
+	for _, c := range f.Checkups {
+		if c.Node == node {
+			return c.Files.Damage
+		}
+	}
+	return nil
+}
+
 // isBeyondAStart reports whether a node has told the others of damage that a start does not cure.
 func (f *Facts) isBeyondAStart(node string) bool {
 	return slices.ContainsFunc(f.Checkups, func(c Checkup) bool {
@@ -72,6 +82,11 @@ func (f *Facts) isBeyondAStart(node string) bool {
 
 func findRebuilds(f *Facts) (all []ops.Finding) {
 	for _, c := range f.Checkups {
+		if at := c.Files.LostLog; !at.IsZero() {
+			all = append(all, ops.Finding{Nodes: []string{c.Node},
+				Problem: fmt.Sprintf("node %s started without the end of its write-ahead log at %s, "+
+					"and gave up its replicas", c.Node, at.Format(time.RFC3339))})
+		}
 		if len(c.Files.Rebuilds) == 0 || c.Files.IsRebuilding {
 			continue
 		}

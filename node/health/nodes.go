@@ -94,6 +94,8 @@ func halted(f *Facts) (all []ops.Finding) {
 			x.Advice = "check its disk, and finish any update; then keep the other nodes running " +
 				"until they have rebuilt it; if they are not a majority, restore --survivors " +
 				"makes a new cluster"
+		} else if d := f.ownDamage(id); d != nil {
+			x.Advice = AdviseOnDamage(d.Obstacle)
 		}
 		all = append(all, x)
 	}

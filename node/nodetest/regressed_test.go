@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -136,6 +137,10 @@ func TestRegressedReplicasAreRebuilt(t *testing.T) {
 				c.Restart(2)
 				c.incrementCounters(3)
 				c.awaitRebuilt(2, had, damaged)
+				text := c.diagnose(0)
+				if strings.Contains(text, "without the end of its write-ahead log") != (damaged > 1) {
+					t.Errorf("doctor says:\n%s", text)
+				}
 				c.Kill(0) // now every write needs the new replicas
 				c.incrementCounters(4)
 			})

@@ -11,6 +11,8 @@ type Files struct {
 
 	Rebuilds     []Rebuild `json:"rebuilds,omitempty"` // within a week, the newest last
 	IsRebuilding bool      `json:"rebuilding,omitempty"`
+	// LostLog is when a start found that the end of the write-ahead log was lost, within a week.
+	LostLog time.Time `json:"lost_log,omitzero"`
 
 	Scrubbed   time.Time     `json:"scrubbed,omitzero"` // when it has last read all its files
 	ScrubEvery time.Duration `json:"scrub_every,omitempty"`

@@ -283,5 +283,8 @@ func (h *Healer) Describe() ops.Files {
 				Folder: filepath.Join(e.Dir(), r.Folder)})
 		}
 	}
+	if at := e.LastLoss(); time.Since(at).Abs() < verdict.Window {
+		f.LostLog = at.UTC()
+	}
 	return f
 }
