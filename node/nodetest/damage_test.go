@@ -208,3 +208,30 @@ func TestFailingDiskIsRebuiltOnlyThreeTimes(t *testing.T) {
 		c.awaitRebuilt(2, had, damagedShards+1)
 	})
 }
+
+// No read can refute what a leader knows, so the node does not wait for a second observation.
+func TestNodeThatIsPutBackToAnImageIsRebuilt(t *testing.T) {
+	slowtest.Only(t)
+	runDamaged(t, 3, func(c *Cluster) {
+		m := c.members[2]
+		had := c.listReplicas(c.Node(2).ID())
+		image := m.disk.CrashClone(vfs.CrashCloneCfg{})
+		c.incrementCounters(2)
+		c.Stop(2)
+
+		m.disk = image
+		m.cfg.Machine = m.nodeMachine()
+		n, err := node.New(m.cfg)
+		if err == nil {
+			err = n.Run(c.t.Context())
+		}
+		if !errors.Is(err, node.ErrRebuild) {
+			c.t.Fatalf("the node has ended with %v", err)
+		}
+
+		c.Restart(2)
+		c.awaitRebuilt(2, had, damagedShards+1)
+		c.Kill(0)
+		c.incrementCounters(3)
+	})
+}
