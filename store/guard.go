@@ -93,7 +93,7 @@ func (g *diskGuard) backgroundError(err error) {
 // once and forever, and each time write all that comes before the damage.
 func (g *diskGuard) compactionEnd(took time.Duration, err error) {
 	if IsUnreadable(err) {
-		g.restsUntil.Store(clock() + int64(min(restFactor*took, lastingDamage)))
+		g.restsUntil.Store(clock() + int64(min(time.Second+restFactor*took, lastingDamage)))
 	}
 }
 

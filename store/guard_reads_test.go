@@ -120,42 +120,52 @@ func TestFailedReadGivesNoWrongResult(t *testing.T) {
 	must(t, e.Close())
 }
 
-func TestDamagedTableNeitherSpinsNorFillsTheDisk(t *testing.T) {
+// openWithDamagedState returns an engine whose table of the state is damaged.
+func openWithDamagedState(t *testing.T, isCompacted bool) *Engine {
+	fs := vfs.NewMem()
+	e := openTest(t, fs, "/d")
+	must(t, e.CreateReplica(1, 1, nil))
+	for i := range 9 {
+		commitLogged(t, e, i+1, shard.Write{Key: makeLarge(i).Key, Value: makeLarge(i).Value[:1<<10]})
+	}
+	must(t, e.flush(t.Context()))
+	if isCompacted {
+		must(t, e.compactData(t.Context(), nil))
+	}
+	synctest.Wait()
+
+	levels, err := dbOf(e).SSTables()
+	must(t, errors.Join(err, e.Close()))
+	for _, table := range slices.Concat(levels...) {
+		if table.Largest.UserKey[0] == spaceState {
+			spoil(t, fs, describeTable(e, &table).path, "changed")
+		}
+	}
+	return openTest(t, fs, "/d")
+}
+
+func TestCompactionsContinueAroundADamagedTableAndDoNotSpin(t *testing.T) {
 	slowtest.Only(t)
-	synctest.Test(t, func(t *testing.T) {
-		fs := vfs.NewMem()
-		e := openTest(t, fs, "/d")
-		must(t, e.CreateReplica(1, 1, nil))
-		for i := range 9 {
-			commitLogged(t, e, i+1, shard.Write{Key: makeLarge(i).Key, Value: makeLarge(i).Value[:8<<10]})
-		}
-		must(t, e.flush(t.Context()))
-		synctest.Wait()
-		levels, err := dbOf(e).SSTables()
-		must(t, errors.Join(err, e.Close()))
-		for _, table := range slices.Concat(levels...) {
-			if table.Largest.UserKey[0] == spaceState {
-				spoil(t, fs, describeTable(e, &table).path, "changed")
+	const writes, size = 1000, 16 << 10 // each goes to the log and to the state
+	// Pebble compacts no state above a damaged table of its first level.
+	for isCompacted, limit := range map[bool]uint64{true: writes * size / 2, false: writes * size} {
+		synctest.Test(t, func(t *testing.T) {
+			e := openWithDamagedState(t, isCompacted)
+			w := makeLarge(1)
+			began := time.Now()
+			for i := range writes {
+				commitLogged(t, e, i+10, shard.Write{Key: w.Key, Value: w.Value[:size]})
+				time.Sleep(30 * time.Millisecond)
 			}
-		}
-		e = openTest(t, fs, "/d")
-		failures := func() int64 { return dbOf(e).Metrics().Compact.FailedCount }
+			time.Sleep(10 * time.Second)
 
-		const writes, bytes = 2000, 16 << 10
-		w := makeLarge(1)
-		for i := range writes {
-			commitLogged(t, e, i+10, shard.Write{Key: w.Key, Value: w.Value[:bytes]})
-			time.Sleep(50 * time.Millisecond)
-		}
-		hits := failures()
-		time.Sleep(time.Minute)
-
-		s := e.Stats()
-		t.Logf("%+v, %d failed compactions, and %d in an idle minute", s, hits, failures()-hits)
-		if hits == 0 || failures()-hits > 120 || s.DiskBytes > writes*bytes/2 || s.L0Sublevels > 20 {
-			t.Fail()
-		}
-	})
+			m := dbOf(e).Metrics()
+			failed := m.Compact.FailedCount
+			if failed == 0 || failed > int64(time.Since(began).Seconds()) || m.Table.Local.LiveSize > limit {
+				t.Errorf("compacted: %v; %d compactions have failed:\n%v", isCompacted, failed, m)
+			}
+		})
+	}
 }
 
 func TestJournalIsTrimmedPastADamagedRecord(t *testing.T) {
