@@ -88,6 +88,10 @@ func (e *Engine) remember(err error) {
 	if e.damage.suspects.observe(part, err.Error(), time.Now()) {
 		e.saveDamage()
 		poke(e.damage.news)
+		// Reclaim's compaction could wait forever behind one that fails.
+		if stop := e.space.interrupt.Load(); stop != nil {
+			(*stop)()
+		}
 	}
 }
 

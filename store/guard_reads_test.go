@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -132,8 +133,10 @@ func openWithDamagedState(t *testing.T, isCompacted bool) *Engine {
 	if isCompacted {
 		must(t, e.compactData(t.Context(), nil))
 	}
-	synctest.Wait()
+	must(t, e.Close())
 
+	e, err := OpenReadOnly("/d", testOptions(fs))
+	must(t, err)
 	levels, err := dbOf(e).SSTables()
 	must(t, errors.Join(err, e.Close()))
 	for _, table := range slices.Concat(levels...) {
@@ -144,28 +147,42 @@ func openWithDamagedState(t *testing.T, isCompacted bool) *Engine {
 	return openTest(t, fs, "/d")
 }
 
-func TestCompactionsContinueAroundADamagedTableAndDoNotSpin(t *testing.T) {
-	slowtest.Only(t)
-	const writes, size = 1000, 16 << 10 // each goes to the log and to the state
-	// Pebble compacts no state above a damaged table of its first level.
-	for isCompacted, limit := range map[bool]uint64{true: writes * size / 2, false: writes * size} {
-		synctest.Test(t, func(t *testing.T) {
-			e := openWithDamagedState(t, isCompacted)
-			w := makeLarge(1)
-			began := time.Now()
-			for i := range writes {
-				commitLogged(t, e, i+10, shard.Write{Key: w.Key, Value: w.Value[:size]})
-				time.Sleep(30 * time.Millisecond)
-			}
-			time.Sleep(10 * time.Second)
-
-			m := dbOf(e).Metrics()
-			failed := m.Compact.FailedCount
-			if failed == 0 || failed > int64(time.Since(began).Seconds()) || m.Table.Local.LiveSize > limit {
-				t.Errorf("compacted: %v; %d compactions have failed:\n%v", isCompacted, failed, m)
-			}
-		})
+// overwrite writes one key again and again, and returns a quarter of the bytes.
+func overwrite(t *testing.T, e *Engine) (quarter uint64) {
+	const writes, size = 1000, 16 << 10
+	w := makeLarge(1)
+	for i := range writes {
+		commitLogged(t, e, i+10, shard.Write{Key: w.Key, Value: w.Value[:size]})
 	}
+	return writes * size / 4
+}
+
+// In virtual time, Pebble would not remember which tables to avoid.
+func TestCompactionsContinueAroundADamagedTable(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	e := openWithDamagedState(t, true)
+	limit := overwrite(t, e)
+	await(t, "the garbage is gone", func() bool {
+		m := dbOf(e).Metrics()
+		return m.Compact.FailedCount > 0 && m.Table.Local.LiveSize < limit && m.Levels[0].Sublevels < 10
+	})
+}
+
+func TestCompactionThatAlwaysFailsNeitherSpinsNorKeepsTheJournal(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		e := openWithDamagedState(t, false)
+		limit := overwrite(t, e)
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
+		defer cancel()
+		e.Reclaim(ctx)
+
+		m := dbOf(e).Metrics()
+		if n := m.Compact.FailedCount; n == 0 || n > 100 || m.Table.Local.LiveSize > limit {
+			t.Errorf("%d compactions have failed:\n%v", n, m)
+		}
+	})
 }
 
 func TestJournalIsTrimmedPastADamagedRecord(t *testing.T) {
