@@ -26,6 +26,7 @@ func (n *Node) openEngine() (err error) {
 	o := n.cfg.store(component(n.log, "store"))
 	o.Rescue.Records = memberRecords
 	n.engine, err = heal.Open(n.cfg.Data, o, n.connectSalvaged, component(n.log, "node"))
+	n.wasDamaged = err == nil && n.engine.KnownDamage() != ""
 	return err
 }
 
@@ -79,8 +80,7 @@ func (n *Node) heal(ctx context.Context) {
 // explainEnd remembers damage that ends the node. It adds ErrRebuild if a start should follow at
 // once, which is not so for damage that the last start has found no cure for.
 func (n *Node) explainEnd(err error) error {
-	wasKnown := n.engine.KnownDamage() != ""
-	if n.engine.NoteDamage(err) && !wasKnown || n.isCurable.Load() {
+	if n.engine.NoteDamage(err) && !n.wasDamaged || n.isCurable.Load() {
 		return errors.Join(err, ErrRebuild)
 	}
 	return err

@@ -88,7 +88,8 @@ type Node struct {
 	// workBegins is closed when the bucket has named no successor, or has not answered in time.
 	workBegins chan struct{}
 
-	isCurable atomic.Bool // the node stops in order to rebuild its directory
+	isCurable  atomic.Bool // the node stops in order to rebuild its directory
+	wasDamaged bool        // at its start
 
 	mu      sync.Mutex
 	failure error // why the node ends
