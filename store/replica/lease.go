@@ -37,6 +37,8 @@ type lease struct {
 	brake   catchup.Brake // guarded by mu: see member.brakeWriters
 	applied atomic.Uint64 // the lease reads the batches up to this one
 	waiting atomic.Int64  // bytes that have not reached the Group yet
+
+	staysUntil atomic.Int64 // by Driver.now: see handOverIfUnreadable
 }
 
 func (l *lease) Shard() ring.ShardID { return l.shard }
@@ -61,6 +63,7 @@ func (l *lease) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, l.ended()
 	}
 	value, ok, err := l.unflushed.get(l.stored, key)
+	l.handOverIfUnreadable(err)
 	if why := l.ended(); why != nil {
 		return nil, false, why
 	}
@@ -74,6 +77,7 @@ func (l *lease) Scan(start, end []byte, reverse bool, fn func(key, value []byte)
 	err := l.unflushed.scan(l.stored, start, end, reverse, func(key, value []byte) bool {
 		return l.why.Load() == nil && fn(key, value)
 	})
+	l.handOverIfUnreadable(err)
 	return cmp.Or(l.ended(), err)
 }
 

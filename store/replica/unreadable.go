@@ -107,3 +107,41 @@ func (d *Driver) reopen(ctx context.Context, g ring.GroupID) error {
 	}
 	return d.openAndAdd(ctx, spec)
 }
+
+const (
+	// handoverWait bounds the wait of a failed read, whose caller may hold a lock that the driver
+	// needs.
+	handoverWait = 250 * time.Millisecond
+	// handoverRetry is the time after a handover without a successor until a read tries the next.
+	handoverRetry = 2 * time.Second
+)
+
+// handOverIfUnreadable ends the lease after a failed read, if a healthy node can take the shard.
+// The read then fails as one of a moved shard, and its call can be repeated there. Otherwise
+// calls would fail for good until this node has handed its shards over one by one.
+func (l *lease) handOverIfUnreadable(err error) {
+	if !store.IsUnreadable(err) || l.d.cfg.Engine.KnownDamage() == "" ||
+		int64(l.d.now()) < l.staysUntil.Load() {
+		return
+	}
+
+	ctx, refuse := context.WithTimeout(context.Background(), handoverWait)
+	defer refuse()
+	l.d.inbox.call(func() {
+		m := l.group
+		m.guard(func() {
+			if healthy := slices.DeleteFunc(m.g.Filled(), m.isOnSickNode); len(healthy) == 0 {
+				refuse()
+			} else if m.lease == l {
+				m.g.HandOver(healthy[0])
+			}
+		})
+		l.d.enqueue(m)
+	})
+
+	select {
+	case <-l.over:
+	case <-ctx.Done():
+		l.staysUntil.Store(int64(l.d.now() + handoverRetry))
+	}
+}

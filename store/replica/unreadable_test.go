@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -29,14 +31,6 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 			}))
 		}
 	})
-	await := func(what string, done func() bool) {
-		t.Helper()
-		for end := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
-			if time.Now().After(end) {
-				t.Fatalf("waited in vain until %s", what)
-			}
-		}
-	}
 	isHalted := func(n *driverNode) bool {
 		h, _ := n.d.Hint(ring.ShardID(0).Group())
 		return h.Halted != ""
@@ -58,15 +52,18 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 			_, _ = l.Commit([]shard.Write{{Key: []byte("a"), Value: value}})
 		}
 	}
-	await("entries are in files", func() bool {
+	awaitTrue(t, "entries are in files", func() bool {
 		write(make([]byte, 64<<10))
 		return leader.e.Stats().L0Sublevels > 0
 	})
 
 	fails.Store(true)
 	startDriver(t, w, late, logBytes)
-	await("the replica halts", func() bool { return isHalted(leader) || isHalted(nodes[0]) })
-	await("an attempt to open it fails", func() (isDropped bool) {
+	awaitTrue(t, "the replica halts", func() bool {
+		_ = nodes[0].d.HandOver(t.Context(), ring.ShardID(0).Group(), leader.id)
+		return isHalted(leader)
+	})
+	awaitTrue(t, "an attempt to open it fails", func() (isDropped bool) {
 		_ = leader.d.on(t.Context(), func() error {
 			isDropped = leader.d.groups[ring.ShardID(0).Group()] == nil
 			return nil
@@ -78,9 +75,59 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 	}
 
 	fails.Store(false)
-	await("all resume", func() bool { return !isHalted(nodes[0]) && !isHalted(leader) })
+	awaitTrue(t, "all resume", func() bool { return !isHalted(nodes[0]) && !isHalted(leader) })
 	owned(t, nodes...)[0].put(t, 0, "b", 3)
 	for _, n := range nodes {
-		await("it is applied", func() bool { return n.value(t, 0, "b") == 3 })
+		awaitTrue(t, "it is applied", func() bool { return n.value(t, 0, "b") == 3 })
+	}
+}
+
+func TestFailedReadMovesTheShardIfAnotherNodeIsHealthy(t *testing.T) {
+	slowtest.Only(t)
+	var failing atomic.Pointer[driverNode]
+	w, nodes := startDriversWith(t, 0, func(_ *wire, n *driverNode) {
+		n.wrap = func(fs vfs.FS) vfs.FS {
+			return errorfs.Wrap(fs, errorfs.InjectorFunc(func(o errorfs.Op) error {
+				if o.Kind == errorfs.OpFileReadAt && failing.Load() == n {
+					return syscall.EIO
+				}
+				return nil
+			}))
+		}
+	})
+	owned(t, nodes...)[0].put(t, 0, "b", 300)
+	for _, n := range nodes { // a start writes tables
+		awaitTrue(t, "it is applied", func() bool { return n.value(t, 0, "b") == 300 })
+	}
+	for _, n := range nodes {
+		n.stop(t, w)
+		startDriver(t, w, n, 0)
+	}
+
+	// A driver alone keeps the shard for seconds, and then retreats with another reason.
+	awaitTrue(t, "a read hands the shard over", func() bool {
+		n := owned(t, nodes...)[0]
+		n.owner.mu.Lock()
+		l := n.owner.leases[0]
+		n.owner.mu.Unlock()
+		if l == nil {
+			return false
+		}
+
+		failing.Store(n)
+		_, _, err := l.Get([]byte("b-0150"))
+		failing.Store(nil)
+		n.e.RecheckDamage(t.Context())
+		why, ok := errors.AsType[*shard.MovedError](err)
+		return ok && why.Reason == group.HandedOver
+	})
+}
+
+func awaitTrue(t *testing.T, what string, done func() bool) {
+	t.Helper()
+	for end := time.Now().Add(time.Minute); !done(); time.Sleep(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("waited in vain until %s", what)
+		}
 	}
 }
