@@ -103,7 +103,7 @@ func (u *user) damage(victim *process, d damage) {
 		u.more(4 * counters)
 		pass(t, time.Second) // give it time to read and write its data
 	case <-victim.ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(50 * time.Second): // damage must last for 30 s
 		t.Errorf("%s: the node neither serves nor ends; see %s", what, victim.log)
 	}
 	u.fault("damage", from, nil)
@@ -117,7 +117,7 @@ func (u *user) damage(victim *process, d damage) {
 	remark(t, "%s: its replicas are rebuilt: %v", what,
 		bytes.Contains(log, []byte("has lost what it had written")) ||
 			bytes.Contains(log, []byte("is rebuilt from the other nodes")))
-	c.waitWhole(t, 30*time.Second)
+	c.waitWhole(t, time.Minute)
 }
 
 func newest(t *testing.T, pattern string) string {

@@ -199,11 +199,16 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 		log := n.Err.String()
 		return strings.Count(log, rebuilt) + strings.Count(log, regressed)
 	}
+	forgotten := func() int { return strings.Count(n.Err.String(), "all files are sound again") }
+	forgottenBefore := forgotten()
 	before, began := count(), time.Since(h.began)
 
 	isLive := how != "unreadable" && (kind == "db/*.blob" || kind == "db/*.sst")
 	if !isLive {
 		n.Kill(t)
+	}
+	if !isLive && (kind != "db/MANIFEST-*" || how != "removed") { // one case waits
+		noteFailedStart(t, n)
 	}
 	paths, repair := findFiles(t, n, kind), func() { y.flush(n) }
 	if how == "unreadable" {
@@ -220,7 +225,13 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 	// A start makes a missing FORMAT again, and may need nothing of a damaged write-ahead log.
 	if kind != "db/*.log" && (kind != "FORMAT" || how != "removed") {
 		cmdtest.EventuallyWithin(t, time.Minute, "the node gives its replicas up",
-			func() bool { n.CheckRunning(t); return count() > before })
+			func() bool {
+				n.CheckRunning(t)
+				// A compaction may replace the files first, from its cache or an open handle.
+				isReplaced := isLive && forgotten() > forgottenBefore && !slices.ContainsFunc(paths,
+					func(path string) bool { return hasFiles(n, "db/"+filepath.Base(path)) })
+				return count() > before || isReplaced
+			})
 	}
 	n.WaitServing(t)
 	y.awaitDoctor(0, "nothing is wrong")
@@ -237,6 +248,14 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 		t.Fatal(err)
 	}
 	repair()
+}
+
+// noteFailedStart pretends that a start has failed long ago, which saves the next half a minute.
+func noteFailedStart(t *testing.T, n *cmdtest.Node) {
+	const file = "\n" + `[{"part":"open","cause":"a test","since":"2020-01-01T00:00:00Z"}]`
+	if err := os.WriteFile(filepath.Join(dirOf(n), "DAMAGED"), []byte(file), 0o600); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // longestSince returns the longest call that has ended after a moment, with whatever result.

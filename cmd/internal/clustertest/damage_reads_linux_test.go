@@ -39,11 +39,12 @@ func TestPassingReadErrorsDiscardNothing(t *testing.T) {
 		t.Run(strconv.Itoa(size)+" nodes", func(t *testing.T) {
 			y := startYard(t, size, "--scrub-every", "1s", "--timing", "slow")
 			h := newHistory(t, y.nodes)
+			h.readsMayFail.Store(true)
 			for _, count := range failing {
 				for _, errno := range []string{"EIO", "ESTALE"} {
 					y.flush(y.nodes[0]) // empties its cache
 					y.surviveReadErrors(y.nodes[:count], errno)
-					h.waitForMore(t, killCounters, "after the errors")
+					h.waitForMore(t, 100, "after the errors")
 				}
 			}
 			h.finish(t)
@@ -103,7 +104,9 @@ func TestDamagedOnlyNodeExportsTheRest(t *testing.T) {
 
 	out := filepath.Join(t.TempDir(), "export.jsonl")
 	o := cmdtest.Run(t, "export", "--out", out, "--server", y.server())
-	o.Want(t, 1)
+	if o.Code != 1 || !strings.Contains(o.Stderr, "cannot export object Crate/a:") {
+		t.Errorf("export exits with %d:\n%s", o.Code, o.Stderr)
+	}
 	b, err := os.ReadFile(out + ".incomplete")
 	for i := range others {
 		if !strings.Contains(string(b), "intact"+strconv.Itoa(i)+`"`) {

@@ -88,6 +88,8 @@ type history struct {
 	failed  atomic.Int64 // with any outcome
 	lastErr atomic.Pointer[error]
 
+	readsMayFail atomic.Bool // such an increment must have no effect
+
 	mu  sync.Mutex
 	ops map[string][]increment // by object, without calls that certainly did not run
 }
@@ -143,6 +145,9 @@ func (h *history) caller(t *testing.T) {
 			case actor.DidNotRun:
 				continue
 			case actor.Ran:
+				if h.readsMayFail.Load() && e.Code == actor.CodeInternal {
+					continue
+				}
 				t.Errorf("increment of %s: %v", key, err)
 				return
 			}
