@@ -74,7 +74,9 @@ func (e *Engine) checkPart(ctx context.Context, part string) error {
 		return err
 	}
 	if part != partUnknown {
-		files = slices.DeleteFunc(files, func(f dataFile) bool { return e.fs.PathBase(f.path) != part })
+		files = slices.DeleteFunc(files, func(f dataFile) bool {
+			return e.fs.PathBase(f.path) != part
+		})
 	}
 
 	pace := newPacer(ctx, mostScrubRate)

@@ -268,12 +268,16 @@ func pebbleOptions(e *Engine, opts Options, mustExist bool) *pebble.Options {
 			},
 			BackgroundError: e.disk.backgroundError,
 			FlushEnd:        func(i pebble.FlushInfo) { e.disk.flushEnd(i.Err) },
-			CompactionEnd:   func(i pebble.CompactionInfo) { e.disk.compactionEnd(i.Duration, i.Err) },
+			CompactionEnd: func(i pebble.CompactionInfo) {
+				e.disk.compactionEnd(i.Duration, i.Err)
+			},
 			BlobFileRewriteBegin: func(i pebble.BlobFileRewriteInfo) {
 				e.disk.rewriteBegin(i.Input.DiskFileNum.String(), i.Input.Size)
 			},
 			BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) { e.disk.rewriteEnd(i.Err) },
-			DataCorruption:     func(i pebble.DataCorruptionInfo) { _ = e.disk.failRead(i.Path, i.Details) },
+			DataCorruption: func(i pebble.DataCorruptionInfo) {
+				_ = e.disk.failRead(i.Path, i.Details)
+			},
 		},
 	}
 	o.Experimental.SpanPolicyFunc = splitSpaces()

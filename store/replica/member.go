@@ -235,7 +235,8 @@ func (m *member) hintNow() Hint {
 
 // guard runs a step of a group and recovers from panics. Raft panics when its state is impossible.
 // Then this replica halts and the others continue. The exception is a log that has lost entries.
-// Then the whole directory is damaged, and votes of other replicas may be lost too, so the node ends.
+// Then the whole directory is damaged, and votes of other replicas may be lost too, so the node
+// ends.
 func (m *member) guard(f func()) {
 	if m.halted {
 		return

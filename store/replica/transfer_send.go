@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/replica/internal/catchup"
 	"github.com/ringfence/ringfence/store/replica/internal/pace"
@@ -137,14 +138,14 @@ func (s *SnapshotSource) Next() ([]byte, error) {
 	}
 	if s.number++; s.number == 1 {
 		if err := s.awaitState(); err != nil {
-			return nil, err
+			return nil, s.restIfUnreadable(err)
 		}
 		s.announceSize()
 		return proto.MarshalOptions{}.MarshalAppend(append(b, chunkBegin), s.msg)
 	}
 	if len(s.unsent) == 0 {
 		if err := s.readKeys(); err != nil {
-			return nil, err
+			return nil, s.restIfUnreadable(err)
 		}
 	}
 	kind, n, size := chunkData, len(s.unsent), s.sizes.Size()
@@ -192,7 +193,7 @@ func (s *SnapshotSource) freeze() (err error) {
 		return err
 	}
 	if s.state, s.msg.Snapshot, err = m.freezeState(); err != nil {
-		if !errors.Is(err, raft.ErrSnapshotTemporarilyUnavailable) {
+		if !errors.Is(err, raft.ErrSnapshotTemporarilyUnavailable) && !store.IsUnreadable(err) {
 			m.halt(fmt.Errorf("cannot read the state for a snapshot: %w", err))
 		}
 		return err

@@ -145,3 +145,15 @@ func (l *lease) handOverIfUnreadable(err error) {
 		l.staysUntil.Store(int64(l.d.now() + handoverRetry))
 	}
 }
+
+// snapshotRest is how long a snapshot waits before it reports a failed read. Raft begins the next
+// one with its next heartbeat.
+const snapshotRest = 5 * time.Second
+
+// restIfUnreadable returns err.
+func (s *SnapshotSource) restIfUnreadable(err error) error {
+	if store.IsUnreadable(err) {
+		sleep.For(s.ctx, snapshotRest)
+	}
+	return err
+}

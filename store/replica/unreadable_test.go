@@ -19,7 +19,7 @@ import (
 // A node comes back, and no other can read the entries that it lacks.
 func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 	slowtest.Only(t)
-	const logBytes = 256 << 20
+	const logBytes = 1 << 30
 	var fails atomic.Bool
 	w, nodes := startDriversWith(t, logBytes, func(_ *wire, n *driverNode) {
 		n.wrap = func(fs vfs.FS) vfs.FS {
@@ -40,6 +40,7 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 	leader, late := nodes[1], nodes[2]
 	owned(t, nodes...)
 	late.stop(t, w)
+	written := 0
 	write := func(value []byte) {
 		if at := owned(t, nodes[:2]...)[0]; at != leader {
 			_ = at.d.HandOver(t.Context(), ring.ShardID(0).Group(), leader.id)
@@ -48,13 +49,18 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 		leader.owner.mu.Lock()
 		l := leader.owner.leases[0]
 		leader.owner.mu.Unlock()
-		if l != nil {
-			_, _ = l.Commit([]shard.Write{{Key: []byte("a"), Value: value}})
+		if l != nil && written < 40<<20 { // more than a memtable, and too little for a truncation
+			if _, err := l.Commit([]shard.Write{{Key: []byte("a"), Value: value}}); err == nil {
+				written += len(value)
+			}
 		}
 	}
-	awaitTrue(t, "entries are in files", func() bool {
+	awaitTrue(t, "a memtable is flushed", func() bool {
+		if leader.e.Stats().L0Sublevels > 0 {
+			return true
+		}
 		write(make([]byte, 64<<10))
-		return leader.e.Stats().L0Sublevels > 0
+		return false
 	})
 
 	fails.Store(true)
