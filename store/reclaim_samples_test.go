@@ -210,7 +210,7 @@ func TestReclaimCompactsNothingWhileDamageIsKnown(t *testing.T) {
 			t.Errorf("%d KiB are written, or blob files are to be rewritten", written>>10)
 		}
 
-		s.e.damage.Store(nil)
+		s.e.forget(s.e.suspects()[0])
 		s.reclaimFor(time.Minute)
 		if size := s.diskBytes(); size > 11<<20 {
 			t.Errorf("%d KiB are left after the damage has gone", size>>10)
