@@ -147,7 +147,7 @@ func FuzzSuspects(f *testing.F) {
 	})
 }
 
-func TestUnreadableRecordsPreventNoRebuild(t *testing.T) {
+func TestMemberFileIsUpdatedBesideAnUnreadableRecord(t *testing.T) {
 	fs, _ := makeMember(t)
 	f := &failing{what: blobReads}
 	e, err := Open("/d", rescueOptions(errorfs.Wrap(fs, f), false))
@@ -159,7 +159,7 @@ func TestUnreadableRecordsPreventNoRebuild(t *testing.T) {
 	f.set(syscall.EIO)
 	must(t, errors.Join(e.scrubSmallFiles(t.Context()), e.WriteWatermark(nil)))
 	_, records, err := e.readMember()
-	if f.hits.Load() == 0 || !e.CanRebuild() || len(records["ring"]) != largeBytes {
+	if f.hits.Load() == 0 || e.isMemberStale.Load() || len(records["ring"]) != largeBytes {
 		t.Errorf("after %d failed reads, the file has %d records: %v", f.hits.Load(), len(records), err)
 	}
 }

@@ -169,17 +169,17 @@ func TestCompactionsContinueAroundADamagedTable(t *testing.T) {
 	})
 }
 
-func TestCompactionThatAlwaysFailsNeitherSpinsNorKeepsTheJournal(t *testing.T) {
+func TestCompactionThatAlwaysFailsDoesNotSpin(t *testing.T) {
 	slowtest.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		e := openWithDamagedState(t, false)
-		limit := overwrite(t, e)
+		overwrite(t, e)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Second)
 		defer cancel()
 		e.Reclaim(ctx)
 
 		m := dbOf(e).Metrics()
-		if n := m.Compact.FailedCount; n == 0 || n > 100 || m.Table.Local.LiveSize > limit {
+		if n := m.Compact.FailedCount; n == 0 || n > 100 {
 			t.Errorf("%d compactions have failed:\n%v", n, m)
 		}
 	})

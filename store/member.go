@@ -38,7 +38,7 @@ func (e *Engine) writeMember() error {
 	m := member{Identity: appendIdentity(nil, e.Identity()), Records: map[string][]byte{}}
 	for _, name := range e.rescue.Records {
 		value, ok, err := e.Record(name)
-		if IsUnreadable(err) { // or damage to one of these records would prevent its own cure
+		if IsUnreadable(err) { // or the file would miss all later changes of the other records
 			var old map[string][]byte
 			_, old, err = e.readMember()
 			value, ok = old[name]
