@@ -22,3 +22,19 @@ func TestListOfReplacedNodesKeepsTheNewestThatWereMeantToStay(t *testing.T) {
 		t.Errorf("the list begins with %v, and the driver's with %v", q.Replaced()[0], before[0])
 	}
 }
+
+// A node that has crashed before it stored its first ring asks for admission with the same ID.
+func TestNodeThatIsAdmittedAgainIsNoLongerReplaced(t *testing.T) {
+	r, err := First(ClusterID{1}, []Member{{ID: 1, Addr: "a:1"}}, 4, 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	q := NewSequencer(SequencerConfig{})
+	q.Committed(0, r)
+	q.SetReplaced([]NodeID{2, 3})
+
+	_, err = q.Admit(Member{ID: 2, Addr: "b:1"}, "")
+	if err != nil || !slices.Equal(q.Replaced(), []NodeID{3}) {
+		t.Errorf("got the list %v and error %v, want only node 3", q.Replaced(), err)
+	}
+}

@@ -185,5 +185,6 @@ func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
 			m.ID, n, next.Shards())
 	}
 	q.setZone(m.ID, zone)
+	q.KeepOut(m.ID) // otherwise a leave or remove would delete the entry, and keep the member
 	return next, nil
 }
