@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -46,25 +47,24 @@ func (q *sequencer) keepOut(r *ring.Ring, id ring.NodeID) *ring.Ring {
 // ReadStanding returns what this node's replica of the system shard says of a node that knows the
 // ring of an epoch. That is verdict.Missing if there is no replica, or only an older one.
 func ReadStanding(e *store.Engine, id ring.NodeID, epoch ring.Epoch) verdict.Standing {
+	hasApplied, err := replica.HasAppliedLog(e, ring.SystemGroup) // before the state is read
+	if err != nil {
+		return verdict.Missing
+	}
+
 	state := e.StateReader(ring.SystemGroup)
 	b, _, err := state.Get(ringKey)
 	if err != nil {
 		return verdict.Missing
 	}
 	r, err := ring.Decode(b)
-	if err != nil || r.Epoch() < epoch {
+	if err != nil {
 		return verdict.Missing
-	}
-	if _, isMember := r.Member(id); isMember {
-		return verdict.Member
 	}
 
 	ids, err := readReplaced(state.Get) // after the ring, so that the list is no older
-	switch {
-	case err != nil:
+	if err != nil {
 		return verdict.Missing
-	case slices.Contains(ids, id):
-		return verdict.Replaced
 	}
-	return verdict.Removed
+	return verdict.Record{Ring: r, Replaced: ids, IsBehind: !hasApplied}.Standing(id, epoch)
 }

@@ -82,3 +82,20 @@ func Departed(r ring.ReplicaID, said []Configuration) bool {
 		return agree > len(c.Voters)/2
 	})
 }
+
+// HasAppliedLog reports whether a group's stored state has every entry that its replica here had
+// acknowledged before the call.
+func HasAppliedLog(e *store.Engine, g ring.GroupID) (bool, error) {
+	rec, err := e.Replica(g)
+	if err != nil || e.MayHaveLost(rec.Replica) {
+		return false, err
+	}
+	v, ok, err := e.GroupRecord(g, store.RecordApplied)
+	applied, err := decodeApplied(g, v, ok, err)
+	if err != nil {
+		return false, err
+	}
+
+	_, hasMore, err := e.Entry(g, applied+1)
+	return err == nil && !hasMore, err
+}

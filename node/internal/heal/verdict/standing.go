@@ -1,6 +1,10 @@
 package verdict
 
-import "github.com/ringfence/ringfence/ring"
+import (
+	"slices"
+
+	"github.com/ringfence/ringfence/ring"
+)
 
 // Standing is a node's membership, as others see it.
 type Standing uint8
@@ -12,6 +16,34 @@ const (
 	Replaced                 // a sequencer has given it up after --replace-after
 	Removed                  // it has no entry in ring.Sequencer.Replaced
 )
+
+// Record is what a member has read in its replica of the system shard.
+type Record struct {
+	Ring     *ring.Ring
+	Replaced []ring.NodeID // no older than Ring
+	IsBehind bool          // the replica may have acknowledged entries that it has not applied
+}
+
+// Standing returns the member's answer to a node that knows the ring of an epoch.
+//
+// The rule: a replica that is behind never says Replaced. A remove is committed once a majority has
+// it in the log, and only the leader need have applied it. Otherwise the followers would outvote
+// the leader, and the node would undo a command that has succeeded.
+func (r Record) Standing(id ring.NodeID, epoch ring.Epoch) Standing {
+	_, isMember := r.Ring.Member(id)
+
+	switch {
+	case r.Ring.Epoch() < epoch:
+		return Missing
+	case isMember:
+		return Member
+	case !slices.Contains(r.Replaced, id):
+		return Removed
+	case r.IsBehind:
+		return Missing
+	}
+	return Replaced
+}
 
 // StandingOf returns the standing of the node self. r is the newest ring that any member has, and
 // says has what the members that answered have read in their replicas of the system shard.
@@ -32,7 +64,7 @@ func StandingOf(r *ring.Ring, self ring.NodeID, says map[ring.NodeID]Standing) S
 	}
 
 	switch {
-	case 2*votes[Replaced] > len(voters):
+	case 2*votes[Replaced] > len(voters), mutMinority() && votes[Replaced] > 0:
 		return Replaced
 	case 2*votes[Removed] >= len(voters):
 		return Removed

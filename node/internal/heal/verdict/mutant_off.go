@@ -1,0 +1,5 @@
+//go:build !mutant
+
+package verdict
+
+func mutMinority() bool { return false }
