@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/ring"
@@ -10,17 +11,40 @@ import (
 
 // Damage strikes any node at any time, also while others are damaged or have lost their data.
 // Checksums keep a damaged node from using a wrong byte, so it goes on. It asks the others, and
-// gives all its replicas up if they have a sound majority.
+// gives all its replicas up if verdict.Decide says so.
+
+// lastingAfter is the age at which damage counts as lasting. It is shorter than in production.
+const lastingAfter = time.Second
+
+// damage is what a node has found on its disk.
+type damage struct {
+	since     time.Duration
+	isPassing bool // reads succeed again within lastingAfter
+}
+
+func (n *node) knownDamage() verdict.Damage {
+	switch d := n.disk.damage; {
+	case d == nil:
+		return verdict.Intact
+	case n.w.now-d.since < lastingAfter && !mutant.has(rebuildsAtOnce):
+		return verdict.Recent
+	}
+	return verdict.Lasting
+}
 
 // damage lets a node find damage. A read that finds it ends the process; a scrub does not.
 func (w *world) damage(n *node) {
-	if !n.up || n.ring == nil || n.disk.isDamaged {
+	if !n.up || n.ring == nil || n.disk.damage != nil {
 		return
 	}
 
 	w.stats.Damaged++
 	w.trace("damaged", uint64(n.name), 0, 0)
-	n.disk.isDamaged = true
+	d := n.disk
+	d.damage = &damage{since: w.now, isPassing: w.chance(0.3)}
+	if d.damage.isPassing {
+		w.after(w.between(0, lastingAfter-time.Millisecond), func() { d.damage = nil })
+	}
 	if w.chance(0.5) {
 		n.crash()
 	}
@@ -29,11 +53,13 @@ func (w *world) damage(n *node) {
 // heal does what package heal does. The answers are some moments old when the node acts on them.
 func (n *node) heal() {
 	w, inc := n.w, n.inc
-	if !n.disk.isDamaged {
+	f := verdict.Facts{Damage: n.knownDamage()}
+	if f.Damage == verdict.Intact {
 		return
 	}
-	if w.chance(0.1) { // a whole scrub has found nothing, so two damaged nodes do not stay so
-		n.disk.isDamaged = false
+	// A whole scrub may find nothing, so two damaged nodes do not stay so.
+	if f.Damage == verdict.Lasting && w.chance(0.1) {
+		n.disk.damage = nil
 		return
 	}
 
@@ -44,23 +70,32 @@ func (n *node) heal() {
 		}
 		return sound[r.ID]
 	}
+	f.Standing = verdict.StandingOf(newest, n.name, nil)
 	if verdict.HasSoundMajority(newest, n.name, find) {
+		f.Replicas = verdict.Enough
+	}
+	if verdict.Decide(f).Action == verdict.Rebuild {
 		w.after(w.callDelay(), func() { n.do(inc, n.rebuild) })
 	}
+}
+
+// answers reports whether a poll of another node gets an answer from n.
+func (n *node) answers(asker *node) bool {
+	return n != asker && n.up && !n.paused && n.ring != nil && n.w.linked(asker.id, n.id)
 }
 
 // pollReplicas returns the newest ring and the sound replicas of the nodes that answer.
 func (n *node) pollReplicas() (newest *ring.Ring, sound map[ring.ReplicaID]*verdict.Sound) {
 	newest, sound = n.ring, map[ring.ReplicaID]*verdict.Sound{}
 	for _, o := range n.w.nodes {
-		if o == n || !o.up || o.paused || o.ring == nil || !n.w.linked(n.id, o.id) {
+		if !o.answers(n) {
 			continue
 		}
 		if o.ring.Epoch() > newest.Epoch() {
 			newest = o.ring
 		}
 		for _, r := range o.reps {
-			if r == nil || r.gone || o.disk.isDamaged {
+			if r == nil || r.gone || o.disk.damage != nil {
 				continue
 			}
 			conf := r.image().conf
@@ -76,14 +111,17 @@ func (n *node) pollReplicas() (newest *ring.Ring, sound map[ring.ReplicaID]*verd
 // rebuild replaces the database with one that has lost all its replicas.
 func (n *node) rebuild() {
 	w, d := n.w, n.disk
-	if !d.isDamaged {
+	if d.damage == nil {
 		return
+	}
+	if d.damage.isPassing {
+		w.fail("I32 a rebuild needs lasting damage", "node %s gives a sound database up", n.name)
 	}
 
 	w.trace("rebuild", uint64(n.name), 0, 0)
 	n.quick = true
 	n.crash()
-	d.isDamaged, d.before = false, nil
+	d.damage, d.before = nil, nil
 	for g, old := range d.cur {
 		if old == nil {
 			continue

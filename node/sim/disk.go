@@ -28,7 +28,7 @@ type disk struct {
 	inLog, inFile uint64  // number of the newest watermark in the log and in its file
 	before        []saved // synced states at the newest watermarks, in order
 
-	isDamaged bool // see damage.go
+	damage *damage // nil if it is intact
 
 	lived []bool // by group: the replica existed when the process started
 }

@@ -192,9 +192,7 @@ func (w *world) leaveNode() {
 		if n.up && n.seq != nil {
 			w.count(leaveNode)
 			w.trace("leaves", uint64(id), 0, 0)
-			n.seq.request(func(r *ring.Ring, _ *ring.Facts) (*ring.Ring, error) {
-				return w.letGo(r, id)
-			}, nil)
+			n.seq.dismiss(id, true)
 			return
 		}
 	}

@@ -17,12 +17,12 @@ const objects = 3
 // its meaning by a second implementation of the fence's rules.
 type model struct {
 	group int
-	// for the system group: called when a ring takes effect
-	ringPut  func([]byte) string
-	check    func(*model, *shard.Command) string // for the other groups: checks an accepted batch
-	founders []uint64
-	conf     conf   // the current configuration, by the rules
-	confs    []conf // all configurations so far, the newest last
+	// for the system group: called when a write takes effect
+	systemPut func(*shard.Write) string
+	check     func(*model, *shard.Command) string // for the other groups: checks an accepted batch
+	founders  []uint64
+	conf      conf   // the current configuration, by the rules
+	confs     []conf // all configurations so far, the newest last
 
 	log    []agreed // entry i+2 of the log
 	fence  shard.Fence
@@ -118,7 +118,7 @@ func (m *model) step(index, term uint64, c *shard.Command) (wrong string) {
 		w := &c.Writes[i]
 		m.sum += putState(m.state, w)
 		if m.group == 0 {
-			if wrong := m.ringPut(w.Value); wrong != "" {
+			if wrong := m.systemPut(w); wrong != "" {
 				return wrong
 			}
 			continue

@@ -34,6 +34,10 @@ const (
 	sendsProposals // frames carry the proposals that Raft forwards
 	oneLane        // all messages of a link wait in one line
 	rebuildsAlone  // a damaged node takes all other replicas to be sound
+	rebuildsAtOnce // all damage counts as lasting
+	entryStays     // leave and remove keep the entry of a replaced node
+	listUnread     // a new sequencer does not read the list of replaced nodes
+	answersBehind  // a voter says "replaced" although it has not applied its whole log
 )
 
 func (m weakness) has(x weakness) bool { return m&x != 0 }

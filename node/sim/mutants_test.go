@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/node/backup/moment"
+	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
@@ -169,6 +170,15 @@ var mutantCases = []mutantCase{
 	{name: "end of a log lost, and not noticed", set: weak(noWatermark), profile: tails},
 	{name: "a damaged node rebuilds without a sound majority", set: weak(rebuildsAlone),
 		profile: damaging, by: "I32"},
+	{name: "a damaged node rebuilds after one failed read", set: weak(rebuildsAtOnce),
+		profile: damaging, by: "I32"},
+	{name: "returns: data is set aside on a minority's word", set: rule(&verdict.Mutant.Minority),
+		profile: turnover, by: "I34"},
+	{name: "returns: a voter answers before it has applied its log", set: weak(answersBehind),
+		profile: turnover, by: "I34"},
+	{name: "returns: remove leaves the entry", set: weak(entryStays), profile: turnover, by: "I34"},
+	{name: "returns: a new sequencer forgets the list", set: weak(listUnread), profile: turnover,
+		by: "I35"},
 	{name: "commit index written apart from its entries", set: weak(commitApart),
 		profile: movingAndCrashing},
 	{name: "a copy of a directory runs beside it", set: weak(cloneRuns), profile: copying},

@@ -250,6 +250,7 @@ func (n *network) heal() {
 	n.blocked = [machines][machines]bool{}
 	n.slow = [machines]bool{}
 	n.call, n.heldRequest = false, heldRequest{}
+	n.w.cutAbsent()
 }
 
 // slowTo delays all messages to a node for a while and then cuts it off. It still receives what the

@@ -275,12 +275,17 @@ func (n *node) crash() {
 	lost := n.disk.crash(n.w.rng)
 	n.w.trace("crash", uint64(n.id), uint64(n.inc), uint64(lost))
 	n.stop()
-	inc := n.inc
 	outage := n.w.outage()
 	if n.quick {
 		outage, n.quick = n.w.between(time.Millisecond, timing.Promise/4), false
 	}
-	n.w.after(outage, func() {
+	n.startAfter(outage)
+}
+
+// startAfter starts the process later, unless something else has done so.
+func (n *node) startAfter(d time.Duration) {
+	inc := n.inc
+	n.w.after(d, func() {
 		if n.inc == inc && !n.up {
 			n.start()
 		}

@@ -44,6 +44,8 @@ type Profile struct {
 
 	// Damage lets the class "end of a log lost" also damage files, which nodes then rebuild.
 	Damage bool
+	// Turnover replaces machines, and lets nodes return that the cluster has given up.
+	Turnover bool
 }
 
 func (p *Profile) fill() {
@@ -74,7 +76,7 @@ var Profiles = byName(
 	cutOwners, moving, movingAndCrashing, copying, tails, changing, planned, wrongOne, sockets,
 	fadingLeaders, moments, busyMoments, staleMarks, working, workMoments, batched, batchedPauses,
 	slowdowns, sickNodes, overtaking, overtakenLeases, overtakenChanges,
-	workLimits, largeEvents, pairs, damaging,
+	workLimits, largeEvents, pairs, damaging, turnover,
 )
 
 func byName(ps ...Profile) map[string]Profile {
@@ -151,6 +153,18 @@ var (
 		Damage:     true,
 		FaultEvery: 500 * time.Millisecond,
 		Think:      10 * time.Millisecond,
+	}
+
+	// turnover is the general mix with damage, while machines and nodes come and go. It has no
+	// trials, because those need the other nodes to be healthy.
+	turnover = Profile{
+		Name:       "turnover",
+		Turnover:   true,
+		Damage:     true,
+		Nodes:      5,
+		Never:      set(absence, plannedMoves),
+		FaultEvery: 2 * time.Second,
+		Clients:    2,
 	}
 
 	// changing takes nodes away for long while groups change, over links of which some are slow.

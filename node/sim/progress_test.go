@@ -66,3 +66,14 @@ func TestDamageAmongOtherFaults(t *testing.T) {
 			sum.Damaged, sum.Regressed)
 	}
 }
+
+func TestTurnoverAmongOtherFaults(t *testing.T) {
+	slowtest.Only(t)
+	// The rarest of the counted events happens in one seed of five.
+	sum := runProfile(t, turnover, slowtest.Pick[uint64](30, 200), time.Minute)
+	for i, n := range sum.Turnover {
+		if n == 0 {
+			t.Errorf("%s: never happened, hence not tested", turnoverNames[i])
+		}
+	}
+}

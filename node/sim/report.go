@@ -24,6 +24,7 @@ type Stats struct {
 	Void       int          // tries to take one that have not
 	Work       [workCounts]int
 	Large      [largeCounts]int
+	Turnover   [turnoverCounts]int
 	Bundled    int // messages behind another in a bundle
 	Overtook   int // messages that passed waiting appends
 	Sick       int // nodes that found themselves sick
@@ -100,6 +101,9 @@ func (s *Stats) Add(o *Stats) {
 	s.Bundled += o.Bundled
 	for i := range s.Large {
 		s.Large[i] += o.Large[i]
+	}
+	for i := range s.Turnover {
+		s.Turnover[i] += o.Turnover[i]
 	}
 	for i := range s.Work {
 		s.Work[i] += o.Work[i]
@@ -190,6 +194,11 @@ func (s *Stats) lines() []line {
 	if s.Large != [largeCounts]int{} {
 		for i, n := range s.Large {
 			out = append(out, line{largeNames[i], n})
+		}
+	}
+	if s.Turnover != [turnoverCounts]int{} {
+		for i, n := range s.Turnover {
+			out = append(out, line{turnoverNames[i], n})
 		}
 	}
 	if s.Work != [workCounts]int{} {

@@ -61,6 +61,9 @@ func (w *world) ringCommitted(b []byte) string {
 		return fmt.Sprintf("I8 one ring per epoch: a ring of epoch %d is committed after %d",
 			r.Epoch(), want-1)
 	}
+	if wrong := w.recordFates(r); wrong != "" {
+		return wrong
+	}
 	w.rings = append(w.rings, b)
 	w.newest = r
 	w.stats.Epochs++
@@ -85,7 +88,7 @@ func (n *node) adopt(r *ring.Ring) {
 		return
 	}
 	if _, member := r.Member(n.name); !member {
-		n.leave()
+		n.endForgotten()
 		return
 	}
 	n.w.trace("ring", uint64(n.name), uint64(r.Epoch()), 0)
@@ -315,7 +318,7 @@ func (n *node) report() {
 	inc := n.inc
 	n.atSequencer(func(s *sequencing) {
 		if !s.receiveReport(rep) {
-			n.w.after(n.w.callDelay(), func() { n.do(inc, n.leave) })
+			n.w.after(n.w.callDelay(), func() { n.do(inc, n.endForgotten) })
 		}
 	})
 }
@@ -328,8 +331,8 @@ func (n *node) member() ring.Member {
 func (n *node) askAdmission() {
 	m, inc := n.member(), n.inc
 	n.atSequencer(func(s *sequencing) {
-		s.request(func(r *ring.Ring, _ *ring.Facts) (*ring.Ring, error) {
-			return r.Admit(m)
+		s.request(func(*ring.Ring, *ring.Facts) (*ring.Ring, error) {
+			return s.q.Admit(m, "")
 		}, func(r *ring.Ring) {
 			n.w.after(n.w.callDelay(), func() {
 				n.do(inc, func() {

@@ -30,6 +30,8 @@ type sequencing struct {
 type changeRequest struct {
 	make func(*ring.Ring, *ring.Facts) (*ring.Ring, error)
 	done func(*ring.Ring)
+
+	dismisses ring.NodeID // the node of a leave or remove
 }
 
 // A run is short, so members are given up sooner than in production.
@@ -66,6 +68,9 @@ func (s *sequencing) read() {
 			s.r.n.w.fail("I8 one ring per epoch",
 				"the system shard holds a ring that cannot be read: %v", err)
 			return
+		}
+		if !mutant.has(listUnread) {
+			s.q.SetReplaced(decodeIDs(s.r.kv()[string(replacedKey)]))
 		}
 		s.q.Committed(s.r.n.clock(), r)
 		s.publish(r)
@@ -154,8 +159,16 @@ func (s *sequencing) decide() {
 }
 
 func (s *sequencing) put(r *ring.Ring) {
-	b := r.Encode()
-	if s.r.g.Commit(s.token, []shard.Write{{Key: ringKey, Value: b}}) == nil {
+	var writes []shard.Write
+	if s.r.n.w.cfg.Profile.Turnover { // elsewhere, more bytes would change the meaning of seeds
+		writes = append(writes, shard.Write{Key: replacedKey, Value: encodeIDs(s.q.Replaced()...)})
+		if c := s.serving; c != nil && c.dismisses != 0 {
+			writes = append(writes, shard.Write{Key: dismissedKey, Value: encodeIDs(c.dismisses)})
+		}
+	}
+
+	writes = append(writes, shard.Write{Key: ringKey, Value: r.Encode()})
+	if s.r.g.Commit(s.token, writes) == nil {
 		s.next = r
 		s.posted++
 		s.commit = s.posted
@@ -178,8 +191,12 @@ func (s *sequencing) receiveReport(rep *ring.Report) bool {
 // request adds a change to the queue.
 func (s *sequencing) request(change func(*ring.Ring, *ring.Facts) (*ring.Ring, error),
 	done func(*ring.Ring)) {
+	s.enqueue(changeRequest{make: change, done: done})
+}
+
+func (s *sequencing) enqueue(c changeRequest) {
 	if len(s.requests) < 16 {
-		s.requests = append(s.requests, changeRequest{change, done})
+		s.requests = append(s.requests, c)
 	}
 }
 

@@ -89,6 +89,10 @@ type world struct {
 	apart    [machines]bool       // machines of these voters
 	lostAt   time.Duration        // time of the last loss of a disk
 	going    map[ring.NodeID]bool // members that a proposed ring marks as leaving
+	fates    map[ring.NodeID]*fate
+	absent   *absent // see keepAway; nil if there is none
+	// called when a leave or remove is committed; may be nil
+	onDismissed func()
 	// mutants only: machines whose node runs a second time, and the machine of the second process
 	ghosts map[int]int
 
@@ -180,6 +184,7 @@ func (w *world) build() {
 	w.slots = map[ring.NodeID]int{}
 	w.lost = map[uint64]bool{}
 	w.going = map[ring.NodeID]bool{}
+	w.fates = map[ring.NodeID]*fate{}
 	w.ghosts = map[int]int{}
 	w.gates = make([]uint64, w.groups)
 	if w.cfg.Profile.Moments {
@@ -206,7 +211,7 @@ func (w *world) build() {
 		}
 		w.models = append(w.models, newModel(g, voters))
 	}
-	w.models[0].ringPut = w.ringCommitted
+	w.models[0].systemPut = w.systemCommitted
 	for _, m := range w.models[1:] {
 		m.check = w.checkAlarms
 	}
@@ -298,6 +303,9 @@ func (w *world) run() {
 	}
 	w.after(formationTime, w.nextFault)
 	w.planSlowness()
+	if w.cfg.Profile.Turnover {
+		w.nextTurnover()
+	}
 	w.after(w.calm, func() {
 		w.endTrial()
 		w.endAllFaults()
@@ -321,6 +329,7 @@ func (w *world) finish() {
 	}
 	w.checkRung()
 	w.checkSockets()
+	w.checkReturned()
 	w.checkSettled()
 	w.checkMoments()
 	w.checkWork()
