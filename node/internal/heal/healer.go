@@ -23,9 +23,6 @@ import (
 
 const (
 	lookPause = time.Second
-	// recoveryTime delays a rebuild that other damaged members have prevented. If they have just
-	// recovered, the cause may be one that all have shared, and this node's next read succeeds too.
-	recoveryTime = 10 * time.Second
 	// reportLife is how long the report of another node counts. A supervisor's restarts repeat it.
 	reportLife = 10 * time.Minute
 )
@@ -54,9 +51,7 @@ type Healer struct {
 	obstacle atomic.Pointer[string]                 // of the last poll
 	reports  atomic.Pointer[map[ring.NodeID]report] // replaced as a whole
 
-	// Only Run uses these.
-	hasReported bool      // the members know of this node's damage
-	tooFewAt    time.Time // of the last poll that has found too few sound replicas
+	hasReported bool // the members know of this node's damage; only Run uses it
 }
 
 // report is the damage of another node.
@@ -108,10 +103,9 @@ func (h *Healer) mayRebuild(ctx context.Context, r *ring.Ring) bool {
 	h.hasReported = true
 	d := verdict.Decide(takePoll(ctx, h.cfg.Ask, h.self, r, nil, h.describeOwn()).addTo(h.diskFacts()))
 	if d.Action == verdict.Rebuild {
-		return ctx.Err() == nil && time.Since(h.tooFewAt) >= recoveryTime
-	}
-	if d.Reason == verdict.NoSoundMajority {
-		h.tooFewAt = time.Now()
+		// If the others have just recovered from a fault that all have shared, so has this node.
+		h.cfg.Engine.RecheckDamage(ctx)
+		return ctx.Err() == nil && h.cfg.Engine.IsDamageLasting()
 	}
 
 	obstacle := obstacles[d.Reason]
