@@ -32,7 +32,8 @@ func (n *Node) rejoin(ctx context.Context, p *peers.Peers) error {
 
 	log := component(n.log, "control")
 	log.Info("this node was replaced, and asks to be admitted again", "cluster", old.Cluster())
-	a := control.Admission{Member: n.self, Zone: n.cfg.Zone, KnowsHolds: true}
+	a := control.Admission{Member: n.self, Zone: n.cfg.Zone, KnowsHolds: true,
+		Former: n.engine.FormerNode()}
 	reach := func(ctx context.Context, m ring.Member) []string {
 		ctx, cancel := context.WithTimeout(ctx, peers.AskTime)
 		defer cancel()

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -80,6 +79,7 @@ type Rebuild struct {
 const (
 	folderPrefix = "damaged-"
 	rebuildsKept = 10
+	recordFormer = "former-node"
 )
 
 // openOrRebuild returns e, or another engine with the same lock.
@@ -197,8 +197,11 @@ func (e *Engine) rebuild(opts Options, rebuilds []Rebuild) (*Engine, error) {
 	if err == nil {
 		err = fresh.setAside(r.Folder, id)
 	}
+	if err == nil && r.NewNode != 0 {
+		records[recordFormer] = []byte(id.Node.String())
+		id.Node = r.NewNode
+	}
 	if err == nil {
-		id.Node = cmp.Or(r.NewNode, id.Node)
 		err = fresh.createAgain(opts, id, records)
 	}
 	if err == nil && r.NewNode != 0 {
@@ -305,6 +308,13 @@ func (e *Engine) saveRebuilds(rebuilds []Rebuild) error {
 
 // Rebuilds returns the last rebuilds of the directory, the newest last.
 func (e *Engine) Rebuilds() []Rebuild { return slices.Clone(e.rebuilds) }
+
+// FormerNode returns the node whose database this one has replaced as a new node, or 0.
+func (e *Engine) FormerNode() ring.NodeID {
+	b, _, _ := e.Record(recordFormer)
+	id, _ := ring.ParseNodeID(string(b))
+	return id
+}
 
 // IsRebuilt reports whether Open has replaced the database with one of the same node.
 func (e *Engine) IsRebuilt() bool { return e.isRebuilt }

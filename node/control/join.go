@@ -21,6 +21,9 @@ type Admission struct {
 	Zone     string      `msgpack:"zone,omitempty"`
 	// KnowsHolds is false for versions before 0.3.0.
 	KnowsHolds bool `msgpack:"knows_holds,omitempty"`
+	// Former is the old ID of a replaced node. Its admission deletes that entry. Otherwise a remove
+	// of the old ID would succeed, while the machine stays a member.
+	Former ring.NodeID `msgpack:"former,omitempty"`
 	// Via is the only node that may receive the request; 0: any. Without it, a node of another
 	// cluster that has taken over the address would admit the new one.
 	Via ring.NodeID `msgpack:"-"`

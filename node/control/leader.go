@@ -153,9 +153,10 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 		}
 		next, err := l.sequencer.machine.Admit(a.Member, a.Zone) // changes run under its lock
 		if err != nil {
-			err = transport.Refuse(transport.CodeMismatch, "%v", err)
+			return nil, transport.Refuse(transport.CodeMismatch, "%v", err)
 		}
-		return next, err
+		l.sequencer.machine.KeepOut(a.Former)
+		return next, nil
 	})
 	if err != nil {
 		return nil, err

@@ -235,3 +235,21 @@ func TestNodeThatIsPutBackToAnImageIsRebuilt(t *testing.T) {
 		c.incrementCounters(3)
 	})
 }
+
+func TestLastingFaultThatAllNodesShareDiscardsNothingWhenItEnds(t *testing.T) {
+	slowtest.Only(t)
+	runDamaged(t, 3, func(c *Cluster) {
+		for i := range 3 {
+			c.spoil(i, "MANIFEST")
+		}
+		time.Sleep(time.Minute)
+		c.awaitDiagnosis(0, "damaged: .*no sound majority")
+
+		for i := range 3 {
+			c.spoil(i, "MANIFEST") // changes it back
+		}
+		time.Sleep(time.Minute)
+		c.awaitDiagnosis(0, "^ok: true")
+		c.incrementCounters(2)
+	})
+}

@@ -250,6 +250,19 @@ func TestNewNodeWaitsForADeadMemberAcrossARestart(t *testing.T) {
 	})
 }
 
+func TestNodeThatReturnsWaitsLikeANewOne(t *testing.T) {
+	runPlatform(t, 4, 20*time.Second, func(_ *testing.T, p platform) {
+		p.keepAway(3, p.Stop)
+		p.Settle()
+		p.Stop(0)
+
+		p.Restart(3)
+		p.awaitProbe(3, "/readyz", "503 this new node serves")
+		p.Restart(0)
+		p.awaitProbe(3, "/readyz", "200")
+	})
+}
+
 func TestNewNodesAreReadyWhenTheMemberReturns(t *testing.T) {
 	runPlatform(t, 3, time.Hour, func(_ *testing.T, p platform) {
 		defer p.load()()

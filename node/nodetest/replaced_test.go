@@ -97,6 +97,11 @@ func TestReplacedNodeJoinsItsClusterAgain(t *testing.T) {
 		c.Restart(0)
 		c.wantReturned(0, old, 4)
 
+		err := ops.At(c.client, c.Node(1).Addr()).Remove(c.t.Context(), old.String())
+		if !strings.Contains(fmt.Sprint(err), "is not a member") {
+			c.t.Errorf("the removal of an ID that has returned gives %v", err)
+		}
+
 		c.awaitDiagnosis(1, "ok: true")
 		if text := c.diagnose(1); strings.Contains(text, "rebuilt") {
 			c.t.Errorf("doctor blames the disk:\n%s", text)
