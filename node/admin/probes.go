@@ -83,8 +83,8 @@ func (a *Admin) unready(draining <-chan struct{}) error {
 	case alone && a.cfg.Expect > 0:
 		return fmt.Errorf("no cluster yet: waiting until %d nodes list each other", a.cfg.Expect)
 	case alone:
-		return errors.New(
-			"no cluster yet: waiting for one of the nodes of --join to admit this node")
+		return errors.New("no cluster yet: waiting for one of the nodes of --join to admit this " +
+			"node; its log has the cause")
 	case r == nil || groups == nil:
 		return errors.New("no ring yet: waiting for the system shard, or for a node that has one")
 	}

@@ -8,8 +8,16 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-const restoreAdvice = "save what export can still read; then stop all nodes, run restore --data " +
-	"NEW --survivors with their directories, add --from if there is a backup, and start a node on NEW"
+const (
+	restoreSteps = "stop all nodes, run restore --data NEW --survivors with their directories, " +
+		"add --from if there is a backup, and start a node on NEW"
+	restoreAdvice = "save what export can still read; then " + restoreSteps
+)
+
+// AdviceWithoutDatabase is the remedy for ops.NoSoundMajority if the database does not open.
+const AdviceWithoutDatabase = "there is no sound majority of other copies, so keep its " +
+	"directory; check its disk and mount, and start the node again; if that fails too, and no " +
+	"other node is being rebuilt, " + restoreSteps
 
 // AdviseOnDamage returns the remedy for an ops.Damage.Obstacle.
 func AdviseOnDamage(obstacle string) string {

@@ -231,3 +231,22 @@ func TestDatabaseThatOpensAgainSoonIsKept(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyNodeThatDoesNotOpenIsToldToStartAgainFirst(t *testing.T) {
+	runImpatient(t, 1, 1, func(c *Cluster) {
+		c.Stop(0)
+		c.spoil(0, "MANIFEST")
+		m := c.members[0]
+		m.cfg.Machine = m.nodeMachine()
+		_, err := node.New(m.cfg)
+		if text := fmt.Sprint(err); !strings.Contains(text, "start the node again; if that fails") ||
+			strings.Contains(text, "export") {
+			c.t.Errorf("the start gives %v", err)
+		}
+
+		c.spoil(0, "MANIFEST") // changes it back
+		c.Restart(0)
+		c.incrementCounters(2)
+		c.awaitDiagnosis(0, "ok: true")
+	})
+}

@@ -116,7 +116,8 @@ func (s *setup) checkBackupDirectory(ctx context.Context) error {
 		if !s.machine.canUse(ctx, filepath.Join(dir, s.Cluster)) {
 			return fmt.Errorf("the cluster's backup is the directory %s, and this server's node "+
 				"cannot read and write it; mount the same directory here, for the same user "+
-				"ID, or move the backup to S3; then repeat the command", dir)
+				"ID, or move the backup to S3; if the cluster is new, let it write its first "+
+				"backup; then repeat the command", dir)
 		}
 		return nil
 	}

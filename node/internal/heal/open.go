@@ -145,6 +145,8 @@ func (o *opener) explain(dir string, err error) error {
 	switch o.decision.Reason {
 	case verdict.NoMemberFile:
 		return err
+	case verdict.NoSoundMajority:
+		remedy = errors.New(health.AdviceWithoutDatabase)
 	case verdict.NoMember:
 		remedy = control.NoMemberError(o.self)
 	case verdict.NoVerdict:
