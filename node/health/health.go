@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,29 +34,40 @@ type check struct {
 	find   func(*Facts) []ops.Finding
 }
 
-// Causes returns the causes of all checks, the most serious first.
+// Causes returns the causes of all checks, the most serious first, and then the symptoms.
 func Causes() (all []string) {
 	for _, c := range checks {
 		all = append(all, c.cause)
 	}
+	for _, s := range symptoms {
+		all = with(all, s.cause)
+	}
 	return all
 }
 
-// Diagnose runs all checks.
-func Diagnose(f *Facts) ops.Health {
-	h := ops.Health{OK: true, Findings: []ops.Finding{}} // JSON must have [] and not null
+// Diagnose looks for all causes and symptoms.
+func Diagnose(f *Facts) ops.Health { return diagnose(f, checks) }
+
+func diagnose(f *Facts, causes []check) ops.Health {
+	h := ops.Health{Findings: []ops.Finding{}} // JSON must have [] and not null
 	h.Scrubbed = listScrubs(f)
-	for _, c := range checks {
-		for _, x := range c.find(f) {
-			x.Cause, x.Note = c.cause, c.note
-			if x.Advice == "" {
-				x.Advice = c.advice
-			}
-			h.OK = h.OK && x.Note
-			h.Findings = append(h.Findings, x)
-		}
+	for _, c := range causes {
+		h.Findings = append(h.Findings, c.findings(f)...)
 	}
+	addSymptoms(&h, f)
+
+	h.OK = !slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return !x.Note })
 	return h
+}
+
+func (c check) findings(f *Facts) []ops.Finding {
+	all := c.find(f)
+	for i := range all {
+		all[i].Cause = c.cause
+		all[i].Note = c.note
+		all[i].Advice = cmp.Or(all[i].Advice, c.advice)
+	}
+	return all
 }
 
 // Silent returns the IDs of the members that do not answer.

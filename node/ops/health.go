@@ -11,6 +11,10 @@ type Health struct {
 	Findings []Finding `json:"findings"` // the most serious first
 	// Scrubbed says when each node has last read all its files, if it has.
 	Scrubbed map[string]time.Time `json:"scrubbed,omitempty"`
+	// Symptoms names what the cluster fails to do, whether or not a finding has the cause.
+	Symptoms []string `json:"symptoms,omitempty"`
+	// Checked says what was seen to work, a line for each symptom that is absent.
+	Checked []string `json:"checked,omitempty"`
 }
 
 // Finding describes a problem and its remedy.

@@ -1,0 +1,4 @@
+package health
+
+// clusterSymptoms are those of shards and members.
+var clusterSymptoms []symptom
