@@ -12,8 +12,8 @@ import (
 // choiceWait is how long CheckChoice waits. A checkup has only a few seconds.
 const choiceWait = time.Second
 
-// CheckChoice brings ops.BackupStatus.Ambiguous up to date, if this node is the writer. With a slow
-// bucket it returns before that, and a later Status has the result.
+// CheckChoice brings ops.BackupStatus.Ambiguous and Rivals up to date, if this node is the writer.
+// With a slow bucket it returns before that, and a later Status has the result.
 func (b *Service) CheckChoice(ctx context.Context) {
 	b.mu.Lock()
 	w := b.writer
@@ -35,21 +35,35 @@ func (b *Service) CheckChoice(ctx context.Context) {
 }
 
 // watchChoice finds out whether an unattended restore would take this cluster. Otherwise the
-// operator would learn that only on the day of the restore.
+// operator would learn that only on the day of the restore. It also looks for rivals.
 func (w *writer) watchChoice(ctx context.Context) {
-	for pause := tidySoon; ; pause = tidyEvery {
+	var rivalsDue <-chan time.Time
+	checkRivals := func() {
+		rivalsDue = nil
+		if isAlone := w.checkRivals(ctx); !isAlone {
+			rivalsDue = time.After(rivalsEvery)
+		}
+	}
+
+	for choiceDue := time.After(tidySoon); ; {
 		done := make(chan struct{})
 		select {
 		case done = <-w.choiceWishes:
-		case <-time.After(pause):
+		case <-choiceDue:
+		case <-rivalsDue:
+			checkRivals()
+			continue
 		case <-ctx.Done():
 			return
 		}
+
+		checkRivals()
 		// The writer's own requests report a failing bucket.
 		if why, err := w.describeChoice(ctx); err == nil {
 			w.service.update(func(st *ops.BackupStatus) { st.Ambiguous = why })
 		}
 		close(done)
+		choiceDue = time.After(tidyEvery)
 	}
 }
 

@@ -192,6 +192,8 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 			st.Foreign = ""
 			st.Gone = ""
 			st.Untidy = ""
+			st.Rivals = ""
+			st.RivalsChecked = false
 		})
 	}
 }

@@ -44,6 +44,10 @@ type BackupStatus struct {
 	// Ambiguous says what a restore without --cluster would do in place of taking this cluster.
 	// Only the writer reports it.
 	Ambiguous string `json:"ambiguous,omitempty" msgpack:"ambiguous,omitempty"`
+	// Rivals describes other clusters that have this one's objects, and still write. RivalsChecked
+	// says that the last look for them has succeeded. Only the writer reports these.
+	Rivals        string `json:"rivals,omitempty" msgpack:"rivals,omitempty"`
+	RivalsChecked bool   `json:"rivals_checked,omitempty" msgpack:"rivals_checked,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.
