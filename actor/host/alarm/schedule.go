@@ -357,3 +357,15 @@ func (a *Schedule) eachPending(fn func(*item)) {
 		}
 	}
 }
+
+// HasHandled reports whether an entry was delivered after a time, or postponed beyond it, and has
+// not failed.
+func (a *Schedule) HasHandled(s ring.ShardID, t shard.Token, id actor.ID, since int64) bool {
+	w := a.find(s, t)
+	if w == nil {
+		return false
+	}
+
+	e := w.entries[id]
+	return e != nil && e.tries == 0 && max(e.due, e.slowAt) > since
+}
