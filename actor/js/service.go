@@ -213,8 +213,20 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 		if err != nil {
 			err = rt.viewVersion(u.target).describeError(err)
 		}
+		if !e.RPC && (err == nil || failed) { // a method's exception may be an ordinary result
+			u.noteResponse(status, err)
+		}
 		end(ctx, status, err)
 	}
+}
+
+func (u *serviceUse) noteResponse(status int, err error) {
+	rt := u.caller.iso.rt
+	var failure string
+	if err != nil {
+		failure = err.Error() // an exception is redacted when it is thrown
+	}
+	rt.traffic.NoteResponse(u.target, time.Now(), status, failure)
 }
 
 // encodeFailure returns the reply for an exception of the other Worker, or else the caller's error.

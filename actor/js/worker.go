@@ -54,6 +54,9 @@ type Response struct {
 	asset      string // the hash of the file that Body has, if it is a whole one
 }
 
+// IsAsset reports whether the response comes from the Worker's assets.
+func (r *Response) IsAsset() bool { return !r.fromCode || r.asset != "" }
+
 // Fetch answers a request from the assets of a Program, or runs the fetch of its default export.
 // The text of an exception has the mapped stack. If ctx ends first, the handler is dropped. Calls
 // to objects have the values of ctx.

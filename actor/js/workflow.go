@@ -262,11 +262,26 @@ func (s *step) endAttempt(a engine.Args) (any, error) {
 	}
 	if end.Attempt == 0 {
 		p.report.Outcome, p.ended = &end, true
+		p.noteOutcome(&end)
 	} else {
 		p.report.Ends = append(p.report.Ends, end)
 	}
 	p.bytes, p.isNews = p.bytes+end.Result.Size(), true
 	return nil, nil
+}
+
+// noteOutcome notes the end of run() for doctor, unless the pass will be repeated.
+func (p *pass) noteOutcome(end *program.End) {
+	if end.IsTransient {
+		return
+	}
+
+	iso := p.r.in.iso
+	var failure string
+	if p.failure != nil {
+		failure = p.failure.Error()
+	}
+	iso.rt.traffic.NoteRun(iso.version.Program, p.link.Export, p.link.Instance, failure)
 }
 
 // noteOutage sets program.Report.Outage.

@@ -181,6 +181,9 @@ func (f *Follower) wake() {
 func (f *Follower) poll(ctx context.Context, process string, failing time.Duration) error {
 	q := request{Revision: anyRevision, Report: &plan.Report{Process: process},
 		Traffic: f.recentTraffic(), HasModules: true}
+	if q.Traffic != nil && strings.HasPrefix(process, gatewayPrefix) {
+		q.Traffic.Outcomes = f.outcomes()
+	}
 	f.mu.Lock()
 	v := f.view.Load()
 	q.Report.Loaded = maps.Clone(f.loaded)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // metered is an Engine that counts events by version.
@@ -23,6 +24,8 @@ type Traffic struct {
 	Rows []traffic.Row `json:"rows,omitempty"`
 	// Uncounted names the processes whose events are missing, because of a release before 0.3.0.
 	Uncounted []string `json:"uncounted,omitempty"`
+	// Outcomes come with the poll of a gateway, since 0.6.0. Earlier nodes ignore them.
+	Outcomes *ops.ProcessOutcomes `json:"outcomes,omitempty"`
 }
 
 // ReadTraffic returns the recent events of all nodes and gateways that are alive.

@@ -25,6 +25,7 @@ type Meter struct {
 	mu       sync.Mutex // nothing is locked under it
 	versions map[versionKey]*version
 	visits   map[string]*visits // by Worker
+	outcomes map[*program.Program]periods
 }
 
 // versionKey is not the Program, because a new secret makes a new Program of the same version.
@@ -109,6 +110,7 @@ func (m *Meter) Keep(programs []*program.Program) {
 	for _, p := range programs {
 		m.useVersion(p, now).running = true
 	}
+	m.keepOutcomes(programs)
 	m.dropRetired(now)
 }
 

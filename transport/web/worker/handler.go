@@ -118,6 +118,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.fail(w, err)
 		return
 	}
+	t.isAsset = resp.IsAsset()
 	t.end(r.Context(), resp.Status, nil)
 	if resp.Socket != nil {
 		upgrade(w, r, resp)

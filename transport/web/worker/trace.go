@@ -29,6 +29,7 @@ type trace struct {
 	program              *program.Program // nil for a service, whose requests the runtime counts
 	chain                []string         // the caller of a service
 	rpc                  bool
+	isAsset              bool
 	batch                int           // the number of a queue's messages
 	span                 *traffic.Span // nil for a service, or if the request is not sampled
 	status               int           // end sets these two
@@ -157,8 +158,18 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	meter := t.h.Runtime.Traffic()
 	meter.Count(t.program, traffic.Request, t.took, t.status >= http.StatusInternalServerError)
 	meter.NoteVisit(t.worker, t.status, t)
+	if !left && !t.isAsset { // assets are served even if the code is broken
+		meter.NoteResponse(t.program, t.came.Add(t.took), status, t.errorText(err))
+	}
 	t.span.Finish(status, err)
 	t.report(ctx, status, err)
+}
+
+func (t *trace) errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return t.h.Secrets.Text(t.worker, err.Error())
 }
 
 // Visit implements traffic.Visitor.

@@ -1,0 +1,27 @@
+package ops
+
+import "time"
+
+// ProcessOutcomes says how the latest requests and runs have ended in one node or gateway.
+type ProcessOutcomes struct {
+	Gateway   string           `json:"gateway,omitempty"`   // empty: the node itself
+	Uncounted bool             `json:"uncounted,omitempty"` // it runs a release before 0.6.0
+	Workers   []WorkerOutcomes `json:"workers,omitempty"`
+}
+
+// WorkerOutcomes are those of a running version's requests, or of one of its workflows. They leave
+// out assets, statuses of 4xx, and requests whose client has left.
+type WorkerOutcomes struct {
+	Worker   string          `json:"worker"`
+	Workflow string          `json:"workflow,omitempty"`
+	Periods  []OutcomePeriod `json:"periods"`
+}
+
+// OutcomePeriod has the events that ended within a few seconds.
+type OutcomePeriod struct {
+	Age       time.Duration `json:"age_ns"` // of the last one
+	Succeeded int           `json:"succeeded,omitempty"`
+	Failed    int           `json:"failed,omitempty"`
+	EndsWell  bool          `json:"ends_well,omitempty"` // the last one has succeeded
+	Error     string        `json:"error,omitempty"`     // the commonest, redacted
+}
