@@ -93,6 +93,8 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) 
 		out.OtherClusters, out.Restored = a.cfg.OtherClusters(), a.cfg.Restored
 	}
 	a.checkWork(&out)
+	out.DueWork = a.dueWork(ctx)
+	out.Outcomes = a.outcomes()
 	out.Laggards = a.listLaggards(ctx)
 	out.Synced = a.listSyncedMethods()
 	out.Unreached = a.unreached(ctx, trust)

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"context"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 )
@@ -38,6 +40,44 @@ func (a *Admin) checkWork(out *Checkup) {
 	for _, id := range unserved[:min(len(unserved), workSorts)] {
 		out.Unserved = append(out.Unserved, id.String())
 	}
+}
+
+// These have the methods that Work and Workers have gained since their release.
+type (
+	unstartedFinder interface {
+		Unstarted(context.Context) ([]host.Unstarted, error)
+	}
+	outcomeReporter interface{ Outcomes() []ops.ProcessOutcomes }
+)
+
+var (
+	_ unstartedFinder = (*host.Host)(nil)
+	_ outcomeReporter = (*deploy.Service)(nil)
+)
+
+func (a *Admin) dueWork(ctx context.Context) *ops.DueWork {
+	finder, ok := a.cfg.Work.(unstartedFinder)
+	if !ok {
+		return nil
+	}
+
+	out := new(ops.DueWork)
+	all, err := finder.Unstarted(ctx)
+	if err != nil {
+		out.Failure = err.Error()
+	}
+	for _, u := range all[:min(len(all), workSorts)] {
+		out.Overdue = append(out.Overdue,
+			ops.OverdueObject{Object: u.Object.String(), Late: time.Since(u.Due)})
+	}
+	return out
+}
+
+func (a *Admin) outcomes() []ops.ProcessOutcomes {
+	if r, ok := a.cfg.Workers.(outcomeReporter); ok {
+		return r.Outcomes()
+	}
+	return nil
 }
 
 func (a *Admin) listSyncedMethods() (out []ops.SyncedMethod) {

@@ -100,6 +100,12 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-flags":   func(f facts) { f.Checkups[0].Backup = &ops.BackupStatus{} },
 		"backup-gone":    func(f facts) { backUp(f, ops.BackupStatus{Gone: "x"}) },
 		"backup-beside":  func(f facts) { backUp(f, ops.BackupStatus{Beside: "x"}) },
+		"two-sites":      func(f facts) { backUp(f, ops.BackupStatus{Rivals: "x"}) },
+		"work-overdue":   func(f facts) { f.Checkups[0].DueWork = &ops.DueWork{Failure: "x"} },
+		"workers-failing": func(f facts) {
+			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
+				{Worker: "shop", Periods: []ops.OutcomePeriod{{Age: time.Minute, Failed: 9}}}}}}
+		},
 		"backup-ambiguous": func(f facts) {
 			backUp(f, ops.BackupStatus{Ambiguous: "x"})
 		},

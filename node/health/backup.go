@@ -26,8 +26,7 @@ func BackupAge(b *ops.BackupStatus) string {
 
 func backupAge(f *Facts) []ops.Finding {
 	b := f.Status.Backup
-	if b == nil || b.Foreign != "" || b.Gone != "" || b.Locked != "" ||
-		seconds(b.AgeSeconds) <= max(backupLate, 2*seconds(b.EverySeconds)) {
+	if !isBehind(b) || b.Foreign != "" || b.Gone != "" || b.Locked != "" {
 		return nil
 	}
 	x := ops.Finding{Problem: "the backup is behind: " + BackupAge(b)}

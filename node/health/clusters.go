@@ -58,9 +58,12 @@ func (f *Facts) listPlaces(ids []string) (places []string) {
 	return places
 }
 
+// anotherCluster precedes the ID in a finding.
+const anotherCluster = "another cluster, "
+
 func findOtherClusters(f *Facts) (all []ops.Finding) {
 	for _, o := range f.listOverlaps() {
-		x := ops.Finding{Problem: "another cluster, " + o.ID + ", "}
+		x := ops.Finding{Problem: anotherCluster + o.ID + ", "}
 		switch {
 		case len(o.Displaced) > 0:
 			x.Nodes = o.Displaced

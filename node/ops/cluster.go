@@ -173,6 +173,7 @@ type Checkup struct {
 	Crowded  []Crowded `json:"crowded,omitempty"` // the worst first
 	CPU      CPUQueue  `json:"cpu,omitzero"`
 	Backlogs []Backlog `json:"backlogs,omitempty"`
+	DueWork  *DueWork  `json:"due_work,omitempty"` // nil before 0.6.0
 
 	DelayedMoves []DelayedMove `json:"delayed_moves,omitempty"`
 	// Laggards are those of the groups that this node leads.
@@ -191,6 +192,8 @@ type Checkup struct {
 	Workers *WorkersStatus `json:"workers,omitempty"` // nil without --workers
 	// WorkersUnserved says that this node stores deployments, and runs without --workers.
 	WorkersUnserved bool `json:"workers_unserved,omitempty"`
+	// Outcomes are those of this node, and of the gateways that report to it. None before 0.6.0.
+	Outcomes []ProcessOutcomes `json:"outcomes,omitempty"`
 
 	Web *WebStatus `json:"web,omitempty"` // nil without a web port, and before 0.5.0
 

@@ -34,3 +34,15 @@ type Backlog struct {
 	Running int           `json:"running"`
 	Limit   int           `json:"limit,omitempty"` // of concurrent steps on the node
 }
+
+// DueWork is what a node has found in the stored alarms and schedules of its shards.
+type DueWork struct {
+	Overdue []OverdueObject `json:"overdue,omitempty"` // the oldest of each class
+	Failure string          `json:"failure,omitempty"` // why some could not be read
+}
+
+// OverdueObject has work that is due, has not begun, and is in no Backlog.
+type OverdueObject struct {
+	Object string        `json:"object"`
+	Late   time.Duration `json:"late_ns"`
+}

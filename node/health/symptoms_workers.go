@@ -1,0 +1,170 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+const (
+	failingFor  = 30 * time.Second // longer than a failover
+	failingLead = 3                // failures more than successes
+	// Without further failures, a report ends after failingLife, or after burstLife if they all
+	// came within failingFor.
+	failingLife = time.Hour
+	burstLife   = 5 * time.Minute
+
+	// The events of a stepTime weigh stepWeight at most. Otherwise the retries during a failover
+	// would outweigh the minute around it, and a busy past would outweigh a dead present.
+	stepTime   = 2 * time.Second
+	stepWeight = 5
+)
+
+// outcomes are the periods of all processes, the newest first.
+type outcomes []ops.OutcomePeriod
+
+// workerOutcomes returns the outcomes by their subject, as in "requests of the Worker shop".
+func workerOutcomes(f *Facts) (all map[string]outcomes, uncounted []string) {
+	processes := map[string]ops.ProcessOutcomes{} // after a handover, two nodes report a gateway
+	for _, c := range f.Checkups {
+		for _, p := range c.Outcomes {
+			processes[cmp.Or(p.Gateway, c.Node)] = p
+		}
+	}
+
+	all = map[string]outcomes{}
+	for _, name := range slices.Sorted(maps.Keys(processes)) {
+		if processes[name].Uncounted {
+			uncounted = append(uncounted, name)
+		}
+		for _, w := range processes[name].Workers {
+			subject := "requests"
+			if w.Workflow != "" {
+				subject = "runs of the workflow " + w.Workflow
+			}
+			subject += ofWorker + w.Worker
+			all[subject] = append(all[subject], w.Periods...)
+		}
+	}
+
+	for _, o := range all {
+		slices.SortStableFunc(o, func(a, b ops.OutcomePeriod) int { return cmp.Compare(a.Age, b.Age) })
+	}
+	return all, uncounted
+}
+
+func (o outcomes) sum() (failed, all int) {
+	for _, p := range o {
+		failed += p.Failed
+		all += p.Failed + p.Succeeded
+	}
+	return failed, all
+}
+
+// outage returns the newest periods, back to where failures lead by most. It returns none if they
+// never lead by failingLead, or if successes have led by stepWeight since.
+func (o outcomes) outage() (worst outcomes) {
+	var lead, highest float64
+	for end := 0; end < len(o) && lead > -stepWeight; {
+		start := end
+		for end < len(o) && o[end].Age-o[start].Age < stepTime {
+			end++
+		}
+
+		failed, all := o[start:end].sum()
+		lead += float64((2*failed-all)*stepWeight) / float64(max(all, stepWeight))
+		if lead >= failingLead && lead > highest {
+			worst, highest = o[:end], lead
+		}
+	}
+	return worst
+}
+
+// lasts reports whether an outage has outlasted a failover, and is not known to be over.
+func (o outcomes) lasts() bool {
+	if failed, all := o.sum(); 2*failed <= all {
+		return false
+	}
+
+	first := o[len(o)-1].Age
+	last := o[slices.IndexFunc(o, func(p ops.OutcomePeriod) bool { return p.Failed > 0 })].Age
+	if first-last >= failingFor {
+		return last < failingLife
+	}
+	return first >= failingFor && last < burstLife && !o[0].EndsWell
+}
+
+func (o outcomes) commonestError() (text string) {
+	counts := map[string]int{}
+	for _, p := range o {
+		counts[p.Error] += p.Failed
+		if counts[p.Error] > counts[text] {
+			text = p.Error
+		}
+	}
+	return text
+}
+
+// These precede the Worker's name and its error in a finding.
+const (
+	ofWorker  = " of the Worker "
+	mostOften = ", most often with: "
+)
+
+func findFailingWorkers(f *Facts) (found []ops.Finding) {
+	subjects, _ := workerOutcomes(f)
+	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
+		if o := subjects[subject].outage(); o.lasts() {
+			failed, all := o.sum()
+			found = append(found, ops.Finding{Problem: fmt.Sprintf(
+				"%d of the last %d %s have failed", failed, all, subject) +
+				mostOften + o.commonestError()})
+		}
+	}
+	return found
+}
+
+// errorWords has a word of the errors that each cause gives to Workers.
+var errorWords = map[string]string{"disk": "disk", "hot-object": "overloaded",
+	"quarantined": "quarantine", "short-of-cpu": "overloaded", "workers-budget": "memory",
+	"workers-nodejs": "Node.js"}
+
+// explainsFailingWorker wants a link to this Worker or its error. Otherwise the trouble of a
+// neighbour would hide a dead site. A link that is missed only costs a second finding.
+func explainsFailingWorker(cause, symptom ops.Finding) bool {
+	subject, failure, _ := strings.Cut(symptom.Problem, mostOften)
+	_, worker, _ := strings.Cut(subject, ofWorker)
+	worker, _, _ = strings.Cut(worker, " ")
+
+	switch cause.Cause {
+	case "no-majority":
+		return true
+	case "workers-broken":
+		return strings.Contains(cause.Problem, " of "+worker+" ")
+	}
+	word, known := errorWords[cause.Cause]
+	return known && strings.Contains(failure, word)
+}
+
+func checkedWorkers(f *Facts) string {
+	subjects, uncounted := workerOutcomes(f)
+	if len(subjects) == 0 && !slices.ContainsFunc(f.Checkups,
+		func(c Checkup) bool { return c.Workers != nil && c.Workers.Deployment > 0 }) {
+		return ""
+	}
+
+	text := "the running Workers have had no recent request or run to judge them by"
+	if failed, all := slices.Concat(slices.Collect(maps.Values(subjects))...).sum(); all > 0 {
+		text = fmt.Sprintf("%d of the last %d requests and runs of Workers have succeeded",
+			all-failed, all)
+	}
+	if len(uncounted) > 0 {
+		text += "; not checked on " + list(uncounted)
+	}
+	return coverage(f, text, func(c Checkup) bool { return len(c.Outcomes) > 0 })
+}
