@@ -103,6 +103,7 @@ func (m *member) endSends(why error) {
 func (m *member) giveUp(r *receiver, why error) {
 	m.d.cfg.Logger.Warn("a snapshot was not delivered; it will be tried again",
 		"group", m.id, "to", r.node, "error", why)
+	m.watch.failedSends++
 	m.dropReceiver(r, why)
 	m.guard(func() { m.g.ReportSnapshot(r.replica, false) })
 }
@@ -189,6 +190,9 @@ func (m *member) judgeReceiver(r *receiver, budget int64) catchup.Verdict {
 	if installed {
 		s.Progress += m.log.measureRange(r.keepAfter, p.Match)
 		r.keepAfter = p.Match
+	}
+	if s.Progress > 0 {
+		m.noteFill()
 	}
 	s.Entries, s.Bytes = m.measureKept(r.keepAfter)
 	return r.judge.Judge(s)

@@ -97,6 +97,7 @@ type Driver struct {
 
 	pulse      *pulseLoop
 	failovers  failovers
+	watch      driverWatch
 	lostWrites error // see haltAll
 	stalled    bool  // the disk status last passed to the groups: see checkDisk
 
@@ -398,6 +399,7 @@ func (d *Driver) tick(now time.Duration) {
 	d.checkDisk()
 	d.tickLinks()
 	d.tickReceivers()
+	d.tickWatch(now)
 	d.sweepTransfers()
 	if d.holds.holding {
 		d.expireHolds(now)

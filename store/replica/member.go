@@ -45,6 +45,7 @@ type member struct {
 	isReady bool // in d.ready
 
 	followed ring.NodeID // the last other owner that this process has seen, or 0
+	watch    groupWatch
 
 	writtenTerm, writtenVote uint64 // the hard state last written; for the appender only
 

@@ -150,6 +150,15 @@ func (g *Group) Progress(r ring.ReplicaID) (p Progress, ok bool) {
 	return p, ok
 }
 
+// CountsOn reports whether this replica leads, and another is a voter that answers and knows so.
+func (g *Group) CountsOn(r ring.ReplicaID) bool {
+	id := uint64(r)
+	return g.lead != nil && slices.Contains(g.Voters(), id) && g.hears(id) && g.knowsConf(id)
+}
+
+// IsOpen reports whether this replica holds an open token.
+func (g *Group) IsOpen() bool { return g.lead != nil && g.lead.state == open }
+
 // Facts is what a leader reports about its group, for the decision about the next ring.
 type Facts struct {
 	Group    ring.GroupID
