@@ -78,6 +78,7 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 	s.Differences = build.Differences(nodes, builds)
 	s.Unowned = max(s.Unowned, 0)
 	s.Tolerates = tolerates(r, silent)
+	s.WithoutMajority = groupsWithoutMajority(r, silent)
 	judge(s, led)
 	s.ToleratesZones = toleratesZones(r, answers, s.Tolerates)
 	return s
@@ -110,21 +111,33 @@ func movesOf(r *ring.Ring) []Move {
 // tolerates returns how many more nodes may fail, whichever they are, while every group keeps a
 // majority of the voters that the ring wants.
 func tolerates(r *ring.Ring, silent map[ring.NodeID]bool) int {
-	spare := func(a ring.Assignment) int {
-		here, voters := 0, a.Voters()
-		for _, rep := range voters {
-			if !silent[rep.Node] {
-				here++
-			}
-		}
-		return here - (len(voters)/2 + 1)
-	}
 	system, _ := r.Group(ring.SystemGroup)
-	least := spare(system)
+	least := spareVoters(system, silent)
 	for i := range r.Shards() {
-		least = min(least, spare(r.Shard(ring.ShardID(i))))
+		least = min(least, spareVoters(r.Shard(ring.ShardID(i)), silent))
 	}
 	return max(least, 0)
+}
+
+// spareVoters returns by how many the voters that answer exceed a majority.
+func spareVoters(a ring.Assignment, silent map[ring.NodeID]bool) int {
+	here, voters := 0, a.Voters()
+	for _, rep := range voters {
+		if !silent[rep.Node] {
+			here++
+		}
+	}
+	return here - (len(voters)/2 + 1)
+}
+
+// groupsWithoutMajority returns the groups of whose voters no majority answers.
+func groupsWithoutMajority(r *ring.Ring, silent map[ring.NodeID]bool) (names []string) {
+	for g := range ring.GroupID(r.Shards() + 1) {
+		if placed, _ := r.Group(g); spareVoters(placed, silent) < 0 {
+			names = append(names, g.String())
+		}
+	}
+	return names
 }
 
 // judge finds the shards without an owner, and corrects how many more nodes may fail: the ring says

@@ -27,8 +27,6 @@ func (a *Admin) listLaggards(ctx context.Context) (out []ops.Laggard) {
 	if !ok || r == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, reachTime)
-	defer cancel()
 	all, _ := lister.Laggards(ctx) // other checks report a driver that is stuck
 	for _, l := range all {
 		placed, _ := r.Group(l.Group)

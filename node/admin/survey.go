@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -19,6 +20,7 @@ const (
 	// surveyWait is how long a caller waits for a survey. It must stay below the request timeout.
 	surveyWait = surveyTime + 300*time.Millisecond
 	surveyLife = time.Second // how long its result is used again
+	busyPause  = 200 * time.Millisecond
 )
 
 // survey is one gathering of facts from the members.
@@ -117,8 +119,19 @@ func (a *Admin) askCheckup(ctx context.Context, id ring.NodeID) health.Checkup {
 		c.Checkup = a.checkup(ctx, reachLife)
 		return c
 	}
-	b, err := a.askForState(ctx, id, requestCheckup, []byte(`{"often":true}`))
-	if _, refused := transport.Answer(err); refused { // it is starting, or too old
+
+	ask := func() ([]byte, error) {
+		return a.askForState(ctx, id, requestCheckup, []byte(`{"often":true}`))
+	}
+	b, err := ask()
+	for isBusy(err) && sleep.For(ctx, busyPause) == nil {
+		b, err = ask()
+	}
+
+	if _, refused := transport.Answer(err); refused {
+		if !transport.UnknownRequest(err) {
+			c.Refusal = err.Error()
+		}
 		return c
 	}
 	if err == nil {
@@ -129,4 +142,10 @@ func (a *Admin) askCheckup(ctx context.Context, id ring.NodeID) health.Checkup {
 	}
 	c.Ahead = time.Until(c.Now) // a node reads its clock last
 	return c
+}
+
+// isBusy reports whether a node has refused a request because it is starting or busy.
+func isBusy(err error) bool {
+	_, refused := transport.Answer(err)
+	return refused && transport.Transient(err)
 }

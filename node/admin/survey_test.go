@@ -53,8 +53,14 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 	}
 	harms := map[string]func(facts){
-		"unchecked":   func(f facts) { f.Unchecked = "no ring" },
-		"no-majority": func(f facts) { f.Status.Unowned = 1 },
+		"unchecked": func(f facts) { f.Unchecked = "no ring" },
+		"no-commit": reportReplication(ops.Replication{
+			Outages: []ops.Outage{{Group: "system", Leads: true, For: time.Hour}}}),
+		"low-tolerance": reportReplication(ops.Replication{
+			Outages: []ops.Outage{{Group: "system", Voter: "b", For: time.Hour}}}),
+		"not-ready":    reportReplication(ops.Replication{Unready: "x", RingAge: time.Hour}),
+		"stuck-change": reportReplication(ops.Replication{Change: "x", RingAge: time.Hour}),
+		"no-majority":  func(f facts) { f.Status.Unowned = 1 },
 		"other-cluster": func(f facts) {
 			f.Checkups[0].OtherClusters = []ops.OtherCluster{{ID: "x", Expects: true}}
 		},
@@ -231,6 +237,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			}
 			harms[cause](f)
 		}
+		for _, s := range health.Symptoms() {
+			if cause != "unchecked" {
+				want["symptoms "+s] = bit(s == cause || slices.Contains(health.Diagnose(f).Symptoms, s))
+			}
+		}
 		got := gauges(t, healthCollector(func(context.Context) facts { return f }))
 		if !maps.Equal(got, want) {
 			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)
@@ -318,6 +329,14 @@ func TestCertificatesShow(t *testing.T) {
 			time.Sleep(9 * time.Hour)
 		}
 	})
+}
+
+func reportReplication(r ops.Replication) func(*health.Facts) {
+	return func(f *health.Facts) {
+		for i := range f.Checkups {
+			f.Checkups[i].Replication = &r
+		}
+	}
 }
 
 func reportQueue(q ops.QueueStatus) func(*health.Facts) {

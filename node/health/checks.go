@@ -32,8 +32,7 @@ var checks = []check{
 	{cause: "lagging", find: findLaggards,
 		advice: "stop no other node until it has caught up; if that takes long, check its " +
 			"network and disk, or raise --snapshot-rate"},
-	{cause: "impossible-messages", find: impossibleMessages,
-		advice: "the sender's software or hardware is faulty: stop it, and check both"},
+	{cause: "impossible-messages", find: impossibleMessages, advice: adviceOnDivergence},
 	{cause: "silent", find: unanswered,
 		advice: "programs on this machine may not reach it either: " +
 			"look for a firewall, or a wrong --advertise-listen; if its address has changed, " +

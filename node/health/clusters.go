@@ -131,7 +131,7 @@ func findReplacedNodes(f *Facts) (all []ops.Finding) {
 
 // findSuccessor returns the member that shares its address with only the silent node of, or "".
 func (f *Facts) findSuccessor(of ops.NodeStatus) string {
-	if !silent(of) || !f.hasMajority() { // without one, no member can be removed
+	if !silent(of) || !f.hasMajority() || f.lacksShardMajority() { // remove needs majorities
 		return ""
 	}
 	others := slices.DeleteFunc(slices.Clone(f.Status.Nodes),

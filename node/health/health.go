@@ -16,6 +16,8 @@ type Facts struct {
 	Checkups []Checkup // none if only the status is known
 	// Unchecked says why the observer could not learn about the whole cluster, if so.
 	Unchecked string
+	// Doubted is for how long the observer has seen [Facts.IsInDoubt] without a break.
+	Doubted time.Duration
 }
 
 // Checkup is the result of asking one node for its checkup.
@@ -23,6 +25,7 @@ type Checkup struct {
 	ops.Checkup
 	Node    string
 	Failure string        // why the node did not answer; "" if it did
+	Refusal string        // why it refused, unless it is too old to know the request
 	Ahead   time.Duration // how far the node's clock is ahead of the observer's
 }
 

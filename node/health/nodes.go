@@ -12,10 +12,37 @@ import (
 )
 
 func unchecked(f *Facts) []ops.Finding {
-	if f.Unchecked == "" {
-		return nil
+	if f.Unchecked != "" {
+		return []ops.Finding{{Problem: "cannot check the cluster: " + f.Unchecked}}
 	}
-	return []ops.Finding{{Problem: "cannot check the cluster: " + f.Unchecked}}
+
+	var g groups
+	for _, c := range f.Refusals() {
+		g.add("the check was refused: "+c.Refusal, c.Node)
+	}
+	all := g.byNodes()
+	for i := range all {
+		all[i].Advice = "if rights are missing, use a reader's token or certificate; otherwise " +
+			"see /readyz and the log of that node"
+	}
+	return all
+}
+
+// Refusals returns the checkups that were refused, except for members that are down.
+func (f *Facts) Refusals() (all []Checkup) {
+	for _, c := range f.Checkups {
+		if c.Refusal != "" && !slices.Contains(f.Silent(), c.Node) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// lacksShardMajority reports whether the silent members have stopped a group. No member of such a
+// group can be replaced or removed. A status before 0.6.0 has only the shards without an owner.
+func (f *Facts) lacksShardMajority() bool {
+	s := &f.Status
+	return len(s.WithoutMajority) > 0 || s.Unowned > 0 && 2*len(f.Silent()) >= s.Replicas
 }
 
 func noMajority(f *Facts) []ops.Finding {
@@ -55,6 +82,10 @@ func nodesDown(f *Facts) []ops.Finding {
 	case 2*(all-down) <= all: // no node can join without a majority
 		advice += "; if the majority is lost for good, restore --survivors makes a new cluster " +
 			"from the directories that are left"
+	case f.lacksShardMajority():
+		advice += ", and delete no data: shards lack a majority, so the cluster cannot replace " +
+			it + "; to shrink a cluster, use leave; if the data is lost for good, " +
+			"restore --survivors makes a new cluster from the directories that are left"
 	case all-down >= f.Status.Replicas:
 		advice += ", or the cluster will replace " + it + "; the command remove does that at once"
 	default:
@@ -106,7 +137,9 @@ func impossibleMessages(f *Facts) (all []ops.Finding) {
 	var g groups
 	count := map[string]uint64{}
 	for _, r := range f.Status.Refused {
-		if r.Refused > 0 {
+		// The count outlasts the sender's removal, which is the remedy.
+		isSender := func(n ops.NodeStatus) bool { return n.ID == r.From }
+		if r.Refused > 0 && slices.ContainsFunc(f.Status.Nodes, isSender) {
 			g.add(r.From, r.By)
 			count[r.From] += r.Refused
 		}

@@ -22,21 +22,32 @@ type symptom struct {
 // symptoms is the list, the most serious first.
 var symptoms = slices.Concat(clusterSymptoms, workSymptoms)
 
-// addSymptoms adds the symptoms that no problem of h explains. A note explains none.
+// Symptoms returns the names of all symptoms.
+func Symptoms() (all []string) {
+	for _, s := range symptoms {
+		all = with(all, s.cause)
+	}
+	return all
+}
+
+// addSymptoms adds the symptoms that no problem of h explains. A note explains none, and a
+// symptom may explain a later one.
 func addSymptoms(h *ops.Health, f *Facts) {
 	causes := h.Findings
+	isComplete := len(unchecked(f)) == 0
 	var unexplained []ops.Finding
 	for _, s := range symptoms {
 		found := s.findings(f)
 		if len(found) > 0 {
 			h.Symptoms = append(h.Symptoms, s.cause)
-		} else if text := s.checked(f); text != "" {
+		} else if text := s.checked(f); text != "" && isComplete {
 			h.Checked = append(h.Checked, text)
 		}
 
+		known := slices.Concat(causes, unexplained)
 		for _, x := range found {
 			explains := func(c ops.Finding) bool { return !c.Note && s.explains(c, x) }
-			if !slices.ContainsFunc(causes, explains) {
+			if !slices.ContainsFunc(known, explains) {
 				unexplained = append(unexplained, x)
 			}
 		}

@@ -48,6 +48,8 @@ type Status struct {
 	Setup bool `json:"setup,omitempty" msgpack:"setup,omitempty"`
 	// ClusterName is the answering node's --cluster-name, or else that of another member.
 	ClusterName string `json:"cluster_name,omitempty" msgpack:"cluster_name,omitempty"`
+	// WithoutMajority has the groups, each shard-N or system, of whose voters no majority answers.
+	WithoutMajority []string `json:"without_majority,omitempty" msgpack:"without_majority,omitempty"`
 }
 
 // NodeStatus is one node as the answering node sees it.
@@ -178,6 +180,8 @@ type Checkup struct {
 	DelayedMoves []DelayedMove `json:"delayed_moves,omitempty"`
 	// Laggards are those of the groups that this node leads.
 	Laggards []Laggard `json:"laggards,omitempty"`
+	// Replication is nil before 0.6.0.
+	Replication *Replication `json:"replication,omitempty"`
 
 	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork
 	// has the sorts that began first.
