@@ -15,7 +15,7 @@ const causeNodeJS = "workers-nodejs"
 const settleTime = 20 * time.Second
 
 var passing = []string{"unchecked", "lagging", "web-port", "web-certificate", "workers-behind",
-	"silent", "one-way"}
+	"silent", "one-way", "no-commit", "low-tolerance", "not-ready"}
 
 // examine adds what doctor finds on this server to the problems. /readyz only says that the node
 // has its shards, and not that it can serve a visitor.
@@ -37,7 +37,7 @@ func (s *setup) examine(ctx context.Context, status ops.Status) error {
 	asker := ops.New(cl, []string{s.formatServer()}, networkTime)
 	isOther := func(f ops.Finding) bool {
 		return f.Note || f.Cause == "mixed-builds" || // each step of an upgrade has that
-			f.Cause != "unchecked" && !slices.Contains(f.Nodes, self)
+			(f.Cause != "unchecked" || len(f.Nodes) > 0) && !slices.Contains(f.Nodes, self)
 	}
 	isPassing := func(f ops.Finding) bool { return slices.Contains(passing, f.Cause) }
 	var found []ops.Finding

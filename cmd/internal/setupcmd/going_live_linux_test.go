@@ -136,6 +136,16 @@ func (w *internet) follow(heading string) {
 	}
 }
 
+// cronJob returns the command of the page's line for cron, with the environment that cron gives it.
+func (w *internet) cronJob() string {
+	m := regexp.MustCompile(`<!-- test: cron -->\s+(?:\S+ ){5}root ([^%'\n]+)\n`).
+		FindStringSubmatch(w.page)
+	if m == nil {
+		w.t.Fatal("the page has no line for cron")
+	}
+	return "HOME=/root PATH=/usr/bin:/bin sh -c '" + m[1] + "'"
+}
+
 // await repeats a command until it prints a pattern, and returns the last group of that.
 func (w *internet) await(host, line, pattern string) string {
 	w.t.Helper()
@@ -242,6 +252,7 @@ func TestGoingLive(t *testing.T) {
 	w.follow("Three servers")
 	w.await("laptop", "ringfence status", "tolerates 1")
 	w.await("laptop", "ringfence doctor", "nothing is wrong")
+	w.await("two", w.cronJob(), `\A\z`)
 	stop()
 	w.point("one", "two", "three")
 	w.follow("CI and colleagues")
@@ -252,6 +263,7 @@ func TestGoingLive(t *testing.T) {
 	stop = w.keepVisiting("two", func(int) (string, string) { return "", "shop" })
 	serial := w.readSerial("two")
 	w.dead = w.await("laptop", "ringfence status", `(?m)^([0-9a-f]{16}) .*dead`)
+	w.await("two", w.cronJob(), w.dead+" .*does not answer")
 	w.follow("Replacing a server")
 	cmdtest.EventuallyWithin(t, 3*time.Minute, "a renewal", func() bool {
 		return w.readSerial("two") != serial && w.readSerial("four") == w.readSerial("two")

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -30,10 +32,14 @@ func NewDoctor(a *shell.App) *cobra.Command {
 		Long: `Diagnose problems in the cluster, and suggest fixes. The exit code is 1 if there
 are any.
 
-The command checks each node's disk, certificates, clock, connectivity and web
-port. It also reports damaged files, a second cluster at a member's address,
-objects that reject calls, dropped alarms, a lagging backup, and schedules,
-messages and flows that have been failing for 10 minutes.`,
+The command fails if shards take no writes, the cluster tolerates fewer failures
+than it should, a member is not ready or cannot be checked, a join or leave is
+stuck, a Worker keeps failing, due work does not run, or the backup falls behind.
+It names the cause if it knows it, and also checks each node's disk, files,
+certificates, clock, connectivity and web port. It writes to no object.
+
+A healthy report lists what was checked on standard error, and ends with
+"nothing is wrong". Lines that begin with "note:" are not problems.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.Name),
 		Args:    shell.Exactly(0),
 	}
@@ -45,11 +51,8 @@ messages and flows that have been failing for 10 minutes.`,
 			return err
 		}
 		defer cl.Close()
-		facts, err := gatherFacts(c.Context(), cl, &f)
-		for end := time.Now().Add(orderTime); err == nil && awaitsOrder(facts) &&
-			time.Now().Before(end) && sleep.For(c.Context(), time.Second) == nil; {
-			facts, err = gatherFacts(c.Context(), cl, &f)
-		}
+		facts, err := settledFacts(c.Context(),
+			func() (*health.Facts, error) { return gatherFacts(c.Context(), cl, &f) })
 		if err != nil {
 			return err
 		}
@@ -78,6 +81,42 @@ messages and flows that have been failing for 10 minutes.`,
 // run it right after a deployment.
 const orderTime = 20 * time.Second
 
+// refusalTime is how long doctor waits for a node that refuses the check, as while it starts.
+const refusalTime = 5 * time.Second
+
+// settledFacts gathers facts until they show nothing that may pass by itself, or patience ends.
+func settledFacts(ctx context.Context, gather func() (*health.Facts, error)) (*health.Facts, error) {
+	began := time.Now()
+	for sure := began; ; {
+		facts, err := gather()
+		if err != nil {
+			return nil, err
+		}
+
+		now := time.Now()
+		if !facts.IsInDoubt() {
+			sure = now
+		}
+		facts.Doubted = now.Sub(sure)
+		if now.Sub(began) >= patience(facts) || sleep.For(ctx, time.Second) != nil {
+			return facts, nil
+		}
+	}
+}
+
+// patience returns for how long doctor asks again before it reports such facts.
+func patience(f *health.Facts) time.Duration {
+	switch {
+	case awaitsOrder(f):
+		return orderTime
+	case len(f.Refusals()) > 0:
+		return refusalTime
+	case f.IsInDoubt() && health.Diagnose(f).OK:
+		return health.DoubtTime
+	}
+	return 0
+}
+
 func awaitsOrder(f *health.Facts) bool {
 	return slices.ContainsFunc(f.Checkups,
 		func(c health.Checkup) bool { return c.Web != nil && len(c.Web.Unordered) > 0 })
@@ -96,14 +135,41 @@ func gatherFacts(ctx context.Context, cl *shell.Asker, f *shell.ClientFlags) (*h
 	return facts, nil
 }
 
+// isDiscarded reports whether w is the null device.
+func isDiscarded(w io.Writer) bool {
+	file, ok := w.(*os.File)
+	if !ok {
+		return false
+	}
+	info, err := file.Stat()
+	null, nullErr := os.Stat(os.DevNull)
+	return err == nil && nullErr == nil && os.SameFile(info, null) && !shell.IsTerminal(file)
+}
+
+// headline returns the first line of a finding.
+func headline(x ops.Finding) string {
+	if x.Note {
+		return "note: " + cli.OnLine(x.Problem)
+	}
+	return cli.OnLine(x.Problem)
+}
+
+// writeDiagnosis prints what was checked to standard error, because scripts compare standard output
+// with "nothing is wrong". With >/dev/null a healthy report stays silent, or cron would mail it.
 func writeDiagnosis(a *shell.App, d *ops.Health) error {
+	if d.OK && !isDiscarded(a.Out) {
+		for _, text := range d.Checked {
+			fmt.Fprintln(a.Err, "checked:", cli.OnLine(text))
+		}
+	}
+
 	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(d.Scrubbed)) {
 		fmt.Fprintf(&b, "node %s last finished a scrub of its files at %s\n", cli.OnLine(id),
 			d.Scrubbed[id].Format(time.RFC3339))
 	}
 	for _, x := range d.Findings {
-		fmt.Fprintf(&b, "%s\n    %s\n", cli.OnLine(x.Problem), cli.OnLine(x.Advice))
+		fmt.Fprintf(&b, "%s\n    %s\n", headline(x), cli.OnLine(x.Advice))
 	}
 	if d.OK {
 		b.WriteString("nothing is wrong\n")
@@ -127,8 +193,10 @@ func examine(ctx context.Context, cl *shell.Asker, s *ops.Status) *health.Facts 
 			if err == nil {
 				// The node reads its clock last, so compare it with the time of the response.
 				x.Checkup, x.Ahead = *checkup, time.Until(checkup.Now)
-			} else if _, old := errors.AsType[*transport.Refused](err); !old {
+			} else if _, refused := errors.AsType[*transport.Refused](err); !refused {
 				x.Failure = shell.OneLine(err.Error())
+			} else if !transport.UnknownRequest(err) {
+				x.Refusal = shell.OneLine(err.Error())
 			}
 		})
 	}

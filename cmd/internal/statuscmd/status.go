@@ -100,7 +100,7 @@ func writeStatus(w io.Writer, s *ops.Status, h *ops.Health) error {
 		h = new(health.Diagnose(&health.Facts{Status: *s}))
 	}
 	for _, x := range h.Findings {
-		fmt.Fprintln(w, cli.OnLine(x.Problem))
+		fmt.Fprintln(w, headline(x))
 	}
 	if !h.OK {
 		fmt.Fprintln(w, "the command doctor suggests remedies")

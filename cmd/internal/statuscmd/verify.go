@@ -170,7 +170,7 @@ func writeVerification(w io.Writer, v *ops.Verification) error {
 	var wrong []string
 	for _, n := range v.Wrong {
 		wrong = append(wrong,
-			fmt.Sprintf("node %s sent %d to node %s: its software or hardware is faulty", n.Node,
+			fmt.Sprintf("node %s sent %d to node %s: keep its directory, and run doctor", n.Node,
 				n.Refused, strings.Join(n.By, ", ")))
 	}
 	list("inconsistent messages, which were ignored", wrong)

@@ -13,6 +13,18 @@ groups:
         annotations:
           summary: Shards have no owner, so calls to their objects wait.
           description: Start the nodes that are down, or repair the network between them.
+      # The symptoms that cost users something already, whatever the cause, also those of later
+      # versions. The others fire RingfenceProblem, or the rule of their cause.
+      - alert: RingfenceOutage
+        expr: >-
+          max by (job, namespace, symptom)
+          (ringfence_symptoms{symptom!~"low-tolerance|not-ready|stuck-change"}) > 0
+          unless on (job, namespace) ringfence_problems{cause="no-majority"} > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster has the symptom {{ $labels.symptom }}.
+          description: ringfence doctor says what fails, and what to do.
       - alert: RingfenceMemberDown
         expr: max by (job, namespace) (ringfence_members_silent) > 0
         for: 2m

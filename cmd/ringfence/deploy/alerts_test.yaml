@@ -316,3 +316,19 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="RingfenceStandbyBehind"}', value: 1}
+  - name: a replica does not follow, and a shard stops committing at minute 10
+    interval: 1m
+    input_series:
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="low-tolerance"}', values: 1x20}
+      - {series: 'ringfence_symptoms{job="shop",instance="a",symptom="low-tolerance"}', values: 1x20}
+      - {series: 'ringfence_symptoms{job="shop",instance="a",symptom="no-commit"}', values: 0x9 1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RingfenceProblem"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="RingfenceOutage"}', value: 1}
+          - {labels: '{alertname="RingfenceProblem"}', value: 1}

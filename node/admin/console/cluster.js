@@ -19,7 +19,7 @@ export function page(_, __, signal) {
     backup.textContent = backupLine(status?.backup) // its age changes with every answer
     showRebalancing(rebalancing, status?.rebalancing)
     const now = JSON.stringify([status && {...status, backup: !!status.backup, rebalancing: null},
-      error?.message, cluster.findings, cluster.unchecked])
+      error?.message, cluster.findings, cluster.unchecked, cluster.checked])
     if (now === shown) return // what somebody has marked stays marked
     shown = now
     element.replaceChildren(h('h1', {}, 'Cluster'), ...[
@@ -57,7 +57,7 @@ function backupLine(b) {
 }
 
 function draw(s, backup, rebalancing, hold) {
-  const {findings, unchecked, error} = cluster
+  const {findings, unchecked, checked, error} = cluster
   const old = findings?.find(isUpdate)?.nodes ?? []
   return [
     h('p', {class: 'sum'},
@@ -70,6 +70,7 @@ function draw(s, backup, rebalancing, hold) {
     s.backup && backup,
     rebalancing,
     unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
+    checked !== '' && !error && h('p', {class: 'dim'}, `Checked: ${checked}.`),
     drawFindings(findings ?? []),
     hold,
     h('table', {class: 'nodes'},

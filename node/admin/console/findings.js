@@ -47,7 +47,8 @@ function draw(f) {
     parts.push(text(rest.slice(0, at), ''), linkTo(others[0]))
     rest = rest.slice(at + others[0].length)
   }
-  return h('li', {}, h('b', {}, isUpdate(f) && 'An update is in progress. ', parts, text(rest, '')),
+  return h('li', {}, f.note && 'Note: ',
+    h('b', {}, isUpdate(f) && 'An update is in progress. ', parts, text(rest, '')),
     others.length > 0 && h('details', {}, h('summary', {}, plural(others.length, 'more object')),
       h('div', {class: 'links'}, others.map(o => linkTo(o)))),
     f.advice && h('div', {}, text(sentence(f.advice), '')))

@@ -2,8 +2,8 @@ import {ask} from './api.js'
 import {pause} from './dom.js'
 
 // cluster is what the node said last of the cluster. error is why it says nothing now.
-// unchecked is why it has no findings.
-export const cluster = {status: null, error: null, findings: null, unchecked: null}
+// unchecked is why it has no findings. checked is what a healthy cluster was seen to do.
+export const cluster = {status: null, error: null, findings: null, unchecked: null, checked: ''}
 
 const changes = new EventTarget()
 
@@ -25,10 +25,13 @@ async function pollHealth() {
   for (;; await pause(every)) {
     if (document.hidden && cluster.findings) continue
     try {
-      cluster.findings = (await ask('health')).findings ?? []
+      const {ok, findings, checked = []} = await ask('health')
+      cluster.findings = findings ?? []
+      cluster.checked = ok ? checked.join('; ') : ''
       cluster.unchecked = null
     } catch (e) {
       cluster.findings = null
+      cluster.checked = ''
       cluster.unchecked = e.status === 401 ? null : e.message
     }
     changes.dispatchEvent(new Event('change'))
