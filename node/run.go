@@ -318,6 +318,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			func(_, r *ring.Ring) { d.SetEpoch(r.Epoch()) },
 			func(_, r *ring.Ring) { n.known.atStart.CompareAndSwap(nil, r) },
 			h.FollowRing,
+			n.admin.FollowRing,
 			// The links and the client learn the members' new addresses before anything is sent
 			// because of the ring.
 			p.FollowRing,

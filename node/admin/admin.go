@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -198,6 +199,7 @@ type Admin struct {
 	operations map[string]*operation
 	views      views
 	catchUp    catchUp
+	layout     atomic.Pointer[layout]
 	began      time.Time
 	surveys    surveys[*health.Facts]
 	reached    sync.Map // when each member last answered a ping: ring.NodeID → time.Time

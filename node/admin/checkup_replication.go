@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -17,6 +18,36 @@ type observer interface {
 
 var _ observer = (*replica.Driver)(nil)
 
+// layout is the newest ring, and since when its members and replicas have been as they are.
+type layout struct {
+	ring  *ring.Ring
+	since time.Time
+}
+
+// FollowRing takes note of a newer ring. Calls must not overlap.
+func (a *Admin) FollowRing(_, r *ring.Ring) {
+	next := &layout{ring: r, since: time.Now()}
+	if last := a.layout.Load(); last != nil && isSameLayout(last.ring, r) {
+		next.since = last.since
+	}
+	a.layout.Store(next)
+}
+
+// isSameLayout ignores boots, addresses and preferred owners. Each restart changes them, so a node
+// that keeps restarting would pass for progress.
+func isSameLayout(a, b *ring.Ring) bool {
+	for g := range ring.GroupID(a.Shards() + 1) {
+		was, _ := a.Group(g)
+		is, _ := b.Group(g)
+		isNew := func(r ring.Replica) bool { return !slices.Contains(was.Replicas, r) }
+		if len(is.Replicas) != len(was.Replicas) || slices.ContainsFunc(is.Replicas, isNew) {
+			return false
+		}
+	}
+	return slices.EqualFunc(a.Members(), b.Members(),
+		func(x, y ring.Member) bool { return x.ID == y.ID && x.State == y.State })
+}
+
 // checkReplicas adds what only the driver knows. A driver that is stuck costs one timeout.
 func (a *Admin) checkReplicas(ctx context.Context, out *Checkup) {
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
@@ -26,9 +57,10 @@ func (a *Admin) checkReplicas(ctx context.Context, out *Checkup) {
 }
 
 func (a *Admin) replication(ctx context.Context) *ops.Replication {
-	r, groups := a.cfg.Ring(), a.cfg.Groups()
+	current := a.layout.Load()
+	groups := a.cfg.Groups()
 	driver, ok := groups.(observer)
-	if !ok || r == nil {
+	if !ok || current == nil {
 		return nil
 	}
 	seen, err := driver.Observations(ctx)
@@ -38,11 +70,8 @@ func (a *Admin) replication(ctx context.Context) *ops.Replication {
 
 	system, _ := groups.Hint(ring.SystemGroup)
 	out := &ops.Replication{LeadsSystem: system.Self && system.Open, SinceFill: seen.SinceFill,
-		Unready: a.startWait()}
-	if seen.Epoch == r.Epoch() { // otherwise the ring is so new that the driver lacks it
-		out.RingAge = seen.RingAge
-	}
-	if what := pendingChange(r, a.cfg.View()); what != nil {
+		Unready: a.startWait(), RingAge: time.Since(current.since)}
+	if what := pendingChange(current.ring, a.cfg.View()); what != nil {
 		out.Change = what.Error()
 	}
 

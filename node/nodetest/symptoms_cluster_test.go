@@ -176,6 +176,14 @@ func TestStuckJoinIsASymptom(t *testing.T) {
 		m.disk.TestingSetDiskUsage(vfs.DiskUsage{AvailBytes: 1e5, TotalBytes: 1e10})
 		c.awaitSymptom(0, "stuck-change")
 
+		c.Stop(1)
+		c.Restart(1)
+		restarted := time.Now()
+		c.awaitSymptom(0, "stuck-change")
+		if took := time.Since(restarted); took > time.Minute {
+			c.t.Errorf("a restart hid the symptom for %v", took)
+		}
+
 		id := m.n.ID().String()
 		c.Kill(3)
 		c.awaitDiagnosis(0, "node-down")
@@ -270,6 +278,10 @@ func TestAdviceAfterAStartFromImagesHealsAndKeepsTheNewerData(t *testing.T) {
 				text := c.diagnose(1)
 				if strings.Count(text, "run verify") != 1 || strings.Contains(text, "hardware") {
 					t.Errorf("doctor says:\n%s", text)
+				}
+				s, err := ops.At(c.client, c.members[1].listen()).Status(t.Context())
+				if err != nil || s.Tolerates != 0 {
+					t.Errorf("the status is %+v, %v", s, err)
 				}
 
 				c.Stop(0)

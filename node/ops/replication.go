@@ -12,10 +12,10 @@ type Replication struct {
 	// Stuck is how long none of the node's replicas has run. If it is set, no other field is.
 	Stuck time.Duration `json:"stuck_ns,omitempty"`
 
-	// Change says what an unfinished change of members or replicas waits for. Each of its steps
-	// makes a new ring.
-	Change  string        `json:"change,omitempty"`
-	RingAge time.Duration `json:"ring_age_ns,omitempty"` // at most the node's uptime
+	// Change says what an unfinished change of members or replicas waits for.
+	Change string `json:"change,omitempty"`
+	// RingAge is the time since the ring's members or replicas have changed, or the node's start.
+	RingAge time.Duration `json:"ring_age_ns,omitempty"`
 	// SinceFill is the time since a replica that this node fills has advanced; 0 if none ever has.
 	SinceFill time.Duration `json:"since_fill_ns,omitempty"`
 }

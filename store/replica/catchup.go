@@ -103,7 +103,7 @@ func (m *member) endSends(why error) {
 func (m *member) giveUp(r *receiver, why error) {
 	m.d.cfg.Logger.Warn("a snapshot was not delivered; it will be tried again",
 		"group", m.id, "to", r.node, "error", why)
-	m.watch.failedSends++
+	m.watch.noteFailedSend(r.replica)
 	m.dropReceiver(r, why)
 	m.guard(func() { m.g.ReportSnapshot(r.replica, false) })
 }
@@ -192,7 +192,7 @@ func (m *member) judgeReceiver(r *receiver, budget int64) catchup.Verdict {
 		r.keepAfter = p.Match
 	}
 	if s.Progress > 0 {
-		m.noteFill()
+		m.noteFill(r.replica)
 	}
 	s.Entries, s.Bytes = m.measureKept(r.keepAfter)
 	return r.judge.Judge(s)

@@ -207,6 +207,7 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 			m.guard(func() {
 				if f, ok := m.g.Facts(); ok {
 					f.Filled = slices.DeleteFunc(f.Filled, m.isCatchingUp)
+					f.Spare -= m.stuckVoters()
 					out = append(out, f)
 				}
 			})

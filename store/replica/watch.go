@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,7 @@ const (
 	watchPause = time.Second
 	// progressTime is how long a log may wait for its next entry, and still count as only slow.
 	progressTime = 5 * time.Second
-	// maxFailedSends is how many snapshots of a group may fail under one ring before the bytes of
+	// maxFailedSends is how many snapshots for a replica may fail in a row before the bytes of
 	// the next no longer count as progress.
 	maxFailedSends = 3
 )
@@ -37,8 +38,6 @@ type Outage struct {
 // Observations is what a driver has seen of its groups.
 type Observations struct {
 	Outages []Outage
-	Epoch   ring.Epoch
-	RingAge time.Duration // since the last new ring, or the start
 	// SinceFill is the time since the receiver of a snapshot has advanced; 0 if none ever has.
 	SinceFill time.Duration
 }
@@ -46,15 +45,13 @@ type Observations struct {
 // driverWatch belongs to the driver's goroutine, except for at.
 type driverWatch struct {
 	at       atomic.Int64 // of the last look, in the driver's time
-	epoch    ring.Epoch
-	epochAt  time.Duration
 	filledAt time.Duration
 }
 
 type groupWatch struct {
 	writes      logWatch
 	voters      []voterWatch
-	failedSends int
+	failedSends map[ring.ReplicaID]int
 }
 
 type voterWatch struct {
@@ -87,8 +84,6 @@ func (d *Driver) Observations(ctx context.Context) (Observations, error) {
 		now := d.now()
 		d.watchGroups(now)
 
-		o.Epoch = d.watch.epoch
-		o.RingAge = now - d.watch.epochAt
 		if d.watch.filledAt != 0 {
 			o.SinceFill = max(now-d.watch.filledAt, 1)
 		}
@@ -119,22 +114,10 @@ func (d *Driver) tickWatch(now time.Duration) {
 }
 
 func (d *Driver) watchGroups(now time.Duration) {
-	w := &d.watch
 	// Nothing is known of the time for which the process was paused.
-	span := min(now-time.Duration(w.at.Swap(int64(now))), 2*watchPause)
-
-	before := w.epoch
-	for _, m := range d.order {
-		w.epoch = max(w.epoch, m.epoch)
-	}
-	if w.epoch != before || len(d.order) == 0 {
-		w.epochAt = now
-	}
+	span := min(now-time.Duration(d.watch.at.Swap(int64(now))), 2*watchPause)
 
 	for _, m := range d.order {
-		if w.epoch != before {
-			m.watch.failedSends = 0
-		}
 		m.watchWrites(now, span)
 		m.watchVoters(now, span)
 	}
@@ -161,6 +144,10 @@ func (m *member) watchVoters(now, span time.Duration) {
 		return
 	}
 
+	maps.DeleteFunc(w.failedSends, func(r ring.ReplicaID, _ int) bool {
+		p, isMember := m.g.Progress(r)
+		return !isMember || p.Match >= m.g.Applied()
+	})
 	w.voters = slices.DeleteFunc(w.voters,
 		func(v voterWatch) bool { return !slices.Contains(m.spec.Replicas, v.replica) })
 	for _, r := range m.spec.Replicas {
@@ -190,10 +177,29 @@ func (w *groupWatch) voter(r ring.Replica) *voterWatch {
 }
 
 // noteFill records that the receiver of a snapshot has advanced.
-func (m *member) noteFill() {
-	if m.watch.failedSends < maxFailedSends {
+func (m *member) noteFill(r ring.ReplicaID) {
+	if m.watch.failedSends[r] < maxFailedSends {
 		m.d.watch.filledAt = m.d.at
 	}
+}
+
+func (w *groupWatch) noteFailedSend(r ring.ReplicaID) {
+	if w.failedSends == nil {
+		w.failedSends = map[ring.ReplicaID]int{}
+	}
+	w.failedSends[r]++
+}
+
+// stuckVoters counts the voters that answer, but take no entries. They are of no use to a majority.
+func (m *member) stuckVoters() (n int) {
+	for _, v := range m.watch.voters {
+		if v.behind && v.clock.Total() >= progressTime && m.g.CountsOn(v.replica.ID) {
+			if p, _ := m.g.Progress(v.replica.ID); p.Match <= v.index && p.Match < m.g.Applied() {
+				n++
+			}
+		}
+	}
+	return n
 }
 
 func (m *member) outages() (all []Outage) {

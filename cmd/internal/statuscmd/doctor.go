@@ -193,13 +193,20 @@ func examine(ctx context.Context, cl *shell.Asker, s *ops.Status) *health.Facts 
 			if err == nil {
 				// The node reads its clock last, so compare it with the time of the response.
 				x.Checkup, x.Ahead = *checkup, time.Until(checkup.Now)
-			} else if _, refused := errors.AsType[*transport.Refused](err); !refused {
-				x.Failure = shell.OneLine(err.Error())
-			} else if !transport.UnknownRequest(err) {
-				x.Refusal = shell.OneLine(err.Error())
+			} else {
+				recordError(x, err)
 			}
 		})
 	}
 	wg.Wait()
 	return f
+}
+
+// recordError notes why a node gave no checkup. Only a node that is too old for one is excused.
+func recordError(x *health.Checkup, err error) {
+	if _, refused := errors.AsType[*transport.Refused](err); !refused {
+		x.Failure = shell.OneLine(err.Error())
+	} else if !transport.UnknownRequest(err) {
+		x.Refusal = shell.OneLine(err.Error())
+	}
 }

@@ -14,11 +14,11 @@ groups:
           summary: Shards have no owner, so calls to their objects wait.
           description: Start the nodes that are down, or repair the network between them.
       # The symptoms that cost users something already, whatever the cause, also those of later
-      # versions. The others fire RingfenceProblem, or the rule of their cause.
+      # versions. The others fire RingfenceProblem, or a rule of their own.
       - alert: RingfenceOutage
         expr: >-
           max by (job, namespace, symptom)
-          (ringfence_symptoms{symptom!~"low-tolerance|not-ready|stuck-change"}) > 0
+          (ringfence_symptoms{symptom!~"low-tolerance|not-ready|stuck-change|backup-age"}) > 0
           unless on (job, namespace) ringfence_problems{cause="no-majority"} > 0
         for: 3m
         labels: {severity: critical}
