@@ -62,6 +62,25 @@ func (m *Meter) NoteResponse(p *program.Program, at time.Time, status int, failu
 	}
 }
 
+// NoteBrokenResponse turns a success that was noted at some time into a failure. A stream that has
+// lasted stays a success: each failover breaks those.
+func (m *Meter) NoteBrokenResponse(p *program.Program, noted time.Time, failure string) {
+	if time.Since(noted) > periodTime {
+		return
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := m.outcomes[p][""]
+	for i := range slices.Backward(all) {
+		if x := &all[i]; !x.first.After(noted) && x.succeeded > 0 {
+			x.succeeded--
+			x.add(x.last, "", failure)
+			return
+		}
+	}
+}
+
 // NoteRun notes how a workflow's run has ended. failure is the redacted error, or "".
 func (m *Meter) NoteRun(p *program.Program, workflow, run, failure string) {
 	m.noteOutcome(p, workflow, run, time.Now(), failure)

@@ -141,7 +141,10 @@ func (t *trace) record(ctx context.Context, kind string) *tail.Record {
 }
 
 // countBrokenStream counts the request as an error, unless end has done so for its status.
-func (t *trace) countBrokenStream(status int) {
+func (t *trace) countBrokenStream(status int, err error) {
+	if status < http.StatusBadRequest && !t.isAsset {
+		t.h.Runtime.Traffic().NoteBrokenResponse(t.program, t.came.Add(t.took), t.errorText(err))
+	}
 	if status < http.StatusInternalServerError {
 		t.h.Runtime.Traffic().CountLateError(t.program, traffic.Request)
 	}
