@@ -85,7 +85,8 @@ const orderTime = 20 * time.Second
 const refusalTime = 5 * time.Second
 
 // settledFacts gathers facts until they show nothing that may pass by itself, or patience ends.
-func settledFacts(ctx context.Context, gather func() (*health.Facts, error)) (*health.Facts, error) {
+func settledFacts(ctx context.Context,
+	gather func() (*health.Facts, error)) (*health.Facts, error) {
 	began := time.Now()
 	for sure := began; ; {
 		facts, err := gather()

@@ -326,9 +326,9 @@ tests:
       - expr: *firing
         eval_time: 9m
         exp_samples:
-          - {labels: '{alertname="RingfenceProblem"}', value: 1}
+          - {labels: '{alertname="RingfenceProblem",cause="low-tolerance"}', value: 1}
       - expr: *firing
         eval_time: 15m
         exp_samples:
           - {labels: '{alertname="RingfenceOutage"}', value: 1}
-          - {labels: '{alertname="RingfenceProblem"}', value: 1}
+          - {labels: '{alertname="RingfenceProblem",cause="low-tolerance"}', value: 1}

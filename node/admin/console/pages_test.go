@@ -76,13 +76,17 @@ func TestPagesInBrowser(t *testing.T) {
 				({object, errors: 1, gravest: {at: 0, method: 'M', outcome: 'panic', error: 'e'}}))})
 			''`)
 		b.await("#health", "1 problem")
-		b.await(".notes", "By the way.")
+		b.await(".notes", "Note: By the way.")
 		b.await(".failing tbody tr", "Lot/other")
 		if got := b.eval(`(all => all.length + ' ' + new Set(all).size)(
 			[...document.querySelectorAll('main a[href*=Lot]')].map(a => a.href))`); got != "16 16" {
 			b.t.Errorf("links, and different ones: %s", got)
 		}
 		b.picture("findings")
+	})
+	run("what was checked", func(b browser) {
+		b.eval(`answers.health = () => Response.json({ok: true, checked: ['shards', 'members']}), ''`)
+		b.await("main", "Checked: shards; members.")
 	})
 	run("owner of 0.1.0", func(b browser) {
 		b.eval(`answers.objects = () => Response.json({objects: [{key: 'old'}, {key: 'new'}]})
