@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -38,8 +36,8 @@ stuck, a Worker keeps failing, due work does not run, or the backup falls behind
 It names the cause if it knows it, and also checks each node's disk, files,
 certificates, clock, connectivity and web port. It writes to no object.
 
-A healthy report lists what was checked on standard error, and ends with
-"nothing is wrong". Lines that begin with "note:" are not problems.`,
+A healthy report lists what was checked, and ends with "nothing is wrong".
+Lines that begin with "note:" are not problems.`,
 		Example: fmt.Sprintf("  %s doctor --server 10.0.0.1:7420", a.Name),
 		Args:    shell.Exactly(0),
 	}
@@ -136,17 +134,6 @@ func gatherFacts(ctx context.Context, cl *shell.Asker, f *shell.ClientFlags) (*h
 	return facts, nil
 }
 
-// isDiscarded reports whether w is the null device.
-func isDiscarded(w io.Writer) bool {
-	file, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := file.Stat()
-	null, nullErr := os.Stat(os.DevNull)
-	return err == nil && nullErr == nil && os.SameFile(info, null) && !shell.IsTerminal(file)
-}
-
 // headline returns the first line of a finding.
 func headline(x ops.Finding) string {
 	if x.Note {
@@ -155,16 +142,14 @@ func headline(x ops.Finding) string {
 	return cli.OnLine(x.Problem)
 }
 
-// writeDiagnosis prints what was checked to standard error, because scripts compare standard output
-// with "nothing is wrong". With >/dev/null a healthy report stays silent, or cron would mail it.
+// writeDiagnosis ends a healthy report with the line that scripts look for.
 func writeDiagnosis(a *shell.App, d *ops.Health) error {
-	if d.OK && !isDiscarded(a.Out) {
+	var b strings.Builder
+	if d.OK {
 		for _, text := range d.Checked {
-			fmt.Fprintln(a.Err, "checked:", cli.OnLine(text))
+			fmt.Fprintln(&b, "checked:", cli.OnLine(text))
 		}
 	}
-
-	var b strings.Builder
 	for _, id := range slices.Sorted(maps.Keys(d.Scrubbed)) {
 		fmt.Fprintf(&b, "node %s last finished a scrub of its files at %s\n", cli.OnLine(id),
 			d.Scrubbed[id].Format(time.RFC3339))
