@@ -81,7 +81,7 @@ func (e *Engine) remember(err error) {
 		part = partWrites
 	case path != "" && (isOpen || len(e.damage.suspects) < maxSuspects):
 		part = e.fs.PathBase(path)
-	case !isOpen:
+	case !isOpen && e.damage.suspects.index(partUnknown) < 0: // or else it confirms that cause
 		part = partOpen
 	}
 

@@ -163,3 +163,19 @@ func TestMemberFileIsUpdatedBesideAnUnreadableRecord(t *testing.T) {
 		t.Errorf("after %d failed reads, the file has %d records: %v", f.hits.Load(), len(records), err)
 	}
 }
+
+func TestFailedOpenConfirmsACauseThatNamesNoFile(t *testing.T) {
+	fs, _ := makeMember(t)
+	must(t, newEngine("/d", Options{FS: fs}).replaceFile(fileDamaged, []byte("the first cause\n")))
+	must(t, fs.RemoveAll("/d/db"))
+
+	_, err := Open("/d", rescueOptions(fs, false))
+	wantError(t, err, "does not exist")
+
+	e := newEngine("/d", Options{FS: fs})
+	e.loadDamage()
+	all := e.suspects()
+	if len(all) != 1 || all[0].Cause != "the first cause" || all[0].Since.IsZero() {
+		t.Errorf("got %+v", all)
+	}
+}
