@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -15,10 +14,6 @@ type healthCollector func(context.Context) *health.Facts
 var problems = prometheus.NewDesc("ringfence_problems",
 	"Findings of the command doctor, by cause, as this node sees the cluster.",
 	[]string{"cause"}, nil)
-
-var symptoms = prometheus.NewDesc("ringfence_symptoms",
-	"1 while the cluster has this symptom, even if doctor reports it as its cause.",
-	[]string{"symptom"}, nil)
 
 // unmeteredNotes have no series in ringfence_problems. The alert rules of 0.2.0 fire for every
 // cause that they do not know, so a newer note would page the operators who update.
@@ -60,7 +55,6 @@ var healthFigures = []figure[health.Facts]{
 // Describe implements prometheus.Collector.
 func (healthCollector) Describe(to chan<- *prometheus.Desc) {
 	to <- problems
-	to <- symptoms
 	describe(to, healthFigures)
 }
 
@@ -68,8 +62,7 @@ func (healthCollector) Describe(to chan<- *prometheus.Desc) {
 func (facts healthCollector) Collect(to chan<- prometheus.Metric) {
 	f := facts(context.Background())
 	found := map[string]float64{}
-	h := health.Diagnose(f)
-	for _, x := range h.Findings {
+	for _, x := range health.Diagnose(f).Findings {
 		found[x.Cause]++
 	}
 	for _, cause := range health.Causes() {
@@ -80,9 +73,5 @@ func (facts healthCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	if f.Unchecked == "" { // a zero would claim something that the node does not know
 		collect(to, healthFigures, *f)
-		for _, s := range health.Symptoms() {
-			to <- prometheus.MustNewConstMetric(symptoms, prometheus.GaugeValue,
-				bit(slices.Contains(h.Symptoms, s)), s)
-		}
 	}
 }

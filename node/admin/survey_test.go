@@ -237,11 +237,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			}
 			harms[cause](f)
 		}
-		for _, s := range health.Symptoms() {
-			if cause != "unchecked" {
-				want["symptoms "+s] = bit(s == cause || slices.Contains(health.Diagnose(f).Symptoms, s))
-			}
-		}
 		got := gauges(t, healthCollector(func(context.Context) facts { return f }))
 		if !maps.Equal(got, want) {
 			t.Errorf("%q: the metrics are\n%v, want\n%v", cause, got, want)

@@ -22,14 +22,6 @@ type symptom struct {
 // symptoms is the list, the most serious first.
 var symptoms = slices.Concat(clusterSymptoms, workSymptoms)
 
-// Symptoms returns the names of all symptoms.
-func Symptoms() (all []string) {
-	for _, s := range symptoms {
-		all = with(all, s.cause)
-	}
-	return all
-}
-
 // addSymptoms adds the symptoms that no problem of h explains. A note explains none, and a
 // symptom may explain a later one.
 func addSymptoms(h *ops.Health, f *Facts) {

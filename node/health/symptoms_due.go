@@ -12,7 +12,7 @@ import (
 // paused queues and the limits of a class are in none of these facts.
 func findOverdueWork(f *Facts) []ops.Finding {
 	return slices.Concat(findUnstartedWork(f), findLateWork(f), unknownClasses(f), failingWork(f),
-		checkQueues(judgeLateness)(f), findFailingCrons(f))
+		checkQueues(judgeLateness)(f))
 }
 
 func judgeLateness(q ops.QueueStatus) ops.Finding {

@@ -13,17 +13,15 @@ groups:
         annotations:
           summary: Shards have no owner, so calls to their objects wait.
           description: Start the nodes that are down, or repair the network between them.
-      # The symptoms that cost users something already, whatever the cause, also those of later
-      # versions. The others fire RingfenceProblem, or a rule of their own.
+      # The symptoms that cost users something already. The others fire RingfenceProblem.
       - alert: RingfenceOutage
         expr: >-
-          max by (job, namespace, symptom)
-          (ringfence_symptoms{symptom!~"low-tolerance|not-ready|stuck-change|backup-age"}) > 0
-          unless on (job, namespace) ringfence_problems{cause="no-majority"} > 0
+          max by (job, namespace, cause)
+          (ringfence_problems{cause=~"no-commit|workers-failing|two-sites"}) > 0
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: The cluster has the symptom {{ $labels.symptom }}.
+          summary: The cluster has the symptom {{ $labels.cause }}.
           description: ringfence doctor says what fails, and what to do.
       - alert: RingfenceMemberDown
         expr: max by (job, namespace) (ringfence_members_silent) > 0
@@ -132,6 +130,7 @@ groups:
         expr: >-
           max by (job, namespace, cause) (ringfence_problems{
             cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
+            cause!~"no-commit|workers-failing|two-sites",
             cause!~"mixed-builds|late-work|workers-queue-dropped|zones|unencrypted"
           }) > 0
         for: 3m

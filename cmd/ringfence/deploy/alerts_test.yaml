@@ -320,8 +320,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'ringfence_problems{job="shop",instance="a",cause="low-tolerance"}', values: 1x20}
-      - {series: 'ringfence_symptoms{job="shop",instance="a",symptom="low-tolerance"}', values: 1x20}
-      - {series: 'ringfence_symptoms{job="shop",instance="a",symptom="no-commit"}', values: 0x9 1x10}
+      - {series: 'ringfence_problems{job="shop",instance="a",cause="no-commit"}', values: 0x9 1x10}
     promql_expr_test:
       - expr: *firing
         eval_time: 9m
@@ -330,5 +329,5 @@ tests:
       - expr: *firing
         eval_time: 15m
         exp_samples:
-          - {labels: '{alertname="RingfenceOutage"}', value: 1}
+          - {labels: '{alertname="RingfenceOutage",cause="no-commit"}', value: 1}
           - {labels: '{alertname="RingfenceProblem",cause="low-tolerance"}', value: 1}
