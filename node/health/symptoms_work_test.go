@@ -55,6 +55,17 @@ func TestWorkerFailsOnlyIfMostFailForLong(t *testing.T) {
 	}
 }
 
+func TestRestartRevivesNoOutageOfAWorker(t *testing.T) {
+	for uptime, want := range map[time.Duration]int{time.Minute: 0, time.Hour: 1} {
+		f := cluster("ab")
+		f.Checkups[0].Outcomes = shopOutcomes("", periods(100, 146, 2, 0, 9))
+		f.Checkups[1].Uptime = uptime
+		if got := findFailingWorkers(f); len(got) != want {
+			t.Errorf("%v after a start: %+v", uptime, got)
+		}
+	}
+}
+
 func TestGatewayCountsOnce(t *testing.T) {
 	f := cluster("ab")
 	for i := range f.Checkups {

@@ -85,14 +85,18 @@ func (o outcomes) outage() (worst outcomes) {
 	return worst
 }
 
-// lasts reports whether an outage has outlasted a failover, and is not known to be over.
-func (o outcomes) lasts() bool {
+// lasts reports whether an outage has outlasted a failover, and is not known to be over. It
+// needs a failure within uptime: a node that has started since has forgotten any later successes.
+func (o outcomes) lasts(uptime time.Duration) bool {
 	if failed, all := o.sum(); 2*failed <= all {
 		return false
 	}
 
 	first := o[len(o)-1].Age
 	last := o[slices.IndexFunc(o, func(p ops.OutcomePeriod) bool { return p.Failed > 0 })].Age
+	if last > uptime {
+		return false
+	}
 	if first-last >= failingFor {
 		return last < failingLife
 	}
@@ -117,9 +121,16 @@ const (
 )
 
 func findFailingWorkers(f *Facts) (found []ops.Finding) {
+	uptime := failingLife
+	for _, c := range f.Checkups {
+		if c.Uptime > 0 {
+			uptime = min(uptime, c.Uptime)
+		}
+	}
+
 	subjects, _ := workerOutcomes(f)
 	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
-		if o := subjects[subject].outage(); o.lasts() {
+		if o := subjects[subject].outage(); o.lasts(uptime) {
 			failed, all := o.sum()
 			found = append(found, ops.Finding{Problem: fmt.Sprintf(
 				"%d of the last %d %s have failed", failed, all, subject) +

@@ -10,7 +10,7 @@ type ProcessOutcomes struct {
 }
 
 // WorkerOutcomes are those of a running version's requests, or of one of its workflows. They leave
-// out assets, statuses of 4xx, and requests whose client has left.
+// out assets, statuses of 4xx, and requests whose client has left early.
 type WorkerOutcomes struct {
 	Worker   string          `json:"worker"`
 	Workflow string          `json:"workflow,omitempty"`

@@ -150,6 +150,10 @@ func (t *trace) countBrokenStream(status int, err error) {
 	}
 }
 
+// hangTime is how long a client must have waited in vain for its request to count as failed.
+// Otherwise doctor would miss a site that never answers.
+const hangTime = 10 * time.Second
+
 // end notes the status of the response, or why there is none.
 func (t *trace) end(ctx context.Context, status int, err error) {
 	left := err != nil && ctx.Err() != nil
@@ -163,6 +167,8 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	meter.NoteVisit(t.worker, t.status, t)
 	if !left && !t.isAsset { // assets are served even if the code is broken
 		meter.NoteResponse(t.program, t.came.Add(t.took), status, t.errorText(err))
+	} else if left && t.took >= hangTime {
+		meter.NoteResponse(t.program, t.came.Add(t.took), status, "no response until the client left")
 	}
 	t.span.Finish(status, err)
 	t.report(ctx, status, err)

@@ -3,6 +3,7 @@
 package worker
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"net/http/httptest"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
@@ -38,6 +40,31 @@ func TestServerErrorsAndBrokenStreamsCountOnce(t *testing.T) {
 	if c := rt.Traffic().Recent()[0].Counts; c.Events != 6 || c.Errors != 4 {
 		t.Errorf("%d of %d requests count as errors, want 4 of 6", c.Errors, c.Events)
 	}
+}
+
+func TestOnlyALongWaitInVainCountsAsAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(`export default {
+			fetch: () => new Promise(done => setTimeout(done, 3600e3))
+		}`)
+		log := slog.New(slog.DiscardHandler)
+		rt := js.New(js.Config{Logger: log})
+		defer rt.Close()
+		rt.Traffic().Keep([]*program.Program{p})
+		h := New(Config{Runtime: rt, Logger: log,
+			Pick: func(*http.Request) *program.Program { return p }})
+
+		for _, patience := range []time.Duration{time.Second, hangTime} {
+			ctx, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(patience, cancel)
+			h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "GET", "/", nil))
+		}
+
+		got := rt.Traffic().Outcomes()
+		if len(got) != 1 || len(got[0].Periods) != 1 || got[0].Periods[0].Failed != 1 {
+			t.Errorf("got %+v, want one failure", got)
+		}
+	})
 }
 
 func TestSocketHandlersCountUntilTheirPromisesSettle(t *testing.T) {
