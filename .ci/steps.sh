@@ -341,6 +341,12 @@ step_damage() {
   run_own_tests
 }
 
+# Its seeds mostly wait, so they run side by side.
+step_drill() {
+  need 'command -v strace' strace
+  run_own_tests -parallel 10
+}
+
 step_licences() { go run -C .ci/licences . "$PWD"; }
 
 in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console

@@ -1,0 +1,120 @@
+package drill
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// restorePoint is one that restore has offered.
+type restorePoint struct {
+	Name string
+	Time time.Time
+}
+
+// checkService returns what users or the platform do not get. The backup must have reached since.
+func (w *world) checkService(since time.Time) error {
+	errs := []error{w.load.round()}
+	for _, m := range w.present() {
+		if !m.runs() {
+			continue
+		}
+		if err := m.checkReady(); err != nil {
+			errs = append(errs, fmt.Errorf("%v is not ready: %w", m, err))
+		}
+	}
+	if slices.ContainsFunc(w.oldSite, (*machine).runs) {
+		errs = append(errs, errors.New("two sites run"))
+	}
+	if w.size >= 3 && len(w.present()) < 3 {
+		errs = append(errs, errors.New("no node is to spare"))
+	}
+
+	if err := errors.Join(errs...); err != nil {
+		return err
+	}
+	return w.checkBackup(since)
+}
+
+func (w *world) checkBackup(since time.Time) error {
+	if w.newestPoint.Time.After(since) {
+		return nil
+	}
+	args := []string{"restore", "--dry-run", "--json", "--data", filepath.Join(w.dir, "unused")}
+	out, err := w.run(append(args, w.backupFlags()...)...)
+	if err != nil {
+		return err
+	}
+
+	var report struct{ Moment restorePoint }
+	w.must(json.Unmarshal([]byte(out), &report))
+	if !report.Moment.Time.After(since) {
+		return errors.New("the backup has no new restore point")
+	}
+	w.newestPoint = report.Moment
+	w.isBucketEmptied = false
+	return nil
+}
+
+// hasHiddenFault reports whether the draws have left something wrong that calls need not show.
+func (w *world) hasHiddenFault() bool {
+	return w.lost > 0 || w.isMixed() || slices.ContainsFunc(w.machines, func(m *machine) bool {
+		return m.isAway || m.isStranger || m.isFull || m.isHarmed || !m.runs()
+	})
+}
+
+// checkLedger wants each acknowledged write. Those of alarms and runs may still be on their way.
+func (w *world) checkLedger() {
+	if w.isMajorityHarmed() || w.isRewound {
+		// The shards reach a restore point one after another, so its time is not exact.
+		w.load.ledger.forgetSince(w.safePoint.Time.Add(-callTime))
+	}
+
+	missing := w.load.ledger.all()
+	var err error
+	if !within(noticeTime, func() bool {
+		var stored map[string]bool
+		stored, err = w.load.storedKeys()
+		missing = slices.DeleteFunc(missing, func(x write) bool { return stored[x.key] })
+		return err == nil && len(missing) == 0
+	}) {
+		w.must(err)
+		w.failf("%d acknowledged writes are lost, from %v to %v", len(missing), missing[0],
+			missing[len(missing)-1])
+	}
+}
+
+// checkCopies fails if a node has discarded an intact database, and with it the spare replicas.
+func (w *world) checkCopies() {
+	for _, m := range w.machines {
+		if now := m.read("REBUILDS"); !m.isHarmed && len(now) > len(m.rebuilds) {
+			w.failf("%v has discarded intact files: %s", m, now)
+		}
+	}
+}
+
+// checkSpare kills one more node of a cluster in which doctor has found nothing.
+func (w *world) checkSpare(choice int) {
+	if len(w.machines) < 3 {
+		return
+	}
+	m := w.machines[choice%len(w.machines)]
+	m.kill()
+	m.isAway = true
+	w.route()
+
+	var err error
+	if !within(startTime, func() bool {
+		err = w.load.round()
+		return err == nil
+	}) {
+		w.failf("doctor exited with 0, but without %v: %v", m, err)
+	}
+
+	w.start(m)
+	w.awaitReady(m)
+	w.settle()
+}

@@ -1,0 +1,18 @@
+// Package drill tests what Ringfence tells its operator, on real processes of any stock binary. It
+// needs Linux, root and strace.
+//
+// Under a load of Go objects, a Worker, alarms and runs, each step draws one or two things that
+// operators and platforms do (draws.go). Then it holds these rules (judge.go):
+//
+//   - If doctor exits with 0, everything answers, also without one more node of three or more.
+//   - If all is well, doctor exits with 0, and nobody has to do anything for that.
+//   - A lasting outage has a symptom, which doctor finds without any check of causes.
+//   - Doing what the advice says heals the cluster. Advice that the drill cannot follow fails it.
+//   - Nothing acknowledged is lost, unless the draw destroyed a majority or restored an earlier
+//     point. Even then, all writes before the previous step's restore point remain.
+//
+// The drill judges by its own calls (checks.go). It reads status only to look up IDs. It knows advice
+// by its text, so new or reworded advice needs a row in advice.go.
+//
+// A seed fixes the draws, but not the timing. A new kind of draw changes what each seed does.
+package drill

@@ -1,0 +1,210 @@
+package drill
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// named returns the machines that the advice is about.
+func (j *judge) named(s *subject) []*machine {
+	if s.exited != nil {
+		return []*machine{s.exited}
+	}
+	return j.machinesOf(s.finding.Nodes)
+}
+
+// each acts on some machines, and reports whether there were any.
+func each(machines []*machine, act func(*machine)) bool {
+	for _, m := range machines {
+		act(m)
+	}
+	return len(machines) > 0
+}
+
+func wait(*judge, *subject) bool { return false }
+
+// startNamed starts nodes, unless the operator may and does leave them to the cluster.
+func startNamed(j *judge, s *subject) bool {
+	if j.leavesToCluster && strings.Contains(s.finding.Advice, "or the cluster will replace") &&
+		j.outage == nil {
+		return false
+	}
+	named := j.named(s)
+	return each(j.where(func(m *machine) bool { return j.isDown(m) && slices.Contains(named, m) }),
+		j.start)
+}
+
+func startAll(j *judge, _ *subject) bool { return each(j.where(j.isDown), j.start) }
+
+// isDown reports whether a member is worth a start.
+func (j *judge) isDown(m *machine) bool {
+	return !m.isStranger && (m.isAway || m.hasGivenUp() && m.lastExit.Before(j.lastAction))
+}
+
+func restartNamed(j *judge, s *subject) bool { return each(j.named(s), j.restartInTurn) }
+
+func (j *judge) restartInTurn(m *machine) {
+	j.restart(m)
+	within(repeatTime, m.isReady)
+}
+
+func finishUpdate(j *judge, _ *subject) bool {
+	old := j.where(func(m *machine) bool { return m.Binary != j.cfg.Binary })
+	return each(old, func(m *machine) {
+		m.Binary = j.cfg.Binary
+		j.restartInTurn(m)
+	})
+}
+
+// removeNamed removes members whose disks are gone.
+func removeNamed(j *judge, s *subject) (hasActed bool) {
+	if slices.ContainsFunc(j.named(s), func(m *machine) bool { return m.isAway }) {
+		return false
+	}
+	for _, id := range s.finding.Nodes {
+		if _, err := j.ask("remove", id); err != nil {
+			j.logf("%v", err)
+		} else {
+			hasActed = true
+		}
+	}
+	return hasActed
+}
+
+func (j *judge) rejoin(m *machine) {
+	j.erase(m)
+	j.lost++
+	j.start(m)
+}
+
+func joinAsNew(j *judge, s *subject) bool { return each(j.named(s), j.rejoin) }
+
+// replaceDiverged saves what a node has, and lets it join as a new one.
+func replaceDiverged(j *judge, s *subject) bool {
+	return each(j.named(s), func(m *machine) {
+		if !j.isMajorityHarmed() && !m.isHarmed {
+			j.failf("%v is intact, but shall give up its directory: %s", m, s)
+		}
+
+		m.stop()
+		j.mustRun("restore", "--data", j.t.TempDir(), "--survivors", m.data(), "--hold")
+		j.rejoin(m)
+		removeNamed(j, s)
+	})
+}
+
+// removeDead makes room for a node that was refused.
+func removeDead(j *judge, s *subject) bool {
+	for _, f := range j.report.Findings {
+		if strings.Contains(f.Problem, "not answer") {
+			removeNamed(j, &subject{finding: f})
+		}
+	}
+	j.start(s.exited)
+	return true
+}
+
+func stopOldSite(j *judge, _ *subject) bool {
+	return slices.ContainsFunc(j.oldSite, (*machine).runs) && each(j.oldSite, (*machine).kill)
+}
+
+func joinStrangers(j *judge, _ *subject) bool {
+	return each(j.where(func(m *machine) bool { return m.isStranger }), j.rejoin)
+}
+
+// evictStrangers stops the other cluster. The platform then has machines to spare, which join.
+func evictStrangers(j *judge, s *subject) bool {
+	hasStopped := joinStrangers(j, s)
+	return startAll(j, s) || hasStopped
+}
+
+func freeDisks(j *judge, s *subject) bool {
+	named := j.named(s)
+	return each(j.where(func(m *machine) bool { return m.isFull && slices.Contains(named, m) }),
+		func(m *machine) {
+			j.free(m)
+			j.start(m)
+		})
+}
+
+func restoreUnlessRebuilding(j *judge, s *subject) bool {
+	isRebuild := func(f ops.Finding) bool { return strings.Contains(f.Problem, "is being rebuilt") }
+	if slices.ContainsFunc(j.report.Findings, isRebuild) {
+		return false
+	}
+	j.restoreAsAdvised(s)
+	return true
+}
+
+// restoreIfLost restores if disks are gone, nothing is left to start, and calls still fail.
+func restoreIfLost(j *judge, s *subject) bool {
+	if max(j.lost, j.harmed) < 2 || time.Since(j.lastAction) < repeatTime ||
+		slices.ContainsFunc(j.machines, j.isDown) || j.outage == nil {
+		return false
+	}
+	j.restoreAsAdvised(s)
+	return true
+}
+
+// restoreAsAdvised fails if the draws gave no reason to stop the whole cluster.
+func (j *judge) restoreAsAdvised(s *subject) {
+	if !j.isMajorityHarmed() {
+		j.failf("the draws have destroyed no majority, but it comes to a restore: %s", s)
+	}
+
+	if strings.Contains(s.match[0], "export") {
+		_, err := j.ask("export", "--out", filepath.Join(j.t.TempDir(), "export.jsonl"))
+		j.logf("the export ends with: %.200v", err) // it saves only what it can
+	}
+
+	mountBucket(j, s)
+	flags := j.survivorFlags()
+	if !j.isBucketEmptied {
+		flags = append(flags, j.backupFlags()...)
+	}
+	j.restore(flags...)
+}
+
+func mountBucket(j *judge, _ *subject) bool {
+	if !j.isBucketAway {
+		return false
+	}
+	// A mount hides what nodes have written into the mount point meanwhile.
+	j.must(os.Rename(j.bucket, filepath.Join(j.newBucket(), "hidden")))
+	j.must(os.Rename(j.bucket+".away", j.bucket))
+	j.isBucketAway = false
+	return true
+}
+
+func changeBucket(j *judge, _ *subject) bool {
+	j.bucket = j.newBucket()
+	j.isBucketAway = false
+	j.isBucketEmptied = true
+	return each(j.present(), j.restart)
+}
+
+// runCommand runs the command that the advice spells out.
+func runCommand(j *judge, s *subject) bool {
+	if _, err := j.ask(strings.Fields(s.match[1])...); err != nil {
+		j.logf("%v", err)
+	}
+	return true
+}
+
+// rollBackCode undoes a deployment of this step.
+func rollBackCode(j *judge, _ *subject) bool {
+	if !j.isCodeBroken {
+		return false
+	}
+	_, err := j.ask("rollback", "--name", "drill")
+	if err != nil {
+		j.logf("%v", err)
+	}
+	j.isCodeBroken = err != nil
+	return true
+}
