@@ -25,7 +25,8 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	if stay > len(r.shards) {
 		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
 			"shards, since each member needs one; the number of shards is fixed when a "+
-			"cluster is created", m.ID, stay, len(r.shards))
+			"cluster is created; if it replaces a dead member, remove that one, and start this "+
+			"node again", m.ID, stay, len(r.shards))
 	}
 	n := r.clone()
 	m.State = Joining

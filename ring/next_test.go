@@ -552,6 +552,25 @@ func TestOwnerDiesAndComesBack(t *testing.T) {
 	}
 }
 
+func TestFullRingAdmitsAReplacementOnceTheDeadMemberIsRemoved(t *testing.T) {
+	c := newToy(t, 1, 3, 3, 3)
+	fresh := Member{ID: 9, Addr: "a:1"}
+	_, err := c.ring.Admit(fresh)
+	if err == nil || !strings.Contains(err.Error(), "dead member, remove that one") {
+		t.Fatalf("the refusal names no remedy: %v", err)
+	}
+
+	f := c.facts()
+	f.Nodes[1] = NodeFacts{}
+	r, err := c.ring.Lose(1, f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.Admit(fresh); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestRefusals(t *testing.T) {
 	c := newToy(t, 1, 3, 3, 3)
 	f := c.facts()
