@@ -122,6 +122,11 @@ const limitShown = 10 * time.Minute
 
 // report lets doctor name the method at once. failed says that an attempt has ended.
 func (l limiting) report(text string, failed bool) {
+	// Full disks have a finding of their own. This one would blame the method, and outlast the cure.
+	if seam.IsNoSpace(text) {
+		return
+	}
+
 	s, key, now := l.r.s, l.failingKey(), time.Now()
 	l.r.class.limited.Store(true)
 	s.mu.Lock()

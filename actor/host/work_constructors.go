@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // An object whose constructor fails serves nobody. Its callers see that, but operators do not, and
@@ -33,7 +34,7 @@ func (r *run) noteConstructor(err *actor.Error) {
 	// A name from actor.Fail is an answer to the caller, such as the refusal of an unknown key.
 	_, isAlarm := r.kind.(*alarmEvent)
 	if r.s.over.Load() || !byClass(err, r.Object) || errors.Is(err, actor.ErrUnknownClass) ||
-		retry.IsResult(err.Unwrap()) && !isAlarm {
+		errors.Is(err, seam.Blameless{}) || retry.IsResult(err.Unwrap()) && !isAlarm {
 		return
 	}
 

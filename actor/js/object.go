@@ -111,7 +111,7 @@ func (o *object) readTable(ctx context.Context, again bool) error {
 		return rt.cfg.Source.Refresh(ctx)
 	})
 	if err != nil {
-		return fmt.Errorf("cannot read the table of deployments: %v", err)
+		return fmt.Errorf("cannot read the table of deployments: %v; %w", err, seam.Blameless{})
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
