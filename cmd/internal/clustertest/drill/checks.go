@@ -90,8 +90,8 @@ func (w *world) checkLedger() {
 // checkCopies fails if a node has discarded an intact database, and with it the spare replicas.
 func (w *world) checkCopies() {
 	for _, m := range w.machines {
-		if now := m.read("REBUILDS"); !m.isHarmed && len(now) > len(m.rebuilds) {
-			w.failf("%v has discarded intact files: %s", m, now)
+		if !m.isHarmed && m.rebuildCount() > m.rebuilds {
+			w.failf("%v has discarded intact files: %s", m, m.read("REBUILDS"))
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (w *world) erase(m *machine) {
 	w.free(m)
 	w.must(os.RemoveAll(m.data()))
 	m.isStranger = false
-	m.rebuilds = ""
+	m.rebuilds = 0
 }
 
 func (w *world) fill(m *machine) {

@@ -26,8 +26,8 @@ type machine struct {
 
 	exits    int // by itself, since the operator last started it
 	lastExit time.Time
-	logStart int    // where the log of its last run begins
-	rebuilds string // its file REBUILDS before this step
+	logStart int // where the log of its last run begins
+	rebuilds int // before this step
 }
 
 func (m *machine) String() string { return "m" + strconv.Itoa(m.Number) }
@@ -39,6 +39,8 @@ func (m *machine) read(name string) string {
 	b, _ := os.ReadFile(filepath.Join(m.data(), name))
 	return string(b)
 }
+
+func (m *machine) rebuildCount() int { return strings.Count(m.read("REBUILDS"), `"cause":`) }
 
 func (m *machine) runs() bool {
 	if m.Process == nil {

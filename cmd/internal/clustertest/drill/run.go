@@ -68,7 +68,7 @@ func (w *world) beginStep(number int) {
 
 	for _, m := range w.machines {
 		m.isHarmed = false
-		m.rebuilds = m.read("REBUILDS")
+		m.rebuilds = m.rebuildCount()
 	}
 }
 
