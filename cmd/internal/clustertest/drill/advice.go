@@ -37,7 +37,8 @@ var phrases = []struct {
 	{`^restart the node; if it halts again`, restartNamed},
 	{`restart (it with its|them one at a time, with their) data`, restartNamed},
 	{`see the node's log, (check its disk, )?and restart the node`, restartNamed},
-	{`run verify: .* start it with a new, empty --data and --join`, replaceDiverged},
+	{`run verify: .* restore --survivors (.*) makes a separate cluster`, replaceDiverged},
+	{`if others stay unready or get this advice too, .*stop all nodes`, restoreIfSeveralDiverge},
 	{`if it replaces a dead member, remove that one, and start this node again`, removeDead},
 
 	// Disks.

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -127,14 +126,15 @@ func (w *world) backupFlags() []string {
 	return []string{"--from", w.bucket, "--backup-key-file", w.keyFile, "--cluster", w.cluster}
 }
 
-// survivorFlags names the directories of all machines that have been members.
-func (w *world) survivorFlags() []string {
-	var dirs []string
+// survivorFlags names the directories of the cluster's machines.
+func (w *world) survivorFlags() (flags []string) {
 	for _, m := range w.where(func(m *machine) bool { return !m.isStranger }) {
-		dirs = append(dirs, m.data())
+		flags = append(flags, "--survivors="+m.data())
 	}
-	return []string{"--survivors", strings.Join(dirs, ",")}
+	return flags
 }
+
+var uselessSurvivor = regexp.MustCompile(`cannot restore from (\S+): .*leave it out`)
 
 // restore stops all nodes, and replaces them by a restored cluster.
 func (w *world) restore(flags ...string) {
@@ -142,7 +142,17 @@ func (w *world) restore(flags ...string) {
 		m.kill()
 	}
 	first := w.newMachine(w.machines[0].addrs)
-	w.mustRun(append([]string{"restore", "--data", first.data()}, flags...)...)
+	args := append([]string{"restore", "--data", first.data()}, flags...)
+	for {
+		_, err := w.run(args...)
+		useless := uselessSurvivor.FindStringSubmatch(fmt.Sprint(err))
+		if useless == nil {
+			w.must(err)
+			break
+		}
+		i := slices.Index(args, "--survivors="+useless[1])
+		args = slices.Delete(args, i, i+1)
+	}
 
 	for _, m := range w.machines {
 		w.erase(m)

@@ -67,7 +67,7 @@ func removeNamed(j *judge, s *subject) (hasActed bool) {
 		return false
 	}
 	for _, id := range s.finding.Nodes {
-		if _, err := j.ask("remove", id); err != nil {
+		if _, err := j.ask("remove", id, "--timeout", "10s"); err != nil {
 			j.logf("%v", err)
 		} else {
 			hasActed = true
@@ -86,16 +86,38 @@ func joinAsNew(j *judge, s *subject) bool { return each(j.named(s), j.rejoin) }
 
 // replaceDiverged saves what a node has, and lets it join as a new one.
 func replaceDiverged(j *judge, s *subject) bool {
+	if !j.isOnlyDiverged(s) {
+		return false
+	}
+
 	return each(j.named(s), func(m *machine) {
 		if !j.isMajorityHarmed() && !m.isHarmed {
 			j.failf("%v is intact, but shall give up its directory: %s", m, s)
 		}
+		_, err := j.ask("verify")
+		j.logf("verify ends with: %.200v", err)
 
 		m.stop()
-		j.mustRun("restore", "--data", j.t.TempDir(), "--survivors", m.data(), "--hold")
+		args := []string{"restore", "--data", j.t.TempDir(), "--survivors", m.data()}
+		j.mustRun(append(args, strings.Fields(s.match[1])...)...)
 		j.rejoin(m)
 		removeNamed(j, s)
 	})
+}
+
+// isOnlyDiverged reports whether all other nodes are ready, and none has the same advice.
+func (j *judge) isOnlyDiverged(s *subject) bool {
+	named := j.named(s)
+	isUnready := func(m *machine) bool { return !slices.Contains(named, m) && !m.isReady() }
+	isAlike := func(f ops.Finding) bool {
+		return strings.Contains(f.Advice, s.match[0]) && !slices.Equal(f.Nodes, s.finding.Nodes)
+	}
+	return !slices.ContainsFunc(j.machines, isUnready) &&
+		!slices.ContainsFunc(j.report.Findings, isAlike)
+}
+
+func restoreIfSeveralDiverge(j *judge, s *subject) bool {
+	return !j.isOnlyDiverged(s) && restoreIfLost(j, s)
 }
 
 // removeDead makes room for a node that was refused.
