@@ -39,7 +39,7 @@ var keptTexts = regexp.MustCompile(`(?i)` + strings.Join([]string{
 }, "|"))
 
 // notOutput are the folders whose strings only contributors see.
-var notOutput = regexp.MustCompile(`^(node/sim|cmd/nemesis)(/|$)`)
+var notOutput = regexp.MustCompile(`^(node/sim|cmd/nemesis|cmd/internal/clustertest/drill)(/|$)`)
 
 // TestOutputUsesTheManualsTerms: users look up in the manual what a command has printed.
 func TestOutputUsesTheManualsTerms(t *testing.T) {
