@@ -24,8 +24,10 @@ const (
 // ages, the node that does not follow has the only copy of the newest writes.
 const adviceOnDivergence = "run verify: replicas differ if nodes were started from copied " +
 	"directories or disk images, and this node may then have the only copy of newer writes; " +
-	"stop it, and keep its directory, from which restore --survivors --hold makes a separate " +
-	"cluster for export; then start it with a new, empty --data and --join, and remove its old ID"
+	"if all other nodes are ready, stop it, and keep its directory, from which restore " +
+	"--survivors --hold --allow-missing makes a separate cluster for export; then start it with " +
+	"a new, empty --data and --join, and remove its old ID; if others stay unready or get this " +
+	"advice too, that would cost shards their majority, so keep all directories, " + restoreSteps
 
 // nodeFaults are the causes that keep a node from doing its part.
 var nodeFaults = []string{"other-cluster", "damaged", "no-majority", "node-down", "disk",

@@ -8,11 +8,12 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// findOverdueWork finds due work that has not begun, waits for its turn, or keeps failing. Holds,
-// paused queues and the limits of a class are in none of these facts.
+// findOverdueWork finds due work that has not begun, waits for its turn, or keeps failing. The
+// hold of a restore stops all work, and counts. Held objects, paused queues and the limits of a
+// class do not.
 func findOverdueWork(f *Facts) []ops.Finding {
 	return slices.Concat(findUnstartedWork(f), findLateWork(f), unknownClasses(f), failingWork(f),
-		checkQueues(judgeLateness)(f))
+		checkQueues(judgeLateness)(f), findHeldShards(f))
 }
 
 func judgeLateness(q ops.QueueStatus) ops.Finding {

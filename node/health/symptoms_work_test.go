@@ -144,3 +144,19 @@ func TestWorkOfOlderNodesIsNotClaimedAsChecked(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestHoldOfARestoreIsASymptomButThatOfAnObjectIsNot(t *testing.T) {
+	f := cluster("abc")
+	f.Status.Held = &ops.Holds{Objects: 1, Examples: []string{"Cart/a"}}
+	if h := diagnose(f, nil); !h.OK {
+		t.Errorf("a held object: %+v", h)
+	}
+
+	f.Status.Held = &ops.Holds{Shards: 1}
+	if diagnose(f, nil).OK {
+		t.Error("without causes, a held shard passes")
+	}
+	if h := Diagnose(f); len(h.Findings) != 1 || h.Findings[0].Cause != "held" {
+		t.Errorf("a held shard: %+v", h)
+	}
+}
