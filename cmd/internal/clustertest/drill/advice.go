@@ -36,7 +36,7 @@ var phrases = []struct {
 	{`otherwise stop that one, and start the members that still have their data`, evictStrangers},
 	{`^restart the node; if it halts again`, restartNamed},
 	{`restart (it with its|them one at a time, with their) data`, restartNamed},
-	{`see the node's log, (check its disk, )?and restart the node`, restartNamed},
+	{`see the node's log, (check its disk, )?and restart (it|the node)`, restartNamed},
 	{`run verify: .* restore --survivors (.*) makes a separate cluster`, replaceDiverged},
 	{`if others stay unready or get this advice too, .*stop all nodes`, restoreIfSeveralDiverge},
 	{`if it replaces a dead member, remove that one, and start this node again`, removeDead},
@@ -63,6 +63,7 @@ var phrases = []struct {
 	{`keep all other nodes running until`, wait},
 	{`and wait a minute|^wait: `, wait},
 	{`restore points resume when each shard has one again`, wait},
+	{`look for a firewall`, wait}, // there is none, so the finding must end by itself
 	{`it catches up by itself`, wait},
 }
 

@@ -11,8 +11,8 @@
 //   - Nothing acknowledged is lost, unless the draw destroyed a majority or restored an earlier
 //     point. Even then, all writes before the previous step's restore point remain.
 //
-// The drill judges by its own calls (checks.go). It reads status only to look up IDs. It knows advice
-// by its text, so new or reworded advice needs a row in advice.go.
+// The drill judges by its own calls (checks.go). It reads status only to look up IDs. It knows
+// advice by its text, so new or reworded advice needs a row in advice.go.
 //
 // A seed fixes the draws, but not the timing. A new kind of draw changes what each seed does.
 package drill

@@ -40,7 +40,11 @@ func (m *machine) read(name string) string {
 	return string(b)
 }
 
-func (m *machine) rebuildCount() int { return strings.Count(m.read("REBUILDS"), `"cause":`) }
+// rebuildCount counts the rebuilds for damage. The return of a replaced node has an empty cause.
+func (m *machine) rebuildCount() int {
+	file := m.read("REBUILDS")
+	return strings.Count(file, `"cause":`) - strings.Count(file, `"cause":""`)
+}
 
 func (m *machine) runs() bool {
 	if m.Process == nil {

@@ -63,11 +63,14 @@ func finishUpdate(j *judge, _ *subject) bool {
 
 // removeNamed removes members whose disks are gone.
 func removeNamed(j *judge, s *subject) (hasActed bool) {
-	if slices.ContainsFunc(j.named(s), func(m *machine) bool { return m.isAway }) {
-		return false
-	}
-	for _, id := range s.finding.Nodes {
-		if _, err := j.ask("remove", id, "--timeout", "10s"); err != nil {
+	for _, n := range j.directory().Nodes {
+		mayReturn := func(m *machine) bool { return m.Listen == n.Addr && m.isAway }
+		if j.lost == 0 || !slices.Contains(s.finding.Nodes, n.ID) ||
+			slices.ContainsFunc(j.machines, mayReturn) {
+			continue
+		}
+
+		if _, err := j.ask("remove", n.ID, "--timeout", "10s"); err != nil {
 			j.logf("%v", err)
 		} else {
 			hasActed = true
@@ -212,7 +215,12 @@ func changeBucket(j *judge, _ *subject) bool {
 
 // runCommand runs the command that the advice spells out.
 func runCommand(j *judge, s *subject) bool {
-	if _, err := j.ask(strings.Fields(s.match[1])...); err != nil {
+	args := strings.Fields(s.match[1])
+	_, err := j.ask(args...)
+	if err != nil && strings.Contains(err.Error(), "pass --yes") {
+		_, err = j.ask(append(args, "--yes")...)
+	}
+	if err != nil {
 		j.logf("%v", err)
 	}
 	return true
