@@ -184,7 +184,8 @@ func (n *Node) join(ctx context.Context) error {
 			},
 			Gossip: n.known.gossip.Load(),
 			Ask:    p.AskAt,
-			Join: func(ctx context.Context, via gossip.Member) (bool, error) {
+			Seeds:  n.known.gossip.Load().Seeds,
+			JoinVia: func(ctx context.Context, via gossip.Member) (bool, error) {
 				a.Via = via.ID
 				addrs := []string{via.Meta.Listen}
 				return control.Join(ctx, n.engine, component(n.log, "control"), a, addrs, p)

@@ -33,7 +33,6 @@ const (
 type Gossip interface {
 	View() gossip.View
 	Changed() <-chan struct{}
-	Seeds() []gossip.Seed
 	SeedsTried() <-chan struct{}
 	JoinError() error
 	Foreign() error
@@ -48,8 +47,24 @@ type Config struct {
 	Self   founding.Candidate
 	Gossip Gossip
 	Ask    Ask
-	// Join asks a member of a cluster to admit this node. joined is false if it cannot do so now.
-	Join func(ctx context.Context, via gossip.Member) (joined bool, err error)
+	// Join asks the nodes at addrs, which have a cluster, to admit this node. joined is false if it
+	// should ask again later.
+	Join func(ctx context.Context, addrs []string) (joined bool, err error)
+	// JoinVia, if not nil, is called instead of Join. It can check who answers at the address.
+	JoinVia func(ctx context.Context, via gossip.Member) (joined bool, err error)
+	// Seeds returns what the seeds have answered. Only a node with a name needs it.
+	Seeds func() []gossip.Seed
+}
+
+func (c *Config) setDefaults() {
+	if c.Seeds == nil {
+		c.Seeds = func() []gossip.Seed { return nil }
+	}
+	if c.JoinVia == nil {
+		c.JoinVia = func(ctx context.Context, via gossip.Member) (bool, error) {
+			return c.Join(ctx, []string{via.Meta.Listen})
+		}
+	}
 }
 
 // run is one call of Run.
@@ -64,6 +79,7 @@ type run struct {
 
 // Run returns when this node is part of a cluster, cannot become part of one, or ctx ends.
 func (b *Bootstrap) Run(ctx context.Context, cfg Config) error {
+	cfg.setDefaults()
 	r := &run{Config: cfg, Bootstrap: b, began: time.Now(), failed: make(chan error, 1)}
 	r.waits = waitLog{log: b.log, at: r.began} // nothing is logged in the first second
 	// Pending requests can be cancelled once the cluster exists: a founder that has promised asks
@@ -109,7 +125,7 @@ func (r *run) step(ctx context.Context) error {
 	mayJoin := r.hasAwaitedSeeds(seedsTime)
 	maySettle := r.hasAwaitedSeeds(nameTime)
 	seen, members := r.candidates()
-	seeds := r.Gossip.Seeds()
+	seeds := r.Seeds()
 	chosen := chooseCluster(r.Self.Name, members, seeds)
 	isEarly := !chosen.isFinal && !maySettle
 
@@ -186,7 +202,7 @@ func (r *run) join(ctx context.Context, chosen choice) error {
 	}
 
 	for _, m := range chosen.members {
-		joined, err := r.Join(ctx, m)
+		joined, err := r.JoinVia(ctx, m)
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
