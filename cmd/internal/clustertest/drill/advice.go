@@ -46,6 +46,9 @@ var phrases = []struct {
 	{`free some space and start the node again`, freeDisks},
 	{`(unless another|no other) node is being rebuilt, .*stop all nodes`, restoreUnlessRebuilding},
 	{`(lost for good|are too few|are not a majority), .*restore .*--survivors`, restoreIfLost},
+	{`a start rebuilds it from a sound majority`, startNamed},
+	{`shows all shards served, use another, empty --data`, joinAsNewIfServed},
+	{`without a majority, run .ringfence restore --data NEW --survivors`, restoreIfLost},
 
 	// The backup.
 	{`bring the mount or the files back|give all nodes the same mount`, mountBucket},

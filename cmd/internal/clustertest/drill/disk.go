@@ -3,6 +3,7 @@ package drill
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -50,6 +51,17 @@ func (w *world) fill(m *machine) {
 		w.must(err)
 	}
 	m.isFull = true
+}
+
+// hasRoom reports whether a disk has twice the least reserve, below which doctor must warn.
+func (w *world) hasRoom(m *machine) bool {
+	out, err := exec.Command("stat", "--file-system", "--format=%a %S", m.disk).Output()
+	w.must(err)
+
+	var blocks, size int
+	_, err = fmt.Sscan(string(out), &blocks, &size)
+	w.must(err)
+	return blocks*size >= 16<<20
 }
 
 func (w *world) free(m *machine) {

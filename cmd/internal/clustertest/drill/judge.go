@@ -158,6 +158,9 @@ func (j *judge) act() {
 			j.start(m)
 		}
 		joinStrangers(j, nil)
+
+		// A node that starts on a full disk may free enough by itself.
+		each(j.where(func(m *machine) bool { return m.isFull && j.hasRoom(m) }), j.free)
 	}
 }
 

@@ -87,6 +87,10 @@ func (j *judge) rejoin(m *machine) {
 
 func joinAsNew(j *judge, s *subject) bool { return each(j.named(s), j.rejoin) }
 
+func joinAsNewIfServed(j *judge, s *subject) bool {
+	return j.load.round() == nil && joinAsNew(j, s)
+}
+
 // replaceDiverged saves what a node has, and lets it join as a new one.
 func replaceDiverged(j *judge, s *subject) bool {
 	if !j.isOnlyDiverged(s) {
@@ -108,10 +112,16 @@ func replaceDiverged(j *judge, s *subject) bool {
 	})
 }
 
-// isOnlyDiverged reports whether all other nodes are ready, and none has the same advice.
+// isOnlyDiverged reports whether all other members are ready, and none has the same advice.
 func (j *judge) isOnlyDiverged(s *subject) bool {
-	named := j.named(s)
-	isUnready := func(m *machine) bool { return !slices.Contains(named, m) && !m.isReady() }
+	var others []string
+	for _, n := range j.directory().Nodes {
+		if !slices.Contains(s.finding.Nodes, n.ID) {
+			others = append(others, n.Addr)
+		}
+	}
+
+	isUnready := func(m *machine) bool { return slices.Contains(others, m.Listen) && !m.isReady() }
 	isAlike := func(f ops.Finding) bool {
 		return strings.Contains(f.Advice, s.match[0]) && !slices.Equal(f.Nodes, s.finding.Nodes)
 	}
