@@ -37,7 +37,10 @@ export class Errand extends WorkflowEntrypoint {
 async function answer(env, verb, kind, key) {
   const box = env.BOX.getByName(kind);
   if (verb === "keys") return box.keys("done/");
-  if (verb === "state" && kind === "run") return (await (await env.ERRAND.get(key)).status()).status;
+  if (verb === "state" && kind === "run") {
+    const run = await env.ERRAND.get(key);
+    return (await run.status()).status;
+  }
   if (verb === "state") return (await box.has(key)) ? "complete" : "waiting";
 
   if (kind === "run") await env.ERRAND.create({ id: key });
