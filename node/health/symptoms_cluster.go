@@ -60,6 +60,9 @@ func byFaultOr(others ...string) func(cause, symptom ops.Finding) bool {
 
 // byFaultOfSameNode keeps a node that is down from hiding another one that is stuck.
 func byFaultOfSameNode(cause, symptom ops.Finding) bool {
+	if len(symptom.Nodes) == 0 {
+		return slices.Contains(nodeFaults, cause.Cause)
+	}
 	return slices.Contains(nodeFaults, cause.Cause) && slices.Contains(cause.Nodes, symptom.Nodes[0])
 }
 

@@ -43,6 +43,7 @@ func TestClusterSymptomsNeedNoCauseAndAreReportedOnce(t *testing.T) {
 		unled      = func(f *Facts) { f.Checkups[0].Replication.LeadsSystem = false }
 		waited     = func(f *Facts) { f.Doubted = DoubtTime }
 		minority   = func(f *Facts) { f.Status.WithoutMajority = []string{"shard-1"} }
+		short      = func(f *Facts) { f.Checkups[0].Laggards = []ops.Laggard{{Group: "shard-1"}} }
 		refused    = func(f *Facts) { f.Checkups[2].Refusal = "forming" }
 	)
 	for name, c := range map[string]struct {
@@ -64,6 +65,7 @@ func TestClusterSymptomsNeedNoCauseAndAreReportedOnce(t *testing.T) {
 		"a dead and a stuck node":  {harms{stuck, dead}, "low-tolerance", "node-down low-tolerance"},
 		"an old node is stuck":     {harms{old, low, waited}, "low-tolerance", "low-tolerance"},
 		"an unready node":          {harms{unready}, "not-ready", "not-ready"},
+		"a voter stays missing":    {harms{short, joining, filling}, "low-tolerance", "lagging"},
 		"a hung driver":            {harms{hung}, "not-ready", "not-ready"},
 		"a stuck join":             {harms{joining, unready}, "stuck-change", "stuck-change"},
 		"a refusal":                {harms{refused}, "", "unchecked"},

@@ -29,7 +29,7 @@ const maxSystemVoters = 5
 
 // lowTolerance goes by the observer's own wait where nodes do not time their replicas.
 func lowTolerance(f *Facts) []ops.Finding {
-	all := missingVoters(f)
+	all := append(missingVoters(f), shortGroups(f)...)
 	ids := f.unobserved()
 	if len(all) > 0 || len(ids) == 0 || f.Doubted < DoubtTime || !f.IsInDoubt() {
 		return all
@@ -37,6 +37,27 @@ func lowTolerance(f *Facts) []ops.Finding {
 	return []ops.Finding{{Nodes: ids,
 		Problem: "all members answer, but the cluster tolerates fewer failures than it should",
 		Advice:  "find the node whose /readyz fails; unless it is stopping, " + adviceOnDivergence}}
+}
+
+// shortGroups finds groups that have lost a voter and have no new one. stuckChange is too late for
+// them, because snapshots that fail midway count as progress for minutes.
+func shortGroups(f *Facts) []ops.Finding {
+	var names []string
+	for c, r := range f.observers() {
+		for _, l := range c.Laggards {
+			if l.Node == "" && r.RingAge >= outageTime {
+				names = with(names, l.Group)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+
+	return []ops.Finding{{
+		Problem: "voters of " + list(names) + " are missing, so the cluster tolerates fewer " +
+			"failures than it should",
+		Advice: "stop no node; check the network and disks of the nodes that status shows as filling"}}
 }
 
 func missingVoters(f *Facts) (all []ops.Finding) {
