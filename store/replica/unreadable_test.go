@@ -55,10 +55,13 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 			}
 		}
 	}
+	var peak uint64 // of the WAL; a compaction may empty level 0 between two looks
 	awaitTrue(t, "a memtable is flushed", func() bool {
-		if leader.e.Stats().L0Sublevels > 0 {
+		size := leader.e.Stats().WALBytes
+		if size+1<<20 < peak {
 			return true
 		}
+		peak = max(peak, size)
 		write(make([]byte, 64<<10))
 		return false
 	})
@@ -82,9 +85,21 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 
 	fails.Store(false)
 	awaitTrue(t, "all resume", func() bool { return !isHalted(nodes[0]) && !isHalted(leader) })
-	owned(t, nodes...)[0].put(t, 0, "b", 3)
+
+	// The shard may still change its owner, which drops a write. Each tenure gets one attempt.
+	var tried shard.Token
 	for _, n := range nodes {
-		awaitTrue(t, "it is applied", func() bool { return n.value(t, 0, "b") == 3 })
+		awaitTrue(t, "a write is applied", func() bool {
+			owner := owned(t, nodes...)[0].owner
+			owner.mu.Lock()
+			l := owner.leases[0]
+			owner.mu.Unlock()
+			if l != nil && l.Token() != tried {
+				tried = l.Token()
+				_, _ = l.Commit([]shard.Write{{Key: []byte("b"), Value: []byte{7: 3}}})
+			}
+			return n.value(t, 0, "b") == 3
+		})
 	}
 }
 
