@@ -127,10 +127,11 @@ func (e *Engine) abandon(err error) error {
 func (e *Engine) salvage(errOpen error) Salvage {
 	s := Salvage{Cause: e.KnownDamage(), Rebuilds: e.Rebuilds(), IsLasting: e.IsDamageLasting()}
 	if errOpen != nil {
-		// The guard gives Pebble only the text of an error.
 		s.FailsToOpen = true
-		s.IsReadError = strings.Contains(errOpen.Error(), syscall.EIO.Error()) ||
-			strings.Contains(errOpen.Error(), syscall.ESTALE.Error())
+		if r, ok := errors.AsType[*readError](errOpen); ok { // it hides its cause from Pebble
+			errOpen = r.err
+		}
+		s.IsReadError = errors.Is(errOpen, syscall.EIO) || errors.Is(errOpen, syscall.ESTALE)
 	}
 
 	id, records, err := e.readMember()

@@ -235,3 +235,34 @@ func TestCrashWhileRebuilding(t *testing.T) {
 		})
 	}
 }
+
+func TestFailedOpenTellsAReadErrorFromWrongBytes(t *testing.T) {
+	open := func(fs vfs.FS) (last Salvage) {
+		o := rescueOptions(fs, false)
+		o.Rescue.Choose = func(s Salvage) Cure {
+			last = s
+			return CureNone
+		}
+		_, err := Open("/d", o)
+		wantError(t, err, "data directory /d")
+		return last
+	}
+
+	for _, part := range []string{tableSuffix, "/MANIFEST", ".log", fileWatermark} {
+		fs, _ := makeMember(t)
+		f := &failing{what: func(o errorfs.Op) bool {
+			isRead := o.Kind == errorfs.OpFileRead || o.Kind == errorfs.OpFileReadAt
+			return isRead && strings.Contains(o.Path, part)
+		}}
+		f.set(syscall.EIO)
+		if s := open(errorfs.Wrap(fs, f)); !s.IsReadError {
+			t.Errorf("%s: %q is no read error", part, s.Cause)
+		}
+	}
+
+	fs, _ := makeMember(t)
+	spoil(t, fs, findFile(t, fs, "MANIFEST"), "changed")
+	if s := open(fs); !s.FailsToOpen || s.IsReadError {
+		t.Errorf("wrong bytes give %+v", s)
+	}
+}
