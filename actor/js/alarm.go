@@ -17,6 +17,7 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 		o.host.BindAlarm(ctx, in.life)
 		_, err = o.eventOn(ctx, in, "alarm", info.RetryCount, info.IsRetry,
 			info.Scheduled.UnixMilli())
+		o.noteAlarm(ctx, in, err)
 	}
 	if t, ok := errors.AsType[*thrown](err); ok {
 		return t.failure()
@@ -25,6 +26,20 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 		return o.excuse(*e)
 	}
 	return err
+}
+
+// noteAlarm notes the end of a handler for doctor, unless the system has interrupted it. A handler
+// that sets its alarm again before it throws never uses up its retries, so nothing else shows it.
+func (o *object) noteAlarm(ctx context.Context, in *instance, err error) {
+	var failure string
+	if err != nil {
+		t, ok := errors.AsType[*thrown](err)
+		if !ok || t.isTransient() || ctx.Err() != nil {
+			return
+		}
+		failure = t.Error()
+	}
+	o.rt.traffic.NoteAlarm(in.iso.version.Program, o.id.Class, o.id.Key, failure)
 }
 
 // After an instance's first WebSocket, an alarm that is due at once waits for the client's first

@@ -4,8 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
 )
 
@@ -40,4 +43,47 @@ func TestEventsCountForTheVersionThatRanThem(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the errors are %q, want %q", got, want)
 	}
+}
+
+func TestAlarmsAndBatchesHaveTheirOwnOutcomes(t *testing.T) {
+	const code = `import { DurableObject } from "cloudflare:workers"
+		export class Fine extends DurableObject {
+			arm() { return this.ctx.storage.setAlarm(Date.now() + 5000) }
+			alarm() { return this.arm() }
+		}
+		export class Broken extends Fine {
+			async alarm() { await this.arm(); throw new Error("no") }
+		}
+		export default { queue(batch) { if (batch.queue === "bad") throw new Error("no") } }`
+	synctest.Test(t, func(t *testing.T) {
+		w := jstest.New(t, code)
+		p := w.Source.Program.Load()
+		w.Runtime.Keep([]*program.Program{p})
+
+		for _, id := range []string{"a", "a", "b"} {
+			w.Call("Fine/"+id, "arm", nil)
+			w.Call("Broken/"+id, "arm", nil)
+			for _, queue := range []string{"good", "bad"} {
+				e := &program.Event{Handler: program.Queue, Name: queue,
+					Messages: []program.Delivery{{Message: program.Message{ID: id, Type: "text"}}}}
+				if _, err := w.Runtime.Event(t.Context(), p, e); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		<-time.After(11 * time.Second)
+
+		var got []string
+		for _, o := range w.Runtime.Traffic().Outcomes() {
+			last := o.Periods[len(o.Periods)-1]
+			got = append(got, fmt.Sprintf("%s/%s: +%d -%d from %d %q", o.Class, o.Queue,
+				last.Succeeded, last.Failed, len(last.Sources), last.Error))
+		}
+		slices.Sort(got)
+		want := []string{`/bad: +0 -3 from 2 "Error: no"`, `/good: +3 -0 from 0 ""`,
+			`Broken/: +0 -2 from 2 "Error: no"`, `Fine/: +2 -0 from 0 ""`}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }

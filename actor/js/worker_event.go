@@ -46,9 +46,25 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	failure := errors.Join(out.Failure, reported, err)
 	rt.traffic.Count(p, e.Handler, time.Since(began),
 		reported != nil || failure != nil && ctx.Err() == nil)
+	if err == nil && len(e.Messages) > 0 {
+		rt.noteBatch(p, e, out)
+	}
 	span.Finish(0, failure)
 	end(ctx, http.StatusOK, failure)
 	return out, err
+}
+
+// noteBatch notes the end of a batch for doctor, unless the system has made it fail.
+func (rt *Runtime) noteBatch(p *program.Program, e *program.Event, out program.Outcome) {
+	if out.IsTransient || out.IsCrowded {
+		return
+	}
+
+	var failure string
+	if out.Failure != nil {
+		failure = out.Failure.Error()
+	}
+	rt.traffic.NoteBatch(p, e.Name, e.Messages[0].ID, failure)
 }
 
 func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Request,

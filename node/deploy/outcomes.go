@@ -24,7 +24,8 @@ func (f *Follower) outcomes() *ops.ProcessOutcomes {
 
 	all := m.Outcomes()
 	for _, o := range all[:min(len(all), maxTrafficRows)] {
-		w := ops.WorkerOutcomes{Worker: o.Worker, Workflow: o.Workflow}
+		w := ops.WorkerOutcomes{Worker: o.Worker, Workflow: o.Workflow, Class: o.Class,
+			Queue: o.Queue}
 		for _, p := range o.Periods {
 			w.Periods = append(w.Periods, ops.OutcomePeriod(p))
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -86,8 +87,40 @@ func checkedWork(f *Facts) string {
 	}
 
 	text := "no alarm, schedule, message or run is overdue"
+	wait := longestQueueWait(f)
+	if wait != "" {
+		text = "no alarm, schedule or run is overdue"
+	}
 	if f.Status.Held != nil || len(findLimitedSteps(f))+len(checkQueues(judgePause)(f)) > 0 {
 		text += ", apart from those that were told to wait"
 	}
-	return coverage(f, text, func(c Checkup) bool { return c.DueWork != nil })
+	return coverage(f, text+wait, func(c Checkup) bool { return c.DueWork != nil })
+}
+
+// longestQueueWait returns a clause about the queue that is furthest behind, or "". Such a wait is
+// no finding yet: a consumer that hangs looks like one with a backlog or a long batch.
+func longestQueueWait(f *Facts) string {
+	var worst ops.QueueStatus
+	for _, c := range f.Checkups {
+		if c.Workers == nil {
+			continue
+		}
+		for _, q := range c.Workers.Triggers.Queues {
+			if q.LateSeconds > worst.LateSeconds {
+				worst = q
+			}
+		}
+	}
+
+	late := seconds(worst.LateSeconds)
+	if late < failingFor {
+		return ""
+	}
+
+	name := worst.Name
+	if worst.Consumer == "" {
+		name += ", which no Worker consumes,"
+	}
+	return fmt.Sprintf("; a message of the queue %s has been due for %v (a problem after %.0f "+
+		"minutes)", name, late.Truncate(time.Second), ops.FailingTime.Minutes())
 }

@@ -66,6 +66,62 @@ func TestRestartRevivesNoOutageOfAWorker(t *testing.T) {
 	}
 }
 
+// failuresOf returns failures that have lasted, of the same objects or messages.
+func failuresOf(sources ...uint32) outcomes {
+	all := periods(0, 46, 2, 0, 9)
+	for i := range all {
+		all[i].Sources = sources
+	}
+	return all
+}
+
+func TestAlarmsFailOnlyIfSeveralObjectsKeepFailing(t *testing.T) {
+	for want, cases := range map[bool]map[string][]outcomes{
+		true: {
+			"on one node":      {failuresOf(1, 2, 3)},
+			"one at each node": {failuresOf(1), failuresOf(2), failuresOf(3)},
+		},
+		false: {
+			"one among quiet ones": {failuresOf(1), periods(0, 600, 60, 1, 0)},
+			"one that has moved":   {failuresOf(1), failuresOf(1), failuresOf(1)},
+			"a minority":           {failuresOf(1, 2, 3), periods(0, 46, 2, 50, 0)},
+			"retries succeed":      {failuresOf(1, 2, 3)[23:], periods(44, 44, 1, 9, 0)},
+			"a failover":           {failuresOf(1, 2, 3)[:7]},
+		},
+	} {
+		for name, byNode := range cases {
+			f := cluster("abc")
+			for i, o := range byNode {
+				f.Checkups[i].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
+					{Worker: "shop", Class: "Job", Periods: o},
+					{Worker: "shop", Periods: periods(0, 46, 2, 900, 0)}}}}
+			}
+			if got := findFailingWorkers(f); len(got) > 0 != want {
+				t.Errorf("%s: %+v", name, got)
+			}
+		}
+	}
+}
+
+func TestWaitingQueueIsNamedButIsNoProblemYet(t *testing.T) {
+	for want, q := range map[string]ops.QueueStatus{
+		"jobs has been due for 5m38s":    {Name: "jobs", Consumer: "shop", LateSeconds: 338},
+		"jobs, which no Worker consumes": {Name: "jobs", LateSeconds: 338},
+		"message or run is overdue":      {Name: "jobs", Consumer: "shop", LateSeconds: 2},
+	} {
+		f := cluster("a")
+		f.Checkups[0].DueWork = new(ops.DueWork)
+		f.Checkups[0].Workers = withQueue(q)
+		if h := Diagnose(f); !h.OK || !strings.Contains(strings.Join(h.Checked, "\n"), want) {
+			t.Errorf("got %+v, want %q", h, want)
+		}
+	}
+}
+
+func withQueue(q ops.QueueStatus) *ops.WorkersStatus {
+	return &ops.WorkersStatus{Triggers: ops.WorkersTriggers{Queues: []ops.QueueStatus{q}}}
+}
+
 func TestGatewayCountsOnce(t *testing.T) {
 	f := cluster("ab")
 	for i := range f.Checkups {
@@ -82,8 +138,7 @@ func TestWorkSymptomsNeedNoCauseAndAreReportedOnce(t *testing.T) {
 	breaking := func(worker string) *ops.WorkersStatus {
 		return &ops.WorkersStatus{Breaking: []string{"version 1 of " + worker}}
 	}
-	queue := &ops.WorkersStatus{Triggers: ops.WorkersTriggers{
-		Queues: []ops.QueueStatus{{Name: "jobs", LateSeconds: 3600}}}}
+	queue := withQueue(ops.QueueStatus{Name: "jobs", LateSeconds: 3600})
 	late := []ops.Backlog{{Kind: "message", Late: time.Hour}}
 	type facts = ops.Checkup
 	type backup = ops.BackupStatus
@@ -124,6 +179,22 @@ func TestWorkSymptomsNeedNoCauseAndAreReportedOnce(t *testing.T) {
 		}
 		if got := strings.Join(causes, " "); got != c.causes {
 			t.Errorf("got %q, want %q", got, c.causes)
+		}
+	}
+}
+
+func TestCauseExplainsOnlyItsOwnAlarmsOrBatches(t *testing.T) {
+	for name, want := range map[string]int{"jobs": 2, "other": 4} {
+		f := cluster("a")
+		c := &f.Checkups[0]
+		c.Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
+			{Worker: "shop", Class: "jobs", Periods: failuresOf(1, 2, 3)},
+			{Worker: "shop", Queue: "jobs", Periods: failuresOf(1, 2, 3)}}}}
+		c.Workers = withQueue(ops.QueueStatus{Name: name, Dropped: 1})
+		c.FailingWork = []ops.FailingWork{
+			{Kind: "alarm", Count: 1, Oldest: []ops.FailingItem{{Object: name + "/a"}}}}
+		if got := Diagnose(f).Findings; len(got) != want {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

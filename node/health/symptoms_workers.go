@@ -8,12 +8,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
 const (
-	failingFor  = 30 * time.Second // longer than a failover
-	failingLead = 3                // failures more than successes
+	failingFor     = 30 * time.Second // longer than a failover
+	failingLead    = 3                // failures more than successes
+	failingSources = 3                // different objects or messages
 	// Without further failures, a report ends after failingLife, or after burstLife if they all
 	// came within failingFor.
 	failingLife = time.Hour
@@ -43,11 +45,7 @@ func workerOutcomes(f *Facts) (all map[string]outcomes, uncounted []string) {
 			uncounted = append(uncounted, name)
 		}
 		for _, w := range processes[name].Workers {
-			subject := "requests"
-			if w.Workflow != "" {
-				subject = "runs of the workflow " + w.Workflow
-			}
-			subject += ofWorker + w.Worker
+			subject := eventsOf(w) + ofWorker + w.Worker
 			all[subject] = append(all[subject], w.Periods...)
 		}
 	}
@@ -56,6 +54,30 @@ func workerOutcomes(f *Facts) (all map[string]outcomes, uncounted []string) {
 		slices.SortStableFunc(o, func(a, b ops.OutcomePeriod) int { return cmp.Compare(a.Age, b.Age) })
 	}
 	return all, uncounted
+}
+
+func eventsOf(w ops.WorkerOutcomes) string {
+	switch {
+	case w.Workflow != "":
+		return "runs of the workflow " + w.Workflow
+	case w.Class != "":
+		return alarmsOf + w.Class
+	case w.Queue != "":
+		return batchesOf + w.Queue
+	}
+	return "requests"
+}
+
+// isIsolated reports whether the failures are those of very few objects or messages. Their
+// repetitions would otherwise outnumber the events of any number of healthy ones.
+func (o outcomes) isIsolated() bool {
+	sources := map[uint32]bool{}
+	for _, p := range o {
+		for _, s := range p.Sources {
+			sources[s] = true
+		}
+	}
+	return len(sources) > 0 && len(sources) < failingSources
 }
 
 func (o outcomes) sum() (failed, all int) {
@@ -114,8 +136,10 @@ func (o outcomes) commonestError() (text string) {
 	return text
 }
 
-// These precede the Worker's name and its error in a finding.
+// These precede the names and the error in a finding.
 const (
+	alarmsOf  = "alarms of class "
+	batchesOf = "batches of the queue "
 	ofWorker  = " of the Worker "
 	mostOften = ", most often with: "
 )
@@ -130,7 +154,7 @@ func findFailingWorkers(f *Facts) (found []ops.Finding) {
 
 	subjects, _ := workerOutcomes(f)
 	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
-		if o := subjects[subject].outage(); o.lasts(uptime) {
+		if o := subjects[subject].outage(); o.lasts(uptime) && !o.isIsolated() {
 			failed, all := o.sum()
 			found = append(found, ops.Finding{Problem: fmt.Sprintf(
 				"%d of the last %d %s have failed", failed, all, subject) +
@@ -149,7 +173,7 @@ var errorWords = map[string]string{"disk": "disk", "hot-object": "overloaded",
 // neighbour would hide a dead site. A link that is missed only costs a second finding.
 func explainsFailingWorker(cause, symptom ops.Finding) bool {
 	subject, failure, _ := strings.Cut(symptom.Problem, mostOften)
-	_, worker, _ := strings.Cut(subject, ofWorker)
+	events, worker, _ := strings.Cut(subject, ofWorker)
 	worker, _, _ = strings.Cut(worker, " ")
 
 	switch cause.Cause {
@@ -157,6 +181,13 @@ func explainsFailingWorker(cause, symptom ops.Finding) bool {
 		return true
 	case "workers-broken":
 		return strings.Contains(cause.Problem, " of "+worker+" ")
+	case "dropped-alarm", "failing-work":
+		_, class, ok := strings.Cut(events, alarmsOf)
+		return ok && slices.ContainsFunc(cause.Objects,
+			func(object string) bool { return classOf(object) == class })
+	case "workers-queue", "workers-queue-dropped":
+		_, queue, ok := strings.Cut(events, batchesOf)
+		return ok && slices.Contains(cause.Objects, binding.ClassQueue+"/"+queue)
 	}
 	word, known := errorWords[cause.Cause]
 	return known && strings.Contains(failure, word)
@@ -169,10 +200,10 @@ func checkedWorkers(f *Facts) string {
 		return ""
 	}
 
-	text := "the running Workers have had no recent request or run to judge them by"
+	text := "the running Workers have had no recent event to judge them by"
 	if failed, all := slices.Concat(slices.Collect(maps.Values(subjects))...).sum(); all > 0 {
-		text = fmt.Sprintf("%d of the last %d requests and runs of Workers have succeeded",
-			all-failed, all)
+		text = fmt.Sprintf("%d of the last %d requests, runs, alarms and batches of Workers "+
+			"have succeeded", all-failed, all)
 	}
 	if len(uncounted) > 0 {
 		text += "; not checked on " + list(uncounted)

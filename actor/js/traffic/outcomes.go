@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"cmp"
+	"hash/crc32"
 	"maps"
 	"net/http"
 	"slices"
@@ -23,11 +24,14 @@ const (
 	outcomeLife = 24 * time.Hour
 	maxErrors   = 8   // different texts in a period
 	maxError    = 200 // bytes
+	maxSources  = 3   // in a period; doctor asks for no more
 )
 
-// Outcomes are those of a running program's latest requests, or of its workflow's latest runs.
+// Outcomes are those of a running program's latest requests, or else of the runs of Workflow, the
+// alarms of Class or the batches of Queue.
 type Outcomes struct {
 	Worker, Workflow string
+	Class, Queue     string
 	Periods          []Period // the oldest first
 }
 
@@ -35,8 +39,9 @@ type Outcomes struct {
 type Period struct {
 	Age               time.Duration // of the last one
 	Succeeded, Failed int
-	EndsWell          bool   // the last one has succeeded
-	Error             string // the commonest
+	EndsWell          bool     // the last one has succeeded
+	Error             string   // the commonest
+	Sources           []uint32 // hashes of the first few objects or messages that have failed
 }
 
 type period struct {
@@ -45,10 +50,14 @@ type period struct {
 	endsWell          bool
 	errors            map[string]int
 	failedRun         string // the ID of the last one
+	sources           []uint32
 }
 
-// periods are those of one program, by workflow. Requests have the key "".
-type periods map[string][]period
+// subject has at most one field set. Requests have none.
+type subject struct{ workflow, class, queue string }
+
+// periods are those of one program.
+type periods map[subject][]period
 
 // NoteResponse notes how a request has ended. failure is the redacted error, if there is one.
 //
@@ -58,7 +67,7 @@ func (m *Meter) NoteResponse(p *program.Program, at time.Time, status int, failu
 		failure = "status " + strconv.Itoa(status)
 	}
 	if failure != "" || status < http.StatusBadRequest {
-		m.noteOutcome(p, "", "", at, failure)
+		m.noteOutcome(p, subject{}, "", at, failure)
 	}
 }
 
@@ -71,11 +80,11 @@ func (m *Meter) NoteBrokenResponse(p *program.Program, noted time.Time, failure 
 
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := m.outcomes[p][""]
+	all := m.outcomes[p][subject{}]
 	for i := range slices.Backward(all) {
 		if x := &all[i]; !x.first.After(noted) && x.succeeded > 0 {
 			x.succeeded--
-			x.add(x.last, "", failure)
+			x.add(x.last, failure)
 			return
 		}
 	}
@@ -83,10 +92,20 @@ func (m *Meter) NoteBrokenResponse(p *program.Program, noted time.Time, failure 
 
 // NoteRun notes how a workflow's run has ended. failure is the redacted error, or "".
 func (m *Meter) NoteRun(p *program.Program, workflow, run, failure string) {
-	m.noteOutcome(p, workflow, run, time.Now(), failure)
+	m.noteOutcome(p, subject{workflow: workflow}, run, time.Now(), failure)
 }
 
-func (m *Meter) noteOutcome(p *program.Program, workflow, run string, at time.Time,
+// NoteAlarm is like NoteRun for an attempt at an object's alarm.
+func (m *Meter) NoteAlarm(p *program.Program, class, key, failure string) {
+	m.noteOutcome(p, subject{class: class}, key, time.Now(), failure)
+}
+
+// NoteBatch is like NoteRun for a queue's batch. first is the ID of its first message.
+func (m *Meter) NoteBatch(p *program.Program, queue, first, failure string) {
+	m.noteOutcome(p, subject{queue: queue}, first, time.Now(), failure)
+}
+
+func (m *Meter) noteOutcome(p *program.Program, s subject, source string, at time.Time,
 	failure string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -96,9 +115,9 @@ func (m *Meter) noteOutcome(p *program.Program, workflow, run string, at time.Ti
 		return
 	}
 
-	all := kept[workflow]
-	if run != "" && failure != "" &&
-		slices.ContainsFunc(all, func(p period) bool { return p.failedRun == run }) {
+	all := kept[s]
+	if s.workflow != "" && failure != "" &&
+		slices.ContainsFunc(all, func(p period) bool { return p.failedRun == source }) {
 		return // each pass of its rollbacks replays the failure
 	}
 	if len(all) == 0 || at.Sub(all[len(all)-1].first) >= periodTime {
@@ -106,12 +125,28 @@ func (m *Meter) noteOutcome(p *program.Program, workflow, run string, at time.Ti
 			all = slices.Delete(all, 0, 1)
 		}
 		all = append(all, period{first: at})
-		kept[workflow] = all
+		kept[s] = all
 	}
-	all[len(all)-1].add(at, run, failure)
+
+	last := &all[len(all)-1]
+	last.add(at, failure)
+	switch {
+	case failure == "":
+	case s.workflow != "":
+		last.failedRun = source
+	case s != subject{}:
+		last.addSource(source)
+	}
 }
 
-func (p *period) add(at time.Time, run, failure string) {
+func (p *period) addSource(source string) {
+	hash := crc32.ChecksumIEEE([]byte(source))
+	if len(p.sources) < maxSources && !slices.Contains(p.sources, hash) {
+		p.sources = append(p.sources, hash)
+	}
+}
+
+func (p *period) add(at time.Time, failure string) {
 	p.last = at
 	p.endsWell = failure == ""
 	if p.endsWell {
@@ -120,7 +155,6 @@ func (p *period) add(at time.Time, run, failure string) {
 	}
 
 	p.failed++
-	p.failedRun = run
 	if p.errors == nil {
 		p.errors = map[string]int{}
 	}
@@ -167,12 +201,13 @@ func (m *Meter) Outcomes() (all []Outcomes) {
 
 	now := time.Now()
 	for code, kept := range m.outcomes {
-		for workflow, list := range kept {
-			o := Outcomes{Worker: code.Worker, Workflow: workflow}
+		for s, list := range kept {
+			o := Outcomes{Worker: code.Worker, Workflow: s.workflow, Class: s.class, Queue: s.queue}
 			for _, p := range list {
 				if age := now.Sub(p.last); age < outcomeLife {
 					o.Periods = append(o.Periods, Period{Age: age, Succeeded: p.succeeded,
-						Failed: p.failed, EndsWell: p.endsWell, Error: p.commonestError()})
+						Failed: p.failed, EndsWell: p.endsWell, Error: p.commonestError(),
+						Sources: slices.Clone(p.sources)})
 				}
 			}
 			if len(o.Periods) > 0 {
