@@ -28,12 +28,20 @@ var mine struct {
 	claim net.Listener // on the block's first port
 	base  int          // that port
 	next  int          // offset from base of the next port to try; wraps around
+
+	spent []net.Listener // on the blocks that Fresh has used up
 }
 
 // Run returns the first of n consecutive ports that are free on 127.0.0.1 for TCP and UDP. n must
 // be 1 to MaxRun. Run reuses a port only after it has gone through the process's whole block. It is
 // safe for concurrent use.
-func Run(n int) (int, error) {
+func Run(n int) (int, error) { return find(n, true) }
+
+// Fresh is like Run, but takes another block instead of reusing a port. Use it for many nodes that
+// stop and return: the port of a stopped node looks free, and Run may give it to another.
+func Fresh(n int) (int, error) { return find(n, false) }
+
+func find(n int, mayReuse bool) (int, error) {
 	if n < 1 || n > MaxRun {
 		return 0, fmt.Errorf("cannot reserve %d consecutive ports: want 1 to %d", n, MaxRun)
 	}
@@ -46,7 +54,9 @@ func Run(n int) (int, error) {
 	for tried := 0; tried < 2*block; {
 		if mine.next+n > block {
 			tried += block - mine.next
-			mine.next = 1
+			if err := wrap(mayReuse); err != nil {
+				return 0, err
+			}
 		}
 		port := mine.base + mine.next
 		busy, err := free(port, n)
@@ -60,6 +70,18 @@ func Run(n int) (int, error) {
 	}
 	return 0, fmt.Errorf("no %d consecutive ports are free from %d to %d: %w", n, mine.base+1,
 		mine.base+MaxRun, last)
+}
+
+// wrap continues at the start of this block, or of a new one.
+func wrap(mayReuse bool) error {
+	if mayReuse {
+		mine.next = 1
+		return nil
+	}
+
+	mine.spent = append(mine.spent, mine.claim)
+	mine.claim = nil
+	return claim()
 }
 
 // Addr returns an address of 127.0.0.1 whose port is free for TCP and for UDP.

@@ -45,6 +45,24 @@ func TestNoneTwice(t *testing.T) {
 	}
 }
 
+func TestFreshPortsNeverRepeat(t *testing.T) {
+	give(t)
+	t.Cleanup(func() {
+		for _, l := range mine.spent {
+			_ = l.Close()
+		}
+	})
+
+	seen := make(map[int]bool)
+	for range MaxRun + 10 {
+		p, err := Fresh(1)
+		if err != nil || seen[p] {
+			t.Fatalf("after %d ports, got %d, %v; want a new one", len(seen), p, err)
+		}
+		seen[p] = true
+	}
+}
+
 func TestBusyPortsAreSkipped(t *testing.T) {
 	var held []net.Listener // blocks where somebody else has one of the two ports
 	t.Cleanup(func() {

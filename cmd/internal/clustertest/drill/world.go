@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 const (
@@ -75,9 +76,10 @@ func (w *world) startSite(first *machine) {
 }
 
 func (w *world) newAddrs() local.Addrs {
-	addrs, err := local.Ports(1, 0, true)
+	port, err := freeport.Fresh(4)
 	w.must(err)
-	return addrs[0]
+	return local.Addrs{Listen: local.Addr(port), Gossip: local.Addr(port + 1),
+		HTTP: local.Addr(port + 2), Web: local.Addr(port + 3)}
 }
 
 func (w *world) newMachine(addrs local.Addrs) *machine {
