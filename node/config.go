@@ -155,6 +155,8 @@ type Config struct {
 	Workers *deploy.Follower
 	// FetchUnrestricted tells doctor that Workers run without --fetch-allow. Package cmd sets it.
 	FetchUnrestricted bool
+	// ProxiesUnrestricted tells doctor of --trusted-proxies without --proxy-headers. For package cmd.
+	ProxiesUnrestricted bool
 	// Preview, if not nil, runs the previews of the console's editor. For package cmd.
 	Preview deploy.Previewer
 

@@ -137,6 +137,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub, d *drain.Drain) {
 	w := p.configureTraces(events)
 	w.Runtime, w.Pick, w.Next = p.Runtime, p.follower.Pick, c.Pages
 	w.ShowErrors, w.TrustedProxies, w.Drain = p.cfg.ShowErrors, p.cfg.Proxies, d
+	w.ProxyHeaders = p.cfg.ProxyHeaders
 	w.Locate = p.cfg.Locate
 	if p.cfg.Dev {
 		w.DevWorkers = p.follower
@@ -148,6 +149,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub, d *drain.Drain) {
 		w.Next = http.HandlerFunc(p.refuseUnrouted)
 	}
 	c.Pages, c.TrustedProxies = worker.New(w), p.cfg.Proxies
+	c.ProxyHeaders = p.cfg.ProxyHeaders
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
 }
 

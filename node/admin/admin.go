@@ -155,6 +155,8 @@ type Config struct {
 	Bundler deploy.Bundler // nil without --workers
 	// FetchUnrestricted says that Workers run without --fetch-allow.
 	FetchUnrestricted bool
+	// ProxiesUnrestricted says that a node has --trusted-proxies without --proxy-headers.
+	ProxiesUnrestricted bool
 	// CheckFormat is as in host.Options. If it is nil, the members' formats are unknown.
 	CheckFormat func(ring.Format) error
 	// NewWork reports whether every member reads ring.Format030.

@@ -69,6 +69,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) 
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {
 		w.FetchUnrestricted = a.cfg.FetchUnrestricted
+		w.ProxiesUnrestricted = a.cfg.ProxiesUnrestricted
 		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == ""
 	}
 	if a.cfg.Files != nil {

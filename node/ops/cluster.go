@@ -243,6 +243,8 @@ type WorkersStatus struct {
 	// API without a token.
 	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
 	NoToken           bool `json:"no_token,omitempty"`
+	// ProxiesUnrestricted says that a node has --trusted-proxies without --proxy-headers.
+	ProxiesUnrestricted bool `json:"proxies_unrestricted,omitempty"`
 	// Exposed is the Worker that answers visitors despite workers_dev = false, if one is known to.
 	Exposed string `json:"exposed,omitempty"`
 	// Progress has an entry for each Worker. It is empty for a process before 0.4.0.

@@ -42,6 +42,9 @@ type Config struct {
 	// TrustedProxies are the peers that may set the headers of Cloudflare's edge for a WebSocket to
 	// a Worker's object. If there are any, or a request comes over TLS, no other peer can.
 	TrustedProxies []netip.Prefix
+	// ProxyHeaders, if not nil, limits TrustedProxies to the visitor's address and scheme, and these
+	// headers of the edge. An empty list lets no peer set any.
+	ProxyHeaders []string
 	// Logger gets failed calls at info level. Default: nothing is logged.
 	Logger *slog.Logger
 	// Meter counts requests and WebSockets. Default: nothing is counted.
@@ -101,7 +104,8 @@ func NewHandler(c Config) (http.Handler, error) {
 	}
 	h := &handler{Config: c, gate: g, budget: budget{most: maxHeld}, open: open,
 		sockets: newSockets(c.Pages), openAPI: openAPI,
-		edge: edge.Filter{Proxies: c.TrustedProxies, Logger: c.Logger}}
+		edge: edge.Filter{Proxies: c.TrustedProxies, ProxyHeaders: c.ProxyHeaders,
+			Logger: c.Logger}}
 	h.port = &port{h, sockets}
 	if c.Meter != nil {
 		h.sockets.meter = c.Meter

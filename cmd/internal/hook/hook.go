@@ -139,6 +139,7 @@ type Config struct {
 	LocalSockets bool
 	AI           *program.AIServer                  // nil: none
 	Proxies      []netip.Prefix                     // --trusted-proxies
+	ProxyHeaders []string                           // --proxy-headers; nil without the flag
 	Locate       func(netip.Addr) location.Location // --geoip; nil: none
 	NodeJS       string                             // empty: node on the PATH
 	Logger       *slog.Logger

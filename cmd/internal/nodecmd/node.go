@@ -108,6 +108,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	f.cfg.Workers = a.Workers.Follower()
 	f.cfg.FetchUnrestricted = f.workers.fetch.Rules == nil
+	f.cfg.ProxiesUnrestricted = f.workers.proxies.isUnrestricted()
 	f.workers.warnOnLoopback(log, &f.cfg)
 	f.workers.warnWithoutToken(log, &f.cfg)
 	f.cfg.Bundler = a.Workers

@@ -38,7 +38,8 @@ const BackupKeyFile = "backup.key"
 // sharedFlags should be the same on all nodes, and name no file of one machine.
 var sharedFlags = []string{"console-host", "acme", "acme-host", "acme-email", "workers",
 	"workers-memory", "fetch-allow", "trusted-proxies", "web-origin", "backup", "backup-every",
-	"backup-keep", "ignore-successor", "replace-after", "ai-server", "ai-model", "cluster-name"}
+	"backup-keep", "ignore-successor", "replace-after", "ai-server", "ai-model", "cluster-name",
+	"proxy-headers"}
 
 // ReadBucketEnv returns the variables of this process that a backup in S3 depends on.
 func ReadBucketEnv() map[string]string {

@@ -66,6 +66,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return shell.Usagef(c, "--ai-server needs --workers")
 	case !f.on && c.Flags().Changed("trusted-proxies"):
 		return shell.Usagef(c, "--trusted-proxies needs --workers")
+	case !f.on && c.Flags().Changed("proxy-headers"):
+		return shell.Usagef(c, "--proxy-headers needs --workers")
 	case !f.on && c.Flags().Changed("geoip"):
 		return shell.Usagef(c, "--geoip needs --workers")
 	case !f.on && c.Flags().Changed("nodejs"):
@@ -105,7 +107,8 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path, Replays: f.replays,
 		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
 		Locate: f.geoip.locator(log.With("component", "workers")),
-		Logger: log.With("component", "workers"), Secrets: f.secrets})
+		Logger: log.With("component", "workers"), Secrets: f.secrets,
+		ProxyHeaders: f.proxies.headers})
 }
 
 // warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.

@@ -119,11 +119,11 @@ func TestPermissionsCanBeTakenBack(t *testing.T) {
 	check(t, os.WriteFile(key, []byte("the key of the models\n"), 0o600))
 	a.found("--", "--fetch-allow", "10.0.5.0/24", "--trusted-proxies", "127.0.0.0/8", "--ai-server",
 		"http://127.0.0.1:1/v1", "--ai-model", "a=b", "--ai-model", "c=d", "--ai-key-file", key,
-		"--cluster-name", "shop")
+		"--cluster-name", "shop", "--proxy-headers", "none")
 	a.start()
 	succeeds(t, b.setup("--join", a.createNodeToken("b")))
 	says(t, b.read("ringfence.service"), "--trusted-proxies 127", "--ai-model a=b,c=d",
-		"--ai-key-file "+b.path("ai.key"), "--cluster-name shop")
+		"--ai-key-file "+b.path("ai.key"), "--cluster-name shop", "--proxy-headers none")
 	says(t, b.read("ai.key"), "the key of the models")
 
 	for _, s := range []*server{a, b} {

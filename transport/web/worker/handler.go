@@ -44,6 +44,9 @@ type Config struct {
 	// TrustedProxies are the peers that may name the visitor, and set the headers of Cloudflare's
 	// edge. If there are any, or a request comes over TLS, no other peer can set those headers.
 	TrustedProxies []netip.Prefix
+	// ProxyHeaders, if not nil, limits TrustedProxies to the visitor's address and scheme, and these
+	// headers of the edge. An empty list lets no peer set any.
+	ProxyHeaders []string
 	// Locate finds the location of a visitor. Default: a trusted proxy names it.
 	Locate func(netip.Addr) location.Location
 	// Assumed is the location of a visitor who has no other. It is for development.
@@ -69,7 +72,8 @@ func New(c Config) http.Handler {
 	}
 	c.Logger = cmp.Or(c.Logger, slog.Default())
 	return &handler{Config: c,
-		edge: edge.Filter{Proxies: c.TrustedProxies, Logger: c.Logger, Database: c.Locate}}
+		edge: edge.Filter{Proxies: c.TrustedProxies, ProxyHeaders: c.ProxyHeaders,
+			Logger: c.Logger, Database: c.Locate}}
 }
 
 var _ handshake.Budget = (*handler)(nil)

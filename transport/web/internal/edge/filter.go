@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -15,20 +16,24 @@ import (
 // Filter does for a web port what the edge does. It is safe for concurrent use.
 type Filter struct {
 	Proxies []netip.Prefix // the trusted ones
-	Logger  *slog.Logger
+	// ProxyHeaders are the edge's headers that a trusted proxy may set. Nil means all.
+	ProxyHeaders []string
+	Logger       *slog.Logger
 	// Database finds the location of an address. It may be nil.
 	Database func(netip.Addr) location.Location
 
-	logged atomic.Bool
+	logged, loggedUnnamed atomic.Bool
 }
 
 // Applies reports whether the port can tell visitors from proxies: it ends TLS itself, or knows its
-// proxies. Otherwise any peer may be a proxy, whose headers a program needs.
-func (f *Filter) Applies(r *http.Request) bool { return r.TLS != nil || len(f.Proxies) > 0 }
+// proxies or their headers. Otherwise any peer may be a proxy, whose headers a program needs.
+func (f *Filter) Applies(r *http.Request) bool {
+	return r.TLS != nil || len(f.Proxies) > 0 || f.ProxyHeaders != nil
+}
 
 // CleanHeader returns a copy of the request's headers, as a Worker may see them. It always sets
 // CF-Connecting-IP. If the filter applies, it also sets the other headers with the visitor's
-// address and scheme, and drops the rest of the edge's unless a trusted proxy has sent them.
+// address and scheme, and drops the rest of the edge's unless the sender may set them.
 func (f *Filter) CleanHeader(r *http.Request) http.Header {
 	h := make(http.Header, len(r.Header)+2)
 	maps.Copy(h, r.Header)
@@ -37,6 +42,8 @@ func (f *Filter) CleanHeader(r *http.Request) http.Header {
 		// A Worker may share a proxy's address, and pass on a visitor's headers.
 		if origin.FromWorker(r) || !isProxy(parseHop(findPeer(r)), f.Proxies) {
 			f.dropControlled(h, r)
+		} else if f.ProxyHeaders != nil {
+			f.dropUnnamed(h, r)
 		}
 		scheme := findScheme(r, f.Proxies)
 		h["X-Real-Ip"], h["X-Forwarded-For"] = []string{visitor}, []string{visitor}
@@ -68,6 +75,28 @@ func (f *Filter) dropControlled(h http.Header, r *http.Request) {
 			"advice", "if the sender is your proxy, add its address to --trusted-proxies")
 	}
 }
+
+// dropUnnamed removes the edge's headers that ProxyHeaders lacks. Most proxies pass on what they do
+// not know, so a visitor could otherwise choose a country or a login.
+func (f *Filter) dropUnnamed(h http.Header, r *http.Request) {
+	for name := range h {
+		isSame := func(named string) bool { return strings.EqualFold(named, name) }
+		if !isControlled(name) || slices.ContainsFunc(f.ProxyHeaders, isSame) {
+			continue
+		}
+
+		delete(h, name)
+		if !slices.ContainsFunc(ownHeaders, isSame) && !f.loggedUnnamed.Swap(true) {
+			f.Logger.Warn("dropped a request header that --proxy-headers does not name; further "+
+				"ones are not logged", "header", name[:min(len(name), 100)], "from", findPeer(r),
+				"advice", "name it only if your proxy sets or clears it in every request")
+		}
+	}
+}
+
+// ownHeaders are the headers that CleanHeader sets itself, so a Worker never misses them.
+var ownHeaders = []string{"X-Real-Ip", "X-Forwarded-For", "X-Forwarded-Proto", "Cf-Visitor",
+	"Cf-Connecting-Ip"}
 
 // isControlled reports whether only the edge may set a header. Cloudflare keeps adding names
 // that begin with CF-, so a list of them would fall behind. Those with X-CF- are applications' own,

@@ -5,7 +5,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/netip"
-	"os"
 	"reflect"
 	"regexp"
 	"strings"
@@ -112,21 +111,27 @@ func TestOnlyTheFirstDroppedHeaderIsLogged(t *testing.T) {
 	}
 }
 
-func TestNginxPageClearsTheEdgesHeaders(t *testing.T) {
-	page, err := os.ReadFile("../../../../cmd/docs/nginx.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	cleared := map[string]bool{}
-	for _, m := range regexp.MustCompile(`proxy_set_header (\S+) "";`).FindAllSubmatch(page, -1) {
-		cleared[string(m[1])] = true
-		if !isControlled(string(m[1])) {
-			t.Errorf("nginx clears %s, which the port lets pass", m[1])
+func TestProxiesSetOnlyTheNamedHeaders(t *testing.T) {
+	for country, names := range map[string][]string{"": {}, "DE": {"CF-IPCountry"}} {
+		f := Filter{Proxies: proxies, ProxyHeaders: names}
+		own := []string{"X-Forwarded-For", "192.0.2.1", "X-Forwarded-Proto", "https"}
+		f.CleanHeader(newRequest(proxy, false, own...)) // a line in the log would panic
+
+		f.Logger = discard
+		r := newRequest(proxy, false, append(own, "Cf-Ipcountry", "DE", "cf-ray", "1",
+			"True-Client-Ip", "a", "Cf-Access-Authenticated-User-Email", "b")...)
+		want := buildOwnHeaders("192.0.2.1", "https")
+		if country != "" {
+			want.Set("Cf-Ipcountry", country)
 		}
-	}
-	for _, name := range []string{"CF-IPCountry", "CF-Ray", "Cf-Access-Authenticated-User-Email"} {
-		if !cleared[name] {
-			t.Errorf("nginx passes a visitor's %s", name)
+		got := f.CleanHeader(r)
+		if !reflect.DeepEqual(got, want) || f.Locate(r, got).Country != country {
+			t.Errorf("%q: got %v", names, got)
+		}
+
+		f.Proxies = nil
+		if got := f.CleanHeader(r); !reflect.DeepEqual(got, buildOwnHeaders(proxy, "http")) {
+			t.Errorf("%q, from a peer that is not trusted: got %v", names, got)
 		}
 	}
 }
