@@ -7,9 +7,17 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/hashicorp/go-sockaddr"
+
+	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/internal/multihome"
+	"github.com/ringfence/ringfence/ring"
 )
+
+// seedPatience is how long a new node on several networks waits for the names of its seeds.
+const seedPatience = 30 * time.Second
 
 // advertised returns the address to advertise for a port: given, which is the value of flag, or
 // else the bound address. It never returns a wildcard such as 0.0.0.0, because other nodes would
@@ -68,6 +76,53 @@ func hostAddress() (string, error) {
 		return "", fmt.Errorf("cannot read the addresses of this host: %w", err)
 	}
 	return onlyAddress(all)
+}
+
+// chooseNetwork revises the result of hostAddress on a machine with several private addresses,
+// where the other nodes may reach only one of them.
+func (n *Node) chooseNetwork() {
+	usual, err := netip.ParseAddrPort(n.self.Addr)
+	if err != nil || n.cfg.AdvertiseListen != "" || n.self.Addr == n.ln.Addr().String() {
+		return
+	}
+	if networks := multihome.Local(); len(networks) > 1 {
+		ip := n.chooseAmong(networks, usual.Addr())
+		n.self.Addr = netip.AddrPortFrom(ip, usual.Port()).String()
+	}
+}
+
+// chooseAmong keeps a member that is up on its network: the others have reached it there, even if
+// its own routes to them begin elsewhere. Any other node takes the address that reaches its seeds.
+func (n *Node) chooseAmong(networks multihome.Networks, usual netip.Addr) netip.Addr {
+	var members []ring.Member
+	b, _, _ := n.engine.Record(control.RecordRing) // Run reports a record that it cannot read
+	if r, err := ring.Decode(b); err == nil {
+		members = r.Members()
+	}
+
+	seeds := n.cfg.Join
+	for _, m := range members {
+		last, _ := netip.ParseAddrPort(m.Addr)
+		wasReached := m.State == ring.Up || m.State == ring.Leaving
+		if ip, ok := networks.Nearest(last.Addr()); ok && m.ID == n.self.ID && wasReached {
+			return ip
+		}
+		if m.ID != n.self.ID && len(n.cfg.Join) == 0 {
+			seeds = append(seeds, m.GossipAddr)
+		}
+	}
+
+	patience := seedPatience
+	if len(members) == 1 || len(n.cfg.Join) == 0 || n.cfg.BootstrapExpect == 1 {
+		patience = 0 // it can serve without its seeds
+	}
+	ip, isGuess := networks.Choose(seeds, usual, patience)
+	if isGuess {
+		component(n.log, "node").Warn("this machine has several private addresses, and --join "+
+			"leads to no other node yet", "advertised", ip, "advice", "if the others cannot reach "+
+			"that address, restart this node once they run, or pass --advertise-listen")
+	}
+	return ip
 }
 
 // onlyAddress returns the host's only routable address, or an error if it has several. IPv4 comes

@@ -192,7 +192,7 @@ func skim(e actor.Encoding, t reflect.Type, b []byte) error {
 	return transport.ValidateFor(t, e == actor.EncodingJSON, b)
 }
 
-// listen opens the ports, and determines their advertised addresses.
+// listen opens the ports, and checks their advertised addresses. open completes the choice.
 func (n *Node) listen() (err error) {
 	if n.ln, err = n.cfg.listenAt("--listen", n.cfg.Listen); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (n *Node) listen() (err error) {
 	}
 	if n.self.Addr, err = advertised("--advertise-listen", n.cfg.AdvertiseListen,
 		n.ln.Addr()); err == nil {
-		n.cfg.AdvertiseGossip, err = advertiseGossip(&n.cfg, n.self.Addr)
+		_, err = advertiseGossip(&n.cfg, n.self.Addr)
 	}
 	if err != nil {
 		return errors.Join(err, n.closeListeners())
@@ -263,6 +263,10 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.self.ID = id.Node
 	n.log = n.log.With("node", n.self.ID)
 	n.security.log = component(n.log, "security")
+	n.chooseNetwork()
+	if n.cfg.AdvertiseGossip, err = advertiseGossip(&n.cfg, n.self.Addr); err != nil {
+		return err
+	}
 	if err := bootstrap.NameRestored(n.engine); err != nil {
 		return err
 	}
