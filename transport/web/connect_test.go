@@ -35,5 +35,9 @@ func TestVisitorsCannotSendTheEdgesHeadersToAWorkersObject(t *testing.T) {
 		wantGreeting("Desk", "hello DE") // a class in Go
 		w.h.edge.Proxies = []netip.Prefix{netip.MustParsePrefix("10.1.0.2/32")}
 		wantGreeting("Room", "hello DE")
+		w.h.edge.ProxyHeaders = []string{}
+		wantGreeting("Room", "hello ")
+		w.h.edge.ProxyHeaders = []string{"cf-ipcountry"}
+		wantGreeting("Room", "hello DE")
 	})
 }
