@@ -150,7 +150,7 @@ func (c *copier) selectAll(what string) Selection {
 }
 
 func (c *copier) storeBases(ctx context.Context) error {
-	state, err := openScratch(c.TempDir)
+	state, err := openScratch(c.TempDir, "ringfence-copy-")
 	if err != nil {
 		return err
 	}

@@ -224,6 +224,13 @@ func TestSelection(t *testing.T) {
 	m.must(m.differs(p, []state{m.states[0][m.last(0)], m.states[1][m.last(1)], got}))
 }
 
+func TestVerifyDoesNotBlameTheBackupForItsTemporaryDirectory(t *testing.T) {
+	r, err := twoBases(t).open().Verify(t.Context(), t.TempDir()+"/missing", nil)
+	if !errors.Is(err, ErrTempDir) || len(r.Faults) > 0 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+}
+
 func TestVerifyComparesBases(t *testing.T) {
 	m := twoBases(t)
 	r, err := m.open().Verify(t.Context(), t.TempDir(), nil)

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -26,12 +27,12 @@ type scratch struct {
 	failed    chan error
 }
 
-func openScratch(tempDir string) (_ *scratch, err error) {
+func openScratch(tempDir, prefix string) (_ *scratch, err error) {
 	s := &scratch{failed: make(chan error, 1)}
-	if s.dir, err = os.MkdirTemp(tempDir, "ringfence-copy-"); err != nil {
+	if s.dir, err = os.MkdirTemp(tempDir, prefix); err != nil {
 		return nil, explainScratch(err)
 	}
-	// On a full disk, Pebble would stall writes forever. So it never stalls, and applyWrites waits.
+	// On a full disk, Pebble would stall writes forever. So it never stalls, and applyUnder waits.
 	s.db, err = pebble.Open(s.dir, &pebble.Options{DisableWAL: true,
 		Logger: quiet{pebble.DefaultLogger}, MemTableSize: 2 * scratchBytes,
 		MemTableStopWritesThreshold: 1000, L0StopWritesThreshold: math.MaxInt32,
@@ -48,8 +49,11 @@ func openScratch(tempDir string) (_ *scratch, err error) {
 	return s, nil
 }
 
+// ErrTempDir is a failure of the temporary directory, which says nothing about a backup.
+var ErrTempDir = errors.New("cannot use the temporary directory")
+
 func explainScratch(err error) error {
-	return fmt.Errorf("%w; set TMPDIR to a directory with room for the data", err)
+	return fmt.Errorf("%w: %w; set TMPDIR to a directory with room for the data", ErrTempDir, err)
 }
 
 func (s *scratch) close() {
@@ -58,11 +62,18 @@ func (s *scratch) close() {
 }
 
 func (s *scratch) applyWrites(id ring.ShardID, ws []shard.Write) error {
+	return s.applyUnder(statePrefix(0, id), ws)
+}
+
+func (s *scratch) applyUnder(prefix []byte, ws []shard.Write) error {
 	for _, w := range ws {
 		s.unflushed += len(w.Key) + len(w.End) + len(w.Value) + writeCost
 	}
-	if err := store(s.db, statePrefix(0, id), ws); err != nil || s.unflushed < scratchBytes {
-		return err
+	if err := store(s.db, prefix, ws); err != nil {
+		return explainScratch(err)
+	}
+	if s.unflushed < scratchBytes {
+		return nil
 	}
 	s.unflushed = 0
 	flushed, err := s.db.AsyncFlush()

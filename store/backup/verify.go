@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -204,30 +203,26 @@ func (b *Backup) compareBases(ctx context.Context, p *Point, tempDir string, r *
 	if len(shards) == 0 {
 		return nil
 	}
-	dir, err := os.MkdirTemp(tempDir, "ringfence-verify-")
+
+	state, err := openScratch(tempDir, "ringfence-verify-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	db, err := pebble.Open(dir, &pebble.Options{DisableWAL: true,
-		Logger: quiet{pebble.DefaultLogger}})
-	if err != nil {
-		return err
-	}
-	defer db.Close()
+	defer state.close()
+
 	for way, from := range []*Point{p, &older} {
 		run := &replay{Point: from, sel: Selection{Shards: shards},
 			apply: func(s ring.ShardID, ws []shard.Write) error {
-				return store(db, statePrefix(way, s), ws)
+				return state.applyUnder(statePrefix(way, s), ws)
 			}}
 		if err := run.run(ctx); err != nil {
 			return err
 		}
 	}
 	for _, s := range shards {
-		key, differ, err := firstDifference(db, statePrefix(0, s), statePrefix(1, s))
+		key, differ, err := firstDifference(state.db, statePrefix(0, s), statePrefix(1, s))
 		if err != nil {
-			return err
+			return explainScratch(err)
 		}
 		r.Compared++
 		if differ {

@@ -67,7 +67,8 @@ to the backup, or if it cannot finish.`,
 			one := verifiedBackup{Cluster: id.String(), Files: report.Files, Bytes: report.Bytes,
 				Compared: report.Compared, Faults: append([]string{}, report.Faults...),
 				Notes: report.Notes, Newest: report.Newest.Time}
-			if backup.IsBucketError(err) || errors.Is(err, backup.ErrKey) {
+			if backup.IsBucketError(err) || errors.Is(err, backup.ErrKey) ||
+				errors.Is(err, backup.ErrTempDir) {
 				one.Unfinished = err.Error()
 				unfinished = fmt.Errorf("cannot finish the check: %w", err)
 			} else if err != nil { // the other clusters may be sound
