@@ -55,6 +55,7 @@ func (p App) classes() []actor.Class {
 func (p App) Main() {
 	local.ExitWithParent()
 	system.EnableEscapes()
+	system.EnsureTempDir()
 	ctx, stop := shell.UntilStopped()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	name := strings.TrimSuffix(filepath.Base(os.Args[0]), ".exe")

@@ -44,6 +44,7 @@ the security guide before you expose its ports.`,
 	}
 	f.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		system.ReapOrphans(c.Context())
 		if err := configureNode(a, c, &f); err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/actor/stores/d1"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/ring/sleep"
@@ -128,7 +129,11 @@ func (s *Server) putImport(q *request) (any, error) {
 // receive copies the body to a temporary file.
 func (j *importJob) receive(body io.Reader) (err error) {
 	if j.file, err = os.CreateTemp("", "ringfence-import-*"); err != nil {
-		return fmt.Errorf("cannot take the file: %w; use `ringfence d1 execute --file`", err)
+		j.file, err = resources.TempFile() // under a read-only root, the data directory is left
+	}
+	if err != nil {
+		return fmt.Errorf("cannot take the file: %w; give the node a writable TMPDIR, or use "+
+			"`ringfence d1 execute --file`", err)
 	}
 	_ = os.Remove(j.file.Name()) // so that a crash leaves nothing; on Windows, release removes it
 
