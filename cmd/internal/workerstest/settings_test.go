@@ -70,7 +70,7 @@ func TestGatewayTakesTheVisitorFromTrustedProxies(t *testing.T) {
 	c.run(2, "", "gateway", "--trusted-proxies", "::1").says("needs --workers")
 	c.run(2, "", "gateway", "--workers", "--trusted-proxies", "nginx").says("not a proxy's IP")
 	c.run(2, "", "gateway", "--workers", "--trusted-proxies", "::/0").says("every visitor")
-	for names, want := range map[string]string{"": "not the name", "CF-*": "not the name",
+	for names, want := range map[string]string{",": "not the name", "CF-*": "not the name",
 		"none,CF-Ray": "excludes", "CF-Ray": "needs --trusted-proxies"} {
 		c.run(2, "", "gateway", "--workers", "--proxy-headers", names).says(want)
 	}

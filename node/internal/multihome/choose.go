@@ -41,7 +41,7 @@ func Local() Networks {
 	return v4
 }
 
-// Choose returns the address that reaches the seeds, which are HOST:PORT, or else usual. The name of
+// Choose returns the address that reaches the seeds (HOST:PORT), or else usual. The name of
 // a container resolves only once that runs, so Choose waits for names: up to patience, or a quarter
 // of it if some other node is known. isGuess says that it has waited in vain.
 func (ns Networks) Choose(seeds []string, usual netip.Addr,
