@@ -57,5 +57,5 @@ func strays(c *cobra.Command, environ []string) []cli.Stray {
 	add(c.Root())
 	return cli.Strays(environ,
 		[]string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv, shell.LoginEnv},
-		[]string{local.ParentEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
+		[]string{local.ParentEnv, shell.NameEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
 }

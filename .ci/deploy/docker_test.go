@@ -203,7 +203,7 @@ func TestDockerfile(t *testing.T) {
 		}
 	}
 	if got := must[*instructions.ExposeCommand](t,
-		final).Ports; strings.Join(got, " ") != "7420 7421 7421/udp 7422" {
+		final).Ports; strings.Join(got, " ") != "7420 7421 7421/udp 7422 7423" {
 		t.Errorf("EXPOSE %v", got)
 	}
 }

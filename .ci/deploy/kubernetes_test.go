@@ -198,8 +198,8 @@ func TestKubernetesWithTLS(t *testing.T) {
 	node := pod.Containers[0]
 	mount := node.VolumeMounts[len(node.VolumeMounts)-1]
 	if !slices.Contains(node.Env, corev1.EnvVar{Name: "RINGFENCE_TLS", Value: mount.MountPath}) ||
-		len(pod.Volumes) != 1 || pod.Volumes[0].Name != mount.Name ||
-		pod.Volumes[0].Secret.SecretName != "ringfence-tls" {
+		len(pod.Volumes) != 2 || pod.Volumes[1].Name != mount.Name ||
+		pod.Volumes[1].Secret.SecretName != "ringfence-tls" {
 		t.Errorf("the node has %v, %v and %v", node.Env, node.VolumeMounts, pod.Volumes)
 	}
 }

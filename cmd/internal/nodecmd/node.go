@@ -219,6 +219,9 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		select {
 		case <-n.Serving():
 			fmt.Fprintf(a.Out, "serving at %s\n", n.Addr())
+			if a.Serving != nil {
+				a.Serving()
+			}
 		case <-stopped:
 			return
 		}

@@ -185,13 +185,15 @@ func (o *options) parse(a *shell.App, c *cobra.Command, args []string, join stri
 		return errors.New("--via needs --join")
 	default:
 		o.host = cleanHost(args[0])
-		if !dnsName.MatchString(o.host) || len(o.host) > 253 {
+		if !isDNSName(o.host) {
 			return fmt.Errorf("%s is not a DNS name; want one such as ops.example.com, without a "+
 				"scheme or a port, and in Punycode", cli.Shown(args[0]))
 		}
 	}
 	return cmp.Or(o.checkStandby(), o.check())
 }
+
+func isDNSName(host string) bool { return dnsName.MatchString(host) && len(host) <= 253 }
 
 func cleanHost(given string) string {
 	return strings.TrimSuffix(strings.ToLower(strings.TrimSpace(given)), ".")

@@ -52,6 +52,8 @@ type settings struct {
 	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.
 	PlainBackup bool `json:"plain_backup,omitempty"`
 
+	// Self says that `node --setup` has made the files. Package shell reads it too.
+	Self bool `json:"self,omitempty"`
 	// Founded says that this server has had data, so that an empty directory means a lost disk.
 	Founded bool `json:"founded,omitempty"`
 	// Shards and Timing are those with which this server has founded its cluster.

@@ -117,6 +117,9 @@ func (s *setup) inspect() (err error) {
 	if s.old, err = readSettings(s.settingsFile()); err != nil {
 		return err
 	}
+	if s.old != nil && s.old.Self {
+		return fmt.Errorf("%s is from `node --setup`; give your flags to that command", s.config)
+	}
 	state, err := store.InspectTarget(s.data, store.Options{})
 	if err != nil {
 		return err

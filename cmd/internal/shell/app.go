@@ -43,6 +43,8 @@ type App struct {
 	Out, Err io.Writer
 	Level    string
 	Workers  hook.Process // nil without --workers
+
+	Serving func() // if not nil, the command node calls it once the node serves
 }
 
 func (a *App) Logger(c *cobra.Command) (*slog.Logger, error) {

@@ -11,6 +11,7 @@ import (
 const (
 	ServerEnv = "RINGFENCE_SERVER" // the default of --server
 	TLSEnv    = local.TLSEnv       // the default of --tls
+	NameEnv   = "RINGFENCE_NAME"   // the DNS name of a node with --setup
 	TokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
 	LoginEnv  = "RINGFENCE_LOGIN"  // a token from `token create`, in place of `login`
 )

@@ -64,6 +64,9 @@ func FindLogin(c *cobra.Command, l Login, saved Saved) (Login, error) {
 		}
 		return l.with(text, []string{t.Addr}, isNamed, LoginEnv), nil
 	}
+	if l.TLS == "" && Setting(ServerEnv) == imageServer && slices.Contains(l.Servers, imageServer) {
+		l.TLS = findImageTLS()
+	}
 	if isNamed || l.TLS != "" {
 		return l, nil
 	}
@@ -115,6 +118,23 @@ func readServerFile() (Login, bool) {
 		return Login{}, false
 	}
 	return Login{Servers: []string{f.Server}, TLS: f.TLS}, key.Close() == nil
+}
+
+// The image has this value of ServerEnv, and this volume.
+const (
+	imageServer = "127.0.0.1:7420"
+	imageVolume = "/var/lib/ringfence"
+)
+
+// findImageTLS returns the certificates of a container that has set itself up, or "". The image
+// cannot name them in TLSEnv, because it also runs nodes without TLS.
+func findImageTLS() string {
+	var settings struct{ Self bool }
+	b, err := os.ReadFile(filepath.Join(imageVolume, "setup.json"))
+	if err != nil || json.Unmarshal(b, &settings) != nil || !settings.Self {
+		return ""
+	}
+	return filepath.Join(imageVolume, "tls")
 }
 
 // ReachesByDefault reports whether a command without flags, in this directory, connects to addr.

@@ -106,6 +106,7 @@ spec:
       #       capabilities: {drop: [ALL]} # RESTORE
       #     volumeMounts: # RESTORE
       #       - {name: data, mountPath: /var/lib/ringfence} # RESTORE
+      #       - {name: tmp, mountPath: /tmp} # RESTORE
       #       # - {name: tls, mountPath: /tls, readOnly: true} # RESTORE # TLS
       containers:
         - name: ringfence
@@ -165,8 +166,11 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/ringfence}
+            - {name: tmp, mountPath: /tmp}
             # - {name: tls, mountPath: /tls, readOnly: true} # TLS
-      # volumes: [{name: tls, secret: {secretName: ringfence-tls}}] # TLS
+      volumes:
+        - {name: tmp, emptyDir: {}} # for imports, and for copying and verifying backups
+        # - {name: tls, secret: {secretName: ringfence-tls}} # TLS
   volumeClaimTemplates:
     - metadata:
         name: data

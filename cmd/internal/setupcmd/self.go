@@ -1,0 +1,267 @@
+package setupcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/ringfence/ringfence/cmd/internal/address"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/store"
+)
+
+const (
+	selfWeb  = ":7423" // the image's user may not bind 443 under every engine
+	selfTime = 5 * time.Minute
+)
+
+// NewNode returns the command node with the flag --setup, which the image uses.
+func NewNode(a *shell.App) *cobra.Command {
+	c := nodecmd.NewNode(a)
+	dir := c.Flags().String("setup", "", "for containers: found a cluster with TLS and tokens in "+
+		"this `directory` at the first start, and run it; "+shell.NameEnv+" is its DNS name")
+
+	runNode := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if !c.Flags().Changed("setup") {
+			return runNode(c, args)
+		} else if *dir == "" {
+			return shell.Usagef(c, "--setup is empty: want a directory")
+		}
+
+		log, err := a.Logger(c)
+		if err != nil {
+			return err
+		}
+		s := selfSetup{&setup{app: a, log: log}, c.Flags()}
+		if err := s.prepare(c.Context(), *dir); errors.Is(err, fs.ErrPermission) {
+			return fmt.Errorf("cannot set the node up: %w; it runs as user %d, so run `chown -R "+
+				"%[2]d` on the directory that is mounted there", err, os.Getuid())
+		} else if err != nil {
+			return fmt.Errorf("cannot set the node up: %w", err)
+		}
+		return runNode(c, args)
+	}
+	return c
+}
+
+// selfSetup is one start of a node with --setup. It stores no flags except the name: a container's
+// definition is the one place for them, and a stored flag could not be taken back there.
+type selfSetup struct {
+	*setup
+	node *pflag.FlagSet
+}
+
+func (s selfSetup) given(flag string) string { return s.node.Lookup(flag).Value.String() }
+
+// hasTokenFile also counts a file that cannot be read, which is the node's to report.
+func (s selfSetup) hasTokenFile() bool {
+	_, err := os.Lstat(s.given("admin-token-file"))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
+// prepare makes what the directory lacks, and completes the node's flags.
+func (s selfSetup) prepare(ctx context.Context, dir string) (err error) {
+	if s.machine, s.layout, err = openMachine(dir); err != nil {
+		return err
+	}
+	if err := s.machine.makeDirs(s.layout); err != nil {
+		return err
+	}
+	// A second container on the volume would replace the CA of a cluster that is being founded.
+	unlock, err := lockDir(s.config)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+
+	if isOwn, err := s.inspectVolume(); err != nil || !isOwn {
+		return err
+	}
+	if err := cmp.Or(s.readName(), s.readFlags()); err != nil {
+		return err
+	}
+	if !s.Founded {
+		if err := s.create(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.save(); err != nil {
+		return err
+	}
+
+	s.app.Serving = s.printLogin
+	return s.completeFlags()
+}
+
+// inspectVolume reports false for a node that runs with its flags alone, as in the image of 0.5.0.
+// That needs --admin-token-file, or one that was asked to be safe would run open to everybody.
+func (s selfSetup) inspectVolume() (isOwn bool, err error) {
+	if s.old, err = readSettings(s.settingsFile()); err != nil {
+		return false, err
+	}
+	isOwn = s.old != nil && s.old.Self
+	if !isOwn && s.hasTokenFile() {
+		return false, nil
+	}
+
+	state, err := store.InspectTarget(s.data, store.Options{})
+	if err != nil {
+		return false, err
+	}
+	s.hasData = state == store.TargetUsed
+	hasKeys := s.old != nil || exists(s.tlsDir()) || exists(s.tokenFile())
+
+	switch {
+	case state == store.TargetUnfinished:
+		return false, fmt.Errorf("the restore into %s was interrupted; repeat it first", s.data)
+	case isOwn && s.old.Founded && !s.hasData:
+		return false, fmt.Errorf("%s is empty, but had a cluster; `restore` into it, or use a new "+
+			"volume for a new cluster", s.data)
+	case isOwn:
+		s.settings = *s.old
+		return true, nil
+	case (s.hasData || s.hasOtherData()) && s.given("admin-token-file") != "":
+		return false, nil
+	case hasKeys || s.hasOtherData() || s.hasData && !s.isRestored():
+		return false, fmt.Errorf("%s has data or keys that are not from --setup; start the node "+
+			"with the flags that it had, or use a new volume", s.config)
+	}
+
+	s.restored = s.hasData
+	s.settings = settings{Format: settingsFormat, Self: true, Flags: map[string]string{}}
+	return true, nil
+}
+
+// hasOtherData reports whether a node has used the volume with another --data. An empty cluster
+// beside that would look like the loss of all data.
+func (s selfSetup) hasOtherData() bool {
+	below, _ := fs.Glob(os.DirFS(s.config), "*/FORMAT") // the pattern is valid
+	return !s.hasData && (len(below) > 0 || exists(filepath.Join(s.config, "FORMAT")))
+}
+
+// readName keeps the last name if none is given.
+func (s selfSetup) readName() error {
+	name := cmp.Or(s.given("console-host"), shell.Setting(shell.NameEnv), s.name(), "localhost")
+	if s.host = cleanHost(name); !isDNSName(s.host) {
+		return fmt.Errorf("%s is not a DNS name; set %s to one such as ops.example.com, without a "+
+			"scheme or a port", cli.Shown(name), shell.NameEnv)
+	}
+
+	if s.Founded && s.name() != s.host {
+		s.warn("the name changes from %s to %s; deploy the Workers again for their new addresses; "+
+			"older tokens work while %[1]s leads here, or with `login --server`", s.name(), s.host)
+	}
+	s.Flags["console-host"] = s.host
+	return nil
+}
+
+func (s selfSetup) readFlags() (err error) {
+	for _, flag := range []string{"join", "bootstrap-expect", "replicas"} {
+		if s.node.Changed(flag) {
+			return fmt.Errorf("--setup founds a cluster by itself; leave --%s out", flag)
+		}
+	}
+	for flag, own := range map[string]string{"data": s.data, "tls": s.tlsDir()} {
+		if path, _ := filepath.Abs(s.given(flag)); s.given(flag) != "" && path != own {
+			return fmt.Errorf("--setup has %s for --%s; do not set that to %s", own, flag, path)
+		}
+	}
+
+	s.Listen = defaultListen
+	if s.node.Changed("listen") {
+		s.Listen = s.given("listen")
+	}
+	s.timeout = selfTime
+	s.timing = s.given("timing")
+	s.backupURL = s.given("backup")
+	s.shards, err = s.node.GetInt("shards")
+	s.shards = cmp.Or(s.shards, defaultShards)
+	return err
+}
+
+// create writes setup.json first, so that the start after a kill knows the other files as its own.
+func (s selfSetup) create(ctx context.Context) error {
+	if s.backupURL != "" {
+		if err := s.checkBucket(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.save(); err != nil {
+		return err
+	}
+	if err := s.createKeys(ctx); err != nil {
+		return err
+	}
+	if s.founds() {
+		if err := s.found(ctx); err != nil {
+			return err
+		}
+	}
+
+	s.Founded = true
+	return nil
+}
+
+// completeFlags gives setup's values to the flags that the command line lacks.
+func (s selfSetup) completeFlags() (err error) {
+	flags := map[string]string{"data": s.data, "no-bootstrap": "true", "listen": s.Listen,
+		"http": s.formatHTTP(), "web": selfWeb, "console-host": s.host, "tls": s.tlsDir(),
+		"tls-renew": "true"}
+	if host, _ := splitAddr(s.Listen); isWildcard(host) {
+		flags["advertise-listen"] = cmp.Or(address.Choose(nil), "127.0.0.1")
+	}
+	if hook.Workers != nil && (!s.node.Changed("workers") || s.given("workers") == "true") {
+		flags["workers"] = "true"
+		flags["fetch-allow"] = "public"
+		flags["proxy-headers"] = "none"
+	}
+	if s.backupURL != "" {
+		flags["backup-key-file"] = s.keyFile()
+	}
+	for name, value := range flags {
+		if !s.node.Changed(name) {
+			err = errors.Join(err, s.node.Set(name, value))
+		}
+	}
+
+	if err != nil || s.hasTokenFile() {
+		return err
+	} else if _, isSet := os.LookupEnv(shell.TokenEnv); isSet {
+		return s.node.Set("admin-token-file", "")
+	}
+	return s.node.Set("admin-token-file", s.tokenFile())
+}
+
+// printLogin runs once the node serves, so the line works at once, and a start that fails does not
+// use it up.
+func (s selfSetup) printLogin() {
+	if s.restored {
+		s.say("\nThe cluster has a new CA, so everybody needs a new token from `token create`."+
+			"\n%s is new too: keep a copy if the backup uses it.", s.keyFile())
+	}
+	if s.Login == "" {
+		return
+	}
+
+	_, port := splitAddr(s.Listen)
+	s.say("\nRun this in your project. It makes you an admin for %d days, and is shown only once:"+
+		"\n  %s login %s\nIf you reach the node at another address than %s, add --server HOST:PORT.",
+		loginDays, s.app.Name, s.Login, joinAddr(s.host, port))
+
+	s.Login = ""
+	if err := s.save(); err != nil {
+		s.warn("the next start shows the token again: %v", err)
+	}
+}

@@ -1,0 +1,66 @@
+//go:build slow
+
+package setupcmd_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+)
+
+// The step containers runs the nodes of --setup. These tests have the starts that fail.
+
+func (s *server) setUpItself(args ...string) cmdtest.Outcome {
+	return cmdtest.Run(s.t, append([]string{"node", "--setup", s.dir, "--listen", s.Listen,
+		"--web", s.Web, "--shards=2", "--timing=slow"}, args...)...)
+}
+
+func TestSelfSetupLeavesTheFilesOfOthersAlone(t *testing.T) {
+	for _, name := range []string{"tls/ca.key", "node/mine", "FORMAT", "data/FORMAT"} {
+		s := newServer(t)
+		check(t, os.MkdirAll(filepath.Dir(s.path(name)), 0o700))
+		check(t, os.WriteFile(s.path(name), nil, 0o600))
+
+		unchanged := s.keepFiles()
+		fails(t, s.setUpItself(), "not from --setup")
+		unchanged()
+	}
+}
+
+func TestSelfSetupRefusesWrongSettingsBeforeItWrites(t *testing.T) {
+	s := newServer(t)
+	check(t, os.MkdirAll(s.dir, 0o700))
+	defer s.keepFiles()()
+
+	fails(t, s.setUpItself("--join", s.Gossip), "leave --join out")
+	fails(t, s.setUpItself("--data", t.TempDir()), "for --data")
+	t.Setenv(shell.NameEnv, "https://localhost")
+	fails(t, s.setUpItself(), "not a DNS name")
+}
+
+func TestSelfSetupKeepsItsLoginUntilTheNodeServes(t *testing.T) {
+	s := newServer(t)
+	fails(t, s.setUpItself("--move-pause=0"), "--move-pause")
+	authority := s.read("tls/ca.crt")
+
+	// So a kill leaves it, just after the data has appeared.
+	early := strings.Replace(s.read("setup.json"), `"founded": true`, `"founded": false`, 1)
+	check(t, os.WriteFile(s.path("setup.json"), []byte(early), 0o600))
+	s.node = cmdtest.Start(t, cmdtest.Command(t.Context(), "node", "--setup", s.dir,
+		"--listen", s.Listen, "--web", s.Web), nil)
+	s.node.AwaitLine(t, "Run this in your project")
+	if s.read("tls/ca.crt") != authority {
+		t.Error("the second start has replaced the CA")
+	}
+}
+
+func TestSelfSetupFoundsNoSecondCluster(t *testing.T) {
+	s := newServer(t)
+	fails(t, s.setUpItself("--move-pause=0"), "--move-pause")
+	check(t, os.RemoveAll(s.path("node")))
+	fails(t, s.setUpItself(), "had a cluster")
+}
