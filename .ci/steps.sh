@@ -419,6 +419,21 @@ step_shells() {
   run_own_tests
 }
 
+step_containers() {
+  local programs=$PWD/.cache/containers old
+  local packages=(podman runc netavark aardvark-dns iptables iproute2 curl jq)
+  need "dpkg -s ${packages[*]}" "${packages[@]}"
+  need_conda docker-compose docker-compose
+  need_conda traefik traefik
+  need_conda kubectl kubernetes-client
+  need_node26
+
+  old=$(checkout 5f5b2c66)
+  go build -o "$programs/new" ./cmd/ringfence
+  go build -C "$old" -buildvcs=false -o "$programs/0.5.0" ./cmd/ringfence
+  .ci/containers/check "$programs/new" "$programs/0.5.0"
+}
+
 step_deploy() {
   need_promtool
   need 'command -v systemd-analyze' systemd

@@ -140,13 +140,13 @@ func TestKubernetes(t *testing.T) {
 	}
 }
 
-// podWith runs the command of README.md that turns on the lines with a mark.
+// podWith runs the command of containers.md that turns on the lines with a mark.
 func podWith(t *testing.T, mark string) corev1.PodSpec {
 	t.Helper()
 	script := regexp.MustCompile("sed -i ('/# " + mark + "[^']+') kubernetes.yaml").
-		FindStringSubmatch(read(t, files+"README.md"))
+		FindStringSubmatch(read(t, files+page))
 	if script == nil {
-		t.Fatalf("README.md has no command for %s", mark)
+		t.Fatalf("containers.md has no command for %s", mark)
 	}
 	out, err := exec.Command("sed", strings.Trim(script[1], "'"), files+"kubernetes.yaml").Output()
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 const (
 	root  = "../.."
 	files = root + "/cmd/ringfence/deploy/"
+	page  = "../../docs/containers.md" // from files
 
 	tokenFile = "/etc/ringfence/token"
 )
@@ -79,20 +80,20 @@ func checkGrace(t *testing.T, where string, grace time.Duration) {
 	}
 }
 
-// TestREADME: the commands for Docker have flags that exist, and leave a node enough time.
-func TestREADME(t *testing.T) {
-	text := strings.ReplaceAll(read(t, files+"README.md"), "\\\n", "")
+// TestPage: the commands for Docker have flags that exist, and leave a node enough time.
+func TestPage(t *testing.T) {
+	text := strings.ReplaceAll(read(t, files+page), "\\\n", "")
 	nodes := regexp.MustCompile(
 		`(?m)^    docker run .*--stop-timeout=(\d+) .* (node --data.*)$`).FindAllStringSubmatch(text, -1)
 	if len(nodes) == 0 {
-		t.Fatal("README.md starts no node with Docker")
+		t.Fatal("containers.md starts no node with Docker")
 	}
 	for _, m := range nodes {
 		grace, err := time.ParseDuration(m[1] + "s")
 		if err != nil {
 			t.Fatal(err)
 		}
-		checkGrace(t, "README.md", grace)
+		checkGrace(t, "containers.md", grace)
 		checkArgs(t, strings.Fields(m[2]))
 	}
 }

@@ -9,7 +9,7 @@ import (
 // Without a token, a node trusts a proxy on its machine.
 func TestEveryDeploymentHasAToken(t *testing.T) {
 	withToken := regexp.MustCompile(`node\W+--data=.*--admin-token-file=` + tokenFile)
-	for _, name := range []string{"Dockerfile", "ringfence.service", "README.md"} {
+	for _, name := range []string{"Dockerfile", "ringfence.service", page} {
 		text := strings.ReplaceAll(read(t, files+name), "\\\n", "")
 		if !withToken.MatchString(text) {
 			t.Errorf("%s starts a node without %s", name, tokenFile)
@@ -19,9 +19,9 @@ func TestEveryDeploymentHasAToken(t *testing.T) {
 	for _, e := range set.Spec.Template.Spec.Containers[0].Env {
 		if e.Name == "RINGFENCE_TOKEN" {
 			secret := e.ValueFrom.SecretKeyRef
-			if !strings.Contains(read(t, files+"README.md"),
+			if !strings.Contains(read(t, files+page),
 				"create secret generic "+secret.Name+" --from-file="+secret.Key+"\n") {
-				t.Errorf("README.md does not make the secret %v", secret)
+				t.Errorf("containers.md does not make the secret %v", secret)
 			}
 			return
 		}

@@ -128,7 +128,7 @@ func TestManualOfOneNode(t *testing.T) {
 		[]string{"ringfence call Sheet/berlin Fill 0"},
 		commandsOf(t, "docs/export.md", "ringfence"),
 		commandsOf(t, "docs/reference.md", "ringfence"),
-		commandsOf(t, "ringfence/deploy/README.md", "ringfence cert issue"),
+		commandsOf(t, "docs/containers.md", "ringfence cert issue"),
 		commandsOf(t, "../transport/web/README.md", "curl"),
 		[]string{"ringfence call Sheet/ada Fill 0"},
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))

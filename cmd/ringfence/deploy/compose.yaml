@@ -1,4 +1,4 @@
-# Three nodes on one machine, for development and tests. README.md has the commands.
+# Three nodes on one machine, for development and tests. cmd/docs/containers.md has the commands.
 name: ringfence
 
 x-node: &node
