@@ -239,7 +239,7 @@ func (s selfSetup) completeFlags() (err error) {
 	if err != nil || s.hasTokenFile() {
 		return err
 	} else if _, isSet := os.LookupEnv(shell.TokenEnv); isSet {
-		return s.node.Set("admin-token-file", "")
+		return cli.UnwrapValue(s.node.Lookup("admin-token-file")).Set("") // users may not do that
 	}
 	return s.node.Set("admin-token-file", s.tokenFile())
 }
