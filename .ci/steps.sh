@@ -306,6 +306,8 @@ step_large() { run_own_tests; }
 
 step_whole() { run_own_tests; }
 
+step_memory() { run_own_tests; }
+
 # The containers have a network of their own, and never see this machine's service manager.
 step_systemd() {
   local root=$cache/trixie programs=$PWD/.cache/systemd old

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -70,7 +71,7 @@ func (c *Config) gossip() (memberlist.NodeAwareTransport, error) {
 
 func (c *Config) store(log *slog.Logger) store.Options {
 	goLimit, total := resources.ReadMemoryLimits()
-	o := sizeStore(runtime.GOMAXPROCS(0), goLimit, total)
+	o := shrinkStore(sizeStore(runtime.GOMAXPROCS(0), goLimit, total), memory.ReadLimits())
 	if c.Machine != nil {
 		o = c.Machine.Store
 	}

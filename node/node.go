@@ -41,6 +41,7 @@ import (
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -147,6 +148,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	if cfg.Machine == nil {
 		resources.SetTempDir(cfg.Data)
 		opts.TempDir, opts.LargeEvent = cfg.Data, garbage.Restrain
+		opts.Memory = memory.ReadLimits()
 	}
 	if cfg.From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }

@@ -3,6 +3,7 @@ package node
 import (
 	"math"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store"
 )
 
@@ -31,4 +32,14 @@ func sizeStore(cpus int, goLimit, total int64) store.Options {
 	cache = min(max(cache, leastStoreCache), mostStoreCache)
 	compactions := min(cpus/2, int(cache/cachePerCompaction), mostCompactions)
 	return store.Options{CacheBytes: cache, Compactions: max(compactions, leastCompactions)}
+}
+
+// shrinkStore fits the cache and the memtables into a small node. Up to four memtables exist.
+func shrinkStore(o store.Options, l memory.Limits) store.Options {
+	const usualMemTable, leastMemTable, leastCache = 32 << 20, 8 << 20, 16 << 20
+	if l.IsSmall() {
+		o.CacheBytes = l.Pool(o.CacheBytes, leastCache)
+		o.MemTableBytes = uint64(l.Pool(usualMemTable, leastMemTable))
+	}
+	return o
 }

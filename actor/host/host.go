@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -122,6 +123,8 @@ type Options struct {
 	HeldBytes  int
 	CacheBytes int   // bytes of stored values kept in memory per activation; default 64 KiB
 	MaxBytes   int64 // bytes of all unanswered calls of the node; default 512 MiB
+	// Memory, if not zero, lowers MaxBytes on a small node: see callRoom.
+	Memory memory.Limits
 	// With more activations than MaxActivations, idle ones are dropped early. Default 200,000.
 	MaxActivations int
 	Tick           time.Duration // time between two searches for idle activations; default 1 s
@@ -422,7 +425,7 @@ func (cl *class) isQuiet(method string) bool {
 
 // charge counts the bytes of a call until it is answered.
 func (h *Host) charge(r *run) (*run, *actor.Error) {
-	if n := h.bytes.Add(int64(r.Bytes)); n > h.opts.MaxBytes {
+	if n := h.bytes.Add(int64(r.Bytes)); n > h.opts.callRoom(r.Bytes, r.Awaited) {
 		h.bytes.Add(-int64(r.Bytes))
 		return nil, overloaded(r.Object, textBytes)
 	}

@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/internal/memory"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/ring/memory"
 )
 
 func newBudget(cfg Config) *budget.Budget {

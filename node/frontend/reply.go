@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -91,7 +92,8 @@ func (s *session) sendLater(r lateReply) {
 func (s *session) keep(r lateReply) (first, ok bool) {
 	s.late.mu.Lock()
 	defer s.late.mu.Unlock()
-	if s.late.bytes+r.size() > lateMax || s.f.late.Load()+r.size() > lateMaxNode {
+	if s.late.bytes+r.size() > lateMax ||
+		s.f.late.Load()+r.size() > memory.Pool(lateMaxNode, 4*transport.MaxCallBody) {
 		return false, false
 	}
 	s.late.bytes += r.size()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store/replica"
 )
 
@@ -96,7 +97,8 @@ func (w *waitQueues) deliver(d *delivery, lane *host.Lane) {
 			return
 		}
 	}
-	if w.count.Load() >= waitMax || w.bytes.Load()+int64(len(d.event.Arg)) > waitBytes {
+	room := memory.Pool(waitBytes, waitBytes/2) // the largest call fits
+	if w.count.Load() >= waitMax || w.bytes.Load()+int64(len(d.event.Arg)) > room {
 		q.mu.Unlock()
 		d.refuse("the shard has no owner yet, and too many calls wait for one")
 		return

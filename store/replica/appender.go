@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"fmt"
+	"math"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
 )
@@ -22,6 +24,7 @@ type appender struct {
 	engine *store.Engine
 	inbox  *inbox
 	synced func(time.Duration) // may be nil
+	full   int                 // the bytes at which a batch takes no further job
 	staged []appendJob         // driver's goroutine only
 
 	unsynced bool // worker only: entries, terms or votes are written and not yet synced
@@ -52,7 +55,16 @@ func (a *appender) writing() time.Duration {
 
 func newAppender(e *store.Engine, b *inbox, synced func(time.Duration)) *appender {
 	return &appender{engine: e, inbox: b, synced: synced, born: time.Now(),
-		wake: make(chan struct{}, 1)}
+		full: fullBatchSize(memory.ReadLimits()), wake: make(chan struct{}, 1)}
+}
+
+// fullBatchSize limits batches on a small node, at the price of more fsyncs. A batch takes several
+// times its size in buffers, and Pebble keeps one above half a memtable until it is flushed.
+func fullBatchSize(l memory.Limits) int {
+	if !l.IsSmall() {
+		return math.MaxInt
+	}
+	return int(l.Pool(16<<20, 1<<20))
 }
 
 // add queues a job on the driver's goroutine. submit passes the queued jobs to the worker.
@@ -105,10 +117,11 @@ func (a *appender) run() {
 		jobs, a.pending = a.pending, jobs[:0]
 		stopped := a.stopped
 		a.mu.Unlock()
-		if len(jobs) > 0 {
-			a.write(batch, jobs)
-			a.inbox.appended(jobs)
-			clear(jobs)
+		for rest := jobs; len(rest) > 0; {
+			n := a.write(batch, rest)
+			a.inbox.appended(rest[:n])
+			clear(rest[:n])
+			rest = rest[n:]
 		}
 		if stopped {
 			return
@@ -166,8 +179,8 @@ func (j *appendJob) stageApply(batch *store.Batch) (err error) {
 // write makes jobs durable, in order. A response to another replica promises that entries, term and
 // vote are on disk. The commit index may be lost, because it is learned again. So an fsync is
 // needed only if a response leaves while such data is not synced. A message that only brings a new
-// commit index costs none.
-func (a *appender) write(batch *store.Batch, jobs []appendJob) {
+// commit index costs none. It stops at a full batch, and returns how many jobs it has written.
+func (a *appender) write(batch *store.Batch, jobs []appendJob) int {
 	began := time.Now()
 	a.began.Store(int64(began.Sub(a.born)))
 	defer a.began.Store(0)
@@ -182,6 +195,10 @@ func (a *appender) write(batch *store.Batch, jobs []appendJob) {
 		changes = changes || j.sync
 		for _, e := range j.msg.GetEntries() {
 			a.bytes += len(e.GetData())
+		}
+		if batch.Len() >= a.full {
+			jobs = jobs[:i+1]
+			break
 		}
 	}
 	sync := a.unsynced && responds || changes
@@ -203,6 +220,7 @@ func (a *appender) write(batch *store.Batch, jobs []appendJob) {
 		a.unsynced, a.bytes = false, 0
 		a.syncs.Add(1)
 	}
+	return len(jobs)
 }
 
 // vital reports whether the job writes entries, a snapshot, or a term or vote that differs from the

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/store/replica/internal/pace"
 )
 
@@ -149,6 +150,7 @@ func (d *Driver) checkPacing(o *outgoing) {
 	n, ok := d.cfg.Network.(PacedNetwork)
 	if paced := ok && n.Paces(o.to); paced != o.paced {
 		o.paced = paced
+		o.sender.Pool = memory.Pool
 		o.sender.Reset()
 	}
 }

@@ -34,3 +34,24 @@ func TestLargeEntriesStayInMemoryUntilTheyAreApplied(t *testing.T) {
 		t.Errorf("%d entries are in memory, and 2 are not applied", len(l.tail))
 	}
 }
+
+func TestSmallNodeKeepsNoLargeEntryOfAnIdleGroup(t *testing.T) {
+	e := openEngine(t, vfs.NewMem())
+	l, err := CreateLog(e, 1, 1, []ring.ReplicaID{1})
+	noErr(t, err)
+	l.memory.Cgroup = 512 << 20
+	l.noteApplied(bootIndex)
+
+	const index, size = bootIndex + 1, 5 << 20
+	stageAndCommit(t, l, e, nil, []*raftpb.Entry{logEntry(index, 1, make([]byte, size))})
+	if len(l.tail) != 1 {
+		t.Error("the entry has left memory before it is applied")
+	}
+
+	l.noteApplied(index)
+	entries, err := l.Entries(index, index+1, 2*size)
+	noErr(t, err)
+	if got := len(entries[0].GetData()); l.tailSize != 0 || got != size {
+		t.Errorf("%d bytes are in memory, and %d are read", l.tailSize, got)
+	}
+}

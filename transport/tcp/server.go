@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -108,7 +109,7 @@ func NewServer(cfg ServerConfig) *Server {
 		cfg.IdleTimeout = IdleTimeout
 	}
 	if cfg.BodyBytes == 0 {
-		cfg.BodyBytes = BodyBytes
+		cfg.BodyBytes = int(memory.Pool(BodyBytes, 2*transport.MaxCallBody))
 	}
 	return &Server{
 		cfg:     cfg,

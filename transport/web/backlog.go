@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -46,7 +47,8 @@ type backlog struct {
 }
 
 func newBacklog() *backlog {
-	return &backlog{each: maxBehind, all: maxWaiting, waiting: map[*socket]struct{}{},
+	return &backlog{each: maxBehind, all: int(memory.Pool(maxWaiting, maxBehind)),
+		waiting: map[*socket]struct{}{},
 		readers: map[*subscription.Action]int{}}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -102,7 +103,8 @@ func NewHandler(c Config) (http.Handler, error) {
 		}
 		return accepted{s, answer.Header}, nil
 	}
-	h := &handler{Config: c, gate: g, budget: budget{most: maxHeld}, open: open,
+	held := memory.Pool(maxHeld, maxHeld/4) // the largest argument and result fit
+	h := &handler{Config: c, gate: g, budget: budget{most: held}, open: open,
 		sockets: newSockets(c.Pages), openAPI: openAPI,
 		edge: edge.Filter{Proxies: c.TrustedProxies, ProxyHeaders: c.ProxyHeaders,
 			Logger: c.Logger}}

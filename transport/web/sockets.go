@@ -8,6 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/ring/memory"
 )
 
 // maxSockets is how many WebSockets a port holds. Each takes a file descriptor and some 10 KiB.
@@ -29,7 +30,8 @@ type sockets struct {
 }
 
 func newSockets(pages http.Handler) *sockets {
-	return &sockets{backlog: newBacklog(), ahead: budget{most: maxAllAhead}, every: pingEvery,
+	ahead := memory.Pool(maxAllAhead, maxAllAhead/4) // two of the largest messages fit
+	return &sockets{backlog: newBacklog(), ahead: budget{most: ahead}, every: pingEvery,
 		most: maxSockets, open: map[*socket]struct{}{}, servers: map[*http.Server]bool{},
 		meter: noMeter{}, uploads: uploads{account: openAccount(pages)}}
 }

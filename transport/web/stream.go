@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/ring/memory"
 )
 
 // In HTTP/2 many requests share a connection, so its limits do not bound them: a client can stall
@@ -84,7 +86,7 @@ func (s *stream) charge(bytes int64) bool {
 	if bytes == 0 && s.charged.Load() == 0 {
 		return true
 	}
-	return s.conn.l.unread.Add(bytes-s.charged.Swap(bytes)) <= maxUnread
+	return s.conn.l.unread.Add(bytes-s.charged.Swap(bytes)) <= memory.Pool(maxUnread, maxUnread/2)
 }
 
 func (s *stream) release() {

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
@@ -43,7 +44,8 @@ func openAccount(pages http.Handler) handshake.Account {
 	if b, ok := pages.(handshake.Budget); ok {
 		return b.OpenAccount()
 	}
-	return &fixedAccount{maxUploads}
+	// The largest message fits four times, which it needs to be received and sent on.
+	return &fixedAccount{int(memory.Pool(maxUploads, maxUploads/4))}
 }
 
 // fixedAccount shares its room with nobody. The lock of uploads guards it.

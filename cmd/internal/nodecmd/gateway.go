@@ -1,8 +1,6 @@
 package nodecmd
 
 import (
-	"os"
-	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -56,9 +54,7 @@ health probes and metrics.`,
 		if err := workers.check(c); err != nil {
 			return err
 		}
-		if os.Getenv("GOGC") == "" {
-			debug.SetGCPercent(gcPercent)
-		}
+		tuneCollector(c.Context(), workers.on)
 		defer exportSpans(log, workers.secrets)()
 		web.tls = f.TLS
 		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {

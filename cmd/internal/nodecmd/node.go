@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -150,9 +149,7 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 
 func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	cfg := f.cfg
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
-	}
+	tuneCollector(c.Context(), a.Workers != nil)
 	stopped := make(chan struct{})
 	defer close(stopped)
 	context.AfterFunc(c.Context(), func() {

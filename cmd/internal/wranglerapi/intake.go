@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/ringfence/ringfence/ring/memory"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -31,7 +32,8 @@ type intake struct {
 }
 
 func newIntake() *intake {
-	return &intake{semaphore.NewWeighted(intakeBytes), semaphore.NewWeighted(1)}
+	room := memory.Pool(intakeBytes, maxForm)
+	return &intake{semaphore.NewWeighted(room), semaphore.NewWeighted(1)}
 }
 
 func (q *request) awaitRoom(room *semaphore.Weighted, weight int64) error {

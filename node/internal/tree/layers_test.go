@@ -18,12 +18,13 @@ var layers = []struct {
 	{"the transport knows neither storage nor the host",
 		"transport/... -transport/web/worker",
 		"transport/... ring ring/sleep ring/turns actor actor/codec/... actor/host/index " +
-			"actor/tracing"},
+			"actor/tracing ring/memory"},
 	{"storage knows no classes, and opens no connection to a node",
-		"store/...", "store/... ring ring/decode ring/sleep ring/turns transport transport/saved"},
+		"store/...", "store/... ring ring/decode ring/memory ring/sleep ring/turns transport " +
+			"transport/saved"},
 	{"objects see only the interface of a shard, and no node",
 		"actor/... transport/web/worker -actor/examples/...",
-		"actor/... ring ring/decode ring/sleep ring/turns store/shard transport " +
+		"actor/... ring ring/decode ring/memory ring/sleep ring/turns store/shard transport " +
 			"transport/subscription transport/web/..."},
 	{"the host knows no SQL, JavaScript, flows or stores",
 		"actor/host/...", "... -actor/sqlite/... -actor/js/... -actor/flow/... -actor/stores/..."},

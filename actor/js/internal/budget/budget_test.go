@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/internal/memory"
+	"github.com/ringfence/ringfence/ring/memory"
 )
 
 const mib = 1 << 20
@@ -146,20 +146,6 @@ func TestDefaultFollowsTheLowestLimit(t *testing.T) {
 		256:  limitsOf(0, 512, 9000),
 	} {
 		if got := Default(l, 128*mib) / mib; got != want {
-			t.Errorf("%+v: %d MiB, want %d", l, got, want)
-		}
-	}
-}
-
-func TestGarbageLeavesRoomForIsolates(t *testing.T) {
-	f := footprint{isolates: 200 * mib, outside: 300 * mib, live: 100 * mib}
-	for want, l := range map[int64]memory.Limits{
-		900: limitsOf(0, 1500, 9000),
-		500: limitsOf(700, 0, 9000),
-		157: limitsOf(0, 400, 9000), // never so low that the collector runs all the time
-		120: limitsOf(120, 0, 0),    // never above GOMEMLIMIT
-	} {
-		if got := chooseGoLimit(l, f) / mib; got != want {
 			t.Errorf("%+v: %d MiB, want %d", l, got, want)
 		}
 	}

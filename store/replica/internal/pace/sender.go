@@ -12,6 +12,8 @@ const (
 	// maxBacklog bounds the bytes that wait for one node. The last third is for groups of which
 	// nothing waits yet.
 	maxBacklog = 96 << 20
+	// leastBacklog is that bound on the smallest node. The largest entry fits.
+	leastBacklog = 24 << 20
 	// passBytes of small appends may pass a full window between two turns of the lines.
 	passBytes = 16 << 10
 )
@@ -33,6 +35,9 @@ type Piece struct {
 
 // Sender paces the appends to one node. The zero value is ready.
 type Sender struct {
+	// Pool, if not nil, fits the backlog into the memory of the node.
+	Pool func(usual, least int64) int64
+
 	lines   map[ring.GroupID]*line
 	order   turns.Order[ring.GroupID]
 	backlog int64
@@ -123,11 +128,16 @@ func (s *Sender) Pass(g ring.GroupID, size int64) bool {
 // Admit reports whether an append may wait. After one refusal it refuses the group's appends until
 // its line is sent. Then the follower rejects one append, and Raft continues from the gap.
 func (s *Sender) Admit(g ring.GroupID, size int64) bool {
+	room := int64(maxBacklog)
+	if s.Pool != nil {
+		room = s.Pool(maxBacklog, leastBacklog)
+	}
+
 	l := s.lines[g]
 	if l == nil || l.backlog == 0 {
-		return s.backlog+size <= maxBacklog
+		return s.backlog+size <= room
 	}
-	l.broken = l.broken || s.backlog+size > maxBacklog/3*2
+	l.broken = l.broken || s.backlog+size > room/3*2
 	return !l.broken
 }
 
@@ -186,7 +196,7 @@ func (s *Sender) Drop(g ring.GroupID) {
 
 // Reset forgets all that waits or is in flight. Call it when the connection has ended.
 func (s *Sender) Reset() {
-	*s = Sender{sent: s.sent, marked: s.sent, acked: s.sent, delivered: s.delivered}
+	*s = Sender{Pool: s.Pool, sent: s.sent, marked: s.sent, acked: s.sent, delivered: s.delivered}
 }
 
 // forgetAcknowledged removes the appends that have arrived or are lost, so that Raft can send

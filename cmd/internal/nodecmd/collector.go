@@ -1,0 +1,20 @@
+package nodecmd
+
+import (
+	"context"
+	"os"
+	"runtime/debug"
+
+	"github.com/ringfence/ringfence/ring/memory"
+)
+
+// tuneCollector lets the heap grow, but not beyond a small container. A process with Workers limits
+// its garbage itself, since the isolates count too.
+func tuneCollector(ctx context.Context, hasWorkers bool) {
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
+	if !hasWorkers && memory.ReadLimits().IsSmall() {
+		go memory.LimitGarbage(ctx, func() int64 { return 0 })
+	}
+}

@@ -1,0 +1,47 @@
+package memory
+
+import "testing"
+
+const mib = 1 << 20
+
+// limitsOf takes sizes in MiB, or 0 for none.
+func limitsOf(goLimit, cgroup, machine int64) Limits {
+	size := func(n int64) int64 {
+		if n == 0 {
+			return NoLimit
+		}
+		return n * mib
+	}
+	return Limits{Go: size(goLimit), Cgroup: size(cgroup), Machine: size(machine)}
+}
+
+func TestPoolsShrinkOnlyWithLittleMemory(t *testing.T) {
+	for l, want := range map[Limits]int64{
+		limitsOf(0, 0, 0):          512,
+		limitsOf(400, 0, 9000):     512,
+		limitsOf(1800, 2048, 9000): 512,
+		limitsOf(0, 2047, 9000):    511,
+		limitsOf(0, 0, 1024):       128,
+		limitsOf(0, 512, 9000):     32,
+		limitsOf(0, 64, 9000):      20,
+	} {
+		if got := l.Pool(512*mib, 20*mib) / mib; got != want {
+			t.Errorf("%+v: %d MiB, want %d", l, got, want)
+		}
+	}
+}
+
+func TestGarbageLeavesRoomForIsolates(t *testing.T) {
+	f := footprint{isolates: 200 * mib, outside: 300 * mib, live: 100 * mib}
+	for want, l := range map[int64]Limits{
+		2100: limitsOf(0, 3000, 9000),
+		750:  limitsOf(0, 1500, 9000),
+		500:  limitsOf(700, 0, 9000),
+		122:  limitsOf(0, 400, 9000), // never so low that the collector runs all the time
+		120:  limitsOf(120, 0, 0),    // never above GOMEMLIMIT
+	} {
+		if got := chooseGoLimit(l, f) / mib; got != want {
+			t.Errorf("%+v: %d MiB, want %d", l, got, want)
+		}
+	}
+}
