@@ -5,6 +5,7 @@ import (
 	"os"
 	"runtime/debug"
 
+	"github.com/ringfence/ringfence/cmd/internal/malloc"
 	"github.com/ringfence/ringfence/ring/memory"
 )
 
@@ -14,7 +15,12 @@ func tuneCollector(ctx context.Context, hasWorkers bool) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
-	if !hasWorkers && memory.ReadLimits().IsSmall() {
+	if !memory.ReadLimits().IsSmall() {
+		return
+	}
+
+	malloc.ReleaseLargeBlocks()
+	if !hasWorkers {
 		go memory.LimitGarbage(ctx, func() int64 { return 0 })
 	}
 }

@@ -42,6 +42,7 @@ func (g *Group) wall() int64 { return g.cfg.Born + g.now.Milliseconds() }
 
 func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 	c := &g.cmd
+	defer func() { clear(c.Writes) }() // or each idle group would keep its last entry in memory
 	if err := shard.DecodeCommand(e.GetData(), c); err != nil {
 		g.halt(fmt.Errorf("entry %d of %s: %w; a version that knows it must run here",
 			e.GetIndex(), g.cfg.Group, err))

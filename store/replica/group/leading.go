@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -263,8 +264,7 @@ func (g *Group) proposeEntry() {
 			buf = shard.AppendWrite(buf, &l.queue[i].writes[j])
 		}
 	}
-	clear(l.queue[:n])
-	l.queue = append(l.queue[:0], l.queue[n:]...)
+	l.queue = slices.Delete(l.queue, 0, n)
 	l.queued -= size
 	l.next += uint64(n)
 	g.proposed++
