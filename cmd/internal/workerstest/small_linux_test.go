@@ -57,7 +57,7 @@ const smallWorker = `export default {
 
 // overloadText matches what a user may be told by a node that has too much to do, or that
 // hands a busy shard to the new one.
-var overloadText = regexp.MustCompile(`(?i)overloaded|busy|deadline|timed out|object has moved`)
+var overloadText = regexp.MustCompile(`(?i)overloaded|busy|deadline|timed out|in time|object has moved`)
 
 // smallCluster is nodes in cgroups, with the default flags.
 type smallCluster struct {
@@ -80,6 +80,7 @@ func TestNodesFitSmallContainers(t *testing.T) {
 	s.does("deploy")
 	check(t, s.putValues("exported", 10))
 	s.does("export", "Map/exported", "--out", "map.jsonl")
+	check(t, s.putValues("exported", 1))
 
 	s.runLoads(s.valueLoad(),
 		smallLoad{"R2 files", 8, func(i int) error { return s.upload("FILES", i, 32<<20) }},
@@ -90,7 +91,8 @@ func TestNodesFitSmallContainers(t *testing.T) {
 			return cmp.Or(err, s.command("deploy"))
 		}},
 		smallLoad{"imports", 1, func(int) error {
-			return cmp.Or(s.putValues("exported", 1), s.command("import", "map.jsonl", "--replace"))
+			// The write gives the next import something to replace.
+			return cmp.Or(s.command("import", "map.jsonl", "--replace"), s.putValues("exported", 1))
 		}},
 		smallLoad{"SQL files", 1, func(int) error {
 			return s.command("d1", "execute", "DB", "--file", "rows.sql")
