@@ -32,6 +32,7 @@ var phrases = []struct {
 	{`replace the disk, start the node with an empty --data and --join`, joinAsNew},
 	{`if that server belongs to this cluster, .* empty --data and --join`, joinStrangers},
 	{`stop the nodes of that cluster, and start them with a new, empty --data`, joinStrangers},
+	{`list only nodes of one cluster`, dropStrangeSeeds},
 	{`either way, remove node`, removeNamed},
 	{`otherwise stop that one, and start the members that still have their data`, evictStrangers},
 	{`^restart the node; if it halts again`, restartNamed},

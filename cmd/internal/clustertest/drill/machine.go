@@ -21,6 +21,7 @@ type machine struct {
 
 	isAway     bool // stopped or paused, and the platform does not start it
 	isStranger bool // started without --join on an empty disk
+	isPicky    bool // its --join leaves out the addresses of strangers
 	isFull     bool
 	isHarmed   bool // its directory was damaged or copied in this step
 

@@ -158,6 +158,13 @@ func evictStrangers(j *judge, s *subject) bool {
 	return startAll(j, s) || hasStopped
 }
 
+func dropStrangeSeeds(j *judge, s *subject) bool {
+	return each(j.named(s), func(m *machine) {
+		m.isPicky = true
+		j.start(m)
+	})
+}
+
 func freeDisks(j *judge, s *subject) bool {
 	named := j.named(s)
 	return each(j.where(func(m *machine) bool { return m.isFull && slices.Contains(named, m) }),

@@ -141,6 +141,10 @@ func (w *world) restart(m *machine) {
 	w.start(m)
 }
 
+func (w *world) hasStrangerAt(addrs local.Addrs) bool {
+	return len(w.where(func(m *machine) bool { return m.isStranger && m.addrs == addrs })) > 0
+}
+
 func (w *world) launch(m *machine) {
 	m.Args = []string{"node", "--data", m.data(), "--listen", m.Listen, "--gossip", m.addrs.Gossip,
 		"--http", m.addrs.HTTP, "--web", m.addrs.Web, "--workers", "--fetch-allow", "none",
@@ -148,7 +152,7 @@ func (w *world) launch(m *machine) {
 		"--scrub-every", "5s", "--backup", w.bucket, "--backup-key-file", w.keyFile,
 		"--log-level", "info"}
 	for _, other := range w.machines {
-		if other != m && !m.isStranger {
+		if other != m && !m.isStranger && !(m.isPicky && w.hasStrangerAt(other.addrs)) {
 			m.Args = append(m.Args, "--join", other.addrs.Gossip)
 		}
 	}
