@@ -6,6 +6,12 @@ const ample = 2 << 30
 // IsSmall reports whether pools are below their usual sizes.
 func (l Limits) IsSmall() bool { return l.Total() < ample }
 
+// IsAtRiskFromGarbage reports whether the process needs LimitGarbage even without isolates. In a
+// large container, an operator's GOMEMLIMIT does that job, and must stay as it was set.
+func (l Limits) IsAtRiskFromGarbage() bool {
+	return l.IsSmall() || l.Cgroup != NoLimit && l.Go == NoLimit
+}
+
 // Pool returns the size of a queue, cache or buffer in bytes. Half the memory gives a quarter of
 // the size, because the rest of a node does not shrink.
 //

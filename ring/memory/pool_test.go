@@ -45,3 +45,16 @@ func TestGarbageLeavesRoomForIsolates(t *testing.T) {
 		}
 	}
 }
+
+func TestGarbageIsLimitedInEachContainerWithoutGoLimit(t *testing.T) {
+	for limits, want := range map[Limits]bool{
+		{Go: NoLimit, Cgroup: 2 << 30, Machine: 8 << 30}:     true,
+		{Go: 400 << 20, Cgroup: 512 << 20, Machine: 8 << 30}: true,
+		{Go: 3 << 30, Cgroup: 4 << 30, Machine: 8 << 30}:     false,
+		{Go: NoLimit, Cgroup: NoLimit, Machine: 8 << 30}:     false,
+	} {
+		if got := limits.IsAtRiskFromGarbage(); got != want {
+			t.Errorf("%+v is at risk: %v, want %v", limits, got, want)
+		}
+	}
+}

@@ -9,18 +9,18 @@ import (
 	"github.com/ringfence/ringfence/ring/memory"
 )
 
-// tuneCollector lets the heap grow, but not beyond a small container. A process with Workers limits
+// tuneCollector lets the heap grow, but not beyond its container. A process with Workers limits
 // its garbage itself, since the isolates count too.
 func tuneCollector(ctx context.Context, hasWorkers bool) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(gcPercent)
 	}
-	if !memory.ReadLimits().IsSmall() {
-		return
-	}
 
-	malloc.ReleaseLargeBlocks()
-	if !hasWorkers {
+	limits := memory.ReadLimits()
+	if limits.IsSmall() {
+		malloc.ReleaseLargeBlocks()
+	}
+	if !hasWorkers && limits.IsAtRiskFromGarbage() {
 		go memory.LimitGarbage(ctx, func() int64 { return 0 })
 	}
 }
