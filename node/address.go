@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -80,14 +81,23 @@ func hostAddress() (string, error) {
 
 // chooseNetwork revises the result of hostAddress on a machine with several private addresses,
 // where the other nodes may reach only one of them.
-func (n *Node) chooseNetwork() {
+func (n *Node) chooseNetwork() error {
 	usual, err := netip.ParseAddrPort(n.self.Addr)
 	if err != nil || n.cfg.AdvertiseListen != "" || n.self.Addr == n.ln.Addr().String() {
-		return
+		return nil
 	}
-	if networks := multihome.Local(); len(networks) > 1 {
-		ip := n.chooseAmong(networks, usual.Addr())
+	networks := multihome.Local()
+	if len(networks) < 2 {
+		return nil
+	}
+
+	ip := n.chooseAmong(networks, usual.Addr())
+	select {
+	case <-n.cfg.Interrupt:
+		return context.Canceled // the others must not learn an address that was chosen too early
+	default:
 		n.self.Addr = netip.AddrPortFrom(ip, usual.Port()).String()
+		return nil
 	}
 }
 
@@ -116,7 +126,7 @@ func (n *Node) chooseAmong(networks multihome.Networks, usual netip.Addr) netip.
 	if len(members) == 1 || len(n.cfg.Join) == 0 || n.cfg.BootstrapExpect == 1 {
 		patience = 0 // it can serve without its seeds
 	}
-	ip, isGuess := networks.Choose(seeds, usual, patience)
+	ip, isGuess := networks.Choose(seeds, usual, patience, n.cfg.Interrupt)
 	if isGuess {
 		component(n.log, "node").Warn("this machine has several private addresses, and --join "+
 			"leads to no other node yet", "advertised", ip, "advice", "if the others cannot reach "+

@@ -61,6 +61,9 @@ type Config struct {
 	// JoinSettings, if not nil, returns what a token with the role node delivers beside the
 	// certificates. For package cmd.
 	JoinSettings func() ([]byte, error)
+	// Interrupt, once closed, ends the wait of New for the names in Join. New then fails with
+	// context.Canceled. It has no effect on Run.
+	Interrupt <-chan struct{}
 	// Origins lists other web sites whose pages may use /v1/admin/, such as
 	// https://ops.example.com.
 	Origins []string

@@ -265,7 +265,9 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.self.ID = id.Node
 	n.log = n.log.With("node", n.self.ID)
 	n.security.log = component(n.log, "security")
-	n.chooseNetwork()
+	if err := n.chooseNetwork(); err != nil {
+		return err
+	}
 	if n.cfg.AdvertiseGossip, err = advertiseGossip(&n.cfg, n.self.Addr); err != nil {
 		return err
 	}

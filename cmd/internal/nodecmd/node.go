@@ -190,8 +190,11 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	var n *node.Node
 	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(a, c, f, n) }
+	cfg.Interrupt = c.Context().Done()
 	n, err = node.New(cfg, classes...)
-	if err != nil {
+	if errors.Is(err, context.Canceled) && c.Context().Err() != nil {
+		return port.close()
+	} else if err != nil {
 		return errors.Join(err, port.close())
 	}
 	if a.Workers != nil {

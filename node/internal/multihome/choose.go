@@ -43,20 +43,21 @@ func Local() Networks {
 
 // Choose returns the address that reaches the seeds (HOST:PORT), or else usual. The name of
 // a container resolves only once that runs, so Choose waits for names: up to patience, or a quarter
-// of it if some other node is known. isGuess says that it has waited in vain.
-func (ns Networks) Choose(seeds []string, usual netip.Addr,
-	patience time.Duration) (_ netip.Addr, isGuess bool) {
-	routes, isGuess := ns.awaitRoutes(seeds, patience, resolve)
+// of it if some other node is known. isGuess says that it has waited in vain. Closing stop ends
+// the wait.
+func (ns Networks) Choose(seeds []string, usual netip.Addr, patience time.Duration,
+	stop <-chan struct{}) (_ netip.Addr, isGuess bool) {
+	routes, isGuess := ns.awaitRoutes(seeds, patience, stop, resolve)
 	if ns.sourceCount(routes, route.isOther) > 1 {
 		probeAll(routes)
 	}
 	return ns.best(routes, usual), isGuess
 }
 
-func (ns Networks) awaitRoutes(seeds []string, patience time.Duration,
+func (ns Networks) awaitRoutes(seeds []string, patience time.Duration, stop <-chan struct{},
 	resolve func(seed string) []route) (routes [][]route, inVain bool) {
 	routes = make([][]route, len(seeds))
-	for began := time.Now(); ; time.Sleep(lookupPause) {
+	for began := time.Now(); ; {
 		var wg sync.WaitGroup
 		for i, seed := range seeds {
 			wg.Go(func() { routes[i] = resolve(seed) })
@@ -69,6 +70,12 @@ func (ns Networks) awaitRoutes(seeds []string, patience time.Duration,
 		}
 		if waited >= patience {
 			return routes, true
+		}
+
+		select {
+		case <-stop:
+			return routes, false
+		case <-time.After(lookupPause):
 		}
 	}
 }

@@ -40,7 +40,8 @@ func TestNamesAreAwaitedForALimitedTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, delay := range []time.Duration{0, 40 * time.Second, time.Hour} {
 			began := time.Now()
-			_, inVain := networks.awaitRoutes([]string{"a", "b"}, time.Minute, func(s string) []route {
+			seeds := []string{"a", "b"}
+			_, inVain := networks.awaitRoutes(seeds, time.Minute, nil, func(s string) []route {
 				switch {
 				case s == "a":
 					return []route{self(shared)}
@@ -53,6 +54,19 @@ func TestNamesAreAwaitedForALimitedTime(t *testing.T) {
 			if took != min(delay, time.Minute) || inVain != (delay > time.Minute) {
 				t.Errorf("a delay of %v: took %v, in vain: %v", delay, took, inVain)
 			}
+		}
+	})
+}
+
+func TestAStopEndsTheWaitForNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		stop := make(chan struct{})
+		time.AfterFunc(time.Second, func() { close(stop) })
+
+		networks.awaitRoutes([]string{"a"}, time.Minute, stop, func(string) []route { return nil })
+		if took := time.Since(began); took != time.Second {
+			t.Errorf("took %v", took)
 		}
 	})
 }
