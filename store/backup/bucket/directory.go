@@ -60,8 +60,8 @@ func explainFileError(err error) error {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("the file system did not answer in time (%w); check its mount", err)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w; all nodes and commands must run as the user who owns the directory",
-			err)
+		return fmt.Errorf("%w; all nodes and commands must run as the user who owns the directory"+
+			", and this is user %d", err, os.Geteuid())
 	case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT):
 		return fmt.Errorf("%w; make room there, or lower --backup-keep", err)
 	case errors.Is(err, syscall.EROFS):
