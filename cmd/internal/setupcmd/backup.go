@@ -19,20 +19,30 @@ const bucketTime = 30 * time.Second
 
 var clusterID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
+// readGivenKeys takes --backup-key-file.
+func (s *setup) readGivenKeys() error {
+	if s.keyFrom == "" {
+		return nil
+	}
+
+	if _, err := backup.ReadKeys(s.keyFrom); err != nil {
+		return fmt.Errorf("--backup-key-file: %w", err)
+	}
+	given, err := os.ReadFile(s.keyFrom)
+	if err != nil {
+		return err
+	}
+	old, _ := os.ReadFile(s.keyFile())
+	if keys := strings.TrimSpace(string(given)); !strings.HasPrefix(string(old), keys) {
+		s.givenKeys, s.PlainBackup = keys, false
+	}
+	return nil
+}
+
 // decideBackup takes --backup and --backup-key-file, and tries them.
 func (s *setup) decideBackup(ctx context.Context) error {
-	if s.keyFrom != "" {
-		if _, err := backup.ReadKeys(s.keyFrom); err != nil {
-			return fmt.Errorf("--backup-key-file: %w", err)
-		}
-		given, err := os.ReadFile(s.keyFrom)
-		if err != nil {
-			return err
-		}
-		old, _ := os.ReadFile(s.keyFile())
-		if keys := strings.TrimSpace(string(given)); !strings.HasPrefix(string(old), keys) {
-			s.givenKeys, s.PlainBackup = keys, false
-		}
+	if err := s.readGivenKeys(); err != nil {
+		return err
 	}
 	switch s.backupURL {
 	case "":

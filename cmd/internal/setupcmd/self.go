@@ -191,8 +191,27 @@ func (s selfSetup) readFlags() (err error) {
 	return err
 }
 
+// inheritKeys gives a restored cluster the keys of its backup. With a new key, the copy that the
+// operator has saved would not restore the next loss.
+func (s selfSetup) inheritKeys() error {
+	if !s.hasData || exists(s.keyFile()) {
+		return nil
+	}
+
+	s.keyFrom = s.given("backup-key-file")
+	if s.keyFrom == "" && s.backupURL != "" {
+		return errors.New("the restored cluster lacks its backup's key; for this start, mount the " +
+			"key and give --backup-key-file, as for `restore`; for a new key, start once without " +
+			"--backup")
+	}
+	return s.readGivenKeys()
+}
+
 // create writes setup.json first, so that the start after a kill knows the other files as its own.
 func (s selfSetup) create(ctx context.Context) error {
+	if err := s.inheritKeys(); err != nil {
+		return err
+	}
 	if s.backupURL != "" {
 		if err := s.checkBucket(ctx); err != nil {
 			return err
@@ -248,8 +267,10 @@ func (s selfSetup) completeFlags() (err error) {
 // use it up.
 func (s selfSetup) printLogin() {
 	if s.restored {
-		s.say("\nThe cluster has a new CA, so everybody needs a new token from `token create`."+
-			"\n%s is new too: keep a copy if the backup uses it.", s.keyFile())
+		s.say("\nThe cluster has a new CA, so everybody needs a new token from `token create`.")
+	}
+	if s.restored && s.givenKeys == "" {
+		s.say("Future backups use the key %s: keep a copy of it.", s.keyFile())
 	}
 	if s.Login == "" {
 		return
