@@ -73,6 +73,9 @@ func (linked) Start(c hook.Config) hook.Process {
 		p.triggers.Run = refuseTrigger
 	}
 	p.follower.SetEngine(p)
+	if c.Dev {
+		p.follower.AnnounceDev()
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	p.stop = stop
 	if parent == nil {

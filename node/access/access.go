@@ -165,6 +165,7 @@ var Requests = map[string]Right{
 	"workers.switch":   Deploy,
 	"workers.abort":    Deploy,
 	"workers.compat":   Deploy,
+	"workers.reserve":  Change,
 	"workers.here":     Member,
 	"workers.owner":    Member,
 

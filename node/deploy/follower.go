@@ -50,6 +50,7 @@ type Follower struct {
 	acme    bool   // see AnnounceACME
 	console string // see AnnounceConsole
 	web     string // see AnnounceWeb
+	dev     bool   // see AnnounceDev
 
 	asker   *asker        // set before started is closed
 	started chan struct{} // closed by run

@@ -13,8 +13,9 @@ import (
 
 // ForeseenClass is a class of a Worker that may not be deployed yet.
 type ForeseenClass struct {
-	Name   string // in the cluster
-	Secret []byte // nil before its deployment
+	Name       string // in the cluster
+	Secret     []byte // nil unless it is deployed or reserved
+	IsDeployed bool
 }
 
 // ForeseeClasses returns the classes that a Worker has, or would get from a deployment now, by
@@ -42,10 +43,15 @@ func ForeseeClasses(ctx context.Context, s Sender, worker string,
 		return nil, fmt.Errorf("cannot read the names of the classes: %w", err)
 	}
 
+	reserved := names.Reservations()
 	all := map[string]ForeseenClass{}
 	for _, class := range classes {
 		name := names.ForeseeName(worker, class, &code)
-		all[class] = ForeseenClass{name, names.Classes[name].Secret}
+		c, isDeployed := names.Classes[name]
+		if !isDeployed {
+			c = reserved[name]
+		}
+		all[class] = ForeseenClass{name, c.Secret, isDeployed}
 		code.Reserved = append(code.Reserved, name)
 	}
 	return all, nil

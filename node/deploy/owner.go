@@ -54,6 +54,8 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		}
 	case requestList, requestProgress:
 		err = s.progress(ctx, at, q, r)
+	case requestReserve:
+		err = s.reserve(ctx, at, q)
 	case requestFile:
 		r.Data, r.Size, err = s.readPart(at, id, q.Part)
 	case requestPut:
@@ -104,7 +106,7 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 		if p, err = t.Announce(c); p != nil {
 			shown := plan.Table{Workers: map[string]*plan.Worker{"": p.Worker}}
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
-				Names: plan.Names{Tags: maps.Clone(p.Names.Tags)}, Hides: p.Hides,
+				Names: plan.Names{Tags: p.Names.RedactedTags()}, Hides: p.Hides,
 				Deleted: p.Deleted, Warnings: p.Warnings, Orphaned: p.Orphaned}
 			r.Pending.Names.Narrow(q.Scope)
 		} else if errors.Is(err, plan.ErrQueued) {

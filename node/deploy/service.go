@@ -50,11 +50,12 @@ type Service struct {
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Windows: true,
-		Format: plan.Format, Classes: classes,
+		Reserves: true, Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
 			reserved...)}
 	if f != nil {
 		s.self.ACME, s.self.Console = f.acme, f.console
+		s.self.Dev = f.dev
 	}
 	s.self.AI = f.hasAI()
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
@@ -95,7 +96,8 @@ func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, e
 	all := map[string]func(context.Context, []byte) ([]byte, error){}
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
 		requestPut, requestCompat, day.RequestCount, day.RequestRead, day.RequestWeek,
-		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere} {
+		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere,
+		requestReserve} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
 		}
@@ -178,6 +180,7 @@ func (s *Service) askMembers(ctx context.Context, q *request) []member {
 			if is.Silent {
 				is.Format, is.Updates = s.findSharedFormat(), s.hasFormat(ring.Format040)
 				is.Windows = s.hasFormat(ring.Format050)
+				is.Reserves = s.hasFormat(ring.Format060)
 			}
 			is.Node, is.Addr = m.ID.String(), m.Addr
 			all[i] = is

@@ -34,6 +34,7 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	s := &ops.WorkersStatus{Behind: polled != nil && time.Since(*polled) > warnAfter}
 	if v != nil {
 		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
+		s.Uploaded = uploadedClasses(v.table.Names)
 		s.Progress = f.readProgress()
 		for _, w := range v.table.Workers {
 			s.NewFeatures = append(s.NewFeatures, fit.ListNewFeatures(w)...)

@@ -23,6 +23,7 @@ const (
 	requestSwitch   = "workers.switch"   // ID → Number
 	requestAbort    = "workers.abort"    // ID → Number, if it is too late
 	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
+	requestReserve  = "workers.reserve"  // Worker, Reserve; it needs ring.Format060
 	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
 	requestHere = "workers.here"
 )
@@ -55,6 +56,8 @@ type request struct {
 	Change *plan.Change `json:"change,omitempty"`
 	ID     string       `json:"id,omitempty"`
 	Worker string       `json:"worker,omitempty"`
+	// Reserve is for plan.Table.Reserve. Without it, the Worker's reservations end.
+	Reserve *plan.Code `json:"reserve,omitempty"`
 }
 
 // askOnly in place of a part only asks whether a file is complete.
@@ -114,6 +117,8 @@ type member struct {
 	Hides    bool     `json:"hides,omitempty"`    // it honours plan.ExposedAlone
 	Updates  bool     `json:"updates,omitempty"`  // it is known to honour plan.Settings
 	Windows  bool     `json:"windows,omitempty"`  // it is known to honour concurrency.limit
+	Reserves bool     `json:"reserves,omitempty"` // it is known to honour reservations
+	Dev      bool     `json:"dev,omitempty"`      // `dev` runs it
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there

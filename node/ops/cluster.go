@@ -255,6 +255,8 @@ type WorkersStatus struct {
 	NoV8   string `json:"no_v8,omitempty"`
 	// NewFeatures describes what running versions use, and the last release lacks.
 	NewFeatures []string `json:"new_features,omitempty"`
+	// Uploaded names the classes with objects from Cloudflare that await their Worker.
+	Uploaded []string `json:"uploaded,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.
 	Heavy []string `json:"heavy,omitempty"`
 }

@@ -57,6 +57,7 @@ func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
 	if len(d.Names.Classes) > MaxClasses {
 		return false, errClasses
 	}
+	m.warnOfUnusedReservations()
 	return tag != d.Names.Tags[name] || !maps.Equal(before, d.Names.live(name)), nil
 }
 
@@ -247,8 +248,7 @@ func (m *migrator) served() (map[string]string, error) {
 		}
 		c := m.Names.Classes[name]
 		if name == "" {
-			name = m.Names.freeName(m.Worker.Name, class, m.code)
-			c = Class{Worker: m.Worker.Name, Secret: m.secret(name), Implicit: true}
+			name, c = m.createClass(class)
 		}
 		c.Export, c.Implicit = class, c.Implicit && !slices.Contains(m.listed, class)
 		m.Names.Classes[name] = c

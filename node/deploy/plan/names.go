@@ -32,6 +32,9 @@ func (n Names) ForeseeName(worker, class string, code *Code) string {
 	if name, ok := n.live(worker)[class]; ok {
 		return name
 	}
+	if name := n.reservedName(worker, class); name != "" {
+		return name
+	}
 	return n.freeName(worker, class, code)
 }
 
@@ -41,11 +44,12 @@ func (n Names) ForeseeName(worker, class string, code *Code) string {
 // the new class would start with their data. That also holds for runs of a removed workflow, which
 // no table lists. So no new class gets a name that a workflow could have.
 func (n Names) freeName(worker, class string, code *Code) string {
+	reserved := n.Reservations()
 	free := func(name string) bool {
 		c, used := n.Classes[name]
 		return (!used || c.Deleted && mutReusesNames()) && name == asClassName(name, "") &&
 			!slices.Contains(code.GoClasses, name) && !slices.Contains(code.Reserved, name) &&
-			!binding.IsWorkflowClass(name)
+			!binding.IsWorkflowClass(name) && reserved[name].Worker == ""
 	}
 	name, long := class, worker+"_"+class
 	if binding.IsWorkflowClass(asClassName(long, "")) { // or no suffix would help
@@ -78,8 +82,10 @@ func isWord(r rune) bool {
 	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_'
 }
 
-func (d *draft) secret(class string) []byte {
-	mac := hmac.New(sha256.New, d.c.Seed)
+func (d *draft) secret(class string) []byte { return classSecret(d.c.Seed, class) }
+
+func classSecret(seed []byte, class string) []byte {
+	mac := hmac.New(sha256.New, seed)
 	mac.Write([]byte(class))
 	return mac.Sum(nil)
 }
@@ -98,7 +104,8 @@ func (d *draft) takeOver(code *Code) {
 			continue
 		}
 		if c.Worker != "" && !c.Deleted && own[c.Export] == "" &&
-			slices.Contains(code.Exports, c.Export) {
+			slices.Contains(code.Exports, c.Export) &&
+			d.Names.reservedName(d.Worker.Name, c.Export) == "" {
 			if tag := d.Names.Tags[c.Worker]; len(own) == 0 && tag != "" {
 				d.Names.Tags[d.Worker.Name] = tag
 			}

@@ -136,12 +136,17 @@ func (t *Table) NumberOf(id string) uint64 {
 // another secret here: the IDs that one of the clusters has given out would fail.
 func (t *Table) Adopt(other Names) error {
 	n, workflows := t.Names.clone(), t.mapWorkflowOwners()
+	reserved := n.Reservations()
 	for _, name := range keys(other.Classes) {
 		if worker := workflows[name]; worker != "" {
 			return fmt.Errorf("class %s is a workflow of the Worker %s here; import before the "+
 				"first deployment", name, worker)
 		}
 		theirs := other.Classes[name]
+		if c, ok := reserved[name]; ok && c.Worker != theirs.Worker {
+			return fmt.Errorf("class %s is reserved for the Worker %s here; run `move release` "+
+				"first", name, c.Worker)
+		}
 		ours, known := n.Classes[name]
 		twin := n.live(theirs.Worker)[theirs.Export] != "" && !theirs.Deleted
 		if known && !bytes.Equal(ours.Secret, theirs.Secret) || !known && twin {

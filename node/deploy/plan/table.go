@@ -220,6 +220,7 @@ func (t *Table) Manifests() (all []string) {
 // Redacted returns the table without secrets and announcements. The names of secrets stay.
 func (t *Table) Redacted() *Table {
 	out := &Table{Head: t.Head, Names: t.Names.clone(), Workers: map[string]*Worker{}}
+	out.Names.Tags = t.Names.RedactedTags()
 	for name, c := range out.Names.Classes {
 		c.Secret = nil
 		out.Names.Classes[name] = c
