@@ -127,7 +127,8 @@ var checks = []check{
 		advice: "finish the update: restart the nodes that still run the older program"},
 	// A note: looking at the copy of a rewind must not page anybody.
 	{cause: "held-objects", note: true, find: findHeldObjects,
-		advice: "end the hold of an import with resume --shift; delete a copy that you no " +
+		advice: "leave the hold of move upload until the switch, then run move finish DIR; " +
+			"end the hold of an import with resume --shift; delete a copy that you no " +
 			"longer need, or let it act with resume CLASS/KEY"},
 	// A note: an operator has asked for this wait.
 	{cause: "workers-queue-paused", note: true, find: checkQueues(judgePause)},

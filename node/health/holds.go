@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -23,6 +24,19 @@ func findHeldShards(f *Facts) []ops.Finding {
 	}
 	return []ops.Finding{{Problem: fmt.Sprintf("%s: %s; a restore has held them as of %s", text,
 		heldWork, stamp(h.Since))}}
+}
+
+// adviceOnUpload returns "" unless a class awaits the switch of a move. The usual advice would fire
+// its alarms in both homes, or remove the upload.
+func adviceOnUpload(f *Facts, class string) string {
+	for _, c := range f.Checkups {
+		if c.Workers != nil && slices.Contains(c.Workers.Uploaded, class) {
+			return "the objects were uploaded for a move, and their alarms belong to the old home " +
+				"until the switch; hold them with move upload DIR --hold, and end the switch " +
+				"with move finish DIR"
+		}
+	}
+	return ""
 }
 
 func findHeldObjects(f *Facts) []ops.Finding {

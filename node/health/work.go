@@ -190,7 +190,7 @@ func unknownClasses(f *Facts) (all []ops.Finding) {
 		ids, objects := by.values[class], in.values[class]
 		all = append(all, ops.Finding{Nodes: ids, Objects: objects, Problem: fmt.Sprintf(
 			"alarms or schedules of objects such as %s are due, and wait: %s %s not know the class",
-			objects[0], nodes(ids), pick(ids, "does", "do"))})
+			objects[0], nodes(ids), pick(ids, "does", "do")), Advice: adviceOnUpload(f, class)})
 	}
 	return all
 }

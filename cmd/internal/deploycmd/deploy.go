@@ -192,6 +192,7 @@ func (f *deployFlags) deployParts(ctx context.Context, a *shell.App, cl *client.
 			p.warn(a, hook.Workers.CheckStores(ctx, cl, p.Outline))
 		}
 		p.warn(a, r.Warnings)
+		p.warn(a, f.heldWarnings(ctx, cl, r))
 		r.Warnings = nil
 		reports = append(reports, newDeployedReport(r))
 		if f.asJSON {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 
@@ -36,6 +37,7 @@ func NewMove(a *shell.App) *cobra.Command {
 		Args: cobra.ArbitraryArgs, RunE: shell.NeedCommand,
 		Example: "  " + a.Name + " move init"}
 	c.AddCommand(newInit(a), newDownload(a), newUpload(a), newCheck(a))
+	c.AddCommand(newFinish(a), newRelease(a))
 	return c
 }
 
@@ -166,10 +168,11 @@ func newUpload(a *shell.App) *cobra.Command {
 		Short: "Store a download in the cluster",
 		Long: `Store the data of "move download" in the cluster. Do so before you deploy the
 Worker there, so that no alarm or trigger runs on a part of the data.
+Its classes are reserved for it, so no other Worker gets the objects.
 
 An upload can be repeated. It writes and deletes only what has changed in the old
 home. It never overwrites what a Worker has written in the cluster, unless you
-pass --replace.
+pass --replace. After "move finish" it only adds what the cluster lacks.
 
 Objects that have data and no name are listed in DIR/` + unnamedFile + `. Write a name
 behind such a line, and the next upload gives the object that name.`,
@@ -179,7 +182,8 @@ behind such a line, and the next upload gives the object that name.`,
 	u := new(upload)
 	c.Flags().BoolVar(&u.replace, "replace", false,
 		"also overwrite the items that have changed in the cluster; those changes are lost")
-	c.Flags().BoolVar(&u.hold, "hold", false, "hold the objects' alarms until resume")
+	c.Flags().BoolVar(&u.hold, "hold", false,
+		"hold the objects' alarms until move finish or resume (default: only against dev)")
 
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		if u.project, err = f.readProject(); err != nil {
@@ -197,6 +201,8 @@ behind such a line, and the next upload gives the object that name.`,
 			return err
 		}
 
+		u.isHoldGiven = c.Flags().Changed("hold")
+		u.oldIDs.path = filepath.Join(args[0], pairsFile)
 		u.report = newReport(a, "uploading")
 		err = u.run(c.Context())
 		u.stop()
@@ -214,6 +220,9 @@ func newCheck(a *shell.App) *cobra.Command {
 		Long: `Compare a digest of every item in the old home with one from the cluster, and name
 the items that differ. The exit code is then 1. Nothing in the cluster changes.
 
+Named objects get new IDs. So it also fails if a key or a name has the old ID of
+one. ` + pairsFile + ` then has both IDs, in DIR or the working directory.
+
 ` + objectsHelp + `
 
 It reads objects and databases into a temporary directory. With DIR, it brings
@@ -222,9 +231,12 @@ that download up to date instead, which transfers only what has changed.`,
 	f := addFlags(c)
 	f.addOldHome(c)
 	f.addCluster(c)
+	accepts := c.Flags().Bool("accept-old-ids", false,
+		"only warn of keys and names that have the old ID of a named object")
 
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		u := &upload{onlyChecks: true}
+		u.oldIDs.isAccepted = *accepts
 		if u.project, err = f.readProject(); err != nil {
 			return err
 		}
@@ -241,6 +253,7 @@ that download up to date instead, which transfers only what has changed.`,
 		}
 
 		if len(args) == 2 {
+			u.oldIDs.path = filepath.Join(args[1], pairsFile)
 			u.dir, err = movedir.Open(args[1])
 		} else {
 			var path string

@@ -28,6 +28,7 @@ type content struct {
 	// isUnfinished says that an import has stored only a part. It has the fingerprint of an absent
 	// object.
 	isUnfinished bool
+	isHeld       bool
 }
 
 func readDownload(d movedata.Download) (*content, error) {
@@ -46,6 +47,7 @@ func (u *upload) readStored(ctx context.Context, id actor.ID) (*content, error) 
 	}
 	c := &content{isUnfinished: found.Unfinished, keys: func(func(ops.Entry, error) bool) {},
 		writeDatabase: func(context.Context, string) error { return nil }}
+	c.isHeld = !found.HeldSince.IsZero()
 	if found.Unfinished {
 		return c, nil
 	}

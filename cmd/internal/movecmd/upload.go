@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -29,12 +30,16 @@ type upload struct {
 	dir                       *movedir.Dir
 	cluster                   *shell.Asker
 	replace, hold, onlyChecks bool
+	isHoldGiven               bool // the command line has --hold, true or false
 
 	name      string // random
 	clusterID string
 	pass      int
 	isEmpty   bool // no item of the download has data
 	objects   objectReport
+	oldIDs    oldIDReport
+	stage     stage
+	sawHold   atomic.Bool // an object stays held
 }
 
 var (
@@ -43,9 +48,9 @@ var (
 	errConflict = errors.New("the cluster has other data for it, which was kept; to get the old " +
 		"home's, delete it in the cluster and upload again")
 	errDeleted = errors.New("the cluster has deleted it, and the old home has changed it since; " +
-		"delete it there too, or write it again through the Worker")
+		"remove it from the old home too, or write it again through the Worker")
 	errNoData = errors.New("the download is empty, and would delete all that the last upload has " +
-		"stored; check the old home, or pass --replace if that is right")
+		"stored; check the old home")
 	errMissing = errors.New("the cluster lacks it")
 	errExtra   = errors.New("only the cluster has it")
 )
@@ -56,12 +61,14 @@ func (u *upload) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ring, err := u.cluster.Ring(ctx)
-	if err != nil {
+	if err := u.readStage(ctx); err != nil {
 		return err
 	}
+	if u.stage == stageRehearsal && !u.onlyChecks && !u.isHoldGiven {
+		u.hold = true // `dev` runs the Worker, so each alarm would fire in both homes
+	}
+
 	u.name = rand.Text()
-	u.clusterID = fmt.Sprint(ring.Cluster())
 	u.pass = head.Pass
 	u.isEmpty = !slices.ContainsFunc(u.project.stores, u.hasData)
 
@@ -101,7 +108,10 @@ func (u *upload) run(ctx context.Context) error {
 	if err := group.Wait(); err != nil {
 		return err
 	}
-	return u.placeObjects(ctx, paged)
+	if err := u.placeObjects(ctx, paged); err != nil {
+		return err
+	}
+	return u.searchOldIDs(ctx)
 }
 
 // hasData reports whether the download has any in a store. An error counts as data: the upload of
@@ -163,6 +173,10 @@ func (u *upload) histories(s store) movedir.Table[movedir.History] {
 func (u *upload) judge(s store, key, label string, want, have movedata.Fingerprint,
 	h *movedir.History) (movedata.Verdict, error) {
 	verdict := movedata.Decide(want, have, h, u.replace)
+	if u.onlyAdds() {
+		verdict = movedata.DecideLive(want, have, h)
+	}
+
 	switch {
 	case verdict == movedata.Equal:
 		if !want.IsAbsent() || s.Kind == movedir.Class || s.Kind == movedir.D1 {
@@ -176,11 +190,18 @@ func (u *upload) judge(s store, key, label string, want, have movedata.Fingerpri
 	case verdict == movedata.Deleted:
 		u.fail(label, errDeleted)
 	case verdict == movedata.Conflict:
-		u.fail(label, errConflict)
+		if u.mayBeLive() {
+			u.fail(label, errLive)
+		} else {
+			u.fail(label, errConflict)
+		}
 		h.Refused = want.Digest()
 		return verdict, u.histories(s).Set(key, h)
 	case !want.HasData && have.HasData && u.isEmpty && !u.replace:
-		return verdict, endedError{errNoData}
+		return verdict, endedError{fmt.Errorf("%w%s", errNoData,
+			choose(u.mayBeLive(), "", ", or pass --replace if that is right"))}
+	case !want.HasData && have.HasData && u.mayBeLive():
+		u.say("Deleting %s from the deployed Worker, because the old home has.", cli.Shown(label))
 	}
 	return verdict, nil
 }
@@ -256,31 +277,35 @@ func (u *upload) printUpload(asJSON bool) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Done with %s. Written: %d; unchanged: %d; deleted: %d.\n",
 		u.describeKinds(), u.counts[copied], u.counts[unchanged], u.counts[deleted])
-	if n := u.counts[kept]; n > 0 {
-		fmt.Fprintf(&text, "The cluster has changed %s since the last upload, and keeps those "+
-			"changes. --replace would discard them.\n", shell.Plural(n, "item"))
-	}
+	text.WriteString(u.describeKept())
 	text.WriteString(u.objects.describe(filepath.Join(u.dir.Path, unnamedFile)))
-	if u.hold {
-		fmt.Fprintf(&text, "The alarms are held until you run `%s resume`.\n", u.app.Name)
-	}
+	text.WriteString(u.oldIDs.describe())
+	text.WriteString(u.describeHold())
 
-	fields := u.objects.fields()
+	fields := u.fields()
 	fields["written"] = u.counts[copied]
 	fields["unchanged"] = u.counts[unchanged]
 	fields["deleted"] = u.counts[deleted]
 	fields["kept"] = u.counts[kept]
-	return u.printTotals(asJSON, text.String(), fields, "failed; fix the errors above, and upload "+
-		"again. Before visitors use the cluster, --replace also settles all conflicts")
+	return u.printTotals(asJSON, text.String(), fields, u.uploadRemedy())
 }
 
 func (u *upload) printCheck(asJSON bool) error {
-	text := fmt.Sprintf("Equal: %s.\n", u.describeKinds()) + u.objects.describe("")
+	text := choose(u.refusesOldIDs(), "Copied: ", "Equal: ") + u.describeKinds() + ".\n" +
+		u.objects.describe("") + u.oldIDs.describe() + u.describeHold()
 	if u.failed == 0 {
 		text += adviceRemove + "\n"
 	}
-	return u.printTotals(asJSON, text, u.objects.fields(), "differed or failed; stop the "+
-		"traffic, run `move download --again` and `move upload`, and check again")
+	return u.printTotals(asJSON, text, u.fields(), u.checkRemedy())
+}
+
+// fields returns what both commands print with --json.
+func (u *upload) fields() map[string]any {
+	fields := u.objects.fields()
+	fields["held"] = u.hold || u.sawHold.Load()
+	fields["old_id_keys"] = u.oldIDs.keys
+	fields["old_id_rows"] = u.oldIDs.rows
+	return fields
 }
 
 // objectReport has the objects that a name may not reach. It is guarded by report.mu.

@@ -83,6 +83,7 @@ func (p *placer) locateObject(ctx context.Context, o *object) error {
 
 	p.notePlaces(o.old, o.at, o.to)
 	p.noteName(o)
+	p.notePair(o, name)
 	return nil
 }
 
@@ -119,7 +120,7 @@ func (p *placer) beginRename(ctx context.Context, o *object) error {
 	source := o.want
 	switch verdict := movedata.Decide(o.want.Fingerprint, have.Fingerprint, o.history, p.replace); {
 	case have.isUnfinished:
-	case verdict == movedata.Keep:
+	case verdict == movedata.Keep || p.onlyAdds():
 		source = have
 	case verdict == movedata.Conflict || verdict == movedata.Deleted:
 		_, err := p.judge(o.store, o.Key, o.at.String(), o.want.Fingerprint, have.Fingerprint, o.history)
@@ -131,6 +132,10 @@ func (p *placer) beginRename(ctx context.Context, o *object) error {
 		return err
 	}
 	if named.HasData && named.Digest() != o.history.Renamed && !p.replace {
+		if p.mayBeLive() {
+			return fmt.Errorf("it keeps its old place, because visitors have written to the object "+
+				"of its name; idFromString(%q) reaches it, so merge the two through the Worker", o.Key)
+		}
 		return fmt.Errorf("it keeps its old place, because visitors have written to the object of "+
 			"its name; if you can do without that, run `delete %s` and upload again",
 			cli.Shown(o.to.String()))

@@ -21,7 +21,7 @@ import (
 // placer stores or checks the objects and the databases of an upload.
 type placer struct {
 	*upload
-	secrets map[string][]byte // of the deployed classes, by their names in the cluster
+	secrets map[string][]byte // of the classes that have one, by their names in the cluster
 	given   map[string]string // the names of unnamedFile, by label
 	taken   map[string]string // the label that each class and name of given belongs to
 	exports chan *convert.Export
@@ -69,7 +69,7 @@ func (u *upload) placeObjects(ctx context.Context, stores []store) (err error) {
 
 	isWhole, err := p.importAll(ctx, placeAll)
 	if err == nil && isWhole {
-		err = cmp.Or(p.noteArrivals(stores), p.finishRenames(ctx))
+		err = cmp.Or(p.noteArrivals(stores), p.finishRenames(ctx), p.resumeDatabases(ctx, stores))
 	}
 	if err != nil {
 		return err
@@ -77,11 +77,31 @@ func (u *upload) placeObjects(ctx context.Context, stores []store) (err error) {
 	return writeUnnamed(u.dir.Path, u.objects.unnamed, p.given)
 }
 
+// resumeDatabases ends the hold that the import has given them too. Their work only serves their
+// stores, and a move that is given up would leave them held.
+func (p *placer) resumeDatabases(ctx context.Context, stores []store) error {
+	for _, s := range stores {
+		if !p.hold || s.Kind != movedir.D1 {
+			continue
+		}
+		q := ops.ResumeRequest{Scope: binding.ClassD1 + "/" + s.target}
+		if _, err := p.cluster.Resume(ctx, q, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // nameClasses sets the target of each class, and lets it accept the old IDs.
 func (p *placer) nameClasses(ctx context.Context, stores []store) error {
 	exports := p.project.names(movedir.Class)
 	if len(exports) == 0 {
 		return nil
+	}
+	if !p.onlyChecks {
+		if err := p.reserveClasses(ctx, exports); err != nil {
+			return err
+		}
 	}
 	classes, err := deploy.ForeseeClasses(ctx, p.cluster.Conn, p.project.outline.Worker, exports)
 	if err != nil {
@@ -170,6 +190,10 @@ func (p *placer) applyVerdict(ctx context.Context, o *object, have *content) err
 	lacksOldID := !o.old.IsZero() && o.at.IsZero()
 	// An import that was interrupted has left its alarms held, and only another one releases them.
 	mayBeHeld := o.want.Alarm != nil && o.history.Upload != ""
+	lacksHold := p.hold && o.want.Alarm != nil && !have.isHeld && !p.onlyAdds()
+	if have.isHeld && verdict != movedata.Write {
+		p.sawHold.Store(true)
+	}
 
 	switch {
 	case p.onlyChecks:
@@ -180,7 +204,7 @@ func (p *placer) applyVerdict(ctx context.Context, o *object, have *content) err
 	case verdict == movedata.Write:
 		p.count(o.store.Kind, copied)
 		return p.sendObject(ctx, o)
-	case verdict == movedata.Equal && (mayBeHeld || lacksOldID && o.to == o.old):
+	case verdict == movedata.Equal && (mayBeHeld || lacksHold || lacksOldID && o.to == o.old):
 		return p.sendObject(ctx, o)
 	case verdict == movedata.Equal && movedata.NoteArrived(o.history, o.want.Digest()):
 		if err := p.histories(o.store).Set(o.Key, o.history); err != nil {

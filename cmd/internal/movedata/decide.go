@@ -40,6 +40,24 @@ func Decide(want, have Fingerprint, h *movedir.History, replace bool) Verdict {
 	return Write
 }
 
+// DecideLive is Decide for a cluster in which the Worker is live. It only adds.
+//
+// An item that the cluster has not changed may yet be in use there. The old home does not see that
+// use, so it may expire the item, and an upload would then delete it.
+func DecideLive(want, have Fingerprint, h *movedir.History) Verdict {
+	verdict := Decide(want, have, h, false)
+	isFirstData := want.HasData && !have.HasData && h.Arrived == ""
+	switch {
+	case verdict != Write:
+		return verdict
+	case strings.HasSuffix(h.Arrived, dataMark) && !have.HasData:
+		return Deleted
+	case have.IsAbsent() || isFirstData:
+		return Write
+	}
+	return Conflict
+}
+
 // NoteSent records that an upload is about to store an item. It must be saved first, or the next
 // upload would take the item for a visitor's.
 func NoteSent(h *movedir.History, want Fingerprint, upload string) {

@@ -93,6 +93,14 @@ func (d *Dir) Pages(s Store, key string) Table[Page] {
 	return newTable[Page](d, s.table("pages")+"/"+key)
 }
 
+// Target is a cluster that gets the download.
+type Target struct {
+	IsFinished bool `json:"finished,omitempty"` // the Worker is live there
+}
+
+// Targets returns them by the IDs of the clusters.
+func (d *Dir) Targets() Table[Target] { return newTable[Target](d, "targets") }
+
 // Histories returns those of a store's items. place names the cluster, and the store in it.
 func (d *Dir) Histories(s Store, place string) Table[History] {
 	return newTable[History](d, s.table("history")+"/"+place)

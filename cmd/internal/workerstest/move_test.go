@@ -138,7 +138,7 @@ func TestObjectsGetTheirNames(t *testing.T) {
 		m.read("data/unnamed.txt"), ids["given"], ids["given"]+" gvien", 1)})
 	m.check(1).says("Box/late: the cluster has it as .*, without this name")
 	m.download(0)
-	m.upload(1).says("Box/used: it keeps its old place", "delete Box/used")
+	m.upload(1).says("Box/used: it keeps its old place", "merge the two").lacks("delete Box")
 	m.new.answers("new", "name", "BOX", "used", "get", "v")
 
 	m.does("delete", "Box/used", "--yes")
