@@ -40,6 +40,7 @@ type rig struct {
 	triggers *trigger.Process
 	passes   atomic.Int64
 	isDown   atomic.Bool // no pass can begin
+	isCutOff atomic.Bool // the table cannot be read
 }
 
 // runRig runs a test twice: as in a cluster, and with a replay after each step.
@@ -125,7 +126,13 @@ func (r *rig) findToken() uint64 {
 	return token
 }
 
-func (r *rig) Refresh(context.Context) error  { return nil }
+func (r *rig) Refresh(context.Context) error {
+	if r.isCutOff.Load() {
+		return errors.New("the test lets nobody read the table")
+	}
+	return nil
+}
+
 func (r *rig) ListStable() []*program.Program { return nil }
 func (r *rig) HasObjects(string) bool         { return false }
 
@@ -231,4 +238,16 @@ func (r *rig) repair(q runs.Repair, want string) {
 		text, _ := json.Marshal(q)
 		r.t.Fatalf("%s: got %s, want %s", text, got, want)
 	}
+}
+
+func TestUnreadableTableIsNoFaultOfARun(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.deploy(`return 1`)
+		r.isCutOff.Store(true)
+		r.repair(runs.Repair{}, seam.Blameless{}.Error())
+
+		r.isCutOff.Store(false)
+		r.start(`note("ran")`)
+		r.expect(time.Second, "ran")
+	})
 }

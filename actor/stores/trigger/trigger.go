@@ -83,7 +83,12 @@ func (r *Runner) RefreshTable(ctx context.Context) error {
 	return r.state.Await(ctx, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, tableTime)
 		defer cancel()
-		return r.process.Table.Refresh(ctx)
+
+		if err := r.process.Table.Refresh(ctx); err != nil {
+			// Otherwise doctor would blame the constructor of a workflow for an outage.
+			return fmt.Errorf("%w; %w", err, seam.Blameless{})
+		}
+		return nil
 	})
 }
 
