@@ -75,20 +75,40 @@ func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 		if rep, here := a.On(id); !here || rep.Role != Voter {
 			continue
 		}
-		gf, known := f.Groups[g]
-		left, voters := 0, a.Voters()
-		for _, rep := range voters {
-			if rep.Node != id && f.Nodes[rep.Node].Alive && slices.Contains(gf.Active, rep.ID) {
-				left++
-			}
-		}
-		if !known || left < len(voters)/2+1 {
-			return nil, fmt.Errorf("node %s cannot be removed now: %s would keep %d of %d voters "+
-				"that answer, which is not a majority; bring another of its nodes back first", id,
-				g, left, len(voters))
+		if err := r.checkMajorityWithout(id, g, f); err != nil {
+			return nil, fmt.Errorf("node %s cannot be removed now: %w", id, err)
 		}
 	}
 	return r.part(id, Lost)
+}
+
+// checkMajorityWithout fails unless the group's owner hears a majority of voters on other nodes.
+// It advises a restore only if too few nodes answer: no voter is confirmed during a failover.
+func (r *Ring) checkMajorityWithout(id NodeID, g GroupID, f *Facts) error {
+	voters := r.groupRef(g).Voters()
+	alive, confirmed := 0, 0
+	for _, rep := range voters {
+		if rep.Node == id || !f.Nodes[rep.Node].Alive {
+			continue
+		}
+		alive++
+		if slices.Contains(f.Groups[g].Active, rep.ID) {
+			confirmed++
+		}
+	}
+
+	switch majority := len(voters)/2 + 1; {
+	case alive < majority:
+		return fmt.Errorf("%s would keep %d of %d voters that answer, which is not a majority; "+
+			"bring another of its nodes back first; if they are lost for good, restore "+
+			"--survivors makes a new cluster from the directories that are left",
+			g, alive, len(voters))
+	case confirmed < majority:
+		return fmt.Errorf("%s would keep %d of %d voters that answer, but an owner has confirmed "+
+			"%d, which is not a majority; try again in a moment, and run doctor if this lasts",
+			g, alive, len(voters), confirmed)
+	}
+	return nil
 }
 
 func (r *Ring) part(id NodeID, state MemberState) (*Ring, error) {
