@@ -68,12 +68,25 @@ type failingSort struct {
 	nodes []string
 }
 
+const outageFirst = "this may only be an effect of the shards without a majority, so see to " +
+	"them first; if it goes on afterwards, "
+
+// mayComeFromOutage reports whether sound code fails like this when it needs a shard that is down.
+func (s *failingSort) mayComeFromOutage() bool {
+	return slices.Contains([]string{"constructor", "autostart", "schedule", "message", "flow"},
+		cmp.Or(s.Reason, s.Kind))
+}
+
 // failingWork has one finding for each sort of work, the oldest first.
 func failingWork(f *Facts) (all []ops.Finding) {
 	sorts, rest := mergeFailing(f), f.FailingWork()
 	for _, s := range sorts[:min(len(sorts), failingSorts)] {
 		rest -= s.Count
-		all = append(all, s.finding())
+		x := s.finding()
+		if f.lacksShardMajority() && s.mayComeFromOutage() {
+			x.Advice = outageFirst + x.Advice
+		}
+		all = append(all, x)
 	}
 	if rest > 0 {
 		all = append(all, ops.Finding{Problem: fmt.Sprintf("more work of other classes or "+
