@@ -69,6 +69,7 @@ var phrases = []struct {
 	{`restore points resume when each shard has one again`, wait},
 	{`look for a firewall`, wait}, // there is none, so the finding must end by itself
 	{`it catches up by itself`, wait},
+	{`shards without a majority, so see to them first`, wait}, // they have their own finding
 }
 
 // follow does the first thing that the advice says and that is not done yet.

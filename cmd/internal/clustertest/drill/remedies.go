@@ -133,13 +133,20 @@ func restoreIfSeveralDiverge(j *judge, s *subject) bool {
 	return !j.isOnlyDiverged(s) && restoreIfLost(j, s)
 }
 
-// removeDead makes room for a node that was refused.
+// removeDead makes room for a node that was refused. While no dead member can be removed, a start
+// is futile, and would keep the operator from ever turning to doctor's advice.
 func removeDead(j *judge, s *subject) bool {
+	hasDead, hasRemoved := false, false
 	for _, f := range j.report.Findings {
 		if strings.Contains(f.Problem, "not answer") {
-			removeNamed(j, &subject{finding: f})
+			hasDead = true
+			hasRemoved = removeNamed(j, &subject{finding: f}) || hasRemoved
 		}
 	}
+	if hasDead && !hasRemoved {
+		return false
+	}
+
 	j.start(s.exited)
 	return true
 }
