@@ -30,8 +30,8 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/workers/queues.md", "queues"},
 	{"cmd/docs/archive.md", "backup copy, backup prune"},
 	{"cmd/docs/export.md", "export, import"},
-	{"cmd/workers/moving.md", "import, move, move init, move download, move upload, move check, " +
-		"move finish, move release"},
+	{"cmd/workers/moving.md", "import, move, move init, move download, move upload, move pause, " +
+		"move resume, move check, move finish, move release"},
 	{"cmd/docs/backup.md", "backup, backup now, backup list, backup verify, export"},
 	{"cmd/docs/encryption.md", "backup keygen"},
 	{"cmd/docs/monitoring.md", "status, tail, gateway"},

@@ -36,7 +36,7 @@ func NewMove(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "move", Short: "Move a Worker's data here from Cloudflare",
 		Args: cobra.ArbitraryArgs, RunE: shell.NeedCommand,
 		Example: "  " + a.Name + " move init"}
-	c.AddCommand(newInit(a), newDownload(a), newUpload(a), newCheck(a))
+	c.AddCommand(newInit(a), newDownload(a), newUpload(a), newPause(a), newResume(a), newCheck(a))
 	c.AddCommand(newFinish(a), newRelease(a))
 	return c
 }
@@ -127,8 +127,8 @@ DUMP_TOKEN has its secret.
 
 An item that fails stops no other. It is listed, and the exit code is 1. A second
 run fetches only what the first has not. With --again it also fetches what has
-changed since, so traffic needs to stop only for that last pass. Wait a minute
-before it, because KV takes that long to show a write everywhere.`,
+changed since, so traffic needs to stop only for that last pass. Before it, run
+"move pause", and wait: KV takes a minute or more to show a write everywhere.`,
 		Example: fmt.Sprintf("  %[1]s move download https://shop.example.workers.dev data\n"+
 			"  %[1]s move download https://shop.example.workers.dev data --again", a.Name)}
 	f := addFlags(c)

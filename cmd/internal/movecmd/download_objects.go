@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -31,36 +32,73 @@ type finder struct {
 	hasSource map[string]bool
 }
 
-func (d *download) fetchClasses(ctx context.Context) error {
+func newFinder(d *download) *finder {
 	f := &finder{download: d, failed: map[string]bool{}, hasSource: map[string]bool{}}
 	for _, s := range d.project.stores {
 		if s.Kind == movedir.Class {
 			f.classes = append(f.classes, s)
 		}
 	}
+	return f
+}
+
+func (d *download) fetchClasses(ctx context.Context) error {
+	f := newFinder(d)
 	if len(f.classes) == 0 {
 		return nil
 	}
 	if err := f.findObjects(ctx); err != nil {
 		return err
 	}
+	if err := f.warnOfWaking(ctx); err != nil {
+		return err
+	}
 
 	group, ctx := errgroup.WithContext(ctx)
 	for _, s := range f.classes {
-		group.Go(func() error {
-			return each(ctx, d.concurrency, d.dir.Items(s.Store).All(),
-				func(ctx context.Context, r record) error {
+		group.Go(func() error { return d.fetchClass(ctx, s) })
+	}
+	if err := group.Wait(); err != nil {
+		return err
+	}
+	return f.checkPause()
+}
+
+func (d *download) fetchClass(ctx context.Context, s store) error {
+	fetchers, ctx := errgroup.WithContext(ctx)
+	fetchers.SetLimit(d.concurrency)
+	err := d.eachBatch(ctx, d.dir.Items(s.Store).All(),
+		func(batchCtx context.Context, batch []record) error {
+			rest, err := d.confirmObjects(batchCtx, s, batch)
+			for _, r := range rest {
+				fetchers.Go(func() error {
 					err := d.fetchObject(ctx, s, r)
 					return d.settle(ctx, s.label(r.Key, r.Value), err)
 				})
+			}
+			return err
 		})
+	if err := cmp.Or(fetchers.Wait(), err); err != nil {
+		return err
 	}
-	return group.Wait()
+	return d.assignScopedNames(s)
+}
+
+// eachBatch visits objects in batches for ReadHeads.
+func (d *download) eachBatch(ctx context.Context, objects iter.Seq2[record, error],
+	visit func(context.Context, []record) error) error {
+	weigh := func(record) float64 { return 1.0 / oldhome.MaxHeads }
+	return each(ctx, d.concurrency, inBatches(objects, weigh), visit)
+}
+
+// staysAsleep reports whether an object is known to be empty. Waking it would run its constructor,
+// which often creates tables.
+func staysAsleep(item *movedir.Item) bool {
+	return item.IsBlank && item.Name == nil && item.Schema == ""
 }
 
 func (d *download) fetchObject(ctx context.Context, s store, r record) error {
-	// Waking it would run its constructor, which often creates tables.
-	if item := r.Value; item.IsBlank && item.Name == nil && item.Schema == "" {
+	if item := r.Value; staysAsleep(item) {
 		item.Pass = d.pass
 		d.count(s.Kind, unchanged)
 		return d.dir.Items(s.Store).Set(r.Key, item)

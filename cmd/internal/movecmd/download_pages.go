@@ -99,11 +99,8 @@ func (d *download) fetchPage(ctx context.Context, s store, r record, q oldhome.P
 
 	// The item comes first: a page needs the schema that its cursors belong to, and is not asked for
 	// again to learn the name.
-	if item := r.Value; item.Schema == "" || item.Name == nil && got.Name != nil {
+	if item := r.Value; noteHead(item, &got) || item.Schema == "" {
 		item.Schema = got.Schema
-		if item.Name == nil {
-			item.Name = got.Name
-		}
 		if err := d.dir.Items(s.Store).Set(r.Key, item); err != nil {
 			return err
 		}
@@ -119,6 +116,62 @@ func (d *download) fetchPage(ctx context.Context, s store, r record, q oldhome.P
 	}
 	page.Pass, page.Next = d.pass, got.Next
 	return pages.Set(q.After, page)
+}
+
+// noteHead records what an object says about itself, and reports whether that is news.
+func noteHead(item *movedir.Item, head *oldhome.Page) bool {
+	isNews := item.Alarm != head.Alarm
+	item.Alarm = head.Alarm
+	if item.Name == nil && (head.Name != nil || head.Scoped != nil) {
+		item.Name = head.Name
+		item.Scoped = head.Scoped
+		return true
+	}
+	return isNews
+}
+
+// confirmObjects asks in one request whether small objects have changed, and returns those that
+// still need fetchObject. Visitors wait for the last pass, in which most objects are unchanged.
+func (d *download) confirmObjects(ctx context.Context, s store, all []record) ([]record, error) {
+	var rest, asked, confirmed []record
+	var requests []oldhome.PageRequest
+	var pages []*movedir.Page
+	for _, r := range all {
+		page, err := d.dir.Pages(s.Store, r.Key).Get("")
+		if err != nil {
+			return nil, err
+		}
+		if page.Pass == d.pass || page.Next != "" || page.Body.File != "" || !d.dir.Has(page.Body) {
+			rest = append(rest, r)
+			continue
+		}
+		asked = append(asked, r)
+		pages = append(pages, page)
+		requests = append(requests,
+			oldhome.PageRequest{Store: s.old, ID: r.Key, Name: r.Value.Name, Known: page.Body.Digest})
+	}
+
+	heads, err := d.route.ReadHeads(ctx, requests)
+	if err != nil {
+		return nil, err
+	}
+	for i, r := range asked {
+		head := heads[i]
+		if head == nil || head.Digest != pages[i].Body.Digest || head.Next != "" {
+			rest = append(rest, r)
+			continue
+		}
+
+		pages[i].Pass = d.pass
+		if err := d.dir.Pages(s.Store, r.Key).Set("", pages[i]); err != nil {
+			return nil, err
+		}
+		noteHead(r.Value, head)
+		r.Value.Pass = d.pass
+		confirmed = append(confirmed, r)
+		d.count(s.Kind, unchanged)
+	}
+	return rest, d.dir.Items(s.Store).Put(confirmed...)
 }
 
 func (d *download) forgetPages(s store, r record) error {

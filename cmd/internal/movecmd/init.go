@@ -1,6 +1,7 @@
 package movecmd
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -50,6 +51,10 @@ Worker needs. With them it serves its data to "move download".`,
 	return c
 }
 
+// script050 is the SHA-256 of the dump.js of 0.5.0, without its last line break. Nobody's work is
+// in that file, so replacing it needs no --force.
+const script050 = "cf75b289a224691488dcd6b789edbea8699bf8d1cfffca2401683079f7c13d84"
+
 func writeScript(path string, force bool) error {
 	old, err := os.ReadFile(path)
 	switch text := strings.ReplaceAll(string(old), "\r\n", "\n"); {
@@ -58,6 +63,7 @@ func writeScript(path string, force bool) error {
 		return err
 	case strings.TrimSpace(text) == strings.TrimSpace(oldhome.Script):
 		return nil
+	case fmt.Sprintf("%x", sha256.Sum256([]byte(strings.TrimSpace(text)))) == script050:
 	case !force:
 		return errors.New("it exists and differs; pass --force to overwrite it")
 	}
@@ -86,5 +92,5 @@ Cloudflare. Do that early: each object notes its name when it is next used. Then
 	return out.String()
 }
 
-const adviceRemove = "The route reads all data. When the move is done, remove dump.js, its lines " +
-	"and DUMP_TOKEN."
+const adviceRemove = "The route reads all data. When the move is done, delete the old Worker, " +
+	"and remove dump.js and its lines from the project."

@@ -25,8 +25,8 @@ const (
 
 const maxLine = 1 << 20
 
-// readLines returns the lines of a file that are not empty, and false if there is no such file.
-// Spaces stay, because a name may have them.
+// readLines returns the lines of a file that are not blank, and false if there is no such file.
+// Other spaces stay, because a name may have them.
 func readLines(path string) (iter.Seq2[string, error], bool) {
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, false
@@ -47,7 +47,8 @@ func readLines(path string) (iter.Seq2[string, error], bool) {
 					yield("", fmt.Errorf("line %d %w", number, err))
 					return
 				}
-				if line = strings.TrimPrefix(line, "\ufeff"); line != "" && !yield(line, nil) {
+				line = strings.TrimPrefix(line, "\ufeff")
+				if strings.TrimSpace(line) != "" && !yield(line, nil) {
 					return
 				}
 				number++

@@ -51,6 +51,9 @@ type Item struct {
 	IsBlank bool    `json:"blank,omitempty"`  // the API says that it has no data
 	Schema  string  `json:"schema,omitempty"` // the digest; empty if it has no pages
 
+	Scoped *oldhome.ScopedName `json:"scoped,omitempty"`
+	Alarm  oldhome.AlarmState  `json:"alarm,omitempty"` // as the object has last reported it
+
 	Key  *oldhome.Key  `json:"key,omitempty"`
 	File *oldhome.File `json:"file,omitempty"`
 	Body Body          `json:"body,omitzero"`

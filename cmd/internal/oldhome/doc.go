@@ -1,5 +1,5 @@
-// Package oldhome reads the data of a Worker that runs elsewhere, usually on Cloudflare. The Worker
-// serves it through dump.js, and Cloudflare's API lists its objects.
+// Package oldhome reads the data of a Worker that runs elsewhere, usually on Cloudflare, and pauses
+// its alarms. The Worker serves both through dump.js, and Cloudflare's API lists its objects.
 //
 // Every request is small enough for Cloudflare's limits, and may be repeated. Each has a field op,
 // which names an entry of operations in dump.js. The response has the header Ringfence-Dump with
@@ -17,6 +17,6 @@ var Script string
 const (
 	ImportLine = `import { dumpObject, keepName, serveDump } from "./dump.js"`
 	ClassLines = "dump(ask) { return dumpObject(this.ctx, ask) }\n" +
-		"#keptName = keepName(this.ctx, this.env);"
+		"#keptName = keepName(this.ctx, this.env, this);"
 	RouteLine = `if (new URL(request.url).pathname === "/dump") return serveDump(request, env)`
 )

@@ -2,8 +2,13 @@
 // when the move is done.
 import * as workers from "cloudflare:workers"
 
-const NAME = "_ringfence_name" // the table, or without SQLite the key, that has an object's name
-const INTERNAL = /^(_?_cf_|__miniflare|sqlite_(?!sequence$)|_ringfence_name$)/
+// An object's notes are tables, or without SQLite keys.
+const NAME = "_ringfence_name"
+const PAUSE = "_ringfence_pause" // only a paused object has it: the time of its parked alarm, or 0
+const PARKED = 4_105_123_456_789 // in the year 2100; a parked alarm is set to this time
+const INTERNAL = /^(_?_cf_|__miniflare|sqlite_(?!sequence$)|_ringfence_(name|pause)$)/
+const JURISDICTIONS = ["eu", "us", "fedramp"]
+const CONNECTIONS = 6 // that a request may have open
 const SMALL_VALUE = 32 << 10 // bytes; a larger value of KV gets a request of its own
 const CELL_PART = 900_000 // bytes; in hexadecimal, they fit Cloudflare's limit for a value
 const COLUMNS = 90 // of one result; the limit is 100
@@ -42,7 +47,7 @@ async function isAllowed(/** @type {Request} */ request, env) {
 
 /** @type {Record<string, (ask: any, env: any, headers: Headers) => any>} */
 const operations = {
-  hello: () => ({}),
+  hello: () => ({ revision: 1 }),
 
   // It wakes no object. An ID of another class gives null.
   ids(ask, env) {
@@ -53,17 +58,13 @@ const operations = {
   },
 
   async object(ask, env) {
-    const objects = findClass(ask, env)
-    const id = ask.name == null ? objects.idFromString(ask.id) : objects.idFromName(ask.name)
-    const stub = objects.get(id)
-    if (!stub.dump) throw new Refusal("add the compatibility flag rpc, and deploy")
-    const { names, head, body } = await stub.dump(ask).catch((/** @type {Error} */ error) => {
-      if (!/does not (implement|support RPC)|has no method/.test(error.message)) throw error
-      throw new Refusal(`${error.message}; give the class the lines of \`move init\`, and deploy`)
-    })
-    head.name = names.find((/** @type {string} */ name) => `${objects.idFromName(name)}` === ask.id)
+    const { head, body } = await callObject(ask, env)
     return `${JSON.stringify(head)}\n${body}`
   },
+
+  // An object that fails gives null. A request of its own then gets the error.
+  heads: (ask, env) => mapConcurrently(ask.objects, (one) =>
+    callObject({ ...one, bytes: ask.bytes }, env).then(({ head }) => head, () => null)),
 
   async d1(ask, env) {
     const d1 = findBinding(ask, env)
@@ -83,12 +84,9 @@ const operations = {
   },
 
   async getValues(ask, env) {
-    const kv = findBinding(ask, env), values = []
-    for (let i = 0; i < ask.keys.length; i += 6) { // a request may have six open connections
-      values.push(...await Promise.all(ask.keys.slice(i, i + 6).map((/** @type {any} */ key) =>
-        readValue(kv, key).catch((error) => ({ error: `${error}` })))))
-    }
-    return values
+    const kv = findBinding(ask, env)
+    return mapConcurrently(ask.keys, (key) =>
+      readValue(kv, key).catch((error) => ({ error: `${error}` })))
   },
 
   async getValue(ask, env) {
@@ -109,6 +107,42 @@ const operations = {
     headers.set("Content-Type", "application/octet-stream")
     return file?.body ?? ""
   },
+}
+
+/** @param {any[]} items @param {(item: any) => Promise<any>} visit */
+async function mapConcurrently(items, visit) {
+  const results = []
+  for (let i = 0; i < items.length; i += CONNECTIONS) {
+    results.push(...await Promise.all(items.slice(i, i + CONNECTIONS).map(visit)))
+  }
+  return results
+}
+
+/** Calls dumpObject, by name if possible: an ID wakes the object without its name. */
+async function callObject(/** @type {any} */ ask, /** @type {any} */ env) {
+  const objects = findClass(ask, env)
+  const isOwn = (/** @type {any} */ id) => `${id}` === ask.id
+  const idsOf = (/** @type {string} */ name) => {
+    const plain = objects.idFromName(name)
+    return isOwn(plain) ? [plain] : [plain, ...JURISDICTIONS.flatMap((jurisdiction) =>
+      attempt(() => objects.jurisdiction(jurisdiction).idFromName(name)) ?? [])]
+  }
+
+  const named = ask.name == null ? undefined : idsOf(ask.name).find(isOwn)
+  const stub = objects.get(named ?? objects.idFromString(ask.id))
+  if (!stub.dump) throw new Refusal("add the compatibility flag rpc, and deploy")
+  const { names, head, body } = await stub.dump({ ...ask, name: named && ask.name })
+    .catch((/** @type {Error} */ error) => {
+      if (!/does not (implement|support RPC)|has no method/.test(error.message)) throw error
+      throw new Refusal(`${error.message}; give the class the lines of \`move init\`, and deploy`)
+    })
+
+  for (const name of new Set(names)) {
+    const ids = idsOf(name).map(String)
+    if (isOwn(ids[0])) head.name = name
+    else if (ids.some(isOwn)) head.scoped = { name, namesakes: ids.filter((id) => !isOwn(id)) }
+  }
+  return { head, body }
 }
 
 /** @param {any} ask @param {any} env */
@@ -152,53 +186,225 @@ function describeFile(file) {
     cacheExpiry: cacheExpiry?.getTime(), checksums: file.checksums?.toJSON() }
 }
 
-/**
- * Stores the object's name, which Cloudflare tells it only when it is called by that name. It does
- * nothing without DUMP_TOKEN.
- * @param {any} ctx @param {any} env
- */
-export function keepName({ id, storage }, env) {
-  const sql = findSQL(storage), keeps = env.DUMP_TOKEN && id.name != null
-  if (sql && keeps) {
-    sql.exec(`CREATE TABLE IF NOT EXISTS ${NAME} (name)`)
-    sql.exec(`INSERT INTO ${NAME} SELECT ? WHERE NOT EXISTS (SELECT 1 FROM ${NAME})`, id.name)
-  }
-  if (sql) return
+/** @type {WeakMap<object, Alarm>} by an object's ctx */
+const alarms = new WeakMap()
 
-  if (keeps) storage.get(NAME).then((/** @type {any} */ old) => old ?? storage.put(NAME, id.name))
-  const transaction = storage.transaction.bind(storage)
-  storage.transaction = (/** @type {Function} */ run) =>
-    transaction((/** @type {any} */ txn) => run(hideName(txn)))
-  hideName(storage)
+/**
+ * Stores the object's name, which Cloudflare tells it only when it is woken by that name, and puts
+ * it back otherwise. With object, `move pause` can stop its alarm. Both need DUMP_TOKEN.
+ * @param {any} ctx @param {any} env @param {any} [object]
+ */
+export function keepName(ctx, env, object) {
+  const { id, storage } = ctx
+  if (!findSQL(storage)) patchStorage(storage, hideNotes)
+  if (!env.DUMP_TOKEN) return
+
+  readNote(storage, NAME, (name) => {
+    if (name != null) restoreName(id, name)
+    else if (id.name != null) writeNote(storage, NAME, id.name)
+  })
+  if (!alarms.has(ctx)) alarms.set(ctx, new Alarm(ctx)) // a base class may have the line too
+  if (object) alarms.get(ctx)?.guard(object)
 }
 
-/** The class does not expect that key among its own. @param {any} storage */
-function hideName(storage) {
+/** @param {any} id @param {string} value */
+function restoreName(id, value) {
+  if (id.name == null) Object.defineProperty(id, "name", { value, enumerable: true })
+}
+
+/**
+ * Passes a note to use. With SQLite it does so at once, before the constructor continues.
+ * @param {any} storage @param {string} note @param {(value: any) => any} use
+ */
+function readNote(storage, note, use = (value) => value) {
+  const sql = findSQL(storage)
+  if (!sql) return storage.get(note).then(use)
+  return Promise.resolve(use(attempt(() => sql.exec(`SELECT name FROM ${note}`).one().name)))
+}
+
+/** @param {any} storage @param {string} note @param {string | number} value */
+function writeNote(storage, note, value) {
+  const sql = findSQL(storage)
+  if (!sql) return storage.put(note, value)
+  sql.exec(`CREATE TABLE IF NOT EXISTS ${note} (name)`)
+  sql.exec(`REPLACE INTO ${note} (rowid, name) VALUES (1, ?)`, value)
+}
+
+/** @param {any} storage @param {string} note */
+function deleteNote(storage, note) {
+  const sql = findSQL(storage)
+  if (!sql) return storage.delete(note)
+  writeNote(storage, note, 0) // the class may have dropped the table
+  sql.exec(`DELETE FROM ${note}`)
+  attempt(() => sql.exec(`DROP TABLE ${note}`)) // an open cursor of the class prevents it
+}
+
+/** The class does not expect these keys among its own. @param {any} storage */
+function hideNotes(storage) {
   const list = storage.list.bind(storage)
   storage.list = async (/** @type {any} */ options) => {
-    const found = await list({ ...options, limit: options?.limit && options.limit + 1 })
+    const found = await list({ ...options, limit: options?.limit && options.limit + 2 })
     found.delete(NAME)
-    return found.size > options?.limit ? new Map([...found].slice(0, -1)) : found
+    found.delete(PAUSE)
+    return found.size > options?.limit ? new Map([...found].slice(0, options.limit)) : found
   }
-  return storage
+}
+
+/** Patches a storage and its transactions. @param {any} storage @param {Function} patch */
+function patchStorage(storage, patch) {
+  const transaction = storage.transaction.bind(storage)
+  storage.transaction = (/** @type {Function} */ run, /** @type {any} */ options) =>
+    transaction((/** @type {any} */ txn) => {
+      patch(txn)
+      return run(txn)
+    }, options)
+  patch(storage)
 }
 
 /** @param {any} storage */
 const findSQL = (storage) => attempt(() => storage.sql.databaseSize >= 0 && storage.sql)
 
 /**
- * Reads one page of an object, and what may be its name.
+ * The alarm of an object. In a paused object no handler begins, and the alarm is parked: it is set
+ * to PARKED, while getAlarm returns its true time. So it stays silent even if this file is removed.
+ */
+class Alarm {
+  /** @type {number | undefined} the note PAUSE */
+  due
+  /** @type {Set<{at: number}>} the handlers that have not ended */
+  runs = new Set()
+  isStarting = true
+  isGuarded = () => false
+
+  /** @param {any} ctx */
+  constructor(ctx) {
+    const { storage } = ctx
+    this.storage = storage
+    this.loaded = readNote(storage, PAUSE, (due) => { this.due = due })
+    this.getStoredTime = storage.getAlarm.bind(storage)
+    this.hideParking()
+
+    // Each pass may run the constructor. If that could move a paused alarm, no two passes would
+    // agree. This block is queued behind those of the constructor.
+    const before = this.isPaused || !findSQL(storage) ? storage.getAlarm() : null
+    this.loaded.then(() => {
+      this.isStarting = this.isPaused
+      if (!this.isPaused) return
+      ctx.blockConcurrencyWhile(async () => {
+        await this.park(await before ?? await storage.getAlarm())
+        this.isStarting = false
+      })
+    })
+  }
+
+  get isPaused() { return this.due != null }
+
+  hideParking() {
+    patchStorage(this.storage, (/** @type {any} */ storage) => {
+      const getAlarm = storage.getAlarm.bind(storage)
+      storage.getAlarm = async (/** @type {any} */ options) => {
+        const at = await getAlarm(options)
+        return at === PARKED ? this.loaded.then(() => this.due || at) : at
+      }
+    })
+
+    const deleteAll = this.storage.deleteAll.bind(this.storage)
+    this.storage.deleteAll = async (/** @type {any} */ options) => {
+      await deleteAll(options)
+      if (this.due != null) await writeNote(this.storage, PAUSE, this.due)
+    }
+  }
+
+  /** Wraps the object's handler, and any that is assigned later. @param {any} object */
+  guard(object) {
+    const wrap = (/** @type {any} */ handler) => handler &&
+      ((/** @type {any[]} */ ...args) => this.fire(() => handler.apply(object, args), args[0]))
+    let wrapped = wrap(object.alarm)
+    const get = () => wrapped
+    Object.defineProperty(object, "alarm",
+      { configurable: true, get, set(handler) { wrapped = wrap(handler) } })
+    this.isGuarded = () => Object.getOwnPropertyDescriptor(object, "alarm")?.get === get
+  }
+
+  /** @param {() => any} handler @param {any} info is absent if the class itself calls alarm */
+  fire(handler, info) {
+    if (info?.retryCount != null) return this.run(handler, info.scheduledTime ?? Date.now())
+    return this.isPaused && this.isStarting ? Promise.resolve() : handler()
+  }
+
+  /** @param {() => any} handler @param {number} at */
+  async run(handler, at) {
+    if (this.isPaused) return this.park(Math.min(at, await this.storage.getAlarm() ?? at))
+
+    const run = { at }
+    let hasFailed = true
+    this.runs.add(run)
+    try {
+      await handler()
+      hasFailed = false
+    } finally {
+      if (this.isPaused) await this.park(await this.storage.getAlarm() ?? (hasFailed ? at : null))
+      this.runs.delete(run)
+    }
+  }
+
+  /** The note comes first, or a crash could lose the time. @param {number | null} at */
+  async park(at) {
+    if (this.due !== (at ?? 0)) {
+      await writeNote(this.storage, PAUSE, at ?? 0)
+      this.due = at ?? 0
+    }
+    if (at != null && await this.getStoredTime() !== PARKED) await this.storage.setAlarm(PARKED)
+  }
+
+  async pause() {
+    if (this.isGuarded()) await this.park(await this.storage.getAlarm())
+  }
+
+  async resume() {
+    if (!this.isPaused) return
+    if (await this.getStoredTime() === PARKED) await this.storage.setAlarm(this.due)
+    await deleteNote(this.storage, PAUSE)
+    this.due = undefined
+  }
+
+  /** getAlarm returns null during the handler, and a copy without the alarm would end its job. */
+  async time() {
+    return await this.storage.getAlarm() ?? [...this.runs][0]?.at ?? null
+  }
+
+  async state() {
+    if (this.isPaused && this.isGuarded()) return this.runs.size > 0 ? "pausing" : "paused"
+    return await this.time() == null ? "unset" : "active"
+  }
+}
+
+/**
+ * Reads one page of an object, or pauses or resumes it. It also returns what may be its name.
  * @param {any} ctx @param {any} ask
  */
-export async function dumpObject({ id, storage }, ask) {
-  const sql = findSQL(storage)
+export async function dumpObject(ctx, ask) {
+  const { id, storage } = ctx, sql = findSQL(storage), alarm = alarms.get(ctx)
+  if (alarm && ask.name != null && id.name == null) { // an earlier pass has woken it by its ID
+    restoreName(id, ask.name)
+    await writeNote(storage, NAME, ask.name)
+  }
+  const partyName = await storage.get("__ps_name") // of PartyServer
+  const names = [id.name, await readNote(storage, NAME), partyName]
+    .filter((name) => typeof name === "string")
+
+  if (ask.action === "pause") await alarm?.pause()
+  if (ask.action === "resume") await alarm?.resume()
+  const state = await alarm?.state()
+  if (ask.action) return { names, head: { alarm: state }, body: "" }
+
   /** @type {Database} */
   const db = async (queries, params = []) =>
     queries.map((query) => sql ? [...sql.exec(query, ...params).raw()] : [])
-  const names = [id.name, attempt(() => sql.exec(`SELECT name FROM ${NAME}`).one().name),
-    ...(await storage.get([NAME, "__ps_name"])).values()] // the second is PartyServer's
-  return { names: names.filter((name) => typeof name === "string"),
-    ...await readPage(ask, db, storage, Infinity) }
+  const getAlarm = () => alarm?.time() ?? storage.getAlarm()
+  const list = storage.list.bind(storage)
+  const { head, body } = await readPage(ask, db, { getAlarm, list }, Infinity)
+  return { names, head: { ...head, alarm: state }, body }
 }
 
 /**
@@ -263,7 +469,7 @@ async function readKeys(storage, after, until, page, room) {
         break
       }
       startAfter = key
-      if (key === NAME) continue
+      if (key === NAME || key === PAUSE) continue
       const entry = { key, value: "", error: "" }
       try {
         entry.value = JSON.stringify(encode(value))

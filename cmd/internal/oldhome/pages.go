@@ -54,6 +54,36 @@ type PageRequest struct {
 	Schema string `json:"schema,omitempty"`
 	// Known is the digest of a body that the caller has already.
 	Known string `json:"known,omitempty"`
+
+	// Action is done instead of reading. The Page then has only the name and Alarm.
+	Action Action `json:"action,omitempty"`
+}
+
+// Action changes whether an object's alarm fires. It may be repeated.
+type Action string
+
+// The actions.
+const (
+	Pause  Action = "pause"
+	Resume Action = "resume"
+)
+
+// AlarmState says whether an object's alarm can fire. Other values than these mean that the object
+// is not paused, and that no alarm is known.
+type AlarmState string
+
+// The states.
+const (
+	Active  AlarmState = "active"  // it is set or running
+	Pausing AlarmState = "pausing" // the last handler is still running
+	Paused  AlarmState = "paused"
+)
+
+// ScopedName is the name of an object in a jurisdiction.
+type ScopedName struct {
+	Name string `json:"name"`
+	// Namesakes are the IDs of the name outside this jurisdiction.
+	Namesakes []string `json:"namesakes"`
 }
 
 // Page is the response to a PageRequest. If the schema has changed, it has nothing but Schema.
@@ -63,6 +93,9 @@ type Page struct {
 	Next   string  `json:"next"` // empty after the last page
 	Digest string  `json:"digest"`
 	Body   []byte  `json:"-"` // Content in JSON; empty if Digest is the known one
+
+	Scoped *ScopedName `json:"scoped"` // instead of Name
+	Alarm  AlarmState  `json:"alarm"`
 }
 
 // Content is the body of a page.
@@ -114,6 +147,35 @@ func (r *Route) ReadPage(ctx context.Context, q PageRequest) (page Page, _ error
 		return err
 	})
 	return page, err
+}
+
+// MaxHeads is the most objects for one call of ReadHeads.
+const MaxHeads = 32
+
+// ReadHeads is ReadPage for several objects in one request, and without bodies. It is a shortcut:
+// an object without an answer has nil, and ReadPage tells why.
+func (r *Route) ReadHeads(ctx context.Context, all []PageRequest) ([]*Page, error) {
+	heads := make([]*Page, len(all))
+	if len(all) == 0 || r.IsOutdated() {
+		return heads, nil
+	}
+
+	var got []*Page
+	err := r.ask(ctx, func(failures int) any {
+		got = nil
+		return struct {
+			Op      string        `json:"op"`
+			Objects []PageRequest `json:"objects"`
+			Bytes   int           `json:"bytes"`
+		}{"heads", all[:shrink(len(all), failures)], pageBytes / MaxHeads}
+	}, decodeInto(&got))
+	switch {
+	case err == nil:
+		copy(heads, got)
+	case errors.Is(err, ErrStopped) || ctx.Err() != nil:
+		return nil, err
+	}
+	return heads, nil
 }
 
 func decodePage(body io.Reader, known string) (page Page, _ error) {

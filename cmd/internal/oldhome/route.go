@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 )
 
 const (
@@ -22,6 +23,8 @@ const (
 type Route struct {
 	*sender
 	URL *url.URL
+
+	revision atomic.Int64 // of dump.js, from the last greeting; that of 0.5.0 has none
 }
 
 // NewRoute takes the URL of the Worker, or of its route.
@@ -34,7 +37,7 @@ func NewRoute(address, token string, concurrency int) (*Route, error) {
 		return nil, errors.New("want the Worker's URL, such as https://shop.example.workers.dev")
 	}
 	u.Path = strings.TrimSuffix(strings.TrimRight(u.Path, "/"), "/dump") + "/dump"
-	return &Route{newSender(token, concurrency), u}, nil
+	return &Route{sender: newSender(token, concurrency), URL: u}, nil
 }
 
 // Store names a class, a database, a namespace or a bucket of the Worker.
@@ -56,12 +59,19 @@ func (e routeError) Error() string { return string(e) }
 
 // Greet returns an error unless the route answers, and accepts the token.
 func (r *Route) Greet(ctx context.Context) error {
-	err := r.post(ctx, fixed(request{Op: "hello"}), decodeInto(&struct{}{}))
+	var hello struct{ Revision int64 }
+	err := r.post(ctx, fixed(request{Op: "hello"}), decodeInto(&hello))
 	if err != nil && ctx.Err() == nil {
 		return stoppedError{fmt.Errorf("cannot use %s: %w", r.URL.Redacted(), err)}
 	}
+
+	r.revision.Store(hello.Revision)
 	return err
 }
+
+// IsOutdated reports whether Greet has found the dump.js of 0.5.0, which knows neither an Action
+// nor ReadHeads, and restores no names.
+func (r *Route) IsOutdated() bool { return r.revision.Load() == 0 }
 
 // ask sends a request. If something other than dump.js has failed it, the item may have exceeded a
 // limit of the platform, or the Worker may be gone. A greeting tells which.
