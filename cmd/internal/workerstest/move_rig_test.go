@@ -21,6 +21,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/oldhome"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/freeport"
@@ -81,12 +82,13 @@ type home struct {
 	url string
 }
 
-func startMove(t *testing.T, startOld startOldHome, nodes int) *move {
+func startMove(t *testing.T, startOld startOldHome, nodes int,
+	changes ...func(*local.Options)) *move {
 	dir := t.TempDir()
 	check(t, os.CopyFS(dir, os.DirFS("testdata/moved")))
 	save(t, dir, files{"dump.js": oldhome.Script, ".dev.vars": "DUMP_TOKEN=sesame"})
 	m := &move{old: home{t, startOld(t, dir)}, api: &objectsAPI{ids: map[string][]string{}}}
-	m.cluster = startCluster(t, dir, nodes, false, "slow")
+	m.cluster = startCluster(t, dir, nodes, false, "slow", changes...)
 	m.new = home{t, "http://" + m.All[0].Web}
 
 	target, err := url.Parse(m.old.url)
