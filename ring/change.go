@@ -105,7 +105,7 @@ func (r *Ring) checkMajorityWithout(id NodeID, g GroupID, f *Facts) error {
 			g, alive, len(voters))
 	case confirmed < majority:
 		return fmt.Errorf("%s would keep %d of %d voters that answer, but an owner has confirmed "+
-			"%d, which is not a majority; try again in a moment, and run doctor if this lasts",
+			"%d, which is not a majority; try again shortly, and run doctor if this lasts",
 			g, alive, len(voters), confirmed)
 	}
 	return nil

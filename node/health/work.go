@@ -69,7 +69,7 @@ type failingSort struct {
 }
 
 const outageFirst = "this may only be an effect of the shards without a majority, so see to " +
-	"them first; if it goes on afterwards, "
+	"them first; if it continues afterwards, "
 
 // mayComeFromOutage reports whether sound code fails like this when it needs a shard that is down.
 func (s *failingSort) mayComeFromOutage() bool {
