@@ -34,6 +34,7 @@ type pauser struct {
 	*finder
 	action  oldhome.Action
 	onlyNew bool
+	force   bool
 
 	settled   sync.Map // has the class and ID of each object that is done or has failed
 	unguarded sync.Map // has the classes that were listed with errUnguarded

@@ -35,12 +35,14 @@ func newResume(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "resume URL [DIR]", Args: shell.Between(1, 2),
 		Short: "Restart the alarms in the old home",
 		Long: `Undo "move pause", to give up a move. Overdue alarms fire at once. Do not run it
-once the Worker is live in the cluster, or alarms fire in both homes.
+once the Worker is live in the cluster, or alarms fire in both homes. It refuses
+a DIR that "move finish" has marked.
 
 ` + pauseHelp,
 		Example: "  " + a.Name + " move resume https://shop.example.workers.dev data"}
 	p := &pauser{action: oldhome.Resume}
 	p.attach(a, c)
+	c.Flags().BoolVar(&p.force, "force", false, `resume even after "move finish"`)
 	return c
 }
 
@@ -73,6 +75,11 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 			return err
 		}
 		defer func() { err = cmp.Or(err, d.dir.Close()) }()
+		if p.action == oldhome.Resume && !p.force {
+			if err := checkUnfinished(d.dir); err != nil {
+				return fmt.Errorf("cannot resume: %w", err)
+			}
+		}
 
 		d.report = newReport(a, choose(p.action == oldhome.Pause, "pausing", "resuming"))
 		p.finder = newFinder(d)
@@ -84,6 +91,21 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 		}
 		return p.printResult(f.asJSON)
 	}
+}
+
+// checkUnfinished fails if a cluster has taken over the alarms of a download. The old home still
+// has them, so it would repeat all that the cluster has done since.
+func checkUnfinished(dir *movedir.Dir) error {
+	for target, err := range dir.Targets().All() {
+		if err != nil {
+			return err
+		}
+		if target.Value.IsFinished {
+			return errors.New("`move finish` has started the alarms in a cluster, so they would " +
+				"fire in both homes; if that cluster no longer runs the Worker, pass --force")
+		}
+	}
+	return nil
 }
 
 func (p *pauser) printResult(asJSON bool) error {

@@ -75,15 +75,19 @@ func releaseClasses(ctx context.Context, cluster *shell.Asker, worker string,
 	}
 	slices.Sort(classes)
 
+	var deletions []string
 	for _, name := range classes {
 		page, err := cluster.Objects(ctx, ops.ObjectsRequest{Class: name, Limit: 1})
 		if err != nil {
 			return nil, err
 		}
 		if len(page.Objects) > 0 && !keepsObjects {
-			return nil, fmt.Errorf("the next Worker with a class %s would get its uploaded objects; "+
-				"run `delete %[1]s --all` first, or pass --keep-objects", name)
+			deletions = append(deletions, "`delete "+name+" --all`")
 		}
+	}
+	if len(deletions) > 0 {
+		return nil, fmt.Errorf("the next Worker with such a class would get its uploaded objects; "+
+			"run %s first, or pass --keep-objects", joinWords(deletions))
 	}
 	return classes, deploy.ReleaseClasses(ctx, cluster.Conn, worker)
 }

@@ -198,3 +198,34 @@ func TestReservationCanBeGivenUp(t *testing.T) {
 	m.does("deploy", m.copyBilling("renamed", ""))
 	m.new.answers("1", "name", "BOX", "a", "get", "v")
 }
+
+func TestGivingUpSparesAnotherWorkersClass(t *testing.T) {
+	t.Parallel()
+	m := startMove(t, startOnDev, 1)
+	m.does("deploy", m.copyBilling("other", ""))
+	m.new.do("name", "BOX", "a", "put", "v", "other")
+	m.create("BOX", "a", "put", "v", "1")
+	m.create("TIN", "a", "put", "v", "1")
+	m.download(0)
+	m.upload(0, "--hold")
+
+	m.refuses("move", "release").says("`delete depot_Box --all` and `delete depot_Counter --all`")
+	m.does("delete", "depot_Box", "--all", "--yes")
+	m.does("delete", "depot_Counter", "--all", "--yes")
+	m.does("move", "release").says("Released depot_Box and depot_Counter")
+	m.new.answers("other", "name", "BOX", "a", "get", "v")
+}
+
+func TestResumeRefusesAFinishedMove(t *testing.T) {
+	t.Parallel()
+	m := startMove(t, startOnDev, 1)
+	m.create("BOX", "a", "put", "v", "1")
+	m.download(0)
+	m.upload(0, "--hold")
+	m.does("deploy")
+	m.alarms(0, "resume", "data")
+
+	m.does("move", "finish", "data")
+	m.alarms(1, "resume", "data").says("both homes", "--force")
+	m.alarms(0, "resume", "data", "--force").says("1 object")
+}
