@@ -77,7 +77,8 @@ type Service struct {
 	leases   chan shard.Lease // the newest news of Lead
 	ignored  sync.Map         // the IDs of successors that were logged as ignored
 	beat     atomic.Int64     // when WatchSuccessors last saw the process run, in Unix milliseconds
-	isWaking atomic.Bool      // the first look after a start or a pause has not ended
+	holds    atomic.Int64     // counts the calls of holdWork
+	workHold atomic.Int64     // the number of the one that is in force, or 0
 
 	mu      sync.Mutex
 	cluster *Cluster    // nil before Run

@@ -50,8 +50,8 @@ type successor struct {
 
 // keepLooking is WatchSuccessors for a node that has not looked since some time.
 func (b *Service) keepLooking(ctx context.Context, own ring.ClusterID, since time.Time,
-	looked func()) {
-	patience := time.AfterFunc(successorEvery, b.beginWork)
+	looked, beginWork func()) {
+	patience := time.AfterFunc(successorEvery, beginWork)
 	defer patience.Stop()
 
 	ctx = backup.WithoutRetries(ctx)
@@ -90,7 +90,7 @@ func (b *Service) keepLooking(ctx context.Context, own ring.ClusterID, since tim
 			if first = err != nil && time.Since(began) < successorEvery; first {
 				next = time.Now().Add(successorRetry)
 			} else {
-				b.beginWork()
+				beginWork()
 			}
 		} else {
 			w.inform(time.Now())

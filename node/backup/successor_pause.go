@@ -19,15 +19,15 @@ const (
 // WatchSuccessors looks for a successor of a cluster until ctx ends. It calls looked, perhaps
 // repeatedly, when a look has ended and the node continues.
 func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looked func()) {
-	for since := time.Now(); ctx.Err() == nil; since = time.UnixMilli(b.beat.Load()) {
+	for since := time.Now(); ctx.Err() == nil; {
 		// A look from before the pause must not let work continue, so each pause ends the watch.
 		awake, suspend := context.WithCancel(ctx)
 		ended := make(chan struct{})
-		b.isWaking.Store(true)
+		beginWork := b.holdWork()
 		b.beat.Store(time.Now().UnixMilli())
 		go func() {
 			defer close(ended)
-			b.keepLooking(awake, own, since, looked)
+			b.keepLooking(awake, own, since, looked, beginWork)
 		}()
 
 		for sleep.For(ctx, beatEvery) == nil {
@@ -39,20 +39,31 @@ func (b *Service) WatchSuccessors(ctx context.Context, own ring.ClusterID, looke
 		}
 		suspend()
 		<-ended
+
+		// A file that was being stored at the last beat arrives after the pause. It must not look as if
+		// the cluster had continued since a claim.
+		since = time.UnixMilli(b.beat.Load()).Add(-challengeTime)
 	}
 }
 
 // HoldsWork reports whether due work must wait, because the node has been suspended and has not
 // looked for a successor since. That lasts for seconds. It does not block.
 func (b *Service) HoldsWork() bool {
-	return b.cfg.Bucket != nil && (b.wasSuspended() || b.isWaking.Load())
+	return b.cfg.Bucket != nil && (b.wasSuspended() || b.workHold.Load() != 0)
 }
 
 func (b *Service) wasSuspended() bool {
 	return time.Since(time.UnixMilli(b.beat.Load())) > suspendedAfter
 }
 
-func (b *Service) beginWork() {
-	b.isWaking.Store(false)
-	b.cfg.Succession.BeginWork()
+// holdWork makes due work wait until release is called. A release ends no later hold: the timer of
+// the watch before a pause fires on waking, and its goroutine may run after the next watch began.
+func (b *Service) holdWork() (release func()) {
+	n := b.holds.Add(1)
+	b.workHold.Store(n)
+	return func() {
+		if b.workHold.CompareAndSwap(n, 0) {
+			b.cfg.Succession.BeginWork()
+		}
+	}
 }
