@@ -75,7 +75,7 @@ func Choose(ctx context.Context, b bucket.Bucket, cluster string) (*Backup, erro
 		func(c ring.ClusterID) bool { return !strings.HasPrefix(c.String(), cluster) })
 	if cluster == "" && len(all) > 1 {
 		// After an error, the list below shows what can be read.
-		opened, c, _ := passOverTests(ctx, b, all)
+		opened, c, _ := chooseAmong(ctx, b, all, false)
 		if len(c.Left) == 1 {
 			k := opened[slices.Index(all, c.Left[0])]
 			k.notes = c.Notes()

@@ -127,7 +127,7 @@ func (b *Backup) wroteBetween(ctx context.Context, from, to time.Time, n uint64)
 
 // isReplacedBy reports whether b has stood down for a successor, as far as their files tell.
 func (b *Backup) isReplacedBy(ctx context.Context, next *Backup) (bool, error) {
-	if next.head.Log.Copy || b.head.Log.File.time().Sub(next.head.Log.File.time()) >= standDownTime {
+	if next.head.Log.Copy {
 		return false, nil
 	}
 
@@ -139,8 +139,17 @@ func (b *Backup) isReplacedBy(ctx context.Context, next *Backup) (bool, error) {
 		}
 		o = *claim.Claim
 	}
-	if b.head.Log.File.name().compareAge(o.Saw) <= 0 {
+	return b.yieldsTo(ctx, next.files, o, next.head.Log.File.time())
+}
+
+// yieldsTo is isReplacedBy, given the successor's claim and the time of its newest file.
+func (b *Backup) yieldsTo(ctx context.Context, next files, claim Origin,
+	written time.Time) (bool, error) {
+	switch newest := b.head.Log.File; {
+	case newest.name().compareAge(claim.Saw) <= 0:
 		return true, nil
+	case newest.time().Sub(written) >= standDownTime:
+		return false, nil
 	}
 	return next.isConfirmed(ctx)
 }

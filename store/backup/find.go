@@ -45,6 +45,12 @@ var errNoBase = errors.New("has no base snapshot there: the backup had just begu
 
 var errNoMoment = errors.New("no restore point had been created")
 
+var errTooOld = errors.New("is too old: the backup begins later")
+
+// IsMissing reports whether a read has failed because the bucket lacks a file. In a replica of a
+// bucket, the file may still arrive.
+func IsMissing(err error) bool { return errors.Is(err, errMissing) }
+
 // IsEarly reports whether Find has failed only because the writer has not stored enough yet.
 func IsEarly(err error) bool { return errors.Is(err, errNoBase) || errors.Is(err, errNoMoment) }
 
@@ -123,6 +129,9 @@ func (b *Backup) find(ctx context.Context, w When, lenient bool) (*Point, error)
 		var sel Selection
 		if w.only != nil {
 			sel.Shards = []ring.ShardID{*w.only}
+		}
+		if w.only == nil && !w.time.IsZero() && (errors.Is(err, errTooOld) || IsEarly(err)) {
+			return nil, b.suggestAncestor(ctx, w, b.explain(ctx, err, upTo, sel))
 		}
 		return nil, b.explain(ctx, err, upTo, sel)
 	}
@@ -234,7 +243,7 @@ func (b *Backup) timed(ctx context.Context, w When) (*header, error) {
 		}
 		return b.lastMoment(ctx, h)
 	}
-	return nil, refuse("%s is too old: the backup begins later", at)
+	return nil, refuse("%s %w", at, errTooOld)
 }
 
 // plan finds the files that lead to the end of h. With toEnd, a shard that has no base there ends

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
@@ -171,4 +172,17 @@ func KeysOf(b bucket.Bucket) Keys {
 		return k.keys
 	}
 	return Keys{}
+}
+
+// AddKeys lets a bucket that has keys decrypt with further ones. Nothing else may be using it.
+func AddKeys(b bucket.Bucket, more Keys) {
+	keyed, ok := b.(*keyedBucket)
+	if !ok {
+		return
+	}
+	for _, k := range more.all {
+		if keyed.keys.findKey(k.String()) == nil {
+			keyed.keys.all = append(slices.Clip(keyed.keys.all), k)
+		}
+	}
 }

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/backup/internal/current"
 )
 
 // ErrUnused means that a bucket has answered, and has nothing that could be a backup.
@@ -53,25 +53,17 @@ func ChooseLatest(ctx context.Context, b bucket.Bucket) (Choice, error) {
 	} else if len(ids) == 0 {
 		return Choice{}, explainUnused(ctx, b)
 	}
-	all, c, err := passOverTests(ctx, b, ids)
+	_, c, err := chooseAmong(ctx, b, ids, true)
 	if err != nil && len(ids) > 1 {
 		err = fmt.Errorf("cannot choose a cluster without --cluster: %w", err)
-	}
-	for _, next := range all {
-		source := findSource(all, next)
-		if source != nil && !next.Origin().Replaces &&
-			next.Origin().Millis == source.head.Log.Last.Millis {
-			c.passOver(source.cluster,
-				fmt.Sprintf("because %v was restored from its last restore point", next.cluster))
-		}
 	}
 	return c, err
 }
 
-// passOverTests opens the clusters, and leaves those that are not known to be restore tests or
-// replaced.
-func passOverTests(ctx context.Context, b bucket.Bucket,
-	ids []ring.ClusterID) (all []*Backup, _ Choice, _ error) {
+// chooseAmong opens the clusters, and leaves those that may be current. One that another has
+// continued still has its earlier restore points, so it is passed over only if wantsLatest.
+func chooseAmong(ctx context.Context, b bucket.Bucket, ids []ring.ClusterID,
+	wantsLatest bool) (all []*Backup, _ Choice, _ error) {
 	for _, id := range ids {
 		k, err := Open(ctx, b, id)
 		if err != nil {
@@ -79,48 +71,35 @@ func passOverTests(ctx context.Context, b bucket.Bucket,
 		}
 		all = append(all, k)
 	}
-	c := Choice{Left: slices.Clone(ids), Passed: map[ring.ClusterID]string{}}
+
+	var facts []current.Cluster
 	for _, k := range all {
-		source := findSource(all, k)
-		if source == nil {
-			continue
+		source := findCluster(all, k.Origin().Cluster)
+		c, err := k.readFacts(ctx, source)
+		if err == nil && source != nil {
+			err = k.readRole(ctx, source, &c)
 		}
-		isReplaced, err := source.isReplacedBy(ctx, k)
 		if err != nil {
 			return nil, Choice{}, err
-		} else if isReplaced {
-			// Until the successor has a restore point, the source has the only copy of the data.
-			if _, err := k.Find(ctx, When{}); err == nil {
-				c.passOver(source.cluster, fmt.Sprintf("because %v has replaced it", k.cluster))
-			} else if IsBucketError(err) || ctx.Err() != nil {
-				return nil, Choice{}, cmp.Or(err, context.Cause(ctx))
-			}
-			continue
 		}
-		// A cluster whose files cannot tell stays a candidate.
-		if isTest, err := k.isRestoreTest(ctx, source); isTest {
-			c.passOver(k.cluster, fmt.Sprintf("as a restore test: it was never resumed, and its "+
-				"source %v kept writing", source.cluster))
-		} else if IsBucketError(err) || ctx.Err() != nil {
-			return nil, Choice{}, cmp.Or(err, context.Cause(ctx))
+		facts = append(facts, c)
+	}
+
+	c := Choice{Passed: map[ring.ClusterID]string{}}
+	for i, id := range ids {
+		switch v := current.Judge(facts, id.String(), 0); {
+		case v.ContinuedBy != "" && wantsLatest:
+			c.Passed[id] = "because " + v.ContinuedBy + " was restored from its last restore point"
+		case v.ReplacedBy != "":
+			c.Passed[id] = "because " + v.ReplacedBy + " has replaced it"
+		case v.IsTest:
+			c.Passed[id] = "as a restore test: it was never resumed, and its source " +
+				facts[i].Source + " kept writing"
+		default:
+			c.Left = append(c.Left, id)
 		}
 	}
 	return all, c, nil
-}
-
-func (c *Choice) passOver(id ring.ClusterID, why string) {
-	c.Left = slices.DeleteFunc(c.Left, func(left ring.ClusterID) bool { return left == id })
-	c.Passed[id] = why
-}
-
-// findSource returns the cluster from which k was restored, or nil.
-func findSource(all []*Backup, k *Backup) *Backup {
-	for _, source := range all {
-		if source.cluster.String() == k.Origin().Cluster {
-			return source
-		}
-	}
-	return nil
 }
 
 // explainUnused returns ErrUnused, unless the URL may be a level too high or too low.

@@ -44,3 +44,28 @@ func (f files) findNewest(ctx context.Context) (newest entry, _ error) {
 	})
 	return newest, err
 }
+
+// findOldest returns the first log file that the bucket lists. It is zero if there is none.
+func (f files) findOldest(ctx context.Context) (entry, error) {
+	c := newChain(f)
+	tokens, err := c.numbers(ctx, logsDir(f.cluster))
+	if err != nil {
+		return entry{}, err
+	}
+
+	for _, t := range tokens {
+		thousands, err := c.numbers(ctx, tokenDir(f.cluster, shard.Token(t)))
+		if err != nil {
+			return entry{}, err
+		}
+		for _, k := range thousands {
+			entries, err := c.dir(ctx, Name{shard.Token(t), k * perDir})
+			if err != nil {
+				return entry{}, err
+			} else if len(entries) > 0 {
+				return entries[0], nil
+			}
+		}
+	}
+	return entry{}, nil
+}

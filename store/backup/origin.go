@@ -83,3 +83,23 @@ func (w *Writer) CheckSource(ctx context.Context, o Origin) error {
 	}
 	return nil
 }
+
+// suggestAncestor adds to an error the cluster that has a time from before this one began.
+func (b *Backup) suggestAncestor(ctx context.Context, w When, cause error) error {
+	for seen := map[ring.ClusterID]bool{}; !seen[b.cluster]; {
+		seen[b.cluster] = true
+		source, err := ring.ParseClusterID(b.Origin().Cluster)
+		if err != nil {
+			break
+		}
+		if b, err = Open(ctx, b.bucket, source); err != nil {
+			break
+		}
+
+		if h, err := b.timed(ctx, w); err == nil {
+			return fmt.Errorf("%w\nan earlier cluster has the restore point %v: choose it with "+
+				"--cluster %v", cause, h.Log.File.moment(), source)
+		}
+	}
+	return cause
+}

@@ -142,3 +142,6 @@ func parseUnit(s string) time.Duration {
 
 // IsEnd reports whether w is the end of the backup, which is not a restore point.
 func (w When) IsEnd() bool { return w.end }
+
+// NamesCluster reports whether w is a bookmark that has its cluster.
+func (w When) NamesCluster() bool { return w.cluster != "" }

@@ -3,7 +3,6 @@ package restore
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -46,28 +45,34 @@ func (r *run) declare(source ring.ClusterID, newest *backup.Activity, standsDown
 }
 
 // declareOfRestore is declare for a restore that is not a standby.
-func (r *run) declareOfRestore(source ring.ClusterID) error {
+func (r *run) declareOfRestore(ctx context.Context, source ring.ClusterID) error {
 	if r.backup == nil {
 		return r.declare(source, nil, true)
 	}
+
 	newest := r.backup.Activity()
+	if r.Replace {
+		if err := r.checkCurrent(ctx, source, newest.Written, true); err != nil {
+			return err
+		}
+	}
 	return r.declare(source, &newest, newest.StandsDown)
 }
 
-// checkSuccessors refuses a standby that was left behind when another site took over. It has old
-// data, and would run beside that site's cluster.
-func (r *run) checkSuccessors(ctx context.Context, source ring.ClusterID) error {
-	lookout := backup.Lookout{Bucket: r.Bucket, Source: source,
-		Wants: func(o backup.Origin) bool { return o.Replaces }}
-	// Another cluster's files must not delay a takeover.
-	heirs, _ := lookout.FindHeirs(backup.WithoutRetries(ctx))
-	heirs = slices.DeleteFunc(heirs, func(h backup.Heir) bool {
-		why, _ := lookout.CheckHeir(backup.WithoutRetries(ctx), h)
-		return why != ""
-	})
-	if len(heirs) == 0 || r.Cluster != "" {
-		return nil
+// checkCurrent refuses to leave newer data behind, unless the operator has chosen the source. The
+// new cluster would serve old data, and perhaps beside the cluster that has the newer data.
+func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point time.Time,
+	isChosen bool) error {
+	st, err := backup.FindStanding(ctx, r.Bucket, source, point, time.Time{})
+	switch {
+	case st.Newer != "" && !isChosen:
+		return fmt.Errorf("cannot finish the standby in %s: %s; give --cluster %s for the newer data, "+
+			"or --cluster %v to leave it behind", r.Data, st.Reason, st.Newer, source)
+	case st.Newer != "":
+		r.note("warning: %s; the newer data is left behind, and that cluster does not stand down",
+			st.Reason)
+	case err != nil: // another cluster's files must not prevent a takeover
+		r.note("warning: cannot tell whether another cluster has newer data: %v", err)
 	}
-	return fmt.Errorf("cannot finish the standby in %s: its cluster %v has been replaced by %v; "+
-		"give --cluster with the ID of the one that you want", r.Data, source, heirs[0].Cluster)
+	return context.Cause(ctx)
 }

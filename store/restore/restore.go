@@ -134,7 +134,7 @@ func (r *run) plan(ctx context.Context) error {
 			"sources with --survivors and --from, or give up their objects with --allow-missing", n,
 			old.Shards, list, text)
 	}
-	return r.declareOfRestore(old.Cluster)
+	return r.declareOfRestore(ctx, old.Cluster)
 }
 
 // notesShown bounds the notes in an error.

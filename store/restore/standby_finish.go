@@ -49,6 +49,13 @@ func (s *Standby) catchUp(ctx context.Context, r *run) error {
 	before := s.Mark()
 	if !r.Offline && !r.DryRun {
 		round, err := s.Advance(ctx)
+		if errors.Is(err, backup.ErrBehind) && r.Cluster == "" {
+			// The directory of a retired cluster was moved away, so --offline would be bad advice.
+			err := r.checkCurrent(ctx, before.Settings.Cluster, before.Moment().Time, false)
+			if err != nil {
+				return err
+			}
+		}
 		if err != nil && !before.IsZero() && ctx.Err() == nil && !errors.Is(err, errDamaged) {
 			return fmt.Errorf("cannot catch up: %w; to finish at the restore point %v, which the "+
 				"standby has, add --offline", err, before.Moment())
@@ -71,7 +78,8 @@ func (s *Standby) catchUp(ctx context.Context, r *run) error {
 		return r.declare(source, nil, mark.StandsDown)
 	}
 
-	if err := r.checkSuccessors(ctx, source); err != nil {
+	isChosen := r.Cluster != "" || r.At.NamesCluster()
+	if err := r.checkCurrent(ctx, source, mark.Moment().Time, isChosen); err != nil {
 		return err
 	}
 	newest, err := backup.FindActivity(ctx, r.Bucket, source)

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"fmt"
+	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -9,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
 const keyFlag = "backup-key-file"
@@ -49,6 +51,21 @@ func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
 		k.keys = &keys
 	}
 	return *k.keys, nil
+}
+
+// reread gives a bucket the keys that the files have gained, so that a rotation needs no restart.
+// It skips pipes, and files that are being written: a round reports the key that it lacks.
+func (k *keyFiles) reread(b bucket.Bucket) (hasMore bool) {
+	known := len(backup.KeysOf(b).IDs())
+	for _, path := range k.paths {
+		if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+			continue
+		}
+		if keys, err := backup.ReadKeys(path); err == nil {
+			backup.AddKeys(b, keys)
+		}
+	}
+	return len(backup.KeysOf(b).IDs()) > known
 }
 
 func backupKeygenCommand(a *shell.App) *cobra.Command {

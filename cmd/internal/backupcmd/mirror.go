@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/mirror"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 )
@@ -22,6 +24,7 @@ import (
 type mirrorFlags struct {
 	cfg      mirror.Config
 	from, at string
+	keys     *keyFiles
 	follow   bool
 	every    time.Duration
 	asJSON   bool
@@ -52,7 +55,7 @@ views that you add stay. The directory FILE.state holds a copy of the data.`,
 		Args:              cobra.ArbitraryArgs,
 		ValidArgsFunction: cobra.NoFileCompletions,
 	}
-	addKeyFlag(c)
+	f.keys = addKeyFlag(c)
 	fl := c.Flags()
 	fl.StringVar(&f.from, "from", "", "`URL` of the backup, as given to --backup (required)")
 	fl.StringVar(&f.cfg.Out, "out", "", "the SQLite `file` to create or update (required)")
@@ -128,7 +131,7 @@ type mirrorRun struct {
 
 func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 	r := &mirrorRun{mirrorFlags: f, a: a,
-		source: sourceWatch{bucket: f.cfg.Bucket, isChosen: f.cfg.Cluster != "" || f.at != ""}}
+		source: sourceWatch{bucket: f.cfg.Bucket, every: f.every}}
 	f.cfg.Progress = func(done, total int64) { r.steps.SetShare("reading the backup", done, total) }
 	f.cfg.Copying = func(objects int64) {
 		if objects%100 == 0 {
@@ -164,18 +167,25 @@ func runMirror(ctx context.Context, a *shell.App, f *mirrorFlags) (err error) {
 // keepCurrent runs rounds until ctx ends. A round that takes long delays the next: none is queued.
 func (r *mirrorRun) keepCurrent(ctx context.Context) error {
 	var trouble troubleLog
+	var late lateFile
 	for {
 		began := time.Now()
 		err := r.runRound(ctx)
+		if r.keys.reread(r.cfg.Bucket) && errors.Is(err, backup.ErrKey) {
+			continue
+		}
+
+		pause, isLate := late.observe(err, time.Now())
 		switch {
 		case ctx.Err() != nil:
 			return nil
+		case isLate:
 		case err != nil && (r.last == nil && !backup.IsEarly(err) || !mirror.IsPassing(err)):
 			return err // in the first round, a mistyped URL looks like an outage
 		}
 		trouble.report(r.a, err)
 
-		if sleep.For(ctx, r.every-time.Since(began)) != nil {
+		if sleep.For(ctx, max(pause, r.every-time.Since(began))) != nil {
 			return nil
 		}
 	}
@@ -194,15 +204,34 @@ func (r *mirrorRun) runRound(ctx context.Context) error {
 		return err
 	}
 
-	var stale error
-	if r.at == "" && (!result.Changed || r.last == nil) {
-		var notes []string
-		notes, stale = r.source.check(ctx, result.Cluster, result.Time, r.follow)
-		result.Notes = append(result.Notes, notes...)
-	}
+	stale := r.checkSource(ctx, result)
 	err = r.print(result)
 	r.last = result
 	return errors.Join(err, stale)
+}
+
+// checkSource fails if the data continues in another cluster, and adds lesser doubts as notes.
+func (r *mirrorRun) checkSource(ctx context.Context, result *mirror.Result) error {
+	id, err := ring.ParseClusterID(result.Cluster)
+	if err != nil || r.at != "" {
+		return err
+	}
+	w := &r.source
+	w.update(ctx, id, result.Time)
+
+	// A command that follows waits until it is certain. An outage of the cluster that the user has
+	// named, beside a staging copy, must not end it.
+	isChosen := r.cfg.Cluster != ""
+	fails := w.Newer != "" && !isChosen
+	if r.follow {
+		fails = w.HasEnded && !(isChosen && w.RanBeside)
+	}
+	if fails {
+		return w.newerError()
+	}
+
+	result.Notes = append(result.Notes, w.noteOnce(cmp.Or(w.newerError(), w.silenceError(id)))...)
+	return nil
 }
 
 // isMonitored reports whether the output is a stream of lags. It must go on when the rounds do not.

@@ -21,6 +21,7 @@ import (
 type restoreFlags struct {
 	cfg      restore.Config
 	from, at string
+	keys     *keyFiles
 	asJSON   bool
 	yes      bool
 	ifEmpty  emptyFlags
@@ -61,7 +62,7 @@ otherwise each forms a separate cluster.`,
 			"  %[1]s restore --data new --from /mnt/backup --follow", a.Name),
 		Args: shell.Exactly(0),
 	}
-	addKeyFlag(c)
+	f.keys = addKeyFlag(c)
 	f.ifEmpty.add(c)
 	f.follow.add(c)
 	fl := c.Flags()

@@ -1,6 +1,7 @@
 package backupcmd
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,9 +27,10 @@ const stuckPause = 30 * time.Second
 
 // standbyFlags are the flags of a restore that keeps up.
 type standbyFlags struct {
-	on    bool
-	http  string
-	every time.Duration
+	on      bool
+	http    string
+	every   time.Duration
+	isFixed bool // --every was given, so it holds for an idle cluster too
 }
 
 func (f *standbyFlags) add(c *cobra.Command) {
@@ -61,6 +63,7 @@ func (f *standbyFlags) check(c *cobra.Command) error {
 	if f.every <= 0 {
 		return shell.Usagef(c, "--every %v: want a duration above 0, such as 2s", f.every)
 	}
+	f.isFixed = given("every")
 	return nil
 }
 
@@ -88,6 +91,10 @@ func (s *standbyStatus) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Unlock()
 
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	// setup asks only whether the standby has caught up. It must work after the first site has died.
+	if r.URL.Query().Has("serving") && errors.Is(trouble, errSilent) {
+		trouble = nil
+	}
 	switch path := r.URL.Path; {
 	case path == "/metrics":
 		writeStandbyMetrics(w, point, trouble == nil)
@@ -109,7 +116,7 @@ func writeStandbyMetrics(w http.ResponseWriter, point time.Time, isReady bool) {
 	if isReady {
 		ready = 1
 	}
-	gauge("ringfence_standby_ready", "1 if the last round has succeeded.", ready)
+	gauge("ringfence_standby_ready", "1 if /readyz succeeds.", ready)
 	if !point.IsZero() {
 		gauge("ringfence_standby_age_seconds", "Age of the restore point that the standby has.",
 			time.Since(point).Seconds())
@@ -147,7 +154,7 @@ type standbyRun struct {
 func runStandby(ctx context.Context, a *shell.App, f *restoreFlags) (err error) {
 	r := &standbyRun{restoreFlags: f, a: a, shown: a.NewProgress(), reportRetry: newRetryReport(a),
 		status: standbyStatus{trouble: errLoading},
-		source: sourceWatch{bucket: f.cfg.Bucket, isChosen: f.cfg.Cluster != ""}}
+		source: sourceWatch{bucket: f.cfg.Bucket, every: f.follow.every}}
 	f.cfg.Progress = func(what string, done, total int64) {
 		if total > showFrom {
 			r.shown.Show("%s: %d %%", what, 100*done/total)
@@ -181,22 +188,38 @@ const showFrom = 64 << 20
 // monitor must be able to ask why the standby is not ready.
 func (r *standbyRun) keepUp(ctx context.Context) error {
 	var trouble troubleLog
+	var idle idlePace
+	var late lateFile
 	for {
-		next := time.Now().Add(r.follow.every)
+		began := time.Now()
 		err := r.runRound(ctx)
+		if r.keys.reread(r.cfg.Bucket) && errors.Is(err, backup.ErrKey) {
+			continue
+		}
+
 		mark := r.standby.Mark()
+		pause, isLate := late.observe(err, time.Now())
+		isStuck := err != nil && !follow.IsPassing(err) && !isLate
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case err != nil && !follow.IsPassing(err) && mark.IsZero():
+		case isStuck && mark.IsZero():
 			return err
-		case err != nil && !follow.IsPassing(err):
-			next = time.Now().Add(stuckPause)
+		case isStuck:
+			pause = stuckPause
+		case err == nil && !r.follow.isFixed:
+			pause = idle.observe(&mark, time.Now())
+		}
+
+		if r.source.IsBehind {
+			err = errors.Join(r.source.newerError(), err)
+		} else if err == nil {
+			err = r.source.silenceError(mark.Settings.Cluster)
 		}
 		r.status.set(mark, err)
 		trouble.report(r.a, err)
 
-		if sleep.For(ctx, time.Until(next)) != nil {
+		if sleep.For(ctx, max(pause, r.follow.every-time.Since(began))) != nil {
 			return nil
 		}
 	}
@@ -210,17 +233,19 @@ func (r *standbyRun) runRound(ctx context.Context) error {
 		r.reportRetry(retry)
 	}))
 	r.shown.Clear()
+
+	mark := r.standby.Mark()
+	id := mark.Settings.Cluster
+	if err == nil || errors.Is(err, backup.ErrBehind) {
+		r.source.update(ctx, id, mark.Moment().Time)
+	}
 	if err != nil {
 		return err
 	}
 
-	mark := r.standby.Mark()
-	if !round.Moved || r.said.IsZero() {
-		var notes []string
-		notes, err = r.source.check(ctx, mark.Settings.Cluster.String(), mark.Moment().Time, true)
-		round.Notes = append(round.Notes, notes...)
-	}
-	return errors.Join(err, r.print(round, &mark))
+	doubt := cmp.Or(r.source.newerError(), r.source.silenceError(id))
+	round.Notes = append(round.Notes, r.source.noteOnce(doubt)...)
+	return r.print(round, &mark)
 }
 
 // print reports a round. As text it reports only the first, and then one in each hour.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -12,65 +13,103 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// silentAfter is the age of the newest restore point at which a cluster has stopped writing. An
-// idle one writes every minute.
-const silentAfter = 3 * time.Minute
+// A bucket charges for each request. So a look only lists the clusters, and a survey of their files
+// follows when its result may have changed.
+const (
+	eagerTime        = 2 * time.Minute // after a cluster has appeared, each look is a survey
+	surveyIfDoubtful = time.Minute
+	surveyIfCurrent  = 10 * time.Minute
+)
 
-// sourceWatch notices that a command follows the backup of a cluster that has ended.
+// sourceWatch notices that a command follows a cluster that is no longer current.
 type sourceWatch struct {
-	bucket   bucket.Bucket
-	isChosen bool // the user has named the cluster, so an heir is only worth a note
+	bucket bucket.Bucket
+	every  time.Duration // between the command's rounds
 
-	lookout *backup.Lookout
-	said    map[string]time.Time // the restore point at which each note was last given
+	backup.Standing // as of the last survey
+
+	point    time.Time // of the command's restore point
+	moved    time.Time // when that last changed; zero if it is still the first
+	clusters []ring.ClusterID
+	changed  time.Time // when clusters last changed
+	looked   time.Time
+	surveyed time.Time
+	said     string
 }
 
-// check looks at the bucket, given the newest restore point of a cluster. It fails if the data goes
-// on in another cluster. A command that goes on can be patient, and wait until that is certain.
-func (w *sourceWatch) check(ctx context.Context, cluster string, newest time.Time,
-	patient bool) (notes []string, _ error) {
-	id, err := ring.ParseClusterID(cluster)
+// update takes the restore point that a round has reached, and brings the standing up to date.
+func (w *sourceWatch) update(ctx context.Context, id ring.ClusterID, point time.Time) {
+	if !w.point.IsZero() && !w.point.Equal(point) {
+		w.moved = time.Now()
+	}
+	w.point = point
+	if time.Since(w.looked) < max(w.every*3/2, time.Second) {
+		return
+	}
+	w.looked = time.Now()
+
+	ctx = backup.WithoutRetries(ctx)
+	clusters, err := backup.Clusters(ctx, w.bucket)
 	if err != nil {
-		return nil, err
+		return // the rounds report an outage
 	}
-	if w.lookout == nil || w.lookout.Source != id {
-		w.lookout, w.said = &backup.Lookout{Bucket: w.bucket, Source: id}, map[string]time.Time{}
+	if w.clusters != nil && !slices.Equal(clusters, w.clusters) {
+		w.changed = time.Now()
 	}
-	say := func(text string) {
-		if !w.said[text].Equal(newest) {
-			w.said[text] = newest
-			notes = append(notes, text)
-		}
+	w.clusters = clusters
+	if !w.isSurveyDue() {
+		return
 	}
 
-	heirs, _ := w.lookout.FindHeirs(backup.WithoutRetries(ctx)) // the rounds report an outage
-	for _, h := range heirs {
-		silence := h.Written.Sub(newest)
-		if silence <= 0 && !h.Origin.Replaces {
-			continue // a restore test that has ended
-		}
-
-		how := "was restored from cluster " + cluster + ", which has written nothing since"
-		if h.Origin.Replaces {
-			if why, _ := w.lookout.CheckHeir(backup.WithoutRetries(ctx), h); why != "" {
-				continue
-			}
-			how = "has replaced cluster " + cluster + " (if that was called off, move its directory " +
-				"out of the backup)"
-		}
-		text := fmt.Sprintf("cluster %v %s; to follow the new one, repeat the command with "+
-			"--cluster %[1]v", h.Cluster, how)
-		if h.Origin.Replaces && patient || !w.isChosen && (!patient || silence > silentAfter) {
-			return notes, errors.New(text)
-		}
-		say(text)
+	// An error does not show that a newer cluster has gone.
+	w.surveyed = time.Now()
+	st, err := backup.FindStanding(ctx, w.bucket, id, point, w.moved)
+	if err == nil || st.Newer != "" || point.After(w.Point) {
+		w.Standing = st
 	}
+}
 
-	if len(heirs) == 0 && time.Since(newest) > silentAfter {
-		say(fmt.Sprintf("cluster %v has written no restore point since %s; if it was restored with "+
-			"another --backup, give that URL and the new --cluster", id, newest.Format(momentTime)))
+func (w *sourceWatch) isSurveyDue() bool {
+	age := time.Since(w.surveyed)
+	overdue := min(time.Since(w.point), time.Since(w.moved)) - w.SilentAfter
+	switch {
+	case time.Since(w.changed) < eagerTime, w.IsBehind && w.moved.After(w.surveyed):
+		return true
+	case overdue > 0:
+		return age >= min(overdue, surveyIfDoubtful) // at once when it falls silent
 	}
-	return notes, nil
+	return age >= surveyIfCurrent
+}
+
+// newerError names the cluster that has newer data. It is nil if there is none.
+func (w *sourceWatch) newerError() error {
+	if w.Newer == "" {
+		return nil
+	}
+	return fmt.Errorf("%s; to follow the new one, repeat the command with --cluster %s", w.Reason,
+		w.Newer)
+}
+
+var errSilent = errors.New("has written no restore point")
+
+// silenceError is nil unless the cluster's newest restore point is old. After a long round, that is
+// not the one that the command has.
+func (w *sourceWatch) silenceError(id ring.ClusterID) error {
+	if w.Point.IsZero() || min(time.Since(w.point), time.Since(w.Point)) <= w.EndedAfter {
+		return nil
+	}
+	return fmt.Errorf("cluster %v %w since %s; check it and its backup; if it was restored with "+
+		"another --backup, give that URL and the new --cluster", id, errSilent,
+		w.point.Format(momentTime))
+}
+
+// noteOnce returns a doubt as a note, unless it is nil or the same as last time.
+func (w *sourceWatch) noteOnce(doubt error) []string {
+	if doubt == nil || doubt.Error() == w.said {
+		return nil
+	}
+	w.said = doubt.Error()
+	return []string{w.said}
 }
 
 // troubleLog reports the errors of a command that tries again, without filling a log.

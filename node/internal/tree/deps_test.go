@@ -46,7 +46,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/js/internal/pending", "actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
 	"store/replica/pulse", "actor/host/internal/contents", "actor/host/limit",
 	"actor/host/internal/load", "store/replica/internal/pace", "store/replica/internal/catchup",
-	"store/replica/internal/outage",
+	"store/replica/internal/outage", "store/backup/internal/current",
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/internal/progress", "node/internal/heal/verdict",

@@ -92,6 +92,12 @@ func (c *Cluster) ChangeWriter() {
 	c.must(err)
 }
 
+// ChangeBucket is ChangeWriter with another view of the same files, such as one with other keys.
+func (c *Cluster) ChangeBucket(b bucket.Bucket) {
+	c.bucket = b
+	c.ChangeWriter()
+}
+
 // Commit applies one entry in the shard of an object.
 func (c *Cluster) Commit(class, key string, ws ...shard.Write) {
 	c.CommitTo(ring.ShardOf(class, key, len(c.States)), ws...)

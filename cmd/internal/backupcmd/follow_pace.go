@@ -1,0 +1,49 @@
+package backupcmd
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringfence/ringfence/store/backup"
+)
+
+// maxIdlePause is the time between the rounds of a standby whose cluster changes nothing.
+const maxIdlePause = 12 * time.Second
+
+// idlePace spaces rounds out while no data changes. A takeover catches up, so it misses nothing.
+type idlePace struct {
+	bytes   []int64
+	changed time.Time
+}
+
+// observe takes the mark after a round, and returns the least interval until the next round. The
+// empty restore point that an idle cluster writes each minute is no change.
+func (p *idlePace) observe(mark *backup.Mark, now time.Time) time.Duration {
+	if mark.IsZero() || !slices.Equal(mark.Bytes, p.bytes) {
+		p.bytes = mark.Bytes
+		p.changed = now
+	}
+	return min(now.Sub(p.changed), maxIdlePause)
+}
+
+// lateFileTime is how long a missing file counts as late. A replicated bucket gets its files in any
+// order.
+const lateFileTime = 15 * time.Minute
+
+// lateFile is the wait for a missing file.
+type lateFile struct{ since time.Time }
+
+// observe takes the result of a round, and reports whether it has failed for a file that may still
+// arrive. The pause grows, because each attempt may download much in vain.
+func (l *lateFile) observe(err error, now time.Time) (pause time.Duration, isLate bool) {
+	if !backup.IsMissing(err) {
+		l.since = time.Time{}
+		return 0, false
+	}
+
+	if l.since.IsZero() {
+		l.since = now
+	}
+	waited := now.Sub(l.since)
+	return min(waited, stuckPause), waited < lateFileTime
+}
