@@ -14,7 +14,8 @@ var (
 	drillBinary   = flag.String("drill.binary", "", "the binary to test (default: of this tree)")
 	drillPrevious = flag.String("drill.previous", "",
 		"the binary to roll back to (default: the last release)")
-	drillSeeds = flag.String("drill.seeds", slowtest.Pick("1-4,11,12", "1-20"),
+	drillSeeds = flag.String("drill.seeds",
+		slowtest.Pick("1-4,11,12,93,249", "1-20,93,249,360"),
 		"seeds and ranges of them, such as 3,10-19")
 	drillSteps   = flag.Int("drill.steps", slowtest.Pick(3, 10), "steps for each seed")
 	drillPatient = flag.Bool("drill.patient", slowtest.Pick(true, false),

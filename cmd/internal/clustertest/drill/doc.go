@@ -10,6 +10,8 @@
 //   - Doing what the advice says heals the cluster. Advice that the drill cannot follow fails it.
 //   - Nothing acknowledged is lost, unless the draw destroyed a majority or restored an earlier
 //     point. Even then, all writes before the previous step's restore point remain.
+//   - After a restore, a standby and a mirror name the new cluster, and can follow it. No takeover
+//     returns to the old one unasked (followers.go).
 //
 // The drill judges by its own calls (checks.go). It reads status only to look up IDs. It knows
 // advice by its text, so new or reworded advice needs a row in advice.go.

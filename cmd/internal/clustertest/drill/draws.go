@@ -250,7 +250,7 @@ func restoreCluster(w *world) {
 	if source == "an earlier point, on hold" {
 		flags = append(flags, "--hold")
 	}
-	w.restore(flags...)
+	w.besideFollowers(func() { w.restore(flags...) })
 }
 
 func takeOver(w *world) {
@@ -260,12 +260,14 @@ func takeOver(w *world) {
 		w.rotateKey()
 	}
 
-	first := w.newMachine(w.newAddrs())
-	args := []string{"restore", "--data", first.data(), "--replace", "--yes"}
-	w.mustRun(append(args, w.backupFlags()...)...)
-	w.isRewound = true
-	w.oldSite = w.machines
-	w.startSite(first)
+	w.besideFollowers(func() {
+		first := w.newMachine(w.newAddrs())
+		args := []string{"restore", "--data", first.data(), "--replace", "--yes"}
+		w.mustRun(append(args, w.backupFlags()...)...)
+		w.isRewound = true
+		w.oldSite = w.machines
+		w.startSite(first)
+	})
 }
 
 func rollBackAndUpgrade(w *world) {
