@@ -43,7 +43,8 @@ always at exactly one restore point. The command reads only the backup, so the
 cluster has no extra load. A repeated command reads only what is new.
 
   "CLASS.TABLE"      that table of every object; _object has the object's key
-  "CLASS._storage"   _object, key, and value as JSON
+  "CLASS._plain"     _object, key, and value as plain JSON
+  "CLASS._storage"   the same, with the exact JSON of an export
   _objects           class, key, state_version, alarm, changed, deleted, error
   _messages          sender, receiver, method, argument: sent, but not yet run
   _mirror            cluster, bookmark, time, round

@@ -3,14 +3,19 @@ package clustertest
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ncruces/go-sqlite3"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
@@ -169,4 +174,63 @@ func measureRounds(b *testing.B, p mirrorProcess, rounds <-chan mirror.Result, c
 	b.ReportMetric(lag.Seconds(), "lag-s")
 	b.ReportMetric(cpu.Seconds()/time.Since(began).Seconds(), "cores")
 	b.ReportMetric(float64(cpu.Microseconds())/float64(objects), "µs/object")
+}
+
+var mirrorBinary = flag.String("mirror.binary", "",
+	"another program for BenchmarkMirrorOneRow to measure, such as that of an earlier release")
+
+// BenchmarkMirrorOneRow changes one row beside many of 200 bytes, in another table and in theirs.
+// It counts all that one run of the command writes: the file, its log, and the state.
+func BenchmarkMirrorOneRow(b *testing.B) {
+	for _, rows := range []int{100_000, 1_000_000} {
+		b.Run(fmt.Sprint(rows), func(b *testing.B) {
+			c, url := newBackup(b, 1)
+			change := openBoard(b, c)
+			args := []string{"mirror", "--from", url, "--out", filepath.Join(b.TempDir(), "all.db")}
+			run := func() *os.ProcessState {
+				p := cmdtest.Command(b.Context(), args...)
+				if *mirrorBinary != "" {
+					p = exec.CommandContext(b.Context(), *mirrorBinary, args...)
+				}
+				mustDo(b, p.Run())
+				return p.ProcessState
+			}
+			measure := func(name, script string) {
+				change(script)
+				p := run()
+				b.ReportMetric((p.UserTime() + p.SystemTime()).Seconds(), name+"-cpu-s")
+				b.ReportMetric(float64(p.SysUsage().(*syscall.Rusage).Oublock)*512/1e6, name+"-MB")
+			}
+
+			measure("first", fmt.Sprintf(`CREATE TABLE setting AS SELECT 0 AS n;
+				CREATE TABLE ticket (id INTEGER PRIMARY KEY, agent, title);
+				WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT %d)
+				INSERT INTO ticket SELECT i, i %% 7, hex(randomblob(95)) FROM c`, rows))
+			run() // the state flushes the log of the first run
+			measure("other", `UPDATE setting SET n = 1`)
+			measure("same", `UPDATE ticket SET agent = 9 WHERE id = 5000`)
+		})
+	}
+}
+
+// openBoard returns a function that runs a script in one database, and backs up the changed pages.
+func openBoard(b *testing.B, c *backuptest.Cluster) func(script string) {
+	path := filepath.Join(b.TempDir(), "db")
+	return func(script string) {
+		db, err := sqlite3.Open(path)
+		mustDo(b, err)
+		mustDo(b, db.Exec(script))
+		mustDo(b, db.Close())
+		file, err := os.ReadFile(path)
+		mustDo(b, err)
+
+		for page, err := range pagefile.Split(bytes.NewReader(file), int64(len(file)), false) {
+			mustDo(b, err)
+			key := shard.AppendPageKey(nil, "Board", "0", page.Key)
+			if !bytes.Equal(c.States[0][string(key)], actor.SharedBytes(page.Value)) {
+				putBoard(c, 0, []actor.Entry{page})
+			}
+		}
+		c.StorePoint()
+	}
 }

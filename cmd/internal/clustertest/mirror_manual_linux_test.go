@@ -88,7 +88,7 @@ func readWithDatasette(t *testing.T, change func()) {
 	cmdtest.Start(t, c, io.Discard)
 	ask := func() (sum int, _ error) {
 		resp, err := http.Get(`http://127.0.0.1:8001/all.json?_shape=arrayfirst&sql=` +
-			`SELECT+sum(value)+FROM+%22Counter._storage%22`)
+			`SELECT+sum(value)+FROM+%22Counter._plain%22`)
 		if err != nil {
 			return 0, err
 		}

@@ -4,14 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// listTables returns each table, and whether it is virtual.
-const listTables = `SELECT name, type = 'virtual' FROM pragma_table_list AS t WHERE schema = 'main'
+// listTables returns each table, whether it is virtual, and its definition. The definition includes
+// the indexes, because SQLite may read the rows from one of them.
+const listTables = `SELECT name, type = 'virtual',
+	(SELECT group_concat(rootpage || quote(sql)) FROM sqlite_schema
+		WHERE tbl_name = t.name COLLATE NOCASE)
+	FROM pragma_table_list AS t WHERE schema = 'main'
 	AND type <> 'view' AND NOT ` + pagefile.IsShadow + `
 	AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`
 
@@ -20,6 +25,9 @@ type database struct {
 	*round
 	id   actor.ID
 	head []byte // SQLite reads it before each page
+
+	isStaged bool         // staged pages hide others, and fingerprints do not cover them
+	reading  *fingerprint // of the table that is being read, if any
 
 	// failure is an error of the state or of the file. It ends the round. Any other error is the
 	// fault of this database, and must not keep the others from being copied.
@@ -32,9 +40,6 @@ func (r *round) copyDatabase(id actor.ID, head []byte, row *objectRow) error {
 	if err := r.file.exec(`SAVEPOINT object`); err != nil {
 		return err
 	}
-	if err := r.removeRows(id, row.tables); err != nil {
-		return err
-	}
 
 	d := &database{round: r, id: id, head: head}
 	tables, problem := d.copyTables()
@@ -43,6 +48,12 @@ func (r *round) copyDatabase(id actor.ID, head []byte, row *objectRow) error {
 	}
 
 	if problem == nil {
+		emptied := slices.DeleteFunc(row.tables, func(t string) bool {
+			return slices.Contains(tables, t)
+		})
+		if err := r.removeRows(id, emptied); err != nil {
+			return err
+		}
 		row.problem, row.tables = "", tables
 		return r.file.exec(`RELEASE object`)
 	}
@@ -50,7 +61,7 @@ func (r *round) copyDatabase(id actor.ID, head []byte, row *objectRow) error {
 	return r.file.execAll(`ROLLBACK TO object`, `RELEASE object`)
 }
 
-// copyTables returns the tables of the file that have got rows.
+// copyTables returns the tables of the file that have rows of the database.
 func (d *database) copyTables() (filled []string, _ error) {
 	conn, err := d.driver.OpenStored(d.ctx, d)
 	if err != nil {
@@ -58,11 +69,18 @@ func (d *database) copyTables() (filled []string, _ error) {
 	}
 	defer conn.Close()
 
-	var names []string
+	pages := pagefile.New(d.ctx, d)
+	if err := pages.BeginAt(d.head); err != nil {
+		return nil, err
+	}
+	d.isStaged = pages.Staged()
+
+	var names, definitions []string
 	_, err = conn.Query(listTables, nil, func(_ []string, row []any) error {
 		name := asText(row[0])
 		if asInt(row[1]) == 0 {
 			names = append(names, name)
+			definitions = append(definitions, asText(row[2]))
 		} else {
 			d.note("the virtual table %q of class %s is left out", name, d.id.Class)
 		}
@@ -72,10 +90,10 @@ func (d *database) copyTables() (filled []string, _ error) {
 		return nil, err
 	}
 
-	for _, name := range names {
-		t, err := d.copyTable(conn, name)
+	for i, name := range names {
+		t, err := d.copyTable(conn, name, definitions[i])
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("table %q: %w", name, err)
 		}
 		if t != nil {
 			filled = append(filled, t.name)
@@ -84,33 +102,42 @@ func (d *database) copyTables() (filled []string, _ error) {
 	return filled, nil
 }
 
-// copyTable returns the file's table if that has got rows.
-func (d *database) copyTable(conn pagefile.Conn, name string) (t *table, _ error) {
-	var insert string
-	prepare := func(columns []string) (err error) {
-		if t, err = d.findTable(d.id.Class, name, columns, false); err == nil {
-			insert, err = d.planInsert(t, columns)
-		}
-		return d.fail(err)
+// copyTable returns the file's table, unless the database has no rows for it.
+func (d *database) copyTable(conn pagefile.Conn, name, definition string) (*table, error) {
+	query := `SELECT * FROM ` + quote(name)
+	columns, err := conn.Query(query+` LIMIT 0`, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	t, err := d.findTable(d.id.Class, name, columns, false)
+	if err != nil {
+		return nil, d.fail(err)
+	}
+	if unchanged, err := d.isUnchanged(t, definition); unchanged || err != nil {
+		return t, d.fail(err)
 	}
 
-	var args []any
-	columns, err := conn.Query(`SELECT * FROM `+quote(name), nil,
-		func(columns []string, row []any) error {
-			if t == nil {
-				if err := prepare(columns); err != nil {
-					return err
-				}
-			}
-			args = append(append(args[:0], d.id.Key), row...)
-			return d.fail(d.insert(insert, args...))
+	// No earlier query has read a page of this table, so SQLite's cache hides none from Page.
+	d.reading = newFingerprint(definition)
+	defer func() { d.reading = nil }()
+
+	var hasRows bool
+	var unreadable error
+	inserted, err := d.replaceRows(t, d.id.Key, columns, func(yield func([]any) error) error {
+		_, unreadable = conn.Query(query, nil, func(_ []string, row []any) error {
+			hasRows = true
+			return d.fail(yield(row))
 		})
-	if err != nil {
-		return nil, fmt.Errorf("table %q: %w", name, err)
-	} else if t != nil {
-		return t, nil
+		return unreadable
+	})
+	d.result.Rows += inserted
+	if unreadable != nil {
+		return nil, unreadable
 	}
-	return nil, prepare(columns) // queries may name the columns of an empty table too
+	if err != nil || !hasRows {
+		return nil, d.fail(err)
+	}
+	return t, d.fail(d.storeFingerprint(t, d.reading))
 }
 
 // fail returns an error of the state or of the file, and remembers it.
@@ -127,6 +154,9 @@ func (d *database) Page(_ context.Context, name string) ([]byte, bool, error) {
 		return d.head, true, nil
 	}
 	page, ok, err := d.reader.Get(append(shard.PagePrefix(d.id.Class, d.id.Key), name...))
+	if d.reading != nil {
+		d.reading.add([]byte(name), page, ok)
+	}
 	return page, ok, d.fail(err)
 }
 

@@ -167,7 +167,7 @@ func createDraft(ctx context.Context, d pagefile.Driver, path string) (_ *file, 
 	if f.conn, err = d.OpenFile(ctx, path); err != nil {
 		return nil, err
 	}
-	if err := f.execAll(slices.Concat(settings, schema)...); err != nil {
+	if err := f.execAll(slices.Concat(settings, schema, resetDerived)...); err != nil {
 		return nil, errors.Join(err, f.conn.Close())
 	}
 	return f, nil
@@ -213,6 +213,23 @@ func (f *file) isAt(path string) bool {
 // deleted. A reader that is in the way postpones that to the next round.
 func (f *file) checkpoint() error {
 	return f.execAll(`PRAGMA busy_timeout = 100`, `PRAGMA wal_checkpoint(TRUNCATE)`, waitForWriters)
+}
+
+// transact runs change in a transaction.
+func (f *file) transact(change func() error) error {
+	if err := f.exec(`BEGIN IMMEDIATE`); err != nil {
+		return err
+	}
+
+	err := change()
+	if err == nil {
+		err = f.exec(`COMMIT`)
+	}
+	if err != nil {
+		f.names = nil
+		_ = f.exec(`ROLLBACK`) // SQLite may have done that; if interrupted, Close does
+	}
+	return err
 }
 
 func (f *file) exec(query string, args ...any) error {

@@ -26,21 +26,21 @@ type kvHead struct {
 	Expiration int64  `json:"expiration"`
 }
 
-// addEntry adds the row of one key of a namespace.
-func (s *storage) addEntry(key string, stored []byte) error {
+// entry returns the value, metadata and expiration of one key of a namespace.
+func (s *storage) entry(key string, stored []byte) ([]any, error) {
 	var h kvHead
 	if actor.Unmarshal(stored, &h) != nil {
-		return s.refuseEntry(key)
+		return nil, s.refuseEntry(key)
 	}
 
 	for i := 0; h.Parts != "" && i*kvPartBytes < h.Size; i++ {
 		b, ok, err := s.get(fmt.Sprintf("part/%s/%02d", h.Parts, i))
 		if err != nil {
-			return err
+			return nil, err
 		}
 		var part []byte
 		if !ok || actor.Unmarshal(b, &part) != nil {
-			return s.refuseEntry(key)
+			return nil, s.refuseEntry(key)
 		}
 		h.Value = append(h.Value, part...)
 	}
@@ -49,9 +49,7 @@ func (s *storage) addEntry(key string, stored []byte) error {
 	if h.Expiration != 0 {
 		expiration = h.Expiration
 	}
-	return s.insert(`INSERT INTO `+quote(s.entries.name)+
-		` (_object, key, value, metadata, expiration) VALUES (?, ?, ?, ?, ?)`,
-		s.id.Key, textOrBlob(key), textOrBlob(string(h.Value)), orNull(h.Metadata), expiration)
+	return []any{textOrBlob(string(h.Value)), orNull(h.Metadata), expiration}, nil
 }
 
 func (s *storage) refuseEntry(key string) error {

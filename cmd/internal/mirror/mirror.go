@@ -81,11 +81,12 @@ type Mirror struct {
 	follower *follow.Follower
 	file     *file // nil until it has its first restore point
 	noted    map[string]bool
+	limits   limits
 }
 
 // Open locks a mirror. ctx must last until Close.
 func Open(ctx context.Context, cfg Config) (_ *Mirror, err error) {
-	m := &Mirror{cfg: cfg, path: cfg.Out, noted: map[string]bool{}}
+	m := &Mirror{cfg: cfg, path: cfg.Out, noted: map[string]bool{}, limits: defaultLimits}
 	if m.cfg.Copying == nil {
 		m.cfg.Copying = func(int64) {}
 	}
@@ -229,6 +230,12 @@ func (m *Mirror) publish(ctx context.Context, result *Result) (err error) {
 	mark := m.follower.Mark()
 	r := &round{Mirror: m, ctx: ctx, file: m.file, next: describeMark(&mark), result: result}
 	r.next.classes = m.state.Classes
+	if m.file != nil {
+		if err := r.upgrade(); err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case m.file == nil:
 		r.next.round = 1
@@ -237,14 +244,18 @@ func (m *Mirror) publish(ctx context.Context, result *Result) (err error) {
 		r.next.round, r.next.rebuilt = m.file.round+1, m.file.rebuilt
 		err = r.run(m.state.Published != m.file.point())
 	case m.state.Published == r.next.point():
-		return nil
+		return r.noteClasses()
 	}
 	if err != nil {
 		return err
 	}
 
 	result.Changed = r.reader != nil
-	return m.state.dropNotes(r.next.point())
+	if err := m.state.dropNotes(r.next.point()); err != nil {
+		return err
+	}
+	r.file = m.file // a draft is closed by now
+	return r.noteClasses()
 }
 
 func (m *Mirror) createFile(r *round) (err error) {

@@ -102,6 +102,24 @@ func (r *round) findTable(class, name string, columns []string, isKeyed bool) (*
 		return t, nil
 	}
 
+	chosen, err := r.nameTable(class, name, isStorage)
+	if err != nil {
+		return nil, err
+	}
+
+	t := newTable(chosen)
+	r.file.names.tables[key] = t
+	if err := r.file.exec(`INSERT INTO _tables VALUES (?, ?, ?)`, chosen, class, stored); err != nil {
+		return nil, err
+	}
+	if err := r.createTable(t, columns, isKeyed); err != nil || !isStorage {
+		return t, err
+	}
+	return t, r.addPlainView(class, t.name)
+}
+
+// nameTable chooses the name of a table or a view in the file.
+func (r *round) nameTable(class, name string, isStorage bool) (string, error) {
 	usual := class + "." + name
 	wanted := usual
 	if strings.HasPrefix(fold(wanted), "sqlite_") { // SQLite keeps those for itself
@@ -115,18 +133,12 @@ func (r *round) findTable(class, name string, columns []string, isKeyed bool) (*
 		return row != nil, err
 	})
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	if chosen != usual {
 		r.note("the table %q of class %s is named %q in the file", name, class, chosen)
 	}
-
-	t := newTable(chosen)
-	r.file.names.tables[key] = t
-	if err := r.file.exec(`INSERT INTO _tables VALUES (?, ?, ?)`, chosen, class, stored); err != nil {
-		return nil, err
-	}
-	return t, r.createTable(t, columns, isKeyed)
+	return chosen, nil
 }
 
 // createTable creates a table with an index by object. Its columns have no type, or SQLite would
@@ -153,26 +165,33 @@ func (r *round) createTable(t *table, columns []string, isKeyed bool) error {
 var errTooWide = fmt.Errorf("with those of other objects, it has more than %d columns",
 	maxColumns-1)
 
-// planInsert returns the statement that inserts an object's key and a row with these columns. It
-// adds the columns that the table lacks.
-func (r *round) planInsert(t *table, columns []string) (string, error) {
-	names := []string{objectColumn}
+// mapColumns returns the quoted names of columns in the file. It adds those that the table lacks.
+func (r *round) mapColumns(t *table, columns []string) (names []string, _ error) {
 	for _, column := range columns {
 		name, ok := t.columns[fold(column)]
 		if !ok {
 			var err error
 			if name, err = r.addColumn(t, column); err != nil {
-				return "", err
+				return nil, err
 			}
 		}
 		names = append(names, quote(name))
 	}
-	return fmt.Sprintf(`INSERT INTO %s (%s) VALUES (?%s)`, quote(t.name), strings.Join(names, ", "),
-		strings.Repeat(", ?", len(columns))), nil
+	return names, nil
 }
 
 // rowidNames are those that SQLite allows only for the columns with which a table is created.
 var rowidNames = []string{"rowid", "oid", "_rowid_"}
+
+// rowid returns a name for the rowid, or "" if columns have all of them.
+func (t *table) rowid() string {
+	for _, name := range rowidNames {
+		if !t.taken[name] {
+			return name
+		}
+	}
+	return ""
+}
 
 func (r *round) addColumn(t *table, column string) (string, error) {
 	name, err := r.nameColumn(t, column, rowidNames)

@@ -3,7 +3,6 @@ package mirror
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -40,22 +40,20 @@ func (r *round) run(all bool) (err error) {
 		return err
 	}
 	r.cfg.Copying(0)
-	if err := r.file.exec(`BEGIN IMMEDIATE`); err != nil {
-		return err
-	}
 
+	copyObjects := r.copyTouched
 	if all {
 		r.next.rebuilt = formatTime(time.Now())
-		err = r.copyAll()
-	} else {
-		err = r.copyTouched()
+		copyObjects = r.copyAll
 	}
+	err = r.file.transact(func() error {
+		if err := copyObjects(); err != nil {
+			return err
+		}
+		return r.writeStatus()
+	})
 	if err == nil {
-		err = r.commit()
-	}
-	if err != nil {
-		r.file.names = nil
-		_ = r.file.exec(`ROLLBACK`) // SQLite may have done that; if interrupted, Close does
+		r.file.status = r.next
 	}
 	return err
 }
@@ -69,6 +67,9 @@ func (r *round) copyTouched() error {
 	err := r.state.eachTouched(func(id actor.ID, t touch) error {
 		if err := r.noteSenders(id, t); err != nil {
 			return err
+		}
+		if id == deploy.TableID {
+			return r.copyWorkerClasses()
 		}
 		return r.copyObject(id, t)
 	})
@@ -86,7 +87,15 @@ func (r *round) copyTouched() error {
 
 // copyAll copies the objects of the state, and then removes the others from the file.
 func (r *round) copyAll() error {
-	if err := r.file.execAll(`DELETE FROM _messages`, `DELETE FROM _mirror_lines`); err != nil {
+	err := r.file.execAll(`DELETE FROM _messages`, `DELETE FROM _mirror_lines`,
+		`DELETE FROM _mirror_fingerprints`)
+	if err != nil {
+		return err
+	}
+	if err := r.file.eachStorage(r.removeAliasRecords); err != nil {
+		return err
+	}
+	if err := r.copyWorkerClasses(); err != nil {
 		return err
 	}
 
@@ -122,29 +131,29 @@ func (r *round) copyAll() error {
 	}
 }
 
-func (r *round) commit() error {
+func (r *round) writeStatus() error {
 	n := r.next
-	err := errors.Join(
-		r.file.exec(`DELETE FROM _objects WHERE deleted AND changed_at < ?`,
-			formatTime(n.time.Add(-keepDeleted))),
-		r.file.exec(`DELETE FROM _mirror`),
-		r.file.exec(`INSERT INTO _mirror (cluster, bookmark, time, round, classes, rebuilt)
-			VALUES (?, ?, ?, ?, ?, ?)`,
-			n.cluster, n.bookmark, formatTime(n.time), n.round, n.classes, n.rebuilt))
+	err := r.file.exec(`DELETE FROM _objects WHERE deleted AND changed_at < ?`,
+		formatTime(n.time.Add(-keepDeleted)))
 	if err != nil {
 		return err
 	}
 
-	if err := r.file.exec(`COMMIT`); err != nil {
+	if err := r.file.exec(`UPDATE _mirror_derived SET round = ?`, n.round); err != nil {
 		return err
 	}
-	r.file.status = n
-	return nil
+	if err := r.file.exec(`DELETE FROM _mirror`); err != nil {
+		return err
+	}
+	return r.file.exec(`INSERT INTO _mirror (cluster, bookmark, time, round, classes, rebuilt)
+		VALUES (?, ?, ?, ?, ?, ?)`,
+		n.cluster, n.bookmark, formatTime(n.time), n.round, n.classes, n.rebuilt)
 }
 
 // objectRow is a row of _objects, without its name and the time of its change.
 type objectRow struct {
 	exists  bool
+	isAlias bool // it does not count as existing, but has a row in the storage's table
 	version int64
 	alarm   string
 	problem string   // why tables has rows of an earlier round
@@ -172,10 +181,12 @@ func (r *round) copyObject(id actor.ID, t touch) error {
 
 	hasNewData := t&(touchDatabase|touchStorage|touchKeys) != 0
 	switch {
-	case !row.exists && !old.exists:
+	case !row.exists && !old.exists && !mayBeAlias(id):
 		return nil
 	case !row.exists:
-		err = errors.Join(r.removeStorage(id), r.removeRows(id, old.tables))
+		if err := r.removeData(id, row.isAlias, old.tables); err != nil || !old.exists {
+			return err
+		}
 	case !old.exists: // it may have been left out as expired, and be held now
 		err = r.copyData(id, touchWhole, &row)
 	case hasNewData || row.version != old.version || row.alarm != old.alarm:
@@ -218,6 +229,17 @@ func (r *round) copyData(id actor.ID, t touch, row *objectRow) error {
 	return r.copyDatabase(id, head, row)
 }
 
+// removeData removes the rows of an object, apart from the record of an alias.
+func (r *round) removeData(id actor.ID, isAlias bool, tables []string) error {
+	if err := r.removeRows(id, tables); err != nil {
+		return err
+	}
+	if isAlias {
+		return r.copyStorage(id, touchStorage)
+	}
+	return r.removeStorage(id)
+}
+
 func (r *round) readStateRow(id actor.ID) (row objectRow, _ error) {
 	ids, _, err := stored.Objects(r.state, stored.Query{Class: id.Class, Prefix: id.Key, Limit: 1})
 	if err != nil || !slices.Contains(ids, id) {
@@ -227,6 +249,9 @@ func (r *round) readStateRow(id actor.ID) (row objectRow, _ error) {
 		return row, fmt.Errorf("cannot read the expiry of %v: %w", id, err)
 	} else if expired {
 		return row, nil
+	}
+	if row.isAlias, err = r.isAlias(id); row.isAlias || err != nil {
+		return row, err
 	}
 	row.exists = true
 
@@ -282,6 +307,9 @@ func (r *round) writeFileRow(id actor.ID, row objectRow) error {
 // removeRows removes the rows of an object from tables of the file.
 func (r *round) removeRows(id actor.ID, tables []string) error {
 	for _, name := range tables {
+		if err := r.removeFingerprint(name, id.Key); err != nil {
+			return err
+		}
 		if err := r.file.exec(`DELETE FROM `+quote(name)+` WHERE _object = ?`, id.Key); err != nil {
 			return err
 		}

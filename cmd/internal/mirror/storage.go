@@ -18,15 +18,29 @@ type storage struct {
 	*round
 	id      actor.ID
 	prefix  []byte // of its keys in the state
-	table   *table
-	entries *table // nil unless the object is a KV namespace
+	targets []target
 }
 
-func (r *round) openStorage(id actor.ID) (s *storage, err error) {
-	s = &storage{round: r, id: id, prefix: shard.ObjectPrefix(id.Class, id.Key)}
-	s.table, err = r.findTable(id.Class, storageTable, storageColumns, true)
+// target is a table that has at most one row for each key of an object.
+type target struct {
+	table   *table
+	object  string   // the value of _object
+	columns []string // the first is the key
+	trimmed string   // the prefix that keys lose
+	// values returns the other columns, or nil if the key has no row.
+	values func(key string, stored []byte) ([]any, error)
+}
+
+func (r *round) openStorage(id actor.ID) (*storage, error) {
+	s := &storage{round: r, id: id, prefix: shard.ObjectPrefix(id.Class, id.Key)}
+	t, err := r.findTable(id.Class, storageTable, storageColumns, true)
+	s.targets = []target{
+		{t, id.Key, storageColumns, "", exportedValue},
+		{plainValues, id.String(), storageColumns, "", s.plainValue},
+	}
 	if err == nil && id.Class == binding.ClassKV {
-		s.entries, err = r.findTable(id.Class, kvTable, kvColumns, true)
+		t, err = r.findTable(id.Class, kvTable, kvColumns, true)
+		s.targets = append(s.targets, target{t, id.Key, kvColumns, kvHeadPrefix, s.entry})
 	}
 	return s, err
 }
@@ -36,7 +50,14 @@ func (r *round) removeStorage(id actor.ID) error {
 	if err != nil {
 		return err
 	}
-	return s.removeAll()
+
+	for _, t := range s.targets {
+		err := r.file.exec(`DELETE FROM `+quote(t.table.name)+` WHERE _object = ?`, t.object)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // copyStorage copies all keys of an object, or those that have notes. So a change of one key in a
@@ -54,65 +75,93 @@ func (r *round) copyStorage(id actor.ID, t touch) error {
 	return nil
 }
 
-func (s *storage) removeAll() error {
-	tables := []string{s.table.name}
-	if s.entries != nil {
-		tables = append(tables, s.entries.name)
+func (s *storage) copyAll() error {
+	for _, t := range s.targets {
+		inserted, err := s.replaceRows(t.table, t.object, t.columns, s.rows(t))
+		if err != nil {
+			return err
+		}
+		s.count(t, inserted)
 	}
-	return s.removeRows(s.id, tables)
+	return nil
 }
 
-func (s *storage) copyAll() error {
-	if err := s.removeAll(); err != nil {
-		return err
+func (s *storage) rows(t target) rowSource {
+	return func(yield func([]any) error) error {
+		return scan(s.reader, shard.PrefixRange(s.prefix), func(key, stored []byte) error {
+			name := string(key[len(s.prefix):])
+			if !s.isMirrored(name) {
+				return nil
+			}
+
+			name = strings.TrimPrefix(name, t.trimmed)
+			values, err := t.values(name, stored)
+			if values == nil {
+				return err
+			}
+			return yield(append([]any{textOrBlob(name)}, values...))
+		})
 	}
-	return scan(s.reader, shard.PrefixRange(s.prefix), func(key, stored []byte) error {
-		return s.add(string(key[len(s.prefix):]), stored)
-	})
 }
 
 func (s *storage) copyKey(name string) error {
-	if err := s.removeKey(s.table, name); err != nil {
+	if !s.isMirrored(name) {
+		return nil
+	}
+	stored, exists, err := s.get(name)
+	if err != nil {
 		return err
 	}
-	if key, isHead := strings.CutPrefix(name, kvHeadPrefix); isHead && s.entries != nil {
-		if err := s.removeKey(s.entries, key); err != nil {
+
+	for _, t := range s.targets {
+		key := strings.TrimPrefix(name, t.trimmed)
+		err := s.file.exec(`DELETE FROM `+quote(t.table.name)+` WHERE _object = ? AND key = ?`,
+			t.object, textOrBlob(key))
+		if err == nil && exists {
+			err = s.add(t, key, stored)
+		}
+		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
 
-	stored, ok, err := s.get(name)
-	if !ok {
+func (s *storage) add(t target, key string, stored []byte) error {
+	values, err := t.values(key, stored)
+	if values == nil {
 		return err
 	}
-	return s.add(name, stored)
+
+	s.count(t, 1)
+	return s.file.exec(insertStatement(t.table, t.columns),
+		append([]any{t.object, textOrBlob(key)}, values...)...)
+}
+
+func (s *storage) count(t target, inserted int64) {
+	if t.table != plainValues {
+		s.result.Rows += inserted
+	}
 }
 
 func (s *storage) get(name string) ([]byte, bool, error) {
 	return s.reader.Get(fmt.Appendf(nil, "%s%s", s.prefix, name))
 }
 
-func (s *storage) removeKey(t *table, name string) error {
-	return s.file.exec(`DELETE FROM `+quote(t.name)+` WHERE _object = ? AND key = ?`, s.id.Key,
-		textOrBlob(name))
+func (s *storage) isMirrored(name string) bool {
+	if s.id.Class == binding.ClassKV { // its other records may belong to values that were replaced
+		return strings.HasPrefix(name, kvHeadPrefix)
+	}
+	return !isLedger(s.id.Class, []byte(name)) // the parts of a large event may have such keys
 }
 
-func (s *storage) add(name string, stored []byte) error {
-	if isLedger(s.id.Class, []byte(name)) { // the parts of a large event may have such keys
-		return nil
-	}
-	if s.entries != nil {
-		key, isHead := strings.CutPrefix(name, kvHeadPrefix)
-		if !isHead {
-			return nil // the other records may belong to values that were replaced
-		}
-		if err := s.addEntry(key, stored); err != nil {
-			return err
-		}
-	}
+func exportedValue(_ string, stored []byte) ([]any, error) { return []any{formatJSON(stored)}, nil }
 
-	return s.insert(`INSERT INTO `+quote(s.table.name)+` (_object, key, value) VALUES (?, ?, ?)`,
-		s.id.Key, textOrBlob(name), formatJSON(stored))
+func (s *storage) plainValue(_ string, stored []byte) ([]any, error) {
+	if !strings.Contains(formatJSON(stored), specialMark) {
+		return nil, nil
+	}
+	return []any{s.plainJSON(s.id, stored)}, nil
 }
 
 func formatJSON(stored []byte) string {

@@ -27,7 +27,7 @@ func TestSchemasAreUnitedAndValuesStay(t *testing.T) {
 		`new|1|7|blob||2; new|2|1.5|text|610062|4; new|3|NULL|text||6; old|1|'007'|null||`)
 	s.want(`SELECT name FROM pragma_table_info('Board.ticket') LIMIT 1`, "_object")
 	s.want(`SELECT count(never) FROM "Board.empty"`, "0")
-	s.want(`SELECT count(*) FROM sqlite_schema WHERE type IN ('trigger', 'view')`, "0")
+	s.want(`SELECT name FROM sqlite_schema WHERE type IN ('trigger', 'view')`, "Board._plain")
 }
 
 func TestVirtualTablesAreLeftOut(t *testing.T) {

@@ -42,6 +42,10 @@ func (c classes) selectWrite(w shard.Write) (_ shard.Write, wanted bool, _ error
 		return w, false, err
 	}
 
+	if names, ok := selectNames(w); ok {
+		return names, true, nil
+	}
+
 	_, _, name, ofObject := shard.ParseObject(w.Key)
 	switch {
 	case w.IsRange():
