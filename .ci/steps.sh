@@ -463,6 +463,7 @@ step_standby() {
 step_mirror() {
   need 'command -v sqlite3 && command -v ip' sqlite3 iproute2
   need_conda datasette datasette
+  need_conda duckdb duckdb-cli
   run_own_tests
 }
 

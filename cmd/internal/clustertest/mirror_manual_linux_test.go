@@ -47,6 +47,10 @@ func TestMirrorManual(t *testing.T) {
 		}
 	}
 
+	if got := runShell(t, pagetest.FindPart(t, text, "duckdb")); got != "12" {
+		t.Errorf("DuckDB sums the counters to %q, want 12", got)
+	}
+
 	_, loader, _ := strings.Cut(pagetest.FindPart(t, text, "loader"), "```sql\n")
 	loader, line, _ := strings.Cut(loader, "```")
 	if err := os.WriteFile("load.sql", []byte(loader), 0o600); err != nil {

@@ -19,8 +19,7 @@ var plainValues = &table{name: "_mirror_plain",
 // specialMark is in the JSON of each value that is not plain: see package value.
 const specialMark = `{"$`
 
-// createView ignores plainValues once 0.5.0 has run a round, which leaves them stale. It uses only
-// SQL that DuckDB knows too.
+// createView ignores plainValues once 0.5.0 has run a round, which leaves them stale.
 const createView = `CREATE VIEW %s AS
 	SELECT s._object AS _object, s.key AS key, coalesce(p.value, s.value) AS value FROM %s AS s
 	LEFT JOIN (SELECT * FROM _mirror_plain
