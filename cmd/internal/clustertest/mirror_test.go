@@ -175,6 +175,12 @@ func TestMirrorOfReleases(t *testing.T) {
 		for _, row := range queryFile(t, out, `SELECT class || '/' || key FROM _objects`) {
 			has[row[0]] = true
 		}
+		for _, table := range queryFile(t, out, `SELECT class, name FROM _tables WHERE source IS NULL`) {
+			oldIDs := fmt.Sprintf(`SELECT _object FROM %q WHERE key = x'ff6964'`, table[1])
+			for _, row := range queryFile(t, out, oldIDs) {
+				has[table[0]+"/"+row[0]] = true
+			}
+		}
 		for _, object := range listExported(t, data+release+".jsonl.gz") {
 			isOwn := strings.HasPrefix(object, "Ringfence") &&
 				!strings.HasPrefix(object, "RingfenceD1/") && !strings.HasPrefix(object, "RingfenceKV/")
