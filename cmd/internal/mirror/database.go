@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/store/shard"
 )
 
 // listTables returns each table, whether it is virtual, and its definition. The definition includes
@@ -28,6 +27,7 @@ type database struct {
 
 	isStaged bool         // staged pages hide others, and fingerprints do not cover them
 	reading  *fingerprint // of the table that is being read, if any
+	ahead    window
 
 	// failure is an error of the state or of the file. It ends the round. Any other error is the
 	// fault of this database, and must not keep the others from being copied.
@@ -153,7 +153,7 @@ func (d *database) Page(_ context.Context, name string) ([]byte, bool, error) {
 	if name == pagefile.HeadKey {
 		return d.head, true, nil
 	}
-	page, ok, err := d.reader.Get(append(shard.PagePrefix(d.id.Class, d.id.Key), name...))
+	page, ok, err := d.read(name)
 	if d.reading != nil {
 		d.reading.add([]byte(name), page, ok)
 	}
