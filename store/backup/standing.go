@@ -60,6 +60,12 @@ func FindStanding(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
 		st.Reason = fmt.Sprintf("cluster %s has newer data than cluster %v, which has written nothing "+
 			"since %s", v.Newer, id, s.own.Written.UTC().Format(time.RFC3339))
 	}
+	if v.RanBeside {
+		st.Reason += " (both have run at the same time, so the former may be a test, and lack writes " +
+			"of the latter)"
+	} else if v.Certainty == current.Possible {
+		st.Reason += " (the former may be a test, and the latter merely idle)"
+	}
 	return st, cmp.Or(s.failure, unread)
 }
 

@@ -59,11 +59,22 @@ func (r *run) declareOfRestore(ctx context.Context, source ring.ClusterID) error
 	return r.declare(source, &newest, newest.StandsDown)
 }
 
+// warningTime bounds a search for newer data that can only end in a warning. Callers are waiting,
+// and telling a held test from a recovery may read all its files.
+const warningTime = 15 * time.Second
+
 // checkCurrent refuses to leave newer data behind, unless the operator has chosen the source. The
 // new cluster would serve old data, and perhaps beside the cluster that has the newer data.
 func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point time.Time,
 	isChosen bool) error {
-	st, err := backup.FindStanding(ctx, r.Bucket, source, point, time.Time{})
+	search := ctx
+	if isChosen {
+		var cancel context.CancelFunc
+		search, cancel = context.WithTimeout(ctx, warningTime)
+		defer cancel()
+	}
+
+	st, err := backup.FindStanding(search, r.Bucket, source, point, time.Time{})
 	switch {
 	case st.Newer != "" && !isChosen:
 		return fmt.Errorf("cannot finish the standby in %s: %s; give --cluster %s for the newer data, "+

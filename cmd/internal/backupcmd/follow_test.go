@@ -18,6 +18,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/backuptest"
@@ -239,6 +240,45 @@ func TestTimeBeforeATakeoverNamesTheReplacedCluster(t *testing.T) {
 		}
 		if _, err := restore.Run(f.t.Context(), cfg); err != nil {
 			f.t.Error(err)
+		}
+	})
+}
+
+func TestTakeoverWarnsOfAClusterThatRanBeside(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		staging := f.restoreFirst(backup.Origin{Millis: 1}, false)
+		f.wantTakeover("", "merely idle")
+
+		time.Sleep(time.Minute)
+		last := order(f.first)
+
+		time.Sleep(2 * time.Minute)
+		staging.StoreLog()
+		f.wantTakeover("", "at the same time")
+		f.wantTakeover(f.first.ID.String(), last)
+	})
+}
+
+func TestSlowFilesOfAnotherClusterDoNotStallAChosenTakeover(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		f.stop()
+		other := f.restoreFirst(backup.Origin{Millis: 1}, true)
+		order(other)
+		for range 600 {
+			time.Sleep(time.Minute)
+			other.StoreLog()
+		}
+		f.files.Before = func(ctx context.Context, _, name string) error {
+			if strings.Contains(name, other.ID.String()) {
+				return sleep.For(ctx, 200*time.Millisecond)
+			}
+			return nil
+		}
+
+		began := time.Now()
+		f.wantTakeover(f.first.ID.String(), "is left behind")
+		if took := time.Since(began); took > time.Minute {
+			f.t.Errorf("the takeover took %v", took)
 		}
 	})
 }
