@@ -83,7 +83,8 @@ func (p *pauser) settleKnown(ctx context.Context) error {
 		}
 
 		running := int(p.running.Swap(0))
-		switch text := shell.Plural(running, "running alarm"); {
+		text := shell.Plural(running, "running alarm")
+		switch {
 		case running == 0:
 			return nil
 		case waited >= maxHandlerTime:

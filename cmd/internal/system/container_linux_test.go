@@ -41,8 +41,9 @@ func TestOnlyChildrenThatNobodyAwaitsAreReaped(t *testing.T) {
 	if err := peekExit(pid); !errors.Is(err, unix.ECHILD) {
 		t.Errorf("the orphan is left: %v", err)
 	}
-	if err := awaited.Wait(); awaited.ProcessState.ExitCode() != 7 {
-		t.Errorf("the exit code is lost: %v", err)
+	waitErr := awaited.Wait()
+	if awaited.ProcessState.ExitCode() != 7 {
+		t.Errorf("the exit code is lost: %v", waitErr)
 	}
 }
 
