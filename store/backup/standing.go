@@ -27,6 +27,8 @@ type Standing struct {
 	IsBehind  bool   // Newer is no experiment beside an idle cluster
 	HasEnded  bool   // Newer has replaced it, or has outlived it by EndedAfter
 	RanBeside bool   // both have run at the same time without a takeover
+
+	Branch string // the ID of the latest cluster that was restored from it, and has stopped before it
 }
 
 // FindStanding judges a cluster of which the caller has the restore point of a time. alive, if not
@@ -53,6 +55,8 @@ func FindStanding(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
 		EndedAfter: current.EndedAfter + s.own.Every, Newer: v.Newer, RanBeside: v.RanBeside,
 		IsBehind: v.Certainty >= current.Likely,
 		HasEnded: v.Certainty == current.Declared || v.Certainty == current.Lasting && unread == nil}
+	st.Branch = current.LastBranch(s.others, s.own).ID
+
 	if v.Certainty == current.Declared {
 		st.Reason = fmt.Sprintf("cluster %v has been replaced by %s (if that was called off, move "+
 			"its directory out of the backup)", id, v.Newer)

@@ -84,6 +84,9 @@ func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point tim
 			st.Reason)
 	case err != nil: // another cluster's files must not prevent a takeover
 		r.note("warning: cannot tell whether another cluster has newer data: %v", err)
+	case st.Branch != "":
+		r.note("cluster %s was restored from this one, and has stopped earlier; if it was no test, "+
+			"get its writes with restore --cluster %[1]s into another --data", st.Branch)
 	}
 	return context.Cause(ctx)
 }

@@ -178,8 +178,16 @@ func TestRestoreTestLeavesAStandbyAlone(t *testing.T) {
 			time.Sleep(4 * time.Minute)
 			if isHeld {
 				test.StoreLog()
+				f.wantTakeover("", last+"[]")
+				return
 			}
-			f.wantTakeover("", last+"[]")
+
+			f.wantTakeover("", last+"[cluster "+test.ID.String()+" was restored from this one")
+			cfg := restore.Config{Data: filepath.Join(f.t.TempDir(), "new"), Bucket: f.files,
+				Cluster: test.ID.String(), DryRun: true}
+			if _, err := restore.Run(f.t.Context(), cfg); err != nil {
+				f.t.Errorf("cannot follow the note: %v", err)
+			}
 		})
 	}
 }

@@ -112,6 +112,18 @@ func Judge(all []Cluster, id string, silence time.Duration) Verdict {
 	return v
 }
 
+// LastBranch returns the latest cluster that was restored from one, and has stopped before it. That
+// is usually an ended test, so it refuses nothing. But a recovery after which the old site has
+// returned looks the same, and its writes must not be left behind without a word.
+func LastBranch(others []Cluster, own Cluster) (last Cluster) {
+	for _, c := range others {
+		if c.Source == own.ID && !c.Written.After(own.Written) && c.Written.After(last.Written) {
+			last = c
+		}
+	}
+	return last
+}
+
 // isRehearsal reports whether c has nothing that its source's backup lacks and users need.
 func (c Cluster) isRehearsal() bool {
 	return !c.Replaces && (c.IsTest || c.IsHeld && c.IsUnchanged && !c.FromRemains)
