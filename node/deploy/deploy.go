@@ -213,7 +213,7 @@ func (d *deployment) run(ctx context.Context, what string, prepare func() error)
 		err = d.complete(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot %s: %w", what, explain(err))
+		return nil, fmt.Errorf("cannot %.400s: %w", what, explain(err))
 	}
 	// The deployment is complete, whatever happens from here on.
 	behind, err := d.await(ctx, func(r *response) ([]string, error) {

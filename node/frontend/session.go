@@ -51,7 +51,7 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	members := s.f.cfg.Members
 	members.Heard(h.Epoch)
 	if role := s.who.Role; role != "" && !access.Frames[h.Kind].Allows(role) {
-		s.forbid(h, access.Frames[h.Kind])
+		s.forbid(h, neededRight(h.Kind, body))
 		return
 	}
 	switch h.Kind {
@@ -73,6 +73,16 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 			"frames of kind %d are not known here: this node runs version %s",
 			h.Kind, s.f.cfg.Version))
 	}
+}
+
+// neededRight returns the right to name in the refusal of a frame. Not all who may send calls may
+// repair runs, and advice to get one of their roles would not help.
+func neededRight(kind transport.Kind, body []byte) access.Right {
+	var c transport.Call
+	if kind == transport.KindCall && transport.DecodeCall(body, &c) == nil && c.Method == "Repair" {
+		return access.Change
+	}
+	return access.Frames[kind]
 }
 
 // forbid refuses a frame that the peer's role does not allow.

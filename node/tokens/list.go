@@ -57,6 +57,10 @@ type Token struct {
 	// created the token serves that. Only Create returns it.
 	API string `json:"api_base_url,omitempty"`
 
+	// Untrusted says that the node no longer has the token's CA, as after a rotation or a restore on
+	// a new server. Only Read returns it.
+	Untrusted bool `json:"untrusted,omitempty"`
+
 	// These never leave the nodes.
 	Hash []byte `json:"hash,omitempty"` // of the secret
 	Key  []byte `json:"key,omitempty"`  // the public key that has used a node's token
@@ -73,10 +77,11 @@ type Revocation struct {
 
 // The states of a token.
 const (
-	StateValid   = "valid"
-	StateExpired = "expired"
-	StateRevoked = "revoked"
-	StateUsed    = "used"
+	StateValid     = "valid"
+	StateExpired   = "expired"
+	StateRevoked   = "revoked"
+	StateUsed      = "used"
+	StateUntrusted = "untrusted"
 )
 
 // FindState returns the state of t.
@@ -88,6 +93,8 @@ func (t *Token) FindState(now time.Time) string {
 		return StateUsed
 	case t.hasExpired(now):
 		return StateExpired
+	case t.Untrusted:
+		return StateUntrusted
 	}
 	return StateValid
 }

@@ -109,7 +109,13 @@ func (s *Service) readList(ctx context.Context, _ *struct{}) (*List, error) {
 	if err == nil {
 		err = s.adopt(e, time.Time{})
 	}
-	return s.getList().Redact(), err
+
+	l := s.getList()
+	shown := l.Redact()
+	for i, t := range l.Tokens {
+		shown.Tokens[i].Untrusted = s.cfg.Files != nil && !s.cfg.Files.Trusts(t.Authority)
+	}
+	return shown, err
 }
 
 func (s *Service) revoke(ctx context.Context, q *revokeRequest) (r *Revoked, _ error) {

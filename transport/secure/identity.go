@@ -69,7 +69,7 @@ func (i Identity) CheckPrincipal() error {
 // CheckName checks the name of a certificate or a token.
 func CheckName(name string) error {
 	if !nameForm.MatchString(name) {
-		return fmt.Errorf("name %q: want up to 63 letters, digits, dots and hyphens", name)
+		return fmt.Errorf("name %.80q: want up to 63 letters, digits, dots and hyphens", name)
 	}
 	return nil
 }
