@@ -16,6 +16,13 @@ func (n *Node) answerFind(ctx context.Context, body []byte) ([]byte, error) {
 	if err := transport.DecodeBody(body, &q); err != nil {
 		return nil, err
 	}
+	err := n.operators.CheckClass(ctx, q.Class)
+	if transport.CodeOf(err) == transport.CodeForbidden {
+		return actor.Marshal(new(index.Refuse(index.Refusal(actor.CodeForbidden, "%v", err))))
+	} else if err != nil {
+		return nil, err
+	}
+
 	role := frontend.PeerRole(ctx)
 	trusted := role == "" || role == tcp.RoleNode
 	if !trusted {

@@ -208,7 +208,8 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 	ofDeployer := strings.Fields(`ping ring withdraw owners tail errors storage pages workers.list
 		workers.members workers.put workers.announce workers.progress workers.switch workers.abort
 		worker-list worker-traffic worker-day worker-files worker-patch worker-diff worker-deploy
-		worker-rollback workers.compat ports`)
+		worker-rollback workers.compat ports classes objects inspect tables sql summaries failing
+		find runs`)
 	ofReader := strings.Fields("runs worker-list worker-traffic worker-day")
 	for _, role := range []string{tcp.RoleAdmin, tcp.RoleDeployer, tcp.RoleReader, tcp.RoleClient} {
 		spec := tokens.Spec{Name: role, Role: role}
@@ -451,6 +452,15 @@ func TestRotationEndsTokens(t *testing.T) {
 			t.Errorf("it uses the console with %.13q: %d", header, w.Code)
 		}
 	}
+
+	next := createToken(t, n, tokens.Spec{Name: "bob", Role: tcp.RoleAdmin})
+	list := askConsole(n.Console(), "token-list", "{}", "Authorization: Bearer "+next.Reveal())
+	for _, state := range []string{tokens.StateUntrusted, tokens.StateValid} {
+		if strings.Count(list.Body.String(), `"state":"`+state+`"`) != 1 {
+			t.Errorf("want one token that is %s: %s", state, list.Body)
+		}
+	}
+
 	revokeToken(t, n, spec.Name)
 	_, err := logIn(t, n, createToken(t, n, spec))
 	mustDo(t, err)

@@ -15,7 +15,7 @@ import (
 var console = actor.Principal{Role: "admin"}
 
 // deployer is the role of a peer whose calls the node lets through only to the stores of its
-// Workers.
+// Workers, and whose Find only to their classes.
 const deployer = "deployer"
 
 // forUser reports whether a user of a gateway began the call chain.

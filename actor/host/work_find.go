@@ -101,7 +101,8 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 	}
 	c := Call{Caller: actor.CallerOf(ctx), Certified: certified}
 	isOperator := !c.forUser() &&
-		(!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader")
+		(!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader" ||
+			a.Caller.Role == deployer)
 	switch cl := h.class(q.Class); {
 	case cl == nil || q.Via != "":
 	case cl.Internal("") && c.forUser():

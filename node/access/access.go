@@ -20,11 +20,11 @@ const (
 	Connect              // needed by every connected program
 	Local                // none: the command uses no cluster, or starts its own
 	Hold                 // holding WebSockets: objects trust the holder's socket events
-	Find                 // reading indexes, as programs and operators do
+	Find                 // reading indexes, as programs and operators do; a deployer only its own
 	Code                 // reading the code and the secrets of Workers
 	// A deployer has these for its own Workers only. The handlers check that.
 	Deploy // changing Workers
-	Watch  // listing Workers, and reading their events and stores
+	Watch  // listing Workers, and reading their events, stores, objects and runs
 	Use    // sending calls: those of a deployer reach only stores
 )
 
@@ -37,7 +37,7 @@ var roles = map[Right][]string{
 	Local:   everyRole,
 	Hold:    {tcp.RoleNode, tcp.RoleGateway},
 	Code:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway},
-	Find:    {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleGateway, tcp.RoleClient},
+	Find:    everyRole,
 	Deploy:  {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleDeployer},
 	Watch:   {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleReader, tcp.RoleDeployer},
 	Use:     {tcp.RoleNode, tcp.RoleAdmin, tcp.RoleGateway, tcp.RoleClient, tcp.RoleDeployer},
@@ -95,18 +95,18 @@ var Requests = map[string]Right{
 	"rings":   See,
 	"checkup": See,
 	"health":  See,
-	"classes": See,
-	"objects": See,
-	"inspect": See,
+	"classes": Watch,
+	"objects": Watch,
+	"inspect": Watch,
 	"storage": Watch,
 	"pages":   Watch,
-	"tables":  See,
+	"tables":  Watch,
 	"export":  See,
 	"tail":    Watch,
 
-	"sql":       See,
-	"summaries": See,
-	"failing":   See,
+	"sql":       Watch,
+	"summaries": Watch,
+	"failing":   Watch,
 	"errors":    Watch,
 	"tail.add":  Code, // whoever runs Workers reports their requests
 
@@ -219,13 +219,13 @@ var Commands = map[string]Right{
 	"where":   See,
 	"tail":    Watch,
 	"doctor":  See,
-	"objects": See,
-	"inspect": See,
-	"storage": See,
+	"objects": Watch,
+	"inspect": Watch,
+	"storage": Watch,
 	"export":  See,
-	"sql":     See,
+	"sql":     Watch,
 	"verify":  See,
-	"runs":    See, // repairs call an internal method, which takes the roles of Change
+	"runs":    Watch, // repairs call an internal method, which takes the roles of Change
 	"import":  Change,
 	"delete":  Change,
 	"drop":    Change,

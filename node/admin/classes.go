@@ -44,7 +44,7 @@ type methodInfo struct {
 	Result   *huma.Schema `json:"result,omitempty"`
 }
 
-func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
+func (a *Admin) answerClasses(ctx context.Context, _ []byte) ([]byte, error) {
 	out := a.describe()
 	out.Upgrading = a.lacksFormat(ring.Format030)
 	out.Classes = slices.Clip(out.Classes)
@@ -58,7 +58,26 @@ func (a *Admin) answerClasses(context.Context, []byte) ([]byte, error) {
 	for _, w := range out.Workflows {
 		out.Flows = append(out.Flows, w.Class)
 	}
+
+	if s := a.cfg.Guard.FindScope(ctx); s != nil {
+		own, err := a.cfg.Guard.ReadableClasses(ctx, s, false)
+		if err != nil {
+			return nil, err
+		}
+		out.narrow(own)
+	}
 	return encodeJSON(&out)
+}
+
+// narrow keeps only some classes of Workers. It does not change the slices, which are shared.
+func (c *classes) narrow(own []string) {
+	isForeign := func(class string) bool { return !slices.Contains(own, class) }
+	c.Classes = slices.DeleteFunc(slices.Clone(c.Classes),
+		func(i classInfo) bool { return isForeign(i.Class) })
+	c.Workflows = slices.DeleteFunc(slices.Clone(c.Workflows),
+		func(w ops.Workflow) bool { return isForeign(w.Class) })
+	c.Flows = slices.DeleteFunc(slices.Clone(c.Flows), isForeign)
+	c.Schemas = map[string]*huma.Schema{} // only Go classes have any
 }
 
 // describeClasses describes those in Go, which never change.

@@ -57,7 +57,17 @@ func (a *Admin) editorOperations() []editorOperation {
 			return &editor.Visits{}, nil
 		}
 		v, err := e.Visits(ctx, q.Worker)
-		return hideSecrets(a, v), err // a path may be older than the secret in it
+		if err != nil {
+			return nil, err
+		}
+
+		v = hideSecrets(a, v) // a path may be older than the secret in it
+		if isReader(ctx) {
+			for i, r := range v.Requests {
+				v.Requests[i].Path = hidePathTokens(r.Path)
+			}
+		}
+		return v, nil
 	}
 	secret := func(ctx context.Context, by string, c *editor.SecretChange) (*editor.Deployed, error) {
 		if !a.cfg.Guard.FindScope(ctx).Has(c.Worker) {

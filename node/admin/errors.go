@@ -68,6 +68,11 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 	scope := a.cfg.Guard.FindScope(ctx)
 	out.Groups = slices.DeleteFunc(out.Groups,
 		func(g tail.ErrorGroup) bool { return !scope.Has(g.Worker) })
+	if isReader(ctx) {
+		for i, g := range out.Groups {
+			out.Groups[i].Latest = withoutPathTokens(g.Latest)
+		}
+	}
 	return encodeJSON(joinGroups(out))
 }
 

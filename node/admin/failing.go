@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -26,6 +27,9 @@ func (a *Admin) failingRequest(ctx context.Context, body []byte) (q ops.FailingR
 	if err := decodeJSON(body, &q); err != nil {
 		return q, err
 	}
+	if err := a.cfg.Guard.CheckClass(ctx, q.Class); err != nil {
+		return q, err
+	}
 	return q, a.authorize(ctx, actor.ActionTail, actor.ID{Class: q.Class})
 }
 
@@ -46,6 +50,12 @@ func (a *Admin) answerFailing(ctx context.Context, body []byte) ([]byte, error) 
 		}
 		out.Objects, out.More = append(out.Objects, part.Objects...), out.More || part.More
 	}
+	for i, o := range out.Objects {
+		if o.OfWorker && isReader(ctx) {
+			worker, path, _ := strings.Cut(o.Object, "/")
+			out.Objects[i].Object = worker + "/" + hidePathTokens(path)
+		}
+	}
 	slices.Sort(out.Silent)
 	return encodeJSON(gravestFirst(out))
 }
@@ -63,7 +73,8 @@ func (a *Admin) answerFailingHere(ctx context.Context, body []byte) ([]byte, err
 		// A refused call may name anything.
 		if id, err := actor.ParseID(r.Class + "/" + r.Key); err == nil {
 			out.Objects = append(out.Objects,
-				ops.FailingObject{Object: id.String(), Errors: 1, Gravest: failureOf(r)})
+				ops.FailingObject{Object: id.String(), Errors: 1, Gravest: failureOf(r),
+					OfWorker: isOfWorker(r)})
 		}
 	}
 	return encodeJSON(gravestFirst(out))

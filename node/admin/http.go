@@ -41,7 +41,8 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 		callAs:   a.overHTTP(&operation{name: callAs, changes: true, answer: a.answerCallAs}),
 		listRuns: a.overHTTP(&operation{name: listRuns, answer: a.answerRuns}),
 
-		listServers: a.overHTTP(&operation{name: listServers, answer: a.answerServers}),
+		listServers:  a.overHTTP(&operation{name: listServers, answer: a.answerServers}),
+		plainStorage: a.overHTTP(&operation{name: plainStorage, answer: a.answerPlainStorage}),
 	}
 	maps.Copy(served, a.tokenOperations())
 	for name, o := range a.operations {
@@ -86,7 +87,9 @@ func (a *Admin) overHTTP(o *operation) httpport.Operation {
 	switch o.name { // only HTTP serves these
 	case callAs:
 		right = access.Change
-	case listRuns, listServers:
+	case listRuns, plainStorage:
+		right = access.Watch
+	case listServers:
 		right = access.See
 	}
 	answer := func(ctx context.Context, body []byte) ([]byte, error) {

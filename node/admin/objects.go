@@ -148,6 +148,9 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	if err := a.cfg.Guard.CheckClass(ctx, q.Class); err != nil {
+		return nil, err
+	}
 	r := a.cfg.Ring()
 	if r == nil {
 		return nil, errForming

@@ -97,7 +97,11 @@ func (a *Admin) answer(ctx context.Context, o *operation, body []byte) ([]byte, 
 		return nil, err
 	}
 	if access.Request(o.name) != access.Member { // those are steps of this node's own requests
-		if err := a.cfg.Guard.CheckObject(ctx, t.object); err != nil {
+		check := a.cfg.Guard.CheckRead
+		if o.changes {
+			check = a.cfg.Guard.CheckObject
+		}
+		if err := check(ctx, t.object); err != nil {
 			return nil, err
 		}
 	}

@@ -13,7 +13,9 @@ import (
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/internal/scope"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -86,11 +88,23 @@ func (a *Admin) answerRuns(ctx context.Context, body []byte) ([]byte, error) {
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
+	if err := a.cfg.Guard.CheckClass(ctx, q.Class); err != nil {
+		return nil, err
+	}
 	if !a.hasFlow(q.Class) {
 		return nil, fmt.Errorf("cannot list the runs of %.100q: this node has no such flow", q.Class)
 	}
 	if a.members() == nil {
 		return nil, errForming
+	}
+
+	// Other nodes do not see the sender's token, and would take a reader or a deployer for a user of
+	// a gateway, who may not list runs. So this node authorizes the sender, and asks as the console.
+	if role := access.FindPeer(ctx).Role; !access.Change.Allows(role) {
+		if err := a.authorize(ctx, actor.ActionFind, actor.ID{Class: q.Class}); err != nil {
+			return nil, err
+		}
+		ctx = scope.WithoutSender(ctx)
 	}
 	page, err := ops.FindRuns(ctx, a.cfg.Client(), q)
 	if e, ok := errors.AsType[*actor.Error](err); ok {

@@ -35,7 +35,7 @@ func checkRight(ctx context.Context, name string, right access.Right) error {
 	return nil
 }
 
-// limitTail reads records for the sender, which may be a deployer.
+// limitTail reads records for the sender, which may be a deployer or a reader.
 func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 	read func(*tail.Question) (*tail.Answer, error)) (*tail.Answer, error) {
 	objects, shows, err := a.cfg.Guard.LimitTail(ctx, q.Filter.Objects)
@@ -47,6 +47,12 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 	if err == nil && shows != nil { // a node adds the classes of the Workers to the filter
 		answer.Records = slices.DeleteFunc(slices.Clone(answer.Records),
 			func(r *tail.Record) bool { return !shows(r.Class) })
+	}
+	if err == nil && isReader(ctx) {
+		answer.Records = slices.Clone(answer.Records)
+		for i, r := range answer.Records {
+			answer.Records[i] = withoutPathTokens(r)
+		}
 	}
 	return answer, err
 }

@@ -52,6 +52,11 @@ func (a *Admin) answerSummaries(ctx context.Context, body []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+	for id := range ids {
+		if err := a.cfg.Guard.CheckClass(ctx, id.Class); err != nil {
+			return nil, err
+		}
+	}
 	if a.members() == nil {
 		return nil, errForming
 	}

@@ -62,6 +62,8 @@ type FailingObject struct {
 	Object  string      `json:"object"` // Class/Key
 	Errors  int         `json:"errors"`
 	Gravest FailedEvent `json:"gravest"` // the newest of its gravest errors
+	// OfWorker says that Object is no object, but a Worker with a path, a queue or a cron trigger.
+	OfWorker bool `json:"of_worker,omitempty"`
 }
 
 // SQLRequest asks to read the database of an object with a query.

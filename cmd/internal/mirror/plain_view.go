@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/mirror/plain"
+	"github.com/ringfence/ringfence/node/admin/value/plain"
 )
 
 const plainView = "_plain"

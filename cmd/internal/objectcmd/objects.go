@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/node/admin/value/plain"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -231,7 +232,7 @@ func writeInspection(w io.Writer, i *ops.Inspection) error {
 func NewStorage(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var prefix string
-	var asJSON bool
+	var asJSON, isPlain bool
 	c := &cobra.Command{
 		Use:   "storage CLASS/KEY",
 		Short: "Print an object's stored keys and values",
@@ -246,6 +247,8 @@ object.`,
 	}
 	f.AddForEach(c)
 	c.Flags().StringVar(&prefix, "prefix", "", "only keys that begin with this `text`")
+	c.Flags().BoolVar(&isPlain, "plain", false,
+		"print values such as a Map, a Set or an error as plain JSON, without their types")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := shell.ObjectArgument(c, args)
@@ -257,7 +260,7 @@ object.`,
 			return err
 		}
 		defer cl.Close()
-		out := storageWriter{w: a.Out, asJSON: asJSON}
+		out := storageWriter{w: a.Out, asJSON: asJSON, isPlain: isPlain}
 		q := ops.StorageRequest{Object: object, Prefix: value.Text(prefix)}
 		for {
 			page, err := cl.Storage(c.Context(), q)
@@ -278,9 +281,10 @@ object.`,
 
 // storageWriter writes pages as they arrive. With asJSON, they form a single JSON value.
 type storageWriter struct {
-	w      io.Writer
-	asJSON bool
-	n      int
+	w       io.Writer
+	asJSON  bool
+	isPlain bool
+	n       int
 }
 
 func (s *storageWriter) page(p *ops.Storage) error {
@@ -291,6 +295,11 @@ func (s *storageWriter) page(p *ops.Storage) error {
 	}
 	for _, e := range p.Storage {
 		val, _ := e.Value.MarshalJSON() // never fails, for values or keys
+		if s.isPlain {
+			if text, err := plain.JSON(e.Value); err == nil { // otherwise it keeps its tags
+				val = []byte(text)
+			}
+		}
 		if !s.asJSON {
 			fmt.Fprintf(&b, "%s\t%s\n", cli.OnLine(string(e.Key)), val)
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // selectClass replaces the user's name for a flow or a workflow with the class of its runs.
@@ -84,9 +85,12 @@ func parseInspected(object string) (id actor.ID, err error) {
 // but means that workflow. An object that has anything stored comes first.
 func inspectByName(ctx context.Context, cl *shell.Asker, id actor.ID,
 	q ops.InspectRequest) (i *ops.Inspection, err error) {
+	isRefused := false // as a deployer is for any name that is not one of its classes
 	if err = actor.ValidateClass(id.Class); err == nil {
 		q.Object = id.String()
-		if i, err = cl.InspectWith(ctx, q); err != nil || i.Keys > 0 || i.Database > 0 {
+		i, err = cl.InspectWith(ctx, q)
+		isRefused = transport.CodeOf(err) == transport.CodeForbidden
+		if !isRefused && (err != nil || i.Keys > 0 || i.Database > 0) {
 			return i, err
 		}
 	}
@@ -95,7 +99,7 @@ func inspectByName(ctx context.Context, cl *shell.Asker, id actor.ID,
 		return i, err
 	}
 	class, ambiguous := runcheck.FindWorkflow(all.Workflows, id.Class)
-	if class == "" && err != nil && all.Workflows != nil {
+	if class == "" && err != nil && !isRefused && all.Workflows != nil {
 		class = binding.NameWorkflowClass(id.Class) // it may have been deployed
 	}
 	if class == "" {

@@ -104,9 +104,9 @@ func TestDeployerStaysWithinItsWorker(t *testing.T) {
 		run(other, 1, "blog", line).says("needs an admin|no such queue|not deployed|no Worker")
 	}
 	other.run(1, "secret", "secret", "put", "KEY").says("needs an admin")
-	for _, line := range []string{"status", "doctor", "export", "objects shops", "storage shops/a",
+	for _, line := range []string{"status", "doctor", "export", "objects blogs", "storage blogs/a",
 		"storage RingfenceWorkers/table", "call shops/a greet", "call Counter/a Get",
-		"inspect shops/a",
+		"inspect blogs/a",
 		"token list", "token create more --role admin", "delete RingfenceD1/shop --yes"} {
 		run(ci, 1, "", line).says("may not|needs an admin")
 	}

@@ -5,15 +5,31 @@ import {h, visible} from './dom.js'
 /** @param {string} name */
 const address = name => '#/objects/' + encodeURIComponent(name)
 
+/** @typedef {{class: string, stock?: boolean, script?: boolean}} Class */
+
+const mostTried = 20 // classes that are asked for an object before the page opens
+
+/** @type {(c: Class, signal: AbortSignal) => Promise<boolean>} */
+const hasObjects = (c, signal) => ask('objects', {class: c.class, limit: 1, copy: true}, signal)
+  .then(found => found.objects.length > 0, () => true)
+
+/** @type {(classes: Class[], signal: AbortSignal) => Promise<Class>} */
+async function firstInUse(classes, signal) {
+  for (const c of classes.slice(0, mostTried)) {
+    if (await hasObjects(c, signal)) return c
+  }
+  return classes[0]
+}
+
 /**
  * listClasses fills nav with links to the classes. It folds away stock classes that have no
- * objects. If no class is chosen, it goes to the first one.
+ * objects. If no class is chosen, it goes to the first one that has any, those of Workers first.
  * @param {HTMLElement} nav
  * @param {string | undefined} chosen
  * @param {AbortSignal} signal
  */
 export async function listClasses(nav, chosen, signal) {
-  /** @type {{classes: {class: string, stock?: boolean}[], workflows?: {class: string}[]}} */
+  /** @type {{classes: Class[], workflows?: Class[]}} */
   const {classes, workflows = []} = await ask('classes', {}, signal)
   classes.push(...workflows)
   if (chosen && !classes.some(c => c.class === chosen)) classes.push({class: chosen})
@@ -21,12 +37,15 @@ export async function listClasses(nav, chosen, signal) {
   const link = c => h('a', {href: address(c.class),
     'aria-current': c.class === chosen ? 'page' : null}, visible(c.class))
   const own = classes.filter(c => !c.stock), stock = classes.filter(c => c.stock)
-  if (!chosen && own.length) return location.replace(address(own[0].class))
+  if (!chosen && own.length) {
+    const ordered = new Set([...own.filter(c => c.script), ...workflows, ...own])
+    const first = await firstInUse([...ordered], signal)
+    if (!signal.aborted) location.replace(address(first.class))
+    return
+  }
   nav.append(...own.map(link))
 
-  const has = await Promise.all(stock.map(c => c.class === chosen ||
-    ask('objects', {class: c.class, limit: 1, copy: true}, signal)
-      .then(found => found.objects.length > 0, () => true)))
+  const has = await Promise.all(stock.map(c => c.class === chosen || hasObjects(c, signal)))
   if (signal.aborted) return
   const used = stock.filter((_, i) => has[i]), unused = stock.filter((_, i) => !has[i])
   if (!chosen && stock.length) return location.replace(address((used[0] ?? stock[0]).class))

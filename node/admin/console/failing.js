@@ -6,7 +6,8 @@ import {badge, brief} from './outcome.js'
 
 /**
  * @typedef {object} Failing
- * @property {{object: string, errors: number, gravest: import('./outcome.js').Failure}[]} objects
+ * @property {{object: string, errors: number, of_worker?: boolean,
+ *   gravest: import('./outcome.js').Failure}[]} objects
  * @property {boolean} [more]
  * @property {string[]} [silent]
  */
@@ -27,6 +28,10 @@ export function linkTo(object, name = object) {
   return h('a', {href: objectLink(object.slice(0, slash), object.slice(slash + 1))},
     text(clip(name, long)))
 }
+
+/** @param {string} event a Worker, a slash, and a path, a queue or a cron trigger */
+const linkToWorker = event =>
+  h('a', {href: '#/workers/' + encodeURIComponent(event.split('/')[0])}, text(clip(event, 200)))
 
 /**
  * follow calls show whenever the list has changed. If the node refuses, it says why.
@@ -77,8 +82,8 @@ export function failingTable(signal) {
       shown.length > 0 && h('table', {},
         h('thead', {}, h('tr', {},
           ['Object', 'Errors', 'Gravest error', 'At'].map(t => h('th', {}, t)))),
-        h('tbody', {}, shown.map(({object, errors, gravest: e}) => h('tr', {},
-          h('td', {}, linkTo(object)),
+        h('tbody', {}, shown.map(({object, errors, gravest: e, of_worker}) => h('tr', {},
+          h('td', {}, of_worker ? linkToWorker(object) : linkTo(object)),
           h('td', {}, errors),
           h('td', {}, badge(e), ' ', text(clip(`${e.method}: ${brief(e.error, object)}`, 200), '')),
           h('td', {class: 'dim'}, date(e.at)))))),

@@ -7,7 +7,8 @@ import {cluster} from './health.js'
 /** @typedef {{kind: string, at: number, by: string, split: Split}} Change */
 /**
  * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,
- *   versions: Version[], history: Change[], stores: import('./stores.js').Store[]} &
+ *   versions: Version[], history: Change[], classes?: string[],
+ *   stores: import('./stores.js').Store[]} &
  *   import('./updates.js').Updates} Worker
  */
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */

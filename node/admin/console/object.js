@@ -20,6 +20,7 @@ export function page([cls, key], _, signal) {
   const stored = storage(object, signal)
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)
+  const call = caller(cls, key, signal)
   let news = true
   const hold = holdView(object, () => { news = true }, signal)
   const work = workView(object, () => { news = true }, signal)
@@ -30,6 +31,7 @@ export function page([cls, key], _, signal) {
         stored.load().catch(e => e)]) // a closed object can only be inspected
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
+      if (i.run?.version === 0) call.remove() // a workflow's run has no methods to offer
       work.show(i)
       hold.show(Boolean(i.held_since))
       if (unread) throw unread
@@ -71,9 +73,9 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     contents && h('a', {id: 'contents', href: contents}, 'Show the contents'), evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, h('h2', {}, 'State'), facts, hold.element, run.element, work.element,
+      h('div', {}, run.element, h('h2', {}, 'State'), facts, hold.element, work.element,
         stored.element, sql.element, database.element),
-      h('div', {}, caller(cls, key, signal), rewindForm(cls, key, () => { news = true }, signal),
+      h('div', {}, call, rewindForm(cls, key, () => { news = true }, signal),
         h('h2', {}, 'Events'), events.element)))
 }
 
@@ -124,7 +126,7 @@ function storage(object, signal) {
   let shown
 
   async function load() {
-    const now = await ask('storage',
+    const now = await ask('storage-plain',
       {object, prefix, from: starts.at(-1), limit: most, copy: true}, signal)
     next.hidden = !now.next
     back.hidden = starts.length === 1
@@ -143,7 +145,8 @@ function storage(object, signal) {
     starts.length = 1
   }))
 
-  function row({key, value}) {
+  function row({key, value: tagged, plain}) {
+    const value = plain ?? tagged
     const name = typeof key === 'string' ? key : JSON.stringify(key)
     const json = spaced(value)
     const cell = h('td')
@@ -154,7 +157,9 @@ function storage(object, signal) {
         draw()
       }}, open.has(name) ? 'Less' : 'More')] : []))
     draw()
-    return h('tr', {}, h('th', {scope: 'row'}, text(clip(name, 1000))), cell)
+    return h('tr', {}, h('th', {scope: 'row'}, text(clip(name, 1000)), plain !== undefined &&
+      h('small', {title: 'A Map or a Set is a list here, and undefined is null'}, ' simplified')),
+    cell)
   }
 
   return {load, element: h('div', {}, h('div', {class: 'head'}, h('h2', {}, 'Storage'),

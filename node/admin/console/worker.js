@@ -50,6 +50,35 @@ const runsTable = (name, {processes, number}) => h('table', {class: 'runs'},
     h('td', {}, Object.hasOwn(p.runs, name) ? splitText(p.runs[name]) : 'not known',
       p.number < number && h('small', {class: 'system'}, ' not the newest deployment'))))))
 
+const runsPrefix = 'Workflow_'
+
+/** @type {(title: string, page: string, classes: string[]) => HTMLElement | false} */
+const classLinks = (title, page, classes) => classes.length > 0 && h('span', {},
+  h('span', {class: 'dim'}, title), classes.map((cls, i) => [i ? ', ' : ' ',
+    h('a', {href: `#/${page}/${encodeURIComponent(cls)}`}, text(cls, ''))]))
+
+/** @type {(classes: string[], errors: HTMLElement) => unknown} */
+const drawParts = (classes, errors) => [
+  classLinks('Objects:', 'objects', classes.filter(cls => !cls.startsWith(runsPrefix))),
+  classLinks('Runs:', 'runs', classes.filter(cls => cls.startsWith(runsPrefix))),
+  h('a', {class: 'to-errors', href: location.hash, onclick: (/** @type {Event} */ e) => {
+    e.preventDefault()
+    errors.scrollIntoView()
+    errors.querySelector('input')?.focus()
+  }}, 'Errors')]
+
+/**
+ * firstPeriod is the hour for a Worker that is younger: in a day, its traffic would be a sliver.
+ * @type {(name: string, signal: AbortSignal) => Promise<string>}
+ */
+async function firstPeriod(name, signal) {
+  /** @type {Listing | undefined} */
+  const listing = await ask('worker-list', {}, signal).catch(() => undefined)
+  const w = listing?.workers.find(w => w.name === name)
+  const isNew = w && [...w.versions, ...w.history].every(({at}) => Date.now() - at < 3600_000)
+  return isNew ? 'hour' : 'day'
+}
+
 /**
  * @param {string} name
  * @param {string} search what the errors must contain
@@ -62,7 +91,9 @@ export function workerPage(name, search, signal) {
   const secrets = secretsOf(name, refresh)
   const deployed = h('div', {hidden: true}, h('h2', {}, 'Versions'), updates, traffic, said,
     versions, stores, secrets.element, h('h2', {}, 'Nodes and gateways'), runs)
-  let period = sessionStorage.getItem('period') ?? 'day'
+  const parts = h('nav', {class: 'parts', 'aria-label': 'Parts of the Worker'})
+  const errors = errorsOf(name, search, signal)
+  let period = sessionStorage.getItem('period')
   const charts = new DayCharts(name, chosen => {
     sessionStorage.setItem('period', period = chosen)
     refreshCharts().catch(e => say(dayTrouble, visible(e.message), true))
@@ -110,6 +141,7 @@ export function workerPage(name, search, signal) {
     listing = found
     say(gaps, gapsText(charts.day, listing))
     charts.mark(w?.history ?? [])
+    redraw(parts, w?.classes ?? [], () => drawParts(w?.classes ?? [], errors))
     deployed.hidden = !w
     if (!w) {
       redraw(edit, null, () => null)
@@ -123,6 +155,8 @@ export function workerPage(name, search, signal) {
   }
 
   async function refreshCharts() {
+    const first = period ?? await firstPeriod(name, signal)
+    period ??= first // unless somebody has chosen one meanwhile
     const asked = period, day = await ask('worker-day', {worker: name, period: asked}, signal)
     if (asked !== period) return
     charts.show(day, periods[asked])
@@ -135,7 +169,7 @@ export function workerPage(name, search, signal) {
   return h('div', {class: 'page workers'},
     h('div', {class: 'head'},
       h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ', text(name, '')), edit),
-    trouble, about,
+    trouble, about, parts,
     h('section', {}, charts.element, dayTrouble, gaps),
-    errorsOf(name, search, signal), requestsOf(name, signal), deployed)
+    errors, requestsOf(name, signal), deployed)
 }

@@ -313,3 +313,18 @@ func (t *Table) ListTailed(s *Scope) []string {
 		return isClass && !s.Has(worker) || t.Workers[name] != nil && !s.Has(name)
 	})
 }
+
+// OwnClasses returns the classes that the Workers of a scope declare, and those of their workflows'
+// runs, sorted. A binding to another Worker's class or workflow does not count. Nor does a class
+// that is only named like a workflow's: another Worker may have left runs there.
+func (t *Table) OwnClasses(s *Scope) []string {
+	owners := t.mapWorkflowOwners()
+	for name, c := range t.Names.Classes {
+		if c.Worker != "" && !c.Deleted && !binding.IsWorkflowClass(name) {
+			owners[name] = c.Worker
+		}
+	}
+
+	maps.DeleteFunc(owners, func(_, worker string) bool { return !s.Has(worker) })
+	return keys(owners)
+}

@@ -86,7 +86,7 @@ func (g *Guard) CheckObject(ctx context.Context, id actor.ID) error {
 	} else if !free {
 		return forbid("%.200s has data, and no Worker of the token binds it", store)
 	}
-	return g.Tokens.Reserve(withoutSender(ctx), access.FindPeer(ctx).Token, store.String())
+	return g.Tokens.Reserve(WithoutSender(ctx), access.FindPeer(ctx).Token, store.String())
 }
 
 func (g *Guard) isReserved(ctx context.Context, store actor.ID) bool {
@@ -96,7 +96,7 @@ func (g *Guard) isReserved(ctx context.Context, store actor.ID) bool {
 
 // isFree reports whether a store without a Worker is empty, or has only data of the sender.
 func (g *Guard) isFree(ctx context.Context, store actor.ID) (bool, error) {
-	has, err := g.HasData(withoutSender(ctx), store)
+	has, err := g.HasData(WithoutSender(ctx), store)
 	if err != nil || !has {
 		return err == nil, err
 	}
@@ -104,8 +104,8 @@ func (g *Guard) isFree(ctx context.Context, store actor.ID) (bool, error) {
 	return g.isReserved(ctx, store), nil
 }
 
-// withoutSender returns a context for the node's own requests.
-func withoutSender(ctx context.Context) context.Context {
+// WithoutSender returns a context for the node's own requests.
+func WithoutSender(ctx context.Context) context.Context {
 	return actor.WithCaller(access.WithPeer(ctx, access.Peer{}),
 		actor.Principal{Role: tcp.RoleAdmin})
 }

@@ -57,6 +57,7 @@ type Worker struct {
 	Versions []Version  `json:"versions"` // the newest is first
 	Stores   []Store    `json:"stores"`
 	History  []Change   `json:"history"` // the newest is first
+	Classes  []string   `json:"classes"` // including those of its workflows' runs
 	deploy.Updates
 }
 
@@ -97,7 +98,9 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
 			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{},
-			listStores(w), []Change{}, o.DescribeUpdates(name)}
+			listStores(w), []Change{},
+			append([]string{}, t.OwnClasses(&plan.Scope{Workers: []string{name}})...),
+			o.DescribeUpdates(name)}
 		for _, v := range slices.Backward(w.Versions) {
 			shown.Versions = append(shown.Versions,
 				Version{v.ID, v.By, v.At, v.Message, t.Names.FindEngine(name, v.ID)})
