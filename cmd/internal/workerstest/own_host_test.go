@@ -136,13 +136,14 @@ func TestWranglerGivesAndTakesTheOwnHost(t *testing.T) {
 		deploy("shop", "").says(`https://shop\.localhost:\d+/#\.workers\.dev`)
 		c.answers("shop.localhost", "/", "shop")
 		deploy("shop", `"workers_dev": false,`)
-		c.answers("shop.localhost", "/", "first") // which has all other hosts
+		c.answers("shop.localhost", "/", "404 page not found\n")
+		c.answers("other.localhost", "/", "first")
 		deploy("shop", "")
 		c.answers("shop.localhost", "/", "shop")
 
 		deploy("shop", `"routes": ["shop.test/*"],`)
 		c.answers("shop.test", "/", "shop")
-		c.answers("shop.localhost", "/", "first")
+		c.answers("shop.localhost", "/", "404 page not found\n")
 		deploy("shop", `"routes": ["shop.test/*"], "workers_dev": true,`)
 		c.answers("shop.test", "/", "shop")
 		c.answers("shop.localhost", "/", "shop")

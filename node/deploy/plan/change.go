@@ -188,6 +188,7 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	if err != nil {
 		return nil, err
 	}
+	d.rememberHosts()
 	d.warnOfRemovedTriggers()
 	d.warnOfRemovedWorkflows()
 	d.warnOfLostOrder()

@@ -92,7 +92,7 @@ func (d *draft) chooseOwnHost(code *Code, had string) string {
 		return had
 	}
 
-	label := strings.ToLower(strings.ReplaceAll(w.Name, "_", "-"))
+	label := hostLabel(w.Name)
 	r, err := ParseRoute(label + "." + d.c.ConsoleHost)
 	if err != nil || len(label) > 63 || strings.Trim(label, "-") != label {
 		d.warn("%s gets no host of its own, because its name is not a label of DNS; use at most 63 "+
@@ -106,12 +106,37 @@ func (d *draft) chooseOwnHost(code *Code, had string) string {
 	return r.String()
 }
 
+func hostLabel(worker string) string {
+	return strings.ToLower(strings.ReplaceAll(worker, "_", "-"))
+}
+
+// rivalRoute returns a route of another Worker that would win some paths of an own host, and so get
+// its visitors' cookies, or nil. A wildcard for a shorter domain wins none.
+func (d *draft) rivalRoute(host string) *claim {
+	for _, c := range d.listTaken() {
+		if host != "" && c.host == host && !c.hasAllPaths() {
+			return c
+		}
+	}
+	return nil
+}
+
+func (d *draft) warnOfRival(c *claim) {
+	d.warn("%s gets no host of its own: the Worker %s has the route %v; deploy that one without "+
+		"it and this one again, or share the host with --host %s", d.Worker.Name, c.worker, c.Route,
+		c.host)
+}
+
 // setAddress gives the Worker its routes, and its own host.
 func (d *draft) setAddress(code *Code) error {
 	w := d.Worker
 	switch isEditor := d.c.Over != nil && code.Hosts == nil; {
 	case code.KeepsAddress && w.Split.Stable == "":
 		w.Private, w.Unplaced, w.FollowsFile = true, true, true
+		// Wrangler asks for the host later, but prints only the warnings of its upload.
+		if c := d.rivalRoute(hostLabel(w.Name) + "." + d.c.ConsoleHost); c != nil && d.c.Marked {
+			d.warnOfRival(c)
+		}
 		return nil
 	case code.KeepsAddress, w.Unplaced && isEditor:
 		return nil
@@ -134,6 +159,7 @@ func (d *draft) setAddress(code *Code) error {
 		return err
 	}
 
+	rival := d.rivalRoute(own)
 	switch key := w.Name + suffixOwnHost; {
 	case slices.Contains(w.Hosts, d.Names.Tags[key]), slices.Contains(w.Hosts, own):
 		delete(d.Names.Tags, key) // a route has it now
@@ -142,6 +168,9 @@ func (d *draft) setAddress(code *Code) error {
 		// rules would not cover a second name. A host that it has stays, because visitors use it.
 		d.warn("workers_dev = true has no effect, because the address of %s does not come from "+
 			"its Wrangler file; to give it its own host, add %s to --host", w.Name, own)
+	case own != had && rival != nil:
+		d.Names.Tags[key] = own // so that it gets the host once that is free
+		d.warnOfRival(rival)
 	case own != "":
 		w.addHost(own)
 		d.Names.Tags[key] = own

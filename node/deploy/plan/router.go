@@ -10,6 +10,7 @@ type Router struct {
 	byDomain map[string][]*claim // the most specific is first
 	lengths  []int               // of the domains that have a wildcard, ascending
 	others   *claim              // nil without a default Worker
+	owners   map[string][]string // see Names.hostOwners
 }
 
 // claim is a route of a Worker.
@@ -41,7 +42,7 @@ func parseClaims(worker string, hosts []string) (all []*claim) {
 
 // NewRouter returns the Router of a table.
 func NewRouter(t *Table) *Router {
-	r := &Router{byDomain: map[string][]*claim{}}
+	r := &Router{byDomain: map[string][]*claim{}, owners: t.Names.hostOwners()}
 	for _, name := range keys(t.Workers) {
 		for _, c := range t.Workers[name].listClaims() {
 			if c.Route == otherHosts {
@@ -105,9 +106,14 @@ func (r *Router) Find(q Request) string {
 
 // search returns the most specific route for the request's scheme and host that is wanted, or nil.
 func (r *Router) search(q Request, wanted func(*claim) bool) *claim {
+	owners := r.owners[q.Host]
+	takes := func(c *claim) bool { // see infixFormerHost
+		return wanted(c) && (owners == nil || c.host == q.Host || slices.Contains(owners, c.worker))
+	}
+
 	for domain := q.Host; ; {
 		for _, c := range r.byDomain[domain] {
-			if wanted(c) && c.matchesHost(q.Host) && (c.scheme == "" || c.scheme == q.Scheme) {
+			if takes(c) && c.matchesHost(q.Host) && (c.scheme == "" || c.scheme == q.Scheme) {
 				return c
 			}
 		}
@@ -117,7 +123,7 @@ func (r *Router) search(q Request, wanted func(*claim) bool) *claim {
 		}
 		domain = domain[len(domain)-r.lengths[shorter-1]:]
 	}
-	if r.others != nil && !q.NoDefault && wanted(r.others) {
+	if r.others != nil && !q.NoDefault && takes(r.others) {
 		return r.others
 	}
 	return nil
