@@ -11,8 +11,8 @@ import (
 )
 
 // The mark says that the command setup has founded the cluster. It decides three defaults of
-// deployments, which other clusters keep for the sake of their scripts. Nothing else may depend on
-// it.
+// deployments, which other clusters keep for the sake of their scripts. Its value is the format of the
+// release that has founded the cluster, for defaults that came later.
 const (
 	markKey    = "setup" // in the object vault.Cluster, so that a restore keeps it
 	markRecord = "setup" // a copy in the data directory, for a status without a majority
@@ -24,7 +24,8 @@ type mark struct{ known atomic.Pointer[bool] }
 // StoreMark notes that the command setup has founded this cluster. It is for package cmd. Call it
 // before another node joins, because nodes remember that a cluster has no mark.
 func (n *Node) StoreMark(ctx context.Context) error {
-	if err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{1}); err != nil {
+	err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{formats})
+	if err != nil {
 		return fmt.Errorf("cannot store the mark of setup: %w", err)
 	}
 	return n.rememberMark(true)
@@ -49,14 +50,28 @@ func (n *Node) ReadMark(ctx context.Context) (bool, error) {
 	if !n.known.hasFormat(ring.Format040) { // an older member has no vault, and setup makes none
 		return false, nil
 	}
+
+	format, err := n.ReadMarkFormat(ctx)
+	if err != nil {
+		return false, err
+	}
+	return format != 0, n.rememberMark(format != 0)
+}
+
+// ReadMarkFormat returns the format of the release whose setup has founded the cluster. That is 1
+// before 0.6.0, and 0 without the mark. It is for package cmd.
+func (n *Node) ReadMarkFormat(ctx context.Context) (ring.Format, error) {
 	// The request is the node's own, and must not have the rights of the caller in ctx.
 	own, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	e, err := vault.NewClient(n.vault, vault.Cluster).Get(own, markKey)
 	if err != nil {
-		return false, transport.Refuse(transport.CodeBusy, "cannot read the cluster's defaults: %v",
+		return 0, transport.Refuse(transport.CodeBusy, "cannot read the cluster's defaults: %v",
 			err)
 	}
-	return e != nil, n.rememberMark(e != nil)
+	if e == nil || len(e.Value) == 0 {
+		return 0, nil
+	}
+	return ring.Format(e.Value[0]), nil
 }

@@ -168,6 +168,7 @@ type Replay struct {
 type Node interface {
 	LocalAddr() string
 	ReadMark(context.Context) (bool, error)
+	ReadMarkFormat(context.Context) (ring.Format, error)
 	Client() *client.Client
 	Tokens() *tokens.Service
 	Uploads() *vault.Client

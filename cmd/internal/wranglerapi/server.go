@@ -45,6 +45,8 @@ type Config struct {
 	Logger *slog.Logger
 	// ReadMark reports whether setup has founded the cluster.
 	ReadMark func(context.Context) (bool, error)
+	// ReadMarkFormat returns the format of the release whose setup has done so, or 0.
+	ReadMarkFormat func(context.Context) (ring.Format, error)
 	// CheckFormat returns an error unless every member reads a format.
 	CheckFormat func(ring.Format) error
 	// Load loads code once, outside the cluster, and returns what it exports.
@@ -84,6 +86,8 @@ type request struct {
 	client *client.Client // has the token's rights
 	worker string         // of the path or the ticket; may be empty
 	ticket *ticket        // nil unless the route takes one
+
+	messages []string // for the response
 }
 
 // New returns a Server. The caller must call Close.
@@ -133,9 +137,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.Serve
 func (s *Server) serve(r route) http.HandlerFunc {
 	return func(w http.ResponseWriter, req *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
-		result, err := s.answer(r, &request{Request: req, w: w, worker: req.PathValue("worker")})
+		q := &request{Request: req, w: w, worker: req.PathValue("worker")}
+		result, err := s.answer(r, q)
 		if _, done := result.(written); !done {
-			respond(w, result, err)
+			respond(w, result, err, q.messages...)
 		}
 	}
 }

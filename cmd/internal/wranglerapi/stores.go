@@ -52,8 +52,8 @@ func (s *Server) checkUpdated(action string) error {
 	return nil
 }
 
-// createStore succeeds for a store that exists, unlike Cloudflare. Wrangler provisions a binding
-// again after a refused upload or a deleted Worker, and must then get the same store.
+// createStore succeeds for an existing store that no Worker binds, unlike Cloudflare. Wrangler
+// provisions a binding again after a refused upload or a deleted Worker, and needs the same store.
 func (s *Server) createStore(q *request, kind binding.Kind, key, name string) (*store, error) {
 	if err := s.checkUpdated("create a store"); err != nil {
 		return nil, err
@@ -68,17 +68,21 @@ func (s *Server) createStore(q *request, kind binding.Kind, key, name string) (*
 	}
 
 	st := store{Key: key, Name: name, Created: time.Now().UnixMilli()}
+	t, err := s.readWholeTable(q.Context())
+	if err != nil {
+		return nil, err
+	}
 	if scope := q.findScope(); scope != nil {
-		t, err := s.readWholeTable(q.Context())
-		if err != nil {
-			return nil, err
-		}
 		if t.FindClaim(scope, kind.Class()+"/"+key) == plan.Foreign {
 			return nil, forbid("cannot create %s: another Worker uses it; choose another name",
 				name)
 		}
 		st.Workers = scope.Workers
 	}
+	if err := s.checkUnbound(q, t, kind, st); err != nil {
+		return nil, err
+	}
+
 	created, err := s.noteCreated(q.Context(), kind, st)
 	if err != nil {
 		return nil, fmt.Errorf("cannot create %s: %w", name, err)
@@ -149,7 +153,13 @@ func (s *Server) postDatabase(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return describeDatabase(db), nil
+
+	result := describeDatabase(db)
+	if len(q.messages) > 0 && strings.HasPrefix(q.UserAgent(), "wrangler") {
+		// Wrangler prints no messages, but it prints this field after "in region".
+		result["created_in_region"] = "default\n\nWarning: " + q.messages[0] + "\n"
+	}
+	return result, nil
 }
 
 func describeNamespace(st *store) map[string]any {
