@@ -62,6 +62,7 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 		Args: shell.Between(0, 1),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"write the database of CLASS/KEY to a new SQLite `file`")

@@ -56,6 +56,7 @@ With --replace, the object keeps its keys and its alarm.`,
 		Args: shell.Exactly(1),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"import this SQLite `file`; the argument is then CLASS/KEY")

@@ -49,6 +49,7 @@ nothing is shifted twice.`,
 		},
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	fl := c.Flags()
 	fl.BoolVar(&f.request.Shift, "shift", false,
 		"postpone expiries and Wait timeouts by the time since the data was saved")

@@ -50,6 +50,7 @@ required without a terminal.`,
 		Args: shell.Exactly(1),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().StringVar(&at, "at", "",
 		"`when`: a restore point's name, an RFC 3339 time, or 10m for ten minutes ago")
 	c.Flags().StringVar(&as, "as", "", "restore into the empty object with this `key` instead")

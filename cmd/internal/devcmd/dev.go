@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/cmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/contexts"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -151,6 +152,8 @@ func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 	if err != nil {
 		return err
 	}
+	withdraw := contexts.AnnounceDev(addrs[0].Listen)
+	defer withdraw()
 	here, err := os.Getwd()
 	if err != nil {
 		return err

@@ -50,6 +50,7 @@ certificate.`,
 		Args: shell.Between(2, 3),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(
 		&key, "idempotency-key", "",

@@ -40,6 +40,7 @@ without a terminal.`,
 		Args: shell.Exactly(1),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().BoolVar(&all, "all", false, "delete all objects of a class that no node serves")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")

@@ -37,6 +37,7 @@ receiver, so a retry also discards those sent in the meantime.`,
 		Args: shell.Exactly(1),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().StringVar(&message, "message", "", "the `ID` of the message, as inspect shows it")
 	c.Flags().StringVar(&to, "to", "",
 		"discard all pending messages to this `receiver` (CLASS/KEY)")

@@ -40,6 +40,7 @@ If there may be more results, the last line on stderr shows how to continue.`,
 		Args:    shell.Exactly(2),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().StringVar(&from, "from", "", "lower `bound`, inclusive")
 	c.Flags().StringVar(&to, "to", "", "upper `bound`, inclusive")
 	c.Flags().BoolVar(&q.Reverse, "reverse", false, "list in descending order")

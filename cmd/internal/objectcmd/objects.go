@@ -37,6 +37,7 @@ throughout is listed exactly once.`,
 		Args:    shell.Exactly(1),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().StringVar(&q.Prefix, "prefix", "", "only objects whose keys begin with this `text`")
 	c.Flags().IntVar(&q.Limit, "limit", node.ObjectsDefault,
 		fmt.Sprintf("how many to list, at most %d", node.ObjectsMax))
@@ -120,6 +121,7 @@ the class_name of a workflow.`,
 		Args:    shell.Exactly(1),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().IntVar(&q.Limit, "limit", ops.InspectDefault,
 		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d",
 			ops.InspectMax))
@@ -246,6 +248,7 @@ object.`,
 		Args:    shell.Exactly(1),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().StringVar(&prefix, "prefix", "", "only keys that begin with this `text`")
 	c.Flags().BoolVar(&isPlain, "plain", false,
 		"print values such as a Map, a Set or an error as plain JSON, without their types")

@@ -30,6 +30,7 @@ type runsFlags struct {
 
 func (f *runsFlags) addTo(c *cobra.Command) {
 	f.AddForEach(c)
+	f.AddPlace(c)
 	fl := c.Flags()
 	fl.StringVar(&f.filter.State, "state", "",
 		"only runs in this `state`: running, undoing, stuck, paused, done, failed or terminated")

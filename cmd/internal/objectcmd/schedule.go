@@ -40,6 +40,7 @@ means that the outcome is unknown, so a retry may run the schedule twice.`,
 		Args:    shell.Exactly(2),
 	}
 	f.Add(c)
+	f.AddPlace(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := shell.ObjectArgument(c, args)

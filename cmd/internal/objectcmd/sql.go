@@ -34,6 +34,7 @@ needs.`,
 		Args: shell.Exactly(2),
 	}
 	f.AddForEach(c)
+	f.AddPlace(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with one object per row")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := shell.ObjectArgument(c, args)

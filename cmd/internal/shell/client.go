@@ -45,6 +45,9 @@ type ClientFlags struct {
 
 	command *cobra.Command
 	login   *Login // of the first connection
+
+	place       *Place // nil without AddPlace
+	isBesideDev bool   // see checkAmbiguous
 }
 
 func (f *ClientFlags) Add(c *cobra.Command) {
@@ -130,6 +133,12 @@ func (f *ClientFlags) Dial(
 // what it has used.
 func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client.Client, error) {
 	c := cmp.Or(f.command, new(cobra.Command))
+	if f.place != nil && f.login == nil {
+		if err := f.ApplyPlace(c, *f.place); err != nil {
+			return nil, err
+		}
+	}
+
 	l := Login{Servers: f.Servers, TLS: f.TLS}
 	if f.login != nil {
 		l = *f.login
@@ -150,7 +159,7 @@ func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client
 	case err != nil:
 		return nil, fmt.Errorf("%w%s", err, adviseContext(c))
 	case f.login == nil:
-		l.announce(c, cl)
+		l.announce(c, cl, f.isBesideDev)
 	}
 	f.login = &l
 	return cl, nil

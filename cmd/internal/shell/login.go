@@ -23,6 +23,8 @@ type Login struct {
 	Servers    []string
 	TLS, Token string
 	source     string // where the token is from, for people
+
+	isOfDirectory bool // no flag or variable has chosen it
 }
 
 // Saved says which saved logins a command may use when no flag names one.
@@ -76,7 +78,9 @@ func FindLogin(c *cobra.Command, l Login, saved Saved) (Login, error) {
 			return l, err
 		}
 		if found := all.FindBound(contexts.FindDirectory()); found != nil {
-			return l.with(found.Token, found.Servers, false, describeContext(found)), nil
+			l = l.with(found.Token, found.Servers, false, describeContext(found))
+			l.isOfDirectory = true
+			return l, nil
 		}
 	}
 	if local, ok := readServerFile(); ok {
@@ -147,15 +151,16 @@ func ReachesByDefault(addr string) bool {
 // expiryWarning is how long before a token expires its commands warn.
 const expiryWarning = 7 * 24 * time.Hour
 
-// announce says which cluster a command is about to change, if no flag has its address.
-func (l Login) announce(c *cobra.Command, cl *client.Client) {
+// announce says which cluster a command is about to change, if no flag has its address. Beside
+// dev, it also says which one a command reads.
+func (l Login) announce(c *cobra.Command, cl *client.Client, isBesideDev bool) {
 	info, ok := cl.DescribeToken()
 	if !ok {
 		return
 	}
 	switch right := access.Commands[c.Name()]; {
 	case c.Parent() == c.Root() && slices.Contains([]access.Right{access.See, access.Watch,
-		access.Find}, right):
+		access.Find}, right) && !isBesideDev:
 	default:
 		fmt.Fprintf(c.ErrOrStderr(), "Using %s: %s, as %s/%s.\n", cli.OnLine(l.source),
 			cli.OnLine(strings.Join(l.Servers, ",")), info.Role, info.Name)

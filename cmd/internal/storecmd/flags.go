@@ -71,32 +71,13 @@ func addTarget(c *cobra.Command) *target {
 	return &f
 }
 
-// applyPlace applies Wrangler's --local and --remote, and checks the flags. A script that seeds
-// test data with --local must not reach the cluster that the environment names.
+// applyPlace applies Wrangler's --local and --remote, and checks the flags.
 func applyPlace(c *cobra.Command, f *shell.ClientFlags, local, remote bool) error {
-	if local {
-		f.Saved = shell.NoneSaved
-	} else if !remote && !strings.Contains(c.CommandPath(), " queues") {
-		// Wrangler has no local ones
+	if !remote && !strings.Contains(c.CommandPath(), " queues") { // Wrangler has no local ones
 		f.Saved = shell.NoContext
 	}
-	switch named := c.Flags().Changed("server"); {
-	case local && remote:
-		return shell.Usagef(c, "--local excludes --remote")
-	case local && c.Flags().Changed("context"):
-		return shell.Usagef(c, "--local excludes --context")
-	case remote && !named && shell.Setting(shell.ServerEnv) == "":
-		if l, err := shell.FindLogin(c, shell.Login{TLS: f.TLS}, f.Saved); err != nil {
-			return err
-		} else if l.Servers == nil {
-			return shell.Usagef(c, "--remote needs --server or %s, or a login from this directory",
-				shell.ServerEnv)
-		}
-	case local && !named:
-		f.Servers = strings.Split(shell.DefaultServers, ",")[:1]
-		if !c.Flags().Changed("tls") {
-			f.TLS = ""
-		}
+	if err := f.ApplyPlace(c, shell.Place{Local: local, Remote: remote}); err != nil {
+		return err
 	}
 	return f.Check(c)
 }

@@ -1,0 +1,93 @@
+package shell
+
+import (
+	"cmp"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/contexts"
+)
+
+// Place has the flags with which a command on data chooses between `dev` and a cluster.
+type Place struct {
+	Local, Remote bool
+	// findsDev makes Local mean the directory's dev at any address. The commands on stores promise
+	// the default address.
+	findsDev bool
+}
+
+// AddPlace adds --local and --remote, which Connect applies.
+func (f *ClientFlags) AddPlace(c *cobra.Command) {
+	f.place = &Place{findsDev: true}
+	c.Flags().BoolVar(&f.place.Local, "local", false,
+		"use the dev of this directory, even if a login or a variable names a cluster")
+	c.Flags().BoolVar(&f.place.Remote, "remote", false,
+		"use the cluster of the login; fail unless that, a flag or a variable names one")
+}
+
+func (p Place) localAddr() string {
+	addr, _, _ := strings.Cut(DefaultServers, ",")
+	if p.findsDev {
+		return cmp.Or(contexts.FindDev(), addr)
+	}
+	return addr
+}
+
+// ApplyPlace selects the cluster. A script that seeds test data with --local must not reach the one
+// that the environment names.
+func (f *ClientFlags) ApplyPlace(c *cobra.Command, p Place) error {
+	if p.Local {
+		f.Saved = NoneSaved
+	}
+
+	switch named := c.Flags().Changed("server"); {
+	case p.Local && p.Remote:
+		return Usagef(c, "--local excludes --remote")
+	case p.Local && c.Flags().Changed("context"):
+		return Usagef(c, "--local excludes --context")
+	case p.Remote && !named && Setting(ServerEnv) == "":
+		l, err := FindLogin(c, Login{TLS: f.TLS}, f.Saved)
+		if err == nil && l.Servers == nil {
+			return Usagef(c, "--remote needs --server or %s, or a login from this directory",
+				ServerEnv)
+		}
+		return err
+	case p.Local && !named:
+		f.Servers = []string{p.localAddr()}
+		if !c.Flags().Changed("tls") {
+			f.TLS = ""
+		}
+	case !p.Local && !p.Remote:
+		return f.checkAmbiguous(c, p)
+	}
+	return nil
+}
+
+// checkAmbiguous makes a person choose if the directory has both a running dev and a login.
+// Otherwise a call that is meant for dev would change production. A script keeps its cluster.
+func (f *ClientFlags) checkAmbiguous(c *cobra.Command, p Place) error {
+	l, _ := FindLogin(c, Login{TLS: f.TLS}, AllSaved) // Connect reports an error that matters
+	if !l.isOfDirectory {
+		return nil
+	}
+	dev := contexts.FindDev()
+	f.isBesideDev = dev != ""
+	if !f.isBesideDev || !isInteractive() {
+		return nil
+	}
+
+	local := "--local"
+	if dev != p.localAddr() {
+		local = "--server " + dev
+	}
+	return Usagef(c, "cannot choose a cluster: this directory has a running dev and a login; pass "+
+		"%s for dev, or --remote for %s", local, cli.OnLine(l.source))
+}
+
+// isInteractive also holds for a command at either end of a typed pipeline.
+func isInteractive() bool {
+	return IsTerminal(os.Stderr) && (IsTerminal(os.Stdin) || IsTerminal(os.Stdout))
+}
