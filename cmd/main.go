@@ -68,7 +68,7 @@ func newRoot(a *shell.App) *cobra.Command {
 		deploycmd.NewDeployments(a), deploycmd.NewSecret(a), deploycmd.NewUndeploy(a))
 	if shell.NewStoreCommands != nil {
 		addGroup(root, "Manage the stores of Workers",
-			append(shell.NewStoreCommands(a), shell.NewMoveCommand(a))...)
+			append(shell.NewStoreCommands(a), deploycmd.NewCache(a), shell.NewMoveCommand(a))...)
 	}
 	addGroup(root, "Run a cluster", setupcmd.NewSetup(a), setupcmd.NewNode(a),
 		nodecmd.NewGateway(a), nodecmd.NewCert(a), statuscmd.NewLeave(a), statuscmd.NewRemove(a))

@@ -20,6 +20,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/movecmd"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -41,7 +42,7 @@ func userCommands(t *testing.T) map[string]*cobra.Command {
 	a := &shell.App{Name: "ringfence"}
 	root := newRoot(a)
 	root.AddCommand(storecmd.NewCommands(a)...) // this test does not link Workers
-	root.AddCommand(movecmd.NewMove(a))
+	root.AddCommand(deploycmd.NewCache(a), movecmd.NewMove(a))
 	var addLeaves func(*cobra.Command)
 	addLeaves = func(c *cobra.Command) {
 		if !c.HasSubCommands() || c.Name() == "runs" {

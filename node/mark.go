@@ -11,8 +11,8 @@ import (
 )
 
 // The mark says that the command setup has founded the cluster. It decides three defaults of
-// deployments, which other clusters keep for the sake of their scripts. Its value is the format of the
-// release that has founded the cluster, for defaults that came later.
+// deployments, which other clusters keep for the sake of their scripts. Its value is the format of
+// the release that has founded the cluster, for defaults that came later.
 const (
 	markKey    = "setup" // in the object vault.Cluster, so that a restore keeps it
 	markRecord = "setup" // a copy in the data directory, for a status without a majority

@@ -3,6 +3,7 @@ package js
 import (
 	"io"
 	"maps"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
@@ -40,6 +41,38 @@ func (rt *Runtime) ForgetWorker(name string) {
 	}
 }
 
+// HasCaches reports whether a Worker has used the Cache API in this Runtime.
+func (rt *Runtime) HasCaches() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return len(rt.caches) > 0
+}
+
+// DeleteCached removes what was put until a time under a key from Config.OnCacheDelete. An empty
+// worker or key means all.
+func (rt *Runtime) DeleteCached(worker, key string, until time.Time) {
+	var caches []*cache.Cache
+	rt.mu.Lock()
+	for name, c := range rt.caches {
+		if worker == "" || worker == name {
+			caches = append(caches, c)
+		}
+	}
+	rt.mu.Unlock()
+
+	for _, c := range caches {
+		c.DeleteUntil(key, until)
+	}
+}
+
+func (rt *Runtime) newCache(worker string) *cache.Cache {
+	c := rt.cachePool.NewCache()
+	if notify := rt.cfg.OnCacheDelete; notify != nil {
+		c.OnDelete = func(key string) { notify(worker, key) }
+	}
+	return c
+}
+
 func cacheFuncs() map[string]stepFunc {
 	all := map[string]stepFunc{}
 	for name, f := range cache.Funcs {
@@ -60,7 +93,7 @@ func (s cacheStep) Cache() *cache.Cache {
 		return nil
 	}
 	if rt.caches[v.Worker] == nil {
-		rt.caches[v.Worker] = rt.cachePool.NewCache()
+		rt.caches[v.Worker] = rt.newCache(v.Worker)
 	}
 	return rt.caches[v.Worker]
 }

@@ -69,6 +69,9 @@ type Config struct {
 	NodeJS string
 	// Offline, if not nil, overrides FetchAllow and AI: no request leaves the process.
 	Offline Offline
+	// OnCacheDelete, if not nil, gets each deletion of the Cache API, for DeleteCached in other
+	// processes. It must not wait.
+	OnCacheDelete func(worker, key string)
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.

@@ -169,6 +169,9 @@ var Requests = map[string]Right{
 	"workers.here":     Member,
 	"workers.owner":    Member,
 
+	"workers.purge":     Deploy,
+	"workers.deletions": Code,
+
 	"token.create": Change,
 	"token.list":   Change,
 	"token.revoke": Change,

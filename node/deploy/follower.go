@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/internal/purge"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -59,6 +60,8 @@ type Follower struct {
 	view    atomic.Pointer[view]      // nil before the first table; written under mu
 	polled  atomic.Pointer[time.Time] // when a poll last succeeded, or run began
 
+	deletions *purge.Relay // of the Cache API
+
 	nodeJS    atomic.Pointer[nodeJS] // see watchV8
 	searching atomic.Bool
 
@@ -85,10 +88,12 @@ func NewFollower(log *slog.Logger) *Follower {
 	if log == nil {
 		log = slog.Default()
 	}
-	return &Follower{log: log, started: make(chan struct{}), first: make(chan struct{}),
+	f := &Follower{log: log, started: make(chan struct{}), first: make(chan struct{}),
 		born: time.Now(), woken: make(chan struct{}, 1),
 		refreshing: make(chan struct{}, 1), programs: map[programKey]*program.Program{},
 		loaded: map[string]string{}, retired: map[programKey]weak.Pointer[program.Program]{}}
+	f.deletions = purge.NewRelay(engineCaches{f})
+	return f
 }
 
 // SetEngine must be called once, before Run.
@@ -112,6 +117,7 @@ func (f *Follower) Run(ctx context.Context, s Sender) {
 	var forwarding sync.WaitGroup
 	defer forwarding.Wait()
 	forwarding.Go(func() { f.forwardDay(ctx, s) })
+	forwarding.Go(func() { f.deletions.RunGateway(ctx, s) })
 	machine, _ := os.Hostname() // it is only for people
 	f.run(ctx, s, gatewayPrefix+fmt.Sprintf("%.6s on %.64s", strings.ToLower(rand.Text()), machine))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/internal/day"
+	"github.com/ringfence/ringfence/node/internal/purge"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -78,9 +79,14 @@ func (s *Service) Classes() []actor.Class {
 
 // Follow runs the node's Follower, if it has one, until ctx ends.
 func (s *Service) Follow(ctx context.Context) {
-	if s.follower != nil {
-		s.follower.run(ctx, s, s.node.ID().String())
+	if s.follower == nil {
+		return
 	}
+
+	var relaying sync.WaitGroup
+	defer relaying.Wait()
+	relaying.Go(func() { s.follower.deletions.RunNode(ctx, purgeNode{s}) })
+	s.follower.run(ctx, s, s.node.ID().String())
 }
 
 // WebURL returns what Follower.AnnounceWeb was given, or "".
@@ -97,7 +103,7 @@ func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, e
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
 		requestPut, requestCompat, day.RequestCount, day.RequestRead, day.RequestWeek,
 		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere,
-		requestReserve} {
+		requestReserve, requestPurge, purge.Request} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
 		}
@@ -114,6 +120,8 @@ func (s *Service) Request(ctx context.Context, _, name string, body []byte) ([]b
 
 func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte, error) {
 	switch name {
+	case purge.Request:
+		return s.answerDeletions(body)
 	case day.RequestCount:
 		return nil, s.day.Count(body)
 	case day.RequestRead, day.RequestWeek, day.RequestLatest:
@@ -139,6 +147,9 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	q.Name = name
 	if err := s.applyScope(ctx, q); err != nil {
 		return nil, err
+	}
+	if name == requestPurge {
+		return s.answerPurge(ctx, q, &r)
 	}
 	if name == requestCompat {
 		return s.answerCompat(ctx, q, &r)

@@ -24,6 +24,7 @@ const (
 	requestAbort    = "workers.abort"    // ID → Number, if it is too late
 	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
 	requestReserve  = "workers.reserve"  // Worker, Reserve; it needs ring.Format060
+	requestPurge    = "workers.purge"    // Worker → Unheard; it needs ring.Format060
 	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
 	requestHere = "workers.here"
 )

@@ -23,9 +23,14 @@ const (
 
 // Cache has the entries of one Worker. It is safe for concurrent use.
 type Cache struct {
-	pool *Pool // its lock guards the other fields, and the entries
+	// OnDelete, if not nil, gets the digest of each key that the Worker deletes, even without an
+	// entry. It must not wait. Set it before the first use.
+	OnDelete func(digest string)
+
+	pool *Pool // its lock guards the fields below, and the entries
 
 	entries      map[key][]*entry // the oldest first; nil after Close
+	keys         map[digest]key   // those of entries
 	small, large shelf
 }
 
@@ -41,6 +46,8 @@ type entry struct {
 	cache     *Cache
 	key       key
 	began     uint64 // by Pool.clock
+	beganAt   time.Time
+	digest    digest
 	body      body
 	committed bool
 
@@ -56,7 +63,9 @@ type entry struct {
 func (e *entry) isRemoved() bool { return e.shelf == nil }
 
 // NewCache returns an empty Cache.
-func (p *Pool) NewCache() *Cache { return &Cache{pool: p, entries: map[key][]*entry{}} }
+func (p *Pool) NewCache() *Cache {
+	return &Cache{pool: p, entries: map[key][]*entry{}, keys: map[digest]key{}}
+}
 
 // Close removes all entries. The Cache stores nothing from then on.
 func (c *Cache) Close() {
@@ -86,12 +95,13 @@ func (c *Cache) beginPut(k key, request rules.Header, response rules.Head, lengt
 		return nil
 	}
 	size := entryBytes + len(k.name) + len(k.url) + stored.Size()
+	sum := k.digest()
 
 	p := c.pool
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.clock++
-	e := &entry{Stored: stored, cache: c, key: k, began: p.clock}
+	e := &entry{Stored: stored, cache: c, key: k, digest: sum, began: p.clock, beganAt: time.Now()}
 	switch {
 	case c.entries == nil:
 	case !p.fits(max(length, int64(size))):
@@ -160,6 +170,10 @@ func (c *Cache) beginDelete(k key) (commit func() bool) {
 	began := p.clock
 
 	return func() (found bool) {
+		if c.OnDelete != nil {
+			c.OnDelete(string(k.digest()))
+		}
+
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		now := time.Now()

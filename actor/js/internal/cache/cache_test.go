@@ -158,3 +158,30 @@ func TestVisitorsCannotMultiplyVariants(t *testing.T) {
 		t.Errorf("one key has %d entries", n)
 	}
 }
+
+func TestADeletionFromElsewhereSparesOtherKeysAndLaterPuts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := newPool().NewCache(), newPool().NewCache()
+		expect := func(want string) {
+			t.Helper()
+			if got := here.read("a") + " " + here.read("b"); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+		}
+		here.begin("a", "old").commit()
+		here.begin("b", "old").commit()
+		unfinished := here.begin("a", "slow")
+
+		deleted := time.Now()
+		there.OnDelete = func(digest string) { here.DeleteUntil(digest, deleted) }
+		there.beginDelete(key{url: "a"})()
+		there.beginDelete(key{name: "other", url: "b"})()
+		unfinished.commit()
+		expect("miss old")
+
+		time.Sleep(time.Millisecond)
+		here.begin("a", "new").commit()
+		here.DeleteUntil("", deleted)
+		expect("new miss")
+	})
+}

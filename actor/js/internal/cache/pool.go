@@ -93,6 +93,7 @@ func (p *Pool) fits(length int64) bool {
 func (p *Pool) add(e *entry, size int) {
 	c := e.cache
 	c.entries[e.key] = append(c.entries[e.key], e)
+	c.keys[e.digest] = e.key
 	heap.Push(&p.expiries, e)
 	p.shelve(e, size)
 }
@@ -140,6 +141,7 @@ func (p *Pool) remove(e *entry) {
 	rest := slices.DeleteFunc(c.entries[e.key], func(other *entry) bool { return other == e })
 	if len(rest) == 0 {
 		delete(c.entries, e.key)
+		delete(c.keys, e.digest)
 	} else {
 		c.entries[e.key] = rest
 	}
