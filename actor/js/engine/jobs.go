@@ -55,6 +55,7 @@ type jobs struct {
 	ready    []job      // from nextJob on; they are older than those in the engine's list
 	nextJob  int
 	parked   map[int][]job // by instance
+	running  uintptr       // the entry of the job that runs, or 0
 	orphans  int           // jobs that this step has run for nobody
 }
 
@@ -185,7 +186,11 @@ func (vm *VM) runJob() int32 {
 	list, end := vm.jobList()
 	*list = lib.Tlist_head{Fprev: j.entry, Fnext: j.entry}
 	*at[lib.Tlist_head](j.entry) = lib.Tlist_head{Fprev: end, Fnext: end}
-	return lib.XJS_ExecutePendingJob(vm.tls, vm.rt, 0)
+
+	vm.running = j.entry
+	result := lib.XJS_ExecutePendingJob(vm.tls, vm.rt, 0)
+	vm.running = 0
+	return result
 }
 
 func (vm *VM) route(o Owner) Route {

@@ -50,6 +50,10 @@ func defineOnError(tls *libc.TLS, cx uintptr, err value, key lib.TJSAtom, v, get
 	flags int32) int32 {
 	if key == lib.EJS_ATOM_stack && v.Ftag == lib.EJS_TAG_STRING {
 		vm := vms.all[lib.XJS_GetContextOpaque(tls, cx)]
+		if stack, ok := vm.addAwaiters(v); ok {
+			v = stack
+			defer vm.free(stack)
+		}
 		if stack, ok := vm.addHead(err, v); ok {
 			v = stack
 			defer vm.free(stack)
@@ -78,29 +82,29 @@ func (vm *VM) addHead(err, frames value) (stack value, ok bool) {
 		return stack, false
 	}
 	head := engineErrors[i]
-	if message := vm.readMessage(err); message != "" {
+	if message := vm.ownText(err, lib.EJS_ATOM_message); message != "" {
 		head += ": " + message
 	}
 	stack = vm.toJS(head + "\n" + strings.TrimSuffix(text, "\n"))
 	return stack, stack.Ftag == lib.EJS_TAG_STRING
 }
 
-// readMessage returns the own property message of an error, without calling a getter.
-func (vm *VM) readMessage(err value) (message string) {
+// ownText returns an own property of an object if it is a string, without calling a getter.
+func (vm *VM) ownText(object value, key lib.TJSAtom) (text string) {
 	size := int(sizeOf[lib.TJSPropertyDescriptor]())
 	p := vm.tls.Alloc(size)
 	defer vm.tls.Free(size)
-	if lib.XJS_GetOwnProperty(vm.tls, vm.cx, p, err, lib.EJS_ATOM_message) <= 0 {
+	if lib.XJS_GetOwnProperty(vm.tls, vm.cx, p, object, key) <= 0 {
 		return ""
 	}
 	d := at[lib.TJSPropertyDescriptor](p)
 	if d.Fvalue.Ftag == lib.EJS_TAG_STRING {
-		message = vm.text(d.Fvalue)
+		text = vm.text(d.Fvalue)
 	}
 	vm.free(d.Fvalue)
 	vm.free(d.Fgetter)
 	vm.free(d.Fsetter)
-	return message
+	return text
 }
 
 func sizeOf[T any]() uintptr {

@@ -45,3 +45,26 @@ func TestErrorsStayOrdinaryObjects(t *testing.T) {
 		t.Errorf("got %v and %v, want %s", got, err, want)
 	}
 }
+
+func TestStacksHaveTheFunctionsThatAwait(t *testing.T) {
+	needQuickJS(t)
+	vm, notes := newVM(t)
+	err := vm.Step(0, "run", `async function inner() { await 0; await 0; null.a }
+		async function middle() {
+			await Promise.all([inner().then(() => {})])
+		}
+		async function passes() { return middle() }
+		async function outer() {
+			try { await passes() } catch (e) { globalThis.seen = e.stack }
+		}
+		void outer()`)
+	if err != nil {
+		t.Fatal(err, *notes)
+	}
+
+	got, err := vm.Call("run", "seen")
+	const want = `at inner .*\n    at async middle \(.*:3:\d+\)\n    at async outer \(.*:7:\d+\)$`
+	if text, _ := got.(string); err != nil || !regexp.MustCompile(want).MatchString(text) {
+		t.Errorf("got %q and %v, want %s", got, err, want)
+	}
+}

@@ -36,9 +36,10 @@ const directives = {
 
 /** @param {any[]} args */
 function format(args) {
+  if (args.length === 1 && typeof args[0] === "string") return args[0]
   const parts = []
   let i = 0
-  if (typeof args[0] === "string" && args.length > 1) {
+  if (typeof args[0] === "string" && args.length > 1 && args[0].includes("%")) {
     parts.push(args[i++].replace(/%[sdifjoOc%]/g, (/** @type {string} */ match) =>
       match === "%%" ? "%" : i < args.length ? directives[match[1]](args[i++]) : match))
   }

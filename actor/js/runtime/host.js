@@ -7,7 +7,12 @@ import { DOMException } from "./exception.js"
 export const host = /** @type {any} */ (globalThis).__host
 delete (/** @type {any} */ (globalThis)).__host
 
-/** @typedef {{ resolve: (value: any) => void, reject: (reason: any) => void }} Settlers */
+/**
+ * @typedef {object} Settlers
+ * @property {(value: any) => void} resolve
+ * @property {(reason: any) => void} reject
+ * @property {(promise: Promise<never>) => void} [adopt] the promise's own resolve, for throwLater
+ */
 
 /**
  * What JavaScript keeps of an instance. All of it goes when the instance ends. It is no class,
@@ -69,7 +74,7 @@ export function begin(start, ...args) {
   return new Promise((resolve, reject) => {
     const number = ++numbers
     start(number, ...args)
-    expect(number, { resolve, reject })
+    expect(number, { resolve, reject, adopt: resolve })
   })
 }
 
@@ -79,6 +84,21 @@ export function begin(start, ...args) {
  */
 export function expect(number, settlers) {
   (current.operations ??= new Map()).set(number, settlers)
+}
+
+/**
+ * Rejects with an error of Go, whose stack then has the functions that await the result. An engine
+ * finds them only from within a job, and only after their promise has adopted this one.
+ * @param {Error} error
+ * @returns {Promise<never>}
+ */
+export async function throwLater(error) {
+  await undefined
+  await undefined // the adoption takes a job
+  try {
+    error.stack = `${error}${`${new Error().stack}`.replace(/.*/, "")}`
+  } catch { /* the code's prepareStackTrace has thrown */ }
+  throw error
 }
 
 /** @type {Record<string, ErrorConstructor>} */

@@ -1,7 +1,7 @@
 // The functions that Go calls. Each of event, settle, resume and timer begins a step.
 import "./globals.js"
 import { contexts, describeWithCauses, enter, failure, handlers, host, origins,
-  Pending } from "./host.js"
+  Pending, throwLater } from "./host.js"
 import "./objects.js"
 import "./serve.js"
 import { packThrown } from "./values.js"
@@ -55,6 +55,7 @@ export function settle(context, operation, ok, result) {
   const settlers = operations?.get(operation)
   operations?.delete(operation)
   if (ok) settlers?.resolve(result)
+  else if (settlers?.adopt) settlers.adopt(throwLater(failure(result[0], result[1], result[2])))
   else settlers?.reject(failure(result[0], result[1], result[2]))
 }
 

@@ -1,5 +1,5 @@
 // Calls to the objects behind D1, KV, R2 and queues: see store.go.
-import { expect, host, nextNumber } from "./host.js"
+import { expect, host, nextNumber, throwLater } from "./host.js"
 import { pack, unpack } from "./values.js"
 
 /** A store's own refusal rejects with an Error that has a `code`. System errors have none. */
@@ -44,10 +44,10 @@ export class Store {
     return new Promise((resolve, reject) => {
       const number = nextNumber()
       host.callStore(number, this.cls, this.key, method, once, pack(arg ?? null, true, true))
-      expect(number, { reject, resolve(result) {
+      expect(number, { reject, adopt: resolve, resolve(result) {
         try {
           if (result[0]) resolve(unpack(result[1]))
-          else reject(Object.assign(new Error(result[2]), { code: result[1] }))
+          else resolve(throwLater(Object.assign(new Error(result[2]), { code: result[1] })))
         } catch (thrown) {
           reject(thrown)
         }
