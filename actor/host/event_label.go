@@ -16,9 +16,10 @@ import (
 
 // label names a part of an event. It never changes.
 type label struct {
-	name    string
-	failure *actor.Error
-	offset  time.Duration // from the beginning of the event's code; 0 for the first part
+	name     string
+	failure  *actor.Error
+	evidence *tail.Failure // nil unless the failure has any
+	offset   time.Duration // from the beginning of the event's code; 0 for the first part
 }
 
 // labelled is embedded in the kinds of events that can have labels, so that a run does not grow.
@@ -53,13 +54,14 @@ func (b *instance) Label(ctx context.Context, name string, failure error) {
 	if failure != nil {
 		next.failure = &actor.Error{Code: actor.CodeApp, Outcome: actor.Ran,
 			Message: textOf(failure)}
+		next.evidence, _ = errors.AsType[*tail.Failure](failure)
 		if errors.Is(failure, context.DeadlineExceeded) {
 			next.failure.Code = actor.CodeDeadline
 		}
 	}
 	switch last := r.label(); {
 	case last == nil:
-	case last.name == name:
+	case last.name == name && last.evidence == nil: // or a retry would erase the failure
 		next.offset = last.offset
 	default:
 		next.offset = b.s.h.clock() - r.start
@@ -78,13 +80,31 @@ func (r *run) reportPart(part *label, took time.Duration) {
 	rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
 	if t := r.trace; t != nil {
 		rec.Reads, rec.Writes = int(t.reads.Swap(0)), int(t.writes.Swap(0))
-		t.mu.Lock()
-		rec.Logs = append(rec.Logs, t.logs...)
-		t.logs, t.size, t.shown = nil, 0, false
-		t.mu.Unlock()
+		rec.Logs = t.takeLines()
 	}
 	setOutcome(rec, part.failure)
+
+	if n := r.openNotes(); n != nil && part.failure != nil {
+		n.moveLines(rec, r.isRecorded())
+	} else if n != nil {
+		n.add(rec.Logs...) // a later part may fail
+	}
+	part.addEvidence(rec)
 	r.s.h.tail.Add(rec, keep)
+}
+
+// addEvidence may be called on nil.
+func (l *label) addEvidence(rec *tail.Record) {
+	if l == nil || l.evidence == nil {
+		return
+	}
+
+	e := l.evidence
+	rec.Earlier = append(rec.Earlier, e.Earlier...)
+	if e.Stack != "" {
+		rec.Logs = append(rec.Logs, tail.Log{At: time.Now().UTC(), Level: "warn",
+			Msg: "Uncaught " + e.Message + "\n" + e.Stack, Attrs: map[string]any{}})
+	}
 }
 
 // trim makes the record of a whole event that of this part, which is its last.

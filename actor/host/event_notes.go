@@ -10,12 +10,12 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 )
 
-// An event that no tail watches has no trace. This file gives it one at its first sign of an
+// An event that no tail watches has no trace. This file gives it one at its first line or sign of an
 // error, so that the history of errors has its lines, its stack and its status.
 
 // notes is what an event has said about itself.
 type notes struct {
-	trace              // has the lines of an event that is not watched
+	trace              // has the lines of an event that is not watched, or else of its earlier parts
 	failed atomic.Bool // it has logged an error, or its status is one
 	status atomic.Int32
 	member atomic.Pointer[string] // see NoteMember
@@ -49,16 +49,23 @@ func (r *run) isRecorded() bool { return r.trace != nil && r.trace.head != nil }
 func (n *notes) hasFailed() bool { return n != nil && n.failed.Load() }
 
 // addTo completes a record whose outcome is set. n may be nil.
-func (n *notes) addTo(rec *tail.Record) {
+func (n *notes) addTo(rec *tail.Record, isRecorded bool) {
 	if n == nil {
 		return
 	}
-	n.mu.Lock()
-	rec.Logs = append(rec.Logs, n.logs...)
-	n.mu.Unlock()
+	n.moveLines(rec, isRecorded)
 	rec.SetStatus(int(n.status.Load()))
 	if member := n.member.Load(); member != nil {
 		rec.Method += "()" + *member
+	}
+}
+
+// moveLines gives the lines to a record whose outcome is set.
+func (n *notes) moveLines(rec *tail.Record, isRecorded bool) {
+	if !isRecorded {
+		rec.Logs = n.takeLines()
+	} else if rec.Error != nil {
+		rec.Earlier = n.takeLines()
 	}
 }
 
@@ -86,14 +93,14 @@ func (b *instance) NoteStatus(ctx context.Context, status int) {
 	}
 }
 
-// NoteException keeps the text of an exception for the record of an event that fails with it. The
-// logger does that only for an error, or if a tail watches.
-func (b *instance) NoteException(ctx context.Context, text string) {
-	if r, _ := ctx.Value(runKey{}).(*run); r != nil && !r.isRecorded() {
-		if n := r.openNotes(); n != nil {
-			line := slog.NewRecord(time.Now(), slog.LevelInfo, text, 0)
-			n.log(new(traceHandler), &line)
-		}
+// notePanic adds the stack of a panic to the record of r.
+func (r *run) notePanic(stack []byte) {
+	line := tail.Log{At: time.Now().UTC(), Level: "error",
+		Msg: "panic\n" + tail.PanicFrames(string(stack))}
+	if r.isRecorded() {
+		r.trace.add(line)
+	} else if n := r.openNotes(); n != nil {
+		n.add(line)
 	}
 }
 

@@ -149,6 +149,7 @@ func (r *run) exec() (e ending) {
 
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
+	r.notePanic(stack)
 	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
 		"method", r.calledName(), "panic", p, "stack", string(stack), traceAttr(r.findContext()))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,

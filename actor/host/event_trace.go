@@ -30,16 +30,9 @@ type trace struct {
 
 	mu           sync.Mutex // a reset answers events while they still run
 	began, ended time.Time
-	logs         []tail.Log
-	size         int
+	lines        tail.Lines
 	shown        bool // the event was shown while it ran
 }
-
-// Bounds of what one event logs into its record.
-const (
-	traceLogs  = 100
-	traceBytes = 64 << 10
-)
 
 // slowTime is how long the code of an event may run before its record is kept.
 const slowTime = time.Second
@@ -169,7 +162,8 @@ func (r *run) report(err *actor.Error) {
 	part.trim(rec)
 	rec.Schedule = r.scheduleName()
 	setOutcome(rec, err)
-	notes.addTo(rec)
+	notes.addTo(rec, r.isRecorded())
+	part.addEvidence(rec)
 	r.s.h.tail.Add(rec, keep)
 }
 
@@ -208,7 +202,7 @@ func (t *trace) record(now time.Time) *tail.Record {
 	rec.Wait = began.Sub(t.came).Microseconds()
 	rec.Run = ended.Sub(began).Microseconds()
 	rec.Gate = now.Sub(ended).Microseconds()
-	rec.Logs = append(rec.Logs, t.logs...)
+	rec.Logs = t.lines.Logs()
 	return &rec
 }
 

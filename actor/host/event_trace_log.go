@@ -11,8 +11,7 @@ import (
 )
 
 // traceHandler is the handler of an object's logger. It also adds each line to the record of the
-// running event, if that has one, even if the node's log level leaves the line out. An error always
-// gets a record.
+// running event, even if the node's log level leaves the line out. An error always gets a record.
 type traceHandler struct {
 	slog.Handler
 	b      *instance
@@ -20,8 +19,15 @@ type traceHandler struct {
 	attrs  []slog.Attr
 }
 
+// Enabled leaves out only the debug lines of Go classes, whose attributes may be costly to format.
+// A script has formatted its line already.
 func (t *traceHandler) Enabled(ctx context.Context, l slog.Level) bool {
-	return l >= slog.LevelError || t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l)
+	if l >= slog.LevelInfo || t.b.s.h.tail.On() || t.Handler.Enabled(ctx, l) {
+		return true
+	}
+
+	r := eventOfLine(ctx)
+	return r != nil && r.class == r.s.h.family
 }
 
 func (t *traceHandler) WithAttrs(as []slog.Attr) slog.Handler {
@@ -43,13 +49,18 @@ func (t *traceHandler) WithGroup(name string) slog.Handler {
 }
 
 func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
-	if rec.Level >= slog.LevelError {
-		t.recordError(ctx, t.event(ctx), &rec)
-	} else if t.b.s.h.tail.On() {
-		if r := t.event(ctx); r != nil && r.isRecorded() {
-			t.recordLine(ctx, r, &rec)
+	switch r := t.event(ctx, rec.Level); {
+	case rec.Level >= slog.LevelError:
+		t.recordError(ctx, r, &rec)
+	case r == nil:
+	case r.isRecorded():
+		t.recordLine(ctx, r, &rec)
+	default:
+		if n := r.openNotes(); n != nil {
+			n.log(t, &rec)
 		}
 	}
+
 	if !t.Handler.Enabled(ctx, rec.Level) {
 		return nil
 	}
@@ -101,68 +112,67 @@ func traceAttr(c *tracing.Context) slog.Attr {
 	return slog.String("trace_id", c.ID())
 }
 
-// event returns the running event: that of ctx, or otherwise the one that has the turn.
-func (t *traceHandler) event(ctx context.Context) (r *run) {
+// eventOfLine returns the event of ctx, or nil. ctx may be nil.
+func eventOfLine(ctx context.Context) (r *run) {
 	if ctx != nil {
 		r, _ = ctx.Value(runKey{}).(*run)
-	}
-	if r == nil {
-		t.b.s.mu.Lock()
-		t.b.act.EachInProgress(func(ev *tenure.Event) {
-			if one := ev.Data.(*run); !one.isOutside() {
-				r = one
-			}
-		})
-		t.b.s.mu.Unlock()
 	}
 	return r
 }
 
+// event returns the event of a line: that of ctx, the one that has the turn, or the only one in
+// progress. An error is not left to the last, which may wait for hours before it is reported.
+func (t *traceHandler) event(ctx context.Context, level slog.Level) *run {
+	if r := eventOfLine(ctx); r != nil {
+		return r
+	}
+
+	t.b.s.mu.Lock()
+	defer t.b.s.mu.Unlock()
+	var inside, last *run
+	count := 0
+	t.b.act.EachInProgress(func(ev *tenure.Event) {
+		count++
+		last = ev.Data.(*run)
+		if !last.isOutside() {
+			inside = last
+		}
+	})
+
+	if count == 1 && level < slog.LevelError {
+		return last
+	}
+	return inside
+}
+
 func (t *trace) log(h *traceHandler, rec *slog.Record) {
-	l := tail.Log{At: rec.Time.UTC(), Level: levelOf(rec.Level), Msg: rec.Message,
-		Attrs: map[string]any{}}
+	l := tail.Log{At: rec.Time.UTC(), Level: tail.Level(rec.Level), Msg: rec.Message}
+	if len(h.attrs)+rec.NumAttrs() > 0 {
+		l.Attrs = map[string]any{}
+	}
 	for _, a := range h.attrs {
 		addAttr(l.Attrs, "", a)
 	}
 	rec.Attrs(func(a slog.Attr) bool { addAttr(l.Attrs, h.prefix, a); return true })
-	size := tail.LogSize(&l)
+	t.add(l)
+}
+
+func (t *trace) add(lines ...tail.Log) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	leftOut := t.cutMark()
-	if len(t.logs) < traceLogs && t.size+size <= traceBytes {
-		t.logs, t.size = append(t.logs, l), t.size+size
-	} else {
-		leftOut++
-	}
-	if leftOut > 0 { // a new map, because the record of a running event may share the old one
-		t.logs = append(t.logs, tail.Log{At: l.At, Level: "warn",
-			Msg:   "some log lines are omitted: the event logged too much",
-			Attrs: map[string]any{"lines": leftOut}})
+	for _, l := range lines {
+		t.lines.Add(l, tail.EventBytes)
 	}
 }
 
-// cutMark removes the last line if it counts the lines that are left out, and returns that count.
-// No line of a class looks like it: addAttr never stores an int.
-func (t *trace) cutMark() int {
-	if last := len(t.logs) - 1; last >= 0 {
-		if n, ok := t.logs[last].Attrs["lines"].(int); ok {
-			t.logs = t.logs[:last]
-			return n
-		}
-	}
-	return 0
-}
-
-func levelOf(l slog.Level) string {
-	switch {
-	case l < slog.LevelInfo:
-		return "debug"
-	case l < slog.LevelWarn:
-		return "info"
-	case l < slog.LevelError:
-		return "warn"
-	}
-	return "error"
+// takeLines removes the lines, and returns them.
+func (t *trace) takeLines() []tail.Log {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	logs := t.lines.Logs()
+	t.lines = tail.Lines{}
+	t.shown = false
+	return logs
 }
 
 // addAttr adds an attribute to a map that can be encoded as JSON.

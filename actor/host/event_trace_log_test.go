@@ -6,19 +6,22 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // TestLogsLeftOut: the last line of a record counts the lines that were too long or too many.
 func TestLogsLeftOut(t *testing.T) {
+	const traceLogs = 100
 	var tr trace
-	tr.log(&traceHandler{}, &slog.Record{Message: strings.Repeat("x", traceBytes)})
+	tr.log(&traceHandler{}, &slog.Record{Message: strings.Repeat("x", tail.EventBytes)})
 	for range traceLogs + 2 {
 		tr.log(&traceHandler{}, &slog.Record{Message: "short"})
 	}
-	last := tr.logs[len(tr.logs)-1]
-	if len(tr.logs) != traceLogs+1 || tr.logs[0].Msg != "short" || last.Attrs["lines"] != 3 {
-		t.Errorf("%d lines, the last is %+v", len(tr.logs), last)
+	logs := tr.takeLines()
+	last := logs[len(logs)-1]
+	if len(logs) != traceLogs+1 || logs[0].Msg != "short" || last.Attrs["lines"] != 3 {
+		t.Errorf("%d lines, the last is %+v", len(logs), last)
 	}
 }
 

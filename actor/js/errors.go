@@ -78,9 +78,6 @@ func (t *thrown) isTransient() bool {
 func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) {
 	text := in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack)
 	in.log().Log(ctx, level, text)
-	if in.object != nil && level < slog.LevelError {
-		in.object.host.NoteException(ctx, text)
-	}
 }
 
 // resetBy logs an exception that resets the object, and returns the error for its callers.

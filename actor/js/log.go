@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/go-sourcemap/sourcemap"
 
@@ -38,9 +39,23 @@ func (iso *isolate) log(a engine.Args) (any, error) {
 func (iso *isolate) write(level slog.Level, text string) {
 	text = strings.ToValidUTF8(iso.version.redactor.Replace(text), "\uFFFD")
 	if s := iso.step; s != nil {
-		s.in.log().Log(s.findContext(), level, text)
+		s.write(level, text)
 	} else {
 		iso.rt.cfg.Logger.Log(context.Background(), level, text, "worker", iso.version.Worker)
+	}
+}
+
+// write logs a line of the code. It bypasses Logger.Log, which would walk Go's stack for each one.
+func (s *step) write(level slog.Level, text string) {
+	ctx := s.findContext()
+	if h := s.in.log().Handler(); h.Enabled(ctx, level) {
+		_ = h.Handle(ctx, slog.NewRecord(time.Now(), level, text, 0)) // as Logger.Log does
+	}
+
+	if r := s.in.request; r != nil && r.trigger != nil && r.trigger.pass != nil {
+		if log := r.trigger.pass.link.Log; log != nil {
+			log.Add(level, text)
+		}
 	}
 }
 
@@ -119,6 +134,19 @@ func (s *stacks) after(text, stack string) string {
 		text += causeMark + s.after(cause, "\n"+rest)
 	}
 	return text
+}
+
+// maxStoredStack is how many bytes of a stack a run stores.
+const maxStoredStack = 1 << 10
+
+// firstFrames returns the first mapped frames of an exception, without its text and its causes.
+func (s *stacks) firstFrames(stack string) string {
+	stack, _, _ = strings.Cut(stack, causeMark)
+	frames := s.appendFrames("", stack)
+	if len(frames) > maxStoredStack {
+		frames = frames[:strings.LastIndex(frames[:maxStoredStack], "\n")]
+	}
+	return strings.ToValidUTF8(strings.TrimPrefix(frames, "\n"), "\uFFFD")
 }
 
 func (s *stacks) appendFrames(text, stack string) string {

@@ -50,6 +50,9 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 		rt.noteBatch(p, e, out)
 	}
 	span.Finish(0, failure)
+	if reported != nil { // each pass ends with its context, so that does not explain the failure
+		ctx = context.WithoutCancel(ctx)
+	}
 	end(ctx, http.StatusOK, failure)
 	return out, err
 }

@@ -253,6 +253,7 @@ func (s *step) endAttempt(a engine.Args) (any, error) {
 		t := s.in.iso.version.thrown(a, 4)
 		end.Result.Name = cmp.Or(cutErrorText(t.name), "Error")
 		end.Result.Message = cutErrorText(t.message)
+		end.Stack = s.in.iso.version.stacks.firstFrames(t.stack)
 		end.IsTransient = t.isTransient()
 		if end.Attempt == 0 {
 			p.failure = t

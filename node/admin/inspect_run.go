@@ -26,7 +26,8 @@ type runRecord struct {
 	Cancel bool `json:"cancel"`
 	Looks  int  `json:"looks"`
 	// Undo is not empty once the rollbacks of a workflow's run have begun.
-	Undo string `json:"undo"`
+	Undo  string `json:"undo"`
+	Stack string `json:"stack"`
 }
 
 type stepRecord struct {
@@ -56,6 +57,7 @@ type stepRecord struct {
 	Round    int       `json:"round"`
 	Failed   int       `json:"failed"`
 	Type     string    `json:"type"`
+	Stack    string    `json:"stack"`
 	Rollback *struct{} `json:"rollback"`
 }
 
@@ -98,6 +100,9 @@ func inspectRun(r shard.Reader, id actor.ID) (*ops.InspectedRun, error) {
 	}
 	slices.SortFunc(steps, func(a, b stepRecord) int { return cmp.Compare(a.Number, b.Number) })
 	out := &ops.InspectedRun{Run: ops.NewRun(id, run.Entry), Steps: []ops.InspectedStep{}}
+	if run.Undo != "" {
+		out.Stack = run.Stack
+	}
 	for i, s := range steps {
 		shown := describeStep(s)
 		if s.Count > 0 {
@@ -126,6 +131,9 @@ func findParent(steps []stepRecord, s stepRecord) *stepRecord {
 func describeWorkflowStep(out *ops.InspectedStep, s stepRecord, parent *stepRecord,
 	run *runRecord) {
 	out.Name, out.Occurrence, out.Awaits = s.Label, s.Count, s.Type
+	if out.Error != "" {
+		out.Stack = s.Stack
+	}
 	out.HasRollback = s.Rollback != nil
 	isWanted := run.Undo == "" || s.Undo || s.Trying
 	if parent != nil && !s.Undo {

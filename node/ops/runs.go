@@ -87,6 +87,8 @@ type InspectedRun struct {
 	Steps []InspectedStep `json:"steps"`
 	// Omitted counts the oldest steps of a long run that Steps lacks. None of them is open.
 	Omitted int `json:"omitted,omitempty"`
+	// Stack is that of the exception with which a workflow's run() has ended.
+	Stack string `json:"stack,omitempty"`
 }
 
 // InspectedStep is a step without its value, which only the right to read storage reveals.
@@ -107,6 +109,7 @@ type InspectedStep struct {
 	Occurrence  int    `json:"occurrence,omitempty"` // of Name under its parent, from 1
 	Within      string `json:"within,omitempty"`     // the step whose callback has begun it
 	Awaits      string `json:"awaits,omitempty"`     // the type of a wait's event
+	Stack       string `json:"stack,omitempty"`      // of Error
 	HasRollback bool   `json:"has_rollback,omitempty"`
 	Open        bool   `json:"open,omitempty"` // it holds the run up, so a repair may choose it
 }

@@ -77,6 +77,8 @@ type object struct {
 	news chan struct{}
 	// dequeue is nil unless a pass waits for its place. It ends that wait.
 	dequeue func()
+
+	logged *passLog // nil between passes
 }
 
 func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error) {

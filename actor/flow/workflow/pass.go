@@ -105,10 +105,15 @@ func (o *object) endPass(ctx context.Context, d scheduler.Decision) error {
 	if isStuck || h.Over() {
 		var failure error
 		if h.Error != "" {
-			failure = errors.New(h.Error)
+			stack := ""
+			if h.Error == h.Cause {
+				stack = h.Stack
+			}
+			failure = o.logged.failure(h.Error, stack)
 		}
 		o.host.Label(ctx, h.State, failure)
 	}
+	o.logged = nil
 	o.host.FlowFails(h.Step, d.Failing, isStuck)
 	if d.Until == 0 {
 		return nil
@@ -143,6 +148,8 @@ func (o *object) makePass(ctx context.Context, w program.Declared,
 	p := &pass{object: o, declared: w, place: place, changed: o.news,
 		spans: map[int]*tracing.Span{}, plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
 		code: newCode(w, o.state.ID().Key, &o.run.Head, params)}
+	o.logged = new(passLog)
+	p.code.event.Pass.Log = o.logged
 	place.code = p.code.event.Pass
 	own, cancel := trigger.Detach(ctx)
 	defer cancel()
@@ -254,10 +261,13 @@ func (p *pass) noteEnded(ctx context.Context, all []scheduler.Ended) {
 		var failure error
 		kind := ""
 		if e.Failure != "" {
-			failure, kind = errors.New(retry.Cut(e.Failure)), "application"
-			p.state.Logger().Warn("an attempt failed", "step", e.Step, "error", failure)
+			failure = p.logged.failure(retry.Cut(e.Failure), e.Stack)
+			kind = "application"
 		}
 		p.host.Label(ctx, e.Step, failure)
+		if failure != nil {
+			p.state.Logger().Warn("an attempt failed", "step", e.Step, "error", failure)
+		}
 		p.spans[e.Attempt].Finish(kind)
 		delete(p.spans, e.Attempt)
 	}

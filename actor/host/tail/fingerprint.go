@@ -40,6 +40,9 @@ func (r *Record) describeError() (message, stack string) {
 			(l.isError() || strings.HasPrefix(l.Msg, "Uncaught ")) {
 			stack = l.Msg[i+1:]
 		}
+		if dump, ok := l.Attrs["stack"].(string); ok && stack == "" {
+			stack = PanicFrames(dump)
+		}
 	}
 	message, _, _ = strings.Cut(strings.TrimSpace(message), "\n")
 	// The errors of the host end with their object, which the record names anyway.
@@ -103,9 +106,11 @@ func maskNumbers(text string) string {
 const (
 	sampleText = 6 << 10  // of its error, and of each of its lines
 	sampleLogs = 12 << 10 // of all its lines
+	sampleHead = 1 << 10  // of its first lines
 )
 
-// shorten returns r, or a copy that fits the history. Errors and the last lines stay.
+// shorten returns r, or a copy that fits the history. The first lines, errors and the last
+// lines stay.
 func (r *Record) shorten() *Record {
 	if r.size() <= sampleText {
 		return r
@@ -115,9 +120,16 @@ func (r *Record) shorten() *Record {
 		short.Error = new(cutText(*r.Error))
 	}
 	logs, room := make([]*Log, len(r.Logs)), sampleLogs
+	for i, l := range r.Logs {
+		if room-LogSize(&l) < sampleLogs-sampleHead {
+			break
+		}
+		logs[i] = &l
+		room -= LogSize(&l)
+	}
 	for _, errors := range []bool{true, false} {
 		for i, l := range slices.Backward(r.Logs) {
-			if l.isError() != errors {
+			if l.isError() != errors || logs[i] != nil {
 				continue
 			}
 			l.Msg = cutText(l.Msg)
@@ -135,6 +147,17 @@ func (r *Record) shorten() *Record {
 			short.Logs = append(short.Logs, *l)
 		}
 	}
+	return &short
+}
+
+// withFewLines is shorten for the lines alone.
+func (r *Record) withFewLines() *Record {
+	if r.size() <= sampleLogs {
+		return r
+	}
+
+	short := *r
+	short.Logs = r.shorten().Logs
 	return &short
 }
 

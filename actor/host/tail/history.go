@@ -23,6 +23,7 @@ type history struct {
 	groups map[uint64]*group
 	crowds map[crowdKey]*int // how many groups each has
 	bytes  int
+	shares map[string]int // the bytes of each Worker; Go classes have none, and share one
 }
 
 type group struct {
@@ -60,6 +61,8 @@ func hourOf(t time.Time) int64 { return t.Unix() / 3600 }
 
 func (g *group) latest() *Record { return g.samples[len(g.samples)-1].Record }
 
+func (g *group) worker() string { return g.keys[0].worker }
+
 // add counts an error, and keeps its record.
 func (h *history) add(r keptRecord, f fingerprint) {
 	g := h.findGroup(r.Record, f, r.At)
@@ -78,6 +81,7 @@ func (h *history) findGroup(r *Record, f fingerprint, first time.Time) *group {
 	}
 	if h.groups == nil {
 		h.groups, h.crowds = map[uint64]*group{}, map[crowdKey]*int{}
+		h.shares = map[string]int{}
 	}
 	hour := hourOf(first)
 	g := &group{id: f.group, first: first,
@@ -121,7 +125,7 @@ func (h *history) keep(g *group, r keptRecord, f fingerprint) {
 		at--
 	}
 	g.samples = slices.Insert(g.samples, at, s)
-	g.bytes, h.bytes = g.bytes+s.size, h.bytes+s.size
+	h.resize(g, s.size)
 	for g.bytes > groupBytes && len(g.samples) > 1 {
 		h.thin(g)
 	}
@@ -135,34 +139,56 @@ func (h *history) thin(g *group) {
 }
 
 func (h *history) drop(g *group, i int) {
-	g.bytes, h.bytes = g.bytes-g.samples[i].size, h.bytes-g.samples[i].size
+	h.resize(g, -g.samples[i].size)
 	g.samples = slices.Delete(g.samples, i, i+1)
 }
 
-// shrink restores the bounds.
+func (h *history) resize(g *group, by int) {
+	g.bytes += by
+	h.bytes += by
+	h.shares[g.worker()] += by
+	if h.shares[g.worker()] == 0 {
+		delete(h.shares, g.worker())
+	}
+}
+
+// largestWorker returns the Worker whose records take the most bytes.
+func (h *history) largestWorker() (largest string) {
+	for worker, bytes := range h.shares {
+		if bytes > h.shares[largest] {
+			largest = worker
+		}
+	}
+	return largest
+}
+
+// shrink restores the bounds. The Worker with the most bytes gives up some. Otherwise its flood of
+// groups with one record each would leave the groups of all others only their latest.
 func (h *history) shrink() {
 	for len(h.groups) > historyGroups {
-		h.remove(h.findCrowded())
+		h.remove(h.findCrowded(func(*group) bool { return true }))
 	}
 	for h.bytes > historyBytes {
+		worker := h.largestWorker()
+		isOwn := func(g *group) bool { return g.worker() == worker }
 		var largest *group
 		for _, g := range h.groups {
-			if len(g.samples) > 1 && (largest == nil || g.bytes > largest.bytes) {
+			if len(g.samples) > 1 && isOwn(g) && (largest == nil || g.bytes > largest.bytes) {
 				largest = g
 			}
 		}
 		if largest != nil {
 			h.thin(largest)
 		} else {
-			h.remove(h.findCrowded())
+			h.remove(h.findCrowded(isOwn))
 		}
 	}
 }
 
 // findCrowded returns the group in the largest crowds that has been quiet for the longest time.
-func (h *history) findCrowded() (found *group) {
+func (h *history) findCrowded(among func(*group) bool) (found *group) {
 	for _, g := range h.groups {
-		if found == nil || compareCrowds(g, found) > 0 {
+		if among(g) && (found == nil || compareCrowds(g, found) > 0) {
 			found = g
 		}
 	}
@@ -184,7 +210,7 @@ func (h *history) remove(g *group) {
 			delete(h.crowds, key)
 		}
 	}
-	h.bytes -= g.bytes
+	h.resize(g, -g.bytes)
 	delete(h.groups, g.id)
 }
 

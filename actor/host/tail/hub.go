@@ -134,13 +134,25 @@ func (h *Hub) Add(r *Record, keep bool) {
 	if r.Worker == "" {
 		r.Worker = h.findWorker(r.Class)
 	}
-	clean := h.cleanRecord(r)
+
+	live, whole := r.split()
+	clean := h.cleanRecord(whole)
+	if live == whole {
+		live = clean.Record
+	} else {
+		live = h.cleanRecord(live).Record
+	}
+
 	var short *Record
 	var f fingerprint
 	if clean.isError(keep) {
 		short = clean.shorten()
 		f = takeFingerprint(short)
 	}
+	if keep {
+		clean.Record = clean.withFewLines()
+	}
+
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clean = h.number(clean)
@@ -152,7 +164,7 @@ func (h *Hub) Add(r *Record, keep bool) {
 		h.errors.add(keptRecord{short, clean.version, clean.number}, f)
 		h.noteChange()
 	}
-	h.deliver(clean.Record)
+	h.deliver(live)
 }
 
 // number gives r the next number. Call it with mu held.

@@ -70,11 +70,12 @@ func (o *Outbox) Add(r *Record, keep bool) {
 		return
 	}
 	r.Gateway = o.gateway
+	r, whole := r.split()
 	r = hideSecrets(o.secrets, r).Record
 	var short *Record
 	var f fingerprint
 	if failed {
-		short = r.shorten()
+		short = hideSecrets(o.secrets, whole).shorten()
 		f = takeFingerprint(short)
 	}
 	size := r.size()

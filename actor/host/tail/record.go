@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -49,6 +51,9 @@ type Record struct {
 	// Gateway names the machine of the gateway that has served the request. Node then only keeps
 	// the record.
 	Gateway string `json:"gateway,omitempty"`
+	// Earlier has the lines that have led to a failure, but belong to other records. A tail that is
+	// reading gets them there. The kept record has them before its Logs.
+	Earlier []Log `json:"-"`
 }
 
 // SetStatus notes the status of the response. Call it when r has its outcome and its logs.
@@ -104,7 +109,7 @@ type Filter struct {
 	Prefix  string   `json:"prefix,omitempty"`  // of the keys
 	Method  string   `json:"method,omitempty"`
 	Outcome string   `json:"outcome,omitempty"`
-	Search  string   `json:"search,omitempty"` // in errors and logs, in any case
+	Search  string   `json:"search,omitempty"` // in names, errors and logs, in any case
 	Trace   string   `json:"trace_id,omitempty"`
 }
 
@@ -131,11 +136,17 @@ func (f *Filter) selects(class, key, method string) bool {
 }
 
 func (r *Record) contains(text string) bool {
-	if r.Error != nil && strings.Contains(strings.ToLower(*r.Error), text) {
+	has := func(s string) bool { return strings.Contains(strings.ToLower(s), text) }
+	path, _ := url.PathUnescape(r.Key) // empty if the key is no path
+	names := []string{r.Class + "/" + r.Key, r.Host + "/" + r.Key, r.Host + "/" + path, r.Method,
+		r.Worker, r.Caller, r.Schedule, r.Trace, r.Gateway}
+	if r.Error != nil && has(*r.Error) || slices.ContainsFunc(names, has) ||
+		slices.ContainsFunc(r.Chain, has) {
 		return true
 	}
+
 	for _, l := range r.Logs {
-		if strings.Contains(strings.ToLower(l.Msg), text) {
+		if has(l.Msg) {
 			return true
 		}
 		for k, v := range l.Attrs {
@@ -143,8 +154,7 @@ func (r *Record) contains(text string) bool {
 			if !ok {
 				s = fmt.Sprint(v)
 			}
-			if strings.Contains(strings.ToLower(k), text) ||
-				strings.Contains(strings.ToLower(s), text) {
+			if has(k) || has(s) {
 				return true
 			}
 		}

@@ -124,7 +124,6 @@ type Script interface {
 	DismissSockets()
 	NoteStatus(ctx context.Context, status int)
 	NoteMember(ctx context.Context, path string)
-	NoteException(ctx context.Context, text string)
 	NoteConstructor(ctx context.Context, thrown string)
 }
 

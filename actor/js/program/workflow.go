@@ -1,6 +1,7 @@
 package program
 
 import (
+	"log/slog"
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
@@ -21,6 +22,10 @@ type Pass struct {
 
 	Orders  <-chan []Order
 	Reports chan<- Report
+	// Log, unless it is nil, also gets each line that the code logs.
+	Log interface {
+		Add(level slog.Level, text string)
+	}
 
 	// Stalled counts the milliseconds for which the code could not run through no fault of its own.
 	Stalled atomic.Int64
@@ -93,6 +98,8 @@ type End struct {
 	// IsTransient says that the exception is an error of the system, such as a lack of memory or
 	// the loss of a node.
 	IsTransient bool
+	// Stack has the first frames of the exception, in the source.
+	Stack string
 }
 
 // Result is a value or an exception. Runs store it, so the tags never change.

@@ -257,6 +257,12 @@ func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
 	if r.Error != "" {
 		row("", "  %s", r.Error)
 	}
+	writeStack := func(stack string) {
+		for frame := range strings.Lines(stack) {
+			row("", "    %s", strings.TrimSpace(frame))
+		}
+	}
+	writeStack(r.Stack)
 	if r.Omitted > 0 {
 		row("", "(without %s; storage has all)", shell.Plural(r.Omitted, "older step"))
 	}
@@ -271,6 +277,7 @@ func writeRun(row func(name, format string, args ...any), r *ops.InspectedRun) {
 		if s.Error != "" {
 			row("", "  %s", s.Error)
 		}
+		writeStack(s.Stack)
 	}
 }
 

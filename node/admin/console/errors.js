@@ -37,6 +37,13 @@ const tailLink = (worker, search) =>
 /** @param {string} lines */
 const visibleLines = lines => lines.split('\n').map(visible).join('\n')
 
+/**
+ * lineText leaves out the frames, which stand above the log.
+ * @param {{msg: string, attrs?: object}} line
+ */
+const lineText = ({msg, attrs}) => [msg.replace(/\n {4}at .*/g, '').replace(/\n */g, ' '),
+  ...Object.entries(attrs ?? {}).map(([name, value]) => `${name}=${value}`)].join(' ')
+
 /** @param {Group} g */
 const drawSummary = g => [
   h('span', {class: 'count', title: plural(g.count, 'time')}, formatCount(g.count), ' ×'),
@@ -65,7 +72,7 @@ function drawDetails(g) {
       facts.map(([name, value]) => value ? [h('dt', {}, name), h('dd', {}, value)] : null)),
     logs.length > 0 && h('ol', {class: 'logs', tabindex: 0, 'aria-label': 'Log of the latest'},
       logs.map(l => h('li', {class: l.level}, h('time', {class: 'dim'}, clock(l.at)), ' ',
-        visible(l.level), ' ', text(clip(l.msg.split('\n')[0], 2000), '')))),
+        visible(l.level), ' ', text(clip(lineText(l), 6000), '')))),
     h('p', {}, h('a', {href: tailLink(g.worker, isSearchable ? start.slice(0, 100) : '')},
       'Find it in the tail')))
 }
@@ -139,7 +146,7 @@ export function errorsOf(worker, search, signal) {
   signal.addEventListener('abort', () => asking.abort())
   const startSoon = later(300, start)
   const field = h('input', {type: 'search', value: search, 'aria-label': 'Search the errors',
-    placeholder: 'Search messages, stacks and logs', autocomplete: 'off', spellcheck: 'false',
+    placeholder: 'Search messages, paths and logs', autocomplete: 'off', spellcheck: 'false',
     oninput: () => {
       search = field.value.trim()
       tail.href = tailLink(worker, search)

@@ -30,6 +30,7 @@ export class Events {
     this.length = this.news = this.lost = this.rate = this.waited = 0
     this.gaps = new Set() // nodes that may have lost events, and cannot say how many
     this.ofOne = ofOne
+    this.opened = JSON.stringify({at: new Date()}) // as a record begins
     this.list = new List('Events', i => this.row(this.shown.at(-1 - i), i))
     this.list.onchoose = i => this.open(this.shown.at(-1 - i))
     this.said = h('span', {role: 'status'}, 'Connecting…')
@@ -64,7 +65,10 @@ export class Events {
 
   // sort puts new records in the order of their times, and drops the oldest.
   sort() {
-    this.records = this.records.concat(this.fresh.sort(byTime)).slice(-most)
+    const all = this.records.concat(this.fresh.sort(byTime))
+    // One node may send its past errors later than another.
+    if (this.fresh.length && byTime(this.fresh[0], this.opened) < 0) all.sort(byTime)
+    this.records = all.slice(-most)
     this.fresh = []
     this.length = this.records.reduce((n, r) => n + r.length, 0)
     if (this.length > mostText) this.records = this.records.slice(-100)

@@ -47,7 +47,7 @@ export function page(_, query, signal) {
       h('label', {}, 'Outcome', h('select', {name: 'outcome', onchange: change,
         value: fields.outcome ?? ''}, h('option', {value: ''}, 'any'),
       outcomes.map(o => h('option', {value: o}, o)))),
-      field('search', 'Errors and logs contain', 'text'),
+      field('search', 'Names, errors or logs contain', 'text'),
       h('label', {}, 'Past errors of', h('select', {name: 'since', onchange: change,
         value: Object.hasOwn(ages, fields.since) ? fields.since : '15m'},
       Object.entries(ages).map(([value, words]) => h('option', {value}, words))))),

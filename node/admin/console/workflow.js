@@ -12,6 +12,7 @@ import {date, h, plural, text, visible} from './dom.js'
  * @property {string} [ended]
  * @property {number} [tries]
  * @property {string} [error]
+ * @property {string} [stack]
  * @property {string} [within]
  * @property {string} [awaits]
  * @property {string} [repaired]
@@ -22,7 +23,7 @@ import {date, h, plural, text, visible} from './dom.js'
 
 /**
  * @typedef {{state: string, version: number, started: string, ended?: string, step?: string,
- *   error?: string, restarts?: number, steps: Step[], omitted?: number}} Run
+ *   error?: string, stack?: string, restarts?: number, steps: Step[], omitted?: number}} Run
  */
 
 /**
@@ -47,7 +48,8 @@ export function drawWorkflowSteps(run, lasted) {
   const firstRollback = run.steps.find(s => s.undo)
   const omitted = run.omitted ? [h('tr', {}, h('td', {colspan: 3},
     h('small', {}, `Without ${plural(run.omitted, 'older step')}`)))] : []
-  return [...omitted, ...run.steps.flatMap(s => [
+  const thrown = run.stack ? [h('tr', {}, h('td', {colspan: 3}, drawStack(run.stack)))] : []
+  return [...thrown, ...omitted, ...run.steps.flatMap(s => [
     ...s === firstRollback ?
       [h('tr', {class: 'undoing'}, h('th', {colspan: 3, scope: 'colgroup'}, 'Rollbacks'))] : [],
     h('tr', {},
@@ -55,10 +57,14 @@ export function drawWorkflowSteps(run, lasted) {
         s.occurrence > 1 ? h('small', {}, `#${s.occurrence}`) : null),
       h('td', {}, h('span', {class: s.error ? 'bad' : ''}, describeOutcome(s, run)), ' ',
         h('small', {}, listRemarks(s).join(', ')),
-        s.error ? h('div', {class: 'bad'}, text(s.error, '')) : null),
+        s.error ? h('div', {class: 'bad'}, text(s.error, '')) : null, drawStack(s.stack)),
       h('td', {title: 'began ' + date(s.began)},
         h('small', {}, s.ended ? lasted(Date.parse(s.began), Date.parse(s.ended)) : '')))])]
 }
+
+/** @param {string} [stack] */
+const drawStack = stack => stack ? h('div', {class: 'logs'},
+  stack.split('\n').map(frame => h('div', {}, text(frame.trim())))) : null
 
 /** @param {Step} s */
 const listRemarks = s => [

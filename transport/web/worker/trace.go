@@ -37,17 +37,14 @@ type trace struct {
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
-	logs  []tail.Log
-	size  int
-	cut   int  // lines that are left out
-	erred bool // one of the lines is an error
+	lines tail.Lines // not yet redacted
+	erred bool       // one of the lines is an error
 }
 
 // Bounds of what one request logs into its record.
 const (
-	traceLogs  = 100
-	traceBytes = 64 << 10
-	tracePath  = 256
+	traceText = tail.EventBytes / 2
+	tracePath = 256
 	// Each line searches so much of the path for secrets. A visitor may send far more.
 	searchedPath = 4 << 10
 )
@@ -82,7 +79,7 @@ func (t *trace) watched() bool {
 }
 
 func (t *trace) Enabled(ctx context.Context, l slog.Level) bool {
-	return l >= slog.LevelError && t.h.Record != nil || t.watched() || t.h.Logger.Enabled(ctx, l)
+	return t.h.Record != nil || t.h.Logger.Enabled(ctx, l)
 }
 
 // The runtime logs only text.
@@ -102,34 +99,64 @@ func (t *trace) writeLine(ctx context.Context, level slog.Level, text string, mo
 
 func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 	t.writeLine(ctx, line.Level, line.Message)
-	isError := line.Level >= slog.LevelError
-	if t.h.Record == nil || !isError && !t.watched() {
+	if t.h.Record == nil {
 		return nil
 	}
-	l := tail.Log{At: line.Time.UTC(), Level: strings.ToLower(line.Level.String()),
-		Msg: t.cutText(line.Message, traceBytes/2), Attrs: map[string]any{}}
-	if !t.add(l) {
-		r := t.record(ctx, "task")
-		r.At, r.Logs = l.At, []tail.Log{l}
-		t.h.Record(r, isError)
+
+	l := tail.Log{At: line.Time.UTC(), Level: tail.Level(line.Level), Msg: line.Message}
+	if len(l.Msg) > traceText {
+		l.Msg = t.cutText(l.Msg, traceText)
 	}
+	isError := line.Level >= slog.LevelError
+	isLate, earlier := t.add(l, isError)
+	if !isLate || !isError && !t.watched() {
+		return nil
+	}
+
+	l.Attrs = map[string]any{}
+	r := t.record(ctx, "task")
+	r.At = l.At
+	r.Logs = t.redact([]tail.Log{l})
+	r.Earlier = t.redact(earlier)
+	t.h.Record(r, isError)
 	return nil
 }
 
-// add adds a line to the first record, unless that has been made.
-func (t *trace) add(l tail.Log) bool {
+// add gathers a line, and reports whether the first record has been made. For an error after that,
+// it returns the lines before it.
+func (t *trace) add(l tail.Log, isError bool) (isLate bool, earlier []tail.Log) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	firstError := l.Level == "error" && !t.erred // it must not be lost behind many other lines
-	switch size := tail.LogSize(&l); {
-	case t.ended:
-	case len(t.logs) < traceLogs && t.size+size <= traceBytes || firstError:
-		t.erred = t.erred || firstError
-		t.logs, t.size = append(t.logs, l), t.size+size
+	switch {
+	case !t.ended:
+		t.erred = t.erred || isError
+		t.lines.Add(l, tail.EventBytes)
+	case isError:
+		earlier = t.lines.Logs()
 	default:
-		t.cut++
+		t.lines.Add(l, tail.LastingBytes)
 	}
-	return !t.ended
+	return t.ended, earlier
+}
+
+// endLines makes further lines late. It returns the lines so far, or nil if they are not wanted and
+// have no error.
+func (t *trace) endLines(wanted bool) []tail.Log {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.ended = true
+	if !wanted && !t.erred {
+		return nil
+	}
+	return t.lines.Logs()
+}
+
+// redact hides the secrets in logs. Most lines never reach a record, and need not pay for that.
+func (t *trace) redact(logs []tail.Log) []tail.Log {
+	for i := range logs {
+		logs[i].Msg = t.cutText(logs[i].Msg, traceText)
+	}
+	return logs
 }
 
 func (t *trace) record(ctx context.Context, kind string) *tail.Record {
@@ -193,9 +220,6 @@ func (t *trace) Visit() traffic.Visit {
 
 // report logs a failure, and makes the first record.
 func (t *trace) report(ctx context.Context, status int, err error) {
-	t.mu.Lock()
-	t.ended = true
-	t.mu.Unlock()
 	left := err != nil && ctx.Err() != nil
 	failed := err != nil && !left
 	kind, level, text := "request", slog.LevelError, "a request has failed"
@@ -208,30 +232,25 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 	if t.host == "" || left {
 		status = 0
 	}
-	if t.h.Record == nil ||
-		!failed && !t.erred && status < http.StatusInternalServerError && !t.watched() {
+	logs := t.endLines(failed || status >= http.StatusInternalServerError || t.watched())
+	if t.h.Record == nil || logs == nil {
 		return
 	}
+
 	r := t.record(ctx, kind)
 	r.Batch = t.batch
-	r.Run, r.Logs = time.Since(t.came).Microseconds(), append(r.Logs, t.logs...)
-	note := func(level, text string, attrs map[string]any) {
-		r.Logs = append(r.Logs,
-			tail.Log{At: time.Now().UTC(), Level: level, Msg: text, Attrs: attrs})
-	}
-	if t.cut > 0 {
-		note("warn", "some log lines are omitted: the event logged too much",
-			map[string]any{"lines": t.cut})
-	}
+	r.Run = time.Since(t.came).Microseconds()
+	r.Logs = t.redact(logs)
 	switch {
 	case left:
 		r.Outcome, r.Error = tail.Deadline, new("the client has left")
 	case failed:
-		text := t.cutText(err.Error(), traceBytes/2)
+		text := t.cutText(err.Error(), traceText)
 		first, _, more := strings.Cut(text, "\n")
 		r.Outcome, r.Error = tail.Failed, &first
 		if more {
-			note("error", text, map[string]any{})
+			r.Logs = append(r.Logs,
+				tail.Log{At: time.Now().UTC(), Level: "error", Msg: text, Attrs: map[string]any{}})
 		}
 	}
 	r.SetStatus(status)

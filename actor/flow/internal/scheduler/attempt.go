@@ -45,6 +45,7 @@ func (s *Step) isAttemptDue(now int64) bool {
 // beginAttempt returns the number of the attempt.
 func (p *Pass) beginAttempt(s *Step, isNested bool, now int64) int {
 	s.Begin()
+	s.Stack = ""
 	s.Lead, s.LeadOf = 0, 0
 	p.run.saveStep(s)
 	p.run.proceed(s)
@@ -92,6 +93,8 @@ func (p *Pass) applyEnd(e program.End, now int64) {
 	ended := Ended{Attempt: e.Attempt, Step: s.Label}
 	if e.Verdict != program.Returned {
 		ended.Failure = describeFailure(e.Result)
+		ended.Stack = e.Stack
+		s.Stack = e.Stack
 		s.Retry(now, ended.Failure, 0)
 	}
 	p.ended = append(p.ended, ended)

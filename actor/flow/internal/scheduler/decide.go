@@ -165,6 +165,7 @@ func (p *Pass) endRun(c Conditions) (d Decision, ends bool) {
 			return d, true
 		}
 		r.beginUndo(journal.Failed, out.Result)
+		h.Stack = out.Stack
 	}
 	if h.Undo != "" {
 		if s, _ := p.findRollback(); s == nil {

@@ -81,6 +81,7 @@ type Ended struct {
 	Attempt int
 	Step    string
 	Failure string // empty if it has succeeded
+	Stack   string
 }
 
 // Begin begins a pass, which needs the steps. maxSteps may be 0.

@@ -49,6 +49,8 @@ type Head struct {
 	Undo string `json:"undo,omitempty"`
 	// Cause is the text of what is under FailureKey.
 	Cause string `json:"cause,omitempty"`
+	// Stack is that of the Cause, if run() has thrown it.
+	Stack string `json:"stack,omitempty"`
 	// Cut is the last Step.Done before the rollbacks. The code gets no later result.
 	Cut int `json:"cut,omitempty"`
 	// UndoFailed says that the run is stuck because a rollback has used up its attempts.
@@ -73,6 +75,8 @@ type Step struct {
 	// Cloudflare, and an attempt that continues an interrupted one does not.
 	Round  int `json:"round,omitempty"`
 	Failed int `json:"failed,omitempty"` // attempts that threw or timed out
+	// Stack is that of the last attempt, if it has thrown.
+	Stack string `json:"stack,omitempty"`
 
 	Config   *program.StepConfig `json:"config,omitempty"`
 	Rollback *program.StepConfig `json:"rollback,omitempty"`

@@ -176,6 +176,7 @@ func (r *Run) beginUndo(state string, why program.Result) {
 			why.Value = nil
 		}
 		r.put(FailureKey, why)
+		h.Stack = ""
 		h.Undo, h.Cut, h.Cause = state, r.records.done, retry.Cut(describeFailure(why))
 		h.Pausing, h.Paused, h.Waiting = false, 0, false
 		r.proceed(nil)
