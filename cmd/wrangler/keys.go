@@ -82,6 +82,7 @@ func (p *Project) configure(keys *value) {
 	p.readCode(keys)
 	p.upload.PrefersPrivate = prefersPrivate(keys)
 	p.readAddress(keys)
+	p.warnOfObservability(keys.get("observability"))
 	for _, v := range keys.table() {
 		switch {
 		case v.empty() || slices.Contains(working, v.key) || slices.Contains(ignored, v.key):

@@ -29,7 +29,7 @@ import (
 func NewTail(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var q tail.Question
-	var asJSON bool
+	var asJSON, noFollow bool
 	c := &cobra.Command{
 		Use:   "tail [WORKER | CLASS[/KEY]]…",
 		Short: "Stream live events and logs from all nodes",
@@ -39,7 +39,8 @@ gateways, and the events of its objects.
 
 Tailing never blocks objects. If the output is read too slowly, the command
 drops events and reports how many. With --since, it starts with the errors that
-the nodes have kept, and with recent events that took more than a second.`,
+the nodes have kept, and with recent events that took more than a second,
+oldest first. With --no-follow, it exits after them.`,
 		Example: fmt.Sprintf("  %s tail my-shop --since 1d\n  %[1]s tail Stock --outcome error",
 			a.Name),
 		Args: cobra.ArbitraryArgs,
@@ -51,10 +52,11 @@ the nodes have kept, and with recent events that took more than a second.`,
 	c.Flags().StringVar(&q.Filter.Outcome, "outcome", "",
 		"only events with this `outcome`: "+strings.Join(node.TailOutcomes, ", "))
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
-		"only events with this `text` in their error or logs")
+		"only events with this `text` in their path, object, error or logs")
 	c.Flags().String("trace", "", "only events of the trace with this `ID`")
 	c.Flags().Var((*age)(&q.Since), "since",
 		"start with past errors and slow events up to this age, such as 5m or 1d")
+	c.Flags().BoolVar(&noFollow, "no-follow", false, "exit after the past events of --since")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		for _, object := range args {
@@ -69,6 +71,9 @@ the nodes have kept, and with recent events that took more than a second.`,
 			return shell.Usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
 				strings.Join(node.TailOutcomes, ", "))
 		}
+		if noFollow && q.Since <= 0 {
+			return shell.Usagef(c, "--no-follow needs --since, such as --since 1d")
+		}
 		trace, err := shell.ReadTraceFlag(c)
 		if err != nil {
 			return err
@@ -81,6 +86,7 @@ the nodes have kept, and with recent events that took more than a second.`,
 		}
 		defer cl.Close()
 		t := Follower{App: a, Asker: cl, Query: q, AsJSON: asJSON, addrs: map[string]string{}}
+		t.noFollow = noFollow
 		return t.run(c.Context())
 	}
 	return c
@@ -136,6 +142,10 @@ type Follower struct {
 	AsJSON bool
 	server string // gave the last status; only run uses it
 
+	noFollow bool
+	// begun has the next request to each node whose past is printed. It is set before follow runs.
+	begun map[string]tail.Question
+
 	mu     sync.Mutex
 	addrs  map[string]string // of the nodes that it follows, by ID
 	listed []ops.NodeStatus  // by the last status
@@ -153,6 +163,11 @@ func (t *Follower) run(ctx context.Context) error {
 		s, err := t.status(ctx)
 		if err != nil && first {
 			return err
+		}
+		if first && t.Query.Since > 0 {
+			if err := t.printPast(ctx, s.Nodes); err != nil || t.noFollow {
+				return err
+			}
 		}
 		for _, n := range s.Nodes {
 			if t.meet(n) {
@@ -271,15 +286,15 @@ func (t *Follower) Say(format string, args ...any) {
 // follow polls one node for records until ctx ends. It keeps polling a node that stops or dies,
 // because the node may come back, until the cluster has removed it.
 func (t *Follower) follow(ctx context.Context, id string) {
-	q := t.Query
+	q, known := t.begun[id]
+	if !known {
+		q = t.firstQuestion(id)
+	}
 	lost := uint64(0)
 	silent := false
-	known := false
-	q.Node, q.Reader = id, rand.Text()
 	for ctx.Err() == nil {
 		answer, err := t.Ask(ctx, t.addr(id), &q)
-		if e, ok := errors.AsType[*transport.Refused](err); ok &&
-			e.Code == transport.CodeForbidden {
+		if isForbidden(err) {
 			t.fail(err) // asking again would not help
 			return
 		}
@@ -312,13 +327,22 @@ func (t *Follower) follow(ctx context.Context, id string) {
 			t.Say("%d events of node %s were dropped: they came faster than they were read", n, id)
 			lost = answer.Lost
 		}
-		if answer.Omitted > 0 {
-			t.Say("node %s has counted %d more errors like the following, and not kept them", id,
-				answer.Omitted)
-		}
+		t.sayOmitted(id, answer.Omitted)
 		t.Print(answer.Records)
 		q.After, q.Since = answer.Last, 0
 	}
+}
+
+func (t *Follower) firstQuestion(id string) tail.Question {
+	q := t.Query
+	q.Node = id
+	q.Reader = rand.Text()
+	return q
+}
+
+func isForbidden(err error) bool {
+	e, ok := errors.AsType[*transport.Refused](err)
+	return ok && e.Code == transport.CodeForbidden
 }
 
 func (t *Follower) Ask(ctx context.Context, addr string,
