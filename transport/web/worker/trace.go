@@ -240,7 +240,11 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 	r := t.record(ctx, kind)
 	r.Batch = t.batch
 	r.Run = time.Since(t.came).Microseconds()
-	r.Logs = t.redact(logs)
+	if failed && !t.erred && !t.watched() {
+		r.Earlier = t.redact(logs) // only the history needs them
+	} else {
+		r.Logs = t.redact(logs)
+	}
 	switch {
 	case left:
 		r.Outcome, r.Error = tail.Deadline, new("the client has left")
