@@ -50,7 +50,8 @@ func (a *Admin) readErrorsRequest(ctx context.Context,
 
 // answerErrors merges the groups of all nodes.
 func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
-	if _, _, err := a.readErrorsRequest(ctx, body); err != nil {
+	f, _, err := a.readErrorsRequest(ctx, body)
+	if err != nil {
 		return nil, err
 	}
 	if a.members() == nil {
@@ -72,6 +73,9 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 		for i, g := range out.Groups {
 			out.Groups[i].Latest = withoutPathTokens(g.Latest)
 		}
+		search := tail.Filter{Search: f.Search} // or it would find a token letter by letter
+		out.Groups = slices.DeleteFunc(out.Groups,
+			func(g tail.ErrorGroup) bool { return !search.Match(g.Latest) })
 	}
 	return encodeJSON(joinGroups(out))
 }

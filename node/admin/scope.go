@@ -53,6 +53,9 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 		for i, r := range answer.Records {
 			answer.Records[i] = withoutPathTokens(r)
 		}
+		search := tail.Filter{Search: q.Filter.Search}
+		answer.Records = slices.DeleteFunc(answer.Records,
+			func(r *tail.Record) bool { return !search.Match(r) })
 	}
 	return answer, err
 }
