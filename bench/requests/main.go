@@ -41,7 +41,7 @@ var (
 	pairs    = flag.Int("n", 40, "number of pairs")
 	duration = flag.Duration("duration", 300*time.Millisecond, "of each half of a pair")
 	level    = flag.String("log-level", "warn", "of the nodes")
-	port     = flag.Int("port", 17600, "the first of four ports on loopback")
+	port     = flag.Int("port", 17600, "the first of twenty ports on loopback")
 
 	client = http.Client{Timeout: time.Minute,
 		Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
@@ -72,7 +72,7 @@ func run() error {
 	var nodes [2]node
 	for i := range nodes {
 		defer nodes[i].stop()
-		if err := nodes[i].start(flag.Arg(i), dir, *port+2*i); err != nil {
+		if err := nodes[i].start(flag.Arg(i), dir, *port+10*i); err != nil {
 			return err
 		}
 	}
@@ -114,7 +114,7 @@ type node struct {
 
 func (n *node) start(binary, dir string, port int) error {
 	addr := fmt.Sprint("127.0.0.1:", port)
-	n.web = fmt.Sprint("127.0.0.1:", port+1)
+	n.web = fmt.Sprint("127.0.0.1:", port+5)
 	c := exec.Command(binary, "node", "--data", filepath.Join(dir, fmt.Sprint(port)), "--workers",
 		"--listen", addr, "--web", n.web, "--shards", "2", "--timing", "slow", "--log-level", *level)
 	if err := c.Start(); err != nil {
