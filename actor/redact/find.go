@@ -214,6 +214,10 @@ func isCut(text string, start, end int) bool {
 	if after, ok := strings.CutPrefix(rest, "%"); ok { // the cut may split an escape
 		rest = strings.TrimLeft(after, "0123456789ABCDEFabcdef")
 	}
+	if strings.HasPrefix(rest, "... (cut)") { // the end of a long line of console.log
+		return true
+	}
+
 	opening := end - shortestQuoted
 	return strings.HasPrefix(rest, "…") || strings.HasPrefix(rest, `"`) && opening >= 0 &&
 		!strings.Contains(text[min(opening+len("%00"), start):start], `"`)
