@@ -263,6 +263,13 @@ func (m *migrator) served() (map[string]string, error) {
 	return served, errors.Join(errs...)
 }
 
+// isRunning reports whether the Worker serves a class of the cluster before the change.
+func (m *migrator) isRunning(name string) bool {
+	w := m.table.Workers[m.Worker.Name]
+	return w != nil && slices.ContainsFunc(w.Running(),
+		func(v *Version) bool { return v.Classes[name] != "" })
+}
+
 // gone judges a class that the code does not export.
 func (m *migrator) gone(class, name string) error {
 	switch {
@@ -273,6 +280,10 @@ func (m *migrator) gone(class, name string) error {
 	case name == "" || m.Names.Classes[name].Export != class:
 		return m.refuse("the code does not export class %s, which the Wrangler file declares; "+
 			"export it from the main module", class)
+	case slices.Contains(m.code.Empty, name) && m.c.Scope != nil && m.isRunning(name):
+		// Empty is only the sender's word, and the right to list objects must allow no change.
+		return fmt.Errorf("the code no longer exports class %s; export it, or delete it in the "+
+			"Wrangler file's migrations or exports; otherwise %w", class, ErrScope)
 	case slices.Contains(m.code.Empty, name) || mutAbandonsObjects():
 		return nil
 	case len(m.code.Declared) > 0:
