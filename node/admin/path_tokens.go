@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
@@ -18,6 +19,8 @@ const (
 	minPathToken  = 16
 	minRandomPart = 12 // not counting words, short numbers and separators
 )
+
+const hiddenToken = "[hidden]"
 
 var (
 	pathUUID      = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-`)
@@ -40,6 +43,20 @@ func withoutPathTokens(r *tail.Record) *tail.Record {
 	}
 	shown := *r
 	shown.Key = hidePathTokens(r.Key)
+	if shown.Key == r.Key {
+		return r
+	}
+
+	// The logger of a framework repeats the path in a line, which an error keeps.
+	shown.Logs = slices.Clone(r.Logs)
+	for segment := range strings.SplitSeq(r.Key, "/") {
+		if !isPathToken(segment) {
+			continue
+		}
+		for i, l := range shown.Logs {
+			shown.Logs[i].Msg = strings.ReplaceAll(l.Msg, segment, hiddenToken)
+		}
+	}
 	return &shown
 }
 
@@ -47,7 +64,7 @@ func hidePathTokens(path string) string {
 	segments := strings.Split(path, "/")
 	for i, s := range segments {
 		if isPathToken(s) {
-			segments[i] = "[hidden]"
+			segments[i] = hiddenToken
 		}
 	}
 	return strings.Join(segments, "/")

@@ -1,6 +1,10 @@
 package admin
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
+)
 
 func TestOnlyTokensInPathsAreHidden(t *testing.T) {
 	for _, token := range []string{"9f86d081884c7d659a2feaa0c55ad015", "V1StGXR8_Z5jdHi6B-myT",
@@ -17,5 +21,19 @@ func TestOnlyTokensInPathsAreHidden(t *testing.T) {
 		if got := hidePathTokens(path); got != path {
 			t.Errorf("%s became %s", path, got)
 		}
+	}
+}
+
+func TestLinesThatRepeatAPathHideItsToken(t *testing.T) {
+	const path = "reset/9f86d081884c7d659a2feaa0c55ad015"
+	r := &tail.Record{Worker: "shop", Class: "shop", Key: path,
+		Logs: []tail.Log{{Msg: "GET /" + path}, {Msg: "reset for ann"}}}
+
+	got := withoutPathTokens(r).Logs
+	if got[0].Msg != "GET /reset/[hidden]" || got[1].Msg != "reset for ann" {
+		t.Errorf("a reader sees %v", got)
+	}
+	if r.Logs[0].Msg != "GET /"+path {
+		t.Errorf("an admin sees %v", r.Logs)
 	}
 }
