@@ -27,8 +27,9 @@ const (
 	maxSampleBytes = 32 << 20
 )
 
-// ErrMayNotRead is the error of Foresee for a role that may deploy, but not read runs.
-var ErrMayNotRead = errors.New("this token may not read runs")
+// ErrMayNotRead is the error of Foresee for a role that may deploy, but not copy all that a
+// replay may reach.
+var ErrMayNotRead = errors.New("this token may not read runs for a replay")
 
 var (
 	errTooLarge = errors.New("the run stores too much for a deployment to copy")
@@ -85,7 +86,7 @@ func (p *Project) Foresee(ctx context.Context, cl *client.Client, u *deploy.Uplo
 
 func askForSample(ctx context.Context, cl *client.Client, all []ops.Workflow) ([]listedRun, error) {
 	if token, ok := cl.DescribeToken(); ok && !access.See.Allows(token.Role) {
-		return nil, ErrMayNotRead // the refusal of Find has no code that says so
+		return nil, ErrMayNotRead
 	}
 	ctx, cancel := context.WithTimeout(ctx, replayTime)
 	defer cancel()
