@@ -53,7 +53,8 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 		for i, r := range answer.Records {
 			answer.Records[i] = withoutPathTokens(r)
 		}
-		search := tail.Filter{Search: q.Filter.Search}
+		// The filter must match what the reader sees, or it would find a token letter by letter.
+		search := tail.Filter{Search: q.Filter.Search, Prefix: q.Filter.Prefix}
 		answer.Records = slices.DeleteFunc(answer.Records,
 			func(r *tail.Record) bool { return !search.Match(r) })
 	}

@@ -134,6 +134,11 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	bob.refuses("runs", "restart", "shopjob/one", "--yes").says("node, admin").
 		lacks("client|deployer")
 	start(t, bob.project, "tail", "shop", "--since", "1h").find(`reset/\[hidden\]`)
+	for _, flag := range []string{"--prefix", "--search"} {
+		past := []string{"tail", "shop", "--since", "1h", "--no-follow", flag}
+		bob.does(append(past, "reset/")...).says(`\[hidden\]`)
+		bob.does(append(past, "reset/"+resetToken[:4])...).lacks(`\[hidden\]`)
+	}
 	admin.does("runs", "restart", "shopjob/one", "--yes")
 }
 
