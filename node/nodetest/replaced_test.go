@@ -39,14 +39,17 @@ func runImpatient(t *testing.T, founders, nodes int, test func(*Cluster)) {
 	})
 }
 
-// keepAway applies a fault to node i until the cluster has forgotten it, and returns its ID.
+// keepAway applies a fault to node i until all others have forgotten it, and returns its ID. One
+// that is an epoch behind would let it serve for a second under that ID.
 func (c *Cluster) keepAway(i int, fault func(int)) ring.NodeID {
 	c.t.Helper()
 	id := c.Node(i).ID()
 	fault(i)
 	c.waitFor(2*time.Minute, "the node is not forgotten", func() string {
-		if m, ok := c.ring().Member(id); ok {
-			return fmt.Sprint("it is ", m.State)
+		for _, other := range c.reachable() {
+			if m, ok := other.n.Ring().Member(id); ok && other != c.members[i] {
+				return fmt.Sprint("it is ", m.State)
+			}
 		}
 		return ""
 	})
