@@ -37,8 +37,8 @@ type trace struct {
 
 	mu    sync.Mutex // nothing is locked under it
 	ended bool
-	lines tail.Lines // not yet redacted
-	erred bool       // one of the lines is an error
+	lines *tail.Lines // not yet redacted; nil until needed, since most requests log nothing
+	erred bool        // one of the lines is an error
 }
 
 // Bounds of what one request logs into its record.
@@ -130,13 +130,21 @@ func (t *trace) add(l tail.Log, isError bool) (isLate bool, earlier []tail.Log) 
 	switch {
 	case !t.ended:
 		t.erred = t.erred || isError
-		t.lines.Add(l, tail.EventBytes)
+		t.openLines().Add(l, tail.EventBytes)
 	case isError:
-		earlier = t.lines.Logs()
+		earlier = t.openLines().Logs()
 	default:
-		t.lines.Add(l, tail.LastingBytes)
+		t.openLines().Add(l, tail.LastingBytes)
 	}
 	return t.ended, earlier
+}
+
+// openLines needs mu.
+func (t *trace) openLines() *tail.Lines {
+	if t.lines == nil {
+		t.lines = new(tail.Lines)
+	}
+	return t.lines
 }
 
 // endLines makes further lines late. It returns the lines so far, or nil if they are not wanted and
@@ -148,7 +156,7 @@ func (t *trace) endLines(wanted bool) []tail.Log {
 	if !wanted && !t.erred {
 		return nil
 	}
-	return t.lines.Logs()
+	return t.openLines().Logs()
 }
 
 // redact hides the secrets in logs. Most lines never reach a record, and need not pay for that.
