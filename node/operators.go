@@ -48,6 +48,7 @@ func (n *Node) openOperators() (err error) {
 		NoteChange:   log.Note,
 		Logger:       component(n.log, "security"),
 	}
+	c.CheckPrefixes = func() error { return n.known.checkFormat(ring.Format060) }
 	_, port, _ := net.SplitHostPort(n.self.Addr)
 	if n.cfg.ConsoleHost != "" {
 		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)

@@ -522,3 +522,23 @@ func TestDeployerTailsNoGoClass(t *testing.T) {
 		t.Errorf("it shows %s: %v, and shop: %v", class, shows(class), shows("shop"))
 	}
 }
+
+func TestDeployerWithAPrefixTailsOnlyItsWorkers(t *testing.T) {
+	t.Parallel()
+	n := launchSigning(t)
+	token := createToken(t, n,
+		tokens.Spec{Name: "ci", Role: tcp.RoleDeployer, Workers: []string{"shop-pr-*"}})
+	ctx := access.WithPeer(t.Context(),
+		access.Peer{Principal: n.tokens.Find(token.ID()).Principal()})
+
+	for _, objects := range [][]string{nil, {"shop-pr-1"}} {
+		limited, shows, err := n.operators.LimitTail(ctx, objects)
+		mustDo(t, err)
+		if len(limited) == 0 || shows("shop") || shows("shop-pr-1") != (objects != nil) {
+			t.Errorf("for %v, the filter is %v, or shows the wrong Workers", objects, limited)
+		}
+	}
+	if _, _, err := n.operators.LimitTail(ctx, []string{"shop"}); err == nil {
+		t.Error("it may tail shop")
+	}
+}

@@ -182,7 +182,7 @@ func (t *Token) CheckSpec() error {
 		return fmt.Errorf("a token has at most %d Workers", plan.MaxWorkers)
 	}
 	for _, name := range t.Workers {
-		if err := plan.CheckName(name); err != nil {
+		if err := plan.CheckScopeEntry(name); err != nil {
 			return err
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -73,6 +75,12 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	if err := s.cfg.Files.CheckSigning(); err != nil {
 		return nil, err
 	}
+	if s.cfg.CheckPrefixes != nil && slices.ContainsFunc(q.Workers, plan.IsPrefix) {
+		if err := s.cfg.CheckPrefixes(); err != nil {
+			return nil, fmt.Errorf("a * in a token's Workers needs 0.6.0 on all nodes: %w", err)
+		}
+	}
+
 	by := access.FindPeer(ctx).Principal
 	if by.Role == "" { // this process asks
 		by = s.cfg.Files.Identity().Principal

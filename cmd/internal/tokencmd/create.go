@@ -49,7 +49,8 @@ ROLE is one of:
 	f.Add(c)
 	fl := c.Flags()
 	fl.StringVar(&f.spec.Role, "role", "", "the token's `role` (required)")
-	fl.StringSliceVar(&f.spec.Workers, "worker", nil, "`names` of a deployer's Workers")
+	fl.StringSliceVar(&f.spec.Workers, "worker", nil,
+		"`names` of a deployer's Workers; a final * matches any ending")
 	fl.StringVar(&f.expires, "expires", "",
 		"`time` until the token expires, such as 12h or 30d, or never (default 90d; for a node 1h)")
 	fl.StringVar(&f.address, "address", "",

@@ -36,7 +36,7 @@ function newForm(create) {
   const field = (/** @type {object} */ more) =>
     h('input', {required: true, autocomplete: 'off', spellcheck: 'false', ...more})
   const name = field({name: 'name', placeholder: 'who holds it'})
-  const workers = field({name: 'workers', disabled: true, placeholder: 'shop, blog'})
+  const workers = field({name: 'workers', disabled: true, placeholder: 'blog, shop-pr-*'})
   const expires = field({name: 'expires', value: '90d', placeholder: '12h, 30d or never'})
   const ofDeployer = h('label', {hidden: true}, 'Workers', workers)
   const role = h('select', {name: 'role', onchange: () => {

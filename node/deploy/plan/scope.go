@@ -17,7 +17,7 @@ import (
 // deployer may not add a binding or a route that reaches into another Worker. What a running
 // version has already, an admin has allowed.
 type Scope struct {
-	Workers []string `json:"workers"`
+	Workers []string `json:"workers"` // names, or prefixes: see IsPrefix
 	// Free are stores, as ListStores names them, in which nobody else has left data.
 	Free []string `json:"free,omitempty"`
 }
@@ -26,7 +26,10 @@ type Scope struct {
 var ErrScope = errors.New("that needs an admin")
 
 // Has reports whether a Worker is within the scope.
-func (s *Scope) Has(worker string) bool { return s == nil || slices.Contains(s.Workers, worker) }
+func (s *Scope) Has(worker string) bool {
+	return s == nil ||
+		slices.ContainsFunc(s.Workers, func(entry string) bool { return covers(entry, worker) })
+}
 
 // CheckWorker returns an error unless a Worker is within the scope.
 func (s *Scope) CheckWorker(worker string) error {
@@ -298,7 +301,7 @@ func (n *Names) Narrow(s *Scope) {
 // ListTailed returns the names under which the events of a scope's Workers and classes are
 // recorded. Workers and classes share those names, so one that another Worker has too is left out.
 func (t *Table) ListTailed(s *Scope) []string {
-	names, owners := slices.Clone(s.Workers), t.mapWorkflowOwners()
+	names, owners := slices.Clone(t.Expand(s).Workers), t.mapWorkflowOwners()
 	for name, c := range t.Names.Classes {
 		owners[name] = c.Worker
 	}

@@ -146,16 +146,22 @@ func (g *Guard) LimitTail(ctx context.Context,
 	if err != nil {
 		return nil, nil, err
 	}
-	names := slices.DeleteFunc(t.ListTailed(s),
+
+	asked := make([]string, len(objects)) // a Worker need not be deployed yet
+	for i, o := range objects {
+		asked[i], _, _ = strings.Cut(o, "/")
+	}
+	expanded := t.Expand(s, asked...)
+	names := slices.DeleteFunc(t.ListTailed(expanded),
 		func(name string) bool { return slices.Contains(g.GoClasses, name) })
-	for _, o := range objects {
-		if name, _, _ := strings.Cut(o, "/"); !slices.Contains(names, name) {
+	for _, name := range asked {
+		if !slices.Contains(names, name) {
 			return nil, nil, forbid("the token is for %s, not for %.100s",
 				strings.Join(s.Workers, ", "), name)
 		}
 	}
 	if len(objects) == 0 {
-		objects = s.Workers
+		objects = expanded.Workers // never empty, which would mean all
 	}
 	return objects, func(class string) bool { return slices.Contains(names, class) }, nil
 }
