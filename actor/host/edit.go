@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -175,22 +176,35 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 	}
 }
 
-// refuseRunning refuses to run a schedule that is running or due. In the mailbox, the edit would
-// wait for that run's end, and then repeat it. A ticket that is used may have started that very run.
+// refuseRunning refuses to run a schedule or an alarm that is running or due. In the mailbox, the
+// edit would wait for that run's end, and then repeat it. A ticket that is used may have started
+// that very run.
 func (e *edit) refuseRunning(s *ownedShard, id actor.ID) *actor.Error {
-	if e.RunSchedule == "" {
+	var what string
+	var due bool
+	switch {
+	case e.RunSchedule != "":
+		what = fmt.Sprintf("schedule %.60q", e.RunSchedule)
+		due = work.Stored(s.lease, id).IsDue(e.RunSchedule, nowMilli())
+	case e.RunAlarm:
+		what = "alarm"
+		due = work.Stored(s.lease, id).IsAlarmDue(nowMilli())
+	default:
 		return nil
 	}
-	due := work.Stored(s.lease, id).IsDue(e.RunSchedule, nowMilli())
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !due && !slices.Contains(s.work.running[id], e.RunSchedule) ||
-		e.book.Judge(id, e.Ticket, s.h.clock()) != ticket.Valid {
+	running := slices.Contains(s.work.running[id], e.RunSchedule)
+	if e.RunAlarm {
+		running = s.firing[id] != nil
+	}
+	if !due && !running || e.book.Judge(id, e.Ticket, s.h.clock()) != ticket.Valid {
 		return nil
 	}
 	e.book.Cancel(id, e.Ticket)
 	return refused(actor.CodeBadArgument, id,
-		"cannot run the schedule %.60q: it is already running or due", e.RunSchedule)
+		"cannot run the %s: it is already running or due", what)
 }
 
 // classOrNone returns a class without methods if the name is unknown. Operators can still change

@@ -42,7 +42,7 @@ func ofChange(body []byte) (t target, err error) {
 		return t, err
 	}
 	t.object, err = actor.ParseID(q.Object)
-	if q.RunSchedule != "" { // ChangeRequest.Change then ignores the other fields
+	if q.RunSchedule != "" || q.RunAlarm { // ChangeRequest.Change then ignores the other fields
 		t.access = []actor.Access{{Object: t.object, Action: actor.ActionRunSchedule}}
 		return t, err
 	}

@@ -65,6 +65,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) 
 		CutOff:       readOwnState(a.cfg.Groups())&pulse.CutOff != 0,
 		Usage:        a.readUsage(),
 		CanHold:      a.hasFormat(ring.Format030),
+		CanRunAlarm:  a.hasFormat(ring.Format060),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {

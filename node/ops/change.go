@@ -39,6 +39,7 @@ type ChangeRequest struct {
 	HoldSince int64 `msgpack:"hold_since,omitempty"`
 
 	RunSchedule string `msgpack:"run_schedule,omitempty"` // see host.Change
+	RunAlarm    bool   `msgpack:"run_alarm,omitempty"`    // it needs ring.Format060
 
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
@@ -55,6 +56,9 @@ type ChangeRequest struct {
 func (q *ChangeRequest) Change() (*host.Change, error) {
 	if q.RunSchedule != "" {
 		return &host.Change{Ticket: q.Ticket, RunSchedule: q.RunSchedule}, nil
+	}
+	if q.RunAlarm {
+		return &host.Change{Ticket: q.Ticket, RunAlarm: true}, nil
 	}
 	if q.Pause || q.Resume {
 		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume}, nil

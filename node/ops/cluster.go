@@ -153,6 +153,8 @@ type Checkup struct {
 	Files Files      `json:"files,omitzero"`
 	// CanHold says that all members know holds.
 	CanHold bool `json:"can_hold,omitempty"`
+	// CanRunAlarm says that all members know ChangeRequest.RunAlarm.
+	CanRunAlarm bool `json:"can_run_alarm,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`

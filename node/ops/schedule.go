@@ -24,3 +24,17 @@ func (c *Client) RunSchedule(ctx context.Context, object, name string) error {
 	_, err = c.change(ctx, ChangeRequest{Object: object, RunSchedule: name}, false)
 	return err
 }
+
+// RunAlarm is like RunSchedule for the object's alarm.
+func (c *Client) RunAlarm(ctx context.Context, object string) error {
+	got, err := askJSON[Checkup](ctx, c, "checkup", struct{}{})
+	if transport.UnknownRequest(err) || err == nil && !got.CanRunAlarm {
+		return errors.New("cannot run the alarm: a member may run a version before 0.6.0; " +
+			"update all nodes first")
+	} else if err != nil {
+		return err
+	}
+
+	_, err = c.change(ctx, ChangeRequest{Object: object, RunAlarm: true}, false)
+	return err
+}

@@ -1,10 +1,23 @@
 package work
 
-import "github.com/ringfence/ringfence/store/shard"
+import (
+	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/store/shard"
+)
 
 // IsDue reports whether a schedule is to run now. It reports false if it cannot tell.
 func (o Object) IsDue(name string, now int64) bool {
 	if s, _ := o.Schedule(name); s == nil || s.Next() > now {
+		return false
+	}
+	held, err := o.Held()
+	return !held && err == nil
+}
+
+// IsAlarmDue is like IsDue for the alarm.
+func (o Object) IsAlarmDue(now int64) bool {
+	raw, _, _ := o.Get(alarm.RecordKey(o.ID))
+	if rec, ok := alarm.DecodeRecord(raw); !ok || rec.Due > now {
 		return false
 	}
 	held, err := o.Held()
@@ -23,8 +36,8 @@ func (o Object) RunEarly(name string, now int64) ([]shard.Write, error) {
 	if err != nil {
 		return nil, err
 	} else if old == nil {
-		return nil, o.refuse(cannot+"%v has none of that name; inspect lists its schedules",
-			name, o.ID)
+		return nil, o.refuse(cannot+"%v has none of that name; inspect lists its schedules, and "+
+			"--alarm runs its alarm", name, o.ID)
 	}
 	s := *old
 	switch held, err := o.Held(); {

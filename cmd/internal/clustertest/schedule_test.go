@@ -3,6 +3,7 @@ package clustertest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -111,4 +112,86 @@ func TestOperatorRunsAScheduleNow(t *testing.T) {
 		<-time.After(3500 * time.Millisecond)
 		run("Log/a", "often", "already running or due")
 	})
+}
+
+func (d *logbook) Arm(ctx context.Context) error {
+	return d.s.Storage().SetAlarm(ctx, time.Now().Add(24*time.Hour))
+}
+
+func (d *logbook) Alarm(ctx context.Context, info actor.AlarmInfo) error {
+	return d.Write(ctx, fmt.Sprint("retry:", info.IsRetry))
+}
+
+func TestOperatorRunsAnAlarmNow(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		var down atomic.Bool
+		class := actor.Define("Log", func(_ context.Context, s *actor.State) (*logbook, error) {
+			return &logbook{s, &down}, nil
+		})
+		c := nodetest.StartApp(t, 3, cmd.App{Classes: []actor.Class{class},
+			Authorize: func(_ context.Context, a actor.Access) error {
+				if a.Action == actor.ActionRunSchedule && a.Object.Key == "secret" {
+					return errors.New("not for you")
+				}
+				return nil
+			}})
+		ctx, cl := t.Context(), ops.New(c.Client(), cmdtest.NewAsker(c).Servers, time.Minute)
+		log := c.Client().Object("Log", "a")
+		ends := func(err error, refusal string) {
+			t.Helper()
+			if (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
+				t.Fatalf("got %v, want %q", err, refusal)
+			}
+		}
+		want := func(lines ...string) {
+			t.Helper()
+			<-time.After(5 * time.Second)
+			got, err := actor.Call[[]string](ctx, log, "Read", nil)
+			if err != nil || !slices.EqualFunc(got, lines, strings.HasPrefix) {
+				t.Fatalf("%q, %v; want %q", got, err, lines)
+			}
+		}
+
+		want()
+		ends(cl.RunAlarm(ctx, "Log/secret"), "not for you")
+		ends(cl.RunAlarm(ctx, "Log/a"), "none set")
+		ends(log.Call(ctx, "Arm", nil, nil), "")
+		ends(cl.RunSchedule(ctx, "Log/a", "alarm"), "--alarm")
+		ends(cl.Change(ctx, ops.ChangeRequest{Object: "Log/a", Pause: true}), "")
+		ends(cl.RunAlarm(ctx, "Log/a"), "resume it first")
+		ends(cl.Change(ctx, ops.ChangeRequest{Object: "Log/a", Resume: true}), "")
+		want()
+
+		ends(cl.RunAlarm(ctx, "Log/a"), "")
+		<-time.After(time.Second)
+		ends(cl.RunAlarm(ctx, "Log/a"), "already running")
+		want("retry:false")
+
+		down.Store(true)
+		ends(log.Call(ctx, "Arm", nil, nil), "")
+		c.Move("Log", "a")
+		ends(cl.RunAlarm(ctx, "Log/a"), "")
+		<-time.After(45 * time.Second) // the next retry is more than 15 s away
+		down.Store(false)
+		ends(cl.RunAlarm(ctx, "Log/a"), "")
+		want("retry:false", "retry:true")
+
+		c.Skip(72 * time.Hour)
+		want("retry:false", "retry:true")
+	})
+}
+
+// olderNode answers every request with a checkup of 0.5.0.
+type olderNode struct{}
+
+func (olderNode) Request(context.Context, string, string, []byte) ([]byte, error) {
+	return []byte(`{"can_hold": true}`), nil
+}
+
+func TestAlarmIsNotRunInAMixedVersionCluster(t *testing.T) {
+	err := ops.New(olderNode{}, []string{"a"}, time.Minute).RunAlarm(t.Context(), "Log/a")
+	if !strings.Contains(fmt.Sprint(err), "update all nodes first") {
+		t.Errorf("got %v", err)
+	}
 }

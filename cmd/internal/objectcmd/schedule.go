@@ -1,6 +1,7 @@
 package objectcmd
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -13,7 +14,7 @@ import (
 func NewSchedule(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:     "schedule",
-		Short:   "Run an object's schedule now",
+		Short:   "Run an object's schedule or alarm now",
 		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.Name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    shell.NeedCommand,
@@ -24,25 +25,32 @@ func NewSchedule(a *shell.App) *cobra.Command {
 
 func scheduleRunCommand(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
-	var asJSON bool
+	var asJSON, alarm bool
 	c := &cobra.Command{
-		Use:   "run CLASS/KEY NAME",
-		Short: "Run a schedule now, with its stored argument",
+		Use:   "run CLASS/KEY [NAME]",
+		Short: "Run a schedule or an alarm now",
 		Long: `Run a schedule now, with its stored argument. "inspect" lists the names.
 
 A cron schedule runs once more and keeps its times. An interval counts from this
 run. A one-time schedule runs now instead of later. For these, actor.Due is the
 current time. A failing schedule is retried now, for the time that failed.
 
+With --alarm instead of NAME, the object's alarm runs now instead of later.
+
 The command does not wait for the method: "tail" shows how it ends. Exit code 3
 means that the outcome is unknown, so a retry may run the schedule twice.`,
-		Example: fmt.Sprintf("  %s schedule run Report/daily close", a.Name),
-		Args:    shell.Exactly(2),
+		Example: fmt.Sprintf("  %[1]s schedule run Report/daily close\n"+
+			"  %[1]s schedule run Visits/home --alarm", a.Name),
+		Args: shell.Between(1, 2),
 	}
 	f.Add(c)
 	f.AddPlace(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	c.Flags().BoolVar(&alarm, "alarm", false, "run the object's alarm instead of a schedule")
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if alarm == (len(args) == 2) {
+			return shell.Usagef(c, "want either the NAME of a schedule, or --alarm")
+		}
 		object, err := shell.ObjectArgument(c, args)
 		if err != nil {
 			return err
@@ -52,6 +60,10 @@ means that the outcome is unknown, so a retry may run the schedule twice.`,
 			return err
 		}
 		defer cl.Close()
+
+		if alarm {
+			return runAlarm(c.Context(), a, cl, object, asJSON)
+		}
 		if err := cl.RunSchedule(c.Context(), object, args[1]); err != nil {
 			return err
 		}
@@ -63,4 +75,17 @@ means that the outcome is unknown, so a retry may run the schedule twice.`,
 		return err
 	}
 	return c
+}
+
+func runAlarm(ctx context.Context, a *shell.App, cl *shell.Asker, object string,
+	asJSON bool) error {
+	if err := cl.RunAlarm(ctx, object); err != nil {
+		return err
+	}
+
+	if asJSON {
+		return shell.WriteJSON(a.Out, map[string]any{"object": object, "alarm": true})
+	}
+	_, err := fmt.Fprintf(a.Out, "the alarm of %s is due now\n", cli.OnLine(object))
+	return err
 }

@@ -26,6 +26,8 @@ type Change struct {
 	HoldSince int64
 	// RunSchedule names a schedule that is to be due now. It stands alone.
 	RunSchedule string
+	// RunAlarm makes the alarm due now. It stands alone.
+	RunAlarm bool
 }
 
 // Content is the data that an operator imports into an empty object.
@@ -84,6 +86,10 @@ type Plan struct {
 func (o *Object) Plan(ch *Change) (p Plan, err error) {
 	if ch.RunSchedule != "" {
 		p.Writes, err = o.Work.RunEarly(ch.RunSchedule, o.Now)
+		return p, err
+	}
+	if ch.RunAlarm {
+		p.Writes, err = o.runAlarm()
 		return p, err
 	}
 	if o.Closed && !ch.Delete {
