@@ -2,6 +2,7 @@ package workers
 
 import (
 	"context"
+	"io"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/workflow"
@@ -39,4 +40,8 @@ func (p *process) isClockFar() bool {
 
 func (linked) CheckStores(ctx context.Context, cl *client.Client, o *hook.Outline) []string {
 	return storecmd.ListWarnings(ctx, cl, o)
+}
+
+func (linked) Migrate(ctx context.Context, cl *client.Client, o *hook.Outline, w io.Writer) error {
+	return storecmd.Migrate(ctx, cl, o, w)
 }

@@ -44,6 +44,7 @@ type devOptions struct {
 	configs []string
 	env     string
 	replays bool
+	migrate bool
 	project bool // there is a Workers project
 }
 

@@ -20,6 +20,8 @@ func (o *devOptions) addProject(c *cobra.Command) {
 	c.Flags().StringVarP(&o.env, "env", "e", "", "`name` of an environment in the Wrangler file")
 	c.Flags().BoolVar(&o.replays, "replay", false,
 		"replay each run of a workflow after each step, to find code that does not survive that")
+	c.Flags().BoolVar(&o.migrate, "migrate", false,
+		"apply the pending migrations of all D1 databases at the start, and after each reload")
 }
 
 // checkProject decides whether there is a Workers project to run.
@@ -43,6 +45,10 @@ func (o *devOptions) checkProject(c *cobra.Command) error {
 		return shell.Usagef(c, "--engine needs a Wrangler file in this directory, or --config")
 	case !o.project && o.replays:
 		return shell.Usagef(c, "--replay needs a Wrangler file in this directory, or --config")
+	case !o.project && o.migrate:
+		return shell.Usagef(c, "--migrate needs a Wrangler file in this directory, or --config")
+	case o.migrate && len(o.from.Live) > 0:
+		return shell.Usagef(c, "--migrate excludes --live: it could change a real database")
 	case !o.project || hook.Workers != nil:
 	case len(o.configs) > 0 || o.env != "" || !dev.HasProgram(".") && goRunPackage() == "":
 		return fmt.Errorf("cannot run the Workers project: %w", hook.ErrNotLinked)

@@ -29,6 +29,7 @@ type devProject struct {
 	watcher *dev.Watcher
 	node    string // its --listen address
 	data    string // the real path of --data
+	migrate bool
 
 	followed [2][]string  // the files and the trees
 	workers  []*devWorker // the first has the web port
@@ -49,7 +50,7 @@ func newDevProject(o *devOptions, say io.Writer, node string) (*devProject, erro
 		return nil, unwatched(err)
 	}
 	p := &devProject{given: o.listProjects(), say: say, watcher: w, node: node, data: data,
-		bound: map[string]*boundWorker{}}
+		migrate: o.migrate, bound: map[string]*boundWorker{}}
 	if o.session() {
 		p.from = &o.from
 	}
@@ -185,22 +186,30 @@ func (p *devProject) deployWorker(ctx context.Context, w *devWorker, names []str
 	}
 	w.deployed, w.beside, w.said = w.last, names, ""
 	took := w.took + time.Since(began)
-	result.Warnings = append(result.Warnings, p.checkStores(ctx, w.outline)...)
+	result.Warnings = append(result.Warnings, p.prepareStores(ctx, w.outline)...)
 	w.reportDeployed(ctx, result, took)
 }
 
-// checkStores returns the warnings about a Worker's stores in the node of `dev`.
-func (p *devProject) checkStores(ctx context.Context, outline *hook.Outline) []string {
+// prepareStores applies a Worker's migrations if --migrate is set, and returns the warnings about
+// its stores in the node of `dev`.
+func (p *devProject) prepareStores(ctx context.Context, outline *hook.Outline) []string {
 	if len(outline.Databases)+len(outline.Skipped) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, deployTime)
 	defer cancel()
-	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{})
+	cl, err := client.Dial(ctx, []string{p.node}, &client.Options{Timeout: deployTime})
 	if err != nil {
 		return []string{"cannot check the databases: " + err.Error()}
 	}
 	defer cl.Close()
+
+	if p.migrate {
+		if err := hook.Workers.Migrate(ctx, cl, outline, p.say); err != nil {
+			// The test kits in users' projects look for this sentence.
+			fmt.Fprintf(p.say, "%v\nThe migrations failed. Fix them, and restart dev.\n", err)
+		}
+	}
 	return hook.Workers.CheckStores(ctx, cl, outline)
 }
 

@@ -50,6 +50,8 @@ var Workers interface {
 	Start(Config) Process
 	// CheckStores returns warnings about the stores of a project that has just been deployed.
 	CheckStores(context.Context, *client.Client, *Outline) []string
+	// Migrate applies the pending migrations of a project's D1 databases, and prints their names.
+	Migrate(context.Context, *client.Client, *Outline, io.Writer) error
 }
 
 // Project says which project to read, and for what. Its first fields are those of wrangler.Options.
