@@ -16,6 +16,7 @@ const manualURL = "https://" + shell.Module + "/blob/main/"
 var manualPages = []struct{ page, commands string }{
 	{"cmd/workers/tutorial.md", "init"},
 	{"actor/docs/tutorial.md", "init"},
+	{"cmd/workers/testing.md", "init"},
 	{"actor/docs/dev.md", "dev, gen"},
 	{"actor/docs/find.md", "find"},
 	{"actor/docs/flows.md", "runs check"},

@@ -19,7 +19,7 @@ import (
 
 // NewInit returns the command init.
 func NewInit(a *shell.App) *cobra.Command {
-	var inGo, asJSON bool
+	var inGo, onlyKit, asJSON bool
 	c := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Create a starter project in JavaScript or Go",
@@ -28,6 +28,9 @@ DIR must be new or empty, apart from .git, a README and a licence. The command
 downloads nothing.
 
 The default is a Workers project in JavaScript, which has no dependencies.
+
+--test-kit only adds the test kit to an existing Workers project, or updates it.
+A file that you have edited stays, and its new version is written beside it.
 
 --go creates a Go module instead; run "go mod tidy" in it before you build. It
 uses the clone or the version of Ringfence that this program was built from. To
@@ -38,12 +41,21 @@ use another clone, first run:
 		Args:    shell.Exactly(1),
 	}
 	c.Flags().BoolVar(&inGo, "go", false, "create a Go program instead of a Workers project")
+	c.Flags().BoolVar(&onlyKit, "test-kit", false,
+		"add the test kit to an existing Workers project, or update it")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if strings.TrimSpace(args[0]) == "" {
 			return shell.Usagef(c, "DIR is empty: name a directory, or . for the current one")
 		}
 		dir := filepath.Clean(args[0])
+		switch {
+		case onlyKit && inGo:
+			return shell.Usagef(c, "--test-kit excludes --go")
+		case onlyKit:
+			return writeKit(a, dir, asJSON)
+		}
+
 		kind, steps := scaffold.Worker, fmt.Sprintf(workerSteps, findWorkersCommand())
 		from := scaffold.FindSource(shell.ThisVersion().Module)
 		if inGo {
@@ -68,6 +80,24 @@ use another clone, first run:
 		return err
 	}
 	return c
+}
+
+func writeKit(a *shell.App, dir string, asJSON bool) error {
+	files, kept, err := scaffold.WriteKit(dir)
+	if err != nil {
+		return fmt.Errorf("cannot write the test kit to %s: %w", cli.Shown(dir), err)
+	}
+	if asJSON {
+		return shell.WriteJSON(a.Out, map[string]any{"dir": dir, "files": files, "kept": kept})
+	}
+
+	text := fmt.Sprintf("Wrote in %s:\n  %s\n", shell.QuotePath(dir), strings.Join(files, "\n  "))
+	for _, name := range kept {
+		text += fmt.Sprintf("\n%s has your edits, and is unchanged. Merge %s into it, or import "+
+			"that file instead.\n", name, scaffold.NewName(name))
+	}
+	_, err = fmt.Fprint(a.Out, text)
+	return err
 }
 
 const workerSteps = `  %s dev

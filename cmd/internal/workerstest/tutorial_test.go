@@ -16,10 +16,13 @@ import (
 )
 
 // tutorialStep matches a file with the verb that introduces it, or a command with its output.
-var tutorialStep = regexp.MustCompile("(Replace |Create )?`(\\S+)`:\n\n```js\n((?s).*?)```" +
-	`|(?m)^    (\w.*?)(?: +# prints (.*))?$`)
+var tutorialStep = regexp.MustCompile(
+	"(Replace |Create )?`(\\S+)`:\n\n```(?:js|jsonc|sql)\n((?s).*?)```" +
+		`|(?m)^    (\w.*?)(?: +# prints (.*))?$`)
 
-func TestTutorial(t *testing.T) { followPage(t, manual+"tutorial.md", t.TempDir(), 19, "npm", "curl") }
+func TestTutorial(t *testing.T) {
+	followPage(t, manual+"tutorial.md", t.TempDir(), 23, "npm", "curl")
+}
 
 func TestPageOfTheShopExample(t *testing.T) {
 	dir := t.TempDir()
@@ -43,13 +46,7 @@ func followPage(t *testing.T, name, dir string, minSteps int, tools ...string) {
 	}
 	port, err := freeport.Run(30)
 	check(t, err)
-	exe, err := os.Executable()
-	check(t, err)
-	bin := t.TempDir()
-	check(t, os.Symlink(exe, filepath.Join(bin, "ringfence")))
-	env := append(os.Environ(), cmdtest.ProgramEnv+"=1", "PATH="+bin+":"+os.Getenv("PATH"),
-		fmt.Sprint("RINGFENCE_SERVER=127.0.0.1:", port), "npm_config_update_notifier=false",
-		"no_proxy=localhost")
+	env := append(shellEnv(t), fmt.Sprint("RINGFENCE_SERVER=127.0.0.1:", port))
 	var dev *process
 	for _, step := range steps {
 		verb, file, code := step[1], step[2], step[3]
@@ -84,4 +81,14 @@ func followPage(t *testing.T, name, dir string, minSteps int, tools ...string) {
 			}
 		}
 	}
+}
+
+// shellEnv returns an environment in which the command ringfence is this program.
+func shellEnv(t *testing.T) []string {
+	exe, err := os.Executable()
+	check(t, err)
+	bin := t.TempDir()
+	check(t, os.Symlink(exe, filepath.Join(bin, "ringfence")))
+	return append(os.Environ(), cmdtest.ProgramEnv+"=1", "PATH="+bin+":"+os.Getenv("PATH"),
+		"npm_config_update_notifier=false", "no_proxy=localhost")
 }

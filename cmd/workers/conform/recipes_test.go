@@ -60,7 +60,10 @@ func TestAppsAreTestedWithVitest(t *testing.T) {
 	// Both expect the first visit, and so need storage of their own.
 	writeFile(t, dir, "test/a.test.js", readRecipe(t, "spec"))
 	writeFile(t, dir, "test/b.test.js", readRecipe(t, "spec")+`
-		import { env, runInDurableObject } from "cloudflare:test"
+		import { env, getWorker, runInDurableObject } from "cloudflare:test"
+		test("a command reaches the file's Worker", async () => {
+			expect(await (await getWorker()).run("call", "Visits/home", "count")).toBe("1\n")
+		})
 		test("what cannot work says so", () => {
 			expect(() => env.VISITS).toThrow("only SELF.fetch")
 			expect(() => runInDurableObject()).toThrow("only SELF.fetch")
@@ -79,7 +82,7 @@ func TestAppsAreTestedWithVitest(t *testing.T) {
 	c.Env = append(c.Env, asProgram+"=1", "PATH="+bin+":"+os.Getenv("PATH"), local.ParentEnv+"=",
 		"TMPDIR="+bin)
 	must(t, c.Run())
-	vitest.find(`Tests +(4 passed)`)
+	vitest.find(`Tests +(5 passed)`)
 	if left, _ := filepath.Glob(filepath.Join(bin, "ringfence-test-*")); left != nil {
 		t.Errorf("a dev was not stopped: %s", left)
 	}
