@@ -24,9 +24,10 @@ type isolate struct {
 	workflow string // that of its group; it never changes
 	passes   passesMemory
 
-	// Runtime.mu guards these four.
+	// Runtime.mu guards these five.
 	group      group
 	users      int
+	hasServed  bool          // more than Load has used it
 	temporary  bool          // it closes when it has no users
 	closableAt time.Duration // 0 unless it has leaked: see resetLargestLeak
 

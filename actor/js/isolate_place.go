@@ -102,6 +102,7 @@ func (rt *Runtime) acquire(p *program.Program, o *object, req *Request) (*isolat
 	}
 	iso := rt.chooseIsolate(v, rt.findGroup(v, o, req))
 	iso.users++
+	iso.hasServed = iso.hasServed || o != nil || req != nil
 	return iso, nil
 }
 
@@ -136,6 +137,9 @@ func (rt *Runtime) chooseIsolate(v *version, g group) *isolate {
 	iso.temporary = lasting >= width || g.apart && !g.worker
 	if v.isOnV8() {
 		rt.admitChild()
+	}
+	if rt.sweeper == nil {
+		rt.sweeper = time.AfterFunc(sweepTime, rt.sweepIdle)
 	}
 	v.isolates = append(v.isolates, iso)
 	return iso

@@ -29,6 +29,20 @@ func (rt *Runtime) updateRedactor(v *version) {
 	}
 }
 
+// affectedWorkers returns the Workers that may have further secrets to hide once these programs are
+// kept. Requests wait during Keep, so it must not gather the secrets of each Worker from all others.
+// Call it with the lock held.
+func (rt *Runtime) affectedWorkers(programs []*program.Program) map[string]bool {
+	all := slices.AppendSeq(slices.Clone(programs), maps.Keys(rt.versions))
+	affected := map[string]bool{}
+	for _, p := range programs {
+		if !rt.kept[p] && !affected[p.Worker] {
+			maps.Copy(affected, findConnected(p.Worker, all))
+		}
+	}
+	return affected
+}
+
 // gatherSecrets returns the secrets of own, and of the Workers that bindings connect it to: those
 // pass tokens to each other, and the receiver may log them. It leaves unrelated Workers out,
 // because hiding a common word in a known text would reveal it.

@@ -109,7 +109,7 @@ type Runtime struct {
 	kept     map[*program.Program]bool // nil: all
 	caches   map[string]*cache.Cache   // by Worker
 	closed   bool
-	sweeper  *time.Timer // see sweepChildren; nil while there is no child
+	sweeper  *time.Timer // see sweepIdle; nil while there is no isolate
 	spare    spareChild
 	broken   uint64
 	fresh    map[int]uint64 // for each shard, the token under which the table was last read
@@ -187,9 +187,8 @@ func (rt *Runtime) sweep(v *version) {
 			iso.discard()
 		}
 	}
-	if len(v.isolates) == 0 && rt.versions[v.Program] == v {
-		delete(rt.versions, v.Program)
-		rt.budget.Add(budget.Programs, -programSize(v.Program))
+	if len(v.isolates) == 0 {
+		rt.dropVersion(v)
 	}
 }
 
@@ -207,18 +206,21 @@ func (rt *Runtime) Keep(programs []*program.Program) {
 	rt.traffic.Keep(programs)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	rt.kept = map[*program.Program]bool{}
+	affected := rt.affectedWorkers(programs)
+	rt.kept = make(map[*program.Program]bool, len(programs))
 	for _, p := range programs {
 		rt.kept[p] = true
 	}
 	for _, v := range rt.versions {
 		v.hasCache = v.hasCache || rt.isKept(v)
-		rt.updateRedactor(v)
+		if affected[v.Worker] {
+			rt.updateRedactor(v)
+		}
 		rt.sweep(v)
 	}
 }
 
-// Load loads a Program into an isolate, which stays at least until the next Keep. The error has the
+// Load loads a Program into an isolate, which stays a while for the first event. The error has the
 // stack, mapped to the source.
 func (rt *Runtime) Load(ctx context.Context, p *program.Program) (program.Exports, error) {
 	if err := ctx.Err(); err != nil {
@@ -228,6 +230,7 @@ func (rt *Runtime) Load(ctx context.Context, p *program.Program) (program.Export
 	if err != nil {
 		return program.Exports{}, err
 	}
+	defer rt.trimPreloaded()
 	defer rt.release(iso, false)
 	err = iso.load()
 	return iso.exports, err

@@ -19,9 +19,7 @@ const (
 	// maxChildren is the number from which instances share the isolates that exist. A version that
 	// has none for them still gets one.
 	maxChildren    = 64
-	maxOwnChildren = 8               // see maxOwn
-	childIdleTime  = 5 * time.Minute // without an instance
-	childSweepTime = 10 * time.Second
+	maxOwnChildren = 8 // see maxOwn
 )
 
 // childSize is about the memory of a new child. Tests with a budget of a few MiB set it to 0, and
@@ -116,27 +114,6 @@ func (iso *isolate) isLost() bool {
 		iso.stepping.Load() == nil && iso.life.Err() == nil
 }
 
-// sweepChildren closes the children that are lost or have long been unused.
-func (rt *Runtime) sweepChildren() {
-	rt.mu.Lock()
-	defer rt.mu.Unlock()
-	for _, v := range rt.versions {
-		rt.discardLost(v)
-	}
-	all := rt.listChildren()
-	for _, iso := range all {
-		if iso.users == 0 && rt.readClock()-time.Duration(iso.steppedAt.Load()) > childIdleTime {
-			iso.discard()
-		}
-	}
-	rt.reviewSpare()
-	if len(all) == 0 || rt.closed {
-		rt.sweeper = nil
-	} else {
-		rt.sweeper.Reset(childSweepTime)
-	}
-}
-
 // The remaining functions must be called with Runtime.mu held.
 
 func (rt *Runtime) listChildren() (all []*isolate) {
@@ -166,9 +143,6 @@ func (rt *Runtime) hasRoomForChild(base int) bool {
 
 // admitChild precedes a new child. If there are many, it closes the one that is unused longest.
 func (rt *Runtime) admitChild() {
-	if rt.sweeper == nil {
-		rt.sweeper = time.AfterFunc(childSweepTime, rt.sweepChildren)
-	}
 	all := rt.listChildren()
 	if len(all) < maxChildren {
 		return

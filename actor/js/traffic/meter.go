@@ -17,6 +17,8 @@ const (
 	// maxRetired bounds the versions that no longer run but still have counts. Without it, a series
 	// of deployments would inflate the metrics.
 	maxRetired = 16
+	// fewVersions is more than 32 Workers can have. Each version makes over a hundred series.
+	fewVersions = 96
 )
 
 // Meter counts the events of one process. It is safe for concurrent use, and its zero value is
@@ -32,10 +34,11 @@ type Meter struct {
 type versionKey struct{ worker, id string }
 
 type version struct {
-	running bool
-	born    time.Time // slots count from here, on the monotonic clock
-	used    time.Time // when it last had an event, or was retired
-	series  [len(kinds)]series
+	running   bool
+	hasEvents bool
+	born      time.Time // slots count from here, on the monotonic clock
+	used      time.Time // when it last had an event, or was retired
+	series    [len(kinds)]series
 }
 
 type series struct {
@@ -72,6 +75,7 @@ func (m *Meter) add(p *program.Program, kind string, c *Counts) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	v := m.useVersion(p, now)
+	v.hasEvents = true
 	s, number := &v.series[k], v.slotAt(now)
 	current := &s.recent[number%slots]
 	if current.number < number {
@@ -131,12 +135,16 @@ func (m *Meter) dropRetired(now time.Time) {
 	}
 }
 
-// Totals returns a row for each version and kind, in no order.
+// Totals returns a row for each version and kind, in no order. Of many versions, it leaves out those
+// that have had no event.
 func (m *Meter) Totals() (rows []Row) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.dropRetired(time.Now())
 	for key, v := range m.versions {
+		if !v.hasEvents && len(m.versions) > fewVersions {
+			continue
+		}
 		for k, kind := range kinds {
 			rows = append(rows, Row{key.worker, key.id, kind, v.series[k].total})
 		}
@@ -166,6 +174,9 @@ func (m *Meter) Recent() (rows []Row) {
 	defer m.mu.Unlock()
 	m.dropRetired(now)
 	for key, v := range m.versions {
+		if !v.hasEvents {
+			continue
+		}
 		oldest := v.slotAt(now) - slots + 1
 		for k, kind := range kinds {
 			var sum Counts
