@@ -162,7 +162,7 @@ func (s *Service) answerCompat(ctx context.Context, q *request, r *response) ([]
 	own, cancel := detached(ctx)
 	defer cancel()
 	d := &deployment{asker: asker{sender: s}}
-	list, err := d.ask(own, requestList, &request{})
+	list, err := d.ask(own, requestList, &request{Brief: true})
 	if err != nil {
 		return nil, err
 	}

@@ -126,7 +126,7 @@ func (d *deployment) checkUnchanged(ctx context.Context, announced *plan.Worker)
 		d.first = announced
 		return nil
 	}
-	r, err := d.ask(ctx, requestList, &request{})
+	r, err := d.ask(ctx, requestList, &request{Brief: true, Worker: d.change.Worker})
 	if err != nil {
 		return err
 	}

@@ -161,8 +161,21 @@ func List(ctx context.Context, s Sender) (*plan.Table, []plan.Report, error) {
 
 // ReadOverview returns what List does, and how far the updates of objects have come.
 func ReadOverview(ctx context.Context, s Sender) (*Overview, error) {
+	return readOverview(ctx, s, &request{})
+}
+
+// ListBrief is List for a caller that needs the past of at most one Worker: see plan.Table.Brief.
+func ListBrief(ctx context.Context, s Sender, except string) (*plan.Table, error) {
+	o, err := readOverview(ctx, s, &request{Brief: true, Worker: except})
+	if err != nil {
+		return nil, err
+	}
+	return o.Table, nil
+}
+
+func readOverview(ctx context.Context, s Sender, q *request) (*Overview, error) {
 	d := deployment{asker: asker{sender: s}}
-	r, err := d.ask(ctx, requestList, &request{})
+	r, err := d.ask(ctx, requestList, q)
 	if _, refused := transport.Answer(err); refused && !transport.Transient(err) {
 		// If a node of 0.1.0 owns the table, its refusal does not name the cause.
 		if why := d.checkMembers(ctx); why != nil && d.members != nil {
@@ -278,7 +291,9 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	}
 	d.warnOfCompat(ctx, t, u)
 	d.warnOfAssetRules(u)
-	code.Empty, err = d.emptyClasses(ctx, code.Exports)
+	if len(d.unexportedClasses(t, code.Exports)) > 0 {
+		code.Empty, err = d.emptyClasses(ctx, code.Exports)
+	}
 	return err
 }
 
@@ -354,17 +369,23 @@ func (d *deployment) sendFiles(ctx context.Context) error {
 	return cmp.Or(err, stopped)
 }
 
+func (d *deployment) unexportedClasses(t *plan.Table, exports []string) (names []string) {
+	for name, c := range t.Names.Classes {
+		if c.Worker == d.change.Worker && !c.Deleted && !slices.Contains(exports, c.Export) {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // emptyClasses returns the Worker's classes that are not exported, and that have no objects.
 func (d *deployment) emptyClasses(ctx context.Context, exports []string) (empty []string, _ error) {
-	r, err := d.ask(ctx, requestList, &request{})
+	r, err := d.ask(ctx, requestList, &request{Brief: true, Worker: d.change.Worker})
 	if err != nil || r.Table == nil {
 		return nil, err
 	}
 	operator := ops.New(d.sender, []string{r.Node, ""}, askTime)
-	for name, c := range r.Table.Names.Classes {
-		if c.Worker != d.change.Worker || c.Deleted || slices.Contains(exports, c.Export) {
-			continue
-		}
+	for _, name := range d.unexportedClasses(r.Table, exports) {
 		page, err := operator.Objects(ctx, ops.ObjectsRequest{Class: name, Limit: 1})
 		if err != nil && transport.CodeOf(err) != transport.CodeForbidden {
 			return nil, err

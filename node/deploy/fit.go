@@ -97,7 +97,7 @@ func (d *deployment) checkPending(ctx context.Context, p *plan.Pending) error {
 // the search starts a process.
 func (d *deployment) readCluster(ctx context.Context,
 	usesV8 func(*plan.Table) bool) (*fit.Cluster, error) {
-	r, err := d.ask(ctx, requestList, &request{})
+	r, err := d.ask(ctx, requestList, &request{Brief: true, Worker: d.change.Worker})
 	if err != nil {
 		return nil, err
 	}

@@ -199,8 +199,8 @@ func (f *Follower) poll(ctx context.Context, process string, failing time.Durati
 	}
 	f.mu.Unlock()
 	q.Progress = f.reportProgress() // only now, so that it is not older than the Number
-	r, err := f.asker.once(transport.WithAttemptTimeout(ctx, min(failing/4, 10*time.Second)),
-		requestTable, &q)
+	r, err := askTable(transport.WithAttemptTimeout(ctx, min(failing/4, 10*time.Second)),
+		f.asker.once, &q, v)
 	if transport.UnknownRequest(err) && (v == nil || v.table.Head.Number == 0) {
 		// Nothing is deployed to a cluster with such a node. Without a table, calls of unknown
 		// classes would wait for the end of a rolling update.
@@ -237,10 +237,11 @@ func (f *Follower) Refresh(ctx context.Context) error {
 	ctx, cancel := detached(ctx)
 	defer cancel()
 	q := request{Revision: anyRevision, Fresh: true}
-	if v := f.view.Load(); v != nil {
+	v := f.view.Load()
+	if v != nil {
 		q.Revision = v.table.Head.Revision
 	}
-	r, err := f.asker.ask(ctx, requestTable, &q)
+	r, err := askTable(ctx, f.asker.ask, &q, v)
 	if transport.UnknownRequest(err) && (q.Revision == 0 || q.Revision == anyRevision) { // see poll
 		r, err = &response{Table: new(plan.Table)}, nil
 	}
@@ -289,11 +290,9 @@ func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
 	if t == nil || !f.isNewer(t) {
 		return nil
 	}
-	built := map[programKey]*program.Program{}
-	for _, w := range t.Workers {
-		if err := f.build(ctx, w, t.Names, built); err != nil {
-			return err
-		}
+	built, err := f.build(ctx, t.Names, slices.Collect(maps.Values(t.Workers))...)
+	if err != nil {
+		return err
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -333,12 +332,13 @@ func (f *Follower) findProgram(key programKey) *program.Program {
 // share adds programs to f.programs. Where the process has one already, it replaces the caller's:
 // another pointer would reset all its objects. Call it with mu held.
 func (f *Follower) share(built map[programKey]*program.Program) {
+	before := len(f.programs)
 	for key, p := range built {
 		built[key] = cmp.Or(f.findProgram(key), p)
 		f.programs[key] = built[key]
 	}
 	// Keep would be too late: by then the programs have been loaded, or get requests.
-	if e, ok := f.engine.(secretHider); ok {
+	if e, ok := f.engine.(secretHider); ok && len(f.programs) > before {
 		e.HideSecrets(slices.Collect(maps.Values(f.programs)))
 	}
 }
@@ -364,8 +364,7 @@ func (f *Follower) prune() {
 
 // load loads an announcement, and reports at once.
 func (f *Follower) load(ctx context.Context, p *plan.Pending) {
-	built := map[programKey]*program.Program{}
-	err := f.build(ctx, p.Worker, p.Names, built)
+	built, err := f.build(ctx, p.Names, p.Worker)
 	f.mu.Lock()
 	f.share(built)
 	running := f.view.Load().programs

@@ -49,7 +49,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		s.reports.note(q.Report, q.Traffic, q.Format)
 		s.reports.noteProgress(q.Report, q.Progress)
 		s.reports.noteModules(q.Report, q.HasModules)
-		if r.Table, err = s.table(ctx, at, q); err == nil {
+		var newer *snapshot
+		if newer, err = s.snapshot(ctx, at, q); newer != nil {
+			newer.answer(q, r)
 			err = checkReadable(r.Table, q.Format)
 		}
 	case requestList, requestProgress:
@@ -72,6 +74,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		}
 		if c := q.Change; c != nil {
 			c.Scope, c.ConsoleHost = q.Scope, s.consoleHost
+			if c.Capacity, err = s.capacity(ctx, at); err != nil {
+				break
+			}
 		}
 		err = s.update(ctx, at, func(t *plan.Table) error { return step(ctx, t, q, r) })
 	}
@@ -79,6 +84,14 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		return nil, err
 	}
 	return actor.Marshal(r)
+}
+
+func (s *Service) capacity(ctx context.Context, at ring.ShardID) (plan.Capacity, error) {
+	now, err := s.snapshot(ctx, at, &request{Revision: anyRevision})
+	if err != nil {
+		return plan.Capacity{}, err
+	}
+	return plan.Capacity{Upgraded: s.hasFormat(ring.Format060), Bytes: now.workerBytes()}, nil
 }
 
 // step takes a step of a deployment.
@@ -170,8 +183,9 @@ func value(r shard.Reader, id actor.ID, key string) ([]byte, error) {
 	return b, err
 }
 
-// table returns the table, or nil if it still has q.Revision.
-func (s *Service) table(ctx context.Context, at ring.ShardID, q *request) (t *plan.Table, _ error) {
+// snapshot returns the table, or nil if it still has q.Revision.
+func (s *Service) snapshot(ctx context.Context, at ring.ShardID,
+	q *request) (t *snapshot, _ error) {
 	// Unless the lease proves it, this node may have lost the shard without knowing. An event's
 	// reply leaves only once that is ruled out.
 	r, _, _ := s.node.Stored(at)
@@ -192,13 +206,30 @@ func (s *Service) table(ctx context.Context, at ring.ShardID, q *request) (t *pl
 		if unfinished, err := stored.Unfinished(r, TableID); err != nil || unfinished {
 			return cmp.Or(err, transport.Refuse(transport.CodeBusy, "the table is being imported"))
 		}
+
+		// After a change, all processes ask at once, and one reading serves them all.
+		select {
+		case s.reading <- struct{}{}:
+			defer func() { <-s.reading }()
+		case <-ctx.Done():
+			return transport.Refuse(transport.CodeBusy, "%v is busy", TableID)
+		}
+		known := cmp.Or(s.latest.Load(), new(snapshot))
+		if known.hasHead(b) {
+			t = known
+			return nil
+		}
+
 		values := map[string][]byte{}
 		err = stored.Items(r, TableID, "", "", func(key string, v []byte) bool {
-			values[key] = slices.Clone(v)
+			values[key] = known.retain(key, v)
 			return true
 		})
 		if err == nil {
-			t, err = decodeTable(values)
+			t, err = known.successor(values)
+		}
+		if err == nil {
+			s.latest.Store(t)
 		}
 		return err
 	})
@@ -226,10 +257,11 @@ func (s *Service) readPart(at ring.ShardID, id actor.ID, n int) (data []byte, si
 
 // progress answers with the reports of all processes that may be alive.
 func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *response) error {
-	t, err := s.table(ctx, at, &request{Revision: anyRevision})
+	now, err := s.snapshot(ctx, at, &request{Revision: anyRevision})
 	if err != nil {
 		return err
 	}
+	t := now.table
 	heard := s.reports.recent()
 	alive := append(s.node.Alive(), s.node.ID())
 	for _, m := range s.node.Ring().Members() {
@@ -248,7 +280,11 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 	}
 	r.Announced = t.Announced(q.ID) != nil
 	if q.Name == requestList {
-		r.Table, r.Outdated = t.Redacted(), s.reports.listOutdated(plan.BindingFormat)
+		shown := t
+		if q.Brief {
+			shown = t.Brief(q.Worker)
+		}
+		r.Table, r.Outdated = shown.Redacted(), s.reports.listOutdated(plan.BindingFormat)
 		r.NoPatterns = s.reports.listOutdated(plan.Format)
 		r.NoModules = s.reports.listLackingModules()
 		r.Progress, r.Counted = s.reports.sumProgress()

@@ -72,7 +72,7 @@ func (p *progress) isTooLarge() bool {
 			return true
 		}
 	}
-	return len(p.Workers) > plan.MaxWorkers
+	return len(p.Workers) > plan.MaxUpgradedWorkers
 }
 
 // noteProgress adds p to a report that note has taken.

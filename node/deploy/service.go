@@ -3,9 +3,12 @@ package deploy
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
@@ -40,6 +43,8 @@ type Service struct {
 	local    *asker
 	reports  reports
 	needed   needed
+	reading  chan struct{}            // holds a value while a goroutine replaces latest
+	latest   atomic.Pointer[snapshot] // that this node has read as the table's owner
 	day      *day.Keeper
 
 	guard       Guard // nil: nobody is limited
@@ -50,6 +55,7 @@ type Service struct {
 // those in Go, and reserved those that no binding may name.
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
+	s.reading = make(chan struct{}, 1)
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Windows: true,
 		Reserves: true, Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
@@ -73,7 +79,7 @@ func (s *Service) Classes() []actor.Class {
 	}
 	// Thousands of files may be touched at once, and none keeps anything in memory.
 	brief := actor.IdleTimeout(5 * time.Second)
-	return []actor.Class{actor.Define(access.ClassTable, newTableObject, brief),
+	return []actor.Class{actor.Define(access.ClassTable, s.newTableObject, brief),
 		actor.Define(access.ClassFile, newFile, brief)}
 }
 
@@ -215,8 +221,8 @@ func memberOf(b []byte, err error) member {
 type needed struct {
 	turn      chan struct{} // holds a value while a goroutine uses the fields below
 	revision  uint64
-	manifests []string
-	files     map[string]bool
+	manifests map[string][]unique.Handle[string] // the files of each, which versions share
+	files     map[unique.Handle[string]]bool
 }
 
 // isNeeded reports whether a version in the newest table has a file.
@@ -234,23 +240,43 @@ func (s *Service) isNeeded(ctx context.Context, hash string) (bool, error) {
 	}
 	r, err := s.local.ask(own, requestTable, &request{Revision: n.revision, Fresh: true})
 	if err != nil || r.Table == nil {
-		return n.files[hash], err
+		return n.files[unique.Make(hash)], err
 	}
-	if manifests := r.Table.Manifests(); !slices.Equal(manifests, n.manifests) {
-		files := map[string]bool{}
-		for _, hash := range manifests {
-			m, err := s.local.manifest(own, hash)
-			if err != nil {
-				return false, err
-			}
-			for _, file := range append(m.files(), hash) {
-				files[file] = true
-			}
-		}
-		n.manifests, n.files = manifests, files
+	if err := n.collect(own, s.local, r.Table.Manifests()); err != nil {
+		return false, err
 	}
 	n.revision = r.Table.Head.Revision
-	return n.files[hash], nil
+	return n.files[unique.Make(hash)], nil
+}
+
+// collect sets the files to those of some manifests, which are sorted. It reads each manifest once,
+// also across errors: one attempt may be too short for thousands.
+func (n *needed) collect(ctx context.Context, from *asker, manifests []string) error {
+	if n.manifests == nil {
+		n.manifests = map[string][]unique.Handle[string]{}
+	}
+	maps.DeleteFunc(n.manifests, func(hash string, _ []unique.Handle[string]) bool {
+		_, isKept := slices.BinarySearch(manifests, hash)
+		return !isKept
+	})
+
+	files := map[unique.Handle[string]]bool{}
+	for _, hash := range manifests {
+		if n.manifests[hash] == nil {
+			m, err := from.manifest(ctx, hash)
+			if err != nil {
+				return err
+			}
+			for _, file := range append(m.files(), hash) {
+				n.manifests[hash] = append(n.manifests[hash], unique.Make(file))
+			}
+		}
+		for _, file := range n.manifests[hash] {
+			files[file] = true
+		}
+	}
+	n.files = files
+	return nil
 }
 
 // Adopt stores the value of KeyNames from an export, in the table's shard, which this node owns.

@@ -14,7 +14,7 @@ import (
 // ListBindings returns the table for plan.Table.ChooseKey. It returns nil if the cluster has no
 // Workers, or if the sender may use stores but not see deployments, as a gateway.
 func ListBindings(ctx context.Context, s Sender) (*plan.Table, error) {
-	t, _, err := List(ctx, s)
+	t, err := ListBrief(ctx, s, "")
 	if transport.UnknownRequest(err) || transport.CodeOf(err) == transport.CodeForbidden {
 		return nil, nil
 	}

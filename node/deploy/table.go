@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -30,10 +32,11 @@ const (
 type tableObject struct {
 	state   *actor.State
 	storage *actor.Storage
+	latest  *atomic.Pointer[snapshot] // of the Service
 }
 
-func newTableObject(_ context.Context, s *actor.State) (*tableObject, error) {
-	return &tableObject{s, s.Storage()}, nil
+func (s *Service) newTableObject(_ context.Context, state *actor.State) (*tableObject, error) {
+	return &tableObject{state, state.Storage(), &s.latest}, nil
 }
 
 // Alarm ends the announcements of senders that have died, so that their files can go.
@@ -44,19 +47,33 @@ func (o *tableObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	})
 }
 
-// update changes the table in one batch, or not at all.
-func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error) error {
-	old := map[string][]byte{}
+// read returns the table with all writes of earlier events. Those may yet be lost, so the result
+// must not become the latest snapshot: another owner may give its revision to another table.
+func (o *tableObject) read(ctx context.Context) (*snapshot, error) {
+	known := cmp.Or(o.latest.Load(), new(snapshot))
+	var head actor.Raw
+	if _, err := o.storage.Get(ctx, keyHead, &head); err != nil || known.hasHead(head) {
+		return known, err
+	}
+
+	values := map[string][]byte{}
 	for e, err := range o.storage.All(ctx, actor.ListOptions{}) {
 		if err != nil {
-			return err
+			return nil, err
 		}
-		old[e.Key] = actor.SharedBytes(e.Value)
+		values[e.Key] = actor.SharedBytes(e.Value)
 	}
-	t, err := decodeTable(old)
+	return known.successor(values)
+}
+
+// update changes the table in one batch, or not at all.
+func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error) error {
+	old, err := o.read(ctx)
 	if err != nil {
 		return err
 	}
+
+	t := old.table.Fork()
 	revision, triggers := t.Head.Revision, listTriggers(t)
 	if err := change(t); err != nil {
 		return err
@@ -93,18 +110,24 @@ func valuesOf(t *plan.Table) map[string]any {
 }
 
 // write stores the values that differ from old.
-func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old map[string][]byte) error {
+func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old *snapshot) error {
 	values := valuesOf(t)
 	for key, v := range values {
+		name, isWorker := strings.CutPrefix(key, prefixWorker)
+		if isWorker && t.Head.Format == old.table.Head.Format && // see plan.Worker.Shelve
+			reflect.DeepEqual(t.Workers[name], old.table.Workers[name]) {
+			continue
+		}
+
 		b, err := actor.Marshal(v)
-		if err == nil && !bytes.Equal(b, old[key]) {
+		if err == nil && !bytes.Equal(b, old.values[key]) {
 			err = tx.Put(ctx, key, actor.Raw(b))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for key := range old {
+	for key := range old.values {
 		ours := strings.HasPrefix(key, prefixWorker) || strings.HasPrefix(key, prefixPending)
 		if _, stays := values[key]; ours && !stays {
 			if _, err := tx.Delete(ctx, key); err != nil {

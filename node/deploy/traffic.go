@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -13,8 +14,8 @@ import (
 type metered interface{ Traffic() *traffic.Meter }
 
 // maxTrafficRows bounds the rows that the table's owner keeps for one process. It has room for all
-// running and retired versions.
-const maxTrafficRows = 512
+// kinds of events of each Worker.
+const maxTrafficRows = 8 * plan.MaxUpgradedWorkers
 
 // Traffic has the recent events of a process, or of all.
 //
@@ -30,7 +31,7 @@ type Traffic struct {
 
 // ReadTraffic returns the recent events of all nodes and gateways that are alive.
 func ReadTraffic(ctx context.Context, s Sender) (*Traffic, error) {
-	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{WithTraffic: true})
+	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{WithTraffic: true, Brief: true})
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the traffic of Workers: %w", explain(err))
 	}

@@ -3,14 +3,17 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"hash/maphash"
 	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -57,16 +60,31 @@ func bucketOf(versionKey string) int {
 
 // programKey is equal for equal programs.
 type programKey struct {
-	manifest string
-	rest     [sha256.Size]byte
+	worker, manifest string
+	at               int64 // a version keeps it when it is deployed again, so that resets no object
+	rest             uint64
 }
 
+var keySeed = maphash.MakeSeed()
+
+// keyOf runs for each Worker at each change of the table. It adds hashes up, so it sorts no map.
 func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
-	sum := sha256.New() // %q prints maps sorted, and keeps bytes that are not UTF-8
-	// A version keeps its At when it is deployed again, so that resets no object.
-	fmt.Fprintf(sum, "%q %q %q %#v %#v %d", w.Name, w.Secrets, v.Bindings, classesOf(v, n),
-		v.External, v.At)
-	return programKey{v.Manifest, [sha256.Size]byte(sum.Sum(nil))}
+	key := programKey{worker: w.Name, manifest: v.Manifest, at: v.At}
+	add := func(entry [6]string) { key.rest += maphash.Comparable(keySeed, entry) }
+	for name, value := range w.Secrets {
+		add([6]string{"secret", name, value})
+	}
+	for name, class := range v.Bindings {
+		add([6]string{"binding", name, class})
+	}
+	for name, c := range classesOf(v, n) {
+		add([6]string{"class", name, c.Export, string(c.Secret), c.Worker,
+			strconv.FormatBool(c.OldIDs)})
+	}
+	for _, b := range v.External {
+		key.rest += maphash.Comparable(keySeed, b)
+	}
+	return key
 }
 
 func classesOf(v *plan.Version, n plan.Names) map[string]program.Class {
@@ -90,30 +108,57 @@ func classesOf(v *plan.Version, n plan.Names) map[string]program.Class {
 	return all
 }
 
-// build adds the programs of a Worker to built. It fetches those that the process lacks.
-func (f *Follower) build(ctx context.Context, w *plan.Worker, n plan.Names,
-	built map[programKey]*program.Program) error {
-	for _, v := range w.Running() {
-		key := keyOf(w, v, n)
-		f.mu.Lock()
-		p := f.findProgram(key)
-		f.mu.Unlock()
-		if p == nil {
-			var err error
-			if p, err = f.asker.code(ctx, v.Manifest); err != nil {
-				return fmt.Errorf("version %s of %s: %w", v.ID, w.Name, err)
+// fetchers is how many programs a process fetches at once. It needs all when it starts.
+const fetchers = 4
+
+// build returns the programs of some Workers. It fetches those that the process lacks.
+func (f *Follower) build(ctx context.Context, n plan.Names,
+	workers ...*plan.Worker) (map[programKey]*program.Program, error) {
+	built := make(map[programKey]*program.Program, len(workers)) // guarded by f.mu
+	g, ctx := errgroup.WithContext(ctx)
+	g.SetLimit(fetchers)
+	for _, w := range workers {
+		for _, v := range w.Running() {
+			key := keyOf(w, v, n)
+			f.mu.Lock()
+			known := f.findProgram(key)
+			built[key] = known
+			f.mu.Unlock()
+			if known != nil {
+				continue
 			}
-			p.Worker, p.Version, p.Secrets = w.Name, v.ID, w.Secrets
-			p.Created = time.UnixMilli(v.At)
-			p.Bindings, p.Classes = v.Bindings, classesOf(v, n)
-			maps.DeleteFunc(p.Vars, func(name string, _ json.RawMessage) bool {
-				_, hidden := w.Secrets[name]
-				return hidden
+
+			g.Go(func() error {
+				p, err := f.fetch(ctx, w, v, n)
+				f.mu.Lock()
+				defer f.mu.Unlock()
+				built[key] = p
+				return err
 			})
 		}
-		built[key] = p
 	}
-	return nil
+
+	if err := g.Wait(); err != nil {
+		return nil, err
+	}
+	return built, nil
+}
+
+func (f *Follower) fetch(ctx context.Context, w *plan.Worker, v *plan.Version,
+	n plan.Names) (*program.Program, error) {
+	p, err := f.asker.code(ctx, v.Manifest)
+	if err != nil {
+		return nil, fmt.Errorf("version %s of %s: %w", v.ID, w.Name, err)
+	}
+
+	p.Worker, p.Version, p.Secrets = w.Name, v.ID, w.Secrets
+	p.Created = time.UnixMilli(v.At)
+	p.Bindings, p.Classes = v.Bindings, classesOf(v, n)
+	maps.DeleteFunc(p.Vars, func(name string, _ json.RawMessage) bool {
+		_, hidden := w.Secrets[name]
+		return hidden
+	})
+	return p, nil
 }
 
 func newView(t *plan.Table, programs map[programKey]*program.Program) *view {

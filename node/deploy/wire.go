@@ -39,6 +39,10 @@ type request struct {
 	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
 	Report   *plan.Report `json:"report,omitempty"`
 	Format   int          `json:"format,omitempty"` // the highest that the sender reads; 0 in 0.2.0
+	// Changes allows a Table without the Workers that are as in Revision. Brief asks for a list as
+	// plan.Table.Brief returns it for Worker. 0.5.0 ignores both.
+	Changes bool `json:"changes,omitempty"`
+	Brief   bool `json:"brief,omitempty"`
 	// HasModules says that the sender of a Report has the modules of 0.5.0.
 	HasModules bool `json:"has_modules,omitempty"`
 	// Traffic comes with a Report. WithTraffic adds the sum to a list. 0.2.0 ignores both.
@@ -70,6 +74,8 @@ type response struct {
 	Table   *plan.Table   `json:"table,omitempty"`
 	Reports []plan.Report `json:"reports,omitempty"`
 	Members []member      `json:"members,omitempty"`
+	// Unchanged are the Workers that Table leaves out: see request.Changes.
+	Unchanged []string `json:"unchanged,omitempty"`
 	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
 	Unheard []string `json:"unheard,omitempty"`
 	// Outdated are the processes of Reports that do not read plan.BindingFormat.

@@ -148,7 +148,7 @@ func (f *deployFlags) readDeployed(c *cobra.Command) error {
 		return err
 	}
 	defer done()
-	f.project.Deployed, _, err = deploy.List(ctx, cl)
+	f.project.Deployed, err = deploy.ListBrief(ctx, cl, "")
 	if ctx.Err() != nil || err != nil && transport.Transient(err) {
 		return err
 	}

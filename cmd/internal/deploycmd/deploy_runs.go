@@ -63,7 +63,7 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 
 func (f *deployFlags) foresee(ctx context.Context, cl *client.Client,
 	p *part) ([]runcheck.Risk, error) {
-	table, _, err := deploy.List(ctx, cl)
+	table, err := deploy.ListBrief(ctx, cl, "")
 	if transport.UnknownRequest(err) || transport.CodeOf(err) == transport.CodeForbidden {
 		return nil, nil // the deployment is refused too, with a better explanation
 	} else if err != nil {

@@ -199,6 +199,11 @@ func (d *draft) checkTargets(v *Version) error {
 // other's classes need one deployment each. In dev a bound class can go, which opens its bindings.
 func (t *Table) resolveBindings() {
 	for _, w := range t.Workers {
+		if !w.runsWith(func(b binding.Binding) bool { return b.Kind == binding.Object }) {
+			continue
+		}
+
+		w.Versions = slices.Clone(w.Versions) // see Fork
 		for _, v := range w.Running() {
 			for _, b := range v.External {
 				target := t.Workers[b.Target]

@@ -58,7 +58,8 @@ type Change struct {
 	Marked bool   `json:"-"`
 	Scope  *Scope `json:"-"` // of the sender
 	// ConsoleHost is the name that no Worker may claim, or "".
-	ConsoleHost string `json:"-"`
+	ConsoleHost string   `json:"-"`
+	Capacity    Capacity `json:"-"`
 
 	offline bool // see Rehearse
 }
@@ -179,8 +180,8 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	default:
 		err = fmt.Errorf("this node does not know changes of the kind %.40q; update it", c.Kind)
 	}
-	if err == nil && t.Workers[c.Worker] == nil && len(t.Workers) >= MaxWorkers && !d.Alone {
-		err = fmt.Errorf("a cluster has at most %d Workers", MaxWorkers)
+	if err == nil {
+		err = d.checkCapacity()
 	}
 	if err == nil {
 		err = cmp.Or(d.checkConsoleHost(), d.checkScope(), d.checkSecrets())

@@ -9,7 +9,7 @@ import (
 
 // Limits of a table.
 const (
-	MaxWorkers   = 32
+	MaxWorkers   = 32        // in a mixed-version cluster: see MaxUpgradedWorkers
 	MaxVersions  = 20        // of each Worker; also the length of its history
 	MaxVariables = 256 << 10 // bytes of a Worker's secrets and variables, with their names
 	MaxClasses   = 4096      // including deleted ones

@@ -21,8 +21,8 @@ const (
 	HourSlots int64 = 12
 	WeekSlots       = 7 * Slots
 
-	maxSlots   = Slots + 12          // leaves room for those of a wrong clock
-	maxWorkers = 2 * plan.MaxWorkers // in a slot, during which some may be replaced
+	maxSlots   = Slots + 12                  // leaves room for those of a wrong clock
+	maxWorkers = 2 * plan.MaxUpgradedWorkers // in a slot, during which some may be replaced
 )
 
 // SlotAt returns the number of the slot that contains t.

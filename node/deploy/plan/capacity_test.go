@@ -1,0 +1,65 @@
+package plan
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestFullTableRefusesNewWorkersFirst(t *testing.T) {
+	s := newScoped(t)
+	try := func(kind Kind, worker string, c Capacity, refusal string) {
+		t.Helper()
+		_, err := s.apply(&Change{Kind: kind, Worker: worker, Secret: "KEY", Capacity: c})
+		if (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
+			t.Fatalf("%s of %s with %+v: got %v, want %q", kind, worker, c, err, refusal)
+		}
+	}
+	upgraded := Capacity{Upgraded: true}
+	for i := 1; i < MaxUpgradedWorkers; i++ {
+		try(KindPutSecret, fmt.Sprint("w", i), upgraded, "")
+	}
+
+	try(KindPutSecret, "new", upgraded, "at most 512 Workers")
+	try(KindUndeploy, "w1", Capacity{true, maxBytesToGrow + 1}, "")
+	try(KindPutSecret, "new", Capacity{}, "until all members run 0.6.0")
+	try(KindPutSecret, "blog", Capacity{}, "")
+	try(KindPutSecret, "new", Capacity{true, maxBytesToAdd + 1}, "no room")
+	try(KindPutSecret, "blog", Capacity{true, maxBytesToAdd + 1}, "")
+	try(KindPutSecret, "blog", Capacity{true, maxBytesToGrow + 1}, "no room")
+	try(KindPutSecret, "new", upgraded, "")
+}
+
+func TestChangesOfAForkLeaveItsTableAlone(t *testing.T) {
+	s := newScoped(t)
+	code := parseCode("front", []string{"hosts=front.test", "script_name=back.Room"})
+	code.AllowMissing = true
+	if _, err := s.apply(&Change{Kind: KindDeploy, Worker: "front", Code: code}); err != nil {
+		t.Fatal(err)
+	}
+	original := s.table
+	before, _ := json.Marshal(original)
+
+	s.table = *original.Fork()
+	s.mustDeploy(nil, "back", "hosts=back.test", "code=Room", "bind=Room")
+	if len(s.table.Workers["front"].stable().Bindings) != 1 {
+		t.Error("the binding is still open")
+	}
+	if after, _ := json.Marshal(original); string(after) != string(before) {
+		t.Errorf("the table has become %s", after)
+	}
+}
+
+func TestBriefTableKeepsTheStoresOfEarlierVersions(t *testing.T) {
+	s := newScoped(t)
+	for _, store := range []string{"old", "old", "new", "new"} {
+		s.mustDeploy(nil, "shop", "hosts=shop.test", "d1_databases="+store)
+	}
+
+	brief := s.table.Brief("blog")
+	if w := brief.Workers["shop"]; len(w.Versions) != 2 || w.stable() == nil ||
+		!w.keeps("RingfenceD1/old") || len(brief.Workers["blog"].History) != 1 {
+		t.Errorf("got %+v", w)
+	}
+}
