@@ -2,6 +2,9 @@
 // starts a node of each, and loads them in alternating pairs. It needs Linux.
 //
 //	go run ./bench/requests old/ringfence new/ringfence
+//
+// With -idle, the second node also has so many idle Workers. The command then compares one kind of
+// request, the memory, and the time of a deployment.
 package main
 
 import (
@@ -42,6 +45,8 @@ var (
 	duration = flag.Duration("duration", 300*time.Millisecond, "of each half of a pair")
 	level    = flag.String("log-level", "warn", "of the nodes")
 	port     = flag.Int("port", 17600, "the first of twenty ports on loopback")
+	idle     = flag.Int("idle", 0, "number of idle Workers on the second node")
+	versions = flag.Int("versions", 1, "of each idle Worker")
 
 	client = http.Client{Timeout: time.Minute,
 		Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
@@ -77,6 +82,9 @@ func run() error {
 		}
 	}
 
+	if *idle > 0 {
+		return compareIdle(nodes, dir)
+	}
 	for _, workload := range []string{"hello", "kv", "logs"} {
 		if err := compare(nodes, workload); err != nil {
 			return err
@@ -109,28 +117,40 @@ func compare(nodes [2]node, workload string) error {
 
 type node struct {
 	process *os.Process
+	binary  string
+	addr    string
 	web     string
 }
 
 func (n *node) start(binary, dir string, port int) error {
-	addr := fmt.Sprint("127.0.0.1:", port)
+	n.binary = binary
+	n.addr = fmt.Sprint("127.0.0.1:", port)
 	n.web = fmt.Sprint("127.0.0.1:", port+5)
 	c := exec.Command(binary, "node", "--data", filepath.Join(dir, fmt.Sprint(port)), "--workers",
-		"--listen", addr, "--web", n.web, "--shards", "2", "--timing", "slow", "--log-level", *level)
+		"--listen", n.addr, "--web", n.web, "--shards", "2", "--timing", "slow",
+		"--log-level", *level)
 	if err := c.Start(); err != nil {
 		return err
 	}
 	n.process = c.Process
 
 	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		out, err := exec.Command(binary, "deploy", dir, "--server", addr).CombinedOutput()
+		err := n.deploy(dir)
 		if err == nil {
 			return n.get("fill")
 		}
 		if time.Since(began) > 20*time.Second {
-			return fmt.Errorf("cannot deploy to %s: %w: %s", c, err, out)
+			return err
 		}
 	}
+}
+
+func (n *node) deploy(dir string) error {
+	out, err := exec.Command(n.binary, "deploy", dir, "--server", n.addr).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("cannot deploy to %s: %w: %s", n.addr, err, out)
+	}
+	return nil
 }
 
 func (n *node) stop() {
