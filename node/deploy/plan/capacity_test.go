@@ -18,7 +18,8 @@ func TestFullTableRefusesNewWorkersFirst(t *testing.T) {
 	}
 	upgraded := Capacity{Upgraded: true}
 	for i := 1; i < MaxUpgradedWorkers; i++ {
-		try(KindPutSecret, fmt.Sprint("w", i), upgraded, "")
+		name := fmt.Sprint("w", i)
+		s.table.Workers[name] = &Worker{Name: name}
 	}
 
 	try(KindPutSecret, "new", upgraded, "at most 512 Workers")
