@@ -183,6 +183,15 @@ func value(r shard.Reader, id actor.ID, key string) ([]byte, error) {
 	return b, err
 }
 
+// table returns the table of snapshot, which the caller must not change.
+func (s *Service) table(ctx context.Context, at ring.ShardID, q *request) (*plan.Table, error) {
+	now, err := s.snapshot(ctx, at, q)
+	if now == nil {
+		return nil, err
+	}
+	return now.table, err
+}
+
 // snapshot returns the table, or nil if it still has q.Revision.
 func (s *Service) snapshot(ctx context.Context, at ring.ShardID,
 	q *request) (t *snapshot, _ error) {
@@ -257,11 +266,10 @@ func (s *Service) readPart(at ring.ShardID, id actor.ID, n int) (data []byte, si
 
 // progress answers with the reports of all processes that may be alive.
 func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *response) error {
-	now, err := s.snapshot(ctx, at, &request{Revision: anyRevision})
+	t, err := s.table(ctx, at, &request{Revision: anyRevision})
 	if err != nil {
 		return err
 	}
-	t := now.table
 	heard := s.reports.recent()
 	alive := append(s.node.Alive(), s.node.ID())
 	for _, m := range s.node.Ring().Members() {
