@@ -112,7 +112,7 @@ func halted(f *Facts) (all []ops.Finding) {
 	first := map[string]string{}
 	for _, h := range f.Status.Halted {
 		g.add(h.Node, h.Group)
-		if first[h.Node] == "" {
+		if first[h.Node] == "" || isDivergence(h.Cause) {
 			first[h.Node] = h.Cause
 		}
 	}
@@ -125,12 +125,18 @@ func halted(f *Facts) (all []ops.Finding) {
 			x.Advice = "check its disk, and finish any update; then keep the other nodes running " +
 				"until they have rebuilt it; if they are not a majority, restore --survivors " +
 				"makes a new cluster"
+		} else if isDivergence(first[id]) {
+			x.Advice = "stop no other node; " + adviceOnDivergence
 		} else if d := f.ownDamage(id); d != nil {
 			x.Advice = AdviseOnDamage(d.Obstacle)
 		}
 		all = append(all, x)
 	}
 	return all
+}
+
+func isDivergence(cause string) bool {
+	return strings.HasSuffix(cause, "its history differs from its leader's")
 }
 
 func impossibleMessages(f *Facts) (all []ops.Finding) {

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/restore"
@@ -295,6 +296,77 @@ func TestAdviceAfterAStartFromImagesHealsAndKeepsTheNewerData(t *testing.T) {
 				c.incrementCounters(rounds + 1)
 			})
 		})
+	}
+}
+
+// Node 0 returns when the others have changed owners again, and truncated their logs.
+func TestSnapshotReplacesOnlyDataThatTheSenderHas(t *testing.T) {
+	slowtest.Only(t)
+	const newest = 4
+	for name, fromImages := range map[string]bool{"diverged": true, "behind": false} {
+		t.Run(name, func(t *testing.T) {
+			withTimedCluster(t, 3, "slow", func(t *testing.T, c *Cluster) {
+				id := c.Node(0).ID().String()
+				images := []*vfs.MemFS{c.members[1].disk.CrashClone(vfs.CrashCloneCfg{}),
+					c.members[2].disk.CrashClone(vfs.CrashCloneCfg{})}
+				for i := range newest {
+					c.incrementCounters(i + 1)
+				}
+				time.Sleep(10 * time.Second)
+				c.Stop(0)
+
+				count := newest
+				for round := range 3 {
+					for i, image := range images {
+						c.Stop(i + 1)
+						if fromImages && round == 0 {
+							c.members[i+1].disk = image
+							count = 0
+						}
+					}
+					c.Restart(1, 2)
+					c.client.Close()
+					c.client = c.dial()
+					for range 2 * newest {
+						count++
+						c.incrementCounters(count)
+					}
+				}
+				c.overflowLog(c.ring().ShardOf("Counter", "0"))
+				c.SlowLinks(0, 50*time.Millisecond)
+				c.run(c.members[0])
+
+				if fromImages {
+					c.awaitDiagnosis(1, "node "+id+".*history differs.*run verify")
+					time.Sleep(time.Minute)
+					c.Stop(0)
+					c.restoreSurvivor(t, 0).incrementCounters(newest + 1)
+					c.Add()
+					c.removeMember(1, id)
+					c.members[0].left = true
+				}
+				c.awaitDiagnosis(1, "ok: true")
+				c.Settle()
+				c.Kill(1)
+				c.incrementCounters(count + 1)
+			})
+		})
+	}
+}
+
+// overflowLog writes to a shard until its log has lost all earlier entries.
+func (c *Cluster) overflowLog(s ring.ShardID) {
+	key := 0
+	for c.ring().ShardOf("Noise", fmt.Sprint(key)) != s {
+		key++
+	}
+
+	ref := c.client.Object("Noise", fmt.Sprint(key))
+	for range 20 {
+		if err := ref.Call(c.t.Context(), "Fill", nil, nil); err != nil {
+			c.t.Fatal(err)
+		}
+		time.Sleep(time.Second)
 	}
 }
 

@@ -243,6 +243,12 @@ func (d *Driver) received(from ring.NodeID, g ring.GroupID, in *incoming) {
 		d.abort(in.in)
 		return
 	}
+	if hasDiverged(m.g.Fence(), in.msg) {
+		m.halt(errDiverged)
+		d.abort(in.in)
+		return
+	}
+
 	m.install, m.installIndex = in.in, in.msg.GetSnapshot().GetMetadata().GetIndex()
 	m.receive(from, func() { m.g.Step(d.now(), in.msg) })
 }

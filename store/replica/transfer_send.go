@@ -141,6 +141,7 @@ func (s *SnapshotSource) Next() ([]byte, error) {
 			return nil, s.restIfUnreadable(err)
 		}
 		s.announceSize()
+		s.announceTenures()
 		return proto.MarshalOptions{}.MarshalAppend(append(b, chunkBegin), s.msg)
 	}
 	if len(s.unsent) == 0 {
