@@ -35,14 +35,14 @@ func newResume(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "resume URL [DIR]", Args: shell.Between(1, 2),
 		Short: "Restart the alarms in the old home",
 		Long: `Undo "move pause", to give up a move. Overdue alarms fire at once. Do not run it
-once the Worker is live in the cluster, or alarms fire in both homes. It refuses
-a DIR that "move finish" has marked.
+once the Worker is live in the cluster, or alarms fire in both homes. So it needs
+--force after "move finish", and without the move's DIR, which records that.
 
 ` + pauseHelp,
 		Example: "  " + a.Name + " move resume https://shop.example.workers.dev data"}
 	p := &pauser{action: oldhome.Resume}
 	p.attach(a, c)
-	c.Flags().BoolVar(&p.force, "force", false, `resume even after "move finish"`)
+	c.Flags().BoolVar(&p.force, "force", false, `resume without DIR, or after "move finish"`)
 	return c
 }
 
@@ -64,6 +64,12 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 				adviceUpdate)
 		}
 
+		if p.action == oldhome.Resume && !p.force {
+			if err := checkUnfinished(args[1:]); err != nil {
+				return fmt.Errorf("cannot resume: %w", err)
+			}
+		}
+
 		path := args[len(args)-1]
 		if len(args) == 1 {
 			if path, err = os.MkdirTemp("", ".ringfence-*"); err != nil {
@@ -75,11 +81,6 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 			return err
 		}
 		defer func() { err = cmp.Or(err, d.dir.Close()) }()
-		if p.action == oldhome.Resume && !p.force {
-			if err := checkUnfinished(d.dir); err != nil {
-				return fmt.Errorf("cannot resume: %w", err)
-			}
-		}
 
 		d.report = newReport(a, choose(p.action == oldhome.Pause, "pausing", "resuming"))
 		p.finder = newFinder(d)
@@ -95,7 +96,19 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 
 // checkUnfinished fails if a cluster has taken over the alarms of a download. The old home still
 // has them, so it would repeat all that the cluster has done since.
-func checkUnfinished(dir *movedir.Dir) error {
+// Only the move's directory knows that, so a missing or mistyped one fails too.
+func checkUnfinished(paths []string) (err error) {
+	if len(paths) == 0 || !movedir.Exists(paths[0]) {
+		return errors.New("only the directory of the move tells whether it has finished, and alarms " +
+			"would fire in both homes; give it after the URL, or pass --force if no cluster runs " +
+			"the Worker")
+	}
+	dir, err := movedir.Open(paths[0])
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(err, dir.Close()) }()
+
 	for target, err := range dir.Targets().All() {
 		if err != nil {
 			return err

@@ -65,13 +65,19 @@ func Create(path string) (*Dir, error) {
 	return Open(path)
 }
 
+// Exists is false if Create has made no directory at path.
+func Exists(path string) bool {
+	_, err := os.Stat(filepath.Join(path, indexFile))
+	return !errors.Is(err, fs.ErrNotExist)
+}
+
 // Open opens a directory that Create has made.
 func Open(path string) (*Dir, error) {
 	file, err := filepath.Abs(filepath.Join(path, indexFile)) // or SQLite might take it for a URI
 	if err != nil {
 		return nil, err
 	}
-	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
+	if !Exists(path) {
 		return nil, fmt.Errorf("%s has no download; run `move download` first", path)
 	}
 

@@ -227,5 +227,9 @@ func TestResumeRefusesAFinishedMove(t *testing.T) {
 
 	m.does("move", "finish", "data")
 	m.alarms(1, "resume", "data").says("both homes", "--force")
+	m.alarms(1, "resume").says("both homes", "--force")
+	for range 2 { // the first attempt must not create it
+		m.alarms(1, "resume", "mistyped").says("both homes", "--force")
+	}
 	m.alarms(0, "resume", "data", "--force").says("1 object")
 }

@@ -181,7 +181,7 @@ func TestPauseKeepsEveryAlarmForResume(t *testing.T) {
 	c.alarms(0, "pause", "data", "--new").says("of 1 object;")
 	c.download(0, "--again")
 
-	c.alarms(0, "resume").says("12 objects")
+	c.alarms(0, "resume", "--force").says("12 objects")
 	c.alarms(0, "resume", "data")
 	for b := range boundClasses {
 		c.old.answers("false", "name", b, "restless", "isParked")
@@ -196,7 +196,7 @@ func TestPauseNamesWhatTheOldHomeLacks(t *testing.T) {
 	m := startMove(t, startOnDev, 1) // with the class line of 0.5.0
 	m.fillEach()
 	m.alarms(1, "pause").says("Box: its alarms cannot be paused", `this\.env, this\)`)
-	m.alarms(0, "resume")
+	m.alarms(0, "resume", "--force")
 
 	m.intercept.Store(new(func(w http.ResponseWriter, r *http.Request) bool {
 		isGreeting := r.ContentLength == int64(len(`{"op":"hello"}`))
