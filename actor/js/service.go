@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
@@ -214,17 +215,18 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 			err = rt.viewVersion(u.target).describeError(err)
 		}
 		if !e.RPC && (err == nil || failed) { // a method's exception may be an ordinary result
-			u.noteResponse(status, err)
+			u.noteResponse(e.Path, status, err)
 		}
 		end(ctx, status, err)
 	}
 }
 
-func (u *serviceUse) noteResponse(status int, err error) {
+func (u *serviceUse) noteResponse(path string, status int, err error) {
 	rt := u.caller.iso.rt
 	var failure string
 	if err != nil {
-		failure = err.Error() // an exception is redacted when it is thrown
+		// Secrets are hidden when an exception is thrown. Readers see doctor's findings too.
+		failure = tail.FindPathTokens(path).Hide(err.Error())
 	}
 	rt.traffic.NoteResponse(u.target, time.Now(), status, failure)
 }

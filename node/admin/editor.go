@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/editor"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
@@ -64,7 +65,7 @@ func (a *Admin) editorOperations() []editorOperation {
 		v = hideSecrets(a, v) // a path may be older than the secret in it
 		if isReader(ctx) {
 			for i, r := range v.Requests {
-				v.Requests[i].Path = hidePathTokens(r.Path)
+				v.Requests[i].Path = tail.HidePathTokens(r.Path)
 			}
 		}
 		return v, nil

@@ -71,7 +71,12 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 		func(g tail.ErrorGroup) bool { return !scope.Has(g.Worker) })
 	if isReader(ctx) {
 		for i, g := range out.Groups {
-			out.Groups[i].Latest = withoutPathTokens(g.Latest)
+			if shown := g.Latest.WithoutPathTokens(); shown != g.Latest {
+				tokens := tail.FindPathTokens(g.Latest.Key)
+				out.Groups[i].Message = tokens.Hide(g.Message)
+				out.Groups[i].Stack = tokens.Hide(g.Stack)
+				out.Groups[i].Latest = shown
+			}
 		}
 		search := tail.Filter{Search: f.Search} // or it would find a token letter by letter
 		out.Groups = slices.DeleteFunc(out.Groups,

@@ -53,7 +53,8 @@ func (a *Admin) answerFailing(ctx context.Context, body []byte) ([]byte, error) 
 	for i, o := range out.Objects {
 		if o.OfWorker && isReader(ctx) {
 			worker, path, _ := strings.Cut(o.Object, "/")
-			out.Objects[i].Object = worker + "/" + hidePathTokens(path)
+			out.Objects[i].Object = worker + "/" + tail.HidePathTokens(path)
+			out.Objects[i].Gravest.Error = tail.FindPathTokens(path).Hide(o.Gravest.Error)
 		}
 	}
 	slices.Sort(out.Silent)
@@ -74,7 +75,7 @@ func (a *Admin) answerFailingHere(ctx context.Context, body []byte) ([]byte, err
 		if id, err := actor.ParseID(r.Class + "/" + r.Key); err == nil {
 			out.Objects = append(out.Objects,
 				ops.FailingObject{Object: id.String(), Errors: 1, Gravest: failureOf(r),
-					OfWorker: isOfWorker(r)})
+					OfWorker: r.IsOfWorker()})
 		}
 	}
 	return encodeJSON(gravestFirst(out))

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // HasData reports whether an object has stored anything. Without a key, any object counts.
@@ -35,6 +36,8 @@ func checkRight(ctx context.Context, name string, right access.Right) error {
 	return nil
 }
 
+func isReader(ctx context.Context) bool { return access.FindPeer(ctx).Role == tcp.RoleReader }
+
 // limitTail reads records for the sender, which may be a deployer or a reader.
 func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 	read func(*tail.Question) (*tail.Answer, error)) (*tail.Answer, error) {
@@ -43,6 +46,7 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 		return nil, err
 	}
 	q.Filter.Objects = objects
+	q.Filter.HidesTokens = q.Filter.HidesTokens || isReader(ctx)
 	answer, err := read(&q)
 	if err == nil && shows != nil { // a node adds the classes of the Workers to the filter
 		answer.Records = slices.DeleteFunc(slices.Clone(answer.Records),
@@ -51,9 +55,9 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 	if err == nil && isReader(ctx) {
 		answer.Records = slices.Clone(answer.Records)
 		for i, r := range answer.Records {
-			answer.Records[i] = withoutPathTokens(r)
+			answer.Records[i] = r.WithoutPathTokens()
 		}
-		// The filter must match what the reader sees, or it would find a token letter by letter.
+		// A node of 0.5.0 has matched the whole path.
 		search := tail.Filter{Search: q.Filter.Search, Prefix: q.Filter.Prefix}
 		answer.Records = slices.DeleteFunc(answer.Records,
 			func(r *tail.Record) bool { return !search.Match(r) })

@@ -111,10 +111,16 @@ type Filter struct {
 	Outcome string   `json:"outcome,omitempty"`
 	Search  string   `json:"search,omitempty"` // in names, errors and logs, in any case
 	Trace   string   `json:"trace_id,omitempty"`
+	// HidesTokens makes the filter see records without the tokens of their paths. Otherwise the
+	// counters of an Answer would reveal one letter by letter. Nodes up to 0.5.0 ignore it.
+	HidesTokens bool `json:"hides_tokens,omitempty"`
 }
 
 // Match reports whether the filter selects r.
 func (f *Filter) Match(r *Record) bool {
+	if f.HidesTokens && (f.Prefix != "" || f.Search != "") {
+		r = r.WithoutPathTokens()
+	}
 	return f.selects(r.Class, r.Key, r.Method) && (f.Outcome == "" || f.Outcome == r.Outcome) &&
 		(f.Trace == "" || f.Trace == r.Trace) &&
 		(f.Search == "" || r.contains(strings.ToLower(f.Search)))

@@ -32,7 +32,7 @@ export class Job extends WorkflowEntrypoint {
 }
 export default {
   async fetch(request, env) {
-    if (request.url.includes("reset")) throw new Error("no mail")
+    if (request.url.includes("reset")) throw new Error("no mail for " + request.url)
     await env.OWN.getByName("a").fill()
     await env.JOB.create({ id: "one" }).catch(() => {})
     return new Response("ok")
@@ -107,6 +107,7 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	want(deployer, "evict", `{"object": "shops/a"}`, 403, "", "blog")
 	want(reader, "failing", "{}", 200, "shop/reset/[hidden]", resetToken)
 	want(reader, "errors", "{}", 200, "reset/[hidden]", resetToken)
+	want(reader, "checkup", "{}", 200, "", resetToken)
 	want(deployer, "errors", "{}", 200, resetToken, "blog")
 
 	eve := strings.TrimSpace(admin.does("token", "create", "eve", "--role", "admin").out)
@@ -136,7 +137,7 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	start(t, bob.project, "tail", "shop", "--since", "1h").find(`reset/\[hidden\]`)
 	for _, flag := range []string{"--prefix", "--search"} {
 		past := []string{"tail", "shop", "--since", "1h", "--no-follow", flag}
-		bob.does(append(past, "reset/")...).says(`\[hidden\]`)
+		bob.does(append(past, "reset/")...).says(`\[hidden\]`).lacks(resetToken)
 		bob.does(append(past, "reset/"+resetToken[:4])...).lacks(`\[hidden\]`)
 	}
 	admin.does("runs", "restart", "shopjob/one", "--yes")

@@ -209,11 +209,12 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	t.report(ctx, status, err)
 }
 
+// errorText is for doctor, whose findings readers see too.
 func (t *trace) errorText(err error) string {
 	if err == nil {
 		return ""
 	}
-	return t.h.Secrets.Text(t.worker, err.Error())
+	return tail.FindPathTokens(t.path).Hide(t.h.Secrets.Text(t.worker, err.Error()))
 }
 
 // Visit implements traffic.Visitor.
