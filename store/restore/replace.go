@@ -75,6 +75,15 @@ func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point tim
 	}
 
 	st, err := backup.FindStanding(search, r.Bucket, source, point, time.Time{})
+	if st.Newer == "" && st.Branch != "" && !isChosen {
+		// After an error, the note on the branch remains.
+		if id, _ := backup.FindEndedRecovery(ctx, r.Bucket, source); id != "" {
+			return fmt.Errorf("cannot finish the standby in %s: cluster %s has taken writes while "+
+				"cluster %v was down, which has returned without them; give --cluster %[2]s for "+
+				"those writes, or --cluster %[3]v for the ones since", r.Data, id, source)
+		}
+	}
+
 	switch {
 	case st.Newer != "" && !isChosen:
 		return fmt.Errorf("cannot finish the standby in %s: %s; give --cluster %s for the newer data, "+

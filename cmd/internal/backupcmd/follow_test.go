@@ -1,5 +1,3 @@
-//go:build slow
-
 package backupcmd
 
 import (
@@ -187,6 +185,35 @@ func TestRestoreTestLeavesAStandbyAlone(t *testing.T) {
 				Cluster: test.ID.String(), DryRun: true}
 			if _, err := restore.Run(f.t.Context(), cfg); err != nil {
 				f.t.Errorf("cannot follow the note: %v", err)
+			}
+		})
+	}
+}
+
+func TestTakeoverAsksAfterTheFirstSiteHasOutlivedItsRecovery(t *testing.T) {
+	for _, c := range []struct{ isHeld, writes, isWanted bool }{
+		{writes: true}, {writes: true, isWanted: true}, {writes: true, isHeld: true}, {},
+	} {
+		withStandby(t, func(f *followed) {
+			f.idle(3, f.first)
+			recovery := f.restoreFirst(backup.Origin{Millis: 1}, c.isHeld)
+			var recovered string
+			if c.writes {
+				recovered = order(recovery)
+			}
+			time.Sleep(2 * time.Minute)
+			f.first.ChangeWriter()
+			last := order(f.first)
+
+			if c.isHeld || !c.writes {
+				f.wantTakeover("", last)
+				return
+			}
+			f.wantTakeover("", "give --cluster "+recovery.ID.String())
+			if c.isWanted {
+				f.wantTakeover(recovery.ID.String(), recovered)
+			} else {
+				f.wantTakeover(f.first.ID.String(), last)
 			}
 		})
 	}

@@ -113,8 +113,8 @@ func Judge(all []Cluster, id string, silence time.Duration) Verdict {
 }
 
 // LastBranch returns the latest cluster that was restored from one, and has stopped before it. That
-// is usually an ended test, so it refuses nothing. But a recovery after which the old site has
-// returned looks the same, and its writes must not be left behind without a word.
+// is usually an ended test, so it refuses nothing. But it may be a recovery after which the old
+// site has returned, and its writes must not be left behind without a word.
 func LastBranch(others []Cluster, own Cluster) (last Cluster) {
 	for _, c := range others {
 		if c.Source == own.ID && !c.Written.After(own.Written) && c.Written.After(last.Written) {
