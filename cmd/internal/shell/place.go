@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/contexts"
+	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // Place has the flags with which a command on data chooses between `dev` and a cluster.
@@ -89,5 +90,6 @@ func (f *ClientFlags) checkAmbiguous(c *cobra.Command, p Place) error {
 
 // isInteractive also holds for a command at either end of a typed pipeline.
 func isInteractive() bool {
-	return IsTerminal(os.Stderr) && (IsTerminal(os.Stdin) || IsTerminal(os.Stdout))
+	return IsTerminal(os.Stderr) && (IsTerminal(os.Stdin) || IsTerminal(os.Stdout)) &&
+		!system.IsInScript()
 }

@@ -4,8 +4,10 @@ package workerstest
 
 import (
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
@@ -44,6 +46,34 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 	typed("deployments", 0, "shop")
 	script.does(strings.Fields(call)...).says("Using the context", "remote")
 	script.does("objects", "Cart").says("Using the context")
+
+	// "$@" is the command. A further one after it keeps a shell from replacing itself.
+	save(t, c.project, files{"plain.sh": `"$@"; exit`, "nested.sh": `a=$(timeout 60 "$@"); exit`,
+		"prompt.sh": `bash --norc -ic '"$@"; exit' - "$@"; exit`})
+	for line, want := range map[string]int{
+		`sh plain.sh "$@"; exit`:               0,
+		`exec bash -eo pipefail plain.sh "$@"`: 0,
+		`set -m; bash nested.sh "$@"; exit`:    0,
+
+		`exec "$@"`:             shell.ExitUsage,
+		`"$@"; exit`:            shell.ExitUsage,
+		`timeout 60 "$@"; exit`: shell.ExitUsage,
+		`set -m; "$@"; exit`:    shell.ExitUsage,
+		`set -m; sh -c '"$@"; exit' - "$@"; exit`: shell.ExitUsage,
+		`sh prompt.sh "$@"`:                       shell.ExitUsage,
+	} {
+		_, fresh := openTerminal(t)
+		p := program(t, c.project, strings.Fields(call)...)
+		p.Args = append([]string{"sh", "-c", line, "sh", p.Path}, p.Args[1:]...)
+		p.Path = "/bin/sh"
+		p.Env = append(p.Env, local.ParentEnv+"=") // the shell is its parent
+		p.Stdin, p.Stderr = fresh, fresh
+		p.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
+		if err := p.Run(); p.ProcessState.ExitCode() != want {
+			t.Errorf("%s: got %v, want the code %d", line, err, want)
+		}
+		fresh.Close()
+	}
 
 	dev.Kill(t)
 	typed(call, 0, "remote")
