@@ -340,7 +340,11 @@ func TestSnapshotReplacesOnlyDataThatTheSenderHas(t *testing.T) {
 					c.awaitDiagnosis(1, "node "+id+".*history differs.*run verify")
 					time.Sleep(time.Minute)
 					c.Stop(0)
-					c.restoreSurvivor(t, 0).incrementCounters(newest + 1)
+					// Without an idempotency key, which the other history would answer alike.
+					saved := c.restoreSurvivor(t, 0).Client().Object("Counter", "0")
+					if n, err := actor.Call[int](t.Context(), saved, "Increment", 0); n != newest {
+						t.Fatalf("the node has kept %d, want %d: %v", n, newest, err)
+					}
 					c.Add()
 					c.removeMember(1, id)
 					c.members[0].left = true

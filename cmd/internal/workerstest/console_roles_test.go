@@ -49,8 +49,10 @@ func startTeam(t *testing.T) (admin, ci *cluster, deployer, reader string) {
 		save(t, dir, files{"w.js": strings.ReplaceAll(teamCode, "NAME", name)})
 		admin.does("deploy", dir)
 		admin.answers(name+".test", "/", "ok")
-		_, _, err := fetch(admin.All[0], name+".test", "/reset/"+resetToken)
-		check(t, err)
+		for _, n := range admin.All {
+			_, _, err := fetch(n, name+".test", "/reset/"+resetToken)
+			check(t, err)
+		}
 	}
 
 	admin.awaitOutput(true, "failed", "runs", "shopjob")
@@ -107,7 +109,7 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	want(deployer, "evict", `{"object": "shops/a"}`, 403, "", "blog")
 	want(reader, "failing", "{}", 200, "shop/reset/[hidden]", resetToken)
 	want(reader, "errors", "{}", 200, "reset/[hidden]", resetToken)
-	want(reader, "checkup", "{}", 200, "", resetToken)
+	want(reader, "checkup", "{}", 200, "reset/[hidden]", resetToken)
 	want(deployer, "errors", "{}", 200, resetToken, "blog")
 
 	eve := strings.TrimSpace(admin.does("token", "create", "eve", "--role", "admin").out)

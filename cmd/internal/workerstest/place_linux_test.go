@@ -69,7 +69,8 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 		p.Env = append(p.Env, local.ParentEnv+"=") // the shell is its parent
 		p.Stdin, p.Stderr = fresh, fresh
 		p.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Setctty: true}
-		if err := p.Run(); p.ProcessState.ExitCode() != want {
+		err := p.Run()
+		if p.ProcessState.ExitCode() != want {
 			t.Errorf("%s: got %v, want the code %d", line, err, want)
 		}
 		fresh.Close()
