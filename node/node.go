@@ -314,6 +314,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
 	}
+	n.workers.SetObjects(n.admin)
 	n.loadErrors()
 	var relay func(uint64, *host.Call) bool
 	if n.overlay != nil {

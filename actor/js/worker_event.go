@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
@@ -125,7 +126,8 @@ func (r *request) callTrigger(ctx context.Context, e *program.Event) (err error)
 		r.in.iso.rt.budget.Add(budget.Calls, size)
 		defer r.in.iso.rt.budget.Add(budget.Calls, -size)
 		b := e.Backlog
-		_, err = r.call(ctx, "queue", e.Name, messages, b.Count, float64(b.Bytes), float64(b.Oldest))
+		name := binding.QueueName(r.in.iso.version.External, e.Name)
+		_, err = r.call(ctx, "queue", name, messages, b.Count, float64(b.Bytes), float64(b.Oldest))
 	}
 	if err == errEventTime {
 		r.in.end(err)

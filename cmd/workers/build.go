@@ -2,6 +2,7 @@ package workers
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -26,7 +27,17 @@ func init() {
 type linked struct{}
 
 func readProject(which hook.Project) (*wrangler.Project, error) {
-	return wrangler.Read(makeReadOptions(which))
+	return readWith(makeReadOptions(which), which)
+}
+
+func readWith(o wrangler.Options, which hook.Project) (*wrangler.Project, error) {
+	if which.Preview == "" {
+		return wrangler.Read(o)
+	}
+
+	entry := makeReadOptions(*cmp.Or(which.Entry, &which))
+	o.Deploys, entry.Deploys = true, true // all commands must see the stores that deploy binds
+	return wrangler.ReadPreview(o, entry, which.Preview)
 }
 
 func makeReadOptions(which hook.Project) wrangler.Options {
@@ -56,7 +67,7 @@ func (linked) Build(ctx context.Context, which hook.Project,
 		Cache: last.Cache}
 	o := makeReadOptions(which)
 	o.Deploys = !which.Dev
-	p, err := wrangler.Read(o)
+	p, err := readWith(o, which)
 	if err == nil {
 		b.Outline = (*hook.Outline)(p.Outline())
 		p.Engine = chooseEngine(which, p.Name)

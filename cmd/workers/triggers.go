@@ -45,6 +45,9 @@ func (p *process) DescribeTriggers() ops.WorkersTriggers {
 	return t
 }
 
+// ForgetClass drops the metrics of a class whose objects are deleted.
+func (p *process) ForgetClass(class string) { p.workflows.Forget(class) }
+
 // listUnhandledTriggers returns a warning for each trigger whose handler the code lacks.
 func listUnhandledTriggers(all []binding.Binding, e program.Exports) (warnings []string) {
 	for _, b := range all {

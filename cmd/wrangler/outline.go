@@ -25,12 +25,13 @@ type Outline struct {
 	SourceDir string
 	// Skipped are the bindings whose ID of one repeated digit is not their key. Target has that ID.
 	Skipped []binding.Binding
+	Preview string // as in deploy.Upload
 }
 
 // Outline returns the outline of a project that was read without an error.
 func (p *Project) Outline() *Outline {
 	return &Outline{p.Name, p.upload.Bindings, p.upload.External, p.auxiliary, p.databases,
-		p.classes(), p.account, p.sourceDir(), p.Skipped}
+		p.classes(), p.account, p.sourceDir(), p.Skipped, p.upload.Preview}
 }
 
 // classes returns those that the migrations leave, that exports declares, or that a binding names.

@@ -169,6 +169,7 @@ var Requests = map[string]Right{
 	"workers.here":     Member,
 	"workers.owner":    Member,
 
+	"workers.remove":    Deploy,
 	"workers.purge":     Deploy,
 	"workers.deletions": Code,
 

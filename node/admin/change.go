@@ -109,6 +109,12 @@ func (a *Admin) answerDelete(ctx context.Context, body []byte) ([]byte, error) {
 	return a.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
 }
 
+// DeleteObject implements deploy.Objects.
+func (a *Admin) DeleteObject(ctx context.Context, q DeleteRequest) error {
+	_, err := a.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
+	return err
+}
+
 // changeFor gets the tickets on a sender's behalf. So the change is safe from this node to the
 // owner. On the way to this node, only its withdrawal protects it.
 func (a *Admin) changeFor(ctx context.Context, q ops.ChangeRequest) ([]byte, error) {

@@ -15,15 +15,22 @@ import (
 
 // HasData reports whether an object has stored anything. Without a key, any object counts.
 func (a *Admin) HasData(ctx context.Context, id actor.ID) (bool, error) {
-	body, err := encodeJSON(ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
+	page, err := a.ListObjects(ctx, ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
+	return err == nil && len(page.Objects) > 0 && (id.Key == "" || page.Objects[0].Key == id.Key), err
+}
+
+// ListObjects implements deploy.Objects.
+func (a *Admin) ListObjects(ctx context.Context, q ObjectsRequest) (*Objects, error) {
+	body, err := encodeJSON(q)
 	if err == nil {
 		body, err = a.answerObjects(ctx, body)
 	}
-	var page Objects
-	if err == nil {
-		err = json.Unmarshal(body, &page)
+	if err != nil {
+		return nil, err
 	}
-	return len(page.Objects) > 0 && (id.Key == "" || page.Objects[0].Key == id.Key), err
+
+	page := new(Objects)
+	return page, json.Unmarshal(body, page)
 }
 
 // checkRight refuses a request over HTTP that the sender's role does not allow. Package frontend

@@ -262,6 +262,10 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
+	if err := d.checkPreviews(); err != nil && u.Preview != "" {
+		return err
+	}
+
 	decision, t, err := d.fit(ctx, u, o)
 	if refusal, ok := errors.AsType[*fit.ModulesError](err); ok {
 		if u, err = d.bundleForOldMembers(ctx, u, refusal); err == nil {
@@ -320,6 +324,7 @@ func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) 
 	}
 	code.Following, code.Engine, code.WorkersDev = o.Following, u.Engine, u.WorkersDev
 	code.NewModules = u.NewModules
+	code.Preview = u.Preview
 	code.KeepsAddress, code.Tag, code.Amends = o.KeepsAddress, o.Tag, o.Amends
 	d.change.Secrets = map[string]*string{}
 	for name, value := range o.MoreSecrets {

@@ -306,6 +306,7 @@ func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
 	next.updates, next.sites = findUpdates(t, old), sync.OnceValue(t.ListSites)
 	f.forgetUndeployed(old, t)
 	f.view.Store(next)
+	f.stopRemoved(old, t)
 	f.prune()
 	if old == nil {
 		close(f.first)

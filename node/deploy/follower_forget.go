@@ -3,6 +3,7 @@ package deploy
 import (
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
@@ -32,4 +33,34 @@ func isSameWorker(earlier, later *plan.Worker) bool {
 	last := earlier.History[len(earlier.History)-1].Number
 	return slices.ContainsFunc(later.History,
 		func(d plan.Deployment) bool { return d.Number == last })
+}
+
+// stopper is an engine that can end the work of a Worker whose data is deleted.
+type stopper interface {
+	StopWorker(name string)
+	ForgetClass(class string)
+}
+
+// stopRemoved comes after the switch to the table t, and before the process reports that. A preview
+// always stops, because a process that was cut off may never see the notes of its removal.
+func (f *Follower) stopRemoved(old *view, t *plan.Table) {
+	e, ok := f.engine.(stopper)
+	if !ok || old == nil {
+		return
+	}
+
+	for name, w := range old.table.Workers {
+		if t.Workers[name] != nil || !t.IsRemoving(name) && old.table.PreviewOf(name) == "" {
+			continue
+		}
+
+		e.StopWorker(name)
+		for _, v := range w.Versions {
+			for _, class := range binding.MapWorkflows(v.External) {
+				if !t.HasWorkflow(class) {
+					e.ForgetClass(class)
+				}
+			}
+		}
+	}
 }

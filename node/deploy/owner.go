@@ -58,6 +58,8 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		err = s.progress(ctx, at, q, r)
 	case requestReserve:
 		err = s.reserve(ctx, at, q)
+	case requestRemove:
+		err = s.remove(ctx, at, q, r)
 	case requestFile:
 		r.Data, r.Size, err = s.readPart(at, id, q.Part)
 	case requestPut:
@@ -70,6 +72,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 			c.Code.AllUpdated = true // an older command does not say so
 		}
 		if err = s.noteMark(ctx, q.Change); err != nil {
+			break
+		}
+		if err = s.noteEmptyStores(ctx, q.Change); err != nil {
 			break
 		}
 		if c := q.Change; c != nil {

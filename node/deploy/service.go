@@ -49,6 +49,9 @@ type Service struct {
 
 	guard       Guard // nil: nobody is limited
 	consoleHost string
+
+	objects  Objects
+	removing chan struct{} // holds a value during a requestRemove
 }
 
 // NewService returns the Service of a node. f is nil without --workers. classes are the names of
@@ -56,6 +59,7 @@ type Service struct {
 func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.reading = make(chan struct{}, 1)
+	s.removing = make(chan struct{}, 1)
 	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Windows: true,
 		Reserves: true, Format: plan.Format, Classes: classes,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
@@ -109,7 +113,7 @@ func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, e
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
 		requestPut, requestCompat, day.RequestCount, day.RequestRead, day.RequestWeek,
 		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere,
-		requestReserve, requestPurge, purge.Request} {
+		requestReserve, requestRemove, requestPurge, purge.Request} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
 		}

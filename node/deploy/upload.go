@@ -28,6 +28,8 @@ type Upload struct {
 	Missing  map[string]string // the kind of each binding that is not supported, by its name in env
 	External []binding.Binding // the bindings to targets outside the Worker
 	Local    []binding.Binding // the bindings that each process provides by itself
+	// Preview is the name from `deploy --name`. The bindings are then those of binding.Preview.
+	Preview string
 	// PrefersPrivate says that the project asks for no address. It is not part of the version.
 	PrefersPrivate bool
 	// WorkersDev says whether the project asks for its own host. It is not part of the version.

@@ -25,6 +25,7 @@ const (
 	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
 	requestReserve  = "workers.reserve"  // Worker, Reserve; it needs ring.Format060
 	requestPurge    = "workers.purge"    // Worker → Unheard; it needs ring.Format060
+	requestRemove   = "workers.remove"   // Worker → Removal, or with Deletes → Complete; likewise
 	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
 	requestHere = "workers.here"
 )
@@ -63,6 +64,8 @@ type request struct {
 	Worker string       `json:"worker,omitempty"`
 	// Reserve is for plan.Table.Reserve. Without it, the Worker's reservations end.
 	Reserve *plan.Code `json:"reserve,omitempty"`
+	// Deletes continues a removal that a deployment has begun.
+	Deletes bool `json:"deletes,omitempty"`
 }
 
 // askOnly in place of a part only asks whether a file is complete.
@@ -105,6 +108,8 @@ type response struct {
 	Flags []string `json:"compatibility_flags,omitempty"`
 
 	Switched *switched `json:"switched,omitempty"` // unless the switch was repeated
+
+	Removal *plan.Removal `json:"removal,omitempty"`
 }
 
 // switched describes a deployment for the log.

@@ -44,3 +44,12 @@ func (p *Process) CountRuns() map[string]Counts {
 	defer p.counter.mu.Unlock()
 	return maps.Clone(p.counter.byClass)
 }
+
+// Forget drops what the process knows of a workflow whose runs are deleted.
+func (p *Process) Forget(class string) {
+	p.windows.Delete(class)
+
+	p.counter.mu.Lock()
+	defer p.counter.mu.Unlock()
+	delete(p.counter.byClass, class)
+}

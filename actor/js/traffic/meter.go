@@ -36,6 +36,7 @@ type versionKey struct{ worker, id string }
 type version struct {
 	running   bool
 	hasEvents bool
+	removed   bool      // see Forget
 	born      time.Time // slots count from here, on the monotonic clock
 	used      time.Time // when it last had an event, or was retired
 	series    [len(kinds)]series
@@ -112,10 +113,24 @@ func (m *Meter) Keep(programs []*program.Program) {
 		}
 	}
 	for _, p := range programs {
-		m.useVersion(p, now).running = true
+		v := m.useVersion(p, now)
+		if v.removed {
+			*v = version{born: now, used: now}
+		}
+		v.running = true
 	}
 	m.keepOutcomes(programs)
 	m.dropRetired(now)
+}
+
+// Forget hides the totals of a removed Worker. The entries stay until they are dropped as retired,
+// or its last events would make new ones.
+func (m *Meter) Forget(worker string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for key, v := range m.versions {
+		v.removed = v.removed || key.worker == worker
+	}
 }
 
 func (m *Meter) dropRetired(now time.Time) {
@@ -142,7 +157,7 @@ func (m *Meter) Totals() (rows []Row) {
 	defer m.mu.Unlock()
 	m.dropRetired(time.Now())
 	for key, v := range m.versions {
-		if !v.hasEvents && len(m.versions) > fewVersions {
+		if v.removed || !v.hasEvents && len(m.versions) > fewVersions {
 			continue
 		}
 		for k, kind := range kinds {

@@ -56,6 +56,10 @@ loses work close with 1012, unless the Worker has --sockets keep.
 
 Use --percent for a canary or a gradual rollout.
 
+--name deploys a preview: a Worker with its own host, objects, stores, queues and
+workflows, and without the project's routes, cron triggers and secrets. Remove it
+with "undeploy NAME --delete-data --yes".
+
 If the project's workflows have unfinished runs, the command first replays copies
 of a sample, and warns of a step that would run again or a run that would break.
 No step begins, and no request leaves. "runs check" replays all of them.
@@ -86,6 +90,7 @@ later one fails.`,
 	f.addUpdate(c)
 	f.addMessage(c)
 	f.engine.Add(c)
+	shell.AddPreviewFlag(c, &f.project, "deploy a preview with this `name`, and data of its own")
 	c.Flags().StringVar(&f.percent, "percent", "100",
 		"`percentage` of objects and requests that get the new version, 0 to 100")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
@@ -115,6 +120,9 @@ later one fails.`,
 			return err
 		case unreached != nil && !f.dryRun:
 			return unreached
+		}
+		if f.project.Preview != "" {
+			noteShared(a, parts)
 		}
 		if err := f.checkRuns(a, c, parts); err != nil {
 			return err
@@ -227,6 +235,9 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	}
 	if f.options.Routes && f.options.Hosts != nil {
 		return shell.Usagef(c, "--routes excludes --host")
+	}
+	if f.options.Routes && f.project.Preview != "" {
+		return shell.Usagef(c, "--name excludes --routes; use --host")
 	}
 	if len(args) == 1 {
 		f.project.Dir = args[0]

@@ -42,6 +42,7 @@ func buildParts(ctx context.Context, a *shell.App, f *deployFlags) ([]*part, err
 	for _, file := range entry.Outline.Auxiliary {
 		which := f.project
 		which.Config, which.Auxiliary = file, true
+		which.Entry = &f.project
 		p, err := buildPart(ctx, a, f, which)
 		if err != nil {
 			return nil, err

@@ -33,7 +33,7 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 		return !slices.ContainsFunc(p.Upload.External, binding.Binding.DeclaresWorkflow)
 	})
 	namesCluster := c.Flags().Changed("server") || c.Flags().Changed("context")
-	if len(parts) == 0 || f.dryRun && !namesCluster {
+	if len(parts) == 0 || f.project.Preview != "" || f.dryRun && !namesCluster {
 		return nil
 	}
 

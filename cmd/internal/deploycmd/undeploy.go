@@ -13,6 +13,7 @@ import (
 // NewUndeploy returns the command undeploy.
 func NewUndeploy(a *shell.App) *cobra.Command {
 	var f workerFlags
+	var deleteData, yes bool
 	c := &cobra.Command{
 		Use:   "undeploy NAME",
 		Short: "Remove a Worker with its versions and secrets",
@@ -21,13 +22,20 @@ rolled back. Its D1, KV, R2 and queue data stays. So do the runs of its
 workflows, but unfinished ones get stuck.
 
 The command fails while another Worker binds NAME, or while NAME has classes.
-Delete those with a migration first.`,
+Delete those with a migration first, or use --delete-data.
+
+--delete-data --yes also deletes its objects, its runs and the stores that were
+made for it, but no store that another Worker binds or that had data before.
+Without --yes it lists what would go. If it is interrupted, repeat it.`,
 		Example: fmt.Sprintf("  %s undeploy chat", a.Name),
 		Args:    shell.Exactly(1),
 	}
 	f.AddServers(c)
 	c.Flags().DurationVar(&f.Timeout, "timeout", shell.WorkerTime, "time limit for the command")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
+	c.Flags().BoolVar(&deleteData, "delete-data", false,
+		"also delete its objects, its runs and the stores that were made for it")
+	c.Flags().BoolVar(&yes, "yes", false, "confirm --delete-data, which otherwise only lists")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if args[0] == "" {
 			return shell.Usagef(c, "NAME is empty")
@@ -37,6 +45,9 @@ Delete those with a migration first.`,
 			return err
 		}
 		defer done()
+		if deleteData {
+			return undeployWithData(ctx, a, cl, &f, args[0], yes)
+		}
 		r, err := deploy.Undeploy(ctx, cl, args[0], f.deployment())
 		if err != nil {
 			return err

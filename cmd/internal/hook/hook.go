@@ -62,6 +62,9 @@ type Project struct {
 	Output           io.Writer
 	Auxiliary        bool
 
+	Preview string   // that of --name
+	Entry   *Project // of an auxiliary Worker in a preview
+
 	Engine program.Engine // that of --engine
 	// Deployed has the engines that the Workers keep without Engine, and the stores that their
 	// bindings keep. It may be nil.
@@ -80,6 +83,7 @@ type Outline struct {
 	Account   string
 	SourceDir string
 	Skipped   []binding.Binding
+	Preview   string
 }
 
 // Built is a project after a build.

@@ -33,3 +33,23 @@ func (f *configFlag) Set(file string) error {
 	*f = configFlag(file)
 	return nil
 }
+
+// AddPreviewFlag adds --name. An unset variable in a script must not select production, so an empty
+// name is an error.
+func AddPreviewFlag(c *cobra.Command, p *hook.Project, usage string) {
+	c.Flags().Var((*previewFlag)(&p.Preview), "name", usage)
+}
+
+type previewFlag string
+
+func (f *previewFlag) String() string { return string(*f) }
+
+func (f *previewFlag) Type() string { return "string" }
+
+func (f *previewFlag) Set(name string) error {
+	if name == "" {
+		return errors.New("the name is empty")
+	}
+	*f = previewFlag(name)
+	return nil
+}

@@ -32,6 +32,13 @@ func (t *target) newAsker(cl *client.Client) *shell.Asker {
 		Servers: t.cluster.Servers}
 }
 
+// addStoreTarget is addTarget for a command that finds its store in the Wrangler file.
+func addStoreTarget(c *cobra.Command) *target {
+	t := addTarget(c)
+	shell.AddPreviewFlag(c, &t.Project, "use the stores of the preview with this `name`")
+	return t
+}
+
 func addTarget(c *cobra.Command) *target {
 	f := target{command: c}
 	var cluster shell.ClientFlags

@@ -30,7 +30,7 @@ type kvTarget struct {
 }
 
 func addKVTarget(a *shell.App, c *cobra.Command) *kvTarget {
-	t := &kvTarget{target: addTarget(c), a: a}
+	t := &kvTarget{target: addStoreTarget(c), a: a}
 	c.Flags().StringVar(&t.binding, "binding", "", "the `name` of the namespace's binding")
 	c.Flags().StringVar(&t.id, "namespace-id", "", "the namespace's `ID`, instead of --binding")
 	t.preview = c.Flags().Bool("preview", false,
@@ -47,7 +47,7 @@ func (t *kvTarget) findNamespace() (none binding.Binding, _ error) {
 		return none, shell.Usagef(t.command, "there are no preview namespaces; dev has its own "+
 			"data, so pass --local instead of --preview")
 	}
-	if key, ok := binding.NormalizeID(t.id); ok {
+	if key, ok := binding.NormalizeID(t.id); ok && t.Project.Preview == "" {
 		return binding.Binding{Kind: binding.KV, Target: key}, nil
 	}
 	return t.findBinding(binding.KV, t.binding+t.id)

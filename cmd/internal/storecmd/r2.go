@@ -45,7 +45,7 @@ type r2Command struct {
 }
 
 func newR2BucketCommand(a *shell.App, c *cobra.Command) *r2Command {
-	return &r2Command{Command: c, a: a, target: addTarget(c)}
+	return &r2Command{Command: c, a: a, target: addStoreTarget(c)}
 }
 
 func newR2FileCommand(a *shell.App, verb, short, example string) *r2Command {
@@ -61,7 +61,8 @@ var r2BucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{1,61}[a-z0-9]$`)
 func (c *r2Command) useBucket(name, action string, use func(context.Context) error) error {
 	b, err := c.target.findBinding(binding.R2, name)
 	if err != nil {
-		if c.Flags().Changed("config") || c.Flags().Changed("env") || !r2BucketName.MatchString(name) {
+		if c.Flags().Changed("config") || c.Flags().Changed("env") || c.Flags().Changed("name") ||
+			!r2BucketName.MatchString(name) {
 			return err
 		}
 		b.Target = name // as with Wrangler, a bucket's own name needs no project

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -37,12 +38,15 @@ func findBindingIn(outline *hook.Outline, kind binding.Kind, name string) (bindi
 			names, keys = append(names, b.Name), append(keys, b.Target)
 		}
 	}
+	previewKey := binding.Preview(outline.Preview).Key(name)
 	remedy := "use " + strings.Join(names, " or ")
 	switch i := slices.Index(names, name); {
 	case i >= 0:
 		return all[i], nil
 	case slices.Contains(keys, name):
 		return all[slices.Index(keys, name)], nil
+	case outline.Preview != "" && slices.Contains(keys, previewKey):
+		return all[slices.Index(keys, previewKey)], nil
 	case len(names) == 0:
 		remedy = "add it to the Wrangler file, or check --config and --env"
 	}
@@ -71,7 +75,21 @@ func (t *target) findDeployedKey(ctx context.Context, cl *client.Client,
 
 	t.warnOfSkipped(ctx, cl, outline, b.Name)
 	b, err = findBindingIn(outline, b.Kind, b.Name)
-	return b.Target, err
+	if err != nil {
+		return "", err
+	}
+	return b.Target, t.checkPreviewBinds(b)
+}
+
+// checkPreviewBinds refuses a store that the preview of --name does not have yet. Nothing would
+// ever delete that of a mistyped name.
+func (t *target) checkPreviewBinds(b binding.Binding) error {
+	isSame := func(o plan.BoundStore) bool { return o.Target == b.Target }
+	if t.Project.Preview == "" || slices.ContainsFunc(t.Project.Deployed.ListBound(b.Kind), isSame) {
+		return nil
+	}
+	return fmt.Errorf("cannot use the binding %s: no preview %s has it; first run deploy --name %[2]s",
+		b.Name, t.Project.Preview)
 }
 
 // warnOfSkipped warns if the placeholder of the named binding is the key of a store with data.
@@ -104,13 +122,16 @@ func findDatabaseIn(outline *hook.Outline, name string) (binding.Database, error
 			return db, nil
 		}
 	}
-	_, err := findBindingIn(outline, binding.D1, name)
+	b, err := findBindingIn(outline, binding.D1, name)
+	if err == nil && b.Name != name { // the key that a preview replaces
+		return findDatabaseIn(outline, b.Name)
+	}
 	return binding.Database{}, err
 }
 
 // addDatabaseTarget is addTarget for a command that calls dialDatabase.
 func addDatabaseTarget(c *cobra.Command) *target {
-	t := addTarget(c)
+	t := addStoreTarget(c)
 	c.Flags().BoolVarP(&t.yes, "yes", "y", false,
 		"use the database even if another Worker binds it under another database_name")
 	return t
@@ -150,6 +171,9 @@ func (t *target) findDeployedDatabase(ctx context.Context, cl *client.Client,
 	}
 
 	t.warnOfSkipped(ctx, cl, outline, b.Name)
+	if err := t.checkPreviewBinds(b); err != nil {
+		return none, err
+	}
 	if err := deploy.CheckDatabaseID(t.Project.Deployed, outline.Worker, b); err != nil {
 		return none, fmt.Errorf("cannot use the database: %w", err)
 	}

@@ -23,6 +23,9 @@ func ListWarnings(ctx context.Context, cl *client.Client, o *hook.Outline) (all 
 	if _, isLogin := cl.DescribeToken(); isLogin { // without the flag, the command reaches dev
 		place = " --remote"
 	}
+	if o.Preview != "" {
+		place += " --name " + o.Preview
+	}
 	for _, db := range o.Databases {
 		switch m, err := findMigrations(ctx, cl, db); {
 		case errors.Is(err, errNoMigrations):

@@ -49,6 +49,8 @@ type Change struct {
 	Value   string `json:"value"`
 	// Secrets are those that KindBulkSecrets or KindDeploy changes. A nil value deletes one.
 	Secrets map[string]*string `json:"secrets,omitempty"`
+	// DeletesData makes KindUndeploy begin a Removal. It needs ring.Format060.
+	DeletesData bool `json:"deletes_data,omitempty"`
 
 	// The table's owner sets these.
 	At   int64  `json:"-"`
@@ -60,6 +62,8 @@ type Change struct {
 	// ConsoleHost is the name that no Worker may claim, or "".
 	ConsoleHost string   `json:"-"`
 	Capacity    Capacity `json:"-"`
+	// EmptyStores are those of Table.NewStores that have no data.
+	EmptyStores []string `json:"-"`
 
 	offline bool // see Rehearse
 }
@@ -89,6 +93,8 @@ type Code struct {
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
 	// WorkersDev decides on the Worker's own host. 0.4.0 ignores it.
 	WorkersDev WorkersDev `json:"workers_dev,omitempty"`
+	// Preview is the name from `deploy --name`. It needs ring.Format060.
+	Preview string `json:"preview,omitempty"`
 
 	// Routes are those of the Wrangler file, for ParseRoute. Without any, the address stays.
 	Routes []string `json:"routes,omitempty"`
@@ -160,6 +166,9 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	if d.dev {
 		d.Keep = c.Code.Keep
 	}
+	if err := d.checkRemovals(); err != nil {
+		return nil, err
+	}
 	var err error
 	switch c.Kind {
 	case KindDeploy:
@@ -191,7 +200,9 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	}
 	d.rememberHosts()
 	d.warnOfRemovedTriggers()
-	d.warnOfRemovedWorkflows()
+	if !c.DeletesData {
+		d.warnOfRemovedWorkflows()
+	}
 	d.warnOfLostOrder()
 	entry := Deployment{Number: t.Head.Number + 1, Kind: c.Kind, Secret: c.Secret, By: c.By,
 		At: c.At, Message: c.Message, Split: w.Split}
@@ -213,7 +224,8 @@ func isBadSecretName(name string) bool {
 func (c *Change) Check() error {
 	secret := c.Kind == KindPutSecret || c.Kind == KindDeleteSecret
 	switch {
-	case c.ID == "" || len(c.ID) > 64 || (c.Code != nil) != (c.Kind == KindDeploy):
+	case c.ID == "" || len(c.ID) > 64 || (c.Code != nil) != (c.Kind == KindDeploy),
+		c.DeletesData && c.Kind != KindUndeploy:
 		return errors.New("the request is incomplete")
 	case !isName(c.Worker):
 		return CheckName(c.Worker)
@@ -263,6 +275,10 @@ func (d *draft) warn(format string, args ...any) {
 }
 
 func (d *draft) deploy(code *Code) error {
+	if err := d.markPreview(code); err != nil {
+		return err
+	}
+
 	w := d.Worker
 	v := Version{ID: VersionOf(code.Manifest), Manifest: code.Manifest, By: d.c.By, At: d.c.At,
 		Message: d.c.Message, Tag: code.Tag, Required: code.Required, VarBytes: code.VarBytes}
@@ -314,7 +330,7 @@ func (d *draft) deploy(code *Code) error {
 		w.Split.Next, w.Split.Percent = v.ID, code.Percent
 	}
 	w.keep(v)
-	return cmp.Or(d.storeEngine(code, v.ID), d.checkTargets(&v))
+	return cmp.Or(d.storeEngine(code, v.ID), d.checkTargets(&v), d.noteMadeStores(code))
 }
 
 func (w *Worker) sendAllTo(version string) {

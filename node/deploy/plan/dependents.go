@@ -71,25 +71,24 @@ func listClasses(v *Version) []string { return slices.Sorted(maps.Values(v.Class
 
 // undeploy leaves the Worker without versions and secrets, so that Switch removes it.
 func (d *draft) undeploy() error {
+	if d.c.DeletesData {
+		return d.beginRemoval()
+	}
+
 	w := d.Worker
 	if d.table.Workers[w.Name] == nil {
 		return errNotDeployed
 	}
-	var errs []error
-	if v := w.stable(); v != nil {
-		for _, b := range d.listDependents() {
-			errs = append(errs, fmt.Errorf("%v names it; first deploy %s without that binding", b,
-				b.worker))
-		}
-		if len(v.Classes) > 0 {
-			errs = append(errs, fmt.Errorf("it has classes (%s); first deploy it with a migration "+
-				"that deletes them", strings.Join(listClasses(v), ", ")))
-		}
+	errs := []error{d.table.checkUnbound(w.Name, nil)}
+	if v := w.stable(); v != nil && len(v.Classes) > 0 {
+		errs = append(errs, fmt.Errorf("it has classes (%s); first deploy it with a migration "+
+			"that deletes them", strings.Join(listClasses(v), ", ")))
 	}
 	if len(d.Names.live(w.Name)) == 0 {
 		delete(d.Names.Tags, w.Name) // or a new Worker of this name would skip its migrations
 		d.Names.deleteSettings(w.Name)
 	}
 	*w = Worker{Name: w.Name}
+	d.forgetLeftStores()
 	return errors.Join(errs...)
 }

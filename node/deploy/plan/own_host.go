@@ -131,6 +131,8 @@ func (d *draft) warnOfRival(c *claim) {
 func (d *draft) setAddress(code *Code) error {
 	w := d.Worker
 	switch isEditor := d.c.Over != nil && code.Hosts == nil; {
+	case d.preview() != "":
+		return d.setPreviewAddress(code)
 	case code.KeepsAddress && w.Split.Stable == "":
 		w.Private, w.Unplaced, w.FollowsFile = true, true, true
 		// Wrangler asks for the host later, but prints only the warnings of its upload.

@@ -102,6 +102,10 @@ func (t *Table) setTags(tags map[string]string) {
 
 // createClass returns the name and the entry of a new class. It uses up the class's reservation.
 func (m *migrator) createClass(class string) (string, Class) {
+	if m.preview() != "" {
+		return m.uniqueClass(class)
+	}
+
 	worker := m.Worker.Name
 	reserved := m.Names.Reservations()
 	if name := m.Names.reservedName(worker, class); name != "" {

@@ -183,6 +183,7 @@ func (d *draft) checkReach(v *Version, before *Worker) error {
 			case claim == Foreign:
 				return fmt.Errorf("%s reaches %s, which another Worker uses; %w", b.Describe(),
 					store, ErrScope)
+			case d.Names.Tags[d.preview()+infixMade+store] != "": // it has bound it before
 			case claim == Unbound && !slices.Contains(s.Free, store):
 				return fmt.Errorf("%s reaches %s, which has data from elsewhere; %w", b.Describe(),
 					store, ErrScope)

@@ -159,7 +159,7 @@ func (t *Table) Adopt(other Names) error {
 	}
 	for key, tag := range other.Tags {
 		worker, _, _ := strings.Cut(key, "/") // see suffixSockets
-		if n.Tags[key] == "" && len(t.Names.live(worker)) == 0 {
+		if n.Tags[key] == "" && len(t.Names.live(worker)) == 0 && !other.isLocalNote(key) {
 			n.Tags[key] = tag
 		}
 	}

@@ -49,7 +49,7 @@ type Head struct {
 // Names is the part of a table that stored objects depend on. It has no code, and none of a
 // Worker's secrets, so an export has it for readers too.
 type Names struct {
-	Classes map[string]Class `json:"classes"` // by their names in the cluster; none is removed
+	Classes map[string]Class `json:"classes"` // by their names in the cluster; see FinishRemoval
 	// Tags has the tag of each Worker's last migration, and its Settings: see suffixSockets.
 	Tags map[string]string `json:"tags"`
 	// OldIDs are the classes that accept imported IDs from Cloudflare, even before they are deployed.
@@ -150,6 +150,8 @@ type Pending struct {
 	Alone   bool     `json:"alone"` // all other Workers go, except those in Keep
 	Keep    []string `json:"keep,omitempty"`
 	Hides   string   `json:"hides,omitempty"` // another Worker, which the switch makes private
+	// Removes are Workers that go with their data.
+	Removes []string `json:"removes,omitempty"`
 
 	Deleted  []string `json:"deleted"` // classes, by their names in the cluster
 	Warnings []string `json:"warnings"`
@@ -158,7 +160,9 @@ type Pending struct {
 }
 
 // removes reports whether the switch removes another Worker.
-func (p *Pending) removes(worker string) bool { return p.Alone && !slices.Contains(p.Keep, worker) }
+func (p *Pending) removes(worker string) bool {
+	return p.Alone && !slices.Contains(p.Keep, worker) || slices.Contains(p.Removes, worker)
+}
 
 // findFormat returns the lowest format that can express w. Versions that do not run count for
 // their bindings, which a rollback needs, but not for their workflows: see Shelve.

@@ -1,0 +1,73 @@
+package deploycmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// undeployWithData removes a Worker with its data. Without yes it only lists that.
+func undeployWithData(ctx context.Context, a *shell.App, s deploy.Sender, f *workerFlags,
+	worker string, yes bool) (err error) {
+	var r *plan.Removal
+	result := new(deploy.Result)
+	if yes {
+		r, result, err = deploy.Remove(ctx, s, worker, f.deployment())
+	} else {
+		r, err = deploy.PlanRemoval(ctx, s, worker)
+	}
+	if err != nil {
+		return err
+	}
+
+	warnOfResult(a, result)
+	if f.asJSON {
+		return shell.WriteJSON(a.Out, map[string]any{"worker": worker, "number": result.Table,
+			"without": orEmpty(result.Without), "removed": yes && !r.IsEmpty(),
+			"workers": orEmpty(r.Workers), "secrets": orEmpty(r.Secrets),
+			"classes": orEmpty(r.Classes), "stores": orEmpty(r.Stores), "kept": r.Kept})
+	}
+
+	text := fmt.Sprintf("Removed %s (deployment %d):\n%s", worker, result.Table, removalText(r))
+	if r.IsEmpty() {
+		text = worker + " is not deployed, and has no data to delete.\n"
+	} else if !yes {
+		text = "This would delete forever:\n" + removalText(r) + "Nothing was deleted; pass --yes.\n"
+	}
+	_, err = io.WriteString(a.Out, text)
+	return err
+}
+
+func removalText(r *plan.Removal) string {
+	var b strings.Builder
+	list := func(what string, names ...string) {
+		for _, name := range names {
+			fmt.Fprintf(&b, "  the %s %s\n", what, cli.OnLine(name))
+		}
+	}
+
+	list("Worker", r.Workers...)
+	list("secret", r.Secrets...)
+	for _, class := range r.Classes {
+		if binding.IsWorkflowClass(class) {
+			list("runs of", class)
+		} else {
+			list("objects of", class)
+		}
+	}
+	list("store", r.Stores...)
+
+	for _, store := range slices.Sorted(maps.Keys(r.Kept)) {
+		fmt.Fprintf(&b, "%s stays: %s.\n", cli.OnLine(store), r.Kept[store])
+	}
+	return b.String()
+}

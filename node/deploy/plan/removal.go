@@ -1,0 +1,321 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+)
+
+// A Worker goes with its data in three steps. A deployment removes it, and notes what is to be
+// deleted. The table's owner deletes that. FinishRemoval then drops the notes. Until then nobody
+// gets the name or the stores, or a repeated removal would delete new data.
+//
+// The notes are entries of Names.Tags, which an owner of 0.5.0 keeps and ignores. Each key is a
+// Worker, one of these infixes, and a class or a store. The value is the number of a deployment.
+const (
+	// The store had neither data nor a binding when the Worker first bound it. All stores of a
+	// preview are noted under the preview's name.
+	infixMade     = "/made/"
+	infixRemoving = "/removing/"
+)
+
+const maxPreviewStores = 1000 // including those that it no longer binds
+
+// Removal says what goes with a Worker. All lists are sorted.
+type Removal struct {
+	Workers []string `json:"workers"` // that are deployed: itself, and a preview's auxiliary ones
+	Secrets []string `json:"secrets"`
+	Classes []string `json:"classes"` // of objects and of runs
+	Stores  []string `json:"stores"`  // as Class/Key
+	// Kept says why each other store or workflow of the Worker stays.
+	Kept map[string]string `json:"kept"`
+	// Number is that of the deployment with which an unfinished removal began, or 0.
+	Number uint64 `json:"number,omitempty"`
+}
+
+// IsEmpty reports whether there is nothing to remove.
+func (r *Removal) IsEmpty() bool {
+	return r.Number == 0 && len(r.Workers)+len(r.Classes)+len(r.Stores)+len(r.Kept) == 0
+}
+
+func (r *Removal) add(target string) {
+	list := &r.Classes
+	if strings.Contains(target, "/") {
+		list = &r.Stores
+	}
+	if i, found := slices.BinarySearch(*list, target); !found {
+		*list = slices.Insert(*list, i, target)
+	}
+}
+
+// noted returns the rest of each key of Tags that has a prefix.
+func (n Names) noted(prefix string) (all []string) {
+	for key := range n.Tags {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			all = append(all, rest)
+		}
+	}
+	return all
+}
+
+// removalKey is the note that each removal has: that of the Worker's cron triggers.
+func removalKey(worker string) string {
+	return worker + infixRemoving + binding.ClassCron + "/" + worker
+}
+
+// IsRemoving reports whether a Worker is gone, and its data is still to be deleted.
+func (t *Table) IsRemoving(worker string) bool {
+	return t.Workers[worker] == nil && t.Names.Tags[removalKey(worker)] != ""
+}
+
+// isLocalNote reports whether a key of Tags must not be imported. It would let a removal delete a
+// store that has the same name in the other cluster.
+func (n Names) isLocalNote(key string) bool {
+	worker, _, isMade := strings.Cut(key, infixMade)
+	return strings.Contains(key, infixRemoving) || isMade && n.Tags[worker+suffixPreview] == ""
+}
+
+// isBoundBeyond reports whether any but some Workers reach a store. A version that does not run
+// counts, because a rollback needs its data.
+func (t *Table) isBoundBeyond(store string, workers []string) bool {
+	reaches := func(v Version) bool { return v.reaches(store) }
+	for name, w := range t.Workers {
+		if !slices.Contains(workers, name) &&
+			(w.keeps(store) || slices.ContainsFunc(w.Uploads, reaches)) {
+			return true
+		}
+	}
+	return false
+}
+
+// ownStores is ListStores without the workflows of other Workers.
+func ownStores(all []binding.Binding) []string {
+	return ListStores(slices.DeleteFunc(slices.Clone(all),
+		func(b binding.Binding) bool { return b.FindWorker() != "" }))
+}
+
+// NewStores returns the stores of which a deployment needs to know whether they are empty. t may be
+// out of date, which costs an ordinary Worker only a note.
+func (t *Table) NewStores(c *Change) []string {
+	return slices.DeleteFunc(ownStores(c.Code.External), func(store string) bool {
+		return c.Code.Preview == "" && t.Workers[c.Worker].keeps(store)
+	})
+}
+
+func (d *draft) note(key string) {
+	d.Names.Tags[key] = strconv.FormatUint(d.table.Head.Number+1, 10)
+}
+
+// noteMadeStores notes the stores that begin with this deployment. A preview may have no others.
+func (d *draft) noteMadeStores(code *Code) error {
+	prefix := cmp.Or(d.preview(), d.Worker.Name) + infixMade
+	for _, store := range ownStores(code.External) {
+		switch {
+		case d.Names.Tags[prefix+store] != "" || d.c.offline:
+		case slices.Contains(d.c.EmptyStores, store) && !d.table.isBoundBeyond(store, nil):
+			d.note(prefix + store)
+		case d.preview() != "":
+			return fmt.Errorf("%s has data or another Worker, but a preview starts empty; choose "+
+				"another name", store)
+		}
+	}
+
+	made := d.Names.noted(prefix)
+	if d.preview() != "" && len(made) > maxPreviewStores {
+		return fmt.Errorf("a preview has at most %d stores, with those of earlier versions; first "+
+			"remove it with undeploy --delete-data", maxPreviewStores)
+	}
+	d.forgetLeftStores()
+	return nil
+}
+
+// forgetLeftStores drops the notes of the stores that an ordinary Worker no longer has in any
+// version. Others may use them from now on.
+func (d *draft) forgetLeftStores() {
+	prefix := d.Worker.Name + infixMade
+	for _, store := range d.Names.noted(prefix) {
+		if d.preview() == "" && !d.Worker.keeps(store) {
+			delete(d.Names.Tags, prefix+store)
+		}
+	}
+}
+
+func (d *draft) checkNotRemoving(worker string) error {
+	if d.table.IsRemoving(worker) {
+		return fmt.Errorf("the data of %s is being deleted; finish that with undeploy %[1]s "+
+			"--delete-data --yes", worker)
+	}
+	return nil
+}
+
+// checkRemovals refuses the name and the stores of an unfinished removal.
+func (d *draft) checkRemovals() error {
+	if d.c.DeletesData {
+		return nil
+	}
+
+	stores := ListStores(cmp.Or(d.c.Code, new(Code)).External)
+	err := d.checkNotRemoving(d.Worker.Name)
+	for key := range d.Names.Tags {
+		worker, store, ok := strings.Cut(key, infixRemoving)
+		if ok && slices.Contains(stores, store) && !d.Worker.keeps(store) {
+			err = cmp.Or(err, d.checkNotRemoving(worker))
+		}
+	}
+	return err
+}
+
+// parts returns a Worker and, if it is a preview, its auxiliary ones, sorted.
+func (t *Table) parts(worker string) []string {
+	all := []string{worker}
+	for key := range t.Names.Tags {
+		name, ok := strings.CutSuffix(key, suffixPreview)
+		if ok && name != worker && isName(name) && t.PreviewOf(name) == worker {
+			all = append(all, name)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// Unfinished returns what a removal that has begun must delete. It is empty if there is none.
+func (t *Table) Unfinished(worker string) *Removal {
+	r := &Removal{Kept: map[string]string{}}
+	if !t.IsRemoving(worker) {
+		return r
+	}
+
+	r.Number, _ = strconv.ParseUint(t.Names.Tags[removalKey(worker)], 10, 64) // see note
+	for _, target := range t.Names.noted(worker + infixRemoving) {
+		// An owner of 0.5.0 may have let a Worker bind it.
+		if worker+infixRemoving+target != removalKey(worker) && !t.isBoundBeyond(target, nil) {
+			r.add(target)
+		}
+	}
+	return r
+}
+
+// PlanRemoval returns what would go with a Worker, or why it cannot go.
+func (t *Table) PlanRemoval(worker string, s *Scope) (*Removal, error) {
+	if err := cmp.Or(CheckName(worker), s.CheckWorker(worker)); err != nil {
+		return nil, err
+	}
+
+	r := t.Unfinished(worker)
+	if r.Number != 0 {
+		return r, nil
+	}
+
+	parts := t.parts(worker)
+	for _, name := range parts {
+		if err := cmp.Or(s.CheckWorker(name), t.checkUnbound(name, parts)); err != nil {
+			return nil, err
+		}
+		if w := t.Workers[name]; w != nil {
+			r.Workers = append(r.Workers, name)
+			r.Secrets = append(r.Secrets, keys(w.Secrets)...)
+		}
+	}
+	slices.Sort(r.Secrets)
+
+	for name, c := range t.Names.Classes {
+		// A preview's other deleted classes are those of an earlier Worker with its name.
+		if slices.Contains(parts, c.Worker) &&
+			(!c.Deleted || t.PreviewOf(c.Worker) == "" || t.Names.isUnique(name)) {
+			r.add(name)
+		}
+	}
+	t.addStores(r, worker)
+	return r, nil
+}
+
+// checkUnbound returns an error if any but some Workers bind a Worker.
+func (t *Table) checkUnbound(worker string, except []string) (err error) {
+	if t.Workers[worker].stable() == nil {
+		return nil
+	}
+
+	d := draft{table: t, Pending: &Pending{Worker: t.Workers[worker], Removes: except}}
+	for _, b := range d.listDependents() {
+		err = errors.Join(err, fmt.Errorf("%v names it; first deploy %s without that binding", b,
+			b.worker))
+	}
+	return err
+}
+
+func (t *Table) addStores(r *Removal, worker string) {
+	own := t.Names.noted(worker + infixMade)
+	var bound []string
+	for _, name := range r.Workers {
+		own = append(own, keys(t.Workers[name].mapDeclared())...)
+		for _, v := range t.Workers[name].Versions {
+			bound = append(bound, ownStores(v.External)...)
+		}
+	}
+
+	for _, store := range slices.Compact(slices.Sorted(slices.Values(append(bound, own...)))) {
+		switch {
+		case t.isBoundBeyond(store, r.Workers):
+			r.Kept[store] = "another Worker binds it"
+		case !slices.Contains(own, store):
+			r.Kept[store] = "it may have existed before the Worker"
+		default:
+			r.add(store)
+		}
+	}
+}
+
+// beginRemoval is undeploy for a Change with DeletesData.
+func (d *draft) beginRemoval() error {
+	name := d.Worker.Name
+	r, err := d.table.PlanRemoval(name, d.c.Scope)
+	if err != nil {
+		return err
+	}
+
+	d.Removes = r.Workers
+	*d.Worker = Worker{Name: name}
+	for _, part := range d.table.parts(name) {
+		d.Names.deleteSettings(part)
+		delete(d.Names.Tags, part)
+		delete(d.Names.Tags, part+suffixPreview)
+	}
+	d.forgetLeftStores()
+
+	for _, stale := range d.Names.noted(name + infixRemoving) {
+		delete(d.Names.Tags, name+infixRemoving+stale)
+	}
+	d.note(removalKey(name))
+	for _, target := range slices.Concat(r.Classes, r.Stores) {
+		d.note(name + infixRemoving + target)
+		if c, isClass := d.Names.Classes[target]; isClass {
+			c.Deleted = true
+			d.Names.Classes[target] = c
+		}
+	}
+	return nil
+}
+
+// FinishRemoval ends the removal with a number, whose data is deleted. It forgets only unique class
+// names: any other could be given again, and an import would then bring it old objects.
+func (t *Table) FinishRemoval(worker string, number uint64) {
+	if t.Names.Tags[removalKey(worker)] != strconv.FormatUint(number, 10) {
+		return
+	}
+
+	tags := maps.Clone(t.Names.Tags)
+	t.Names.Classes = clone(t.Names.Classes)
+	for _, target := range t.Names.noted(worker + infixRemoving) {
+		delete(tags, worker+infixRemoving+target)
+		if t.Names.isUnique(target) {
+			delete(t.Names.Classes, target)
+		}
+	}
+	t.setTags(tags)
+}

@@ -1,0 +1,73 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+var errNoPreviews = errors.New("a member may run a version before 0.6.0, which has neither " +
+	"--name nor --delete-data; update all nodes")
+
+// checkPreviews refuses while a member would ignore plan.Code.Preview and plan.Change.DeletesData.
+// They came with the same release as reservations.
+func (d *deployment) checkPreviews() error {
+	if slices.ContainsFunc(d.members, func(m member) bool { return !m.Reserves }) {
+		return errNoPreviews
+	}
+	return nil
+}
+
+// PlanRemoval returns what Remove would delete. It changes nothing.
+func PlanRemoval(ctx context.Context, s Sender, worker string) (*plan.Removal, error) {
+	d := &deployment{asker: asker{sender: s}}
+	err := d.checkMembers(ctx)
+	if err == nil {
+		err = d.checkPreviews()
+	}
+
+	var r *response
+	if err == nil {
+		r, err = d.ask(ctx, requestRemove, &request{Worker: worker})
+	}
+	if err != nil {
+		return nil, fmt.Errorf("cannot undeploy %.255s: %w", worker, explain(err))
+	}
+	return r.Removal, nil
+}
+
+// Remove removes a Worker with its objects, its runs and the stores that were made for it. It
+// continues a removal that was interrupted, and succeeds if nothing is left.
+func Remove(ctx context.Context, s Sender, worker string,
+	o Options) (*plan.Removal, *Result, error) {
+	removal, err := PlanRemoval(ctx, s, worker)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	d := newDeployment(s, plan.KindUndeploy, worker, &o)
+	d.change.DeletesData = true
+	d.result.Table = removal.Number
+	if removal.IsEmpty() {
+		return removal, &d.result, nil
+	}
+	if removal.Number == 0 {
+		if _, err := d.run(ctx, "undeploy "+worker, d.checkPreviews); err != nil {
+			return nil, nil, err
+		}
+	}
+
+	for {
+		r, err := d.ask(ctx, requestRemove, &request{Worker: worker, Deletes: true})
+		if err != nil {
+			return nil, nil, fmt.Errorf("cannot delete all data of %s, which no longer runs: %w; "+
+				"repeat the command", worker, err)
+		}
+		if r.Complete {
+			return removal, &d.result, nil
+		}
+	}
+}
