@@ -3,6 +3,7 @@ package wrangler
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 )
@@ -60,7 +61,8 @@ func previewNames(o Options, name string) (map[string]string, error) {
 		taken = append(taken, p.Name)
 	}
 
-	if slices.Contains(taken, name) {
+	isSame := func(own string) bool { return strings.EqualFold(own, name) } // as their hosts are
+	if slices.ContainsFunc(taken, isSame) {
 		return nil, fmt.Errorf("--name is for a preview, and %s is the project's own name; choose "+
 			"another, or leave out --name", name)
 	}

@@ -177,7 +177,7 @@ func (s *Service) checkStopped(at ring.ShardID, r *plan.Removal) error {
 		for _, m := range waiting {
 			if slices.Contains(r.Stores, m.To.String()) {
 				return transport.Refuse(transport.CodeBusy, "a message to %v waits; if the cluster "+
-					"is on hold, resume it", m.To)
+					"is on hold, it waits until resume, which also starts production's work", m.To)
 			}
 		}
 		return err

@@ -81,8 +81,13 @@ func (d *draft) undeploy() error {
 	}
 	errs := []error{d.table.checkUnbound(w.Name, nil)}
 	if v := w.stable(); v != nil && len(v.Classes) > 0 {
-		errs = append(errs, fmt.Errorf("it has classes (%s); first deploy it with a migration "+
-			"that deletes them", strings.Join(listClasses(v), ", ")))
+		remedy := "first deploy it with a migration that deletes them"
+		if preview := d.table.PreviewOf(w.Name); preview != "" {
+			// Its Wrangler file is production's, where that migration would delete all objects.
+			remedy = "remove the preview with `ringfence undeploy " + preview + " --delete-data`"
+		}
+		errs = append(errs, fmt.Errorf("it has classes (%s); %s", strings.Join(listClasses(v), ", "),
+			remedy))
 	}
 	if len(d.Names.live(w.Name)) == 0 {
 		delete(d.Names.Tags, w.Name) // or a new Worker of this name would skip its migrations

@@ -59,7 +59,7 @@ func (d *draft) storeEngine(code *Code, version string) error {
 	case code.Engine == "" && d.table.FindEngine(w.Name) == program.V8:
 		return fmt.Errorf("it runs on V8, which a program before 0.4.0 would replace with "+
 			"QuickJS; deploy %s with 0.4.0 or later", w.Name)
-	case code.Engine == program.V8 && !isAllowed && d.c.Scope != nil:
+	case code.Engine == program.V8 && !isAllowed && d.c.Scope != nil && !d.hasSiblingOnV8():
 		// The child process runs as the node's user, beside its keys.
 		return fmt.Errorf("it uses V8 for the first time; %w", ErrScope)
 	case code.Engine != program.V8 && !isAllowed:
@@ -72,4 +72,23 @@ func (d *draft) storeEngine(code *Code, version string) error {
 	}
 	d.Names.Tags[w.Name+suffixV8] = strings.Join(ids, " ")
 	return nil
+}
+
+// hasSiblingOnV8 reports whether a deployer's preview shares a prefix of the token with a Worker
+// that may use V8. The token can run any code in that one, so the preview gives it no new power.
+func (d *draft) hasSiblingOnV8() bool {
+	if d.preview() == "" {
+		return false
+	}
+
+	for name := range d.table.Workers {
+		coversBoth := func(entry string) bool {
+			return covers(entry, name) && covers(entry, d.Worker.Name)
+		}
+		_, isAllowed := d.Names.Tags[name+suffixV8]
+		if isAllowed && slices.ContainsFunc(d.c.Scope.Workers, coversBoth) {
+			return true
+		}
+	}
+	return false
 }

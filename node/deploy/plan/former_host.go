@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,6 +41,13 @@ func (d *draft) rememberHosts() {
 		hosts = append(hosts, named)
 	}
 
+	for _, host := range d.leftPreviewHosts() {
+		if !slices.Contains(hosts, host) {
+			hosts = append(hosts, host)
+			d.warnOfWithheld(host)
+		}
+	}
+
 	for _, host := range hosts {
 		if host != "" && host != d.Names.Tags[name+suffixOwnHost] {
 			d.Names.Tags[name+infixFormerHost+host] = strconv.FormatUint(d.table.Head.Number, 10)
@@ -48,8 +56,35 @@ func (d *draft) rememberHosts() {
 	}
 }
 
+// leftPreviewHosts returns the whole hosts that a preview loses. They count as its own even if they
+// come from --host, because the links in a pull request outlive its preview.
+func (d *draft) leftPreviewHosts() (hosts []string) {
+	before := d.table.Workers[d.Worker.Name]
+	if before == nil || d.table.PreviewOf(before.Name) == "" {
+		return nil
+	}
+
+	for _, c := range before.listClaims() {
+		if !c.wildHost && c.hasAllPaths() && !slices.Contains(d.Worker.Hosts, c.Route.String()) {
+			hosts = append(hosts, c.host)
+		}
+	}
+	return hosts
+}
+
+// warnOfWithheld tells a user who has given a preview one of production's hosts how to return it.
+func (d *draft) warnOfWithheld(host string) {
+	matches := func(c *claim) bool { return c.wildHost && strings.HasSuffix(host, c.host) }
+	for _, w := range d.table.Workers {
+		if slices.ContainsFunc(w.listClaims(), matches) {
+			d.warn("%s now answers 404; if another Worker should serve it, name it in a route", host)
+			return
+		}
+	}
+}
+
 func (n Names) trimFormerHosts() {
-	former := slices.DeleteFunc(keys(n.Tags),
+	former := slices.DeleteFunc(slices.Collect(maps.Keys(n.Tags)),
 		func(key string) bool { return !strings.Contains(key, infixFormerHost) })
 	if len(former) <= maxFormerHosts {
 		return

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -72,8 +73,13 @@ func TestThousandsOfPreviewsExhaustNothing(t *testing.T) {
 	slowtest.Only(t)
 	s := shopTable{t: t}
 	seen := map[string]bool{"Cart": true}
-	for i := range 5000 {
-		name := fmt.Sprint("shop-pr-", i%slowtest.Pick(100, 5000))
+	count := 5000
+	if slowtest.Instrumented { // the table is pure, and this would take minutes
+		count = 200
+	}
+
+	for i := range count {
+		name := fmt.Sprint("shop-pr-", i)
 		s.takes(shopChange(name, name))
 		class := s.remove(name).Classes[0]
 		if seen[class] {
@@ -82,8 +88,7 @@ func TestThousandsOfPreviewsExhaustNothing(t *testing.T) {
 		seen[class] = true
 	}
 
-	if len(s.Names.Classes)+len(s.Workers) > 0 ||
-		len(s.Names.Tags) != slowtest.Pick(100, maxFormerHosts) {
+	if len(s.Names.Classes)+len(s.Workers) > 0 || len(s.Names.Tags) != min(count, maxFormerHosts) {
 		t.Errorf("%d classes and %d tags remain", len(s.Names.Classes), len(s.Names.Tags))
 	}
 }
@@ -174,4 +179,63 @@ func TestAuxiliaryWorkersGoWithTheirPreview(t *testing.T) {
 	if len(r.Classes) != 2 || len(r.Stores) != 1 || !slices.Equal(keys(s.Workers), []string{"pr-2"}) {
 		t.Errorf("%+v goes, and %v stay", r, keys(s.Workers))
 	}
+}
+
+func TestFormerHostOfAPreviewDoesNotReachProduction(t *testing.T) {
+	at := func(c *Change, hosts ...string) *Change {
+		c.Code.Hosts = &hosts
+		return c
+	}
+	s := shopTable{t: t}
+	reaches := func(host, want string) {
+		t.Helper()
+		got := NewRouter(&s.Table).Find(Request{Scheme: "https", Host: host, Target: "/api/"})
+		if got != want {
+			t.Errorf("%s reaches %q, want %q", host, got, want)
+		}
+	}
+
+	s.takes(shopChange("shop", ""), at(shopChange("pr", "pr"), "a.test"),
+		at(shopChange("pr", "pr"), "b.test", "shared.test/api/*"))
+	reaches("a.test", "")
+	reaches("b.test", "pr")
+
+	s.remove("pr")
+	reaches("b.test", "")
+	reaches("shared.test", "shop")
+
+	s.takes(at(shopChange("next", "next"), "a.test"), at(shopChange("shop", ""), "b.test"))
+	reaches("a.test", "next")
+	reaches("b.test", "shop")
+}
+
+func TestUndeployAdvisesNoMigrationForAPreview(t *testing.T) {
+	s := shopTable{t: t}
+	s.takes(shopChange("shop", ""), shopChange("pr", "pr"))
+	s.refuses(&Change{Kind: KindUndeploy, Worker: "shop"}, "with a migration")
+	s.refuses(&Change{Kind: KindUndeploy, Worker: "pr"}, "undeploy pr --delete-data")
+	s.remove("pr")
+}
+
+func TestAnAdminAllowsV8OnceForAllPreviewsOfAPrefix(t *testing.T) {
+	onV8 := func(worker, preview string, token ...string) *Change {
+		c := shopChange(worker, preview)
+		c.Code.Engine = program.V8
+		if token != nil {
+			c.Scope = &Scope{Workers: token, Free: c.EmptyStores}
+		}
+		return c
+	}
+	const refusal = "V8 for the first time"
+	s := shopTable{t: t}
+	s.takes(onV8("shop", ""))
+	s.refuses(onV8("pr-1", "pr-1", "pr-*", "shop"), refusal)
+
+	s.takes(onV8("pr-0", "pr-0"), onV8("pr-1", "pr-1", "pr-*"))
+	s.refuses(onV8("pr-2", "pr-2", "pr-2"), refusal)
+	s.refuses(onV8("pr-2", "", "pr-*"), refusal)
+
+	s.remove("pr-0")
+	s.remove("pr-1")
+	s.refuses(onV8("pr-1", "pr-1", "pr-*"), refusal)
 }
