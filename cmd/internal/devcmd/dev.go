@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -153,8 +154,10 @@ func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 	if err != nil {
 		return err
 	}
-	withdraw := contexts.AnnounceDev(addrs[0].Listen)
-	defer withdraw()
+	if !o.isOfTestKit() {
+		withdraw := contexts.AnnounceDev(addrs[0].Listen)
+		defer withdraw()
+	}
 	here, err := os.Getwd()
 	if err != nil {
 		return err
@@ -216,4 +219,10 @@ func lockDevDir(dir string) (io.Closer, error) {
 			dir, err)
 	}
 	return lock, nil
+}
+
+// isOfTestKit recognizes the flags that the test kits in users' projects pass. A test's node is not
+// the directory's dev, or a command with --local could change a test's data instead of the user's.
+func (o *devOptions) isOfTestKit() bool {
+	return o.basePort == 0 && strings.HasPrefix(filepath.Base(o.data), "ringfence-test-")
 }

@@ -36,6 +36,9 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 	}
 
 	const call = "call Cart/a place"
+	startDev(t, c.project, "--data", t.TempDir()+"/ringfence-test-1") // the test kit does not count
+	typed(call, 0, "remote")
+
 	dev := startDev(t, c.project, "--data", t.TempDir())
 	for _, line := range []string{call, "objects Cart", "delete Cart/a --yes", "queues list"} {
 		typed(line, shell.ExitUsage, "")
