@@ -315,6 +315,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		return err
 	}
 	n.workers.SetObjects(n.admin)
+	n.workers.SetTail(n.Tail())
 	n.loadErrors()
 	var relay func(uint64, *host.Call) bool
 	if n.overlay != nil {

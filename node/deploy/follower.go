@@ -62,6 +62,8 @@ type Follower struct {
 
 	deletions *purge.Relay // of the Cache API
 
+	history forgetter // see Service.SetTail; nil in a gateway
+
 	nodeJS    atomic.Pointer[nodeJS] // see watchV8
 	searching atomic.Bool
 
@@ -305,6 +307,7 @@ func (f *Follower) adopt(ctx context.Context, t *plan.Table) error {
 	old, next := f.view.Load(), newView(t, built)
 	next.updates, next.sites = findUpdates(t, old), sync.OnceValue(t.ListSites)
 	f.forgetUndeployed(old, t)
+	f.clearNewPreviews(old, t)
 	f.view.Store(next)
 	f.stopRemoved(old, t)
 	f.prune()

@@ -3,11 +3,13 @@ package deploy
 import (
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/internal/day"
 )
 
-// forgetter is an engine that keeps data under the name of a Worker.
+// forgetter keeps data under the name of a Worker.
 type forgetter interface{ ForgetWorker(name string) }
 
 // forgetUndeployed comes before the process switches to the table t. Whoever takes the name of an
@@ -55,12 +57,48 @@ func (f *Follower) stopRemoved(old *view, t *plan.Table) {
 		}
 
 		e.StopWorker(name)
+		if f.history != nil {
+			f.history.ForgetWorker(name)
+		}
 		for _, v := range w.Versions {
 			for _, class := range binding.MapWorkflows(v.External) {
 				if !t.HasWorkflow(class) {
 					e.ForgetClass(class)
 				}
 			}
+		}
+	}
+}
+
+// nodeHistory has the errors and the traffic that a node keeps.
+type nodeHistory struct {
+	errors  *tail.Hub
+	traffic *day.Keeper
+}
+
+func (h nodeHistory) ForgetWorker(name string) {
+	h.errors.ForgetWorker(name)
+	h.traffic.Forget(name)
+}
+
+// SetTail makes the node's errors and traffic go with the data of a Worker. Call it before Follow.
+func (s *Service) SetTail(h *tail.Hub) {
+	if s.follower != nil {
+		s.follower.history = nodeHistory{h, s.day}
+	}
+}
+
+// clearNewPreviews comes before the switch to the table t. The node may have missed the removal of
+// an earlier Worker with the name, and the requests that a removal ends are recorded after it.
+func (f *Follower) clearNewPreviews(old *view, t *plan.Table) {
+	if f.history == nil || old == nil {
+		return
+	}
+
+	for name := range t.Workers {
+		before := old.table.Workers[name]
+		if (before == nil || before.Split.Stable == "") && t.PreviewOf(name) != "" {
+			f.history.ForgetWorker(name)
 		}
 	}
 }

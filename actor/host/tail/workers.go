@@ -32,3 +32,21 @@ func (h *Hub) ListClasses(worker string) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(*byClass)),
 		func(class string) bool { return (*byClass)[class] != worker })
 }
+
+// ForgetWorker drops the errors and slow events of a Worker and its objects.
+func (h *Hub) ForgetWorker(name string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+
+	for i, r := range h.kept {
+		if r.Record != nil && r.Worker == name {
+			h.kept[i] = keptRecord{}
+		}
+	}
+	for _, g := range h.errors.groups {
+		if g.worker() == name {
+			h.errors.remove(g)
+			h.noteChange()
+		}
+	}
+}

@@ -123,11 +123,12 @@ func (m *Meter) Keep(programs []*program.Program) {
 	m.dropRetired(now)
 }
 
-// Forget hides the totals of a removed Worker. The entries stay until they are dropped as retired,
+// Forget hides the counts of a removed Worker. The entries stay until they are dropped as retired,
 // or its last events would make new ones.
 func (m *Meter) Forget(worker string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	delete(m.visits, worker)
 	for key, v := range m.versions {
 		v.removed = v.removed || key.worker == worker
 	}
@@ -173,7 +174,7 @@ func (m *Meter) Take() (rows []Row) {
 	defer m.mu.Unlock()
 	for key, v := range m.versions {
 		for k, kind := range kinds {
-			if c := &v.series[k].untaken; c.Events+c.Errors > 0 {
+			if c := &v.series[k].untaken; !v.removed && c.Events+c.Errors > 0 {
 				rows = append(rows, Row{key.worker, key.id, kind, *c})
 				*c = Counts{}
 			}
@@ -189,7 +190,7 @@ func (m *Meter) Recent() (rows []Row) {
 	defer m.mu.Unlock()
 	m.dropRetired(now)
 	for key, v := range m.versions {
-		if !v.hasEvents {
+		if v.removed || !v.hasEvents {
 			continue
 		}
 		oldest := v.slotAt(now) - slots + 1

@@ -155,6 +155,7 @@ func TestRecipeForPreviewsSparesProductionAndLeavesNothing(t *testing.T) {
 	ci.env = []string{"RINGFENCE_LOGIN=" + c.runRecipe("token"), "RINGFENCE_SERVER=" + c.All[0].Listen}
 	ci.refuses("undeploy", "shop", "--delete-data", "--yes").says("needs an admin")
 	c.refuses("deploy", "--name", "shop").says("the project's own name")
+	c.refuses("deploy", "--name", "Shop").says("the project's own name")
 	c.run(2, "", "deploy", "--name", "")
 	c.refuses("d1", "migrations", "apply", "DB", "--name", "shop-pr-0").says("first run deploy")
 
@@ -260,4 +261,28 @@ func TestPreviewHasItsOwnAuxiliaryWorkers(t *testing.T) {
 
 	c.does("undeploy", "shop-pr-1", "--delete-data", "--yes").says("the Worker shop-pr-1-api")
 	c.hasNoPreview()
+}
+
+func TestErrorsGoWithTheDataOfTheirWorker(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, files{"wrangler.json": `{"name": "shop", "main": "w.js"}`,
+		"w.js": `export default { fetch(r) { throw Error("failed at " + new URL(r.url).host) } }`})
+	c := startCluster(t, dir, 1, false, "slow")
+	c.does("deploy")
+	c.does("deploy", "--name", "pr", "--host", "pr.test")
+	for _, host := range []string{"shop.test", "pr.test"} {
+		_, _, err := fetch(c.All[0], host, "/")
+		check(t, err)
+	}
+	past := []string{"tail", "--since", "1h", "--no-follow"}
+	c.does(past...).says("failed at pr.test")
+
+	c.does("undeploy", "pr", "--delete-data", "--yes").says("pr.test now answers 404")
+	c.answers("pr.test", "/", "404 page not found\n")
+	c.does("deploy", "--name", "pr", "--host", "pr.test")
+	out := c.does(past...).out
+	if strings.Contains(out, "failed at pr.test") || !strings.Contains(out, "failed at shop.test") {
+		t.Errorf("the errors are %s", out)
+	}
 }

@@ -107,12 +107,30 @@ func (k *Keeper) add(b *batch) bool {
 	if len(b.Workers) > 0 {
 		k.day.add(SlotAt(now)-b.Age, b.Workers)
 		k.week.add(SlotAt(now)-b.Age, b.Workers)
-		select {
-		case k.changed <- struct{}{}:
-		default:
-		}
+		k.noteChange()
 	}
 	return true
+}
+
+// Forget drops the counts and the latest visits of a Worker.
+func (k *Keeper) Forget(worker string) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.open {
+		return
+	}
+
+	delete(k.latest, worker)
+	k.day.forget(worker)
+	k.week.forget(worker)
+	k.noteChange()
+}
+
+func (k *Keeper) noteChange() {
+	select {
+	case k.changed <- struct{}{}:
+	default:
+	}
 }
 
 func (k *Keeper) save(r Records, log *slog.Logger) {

@@ -25,6 +25,15 @@ func (l *ledger) add(number int64, workers map[string]Events) {
 	l.unsaved[l.slots.add(number-number%l.width, workers)] = true
 }
 
+func (l *ledger) forget(worker string) {
+	for i, s := range l.slots {
+		if _, ok := s.Workers[worker]; ok {
+			delete(s.Workers, worker)
+			l.unsaved[i] = true
+		}
+	}
+}
+
 // load stops at the first record that is missing, since a history fills from its beginning.
 func (l *ledger) load(r Records, log *slog.Logger) {
 	l.slots = nil
