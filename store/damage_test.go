@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -38,13 +39,14 @@ func TestDamagedFiles(t *testing.T) {
 		filePID: filePID, "log": "db/*.log", "table": "db/*.sst", "MANIFEST": "db/MANIFEST-*",
 		"OPTIONS": "db/OPTIONS-*", "manifest marker": "db/marker.manifest.*",
 		"format marker": "db/marker.format-version.*"}
+	middle := func(b []byte) int { return len(bytes.TrimRight(b, "\x00")) / 2 } // see zeroedLog
 	damages := map[string]func(name string, b []byte) error{
 		"removed": func(name string, _ []byte) error { return os.Remove(name) },
 		"emptied": func(name string, _ []byte) error { return os.Truncate(name, 0) },
-		"cut":     func(name string, b []byte) error { return os.Truncate(name, int64(len(b)/2)) },
+		"cut":     func(name string, b []byte) error { return os.Truncate(name, int64(middle(b))) },
 		"changed": func(name string, b []byte) error {
 			if len(b) > 0 {
-				b[len(b)/2] ^= 0x55
+				b[middle(b)] ^= 0x55
 			}
 			return os.WriteFile(name, b, 0o600)
 		},

@@ -77,6 +77,7 @@ type Options struct {
 
 	flushPatience  time.Duration // for tests; 0 means flushPatience
 	baseLevelBytes int64         // for tests, so that little data has several levels
+	zerosInMemory  bool          // for tests, so that simulated crashes meet a zeroedLog
 }
 
 // Engine is a node's one Pebble database. It has the Raft logs, which are synced, and the state of
@@ -163,6 +164,7 @@ func newEngine(dir string, opts Options) *Engine {
 	}
 	e.disk = &diskGuard{FS: e.fs, fatal: e.Fatal, log: e.log, dir: dir, space: &e.space,
 		noteRead: e.noteRead, patience: cmp.Or(opts.flushPatience, flushPatience)}
+	e.disk.zerosInMemory = opts.zerosInMemory
 	e.damage.news = make(chan struct{}, 1)
 	hook := opts.Fatal
 	e.fatal = func(msg string) {

@@ -25,7 +25,7 @@ var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
 func testOptions(fs vfs.FS) Options {
 	return Options{FS: fs, Logger: quiet, CacheBytes: 1 << 20, MemTableBytes: 1 << 20,
-		Fatal: func(msg string) { panic("fatal: " + msg) }}
+		zerosInMemory: true, Fatal: func(msg string) { panic("fatal: " + msg) }}
 }
 
 // openTest opens an engine, and closes it when the test ends unless the test has done so.

@@ -45,6 +45,8 @@ type diskGuard struct {
 	noteRead   func(path string, err error) error // see Engine.noteRead
 	rewrite    atomic.Pointer[rewrite]            // the one that runs, or nil
 	restsUntil atomic.Int64                       // see compactionEnd
+
+	zerosInMemory bool // see Options
 }
 
 type failure struct {
@@ -242,7 +244,7 @@ func (g *diskGuard) guard(what, name string, f vfs.File, err error) (vfs.File, e
 		}
 		return f, err
 	}
-	return logFile{f, g, name}, nil
+	return logFile{g.withZeros(f), g, name}, nil
 }
 
 // OpenDir implements vfs.FS. Pebble syncs a directory after it has created a WAL or moved a marker

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"io"
 	"slices"
 	"strings"
@@ -103,7 +104,7 @@ func TestLostWALTail(t *testing.T) {
 			for i := range 20 {
 				must(t, e.PutRecord("r", []byte{byte(i)}))
 			}
-			size := walSize(t, fs)
+			size := walEnd(t, fs)
 			must(t, e.PutRecord("r", []byte("last")))
 			must(t, e.WriteWatermark([]Mark{{Group: 1, Replica: 1}}))
 			crashed := copyFS(t, fs)
@@ -189,7 +190,10 @@ func readAll(t *testing.T, fs vfs.FS, path string) []byte {
 	return b
 }
 
-func walSize(t *testing.T, fs vfs.FS) int { return len(readAll(t, fs, walPath(t, fs))) }
+// walEnd returns where the records of the newest WAL end, if their last byte is not 0.
+func walEnd(t *testing.T, fs vfs.FS) int {
+	return len(bytes.TrimRight(readAll(t, fs, walPath(t, fs)), "\x00"))
+}
 
 func editWAL(t *testing.T, fs vfs.FS, edit func([]byte) []byte) {
 	t.Helper()
