@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -59,6 +60,9 @@ func (c *meteredCluster) prepareOperations() []costOperation {
 	const runsInRound = 8
 	runs := c.chooseKeys("Steps", 1, runsInRound*costRounds)
 	script := "/" + c.chooseKeys("Count", 1, 1)[0]
+	const newInRound = 100
+	fresh := c.chooseKeys("Counter", 1, 1+newInRound*costRounds)[1:] // the first is key
+	table := c.client.Object("Table", c.chooseKeys("Table", 1, 1)[0])
 	return []costOperation{
 		// Find is first: it copies the maps of unflushed writes, which the others enlarge.
 		{"Find", 30, 1, c.findRanked},
@@ -69,6 +73,11 @@ func (c *meteredCluster) prepareOperations() []costOperation {
 		{"message", 100, 1, call("Send", receivers[:1])},
 		{costFanRow, 5, costFan, call("Send", receivers)},
 		{"step", runsInRound, costSteps, func() { c.runFlow(runs[0]); runs = runs[1:] }},
+		{"SQL", 100, 1, func() { c.must(table.Call(ctx, "Increment", 1, nil)) }},
+		{"new object", newInRound, 1, func() {
+			c.must(c.client.Object("Counter", fresh[0]).Call(ctx, "Increment", 1, nil))
+			fresh = fresh[1:]
+		}},
 	}
 }
 
@@ -113,6 +122,7 @@ func costClasses() []actor.Class {
 		actor.Define("Counter", func(_ context.Context, s *actor.State) (*costCounter, error) {
 			return &costCounter{s}, nil
 		}, actor.IdleTimeout(time.Hour)),
+		actor.Define("Table", newCostTable, actor.IdleTimeout(time.Hour)),
 		flow.Define("Steps", 1, func(f *flow.Flow, n int) (err error) {
 			for n < costSteps && err == nil {
 				n, err = flow.Step(f, fmt.Sprint(n),
@@ -149,6 +159,17 @@ func (c *costCounter) Send(ctx context.Context, keys []string) error {
 
 func (c *costCounter) Rank(ctx context.Context, n int) error {
 	return c.s.Storage().SetIndex(ctx, "rank", n, n)
+}
+
+type costTable struct{ db *sqlite.DB }
+
+func newCostTable(ctx context.Context, s *actor.State) (*costTable, error) {
+	db, err := sqlite.Open(ctx, s, `CREATE TABLE counter (n); INSERT INTO counter VALUES (0)`)
+	return &costTable{db}, err
+}
+
+func (c *costTable) Increment(ctx context.Context, by int) (int, error) {
+	return sqlite.One[int](ctx, c.db, `UPDATE counter SET n = n + ? RETURNING n`, by)
 }
 
 const costWorker = `import { DurableObject } from "cloudflare:workers"
