@@ -39,7 +39,7 @@ func hasZerosAhead(t *testing.T, fs vfs.FS) bool {
 }
 
 func TestSmallWritesKeepTheSizeOfTheWAL(t *testing.T) {
-	e, err := Open(t.TempDir(), Options{Logger: quiet})
+	e, err := Open(t.TempDir(), Options{Logger: quiet, FS: freeSpaceFS{vfs.Default, roomyBytes}})
 	must(t, err)
 	defer e.Close()
 
@@ -61,10 +61,13 @@ func TestSmallWritesKeepTheSizeOfTheWAL(t *testing.T) {
 	}
 }
 
-type crampedFS struct{ vfs.FS }
+type freeSpaceFS struct {
+	vfs.FS
+	free uint64
+}
 
-func (crampedFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
-	return vfs.DiskUsage{AvailBytes: roomyBytes - 1, TotalBytes: roomyBytes}, nil
+func (fs freeSpaceFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
+	return vfs.DiskUsage{AvailBytes: fs.free, TotalBytes: roomyBytes}, nil
 }
 
 func TestZerosAreOnlyForManySmallWritesOnARoomyDisk(t *testing.T) {
@@ -76,7 +79,7 @@ func TestZerosAreOnlyForManySmallWritesOnARoomyDisk(t *testing.T) {
 		"small":   {vfs.NewMem(), 10, 100, true},
 		"idle":    {vfs.NewMem(), 1, 100, false},
 		"large":   {vfs.NewMem(), 10, smallSync, false},
-		"cramped": {crampedFS{vfs.NewMem()}, 10, 100, false},
+		"cramped": {freeSpaceFS{vfs.NewMem(), roomyBytes - 1}, 10, 100, false},
 	} {
 		putRecords(t, openTest(t, tc.fs, "/d"), tc.count, tc.size)
 		if got := hasZerosAhead(t, tc.fs); got != tc.want {
