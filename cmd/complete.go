@@ -44,7 +44,7 @@ func addCompletion(a *shell.App, root *cobra.Command) {
 		"objects": first(func(c *cobra.Command, typed string) ([]string, cobra.ShellCompDirective) {
 			return completeClass(a, c, typed, ""), cobra.ShellCompDirectiveNoFileComp
 		}),
-		"leave": first(completeNode), "remove": first(completeNode),
+		"leave": first(completeNode), "remove": first(completeNode), "profile": first(completeNode),
 	}
 	by["find"], by["runs"] = by["objects"], by["objects"]
 	for _, name := range []string{"where", "inspect", "storage", "sql", "export", "delete",

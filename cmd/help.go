@@ -35,7 +35,7 @@ var manualPages = []struct{ page, commands string }{
 		"move resume, move check, move finish, move release"},
 	{"cmd/docs/backup.md", "backup, backup now, backup list, backup verify, export"},
 	{"cmd/docs/encryption.md", "backup keygen"},
-	{"cmd/docs/monitoring.md", "status, tail, gateway"},
+	{"cmd/docs/monitoring.md", "status, tail, gateway, profile"},
 	{"cmd/docs/objects.md", "objects, inspect, storage, delete, drop"},
 	{"cmd/docs/restore.md", "restore, resume"},
 	{"cmd/docs/rewind.md", "rewind"},
@@ -52,6 +52,7 @@ var synonyms = map[string][]string{
 	"node":    {"serve", "server"},
 	"deploy":  {"publish"},
 	"tail":    {"log", "logs"},
+	"profile": {"pprof"},
 	"objects": {"ls", "list"},
 }
 
@@ -64,6 +65,7 @@ var examples = map[string]string{
 	"status":  "status --server 10.0.0.1:7420",
 	"where":   "where Counter/hello",
 	"verify":  "verify --server 10.0.0.1:7420",
+	"profile": "profile --server 10.0.0.1:7420 --duration 30s",
 	"leave":   "leave --server 10.0.0.1:7420",
 	"remove":  "remove a1b2c3d4e5f60718",
 	"bench":   "bench spread",

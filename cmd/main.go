@@ -75,8 +75,8 @@ func newRoot(a *shell.App) *cobra.Command {
 	addGroup(root, "Manage access", tokencmd.NewLogin(a), tokencmd.NewLogout(a),
 		tokencmd.NewToken(a))
 	addGroup(root, "Monitor and diagnose", statuscmd.NewStatus(a), statuscmd.NewWhere(a),
-		statuscmd.NewTail(a),
-		statuscmd.NewDoctor(a), statuscmd.NewVerify(a), benchcmd.NewBench(a), statuscmd.NewProbe(a))
+		statuscmd.NewTail(a), statuscmd.NewDoctor(a), statuscmd.NewVerify(a),
+		statuscmd.NewProfile(a), benchcmd.NewBench(a), statuscmd.NewProbe(a))
 	addGroup(root, "Manage objects", objectcmd.NewObjects(a), objectcmd.NewFind(a),
 		objectcmd.NewInspect(a),
 		objectcmd.NewStorage(a), objectcmd.NewSQL(a), objectcmd.NewDelete(a), objectcmd.NewDrop(a),

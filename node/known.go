@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/internal/clockwatch"
 	"github.com/ringfence/ringfence/node/internal/heal"
 	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/profile"
 	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
@@ -190,6 +191,7 @@ func (n *Node) collectHandlers() map[string]func(context.Context, []byte) ([]byt
 	answers[heal.Request] = n.healer.Answer
 	answers[vault.Request] = n.vault.Answer
 	answers[index.RequestFind] = n.answerFind
+	answers[profile.Request] = profile.Handler(n.engine.Identity().Node)
 	return answers
 }
 
@@ -199,7 +201,7 @@ func (n *Node) requests() func(context.Context, transport.Request) ([]byte, erro
 	answers := n.collectHandlers()
 	return func(ctx context.Context, q transport.Request) ([]byte, error) {
 		switch q.Name {
-		case "leave", "remove", "moment", "moment.full": // other handlers log their own changes
+		case "leave", "remove", "moment", "moment.full", profile.Request: // others log for themselves
 			n.operators.NoteChange(ctx, q.Name, "")
 		}
 		if answer := answers[q.Name]; answer != nil {

@@ -122,6 +122,7 @@ var Requests = map[string]Right{
 	"remove":      Change,
 	"moment":      Change,
 	"moment.full": Change,
+	"profile":     Change, // it costs CPU time, and shows the program's code
 
 	"owner":         Member,
 	"relay":         Member,
@@ -243,6 +244,7 @@ var Commands = map[string]Right{
 
 	"schedule": Change,
 	"token":    Change,
+	"profile":  Change,
 	"login":    Connect,
 	"logout":   Local,
 

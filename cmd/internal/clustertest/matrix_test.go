@@ -91,6 +91,7 @@ func TestWhoMayRunWhat(t *testing.T) {
 		"leave":   {"", "last remaining member"},
 		"objects": {"Counter", ""},
 		"find":    {"Counter by", ""},
+		"profile": {"--duration 1ms --out " + t.TempDir(), ""},
 		"remove":  {"0000000000000001", "not a member"},
 		"rewind":  {"Map/b --at 1s --yes", "has no backup"},
 		"runs":    {"Counter", "cannot find the flow"},

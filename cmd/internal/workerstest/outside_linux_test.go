@@ -168,6 +168,7 @@ var farCommands = []struct {
 	{"import a.jsonl", 0, ""},
 	{"resume --yes", 0, ""},
 	{"verify", 0, ""},
+	{"profile --duration 1ms", 0, "heap.pprof"},
 	{"bench echo --objects 30 --warmup 0s --duration 500ms --server " + publicServer, 0, ""},
 	{"token list", 0, ""},
 	{"remove 0000000000000001", 1, "not a member"},
