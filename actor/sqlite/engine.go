@@ -95,6 +95,7 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 			return err
 		}
 		e.memory = memoryOf(e.conn)
+		disableBulkPages(e.memory)
 		e.conn.SetInterrupt(&e.interrupt)
 		e.conn.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPattern)
 		if err := cmp.Or(registerModules(e.conn), e.sessionFunctions()); err != nil {
@@ -111,31 +112,6 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 // registerModules adds the virtual tables that workerd's build of SQLite has.
 func registerModules(conn *sqlite3.Conn) error {
 	return cmp.Or(fts5.Register(conn), rtree.Register(conn))
-}
-
-// memoryOf finds the memory of a connection. It is mapped outside Go's heap and only grows, and the
-// library has no function that tells its size.
-func memoryOf(conn *sqlite3.Conn) reflect.Value {
-	v := reflect.ValueOf(conn)
-	for _, name := range []string{"wrp", "Memory", "Buf"} {
-		if v = reflect.Indirect(v); v.Kind() != reflect.Struct {
-			return reflect.Value{}
-		}
-		v = v.FieldByName(name)
-	}
-	return v
-}
-
-// engineBytes is about what an engine has on Go's heap.
-const engineBytes = 64 << 10
-
-// size returns the engine's memory in bytes. With a version of the library that hides it, it is
-// that of a full cache.
-func (e *engine) size() int64 {
-	if e.memory.Kind() != reflect.Slice {
-		return 2 << 20
-	}
-	return int64(e.memory.Len()) + engineBytes
 }
 
 // use runs fn for the event of ctx. If SQLite panics, the engine is broken and the object goes on.
