@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/ncruces/go-sqlite3"
-	"github.com/ncruces/go-sqlite3/ext/fts5"
-	"github.com/ncruces/go-sqlite3/ext/rtree"
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
@@ -59,6 +57,7 @@ type engine struct {
 	text        string // of the statement that runs
 	vacuums     bool   // the transaction has met a VACUUM
 	inBatch     bool   // see DB.Batch
+	hasModules  bool   // see loadModules
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection
@@ -98,7 +97,7 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 		disableBulkPages(e.memory)
 		e.conn.SetInterrupt(&e.interrupt)
 		e.conn.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPattern)
-		if err := cmp.Or(registerModules(e.conn), e.sessionFunctions()); err != nil {
+		if err := cmp.Or(e.loadModulesForSchema(), e.sessionFunctions()); err != nil {
 			return err
 		}
 		size := fmt.Sprintf("PRAGMA cache_size = -%d; ", cache>>10)
@@ -107,11 +106,6 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 		}
 		return e.conn.SetAuthorizer(e.rules.authorize)
 	})
-}
-
-// registerModules adds the virtual tables that workerd's build of SQLite has.
-func registerModules(conn *sqlite3.Conn) error {
-	return cmp.Or(fts5.Register(conn), rtree.Register(conn))
 }
 
 // use runs fn for the event of ctx. If SQLite panics, the engine is broken and the object goes on.

@@ -47,3 +47,6 @@ func (c readCounter) Page(ctx context.Context, key string) ([]byte, bool, error)
 	*c.n++
 	return c.SQL.Page(ctx, key)
 }
+
+// HasModules reports whether the open engine has registered the modules.
+func (db *DB) HasModules() bool { return db.engine.hasModules }

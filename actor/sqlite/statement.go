@@ -35,6 +35,9 @@ func (e *engine) refresh() error {
 		return nil
 	}
 	e.forgetPrepared()
+	if err := e.loadModules(); err != nil { // a dropped search index may be back
+		return err
+	}
 	return e.internal("PRAGMA writable_schema = RESET")
 }
 
@@ -75,6 +78,9 @@ func (e *engine) last(text string) (*statement, error) {
 	if st := e.prepared[text]; st != nil {
 		delete(e.prepared, text)
 		return st, nil
+	}
+	if err := e.loadModulesForText(text); err != nil {
+		return nil, err
 	}
 	for rest := text; ; {
 		st, tail, err := e.prepare(rest)
