@@ -51,6 +51,10 @@ type Seen struct {
 	// object any more, or has subscribed at the next owner.
 	Over   bool
 	Stream uint64
+	// If Socket is not 0, the gateway has sent it an automatic response at the time Answered. Clock
+	// is the time of this report. Both are in Unix milliseconds, by the gateway's clock.
+	Socket          uint64
+	Answered, Clock int64
 }
 
 // Part is a batch of an object's actions on the sockets of one subscription. The parts of a
@@ -61,6 +65,8 @@ type Part struct {
 	Stream  uint64 // only in part 0
 	Lost    bool   // only in part 0
 	Actions []SocketAction
+	// TakesReports, in part 0, says that the owner reads Seen.Answered. Those of 0.5.0 do not.
+	TakesReports bool
 }
 
 // SocketActionKind is what happens to a socket.
@@ -189,7 +195,8 @@ func (r *reader) socketState() (s SocketState) {
 
 // AppendSeen appends the body of a Seen.
 func AppendSeen(b []byte, s *Seen) []byte {
-	return appendUint(appendBool(appendUint(appendArray(b, 3), s.Part), s.Over), s.Stream)
+	b = appendUint(appendBool(appendUint(appendArray(b, 6), s.Part), s.Over), s.Stream)
+	return appendUint(appendUint(appendUint(b, s.Socket), uint64(s.Answered)), uint64(s.Clock))
 }
 
 // DecodeSeen reads the body of a Seen.
@@ -197,12 +204,15 @@ func DecodeSeen(b []byte, s *Seen) error {
 	r := read("confirmation", b)
 	s.Part, s.Over = r.uint("part", math.MaxUint64), r.bool("over")
 	s.Stream = r.uint("stream", math.MaxUint64)
+	s.Socket = r.uint("socket", math.MaxUint64)
+	s.Answered = int64(r.uint("time of the response", math.MaxInt64))
+	s.Clock = int64(r.uint("clock", math.MaxInt64))
 	return r.end()
 }
 
 // AppendPart appends the body of a Part.
 func AppendPart(b []byte, p *Part) []byte {
-	b = appendBool(appendUint(appendUint(appendArray(b, 4), p.Number), p.Stream), p.Lost)
+	b = appendBool(appendUint(appendUint(appendArray(b, 5), p.Number), p.Stream), p.Lost)
 	b = appendArray(b, len(p.Actions))
 	for i := range p.Actions {
 		a := &p.Actions[i]
@@ -219,7 +229,7 @@ func AppendPart(b []byte, p *Part) []byte {
 			b = appendSocketState(b, a.State)
 		}
 	}
-	return b
+	return appendBool(b, p.TakesReports)
 }
 
 // DecodePart reads the body of a Part. Nothing aliases b.
@@ -244,6 +254,7 @@ func DecodePart(b []byte, p *Part) error {
 		})
 		p.Actions = append(p.Actions, a)
 	})
+	p.TakesReports = r.bool("takes reports")
 	return r.end()
 }
 

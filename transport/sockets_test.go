@@ -19,8 +19,8 @@ func socketBodies() map[string]socketBody {
 	sub := Subscribe{Class: "Room", Key: "lobby", Gateway: 1 << 60, Try: 2, Seen: 9, Stream: 3,
 		Ended: true,
 		Clean: true, Sockets: []SocketState{state, {Socket: 8}}}
-	seen := Seen{Part: 4, Over: true, Stream: 3}
-	part := Part{Number: 10, Stream: 4, Lost: true, Actions: []SocketAction{
+	seen := Seen{Part: 4, Over: true, Stream: 3, Socket: 7, Answered: 1 << 41, Clock: 1 << 42}
+	part := Part{Number: 10, Stream: 4, Lost: true, TakesReports: true, Actions: []SocketAction{
 		{Kind: SocketText, Sockets: []uint64{1, 2, 300}, Data: []byte("hi")},
 		{Kind: SocketClose, Sockets: []uint64{1}, Data: []byte("bye"), Code: 4000},
 		{Kind: SocketKeep, State: &state}}}

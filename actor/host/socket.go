@@ -157,6 +157,12 @@ func (k *socketRef) State() ([]string, []byte) {
 	return st.Tags, st.Attachment
 }
 
+// Answered implements seam.Socket.
+func (k *socketRef) Answered() (at int64) {
+	k.b.s.withSockets(k.b.id(), func(o *sockets) { at = o.Answered(k.number, k.n) })
+	return at
+}
+
 // Keep implements actor.SocketBackend.
 func (k *socketRef) Keep(ctx context.Context, tags []string, attachment []byte) error {
 	full := false

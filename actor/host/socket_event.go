@@ -157,6 +157,9 @@ func (e *socketEvent) message(r *run) ending {
 		return r.fail(skipped, bad)
 	}
 	e.stream = arg.Stream
+	if arg.Answered != 0 {
+		r.s.withSockets(r.Object, func(o *sockets) { o.NoteAnswer(e.number, e.n, arg.Answered) })
+	}
 	m := actor.Message{Text: string(arg.Data)}
 	if arg.IsBinary {
 		m = (actor.Message{Binary: arg.Data})

@@ -186,6 +186,7 @@ func (h *Host) Seen(s ring.ShardID, id actor.ID, number uint64, m *subscription.
 	g.mu.Unlock()
 	if sh := h.open(s); sh != nil {
 		sh.withSockets(id, func(o *sockets) {
+			o.NoteReport(number, m, time.Now().UnixMilli())
 			o.Seen(number, m)
 			o.notify()
 			if o.Empty() && len(o.queue) == 0 {

@@ -3,6 +3,7 @@ package js
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/coder/websocket"
@@ -26,6 +27,7 @@ const (
 type parcel struct {
 	step     *step
 	messages []*message
+	answered int // the size of those that answerAhead has taken out
 	close    *websocket.CloseError
 	gate     chan error // has capacity 1, and gets the verdict of step.leave
 }
@@ -111,9 +113,31 @@ func (c *clientSocket) openParcel(s *step) *parcel {
 		return c.queue[n-1]
 	}
 	b := &parcel{step: s, gate: make(chan error, 1)}
-	s.leave(func(err error) { b.gate <- err })
+	s.leave(func(err error) {
+		if err == nil {
+			c.answerAhead(b)
+		}
+		b.gate <- err
+	})
 	c.queueParcel(b)
 	return b
+}
+
+// answerAhead gets the automatic responses for a parcel that has passed the gate. The writer may
+// still wait for a busy object to take an earlier message.
+func (c *clientSocket) answerAhead(b *parcel) {
+	conn, ok := c.conn.(*endConn)
+	if !ok {
+		return
+	}
+
+	b.messages = slices.DeleteFunc(b.messages, func(m *message) bool {
+		answered := answerAt(conn.end, m)
+		if answered {
+			b.answered += len(m.data) + parcelSize
+		}
+		return answered
+	})
 }
 
 // queueParcel also wakes the writer. Call it with the lock held.
@@ -216,7 +240,7 @@ func (s *step) retryServer(a engine.Args) (any, error) {
 
 // writeParcel sends the oldest parcel, and takes it out of the queue.
 func (c *clientSocket) writeParcel(ctx context.Context, b *parcel) error {
-	size := 0
+	size := b.answered
 	for _, m := range b.messages {
 		kind := websocket.MessageText
 		if m.binary {

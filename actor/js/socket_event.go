@@ -33,7 +33,9 @@ func (o *object) enterSocket(ctx context.Context, s *actor.Socket) (*instance, *
 		return in, k, nil
 	case k.Hibernates && (o.closing[s] || !o.isOrphan(k)):
 		// Its gateway has come late, or an earlier instance has closed it.
-		in.adopt(k)
+		if err := in.adoptLate(ctx, k); err != nil {
+			return nil, nil, err
+		}
 		return in, k, nil
 	default:
 		return in, nil, k.dismiss(ctx)
@@ -70,9 +72,12 @@ func (o *object) Message(ctx context.Context, s *actor.Socket, m actor.Message) 
 // Closed implements actor.SocketHandler.
 func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseReason) error {
 	defer o.pin().unpin()
-	if k := o.socketOf(s); !k.named || k.number == 0 && !k.Hibernates { // nobody listens
+	k := o.socketOf(s)
+	if !k.named || k.number == 0 && !k.Hibernates { // nobody listens
 		return nil
 	}
+
+	k.Answered = max(k.Answered, readSocket(s).Answered) // the host has forgotten the reports
 	if o.closing == nil {
 		o.closing = map[*actor.Socket]bool{}
 	}
@@ -109,8 +114,7 @@ func (o *object) Resumed(ctx context.Context, s *actor.Socket) error {
 		return k.dismiss(ctx)
 	}
 	if in := o.alive(); in != nil { // its gateway has come late
-		in.adopt(k)
-		return in.saveMarks(ctx, maxMarkPause)
+		return errors.Join(in.adoptLate(ctx, k), in.saveMarks(ctx, maxMarkPause))
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ func backendOf(s *actor.Socket) seam.Socket { return event.SocketBackend(s).(sea
 
 // kept is the host's attachment of a socket. The gateway has it too, so it outlives instances and
 // owners. Nodes of different versions exchange it: add fields, and change none.
+// For automatic responses, package subscription reads Hibernates and Settings, and sets Answered.
 type kept struct {
 	// Hibernates is false for a socket of accept(), which ends with its instance.
 	Hibernates bool     `msgpack:"h,omitempty"`
@@ -78,6 +79,7 @@ type socketTable struct {
 	byID     map[string]*socket
 	unlisted []*socket // hibernating ones from before the instance, until getWebSockets has asked
 	settings settings
+	hasSet   bool // the instance has set the settings
 	marks    marks
 	running  []running // see handle
 	waiting  bool      // a task waits for those
@@ -102,6 +104,18 @@ func (in *instance) removeSocket(k *socket) {
 func (in *instance) adopt(k *socket) {
 	in.addSocket(k)
 	in.sockets.unlisted = append(in.sockets.unlisted, k)
+}
+
+// adoptLate is adopt after the constructor. The socket may have missed a change of the settings,
+// and its gateway would go on answering with the old pair.
+func (in *instance) adoptLate(ctx context.Context, k *socket) error {
+	in.adopt(k)
+	if !in.sockets.hasSet || k.Settings == in.sockets.settings {
+		return nil
+	}
+
+	k.Settings = in.sockets.settings
+	return k.save(ctx)
 }
 
 // restoreSockets gives a new instance the object's hibernating sockets, and closes the others. It
@@ -191,7 +205,8 @@ func (s *step) withRoom(ctx context.Context, do func() error) error {
 	return err
 }
 
-// answer sends the automatic response, if m asks for it.
+// answer sends the automatic response, if m asks for it. Such a message gets here only if its
+// gateway is older, had no owner for long, or did not know the pair yet.
 func (k *socket) answer(ctx context.Context, to settings, m actor.Message) (ok bool, err error) {
 	if !k.Hibernates || !to.Automatic || m.Binary != nil || m.Text != to.Request {
 		return false, nil
@@ -219,8 +234,10 @@ var hibernationFuncs = map[string]stepFunc{
 		}
 		return k.Attachment
 	}),
-	"socketTags":     onSocket(func(_ *step, k *socket, _ engine.Args) any { return k.tagList() }),
-	"socketAnswered": onSocket(func(_ *step, k *socket, _ engine.Args) any { return k.Answered }),
+	"socketTags": onSocket(func(_ *step, k *socket, _ engine.Args) any { return k.tagList() }),
+	"socketAnswered": onSocket(func(_ *step, k *socket, _ engine.Args) any {
+		return max(k.Answered, k.host.Answered())
+	}),
 
 	"socketsUnlisted": own((*step).unlistedSockets),
 	"autoResponse": own(func(s *step, _ engine.Args) (any, error) {
@@ -278,6 +295,7 @@ func (s *step) unlistedSockets(engine.Args) (any, error) {
 }
 
 func (s *step) spreadSettings() {
+	s.in.sockets.hasSet = true
 	now := s.in.sockets.settings
 	for _, k := range s.in.sockets.byID {
 		if k.Hibernates && k.Settings != now {

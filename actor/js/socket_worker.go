@@ -234,7 +234,17 @@ func (l *remoteLink) read(op operation) {
 	l.inbox.read(op)
 }
 
-func (l *remoteLink) send(_ *step, m *message) { l.put(m.action()) }
+func (l *remoteLink) send(_ *step, m *message) {
+	if !answerAt(l.end, m) {
+		l.put(m.action())
+	}
+}
+
+// answerAt lets end send its automatic response to m, and reports whether it has one.
+func answerAt(end handshake.End, m *message) bool {
+	to, ok := end.(handshake.Answerer)
+	return ok && !m.binary && to.Answer(m.data)
+}
 
 func (l *remoteLink) close(_ *step, code int, reason string) { l.put(closeAction(code, reason)) }
 

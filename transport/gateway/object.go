@@ -43,6 +43,7 @@ type object struct {
 	sockets map[uint64]*Socket
 	news    chan struct{} // closed at the next change of the fields below
 	seeking bool          // seek is running
+	sought  time.Time     // when seek was last started
 	line    *line         // the line of the last Subscribe
 	waits   bool          // Subscribe is not answered yet
 	node    ring.NodeID   // the last node that answered Subscribe, or 0
@@ -56,6 +57,7 @@ type object struct {
 	unseen     int // bytes that are not confirmed
 	confirming bool
 	touching   bool // the timer of touch is set
+	reporting  bool // the timer of report is set
 }
 
 // tell wakes the goroutines that wait on o.news. The caller holds the lock.
@@ -109,6 +111,7 @@ func (o *object) seek() {
 		return
 	}
 	o.seeking = true
+	o.sought = time.Now()
 	go func() {
 		for try, hops := 0, 0; ; try++ {
 			node, hinted, done := o.next(try)
@@ -252,6 +255,7 @@ func (o *object) part(l *line, p *subscription.Part) {
 		}
 		o.node = l.node
 		o.tell()
+		o.report()
 		o.resume()
 	}
 	for i := range p.Actions {
@@ -283,10 +287,8 @@ func (o *object) confirm() {
 	if o.unseen == 0 || o.line == nil {
 		return
 	}
-	m := o.sub.Confirm()
 	// If the send buffer is full, the next confirmation covers these parts too.
-	if o.line.conn.TrySend(transport.Header{Kind: transport.KindSeen, ID: o.sub.Number()},
-		func(b []byte) []byte { return transport.AppendSeen(b, m) }) {
+	if o.trySend(o.sub.Confirm()) {
 		o.unseen = 0
 	}
 }

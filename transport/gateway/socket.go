@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -57,6 +58,8 @@ type Socket struct {
 	ended   bool             // deliver has got the object's close; guarded by object.mu
 	gapless bool             // it closes instead of resuming: see handshake.Dial
 	touch   bool             // it keeps its object in memory; guarded by object.mu
+	wide    bool             // its class is in JavaScript
+	resumes atomic.Int32     // goroutines in resume
 }
 
 // Refused is the error of a socket that its object has refused with an HTTP status.
@@ -138,6 +141,7 @@ func (s *Socket) open(ctx context.Context, r subscription.Open,
 	defer o.mu.Unlock()
 	early := o.sub.Opened(s.number, &answer.Changed)
 	s.opened, s.limit = true, answer.MessageLimit()
+	s.wide = answer.Wide
 	s.handleLoss()
 	o.deliver(early)
 	if s.touch = answer.Touch; s.touch && !o.touching {
@@ -186,6 +190,10 @@ func (s *Socket) context() context.Context {
 // Message sends a message to the object, and returns when its event has ended. If code is not 0,
 // the socket must be closed with it. The message is dropped if the object has closed the socket.
 func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
+	if !binary && s.Answer(data) {
+		return 0, ""
+	}
+
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	ctx, cancel := context.WithTimeout(s.context(), eventTime)
@@ -196,7 +204,7 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	var answer subscription.Changed
 	err := s.event(ctx, subscription.MethodMessage, func(number uint64) any {
 		return &subscription.Message{Subscription: number, Socket: s.number, IsBinary: binary,
-			Data: data, Stream: s.stream}
+			Data: data, Stream: s.stream, Answered: s.answered()}
 	}, &answer)
 	e, failed := errors.AsType[*actor.Error](err)
 	switch {
@@ -236,12 +244,14 @@ func (s *Socket) handleLoss() {
 		s.apply(&subscription.Action{Kind: subscription.CloseSocket, Code: codeRestart,
 			Data: []byte("messages of the object may be lost")})
 	default:
+		s.resumes.Add(1)
 		go s.resume()
 	}
 }
 
 // resume asks the object to resend messages that may have been lost.
 func (s *Socket) resume() {
+	defer s.resumes.Add(-1)
 	s.object.slots <- struct{}{}
 	defer func() { <-s.object.slots }()
 	s.turn <- struct{}{}

@@ -80,6 +80,8 @@ type Message struct {
 	// Stream is the stream that the gateway knew, or 0 for any. An owner with another stream
 	// answers Missing. Otherwise a redirected message could run before MethodResumed.
 	Stream uint64 `msgpack:"e,omitempty"`
+	// Answered repeats Seen.Answered, which takes another connection and may arrive later.
+	Answered int64 `msgpack:"t,omitempty"`
 }
 
 // Resumed is the argument of MethodResumed.

@@ -25,6 +25,9 @@ type Gateway struct {
 	sockets    []*held
 	last       uint64
 	pieces     [][]byte // the beginning of the next message
+
+	takesReports bool     // see Part.TakesReports
+	unreported   []uint64 // the sockets for Report
 }
 
 // held is a socket that the gateway holds.
@@ -36,6 +39,9 @@ type held struct {
 	// resuming is set while MethodResumed is in flight, and again if there is another loss then.
 	resuming, again bool
 	dismissed       bool // the object has closed it
+
+	answered   int64 // the time of the last automatic response
+	unreported bool  // it is in Gateway.unreported
 }
 
 // accepted reports whether the object has accepted the socket and the socket is not closing. The
@@ -119,6 +125,7 @@ func (g *Gateway) Subscribe() *Subscribe {
 		Stream: g.stream, Ended: g.ended, Clean: g.clean}
 	for _, k := range g.sockets {
 		if k.accepted() && !k.dismissed { // the next owner would take it for open
+			stamp(&k.State, k.answered)
 			m.Sockets = append(m.Sockets, k.State)
 		}
 	}
@@ -139,11 +146,13 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 		if !g.asked {
 			return nil, true
 		}
+		g.takesReports = p.TakesReports
 		// Resume opening sockets too: the last owner may have accepted them and sent messages.
 		for _, k := range g.sockets {
 			if p.Lost && p.Stream != g.stream && k.phase != closing {
 				k.resume, k.again = true, k.resuming
 			}
+			g.queueReport(k) // the last one may be lost with its connection
 		}
 		if p.Stream != g.stream { // their end is lost, and they would spoil the next message
 			g.pieces = nil
@@ -293,6 +302,7 @@ func (g *Gateway) Closing(n uint64) *Closed {
 	for _, k := range g.sockets {
 		if k.Socket == n {
 			k.phase, k.early = closing, nil
+			stamp(&k.State, k.answered)
 			c.Tags, c.Attachment = k.Tags, k.Attachment
 		} else if k.phase != closing {
 			c.Last = false

@@ -164,6 +164,7 @@ func (o *Owner) Silent(gateway uint64) (out []Closed) {
 		s.line = nil
 		for _, k := range s.sockets {
 			if !k.opening {
+				stamp(&k.State, k.answered)
 				out = append(out, Silent(s.number, &k.State))
 			}
 		}

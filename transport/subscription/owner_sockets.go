@@ -12,6 +12,8 @@ type socket struct {
 	opening bool   // its Accept has not ended
 	hidden  bool   // the object has closed it
 	part    uint64 // number of the part that told the gateway it is accepted; 0 before that
+
+	answered int64 // see NoteAnswer
 }
 
 func (s *sub) search(n uint64) (int, bool) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // closeTime bounds the closing handshake. The library first skips the rest of a frame without any
@@ -109,6 +110,9 @@ func (s *socket) read(conn *websocket.Conn) error {
 			return notText
 		}
 		s.port.meter.MessageReceived()
+		if to, ok := s.to.(handshake.Answerer); ok && !m.binary && to.Answer(m.data) {
+			continue // a request is too short to have an upload
+		}
 		if s.in.push(&s.port.ahead, m) {
 			go s.deliver()
 		}

@@ -156,4 +156,6 @@ type Sender interface {
 type Socket interface {
 	actor.SocketBackend
 	Share(ctx context.Context, binary bool, data []byte) error
+	// Answered returns the last automatic response that the gateway has reported, in Unix ms, or 0.
+	Answered() int64
 }

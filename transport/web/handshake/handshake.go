@@ -37,6 +37,14 @@ type End interface {
 	Closed(code int, text string)
 }
 
+// Answerer is an End that has automatic responses. Its Message sends them too. Whoever queues
+// messages calls Answer first, so that a heartbeat does not wait behind them.
+type Answerer interface {
+	// Answer sends the automatic response to a text message, and reports whether there is one. The
+	// message is then handled. Answer does not block, and may run during Message.
+	Answer(text []byte) bool
+}
+
 type portKey struct{}
 
 // WithPort returns the context for a request that has come through p.

@@ -31,6 +31,10 @@ const commands = {
     ctx.setWebSocketAutoResponse(request && new WebSocketRequestResponsePair(request, "pong"))
     ctx.setHibernatableWebSocketEventTimeout(5000)
   },
+  answered: ({ ctx }, ws) => ctx.getWebSocketAutoResponseTimestamp(ws)?.getTime(),
+  block({ ctx }) { ctx.blockConcurrencyWhile(() => scheduler.wait(20_000)) },
+  spoil: ({ ctx }) => ctx.storage.kv.put("spoiled", true),
+  reap({ ctx }, ws, ms) { ctx.storage.setAlarm(Date.now() + Number(ms)) },
   all({ ctx }, ws, n) {
     const text = "x".repeat(n)
     for (const socket of ctx.getWebSockets()) socket.send(text)
@@ -58,6 +62,7 @@ export class Room extends DurableObject {
 
   constructor(ctx, env) {
     super(ctx, env)
+    if (ctx.storage.kv.get("spoiled")) throw new Error("spoiled")
     ctx.storage.kv.put("born", this.born = (ctx.storage.kv.get("born") ?? 0) + 1)
     this.restored = ctx.getWebSockets().length
   }
@@ -69,6 +74,12 @@ export class Room extends DurableObject {
 
   notes() {
     return commands.notes(this)
+  }
+
+  alarm() {
+    for (const ws of this.ctx.getWebSockets()) {
+      if (Date.now() - (commands.answered(this, ws) ?? 0) > 15_000) ws.close(4008, "silent")
+    }
   }
 
   async fetch(request) {
@@ -89,6 +100,7 @@ export class Room extends DurableObject {
       this.ctx.acceptWebSocket(server, q.getAll("tag"))
       server.serializeAttachment({ name: q.get("name"), seen: new Set() })
     }
+    if (q.has("auto")) commands.auto(this, server, "ping")
     if (q.has("greet")) server.send(request.url)
     if (q.has("wait")) await scheduler.wait(Number(q.get("wait")))
     if (q.has("forget")) return new Response("forgotten", { status: 409 })
@@ -111,6 +123,7 @@ export class Room extends DurableObject {
   }
 
   webSocketClose(ws, code, reason, wasClean) {
+    if (reason === "when") return this.note(commands.answered(this, ws))
     this.note("close", code, reason, wasClean, ws.readyState, ws.deserializeAttachment().name,
       this.ctx.getWebSockets().includes(ws), this.restored)
   }
