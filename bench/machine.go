@@ -150,7 +150,7 @@ func cpuModel() string {
 // callersGC is GOGC for the process of the callers, unless the environment sets it.
 const callersGC = 400
 
-// EaseGC sets GOGC for this process to the default of a node. The callers share the processors with
+// EaseGC raises GOGC for this process, but not for its nodes. The callers share the processors with
 // the system, so frequent collections here would slow down every system. It does nothing if the
 // environment sets GOGC.
 func EaseGC() {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -101,9 +102,6 @@ func (f *family) start(name, marker string, log io.Writer, program string,
 	}
 	p.cmd.SysProcAttr = boundToParent()
 	p.cmd.Stderr = p.said
-	if os.Getenv("GOGC") == "" {
-		p.cmd.Env = append(os.Environ(), "GOGC="+gogc)
-	}
 	stdout, err := p.cmd.StdoutPipe()
 	if err != nil {
 		return nil, err
@@ -120,8 +118,8 @@ func (f *family) start(name, marker string, log io.Writer, program string,
 	return p, nil
 }
 
-// gogc is the default GOGC of a Ringfence node. The nodes of other systems that are written in Go
-// get the same.
+// gogc is the GOGC of the other systems that are written in Go, which favours them. Ringfence's
+// nodes get none: they must run with the default that users have.
 const gogc = "400"
 
 func (p *process) watch(stdout io.Reader, marker string, log io.Writer) {
@@ -223,6 +221,16 @@ func (ps processes) cpu() (sum time.Duration, err error) {
 	return sum, nil
 }
 
+// kill ends all processes at once.
+func (ps processes) kill() {
+	for _, p := range ps {
+		_ = p.cmd.Process.Kill() // fails only if the process has ended
+	}
+	for _, p := range ps {
+		<-p.ended
+	}
+}
+
 // end stops all processes: it closes their stdin and sends SIGTERM, and kills them after stopGrace.
 // A kill is no failure, because the data is deleted next.
 func (ps processes) end() {
@@ -232,17 +240,11 @@ func (ps processes) end() {
 		p.stdin.Close()
 		_ = p.cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has ended
 	}
-	var killed sync.Once
 	for _, p := range ps {
 		select {
 		case <-p.ended:
 		case <-grace.C:
-			killed.Do(func() {
-				for _, q := range ps {
-					_ = q.cmd.Process.Kill()
-				}
-			})
-			<-p.ended
+			ps.kill()
 		}
 	}
 }
@@ -263,8 +265,8 @@ func startNodes(
 		}
 	}()
 	for i := range n {
-		p, err := e.family.start(fmt.Sprintf("%s node %d", system, i+1), readyLine, e.log, self,
-			childCommand, system)
+		p, err := e.family.start(fmt.Sprintf("%s node %d", system, i+1), readyLine, e.log,
+			"env", "GOGC="+cmp.Or(os.Getenv("GOGC"), gogc), self, childCommand, system)
 		if err != nil {
 			return ps, nil, err
 		}

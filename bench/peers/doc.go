@@ -4,7 +4,7 @@
 //
 //	go run -C bench/peers . --short
 //
-// Every system is a cluster of child processes, mostly of this same program (see child.go), with
-// its data on disk; the callers are in the parent, and the loop that drives them is package
-// bench's, whatever the system.
+// Every system is a cluster of child processes with its data on disk. Ringfence runs its stock
+// binary (see build.go), and the other Go systems this same program (see child.go). The callers are
+// in the parent, and the loop that drives them is package bench's, whatever the system.
 package main

@@ -34,6 +34,7 @@ func etcdSystem() *system {
 		conns:    etcdConns,
 		settings: "3 members, defaults (heartbeat 100 ms, election 1 s); fsync of the WAL before every acknowledgement (unsafe-no-fsync off); clients at the leader",
 		start:    startEtcd,
+		copies:   3, synced: 2,
 		does: map[string][]string{
 			"hot": {asCAS, asPut}, "spread": {asCAS, asPut},
 			"lone": {asCAS, asPut}, "lone-spread": {asCAS, asPut}, "fresh": {asPut},

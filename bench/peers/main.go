@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,26 +16,13 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/cmd"
-	_ "github.com/ringfence/ringfence/cmd/otel"
-	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/ring"
 )
 
 func main() {
-	if os.Getenv(ownEnv) != "" {
-		cmd.Main()
-	}
-	if len(os.Args) > 1 {
-		switch os.Args[1] {
-		case ringfenceCommand:
-			os.Args = append([]string{ringfenceCommand}, os.Args[2:]...)
-			cmd.Main(actor.Define(rowClass, newSQLRow))
-		case childCommand:
-			exit(runNode(os.Args[2:]))
-		}
+	if len(os.Args) > 1 && os.Args[1] == childCommand {
+		exit(runNode(os.Args[2:]))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
@@ -72,6 +60,13 @@ type options struct {
 	compute   bool
 	stores    bool
 	workflows bool
+
+	binary, release string // prebuilt binaries; empty: built here
+	blocks          []string
+	from            string // a saved report
+	poolSizes       []int  // the numbers of processes that workerd tries
+	kills           int
+	minute          time.Duration
 
 	engines, rows []string // of --compute
 	nodeJS        string
@@ -120,6 +115,7 @@ func parse(args []string) (*options, error) {
 	f.BoolVar(&o.workflows, "workflows", false,
 		"measure Workflows instead, on three nodes with both engines and under Wrangler")
 	f.BoolVar(&o.quiet, "quiet", false, "do not print progress on stderr")
+	o.addReportFlags(f)
 	if err := f.Parse(args); err != nil {
 		if errors.Is(err, pflag.ErrHelp) {
 			return nil, err
@@ -172,6 +168,9 @@ func parse(args []string) (*options, error) {
 			),
 		}
 	}
+	if err := o.checkReportFlags(f); err != nil {
+		return nil, err
+	}
 	if o.compute {
 		var noEngine, noRow error
 		o.engines, noEngine = chooseNames("system", names, computeEngines)
@@ -180,6 +179,47 @@ func parse(args []string) (*options, error) {
 	}
 	return o, errors.Join(o.choose(names, loads, duration, warmup), o.place())
 }
+
+// addReportFlags adds the flags that choose the builds and the blocks.
+func (o *options) addReportFlags(f *pflag.FlagSet) {
+	cpus := runtime.NumCPU()
+	f.StringVar(&o.binary, "binary", "",
+		"the `path` of the Ringfence to measure (default: build this checkout without cgo)")
+	f.StringVar(&o.release, "release", "",
+		"the `path` of the last release (default: build commit "+releaseCommit+" without cgo)")
+	f.StringSliceVar(&o.blocks, "blocks", nil,
+		"only these tables: "+strings.Join(blockNames, ", ")+" (default: peers; with --write all)")
+	f.StringVar(&o.from, "from", "",
+		"with --write: measure nothing, and take the figures from this `file` of --json")
+	f.IntSliceVar(&o.poolSizes, "workerd-processes",
+		slices.Compact([]int{1, cpus, 2 * cpus, 4 * cpus}),
+		"numbers of processes to try; each workload keeps the fastest")
+	f.IntVar(&o.kills, "kills", 20, "kills of each build for the block failover")
+	f.DurationVar(&o.minute, "minute", time.Minute, "how long to measure "+minuteWorkload)
+}
+
+func (o *options) checkReportFlags(f *pflag.FlagSet) (err error) {
+	for _, name := range []string{"release", "blocks", "from", "workerd-processes", "kills",
+		"minute"} {
+		if f.Changed(name) && (o.compute || o.stores || o.workflows) {
+			return usageError{fmt.Errorf("--compute, --stores and --workflows take no --%s", name)}
+		}
+	}
+	switch {
+	case o.from != "" && (o.page == "" || len(o.blocks) > 0):
+		return usageError{errors.New("--from needs --write, and takes no --blocks")}
+	case o.kills < 1 || o.minute <= 0 || slices.Min(o.poolSizes) < 1:
+		return usageError{errors.New("--kills, --minute and --workerd-processes must be above 0")}
+	}
+
+	if len(o.blocks) == 0 && o.page == "" {
+		o.blocks = []string{"peers"}
+	}
+	o.blocks, err = chooseNames("block", o.blocks, blockNames)
+	return err
+}
+
+func (o *options) wants(block string) bool { return slices.Contains(o.blocks, block) }
 
 // chooseNames returns the names of all that are wanted; if none is, all.
 func chooseNames(kind string, wanted, all []string) ([]string, error) {
@@ -203,13 +243,21 @@ func (o *options) choose(names, loads []string, duration, warmup time.Duration) 
 				fmt.Sprintf("%d shards (--shards);", o.shards), 1,
 			)
 		}
+		for _, name := range s.unlike {
+			if !slices.Contains(names, s.name) || !slices.Contains(loads, name) {
+				delete(s.does, name)
+			}
+		}
 		if len(names) == 0 || slices.Contains(names, s.name) {
 			o.systems = append(o.systems, s)
 		}
 	}
 	for _, w := range workloads() {
-		if len(loads) == 0 || slices.Contains(loads, w.name) {
+		if len(loads) == 0 && o.wants(blockOf(w.name)) || slices.Contains(loads, w.name) {
 			w.load.Window, w.load.Warmup = duration, warmup
+			if w.name == minuteWorkload {
+				w.load.Window = o.minute
+			}
 			o.workloads = append(o.workloads, w)
 		}
 	}
@@ -273,25 +321,55 @@ func compare(ctx context.Context, args []string) error {
 	if o.workflows {
 		return comparePair(ctx, o, "workflows", measureWorkflows, formatRunRates)
 	}
+	if o.from != "" {
+		return writeSaved(o.page, o.from)
+	}
 	if o.page != "" { // a wrong name must not show only after a quarter of an hour
-		if _, err := fillPage(o.page, &report{}); err != nil {
-			return err
+		for _, block := range o.blocks {
+			if _, err := fillParts(o.page, benchPage, [2]string{block}); err != nil {
+				return err
+			}
 		}
 	}
+
 	r, err := run(ctx, o)
-	if err == nil && o.page != "" {
-		if r.Own, err = measureOwn(ctx, o); err == nil {
-			err = writePage(o.page, r)
-		}
+	if r == nil {
+		return err
 	}
-	if r != nil && len(r.Results) > 0 {
-		if o.asJSON {
-			enc := json.NewEncoder(os.Stdout)
-			enc.SetIndent("", "  ")
-			err = errors.Join(err, enc.Encode(r))
-		} else {
-			err = errors.Join(err, r.write(os.Stdout))
-		}
+	if err == nil && o.page != "" {
+		err = writePage(o.page, r)
+	}
+
+	if o.asJSON {
+		enc := json.NewEncoder(os.Stdout)
+		enc.SetIndent("", "  ")
+		return errors.Join(err, enc.Encode(r))
+	}
+	if len(r.workloads) > 0 {
+		err = errors.Join(err, r.write(os.Stdout))
+	}
+	for _, block := range r.ownBlocks() {
+		fmt.Print("\n", strings.Replace(block[1], machineMark, "\n", 1))
 	}
 	return err
+}
+
+// writeSaved fills a page from the output of --json, unless a system gave wrong results.
+func writeSaved(page, file string) error {
+	var r report
+	b, err := os.ReadFile(file)
+	if err == nil {
+		err = json.Unmarshal(b, &r)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read the report of --from: %w", err)
+	}
+
+	if r.Build.Version == "" {
+		return fmt.Errorf("%s names no build; save a report with --json", file)
+	}
+	if err := bench.Wrong(slices.Concat(r.Results, r.Trials)); err != nil {
+		return err
+	}
+	return writePage(page, &r)
 }

@@ -14,7 +14,7 @@ import (
 
 // The test binary also runs the nodes, as the program does.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && (os.Args[1] == ringfenceCommand || os.Args[1] == childCommand) {
+	if len(os.Args) > 1 && os.Args[1] == childCommand {
 		main()
 	}
 	os.Exit(m.Run())
@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 
 func TestUsage(t *testing.T) {
 	for want, args := range map[string][]string{
-		`unknown system "redis": want one of ringfence, etcd, nats, protoactor, workerd`: {"--systems",
+		`unknown system "redis": want one of ringfence, last-release, nats, workerd`: {"--systems",
 			"etcd,redis"},
 		`unknown workload "cold"`: {"--workloads", "cold"}, `unknown argument "etcd"`: {"etcd"},
 		"--runs 0": {"--runs", "0"}, "want a duration above 0": {"--duration", "0s"},
@@ -31,6 +31,10 @@ func TestUsage(t *testing.T) {
 		`unknown workload "hot": want one of hono`:   {"--compute", "--workloads", "hot"},
 		"--workflows takes no":                       {"--workflows", "--stores"},
 		"--nodejs needs --compute":                   {"--nodejs", "node"},
+		`unknown block "all"`:                        {"--blocks", "all"},
+		"--from needs --write":                       {"--from", "report.json"},
+		"must be above 0":                            {"--workerd-processes", "2,0"},
+		"take no --release":                          {"--stores", "--release", "old"},
 	} {
 		_, err := parse(args)
 		if !errors.As(err, &usageError{}) || !strings.Contains(err.Error(), want) {
@@ -75,10 +79,16 @@ func TestSystemsAndWorkloads(t *testing.T) {
 // nothing: if a system from npm is not in the cache, it must be skipped with a reason.
 func TestRun(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
+	binary := filepath.Join(t.TempDir(), "ringfence")
+	if err := compile(t.Context(), checkoutDir(), binary); err != nil {
+		t.Fatal(err)
+	}
 	o, err := parse(
 		[]string{
 			"--runs", "1", "--duration", "200ms", "--warmup", "0s", "--no-install", "--quiet",
-			"--dir", t.TempDir(), "--log", log,
+			"--dir", t.TempDir(), "--log", log, "--binary", binary, "--release", binary,
+			"--blocks", "peers,minute,failover", "--minute", "200ms", "--kills", "1",
+			"--workerd-processes", "2",
 		},
 	)
 	if err != nil {
@@ -92,6 +102,9 @@ func TestRun(t *testing.T) {
 		said, _ := os.ReadFile(log)
 		t.Fatalf("%v\n%s", err, said)
 	}
+	if f := r.Own.Failover; r.Build.Cgo || len(f.Current) != 1 || len(f.Release) != 1 {
+		t.Errorf("version %v, with %d and %d kills", r.Build, len(f.Current), len(f.Release))
+	}
 	rows := map[string]row{}
 	for _, w := range r.Rows {
 		rows[w.System+" "+w.Workload+" "+w.Way] = w
@@ -102,8 +115,8 @@ func TestRun(t *testing.T) {
 		if skipped != "" && (!fromNPM || !strings.Contains(skipped, s.version)) {
 			t.Errorf("%s was left out: %s", s.name, skipped)
 		}
-		if s.version == "" || s.settings == "" {
-			t.Errorf("%s: version %q, settings %q", s.name, s.version, s.settings)
+		if r.Systems[i].Version == "" || s.settings == "" {
+			t.Errorf("%s: version %q, settings %q", s.name, r.Systems[i].Version, s.settings)
 		}
 		for workload, ways := range s.does {
 			for _, way := range ways {

@@ -33,9 +33,11 @@ func natsSystem() *system {
 		name: "nats", version: server.VERSION, nodes: 3, conns: natsConns,
 		settings: "3 servers, JetStream, streams with 3 replicas in files, sync_interval always; clients at the stream's leader; reads are the leader's, unconfirmed",
 		start:    startNATS,
+		copies:   3, synced: 2,
 		does: map[string][]string{
 			"hot": ways, "spread": ways, "lone": ways, "lone-spread": ways,
 			"fresh": {asCount, asPut}, "read": {"direct get"}, "room": {"publish"},
+			minuteWorkload: {asCount},
 		},
 	}
 }
@@ -128,6 +130,8 @@ func startNATS(ctx context.Context, e env) (_ cluster, err error) {
 	// JetStream serves once its servers have found each other. Only then can a stream with three
 	// replicas be made.
 	return s, again(ctx, func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, time.Second) // an early request gets no reply
+		defer cancel()
 		_, err := s.js.CreateStream(ctx, jetstream.StreamConfig{Name: "probe", Replicas: n})
 		return err
 	})

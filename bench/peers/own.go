@@ -12,15 +12,13 @@ import (
 	"github.com/ringfence/ringfence/bench"
 )
 
-// ownEnv makes this program the Ringfence command line. It is a variable and not an argument,
-// because bench starts its nodes with the same program.
-const ownEnv = "PEERS_AS_RINGFENCE"
-
 // own has the measurements that have no peer.
 type own struct {
 	Costs  []measured `json:"costs"` // the first is spread itself; one run for each round
 	Growth []measured `json:"growth"`
 	Events []measured `json:"events"`
+
+	Failover failover `json:"failover,omitzero"`
 }
 
 // measured is the runs of one bench command.
@@ -62,7 +60,7 @@ func ownPlan() own {
 				What: "a new object for each call, until objects are evicted"},
 		},
 		Events: []measured{
-			{Args: "kill --short --runs 3"}, {Args: "pause --short --runs 3"},
+			{Args: "pause --short --runs 3"},
 			{Args: "rolling --short"}, {Args: "join --short"}, {Args: "alarms --short"},
 			{Args: "idle --short"}, {Args: "sockets --short"}, {Args: "list --short"},
 			{Args: "schedules --objects 100000"}, {Args: "schedules --objects 1000000"},
@@ -72,59 +70,84 @@ func ownPlan() own {
 	}
 }
 
-// measureOwn runs the plan. The costs are ratios, so they are measured in rounds, as the peers are.
-func measureOwn(ctx context.Context, o *options) (p own, err error) {
-	dir, err := os.MkdirTemp(o.dir, "ringfence-peers-")
-	if err != nil {
-		return p, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	for _, args := range []string{"cert init bench", "cert issue node n"} {
-		if _, err := ringfenceIn(ctx, dir, args); err != nil {
-			return p, err
+// measureOwn runs the chosen blocks of the plan.
+func (r *report) measureOwn(ctx context.Context, o *options, dir string) error {
+	if o.wants("failover") {
+		if err := r.measureFailover(ctx, o, dir); err != nil {
+			return err
 		}
 	}
-	measure := func(list []measured, flags string) error {
-		for i := range list {
-			m := &list[i]
-			o.say("bench %s", m.Args)
-			var runs []*bench.Result
-			out, err := ringfenceIn(ctx, dir, "bench "+m.Args+flags+" --json")
-			if err == nil {
-				err = json.Unmarshal(out, &runs)
-			}
-			if err != nil {
-				return err
-			}
-			if strings.Contains(m.Args, "tails") { // the run without tails comes with it
-				runs = runs[len(runs)-1:]
-			}
-			m.Runs = append(m.Runs, runs...)
+
+	p := ownPlan()
+	if o.wants("costs") {
+		if err := r.Build.measureCosts(ctx, o, dir, p.Costs); err != nil {
+			return err
 		}
-		return nil
+		r.Own.Costs = p.Costs
 	}
-	p = ownPlan()
-	load := o.workloads[0].load
-	for range o.runs {
-		if err := measure(p.Costs,
-			fmt.Sprintf(" --duration %v --warmup %v", load.Window, load.Warmup)); err != nil {
-			return p, err
+	if o.wants("growth") {
+		if err := r.Build.measureEach(ctx, o, dir, p.Growth, ""); err != nil {
+			return err
 		}
+		r.Own.Growth = p.Growth
 	}
-	if err := measure(p.Growth, ""); err != nil {
-		return p, err
+	if o.wants("events") {
+		if err := r.Build.measureEach(ctx, o, dir, p.Events, ""); err != nil {
+			return err
+		}
+		r.Own.Events = p.Events
 	}
-	return p, measure(p.Events, "")
+	return nil
 }
 
-// ringfenceIn runs a command of Ringfence in a directory, which also gets the nodes' data.
-func ringfenceIn(ctx context.Context, dir, args string) ([]byte, error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, err
+// measureCosts measures in rounds, because the costs are ratios.
+func (b build) measureCosts(ctx context.Context, o *options, dir string, list []measured) error {
+	for _, args := range []string{"cert init bench", "cert issue node n"} {
+		if _, err := b.run(ctx, dir, args); err != nil {
+			return err
+		}
 	}
-	c := exec.CommandContext(ctx, self, strings.Fields(args)...)
-	c.Dir, c.Env = dir, append(os.Environ(), ownEnv+"=1", "TMPDIR="+dir)
+
+	flags := fmt.Sprintf(" --duration %v --warmup %v", o.duration, o.warmup)
+	for range o.runs {
+		if err := b.measureEach(ctx, o, dir, list, flags); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// measureEach adds runs to each command of a list.
+func (b build) measureEach(ctx context.Context, o *options, dir string, list []measured,
+	flags string) error {
+	for i := range list {
+		m := &list[i]
+		o.say("bench %s", m.Args)
+		runs, err := b.bench(ctx, dir, m.Args+flags)
+		if err != nil {
+			return err
+		}
+		if strings.Contains(m.Args, "tails") { // the run without tails comes with it
+			runs = runs[len(runs)-1:]
+		}
+		m.Runs = append(m.Runs, runs...)
+	}
+	return nil
+}
+
+func (b build) bench(ctx context.Context, dir, args string) (runs []*bench.Result, _ error) {
+	out, err := b.run(ctx, dir, "bench "+args+" --json")
+	if err == nil {
+		err = json.Unmarshal(out, &runs)
+	}
+	return runs, err
+}
+
+// run runs a command of Ringfence in a directory, which also gets the nodes' data.
+func (b build) run(ctx context.Context, dir, args string) ([]byte, error) {
+	c := exec.CommandContext(ctx, b.path, strings.Fields(args)...)
+	c.Dir = dir
+	c.Env = append(os.Environ(), "TMPDIR="+dir)
 	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) } // it stops its nodes
 	out, err := c.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {

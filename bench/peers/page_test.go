@@ -1,7 +1,9 @@
 package main
 
 import (
+	"encoding/json"
 	"encoding/xml"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -53,7 +55,35 @@ func TestWritePage(t *testing.T) {
 	if err := xml.Unmarshal(b, &svg); err != nil || len(svg.Bars) != 1+2 {
 		t.Errorf("the plot: %v\n%s", err, b)
 	}
-	if _, err := fillPage("README.md", r); err == nil || !strings.Contains(err.Error(), "marks") {
+	_, err = fillParts("README.md", benchPage, r.ownBlocks()...)
+	if err == nil || !strings.Contains(err.Error(), "marks") {
 		t.Errorf("another page: %v", err)
+	}
+}
+
+func TestSavedReportRewritesOnlyItsBlocks(t *testing.T) {
+	kill := func(ms float64) *bench.Result {
+		return &bench.Result{Figures: []bench.Figure{{Name: "outage p50", Value: ms, Unit: "ms"}}}
+	}
+	saved, err := json.Marshal(report{Build: build{Version: "9", Go: "go1", Cgo: true},
+		Own: own{Failover: failover{[]*bench.Result{kill(900), kill(500), kill(550)},
+			[]*bench.Result{kill(500)}}}})
+	const other = "<!-- peers -->\nolder\n<!-- end -->\n"
+	t.Chdir(t.TempDir())
+	if err := errors.Join(err, os.WriteFile("saved", saved, 0o644),
+		os.WriteFile("page", []byte(other+"<!-- failover --><!-- end -->"), 0o644),
+		compare(t.Context(), []string{"--from", "saved", "--write", "page"})); err != nil {
+		t.Fatal(err)
+	}
+
+	page, _ := os.ReadFile("page")
+	for _, want := range []string{other, "Version 9, go1, with cgo, unlike a release.",
+		"| outage p50 | 550 ms (500 to 900) | 500 ms (500 to 500) | 1.10 |"} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("%q is not in\n%s", want, page)
+		}
+	}
+	if _, err := os.Stat(plotFile); err == nil {
+		t.Error("the plot was written without its figures")
 	}
 }

@@ -19,15 +19,11 @@ const speedPage = "cmd/workers/speed.md"
 // their table into a part of speedPage.
 func comparePair[Row any](ctx context.Context, o *options, part string,
 	measure func(context.Context, *options, env) ([]Row, error),
-	format func([]Row, bench.Machine) string) error {
+	format func([]Row, bench.Machine) string) (err error) {
 	if o.page != "" {
 		if _, err := fillParts(o.page, speedPage, [2]string{part}); err != nil {
 			return err
 		}
-	}
-	machine, err := bench.ThisMachine(o.dir)
-	if err != nil {
-		return err
 	}
 	log, err := o.openLog()
 	if err != nil {
@@ -36,11 +32,18 @@ func comparePair[Row any](ctx context.Context, o *options, part string,
 	defer log.Close()
 	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: o.shards,
 		nodeJS: o.nodeJS}
-	if e.dir, err = os.MkdirTemp(o.dir, "ringfence-peers-"); err != nil {
+	if e.dir, err = o.makeDir(); err != nil {
 		return err
 	}
+	defer func() { err = errors.Join(err, os.RemoveAll(e.dir)) }()
+	current, machine, err := o.prepareCurrent(ctx, e.dir)
+	if err != nil {
+		return err
+	}
+	e.binary = current.path
+
 	rows, err := measure(ctx, o, e)
-	if err := errors.Join(err, os.RemoveAll(e.dir)); err != nil {
+	if err != nil {
 		return err
 	}
 	table := format(rows, machine)

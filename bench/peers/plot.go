@@ -11,7 +11,7 @@ import (
 const (
 	plotColumns = 3
 	panelWidth  = 350
-	panelHeight = 176
+	panelHeight = 195
 	labelWidth  = 145
 	barWidth    = 135 // of the quickest system of a workload
 	barPitch    = 19

@@ -37,8 +37,9 @@ func restateSystem() *system {
 		name: "restate", version: restateVersion, nodes: 1, conns: 256,
 		settings: "1 server, no replication, its log fsynced; the workflow in 1 process of Node " +
 			"with SDK " + restateSDKVersion + "; HTTP/1.1, a connection for each caller",
-		start: startRestate,
-		does:  map[string][]string{"steps": {""}},
+		start:  startRestate,
+		copies: 1, synced: 1, extraWarmups: 2,
+		does: map[string][]string{"steps": {""}},
 	}
 }
 

@@ -4,24 +4,21 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/freeport"
 )
 
-// ringfenceCommand is the hidden first argument that makes this program the Ringfence command line.
-const ringfenceCommand = "ringfence"
+// releaseName is the system that runs the last release.
+const releaseName = "last-release"
 
 // Numbers of shards.
 const (
@@ -32,7 +29,7 @@ const (
 
 func ringfenceSystem() *system {
 	return &system{
-		name: "ringfence", version: node.Version, nodes: 3, conns: 1,
+		name: "ringfence", nodes: 3, conns: 1, copies: 3, synced: 2,
 		settings: fmt.Sprintf(
 			"3 nodes, 3 copies, %d shards; each batch fsynced by a majority before its reply; "+
 				"clock leases; all else by default",
@@ -43,9 +40,18 @@ func ringfenceSystem() *system {
 			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""}, "steps": {""},
-			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""},
+			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""}, "sql-many-cold": {""},
+			"js-lone": {""}, "js-room": {""}, minuteWorkload: {""},
 		},
 	}
+}
+
+// releaseSystem runs in the same rounds, because figures of another day describe another machine.
+func releaseSystem() *system {
+	s := ringfenceSystem()
+	s.name = releaseName
+	s.settings = "as ringfence"
+	return s
 }
 
 // fewShardsSystem shows the gain of a cluster that is sized for a few nodes. The ratios of other
@@ -65,10 +71,13 @@ func fewShardsSystem() *system {
 
 type ringfence struct {
 	processes
-	cl    *client.Client
-	web   []string
-	http  []string
-	rooms int // number of drives with a room
+	env    env
+	args   [][]string // of each node
+	listen []string
+	cl     *client.Client
+	web    []string
+	http   []string
+	rooms  int // number of drives with a room
 	// worker is the client of workerd, at the first node. It is nil before the deployment.
 	worker *workerd
 }
@@ -82,10 +91,6 @@ func startRingfence(ctx context.Context, e env) (cluster, error) {
 }
 
 func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("cannot find this program's executable: %w", err)
-	}
 	listen, gossip := make([]string, n), make([]string, n)
 	http, web := make([]string, n), make([]string, n)
 	for i := range n {
@@ -95,7 +100,7 @@ func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err e
 			}
 		}
 	}
-	r := &ringfence{web: web, http: http}
+	r := &ringfence{env: e, listen: listen, web: web, http: http}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, r.close())
@@ -103,7 +108,6 @@ func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err e
 	}()
 	for i := range n {
 		args := []string{
-			ringfenceCommand,
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
 			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
 			"--web-bench", "--workers", "--join",
@@ -113,24 +117,59 @@ func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err e
 		if e.nodeJS != "" {
 			args = append(args, "--nodejs", e.nodeJS)
 		}
-		p, err := e.family.start("ringfence node "+strconv.Itoa(i+1), "serving at", e.log, self,
-			args...)
+		r.args = append(r.args, args)
+	}
+	return r, r.launch(ctx)
+}
+
+// launch starts the nodes, and waits until they serve.
+func (r *ringfence) launch(ctx context.Context) (err error) {
+	for i, args := range r.args {
+		p, err := r.env.family.start("ringfence node "+strconv.Itoa(i+1), "serving at", r.env.log,
+			r.env.binary, args...)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		r.processes = append(r.processes, p)
 	}
 	for _, p := range r.processes {
 		if _, err := p.waitReady(ctx); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	r.cl, err = client.Dial(ctx, listen, nil)
-	return r, err
+
+	r.cl, err = client.Dial(ctx, r.listen, nil)
+	return err
+}
+
+// restart kills the nodes, and starts them with their data.
+func (r *ringfence) restart(ctx context.Context) error {
+	r.kill()
+	if err := r.close(); err != nil {
+		return err
+	}
+	r.processes = nil
+	r.cl = nil
+
+	if err := r.launch(ctx); err != nil {
+		return err
+	}
+	return again(ctx, func(ctx context.Context) error {
+		s, err := ops.At(r.cl, r.listen...).Status(ctx)
+		if err == nil && s.Unowned > 0 {
+			err = fmt.Errorf("%d shards have no owner", s.Unowned)
+		}
+		return err
+	})
 }
 
 func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Target, error) {
 	switch {
+	case w.isJS():
+		if err := r.deploy(ctx); err != nil {
+			return nil, err
+		}
+		return r.worker.openTarget(ctx, w, r.restart)
 	case w.op == say:
 		r.rooms++
 		key := fmt.Sprint("room", r.rooms)
@@ -143,20 +182,11 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 			}))
 	case w.op == steps:
 		return bench.NewRuns(r.cl, w.load)
-	case w.isJS():
-		if err := r.deploy(ctx); err != nil {
-			return nil, err
-		}
-		return r.worker.open(ctx, w, "")
 	case w.name == "http":
 		return bench.NewHTTPCounters(r.web, "Counter", w.load)
 	}
-	class := "Counter"
-	if w.isSQL() {
-		class = rowClass
-	}
 	mode := map[op]bench.Mode{increment: bench.Increment, read: bench.Get, echo: bench.Echo}[w.op]
-	return bench.NewCounters(ctx, r.cl, class, mode, w.load)
+	return bench.NewCounters(ctx, r.cl, "Counter", mode, w.load)
 }
 
 // deploy gives the cluster the Worker that workerd runs.
@@ -175,25 +205,6 @@ func (r *ringfence) deploy(ctx context.Context) error {
 		r.worker = newWorkerd(r.web[0])
 	}
 	return err
-}
-
-const rowClass = "Row"
-
-// sqlRow is a Counter whose number is in an SQL database, as that of bench/sql.
-type sqlRow struct{ db *sqlite.DB }
-
-func newSQLRow(ctx context.Context, s *actor.State) (*sqlRow, error) {
-	db, err := sqlite.Open(ctx, s,
-		`CREATE TABLE counter (n INTEGER NOT NULL); INSERT INTO counter VALUES (0)`)
-	return &sqlRow{db}, err
-}
-
-func (r *sqlRow) Increment(ctx context.Context, by int64) (int64, error) {
-	return sqlite.One[int64](ctx, r.db, `UPDATE counter SET n = n + ? RETURNING n`, by)
-}
-
-func (r *sqlRow) Get(ctx context.Context) (int64, error) {
-	return sqlite.One[int64](ctx, r.db, `SELECT n FROM counter`)
 }
 
 func (r *ringfence) close() error {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
@@ -18,7 +20,12 @@ type report struct {
 	Systems []about         `json:"systems"`
 	Rows    []row           `json:"rows"`
 	Results []*bench.Result `json:"results"`
-	Own     own             `json:"own,omitzero"` // only with --write
+	Own     own             `json:"own,omitzero"` // only with --write or --blocks
+
+	Build   build `json:"build"`
+	Release build `json:"last_release,omitzero"`
+	// Trials are the runs with numbers of processes that were slower than the one in Results.
+	Trials []*bench.Result `json:"trials,omitempty"`
 
 	workloads []*workload
 }
@@ -34,46 +41,109 @@ type about struct {
 // startTime is how long a cluster may take to serve, without the installation.
 const startTime = time.Minute
 
-// run measures in rounds, each with all systems, so that changes on the machine affect all of them
-// alike. It skips a system that is not available here. It drops one that fails, and returns the
-// error with the report.
-func run(ctx context.Context, o *options) (*report, error) {
-	machine, err := bench.ThisMachine(o.dir)
+// run measures the chosen blocks. After a failure, it returns the error with the report so far.
+func run(ctx context.Context, o *options) (_ *report, err error) {
+	dir, err := o.makeDir()
 	if err != nil {
 		return nil, err
 	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	r := &report{workloads: o.workloads}
+	if r.Build, r.Machine, err = o.prepareCurrent(ctx, dir); err != nil {
+		return nil, err
+	}
+	for _, s := range o.systems {
+		a := about{Name: s.name, Version: cmp.Or(s.version, r.Build.Version), Settings: s.settings}
+		if s.name == releaseName {
+			if r.Release, err = o.prepareRelease(ctx, dir); isMissing(err) {
+				a.Skipped = err.Error()
+			} else if err != nil {
+				return nil, err
+			}
+			a.Version = r.Release.Version
+		}
+		r.Systems = append(r.Systems, a)
+	}
+
+	if err := r.measureRounds(ctx, o); err != nil {
+		return r.finish(), err
+	}
+	return r.finish(), r.measureOwn(ctx, o, dir)
+}
+
+// turnOrder returns the order of n systems in a round. Every second round is reversed, so that of
+// any two systems neither always runs first.
+func turnOrder(n, round int) (order []int) {
+	for i := range n {
+		order = append(order, i)
+	}
+	if round%2 == 1 {
+		slices.Reverse(order)
+	}
+	return order
+}
+
+// planRounds returns the workloads of each round.
+func planRounds(all []*workload, runs int) (rounds [][]*workload) {
+	isMinute := func(w *workload) bool { return w.name == minuteWorkload }
+	if short := slices.DeleteFunc(slices.Clone(all), isMinute); len(short) > 0 {
+		rounds = slices.Repeat([][]*workload{short}, runs)
+	}
+	if i := slices.IndexFunc(all, isMinute); i >= 0 {
+		rounds = append(rounds, all[i:i+1])
+	}
+	return rounds
+}
+
+// measureRounds runs all systems in each round, so that changes on the machine affect all of them
+// alike. It skips a system that is not available here, and drops one that fails.
+func (r *report) measureRounds(ctx context.Context, o *options) error {
 	log, err := o.openLog()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer log.Close()
-	r := &report{Machine: machine, workloads: o.workloads}
-	for _, s := range o.systems {
-		r.Systems = append(r.Systems, about{Name: s.name, Version: s.version, Settings: s.settings})
-	}
 	e := env{cache: o.cache, install: o.install, log: log, family: newFamily(), shards: o.shards}
+
 	var failures []error
-	for round := range o.runs {
-		for i, s := range o.systems {
-			if r.Systems[i].Skipped != "" {
+	rounds := planRounds(o.workloads, o.runs)
+	for round, loads := range rounds {
+		for _, i := range turnOrder(len(o.systems), round) {
+			s := o.systems[i]
+			hasWork := func(w *workload) bool { return len(s.does[w.name]) > 0 }
+			if r.Systems[i].Skipped != "" || !slices.ContainsFunc(loads, hasWork) {
 				continue
 			}
-			o.say("round %d of %d: %s", round+1, o.runs, s.name)
-			results, err := s.round(ctx, e, o, machine, round+1)
-			r.Results = append(r.Results, results...)
+			e.binary = r.Build.path
+			if s.name == releaseName {
+				e.binary = r.Release.path
+			}
+
+			o.say("round %d of %d: %s", round+1, len(rounds), s.name)
+			err := turn{s, round + 1, o, r}.run(ctx, e, loads)
 			if ctx.Err() != nil {
-				return r.finish(), errors.Join(append(failures, err, context.Cause(ctx))...)
+				return errors.Join(append(failures, err, context.Cause(ctx))...)
 			}
 			if err == nil {
 				continue
 			}
 			r.Systems[i].Skipped = err.Error()
-			if m := (*missing)(nil); !errors.As(err, &m) {
+			if !isMissing(err) {
 				failures = append(failures, fmt.Errorf("%s: %w", s.name, err))
 			}
 		}
 	}
-	return r.finish(), errors.Join(append(failures, bench.Wrong(r.Results))...)
+	return errors.Join(append(failures, bench.Wrong(r.Results), bench.Wrong(r.Trials))...)
+}
+
+// makeDir creates a directory below --dir. Its path is absolute, for commands that run elsewhere.
+func (o *options) makeDir() (string, error) {
+	dir, err := os.MkdirTemp(o.dir, "ringfence-peers-")
+	if err != nil {
+		return "", err
+	}
+	return filepath.Abs(dir)
 }
 
 func (o *options) openLog() (*os.File, error) { return os.Create(cmp.Or(o.logFile, os.DevNull)) }
@@ -82,61 +152,6 @@ func (o *options) say(format string, args ...any) {
 	if !o.quiet {
 		fmt.Fprintf(os.Stderr, format+"\n", args...)
 	}
-}
-
-// round starts a system in a new directory and runs every workload once. If something fails, it
-// returns the results so far.
-func (s *system) round(
-	ctx context.Context, e env, o *options, m bench.Machine, number int,
-) (results []*bench.Result, err error) {
-	var todo []*workload
-	for _, w := range o.workloads {
-		if len(s.does[w.name]) > 0 {
-			todo = append(todo, w)
-		}
-	}
-	if len(todo) == 0 {
-		return nil, nil
-	}
-	if e.dir, err = os.MkdirTemp(o.dir, "ringfence-peers-"); err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(e.dir)) }()
-	starting, cancel := context.WithTimeoutCause(
-		ctx, startTime+installTime, fmt.Errorf("not ready within %v", startTime+installTime),
-	)
-	c, err := s.start(starting, e)
-	cancel()
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, c.close()) }()
-	for _, w := range todo {
-		for _, way := range s.does[w.name] {
-			o.say("  %s %s", w.name, way)
-			spec := bench.Spec{
-				System:   s.name,
-				Workload: w.name,
-				Mode:     way,
-				Nodes:    s.nodes,
-				Conns:    s.conns,
-				Load:     w.load,
-				Hooks:    bench.Hooks{CPU: c.cpu},
-				Open: func(ctx context.Context) (bench.Target, error) {
-					return c.open(ctx, w, way)
-				},
-			}
-			rs, err := bench.Measure(ctx, m, spec, 1)
-			for _, r := range rs {
-				r.Run = number
-			}
-			results = append(results, rs...)
-			if err != nil {
-				return results, err
-			}
-		}
-	}
-	return results, nil
 }
 
 // moduleVersion returns the version of a module that this program was built with.

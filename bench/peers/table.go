@@ -29,9 +29,18 @@ type row struct {
 	Checked  string  `json:"checked"` // ok, FAILED, none
 	// Ratio is Ringfence's rate divided by this system's. P50Ratio is this system's median latency
 	// divided by Ringfence's. Both are medians over the rounds; above 1, Ringfence is ahead. 0: no
-	// round has both systems.
+	// round has both systems, or they do unlike work.
 	Ratio    float64 `json:"ringfence_ratio"`
 	P50Ratio float64 `json:"ringfence_p50_ratio"`
+	// CPURatio is Ringfence's CPU time divided by this system's; below 1, Ringfence is ahead.
+	CPURatio float64 `json:"ringfence_cpu_ratio"`
+	P99Ratio float64 `json:"ringfence_p99_ratio"` // as P50Ratio
+
+	Processes int `json:"processes"`
+	// A write has so many copies, and its reply waits until so many are synced. 0: none is written.
+	Copies    int  `json:"copies"`
+	Synced    int  `json:"synced_copies"`
+	FixedRate bool `json:"fixed_rate,omitempty"`
 }
 
 // finish makes the rows.
@@ -45,16 +54,26 @@ func (r *report) finish() *report {
 			ours[x.Workload][x.Run] = x
 		}
 	}
-	for _, s := range bench.Summarize(r.Results) {
-		r.Rows = append(r.Rows, newRow(s, ours[s.Runs[0].Workload]))
+
+	summaries := bench.Summarize(r.Results)
+	for _, w := range r.workloads {
+		for _, sys := range systems() {
+			base := ours[w.name]
+			if slices.Contains(sys.unlike, w.name) {
+				base = nil
+			}
+			for _, s := range summaries {
+				if s.Runs[0].Workload != w.name || s.Runs[0].System != sys.name {
+					continue
+				}
+				x := newRow(s, base)
+				if w.isWrite() {
+					x.Synced, x.Copies = sys.synced, sys.copies
+				}
+				r.Rows = append(r.Rows, x)
+			}
+		}
 	}
-	place := map[string]int{}
-	for i, w := range r.workloads {
-		place[w.name] = i
-	}
-	slices.SortStableFunc(r.Rows, func(a, b row) int {
-		return place[a.Workload] - place[b.Workload]
-	})
 	return r
 }
 
@@ -75,8 +94,10 @@ func newRow(s bench.Summary, ours map[int]*bench.Result) row {
 		P99: bench.Micros(s.Of(func(r *bench.Result) float64 {
 			return float64(r.P99)
 		}).Median),
-		CPUPerOp: s.Of(func(r *bench.Result) float64 { return r.CPUPerOp }).Median,
-		Checked:  "ok",
+		CPUPerOp:  s.Of(func(r *bench.Result) float64 { return r.CPUPerOp }).Median,
+		Checked:   "ok",
+		Processes: first.Nodes,
+		FixedRate: first.Rate > 0,
 	}
 	var both bench.Summary // rounds that also have a result of Ringfence
 	for _, r := range s.Runs {
@@ -99,7 +120,54 @@ func newRow(s bench.Summary, ours map[int]*bench.Result) row {
 	w.P50Ratio = both.Of(func(r *bench.Result) float64 {
 		return float64(r.P50) / float64(ours[r.Run].P50)
 	}).Median
+	w.P99Ratio = both.Of(func(r *bench.Result) float64 {
+		return float64(r.P99) / float64(ours[r.Run].P99)
+	}).Median
+	w.CPURatio = both.Of(func(r *bench.Result) float64 {
+		if r.CPUPerOp == 0 {
+			return 0
+		}
+		return ours[r.Run].CPUPerOp / r.CPUPerOp
+	}).Median
 	return w
+}
+
+func (w *row) name() string { return strings.TrimSpace(w.System + " " + w.variant()) }
+
+// variant returns the way, or for workerd the number of processes.
+func (w *row) variant() string {
+	switch {
+	case w.System != workerdSystem().name:
+		return w.Way
+	case w.Processes == 1:
+		return "(1 process)"
+	}
+	return fmt.Sprintf("(%d processes)", w.Processes)
+}
+
+func (w *row) syncedText() string {
+	if w.Copies == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%d of %d", w.Synced, w.Copies)
+}
+
+// losses names the figures in which Ringfence is behind, by enough to show in two decimals.
+func (w *row) losses() (names []string) {
+	isBehind := func(ratio float64) bool { return ratio > 0 && ratio < 0.995 }
+	if isBehind(w.Ratio) && !w.FixedRate {
+		names = append(names, "rate")
+	}
+	if isBehind(w.P50Ratio) {
+		names = append(names, "p50")
+	}
+	if isBehind(w.P99Ratio) {
+		names = append(names, "p99")
+	}
+	if w.CPURatio > 1.005 {
+		names = append(names, "CPU")
+	}
+	return names
 }
 
 // write prints the table as text.
@@ -133,6 +201,8 @@ func (r *report) write(out io.Writer) error {
 			"check",
 			"rate ratio",
 			"p50 ratio",
+			"CPU ratio",
+			"synced",
 		},
 	}
 	last := ""
@@ -145,10 +215,10 @@ func (r *report) write(out io.Writer) error {
 		g = append(
 			g,
 			[]string{
-				name, w.System, w.Way, fmt.Sprintf("%.0f", w.OpsPerSecond),
+				name, w.System, w.variant(), fmt.Sprintf("%.0f", w.OpsPerSecond),
 				fmt.Sprintf("%.0f-%.0f", w.Lowest, w.Highest), w.P50.String(), w.P99.String(),
 				micros(w.CPUPerOp), fmt.Sprint(w.Errors), w.Checked, ratio(w.Ratio),
-				ratio(w.P50Ratio),
+				ratio(w.P50Ratio), ratio(w.CPURatio), w.syncedText(),
 			},
 		)
 	}
@@ -158,6 +228,8 @@ func (r *report) write(out io.Writer) error {
 		"\nMedians of %d rounds. Ratios: Ringfence's rate by this system's, this system's p50 by Ringfence's; above 1 Ringfence is ahead.\n",
 		r.rounds(),
 	)
+	b.WriteString("CPU ratio: Ringfence's CPU time by this system's; below 1 Ringfence is ahead.\n")
+	b.WriteString(r.buildsText(true))
 	for _, w := range r.workloads {
 		callers := fmt.Sprint(w.load.Callers, " callers")
 		if w.load.Callers == 1 {

@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net"
 	"net/http"
@@ -31,56 +32,62 @@ var workerdConfig string
 func workerdSystem() *system {
 	return &system{
 		name: "workerd", version: workerdVersion, nodes: 1, conns: 256,
-		settings: "1 process, no replication; Durable Objects with SQLite on local disk, the " +
-			"output gate waits for the disk; HTTP/1.1, a connection for each caller",
-		start: startWorkerd,
+		settings: "the fastest of --workerd-processes, no replication; Durable Objects with " +
+			"SQLite on local disk, the output gate waits for the disk; HTTP/1.1",
+		start:  startWorkerdPool,
+		copies: 1, synced: 1, extraWarmups: 2,
+		unlike: []string{"hot", "spread", "http", "lone", "lone-spread", "fresh", "read", "echo",
+			"room"},
 		does: map[string][]string{
 			"hot": {""}, "spread": {""}, "http": {""}, "js": {""}, "lone": {""},
 			"lone-spread": {""}, "fresh": {""}, "read": {""}, "echo": {""},
 			"sql": {""}, "sql-read": {""}, "room": {""},
-			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""},
+			"sql-scan": {""}, "sql-index": {""}, "sql-many": {""}, "sql-many-cold": {""},
+			"js-lone": {""}, "js-room": {""},
 		},
 	}
 }
 
 type workerd struct {
 	processes
-	base   string
-	host   string // the Host header; empty: that of base
+	addrs  []string
+	host   string // the Host header; empty: the address
 	client *http.Client
 	fresh  int // number of drives with objects of their own
 	orders int // rows in the large database
+
+	databases []int64 // the counts in the databases of sql-many
 }
 
-// newWorkerd returns a client of worker.js at an address.
-func newWorkerd(addr string) *workerd {
-	return &workerd{base: "http://" + addr + "/", client: &http.Client{
+// newWorkerd returns a client of worker.js at some addresses.
+func newWorkerd(addrs ...string) *workerd {
+	return &workerd{addrs: addrs, client: &http.Client{
 		Transport: &http.Transport{
 			MaxIdleConnsPerHost: 1024,
-			MaxIdleConns:        1024,
 			DisableCompression:  true,
 			DialContext:         (&net.Dialer{}).DialContext,
 		},
 	}}
 }
 
-func startWorkerd(ctx context.Context, e env) (cluster, error) {
-	w, err := serveInWorkerd(ctx, e, workerdConfig, workerJS)
-	if err != nil {
-		return nil, err
-	}
-	return w, nil
+// addrOf returns the address of the one server that has an object.
+func (w *workerd) addrOf(key string) string {
+	return w.addrs[crc32.ChecksumIEEE([]byte(key))%uint32(len(w.addrs))]
+}
+
+func installWorkerd(ctx context.Context, e env) (binary string, err error) {
+	_, binary, err = fromNPM(ctx, e, "workerd", workerdVersion,
+		"@cloudflare/workerd-*/bin/workerd", "workerd@"+workerdVersion)
+	return binary, err
 }
 
 func serveInWorkerd(ctx context.Context, e env, template string, code []byte) (*workerd, error) {
-	_, binary, err := fromNPM(ctx, e, "workerd", workerdVersion,
-		"@cloudflare/workerd-*/bin/workerd",
-		"workerd@"+workerdVersion)
+	binary, err := installWorkerd(ctx, e)
 	if err != nil {
 		return nil, err
 	}
 	data := filepath.Join(e.dir, "data")
-	if err := os.Mkdir(data, 0o755); err != nil {
+	if err := os.MkdirAll(data, 0o755); err != nil {
 		return nil, err
 	}
 	addr, err := freeport.Addr()
@@ -119,8 +126,8 @@ func serveInWorkerd(ctx context.Context, e env, template string, code []byte) (*
 
 // call posts to one object.
 func (w *workerd) call(ctx context.Context, key, method string, body []byte) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, w.base+key+"/"+method,
-		bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost,
+		"http://"+w.addrOf(key)+"/"+key+"/"+method, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
@@ -154,9 +161,13 @@ func (w *workerd) close() error {
 	return nil
 }
 
-// open makes the objects of a workload with fixed objects. The first increment of an object makes
-// its file, which costs several fsyncs. Later drives use the same objects again.
-func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Target, error) {
+// openTarget makes the objects of a workload with fixed objects. The first increment of an object
+// makes its file, which costs several fsyncs. Later drives use the same objects again.
+func (w *workerd) openTarget(ctx context.Context, wl *workload,
+	restart func(context.Context) error) (_ bench.Target, err error) {
+	if wl.name == "sql-many" || wl.isCold() {
+		return w.openDatabases(ctx, wl, restart)
+	}
 	if wl.op == scan || wl.op == find {
 		return w.openOrders(ctx, wl)
 	}
@@ -169,7 +180,7 @@ func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Targe
 				return err
 			},
 			overWebSocket(func(int) string {
-				return strings.Replace(w.base, "http", "ws", 1) + key + "/listen"
+				return "ws://" + w.addrOf(key) + "/" + key + "/listen"
 			}))
 	}
 	t := &workerdTarget{w: w, op: wl.op, increment: "increment", get: "get",
@@ -182,21 +193,27 @@ func (w *workerd) open(ctx context.Context, wl *workload, _ string) (bench.Targe
 		t.keys = newKeys(fmt.Sprintf("fresh%d-", w.fresh), wl.load)
 		return t, nil
 	}
-	t.keys, t.before = newKeys("object-", wl.load), make([]int64, wl.load.Objects)
-	err := parallel.Do(ctx, workers, wl.load.Objects, func(ctx context.Context, i int) (err error) {
-		t.before[i], err = w.number(ctx, t.keys.name(i), t.increment)
-		return err
+	t.keys = newKeys("object-", wl.load)
+	t.before, err = w.incrementAll(ctx, t.keys, t.increment)
+	return t, err
+}
+
+// incrementAll calls a method of each object, and returns their counts. It outlasts a change of
+// owner on a busy machine. A repeated call does no harm, because its reply has the count.
+func (w *workerd) incrementAll(ctx context.Context, k *keys, method string) ([]int64, error) {
+	counts := make([]int64, len(k.names))
+	err := parallel.Do(ctx, workers, len(counts), func(ctx context.Context, i int) error {
+		ctx, cancel := context.WithTimeout(ctx, startTime)
+		defer cancel()
+		return again(ctx, func(ctx context.Context) (err error) {
+			counts[i], err = w.number(ctx, k.name(i), method)
+			return err
+		})
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cannot create the objects: %w", err)
 	}
-	if wl.name != "sql-many" {
-		return t, nil
-	}
-	// Creating so many takes so long that workerd has closed the first ones again.
-	return t, parallel.Do(ctx, workers, wl.load.Objects, func(ctx context.Context, i int) error {
-		return t.Do(ctx, bench.Op{Object: i})
-	})
+	return counts, nil
 }
 
 type workerdTarget struct {

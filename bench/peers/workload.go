@@ -3,6 +3,7 @@ package main
 import (
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/ringfence/ringfence/bench"
 )
@@ -36,7 +37,33 @@ func (w *workload) isSQL() bool { return strings.HasPrefix(w.name, "sql") }
 
 // isJS reports whether Ringfence runs the Worker that workerd runs.
 func (w *workload) isJS() bool {
-	return w.name == "js" || w.name == "sql-many" || w.op == scan || w.op == find
+	return strings.HasPrefix(w.name, "js") || w.isSQL()
+}
+
+// isCold reports whether each object is called once, after a restart of the servers.
+func (w *workload) isCold() bool { return w.name == "sql-many-cold" }
+
+// isParallel reports whether several objects work at once, so that more processes can help.
+func (w *workload) isParallel() bool {
+	return w.load.Callers > 1 && w.load.Objects > 1 && w.op != say && w.op != find
+}
+
+func (w *workload) isWrite() bool { return w.op == increment || w.op == steps }
+
+// minuteWorkload runs long enough for compactions to count. It has one round of its own.
+const minuteWorkload = "spread-minute"
+
+// loadOn returns the load that drives a system.
+func (w *workload) loadOn(s *system) bench.Load {
+	l := w.load
+	l.Warmup *= time.Duration(1 + s.extraWarmups)
+	if w.isCold() {
+		l.Fresh = true
+		l.Limit = l.Objects
+		l.Warmup = 0
+		l.Window = time.Minute // the limit ends it
+	}
+	return l
 }
 
 const payload = 64 // bytes of an echo
@@ -57,6 +84,8 @@ func workloads() []*workload {
 		},
 		{"js", "the same through a Worker, with the same JavaScript", increment,
 			bench.Load{Callers: 64, Objects: 1000}},
+		{"js-lone", "the same JavaScript, one object", increment,
+			bench.Load{Callers: 1, Objects: 1}},
 		{"lone", "durable increments of one object, one caller", increment,
 			bench.Load{Callers: 1, Objects: 1}},
 		{
@@ -70,10 +99,12 @@ func workloads() []*workload {
 		{"read", "reads of 1,000 stored counters", read, many(bench.Load{Reads: 1})},
 		{"echo", "64 bytes there and back, 1,000 objects, nothing stored", echo,
 			many(bench.Load{Payload: payload})},
-		{"sql", "durable UPDATE of a row in the SQL databases of 1,000 objects", increment,
+		{"sql", "durable UPDATE of a row in 1,000 databases, with the same JavaScript", increment,
 			many(bench.Load{})},
 		{"sql-read", "SELECT of such a row", read, many(bench.Load{Reads: 1})},
 		{"room", "20 messages a second to a room of 1,000 readers, until the last has it", say,
+			bench.Load{Callers: 32, Objects: 1000, Rate: 20}},
+		{"js-room", "the same through a Worker, with the same JavaScript", say,
 			bench.Load{Callers: 32, Objects: 1000, Rate: 20}},
 		{"steps", "runs of five durable steps, each from its start until it is done", steps,
 			many(bench.Load{Fresh: true})},
@@ -84,6 +115,10 @@ func workloads() []*workload {
 			bench.Load{Callers: 16, Objects: 2500, Reads: 1}},
 		{"sql-many", "SELECT of a row in 5,000 databases, with the same JavaScript", read,
 			bench.Load{Callers: 64, Objects: 5000, Reads: 1}},
+		{"sql-many-cold", "the first such SELECT in each database after a restart", read,
+			bench.Load{Callers: 64, Objects: 5000, Reads: 1}},
+		{minuteWorkload, "spread for a minute, so that compactions count", increment,
+			many(bench.Load{})},
 	}
 }
 

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringfence/ringfence/bench"
+)
+
+const (
+	killArgs        = "kill --duration 1500ms --warmup 500ms"
+	killsPerCluster = 5
+)
+
+// failover has one run for each kill.
+type failover struct {
+	Current []*bench.Result `json:"current"`
+	Release []*bench.Result `json:"last_release"`
+}
+
+// measureFailover kills nodes of both builds, whose clusters take turns.
+func (r *report) measureFailover(ctx context.Context, o *options, dir string) error {
+	builds := []build{r.Build}
+	if r.Release.path != "" {
+		builds = append(builds, r.Release)
+	}
+	results := []*[]*bench.Result{&r.Own.Failover.Current, &r.Own.Failover.Release}
+
+	for done := 0; done < o.kills; done += killsPerCluster {
+		args := fmt.Sprintf("%s --runs %d", killArgs, min(killsPerCluster, o.kills-done))
+		for _, i := range turnOrder(len(builds), done/killsPerCluster) {
+			o.say("%s: bench %s", builds[i].Version, args)
+			runs, err := builds[i].bench(ctx, dir, args)
+			if err != nil {
+				return err
+			}
+			*results[i] = append(*results[i], runs...)
+		}
+	}
+	return nil
+}
+
+// table has the medians over the kills.
+func (f failover) table() string {
+	t := markdown("`ringfence bench`|what|figure|last release|ratio", 2)
+	t += line("`"+killArgs+"`", "kills", strconv.Itoa(len(f.Current)),
+		strconv.Itoa(len(f.Release)), "")
+
+	names, units, current := bench.Summary{Runs: f.Current}.Figures()
+	releaseNames, _, release := bench.Summary{Runs: f.Release}.Figures()
+	for i, name := range names {
+		if !strings.HasPrefix(name, "outage") {
+			continue
+		}
+		cells := []string{"", name, spreadText(current[i], units[i]), "-", "-"}
+		if j := slices.Index(releaseNames, name); j >= 0 {
+			cells[3] = spreadText(release[j], units[i])
+			cells[4] = ratio(current[i].Median / release[j].Median)
+		}
+		t += line(cells...)
+	}
+	return t
+}
+
+func spreadText(s bench.Spread, unit string) string {
+	return fmt.Sprintf("%s %s (%s to %s)", number(s.Median), unit, number(s.Min), number(s.Max))
+}
