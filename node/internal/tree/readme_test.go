@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -25,6 +26,42 @@ func TestReadmeQuotesTheBenchmarks(t *testing.T) {
 			t.Errorf("README.md must say %q, as bench/README.md does", want)
 		}
 	}
+}
+
+// TestReadmeQuotesTheRatiosToPeers: of a peer's rows, the README quotes the one that is worst for
+// Ringfence.
+func TestReadmeQuotesTheRatiosToPeers(t *testing.T) {
+	pages, _ := readPages(t)
+	readme := strings.Join(strings.Fields(pages["README.md"]), " ")
+	_, toNATS := lowestRatio(t, pages["bench/README.md"], "spread", "nats")
+	workerd, toWorkerd := lowestRatio(t, pages["bench/README.md"], "js", "workerd")
+
+	for _, want := range []string{fmt.Sprintf(" %.2f times the rate of NATS", toNATS),
+		fmt.Sprintf(" %.2f times the rate of %s", toWorkerd, workerd)} {
+		if !strings.Contains(readme, want) {
+			t.Errorf("README.md must say %q, as bench/README.md does", want)
+		}
+	}
+}
+
+// lowestRatio returns the name and the ratio of a system's best row in a workload.
+func lowestRatio(t *testing.T, page, workload, system string) (name string, lowest float64) {
+	t.Helper()
+	const systemColumn, ratioColumn = 2, 9
+	rows := regexp.MustCompile("\\| `" + workload + "` \\| ringfence .*\n(\\|  \\|.*\n)*")
+	for row := range strings.Lines(rows.FindString(page)) {
+		cells := strings.Split(row, "|")
+		rowName := strings.TrimSpace(cells[systemColumn])
+		ratio, err := strconv.ParseFloat(strings.TrimSpace(cells[ratioColumn]), 64)
+		if err == nil && strings.HasPrefix(rowName, system) && (name == "" || ratio < lowest) {
+			name, lowest = rowName, ratio
+		}
+	}
+
+	if name == "" {
+		t.Fatalf("bench/README.md has no ratio to %s in %s", system, workload)
+	}
+	return name, lowest
 }
 
 // TestReadmeLinksTheFieldsTerms: a reader who searches the README for the usual name of a feature
