@@ -34,6 +34,30 @@ func groupOf(v *ops.Verification, name string) ops.VerifiedGroup {
 	return v.Groups[i]
 }
 
+// No time passes between the last write and the verification, and no further write follows.
+func TestVerifyComparesTheLastWrites(t *testing.T) {
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		c := nodetest.Start(t, 3, tallies())
+		for n := range int64(20) {
+			add(t, c, "a", n+1)
+		}
+
+		name := fmt.Sprintf("shard-%d", c.Node(0).Ring().ShardOf("Tally", "a"))
+		g := groupOf(verified(t, c, "after the writes"), name)
+		if g.Copies != 3 || g.Batches < 20 || g.EqualTo != g.Last {
+			t.Errorf("not compared to its end: %+v", g)
+		}
+
+		time.Sleep(time.Second)
+		began := time.Now()
+		verified(t, c, "at rest")
+		if took := time.Since(began); took >= time.Second/2 {
+			t.Errorf("equal replicas took %v", took)
+		}
+	})
+}
+
 // Owners are killed, cut off, stopped and moved; a node is added and another removed. The replicas'
 // records show every change of owner, and agree.
 func TestVerify(t *testing.T) {

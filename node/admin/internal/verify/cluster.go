@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/audit"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -23,6 +24,12 @@ import (
 const (
 	historyTries = 5                // retries if a group's histories end at different indices
 	historyTime  = 10 * time.Second // timeout of one request
+
+	// Followers learn of their last entries' commit with a heartbeat. An audit waits for them
+	// during its first followerTime, which is two heartbeats of the slow timing. The limit is for
+	// all groups together, or a node that is far behind would cost it once for each.
+	followerTime  = time.Second
+	followerPause = 25 * time.Millisecond
 )
 
 // Cluster compares the histories of all nodes of the cluster that server belongs to.
@@ -44,7 +51,7 @@ func Cluster(ctx context.Context, cl *client.Client, server string,
 	v := &verifier{progress: progress, rings: map[string][]control.Adopted{}}
 	v.Cluster = r.Cluster().String()
 	w := &clusterAudit{cl: cl, r: r, v: v, addrs: map[ring.NodeID]string{},
-		silent: map[ring.NodeID]error{}}
+		silent: map[ring.NodeID]error{}, waitUntil: time.Now().Add(followerTime)}
 	for _, n := range status.Nodes {
 		id, err := ring.ParseNodeID(n.ID)
 		if err != nil {
@@ -80,6 +87,8 @@ type clusterAudit struct {
 	r     *ring.Ring
 	addrs map[ring.NodeID]string
 	v     *verifier
+
+	waitUntil time.Time // see followerTime
 
 	mu     sync.Mutex
 	silent map[ring.NodeID]error // nodes that did not answer; they are not asked again
@@ -130,28 +139,46 @@ func (w *clusterAudit) askRings(ctx context.Context) {
 	})
 }
 
-// verify checks count groups, beginning with from. The copies of a group advance while they are
-// read. So they are read again, a few times, until their histories end at the same index.
+// verify checks count groups, beginning with from.
 func (w *clusterAudit) verify(ctx context.Context, from ring.GroupID, count int) {
 	got := w.histories(ctx, from, count)
 	for i := range count {
 		g := from + ring.GroupID(i)
-		a := audit.Histories(g, got[g])
-		for range historyTries {
-			if a.Equal >= a.Last || len(a.Violations) > 0 || len(got[g]) < 2 || ctx.Err() != nil {
-				break
-			}
-			again := w.histories(ctx, g, 1)[g]
-			if len(again) < len(got[g]) {
-				break
-			}
-			if b := audit.Histories(g, again); b.Equal > a.Equal || len(b.Violations) > 0 {
-				a = b
-			}
-		}
 		as, _ := w.r.Group(g)
-		w.v.add(a, len(as.Replicas), ops.VerifiedGroup{})
+		w.v.add(w.compare(ctx, g, got[g]), len(as.Replicas), ops.VerifiedGroup{})
 	}
+}
+
+// compare audits the histories of a group. Its replicas advance while they are read. So they are
+// read again, a few times, until their histories end at the same index. After that, compare waits
+// only for followers that lack entries of the first reading.
+func (w *clusterAudit) compare(ctx context.Context, g ring.GroupID,
+	first []shard.ReplicaHistory) audit.Result {
+	a := audit.Histories(g, first)
+	if len(first) < 2 {
+		return a
+	}
+
+	goal := a.Last
+	for try := 0; a.Equal < a.Last && len(a.Violations) == 0 && ctx.Err() == nil; try++ {
+		if try >= historyTries && (a.Equal >= goal || !w.pause(ctx)) {
+			break
+		}
+
+		again := w.histories(ctx, g, 1)[g]
+		if len(again) < len(first) {
+			break
+		}
+		if b := audit.Histories(g, again); b.Equal > a.Equal || len(b.Violations) > 0 {
+			a = b
+		}
+	}
+	return a
+}
+
+// pause gives followers a moment. It returns false if they have had their time.
+func (w *clusterAudit) pause(ctx context.Context) bool {
+	return time.Now().Before(w.waitUntil) && sleep.For(ctx, followerPause) == nil
 }
 
 // histories asks all nodes for the histories of groups. Only replicas that the ring names count.
