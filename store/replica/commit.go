@@ -42,3 +42,15 @@ func (m *member) writeCommit() {
 		m.commit.msg = nil
 	}
 }
+
+// flushCommits makes followers decide the entries that they know to be committed, so that the
+// directory of a stopped node has their effects.
+func (d *Driver) flushCommits() {
+	for _, m := range d.order {
+		if !m.g.Leads() {
+			m.guard(m.g.FlushCommit)
+			d.enqueue(m)
+		}
+	}
+	d.process()
+}

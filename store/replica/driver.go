@@ -221,6 +221,7 @@ func (d *Driver) Run(ctx context.Context) error {
 		ticks := 0
 		select {
 		case <-ctx.Done():
+			d.flushCommits()
 			d.endAll("the node is stopping")
 			for _, m := range d.order {
 				m.flush()

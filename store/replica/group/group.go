@@ -104,6 +104,7 @@ type Group struct {
 
 	backoff   backoff
 	unstored  unstored
+	late      lateCommitIndex
 	heardTick int // tick at which the leader was last heard
 
 	last    uint64 // index of the log's last entry, stored or not yet
@@ -200,6 +201,7 @@ func (g *Group) Abstains() bool { return g.failed == errRegressed }
 func (g *Group) Tick(now time.Duration) {
 	g.now = now
 	g.ticks++
+	g.FlushCommit()
 	g.unhold()
 	g.tickRaft()
 	if g.leader != 0 && g.lead == nil && g.ticks-g.heardTick >= g.cfg.Timing.ElectionTicks &&
@@ -264,7 +266,8 @@ func (g *Group) Step(now time.Duration, m *raftpb.Message) {
 		g.heardTick = g.ticks
 	}
 	if m.GetType() == raftpb.MsgApp && len(m.GetEntries()) > 0 {
-		g.unstored.stepped = true
+		g.stepAppend(m)
+		return
 	}
 	if l := g.lead; l != nil && m.GetTerm() == l.term {
 		switch m.GetType() {

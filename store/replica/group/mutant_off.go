@@ -52,3 +52,4 @@ func mutHighest(_ *Group, until time.Duration) time.Duration { return until }
 
 func mutOvertakingProvesConf() bool { return false }
 func mutStoredConfNotHeld() bool    { return false }
+func mutConfCommitsLater() bool     { return false }

@@ -53,6 +53,7 @@ var Mutant struct {
 
 	OvertakingProvesConf bool // a promise proves a change that its request has overtaken
 	StoredConfNotHeld    bool // a promise waits only for a change that is known to be committed
+	ConfCommitsLater     bool // a follower delays the commit index that comes with a change
 }
 
 func mutServeEarly() bool           { return Mutant.ServeEarly }
@@ -139,3 +140,4 @@ func mutHighest(g *Group, until time.Duration) time.Duration {
 
 func mutOvertakingProvesConf() bool { return Mutant.OvertakingProvesConf }
 func mutStoredConfNotHeld() bool    { return Mutant.StoredConfNotHeld }
+func mutConfCommitsLater() bool     { return Mutant.ConfCommitsLater }

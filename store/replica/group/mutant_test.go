@@ -23,6 +23,7 @@ func TestScriptedMutants(t *testing.T) {
 			votesInPresentTerm},
 		"a promise overtakes a change":   {&Mutant.OvertakingProvesConf, overtakenChanges},
 		"a promise overtakes a commit":   {&Mutant.StoredConfNotHeld, earlyPromises},
+		"a change commits later":         {&Mutant.ConfCommitsLater, lateChanges},
 		"a sick leader stays":            {&Mutant.SickKeepsLead, checkRetreats},
 		"a sick replica never campaigns": {&Mutant.SickNeverCampaigns, checkSickElections},
 		"a refused candidate is silent":  {&Mutant.RefusedIsSilent, leaderlessSwaps},
