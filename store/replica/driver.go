@@ -430,26 +430,24 @@ func (d *Driver) tick(now time.Duration) {
 	}
 }
 
-// process does the work of every ready group, and queues those that have more.
+// process does the work of every ready group. It finishes one group before the next, while that
+// group's memory is in the CPU's cache.
 func (d *Driver) process() {
 	ready := d.ready
 	d.ready = d.free[:0]
 	for _, m := range ready {
 		m.isReady = false
-		m.guard(func() {
-			if m.g.HasReady() {
+		for more := true; more; {
+			more = false
+			m.guard(func() {
 				m.act(m.g.Ready())
-			}
-		})
-		m.publish()
+				more = m.g.HasReady()
+			})
+			m.publish()
+		}
 	}
 	d.apply()
 	d.flush()
-	for _, m := range ready {
-		if !m.halted && m.g.HasReady() {
-			d.enqueue(m)
-		}
-	}
 	d.free = ready[:0]
 }
 

@@ -122,3 +122,34 @@ func TestStoppedFollowerHasItsLastEntries(t *testing.T) {
 		}
 	})
 }
+
+func TestOnlyLeadersCacheOldEntries(t *testing.T) {
+	withTrio(t, func(cfg *DriverConfig) { cfg.KeepLogs = true }, func(c *trio) {
+		const entries = 3 * followerTail
+		from := c.position(0)
+		for i := range entries {
+			c.write(0, kv(fmt.Sprint("key", i), "x"))
+		}
+		time.Sleep(time.Second)
+
+		cached := func(d *Driver) (n int) {
+			noErr(c.t, d.on(c.t.Context(), func() error {
+				l := d.groups[burstGroup].log
+				l.mu.Lock()
+				defer l.mu.Unlock()
+				n = len(l.tail)
+				return nil
+			}))
+			return n
+		}
+		follower := c.nodes[1].d
+		if a, b := cached(c.Driver), cached(follower); a < entries || b != followerTail {
+			c.t.Errorf("the leader caches %d entries, and a follower %d", a, b)
+		}
+
+		ws, _, err := follower.ReadLog(c.t.Context(), 0, from, c.position(0).Index, 1<<20)
+		if err != nil || len(ws) != entries {
+			c.t.Errorf("the follower's log has %d writes: %v", len(ws), err)
+		}
+	})
+}

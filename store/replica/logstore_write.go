@@ -127,9 +127,7 @@ func (l *LogStore) apply(c logChange) {
 	case c.compact != 0:
 		held := l.idx.last() + 1 - uint64(len(l.tail))
 		for ; held <= c.compact && len(l.tail) > 0; held++ {
-			l.tailSize -= int(entrySize(l.tail[0]))
-			l.tail[0] = nil
-			l.tail = l.tail[1:]
+			l.dropOldest()
 		}
 		l.idx.compact(c.compact)
 	default:
