@@ -128,7 +128,9 @@ type Group struct {
 	proposed int
 	failed   error
 	cmd      shard.Command // reused by decide
-	tasks    []*ApplyTask  // see Recycle
+
+	tasks      []*ApplyTask // see Recycle
+	keptWrites int          // the capacity of their Writes
 
 	stillOrphaned bool // the last command was this process's acquire after an owner's death
 }

@@ -106,22 +106,24 @@ func (g *Group) task() *ApplyTask {
 	}
 	t := g.tasks[n-1]
 	g.tasks = g.tasks[:n-1]
+	g.keptWrites -= cap(t.Writes)
 	return t
 }
 
 // Limits of what Recycle keeps.
 const (
-	keepTasks      = 32
-	keepTaskWrites = 64
+	keepTasks  = 32
+	keepWrites = 2048 // in all tasks together: a leader has many small ones, a follower few large
 )
 
 // Recycle takes back a task for reuse. The task must be done and stored, and must not be used
 // afterwards. Calling Recycle is optional.
 func (g *Group) Recycle(t *ApplyTask) {
-	if len(g.tasks) == keepTasks || cap(t.Writes) > keepTaskWrites {
+	if len(g.tasks) == keepTasks || g.keptWrites+cap(t.Writes) > keepWrites {
 		return
 	}
 	clear(t.Writes)
 	*t = ApplyTask{Writes: t.Writes[:0]}
 	g.tasks = append(g.tasks, t)
+	g.keptWrites += cap(t.Writes)
 }
