@@ -360,7 +360,7 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 		h.refuse(c, err)
 		return nil, nil
 	}
-	if r == nil { // see courier.joinOverdue and serveDirect
+	if r == nil { // see courier.joinOverdue, serveDirect and checkSocket
 		return nil, nil
 	}
 	return sh.deliver(r)
@@ -385,6 +385,9 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 	if m == nil && c.Visit == nil {
 		if isDelivery(c) {
 			return sh.messageRun(cl, c)
+		}
+		if isSocketCheck(c) {
+			return nil, sh.checkSocket(cl, c)
 		}
 		e := cl.socketEvent(c)
 		if e == nil {

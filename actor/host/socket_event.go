@@ -37,6 +37,7 @@ var socketHandlers = map[string]string{
 	subscription.MethodMessage: "Message",
 	subscription.MethodClosed:  "Closed",
 	subscription.MethodResumed: "Resumed",
+	subscription.MethodCheck:   "Message", // only for Authorize: see checkSocket
 }
 
 // socketEvent returns the event for a call of a reserved socket method, or nil.
@@ -48,6 +49,24 @@ func (cl *class) socketEvent(c *Call) *socketEvent {
 		return nil
 	}
 	return &socketEvent{Call: c, handler: socketHandlers[c.Method]}
+}
+
+func isSocketCheck(c *Call) bool { return c.Method == subscription.MethodCheck }
+
+// checkSocket answers subscription.MethodCheck, or returns the refusal that a message would get.
+func (s *ownedShard) checkSocket(cl *class, c *Call) *actor.Error {
+	message := &Call{Object: c.Object, Method: subscription.MethodMessage, Caller: c.Caller,
+		Chain: c.Chain}
+	e := cl.socketEvent(message)
+	if e == nil {
+		return s.h.noMethod(cl, c)
+	}
+	if err := s.h.authorizeCall(message, e); err != nil {
+		return err
+	}
+
+	c.Respond(&Result{Epoch: uint64(s.lease.Epoch()), Token: uint64(s.lease.Token())})
+	return nil
 }
 
 func (e *socketEvent) execute(r *run) ending {

@@ -33,6 +33,7 @@ func (s *Socket) Answer(text []byte) bool {
 
 	o.report() // first, because the client may ask the object as soon as it has the response
 	s.deliver(response)
+	s.requestCheck()
 	if s.resumes.Load() == 0 { // one may have failed, and the socket may send nothing else
 		s.handleLoss()
 	}

@@ -60,6 +60,9 @@ type Socket struct {
 	touch   bool             // it keeps its object in memory; guarded by object.mu
 	wide    bool             // its class is in JavaScript
 	resumes atomic.Int32     // goroutines in resume
+
+	checking  bool // check runs, or its timer is set; guarded by object.mu
+	unchecked bool // an automatic response awaits its check; guarded by object.mu
 }
 
 // Refused is the error of a socket that its object has refused with an HTTP status.
@@ -187,6 +190,15 @@ func (s *Socket) context() context.Context {
 	return actor.WithCaller(context.Background(), *s.caller)
 }
 
+// messageContext returns the context for a call that Authorize sees as a message.
+func (s *Socket) messageContext() (context.Context, context.CancelFunc) {
+	ctx := s.context()
+	if s.via != "" { // or Authorize would take the object for a visitor
+		ctx = transport.WithVia(ctx, s.via)
+	}
+	return context.WithTimeout(ctx, eventTime)
+}
+
 // Message sends a message to the object, and returns when its event has ended. If code is not 0,
 // the socket must be closed with it. The message is dropped if the object has closed the socket.
 func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
@@ -196,11 +208,8 @@ func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
-	ctx, cancel := context.WithTimeout(s.context(), eventTime)
+	ctx, cancel := s.messageContext()
 	defer cancel()
-	if s.via != "" { // or Authorize would take the object for a visitor
-		ctx = transport.WithVia(ctx, s.via)
-	}
 	var answer subscription.Changed
 	err := s.event(ctx, subscription.MethodMessage, func(number uint64) any {
 		return &subscription.Message{Subscription: number, Socket: s.number, IsBinary: binary,

@@ -15,6 +15,10 @@ const (
 	MethodResumed = "socket.resume"  // Resumed → Changed
 )
 
+// MethodCheck asks whether the owner would admit a message of the caller. It has neither argument
+// nor result, and is no event. Owners that set Part.TakesReports know it.
+const MethodCheck = "socket.check"
+
 // Missing is the App of the error for an event that did not run because the owner does not know its
 // subscription or its socket. The gateway subscribes again, and then sends the event again.
 const Missing = "not subscribed"

@@ -3,7 +3,9 @@
 package worker
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,6 +13,8 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -64,6 +68,27 @@ func TestAutoResponsesNeedNoConstructor(t *testing.T) {
 	})
 }
 
+// countEvents returns how many events the first node's tail shows during do.
+func (s *site) countEvents(do func()) string {
+	q := &tail.Question{Reader: fmt.Sprint(time.Now().UnixNano())}
+	read := func() *tail.Answer {
+		time.Sleep(100 * time.Millisecond)
+		a, err := s.Node(0).Tail().Read(s.t.Context(), q)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		return a
+	}
+
+	read()
+	do()
+	a := read()
+	if a.New {
+		s.t.Fatal("the tail has expired")
+	}
+	return fmt.Sprint(len(a.Records))
+}
+
 func TestIdleSocketsThatPingActivateNoObject(t *testing.T) {
 	const sockets, rooms = 5000, 100
 	inSite(t, 1, func(s *site) {
@@ -71,26 +96,25 @@ func TestIdleSocketsThatPingActivateNoObject(t *testing.T) {
 		for i := range all {
 			all[i] = s.open(fmt.Sprintf("/room/%d?auto", i%rooms))
 		}
-		var events atomic.Int64
-		s.authorize.Store(new(func(actor.Access) error {
-			events.Add(1)
-			return nil
-		}))
 
 		at := make([]string, sockets)
 		for range 3 { // the objects hibernate between the first two rounds
 			time.Sleep(40 * time.Second)
-			for i, b := range all {
-				at[i] = b.pings()
-			}
+			s.want("events", s.countEvents(func() {
+				for i, b := range all {
+					at[i] = b.pings()
+				}
+			}), "0")
 		}
-		s.want("events", fmt.Sprint(events.Load()), "0")
 
-		for i, b := range all[:rooms] {
+		for _, b := range all[:rooms] {
 			b.asks("born", "2")
-			b.asks("answered", at[i])
 		}
-		s.want("events of other messages", fmt.Sprint(events.Load()), fmt.Sprint(2*rooms))
+		s.want("events of other messages", s.countEvents(func() {
+			for i, b := range all[:rooms] {
+				b.asks("answered", at[i])
+			}
+		}), fmt.Sprint(rooms))
 	})
 }
 
@@ -199,5 +223,69 @@ func TestLateGatewayLearnsAChangedPair(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		s.want("old and new pair",
 			fmt.Sprint(late.Answer([]byte("ping")), late.Answer([]byte("beat"))), "false true")
+	})
+}
+
+func TestHeartbeatClosesOnlyARefusedSocket(t *testing.T) {
+	for path, via := range map[string]string{"/room/a?auto": "", "/proxy/a?auto": "",
+		"/room/front?pass=a&auto": "front"} {
+		inSite(t, 1, func(s *site) {
+			s.t.Log(path)
+			b, other := s.open(path), s.open("/room/b?auto")
+			b.pings()
+			time.Sleep(100 * time.Millisecond) // the next one falls into the pause between checks
+			s.authorize.Store(new(func(a actor.Access) error {
+				if a.Action == actor.ActionSocketMessage && a.Object.Key == "a" && a.Via.Key == via {
+					return errors.New(strings.Repeat("é", 100)) // more than a close frame holds
+				}
+				return nil
+			}))
+
+			other.pings()
+			b.asks("ping", "pong", "closed 1011")
+			other.hears("nothing")
+		})
+	}
+}
+
+func TestHeartbeatClosesTheSocketOfARemovedClass(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		b := s.open("/room/a?auto")
+		time.Sleep(70 * time.Second)
+		s.source.Program.Store(jstest.NewProgram("export default {}"))
+		b.asks("ping", "pong", "closed 1011")
+	})
+}
+
+func TestFloodOfHeartbeatsIsCheckedOnceASecond(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		b := s.open("/room/a?auto")
+		var checks atomic.Int64
+		s.authorize.Store(new(func(actor.Access) error {
+			checks.Add(1)
+			return nil
+		}))
+
+		for range 200 {
+			b.pings()
+		}
+		b.hears("nothing")
+		s.want("checks", fmt.Sprint(checks.Load()), "2")
+	})
+}
+
+func TestIntervalsAndPlainSocketsKeepAnObjectWithAutoResponses(t *testing.T) {
+	inSite(t, 1, func(s *site) {
+		ticking, mixed := s.open("/room/a?auto"), s.open("/room/b?auto")
+		ticking.asks("tick", "null")
+		s.open("/room/b?plain")
+
+		for range 4 {
+			time.Sleep(40 * time.Second)
+			ticking.pings()
+			mixed.pings()
+		}
+		ticking.asks("born", "1")
+		mixed.asks("born", "1")
 	})
 }

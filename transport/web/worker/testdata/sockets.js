@@ -33,6 +33,7 @@ const commands = {
   },
   answered: ({ ctx }, ws) => ctx.getWebSocketAutoResponseTimestamp(ws)?.getTime(),
   block({ ctx }) { ctx.blockConcurrencyWhile(() => scheduler.wait(20_000)) },
+  tick() { setInterval(() => {}, 100_000) },
   spoil: ({ ctx }) => ctx.storage.kv.put("spoiled", true),
   reap({ ctx }, ws, ms) { ctx.storage.setAlarm(Date.now() + Number(ms)) },
   all({ ctx }, ws, n) {
