@@ -118,7 +118,7 @@ func (s *StateStore) StageApply(b *store.Batch, tasks ...*group.ApplyTask) (conf
 		}
 	}
 	ws := all
-	if len(tasks) > 1 {
+	if len(tasks) > 1 || len(all) <= keepWrites { // a follower has many entries in one task
 		ws = s.newest(all)
 	}
 	b.ApplyWrites(s.g, ws)

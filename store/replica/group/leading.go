@@ -259,10 +259,9 @@ func (g *Group) proposeEntry() {
 	}
 	buf := make([]byte, 0, size+32)
 	buf = shard.AppendBatchHead(buf, l.token, l.next, uint32(n))
-	for i := range l.queue[:n] {
-		for j := range l.queue[i].writes {
-			buf = shard.AppendWrite(buf, &l.queue[i].writes[j])
-		}
+	buf = appendWrites(buf, l.queue[:n], g.cfg.MergeWrites)
+	if len(buf) < size/2 {
+		buf = slices.Clone(buf) // caches count an entry's length, and would miss the unused room
 	}
 	l.queue = slices.Delete(l.queue, 0, n)
 	l.queued -= size
