@@ -75,15 +75,24 @@ func (s *ownedShard) deliver(r *run) (*tenure.Activation, *run) {
 	return s.perform(out)
 }
 
+// replyBuffers holds the room for the actions of an applied entry. That of a busy object releases
+// hundreds of replies, far more than fit in acts.
+var replyBuffers = sync.Pool{New: func() any { return new([]tenure.Action) }}
+
 func (s *ownedShard) applied(pos uint64) {
-	var buf acts
+	buf := replyBuffers.Get().(*[]tenure.Action)
+	defer replyBuffers.Put(buf)
+
 	s.mu.Lock()
-	out := s.t.Applied(buf[:0], pos)
+	out := s.t.Applied(*buf, pos)
 	s.indexApplied(pos)
 	s.postApplied(pos)
 	s.wakeSpace()
 	s.applyLocked(out)
 	s.do(out)
+
+	clear(out)
+	*buf = out[:0]
 }
 
 func (s *ownedShard) confirmed(n uint64) {
