@@ -35,6 +35,9 @@ func TestReadmeQuotesTheRatiosToPeers(t *testing.T) {
 	readme := strings.Join(strings.Fields(pages["README.md"]), " ")
 	_, toNATS := lowestRatio(t, pages["bench/README.md"], "spread", "nats")
 	workerd, toWorkerd := lowestRatio(t, pages["bench/README.md"], "js", "workerd")
+	if !strings.HasSuffix(workerd, " processes)") {
+		t.Errorf("%s cannot use all cores; measure it with more --workerd-processes", workerd)
+	}
 
 	for _, want := range []string{fmt.Sprintf(" %.2f times the rate of NATS", toNATS),
 		fmt.Sprintf(" %.2f times the rate of %s", toWorkerd, workerd)} {
