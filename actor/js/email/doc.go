@@ -1,0 +1,3 @@
+// Package email is the seam between Workers and the operator's mail servers. It knows neither
+// JavaScript nor SMTP.
+package email

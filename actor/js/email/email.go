@@ -1,0 +1,57 @@
+package email
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+)
+
+// MaxIncoming is the size of the largest message that a Worker receives, in bytes.
+const MaxIncoming = 25 << 20
+
+// A Message is on its way to the relay.
+type Message struct {
+	From string   // the envelope's sender; empty if no bounce may follow
+	To   []string // the envelope's recipients, also the hidden ones
+	Raw  []byte   // the text, as RFC 5322 defines it
+}
+
+// An Incoming is a message for one recipient.
+type Incoming struct {
+	From, To string      // the envelope; From is empty in a bounce
+	Raw      io.ReaderAt // the text, which the handler and each forward read from its start
+	Size     int64       // of Raw, in bytes
+}
+
+// A Relay takes the messages of Workers.
+type Relay interface {
+	// Send returns nil once the relay has accepted the message. It never sends the message again
+	// when the outcome is unknown.
+	Send(ctx context.Context, m Message) error
+}
+
+// An Error says why a message was not sent. The Worker sees both fields.
+type Error struct {
+	Code string // one of Cloudflare's, such as E_DELIVERY_FAILED
+	Text string
+}
+
+func (e *Error) Error() string { return e.Text }
+
+// A Rejection is a permanent failure to receive: the handler called setReject, or no Worker has the
+// address. Every other error is temporary, so that the mail server keeps the message.
+type Rejection struct{ Reason string }
+
+func (r *Rejection) Error() string { return r.Reason }
+
+// Domains lists the domains that Workers may send from and receive for. "*" stands for all.
+type Domains []string
+
+// Has reports whether the domain of the address is listed. A subdomain needs its own entry.
+func (d Domains) Has(address string) bool {
+	at := strings.LastIndexByte(address, '@')
+	return at >= 0 && slices.ContainsFunc(d, func(domain string) bool {
+		return domain == "*" || strings.EqualFold(domain, address[at+1:])
+	})
+}
