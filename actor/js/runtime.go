@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/ai"
 	"github.com/ringfence/ringfence/actor/js/internal/assets"
@@ -72,6 +73,10 @@ type Config struct {
 	// OnCacheDelete, if not nil, gets each deletion of the Cache API, for DeleteCached in other
 	// processes. It must not wait.
 	OnCacheDelete func(worker, key string)
+	// EmailRelay takes the messages of Workers. Without it, each send_email binding is missing.
+	EmailRelay email.Relay
+	// EmailDomains are those that Workers may send from.
+	EmailDomains email.Domains
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
