@@ -53,6 +53,8 @@ type Follower struct {
 	web     string // see AnnounceWeb
 	dev     bool   // see AnnounceDev
 
+	emailDomains []string // see AnnounceLMTP
+
 	asker   *asker        // set before started is closed
 	started chan struct{} // closed by run
 	first   chan struct{} // closed once there is a table

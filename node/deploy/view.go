@@ -34,6 +34,8 @@ type view struct {
 	updates  map[string]program.Update   // by Worker; see findUpdates
 	sites    func() *plan.Sites          // computed at the first call
 	usesV8   bool                        // one of programs does
+
+	recipients plan.EmailRouter // finds a key of workers
 }
 
 // route is what a Worker runs.
@@ -190,6 +192,7 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 		}
 	}
 	out.declared = mapWorkflows(out.workers)
+	out.recipients = t.EmailRouter()
 	for _, p := range t.Pending {
 		for _, v := range p.Worker.Running() {
 			out.keys[keyOf(p.Worker, v, p.Names)] = true

@@ -95,6 +95,7 @@ type Code struct {
 	WorkersDev WorkersDev `json:"workers_dev,omitempty"`
 	// Preview is the name from `deploy --name`. It needs ring.Format060.
 	Preview string `json:"preview,omitempty"`
+	Email   *Email `json:"email,omitempty"` // nil: as before
 
 	// Routes are those of the Wrangler file, for ParseRoute. Without any, the address stays.
 	Routes []string `json:"routes,omitempty"`
@@ -297,6 +298,9 @@ func (d *draft) deploy(code *Code) error {
 	if d.c.offline {
 		d.Warnings = nil // those about the address depend on the other Workers
 		code = d.assumeGoClasses(code)
+	}
+	if err := d.setEmail(code.Email); err != nil {
+		return err
 	}
 	migrated, err := d.migrate(code, &v)
 	if err != nil {

@@ -109,6 +109,7 @@ func (n Names) deleteSettings(worker string) {
 	delete(n.Tags, worker+suffixDelay)
 	delete(n.Tags, worker+suffixV8)
 	delete(n.Tags, worker+suffixOwnHost)
+	delete(n.Tags, worker+suffixEmail)
 }
 
 // FindDelay returns the shortest delay of the Worker's deployments after the table with a number.
