@@ -19,7 +19,7 @@ var (
 		define alias tsconfig no_bundle limits assets build jsx_factory jsx_fragment keep_names
 		compatibility_date compatibility_flags services workers_dev
 		d1_databases kv_namespaces r2_buckets queues triggers workflows pages_build_output_dir
-		find_additional_modules base_dir`)
+		find_additional_modules base_dir addresses`)
 	ignored = strings.Fields(`$schema observability
 		upload_source_maps account_id route routes preview_urls placement minify dev
 		keep_vars send_metrics`)
@@ -82,6 +82,7 @@ func (p *Project) configure(keys *value) {
 	p.readCode(keys)
 	p.upload.PrefersPrivate = prefersPrivate(keys)
 	p.readAddress(keys)
+	p.readEmailAddresses(keys)
 	p.warnOfObservability(keys.get("observability"))
 	for _, v := range keys.table() {
 		switch {

@@ -35,6 +35,7 @@ func ReadPreview(o, entry Options, name string) (*Project, error) {
 	u.External = preview.Rebind(u.External, workers)
 	u.Local = preview.Rebind(u.Local, nil)
 	u.Routes, u.RoutesOf = nil, ""
+	u.EmailAddresses = nil
 	u.PrefersPrivate = false
 	return p, nil
 }

@@ -55,6 +55,10 @@ type Options struct {
 	Following []string
 	// Auxiliary gives a new Worker 100 %, and only its routes. It excludes Hosts and Routes.
 	Auxiliary bool
+
+	// EmailAddresses, if not nil, replace those of the Worker and of the Upload. One that the
+	// Worker cannot have fails the deployment.
+	EmailAddresses []string
 }
 
 // Result describes a deployment that is complete.
@@ -69,6 +73,8 @@ type Result struct {
 	Engine, EngineBefore program.Engine
 	// Hosts are those of plan.Worker.
 	Hosts []string
+	// EmailAddresses are those whose mail the Worker gets.
+	EmailAddresses []string
 	// URL is that of the Worker's own host, if it has one.
 	URL string
 	// ACME says that a node orders certificates for the hosts.
@@ -238,6 +244,7 @@ func (d *deployment) run(ctx context.Context, what string, prepare func() error)
 	}
 	d.result.Without = append(d.result.Without, behind...)
 	d.warnOfOrphans(ctx)
+	d.warnOfEmail(ctx)
 	return &d.result, nil
 }
 
@@ -325,6 +332,9 @@ func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) 
 	code.Following, code.Engine, code.WorkersDev = o.Following, u.Engine, u.WorkersDev
 	code.NewModules = u.NewModules
 	code.Preview = u.Preview
+	if code.Email, err = d.chooseEmail(&u, o); err != nil {
+		return err
+	}
 	code.KeepsAddress, code.Tag, code.Amends = o.KeepsAddress, o.Tag, o.Amends
 	d.change.Secrets = map[string]*string{}
 	for name, value := range o.MoreSecrets {
@@ -406,7 +416,9 @@ func (d *deployment) describe(p *plan.Pending) {
 	r, w := &d.result, p.Worker
 	r.Split, r.Version = w.Split, cmp.Or(w.Split.Next, w.Split.Stable)
 	r.Deleted, r.Warnings = p.Deleted, append(r.Warnings, p.Warnings...)
-	d.warnOfRoutes(&plan.Table{Names: p.Names}, w)
+	t := &plan.Table{Names: p.Names, Workers: map[string]*plan.Worker{w.Name: w}}
+	d.warnOfRoutes(t, w)
+	r.EmailAddresses = t.EmailAddresses(w.Name)
 	r.URL = d.formatURL(p.Names.FindOwnHost(w))
 	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts

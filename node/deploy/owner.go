@@ -49,6 +49,7 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		s.reports.note(q.Report, q.Traffic, q.Format)
 		s.reports.noteProgress(q.Report, q.Progress)
 		s.reports.noteModules(q.Report, q.HasModules)
+		s.reports.noteEmailDomains(q.Report, q.EmailDomains)
 		var newer *snapshot
 		if newer, err = s.snapshot(ctx, at, q); newer != nil {
 			newer.answer(q, r)
@@ -300,6 +301,7 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		r.Table, r.Outdated = shown.Redacted(), s.reports.listOutdated(plan.BindingFormat)
 		r.NoPatterns = s.reports.listOutdated(plan.Format)
 		r.NoModules = s.reports.listLackingModules()
+		r.EmailDomains = s.reports.emailDomains()
 		r.Progress, r.Counted = s.reports.sumProgress()
 	}
 	if q.WithTraffic {
@@ -332,6 +334,7 @@ type timedReport struct {
 	progress *progress // nil: not counted
 
 	lacksModules bool // those of 0.5.0
+	emailDomains []string
 }
 
 func (r *reports) note(report *plan.Report, t *Traffic, format int) {
@@ -353,7 +356,8 @@ func (r *reports) note(report *plan.Report, t *Traffic, format int) {
 		}
 	}
 	r.all[report.Process] = timedReport{Report: *report, at: time.Now(), traffic: t, format: format,
-		progress: r.all[report.Process].progress, lacksModules: r.all[report.Process].lacksModules}
+		progress: r.all[report.Process].progress, lacksModules: r.all[report.Process].lacksModules,
+		emailDomains: r.all[report.Process].emailDomains}
 }
 
 func (r *reports) forget() {

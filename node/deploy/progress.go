@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
@@ -128,12 +129,13 @@ type Overview struct {
 	// owner runs one, it names all gateways, and takes the counts of none.
 	OldGateways []string
 
-	progress map[string]ops.WorkerProgress
+	progress     map[string]ops.WorkerProgress
+	emailDomains email.Domains
 }
 
 func newOverview(r *response) *Overview {
 	o := &Overview{Table: cmp.Or(r.Table, new(plan.Table)), Reports: r.Reports,
-		Uncounted: []string{}, OldGateways: []string{},
+		Uncounted: []string{}, OldGateways: []string{}, emailDomains: r.EmailDomains,
 		progress: cmp.Or(r.Progress, new(progress)).Workers}
 	for _, report := range r.Reports {
 		switch {

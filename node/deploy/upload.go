@@ -38,6 +38,8 @@ type Upload struct {
 	Routes []string
 	// RoutesOf names the Worker of the top level, if an environment inherits Routes from it.
 	RoutesOf string
+	// EmailAddresses are the project's; nil keeps the Worker's. They are not part of the version.
+	EmailAddresses []string
 	// RouteHosts has no effect.
 	//
 	// Deprecated: Use Routes.

@@ -46,6 +46,8 @@ type request struct {
 	Brief   bool `json:"brief,omitempty"`
 	// HasModules says that the sender of a Report has the modules of 0.5.0.
 	HasModules bool `json:"has_modules,omitempty"`
+	// EmailDomains are those for which the sender of a Report takes mail. 0.5.0 ignores them.
+	EmailDomains []string `json:"email_domains,omitempty"`
 	// Traffic comes with a Report. WithTraffic adds the sum to a list. 0.2.0 ignores both.
 	Traffic     *Traffic  `json:"traffic,omitempty"`
 	WithTraffic bool      `json:"with_traffic,omitempty"`
@@ -103,6 +105,8 @@ type response struct {
 	NoPatterns []string `json:"no_patterns,omitempty"`
 	// NoModules are those that lack the modules of 0.5.0. An older owner of the table lists none.
 	NoModules []string `json:"no_modules,omitempty"`
+	// EmailDomains are those for which a process of Reports takes mail.
+	EmailDomains []string `json:"email_domains,omitempty"`
 
 	Date  string   `json:"compatibility_date,omitempty"`
 	Flags []string `json:"compatibility_flags,omitempty"`

@@ -57,8 +57,8 @@ loses work close with 1012, unless the Worker has --sockets keep.
 Use --percent for a canary or a gradual rollout.
 
 --name deploys a preview: a Worker with its own host, objects, stores, queues and
-workflows, and without the project's routes, cron triggers and secrets. Remove it
-with "undeploy NAME --delete-data --yes".
+workflows, and without the project's routes, email addresses, cron triggers and
+secrets. Remove it with "undeploy NAME --delete-data --yes".
 
 If the project's workflows have unfinished runs, the command first replays copies
 of a sample, and warns of a step that would run again or a run that would break.
@@ -88,6 +88,7 @@ later one fails.`,
 	}
 	f.addProject(c)
 	f.addUpdate(c)
+	f.addEmail(c)
 	f.addMessage(c)
 	f.engine.Add(c)
 	shell.AddPreviewFlag(c, &f.project, "deploy a preview with this `name`, and data of its own")
@@ -238,6 +239,9 @@ func (f *deployFlags) checkDeploy(c *cobra.Command, args []string) error {
 	}
 	if f.options.Routes && f.project.Preview != "" {
 		return shell.Usagef(c, "--name excludes --routes; use --host")
+	}
+	if err := f.checkEmail(c); err != nil {
+		return err
 	}
 	if len(args) == 1 {
 		f.project.Dir = args[0]

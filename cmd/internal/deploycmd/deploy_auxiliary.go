@@ -66,6 +66,7 @@ func buildPart(ctx context.Context, a *shell.App, f *deployFlags,
 	p := &part{Built: built, project: which, options: f.options}
 	if which.Auxiliary {
 		p.options.Auxiliary, p.options.Hosts, p.options.Routes = true, nil, false
+		p.options.EmailAddresses = nil
 	}
 	var warnings []string
 	p.uses, warnings = FindUnsupported(ctx, built, f.dryRun)

@@ -159,12 +159,14 @@ type deployedReport struct {
 	URL       string            `json:"url,omitempty"` // of the Worker's own host
 	Workflows map[string]string `json:"workflows"`     // their classes, by their names
 	Auxiliary []deployedReport  `json:"auxiliary,omitempty"`
+
+	EmailAddresses []string `json:"email_addresses,omitempty"`
 }
 
 func newDeployedReport(r *deploy.Result) deployedReport {
 	return deployedReport{r.Worker, r.Version, r.Split, r.Table, r.Classes, orEmpty(r.Deleted),
 		orEmpty(r.Without), r.Private, orEmpty(r.Hosts), r.Stores, toSeconds(r.Delay), r.Engine,
-		r.URL, r.Workflows, nil}
+		r.URL, r.Workflows, nil, r.EmailAddresses}
 }
 
 // writeDeployed reports a deployment that is complete. what begins the first sentence.
@@ -184,11 +186,12 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 		fmt.Fprintf(&b, "Busy objects stay on older code until they are idle, for at most %g s; "+
 			"`%s deployments` counts them.\n", toSeconds(r.Delay), a.Name)
 	}
-	if r.Private {
+	if r.Private && len(r.EmailAddresses) == 0 {
 		b.WriteString("It has no address: only bindings reach it.\n")
 	} else if len(r.Hosts) > 0 {
 		fmt.Fprintf(&b, "Hosts: %s.\n", hostsText(r.Hosts))
 	}
+	writeEmailAddresses(&b, r.EmailAddresses)
 	if r.ACME && len(r.Hosts) > 0 {
 		fmt.Fprintf(&b, "The nodes now order any missing certificates; `%s doctor` says if that "+
 			"fails.\n", a.Name)

@@ -88,6 +88,8 @@ type listedWorker struct {
 	Versions    []listedVersion    `json:"versions"`
 	Deployments []listedDeployment `json:"deployments"`
 	deploy.Updates
+
+	EmailAddresses []string `json:"email_addresses,omitempty"`
 }
 
 type listedVersion struct {
@@ -128,7 +130,8 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 			return nil, err
 		}
 		l := listedWorker{name, orEmpty(w.Hosts), w.FollowsFile, w.Private, w.Split,
-			t.FindEngine(name), []listedVersion{}, []listedDeployment{}, o.DescribeUpdates(name)}
+			t.FindEngine(name), []listedVersion{}, []listedDeployment{}, o.DescribeUpdates(name),
+			t.EmailAddresses(name)}
 		share := map[string]int{w.Split.Next: w.Split.Percent, w.Split.Stable: 100 - w.Split.Percent}
 		for _, v := range slices.Backward(w.Versions) {
 			l.Versions = append(l.Versions,
@@ -161,6 +164,7 @@ func (l *deploymentList) text() string {
 			hosts += " (follows the Wrangler file)"
 		}
 		fmt.Fprintf(t, "%s: %s. Hosts: %s.\n", w.Name, splitText(w.Split), hosts)
+		writeEmailAddresses(t, w.EmailAddresses)
 		writeUpdates(t, w.Updates)
 		writeVersions(t, w.Versions)
 		fmt.Fprint(t, "\nDEPLOYMENT\tAT\tBY\tWHAT\tTHEN\tMESSAGE\n")

@@ -26,6 +26,7 @@ var accountRoutes = map[string][]string{
 	"POST storage/kv/namespaces": nil,
 
 	"POST d1/database":                           {`{"name": "blog-posts"}`},
+	"POST email/routing/rules/plan":              {`{"owner_worker_tag": "blog"}`},
 	"POST r2/buckets":                            {`{"name": "blog-files"}`},
 	"POST queues":                                {`{"queue_name": "mail"}`},
 	"PUT /imports/{ticket}":                      {""},

@@ -113,6 +113,7 @@ func (s *Server) listRoutes() []route {
 		s.listStoreRoutes(),
 		s.listContentRoutes(),
 		s.listDeleteRoutes(),
+		s.emailRoutes(),
 	)
 }
 

@@ -59,3 +59,6 @@ func (r EmailRouter) Find(recipient string) string {
 	}
 	return ""
 }
+
+// IsProduction reports whether an environment inherits the email addresses of its Wrangler file.
+func IsProduction(env string) bool { return env == "production" || env == "prod" }

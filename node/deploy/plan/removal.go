@@ -75,8 +75,12 @@ func (t *Table) IsRemoving(worker string) bool {
 }
 
 // isLocalNote reports whether a key of Tags must not be imported. It would let a removal delete a
-// store that has the same name in the other cluster.
+// store that has the same name in the other cluster, or give an email address a second Worker.
 func (n Names) isLocalNote(key string) bool {
+	if _, ok := emailEntryOwner(key); ok {
+		return true
+	}
+
 	worker, _, isMade := strings.Cut(key, infixMade)
 	return strings.Contains(key, infixRemoving) || isMade && n.Tags[worker+suffixPreview] == ""
 }

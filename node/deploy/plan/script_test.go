@@ -26,6 +26,7 @@ func TestScripts(t *testing.T) {
 //	versions WORKER, manifests, names, import, workers, undeploy WORKER
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
+//	mail RECIPIENT…                   old-undeploy WORKER
 //	upload WORKER VERSION [OPTION…]
 //	mark [NAME]: setup has founded the cluster; old-class WORKER CLASS
 //	as WORKER COMMAND…: a deployer of that Worker sends it
@@ -98,6 +99,12 @@ func (p *player) do(w []string) {
 		for _, url := range w[1:] {
 			p.say("%s: %s", url, cmp.Or(NewRouter(&p.t).Find(parseRequest(url)), "nobody"))
 		}
+	case "mail":
+		for _, to := range w[1:] {
+			p.say("%s: %s", to, cmp.Or(p.t.EmailRouter().Find(to), "nobody"))
+		}
+	case "old-undeploy": // as an owner of 0.5.0 does it
+		delete(p.t.Workers, w[1])
 	case "again":
 		p.say("%v", cmp.Or(p.t.CheckUnchanged(p.first[w[1]]), errors.New("it may")))
 	case "settings":
@@ -278,6 +285,10 @@ func parseCode(version string, options []string) *Code {
 			c.Hosts = &list
 		case "file": // a Wrangler file with these routes, and no --host
 			c.Routes, c.FollowsFile = list, true
+		case "email-address", "addresses": // the flag, and the key of the file
+			c.Email = &Email{Addresses: list, FromFile: name == "addresses"}
+		case "preview":
+			c.Preview = value
 		case "workers-dev":
 			c.WorkersDev = WorkersDev(value)
 		case "keeps-address":

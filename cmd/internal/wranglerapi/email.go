@@ -1,0 +1,200 @@
+package wranglerapi
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+// After the code, Wrangler sends the key addresses and gets a plan. It asks the user before a
+// deletion, and then sends each change to its zone. A deletion names no Worker, and a catch-all no
+// domain. So the ID of a zone is WORKER/DOMAIN, which Wrangler puts into the path as it is.
+const emailRules = root + "/zones/{worker}/{domain}/email/routing/rules"
+
+func (s *Server) emailRoutes() []route {
+	return []route{
+		{pattern: "POST " + account + "/email/routing/rules/plan", right: access.Deploy,
+			answer: planEmail},
+		{pattern: "POST " + emailRules, right: access.Deploy, answer: s.postEmailRule},
+		{pattern: "PUT " + emailRules + "/catch_all", right: access.Deploy, answer: s.putCatchAll},
+		{pattern: "DELETE " + emailRules + "/{rule}", right: access.Deploy,
+			answer: s.deleteEmailRule},
+	}
+}
+
+type emailRule struct {
+	Matchers [1]struct{ Value string }
+	Enabled  bool
+}
+
+type emailZone struct {
+	ID      string           `json:"zone_id"`
+	Name    string           `json:"zone_name"`
+	Changes []map[string]any `json:"changes"`
+}
+
+// readEmailPlan returns the clean addresses of a request, and sets its Worker.
+func (q *request) readEmailPlan() (addresses []string, err error) {
+	var body struct {
+		Worker    string `json:"owner_worker_tag"` // see describeScript
+		Rules     []emailRule
+		CatchAlls []struct{ Target string } `json:"catch_all_rules"`
+	}
+	if err := q.readJSON(&body); err != nil {
+		return nil, err
+	}
+	q.worker = body.Worker
+
+	for _, r := range body.Rules {
+		addresses = append(addresses, r.Matchers[0].Value)
+	}
+	for _, r := range body.CatchAlls {
+		addresses = append(addresses, r.Target)
+	}
+	for i, given := range addresses {
+		if addresses[i], err = plan.CleanEmailAddress(given); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(addresses))), q.checkWorker(q.worker)
+}
+
+// planEmail lists no conflict, because Wrangler would offer to take the address over. Such an
+// address is refused when Wrangler adds it.
+func planEmail(q *request) (any, error) {
+	wanted, err := q.readEmailPlan()
+	if err != nil {
+		return nil, err
+	}
+	o, err := deploy.ReadOverview(q.Context(), q.client)
+	if err != nil {
+		return nil, err
+	}
+
+	zones := map[string]*emailZone{}
+	add := func(kind, address string) {
+		_, domain, _ := strings.Cut(address, "@")
+		if zones[domain] == nil {
+			zones[domain] = &emailZone{ID: q.worker + "/" + domain, Name: domain}
+		}
+		zone := zones[domain]
+		zone.Changes = append(zone.Changes, map[string]any{"type": kind, "target": address,
+			"remote": map[string]string{"id": hex.EncodeToString([]byte(address))}})
+		if err := o.CheckEmail(address); err != nil { // Wrangler prints the name, and no warnings
+			zone.Name = domain + "\nWarning: " + err.Error()
+		}
+	}
+
+	current := o.Table.EmailAddresses(q.worker)
+	for _, address := range wanted {
+		if !slices.Contains(current, address) || o.CheckEmail(address) != nil { // for the warning
+			add("added", address)
+		}
+	}
+	for _, address := range current {
+		if !slices.Contains(wanted, address) && o.CheckEmail() == nil { // a deletion fails in CI
+			add("deleted", address)
+		}
+	}
+
+	sorted := []*emailZone{}
+	for _, domain := range slices.Sorted(maps.Keys(zones)) {
+		sorted = append(sorted, zones[domain])
+	}
+	return map[string]any{"zones": sorted}, nil
+}
+
+func (s *Server) postEmailRule(q *request) (any, error) {
+	var r emailRule
+	if err := q.readJSON(&r); err != nil {
+		return nil, err
+	}
+	return struct{}{}, s.setEmailRule(q, r.Matchers[0].Value, true)
+}
+
+func (s *Server) putCatchAll(q *request) (any, error) {
+	var r emailRule
+	if err := q.readJSON(&r); err != nil {
+		return nil, err
+	}
+	return struct{}{}, s.setEmailRule(q, "*@"+q.PathValue("domain"), r.Enabled)
+}
+
+func (s *Server) deleteEmailRule(q *request) (any, error) {
+	address, err := hex.DecodeString(q.PathValue("rule"))
+	if err != nil {
+		return nil, errors.New("cannot delete the rule: no plan has given out its ID")
+	}
+	return struct{}{}, s.setEmailRule(q, string(address), false)
+}
+
+// setEmailRule adds or removes an address. While no process takes mail, a refusal is only logged:
+// the plan has warned that the addresses have no effect.
+func (s *Server) setEmailRule(q *request, given string, adds bool) error {
+	address, err := plan.CleanEmailAddress(given)
+	if err != nil {
+		return err
+	}
+	all, err := deploy.ReadOverview(q.Context(), s.Node) // the token may not see production
+	if err != nil {
+		return err
+	}
+
+	if adds {
+		err = checkOwnEmail(all.Table, q.worker)
+	}
+	if err == nil {
+		err = s.changeWorker(q, func(w *workerState) error {
+			return s.deployEmailRule(q, w, address, adds)
+		})
+	}
+	if err != nil && all.CheckEmail() != nil {
+		s.logWarnings(q.worker, []string{err.Error()})
+		return nil
+	}
+	return err
+}
+
+func (s *Server) deployEmailRule(q *request, w *workerState, address string, adds bool) error {
+	addresses := w.table.EmailAddresses(w.Name)
+	i := slices.Index(addresses, address)
+	_, newest, err := w.openRunning()
+	if err != nil || adds == (i >= 0) {
+		return err
+	}
+
+	o := w.newOptions("Wrangler has changed the email addresses")
+	if adds {
+		o.EmailAddresses = append(addresses, address)
+	} else {
+		o.EmailAddresses = slices.Delete(addresses, i, i+1)
+	}
+
+	u := newest.copyUpload()
+	u.Migrations = w.listApplied(newest)
+	_, err = s.redeploy(q, w, u, o)
+	return err
+}
+
+// checkOwnEmail refuses the first address of a Worker that looks like another's environment.
+// Wrangler sends the same addresses for all environments, so staging would take each one that
+// production does not have yet.
+func checkOwnEmail(t *plan.Table, worker string) error {
+	for name := range t.Workers {
+		top := strings.TrimSuffix(strings.TrimSuffix(name, "-production"), "-prod")
+		env, isPrefix := strings.CutPrefix(worker, top+"-")
+		if isPrefix && !plan.IsProduction(env) && len(t.EmailAddresses(worker)) == 0 {
+			return fmt.Errorf("cannot give %s its first email address: it may be an environment "+
+				"that only inherits the key addresses; if so, remove the key once production has "+
+				"them, and otherwise deploy once with `ringfence deploy`", worker)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,94 @@
+package deploy
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+)
+
+var errNoEmail = errors.New("email addresses need 0.6.0 on all nodes; update or remove each " +
+	"older one, and deploy again")
+
+// chooseEmail returns what the table's owner gets. The key of a Wrangler file fails no deployment:
+// see plan.Email.
+func (d *deployment) chooseEmail(u *Upload, o *Options) (*plan.Email, error) {
+	isMixed := slices.ContainsFunc(d.members, func(m member) bool { return !m.Reserves })
+	switch {
+	case o.EmailAddresses != nil && isMixed:
+		return nil, errNoEmail
+	case o.EmailAddresses != nil:
+		return &plan.Email{Addresses: o.EmailAddresses}, nil
+	case u.EmailAddresses == nil:
+		return nil, nil
+	case isMixed:
+		d.result.Warnings = append(d.result.Warnings,
+			"the key addresses has no effect: "+errNoEmail.Error())
+		return nil, nil
+	}
+	return &plan.Email{Addresses: u.EmailAddresses, FromFile: true}, nil
+}
+
+// warnOfEmail names the addresses of a complete deployment that no mail can reach.
+func (d *deployment) warnOfEmail(ctx context.Context) {
+	r := &d.result
+	if d.change.Code == nil || d.change.Code.Dev || len(r.EmailAddresses) == 0 {
+		return
+	}
+
+	o, err := readOverview(ctx, d.sender, &request{Brief: true})
+	if err == nil {
+		err = o.CheckEmail(r.EmailAddresses...)
+	}
+	if err != nil {
+		r.Warnings = append(r.Warnings, err.Error())
+	}
+}
+
+// CheckEmail returns an error unless a process takes mail for each of some clean addresses.
+func (o *Overview) CheckEmail(addresses ...string) error {
+	if len(o.emailDomains) == 0 {
+		return errors.New("the email addresses have no effect, because no node or gateway takes " +
+			"mail; start one with --lmtp and --email-domains")
+	}
+
+	unserved := slices.DeleteFunc(slices.Clone(addresses), func(address string) bool {
+		return o.emailDomains.Has(address) || slices.ContainsFunc(o.emailDomains,
+			func(domain string) bool { return plan.EmailRouter{address: "-"}.Find("*@"+domain) != "" })
+	})
+	if len(unserved) > 0 {
+		return fmt.Errorf("no mail arrives for %s; add each domain to --email-domains",
+			strings.Join(unserved, ", "))
+	}
+	return nil
+}
+
+func (r *reports) noteEmailDomains(report *plan.Report, domains email.Domains) {
+	if report == nil {
+		return
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if t, ok := r.all[report.Process]; ok {
+		t.emailDomains = domains
+		r.all[report.Process] = t
+	}
+}
+
+// emailDomains returns the domains for which some process takes mail, sorted.
+func (r *reports) emailDomains() (all []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forget()
+
+	for _, t := range r.all {
+		all = append(all, t.emailDomains...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
