@@ -97,14 +97,11 @@ func (e *Env) outage(ctx context.Context, s *Stage, w watched, f Fault,
 	if err := sleep.For(ctx, third); err != nil {
 		return nil, err
 	}
-	victim, objects, err := e.busiest(ctx, w)
+	victim, objects, err := e.chooseVictim(ctx, w)
 	if err != nil {
 		return nil, err
 	}
 	s.Begin("outage")
-	if w.witnesses != nil {
-		w.witnesses.expect(objects)
-	}
 	began := time.Now()
 	if err := e.Nodes.Fault(ctx, f, victim); err != nil {
 		return nil, err
@@ -176,6 +173,34 @@ func (e *Env) awaitOwners(ctx context.Context, w watched, objects []int, victim 
 		}
 	}
 	return nil
+}
+
+// chooseVictim returns the busiest node and its objects, and starts to measure their outages.
+//
+// It omits objects that move during the lookup, as they do after the last run's restart. The fault
+// would not activate them again, so the run would wait for them until it fails.
+func (e *Env) chooseVictim(ctx context.Context, w watched) (string, []int, error) {
+	if w.witnesses == nil {
+		return e.busiest(ctx, w)
+	}
+
+	all := make([]int, w.objects)
+	for i := range all {
+		all[i] = i
+	}
+
+	const lookups = 10
+	for range lookups {
+		w.witnesses.expect(all)
+		victim, objects, err := e.busiest(ctx, w)
+		if err != nil {
+			return "", nil, err
+		}
+		if objects = w.witnesses.restartUnmoved(objects); len(objects) > 0 {
+			return victim, objects, nil
+		}
+	}
+	return "", nil, errors.New("cannot choose a node: its objects keep moving; raise --warmup")
 }
 
 // busiest returns the node that owns the most objects, and these objects.

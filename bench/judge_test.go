@@ -214,3 +214,22 @@ func TestLacks(t *testing.T) {
 		}
 	}
 }
+
+func TestNoOutageIsAwaitedForAnObjectThatMovedBeforeTheFault(t *testing.T) {
+	w := newWitnesses(nil, "", Load{Objects: 2})
+	for _, o := range w.all {
+		o.see(sighting{1, 1}, sighting{}, false)
+	}
+
+	w.expect([]int{0, 1})
+	w.all[0].see(sighting{2, 2}, sighting{1, 1}, false)
+	w.all[1].see(sighting{1, 2}, sighting{1, 1}, false)
+	objects := w.restartUnmoved([]int{0, 1})
+
+	if len(objects) != 1 || objects[0] != 1 {
+		t.Fatalf("the unmoved objects are %v, want only 1", objects)
+	}
+	if _, missing := w.outages(objects); missing != 1 {
+		t.Errorf("%d objects are awaited, want the one that stayed", missing)
+	}
+}

@@ -131,6 +131,22 @@ func (w *witnesses) expect(objects []int) {
 	}
 }
 
+// restartUnmoved returns the objects that have kept their activation since expect, and measures
+// their outages from now.
+func (w *witnesses) restartUnmoved(objects []int) (unmoved []int) {
+	now := time.Now()
+	for _, i := range objects {
+		o := w.all[i]
+		o.mu.Lock()
+		if o.restored == 0 {
+			o.fault = now
+			unmoved = append(unmoved, i)
+		}
+		o.mu.Unlock()
+	}
+	return unmoved
+}
+
 // outages returns the sorted outages of the objects, and the number of objects that are still
 // unavailable.
 func (w *witnesses) outages(objects []int) (took []time.Duration, missing int) {

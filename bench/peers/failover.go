@@ -10,10 +10,7 @@ import (
 	"github.com/ringfence/ringfence/bench"
 )
 
-const (
-	killArgs        = "kill --duration 1500ms --warmup 500ms"
-	killsPerCluster = 5
-)
+const killArgs = "kill --duration 1500ms --warmup 500ms"
 
 // failover has one run for each kill.
 type failover struct {
@@ -21,7 +18,8 @@ type failover struct {
 	Release []*bench.Result `json:"last_release"`
 }
 
-// measureFailover kills nodes of both builds, whose clusters take turns.
+// measureFailover kills nodes of both builds, in turn. Each kill gets a new cluster, because
+// shards still move after an earlier one, and their handovers would count as short outages.
 func (r *report) measureFailover(ctx context.Context, o *options, dir string) error {
 	builds := []build{r.Build}
 	if r.Release.path != "" {
@@ -29,11 +27,10 @@ func (r *report) measureFailover(ctx context.Context, o *options, dir string) er
 	}
 	results := []*[]*bench.Result{&r.Own.Failover.Current, &r.Own.Failover.Release}
 
-	for done := 0; done < o.kills; done += killsPerCluster {
-		args := fmt.Sprintf("%s --runs %d", killArgs, min(killsPerCluster, o.kills-done))
-		for _, i := range turnOrder(len(builds), done/killsPerCluster) {
-			o.say("%s: bench %s", builds[i].Version, args)
-			runs, err := builds[i].bench(ctx, dir, args)
+	for round := range o.kills {
+		for _, i := range turnOrder(len(builds), round) {
+			o.say("%s: bench %s", builds[i].Version, killArgs)
+			runs, err := builds[i].bench(ctx, dir, killArgs)
 			if err != nil {
 				return err
 			}
