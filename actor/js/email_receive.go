@@ -1,15 +1,148 @@
 package js
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/internal/compose"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
+// emailTurnTime is how long a large message waits for its turn. Mail servers wait twice as long.
+const emailTurnTime = 5 * time.Minute
+
+var (
+	errEmailTurn = errors.New("cannot run the handler email: the Worker is busy with other large " +
+		"messages; send this one again later")
+	errEmailGone = engine.Throw("Error", "cannot use the message outside of its handler email")
+)
+
 // Email runs the handler email, and waits for its promises of waitUntil. It returns an
-// *email.Rejection after setReject. Any other error is temporary. It reads m.Raw only until then.
+// *email.Rejection after setReject. Any other error is temporary. Afterwards m.Raw may be closed.
 func (rt *Runtime) Email(ctx context.Context, p *program.Program, m email.Incoming) error {
-	return errors.ErrUnsupported
+	release, err := rt.awaitEmailTurn(ctx, p.Worker, m.Size)
+	if err != nil {
+		return err
+	}
+	defer release()
+
+	out, err := rt.Event(ctx, p, &program.Event{Handler: program.Email, Name: m.To,
+		Origin: cmp.Or(m.From, "<>"), Email: &m})
+	if out.Rejection != nil {
+		return out.Rejection
+	}
+	return cmp.Or(err, out.Failure)
+}
+
+// awaitEmailTurn lets a Worker handle only as many large messages at once as fill a quarter of an
+// isolate. A parser holds several copies of each, and a mail server delivers its backlog in a burst.
+// That would break the isolate with all its requests, and again at each retry.
+func (rt *Runtime) awaitEmailTurn(ctx context.Context, worker string, size int64) (release func(),
+	_ error) {
+	if size <= budget.Small {
+		return func() {}, nil
+	}
+
+	room := int64(rt.cfg.Memory / 4)
+	size = min(size, room)
+	entry, _ := rt.emailTurns.LoadOrStore(worker, semaphore.NewWeighted(room))
+	turns := entry.(*semaphore.Weighted)
+
+	ctx, cancel := context.WithTimeoutCause(ctx, emailTurnTime, errEmailTurn)
+	defer cancel()
+	if turns.Acquire(ctx, size) != nil {
+		return nil, context.Cause(ctx)
+	}
+	return func() { turns.Release(size) }, nil
+}
+
+// callEmail streams the text to the handler, so Go holds only its start.
+func (r *request) callEmail(ctx context.Context, m *email.Incoming) error {
+	in := r.in
+	account := in.iso.rt.budget.Account(budget.Bodies)
+	defer account.Close()
+	if err := account.Wait(ctx, int(min(m.Size, budget.Small))); err != nil {
+		return err
+	}
+	received, err := compose.Receive(*m)
+	if err != nil {
+		return err
+	}
+
+	r.trigger.received = received
+	l := in.newInlet(in.newNumber())
+	defer l.close()
+	l.open(received.Open(), int64(received.Size()))
+
+	result, err := r.call(ctx, "email", m.From, m.To, received.HeaderLines(), l.handle())
+	if reason, isRejected := result.(string); isRejected {
+		r.trigger.rejection = &email.Rejection{Reason: in.iso.version.redactor.Replace(reason)}
+	}
+	return err
+}
+
+// findReceived returns the message of the instance with a number. Code may keep a message in a
+// global variable, and must not forward another one with it.
+func (s *step) findReceived(number int) (*compose.Received, error) {
+	r := s.in.request
+	if s.in.number != number || r == nil || r.trigger == nil || r.trigger.received == nil {
+		return nil, errEmailGone
+	}
+	return r.trigger.received, nil
+}
+
+func (s *step) replyEmail(a engine.Args) (any, error) {
+	m, err := s.findReceived(a.Int(3))
+	if err != nil {
+		return nil, err
+	}
+	return s.sendDraft(a, func(c compose.Composer, d compose.Draft) (*compose.Result, error) {
+		return c.Reply(m, d)
+	})
+}
+
+func (s *step) forwardEmail(a engine.Args) (any, error) {
+	m, err := s.findReceived(a.Int(3))
+	if err != nil {
+		return nil, err
+	}
+	var headers []compose.Custom
+	if err := json.Unmarshal([]byte(a.Text(2)), &headers); err != nil {
+		return nil, err
+	}
+	op, err := s.beginEmail(a)
+	if err != nil {
+		return nil, err
+	}
+
+	in, to := s.in, a.Text(1)
+	s.leave(func(err error) {
+		if err != nil {
+			op.complete(nil, err)
+		} else {
+			op.finishEmail(in.forwardEmail(m, to, headers))
+		}
+	})
+	return nil, nil
+}
+
+func (in *instance) forwardEmail(m *compose.Received, to string,
+	headers []compose.Custom) (id string, _ error) {
+	outbox, charge := &in.iso.rt.outbox, m.Size()+draftOverhead
+	if err := outbox.Wait(in.life, charge); err != nil {
+		return "", err
+	}
+	defer outbox.Release(charge)
+
+	return in.relayEmail(func(c compose.Composer) (*compose.Result, error) {
+		return c.Forward(m, to, headers)
+	})
 }

@@ -94,7 +94,7 @@ func (iso *isolate) load() error {
 	var exports any
 	iso.vm = vm
 	if err == nil {
-		err = vm.Step(loadTime, "configure", v.configuration(iso.rt.cfg.Offline != nil)...)
+		err = vm.Step(loadTime, "configure", v.configuration(&iso.rt.cfg)...)
 	}
 	if err == nil {
 		exports, err = vm.Import(loadTime, v.module, "loaded")

@@ -13,6 +13,7 @@ var localModules = map[binding.Kind]string{
 	binding.AI:         "./ai.js",
 	binding.Hyperdrive: "./hyperdrive.js",
 	binding.RateLimit:  "./ratelimit.js",
+	binding.SendEmail:  "./email.js",
 
 	binding.VersionMetadata: "./version.js",
 }
@@ -22,17 +23,23 @@ func localFuncs() map[string]stepFunc {
 	return map[string]stepFunc{
 		"allowRate": (*step).allowRate,
 		"fetchAI":   (*step).fetchAI,
+
+		"sendEmail":    (*step).sendEmail,
+		"forwardEmail": (*step).forwardEmail,
+		"replyEmail":   (*step).replyEmail,
 	}
 }
 
 // listLocal returns the local bindings, in the form of listExternal. One of a kind that this
 // version does not know is missing.
-func (v *version) listLocal() (all []any) {
+func (v *version) listLocal(hasRelay bool) (all []any) {
 	for _, b := range v.Local {
 		if b.Kind == binding.VersionMetadata {
 			b.Props = v.encodeMetadata()
 		}
-		if module := localModules[b.Kind]; module != "" {
+		if b.Kind == binding.SendEmail && !hasRelay {
+			all = append(all, []any{b.Name, "missing", "send_email without --email-relay"})
+		} else if module := localModules[b.Kind]; module != "" {
 			all = append(all, []any{b.Name, "local", []any{module, cmp.Or(b.Props, "{}")}})
 		} else {
 			all = append(all, []any{b.Name, "missing", string(b.Kind)})

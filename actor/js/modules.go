@@ -91,7 +91,7 @@ func (v *version) listModules(engine.Args) (any, error) {
 func (v *version) readBundle(engine.Args) (any, error) { return v.Code, nil }
 
 // configuration returns the arguments of configure in runtime/env.js.
-func (v *version) configuration(offline bool) []any {
+func (v *version) configuration(cfg *Config) []any {
 	var vars, secrets, bindings, missing []any
 	for _, name := range slices.Sorted(maps.Keys(v.Vars)) {
 		vars = append(vars, []any{name, string(v.Vars[name])})
@@ -111,7 +111,7 @@ func (v *version) configuration(offline bool) []any {
 		assets = v.Assets.Binding
 	}
 	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets,
-		append(v.listExternal(), v.listLocal()...), offline}
+		append(v.listExternal(), v.listLocal(cfg.EmailRelay != nil)...), cfg.Offline != nil}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

@@ -68,7 +68,7 @@ type Config struct {
 	Trace Tracer
 	// NodeJS is the path of the program that runs Workers on V8. Default: node on the PATH.
 	NodeJS string
-	// Offline, if not nil, overrides FetchAllow and AI: no request leaves the process.
+	// Offline, if not nil, overrides FetchAllow, AI and EmailRelay: nothing leaves the process.
 	Offline Offline
 	// OnCacheDelete, if not nil, gets each deletion of the Cache API, for DeleteCached in other
 	// processes. It must not wait.
@@ -94,6 +94,11 @@ type Runtime struct {
 	pulled    sync.Map // inlets by the secrets of their streams: see notePulled
 	work      workTable
 	sessions  sessions
+
+	// outbox has all email on its way to the relay. As one account, it leaves half of the room to
+	// others while the relay hangs.
+	outbox     budget.Account
+	emailTurns sync.Map // by Worker: see awaitEmailTurn
 
 	largeMessages atomic.Int32 // events of sockets that chargeMessage has charged
 
@@ -155,6 +160,7 @@ func New(cfg Config) *Runtime {
 		ai: newAITransport(cfg.AI, b), budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{},
 		cachePool: newCachePool(cfg, b), caches: map[string]*cache.Cache{}}
+	rt.outbox = b.Account(budget.Bodies)
 	rt.transport.offline = cfg.Offline
 	rt.stopRelief = b.OnPressure(rt.relievePressure)
 	return rt

@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/js/internal/compose"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/js/traffic"
@@ -24,9 +26,12 @@ var errEventTime = fmt.Errorf("the handler or its waitUntil has run for more tha
 type triggered struct {
 	outcome program.Outcome // instance.mu guards it
 	pass    *pass           // nil unless it is that of a workflow
+
+	received  *compose.Received // nil unless it is that of an email
+	rejection *email.Rejection
 }
 
-// Event runs the handler scheduled or queue, and waits for its promises of waitUntil. An error says
+// Event runs the handler that e names, and waits for its promises of waitUntil. An error says
 // that the run has not begun, or was interrupted through no fault of its own, so the caller should
 // repeat it. The Outcome then has the decisions so far, which are nil if the run has not begun.
 //
@@ -94,6 +99,7 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 	r.in.mu.Unlock()
 	switch {
 	case err == nil:
+		out.Rejection = r.trigger.rejection
 	case ctx.Err() != nil || r.in.isBlameless(err):
 		r.in.end(errRequestEnded) // or it could go on beside its repetition
 		if ctx.Err() == nil && errors.Is(err, engine.ErrBroken) {
@@ -114,9 +120,12 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 func (r *request) callTrigger(ctx context.Context, e *program.Event) (err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, program.EventTime, errEventTime)
 	defer cancel()
-	if e.Handler == program.Scheduled {
+	switch e.Handler {
+	case program.Email:
+		err = r.callEmail(ctx, e.Email)
+	case program.Scheduled:
 		_, err = r.call(ctx, "scheduled", e.Name, float64(e.Time.UnixMilli()))
-	} else {
+	default:
 		messages, size := []any{}, 0
 		for _, m := range e.Messages {
 			size += m.Size()

@@ -13,7 +13,7 @@ var sendingFuncs = []string{
 	"call", "callStore", "useStub",
 	"fetch", "fetchAI", "fetchObject", "fetchService",
 	"openSocket", "dialObject", "dialServer", "sendToServer", "socketSend", "socketRepeat",
-	"dialTCP", "writeTCP",
+	"dialTCP", "writeTCP", "sendEmail",
 	"commitPut", "deleteCache", "allowRate",
 }
 

@@ -182,7 +182,7 @@ func (b *bundler) check(out *output) error {
 	}
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
-			if isOwn(name) && (i.Path == "cloudflare:email" || i.Path == "cloudflare:pipelines") {
+			if isOwn(name) && i.Path == "cloudflare:pipelines" {
 				found = append(found, fmt.Sprintf(
 					"%s: %s is not supported by Ringfence; each use throws", b.shown(name), i.Path))
 			}

@@ -277,9 +277,9 @@ func TestCodeThatIsRefused(t *testing.T) {
 		_, _, err := tryBuild(t, Options{})
 		says(t, err, want)
 	}
-	enter(t, files{"src/index.ts": `export { EmailMessage } from "cloudflare:email"`})
+	enter(t, files{"src/index.ts": `export * from "cloudflare:pipelines"`})
 	p, _ := build(t, Options{})
-	says(t, p.Warnings, "src/index.ts: cloudflare:email is not supported by Ringfence")
+	says(t, p.Warnings, "src/index.ts: cloudflare:pipelines is not supported by Ringfence")
 }
 
 func TestRebundleWithChanges(t *testing.T) {

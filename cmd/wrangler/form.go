@@ -94,6 +94,7 @@ var formBindings = map[string]struct{ key, renames string }{
 	"workflow":     {"workflows", "name:binding workflow_name:name"},
 	"hyperdrive":   {"hyperdrive", "name:binding"},
 	"ratelimit":    {"ratelimits", ""},
+	"send_email":   {"send_email", ""},
 
 	"ai":               {"ai", "name:binding"},
 	"version_metadata": {"version_metadata", "name:binding"},

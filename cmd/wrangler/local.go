@@ -12,6 +12,7 @@ var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){
 	binding.AI:         (*Project).readAI,
 	binding.Hyperdrive: (*Project).readHyperdrive,
 	binding.RateLimit:  (*Project).readRateLimits,
+	binding.SendEmail:  (*Project).readSendEmail,
 
 	binding.VersionMetadata: (*Project).readVersionMetadata,
 }

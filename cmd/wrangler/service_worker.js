@@ -57,13 +57,15 @@ function __ringfenceStart(assigned) { // eslint-disable-line no-unused-vars
   /** @type {Map<string, Set<any>>} */
   const listeners = new Map()
 
-  /** @param {any} event */
+  /** Returns what the listeners have returned. @param {any} event */
   function notify(event) {
+    const results = []
     for (const listener of [...listeners.get(event.type) ?? []]) {
-      if (typeof listener === "function") listener.call(scope, event)
-      else listener.handleEvent(event)
+      if (typeof listener === "function") results.push(listener.call(scope, event))
+      else results.push(listener.handleEvent(event))
       if (responses.has(event)) break
     }
+    return results
   }
 
   /** @param {any} event @param {any} from @param {string[]} names */
@@ -86,8 +88,11 @@ function __ringfenceStart(assigned) { // eslint-disable-line no-unused-vars
       "scheduledTime", "cron", "noRetry")),
     queue: (batch, _, ctx) => notify(lend(new ExtendableEvent("queue", ctx), batch,
       "queue", "messages", "ackAll", "retryAll")),
-    // Ringfence never calls these. A deployment warns of them.
-    email() {},
+    email(message, _, ctx) {
+      const event = Object.assign(new ExtendableEvent("email", ctx), message, { message })
+      return Promise.all(notify(event)) // a listener that fails later must not lose the message
+    },
+    // Ringfence never calls this. A deployment warns of it.
     tail() {},
   }
 

@@ -125,7 +125,7 @@ func (d *deployment) readCluster(ctx context.Context,
 		members = r.Members
 	}
 	for _, m := range members {
-		c.Members = append(c.Members, fit.Process{Name: m.name(), Addr: m.Addr,
+		c.Members = append(c.Members, fit.Process{Name: m.name(), Addr: m.Addr, HasRelay: m.Relay,
 			Release: m.release(), Silent: m.Silent, HasAI: m.AI, NoV8: m.NoV8, Classes: m.Classes})
 	}
 	return c, nil

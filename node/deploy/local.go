@@ -39,3 +39,12 @@ func (f *Follower) hasAI() bool {
 	e, ok := f.engine.(interface{ HasAI() bool })
 	return ok && e.HasAI()
 }
+
+// hasRelay reports whether Workers can send email in this process. f may be nil.
+func (f *Follower) hasRelay() bool {
+	if f == nil {
+		return false
+	}
+	e, ok := f.engine.(interface{ HasEmailRelay() bool })
+	return ok && e.HasEmailRelay()
+}

@@ -69,6 +69,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 		s.self.Dev = f.dev
 	}
 	s.self.AI = f.hasAI()
+	s.self.Relay = f.hasRelay()
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
 	return s
 }

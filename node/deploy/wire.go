@@ -138,6 +138,7 @@ type member struct {
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
 	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there
+	Relay    bool     `json:"relay,omitempty"`    // send_email has a relay there
 	NoV8     string   `json:"no_v8,omitempty"`    // why it cannot run V8, if it was asked
 	Console  string   `json:"console,omitempty"`  // its URL on the web port
 	Classes  []string `json:"classes,omitempty"`  // in Go

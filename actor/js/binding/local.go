@@ -7,6 +7,7 @@ const (
 	Hyperdrive      Kind = "hyperdrive"
 	RateLimit       Kind = "ratelimits"
 	AI              Kind = "ai"
+	SendEmail       Kind = "send_email"
 )
 
 // Images is a kind that Ringfence lacks. It stops no deployment, because frameworks add it to

@@ -27,7 +27,7 @@ type Incoming struct {
 // A Relay takes the messages of Workers.
 type Relay interface {
 	// Send returns nil once the relay has accepted the message. It never sends the message again
-	// when the outcome is unknown.
+	// when the outcome is unknown. It bounds its own time.
 	Send(ctx context.Context, m Message) error
 }
 

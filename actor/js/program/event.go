@@ -1,21 +1,26 @@
 package program
 
-import "time"
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/email"
+)
 
 // The handlers that an Event can run.
 const (
 	Scheduled = "scheduled"
 	Queue     = "queue"
 	Workflow  = "workflow"
+	Email     = "email"
 )
 
 // EventTime bounds an Event without a Pass, including its promises of waitUntil.
 const EventTime = 15 * time.Minute
 
-// Event is one run of a cron trigger, one batch of a queue, or one pass of a workflow.
+// Event is one run of a cron trigger, one batch of a queue, one pass of a workflow, or one email.
 type Event struct {
 	Handler string
-	Name    string // the cron expression, the queue or the workflow
+	Name    string // the cron expression, the queue, the workflow or the recipient
 	Origin  string // who starts it, for tail
 
 	Time time.Time // for which the trigger fires
@@ -24,6 +29,8 @@ type Event struct {
 	Backlog  Backlog // without Messages
 
 	Pass *Pass
+
+	Email *email.Incoming
 }
 
 // Message is a message of a queue. Queues store it, so the tags never change.
@@ -70,4 +77,6 @@ type Outcome struct {
 	IsCrowded bool
 	// IsTransient says that Failure is an error of the system that the code has not caught.
 	IsTransient bool
+	// Rejection is set if the handler email has called setReject, and has not failed.
+	Rejection *email.Rejection
 }

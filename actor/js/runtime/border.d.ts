@@ -20,6 +20,8 @@ type Frame = Data | [code: number, reason: string]
 /** A number in place of a body names an inlet. */
 type Sent = [method: string, url: string, lines: string, body: string | Bytes | number | null]
 type Incoming = Data | [inlet: number, length: number] | null
+/** The code and the text of an error, or "" and the ID of a message. */
+export type EmailResult = [code: string, text: string]
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
   encoded: boolean, socket: unknown, context?: number, length?: number]
 /** props is JSON, or "=" and a structured clone in base64. */
@@ -155,6 +157,9 @@ export interface Host {
   fetch(op: Op<Answer | string>, inlet: number,
     ...request: [...Sent, keepEncoded: boolean, follows: boolean]): void
   fetchAI(...args: Parameters<Host["fetch"]>): void
+  sendEmail(op: Op<EmailResult>, draft: string, contents: Uint8Array[], binding: string): void
+  replyEmail(op: Op<EmailResult>, draft: string, contents: Uint8Array[], context: number): void
+  forwardEmail(op: Op<EmailResult>, to: string, headers: string, context: number): void
   allowRate(namespace: string, key: string, delta: number, limit: number, seconds: number): boolean
   fetchAsset(...args: Parameters<Host["fetch"]>): void
   fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
@@ -359,6 +364,8 @@ export interface Handlers {
   request: (c: Context, method: string, url: string, lines: string,
     body: Incoming, entrypoint: Entrypoint | null, cf: string) => Answer | Pending
   entrypoint: (c: Context, entrypoint: Entrypoint) => void
+  email: (c: Context, from: string, to: string, lines: string,
+    raw: [inlet: number, length: number]) => Promise<string | null>
   scheduled: (c: Context, cron: string, time: number) => Promise<void>
   queue: (c: Context, queue: string, deliveries: Delivery[], count: number, bytes: number,
     oldest: number) => Promise<void>

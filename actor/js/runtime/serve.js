@@ -174,6 +174,9 @@ handlers.entrypoint = (context, entrypoint) => {
 handlers.scheduled = (context, cron, time) =>
   load("./triggers.js").runScheduled(context, new ExecutionContext(context), cron, time)
 
+handlers.email = (context, from, to, lines, raw) =>
+  load("./email-handler.js").runEmail(context, new ExecutionContext(context), from, to, lines, raw)
+
 handlers.queue = (context, queue, deliveries, count, bytes, oldest) => load("./triggers.js")
   .runQueue(context, new ExecutionContext(context), queue, deliveries, { count, bytes, oldest })
 

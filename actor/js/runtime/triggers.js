@@ -85,7 +85,7 @@ expose(ScheduledController, QueueMessage, QueueController)
  * @param {string} name
  * @param {object} controller
  */
-async function runHandler(context, ctx, name, controller) {
+export async function runHandler(context, ctx, name, controller) {
   const waiting = new Set()
   /** @type {unknown[]} */
   const failures = []

@@ -19,9 +19,11 @@ const (
 	Scheduled   = "scheduled"   // one run of a cron trigger
 	Queue       = "queue"       // one batch
 	Workflow    = "workflow"    // one pass of a run
+	Email       = "email"       // one message for one recipient
 )
 
-var kinds = [...]string{Request, Call, Alarm, Socket, Constructor, Scheduled, Queue, Workflow}
+var kinds = [...]string{Request, Call, Alarm, Socket, Constructor, Scheduled, Queue, Workflow,
+	Email}
 
 const ms = time.Millisecond
 

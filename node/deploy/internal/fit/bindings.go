@@ -2,6 +2,7 @@ package fit
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -113,7 +114,26 @@ func (d *draft) checkLocal() {
 			d.warnOfAI(b)
 		case binding.Hyperdrive:
 			d.warnOfHyperdrive(b)
+		case binding.SendEmail:
+			d.checkRelay(b)
 		}
+	}
+}
+
+// checkRelay treats a send_email binding as missing unless each member that answers has a relay.
+// The version keeps the binding, so it works as soon as a process gets one.
+func (d *draft) checkRelay(b binding.Binding) {
+	i := slices.IndexFunc(d.c.Members, func(m Process) bool { return !m.Silent && !m.HasRelay })
+	if i < 0 {
+		return
+	}
+
+	why := fmt.Sprintf("%s is undefined in env, because %s has no relay; pass --email-relay and "+
+		"--email-domains to all nodes and gateways", b.Describe(), d.c.Members[i].Name)
+	if d.q.AllowMissing || d.q.Dev {
+		d.warn("%s", why)
+	} else {
+		d.fail(fmt.Errorf("%s, or pass --allow-missing to deploy without it", why))
 	}
 }
 

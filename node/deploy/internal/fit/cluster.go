@@ -48,6 +48,8 @@ type Process struct {
 	HasAI   bool
 	NoV8    string   // why it cannot run V8, if it was asked
 	Classes []string // in Go
+
+	HasRelay bool // for email
 }
 
 // hasFormatOf reports whether the table needs a release already. Older gateways then get no table.

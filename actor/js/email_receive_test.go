@@ -1,0 +1,124 @@
+package js_test
+
+import (
+	"errors"
+	"net/url"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+// mailThatRuns returns a message whose handler runs the body of an async function.
+func mailThatRuns(body string) string {
+	return "Message-ID: <1@b.test>\r\nRun: " + url.PathEscape(body) + "\r\n\r\nHello\r\n"
+}
+
+// deliver checks that the outcome of a message contains want.
+func (s site) deliver(from, raw, want string) {
+	s.t.Helper()
+	err := s.rt.Email(s.t.Context(), s.program, email.Incoming{From: from, To: "app@a.test",
+		Raw: strings.NewReader(raw), Size: int64(len(raw))})
+
+	got := "accepted"
+	if r, ok := errors.AsType[*email.Rejection](err); ok {
+		got = "rejected: " + r.Reason
+	} else if err != nil {
+		got = "deferred: " + err.Error()
+	}
+	if !strings.Contains(got, want) || strings.Contains(got, s.program.Secrets["KEY"]) {
+		s.t.Errorf("%.300s\n got %s\nwant %s", raw, got, want)
+	}
+}
+
+func (s site) wantMail(body, want string) {
+	s.t.Helper()
+	s.deliver("ann@b.test", mailThatRuns(body), want)
+}
+
+func TestEmailIsAcknowledgedOnlyAfterAllItsWork(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		for _, c := range [][2]string{
+			{`return "text"`, "accepted"},
+			{`request.setReject("")`, "rejected: "},
+			{`request.setReject("key " + env.KEY)`, "rejected: key "},
+			{`request.setReject("no"); throw new Error("broken")`, "deferred: Error: broken"},
+			{`ctx.waitUntil(scheduler.wait(9).then(() => null.x))`, "deferred: TypeError"},
+			{`await scheduler.wait(3600_000)`, "more than 15 minutes"},
+			{`request.forward("refused@b.test")`, "deferred: Error: no such user"},
+			{`request.forward("x"); await scheduler.wait(9)`, "deferred: Error: invalid email"},
+			{`try { await request.forward("refused@b.test") } catch {}`, "accepted"},
+			{`await env.Room.getByName("a").use(request.setReject, "far")`, "rejected: far"},
+			{`shared.old = request`, "accepted"},
+			{`await shared.old.forward("bob@b.test")`, "outside of its handler"},
+			{`request.forward("slow@b.test")`, "accepted"},
+		} {
+			s.wantMail(c[0], c[1])
+		}
+		relay.takeOne(s.t)
+	})
+}
+
+func TestMalformedEmailReachesItsHandler(t *testing.T) {
+	withMailSite(t, func(s site, _ *mailRelay) {
+		s.deliver("", "no colon\r\nA(b): c\r\nBcc: x@b.test\r\nSubject: ä\xff\r\n b\r\n"+mailThatRuns(`
+			const raw = await new Response(request.raw).arrayBuffer()
+			const headers = new Headers(request.headers)
+			request.setReject([raw.byteLength === request.rawSize, headers.get("subject"),
+				...headers.keys()])`), "rejected: true,ä\uFFFD b,message-id,run,subject")
+	})
+}
+
+func TestForwardedEmailKeepsItsTextAndCannotLoop(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		raw := mailThatRuns(`await new Response(request.raw).text()
+			await request.forward("bob@b.test", new Headers({ "X-Seen": "1", Subject: "other" }))`)
+		for from, want := range map[string]string{"ann@b.test": "app@a.test", "": ""} {
+			s.deliver(from, raw, "accepted")
+			m := relay.takeOne(s.t)
+			if m.From != want || string(m.Raw) != "X-Loop: app@a.test bob@b.test\r\nx-seen: 1\r\n"+raw {
+				s.t.Errorf("got %q", m)
+			}
+			s.deliver(m.From, string(m.Raw), "it has come back")
+		}
+	})
+}
+
+func TestReplyToEmailGoesOnlyToItsSender(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		const raw = `"From: app@a.test\nIn-Reply-To: <1@b.test>\n\nThanks"`
+		for _, reply := range []string{`{ ...draft, to: "eve@b.test", bcc: "eve@b.test" }`,
+			`new EmailMessage(request.to, request.from, ` + raw + `)`} {
+			text := mailThatRuns(`await env.Room.getByName("a").use(request.reply, ` + reply + `)`)
+			s.deliver("", text, "not replyable")
+			s.deliver("ann@b.test", "Auto-Submitted: auto-replied\r\n"+text, "not replyable")
+			s.deliver("ann@b.test", "In-Reply-To: <0@a>\r\nReferences: <0@a>\r\n"+text, "accepted")
+
+			const thread = "In-Reply-To: <1@b.test>\r\nReferences: <0@a> <1@b.test>\r\n"
+			m := relay.takeOne(s.t)
+			if strings.Join(m.To, " ") != "ann@b.test" || !strings.Contains(string(m.Raw), thread) {
+				s.t.Errorf("got %q", m)
+			}
+		}
+		s.wantMail(`await request.reply(new EmailMessage(request.to, "eve@b.test", `+raw+`))`,
+			"email to eve@b.test not allowed")
+	})
+}
+
+func TestABurstOfLargeEmailBreaksNoIsolate(t *testing.T) {
+	slowtest.Only(t)
+	withMailSite(t, func(s site, _ *mailRelay) {
+		raw := mailThatRuns(`const raw = await new Response(request.raw).arrayBuffer()
+			await scheduler.wait(2000)
+			request.setReject(raw.byteLength / 2 ** 20 + " MiB")`)
+		raw += strings.Repeat("x", email.MaxIncoming-len(raw))
+
+		var all sync.WaitGroup
+		for range 50 {
+			all.Go(func() { s.deliver("ann@b.test", raw, "rejected: 25 MiB") })
+		}
+		all.Wait()
+	})
+}

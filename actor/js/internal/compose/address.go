@@ -1,0 +1,80 @@
+package compose
+
+import (
+	"net/mail"
+	"strings"
+	"unicode"
+)
+
+// Limits in bytes, which keep each line below the 998 of RFC 5322.
+const (
+	maxAddress = 254
+	maxName    = 450
+)
+
+// An Address is as the Worker has given it. Email may have the form "Name <mailbox>".
+type Address struct{ Name, Email string }
+
+// parse returns exactly one mailbox. Otherwise a visitor's input could add recipients.
+func (a Address) parse() (*mail.Address, error) {
+	parsed, err := mail.ParseAddress(a.Email)
+	name, rest, hasName := strings.Cut(a.Email, "<")
+	if err != nil && hasName && !strings.Contains(name, "@") { // such as Acme, Inc. without quotes
+		if parsed, err = mail.ParseAddress("<" + rest); err == nil {
+			parsed.Name = strings.TrimSpace(name)
+		}
+	}
+	if err != nil || len(parsed.Address) > maxAddress || hasControls(parsed.Address) ||
+		strings.ContainsAny(parsed.Address, "<>") {
+		return nil, invalid("invalid email address %.300q", a.Email)
+	}
+
+	if a.Name != "" {
+		parsed.Name = a.Name
+	}
+	if len(parsed.Name) > maxName {
+		return nil, invalid("the name of %s has more than %d bytes", parsed.Address, maxName)
+	}
+	parsed.Name = oneLine(parsed.Name)
+	return parsed, nil
+}
+
+// mailbox returns the address as an envelope has it.
+func (a Address) mailbox() (string, error) {
+	parsed, err := a.parse()
+	if err != nil {
+		return "", err
+	}
+	return formatMailbox(parsed), nil
+}
+
+func formatMailbox(a *mail.Address) string {
+	return strings.Trim((&mail.Address{Address: a.Address}).String(), "<>")
+}
+
+// addAddresses adds no field for an empty list.
+func (h *header) addAddresses(name string, list ...Address) error {
+	var texts []string
+	for _, a := range list {
+		switch parsed, err := a.parse(); {
+		case err != nil:
+			return err
+		case parsed.Name == "":
+			texts = append(texts, formatMailbox(parsed))
+		default:
+			texts = append(texts, parsed.String())
+		}
+	}
+
+	if len(texts) > 0 {
+		h.add(name, strings.Join(texts, ", "))
+	}
+	return nil
+}
+
+func isControl(r rune) bool { return r != '\t' && unicode.IsControl(r) }
+
+func hasControls(text string) bool { return strings.ContainsFunc(text, isControl) }
+
+// oneLine replaces line breaks and other control characters by spaces.
+func oneLine(text string) string { return strings.Join(strings.FieldsFunc(text, isControl), " ") }

@@ -1,0 +1,184 @@
+package compose
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/js/email"
+)
+
+// maxReferences ends an exchange between two programs that reply to each other.
+const maxReferences = 100
+
+// Received is an incoming message without its field Bcc. It is safe for concurrent use.
+type Received struct {
+	from, to string
+	header   header
+	rest     *io.SectionReader
+}
+
+// Receive reads the header of a message.
+func Receive(m email.Incoming) (*Received, error) {
+	start := make([]byte, min(m.Size, maxHeader))
+	if _, err := io.ReadFull(io.NewSectionReader(m.Raw, 0, m.Size), start); err != nil {
+		return nil, fmt.Errorf("cannot read the message: %w", err)
+	}
+
+	h, size := parseHeader(start)
+	h.remove("bcc")
+	rest := io.NewSectionReader(m.Raw, int64(size), m.Size-int64(size))
+	return &Received{m.From, m.To, h, rest}, nil
+}
+
+// Size returns the length of the text.
+func (m *Received) Size() int { return len(m.header.text()) + int(m.rest.Size()) }
+
+// Open returns a new reader of the text.
+func (m *Received) Open() io.Reader {
+	return io.MultiReader(bytes.NewReader(m.header.text()), io.NewSectionReader(m.rest.Outer()))
+}
+
+// HeaderLines returns the names and values of the fields in turn, each on a line. It leaves out the
+// names that the class Headers would refuse.
+func (m *Received) HeaderLines() string {
+	var lines []string
+	for _, f := range m.header {
+		if f.name != "" && !strings.ContainsAny(f.name, `"(),/;<=>?@[\]{}`) {
+			lines = append(lines, f.name, f.value())
+		}
+	}
+	return strings.Join(lines, "\n")
+}
+
+// Forward returns m for another recipient, with those of the headers that begin with X-.
+//
+// The envelope's sender is the address that has received m: a foreign one would fail SPF. A bounce
+// keeps its empty sender, or its own bounce would come back and be forwarded forever.
+func (c Composer) Forward(m *Received, to string, headers []Custom) (*Result, error) {
+	to, err := Address{Email: to}.mailbox()
+	if err != nil {
+		return nil, err
+	}
+	hop := m.to + " " + to
+	if indexFold(m.header.values("x-loop"), hop) >= 0 {
+		return nil, invalid("cannot forward the message to %s: it has come back from there; "+
+			"forward it to an address that does not lead to %s", to, m.to)
+	}
+
+	var added header
+	added.add("X-Loop", hop)
+	isDropped := func(c Custom) bool { return !c.isExtension() || c.Value == "" }
+	if err := added.addCustom(slices.DeleteFunc(slices.Clone(headers), isDropped)); err != nil {
+		return nil, err
+	}
+
+	prefix := added.text()
+	raw := make([]byte, len(prefix)+m.Size())
+	if _, err := io.ReadFull(m.Open(), raw[copy(raw, prefix):]); err != nil {
+		return nil, fmt.Errorf("cannot read the message: %w", err)
+	}
+
+	r := &Result{email.Message{To: []string{to}, Raw: raw}, c.messageID(to)}
+	if m.from != "" {
+		r.From = m.to
+	}
+	return r, nil
+}
+
+// Reply returns an answer to m. It goes only to the sender of m, because it needs no binding.
+func (c Composer) Reply(m *Received, d Draft) (*Result, error) {
+	if !m.isReplyable() {
+		return nil, invalid("Original email is not replyable")
+	}
+	if !d.IsRaw {
+		if err := d.makeReply(m.from); err != nil {
+			return nil, err
+		}
+	}
+
+	r, err := c.address(&d, binding.EmailRules{Destination: m.from})
+	if err != nil {
+		return nil, err
+	}
+	p, err := c.readDraft(&d, r.From)
+	if err != nil {
+		return nil, err
+	}
+
+	if !d.IsRaw {
+		p.header.add("In-Reply-To", m.header.value("message-id"))
+	}
+	if err := p.header.continueThread(m.header); err != nil {
+		return nil, err
+	}
+	return c.finish(r, p, maxSize)
+}
+
+func (m *Received) isReplyable() bool {
+	h := m.header
+	return m.from != "" && h.value("message-id") != "" &&
+		strings.EqualFold(cmp.Or(h.value("auto-submitted"), "no"), "no") &&
+		strings.EqualFold(cmp.Or(h.value("x-auto-response-suppress"), "none"), "none") &&
+		h.has("in-reply-to") == h.has("references") &&
+		strings.Count(h.value("references"), "@") < maxReferences
+}
+
+// generatedFields are dropped from the headers of a reply, as apiFields are.
+var generatedFields = strings.Fields(`content-transfer-encoding content-type date in-reply-to
+	message-id mime-version references`)
+
+// makeReply addresses a draft, and applies the rules in which reply differs from send.
+func (d *Draft) makeReply(to string) error {
+	d.To = []Address{{Email: to}}
+	d.Cc, d.Bcc = nil, nil
+	if hasControls(d.From.Name) || d.Subject != nil && hasControls(*d.Subject) {
+		return errHeaders
+	}
+
+	for _, a := range d.Attachments {
+		switch _, isText := a.decode(); {
+		case hasControls(a.Filename + a.ContentID):
+			return errHeaders
+		case a.Disposition == "inline" && a.ContentID == "":
+			return errAttachment
+		case isText:
+			return invalid("invalid attachment content")
+		}
+	}
+
+	var kept []Custom
+	for _, c := range d.Headers {
+		switch name := strings.ToLower(c.Name); {
+		case name == "received" || !fieldName.MatchString(name) || hasControls(c.Value):
+			return errHeaders
+		case apiFields[name] == "" && !slices.Contains(generatedFields, name):
+			kept = append(kept, c)
+		}
+	}
+	d.Headers = kept
+	return nil
+}
+
+// continueThread checks that h names the original and its references, or else adds the references.
+func (h *header) continueThread(original header) error {
+	id := original.value("message-id")
+	thread := append(strings.Fields(original.value("references")), id)
+	given := h.value("references")
+
+	switch {
+	case !h.has("in-reply-to"):
+		return invalid("no In-Reply-To header found in reply message")
+	case h.value("in-reply-to") != id:
+		return invalid("In-Reply-To does not match original Message-ID")
+	case !h.has("references"):
+		h.add("References", strings.Join(thread, " "))
+	case slices.ContainsFunc(thread, func(id string) bool { return !strings.Contains(given, id) }):
+		return invalid("provided References header is invalid")
+	}
+	return nil
+}
