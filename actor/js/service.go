@@ -43,6 +43,8 @@ type ServiceEvent struct {
 	Host   string // only for a request
 	Path   string // for RPC, a slash and the entrypoint; for Runtime.Event, the cron or the queue
 	Batch  int    // the number of a queue's messages
+
+	EmailSize int64 // in bytes
 }
 
 // Tracer returns the logger of an event, and a function that takes its HTTP status or its error.

@@ -44,8 +44,12 @@ func (rt *Runtime) Event(ctx context.Context, p *program.Program,
 	}
 	end, began := func(context.Context, int, error) {}, time.Now()
 	if rt.cfg.Trace != nil {
-		req.Logger, end = rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: e.Origin,
-			Method: req.Method, Path: e.Name, Batch: len(e.Messages)})
+		traced := ServiceEvent{Worker: p.Worker, Caller: e.Origin,
+			Method: req.Method, Path: e.Name, Batch: len(e.Messages)}
+		if e.Email != nil {
+			traced.EmailSize = e.Email.Size
+		}
+		req.Logger, end = rt.cfg.Trace(traced)
 	}
 	ctx, span := traffic.BeginEvent(ctx, p, e)
 	out, reported, err := rt.runEvent(ctx, p, req, e)

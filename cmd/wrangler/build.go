@@ -68,10 +68,8 @@ func MissingHandlers(e program.Exports) []string {
 
 // UncalledHandlers is MissingHandlers in the form of Project.Lacks.
 func UncalledHandlers(e program.Exports) (missing []binding.Lack) {
-	for _, name := range []string{"email", "tail"} {
-		if slices.Contains(e.Handlers, name) {
-			missing = append(missing, binding.Lack{Handler: name})
-		}
+	if slices.Contains(e.Handlers, "tail") {
+		missing = append(missing, binding.Lack{Handler: "tail"})
 	}
 	return missing
 }

@@ -239,8 +239,8 @@ func TestMissingAndUnknownKeys(t *testing.T) {
 		"durable_objects": {"bindings": [{"name": "FAR", "class_name": "F", "script_name": "b"},
 			{"name": "NEAR", "class_name": "N", "script_name": "app"}]}`)})
 	p, u := build(t, Options{})
-	same(t, MissingHandlers(program.Exports{Handlers: []string{"email", "scheduled"}}),
-		[]string{"the handler email"})
+	same(t, MissingHandlers(program.Exports{Handlers: []string{"email", "scheduled", "tail"}}),
+		[]string{"the handler tail"})
 	same(t, u.Missing, map[string]string{"WEB": "browser"})
 	same(t, u.Bindings, map[string]string{"NEAR": "N"})
 	same(t, p.Missing, []string{"the binding WEB (browser)", "containers"})

@@ -48,6 +48,8 @@ type Record struct {
 	Status int    `json:"status,omitempty"`
 	// Batch is the number of messages, if the event is a queue's batch.
 	Batch int `json:"batch_size,omitempty"`
+	// EmailSize is in bytes, if the event is an email. Key is its recipient, and Chain its sender.
+	EmailSize int64 `json:"email_size,omitempty"`
 	// Gateway names the machine of the gateway that has served the request. Node then only keeps
 	// the record.
 	Gateway string `json:"gateway,omitempty"`

@@ -96,7 +96,7 @@ func TestGeneratedSettingsDeploy(t *testing.T) {
 	c := startCluster(t, t.TempDir(), 2, false, "slow")
 	const code = `let born
 		export class O { fetch() { return new Response(born ??= crypto.randomUUID()) } }
-		export default { email() {}, async fetch(request, env) {
+		export default { tail() {}, async fetch(request, env) {
 			const { pathname } = new URL(request.url)
 			if (pathname === "/born") return env.O.getByName("a").fetch(request)
 			if (pathname === "/") return Response.json(env.VERSION)
@@ -105,7 +105,7 @@ func TestGeneratedSettingsDeploy(t *testing.T) {
 	save(t, c.project, files{"w.js": code, "wrangler.jsonc": configWith(`
 		"images": {"binding": "IMAGES"}, "version_metadata": {"binding": "VERSION"},
 		"durable_objects": {"bindings": [{"name": "O", "class_name": "O"}]}`)})
-	warnings := []string{"Warning: .*IMAGES", "Warning: the handler email"}
+	warnings := []string{"Warning: .*IMAGES", "Warning: the handler tail"}
 	c.does("deploy", "--dry-run").says(warnings...)
 	began := time.Now().Truncate(time.Millisecond)
 	id := c.does("deploy", "--json").says(warnings...).deployed().Version

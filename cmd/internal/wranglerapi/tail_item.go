@@ -106,6 +106,8 @@ func (item *traceItem) describeWorkerEvent(r *tail.Record) {
 		item.Event = map[string]any{"cron": r.Key, "scheduledTime": item.At}
 	case r.Method == program.Queue:
 		item.Event = map[string]any{"queue": r.Key, "batchSize": r.Batch}
+	case r.Method == program.Email && len(r.Chain) > 0:
+		item.Event = map[string]any{"mailFrom": r.Chain[0], "rcptTo": r.Key, "rawSize": r.EmailSize}
 	case r.Method == program.Workflow:
 		item.describeCall(r.Key, "run")
 	default:

@@ -128,6 +128,8 @@ func TestRecordsGetCloudflaresForms(t *testing.T) {
 	for want, r := range map[string]tail.Record{
 		`"event":{"cron":"* * * * *","scheduledTime":1000}`: {Class: "shop", Kind: "request",
 			Method: "scheduled", Key: "* * * * *"},
+		`"event":{"mailFrom":"a@b","rawSize":7,"rcptTo":"c@d"}`: {Class: "shop", Kind: "request",
+			Method: "email", Key: "c@d", Chain: []string{"a@b"}, EmailSize: 7},
 		`"request":{"headers":{},"method":"queue","url":"https://a/b"}`: {Class: "shop",
 			Kind: "request", Method: "queue", Host: "a", Key: "b"},
 		`"entrypoint":"Admin"`: {Class: "shop", Kind: "call", Method: "queue", Key: "Admin"},

@@ -30,7 +30,8 @@ type trace struct {
 	chain                []string         // the caller of a service
 	rpc                  bool
 	isAsset              bool
-	batch                int           // the number of a queue's messages
+	batch                int // the number of a queue's messages
+	emailSize            int64
 	span                 *traffic.Span // nil for a service, or if the request is not sampled
 	status               int           // end sets these two
 	took                 time.Duration
@@ -248,6 +249,7 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 
 	r := t.record(ctx, kind)
 	r.Batch = t.batch
+	r.EmailSize = t.emailSize
 	r.Run = time.Since(t.came).Microseconds()
 	if failed && !t.erred && !t.watched() {
 		r.Earlier = t.redact(logs) // only the history needs them

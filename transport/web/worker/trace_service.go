@@ -19,6 +19,7 @@ func NewTracer(c Config) js.Tracer {
 		t.rpc = e.RPC
 		t.host = e.Host
 		t.batch = e.Batch
+		t.emailSize = e.EmailSize
 		return slog.New(t), t.report
 	}
 }

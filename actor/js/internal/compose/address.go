@@ -61,6 +61,8 @@ func (h *header) addAddresses(name string, list ...Address) error {
 			return err
 		case parsed.Name == "":
 			texts = append(texts, formatMailbox(parsed))
+		case strings.Contains(parsed.Name, `\`): // net/mail would leave it bare in an encoded word
+			texts = append(texts, encodeWords(parsed.Name)+" <"+formatMailbox(parsed)+">")
 		default:
 			texts = append(texts, parsed.String())
 		}

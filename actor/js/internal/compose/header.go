@@ -95,12 +95,14 @@ func (h *header) add(name, value string) {
 func (h *header) addText(name, text string) {
 	text = oneLine(text)
 	isLong := func(word string) bool { return len(word) > maxWord }
-	if utf8.RuneCountInString(text) == len(text) &&
-		!slices.ContainsFunc(strings.Split(text, " "), isLong) {
-		h.add(name, text)
-		return
+	if utf8.RuneCountInString(text) < len(text) ||
+		slices.ContainsFunc(strings.Split(text, " "), isLong) {
+		text = encodeWords(text)
 	}
+	h.add(name, text)
+}
 
+func encodeWords(text string) string {
 	var words []string
 	for text != "" {
 		n := min(len(text), wordBytes)
@@ -110,7 +112,7 @@ func (h *header) addText(name, text string) {
 		words = append(words, "=?utf-8?b?"+base64.StdEncoding.EncodeToString([]byte(text[:n]))+"?=")
 		text = text[n:]
 	}
-	h.add(name, strings.Join(words, " "))
+	return strings.Join(words, " ")
 }
 
 // text lacks the empty line that ends a header.
