@@ -105,7 +105,9 @@ func (s *step) replyEmail(a engine.Args) (any, error) {
 		return nil, err
 	}
 	return s.sendDraft(a, func(c compose.Composer, d compose.Draft) (*compose.Result, error) {
-		return c.Reply(m, d)
+		r, err := c.Reply(m, d)
+		m.NoteAnswer(r, true, nil)
+		return r, err
 	})
 }
 
@@ -143,6 +145,8 @@ func (in *instance) forwardEmail(m *compose.Received, to string,
 	defer outbox.Release(charge)
 
 	return in.relayEmail(func(c compose.Composer) (*compose.Result, error) {
-		return c.Forward(m, to, headers)
+		r, err := c.Forward(m, to, headers)
+		m.NoteAnswer(r, false, headers)
+		return r, err
 	})
 }

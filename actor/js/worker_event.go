@@ -113,6 +113,9 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 	default:
 		out.Failure = r.in.described(err)
 		iso := r.in.iso
+		if e.Handler == program.Email && !slices.Contains(iso.exports.Handlers, e.Handler) {
+			out.Failure = errors.Join(out.Failure, email.ErrNoHandler)
+		}
 		out.IsCrowded = errors.Is(err, context.Cause(iso.life)) &&
 			(iso.culprit.Load() == nil || errors.Is(err, errOverdrawn))
 		t, ok := errors.AsType[*thrown](err)

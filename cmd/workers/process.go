@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/mailbox"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -45,6 +46,7 @@ type process struct {
 	gateway  func() *gateway.Gateway // for the sockets of code that has no web port
 
 	workflows *workflow.Process
+	mailbox   *mailbox.Mailbox // nil unless cfg.Dev
 
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -59,11 +61,17 @@ func (linked) Start(c hook.Config) hook.Process {
 	if c.Parent != nil {
 		parent = c.Parent.(*process).Runtime
 	}
-	p.Runtime = js.New(js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
+	config := js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
-		Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion})
+		Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion}
+	if c.Dev { // even with a relay: copied objects have the addresses of real people
+		p.mailbox = mailbox.New(cmp.Or(c.Logger, slog.Default()))
+		config.EmailRelay = p.mailbox
+		config.EmailDomains = []string{"*"}
+	}
+	p.Runtime = js.New(config)
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
@@ -144,6 +152,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub, d *drain.Drain) {
 	w.Locate = p.cfg.Locate
 	if p.cfg.Dev {
 		w.DevWorkers = p.follower
+		w.DevPaths = p.serveMailbox
 		w.Assumed = location.Placeholder
 	}
 	if c.Pages != nil { // the program's own pages come before a Worker without hosts

@@ -2,6 +2,7 @@ package email
 
 import (
 	"context"
+	"errors"
 	"io"
 	"slices"
 	"strings"
@@ -22,7 +23,21 @@ type Incoming struct {
 	From, To string      // the envelope; From is empty in a bounce
 	Raw      io.ReaderAt // the text, which the handler and each forward read from its start
 	Size     int64       // of Raw, in bytes
+
+	// OnAnswer, if not nil, sees each forward and reply before the relay does. Calls may overlap.
+	OnAnswer func(Answer)
 }
+
+// An Answer is a forward of an Incoming, or a reply to it.
+type Answer struct {
+	Message
+	ID      string // as the handler gets it
+	IsReply bool
+	Headers [][2]string // that the handler has passed to forward
+}
+
+// ErrNoHandler is in the failure of a Worker that shows no handler email.
+var ErrNoHandler = errors.New("add the method email to the default export")
 
 // A Relay takes the messages of Workers.
 type Relay interface {

@@ -20,10 +20,11 @@ var wranglerDir = flag.String("wrangler.npm", "",
 
 // startAPI starts nodes that serve Cloudflare's API under the name localhost. The cluster's own
 // commands have an admin's certificate.
-func startAPI(t *testing.T, project string, nodes int) *cluster {
+func startAPI(t *testing.T, project string, nodes int, flags ...string) *cluster {
 	return startCluster(t, project, nodes, true, "slow", func(o *local.Options) {
 		check(t, os.Link(filepath.Join(o.TLS, "../../ca.key"), filepath.Join(o.TLS, "ca.key")))
 		o.Flags = append(o.Flags, "--console-host", "localhost")
+		o.Flags = append(o.Flags, flags...)
 	})
 }
 

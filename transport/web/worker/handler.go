@@ -53,6 +53,8 @@ type Config struct {
 	Assumed location.Location
 	// DevWorkers lets any visitor fire the cron triggers of these Workers. It is for development.
 	DevWorkers program.Workers
+	// DevPaths may answer a request instead of its Worker, and reports whether it has.
+	DevPaths func(http.ResponseWriter, *http.Request, *program.Program) bool
 	// Drain ends event streams when the port stops. Default: they get its grace period.
 	Drain *drain.Drain
 }
@@ -92,6 +94,9 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if h.DevWorkers != nil && isScheduledPath(r.URL.Path) {
 		h.serveScheduled(w, r, p)
+		return
+	}
+	if h.DevPaths != nil && h.DevPaths(w, r, p) {
 		return
 	}
 	req := h.newRequest(r)

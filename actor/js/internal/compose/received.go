@@ -20,6 +20,7 @@ type Received struct {
 	from, to string
 	header   header
 	rest     *io.SectionReader
+	onAnswer func(email.Answer)
 }
 
 // Receive reads the header of a message.
@@ -32,7 +33,20 @@ func Receive(m email.Incoming) (*Received, error) {
 	h, size := parseHeader(start)
 	h.remove("bcc")
 	rest := io.NewSectionReader(m.Raw, int64(size), m.Size-int64(size))
-	return &Received{m.From, m.To, h, rest}, nil
+	return &Received{m.From, m.To, h, rest, m.OnAnswer}, nil
+}
+
+// NoteAnswer reports a result of Forward or Reply to the message's observer. r may be nil.
+func (m *Received) NoteAnswer(r *Result, isReply bool, headers []Custom) {
+	if r == nil || m.onAnswer == nil {
+		return
+	}
+
+	a := email.Answer{Message: r.Message, ID: r.ID, IsReply: isReply}
+	for _, h := range headers {
+		a.Headers = append(a.Headers, [2]string{h.Name, h.Value})
+	}
+	m.onAnswer(a)
 }
 
 // Size returns the length of the text.

@@ -1,0 +1,58 @@
+//go:build slow
+
+package workerstest
+
+import "testing"
+
+func TestOnlyProductionTakesTheEmailAddressesOfAFile(t *testing.T) {
+	t.Parallel()
+	dir := saveSignIn(t, t.TempDir(), `"addresses": ["help@a.test", "*@b.test"],`)
+	c := startCluster(t, dir, 1, false, "slow")
+	c.does("deploy", "--env", "staging").says("does not inherit").lacks("help@a.test")
+	c.does("deploy", "--name", "pr-1", "--host", "pr.test").lacks("help@a.test")
+	c.does("deploy").says("--lmtp", `Email addresses: \*@b.test, help@a.test`)
+
+	start(t, "", "gateway", "--workers", "--web", "127.0.0.1:0", "--server", c.Servers()[0],
+		"--lmtp", "127.0.0.1:0", "--email-domains", "a.test")
+	c.awaitOutput(true, "no mail arrives for *@b.test;", "deploy")
+
+	take := []string{"deploy", "--env", "staging", "--email-address", "help@a.test"}
+	c.refuses(take...).says("the Worker desk has the email address")
+	c.does("deploy", "--email-address", "none").says("no longer gets")
+	c.does(take...).lacks("--lmtp|no mail arrives")
+	c.does("deploy").says("the Worker desk-staging has the email address")
+	c.does("deployments", "--name", "desk-staging").says("Email addresses: help@a.test")
+}
+
+func TestWranglerSetsEmailAddresses(t *testing.T) {
+	eachWrangler(t, func(t *testing.T, major string) {
+		if major == "3" { // it does not know the key
+			return
+		}
+
+		dir := saveSignIn(t, t.TempDir(), `"addresses": ["Help@a.test", "*@b.test"],`)
+		deploy := func(c *cluster, warning string) *wranglerCLI {
+			w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer",
+				"--worker", "desk", "--worker", "desk-staging"))
+			w.does("deploy").says(warning)
+			c.does("deployments").says(`Email addresses: \*@b.test, help@a.test`)
+			return w
+		}
+		deploy(startAPI(t, dir, 1), "Warning: .*--lmtp").does("deploy", "--env", "staging")
+
+		c := startAPI(t, dir, 1, "--lmtp", "127.0.0.1:0", "--email-domains", "a.test")
+		w := deploy(c, `no mail arrives for \*@b.test`)
+		saveSignIn(t, dir, `"addresses": ["new@a.test"],`)
+		w.refuses("deploy", "--env", "staging").says("its first email address")
+		w.refuses("deploy").says(`help@a.test \(removed from config`, "need confirmation")
+
+		// On a terminal, Wrangler would now send these.
+		c.askAPI(w.token, "PUT", "/zones/desk/b.test/email/routing/rules/catch_all", "{}")
+		c.askAPI(w.token, "DELETE", "/zones/desk/a.test/email/routing/rules/68656c7040612e74657374", "")
+		c.does("deployments").lacks("Email addresses")
+
+		c.does("deploy", "--env", "staging", "--email-address", "new@a.test")
+		w.does("deploy", "--env", "staging").says("up to date")
+		w.refuses("deploy").says("the Worker desk-staging has the email address")
+	})
+}
