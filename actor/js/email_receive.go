@@ -16,8 +16,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// emailTurnTime is how long a large message waits for its turn. Mail servers wait twice as long.
-const emailTurnTime = 5 * time.Minute
+// emailTurnTime is how long a large message waits for its turn.
+const emailTurnTime = 3 * time.Minute
 
 var (
 	errEmailTurn = errors.New("cannot run the handler email: the Worker is busy with other large " +

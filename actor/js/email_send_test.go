@@ -227,9 +227,17 @@ func TestEmailIsRefusedInATransaction(t *testing.T) {
 
 func TestAnOwnerThatIsCutOffSendsNoEmail(t *testing.T) {
 	t.Parallel()
+	if n := countEmailAroundACut(t); n != 1 {
+		t.Errorf("%d messages have left for one write", n)
+	}
+}
+
+// countEmailAroundACut lets an object confirm two writes, of which only the first commits.
+func countEmailAroundACut(t *testing.T) int {
+	relay := new(mailRelay)
 	synctest.Test(t, func(t *testing.T) {
 		var c *nodetest.Cluster
-		relay, source := new(mailRelay), new(jstest.Source)
+		source := new(jstest.Source)
 		source.Program.Store(newMailProgram())
 		rt := js.New(js.Config{Source: source, Isolates: 1, Logger: slog.New(slog.DiscardHandler),
 			EmailRelay: relay, EmailDomains: email.Domains{"a.test"},
@@ -251,6 +259,6 @@ func TestAnOwnerThatIsCutOffSendsNoEmail(t *testing.T) {
 
 		s.want("return inside(`return Response.json([...ctx.storage.kv.list()])`)",
 			`[["kept@b.test",1]]`)
-		relay.takeOne(t)
 	})
+	return len(relay.sent)
 }

@@ -83,11 +83,7 @@ func (s *step) fetchOver(transport http.RoundTripper, a engine.Args) (any, error
 		}
 		op.complete(l.receive(resp, a.Bool(6)).list(), nil)
 	}
-	if mutFetchAtOnce() {
-		go send(nil)
-	} else {
-		s.leave(send)
-	}
+	s.leave(send)
 	return nil, nil
 }
 

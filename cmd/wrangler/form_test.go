@@ -53,6 +53,7 @@ const (
 		"workflows": [{"binding": "W", "name": "flow", "class_name": "Flow"}],
 		"ai": {"binding": "AI"}, "hyperdrive": [{"binding": "PG", "id": "x"}],
 		"ratelimits": [{"name": "RL", "namespace_id": "1", "simple": {"limit": 2, "period": 10}}],
+		"send_email": [{"name": "MAIL", "allowed_sender_addresses": ["a@b"]}],
 		"version_metadata": {"binding": "V"}, "images": {"binding": "IMG"},
 		"assets": {"directory": "public", "binding": "A", "html_handling": "none",
 			"run_worker_first": ["/api/*"]}`
@@ -76,6 +77,7 @@ const (
 		{"type": "workflow", "name": "W", "workflow_name": "flow", "class_name": "Flow"},
 		{"type": "ai", "name": "AI"}, {"type": "hyperdrive", "name": "PG", "id": "x"},
 		{"type": "ratelimit", "name": "RL", "namespace_id": "1", "simple": {"limit": 2, "period": 10}},
+		{"type": "send_email", "name": "MAIL", "allowed_sender_addresses": ["a@b"]},
 		{"type": "version_metadata", "name": "V"}, {"type": "images", "name": "IMG"},
 		{"type": "assets", "name": "A"}]`
 )
