@@ -22,21 +22,33 @@ type longSteps struct {
 	heavyUntil time.Duration
 }
 
-func (l *longSteps) add(now, spent time.Duration) {
+// add reports whether the step has made the version heavy for the first time.
+func (l *longSteps) add(now, spent time.Duration) (first bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if period := now / heavyPeriod; period != l.period {
 		l.period, l.spent = period, 0
 	}
 	if l.spent += spent; l.spent >= heavyTime {
+		first = l.heavyUntil == 0
 		l.heavyUntil = (l.period + 2) * heavyPeriod
 	}
+	return first
 }
 
 func (l *longSteps) isHeavy(now time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return now < l.heavyUntil
+}
+
+// countLongStep suggests V8 once for a heavy version. Whoever only installs an application cannot
+// know that it computes, and watches the log, not doctor.
+func (rt *Runtime) countLongStep(v *version, spent time.Duration) {
+	if v.long.add(rt.readClock(), spent) && !v.isOnV8() {
+		rt.cfg.Logger.Warn("a Worker spends much CPU time on QuickJS", "worker", v.Worker,
+			"advice", "if it computes, pass --engine v8 to dev or deploy; that needs Node.js")
+	}
 }
 
 // IsHeavy reports whether a Program has recently spent seconds in long steps.

@@ -193,7 +193,6 @@ func (rt *Runtime) listIsolates() (all []*isolate) {
 func (in *instance) noteLongStep(spent time.Duration) {
 	iso, rt := in.iso, in.iso.rt
 	now := rt.readClock()
-	iso.version.long.add(now, spent)
 	if in.object == nil || !in.object.pace.AddStep(now, spent) {
 		return
 	}

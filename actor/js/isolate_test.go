@@ -348,6 +348,27 @@ func TestASlowLeakInTheWorkerFailsNoRequest(t *testing.T) {
 	})
 }
 
+func TestAHeavyWorkerIsToldOfV8Once(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(tenantCode)
+		p.CPU = 1100 * time.Millisecond
+		w := tenants{jstest.NewWith(t, js.Config{}, p), t}
+
+		for i, want := range []int{0, 1, 1} {
+			if js.OnV8 {
+				want = 0
+			}
+			if w.try(i, "compute", 1e15) == nil {
+				t.Fatal("the loop has ended")
+			}
+			if got := strings.Count(w.Log(), "pass --engine v8 to dev"); got != want {
+				t.Fatalf("%d warnings after %d steps:\n%s", got, i+1, w.Log())
+			}
+		}
+	})
+}
+
 func TestASlowObjectIsSeparated(t *testing.T) {
 	slowtest.Only(t)
 	rounds := 1e7

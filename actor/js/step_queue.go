@@ -175,6 +175,10 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	iso.step = t.step
 	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), t.callback.export, t.callback.args...)
 	iso.step = nil
+	spent := iso.vm.Spent()
+	if spent >= place.LongStep { // also if the CPU limit has ended it
+		iso.rt.countLongStep(iso.version, spent)
+	}
 	if errors.Is(err, engine.ErrBroken) {
 		if iso.life.Err() != nil { // it was closed during the step, which is no fault of the code
 			return context.Cause(iso.life)
@@ -190,7 +194,7 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	if change < 0 {
 		iso.scaleShares()
 	}
-	if spent := iso.vm.Spent(); spent >= place.LongStep {
+	if spent >= place.LongStep {
 		t.in.noteLongStep(spent)
 	}
 	if e, ok := errors.AsType[*engine.Exception](err); ok {
