@@ -9,6 +9,9 @@ import { Readable, Writable } from "./node-stream.js"
 /** The property with the FileHandle of a stream that was made from one. */
 const handleKey = Symbol("handle")
 
+/** The property with the option fs, whose functions replace ours. */
+const fsKey = Symbol("fs")
+
 /**
  * Reads the options that both kinds have, and returns those of the base class.
  * @param {any} stream @param {unknown} path @param {any} given @param {string} flags
@@ -20,19 +23,26 @@ function prepare(stream, path, given, flags) {
   if (start !== undefined) integer(start, "start", 0, Number.MAX_SAFE_INTEGER)
   if (fd == null) stream.path = path
   if (typeof fd === "object") stream[handleKey] = fd
+  stream[fsKey] = given?.fs
 
   Object.assign(stream, { fd: fd?.fd ?? fd ?? null, flags: own ?? flags, start, pos: start })
   return /** @type {Record<string, any>} */ ({ ...options, autoDestroy: autoClose })
 }
 
-/** Calls done with what work throws, or with nothing. @param {Fn} done @param {() => void} work */
-function attempt(done, work) {
+/**
+ * Calls one of a stream's file functions, and then done with its error or its result.
+ * @param {any} stream @param {string} name @param {unknown[]} args @param {Fn} done
+ */
+function callFile(stream, name, args, done) {
+  if (stream[fsKey]?.[name]) return void stream[fsKey][name](...args, done)
+
+  let result
   try {
-    work()
+    result = fileFunctions[name](...args)
   } catch (error) {
     return done(error)
   }
-  return done()
+  return done(null, result)
 }
 
 /** @param {any} Type @param {any} Base @param {Record<string, Fn>} methods */
@@ -44,16 +54,20 @@ function derive(Type, Base, methods) {
   Object.assign(Type.prototype, methods, /** @type {Record<string, Fn>} */ ({
     _construct(done) {
       if (this.fd !== null) return done()
-      attempt(done, () => { this.fd = fileFunctions.open(this.path, this.flags) })
-      if (this.fd === null) return undefined
-      this.emit("open", this.fd)
-      return this.emit("ready")
+      return callFile(this, "open", [this.path, this.flags, 0o666], (error, fd) => {
+        if (error) return done(error)
+        this.fd = fd
+        done()
+        this.emit("open", fd)
+        return this.emit("ready")
+      })
     },
     _destroy(error, done) {
-      if (this[handleKey]) this[handleKey].close()
-      else if (this.fd !== null) fileFunctions.close(this.fd)
+      const { fd, [handleKey]: handle } = this
       this.fd = null
-      done(error)
+      handle?.close()
+      if (handle || fd === null) done(error)
+      else callFile(this, "close", [fd], (failure) => done(failure ?? error))
     },
   }))
 }
@@ -81,18 +95,14 @@ export const ReadStream = /** @type {Fn} */ (function ReadStream(path, given) {
 derive(ReadStream, Readable, {
   _read(size) {
     const bytes = Buffer.alloc(Math.min(size, this.end + 1 - (this.pos ?? this.bytesRead)))
-    let count
-    try {
-      count = fileFunctions.read(this.fd, bytes, 0, bytes.length, this.pos)
-    } catch (error) {
-      this.destroy(error)
-      return
-    }
+    callFile(this, "read", [this.fd, bytes, 0, bytes.length, this.pos], (error, count) => {
+      if (error) return this.destroy(error)
 
-    this.bytesRead += count
-    if (this.pos !== undefined) this.pos += count
-    // A stream that is filled at once would read on, before a listener could pause it.
-    queueMicrotask(() => this.push(count > 0 ? bytes.subarray(0, count) : null))
+      this.bytesRead += count
+      if (this.pos !== undefined) this.pos += count
+      // A stream that is filled at once would read on, before a listener could pause it.
+      return queueMicrotask(() => this.push(count > 0 ? bytes.subarray(0, count) : null))
+    })
   },
   close(callback) {
     callAfterClose(this, callback)
@@ -111,10 +121,14 @@ export const WriteStream = /** @type {Fn} */ (function WriteStream(path, given) 
 })
 
 derive(WriteStream, Writable, {
-  _write(bytes, _, done) {
-    attempt(done, () => {
-      this.bytesWritten += fileFunctions.write(this.fd, bytes, 0, bytes.length, this.pos)
-      if (this.pos !== undefined) this.pos += bytes.length
+  _write(bytes, encoding, done) {
+    callFile(this, "write", [this.fd, bytes, 0, bytes.length, this.pos], (error, count) => {
+      if (error) return done(error)
+
+      this.bytesWritten += count
+      if (this.pos !== undefined) this.pos += count
+      const isPartial = count > 0 && count < bytes.length
+      return isPartial ? this._write(bytes.subarray(count), encoding, done) : done()
     })
   },
   close(callback) {

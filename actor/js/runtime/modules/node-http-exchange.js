@@ -219,11 +219,16 @@ class Exchange {
   }
 }
 
+/** It matches up to the first separator of Headers that is not within quotes. */
+const FIRST_VALUE = /^(?:"(?:\\.|[^"\\])*"?|(?!, ).)*/s
+
 /** @param {Request} request @returns {Record<string, any>} */
 function readHeaders(request) {
   /** @type {Record<string, any>} */
   const headers = Object.fromEntries(request.headers)
   if (headers["set-cookie"]) headers["set-cookie"] = request.headers.getSetCookie()
+  // Of repeated types, Node.js keeps the first. Body parsers would not recognize a list.
+  headers["content-type"] &&= headers["content-type"].match(FIRST_VALUE)[0]
   // Body parsers skip a request that has neither header.
   if (request.body !== null && !headers["content-length"]) {
     headers["transfer-encoding"] ??= "chunked"

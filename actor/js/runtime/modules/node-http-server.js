@@ -101,6 +101,9 @@ Object.assign(Server.prototype, /** @type {Record<string | symbol, Fn>} */ ({
     nextTick(() => this.emit("close"))
     return this
   },
+  [Symbol.asyncDispose]() {
+    return new Promise((resolve) => { this.close(resolve) })
+  },
   address() {
     const port = this[listenerKey]?.port
     return port === undefined ? null : { port, family: "IPv4", address: "127.0.0.1" }

@@ -14,6 +14,18 @@ async function codes(...all) {
 }
 
 export const cases = {
+  async "streams with their own fs"() {
+    const used = new Set(), own = {}
+    for (const name of ["open", "read", "write", "close"]) {
+      own[name] = (...args) => used.add(name) && fs[name](...args)
+    }
+
+    await new Promise(resolve =>
+      fs.createWriteStream("/tmp/own", { fs: own }).on("close", resolve).end("text"))
+    const read = await fs.createReadStream("/tmp/own", { fs: own }).toArray()
+    fs.rmSync("/tmp/own")
+    return [read.join(""), used]
+  },
   "the root": () => [fs.readdirSync("/"), fs.readdirSync("/dev"), fs.existsSync("/etc/passwd"),
     fs.existsSync("/tmp/../proc/self"), fs.readdirSync("/bundle").length > 0],
   "a module of text": () => [text("/bundle/data/note.txt"), fs.readdirSync("data")],

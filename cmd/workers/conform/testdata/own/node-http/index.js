@@ -61,6 +61,12 @@ const ask = (path) => handleAsNodeRequest(8080, new Request(`http://site${path}`
 const cases = {
   "constants": () => [STATUS_CODES[418], METHODS.includes("PATCH"), METHODS.length],
   "address": () => [server.listening, server.address()],
+  "disposal, and repeated types": async () => {
+    const other = http.createServer((req, res) => res.end(req.headers["content-type"])).listen(8099)
+    const headers = [["Content-Type", 'text/plain; a="b, c"'], ["Content-Type", "text/html"]]
+    const response = await handleAsNodeRequest(8099, new Request("http://a/", { headers }))
+    return [await response.text(), await other[Symbol.asyncDispose](), other.listening]
+  },
   "a port twice": () => codeOf(() => http.createServer().listen(8080)),
   "a bad port": () => codeOf(() => http.createServer().listen(70000)),
   "no such port": () => codeOf(() => handleAsNodeRequest(1, new Request("http://site/"))),
