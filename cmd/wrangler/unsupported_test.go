@@ -47,7 +47,7 @@ var unsupportedProject = files{
 			bindings.MODELS.run("@cf/a/flux-1") //: the model @cf/a/flux-1
 			bindings.MODELS.run<"@cf/a/whisper">(name) //: the model @cf/a/whisper
 			bindings.MODELS.run("@cf/meta/llama-3.1-8b-instruct")
-			new PerformanceObserver(process.env.URL.trim(), process.browser, globalThis.own.call())
+			new TailEvent(process.env.URL.trim(), process.browser, globalThis.own.call())
 			return [createHash("md5"), new RpcTarget(), works(), guarded, required, unused, Stub]
 		} }`,
 	"src/guarded.js": `export function guarded(EventSource) {
@@ -67,7 +67,7 @@ var unsupportedProject = files{
 		}]`,
 	"node_modules/modern/package.json": `{"type": "module"}`,
 	"node_modules/modern/index.js":     `export function named() {}; export default named`,
-	"node_modules/library/index.js": `globalThis.PerformanceObserver = class {}
+	"node_modules/library/index.js": `globalThis.TailEvent = class {}
 		export const unused = () => new EventSource()`,
 	"node_modules/unenv/dist/runtime/node/child_process.mjs": `export const works = () => {},
 		exec = Object.assign(() => {}, { __unenv__: true }),

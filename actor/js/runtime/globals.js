@@ -67,6 +67,9 @@ defineLazily(globalThis, "./channel.js", "MessageChannel", "MessagePort")
 defineLazily(globalThis, "./crypto.js", "crypto", "Crypto", "CryptoKey", "SubtleCrypto")
 defineLazily(globalThis, "./urlpattern.js", "URLPattern")
 defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
+defineLazily(globalThis, "./performance.js", "performance", "Performance", "PerformanceEntry",
+  "PerformanceMark", "PerformanceMeasure", "PerformanceObserver", "PerformanceObserverEntryList",
+  "PerformanceResourceTiming")
 if (flags.enable_nodejs_global_timers) {
   defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")
 }

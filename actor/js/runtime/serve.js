@@ -135,6 +135,16 @@ class ExecutionContext {
     return findExports()
   }
 
+  get tracing() {
+    return load("./spans.js").tracing
+  }
+
+  /** Code may bring its own, as it had to before 0.6.0. */
+  set tracing(value) {
+    Object.defineProperty(this, "tracing",
+      { value, writable: true, enumerable: true, configurable: true })
+  }
+
   get [Symbol.toStringTag]() {
     return "ExecutionContext"
   }

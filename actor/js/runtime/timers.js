@@ -110,22 +110,7 @@ export const globals = {
   clearImmediate: clearTimeout,
   queueMicrotask,
   scheduler,
-  performance: {
-    timeOrigin: 0,
-    now: () => Date.now(),
-    // Libraries mark their work. Nothing is kept.
-    mark: (/** @type {string} */ name) => entry("mark", name),
-    measure: (/** @type {string} */ name) => entry("measure", name),
-    clearMarks() {},
-    clearMeasures() {},
-  },
 }
-
-/**
- * @param {string} entryType
- * @param {string} name
- */
-const entry = (entryType, name) => ({ name, entryType, startTime: Date.now(), duration: 0 })
 
 /** Makes Date read Go's clock, which is not the engine's in a test with virtual time. */
 export function useHostClock() {

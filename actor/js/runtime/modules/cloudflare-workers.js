@@ -6,6 +6,7 @@ import { refusedFunction } from "./refused.js"
 export { DurableObject, WorkerEntrypoint, env, waitUntil }
 
 export { RpcPromise, RpcProperty, RpcStub, RpcTarget, ServiceStub } from "../rpc-classes.js"
+export { tracing } from "../spans.js"
 
 export class WorkflowEntrypoint {
   /** @param {any} ctx @param {any} env */
@@ -30,6 +31,3 @@ export const exports = new Proxy({}, {
   ownKeys: () => Reflect.ownKeys(findLoopbacks()),
   getOwnPropertyDescriptor: (_, name) => Reflect.getOwnPropertyDescriptor(findLoopbacks(), name),
 })
-
-/** Libraries test whether it is there. */
-export const tracing = undefined

@@ -121,3 +121,12 @@ test("data URLs", async () => {
   }
   is(await thrown(fetch("data:;base64,a")), "TypeError: Invalid data URL.")
 })
+
+test("performance keeps the latest entries, and a dropped mark fails no measure", () => {
+  const { mark, measure, getEntries, clearMarks } = performance
+  for (let i = 0; i < 1100; i++) mark(`m${i}`)
+  is([getEntries().length, getEntries()[0].name], [1000, "m100"])
+  is(measure("work", "m0", "m1099").duration, 0)
+  clearMarks()
+  is(getEntries().map((entry) => entry.name), ["work"])
+})
