@@ -83,5 +83,5 @@ func TestEditorsPreviewShowsEmailAndAClusterDoesNot(t *testing.T) {
 	preview := "http://" + c.All[0].HTTP + "/v1/admin/worker-preview"
 	wantPostReply(t, preview, `{"do":"start","worker":"desk","version":"`+version+`"}`, 200, "")
 	wantPostReply(t, preview, `{"do":"fetch","path":"/sign-in"}`, 200, `"sent"`)
-	c.visitPort(c.All[0].HTTP).mentions("/v1/admin/worker-preview", "token=42")
+	wantPostReply(t, preview, `{"do":"events"}`, 200, "token=42")
 }
