@@ -21,7 +21,7 @@ const emailRules = root + "/zones/{worker}/{domain}/email/routing/rules"
 func (s *Server) emailRoutes() []route {
 	return []route{
 		{pattern: "POST " + account + "/email/routing/rules/plan", right: access.Deploy,
-			answer: planEmail},
+			answer: s.planEmail},
 		{pattern: "POST " + emailRules, right: access.Deploy, answer: s.postEmailRule},
 		{pattern: "PUT " + emailRules + "/catch_all", right: access.Deploy, answer: s.putCatchAll},
 		{pattern: "DELETE " + emailRules + "/{rule}", right: access.Deploy,
@@ -66,9 +66,8 @@ func (q *request) readEmailPlan() (addresses []string, err error) {
 	return slices.Compact(slices.Sorted(slices.Values(addresses))), q.checkWorker(q.worker)
 }
 
-// planEmail lists no conflict, because Wrangler would offer to take the address over. Such an
-// address is refused when Wrangler adds it.
-func planEmail(q *request) (any, error) {
+// planEmail refuses a conflict. If it listed one, Wrangler would offer to take the address over.
+func (s *Server) planEmail(q *request) (any, error) {
 	wanted, err := q.readEmailPlan()
 	if err != nil {
 		return nil, err
@@ -76,6 +75,13 @@ func planEmail(q *request) (any, error) {
 	o, err := deploy.ReadOverview(q.Context(), q.client)
 	if err != nil {
 		return nil, err
+	}
+
+	current := o.Table.EmailAddresses(q.worker)
+	if len(wanted) > 0 && !slices.Equal(wanted, current) && o.CheckEmail() == nil {
+		if err := s.tryEmail(q, wanted); err != nil {
+			return nil, err
+		}
 	}
 
 	zones := map[string]*emailZone{}
@@ -92,7 +98,6 @@ func planEmail(q *request) (any, error) {
 		}
 	}
 
-	current := o.Table.EmailAddresses(q.worker)
 	for _, address := range wanted {
 		if !slices.Contains(current, address) || o.CheckEmail(address) != nil { // for the warning
 			add("added", address)
@@ -109,6 +114,31 @@ func planEmail(q *request) (any, error) {
 		sorted = append(sorted, zones[domain])
 	}
 	return map[string]any{"zones": sorted}, nil
+}
+
+// tryEmail returns the refusal that some addresses would get, and changes nothing. Wrangler prints
+// why a plan has failed, but not why one of its changes has.
+func (s *Server) tryEmail(q *request, addresses []string) error {
+	t, err := deploy.ListBrief(q.Context(), s.Node, "") // the token may not see production
+	if err == nil {
+		err = checkOwnEmail(t, q.worker)
+	}
+	if err != nil {
+		return err
+	}
+
+	return s.changeWorker(q, func(w *workerState) error {
+		_, newest, err := w.openRunning()
+		if err != nil {
+			return err
+		}
+
+		u := newest.copyUpload()
+		u.Migrations = w.listApplied(newest)
+		o := w.newOptions("")
+		o.EmailAddresses = addresses
+		return deploy.Try(q.Context(), q.client, u, o)
+	})
 }
 
 func (s *Server) postEmailRule(q *request) (any, error) {
