@@ -261,6 +261,8 @@ type WorkersStatus struct {
 	Uploaded []string `json:"uploaded,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.
 	Heavy []string `json:"heavy,omitempty"`
+	// Email is zero without --email-domains.
+	Email WorkersEmail `json:"email,omitzero"`
 }
 
 // WorkerProgress is what has become of the instances of one Worker's objects.

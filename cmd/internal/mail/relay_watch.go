@@ -1,0 +1,77 @@
+package mail
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/emersion/go-smtp"
+
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/sleep"
+)
+
+const (
+	probeEvery = time.Minute
+	probePause = 5 * time.Second // the least time between two probes
+	probeTime  = 15 * time.Second
+	// loginPause follows repeated failures to log in: providers lock accounts that keep trying.
+	loginPause = 10 * time.Minute
+)
+
+// Watch logs in to the relay from time to time until ctx ends, and sends nothing. So doctor knows
+// of a wrong password before a visitor waits for a message.
+func (r *Relay) Watch(ctx context.Context) {
+	worked := false
+	for {
+		f := r.converse(ctx, probeTime, func(*smtp.Client) *failure { return nil })
+		pause := probePause
+		switch {
+		case ctx.Err() != nil:
+			return
+		case f == nil:
+			r.outage.Store("")
+		case worked: // one failure may be a restart of the relay
+		default:
+			if before, _ := r.outage.Swap(f.summary()).(string); before == "" {
+				r.log.Warn("Workers cannot send email", "error", f.summary())
+			} else if f.stage == stageLogin {
+				pause = loginPause
+			}
+		}
+		worked = f == nil
+
+		if sleep.For(ctx, pause) != nil {
+			return
+		}
+		if worked {
+			select {
+			case <-time.After(probeEvery - pause):
+			case <-r.doubts:
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// noteFailure leaves to a probe what that can see, so that the report ends with the repair.
+func (r *Relay) noteFailure(f *failure) {
+	if f.isEarly() {
+		select {
+		case r.doubts <- struct{}{}:
+		default:
+		}
+	} else if !f.isBadRecipient() && !f.isTooLarge() {
+		r.refusals.add(f.summary())
+	}
+}
+
+// Describe fills in the fields about sending.
+func (r *Relay) Describe(s *ops.WorkersEmail) {
+	outage, _ := r.outage.Load().(string)
+	s.HasRelay = true
+	s.RelayProblem = cmp.Or(outage, r.refusals.problem())
+	s.Sent = r.sent.Load()
+	s.Failed = r.failed.Load()
+	s.Unknown = r.unknown.Load()
+}

@@ -1,0 +1,201 @@
+package mail
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"os"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/email"
+)
+
+// rig is a Server whose Workers do what the recipient's name says.
+type rig struct {
+	Server
+	net.Listener
+	peer   string // the address that connections seem to have
+	stop   context.CancelFunc
+	mu     sync.Mutex
+	copies []string
+}
+
+func startRig(t *testing.T, peer string) *rig {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	ctx, stop := context.WithCancel(t.Context())
+	r := &rig{Listener: ln, peer: peer, stop: stop, Server: Server{Domains: email.Domains{"a.test"},
+		Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler),
+		Peers: []netip.Prefix{netip.MustParsePrefix("10.0.5.0/24")}}}
+
+	var serving sync.WaitGroup
+	serving.Go(func() { r.Serve(ctx, r, r, time.Hour) })
+	t.Cleanup(serving.Wait)
+	return r
+}
+
+type peerConn struct {
+	net.Conn
+	peer string
+}
+
+func (c peerConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.peer)} }
+
+func (r *rig) Accept() (net.Conn, error) {
+	c, err := r.Listener.Accept()
+	return peerConn{c, r.peer}, err
+}
+
+func (r *rig) CheckRecipient(_ context.Context, to string) error {
+	return map[string]error{"nobody@a.test": &email.Rejection{}, "held@a.test": ErrHeld,
+		"down@a.test": errors.New("secret")}[to]
+}
+
+func (r *rig) ReceiveEmail(ctx context.Context, m email.Incoming) error {
+	switch m.To {
+	case "throw@a.test":
+		return errors.New("secret")
+	case "reject@a.test":
+		return &email.Rejection{Reason: "no\r\n250 yes"}
+	case "stop@a.test":
+		r.stop()
+	}
+
+	text, err := io.ReadAll(io.NewSectionReader(m.Raw, 0, m.Size))
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.copies = append(r.copies, string(text))
+	return errors.Join(err, ctx.Err())
+}
+
+// talk sends a text, and returns all replies.
+func (r *rig) talk(t *testing.T, text string) string {
+	c, err := net.Dial("tcp", r.Addr().String())
+	check(t, err)
+	defer c.Close()
+	go func() {
+		_, _ = io.WriteString(c, text) // the server may hang up
+		_ = c.(*net.TCPConn).CloseWrite()
+	}()
+	replies, _ := io.ReadAll(c)
+	return string(replies)
+}
+
+// want checks the codes of the last replies to a text, and the messages that handlers have taken.
+func (r *rig) want(t *testing.T, text, codes string, copies ...string) {
+	t.Helper()
+	replies := r.talk(t, text)
+	got := strings.Join(regexp.MustCompile(`(?m)^\d+ `).FindAllString(replies, -1), "")
+	if !strings.HasSuffix(strings.TrimSpace(got), codes) || strings.Contains(replies, "secret") ||
+		strings.Contains(replies, "550-") {
+		t.Errorf("%.150q: want %s at the end of\n%s", text, codes, replies)
+	}
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if strings.Join(r.copies, "|") != strings.Join(copies, "|") {
+		t.Errorf("%.150q: handlers got %.50q, want %.50q", text, r.copies, copies)
+	}
+	r.copies = nil
+}
+
+func envelope(names ...string) string {
+	text := "LHLO mx\r\nMAIL FROM:<>\r\n"
+	for _, name := range names {
+		text += "RCPT TO:<" + name + "@a.test>\r\n"
+	}
+	return text
+}
+
+const hi = "hi\r\n"
+
+func data(text string) string { return "DATA\r\n" + text + ".\r\n" }
+func bdat(text string) string { return fmt.Sprintf("BDAT %d LAST\r\n%s", len(text), text) }
+
+func TestOnlyARejectionIsPermanent(t *testing.T) {
+	r := startRig(t, "::1")
+	r.want(t, envelope("nobody", "held", "down")+"RCPT TO:<a@b.test>\r\n", "550 451 451 550")
+	for _, text := range []string{data(hi), bdat(hi)} {
+		r.want(t, envelope("a", "throw", "reject", "b", "a")+text, "250 451 550 250 250", hi, hi)
+	}
+	if got := statusOf(r); got.Accepted != 4 || got.Rejected != 4 || got.Deferred != 4 {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestTheLargestMessageArrives(t *testing.T) {
+	r := startRig(t, "::1")
+	largest := strings.Repeat("x", email.MaxIncoming-2) + "\r\n"
+	for _, form := range []func(string) string{data, bdat} {
+		r.want(t, envelope("a")+form(largest), "250", largest)
+		r.want(t, envelope("a", "b")+form("x"+largest)+"NOOP\r\n", "552 552 250")
+	}
+	r.want(t, fmt.Sprintf("LHLO mx\r\nMAIL FROM:<> SIZE=%d\r\n", email.MaxIncoming+1), "552")
+
+	if left, _ := os.ReadDir(r.Dir); len(left) > 0 {
+		t.Errorf("%v is left", left)
+	}
+}
+
+func TestHalfAMessageIsNeitherDeliveredNorRejected(t *testing.T) {
+	r := startRig(t, "::1")
+	r.want(t, envelope("a")+"DATA\r\nhalf\r\n", "354")
+	r.want(t, envelope("a")+"BDAT 100 LAST\r\nhalf", "220 250 250 250")
+	r.want(t, envelope()+"RCPT TO:<ha", "220 250 250")
+}
+
+func TestAFailingDiskDefersUntilItsRepair(t *testing.T) {
+	r := startRig(t, "::1")
+	large := strings.Repeat(hi, maxInMemory)
+	check(t, os.Remove(r.Dir))
+	r.want(t, envelope("a", "b", "c")+bdat(large), "451 451 451")
+	if statusOf(r).LMTPProblem == "" {
+		t.Error("doctor is not told")
+	}
+
+	check(t, os.Mkdir(r.Dir, 0o700))
+	r.want(t, envelope("a")+bdat(large), "250", large)
+	if got := statusOf(r).LMTPProblem; got != "" {
+		t.Errorf("doctor still says %q", got)
+	}
+}
+
+func TestOnlyTheMailServerDelivers(t *testing.T) {
+	startRig(t, "10.0.6.1").want(t, "", "421")
+
+	r := startRig(t, "10.0.5.1")
+	message := envelope("a") + data(hi)
+	r.want(t, message, "354 250", hi)
+	r.want(t, "POST / HTTP/1.1\r\nHost: a\r\n\r\n"+message, "")
+	r.want(t, strings.Repeat("x", maxCommandBytes)+"\r\n"+message, "")
+}
+
+func TestAStopAcknowledgesTheRunningHandler(t *testing.T) {
+	r := startRig(t, "::1")
+	idle, err := net.Dial("tcp", r.Addr().String())
+	check(t, err)
+	defer idle.Close()
+
+	r.want(t, envelope("stop", "b")+data(hi), "354 250 451", hi)
+	_, err = io.ReadAll(idle)
+	check(t, err)
+}
+
+func FuzzServer(f *testing.F) {
+	f.Add(envelope("a", "throw") + data(hi))
+	f.Add(envelope("down", "reject") + bdat(hi))
+	f.Fuzz(func(t *testing.T, text string) {
+		r := startRig(t, "::1")
+		if got := r.talk(t, text); strings.Contains(got, "\n554 ") {
+			t.Errorf("an error became a permanent failure:\n%s", got)
+		}
+	})
+}
