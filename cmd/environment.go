@@ -57,5 +57,6 @@ func strays(c *cobra.Command, environ []string) []cli.Stray {
 	add(c.Root())
 	return cli.Strays(environ,
 		[]string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv, shell.LoginEnv},
-		[]string{local.ParentEnv, shell.NameEnv, "RINGFENCE_FAULT", "RINGFENCE_NODE"}, flags)
+		[]string{local.ParentEnv, shell.NameEnv, shell.EmailPasswordEnv, "RINGFENCE_FAULT",
+			"RINGFENCE_NODE"}, flags)
 }

@@ -65,6 +65,7 @@ func (linked) Start(c hook.Config) hook.Process {
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
+		EmailRelay: c.EmailRelay, EmailDomains: c.EmailDomains,
 		Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion}
 	if c.Dev { // even with a relay: copied objects have the addresses of real people
 		p.mailbox = mailbox.New(cmp.Or(c.Logger, slog.Default()))

@@ -60,6 +60,7 @@ var workersFigures = []figure[ops.WorkersStatus]{
 func (workersCollector) Describe(to chan<- *prometheus.Desc) {
 	describe(to, workersFigures)
 	describeWorkersMemory(to)
+	describe(to, workersEmailFigures)
 	describeWorkersTriggers(to)
 	describeWorkersProgress(to)
 }
@@ -69,6 +70,7 @@ func (status workersCollector) Collect(to chan<- prometheus.Metric) {
 	if s := status(); s != nil {
 		collect(to, workersFigures, *s)
 		collectWorkersMemory(to, s.Memory)
+		collect(to, workersEmailFigures, s.Email)
 		collectWorkersTriggers(to, s.Triggers)
 		collectWorkersProgress(to, s.Progress)
 	}

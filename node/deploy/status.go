@@ -52,6 +52,9 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	if e, ok := f.engine.(triggerReporter); ok {
 		s.Triggers = e.DescribeTriggers()
 	}
+	if e, ok := f.engine.(emailReporter); ok {
+		s.Email = e.DescribeEmail()
+	}
 	if v == nil || f.engine == nil {
 		return s
 	}

@@ -15,6 +15,9 @@ import (
 // triggerReporter is an Engine that runs queues and cron triggers.
 type triggerReporter interface{ DescribeTriggers() ops.WorkersTriggers }
 
+// emailReporter is an Engine that knows the mail servers.
+type emailReporter interface{ DescribeEmail() ops.WorkersEmail }
+
 // ListStable returns the stable version of each Worker, sorted by name. Those versions run the cron
 // triggers and consume the queues. Do not change the result.
 func (f *Follower) ListStable() []*program.Program {

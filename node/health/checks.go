@@ -95,6 +95,15 @@ var checks = []check{
 	{cause: "workers-queue-set-aside", find: checkQueues(judgeSetAside)},
 	{cause: "workers-cron", find: findFailingCrons,
 		advice: "find the stack in the node's log, and deploy a fix; a failed run is not repeated"},
+	{cause: "workers-email-relay", find: findFailingRelays,
+		advice: "see the relay's log, and repair it; or correct --email-relay, --email-tls or " +
+			"the password, and restart the node; messages that have failed are not sent again"},
+	{cause: "workers-email-deferred", find: findDeferredEmail,
+		advice: "find the error in the node's log, and remove its cause before the mail server " +
+			"gives up; this report ends with the next delivery, or after ten quiet minutes"},
+	{cause: "workers-email-flags", find: findUnequalEmailFlags,
+		advice: "start all nodes with the same --email-domains, and all or none with " +
+			"--email-relay: a Worker may run on any of them"},
 	{cause: "workers-budget", find: findFullBudgets,
 		advice: "find the refused work with tail --since 10m and in the node's log; let it send " +
 			"less at once, raise --workers-budget, or add nodes"},

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -152,6 +153,10 @@ type Config struct {
 	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 	// Offline, if not nil, lets no request out. It is for the check before a deployment.
 	Offline Offline
+
+	EmailRelay   email.Relay // nil: none
+	EmailDomains email.Domains
+	EmailStatus  func() ops.WorkersEmail // may be nil
 }
 
 // Offline learns what code has asked for. Its methods are those of js.Offline.
@@ -201,6 +206,9 @@ type Process interface {
 	ServeWrangler(Node) (_ http.Handler, stop func())
 	// Relay sends the records of a gateway to the nodes until ctx ends, and then what is left.
 	Relay(ctx context.Context, s ops.Sender)
+	// CheckRecipient and ReceiveEmail implement mail.Workers.
+	CheckRecipient(ctx context.Context, address string) error
+	ReceiveEmail(context.Context, email.Incoming) error
 	// ReplayRun replays the copy of a workflow's run with the deployed code, and begins no step.
 	ReplayRun(ctx context.Context, id actor.ID, storage map[string][]byte) Replay
 	// Requests returns how many requests to Workers have not ended, even if they have responded.

@@ -40,6 +40,8 @@ type Options struct {
 	Backup  bool      // back up into Dir
 	Origins []string  // --web-origin
 	Log     io.Writer // receives the nodes' stderr, each line with the node's number
+
+	FirstFlags []string // further flags of the first node
 }
 
 // Cluster is a cluster of child processes of this binary, each running `node`.
@@ -151,6 +153,9 @@ func (l *Cluster) Command(n *Node) *exec.Cmd {
 	}
 	if l.Backup {
 		args = append(args, "--backup", filepath.Join(l.Dir, "backup"))
+	}
+	if n.Number == 1 {
+		args = append(args, l.FirstFlags...)
 	}
 	c := Command(l.exe, append(args, l.Flags...)...)
 	c.Env = append(c.Env, l.Env...)

@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -54,18 +55,29 @@ health probes and metrics.`,
 		if err := workers.check(c); err != nil {
 			return err
 		}
+		if err := workers.email.loadPassword(c); err != nil {
+			return err
+		}
 		tuneCollector(c.Context(), workers.on)
 		defer exportSpans(log, workers.secrets)()
 		web.tls = f.TLS
 		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {
 			defer a.Workers.Close()
 		}
+		closeLMTP, err := workers.mail.listen(a, os.TempDir())
+		if err != nil {
+			return err
+		}
+		defer closeLMTP()
 		port, err := openWeb(a, web, log)
 		if err != nil {
 			return err
 		}
 		defer port.hold()()
-		return port.serveWithProbes(c.Context(), probes, f.Servers, drain, log)
+
+		ctx, stopEmail := workers.mail.start(c.Context(), a, drain)
+		defer stopEmail()
+		return port.serveWithProbes(ctx, probes, f.Servers, drain, log)
 	}
 	return c
 }

@@ -71,6 +71,9 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if err := f.checkBootstrap(a, c); err != nil {
 		return err
 	}
+	if err := f.workers.email.loadPassword(c); err != nil {
+		return err
+	}
 	f.backup.Configure(&f.cfg)
 	if f.cfg.Quarantine == 0 {
 		f.cfg.Quarantine = time.Nanosecond // 0 means the default
@@ -166,6 +169,11 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	if f.renews {
 		keepCertificate(c.Context(), &cfg)
 	}
+	closeLMTP, err := f.workers.mail.listen(a, cfg.Data)
+	if err != nil {
+		return err
+	}
+	defer closeLMTP()
 	port, err := openWeb(a, f.web, cfg.Logger)
 	if err != nil {
 		return err
@@ -234,7 +242,10 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		case <-stopped:
 		}
 	}()
-	return port.beside(c.Context(), n, cfg.DrainTimeout)
+
+	ctx, stopEmail := f.workers.mail.start(c.Context(), a, cfg.DrainTimeout)
+	defer stopEmail()
+	return port.beside(ctx, n, cfg.DrainTimeout)
 }
 
 // readToken reads the operators' token from a file, or else from the environment; "" without one.

@@ -30,6 +30,8 @@ type JoinSettings struct {
 	BackupKeys string            `json:"backup_keys"`
 	AIKey      string            `json:"ai_key,omitempty"`
 	UsesV8     bool              `json:"uses_v8,omitempty"` // a Worker does
+
+	EmailPassword string `json:"email_password,omitempty"`
 }
 
 // BackupKeyFile is the name that setup gives the backup's key, beside the operators' token.
@@ -39,7 +41,7 @@ const BackupKeyFile = "backup.key"
 var sharedFlags = []string{"console-host", "acme", "acme-host", "acme-email", "workers",
 	"workers-memory", "fetch-allow", "trusted-proxies", "web-origin", "backup", "backup-every",
 	"backup-keep", "ignore-successor", "replace-after", "ai-server", "ai-model", "cluster-name",
-	"proxy-headers"}
+	"proxy-headers", "email-domains", "email-relay", "email-tls", "lmtp", "lmtp-allow"}
 
 // ReadBucketEnv returns the variables of this process that a backup in S3 depends on.
 func ReadBucketEnv() map[string]string {
@@ -79,6 +81,7 @@ func encodeJoinSettings(a *shell.App, c *cobra.Command, flags *nodeFlags,
 	if ai := flags.workers.ai.Server; ai != nil {
 		s.AIKey = ai.Key
 	}
+	flags.workers.email.share(&s)
 	s.UsesV8 = a.Workers != nil && a.Workers.Follower().UsesV8()
 	if b, err := bucket.Open(cfg.Backup); err == nil && filepath.IsAbs(b.String()) {
 		s.Flags["backup"] = b.String()

@@ -30,6 +30,7 @@ func NewUp(a *shell.App) *cobra.Command {
 	var fetch FetchFlag
 	var nodeJS shell.NodeJSFlag
 	var ai AIFlags
+	var email emailFlags
 	var encrypt bool
 	var timing string
 	c := &cobra.Command{
@@ -56,11 +57,12 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 	backup.Add(c)
 	fetch.Add(c)
 	ai.Add(c)
+	email.add(c)
 	nodeJS.Add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(CheckLocal(c, o.Nodes, o.BasePort),
 			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), ai.Check(c),
-			nodeJS.Check(c)); err != nil {
+			nodeJS.Check(c), email.check(c), email.loadPassword(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {
@@ -75,8 +77,12 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		}
 		o.Flags = append(o.Flags, backup.Args()...)
 		if hook.Workers != nil {
+			forAll, forFirst := email.args()
+			o.FirstFlags = forFirst
 			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args(), ai.Args(),
-				nodeJS.Args())
+				nodeJS.Args(), forAll)
+		} else if email.domains != nil {
+			return fmt.Errorf("--email-domains: %w", hook.ErrNotLinked)
 		} else if ai.Server != nil {
 			return fmt.Errorf("--ai-server: %w", hook.ErrNotLinked)
 		} else if fetch.Rules != nil {

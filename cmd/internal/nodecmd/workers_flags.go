@@ -27,6 +27,7 @@ type workersFlags struct {
 	budget  int
 	fetch   FetchFlag
 	ai      AIFlags
+	email   emailFlags
 	proxies proxiesFlag
 	geoip   geoipFlag
 	nodeJS  shell.NodeJSFlag
@@ -36,6 +37,7 @@ type workersFlags struct {
 	replays bool
 
 	secrets *redact.Secrets // see redactLog; nil hides nothing
+	mail    emailService    // set by start
 }
 
 func (f *workersFlags) add(c *cobra.Command) {
@@ -46,13 +48,15 @@ func (f *workersFlags) add(c *cobra.Command) {
 		"and their data in flight (default: from the memory limits)")
 	f.fetch.Add(c)
 	f.ai.Add(c)
+	f.email.add(c)
 	f.proxies.add(c)
 	f.geoip.add(c)
 	f.nodeJS.Add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
-	if err := cmp.Or(f.fetch.Check(c), f.ai.Check(c), f.proxies.check(c)); err != nil {
+	err := cmp.Or(f.fetch.Check(c), f.ai.Check(c), f.proxies.check(c), f.email.check(c))
+	if err != nil {
 		return err
 	}
 	switch {
@@ -64,6 +68,8 @@ func (f *workersFlags) check(c *cobra.Command) error {
 		return shell.Usagef(c, "--fetch-allow needs --workers")
 	case !f.on && f.ai.Server != nil:
 		return shell.Usagef(c, "--ai-server needs --workers")
+	case !f.on && f.email.domains != nil:
+		return shell.Usagef(c, "--email-domains, --email-relay and --lmtp need --workers")
 	case !f.on && c.Flags().Changed("trusted-proxies"):
 		return shell.Usagef(c, "--trusted-proxies needs --workers")
 	case !f.on && c.Flags().Changed("proxy-headers"):
@@ -101,11 +107,13 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	if f.under == "" {
 		f.fetch.warnIfAbsent(log)
 	}
+	f.mail = newEmailService(&f.email, log.With("component", "email"))
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
 		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path, Replays: f.replays,
 		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
+		EmailRelay: f.mail.sender(), EmailDomains: f.email.domains, EmailStatus: f.mail.status,
 		Locate: f.geoip.locator(log.With("component", "workers")),
 		Logger: log.With("component", "workers"), Secrets: f.secrets,
 		ProxyHeaders: f.proxies.headers})

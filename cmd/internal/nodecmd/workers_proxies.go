@@ -38,13 +38,7 @@ func (f *proxiesFlag) check(c *cobra.Command) error {
 		return nil
 	}
 	for _, entry := range entrySeparator.Split(strings.TrimSpace(strings.Join(f.list, ",")), -1) {
-		p, _ := netip.ParsePrefix(entry)
-		if a, err := netip.ParseAddr(entry); err == nil {
-			p = netip.PrefixFrom(a, a.BitLen())
-		}
-		if p.Addr().Is4In6() {
-			p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
-		}
+		p := parseRange(entry)
 		switch {
 		case p.Bits() == 0:
 			return shell.Usagef(c,
@@ -58,6 +52,18 @@ func (f *proxiesFlag) check(c *cobra.Command) error {
 		f.ranges = append(f.ranges, p)
 	}
 	return nil
+}
+
+// parseRange reads an IP address or a range. The result is invalid if entry is neither.
+func parseRange(entry string) netip.Prefix {
+	p, _ := netip.ParsePrefix(entry)
+	if a, err := netip.ParseAddr(entry); err == nil {
+		p = netip.PrefixFrom(a, a.BitLen())
+	}
+	if p.Addr().Is4In6() {
+		p = netip.PrefixFrom(p.Addr().Unmap(), p.Bits()-96)
+	}
+	return p
 }
 
 var headerName = regexp.MustCompile(`^[A-Za-z0-9][\w-]*$`)

@@ -14,6 +14,8 @@ const (
 	NameEnv   = "RINGFENCE_NAME"   // the DNS name of a node with --setup
 	TokenEnv  = "RINGFENCE_TOKEN"  // the operators' token, if no file is given
 	LoginEnv  = "RINGFENCE_LOGIN"  // a token from `token create`, in place of `login`
+
+	EmailPasswordEnv = "RINGFENCE_EMAIL_PASSWORD" // that of the relay, if no file is given
 )
 
 // Setting returns a variable without the spaces around it, such as the CR of a file from Windows.

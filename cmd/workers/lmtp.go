@@ -1,0 +1,52 @@
+package workers
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/cmd/internal/mail"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/vault"
+)
+
+// lookupTime bounds CheckRecipient. The mail server tries again later.
+const lookupTime = 10 * time.Second
+
+// CheckRecipient implements mail.Workers. A cluster on hold neither takes nor rejects mail: it may
+// be a restore test, which lacks the newer addresses, and is deleted with all that it has taken.
+func (p *process) CheckRecipient(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, lookupTime)
+	defer cancel()
+
+	_, lookupErr := p.follower.ForEmail(ctx, address) // it waits for a process that is starting
+	c := p.findNodeClient()
+	if c == nil {
+		return errors.New("the process has not reached its cluster yet")
+	}
+	// Gateways may ask only about this object of the vault.
+	if held, err := vault.NewClient(c, vault.ACME).IsHeld(ctx); err != nil {
+		return err
+	} else if held {
+		return mail.ErrHeld
+	}
+	return lookupErr
+}
+
+// ReceiveEmail implements mail.Workers.
+func (p *process) ReceiveEmail(ctx context.Context, m email.Incoming) error {
+	code, err := p.follower.ForEmail(ctx, m.To)
+	if err != nil {
+		return err
+	}
+	return p.Email(ctx, code, m)
+}
+
+// DescribeEmail returns the facts for doctor and the metrics.
+func (p *process) DescribeEmail() ops.WorkersEmail {
+	if p.cfg.EmailStatus == nil {
+		return ops.WorkersEmail{}
+	}
+	return p.cfg.EmailStatus()
+}
