@@ -117,6 +117,7 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 	})
 	s.Join, s.Flags, s.Env = others, given.Flags, given.Env
 	s.dropReplaced()
+	s.adoptEmailPassword(given.EmailPassword)
 	s.PlainBackup = s.backup() != "" && given.BackupKeys == ""
 	s.Cluster, s.members = given.Cluster, len(others)+1
 

@@ -98,7 +98,8 @@ func (s *setup) deleteData() error {
 	if err := errors.Join(os.RemoveAll(s.data), os.RemoveAll(s.tlsDir())); err != nil {
 		return err
 	}
-	if err := removeFiles(s.tokenFile(), s.envFile(), s.addressFile(), s.aiKeyFile()); err != nil {
+	if err := removeFiles(s.tokenFile(), s.envFile(), s.addressFile(), s.aiKeyFile(),
+		s.emailPasswordFile()); err != nil {
 		return err
 	}
 	if err := removeFiles(s.settingsFile()); err != nil {

@@ -30,6 +30,8 @@ func (l layout) addressFile() string  { return filepath.Join(l.config, nodecmd.C
 func (l layout) aiKeyFile() string    { return filepath.Join(l.config, "ai.key") }
 func (l layout) tlsDir() string       { return filepath.Join(l.config, "tls") }
 
+func (l layout) emailPasswordFile() string { return filepath.Join(l.config, "email.password") }
+
 // settingsFormat is that of this release. 0.4.0 has none, and drops the fields that it lacks.
 const settingsFormat = 1
 
@@ -131,6 +133,15 @@ func (s *settings) listPorts() []port {
 		host, _ := splitAddr(s.Web)
 		ports = slices.Insert(ports, 0, port{cmp.Or(s.Redirect, joinAddr(host, redirectPort)),
 			"--web-redirect", "for the CA's challenges, and redirects to HTTPS"})
+	}
+
+	addr := s.findFlag("lmtp")
+	if _, number := splitAddr(addr); number != 0 {
+		lmtp := port{addr: addr, flag: "another --lmtp after --"}
+		if s.findFlag("lmtp-allow") != "" {
+			lmtp.users = "only for your mail server"
+		}
+		ports = append(ports, lmtp)
 	}
 	return ports
 }

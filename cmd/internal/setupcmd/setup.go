@@ -43,6 +43,8 @@ type setup struct {
 	givenKeys   string        // of --backup-key-file, if the server lacks them
 	members     int           // of the cluster, with this server; 0 if unknown
 	problems    []ops.Finding // of this server
+
+	emailPassword string // of the relay; setup.json never has it
 }
 
 func (s *setup) run(ctx context.Context) (err error) {
@@ -190,6 +192,9 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	} else if s.nodeArgs != nil {
 		s.replaceArgs(s.nodeArgs)
 	}
+	if err := s.decideEmailPassword(); err != nil {
+		return err
+	}
 	s.dropReplaced()
 	if !s.needsEnrolment() { // a join learns its flags later
 		s.warnOfDropped()
@@ -267,6 +272,9 @@ func (s *setup) write(ctx context.Context) error {
 	if err := s.checkBackupDirectory(ctx); err != nil {
 		return err
 	}
+	if err := s.writeEmailPassword(); err != nil {
+		return err
+	}
 	if s.founds() {
 		if err := s.found(ctx); err != nil {
 			return err
@@ -330,7 +338,7 @@ func (s *setup) start(ctx context.Context) error {
 // listOwn returns the paths that belong to the service's user.
 func (s *setup) listOwn() []string {
 	own := []string{filepath.Dir(s.data), s.tlsDir(), s.tokenFile(), s.keyFile()}
-	for _, path := range []string{s.addressFile(), s.aiKeyFile()} {
+	for _, path := range []string{s.addressFile(), s.aiKeyFile(), s.emailPasswordFile()} {
 		if exists(path) {
 			own = append(own, path)
 		}
