@@ -100,3 +100,12 @@ need_postgres() {
   echo 'cannot install PostgreSQL: put initdb or micromamba on the PATH'
   exit 1
 }
+
+# need_postfix installs Postfix without a configuration, so that no mail server starts.
+need_postfix() {
+  PATH=$PATH:/usr/sbin
+  command -v postfix >/dev/null && return
+  debconf-set-selections <<<'postfix postfix/main_mailer_type select No configuration'
+  # Without --no-remove, apt would replace the machine's own mail server.
+  DEBIAN_FRONTEND=noninteractive need false --no-remove postfix
+}

@@ -460,6 +460,12 @@ step_standby() {
   run_own_tests
 }
 
+step_postfix() {
+  need 'command -v ip' iproute2
+  need_postfix
+  run_own_tests
+}
+
 step_mirror() {
   need 'command -v sqlite3 && command -v ip' sqlite3 iproute2
   need_conda datasette datasette
