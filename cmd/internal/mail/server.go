@@ -66,7 +66,8 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, w Workers, grace ti
 	ln = netutil.LimitListener(ln, maxConnections)
 	var accepting sync.WaitGroup
 	accepting.Go(func() {
-		if err := server.Serve(&listener{ln, ctx, s.Peers}); ctx.Err() == nil {
+		err := server.Serve(&listener{ln, ctx, s.Peers})
+		if ctx.Err() == nil {
 			s.Logger.Error("the LMTP port has failed", "error", err,
 				"advice", "restart the process")
 		}
