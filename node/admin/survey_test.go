@@ -180,6 +180,16 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{
 				Triggers: ops.WorkersTriggers{FailingCrons: []ops.FailingCron{{Runs: 1}}}}
 		},
+		"workers-email-relay": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{RelayProblem: "x"}}
+		},
+		"workers-email-deferred": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{LMTPProblem: "x"}}
+		},
+		"workers-email-flags": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{Domains: "a.test"}}
+			f.Checkups[1].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{Domains: "b.test"}}
+		},
 		"workers-budget": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Memory: ops.WorkersMemory{Refusing: true}}
 		},
