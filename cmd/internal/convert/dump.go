@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// dumpLine is a line of a dump. cmd/docs/export.md describes the fields.
+// dumpLine is a line of a dump. cmd/docs/formats.md describes the fields.
 type dumpLine struct {
 	Object     string
 	ID         *string

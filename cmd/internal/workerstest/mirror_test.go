@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// drawnValues stores random values, each beside the JSON that docs/mirror.md promises for it.
+// drawnValues stores random values, each beside the JSON that docs/formats.md promises for it.
 const drawnValues = `import { DurableObject } from "cloudflare:workers"
 
 function reference(v, open = []) {
