@@ -142,7 +142,8 @@ func (c *cluster) successor(server, old, addr string) (id string, err error) {
 			return "", fmt.Errorf("as %s sees it, the old node is %s", server, n.State)
 		case n.ID == old:
 			gone = true
-		case n.Addr == addr && n.State == "up":
+		case n.Addr == addr && (n.State == "up" || n.State == "joining" && n.Owned > 0):
+			// A new node serves, but remains joining until the dead one is removed.
 			id = n.ID
 		}
 	}
