@@ -60,7 +60,7 @@ The command asks for the queue's name unless you pass --force, which is required
 without a terminal.`,
 		Args: shell.Exactly(1), Example: "  " + a.Name + " queues purge jobs --force"}
 	t := addQueueTarget(a, c)
-	force := c.Flags().Bool("force", false, "do not ask for confirmation")
+	force := addForceFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		return t.useQueue("purge", args[0], func(ctx context.Context, q actor.Ref) error {
 			if err := t.confirm(*force, "all messages of", args[0]); err != nil {
@@ -118,6 +118,13 @@ func (t *queueTarget) useQueue(verb, name string,
 		err = errors.New(e.Message)
 	}
 	return fmt.Errorf("cannot %s the queue %s: %w", verb, cli.Shown(name), err)
+}
+
+// addForceFlag adds Wrangler's --force, and --yes, which is its name in our other commands.
+func addForceFlag(c *cobra.Command) *bool {
+	force := c.Flags().Bool("force", false, "do not ask for confirmation")
+	c.Flags().BoolVarP(force, "yes", "y", false, "the same as --force")
+	return force
 }
 
 // confirm asks for the queue's name before a deletion, as Wrangler does.

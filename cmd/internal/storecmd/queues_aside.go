@@ -134,7 +134,7 @@ func newAsideDiscardCommand(a *shell.App) *cobra.Command {
 	c := &cobra.Command{Use: "discard NAME [ID]", Short: "Delete set-aside messages",
 		Args: shell.Between(1, 2), Example: "  " + a.Name + " queues set-aside discard jobs"}
 	t := addQueueTarget(a, c)
-	force := c.Flags().Bool("force", false, "do not ask for confirmation")
+	force := addForceFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		s, err := selectAside(c, args)
 		if err != nil {

@@ -97,7 +97,7 @@ func TestAPurgeLeavesAQueueOnHold(t *testing.T) {
 	c := startCluster(t, dir, 1, false, "slow")
 	c.does("import", saveInterrupted(t, dir, "old"), "--hold")
 	c.does("deploy")
-	c.does("queues", "purge", "jobs", "--force").says("Purged 1 message")
+	c.does("queues", "purge", "jobs", "--yes").says("Purged 1 message")
 	c.answers("", "/send/new", "fetch")
 	c.does("doctor").says("held")
 	c.answers("", "/log", "")
