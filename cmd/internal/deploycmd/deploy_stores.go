@@ -55,6 +55,15 @@ func confirmStores(ctx context.Context, a *shell.App, c *cobra.Command, cl *clie
 		"database_id to get a database of its own, or pass --yes", u.Worker)
 }
 
+// ClassLine returns the line that tells the reader of w about a deployed class. Only a terminal
+// gets the short form: a script that reads the name in the cluster would take "deployed" for it.
+func ClassLine(w io.Writer, class, inCluster string) string {
+	if f, ok := w.(*os.File); ok && class == inCluster && shell.IsTerminal(f) {
+		return fmt.Sprintf("Class %s is deployed.\n", class)
+	}
+	return fmt.Sprintf("Class %s is %s in the cluster.\n", class, inCluster)
+}
+
 // WriteStores prints the stores of bindings, except those that known has already.
 func WriteStores(w io.Writer, stores, known map[string]string) {
 	for _, name := range slices.Sorted(maps.Keys(stores)) {

@@ -200,7 +200,7 @@ func writeDeployed(a *shell.App, what string, r *deploy.Result, f *workerFlags) 
 			"--host.\n")
 	}
 	for _, class := range slices.Sorted(maps.Keys(r.Classes)) {
-		fmt.Fprintf(&b, "Class %s is %s in the cluster.\n", class, r.Classes[class])
+		b.WriteString(ClassLine(a.Out, class, r.Classes[class]))
 	}
 	WriteStores(&b, r.Stores, nil)
 	WriteWorkflows(&b, r.Workflows, nil)

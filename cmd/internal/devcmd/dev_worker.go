@@ -116,7 +116,7 @@ func (r *devReport) warn(all []string) {
 func (r *devReport) showClasses(classes map[string]string) {
 	for _, class := range slices.Sorted(maps.Keys(classes)) {
 		if r.classes[class] != classes[class] {
-			fmt.Fprintf(r.say, "Class %s is %s in the cluster.\n", class, classes[class])
+			fmt.Fprint(r.say, deploycmd.ClassLine(r.say, class, classes[class]))
 		}
 	}
 	r.classes = classes

@@ -284,7 +284,8 @@ func (d *draft) deploy(code *Code) error {
 	v := Version{ID: VersionOf(code.Manifest), Manifest: code.Manifest, By: d.c.By, At: d.c.At,
 		Message: d.c.Message, Tag: code.Tag, Required: code.Required, VarBytes: code.VarBytes}
 	if w.Split.Next != "" && v.ID != w.Split.Next && v.ID != w.Split.Stable && !d.dev {
-		return fmt.Errorf("versions %s and %s share its objects, and a third cannot join them; "+
+		return fmt.Errorf("a gradual rollout is in progress: "+
+			"versions %s and %s share its objects, and a third cannot join them; "+
 			"first send all to one of them, with rollback VERSION or in the console",
 			w.Split.Stable, w.Split.Next)
 	}
