@@ -22,9 +22,15 @@ var manualPages = []struct{ page, commands string }{
 	{"actor/docs/flows.md", "runs check"},
 	{"actor/docs/schedules.md", "schedule, schedule run"},
 	{"actor/sqlite/README.md", "sql"},
-	{"bench/README.md", "bench"},
-	{"cmd/README.md", "node, leave, remove"},
+	{"bench/README.md", "bench, demo"},
+	{"cmd/README.md", "up, node, leave, remove"},
+	{"cmd/docs/going-live.md", "setup"},
+	{"cmd/docs/setup.md", "setup"},
+	{"cmd/docs/tokens.md", "login, logout, token, token create, token list, token revoke"},
+	{"cmd/docs/mirror.md", "mirror"},
+	{"cmd/docs/reference.md", "call"},
 	{"cmd/workers/deploy.md", "deploy, rollback, deployments, secret, undeploy"},
+	{"cmd/workers/previews.md", "deploy"},
 	{"cmd/workers/d1.md", "d1"},
 	{"cmd/workers/kv.md", "kv"},
 	{"cmd/workers/r2.md", "r2"},
@@ -35,7 +41,7 @@ var manualPages = []struct{ page, commands string }{
 		"move resume, move check, move finish, move release"},
 	{"cmd/docs/backup.md", "backup, backup now, backup list, backup verify, export"},
 	{"cmd/docs/encryption.md", "backup keygen"},
-	{"cmd/docs/monitoring.md", "status, tail, gateway, profile"},
+	{"cmd/docs/monitoring.md", "status, where, tail, verify, gateway, profile"},
 	{"cmd/docs/objects.md", "objects, inspect, storage, delete, drop"},
 	{"cmd/docs/restore.md", "restore, resume"},
 	{"cmd/docs/rewind.md", "rewind"},
@@ -84,8 +90,9 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// addHelp adds examples, synonyms and links to the manual.
+// addHelp adds examples, synonyms and links to the manual, and lays out the flags.
 func addHelp(a *shell.App, root *cobra.Command) {
+	wrapFlags(root)
 	linkPage(root, "README.md")
 	for _, c := range root.Commands() {
 		c.SuggestFor = synonyms[c.Name()]

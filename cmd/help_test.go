@@ -90,6 +90,14 @@ func TestHelpLinksToPagesByURL(t *testing.T) {
 	}
 }
 
+func TestEveryCommandLinksToAPage(t *testing.T) {
+	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
+		if !c.Hidden && c.GroupID != "" && !strings.Contains(c.Long, manualURL) {
+			t.Errorf("%s has no row in manualPages", c.Name())
+		}
+	}
+}
+
 func TestEveryCommandHasAnExample(t *testing.T) {
 	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
 		if !c.Hidden && c.Name() != "help" && c.Name() != "completion" && c.Example == "" {

@@ -46,7 +46,7 @@ With --replace, the new cluster succeeds the old one: once it writes to the same
 backup, the old nodes exit, and refuse to start again.
 
 With --follow, the command is a standby, and applies each new restore point. To
-take over, stop it, and repeat it with --replace in place of --follow. That
+take over, stop it, and repeat it with --replace instead of --follow. That
 takes seconds. If the backup is lost too, add --offline.
 
 --from uses the backup's latest restore point, or the one selected by --at.

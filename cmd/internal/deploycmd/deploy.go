@@ -49,7 +49,7 @@ command returns when all reachable nodes have switched.
 If durable_objects.code_update_strategy is deferred, a busy object stays on its
 old code until it is idle, for max_delay at most. Otherwise, and with a
 migration, its running calls get 5 s after the first event for the new code.
-Deferred is the default only in a cluster that setup has founded.
+Deferred is the default only in a cluster that setup has created.
 
 The hibernating WebSockets of idle objects stay open. Those of an object that
 loses work close with 1012, unless the Worker has --sockets keep.
@@ -71,7 +71,7 @@ Node.js on all nodes and gateways, and a Worker's first use of it an admin.
 A Worker gets the routes of its Wrangler file, unless it was ever given --host or
 is older than 0.4.0; --routes returns to the file. The most specific route wins.
 A new Worker with workers_dev = false, no routes and no --host is private,
-except while no other Worker has an address in a cluster not founded by setup.
+except while no other Worker has an address in a cluster not created by setup.
 
 The auxiliaryWorkers of a Vite build are deployed too, each before the Workers
 that bind it. All are checked first. --host and --routes are for the entry

@@ -29,7 +29,7 @@ func (o *devOptions) addFrom(c *cobra.Command) {
 		"with --from: `directory` with the certificates for the cluster; "+shell.TLSEnv+
 			" sets the default")
 	c.Flags().StringVar(&o.context, "context", "",
-		"with --from: `name` of a saved login, in place of --tls")
+		"with --from: `name` of a saved login, instead of --tls")
 	c.Flags().BoolVar(&o.yes, "yes", false, "with --live: do not ask for confirmation")
 }
 

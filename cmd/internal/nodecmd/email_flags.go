@@ -41,7 +41,7 @@ func (f *emailFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.lmtp, "lmtp", "",
 		"`address` at which your mail server delivers email for Workers (default: off)")
 	c.Flags().StringArrayVar(&f.peerList, "lmtp-allow", nil,
-		"`ranges` of the mail servers that may connect to --lmtp, beside loopback")
+		"`ranges` of the mail servers that may connect to --lmtp, besides loopback")
 }
 
 // check does not read the password: setup checks the flags before it writes that file.

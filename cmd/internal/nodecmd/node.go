@@ -30,7 +30,8 @@ func NewNode(a *shell.App) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "node --data DIR",
 		Short: "Run one node of a cluster",
-		Long: `Run one node of a cluster. SIGTERM or SIGINT shuts it down gracefully.
+		Long: `Run one node of a cluster. SIGTERM or SIGINT shuts it down gracefully: it hands
+over its shards, and cancels the events that still run after --drain-timeout.
 
 Without --join, a node with an empty directory forms a single-node cluster. With
 --join, it joins the cluster of the listed nodes, and never forms one alone. To

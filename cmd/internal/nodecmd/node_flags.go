@@ -51,7 +51,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		&f.cfg.AdvertiseGossip, "advertise-gossip", "",
 		"the `address` at which others reach --gossip, if it differs",
 	)
-	fl.StringSliceVar(&f.cfg.Join, "join", nil, "other nodes' --gossip `addresses`")
+	fl.StringSliceVar(&f.cfg.Join, "join", nil, "seed peers: other nodes' --gossip `addresses`")
 	fl.IntVar(
 		&f.cfg.BootstrapExpect, "bootstrap-expect", 0,
 		"form a cluster with this many nodes that list each other in --join",
@@ -97,8 +97,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.DurationVar(
 		&f.cfg.DrainTimeout, "drain-timeout", node.DefaultDrainTimeout,
-		"how long a stopping or leaving node may take to hand its shards over; after that, "+
-			"it cancels running events",
+		"time limit for the handover when stopping or leaving",
 	)
 	fl.DurationVar(
 		&f.cfg.MovePause, "move-pause", node.DefaultMovePause,

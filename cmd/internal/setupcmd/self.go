@@ -29,7 +29,7 @@ const (
 // NewNode returns the command node with the flag --setup, which the image uses.
 func NewNode(a *shell.App) *cobra.Command {
 	c := nodecmd.NewNode(a)
-	dir := c.Flags().String("setup", "", "for containers: found a cluster with TLS and tokens in "+
+	dir := c.Flags().String("setup", "", "for containers: create a cluster with TLS and tokens in "+
 		"this `directory` at the first start, and run it; "+shell.NameEnv+" is its DNS name")
 
 	runNode := c.RunE

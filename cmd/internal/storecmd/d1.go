@@ -3,6 +3,7 @@ package storecmd
 import (
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,8 @@ func newD1Command(a *shell.App) *cobra.Command {
 func newTimeTravelCommand(a *shell.App) *cobra.Command {
 	remedy := fmt.Sprintf("use `%[1]s rewind %[2]s/KEY --at WHEN`; `%[1]s objects %[2]s` lists the "+
 		"keys, and `%[1]s backup list URL` the restore points", a.Name, binding.ClassD1)
-	return &cobra.Command{Use: "time-travel", Long: "Instead of Time Travel, " + remedy + ".",
+	return &cobra.Command{Use: "time-travel",
+		Long:   "Instead of Time Travel, " + strings.ReplaceAll(remedy, "; ", ";\n") + ".",
 		Hidden: true, FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 		RunE: func(c *cobra.Command, _ []string) error {
 			return shell.Usagef(c, "Time Travel is not supported; %s", remedy)
