@@ -207,7 +207,7 @@ func TestLiveMoveBillsEachPeriodOnce(t *testing.T) {
 	}
 }
 
-// TestTimeWithoutService gives the figures of moving.md.
+// TestTimeWithoutService gives figures of bench/README.md.
 func TestTimeWithoutService(t *testing.T) {
 	needWorkerd(t)
 	m := startMove(t, func(t *testing.T, dir string) string {

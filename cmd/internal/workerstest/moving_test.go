@@ -35,29 +35,36 @@ func readBlocks(t *testing.T, page string) map[string][]string {
 	return blocks
 }
 
+// readMovingBlocks returns the blocks of moving.md, followed by dump.js from the appendix.
+func readMovingBlocks(t *testing.T) map[string][]string {
+	blocks := readBlocks(t, manual+"moving.md")
+	blocks["js"] = append(blocks["js"], readBlocks(t, manual+"internals.md")["js"]...)
+	return blocks
+}
+
 func TestMovingPageHasWhatInitWrites(t *testing.T) {
 	want := []string{oldhome.ImportLine + "\n", oldhome.ClassLines + "\n", oldhome.RouteLine + "\n",
 		oldhome.Script}
-	if !slices.Equal(readBlocks(t, manual+"moving.md")["js"], want) {
-		t.Error("the blocks of moving.md differ from those of cmd/internal/oldhome")
+	if !slices.Equal(readMovingBlocks(t)["js"], want) {
+		t.Error("the blocks of moving.md and internals.md differ from those of cmd/internal/oldhome")
 	}
 }
 
 func TestMovingFromCloudflare(t *testing.T) {
 	t.Parallel()
-	moveWiki(t, manual+"moving.md", startOnDev)
+	moveWiki(t, readMovingBlocks(t), startOnDev)
 }
 
 func TestMovingFromWorkerd(t *testing.T) {
 	needWorkerd(t)
 	t.Parallel()
-	moveWiki(t, manual+"moving.md", startOnWorkerd)
+	moveWiki(t, readMovingBlocks(t), startOnWorkerd)
 }
 
-// moveWiki follows a page, and returns the old IDs of the wiki's objects.
-func moveWiki(t *testing.T, page string,
+// moveWiki follows a page's blocks, and returns the old IDs of the wiki's objects.
+func moveWiki(t *testing.T, blocks map[string][]string,
 	startOld startOldHome) (_ *cluster, old *process, ids []string) {
-	blocks, dir := readBlocks(t, page), t.TempDir()
+	dir := t.TempDir()
 	check(t, os.CopyFS(dir, os.DirFS("testdata/wiki")))
 	code, err := os.ReadFile(filepath.Join(dir, "index.js"))
 	check(t, err)
@@ -113,7 +120,7 @@ func TestFilesOfTheEarlierScriptsImport(t *testing.T) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Fatalf("the scripts need curl: %v", err)
 	}
-	c, old, ids := moveWiki(t, "testdata/wiki/scripts-0.4.0.txt", startOnDev)
+	c, old, ids := moveWiki(t, readBlocks(t, "testdata/wiki/scripts-0.4.0.txt"), startOnDev)
 	dir := c.project
 	c.does("import", "objects.jsonl").says("5 objects stored", "1 object with data and no name")
 

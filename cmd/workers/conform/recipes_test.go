@@ -12,9 +12,9 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 )
 
-// readRecipe returns the code in a marked part of vite.md.
+// readRecipe returns the code in a marked part of wrangler.md.
 func readRecipe(t *testing.T, name string) string {
-	part := pagetest.FindPart(t, pagetest.Read(t, "../vite.md"), name)
+	part := pagetest.FindPart(t, pagetest.Read(t, "../wrangler.md"), name)
 	return strings.TrimPrefix(strings.Trim(part, "\n `"), "js\n")
 }
 
