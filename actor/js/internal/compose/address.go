@@ -4,6 +4,8 @@ import (
 	"net/mail"
 	"strings"
 	"unicode"
+
+	"golang.org/x/net/idna"
 )
 
 // Limits in bytes, which keep each line below the 998 of RFC 5322.
@@ -24,6 +26,9 @@ func (a Address) parse() (*mail.Address, error) {
 			parsed.Name = strings.TrimSpace(name)
 		}
 	}
+	if err == nil {
+		parsed.Address = withASCIIDomain(parsed.Address)
+	}
 	if err != nil || len(parsed.Address) > maxAddress || hasControls(parsed.Address) ||
 		strings.ContainsAny(parsed.Address, "<>") {
 		return nil, invalid("invalid email address %.300q", a.Email)
@@ -37,6 +42,21 @@ func (a Address) parse() (*mail.Address, error) {
 	}
 	parsed.Name = oneLine(parsed.Name)
 	return parsed, nil
+}
+
+// withASCIIDomain writes an international domain as DNS has it, so that no server on the way needs
+// SMTPUTF8. It leaves an invalid domain for the relay to refuse.
+func withASCIIDomain(mailbox string) string {
+	start := strings.LastIndexByte(mailbox, '@') + 1
+	if isASCII(mailbox[start:]) || len(mailbox) > maxAddress {
+		return mailbox
+	}
+
+	domain, err := idna.Lookup.ToASCII(mailbox[start:])
+	if err != nil {
+		return mailbox
+	}
+	return mailbox[:start] + domain
 }
 
 // mailbox returns the address as an envelope has it.

@@ -4,15 +4,19 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"mime"
 	"mime/quotedprintable"
+	"net/url"
 	"slices"
 	"strings"
 )
 
 const (
-	maxLabel   = 255 // bytes of an attachment's name, type or ID
-	base64Line = 57  // bytes that fill a line
+	maxLabel     = 255  // bytes of an attachment's type or ID
+	maxFilename  = 2048 // bytes
+	sectionBytes = 18   // of a file name, which fill a line when escaped
+	base64Line   = 57   // bytes that fill a line
 )
 
 // An Attachment is a file of a Draft.
@@ -104,21 +108,20 @@ func (a Attachment) part() (p part, _ error) {
 	mediaType, params, err := mime.ParseMediaType(cmp.Or(a.Type, "application/octet-stream"))
 	if err != nil || !strings.Contains(mediaType, "/") ||
 		disposition != "attachment" && disposition != "inline" ||
-		max(len(a.Filename), len(a.Type), len(a.ContentID)) > maxLabel {
+		max(len(a.Type), len(a.ContentID)) > maxLabel {
 		return p, errAttachment
+	}
+	if len(a.Filename) > maxFilename {
+		return p, invalid("the name of an attachment has more than %d bytes", maxFilename)
 	}
 
 	content, isText := a.decode()
 	if isText && strings.HasPrefix(mediaType, "text/") {
 		params["charset"] = "utf-8"
 	}
-	file := map[string]string{}
-	if a.Filename != "" {
-		file["filename"] = oneLine(a.Filename)
-	}
 
 	p.header.add("Content-Type", mime.FormatMediaType(mediaType, params))
-	p.header.add("Content-Disposition", mime.FormatMediaType(disposition, file))
+	p.header.add("Content-Disposition", formatDisposition(disposition, oneLine(a.Filename)))
 	if a.ContentID != "" {
 		p.header.add("Content-ID", "<"+strings.Trim(a.ContentID, "<>")+">")
 	}
@@ -131,6 +134,27 @@ func (a Attachment) part() (p part, _ error) {
 		p.writeBody = func(b *bytes.Buffer) { writeBase64(b, content) }
 	}
 	return p, nil
+}
+
+// formatDisposition splits a long file name into the sections of RFC 2231, which package mime only
+// reads.
+func formatDisposition(disposition, filename string) string {
+	if filename == "" {
+		return disposition
+	}
+	whole := mime.FormatMediaType(disposition, map[string]string{"filename": filename})
+	if len(whole)-len(disposition) <= foldAt {
+		return whole
+	}
+
+	sections := []string{disposition}
+	charset := "utf-8''"
+	for i, piece := range splitText(filename, sectionBytes) {
+		escaped := strings.ReplaceAll(url.QueryEscape(piece), "+", "%20")
+		sections = append(sections, fmt.Sprintf("filename*%d*=%s%s", i, charset, escaped))
+		charset = ""
+	}
+	return strings.Join(sections, "; ")
 }
 
 // decode returns the file's bytes, and whether they were a string that is not Base64.

@@ -3,6 +3,7 @@ package compose
 import (
 	"bytes"
 	"io"
+	"mime"
 	"net/mail"
 	"strings"
 	"testing"
@@ -56,4 +57,38 @@ func FuzzReceivedTextStaysWhole(f *testing.F) {
 			t.Errorf("a name lacks its value: %q", lines)
 		}
 	})
+}
+
+func TestLongTextsFitTheirLinesAndReadBack(t *testing.T) {
+	for _, text := range []string{strings.Repeat("a", 998), "a" + strings.Repeat(" ", 996) + "b",
+		strings.Repeat("ü — ", 150), strings.Repeat("文", 200) + ` +'%";*.pdf`, "a b.pdf"} {
+		p, err := Attachment{Filename: text}.part()
+		if err != nil {
+			t.Error(err)
+		}
+		p.header.addText("Subject", text)
+
+		for line := range strings.SplitSeq(string(p.header.text()), "\r\n") {
+			if len(line) > 76 || !isASCII(line) {
+				t.Errorf("a line has %d bytes: %.80q", len(line), line)
+			}
+		}
+		_, params, _ := mime.ParseMediaType(p.header.value("content-disposition"))
+		subject, _ := new(mime.WordDecoder).DecodeHeader(p.header.value("subject"))
+		if subject != text || params["filename"] != text {
+			t.Errorf("got the subject %.40q and the file %.40q", subject, params["filename"])
+		}
+	}
+}
+
+func TestInternationalDomainsLeaveInASCII(t *testing.T) {
+	const given, want = "ann@Bücher.test", "ann@xn--bcher-kva.test"
+	d := Draft{From: Address{Email: "app@a.test"}, To: []Address{{Email: given}}, Subject: new("")}
+	for _, rules := range []binding.EmailRules{{}, {Destination: given},
+		{Destinations: []string{want}}} {
+		r, err := composer.Send(d, rules)
+		if err != nil || r.To[0] != want || !isASCII(string(r.Raw)) {
+			t.Errorf("%v: got %q, %v", rules, r, err)
+		}
+	}
 }

@@ -12,8 +12,8 @@ import (
 const (
 	maxHeader = 256 << 10 // that is parsed
 	foldAt    = 78
-	maxWord   = 890 // fits into a line after the longest name
-	wordBytes = 39  // in one encoded word
+	maxLine   = 998 // RFC 5322
+	wordBytes = 39  // in one encoded word, so that a subject has the short lines of RFC 2047
 )
 
 // A header keeps the order and the text of its fields, on which signatures depend. Unlike that of
@@ -76,9 +76,11 @@ func (h *header) remove(names ...string) {
 	*h = slices.DeleteFunc(*h, func(f field) bool { return slices.Contains(names, f.name) })
 }
 
-// add appends a field, folded at its spaces. Every field that we write passes here and loses its
-// line breaks. Otherwise a visitor's input could begin another field, or the body.
-func (h *header) add(name, value string) {
+func (h *header) add(name, value string) { *h = append(*h, newField(name, value)) }
+
+// newField folds a value at its spaces. Every field that we write passes here and loses its line
+// breaks. Otherwise a visitor's input could begin another field, or the body.
+func newField(name, value string) field {
 	text := []byte(name + ":")
 	lineStart := 0
 	for i, word := range strings.Split(oneLine(value), " ") {
@@ -88,31 +90,41 @@ func (h *header) add(name, value string) {
 		}
 		text = append(text, " "+word...)
 	}
-	*h = append(*h, field{strings.ToLower(name), append(text, "\r\n"...)})
+	return field{strings.ToLower(name), append(text, "\r\n"...)}
 }
 
-// addText is add for free text. Package mime would not encode a word that is too long for a line.
+// addText is add for free text. Package mime would not encode ASCII that cannot be folded.
 func (h *header) addText(name, text string) {
 	text = oneLine(text)
-	isLong := func(word string) bool { return len(word) > maxWord }
-	if utf8.RuneCountInString(text) < len(text) ||
-		slices.ContainsFunc(strings.Split(text, " "), isLong) {
+	lines := bytes.Split(newField(name, text).text, []byte("\r\n"))
+	isLong := func(line []byte) bool { return len(line) > maxLine }
+	if !isASCII(text) || slices.ContainsFunc(lines, isLong) {
 		text = encodeWords(text)
 	}
 	h.add(name, text)
 }
 
+func isASCII(text string) bool { return utf8.RuneCountInString(text) == len(text) }
+
 func encodeWords(text string) string {
 	var words []string
-	for text != "" {
-		n := min(len(text), wordBytes)
-		for n < len(text) && !utf8.RuneStart(text[n]) {
-			n++
-		}
-		words = append(words, "=?utf-8?b?"+base64.StdEncoding.EncodeToString([]byte(text[:n]))+"?=")
-		text = text[n:]
+	for _, piece := range splitText(text, wordBytes) {
+		words = append(words, "=?utf-8?b?"+base64.StdEncoding.EncodeToString([]byte(piece))+"?=")
 	}
 	return strings.Join(words, " ")
+}
+
+// splitText returns pieces of at most size bytes. It splits no character, because readers decode
+// each piece alone.
+func splitText(text string, size int) (pieces []string) {
+	start := 0
+	for i, r := range text {
+		if i+utf8.RuneLen(r)-start > size {
+			pieces = append(pieces, text[start:i])
+			start = i
+		}
+	}
+	return append(pieces, text[start:])
 }
 
 // text lacks the empty line that ends a header.

@@ -102,7 +102,7 @@ func (c Composer) address(d *Draft, rules binding.EmailRules) (*Result, error) {
 		switch to, err := a.mailbox(); {
 		case err != nil:
 			return nil, err
-		case !allows(rules.Destinations, to) || !strings.EqualFold(cmp.Or(rules.Destination, to), to):
+		case !allows(rules.Destinations, to) || !allows([]string{cmp.Or(rules.Destination, to)}, to):
 			return nil, refuse("E_RECIPIENT_NOT_ALLOWED", "email to %s not allowed", to)
 		case !slices.Contains(r.To, to):
 			r.To = append(r.To, to)
@@ -112,7 +112,9 @@ func (c Composer) address(d *Draft, rules binding.EmailRules) (*Result, error) {
 }
 
 func allows(list []string, mailbox string) bool {
-	return list == nil || indexFold(list, mailbox) >= 0
+	return list == nil || slices.ContainsFunc(list, func(allowed string) bool {
+		return strings.EqualFold(withASCIIDomain(allowed), mailbox)
+	})
 }
 
 func (c Composer) messageID(mailbox string) string {
