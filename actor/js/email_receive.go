@@ -4,10 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
-	"time"
-
-	"golang.org/x/sync/semaphore"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/engine"
@@ -16,52 +12,26 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
-// emailTurnTime is how long a large message waits for its turn.
-const emailTurnTime = 3 * time.Minute
-
-var (
-	errEmailTurn = errors.New("cannot run the handler email: the Worker is busy with other large " +
-		"messages; send this one again later")
-	errEmailGone = engine.Throw("Error", "cannot use the message outside of its handler email")
-)
+var errEmailGone = engine.Throw("Error", "cannot use the message outside of its handler email")
 
 // Email runs the handler email, and waits for its promises of waitUntil. It returns an
 // *email.Rejection after setReject. Any other error is temporary. Afterwards m.Raw may be closed.
 func (rt *Runtime) Email(ctx context.Context, p *program.Program, m email.Incoming) error {
-	release, err := rt.awaitEmailTurn(ctx, p.Worker, m.Size)
+	turn, err := rt.awaitEmailTurn(ctx, p.Worker, m.Size)
 	if err != nil {
 		return err
 	}
-	defer release()
 
+	ctx = context.WithValue(ctx, emailTurnKey{}, turn)
 	out, err := rt.Event(ctx, p, &program.Event{Handler: program.Email, Name: m.To,
 		Origin: cmp.Or(m.From, "<>"), Email: &m})
+	if err := turn.end(); err != nil {
+		return err
+	}
 	if out.Rejection != nil {
 		return out.Rejection
 	}
 	return cmp.Or(err, out.Failure)
-}
-
-// awaitEmailTurn lets a Worker handle only as many large messages at once as fill a quarter of an
-// isolate. A parser holds several copies of each, and a mail server delivers its backlog in a burst.
-// That would break the isolate with all its requests, and again at each retry.
-func (rt *Runtime) awaitEmailTurn(ctx context.Context, worker string, size int64) (release func(),
-	_ error) {
-	if size <= budget.Small {
-		return func() {}, nil
-	}
-
-	room := int64(rt.cfg.Memory / 4)
-	size = min(size, room)
-	entry, _ := rt.emailTurns.LoadOrStore(worker, semaphore.NewWeighted(room))
-	turns := entry.(*semaphore.Weighted)
-
-	ctx, cancel := context.WithTimeoutCause(ctx, emailTurnTime, errEmailTurn)
-	defer cancel()
-	if turns.Acquire(ctx, size) != nil {
-		return nil, context.Cause(ctx)
-	}
-	return func() { turns.Release(size) }, nil
 }
 
 // callEmail streams the text to the handler, so Go holds only its start.
@@ -78,6 +48,7 @@ func (r *request) callEmail(ctx context.Context, m *email.Incoming) error {
 	}
 
 	r.trigger.received = received
+	r.trigger.turn, _ = ctx.Value(emailTurnKey{}).(*emailTurn)
 	l := in.newInlet(in.newNumber())
 	defer l.close()
 	l.open(received.Open(), int64(received.Size()))

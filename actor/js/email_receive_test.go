@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -116,8 +118,40 @@ func TestABurstOfLargeEmailBreaksNoIsolate(t *testing.T) {
 		raw += strings.Repeat("x", email.MaxIncoming-len(raw))
 
 		var all sync.WaitGroup
-		for range 50 {
+		for range slowtest.Pick(6, 50) { // six are more than an isolate holds
 			all.Go(func() { s.deliver("ann@b.test", raw, "rejected: 25 MiB") })
+		}
+		all.Wait()
+	})
+}
+
+func TestASlowRelayDelaysOnlyTheLargeEmailThatSends(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		padding := strings.Repeat("x", 17<<20) // two do not run at once
+		sender := func(to string) string {
+			return mailThatRuns(`await env.EMAIL.send({ ...draft, to: "`+to+`" }).catch(() => {})
+				await scheduler.wait(10_000)`) + padding
+		}
+		var all sync.WaitGroup
+		start := func(raw, want string) {
+			all.Go(func() { s.deliver("ann@b.test", raw, want) })
+			synctest.Wait()
+		}
+
+		slow := sender("slow@b.test")
+		start(slow, "accepted")
+		start(slow, "waiting for the relay")
+		began := time.Now()
+		s.deliver("ann@b.test", mailThatRuns(`return`)+padding, "accepted")
+		if took := time.Since(began); took > 10*time.Second {
+			s.t.Errorf("a handler that sends nothing has waited for %v", took)
+		}
+		all.Wait()
+		relay.takeOne(s.t)
+
+		quick := sender("bob@b.test")
+		for range 3 {
+			start(quick, "accepted")
 		}
 		all.Wait()
 	})

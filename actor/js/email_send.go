@@ -121,6 +121,15 @@ func (in *instance) relayEmail(build func(compose.Composer) (*compose.Result, er
 			"with --email-relay")
 	}
 
+	if r := in.request; r != nil && r.trigger != nil && r.trigger.turn != nil {
+		turn := r.trigger.turn
+		if err := turn.beginSending(); err != nil {
+			in.end(err) // code that caught the error could note the message as done
+			return "", err
+		}
+		defer time.AfterFunc(slowRelayTime, turn.release).Stop()
+	}
+
 	r, err := build(compose.Composer{Domains: cfg.EmailDomains, Now: time.Now(),
 		Unique: (rand.Text() + rand.Text())[:messageIDLength]})
 	if err != nil {

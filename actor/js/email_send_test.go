@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -198,6 +199,29 @@ func TestEmailBindingIsMissingWithoutARelay(t *testing.T) {
 
 	s.is(`return [typeof env.EMAIL, "EMAIL" in env]`, `["undefined",false]`)
 	s.wantMail(`await request.forward("bob@b.test")`, "start it with --email-relay")
+}
+
+// refusedRequests is a js.Offline.
+type refusedRequests struct{ atomic.Int32 }
+
+func (r *refusedRequests) NoteRequest()      { r.Add(1) }
+func (r *refusedRequests) NoteSecret(string) {}
+
+func TestTheRuntimeOfAReplaySendsNoEmail(t *testing.T) {
+	var relay mailRelay
+	var refused refusedRequests
+	p := newMailProgram()
+	w := jstest.NewWith(t, js.Config{Offline: &refused, EmailRelay: &relay,
+		EmailDomains: email.Domains{"a.test"}}, p)
+	s := site{t, w.Runtime, p, w}
+
+	for _, call := range []string{`env.EMAIL.send(draft)`, `request.reply(draft)`,
+		`request.forward("bob@b.test")`} {
+		s.wantMail("await "+call, "nothing leaves a check")
+	}
+	if len(relay.sent) != 0 || refused.Load() != 3 {
+		t.Errorf("%d messages have left, and %d were noted", len(relay.sent), refused.Load())
+	}
 }
 
 func TestEmailForASlowRelayLeavesRoomInTheBudget(t *testing.T) {

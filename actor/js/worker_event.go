@@ -29,6 +29,7 @@ type triggered struct {
 
 	received  *compose.Received // nil unless it is that of an email
 	rejection *email.Rejection
+	turn      *emailTurn // nil unless the email is large
 }
 
 // Event runs the handler that e names, and waits for its promises of waitUntil. An error says
