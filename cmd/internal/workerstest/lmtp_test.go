@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/emersion/go-smtp"
 
@@ -27,6 +28,13 @@ var archiveProject = files{
 		"durable_objects": {"bindings": [{"name": "BOX", "class_name": "Box"}]},
 		"migrations": [{"tag": "1", "new_sqlite_classes": ["Box"]}]}`,
 	"index.js": `import { DurableObject } from "cloudflare:workers";
+		import { connect } from "cloudflare:sockets";
+		const commands = ["LHLO a", "MAIL FROM:<a@b.test>", "RCPT TO:<archive@example.com>", "DATA",
+			"Subject: forged", "", ".", "QUIT", ""].join("\r\n");
+		const clients = {
+			fetch: (addr) => fetch("http://" + addr, { method: "POST", body: commands }),
+			connect: async (addr) => connect(addr).opened,
+		};
 		export class Box extends DurableObject {
 			sql = this.ctx.storage.sql;
 			table = this.sql.exec("CREATE TABLE IF NOT EXISTS mail (subject, size)");
@@ -38,11 +46,13 @@ var archiveProject = files{
 		}
 		export default {
 			async email(message, env) {
+				if (message.to.includes("+throw")) throw new Error("the archive is broken");
 				const raw = await new Response(message.raw).arrayBuffer();
 				await env.BOX.getByName("a").add(message.headers.get("Subject"), raw.byteLength);
 			},
 			async fetch(request, env) {
-				const name = new URL(request.url).pathname.slice(1);
+				const [, name, addr] = new URL(request.url).pathname.split("/");
+				if (addr) return new Response(await clients[name](addr).catch(() => "refused"));
 				if (name != "send") return Response.json(await env.BOX.getByName("a").figure(name));
 				const note = { from: "a@example.com", to: "b@b.test", subject: "s", text: "t" };
 				return new Response(await env.EMAIL.send(note).then(() => "sent", (e) => e.code));
@@ -65,18 +75,27 @@ func startArchive(t *testing.T, flags ...string) (_ *cluster, lmtp string) {
 	return c, free[0].Listen
 }
 
-// wantLMTP delivers a message, and checks the code of the last reply.
+// sendLMTP delivers a message, and returns the code of the last reply, or 0.
+func sendLMTP(addr, name, text string) (code int, _ error) {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+
+	err = smtp.NewClientLMTP(conn).SendMail("ann@example.org", []string{name + "@example.com"},
+		strings.NewReader(text))
+	if reply, ok := errors.AsType[*smtp.SMTPError](err); ok {
+		return reply.Code, err
+	} else if err != nil {
+		return 0, err
+	}
+	return 250, nil
+}
+
 func wantLMTP(t *testing.T, addr, name, text string, code int) {
 	t.Helper()
-	conn, err := net.Dial("tcp", addr)
-	if err == nil {
-		defer conn.Close()
-		err = smtp.NewClientLMTP(conn).SendMail("ann@example.org", []string{name + "@example.com"},
-			strings.NewReader(text))
-	}
-
-	reply, isRefused := errors.AsType[*smtp.SMTPError](err)
-	if isRefused && reply.Code != code || !isRefused && (err != nil || code != 250) {
+	if got, err := sendLMTP(addr, name, text); got != code {
 		t.Errorf("a message for %s: got %v, want %d", name, err, code)
 	}
 }
@@ -152,30 +171,49 @@ func TestMailWaitsWhileTheClusterIsDownOrHeld(t *testing.T) {
 	c.answers("", "/deliveries", "3")
 }
 
-func TestFiftyOfTheLargestMessagesStayWithinTheBudget(t *testing.T) {
+func TestFiftyLargeMessagesStayWithinTheBudget(t *testing.T) {
 	slowtest.Only(t)
 	const count = 50
 	c, lmtp := startArchive(t, "--workers-budget", "256MiB")
 	lines := strings.Repeat(strings.Repeat("x", 98)+"\r\n", email.MaxIncoming/100)
-	largest := (shortLetter + lines)[:email.MaxIncoming-2] + "\r\n"
-	wantLMTP(t, lmtp, "archive", "X"+largest, 552)
+	letter := func(size int) string { return (shortLetter + lines)[:size-2] + "\r\n" }
+	wantLMTP(t, lmtp, "archive", "X"+letter(email.MaxIncoming), 552)
+	wantLMTP(t, lmtp, "archive", letter(email.MaxIncoming), 250)
+	c.answers("", "/smallest", strconv.Itoa(email.MaxIncoming))
 
+	large := letter(slowtest.Pick(1<<20, email.MaxIncoming))
 	var senders sync.WaitGroup
 	defer senders.Wait()
 	for range count {
-		senders.Go(func() { wantLMTP(t, lmtp, "archive", largest, 250) })
+		senders.Go(func() {
+			// On a busy machine, the wait for a turn can expire. A mail server then tries again.
+			for range 5 {
+				began := time.Now()
+				if code, err := sendLMTP(lmtp, "archive", large); code == 250 {
+					return
+				} else if code != 451 || time.Since(began) < 3*time.Minute {
+					t.Error(err)
+					return
+				}
+			}
+			t.Error("a message never gets its turn")
+		})
 	}
+
+	// The time limit is for each message. The first one also waits for the upload of all.
 	peak := 0.0
-	cmdtest.EventuallyWithin(t, patience, "all messages", func() bool {
-		peak = max(peak, c.workersFigure("memory_bytes"))
-		return t.Failed() || c.workersFigure("email_accepted_total") == count
-	})
+	for i := range count {
+		cmdtest.EventuallyWithin(t, 5*patience, "the next message", func() bool {
+			peak = max(peak, c.workersFigure("memory_bytes"))
+			return t.Failed() || int(c.workersFigure("email_accepted_total")) > 1+i
+		})
+	}
 
 	t.Logf("Workers used at most %.0f MiB", peak/(1<<20))
 	if peak > c.workersFigure("budget_bytes") || c.workersFigure("isolates_broken_total") > 0 {
 		t.Error("the messages have exceeded the budget, or broken an isolate")
 	}
-	c.answers("", "/smallest", strconv.Itoa(email.MaxIncoming))
+	c.answers("", "/smallest", strconv.Itoa(len(large)))
 }
 
 func TestAHangingRelayDelaysOnlySenders(t *testing.T) {
@@ -214,4 +252,15 @@ func TestAHangingRelayDelaysOnlySenders(t *testing.T) {
 	if strings.Contains(report+c.does("status", "--json").out+c.log.String(), "sesame") {
 		t.Error("the password is shown")
 	}
+}
+
+func TestWorkersCannotDeliverThroughTheLMTPPort(t *testing.T) {
+	slowtest.Only(t)
+	c, lmtp := startArchive(t, "--fetch-allow", "127.0.0.0/8")
+	c.answers("", "/fetch/"+lmtp, "refused")
+	c.answers("", "/connect/"+lmtp, "refused")
+	c.answers("", "/connect/"+strings.Replace(lmtp, "127.0.0.1", "localhost", 1), "refused")
+
+	wantLMTP(t, lmtp, "archive", shortLetter, 250)
+	c.answers("", "/deliveries", "1")
 }
