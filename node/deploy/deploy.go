@@ -59,6 +59,8 @@ type Options struct {
 	// EmailAddresses, if not nil, replace those of the Worker and of the Upload. One that the
 	// Worker cannot have fails the deployment.
 	EmailAddresses []string
+	// TakeEmailFrom names a Worker whose addresses may move to this one.
+	TakeEmailFrom string
 }
 
 // Result describes a deployment that is complete.

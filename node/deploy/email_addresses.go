@@ -18,11 +18,15 @@ var errNoEmail = errors.New("email addresses need 0.6.0 on all nodes; update or 
 // see plan.Email.
 func (d *deployment) chooseEmail(u *Upload, o *Options) (*plan.Email, error) {
 	isMixed := slices.ContainsFunc(d.members, func(m member) bool { return !m.Reserves })
-	switch {
-	case o.EmailAddresses != nil && isMixed:
+	switch takes := o.TakeEmailFrom != ""; {
+	case (o.EmailAddresses != nil || takes) && isMixed:
 		return nil, errNoEmail
 	case o.EmailAddresses != nil:
-		return &plan.Email{Addresses: o.EmailAddresses}, nil
+		return &plan.Email{Addresses: o.EmailAddresses, TakeFrom: o.TakeEmailFrom}, nil
+	case takes && len(u.EmailAddresses) == 0:
+		return nil, errors.New("--take-email-from needs the key addresses, or --email-address")
+	case takes:
+		return &plan.Email{Addresses: u.EmailAddresses, TakeFrom: o.TakeEmailFrom}, nil
 	case u.EmailAddresses == nil:
 		return nil, nil
 	case isMixed:

@@ -67,6 +67,7 @@ func buildPart(ctx context.Context, a *shell.App, f *deployFlags,
 	if which.Auxiliary {
 		p.options.Auxiliary, p.options.Hosts, p.options.Routes = true, nil, false
 		p.options.EmailAddresses = nil
+		p.options.TakeEmailFrom = ""
 	}
 	var warnings []string
 	p.uses, warnings = FindUnsupported(ctx, built, f.dryRun)

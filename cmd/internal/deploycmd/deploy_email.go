@@ -15,11 +15,15 @@ func (f *deployFlags) addEmail(c *cobra.Command) {
 	c.Flags().StringSliceVar(&f.options.EmailAddresses, "email-address", nil,
 		"`addresses` whose mail the Worker gets, such as help@example.com or *@example.com, or "+
 			"none (default: the file's addresses, or unchanged)")
+	c.Flags().StringVar(&f.options.TakeEmailFrom, "take-email-from", "",
+		"`name` of a Worker that has some of this one's email addresses; they move without a gap")
 }
 
 func (f *deployFlags) checkEmail(c *cobra.Command) error {
 	given := f.options.EmailAddresses
 	switch {
+	case f.options.TakeEmailFrom != "" && f.project.Preview != "":
+		return shell.Usagef(c, "--name excludes --take-email-from")
 	case !c.Flags().Changed("email-address"):
 		return nil
 	case len(given) == 0: // an unset variable must not make all mail bounce

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
@@ -16,6 +17,12 @@ func noteShared(a *shell.App, parts []*part) {
 			if other := b.FindWorker(); other != "" && !slices.Contains(listNames(parts), other) {
 				fmt.Fprintf(a.Err, "Note: %s shares the Worker %s and its data, through %s.\n",
 					u.Worker, other, b.Describe())
+			}
+		}
+		for _, b := range u.Local {
+			if b.Kind == binding.SendEmail {
+				fmt.Fprintf(a.Err, "Note: %s shares the relay and sends real email, through %s.\n",
+					u.Worker, b.Describe())
 			}
 		}
 		for _, name := range slices.Sorted(maps.Keys(u.Bindings)) {

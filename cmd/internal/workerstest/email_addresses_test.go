@@ -9,7 +9,7 @@ func TestOnlyProductionTakesTheEmailAddressesOfAFile(t *testing.T) {
 	dir := saveSignIn(t, t.TempDir(), `"addresses": ["help@a.test", "*@b.test"],`)
 	c := startCluster(t, dir, 1, false, "slow")
 	c.does("deploy", "--env", "staging").says("does not inherit").lacks("help@a.test")
-	c.does("deploy", "--name", "pr-1", "--host", "pr.test").lacks("help@a.test")
+	c.does("deploy", "--name", "pr-1", "--host", "pr.test").lacks("help@a.test|relay")
 	c.does("deploy").says("--lmtp", `Email addresses: \*@b.test, help@a.test`)
 
 	start(t, "", "gateway", "--workers", "--web", "127.0.0.1:0", "--server", c.Servers()[0],
@@ -22,6 +22,11 @@ func TestOnlyProductionTakesTheEmailAddressesOfAFile(t *testing.T) {
 	c.does(take...).lacks("--lmtp|no mail arrives")
 	c.does("deploy").says("the Worker desk-staging has the email address")
 	c.does("deployments", "--name", "desk-staging").says("Email addresses: help@a.test")
+
+	c.does("deploy", "--take-email-from", "desk-staging").
+		says("desk-staging no longer gets", `Email addresses: \*@b.test, help@a.test`)
+	c.refuses("deploy", "--env", "staging", "--take-email-from", "desk").says("--email-address")
+	c.does(append(take, "--take-email-from", "desk")...).says("Email addresses: help@a.test")
 }
 
 func TestWranglerSetsEmailAddresses(t *testing.T) {
@@ -55,4 +60,18 @@ func TestWranglerSetsEmailAddresses(t *testing.T) {
 		w.does("deploy", "--env", "staging").says("up to date")
 		w.refuses("deploy").says("the Worker desk-staging has the email address")
 	})
+}
+
+func TestTheErrorOfAnEmailHandlerIsKept(t *testing.T) {
+	c, lmtp := startArchive(t)
+	wantLMTP(t, lmtp, "archive+throw", shortLetter, 451)
+	c.awaitOutput(true, "the archive is broken", "tail", "--since", "1d", "--no-follow")
+	c.pastErrors().says("email", `archive\+throw@example.com`)
+}
+
+func TestAPreviewSaysThatItSendsRealEmail(t *testing.T) {
+	c, _ := startArchive(t)
+	c.does("deploy", "--allow-missing").lacks("shares the relay")
+	c.does("deploy", "--allow-missing", "--name", "pr-1", "--host", "pr.test").
+		says("pr-1 shares the relay")
 }

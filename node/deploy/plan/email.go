@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -23,6 +24,9 @@ type Email struct {
 	// FromFile skips, with a warning, each address that the Worker cannot have. 0.5.0 ignored the
 	// key in a Wrangler file, so a refusal would stop projects that it has deployed.
 	FromFile bool `json:"from_file,omitempty"`
+	// TakeFrom names a Worker that loses those of Addresses that it has. One table has both changes:
+	// between two deployments, mail would bounce or go to a catch-all.
+	TakeFrom string `json:"take_from,omitempty"`
 }
 
 // EmailAddresses returns those of a Worker, sorted.
@@ -54,10 +58,14 @@ func (d *draft) setEmail(e *Email) error {
 	if e == nil {
 		return nil
 	}
+	if e.TakeFrom != "" {
+		if err := cmp.Or(CheckName(e.TakeFrom), d.c.Scope.CheckWorker(e.TakeFrom)); err != nil {
+			return err
+		}
+	}
 
 	name := d.Worker.Name
-	before := d.table.EmailAddresses(name)
-	addresses, refusals := d.table.grantEmail(name, e.Addresses, d.c.Scope)
+	addresses, refusals := d.table.grantEmail(name, e, d.c.Scope)
 	if d.preview() != "" && len(e.Addresses) > 0 {
 		addresses = nil
 		refusals = []error{errors.New("a preview takes no email address")}
@@ -68,17 +76,26 @@ func (d *draft) setEmail(e *Email) error {
 		}
 		d.warn("an entry of addresses has no effect: %v", err)
 	}
-	for _, address := range before {
+
+	if e.TakeFrom != "" && e.TakeFrom != name {
+		isTaken := func(address string) bool { return slices.Contains(addresses, address) }
+		d.storeEmail(e.TakeFrom, slices.DeleteFunc(d.table.EmailAddresses(e.TakeFrom), isTaken))
+	}
+	d.storeEmail(name, addresses)
+	return nil
+}
+
+func (d *draft) storeEmail(worker string, addresses []string) {
+	for _, address := range d.table.EmailAddresses(worker) {
 		if !slices.Contains(addresses, address) {
-			d.warn("%s no longer gets the email for %s", name, address)
+			d.warn("%s no longer gets the email for %s", worker, address)
 		}
 	}
 
-	delete(d.Names.Tags, name+suffixEmail)
+	delete(d.Names.Tags, worker+suffixEmail)
 	if len(addresses) > 0 {
-		d.Names.Tags[name+suffixEmail] = strings.Join(addresses, " ")
+		d.Names.Tags[worker+suffixEmail] = strings.Join(addresses, " ")
 	}
-	return nil
 }
 
 // emailEntryOwner returns the Worker whose addresses a key of Names.Tags has.
@@ -89,7 +106,8 @@ func emailEntryOwner(key string) (worker string, ok bool) {
 
 // grantEmail returns the wanted addresses that a Worker may have, and why it may not have the
 // others. A list that is too long changes nothing, because mail for a dropped address would bounce.
-func (t *Table) grantEmail(worker string, wanted []string, s *Scope) ([]string, []error) {
+func (t *Table) grantEmail(worker string, e *Email, s *Scope) ([]string, []error) {
+	wanted := e.Addresses
 	before := t.EmailAddresses(worker)
 	owners := t.EmailRouter()
 	if len(wanted) > maxEmailAddresses || len(owners)-len(before)+len(wanted) > maxAllEmailAddresses {
@@ -102,7 +120,7 @@ func (t *Table) grantEmail(worker string, wanted []string, s *Scope) ([]string, 
 	for _, given := range wanted {
 		address, err := CleanEmailAddress(given)
 		if err == nil && owners[address] != worker {
-			err = owners.checkFree(address, s)
+			err = owners.checkFree(address, e.TakeFrom, s)
 		}
 		if err != nil {
 			refusals = append(refusals, err)
@@ -118,10 +136,10 @@ func (t *Table) grantEmail(worker string, wanted []string, s *Scope) ([]string, 
 // checkFree refuses an address that is taken. For a deployer, it also refuses one that overlaps an
 // address beyond its scope: help+x@a.test would take mail from help@a.test, and *@a.test would get
 // the misspelled mail, and all of it after an undeploy.
-func (r EmailRouter) checkFree(address string, s *Scope) error {
-	if owner := r[address]; owner != "" && s.Has(owner) {
-		return fmt.Errorf("the Worker %s has the email address %s; first deploy that one without it",
-			owner, address)
+func (r EmailRouter) checkFree(address, takeFrom string, s *Scope) error {
+	if owner := r[address]; owner != "" && owner != takeFrom && s.Has(owner) {
+		return fmt.Errorf("the Worker %s has the email address %s; to move it, use "+
+			"`ringfence deploy --take-email-from %[1]s`", owner, address)
 	}
 
 	patterns := emailPatterns(address)

@@ -287,6 +287,8 @@ func parseCode(version string, options []string) *Code {
 			c.Routes, c.FollowsFile = list, true
 		case "email-address", "addresses": // the flag, and the key of the file
 			c.Email = &Email{Addresses: list, FromFile: name == "addresses"}
+		case "take-email-from":
+			c.Email.TakeFrom = value
 		case "preview":
 			c.Preview = value
 		case "workers-dev":
