@@ -55,6 +55,13 @@ func htmlPath(file string) string { return strings.TrimSuffix(sitePath(file), ".
 
 func (v visitor) open(file string) { v.Do(chromedp.Navigate(v.base + htmlPath(file))) }
 
+func (v visitor) openSearch() {
+	v.open(frontPage)
+	v.Do(chromedp.Click("#mdbook-search-toggle"))
+	// mdBook loads the index now, and ignores keys until it has it.
+	v.Until(`window.search?.index !== undefined && !document.querySelector(".searching")`)
+}
+
 func evaluate[T any](v visitor, expression string) T {
 	v.t.Helper()
 	result, err := chromedp.Run(v.Ctx, chromedp.Evaluate[T](expression))
@@ -100,11 +107,14 @@ func TestSearchFindsTheRightPage(t *testing.T) {
 			"D1":            "cmd/workers/d1.md",
 			"rollback":      "cmd/workers/deploy.md",
 			"custom domain": "cmd/workers/routes.md",
+			"seed peers":    "cmd/README.md",
+			"client":        "transport/client/README.md",
+			"benchmark":     "bench/README.md",
+			"container":     "cmd/docs/containers.md",
+			"preview":       "cmd/workers/previews.md",
+			"email":         "cmd/workers/email.md",
 		} {
-			v.open(frontPage)
-			v.Do(chromedp.Click("#mdbook-search-toggle"))
-			// mdBook loads the index now, and ignores keys until it has it.
-			v.Until(`window.search?.index !== undefined && !document.querySelector(".searching")`)
+			v.openSearch()
 			v.Do(chromedp.SendKeys("#mdbook-searchbar", query))
 			v.Until(fmt.Sprintf(
 				`document.querySelector("#mdbook-searchresults-header").textContent.includes(%q)`,
@@ -117,6 +127,24 @@ func TestSearchFindsTheRightPage(t *testing.T) {
 				v.t.Errorf("%s is not among the first three results for %q", file, query)
 			}
 			v.look("search " + query)
+		}
+	})
+}
+
+func TestSearchHasAllPagesButTheAppendix(t *testing.T) {
+	slowtest.Step(t, "site")
+	m, err := readManual(os.DirFS("../.."))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	forEachWidth(t, func(v visitor) {
+		v.openSearch()
+		indexed := evaluate[[]string](v, `window.search.doc_urls.map(url => url.split("#")[0])`)
+		for file, p := range m.pages {
+			if found := slices.Contains(indexed, htmlPath(file)); found == p.section.isAppendix() {
+				v.t.Errorf("%s of the section %q is in the search: %t", file, p.section.title, found)
+			}
 		}
 	})
 }

@@ -1,10 +1,10 @@
 // Command site makes the manual from the pages of the repository. Run it in the top directory:
 //
-//	go run ./.ci/site text     prints all pages as one text, which releases ship as llms-full.txt
+//	go run ./.ci/site text     prints the manual as one text, which releases ship as llms-full.txt
 //	go run ./.ci/site build    writes the static site to .cache/site/html; needs mdBook
 //
-// The table "Documentation" of README.md is the navigation. A page is in the manual if links lead
-// to it from README.md. The step site of .ci/run installs mdBook, builds the site and tests it.
+// The file navigation.txt lists the pages in their order. The search and the text leave out its
+// appendix. The step site of .ci/run installs mdBook, builds the site and tests it.
 // After that, this saves screenshots at 1,280 and 380 pixels:
 //
 //	go test -tags slow ./.ci/site -site.pictures DIRECTORY
@@ -64,7 +64,7 @@ func build(m *manual) error {
 	if err := writeFiles(bookDir+"/src", files); err != nil {
 		return err
 	}
-	if err := os.WriteFile(bookDir+"/src/SUMMARY.md", []byte(m.summary()), 0o644); err != nil {
+	if err := configure(m); err != nil {
 		return err
 	}
 
@@ -79,6 +79,18 @@ func build(m *manual) error {
 	files["llms.txt"] = []byte(m.index())
 	files["llms-full.txt"] = []byte(m.fullText())
 	return writeFiles(htmlDir, files)
+}
+
+// configure gives mdBook the navigation, and the pages that its search leaves out.
+func configure(m *manual) error {
+	config, err := os.ReadFile(bookDir + "/book.toml")
+	if err != nil {
+		return err
+	}
+	return writeFiles(bookDir, map[string][]byte{
+		"book.toml":      append(config, m.searchConfig()...),
+		"src/SUMMARY.md": []byte(m.summary()),
+	})
 }
 
 func writeFiles(dir string, files map[string][]byte) error {

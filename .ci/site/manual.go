@@ -4,12 +4,17 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 )
 
-const frontPage = "README.md"
+const (
+	frontPage      = "README.md"
+	navigationFile = configDir + "/navigation.txt"
+)
 
 // A manual is the pages of a repository, in the order of the navigation.
 type manual struct {
@@ -19,17 +24,22 @@ type manual struct {
 	pages      map[string]*page // by file
 }
 
-// A section is a row of the README's table.
+// A section is a heading of the navigation, with its pages.
 type section struct {
 	title string
 	pages []*page
 }
 
+// isAppendix reports whether the search and the full text leave the section out. Its long pages
+// mention most subjects, and would hide the guides to them.
+func (s *section) isAppendix() bool { return strings.HasPrefix(s.title, "Appendix") }
+
 type page struct {
-	file  string // from the top directory
-	title string
-	text  string
-	links []link
+	section *section
+	file    string // from the top directory
+	title   string
+	text    string
+	links   []link
 }
 
 // A link leads to a file or folder of the repository.
@@ -44,7 +54,6 @@ func (l link) isPage() bool { return !l.isDir && path.Ext(l.file) == ".md" }
 var (
 	moduleLine = regexp.MustCompile(`(?m)^module (\S+)`)
 	titleLine  = regexp.MustCompile(`(?m)^# (.+)$`)
-	tableRow   = regexp.MustCompile(`(?m)^\| *([^|]+?) *\|(.*\]\(.*)$`)
 	linkTarget = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 )
 
@@ -59,43 +68,34 @@ func readManual(fsys fs.FS) (*manual, error) {
 	}
 
 	m := &manual{fsys: fsys, repository: "https://" + string(module[1]), pages: map[string]*page{}}
-	if err := m.addTable(); err != nil {
-		return nil, err
+	if err := m.addNavigation(); err != nil {
+		return nil, fmt.Errorf("%s: %w", navigationFile, err)
 	}
-	if err := m.addLinkedPages(); err != nil {
+	if err := m.checkComplete(); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
 
-// addTable adds the front page, and a section for each row of its table.
-func (m *manual) addTable() error {
-	readme, err := fs.ReadFile(m.fsys, frontPage)
+// addNavigation adds the sections and pages of the navigation file.
+func (m *manual) addNavigation() error {
+	data, err := fs.ReadFile(m.fsys, navigationFile)
 	if err != nil {
 		return err
 	}
-	_, table, _ := strings.Cut(string(readme), "\n## Documentation\n")
-	table, _, _ = strings.Cut(table, "\n## ")
-	rows := tableRow.FindAllStringSubmatch(table, -1)
-	if len(rows) == 0 {
-		return errors.New(`cannot make the navigation: README.md has no table "Documentation"`)
-	}
 
-	for _, row := range rows {
-		m.sections = append(m.sections, &section{title: strings.ToUpper(row[1][:1]) + row[1][1:]})
-	}
-	if err := m.add(m.sections[0], frontPage); err != nil {
-		return err
-	}
-
-	// A link to a part of a page does not decide where the page stands: another row may have the
-	// whole page.
-	for i, row := range rows {
-		for _, l := range m.links(frontPage, row[2]) {
-			if !l.isPage() || l.anchor != "" {
-				continue
-			}
-			if err := m.add(m.sections[i], l.file); err != nil {
+	var current *section
+	for line := range strings.Lines(string(data)) {
+		line = strings.TrimSpace(line)
+		switch {
+		case line == "" || line[0] == '#':
+		case path.Ext(line) != ".md":
+			current = &section{title: line}
+			m.sections = append(m.sections, current)
+		case current == nil:
+			return fmt.Errorf("cannot list %s: it is in no section", line)
+		default:
+			if err := m.add(current, line); err != nil {
 				return err
 			}
 		}
@@ -103,64 +103,28 @@ func (m *manual) addTable() error {
 	return nil
 }
 
-// addLinkedPages adds the pages that the table leaves out, each to the section that has the most
-// affinity for it.
-func (m *manual) addLinkedPages() error {
-	for {
-		file := m.firstMissingPage()
-		if file == "" {
-			return nil
-		}
-
-		best := m.sections[0]
-		for _, s := range m.sections {
-			if s.affinity(file) > best.affinity(file) {
-				best = s
-			}
-		}
-		if err := m.add(best, file); err != nil {
-			return err
-		}
+// checkComplete returns an error for each link to a page that the site would lack.
+func (m *manual) checkComplete() error {
+	if m.pages[frontPage] == nil {
+		return fmt.Errorf("the manual has no front page; add %s to %s", frontPage, navigationFile)
 	}
-}
 
-// firstMissingPage returns a page that the manual links to and does not have, or "".
-func (m *manual) firstMissingPage() string {
-	for _, s := range m.sections {
-		for _, p := range s.pages {
-			for _, l := range p.links {
-				if l.isPage() && m.pages[l.file] == nil {
-					return l.file
-				}
+	var errs []error
+	for _, file := range slices.Sorted(maps.Keys(m.pages)) {
+		for _, l := range m.pages[file].links {
+			if l.isPage() && m.pages[l.file] == nil {
+				errs = append(errs, fmt.Errorf("%s links to %s; add that page to %s",
+					file, l.file, navigationFile))
 			}
 		}
 	}
-	return ""
+	return errors.Join(errs...)
 }
 
-// affinity counts a section's links to a page. One from the page's own folder counts ten times, or
-// the pages of reference, which link to everything, would attract the others.
-func (s *section) affinity(file string) int {
-	n := 0
-	for _, p := range s.pages {
-		weight := 1
-		if path.Dir(p.file) == path.Dir(file) {
-			weight = 10
-		}
-
-		for _, l := range p.links {
-			if l.file == file {
-				n += weight
-			}
-		}
-	}
-	return n
-}
-
-// add appends a page to a section, unless the manual has it already.
+// add appends a page to a section.
 func (m *manual) add(s *section, file string) error {
 	if m.pages[file] != nil {
-		return nil
+		return fmt.Errorf("cannot list %s twice", file)
 	}
 
 	data, err := fs.ReadFile(m.fsys, file)
@@ -173,7 +137,7 @@ func (m *manual) add(s *section, file string) error {
 		return fmt.Errorf(`cannot list %s: it has no title; begin it with "# "`, file)
 	}
 
-	p := &page{file: file, title: title[1], text: text, links: m.links(file, text)}
+	p := &page{section: s, file: file, title: title[1], text: text, links: m.links(file, text)}
 	m.pages[file] = p
 	s.pages = append(s.pages, p)
 	return nil

@@ -7,6 +7,20 @@ import (
 	"testing/fstest"
 )
 
+const sampleNavigation = `# A comment.
+Start
+  README.md
+  .github/RULES.md
+
+Guides
+  a/c/README.md
+  a/README.md
+  a/b/deep.md
+
+Appendix
+  a/b/deeper.md
+`
+
 func sampleRepository() fstest.MapFS {
 	fsys := fstest.MapFS{}
 	for name, text := range map[string]string{
@@ -16,13 +30,9 @@ func sampleRepository() fstest.MapFS {
 Two
 lines.
 
-## Documentation
-
-| to | read |
-|---|---|
-| begin | [a part](a/README.md#part), [rules](.github/RULES.md) |
-| go on | [all of a](a/README.md) |
+[a part](a/README.md#part), [rules](.github/RULES.md)
 `,
+		navigationFile:     sampleNavigation,
 		".github/RULES.md": "# Rules\n\n[front](../README.md)\n",
 		"a/README.md": "# A\n\n<!-- test: x -->\n[deep](b/deep.md#top) [code](a.go#L3) " +
 			"[folder](b) [example](c) ![picture](p.png) [here](#part) [gone](gone.md) " +
@@ -57,23 +67,26 @@ func wantText(t *testing.T, got string, want ...string) {
 	}
 }
 
-func TestIndexHasTheTableAndLinkedPages(t *testing.T) {
+func TestIndexFollowsTheNavigation(t *testing.T) {
 	const want = `# R
 
 > Two lines.
 
-[llms-full.txt](llms-full.txt) has all these pages in one file.
+[llms-full.txt](llms-full.txt) has these pages in one file, without the appendix.
 
-## Begin
+## Start
 
 - [R](index.md)
 - [Rules](github/RULES.md)
 
-## Go on
+## Guides
 
+- [C](a/c/index.md)
 - [A](a/index.md)
 - [Deep](a/b/deep.md)
-- [C](a/c/index.md)
+
+## Appendix
+
 - [Deeper](a/b/deeper.md)
 `
 	if got := readSample(t).index(); got != want {
@@ -101,11 +114,36 @@ func TestFullTextNamesPagesFromTheTop(t *testing.T) {
 		"Page: a/b/deep.md\n", "[front](README.md)")
 }
 
+func TestFullTextLinksToTheAppendixInTheRepository(t *testing.T) {
+	text := readSample(t).fullText()
+	wantText(t, text, "[deeper](https://example.com/r/blob/HEAD/a/b/deeper.md)")
+	if strings.Contains(text, "# Deeper") {
+		t.Errorf("the full text has the appendix:\n%s", text)
+	}
+}
+
+func TestBadNavigationIsRefused(t *testing.T) {
+	for want, navigation := range map[string]string{
+		"links to a/README.md; add": "Start\nREADME.md\n",
+		"in no section":             "README.md\n",
+		"README.md twice":           sampleNavigation + "README.md\n",
+		"open gone.md":              sampleNavigation + "gone.md\n",
+	} {
+		fsys := sampleRepository()
+		fsys[navigationFile].Data = []byte(navigation)
+
+		_, err := readManual(fsys)
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("with the navigation %q, the error is %v; want %q", navigation, err, want)
+		}
+	}
+}
+
 func TestBadPagesAreRefused(t *testing.T) {
 	for file, want := range map[string]string{
-		"go.mod":      "names no module",
-		"README.md":   "has no table",
-		"a/b/deep.md": "a/b/deep.md: it has no title",
+		"go.mod":       "names no module",
+		navigationFile: "has no front page",
+		"a/b/deep.md":  "a/b/deep.md: it has no title",
 	} {
 		fsys := sampleRepository()
 		fsys[file].Data = []byte("Only text.\n")

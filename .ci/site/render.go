@@ -94,9 +94,25 @@ func (m *manual) contents(marker string) string {
 // summary returns the navigation, as mdBook reads it from SUMMARY.md.
 func (m *manual) summary() string { return "# Summary\n" + m.contents("#") }
 
+// searchConfig returns the table for book.toml that keeps the appendix out of the search.
+func (m *manual) searchConfig() string {
+	var b strings.Builder
+	b.WriteString("\n[output.html.search.chapter]\n")
+	for _, s := range m.sections {
+		if !s.isAppendix() {
+			continue
+		}
+		for _, p := range s.pages {
+			fmt.Fprintf(&b, "%q = { enable = false }\n", sitePath(p.file))
+		}
+	}
+	return b.String()
+}
+
 // index returns llms.txt, in the form of llmstxt.org.
 func (m *manual) index() string {
-	return m.heading() + "\n[llms-full.txt](llms-full.txt) has all these pages in one file.\n" +
+	return m.heading() +
+		"\n[llms-full.txt](llms-full.txt) has these pages in one file, without the appendix.\n" +
 		m.contents("##")
 }
 
@@ -112,9 +128,13 @@ func (m *manual) heading() string {
 func (m *manual) fullText() string {
 	var b strings.Builder
 	b.WriteString(m.heading())
-	b.WriteString("\nThis is the whole manual. A link to X.md means the line \"Page: X.md\".\n")
+	b.WriteString("\nThis is the manual without its appendix. " +
+		"A link to X.md means the line \"Page: X.md\".\n")
 
 	for _, s := range m.sections {
+		if s.isAppendix() {
+			continue
+		}
 		for _, p := range s.pages {
 			fmt.Fprintf(&b, "\n---\n\nPage: %s\n\n%s", p.file, m.plainText(p))
 		}
@@ -126,10 +146,10 @@ func (m *manual) fullText() string {
 var testMarker = regexp.MustCompile(`(?m)^<!-- .* -->$`)
 
 // plainText returns a page for the full text. There it has no folder, so its links name pages from
-// the top directory.
+// the top directory. Links to the appendix lead to the repository.
 func (m *manual) plainText(p *page) string {
 	text := m.rewriteLinks(p, func(l link) string {
-		if !l.isPage() {
+		if !l.isPage() || m.pages[l.file].section.isAppendix() {
 			return m.url(l)
 		}
 		return l.file + l.anchor
