@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -50,7 +51,9 @@ func TestReplicaResumesWhenItsLogCanBeRead(t *testing.T) {
 		l := leader.owner.leases[0]
 		leader.owner.mu.Unlock()
 		if l != nil && written < 40<<20 { // more than a memtable, and too little for a truncation
-			if _, err := l.Commit([]shard.Write{{Key: []byte("a"), Value: value}}); err == nil {
+			// Writes of one key would be merged in an entry, and not fill the memtable.
+			key := fmt.Appendf(nil, "a%d", written)
+			if _, err := l.Commit([]shard.Write{{Key: key, Value: value}}); err == nil {
 				written += len(value)
 			}
 		}
