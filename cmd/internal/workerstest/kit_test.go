@@ -15,7 +15,7 @@ import (
 // kitProject returns a project from init with two databases, a WebSocket and a Workflow.
 func kitProject(t *testing.T) string {
 	if _, err := exec.LookPath("node"); err != nil {
-		t.Skip(err)
+		t.Skipf("the test kit needs Node.js: %v", err)
 	}
 
 	dir := t.TempDir()
