@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
@@ -14,14 +13,12 @@ import (
 // maxLaunchers bounds the processes between a script and its command.
 const maxLaunchers = 16
 
-var shells = []string{"sh", "ash", "bash", "dash", "ksh", "zsh"}
-
-// IsInScript reports whether a shell that runs a file has started this process, and has passed its
+// hasAncestor reports whether a program that matches has started this process, and has passed its
 // own terminal on as standard error. In doubt it returns false.
 //
 // Process groups alone cannot tell: a typed command also shares its parent's group under npx, under
 // timeout, and in $(…). They only end the search, because a typed command begins a group.
-func IsInScript() bool {
+func hasAncestor(matches func(name string, args []string) bool) bool {
 	if _, err := unix.IoctlGetInt(unix.Stderr, unix.TIOCGPGRP); err != nil {
 		return false // it is not the terminal of this session
 	}
@@ -36,7 +33,7 @@ func IsInScript() bool {
 		if err != nil || !isSameJob || parent.session != p.session {
 			return false
 		}
-		if slices.Contains(shells, parent.name) && namesScript(parent.args) {
+		if matches(parent.name, parent.args) {
 			return true
 		}
 		p = parent
@@ -66,22 +63,4 @@ func readProcess(pid int) (p process, _ error) {
 	afterName := string(stat[bytes.LastIndexByte(stat, ')')+1:])
 	_, err = fmt.Sscan(afterName, &state, &p.parent, &p.group, &p.session)
 	return p, err
-}
-
-// namesScript reports whether a shell with these arguments takes its commands from a file.
-func namesScript(args []string) bool {
-	for i := 0; i < len(args); i++ {
-		switch arg := args[i]; {
-		case arg == "--rcfile", arg == "--init-file":
-			return false
-		case strings.HasPrefix(arg, "--"):
-		case !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+"):
-			return true
-		case strings.ContainsAny(arg, "cis"):
-			return false
-		case strings.ContainsAny(arg, "oO"):
-			i++ // the option's name
-		}
-	}
-	return false
 }

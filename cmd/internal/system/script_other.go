@@ -2,5 +2,5 @@
 
 package system
 
-// IsInScript cannot tell on this system.
-func IsInScript() bool { return false }
+// hasAncestor cannot tell on this system.
+func hasAncestor(func(name string, args []string) bool) bool { return false }

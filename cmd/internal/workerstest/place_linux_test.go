@@ -13,6 +13,8 @@ import (
 
 func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	t.Setenv("MAKELEVEL", "")
+	t.Setenv("npm_lifecycle_event", "")
 	c := startAPI(t, t.TempDir(), 1)
 	save(t, c.project, files{"wrangler.json": `{"name": "shop", "main": "w.js",
 		"compatibility_date": "2025-06-01",
@@ -57,11 +59,14 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 		`sh plain.sh "$@"; exit`:               0,
 		`exec bash -eo pipefail plain.sh "$@"`: 0,
 		`set -m; bash nested.sh "$@"; exit`:    0,
+		`MAKELEVEL=1 "$@"`:                     0,
+		`npm_lifecycle_event=seed "$@"`:        0,
 
-		`exec "$@"`:             shell.ExitUsage,
-		`"$@"; exit`:            shell.ExitUsage,
-		`timeout 60 "$@"; exit`: shell.ExitUsage,
-		`set -m; "$@"; exit`:    shell.ExitUsage,
+		`npm_lifecycle_event=npx "$@"`:            shell.ExitUsage,
+		`exec "$@"`:                               shell.ExitUsage,
+		`"$@"; exit`:                              shell.ExitUsage,
+		`timeout 60 "$@"; exit`:                   shell.ExitUsage,
+		`set -m; "$@"; exit`:                      shell.ExitUsage,
 		`set -m; sh -c '"$@"; exit' - "$@"; exit`: shell.ExitUsage,
 		`sh prompt.sh "$@"`:                       shell.ExitUsage,
 	} {
