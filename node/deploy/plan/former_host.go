@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,7 +15,17 @@ import (
 // and the host. The value is the number of a table.
 const infixFormerHost = "/former_host/"
 
-const maxFormerHosts = 4096 // the oldest makes room
+// A preview's route with a wildcard or a path has such an entry too. It is kept only from the
+// default Worker: it may cover URLs of production's routes, which must not fail.
+//
+// keySlash, which no route has, replaces its slashes. A path such as /removing/ would otherwise
+// read as another kind of entry.
+const keySlash = `\`
+
+const (
+	maxFormerHosts  = 4096 // the oldest makes room
+	formerHostBytes = 256  // a longer pattern counts as several hosts
+)
 
 // hostOwners returns the Workers whose own host each host is, or has been.
 func (n Names) hostOwners() map[string][]string {
@@ -31,6 +40,19 @@ func (n Names) hostOwners() map[string][]string {
 	return owners
 }
 
+// formerPatterns returns the patterns that previews have had, by their keys in Tags.
+func (n Names) formerPatterns() map[string]Route {
+	all := map[string]Route{}
+	for key := range n.Tags {
+		if _, text, _ := strings.Cut(key, infixFormerHost); strings.Contains(text, keySlash) {
+			if r, err := ParseRoute(strings.ReplaceAll(text, keySlash, "/")); err == nil {
+				all[key] = r
+			}
+		}
+	}
+	return all
+}
+
 // rememberHosts notes the own hosts that the entry of suffixOwnHost does not have after the change.
 func (d *draft) rememberHosts() {
 	name := d.Worker.Name
@@ -41,10 +63,17 @@ func (d *draft) rememberHosts() {
 		hosts = append(hosts, named)
 	}
 
-	for _, host := range d.leftPreviewHosts() {
-		if !slices.Contains(hosts, host) {
-			hosts = append(hosts, host)
-			d.warnOfWithheld(host)
+	for _, c := range d.lostClaims() {
+		// The links in a pull request outlive its preview, so those of --host count too.
+		switch {
+		case d.table.PreviewOf(name) == "":
+			d.releasePatterns(c.Route)
+		case c.wildHost || !c.hasAllPaths():
+			hosts = append(hosts, strings.ReplaceAll(c.String(), "/", keySlash))
+			d.warnOfFormerPattern(c.Route)
+		case !slices.Contains(hosts, c.host):
+			hosts = append(hosts, c.host)
+			d.warnOfWithheld(c.host)
 		}
 	}
 
@@ -56,20 +85,38 @@ func (d *draft) rememberHosts() {
 	}
 }
 
-// leftPreviewHosts returns the whole hosts that a preview loses. They count as its own even if they
-// come from --host, because the links in a pull request outlive its preview.
-func (d *draft) leftPreviewHosts() (hosts []string) {
+// lostClaims returns the routes that the change takes from the Worker.
+func (d *draft) lostClaims() []*claim {
 	before := d.table.Workers[d.Worker.Name]
-	if before == nil || d.table.PreviewOf(before.Name) == "" {
+	if before == nil {
 		return nil
 	}
 
-	for _, c := range before.listClaims() {
-		if !c.wildHost && c.hasAllPaths() && !slices.Contains(d.Worker.Hosts, c.Route.String()) {
-			hosts = append(hosts, c.host)
+	return slices.DeleteFunc(before.listClaims(), func(c *claim) bool {
+		return c.Route == otherHosts || slices.Contains(d.Worker.Hosts, c.String())
+	})
+}
+
+// releasePatterns lets the default Worker drop a route without losing URLs that it has served.
+func (d *draft) releasePatterns(lost Route) {
+	if !d.Worker.IsDefault() {
+		return
+	}
+
+	for key, former := range d.Names.formerPatterns() {
+		if former.Overlaps(lost) {
+			delete(d.Names.Tags, key)
 		}
 	}
-	return hosts
+}
+
+func (d *draft) warnOfFormerPattern(former Route) {
+	for _, w := range d.table.Workers {
+		if w.IsDefault() {
+			d.warn("%v now answers 404 wherever no route matches; if another Worker should serve "+
+				"it, name it in a route", former)
+		}
+	}
 }
 
 // warnOfWithheld tells a user who has given a preview one of production's hosts how to return it.
@@ -84,13 +131,21 @@ func (d *draft) warnOfWithheld(host string) {
 }
 
 func (n Names) trimFormerHosts() {
-	former := slices.DeleteFunc(slices.Collect(maps.Keys(n.Tags)),
-		func(key string) bool { return !strings.Contains(key, infixFormerHost) })
-	if len(former) <= maxFormerHosts {
-		return
-	}
+	for {
+		var former []string
+		count := 0
+		for key := range n.Tags {
+			if _, host, ok := strings.Cut(key, infixFormerHost); ok {
+				former = append(former, key)
+				count += 1 + len(host)/formerHostBytes
+			}
+		}
+		if count <= maxFormerHosts {
+			return
+		}
 
-	delete(n.Tags, slices.MinFunc(former, func(a, b string) int {
-		return cmp.Or(len(n.Tags[a])-len(n.Tags[b]), strings.Compare(n.Tags[a], n.Tags[b]))
-	}))
+		delete(n.Tags, slices.MinFunc(former, func(a, b string) int {
+			return cmp.Or(len(n.Tags[a])-len(n.Tags[b]), strings.Compare(n.Tags[a], n.Tags[b]))
+		}))
+	}
 }

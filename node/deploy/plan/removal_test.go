@@ -196,7 +196,7 @@ func TestFormerHostOfAPreviewDoesNotReachProduction(t *testing.T) {
 	}
 
 	s.takes(shopChange("shop", ""), at(shopChange("pr", "pr"), "a.test"),
-		at(shopChange("pr", "pr"), "b.test", "shared.test/api/*"))
+		at(shopChange("pr", "pr"), "b.test", "shared.test/pr/*"))
 	reaches("a.test", "")
 	reaches("b.test", "pr")
 

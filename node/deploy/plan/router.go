@@ -11,6 +11,7 @@ type Router struct {
 	lengths  []int               // of the domains that have a wildcard, ascending
 	others   *claim              // nil without a default Worker
 	owners   map[string][]string // see Names.hostOwners
+	former   *Router             // of Names.formerPatterns; nil without any
 }
 
 // claim is a route of a Worker.
@@ -42,20 +43,36 @@ func parseClaims(worker string, hosts []string) (all []*claim) {
 
 // NewRouter returns the Router of a table.
 func NewRouter(t *Table) *Router {
-	r := &Router{byDomain: map[string][]*claim{}, owners: t.Names.hostOwners()}
+	var claims, former []*claim
 	for _, name := range keys(t.Workers) {
-		for _, c := range t.Workers[name].listClaims() {
-			if c.Route == otherHosts {
-				r.others = c
-				continue
-			}
-			domain := c.getDomain()
-			r.byDomain[domain] = append(r.byDomain[domain], c)
-			if c.wildHost {
-				r.lengths = append(r.lengths, len(domain))
-			}
+		claims = append(claims, t.Workers[name].listClaims()...)
+	}
+	for _, route := range t.Names.formerPatterns() {
+		former = append(former, &claim{Route: route})
+	}
+
+	r := newRouter(claims)
+	r.owners = t.Names.hostOwners()
+	if former != nil {
+		r.former = newRouter(former)
+	}
+	return r
+}
+
+func newRouter(claims []*claim) *Router {
+	r := &Router{byDomain: map[string][]*claim{}}
+	for _, c := range claims {
+		if c.Route == otherHosts {
+			r.others = c
+			continue
+		}
+		domain := c.getDomain()
+		r.byDomain[domain] = append(r.byDomain[domain], c)
+		if c.wildHost {
+			r.lengths = append(r.lengths, len(domain))
 		}
 	}
+
 	for _, all := range r.byDomain {
 		slices.SortStableFunc(all, func(a, b *claim) int { return a.compare(b.Route) })
 	}
@@ -84,6 +101,10 @@ func (r *Router) Find(q Request) string {
 		return "" // the Worker would read a part of it as the path
 	}
 	q.Host = Host(q.Host)
+	if r.former != nil && r.former.hasRoute(q) && !r.hasRoute(q) {
+		return ""
+	}
+
 	first := r.search(q, func(*claim) bool { return true })
 	if first == nil || first.hasAllPaths() {
 		return first.getWorker()
@@ -102,6 +123,16 @@ func (r *Router) Find(q Request) string {
 		return first.worker // it has every path of the host
 	}
 	return ""
+}
+
+// hasRoute reports whether a route other than OtherHosts matches a request.
+func (r *Router) hasRoute(q Request) bool {
+	target, _, _ := strings.Cut(q.Target, "#")
+	path, _, hasQuery := strings.Cut(target, "?")
+	path = unescape(path, isEscaped)
+
+	q.NoDefault = true
+	return r.search(q, func(c *claim) bool { return c.matchesPath(path, hasQuery) }) != nil
 }
 
 // search returns the most specific route for the request's scheme and host that is wanted, or nil.
