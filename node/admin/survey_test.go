@@ -144,6 +144,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"step-limit": func(f facts) {
 			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindStep, Late: time.Minute}}
 		},
+		"workers-removal": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{InterruptedRemovals: []string{"pr"}}
+		},
 		"workers-exposed": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoToken: true}
 		},

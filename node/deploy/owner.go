@@ -55,6 +55,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 			newer.answer(q, r)
 			err = checkReadable(r.Table, q.Format)
 		}
+		if err == nil {
+			s.removals.notePoll()
+		}
 	case requestList, requestProgress:
 		err = s.progress(ctx, at, q, r)
 	case requestReserve:
@@ -85,6 +88,9 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 			}
 		}
 		err = s.update(ctx, at, func(t *plan.Table) error { return step(ctx, t, q, r) })
+		if err == nil && r.Pending != nil && q.Change.DeletesData {
+			s.removals.noteRequest(q.Change.Worker)
+		}
 	}
 	if err != nil {
 		return nil, err

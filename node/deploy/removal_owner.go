@@ -109,6 +109,10 @@ func (s *Service) remove(ctx context.Context, at ring.ShardID, q *request, r *re
 	if err := cmp.Or(q.Scope.CheckWorker(q.Worker), s.checkPreviews()); err != nil {
 		return convertScopeError(err)
 	}
+	if q.Deletes && plan.CheckName(q.Worker) == nil {
+		s.removals.noteRequest(q.Worker)
+	}
+
 	select {
 	case s.removing <- struct{}{}:
 		defer func() { <-s.removing }()

@@ -79,8 +79,18 @@ func (f *Follower) Status() *ops.WorkersStatus {
 	return s
 }
 
-// Status is that of the node's Follower.
-func (s *Service) Status() *ops.WorkersStatus { return s.follower.Status() }
+// Status is that of the node's Follower, with what only the table's owner knows.
+func (s *Service) Status() *ops.WorkersStatus {
+	status := s.follower.Status()
+	if status == nil || status.Behind {
+		return status
+	}
+
+	if v := s.follower.view.Load(); v != nil {
+		status.InterruptedRemovals = s.removals.interrupted(v.table)
+	}
+	return status
+}
 
 // Unserved reports whether the node runs without --workers, and owns a table with a deployment. If
 // no node has the flag, nothing else shows that it is needed.

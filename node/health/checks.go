@@ -107,6 +107,7 @@ var checks = []check{
 	{cause: "workers-budget", find: findFullBudgets,
 		advice: "find the refused work with tail --since 10m and in the node's log; let it send " +
 			"less at once, raise --workers-budget, or add nodes"},
+	{cause: "workers-removal", find: findInterruptedRemovals}, // the advice names the Worker
 	{cause: "class", find: notices, advice: "fix the class and deploy it"},
 	{cause: "dropped-alarm", find: droppedAlarms,
 		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +

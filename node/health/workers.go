@@ -129,3 +129,21 @@ func findHeldIsolates(f *Facts) []ops.Finding {
 	}
 	return g.byNodes()
 }
+
+func findInterruptedRemovals(f *Facts) (all []ops.Finding) {
+	var workers []string
+	for _, c := range f.Checkups {
+		if c.Workers != nil {
+			workers = append(workers, c.Workers.InterruptedRemovals...)
+		}
+	}
+	slices.Sort(workers)
+
+	for _, worker := range slices.Compact(workers) {
+		all = append(all, ops.Finding{
+			Problem: "the removal of the Worker " + worker + " was interrupted, so its data may " +
+				"remain, and its name cannot be deployed",
+			Advice: "finish it with undeploy " + worker + " --delete-data --yes"})
+	}
+	return all
+}

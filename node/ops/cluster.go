@@ -259,6 +259,8 @@ type WorkersStatus struct {
 	NewFeatures []string `json:"new_features,omitempty"`
 	// Uploaded names the classes with objects from Cloudflare that await their Worker.
 	Uploaded []string `json:"uploaded,omitempty"`
+	// InterruptedRemovals names the Workers whose undeploy --delete-data must be repeated.
+	InterruptedRemovals []string `json:"interrupted_removals,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.
 	Heavy []string `json:"heavy,omitempty"`
 	// Email is zero without --email-domains.

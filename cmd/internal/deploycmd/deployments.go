@@ -66,8 +66,16 @@ func workerOf(table *plan.Table, name string) (*plan.Worker, error) {
 	if w := table.Workers[name]; w != nil {
 		return w, nil
 	}
+	if table.IsRemoving(name) {
+		return nil, fmt.Errorf("the %s", unfinishedText(name))
+	}
 	return nil, fmt.Errorf("the cluster has no Worker %s; it has %s", cli.Shown(name),
 		cmp.Or(strings.Join(slices.Sorted(maps.Keys(table.Workers)), ", "), "none"))
+}
+
+func unfinishedText(worker string) string {
+	return fmt.Sprintf("removal of %s has not finished; unless it is still running, repeat "+
+		"`undeploy %[1]s --delete-data --yes`", worker)
 }
 
 // deploymentList is what `deployments` prints.
@@ -76,6 +84,8 @@ type deploymentList struct {
 	Workers   []listedWorker  `json:"workers"`
 	Processes []listedProcess `json:"processes"`
 	Uncounted []string        `json:"uncounted"` // see deploy.Overview
+
+	Removing []string `json:"removing,omitempty"` // all, because a project does not know its previews
 }
 
 type listedWorker struct {
@@ -123,7 +133,8 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 	if name == "" {
 		names = slices.Sorted(maps.Keys(t.Workers))
 	}
-	list := &deploymentList{t.Head.Number, []listedWorker{}, []listedProcess{}, o.Uncounted}
+	list := &deploymentList{t.Head.Number, []listedWorker{}, []listedProcess{}, o.Uncounted,
+		t.Removing()}
 	for _, name := range names {
 		w, err := workerOf(t, name)
 		if err != nil {
@@ -151,10 +162,14 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 }
 
 func (l *deploymentList) text() string {
-	if len(l.Workers) == 0 {
-		return "No Worker is deployed.\n"
-	}
 	var b strings.Builder
+	for _, worker := range l.Removing {
+		fmt.Fprintf(&b, "The %s.\n\n", unfinishedText(worker))
+	}
+	if len(l.Workers) == 0 {
+		return b.String() + "No Worker is deployed.\n"
+	}
+
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, w := range l.Workers {
 		hosts := hostsText(w.Hosts)

@@ -74,6 +74,18 @@ func (t *Table) IsRemoving(worker string) bool {
 	return t.Workers[worker] == nil && t.Names.Tags[removalKey(worker)] != ""
 }
 
+// Removing returns the Workers for which IsRemoving holds, sorted.
+func (t *Table) Removing() (workers []string) {
+	for key := range t.Names.Tags {
+		worker, _, ok := strings.Cut(key, infixRemoving)
+		if ok && key == removalKey(worker) && t.IsRemoving(worker) {
+			workers = append(workers, worker)
+		}
+	}
+	slices.Sort(workers)
+	return workers
+}
+
 // isLocalNote reports whether a key of Tags must not be imported. It would let a removal delete a
 // store that has the same name in the other cluster, or give an email address a second Worker.
 func (n Names) isLocalNote(key string) bool {

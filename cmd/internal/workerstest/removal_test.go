@@ -1,0 +1,57 @@
+//go:build slow
+
+package workerstest
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client"
+)
+
+// interruptedRemover removes a Worker, and fails before it deletes any data.
+type interruptedRemover struct {
+	deploy.Sender
+	hasSwitched bool
+}
+
+func (r *interruptedRemover) Request(ctx context.Context, to, name string,
+	body []byte) ([]byte, error) {
+	r.hasSwitched = r.hasSwitched || name == "workers.switch"
+	if r.hasSwitched && name == "workers.remove" {
+		return nil, transport.Refuse(transport.CodeOther, "interrupted")
+	}
+	return r.Sender.Request(ctx, to, name, body)
+}
+
+func TestDeploymentsNamesAnUnfinishedRemoval(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, files{"wrangler.json": `{"name": "shop", "main": "w.js"}`,
+		"w.js": `export default { fetch: () => new Response("shop") }`})
+	c := startCluster(t, dir, 1, false, "slow")
+	c.does("deploy")
+	c.does("deploy", "--name", "pr", "--host", "pr.test")
+
+	cl, err := client.Dial(t.Context(), c.Servers(), nil)
+	check(t, err)
+	defer cl.Close()
+	_, _, err = deploy.Remove(t.Context(), &interruptedRemover{Sender: cl}, "pr", deploy.Options{})
+	if err == nil {
+		t.Fatal("the removal has finished")
+	}
+
+	const advice = "undeploy pr --delete-data --yes"
+	c.does("deployments").says(advice)
+	c.does("deployments", "--json").says(`"removing"`)
+	c.refuses("deployments", "--name", "pr").says(advice)
+
+	c.does(strings.Fields(advice)...)
+	if out := c.does("deployments").out; strings.Contains(out, "removal") {
+		t.Errorf("got %s", out)
+	}
+	c.does("deploy", "--name", "pr", "--host", "pr.test")
+}
