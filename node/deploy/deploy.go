@@ -77,7 +77,7 @@ type Result struct {
 	Hosts []string
 	// EmailAddresses are those whose mail the Worker gets.
 	EmailAddresses []string
-	// URL is that of the Worker's own host, if it has one.
+	// URL is that of the Worker's own host, or else of a preview's --host. It may be empty.
 	URL string
 	// ACME says that a node orders certificates for the hosts.
 	ACME bool
@@ -421,7 +421,7 @@ func (d *deployment) describe(p *plan.Pending) {
 	t := &plan.Table{Names: p.Names, Workers: map[string]*plan.Worker{w.Name: w}}
 	d.warnOfRoutes(t, w)
 	r.EmailAddresses = t.EmailAddresses(w.Name)
-	r.URL = d.formatURL(p.Names.FindOwnHost(w))
+	r.URL = d.workerURL(t, w)
 	d.describeCertificates(w)
 	r.Classes, r.Private, r.Hosts = map[string]string{}, w.Private, w.Hosts
 	r.Stores, r.Engine = map[string]string{}, p.Names.FindEngine(w.Name, r.Version)

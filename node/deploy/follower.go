@@ -111,8 +111,8 @@ func (f *Follower) AnnounceACME() { f.acme = true }
 // hosts share. Call it before the node is made.
 func (f *Follower) AnnounceConsole(url string) { f.console = url }
 
-// AnnounceWeb tells the console a URL of the node's web port, for its links to the Workers' sites.
-// Call it before the node is made.
+// AnnounceWeb tells the console and deployments a URL of the node's web port, for their links to
+// the Workers' sites. Call it before the node is made.
 func (f *Follower) AnnounceWeb(url string) { f.web = url }
 
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as

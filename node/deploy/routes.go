@@ -37,18 +37,50 @@ func (d *deployment) warnOfRoutes(t *plan.Table, w *plan.Worker) {
 	}
 }
 
-// formatURL returns the URL of a host, with the scheme and the port that the console has.
-func (d *deployment) formatURL(host string) string {
-	if host == "" {
+// workerURL returns Result.URL. A host with a wildcard has none.
+func (d *deployment) workerURL(t *plan.Table, w *plan.Worker) string {
+	if own := t.Names.FindOwnHost(w); own != "" {
+		return d.formatURL(own)
+	}
+	if t.PreviewOf(w.Name) == "" {
 		return ""
 	}
 
-	for _, m := range d.members {
-		if u, err := url.Parse(m.Console); err == nil && u.Host != "" {
-			return u.Scheme + "://" + host + strings.TrimPrefix(u.Host, u.Hostname())
+	for _, route := range w.Hosts {
+		if route = strings.TrimSuffix(route, "*"); !strings.Contains(route, "*") {
+			return d.formatURL(route)
 		}
 	}
-	return "https://" + host
+	return ""
+}
+
+// formatURL returns the URL of a route without wildcards.
+func (d *deployment) formatURL(route string) string {
+	scheme, port := d.webPort()
+	rest := strings.TrimPrefix(route, scheme+"://")
+	if strings.Contains(rest, "://") {
+		return route // a proxy serves the other scheme
+	}
+
+	host, _, _ := strings.Cut(rest, "/")
+	return scheme + "://" + host + port + rest[len(host):]
+}
+
+// webPort returns the scheme and the ":PORT", if any, of the console, or else of a node's web port.
+func (d *deployment) webPort() (scheme, port string) {
+	var consoles, others []string
+	for _, m := range d.members {
+		consoles = append(consoles, m.Console)
+		others = append(others, m.Web)
+	}
+	slices.Sort(others) // so that the first node of `up` counts
+
+	for _, address := range append(consoles, others...) {
+		if u, err := url.Parse(address); err == nil && u.Host != "" {
+			return u.Scheme, strings.TrimPrefix(u.Host, u.Hostname())
+		}
+	}
+	return "https", ""
 }
 
 // describeCertificates says what --acme means for the Worker's address.

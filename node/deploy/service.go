@@ -68,6 +68,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	if f != nil {
 		s.self.ACME, s.self.Console = f.acme, f.console
 		s.self.Dev = f.dev
+		s.self.Web = f.web
 	}
 	s.self.AI = f.hasAI()
 	s.self.Relay = f.hasRelay()

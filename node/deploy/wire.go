@@ -141,6 +141,7 @@ type member struct {
 	Relay    bool     `json:"relay,omitempty"`    // send_email has a relay there
 	NoV8     string   `json:"no_v8,omitempty"`    // why it cannot run V8, if it was asked
 	Console  string   `json:"console,omitempty"`  // its URL on the web port
+	Web      string   `json:"web,omitempty"`      // a URL of its web port; since 0.6.0
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
 }

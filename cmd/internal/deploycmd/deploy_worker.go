@@ -156,7 +156,7 @@ type deployedReport struct {
 	Delay   float64           `json:"max_delay"` // seconds
 	Engine  program.Engine    `json:"engine"`    // of Version
 
-	URL       string            `json:"url,omitempty"` // of the Worker's own host
+	URL       string            `json:"url,omitempty"` // see deploy.Result
 	Workflows map[string]string `json:"workflows"`     // their classes, by their names
 	Auxiliary []deployedReport  `json:"auxiliary,omitempty"`
 

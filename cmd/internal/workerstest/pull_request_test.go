@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -285,4 +286,34 @@ func TestErrorsGoWithTheDataOfTheirWorker(t *testing.T) {
 	if strings.Contains(out, "failed at pr.test") || !strings.Contains(out, "failed at shop.test") {
 		t.Errorf("the errors are %s", out)
 	}
+}
+
+func TestPreviewHasTheURLOfItsHostUntilItIsRemoved(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, files{"wrangler.json": `{"name": "shop", "main": "w.js"}`,
+		"w.js": `export default { fetch: () => new Response("ok") }`})
+	c := startCluster(t, dir, 1, false, "slow")
+	_, port, err := net.SplitHostPort(c.All[0].Web)
+	check(t, err)
+	prints := func(want string, args ...string) {
+		t.Helper()
+		_, got, _ := strings.Cut(c.does(args...).out, "Its URL is ")
+		if strings.TrimSpace(got) != want {
+			t.Errorf("%v prints the URL %q, want %q", args, got, want)
+		}
+	}
+
+	prints("", "deploy", "--host", "*,shop.test")
+	prints("http://a.test:"+port, "deploy", "--name", "pr", "--host", "a.test")
+	prints("http://a.test:"+port, "deploy", "--name", "pr")
+	prints("https://a.test/", "deploy", "--name", "pr", "--host", "https://a.test")
+	prints("", "deploy", "--name", "pr", "--host", "*.b.test")
+	prints("http://c.test:"+port+"/pr/", "deploy", "--name", "pr", "--host", "*.b.test,c.test/pr/*")
+	c.answers("c.test", "/pr/", "ok")
+
+	c.does("undeploy", "pr", "--delete-data", "--yes").says("now answers 404 wherever")
+	c.answers("x.b.test", "/", "404 page not found\n")
+	c.answers("c.test", "/pr/", "404 page not found\n")
+	c.answers("c.test", "/", "ok")
 }
