@@ -35,6 +35,7 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/workers/kv.md", "kv"},
 	{"cmd/workers/r2.md", "r2"},
 	{"cmd/workers/queues.md", "queues"},
+	{"cmd/workers/stores.md", "cache, cache purge"},
 	{"cmd/docs/archive.md", "backup copy, backup prune"},
 	{"cmd/docs/export.md", "export, import"},
 	{"cmd/workers/moving.md", "import, move, move init, move download, move upload, move pause, " +

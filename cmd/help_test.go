@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/movecmd"
 	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -70,7 +71,7 @@ func TestHelpLinksToPagesByURL(t *testing.T) {
 	a := &shell.App{Name: "ringfence"}
 	root := newRoot(a)
 	root.AddCommand(storecmd.NewCommands(a)...)
-	root.AddCommand(movecmd.NewMove(a))
+	root.AddCommand(deploycmd.NewCache(a), movecmd.NewMove(a))
 	for queue := []*cobra.Command{root}; len(queue) > 0; queue = queue[1:] {
 		c := queue[0]
 		queue = append(queue, c.Commands()...)
@@ -91,7 +92,13 @@ func TestHelpLinksToPagesByURL(t *testing.T) {
 }
 
 func TestEveryCommandLinksToAPage(t *testing.T) {
-	for _, c := range newRoot(&shell.App{Name: "ringfence"}).Commands() {
+	a := &shell.App{Name: "ringfence"}
+	ofWorkers := new(cobra.Command) // this test does not link Workers
+	addGroup(ofWorkers, "Stores",
+		append(storecmd.NewCommands(a), deploycmd.NewCache(a), movecmd.NewMove(a))...)
+	addHelp(a, ofWorkers)
+
+	for _, c := range append(newRoot(a).Commands(), ofWorkers.Commands()...) {
 		if !c.Hidden && c.GroupID != "" && !strings.Contains(c.Long, manualURL) {
 			t.Errorf("%s has no row in manualPages", c.Name())
 		}
