@@ -22,10 +22,10 @@ type operators struct {
 	uploads *vault.Client
 }
 
-// DeleteSecrets deletes those that wait for the uploads of a Worker.
+// DeleteSecrets deletes those that wait for the uploads of a Worker, and its environment's name.
 func (o operators) DeleteSecrets(ctx context.Context, worker string) error {
 	keys, err := o.uploads.List(ctx, vault.HeldSecrets(worker))
-	for _, key := range keys {
+	for _, key := range append(keys, vault.EnvironmentKey(worker)) {
 		err = errors.Join(err, o.uploads.Put(ctx, key, nil))
 	}
 	return err

@@ -21,6 +21,10 @@ const (
 // HeldSecrets returns the prefix of the keys in Uploads whose secrets wait for a Worker's uploads.
 func HeldSecrets(worker string) string { return "secrets/" + worker + "/" }
 
+// EnvironmentKey returns the key in Uploads that names a Worker's environment, unless that is
+// production.
+func EnvironmentKey(worker string) string { return "environment/" + worker }
+
 // Request is the name of the request that gateways, and a node's web port, send to any node.
 const Request = "vault"
 

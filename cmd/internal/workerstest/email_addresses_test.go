@@ -2,7 +2,10 @@
 
 package workerstest
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 func TestOnlyProductionTakesTheEmailAddressesOfAFile(t *testing.T) {
 	t.Parallel()
@@ -39,16 +42,23 @@ func TestWranglerSetsEmailAddresses(t *testing.T) {
 		deploy := func(c *cluster, warning string) *wranglerCLI {
 			w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer",
 				"--worker", "desk", "--worker", "desk-staging"))
+			for range 2 { // Wrangler uploads a new Worker in another way
+				w.does("deploy", "--env", "staging").says("staging does not inherit")
+				c.does("deployments", "--name", "desk-staging").lacks("Email addresses")
+			}
 			w.does("deploy").says(warning)
 			c.does("deployments").says(`Email addresses: \*@b.test, help@a.test`)
 			return w
 		}
-		deploy(startAPI(t, dir, 1), "Warning: .*--lmtp").does("deploy", "--env", "staging")
+		deploy(startAPI(t, dir, 1), "Warning: .*--lmtp")
 
 		c := startAPI(t, dir, 1, "--lmtp", "127.0.0.1:0", "--email-domains", "a.test")
 		w := deploy(c, `no mail arrives for \*@b.test`)
 		saveSignIn(t, dir, `"addresses": ["new@a.test"],`)
-		w.refuses("deploy", "--env", "staging").says("its first email address")
+		w.does("deploy", "--env", "staging").says("staging does not inherit")
+		c.does("undeploy", "desk-staging")
+		c.does("deploy", "--env", "staging")
+		w.refuses("triggers", "deploy", "--env", "staging").says("its first email address")
 		w.refuses("deploy").says(`help@a.test \(removed from config`, "need confirmation")
 
 		// On a terminal, Wrangler would now send these.
@@ -60,6 +70,31 @@ func TestWranglerSetsEmailAddresses(t *testing.T) {
 		w.does("deploy", "--env", "staging").says("up to date")
 		w.refuses("deploy").says("the Worker desk-staging has the email address")
 	})
+}
+
+func TestOnlyProductionIsPlannedTheAddressesThatWranglerSends(t *testing.T) {
+	t.Parallel()
+	c := startAPI(t, saveSignIn(t, t.TempDir(), ""), 1)
+	c.does("deploy", "--email-address", "own@a.test")
+	token := c.createToken("ci", "--role", "deployer", "--worker", "desk")
+
+	for _, step := range []struct {
+		tags     string
+		inherits bool
+	}{
+		{`["cf:service=shop", "cf:environment=qa"]`, false},
+		{`null`, false},
+		{`[]`, true},
+		{`["cf:service=shop", "cf:environment=production"]`, true},
+		{`["cf:service=desk", "cf:environment=live"]`, true},
+	} {
+		c.askAPI(token, "PATCH", "workers/scripts/desk/script-settings", `{"tags":`+step.tags+`}`)
+		status, plan := c.askAPI(token, "POST", "email/routing/rules/plan",
+			`{"owner_worker_tag": "desk", "catch_all_rules": [{"target": "*@a.test"}]}`)
+		if status != 200 || strings.Contains(plan, "@a.test") != step.inherits {
+			t.Errorf("after the tags %s: got %d %s", step.tags, status, plan)
+		}
+	}
 }
 
 func TestTheErrorOfAnEmailHandlerIsKept(t *testing.T) {

@@ -18,6 +18,9 @@ import (
 // domain. So the ID of a zone is WORKER/DOMAIN, which Wrangler puts into the path as it is.
 const emailRules = root + "/zones/{worker}/{domain}/email/routing/rules"
 
+// noEmailAddress is the target of a change that only carries a warning.
+const noEmailAddress = "(no address)"
+
 func (s *Server) emailRoutes() []route {
 	return []route{
 		{pattern: "POST " + account + "/email/routing/rules/plan", right: access.Deploy,
@@ -78,6 +81,12 @@ func (s *Server) planEmail(q *request) (any, error) {
 	}
 
 	current := o.Table.EmailAddresses(q.worker)
+	if env, err := s.secondaryEnvironment(q); err != nil {
+		return nil, err
+	} else if env != "" {
+		return map[string]any{"zones": inheritedEmailZones(q.worker, env, wanted, current)}, nil
+	}
+
 	if len(wanted) > 0 && !slices.Equal(wanted, current) && o.CheckEmail() == nil {
 		if err := s.tryEmail(q, wanted); err != nil {
 			return nil, err
@@ -116,6 +125,20 @@ func (s *Server) planEmail(q *request) (any, error) {
 	return map[string]any{"zones": sorted}, nil
 }
 
+// inheritedEmailZones returns a plan that only warns. Wrangler sends the top level's addresses for
+// every environment, and staging usually comes first, so it would find each new one free.
+func inheritedEmailZones(worker, env string, wanted, current []string) []emailZone {
+	if len(wanted) == 0 || slices.Equal(wanted, current) {
+		return []emailZone{}
+	}
+
+	// Wrangler prints a zone's name only if it has a change.
+	warning := fmt.Sprintf("Warning: the environment %s does not inherit addresses, which are "+
+		"production's; `ringfence deploy --env %[1]s --email-address` sets its own", env)
+	return []emailZone{{ID: worker + "/none", Name: warning,
+		Changes: []map[string]any{{"type": "added", "target": noEmailAddress}}}}
+}
+
 // tryEmail returns the refusal that some addresses would get, and changes nothing. Wrangler prints
 // why a plan has failed, but not why one of its changes has.
 func (s *Server) tryEmail(q *request, addresses []string) error {
@@ -145,6 +168,9 @@ func (s *Server) postEmailRule(q *request) (any, error) {
 	var r emailRule
 	if err := q.readJSON(&r); err != nil {
 		return nil, err
+	}
+	if r.Matchers[0].Value == noEmailAddress {
+		return struct{}{}, nil
 	}
 	return struct{}{}, s.setEmailRule(q, r.Matchers[0].Value, true)
 }
@@ -214,8 +240,8 @@ func (s *Server) deployEmailRule(q *request, w *workerState, address string, add
 }
 
 // checkOwnEmail refuses the first address of a Worker that looks like another's environment.
-// Wrangler sends the same addresses for all environments, so staging would take each one that
-// production does not have yet.
+// Not each one has tags: `wrangler triggers deploy` sends none, nor does a file without a top-level
+// name.
 func checkOwnEmail(t *plan.Table, worker string) error {
 	for name := range t.Workers {
 		top := strings.TrimSuffix(strings.TrimSuffix(name, "-production"), "-prod")

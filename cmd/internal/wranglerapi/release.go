@@ -31,7 +31,7 @@ func (s *Server) listReleaseRoutes() []route {
 		{pattern: "PUT " + script, right: access.Deploy, answer: s.putScript},
 		{pattern: "POST " + script + "/versions", right: access.Deploy, answer: s.postVersion},
 		{pattern: "PATCH " + script + "/script-settings", right: access.Deploy,
-			answer: patchScriptSettings},
+			answer: s.patchScriptSettings},
 	}, s.listHistoryRoutes(), s.listRolloutRoutes(), s.listTriggerRoutes(), s.listAddressRoutes(),
 		s.listSecretRoutes())
 }
@@ -63,12 +63,16 @@ func (s *Server) getService(q *request) (any, error) {
 }
 
 // patchScriptSettings ignores observability and logpush, as `ringfence deploy` does.
-func patchScriptSettings(q *request) (any, error) {
+func (s *Server) patchScriptSettings(q *request) (any, error) {
 	var body struct {
-		Tails     []any `json:"tail_consumers"`
-		Streaming []any `json:"streaming_tail_consumers"`
+		Tails     []any    `json:"tail_consumers"`
+		Streaming []any    `json:"streaming_tail_consumers"`
+		Tags      []string `json:"tags"`
 	}
 	err := q.readJSON(&body)
+	if err == nil && body.Tags != nil {
+		err = s.noteEnvironment(q, body.Tags)
+	}
 	if err == nil && len(body.Tails)+len(body.Streaming) > 0 {
 		err = errors.New("tail_consumers are not supported by Ringfence; remove them")
 	}
