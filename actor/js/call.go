@@ -150,6 +150,9 @@ func (c *outCall) start(ctx context.Context) {
 	}
 	go func() {
 		defer cancel()
+		if c.startStore == nil {
+			defer c.in.watchCall()()
+		}
 		var raw actor.Raw
 		// Not the event's context: that would give up its turn. Nor the instance's: a call that
 		// was made must arrive, also if its request has ended.

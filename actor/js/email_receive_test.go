@@ -156,3 +156,32 @@ func TestASlowRelayDelaysOnlyTheLargeEmailThatSends(t *testing.T) {
 		all.Wait()
 	})
 }
+
+func TestLargeEmailThatSendsThroughAnObjectGivesUpItsTurn(t *testing.T) {
+	slowtest.Only(t)
+	withMailSite(t, func(s site, relay *mailRelay) {
+		padding := strings.Repeat("x", 17<<20) // two do not run at once
+		const send = `await inside('await env.EMAIL.send({ ...draft, to: "slow@b.test" });' +
+			'return new Response()');`
+		for _, c := range []struct {
+			handler   string
+			keepsTurn bool
+		}{
+			{send, false},
+			{send, false}, // the first has left no charge
+			{`const held = new Uint8Array(40 << 20);` + send + `return held.length`, true},
+		} {
+			var sender sync.WaitGroup
+			sender.Go(func() { s.deliver("ann@b.test", mailThatRuns(c.handler)+padding, "accepted") })
+			synctest.Wait()
+
+			began := time.Now()
+			s.deliver("ann@b.test", mailThatRuns(`return`)+padding, "accepted")
+			if took := time.Since(began); (took > 10*time.Second) != c.keepsTurn {
+				s.t.Errorf("%s\nthe next message has waited for %v", c.handler, took)
+			}
+			sender.Wait()
+			relay.takeOne(s.t)
+		}
+	})
+}

@@ -121,8 +121,7 @@ func (in *instance) relayEmail(build func(compose.Composer) (*compose.Result, er
 			"with --email-relay")
 	}
 
-	if r := in.request; r != nil && r.trigger != nil && r.trigger.turn != nil {
-		turn := r.trigger.turn
+	if turn := in.emailTurn(); turn != nil {
 		if err := turn.beginSending(); err != nil {
 			in.end(err) // code that caught the error could note the message as done
 			return "", err

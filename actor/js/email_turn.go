@@ -14,7 +14,7 @@ import (
 const (
 	// emailTurnTime is how long a large message waits for its turn.
 	emailTurnTime = 3 * time.Minute
-	// slowRelayTime is how long a handler keeps its turn while it waits for the relay.
+	// slowRelayTime is how long a handler keeps its turn while it waits for the relay, or a call.
 	slowRelayTime = 5 * time.Second
 )
 
@@ -22,14 +22,14 @@ var (
 	errEmailTurn = errors.New("cannot run the handler email: the Worker is busy with other large " +
 		"messages; send this one again later")
 	errSlowRelay = errors.New("cannot finish the handler email: those of other large messages " +
-		"are waiting for the relay; send this one again later")
+		"are waiting for the relay or a call; send this one again later")
 )
 
 // emailLimits bounds the bytes of one Worker's large messages.
 //
 // A handler that waits for a slow relay leaves running, or it would delay those that send nothing.
 // It still holds memory, so it stays in sending. Both have the same size, so sending has room for
-// each running handler unless the relay is slow.
+// each running handler unless the relay or a call is slow.
 type emailLimits struct{ running, sending *semaphore.Weighted }
 
 // An emailTurn is one message's part of the emailLimits.
@@ -38,10 +38,10 @@ type emailTurn struct {
 	size    int64
 	release func() // leaves limits.running; it may be called again
 
-	mu        sync.Mutex
-	isSending bool
-	hasEnded  bool
-	refusal   error
+	mu       sync.Mutex
+	charge   int64 // to limits.sending
+	hasEnded bool
+	refusal  error
 }
 
 type emailTurnKey struct{}
@@ -75,14 +75,46 @@ func (t *emailTurn) beginSending() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
-	switch {
-	case t.isSending || t.hasEnded || t.refusal != nil:
-	case t.limits.sending.TryAcquire(t.size):
-		t.isSending = true
-	default:
+	if !t.hasEnded && t.refusal == nil && !t.raiseCharge(t.size) {
 		t.refusal = errSlowRelay
 	}
 	return t.refusal
+}
+
+// raiseCharge reports whether limits.sending had room. The caller holds t.mu.
+func (t *emailTurn) raiseCharge(to int64) bool {
+	if to > t.charge && t.limits.sending.TryAcquire(to-t.charge) {
+		t.charge = to
+	}
+	return t.charge >= to
+}
+
+// emailTurn returns nil unless the instance handles a large message.
+func (in *instance) emailTurn() *emailTurn {
+	if r := in.request; r != nil && r.trigger != nil {
+		return r.trigger.turn
+	}
+	return nil
+}
+
+// watchCall ends an email handler's turn if its call to an object or a service is slow: the callee
+// may be waiting for the relay, even on another node.
+//
+// Healthy calls can be slow too. So the handler is charged with all its memory, and keeps its turn
+// if that does not fit. Deferring it instead would repeat what the callee sends.
+func (in *instance) watchCall() (stop func() bool) {
+	t := in.emailTurn()
+	if t == nil || !in.iso.rt.HasEmailRelay() {
+		return func() bool { return false }
+	}
+
+	return time.AfterFunc(slowRelayTime, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		if !t.hasEnded && t.raiseCharge(max(t.size, in.share.Load())) {
+			t.release()
+		}
+	}).Stop
 }
 
 // end returns the refusal of beginSending, if there was one. t may be nil.
@@ -95,8 +127,6 @@ func (t *emailTurn) end() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.hasEnded = true
-	if t.isSending {
-		t.limits.sending.Release(t.size)
-	}
+	t.limits.sending.Release(t.charge)
 	return t.refusal
 }

@@ -173,6 +173,7 @@ func (u *serviceUse) start(life context.Context, s *step, run func(context.Conte
 		ctx, cancel := context.WithCancel(values)
 		defer cancel()
 		defer context.AfterFunc(life, cancel)()
+		defer u.caller.watchCall()()
 		run(ctx)
 	})
 }
