@@ -53,7 +53,7 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, w Workers, grace ti
 			handling: handling}, nil
 	}))
 	server.LMTP = true
-	server.Domain = "ringfence"
+	server.Domain = "ringfence" // the sockets of Workers know the port by its greeting
 	server.EnableSMTPUTF8 = true
 	server.MaxRecipients = maxRecipients
 	server.WriteTimeout = idleTime

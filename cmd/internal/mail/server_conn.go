@@ -80,6 +80,12 @@ func (c *conn) admit(read []byte) bool {
 		!bytes.Contains(c.firstLine, []byte(" HTTP/"))
 }
 
+// beganWithLHLO reports whether the peer is no Worker's socket: see rawtcp.Conn.Write, which checks
+// only the first bytes.
+func (c *conn) beganWithLHLO() bool {
+	return len(c.firstLine) >= 4 && bytes.EqualFold(c.firstLine[:4], []byte("LHLO"))
+}
+
 func (c *conn) Close() error {
 	c.release()
 	return c.Conn.Close()

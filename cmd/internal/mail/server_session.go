@@ -44,6 +44,9 @@ func (s *session) Reset() {
 func (s *session) Logout() error { return nil }
 
 func (s *session) Mail(from string, options *smtp.MailOptions) error {
+	if !s.conn.beganWithLHLO() {
+		return temporary("the first command must be LHLO")
+	}
 	if options.Size > email.MaxIncoming {
 		return smtp.ErrDataTooLarge
 	}

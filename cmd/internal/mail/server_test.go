@@ -178,6 +178,13 @@ func TestOnlyTheMailServerDelivers(t *testing.T) {
 	r.want(t, strings.Repeat("x", maxCommandBytes)+"\r\n"+message, "")
 }
 
+func TestMailNeedsLHLOAsTheFirstCommand(t *testing.T) {
+	r := startRig(t, "::1")
+	const commands = "lhlo mx\r\nMAIL FROM:<>\r\nRCPT TO:<a@a.test>\r\n"
+	r.want(t, commands+data(hi), "354 250", hi)
+	r.want(t, "NOOP\r\n"+commands, "451 502")
+}
+
 func TestAStopAcknowledgesTheRunningHandler(t *testing.T) {
 	r := startRig(t, "::1")
 	idle, err := net.Dial("tcp", r.Addr().String())

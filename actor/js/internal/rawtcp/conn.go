@@ -25,6 +25,8 @@ type Conn struct {
 	top  net.Conn // raw, or TLS over it
 	sent []byte   // the first bytes on top: see checkOpening
 
+	greeting greeting
+
 	reading  sync.Mutex // Read holds it, and Secure while it replaces top
 	upgraded atomic.Bool
 }
@@ -50,7 +52,7 @@ func (r reader) Read(p []byte) (int, error) {
 	if r.upgraded != c.upgraded.Load() {
 		return 0, ErrUpgraded
 	}
-	n, err := c.top.Read(p)
+	n, err := c.greeting.read(c.top, p)
 	if errors.Is(err, os.ErrDeadlineExceeded) { // only Secure sets a deadline
 		err = ErrUpgraded
 	}
@@ -62,6 +64,11 @@ func (c *Conn) Write(p []byte) (int, error) {
 	c.sent = append(c.sent, p[:min(len(p), openingSize-len(c.sent))]...)
 	if err := checkOpening(c.sent); err != nil {
 		return 0, err
+	}
+	if beginsLMTP(c.sent) {
+		if err := c.greeting.checkForeign(c.top); err != nil {
+			return 0, err
+		}
 	}
 	return c.top.Write(p)
 }
@@ -94,6 +101,7 @@ func (c *Conn) Secure(ctx context.Context, o TLS) (*x509.Certificate, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTime)
 	defer cancel()
+	c.greeting.ahead = nil // plain text must not pass for secure data
 	secure := tls.Client(c.raw, cfg)
 	c.upgraded.Store(true)
 	c.top, c.sent = secure, nil // also after a failure, so that nothing leaves in plain text

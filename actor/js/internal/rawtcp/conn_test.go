@@ -33,3 +33,27 @@ func TestOwnProtocolsAreRefusedHoweverTheyAreCut(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyForeignLMTPServersCanBeGreeted(t *testing.T) {
+	for text, want := range map[string]error{
+		"220 ringfence LMTP Service Ready\r\n": ErrOwnProtocol,
+		"220 ringfence Dovecot ready.\r\n":     nil,
+	} {
+		for _, readFirst := range []int{0, 5, len(text)} {
+			near, far := net.Pipe()
+			go io.Copy(io.Discard, far)
+			go io.WriteString(far, text)
+			c := New(near)
+
+			got := make([]byte, len(text))
+			io.ReadFull(c, got[:readFirst])
+			io.WriteString(c, "lH")
+			_, err := io.WriteString(c, "Lo a\r\n")
+			io.ReadFull(c, got[readFirst:])
+			near.Close()
+			if err != want || string(got) != text {
+				t.Errorf("after %d bytes of %q: got %v, and read %q", readFirst, text, err, got)
+			}
+		}
+	}
+}

@@ -31,3 +31,8 @@ func checkOpening(sent []byte) error {
 	}
 	return nil
 }
+
+// beginsLMTP reports whether the first bytes are those without which --lmtp takes no mail.
+func beginsLMTP(sent []byte) bool {
+	return len(sent) >= 4 && bytes.EqualFold(sent[:4], []byte("LHLO"))
+}
