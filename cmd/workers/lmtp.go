@@ -1,6 +1,7 @@
 package workers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -21,6 +22,11 @@ func (p *process) CheckRecipient(ctx context.Context, address string) error {
 	defer cancel()
 
 	_, lookupErr := p.follower.ForEmail(ctx, address) // it waits for a process that is starting
+	return cmp.Or(p.checkHold(ctx), lookupErr)
+}
+
+// checkHold returns nil only if the cluster is known not to be on hold.
+func (p *process) checkHold(ctx context.Context) error {
 	c := p.findNodeClient()
 	if c == nil {
 		return errors.New("the process has not reached its cluster yet")
@@ -31,7 +37,7 @@ func (p *process) CheckRecipient(ctx context.Context, address string) error {
 	} else if held {
 		return mail.ErrHeld
 	}
-	return lookupErr
+	return nil
 }
 
 // ReceiveEmail implements mail.Workers.

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/mail"
 	"github.com/ringfence/ringfence/cmd/internal/mailbox"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
@@ -65,12 +66,13 @@ func (linked) Start(c hook.Config) hook.Process {
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
-		EmailRelay: c.EmailRelay, EmailDomains: c.EmailDomains,
-		Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion}
+		EmailDomains: c.EmailDomains, Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion}
 	if c.Dev { // even with a relay: copied objects have the addresses of real people
 		p.mailbox = mailbox.New(cmp.Or(c.Logger, slog.Default()))
 		config.EmailRelay = p.mailbox
 		config.EmailDomains = []string{"*"}
+	} else if c.EmailRelay != nil {
+		config.EmailRelay = &mail.HoldGuard{Relay: c.EmailRelay, Check: p.checkHold}
 	}
 	p.Runtime = js.New(config)
 	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))

@@ -5,11 +5,13 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/textproto"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -34,6 +36,11 @@ var archiveProject = files{
 		const clients = {
 			fetch: (addr) => fetch("http://" + addr, { method: "POST", body: commands }),
 			connect: async (addr) => connect(addr).opened,
+			async deliver(addr) {
+				const socket = connect(addr);
+				await socket.writable.getWriter().write(new TextEncoder().encode(commands));
+				return (await new Response(socket.readable).text()).includes("354 ");
+			},
 		};
 		export class Box extends DurableObject {
 			sql = this.ctx.storage.sql;
@@ -100,6 +107,40 @@ func wantLMTP(t *testing.T, addr, name, text string, code int) {
 	}
 }
 
+// serveTCP returns an address on loopback whose connections go to serve.
+func serveTCP(t *testing.T, serve func(net.Conn)) string {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	check(t, err)
+	t.Cleanup(func() { ln.Close() })
+
+	go func() {
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			go func() {
+				defer conn.Close()
+				serve(conn)
+			}()
+		}
+	}()
+	return ln.Addr().String()
+}
+
+// startMailSink starts a mail server that accepts and counts all messages.
+func startMailSink(t *testing.T) (addr string, count *atomic.Int32) {
+	count = new(atomic.Int32)
+	return serveTCP(t, func(conn net.Conn) {
+		c := textproto.NewConn(conn)
+		c.PrintfLine("220 sink")
+		for line, err := c.ReadLine(); err == nil && line != "QUIT"; line, err = c.ReadLine() {
+			if line == "DATA" {
+				c.PrintfLine("354 continue")
+				c.ReadDotBytes()
+				count.Add(1)
+			}
+			c.PrintfLine("250 ok")
+		}
+	}), count
+}
+
 // workersFigure returns a metric of the first node.
 func (c *cluster) workersFigure(name string) float64 {
 	c.t.Helper()
@@ -142,7 +183,9 @@ func TestMistakesInTheEmailFlags(t *testing.T) {
 
 func TestMailWaitsWhileTheClusterIsDownOrHeld(t *testing.T) {
 	slowtest.Only(t)
-	c, lmtp := startArchive(t)
+	relay, sent := startMailSink(t)
+	c, lmtp := startArchive(t, "--email-relay", "smtp://"+relay)
+	c.answers("", "/send", "sent")
 	gateway := start(t, "", append([]string{"gateway", "--workers", "--web", "127.0.0.1:0",
 		"--email-domains", "example.com", "--lmtp", "127.0.0.1:0"}, c.flags[2], c.flags[3],
 		"--tls", c.TLS)...)
@@ -165,8 +208,13 @@ func TestMailWaitsWhileTheClusterIsDownOrHeld(t *testing.T) {
 	c.serving()
 	wantLMTP(t, lmtp, "archive", shortLetter, 451)
 	wantLMTP(t, lmtp, "nobody", shortLetter, 451)
+	c.answers("", "/send", "E_INTERNAL_SERVER_ERROR")
 
 	c.does("resume", "--yes")
+	c.answers("", "/send", "sent")
+	if got := sent.Load(); got != 2 {
+		t.Errorf("the relay has got %d messages, want 2", got)
+	}
 	wantLMTP(t, lmtp, "archive", shortLetter, 250)
 	c.answers("", "/deliveries", "3")
 }
@@ -261,6 +309,19 @@ func TestWorkersCannotDeliverThroughTheLMTPPort(t *testing.T) {
 	c.answers("", "/connect/"+lmtp, "refused")
 	c.answers("", "/connect/"+strings.Replace(lmtp, "127.0.0.1", "localhost", 1), "refused")
 
-	wantLMTP(t, lmtp, "archive", shortLetter, 250)
+	// No node knows a proxy's address, nor that of a gateway on another machine.
+	proxy := serveTCP(t, func(near net.Conn) {
+		if far, err := net.Dial("tcp", lmtp); err == nil {
+			defer far.Close()
+			go io.Copy(far, near)
+			io.Copy(near, far)
+		}
+	})
+	c.answers("", "/fetch/"+proxy, "refused")
+	c.answers("", "/deliver/"+proxy, "refused")
+	foreign, _ := startMailSink(t)
+	c.answers("", "/deliver/"+foreign, "true")
+
+	wantLMTP(t, proxy, "archive", shortLetter, 250)
 	c.answers("", "/deliveries", "1")
 }
