@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -84,4 +85,11 @@ func (rt *Runtime) HasSpare() bool {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	return rt.spare.process != nil
+}
+
+// ForbidSpare must be called before the first child starts. It orders a spare that never comes.
+func (rt *Runtime) ForbidSpare() {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.spare.timer = time.NewTimer(0)
 }

@@ -13,7 +13,8 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// findChild returns the only child of the test's process. So these tests are not parallel.
+// findChild returns the only child of the test's process. So these tests are not parallel, and have
+// no spare child.
 func findChild(t *testing.T) int {
 	t.Helper()
 	var children []string
@@ -52,6 +53,7 @@ func signalChild(t *testing.T, signal syscall.Signal) {
 
 func TestV8BlamesNobodyForAKilledChild(t *testing.T) {
 	p := newV8Pad(t, js.Config{})
+	p.Runtime.ForbidSpare()
 	p.want(`return this.add(1)`, "1")
 	signalChild(t, syscall.SIGKILL)
 	awaitCondition(t, "the exit is known", func() bool { // a task may notice it first
@@ -74,6 +76,7 @@ func TestV8BlamesNobodyForAKilledChild(t *testing.T) {
 func TestV8EndsAStoppedChild(t *testing.T) {
 	slowtest.Only(t)
 	p := newV8Pad(t, js.Config{})
+	p.Runtime.ForbidSpare()
 	p.want(`return this.add(1)`, "1")
 	p.want(`await scheduler.wait(0)`, "null") // the constructor's section ends in a task
 	signalChild(t, syscall.SIGSTOP)
