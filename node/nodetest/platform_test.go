@@ -263,6 +263,32 @@ func TestNodeThatReturnsWaitsLikeANewOne(t *testing.T) {
 	})
 }
 
+// A silent joiner is given up although only two members live. The third copy depends on its return.
+func TestGivenUpJoinerReturnsAndReplacesADeadMember(t *testing.T) {
+	runPlatform(t, 3, 15*time.Second, func(t *testing.T, p platform) {
+		dead := p.Node(0).ID()
+		p.Kill(0)
+		added := p.launch()
+		for end := time.Now().Add(time.Minute); p.Node(added).Ring() == nil; {
+			if time.Now().After(end) {
+				t.Fatal("the new node is not admitted")
+			}
+			time.Sleep(time.Millisecond) // it must get no vote before the cut
+		}
+
+		p.keepAway(added, p.Cut)
+		if m, ok := p.Node(1).Ring().Member(dead); !ok || !m.State.Stays() {
+			t.Fatal("the dead member was given up first: this test holds nothing")
+		}
+
+		p.Heal(added)
+		p.restartForRebuild(added)
+		p.awaitProbe(added, "/readyz", "200")
+		p.Kill(1)
+		p.load()()
+	})
+}
+
 func TestNewNodesAreReadyWhenTheMemberReturns(t *testing.T) {
 	runPlatform(t, 3, time.Hour, func(_ *testing.T, p platform) {
 		defer p.load()()

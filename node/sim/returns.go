@@ -38,7 +38,11 @@ func decodeIDs(value string) (ids []ring.NodeID) {
 // endForgotten ends a node that has learned that it is no member.
 func (n *node) endForgotten() {
 	if !n.w.cfg.Profile.Turnover {
+		isNeeded := n.isNeededBack()
 		n.leave()
+		if isNeeded {
+			n.joinAsNew()
+		}
 		return
 	}
 
@@ -49,6 +53,32 @@ func (n *node) endForgotten() {
 		known = n.w.first
 	}
 	n.askStanding(known, n.w.now+askPatience)
+}
+
+// isNeededBack reports whether a sequencer has given this node up, and too few others remain.
+//
+// In production every replaced node returns. Without Profile.Turnover only these do, so that seeds
+// keep their meaning. They must: a sequencer gives up a silent joining member even if no other can
+// replace it, and letGo and spares have counted on that member.
+func (n *node) isNeededBack() bool {
+	w := n.w
+	others := 0
+	for _, o := range w.nodes {
+		if o.name != 0 && !w.going[o.name] && !w.isGivenUp(o.name) {
+			others++
+		}
+	}
+	return w.isGivenUp(n.name) && !w.going[n.name] && others < w.least
+}
+
+func (w *world) isGivenUp(id ring.NodeID) bool {
+	f := w.fates[id]
+	return f != nil && f.isGivenUp
+}
+
+func (n *node) joinAsNew() {
+	n.becomeNew(false)
+	n.startAfter(askPause)
 }
 
 // askStanding polls the other nodes until verdict.Decide has a result.
@@ -83,8 +113,7 @@ func (n *node) askStanding(known *ring.Ring, limit time.Duration) {
 		})
 	case d.Action == verdict.JoinAsNew:
 		w.checkSetAside(n)
-		n.becomeNew(false)
-		n.startAfter(askPause)
+		n.joinAsNew()
 	case d.Reason == verdict.NoVerdict:
 		n.startAfter(askPause)
 	default:

@@ -125,6 +125,20 @@ type world struct {
 
 // Run runs one seed.
 func Run(cfg Config) (res Result) {
+	w := newWorld(cfg)
+	w.run()
+	w.finish()
+	res = Result{Violation: w.broken, Hash: w.hash, On: w.on, Stats: w.stats, Ops: w.ops,
+		Wrong: w.wrong}
+	for _, m := range w.models[1:] {
+		for o := range objects {
+			res.Chains = append(res.Chains, m.chains[o])
+		}
+	}
+	return res
+}
+
+func newWorld(cfg Config) *world {
 	if cfg.Virtual == 0 {
 		cfg.Virtual = 120 * time.Second
 	}
@@ -142,16 +156,7 @@ func Run(cfg Config) (res Result) {
 		stop:      cfg.Virtual - time.Second,
 	}
 	w.build()
-	w.run()
-	w.finish()
-	res = Result{Violation: w.broken, Hash: w.hash, On: w.on, Stats: w.stats, Ops: w.ops,
-		Wrong: w.wrong}
-	for _, m := range w.models[1:] {
-		for o := range objects {
-			res.Chains = append(res.Chains, m.chains[o])
-		}
-	}
-	return res
+	return w
 }
 
 func (w *world) build() {
