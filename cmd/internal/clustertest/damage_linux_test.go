@@ -211,12 +211,23 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 		noteFailedStart(t, n)
 	}
 	paths, repair := findFiles(t, n, kind), func() { y.flush(n) }
-	if how == "unreadable" {
-		repair = startUnreadable(t, n, paths)
-	} else {
+	harmAll := func() {
 		for _, path := range paths {
 			harm(t, path, how)
 		}
+	}
+	logged := len(n.Err.String())
+	defer func() {
+		if t.Failed() {
+			left, _ := filepath.Glob(filepath.Join(dirOf(n), kind))
+			t.Logf("damaged: %s\nleft: %s\n%s", paths, left, n.Err.String()[logged:])
+		}
+	}()
+
+	if how == "unreadable" {
+		repair = startUnreadable(t, n, paths)
+	} else {
+		harmAll()
 		if !isLive {
 			n.Start(t)
 		}
@@ -228,9 +239,15 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 			func() bool {
 				n.CheckRunning(t)
 				// A compaction may replace the files first, from its cache or an open handle.
-				isReplaced := isLive && forgotten() > forgottenBefore && !slices.ContainsFunc(paths,
+				isReplaced := isLive && !slices.ContainsFunc(paths,
 					func(path string) bool { return hasFiles(n, "db/"+filepath.Base(path)) })
-				return count() > before || isReplaced
+				if isReplaced && !strings.Contains(n.Err.String()[logged:], "cannot read a part") {
+					t.Log("the files were replaced before a scrub: their successors are damaged")
+					paths = findFiles(t, n, kind)
+					harmAll()
+					return false
+				}
+				return count() > before || isReplaced && forgotten() > forgottenBefore
 			})
 	}
 	n.WaitServing(t)
