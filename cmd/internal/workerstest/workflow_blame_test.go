@@ -211,7 +211,7 @@ func testSagas(t *testing.T, engine string) {
 
 	isClosed.Store(true)
 	cmdtest.EventuallyWithin(t, 30*time.Minute, "all runs have ended", func() bool {
-		j.does("runs", "retry", "job", "--state", "stuck", "--yes")
+		j.retryStuck()
 		listed := j.does("runs", "job").out
 		return strings.Count(listed, " done ")+strings.Count(listed, " failed ") >= runs
 	})
@@ -223,6 +223,25 @@ func testSagas(t *testing.T, engine string) {
 		t.Errorf("%d steps were rolled back", refunds)
 	}
 	j.checkRepeatedOnlyBy(kills)
+}
+
+// retryStuck may miss some runs. One that several kills in a row have met looks like their cause,
+// and refuses until its quarantine ends.
+func (j *sagaCluster) retryStuck() {
+	p := program(j.t, j.project,
+		append([]string{"runs", "retry", "job", "--state", "stuck", "--yes"}, j.flags...)...)
+	p.Env = append(p.Env, j.env...)
+	out, err := p.CombinedOutput()
+	if err == nil {
+		return
+	}
+
+	j.t.Logf("runs retry: %v\n%s", err, out)
+	for line := range strings.Lines(string(out)) {
+		if !strings.Contains(line, "is quarantined until") && !strings.Contains(line, "accepted by") {
+			j.t.Fatalf("want no refusal but a quarantine, got: %s", line)
+		}
+	}
 }
 
 // checkRepeatedOnlyBy requires a kill between any two attempts of a step.
