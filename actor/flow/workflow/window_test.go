@@ -144,6 +144,41 @@ func TestLargeRunsWaitForMemory(t *testing.T) {
 	}
 }
 
+// The next run takes its memory in the step after which V8 frees that of the last.
+func TestRunsThatTakeTurnsLeaveRoomForObjects(t *testing.T) {
+	slowtest.Only(t)
+	const runs, budget = 150, 96 << 20
+	for name, first := range map[string]string{
+		"plain":         "",
+		"after garbage": "(() => { new Uint8Array(2 << 20).fill(1) })()",
+	} {
+		t.Run(name, func(t *testing.T) {
+			runRigIn(t, js.Config{Isolates: 1, Budget: budget}, false, func(r *rig) {
+				r.deploy(`await step.do("x", once, async () => {
+					await pause(10e3);
+					` + first + `
+					await pause(10e3)
+					const pdf = new Uint8Array(2 << 20).fill(1)
+					for (let i = 0; i < 20; i++) await pause(100 + event.instanceId.slice(1) * 37 % 50)
+					return pdf.length
+				})`)
+				r.createMany(runs)
+
+				most := 0
+				for range 600 {
+					r.Advance(time.Second)
+					most = max(most, r.Runtime.Memory().Bytes["isolates"])
+				}
+
+				if most >= budget*3/4 {
+					t.Errorf("isolates took %d MiB, which leaves no room for an object", most>>20)
+				}
+				r.expectAll(runs, `"complete"`)
+			})
+		})
+	}
+}
+
 func TestRunsThatBreakAnIsolateTogetherAllComplete(t *testing.T) {
 	slowtest.Only(t)
 	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20}, false, func(r *rig) {

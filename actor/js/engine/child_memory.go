@@ -17,6 +17,7 @@ type childMemory struct {
 	heap, young int // as last reported
 	unreported  int // see VM.NoteGrowth
 	live        int // the VM's size after the last collection
+	collected   int // see VM.Collected
 	baseData    int // the data size after the start; 0 before, or if the system does not tell
 	unchecked   int // steps since the last check of the data size
 
@@ -55,6 +56,7 @@ func (vm *VM) settleHeap() error {
 			used > c.live+reportEvery && vm.cfg.Crowded != nil && vm.cfg.Crowded(used)
 		// The child is beyond this step. The size has its consequences after the last that is ahead.
 		c.unchecked++
+		c.collected = 0
 		if c.ahead > 0 {
 			return nil
 		}
@@ -62,6 +64,7 @@ func (vm *VM) settleHeap() error {
 			if err := vm.collectChild(); err != nil {
 				return err
 			}
+			c.collected = max(used-vm.mem.used, 0)
 			if vm.mem.used > vm.cfg.Memory || c.isTooLarge() {
 				panic(ErrMemory)
 			}
@@ -69,6 +72,15 @@ func (vm *VM) settleHeap() error {
 		vm.reportChange()
 		return nil
 	})
+}
+
+// Collected returns the bytes that a collection has freed at the end of the last step. It is 0 on
+// QuickJS, which frees most garbage at once.
+func (vm *VM) Collected() int {
+	if vm.child == nil {
+		return 0
+	}
+	return vm.child.collected
 }
 
 // collectChild collects garbage. If V8 has begun to mark by itself, a collection only finishes

@@ -21,6 +21,12 @@ func (h Heap) Weigh(share int) int { return min(share, h.Limit/8) }
 
 func (h Heap) boundByGrowth(n int) int { return max(min(n, h.Used-h.Base), 0) }
 
+// Growth returns what a step has kept, if the heap's change includes a collection of anyone's
+// garbage. That is what it has allocated, as far as the heap still has memory without an owner.
+func (h Heap) Growth(change, collected int) int {
+	return max(change, min(change+collected, h.Used-h.Base-h.Shares))
+}
+
 // IsFull reports whether new instances need another isolate, so that these can still double.
 func (h Heap) IsFull() bool { return h.boundByGrowth(h.Weight) >= h.Limit-h.Used }
 

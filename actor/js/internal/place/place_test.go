@@ -32,6 +32,23 @@ func TestLeaks(t *testing.T) {
 	}
 }
 
+func TestGrowthIsWhatAStepKeeps(t *testing.T) {
+	for name, c := range map[string]struct{ used, change, collected, want int }{
+		"no collection":              {40, 2, 0, 2},
+		"the garbage of others":      {23, -6, 8, 2},
+		"and no allocation":          {21, -8, 8, 0},
+		"its own garbage":            {21, 0, 8, 0},
+		"it frees its share":         {19, -2, 2, -2},
+		"a cache in the module":      {60, -6, 8, 2},
+		"shares that are overstated": {10, 2, 0, 2},
+	} {
+		h := Heap{Limit: 128, Base: 1, Used: c.used, Shares: 20}
+		if got := h.Growth(c.change, c.collected); got != c.want {
+			t.Errorf("%s: got %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestHeap(t *testing.T) {
 	type verdict struct {
 		full, leaked  bool
