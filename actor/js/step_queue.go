@@ -190,7 +190,7 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	}
 
 	change := iso.noteSize()
-	iso.addShare(t.in, iso.findGrowth(change))
+	iso.addShare(t.in, iso.shareGrowth(change))
 	if change < 0 {
 		iso.scaleShares()
 	}

@@ -120,10 +120,10 @@ func (p *pass) recount(bodies int64) int64 {
 	return size
 }
 
-// findGrowth returns what a step that has changed the heap adds to its instance's share. On V8, the
+// shareGrowth returns what a step that has changed the heap adds to its instance's share. On V8, the
 // garbage of ended passes must not offset that. A large pass would count as small and stall with its
 // memory, until such passes fill the budget. Call it with the isolate's lock held.
-func (iso *isolate) findGrowth(change int) int {
+func (iso *isolate) shareGrowth(change int) int {
 	if iso.workflow == "" {
 		return change
 	}
