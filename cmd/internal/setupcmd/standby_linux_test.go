@@ -108,6 +108,7 @@ func TestStandbyUnderSystemd(t *testing.T) {
 	w.do("laptop", "ringfence login "+tokenText.FindString(out)+"; ringfence deploy")
 	w.awaitSite("one", "https://shop.example.com/add", "order 1")
 	serial := w.readSerial("one")
+	w.do("laptop", "ringfence backup now") // a new cluster takes some seconds to create its backup
 	w.do("two", "cat > saved.key <<'END'\n"+one.must("cat /etc/ringfence/backup.key")+"END")
 	says(t, w.followStandby("Prepare"), "The standby follows", "\nok\n")
 	two.shutDown()
