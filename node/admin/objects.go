@@ -204,7 +204,9 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		}
 		members := r.Members()
 		answers := make(chan answer, len(members))
+		asked := map[ring.NodeID]time.Time{}
 		for _, m := range members {
+			asked[m.ID] = time.Now()
 			go func() {
 				p, err := a.askObjects(ctx, m.ID, &q)
 				answers <- answer{p, m.ID, err}
@@ -219,6 +221,7 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		for range members {
 			select {
 			case got := <-answers:
+				delete(asked, got.node)
 				if transport.CodeOf(got.err) == transport.CodeForbidden {
 					return nil, got.err
 				}
@@ -245,7 +248,7 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 			return parts, nil
 		}
 		if sleep.For(ctx, ownerPause) != nil {
-			return nil, noOwner(missing(covered), failed)
+			return nil, noOwner(missing(covered), errors.Join(failed, explainSilence(asked)))
 		}
 	}
 }

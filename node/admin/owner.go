@@ -109,16 +109,16 @@ func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]
 	o := a.operations[request.Name]
 	began, s, changes := time.Now(), request.Shard, o.changes && !o.repeatable
 	answers := make(chan result)
-	asked, heard := map[ring.NodeID]bool{}, map[ring.NodeID]error{}
+	asked, heard := map[ring.NodeID]time.Time{}, map[ring.NodeID]error{}
 	ask := func(nodes []ring.NodeID) {
 		q := request
 		q.Copy = t.copy && !changes && (t.unowned || time.Since(began) >= ownerTime)
 		ctx := transport.WithAttemptTimeout(ctx, max(t.takes, time.Since(began)))
 		for _, id := range nodes {
-			if _, answered := heard[id]; answered || asked[id] {
+			if _, answered := heard[id]; answered || !asked[id].IsZero() {
 				continue
 			}
-			asked[id] = true
+			asked[id] = time.Now()
 			go func() {
 				select {
 				case answers <- a.askHere(ctx, id, &q):
@@ -149,6 +149,9 @@ func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]
 			if e, refused := transport.Answer(got.err); refused {
 				return nil, e
 			}
+			if ctx.Err() != nil { // the node is still silent: only the wait for it has ended
+				return nil, noOwner(s, errors.Join(last, explainSilence(asked)))
+			}
 			delete(asked, got.node)
 			heard[got.node] = got.err
 		case <-look.C:
@@ -157,7 +160,7 @@ func (a *Admin) atOwner(ctx context.Context, request hereRequest, t *target) ([]
 				clear(heard)
 			}
 		case <-ctx.Done():
-			return nil, noOwner(s, last)
+			return nil, noOwner(s, errors.Join(last, explainSilence(asked)))
 		}
 	}
 }
@@ -205,6 +208,18 @@ func noOwner(s ring.ShardID, why error) error {
 		text += ": " + why.Error()
 	}
 	return transport.Refuse(transport.CodeBusy, "%s", text)
+}
+
+// explainSilence names the nodes that still owe a reply, given when each was asked. Without it, a
+// busy owner reads like a lost majority. A node that was asked a moment ago is not to blame.
+func explainSilence(asked map[ring.NodeID]time.Time) (err error) {
+	for _, id := range slices.Sorted(maps.Keys(asked)) {
+		if time.Since(asked[id]) >= ownerTime {
+			err = errors.Join(err,
+				fmt.Errorf("node %v has not replied in time, and may be overloaded or cut off", id))
+		}
+	}
+	return err
 }
 
 type result struct {
