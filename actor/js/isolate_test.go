@@ -277,6 +277,14 @@ func TestAReplacedIsolateCannotKeepOthersOut(t *testing.T) {
 		w.call("neighbour", "hold", 1) // it keeps the isolate open
 		w.leakAndEnd(3200)
 		w.leakAndEnd(3200)
+
+		// Only the next step finds the leak. Until then the isolate takes new objects unless it is
+		// full, and on V8 its size varies from run to run.
+		w.call("neighbour", "keep", 1)
+		if !strings.Contains(w.Log(), "keeps leaving memory") {
+			w.t.Fatal("the isolate is not replaced")
+		}
+
 		w.call("large", "hold", 6000)
 		w.call("newcomer", "keep", 1)
 		if got := w.call("large", "keep", 1); got != "2" {
