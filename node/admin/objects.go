@@ -188,6 +188,7 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		err  error
 	}
 	var covered map[ring.ShardID]bool
+	asked := map[ring.NodeID]time.Time{} // since when each node owes a reply, over all attempts
 	began, wait := time.Now(), ownerTime
 	for {
 		r := a.cfg.Ring()
@@ -204,9 +205,10 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		}
 		members := r.Members()
 		answers := make(chan answer, len(members))
-		asked := map[ring.NodeID]time.Time{}
 		for _, m := range members {
-			asked[m.ID] = time.Now()
+			if asked[m.ID].IsZero() {
+				asked[m.ID] = time.Now()
+			}
 			go func() {
 				p, err := a.askObjects(ctx, m.ID, &q)
 				answers <- answer{p, m.ID, err}
@@ -221,6 +223,9 @@ func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
 		for range members {
 			select {
 			case got := <-answers:
+				if got.err != nil && ctx.Err() != nil {
+					continue // the node is still silent: only the wait for it has ended
+				}
 				delete(asked, got.node)
 				if transport.CodeOf(got.err) == transport.CodeForbidden {
 					return nil, got.err
