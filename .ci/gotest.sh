@@ -30,10 +30,11 @@ match_unrepeated() {
 # go_test ARG… is go test, and keeps the results for the step listed.
 go_test() { $wrapper go test -json "$@" | tests_tool print ${strict:+-strict} "$events"; }
 
+# The timeout only ends a package that hangs. One test of a large size can take half an hour.
 slow_test() {
-  local tags=slow
-  if [ "$size" = long ]; then tags=slow,long; fi
-  go_test -tags "$tags" -vet=off -count=1 -timeout 60m "$@"
+  local tags=slow timeout=60m
+  if [ "$size" = long ]; then tags=slow,long timeout=180m; fi
+  go_test -tags "$tags" -vet=off -count=1 -timeout "$timeout" "$@"
 }
 
 # must_run FUNCTION ARG… also fails if the function has skipped a test, or found none.
