@@ -106,15 +106,20 @@ func (y *yard) choose(isOwner bool) *cmdtest.Node {
 
 func dirOf(n *cmdtest.Node) string { return n.Args[2] }
 
-// findFiles returns the files of a node that match a pattern, and are not empty.
-func findFiles(t *testing.T, n *cmdtest.Node, pattern string) []string {
-	paths, err := filepath.Glob(filepath.Join(dirOf(n), pattern))
-	paths = slices.DeleteFunc(paths, func(path string) bool {
+// listFiles returns the files of a node that match a pattern, and are not empty.
+func listFiles(n *cmdtest.Node, pattern string) []string {
+	paths, _ := filepath.Glob(filepath.Join(dirOf(n), pattern)) // the patterns are well formed
+	return slices.DeleteFunc(paths, func(path string) bool {
 		info, err := os.Stat(path)
 		return err != nil || info.Size() == 0
 	})
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("node %d has no %s: %v", n.Number, pattern, err)
+}
+
+// findFiles is like listFiles, but fails if there are none.
+func findFiles(t *testing.T, n *cmdtest.Node, pattern string) []string {
+	paths := listFiles(n, pattern)
+	if len(paths) == 0 {
+		t.Fatalf("node %d has no %s", n.Number, pattern)
 	}
 	return paths
 }
@@ -241,9 +246,11 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 				// A compaction may replace the files first, from its cache or an open handle.
 				isReplaced := isLive && !slices.ContainsFunc(paths,
 					func(path string) bool { return hasFiles(n, "db/"+filepath.Base(path)) })
-				if isReplaced && !strings.Contains(n.Err.String()[logged:], "cannot read a part") {
+				successors := listFiles(n, kind) // none, while files are only removed
+				isNoticed := strings.Contains(n.Err.String()[logged:], "cannot read a part")
+				if isReplaced && !isNoticed && len(successors) > 0 {
 					t.Log("the files were replaced before a scrub: their successors are damaged")
-					paths = findFiles(t, n, kind)
+					paths = successors
 					harmAll()
 					return false
 				}
