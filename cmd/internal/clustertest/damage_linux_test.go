@@ -172,7 +172,7 @@ func TestEachDamageHeals(t *testing.T) {
 	slowtest.Step(t, "damage")
 	kinds := []string{"db/*.blob", "db/*.sst", "db/MANIFEST-*", "db/*.log", "WATERMARK", "FORMAT"}
 	ways := []string{"changed", "cut", "removed", "unreadable"}
-	y := startYard(t, 3, "--scrub-every", "1s", "--quarantine", "0")
+	y := startYard(t, 3, "--scrub-every", "1s", "--quarantine", "0", "--log-level", "info")
 	h := newHistory(t, y.nodes)
 
 	for i, kind := range kinds {
