@@ -127,6 +127,20 @@ func (d *draft) warnOfRival(c *claim) {
 		c.host)
 }
 
+// warnOfLostHost says that a host is no longer the Worker's own. If one of its routes covers the
+// host, the warning names that, or its reader would believe that visitors are kept out.
+func (d *draft) warnOfLostHost(host, ending string) {
+	w := d.Worker
+	for _, c := range w.listClaims() {
+		if c.matchesHost(host) {
+			d.warn("%s is no longer the own host of %s, which still answers there by its route %v",
+				host, w.Name, c.Route)
+			return
+		}
+	}
+	d.warn("%s no longer answers at %s%s", w.Name, host, ending)
+}
+
 // setAddress gives the Worker its routes, and its own host.
 func (d *draft) setAddress(code *Code) error {
 	w := d.Worker
@@ -178,16 +192,16 @@ func (d *draft) setAddress(code *Code) error {
 		d.Names.Tags[key] = own
 		d.hideExposed()
 		if had != "" && had != own {
-			d.warn("%s no longer answers at %s, because the cluster has another name", w.Name, had)
+			d.warnOfLostHost(had, ", because the cluster has another name")
 		}
 		if had == "" && w.Split.Stable != "" {
 			d.warn("%s now answers at %s, on all paths; to undo that, set workers_dev = false",
 				w.Name, own)
 		}
 	case had != "" && isGiven:
-		d.warn("%s no longer answers at %s; to keep that, name it in --host", w.Name, had)
+		d.warnOfLostHost(had, "; to keep that, name it in --host")
 	case had != "":
-		d.warn("%s no longer answers at %s; to keep that, set workers_dev = true", w.Name, had)
+		d.warnOfLostHost(had, "; to keep that, set workers_dev = true")
 	}
 	return nil
 }
