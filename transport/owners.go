@@ -9,4 +9,8 @@ type Owner struct {
 	Node  uint64 `msgpack:"node"`
 	Token uint64 `msgpack:"token"`
 	Epoch uint64 `msgpack:"epoch"`
+
+	// ReleasedBy is the node that handed the shard over to Node. It is 0 after a failover, if the
+	// answering node does not know, and from nodes before 0.6.0.
+	ReleasedBy uint64 `msgpack:"released_by,omitempty"`
 }

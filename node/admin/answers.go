@@ -224,7 +224,12 @@ func (a *Admin) owner(s ring.ShardID) transport.Owner {
 	if !ok {
 		h.Node = a.cfg.Ring().Owner(s)
 	}
-	return transport.Owner{Node: uint64(h.Node), Token: uint64(h.Token), Epoch: uint64(h.Epoch)}
+	return transport.Owner{
+		Node:       uint64(h.Node),
+		Token:      uint64(h.Token),
+		Epoch:      uint64(h.Epoch),
+		ReleasedBy: uint64(h.ReleasedBy),
+	}
 }
 
 // answerWhere says where an object is: its shard, the shard's replicas, and its owner as the

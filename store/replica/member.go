@@ -22,6 +22,9 @@ type Hint struct {
 	Self  bool // this node leads
 	Open  bool // this node holds an open token
 
+	// ReleasedBy is the node that handed the shard over to Node; 0 after a failover, or if unknown.
+	ReleasedBy ring.NodeID
+
 	Halted string // why the replica here has halted, or ""
 	// Regressed is the ID of the replica here if it has lost what it had written, or else 0.
 	Regressed ring.ReplicaID
@@ -230,6 +233,7 @@ func (m *member) hintNow() Hint {
 	h := Hint{Node: at, Self: leader == m.self, Open: m.lease != nil}
 	if f.Holder.Replica == leader && leader != 0 {
 		h.Token, h.Epoch = f.Token, f.Epoch
+		h.ReleasedBy = m.g.ReleasedBy()
 	}
 	return h
 }

@@ -23,6 +23,10 @@ import (
 // that is merely slow still answers the calls of all shards that it has kept. Ending the link would
 // turn those into "may have run". But it takes no new calls until the node is heard again, and it
 // ends once no call waits on it.
+//
+// A handover is no takeover. The node has finished the shard's events, and their replies are on
+// their way, so only the keepalive gives those calls up. Otherwise a planned stop would fail calls
+// whenever the node is a little busier or farther away than the others.
 const (
 	takeoverPause = 40 * time.Millisecond
 	// takeoverPolls bounds one watch. The keepalive begins another one if calls still wait.
@@ -76,8 +80,8 @@ func (l *link) shardsAtStake() map[ring.ShardID]bool {
 	return shards
 }
 
-// takenOver asks one other voter of each shard for its owner, and returns the shards that have
-// another one than the silent node. Each turn asks the next voter.
+// takenOver asks one other voter of each shard for its owner, and returns the shards that the
+// silent node has lost without handing them over. Each turn asks the next voter.
 func (c *Client) takenOver(silent ring.NodeID, shards map[ring.ShardID]bool,
 	turn int) map[ring.ShardID]hint {
 	t := c.table.Load()
@@ -107,7 +111,9 @@ func (c *Client) takenOver(silent ring.NodeID, shards map[ring.ShardID]bool,
 				continue
 			}
 			c.learnHint(s, h)
-			taken[s] = h
+			if ring.NodeID(o.ReleasedBy) != silent {
+				taken[s] = h
+			}
 		}
 	}
 	return taken

@@ -61,9 +61,14 @@ func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 	// election would hide it, and the event that caused it would run again without probation.
 	orphaned := g.fence.Orphaned(g.cfg.Holder) || g.stillOrphaned
 	g.stillOrphaned = orphaned && c.Kind == shard.KindAcquire && c.Acquire.Holder == g.cfg.Holder
+	previous := g.fence
 	g.fence = next
 	switch c.Kind {
 	case shard.KindAcquire:
+		g.releasedBy = 0
+		if previous.Released {
+			g.releasedBy = previous.Holder.Node
+		}
 		g.decideAcquire(t, e, c, orphaned)
 	case shard.KindRelease:
 		g.released()

@@ -136,6 +136,8 @@ type Group struct {
 	keptWrites int          // the capacity of their Writes
 
 	stillOrphaned bool // the last command was this process's acquire after an owner's death
+
+	releasedBy ring.NodeID // see ReleasedBy
 }
 
 // New starts a replica from its storage.
@@ -345,6 +347,10 @@ func (g *Group) Term() uint64 { return g.term }
 // Fence is the fence after all entries handed out in ApplyTasks.
 func (g *Group) Fence() shard.Fence { return g.fence }
 
+// ReleasedBy is the node that handed the shard over to the fence's holder. It is 0 after a
+// failover, and if this replica has not seen the acquire since its start or its last snapshot.
+func (g *Group) ReleasedBy() ring.NodeID { return g.releasedBy }
+
 // History is the record of what has taken effect here, or nil. It is ahead of storage by the
 // ApplyTasks that are not stored yet.
 func (g *Group) History() *shard.History { return g.cfg.History }
@@ -398,6 +404,7 @@ func (g *Group) installed(s *raftpb.Snapshot) {
 	if !mutSnapshotWithoutFence() {
 		g.fence = fence
 	}
+	g.releasedBy = 0
 	g.applied = s.GetMetadata().GetIndex()
 	g.decided = g.applied
 	g.conf = s.GetMetadata().GetConfState()
