@@ -30,6 +30,24 @@ func (f files) isConfirmed(ctx context.Context) (bool, error) {
 	return err == nil, err
 }
 
+// awaitsConfirmation reports whether a cluster has a claim against b that it may yet confirm. written
+// is the time of that cluster's newest file. The wait ends once b has continued for standDownTime, or
+// the files of a rehearsal would cast doubt on it for ever.
+func (b *Backup) awaitsConfirmation(ctx context.Context, next files,
+	written time.Time) (bool, error) {
+	since := b.head.Log.File.time().Add(-standDownTime)
+	if !written.After(since) {
+		return false, nil
+	}
+	claim, err := next.readClaim(ctx)
+	if claim == nil {
+		return false, err
+	}
+
+	continued, err := b.hasContinued(ctx, claim.Claim.Saw, since)
+	return err == nil && !continued, err
+}
+
 // findNewestOfSource returns the last file of an origin's source, or zero if the bucket has none.
 func (w *Writer) findNewestOfSource(ctx context.Context, o *Origin) (Name, error) {
 	source, err := ring.ParseClusterID(o.Cluster)

@@ -20,7 +20,7 @@ const (
 // not written since, or if the heir has confirmed it and has not been outlived.
 func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
 	if !l.continued[h.Cluster] {
-		continued, err := l.hasContinued(ctx, h.Origin.Saw)
+		continued, err := files{l.Bucket, l.Source}.hasContinued(ctx, h.Origin.Saw, l.AwaySince)
 		if err != nil || !continued {
 			return "", err
 		}
@@ -49,13 +49,15 @@ func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
 	return whyOutlived, nil
 }
 
-// hasContinued reports whether the source has a file after one, not counting those since AwaySince.
-func (l *Lookout) hasContinued(ctx context.Context, after Name) (continued bool, _ error) {
-	err := files{l.Bucket, l.Source}.walkBack(ctx, func(e entry) bool {
+// hasContinued reports whether the cluster has a file after one. Unless until is zero, the files
+// since then do not count.
+func (f files) hasContinued(ctx context.Context, after Name,
+	until time.Time) (continued bool, _ error) {
+	err := f.walkBack(ctx, func(e entry) bool {
 		if e.name().compareAge(after) <= 0 {
 			return false
 		}
-		continued = l.AwaySince.IsZero() || !e.time().After(l.AwaySince)
+		continued = until.IsZero() || !e.time().After(until)
 		return !continued
 	})
 	return continued, err

@@ -24,6 +24,7 @@ type Standing struct {
 
 	Newer     string // the ID of a cluster with data that it lacks, or ""
 	Reason    string // a sentence that names both
+	IsClaimed bool   // Newer may be about to confirm that it replaces the cluster
 	IsBehind  bool   // Newer is no experiment beside an idle cluster
 	HasEnded  bool   // Newer has replaced it, or has outlived it by EndedAfter
 	RanBeside bool   // both have run at the same time without a takeover
@@ -53,14 +54,18 @@ func FindStanding(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
 
 	st := Standing{Point: point, SilentAfter: current.SilentAfter + s.own.Every,
 		EndedAfter: current.EndedAfter + s.own.Every, Newer: v.Newer, RanBeside: v.RanBeside,
-		IsBehind: v.Certainty >= current.Likely,
+		IsClaimed: v.Certainty == current.Claimed, IsBehind: v.Certainty >= current.Likely,
 		HasEnded: v.Certainty == current.Declared || v.Certainty == current.Lasting && unread == nil}
 	st.Branch = current.LastBranch(s.others, s.own).ID
 
-	if v.Certainty == current.Declared {
+	switch {
+	case v.Certainty == current.Declared:
 		st.Reason = fmt.Sprintf("cluster %v has been replaced by %s (if that was called off, move "+
 			"its directory out of the backup)", id, v.Newer)
-	} else if v.Newer != "" {
+	case v.Certainty == current.Claimed:
+		st.Reason = fmt.Sprintf("cluster %s has begun to replace cluster %v (both have run at the "+
+			"same time, so each may lack writes of the other)", v.Newer, id)
+	case v.Newer != "":
 		st.Reason = fmt.Sprintf("cluster %s has newer data than cluster %v, which has written nothing "+
 			"since %s", v.Newer, id, s.own.Written.UTC().Format(time.RFC3339))
 	}
@@ -140,6 +145,11 @@ func (s *survey) add(ctx context.Context, id ring.ClusterID) (err error) {
 		var oldest entry
 		oldest, err = f.findOldest(ctx)
 		c.Began = oldest.time()
+	}
+
+	own := findCluster(s.opened, s.own.ID)
+	if err == nil && own != nil && c.Source == s.own.ID && !c.Replaces && !c.IsCopy {
+		c.MayReplace, err = own.awaitsConfirmation(ctx, f, c.Written)
 	}
 	s.others = append(s.others, c)
 	return err

@@ -165,6 +165,68 @@ func TestStandbyOfAnOutlivedClusterIsNotReady(t *testing.T) {
 	}
 }
 
+// A running cluster answers a claim with a file, so it has the newest one until it stands down.
+func TestSuccessorCountsWhileItsConfirmationIsAwaited(t *testing.T) {
+	for _, isHeld := range []bool{false, true} {
+		withStandby(t, func(f *followed) {
+			f.idle(3, f.first)
+			next := f.restoreFirst(backup.Origin{Millis: 1, Replaces: true}, isHeld)
+			newest := order(next)
+			advice := "--cluster " + next.ID.String()
+			time.Sleep(15 * time.Second)
+			f.want("/readyz", advice)
+
+			last := f.first.StoreLog()
+			for range 60 {
+				time.Sleep(time.Second)
+				f.want("/readyz", advice)
+			}
+
+			f.wantTakeover("", advice)
+			if isHeld {
+				f.wantTakeover(f.first.ID.String(), last)
+			} else {
+				f.wantTakeover(next.ID.String(), newest)
+			}
+		})
+	}
+}
+
+func TestTakeoverAsksAboutAClaimUntilItsSourceHasOutlastedIt(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		f.stop()
+		next := f.restoreFirst(backup.Origin{Millis: 1, Replaces: true}, false)
+
+		// The files of a rehearsal keep arriving from a copy of the bucket, and confirm nothing.
+		writeBoth := func() string {
+			next.StoreLog()
+			time.Sleep(time.Minute)
+			return order(f.first)
+		}
+		for range 2 {
+			writeBoth()
+			f.wantTakeover("", "give --cluster "+next.ID.String())
+		}
+		f.wantTakeover("", writeBoth())
+	})
+}
+
+func TestStandbyIsReadyAgainAfterATakeoverWasCalledOff(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		next := f.restoreFirst(backup.Origin{Millis: 1, Replaces: true}, false)
+		time.Sleep(15 * time.Second)
+		f.want("/readyz", "--cluster "+next.ID.String())
+
+		for range 5 {
+			f.first.StoreLog()
+			time.Sleep(30 * time.Second)
+		}
+		f.first.StoreLog()
+		f.idle(3, f.first)
+		f.wantTakeover("", order(f.first))
+	})
+}
+
 func TestRestoreTestLeavesAStandbyAlone(t *testing.T) {
 	for _, isHeld := range []bool{false, true} {
 		withStandby(t, func(f *followed) {

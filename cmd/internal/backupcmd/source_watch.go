@@ -64,6 +64,9 @@ func (w *sourceWatch) update(ctx context.Context, id ring.ClusterID, point time.
 	// An error does not show that a newer cluster has gone.
 	w.surveyed = time.Now()
 	st, err := backup.FindStanding(ctx, w.bucket, id, point, w.moved)
+	if st.IsClaimed && w.IsBehind {
+		st.IsBehind = true // or a standby would be ready again in the middle of a takeover
+	}
 	if err == nil || st.Newer != "" || point.After(w.Point) {
 		w.Standing = st
 	}

@@ -72,8 +72,8 @@ func (f *followers) checkAdvice() {
 			strings.Contains(f.mirror.Out.String(), advice)
 	})
 
-	if _, err := f.finish(); !strings.Contains(fmt.Sprint(err), advice) {
-		f.failf("a takeover from the old cluster does not name the new one: %v", err)
+	if out, err := f.finish(); !strings.Contains(fmt.Sprint(err), advice) {
+		f.failf("a takeover from the old cluster does not name the new one: %v\n%s", err, out)
 	}
 }
 

@@ -28,6 +28,7 @@ type Cluster struct {
 	FromLastPoint bool   // of the source, and without --replace
 	FromRemains   bool   // from survivors or the backup's end, which may exceed the last restore point
 	Replaces      bool   // its claim to replace the source counts
+	MayReplace    bool   // that claim awaits its confirmation
 
 	IsHeld      bool // since its restore, and in all parts
 	IsUnchanged bool // no object has changed since the source's last restore point
@@ -40,6 +41,7 @@ type Certainty int
 // The certainties, in ascending order.
 const (
 	Possible Certainty = iota + 1 // the one may be idle, and the other an experiment
+	Claimed                       // the other may be about to confirm that it replaces the one
 	Likely                        // the one has stopped writing
 	Lasting                       // and the other has continued for EndedAfter
 	Declared                      // by restore --replace
@@ -107,6 +109,14 @@ func Judge(all []Cluster, id string, silence time.Duration) Verdict {
 		if certainty != 0 && (v.Newer == "" || v.RanBeside || c.follows(own)) {
 			v.Newer, v.Certainty = c.ID, certainty
 			v.RanBeside = !c.follows(own)
+		}
+	}
+
+	// A source answers a claim with a file. By the times alone, its successor is then an ended test.
+	for _, c := range all {
+		if c.Source == id && c.MayReplace && v.Certainty < Claimed {
+			v.Newer, v.Certainty = c.ID, Claimed
+			v.RanBeside = false
 		}
 	}
 	return v

@@ -40,6 +40,8 @@ func TestJudge(t *testing.T) {
 			Verdict{ContinuedBy: "b", Newer: "b", Certainty: Likely}},
 		"an archive":             {heir(5, 5, Cluster{IsCopy: true}), 900, Verdict{}},
 		"a successor that began": {heir(5, 5, Cluster{Replaces: true}), 5, newer(Declared)},
+		"an answered claim":      {heir(-9, -1, Cluster{MayReplace: true}), 1, newer(Claimed)},
+		"a claimant outlives it": {heir(5, 90, Cluster{MayReplace: true}), 90, newer(Likely)},
 		"two takeovers": {append(heir(5, 9, successor), run("c", "b", 6, 8, successor)), 9,
 			Verdict{ReplacedBy: "b", Newer: "c", Certainty: Declared}},
 		"a recovery and staging": {append(heir(5, 80, plain), run("c", "own", -9, 90, plain)), 90,
