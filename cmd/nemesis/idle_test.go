@@ -4,6 +4,7 @@ package nemesis
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -46,6 +47,11 @@ func measureIdle(t *testing.T, shards int) {
 	old.offset = len(c.nodes)
 	old.form(t, len(c.nodes))
 
+	// On a busy machine, a peer may win a shard's first election. The shard returns only after
+	// ring.PlanConfig.Damp, which would change the epoch during the measurement.
+	c.waitUntil(t, 2*time.Minute, c.level)
+	old.waitUntil(t, 2*time.Minute, old.level)
+
 	pass(t, 10*time.Second) // leave out the cost of the start
 	s, err := status(listenAddr(1))
 	if err != nil {
@@ -87,6 +93,24 @@ func measureIdle(t *testing.T, shards int) {
 		t.Errorf("an idle cluster went from epoch %d to %d: %v", s.Epoch, after.Epoch, err)
 	}
 	countGoroutines(t, c)
+}
+
+// level returns an error until the nodes' numbers of shards differ by one at most. Then the planner
+// has no reason to move an owner.
+func (c *cluster) level(server string) error {
+	s, err := status(server)
+	if err != nil {
+		return err
+	}
+
+	least := c.shards / len(c.nodes)
+	for _, n := range s.Nodes {
+		if n.Owned < least || n.Owned > least+1 {
+			return fmt.Errorf("as %s sees it, the node at %s owns %d of %d shards",
+				server, n.Addr, n.Owned, c.shards)
+		}
+	}
+	return c.whole(server)
 }
 
 // compareCPUTime measures two clusters over the same seconds, and returns the ratio of a to b.
