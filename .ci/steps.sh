@@ -2,7 +2,7 @@
 # The commands of the steps of .ci/run. A step ends at its first command that fails.
 
 # The releases, by commit: a clone may lack the tags.
-releases=(d2ba972 dd68c7d 6d8dae89 b27f2b41 5f5b2c66) # 0.1.0 to 0.5.0
+releases=(d2ba972 dd68c7d 6d8dae89 b27f2b41 5f5b2c66 c7bc31b7) # 0.1.0 to 0.6.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.

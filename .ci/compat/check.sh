@@ -1,8 +1,8 @@
 #!/bin/sh
 # check.sh [CHECKOUT]   checks that everything that worked with 74cef54, d2ba972 (0.1.0), dd68c7d
-# (0.2.0), 6d8dae89 (0.3.0), b27f2b41 (0.4.0) and 5f5b2c66 (0.5.0) works with this checkout
-# (default: the one that this file is in): programs and their tests, the command line, data
-# directories, backups and exports. It uses the ports 25000 to 25399, so a second run on this
+# (0.2.0), 6d8dae89 (0.3.0), b27f2b41 (0.4.0), 5f5b2c66 (0.5.0) and c7bc31b7 (0.6.0) works with
+# this checkout (default: the one that this file is in): programs and their tests, the command line,
+# data directories, backups and exports. It uses the ports 25000 to 25399, so a second run on this
 # machine waits for the first.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
@@ -20,21 +20,25 @@ go test -vet=off ./...
 go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
   ./vault ./archive ./depot ./harbour ./lighthouse ./ferry
 
-# The scripts mostly wait for nodes, and each has its own ports, so five run at a time.
+# The scripts mostly wait for nodes, and each has its own ports, so several run at a time.
+started=
+{ ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
+  data/d2ba972.py "$work/archive"; } 9>&- &
+started="$started $!"
 { data/dd68c7d.py "$work/depot" && data/dd68c7d_cli.py "$work/ringfence" "$work/depot"; } 9>&- &
-depot=$!
+started="$started $!"
 { data/6d8dae89.py "$work/harbour" &&
   data/6d8dae89_cli.py "$work/ringfence" "$work/harbour"; } 9>&- &
-harbour=$!
+started="$started $!"
 { data/b27f2b41.py "$work/lighthouse" && data/b27f2b41_cli.py "$work/ringfence"; } 9>&- &
-lighthouse=$!
+started="$started $!"
 { data/5f5b2c66.py "$work/ferry" && data/5f5b2c66_cli.py "$work/ringfence"; } 9>&- &
-ferry=$!
+started="$started $!"
+data/c7bc31b7.py "$work/ringfence" 9>&- &
+started="$started $!"
+data/c7bc31b7_cli.py "$work/ringfence" 9>&- &
+started="$started $!"
+
 code=0
-{ ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
-  data/d2ba972.py "$work/archive"; } 9>&- || code=1
-wait "$depot" || code=1
-wait "$harbour" || code=1
-wait "$lighthouse" || code=1
-wait "$ferry" || code=1
+for pid in $started; do wait "$pid" || code=1; done
 exit "$code"

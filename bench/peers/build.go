@@ -17,7 +17,7 @@ import (
 )
 
 // releaseCommit is the last release. It is not a tag, because a clone may lack the tags.
-const releaseCommit = "5f5b2c66"
+const releaseCommit = "c7bc31b7"
 
 // build is a stock binary of Ringfence.
 type build struct {

@@ -31,7 +31,7 @@ func TestDoctorAndItsAdviceHoldInADrill(t *testing.T) {
 		cfg.Binary = buildProgram(t, checkout(t))
 	}
 	if cfg.Previous == "" {
-		cfg.Previous = buildRevision(t, release050)
+		cfg.Previous = buildRevision(t, release060)
 	}
 
 	for _, seed := range parseSeeds(t, *drillSeeds) {

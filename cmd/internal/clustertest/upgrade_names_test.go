@@ -27,7 +27,7 @@ func TestUpgradeAddsANameByRestarts(t *testing.T) {
 			h.awaitNamed(t, n, 3, i+1)
 		}
 
-		h.rollBackNamed(t, nodes, older)
+		h.rollBackNamed(t, nodes, rev)
 		h.finish(t)
 	})
 }
@@ -52,7 +52,7 @@ func TestUpgradeAddsANameByNewMachines(t *testing.T) {
 			nodes[i] = n
 		}
 
-		h.rollBackNamed(t, nodes, older)
+		h.rollBackNamed(t, nodes, rev)
 		h.finish(t)
 	})
 }
@@ -61,11 +61,10 @@ func TestUpgradeAddsANameByNewMachines(t *testing.T) {
 func TestUpgradeIsUndoneInAClusterFormedWithAName(t *testing.T) {
 	t.Parallel()
 	runUpgrades(t, sinceRelease(release050), func(t *testing.T, rev string) {
-		older := buildRevision(t, rev)
 		nodes := cmdtest.StartNodes(t, 3, "--timing", "slow", "--shards", "8", nameFlag)
 		h := newHistory(t, nodes)
 
-		h.rollBackNamed(t, nodes, older)
+		h.rollBackNamed(t, nodes, rev)
 		h.finish(t)
 	})
 }
@@ -133,12 +132,19 @@ func (h *history) awaitNamed(t *testing.T, n *cmdtest.Node, members, named int) 
 	return last
 }
 
-func (h *history) rollBackNamed(t *testing.T, nodes []*cmdtest.Node, older string) {
+// rollBackNamed restarts the nodes on a revision, without the flag if that has no names.
+func (h *history) rollBackNamed(t *testing.T, nodes []*cmdtest.Node, rev string) {
 	t.Helper()
 	for _, n := range nodes {
 		n.Terminate(t)
-		n.Binary, n.Args = older, n.Args[:len(n.Args)-1]
+		n.Binary = buildRevision(t, rev)
+		named := len(nodes)
+		if beforeRelease(release060)(t, rev) {
+			n.Args = n.Args[:len(n.Args)-1]
+			named = 0
+		}
+
 		n.Start(t)
-		h.awaitNamed(t, n, len(nodes), 0) // the older version reports no names
+		h.awaitNamed(t, n, len(nodes), named)
 	}
 }

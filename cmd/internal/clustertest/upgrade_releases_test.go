@@ -26,10 +26,12 @@ const (
 	release030 = "6d8dae89"
 	release040 = "b27f2b41"
 	release050 = "5f5b2c66"
+	release060 = "c7bc31b7"
 )
 
 var upgradeFrom = flag.String("upgrade.from",
-	strings.Join([]string{release010, release020, release030, release040, release050}, ","),
+	strings.Join([]string{release010, release020, release030, release040, release050,
+		release060}, ","),
 	"the revisions that the upgrade tests begin with: ancestors of HEAD, separated by commas")
 
 // A revisionFilter reports whether an upgrade test applies to a revision.
