@@ -90,6 +90,14 @@ func FindSince(ctx context.Context, b bucket.Bucket, since *Mark, w When) (*Poin
 	return p, nil
 }
 
+// HasNext reports whether the writer of a mark has stored a later log file. It makes one request,
+// so it misses the files of a later writer, which [FindSince] finds.
+func HasNext(ctx context.Context, b bucket.Bucket, since *Mark) (bool, error) {
+	next := Name{since.File.Token, since.File.Number + 1}
+	entries, err := newChain(files{b, since.Settings.Cluster}).dir(ctx, next)
+	return len(entries) > 0 && entries[len(entries)-1].Number >= next.Number, err
+}
+
 // findNext plans the way from a mark to the newest moment. settled is false if that needs a base.
 func findNext(ctx context.Context, f files, since *Mark) (_ *Point, settled bool, _ error) {
 	k, err := openFrom(ctx, f, since.File.Number)

@@ -1,16 +1,18 @@
 package backupcmd
 
 import (
+	"context"
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 )
 
 // maxIdlePause is the time between the rounds of a standby whose cluster changes nothing.
 const maxIdlePause = 12 * time.Second
 
-// idlePace spaces rounds out while no data changes. A takeover catches up, so it misses nothing.
+// idlePace spaces rounds out while no data changes. Polls fill the gaps: see awaitNextFile.
 type idlePace struct {
 	bytes   []int64
 	changed time.Time
@@ -24,6 +26,24 @@ func (p *idlePace) observe(mark *backup.Mark, now time.Time) time.Duration {
 		p.changed = now
 	}
 	return min(now.Sub(p.changed), maxIdlePause)
+}
+
+// awaitNextFile polls the bucket at the interval of --every, until a file follows the mark or the
+// next round is due. Without the polls, a standby would get the first write after a quiet time
+// late, and lack it if the bucket is lost meanwhile.
+func (r *standbyRun) awaitNextFile(ctx context.Context, mark *backup.Mark, due time.Time) {
+	ctx, cancel := context.WithDeadline(backup.WithoutRetries(ctx), due)
+	defer cancel()
+
+	for time.Now().Before(due) {
+		began := time.Now()
+		if found, err := backup.HasNext(ctx, r.cfg.Bucket, mark); found || err != nil {
+			return // the round reports an outage
+		}
+		if sleep.For(ctx, r.follow.every-time.Since(began)) != nil {
+			return
+		}
+	}
 }
 
 // lateFileTime is how long a missing file counts as late. A replicated bucket gets its files in any

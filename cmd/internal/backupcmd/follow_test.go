@@ -317,10 +317,51 @@ func TestIdleStandbyMakesFewRequests(t *testing.T) {
 
 		lists, requests := f.lists.Load(), f.requests.Load()
 		t.Logf("%d requests in an hour, of which %d are listings", requests, lists)
-		if lists > 22*60 || requests > 30*60 {
-			f.t.Error("want at most 30 requests a minute, and 22 listings")
+		if lists > 48*60 || requests > 56*60 {
+			f.t.Error("want at most 56 requests a minute, and 48 listings")
 		}
 		f.wantTakeover("", order(f.first))
+	})
+}
+
+// wantOrderWithin stores a restore point, and checks that the standby has it in time.
+func (f *followed) wantOrderWithin(limit time.Duration) {
+	f.t.Helper()
+	want := order(f.first)
+	time.Sleep(limit)
+	f.stop()
+	if got := f.run.standby.Mark().Bookmark; got != want {
+		f.t.Errorf("after %v the standby is at %s, want %s", limit, got, want)
+	}
+}
+
+func TestIdleStandbyGetsAWriteWithinItsInterval(t *testing.T) {
+	for quiet := 20500 * time.Millisecond; quiet < 33*time.Second; quiet += 2 * time.Second {
+		withStandby(t, func(f *followed) {
+			time.Sleep(quiet)
+			f.wantOrderWithin(f.run.follow.every)
+		})
+	}
+}
+
+func TestIdleStandbyPollsTheNextDirectoryOfTheLog(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		for range 999 {
+			if strings.Contains(f.first.StoreLog(), "-0000000999") {
+				time.Sleep(20500 * time.Millisecond)
+				f.wantOrderWithin(f.run.follow.every)
+				return
+			}
+		}
+		f.t.Error("the log has not reached the end of its first directory")
+	})
+}
+
+func TestIdleStandbyFindsANewWriter(t *testing.T) {
+	withStandby(t, func(f *followed) {
+		f.idle(1, f.first)
+		f.first.ChangeWriter()
+		f.wantOrderWithin(maxIdlePause)
 	})
 }
 

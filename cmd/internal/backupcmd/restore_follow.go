@@ -30,14 +30,14 @@ type standbyFlags struct {
 	on      bool
 	http    string
 	every   time.Duration
-	isFixed bool // --every was given, so it holds for an idle cluster too
+	isFixed bool // --every was given, so each poll is a full round
 }
 
 func (f *standbyFlags) add(c *cobra.Command) {
 	fl := c.Flags()
 	fl.BoolVar(&f.on, "follow", false,
 		"run as a standby: apply each new restore point until interrupted")
-	fl.DurationVar(&f.every, "every", 2*time.Second, "with --follow: interval between rounds")
+	fl.DurationVar(&f.every, "every", 2*time.Second, "with --follow: interval between polls")
 	fl.StringVar(&f.http, "http", "", "with --follow: `address` for /readyz and /metrics")
 }
 
@@ -200,6 +200,7 @@ func (r *standbyRun) keepUp(ctx context.Context) error {
 		mark := r.standby.Mark()
 		pause, isLate := late.observe(err, time.Now())
 		isStuck := err != nil && !follow.IsPassing(err) && !isLate
+		var idleUntil time.Time
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -208,7 +209,7 @@ func (r *standbyRun) keepUp(ctx context.Context) error {
 		case isStuck:
 			pause = stuckPause
 		case err == nil && !r.follow.isFixed:
-			pause = idle.observe(&mark, time.Now())
+			idleUntil = time.Now().Add(idle.observe(&mark, time.Now()))
 		}
 
 		if r.source.IsBehind {
@@ -220,6 +221,10 @@ func (r *standbyRun) keepUp(ctx context.Context) error {
 		trouble.report(r.a, err)
 
 		if sleep.For(ctx, max(pause, r.follow.every-time.Since(began))) != nil {
+			return nil
+		}
+		r.awaitNextFile(ctx, &mark, idleUntil)
+		if ctx.Err() != nil {
 			return nil
 		}
 	}
