@@ -10,6 +10,7 @@ package main
 import (
 	"flag"
 	"fmt"
+	"go/token"
 	"go/types"
 	"maps"
 	"os"
@@ -18,7 +19,6 @@ import (
 	"strings"
 
 	"golang.org/x/exp/apidiff"
-	"golang.org/x/tools/go/packages"
 )
 
 const module = "github.com/ringfence/ringfence/"
@@ -30,12 +30,13 @@ var public = []string{"actor", "actor/actortest", "actor/flow", "actor/sqlite", 
 
 func main() {
 	all := flag.Bool("all", false, "count the names of every package that a program can import")
+	keep := flag.String("keep", "", "a `file` that keeps the types of OLD, which must never change")
 	flag.Parse()
 	if flag.NArg() != 2 {
-		fmt.Fprintln(os.Stderr, "usage: apidiff [-all] OLD NEW   (two checkouts)")
+		fmt.Fprintln(os.Stderr, "usage: apidiff [-all] [-keep FILE] OLD NEW   (two checkouts)")
 		os.Exit(2)
 	}
-	changes, err := compare(flag.Arg(0), flag.Arg(1), *all)
+	changes, err := compare(flag.Arg(0), flag.Arg(1), *keep, *all)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apidiff:", err)
 		os.Exit(2)
@@ -51,12 +52,12 @@ func main() {
 }
 
 // compare returns the changes from one checkout to the other that break users.
-func compare(oldDir, newDir string, all bool) ([]string, error) {
-	was, err := load(oldDir)
+func compare(oldDir, newDir, keep string, all bool) ([]string, error) {
+	was, err := loadKept(oldDir, keep)
 	if err != nil {
 		return nil, err
 	}
-	is, err := load(newDir)
+	is, err := load(newDir, token.NewFileSet(), 0)
 	if err != nil {
 		return nil, err
 	}
@@ -85,26 +86,6 @@ func compare(oldDir, newDir string, all bool) ([]string, error) {
 	}
 	slices.Sort(out)
 	return slices.Compact(out), nil
-}
-
-// load returns the packages by their path in the module. It includes internal ones, because an
-// alias or a signature can expose their types.
-func load(dir string) (map[string]*types.Package, error) {
-	loaded, err := packages.Load(&packages.Config{Dir: dir,
-		Mode: packages.NeedName | packages.NeedTypes}, "./...")
-	if err != nil {
-		return nil, err
-	}
-	out := map[string]*types.Package{}
-	for _, p := range loaded {
-		if len(p.Errors) > 0 {
-			return nil, fmt.Errorf("%s: %s: %v", dir, p.PkgPath, p.Errors[0])
-		}
-		if p.Name != "main" {
-			out[strings.TrimPrefix(p.PkgPath, module)] = p.Types
-		}
-	}
-	return out, nil
 }
 
 var (

@@ -45,6 +45,15 @@ type Write struct { Key string; Under Token }
 func (Write) Size() int { return 0 }
 type Engine struct { Path string }
 `})
+	// The kept types stand for the old checkout.
+	kept := filepath.Join(t.TempDir(), "api")
+	if got, err := compare(was, was, kept, true); err != nil || len(got) > 0 {
+		t.Fatalf("a checkout differs from itself: %q, %v", got, err)
+	}
+	if err := os.RemoveAll(was); err != nil {
+		t.Fatal(err)
+	}
+
 	for _, c := range []struct {
 		name  string
 		files map[string]string
@@ -86,7 +95,7 @@ func (Write) Size() int { return 0 }
 			" to func(Config, " + module + "store.Write) (" + module + "store.Token, error)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := compare(was, checkout(t, c.files), false)
+			got, err := compare(was, checkout(t, c.files), kept, false)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -118,7 +127,7 @@ func TestWhichPackagesCount(t *testing.T) {
 		false: inPublic,
 		true:  inPublic + " | node/admin: New: removed | node/peers: the package is gone",
 	} {
-		got, err := compare(was, is, all)
+		got, err := compare(was, is, "", all)
 		if s := strings.Join(got, " | "); err != nil || s != want {
 			t.Errorf("all=%v: %s, %v; want %s", all, s, err, want)
 		}
@@ -141,7 +150,7 @@ func TestExposedInternalTypesCount(t *testing.T) {
 		{"moved and changed", declared, emptied, "actor/host: Row.Key: removed"},
 		{"changed", whole, emptied, "actor/internal/x: Row.Key: removed"},
 	} {
-		got, err := compare(c.was, c.is, true)
+		got, err := compare(c.was, c.is, filepath.Join(t.TempDir(), "api"), true)
 		if s := strings.Join(got, " | "); err != nil || s != c.want {
 			t.Errorf("%s: %q, %v; want %q", c.name, s, err, c.want)
 		}
