@@ -35,32 +35,6 @@ list_owners() {
   done | sort -u
 }
 
-# list_page_readers reads files, and prints the packages whose tests name one of the pages among
-# them. Such tests run a page's commands, and the page may stand anywhere.
-list_page_readers() {
-  local page
-  sed -n 's|.*/||; /\.md$/p' | sort -u | while read -r page; do
-    git grep --untracked -lF "$page\"" -- '*_test.go' || true
-  done | list_owners
-}
-
-# list_dependents MODULE… reads packages, and prints those whose code or tests link one of them.
-# The compiler's own graph decides, because a list that is kept by hand falls behind the imports.
-list_dependents() {
-  local changed module
-  changed=$(cat)
-  for module; do
-    go list -C "$module" -e -tags slow,mutant -deps -test \
-      -f '{{.ImportPath}}|{{.Dir}}|{{.ForTest}}|{{join .Imports "|"}}' ./... |
-      CHANGED=$changed awk -F '|' -v root="$PWD/" '
-        BEGIN { split(ENVIRON["CHANGED"], dirs, "\n"); for (i in dirs) changed[root dirs[i]] }
-        # go list prints each package after those that it imports.
-        $2 in changed { hit[$1] }
-        { for (i = 4; i <= NF; i++) if ($i in hit) hit[$1] }
-        $1 in hit && $3 == "" { print substr($2, length(root) + 1) }' || return
-  done
-}
-
 # list_users reads files, and prints the packages whose tests exercise them from outside: those that
 # import a file's package, in their code or their tests. A package also stands for those below it
 # that it imports, as node/deploy does for its plan, and cmd for each command.

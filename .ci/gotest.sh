@@ -13,6 +13,12 @@ prepare() {
   tests_tool list >"$scratch/tests.txt"
 }
 
+# prepare_isolation is called before a job loses the network.
+prepare_isolation() {
+  need 'command -v ip' iproute2
+  go mod download
+}
+
 # tests_of STEPS prints the directory and name of each test of some steps, such as 'test|slow'.
 tests_of() { awk -v steps="^($1)\$" '$1 ~ steps { print $2, $3 }' "$scratch/tests.txt"; }
 
@@ -28,7 +34,7 @@ match_unrepeated() {
 }
 
 # go_test ARG… is go test, and keeps the results for the step listed.
-go_test() { $wrapper go test -json "$@" | tests_tool print ${strict:+-strict} "$events"; }
+go_test() { isolate $wrapper go test -json "$@" | tests_tool print ${strict:+-strict} "$events"; }
 
 # The timeout only ends a package that hangs. One test of a large size can take half an hour.
 slow_test() {
@@ -52,9 +58,13 @@ test_module() { (cd "$1" && slow_test ./... "${@:2}"); }
 
 # A test that skips would let its step pass, so each test of the plan must have a result.
 step_listed() {
-  local due
-  due=$(printf '%s\n' "${plan[@]}" |
+  local due label
+  due=$(print_plan |
     awk 'NF == 1 { print } { for (i = 2; i <= NF; i++) print $1 ":" substr($i, 3) }' |
     sed 's/^processes:/slow:/') # the slow tests of real nodes
-  cat /dev/null "${event_logs[@]}" | tests_tool check "${steps[*]}" "${list:+${wanted[*]}} $due"
+  # A whole list must also have run the packages that its steps did not choose.
+  if [ -n "$list" ] && [ -z "$part" ]; then due+=" ${plan[*]%%:*}"; fi
+
+  for label in "${plan[@]}"; do cat "$(folder_of "$label")/events.json"; done |
+    tests_tool check "${steps[*]}" "$due"
 }

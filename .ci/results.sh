@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# Runs a step, and keeps its result.
+# Runs a job, and keeps its result.
 #
-# The rule: the result of a step stands for its commit, whether it has passed or failed. So an
+# The rule: the result of a job stands for its commit, whether it has passed or failed. So an
 # interrupted run continues, and a second run cannot turn a flaky test green.
 
-records='' event_logs=() failures=()
+records=''
 
 # clean_commit prints HEAD, unless the files differ from it.
 clean_commit() { [ -n "$(git status --porcelain)" ] || git rev-parse HEAD; }
@@ -20,26 +20,43 @@ open_records() {
   mkdir -p "$records"
 }
 
-# run_once LABEL PACKAGE… runs the current step, unless it has a result for these packages.
+# key_of LABEL prints the name of a job's folder. A result holds only for its size and packages.
+key_of() {
+  local step=${1%%:*} digest=''
+  if [ -n "${packages_of[$1]:-}" ]; then
+    digest=-$(tr ' ' '\n' <<<"${packages_of[$1]}" | LC_ALL=C sort | cksum | cut -d ' ' -f 1)
+  fi
+  echo "$step-$(size_of "$step")$digest"
+}
+
+# folder_of LABEL prints the folder with a job's result: the recorded one, or else that of this run.
+folder_of() {
+  local key top=$scratch/jobs
+  key=$(key_of "$1")
+  if [ -n "$records" ] && [ -s "$records/$key/result" ]; then top=$records; fi
+  echo "$top/$key"
+}
+
+# result_of LABEL prints a job's line of the report.
+result_of() { grep -s . "$(folder_of "$1")/result" || format_result MISSING 0 0 "$1"; }
+
+format_result() { printf '%-7s %5d s %5d s CPU  %s\n' "$@"; }
+
+# run_once LABEL runs a job, unless it has a result.
 run_once() {
-  local label=$1 key dir
-  shift
-  key=$step-$size${1:+-$(cksum <<<"$*" | cut -d ' ' -f 1)}
-  dir=$records/$key
+  local label=$1 step=${1%%:*} size dir packages
+  size=$(size_of "$step")
+  dir=$(folder_of "$label")
   printf '=== %s: %s\n' "$label" "${what[$step]}"
 
-  if [ -n "$records" ] && [ -s "$dir/result" ]; then
+  if [ -s "$dir/result" ]; then
     echo "recorded in ${dir#"$PWD"/}"
     grep -q '^ok' "$dir/result" || cat "$dir/output"
   else
-    dir=$scratch/$key
-    execute "$dir" "$label" "$@"
-    record "$dir" "$key"
+    read -ra packages <<<"${packages_of[$label]:-}"
+    execute "$dir" "$label" "${packages[@]}"
+    record "$dir" "${dir##*/}"
   fi
-
-  event_logs+=("$dir/events.json")
-  cat "$dir/result" >>"$scratch/results"
-  grep -q '^ok' "$dir/result" || failures+=("$dir")
   printf -- '--- %s\n\n' "$(cat "$dir/result")"
 }
 
@@ -58,7 +75,7 @@ execute() {
 
   [ "$code" = 0 ] || result=FAILED
   read -r wall user system < <(tail -1 "$dir/time")
-  printf '%-6s %5d s %5d s CPU  %s\n' "$result" "$wall" $((user + system)) "$label" >"$dir/result"
+  format_result "$result" "$wall" $((user + system)) "$label" >"$dir/result"
 }
 
 # record DIR KEY keeps a result, unless the files have changed meanwhile. The step listed judges the
@@ -69,22 +86,29 @@ record() {
   cp "$1"/{events.json,output,result} "$records/$2" # the result comes last
 }
 
-# report_results fails if a step has failed.
+# report_results fails unless each job of the plan has passed. It goes by the plan, so a job that was
+# killed before it wrote a result is not overlooked.
 report_results() {
-  local dir
-  for dir in "${failures[@]}"; do # a service may keep only the end of the log
-    printf '=== the end of the output of %s\n' "$(awk '{ print $7 }' "$dir/result")"
-    tail -n 15 "$dir/output" | cut -c -600
+  local label
+  for label in "${plan[@]}"; do result_of "$label"; done >"$scratch/results"
+
+  # A service may keep only the end of the log.
+  awk '$1 == "FAILED" { print $7 }' "$scratch/results" | while read -r label; do
+    printf '=== the end of the output of %s\n' "$label"
+    tail -n 15 "$(folder_of "$label")/output" | cut -c -600
     echo
   done
 
   awk -v seconds="$SECONDS" '
+    $1 == "MISSING" { missing = missing " " $7; next }
     { print; wall += $2; cpu += $4 }
-    $1 != "ok" { failed++; names = names " " $7 }
+    $1 == "ok" { passed++; next }
+    { failed = failed " " $7 }
     END {
       printf "the steps took %d s, and %d s of CPU time; this run took %d s\n", wall, cpu, seconds
-      if (failed) print "failed:" names
-      printf "%d passed, %d failed\n", NR - failed, failed
-      exit failed > 0
+      if (missing) print "missing:" missing
+      if (failed) print "failed:" failed
+      printf "%d passed, %d failed\n", passed, NR - passed
+      exit passed < NR
     }' "$scratch/results"
 }

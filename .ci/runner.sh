@@ -1,13 +1,20 @@
 # shellcheck shell=bash
-# Chooses the steps of .ci/run, and runs them in turn. The step NAME is the function step_NAME.
+# Chooses the work of .ci/run. The step NAME is the function step_NAME.
+#
+# A job is the unit of work that has a result: a step, or one package of a step that takes one at a
+# time. Its label is STEP or STEP:PACKAGE.
 
 # shellcheck source=.ci/changes.sh
 . "$(dirname "${BASH_SOURCE[0]}")/changes.sh"
 # shellcheck source=.ci/results.sh
 . "$(dirname "${BASH_SOURCE[0]}")/results.sh"
+# shellcheck source=.ci/parts.sh
+. "$(dirname "${BASH_SOURCE[0]}")/parts.sh"
+# shellcheck source=.ci/beside.sh
+. "$(dirname "${BASH_SOURCE[0]}")/beside.sh"
 
-steps=() modules=()
-declare -A kind what inputs lists
+steps=()
+declare -A kind what lists packages_of
 
 # in_lists LIST… names the lists of the steps that are declared next: all, long, or both.
 in_lists() { next_lists=" $* "; }
@@ -18,180 +25,172 @@ declare_step() {
   steps+=("$2")
   kind[$2]=$1
   what[$2]=$3
-  inputs[$2]=${*:4}
   lists[$2]=$next_lists
 }
 
 # always NAME WHAT declares a step that every change needs.
 always() { declare_step always "$@"; }
 
-# when NAME WHAT INPUT… declares a step that is due if an input has changed. An input is a pattern
-# of files, or a package with all that its tests link.
-when() { declare_step when "$@"; }
+# extra NAME WHAT declares a step that runs only in its lists, or by name.
+extra() { declare_step extra "$@"; }
 
-# each NAME WHAT declares a step that takes packages as its arguments: those that are due among the
-# ones that the function packages_NAME prints.
+# beside NAME WHAT is like extra, but the step shares the machine with others of its kind.
+beside() { declare_step beside "$@"; }
+
+# each NAME WHAT declares a step whose arguments are the packages that the function packages_NAME
+# prints. A plain run passes only those that the change touches.
 each() { declare_step each "$@"; }
 
 # alone NAME WHAT is like each, but the step gets one package at a time.
 alone() { declare_step alone "$@"; }
 
-# find_changes sets changed to the files and packages that differ from the base, and the packages
-# that use those directly. With the argument "deep" it adds all that depend on them.
+# find_changes sets changed to the packages that differ from the base, and those that use them
+# directly.
 find_changes() {
-  local base files owners
+  local base files
   base=$(find_base)
   echo "changes since ${base:0:8}"
   files=$(list_changed_files "$base")
-  owners=$(sed '/\.md$/d; /^$/d' <<<"$files" | list_owners)
-  changed=$files$'\n'$owners everything=false
-  # A new version of a library, or a new command of a step, can break any step.
-  if grep -qxE 'go\.(mod|sum)' <<<"$files"; then
-    everything=true
-  elif [ "${1:-}" != deep ]; then
-    changed+=$'\n'$(list_users <<<"$files")
-  elif grep -qxE '\.ci/(run|\w+\.sh|locks|lockorder/.*)' <<<"$files"; then
-    everything=true
-  else
-    changed+=$'\n'$(list_page_readers <<<"$files")
-    changed+=$'\n'$(list_dependents . "${modules[@]}" <<<"$owners")
+  # A new version of a library can break any package.
+  if grep -qxE 'go\.(mod|sum)' <<<"$files"; then return; fi
+
+  everything=false
+  changed=$(sed '/\.md$/d; /^$/d' <<<"$files" | list_owners)
+  changed+=$'\n'$(list_users <<<"$files")
+}
+
+has_changed() { $everything || grep -qxF "$1" <<<"$changed"; }
+
+# size_of STEP prints the size of a step's tests in this run: quick or long.
+size_of() {
+  if [ "${list:-${SIZE:-}}" = long ] || ! is_in_list "$1" all; then echo long; else echo quick; fi
+}
+
+# plan_step STEP adds the labels of a step's jobs to plan, and their arguments to packages_of.
+plan_step() {
+  local size candidates package label=$1
+  if ! [[ ${kind[$1]} =~ each|alone ]]; then
+    plan+=("$1")
+    return
   fi
-}
 
-# has_changed PATTERN… reports whether a file or package that matches has changed.
-has_changed() {
-  local name pattern
-  $everything && return
-  while read -r name; do
-    # shellcheck disable=SC2053 # the right side is a pattern
-    for pattern; do [[ $name == $pattern ]] && return; done
-  done <<<"$changed"
-  return 1
-}
-
-# is_long NAME reports whether the tests of a step get their large sizes.
-is_long() { [ "${list:-${SIZE:-}}" = long ] || ! is_in_list "$1" all; }
-
-# choose_work NAME sets due to whether a step has work, and packages to its arguments.
-choose_work() {
-  local patterns candidates package size=quick
-  due=false packages=()
-  if is_long "$1"; then size=long; fi
-  case ${kind[$1]} in
-  always) due=true ;;
-  when)
-    read -ra patterns <<<"${inputs[$1]}"
-    if has_changed "${patterns[@]}"; then due=true; fi
-    ;;
-  each | alone)
-    candidates=$("packages_${1//-/_}")
-    for package in $candidates; do
-      if has_changed "$package"; then due=true packages+=("./$package"); fi
-    done
-    ;;
-  esac
-}
-
-# plan_steps prints the work of the wanted steps, and sets plan to it: a step and its packages in
-# each element. All work is chosen before any begins, and never by the clock. Otherwise a slow
-# machine would pass a change that a fast one fails.
-plan_steps() {
-  local name
-  plan=()
-  for name in "${wanted[@]}"; do
-    choose_work "$name"
-    if $due; then plan+=("$name${packages[*]:+ ${packages[*]}}"); fi
+  size=$(size_of "$1")
+  candidates=$("packages_${1//-/_}")
+  for package in $candidates; do
+    has_changed "$package" || continue
+    if [ "${kind[$1]}" = alone ]; then label=$1:$package; fi
+    [ -n "${packages_of[$label]:-}" ] || plan+=("$label")
+    packages_of[$label]+=" ./$package"
   done
-
-  echo 'this run passes only if all of these do:'
-  printf '  %s\n' "${plan[@]}"
-  echo
 }
 
-# run_step NAME PACKAGE… runs a step of the plan. A failure does not stop the steps after it.
-run_step() {
-  local step=$1 size=quick package
-  shift
-  if is_long "$step"; then size=long; fi
+# make_plan sets plan to the jobs of this run, in the order of the table. All work is chosen before
+# any begins, and never by the clock. Otherwise a slow machine would pass a change that a fast one
+# fails.
+make_plan() {
+  local name
+  everything=true plan=()
+  if [ -z "$list$named" ]; then find_changes; fi
 
-  if [ "${kind[$step]}" = alone ]; then
-    for package; do run_once "$step:${package#./}" "$package"; done
-  else
-    run_once "$step" "$@"
-  fi
-}
-
-list_steps() {
-  local name state
   for name in "${steps[@]}"; do
-    choose_work "$name"
-    state='not due'
-    if [ "${kind[$name]}" = always ]; then state=always; elif $due; then state=due; fi
-    printf '%-12s%-10s%s: %s\n' "$name" "${lists[$name]}" "$state" "${packages[*]:-${what[$name]}}"
+    if [ -n "$named" ]; then
+      [[ " $named " = *" $name "* ]] || continue
+    elif [ -n "$list" ]; then
+      is_in_list "$name" "$list" || continue
+    elif ! is_in_list "$name" all || [[ ${kind[$name]} =~ extra|beside ]]; then
+      continue
+    fi
+    plan_step "$name"
   done
+
+  if [ -n "$part" ]; then keep_part; fi
 }
 
-check_arguments() {
-  local name
-  if ! [[ ${SIZE:-quick} =~ ^(quick|long)$ ]]; then
-    echo "unknown SIZE \"$SIZE\": use quick or long" >&2
-    exit 2
-  fi
-  for name; do
-    if [[ $name =~ ^(all|long|due|list)$ ]]; then
-      [ $# = 1 ] && return
-      echo "$name must stand alone" >&2
-      exit 2
-    elif [ -z "$name" ] || [ -z "${kind[$name]:-}" ]; then
-      echo "unknown step \"$name\": use all, long, due, list, or some of: ${steps[*]}" >&2
-      exit 2
+# print_plan prints the step and the packages of each job.
+print_plan() {
+  local label
+  for label in "${plan[@]}"; do echo "  ${label%%:*}${packages_of[$label]:-}"; done
+}
+
+# run_plan runs the jobs. A failure does not stop those after it. The step listed comes last,
+# because it reads the results of the others.
+run_plan() {
+  local label shared=()
+  echo 'this run passes only if all of these do:'
+  print_plan
+  echo
+
+  for label in "${plan[@]}"; do
+    if [ "${kind[${label%%:*}]}" = beside ]; then
+      shared+=("$label")
+    elif [ "$label" != listed ]; then
+      run_once "$label"
     fi
   done
+  run_beside "${shared[@]}"
+  run_listed
 }
 
-# choose_steps [due|all|long] sets wanted, and list if the run is a whole one.
-choose_steps() {
+run_listed() { if [[ " ${plan[*]} " = *' listed '* ]]; then run_once listed; fi; }
+
+list_steps() {
   local name
-  case $* in
-  '') find_changes ;;
-  due) find_changes deep ;;
-  *) list=$1 ;;
-  esac
   for name in "${steps[@]}"; do
-    is_in_list "$name" "${list:-all}" || continue
-    if [ $# = 1 ] || [ "${kind[$name]}" != when ]; then wanted+=("$name"); fi
+    printf '%-12s%-10s%-7s%s\n' "$name" "${lists[$name]}" "${kind[$name]}" "${what[$name]}"
   done
+}
+
+refuse() {
+  echo "$*" >&2
+  exit 2
+}
+
+# parse_arguments sets action to run, list or sum. It also sets list, part and parts, or else named
+# to the names of steps.
+parse_arguments() {
+  local name number='([1-9][0-9]?)'
+  action=run list='' part='' parts='' named=''
+  [[ ${SIZE:-quick} =~ ^(quick|long)$ ]] || refuse "unknown SIZE \"$SIZE\": use quick or long"
+  [[ $slots =~ ^$number$ ]] || refuse "cannot use CI_JOBS=$slots: give a number from 1 to 99"
+  case ${1:-} in list | sum) action=$1 && shift ;; esac
+  case ${1:-} in all | long) list=$1 && shift ;; esac
+
+  if [ "$action" = sum ]; then
+    [[ -n $list && $* =~ ^$number?$ ]] || refuse 'usage: .ci/run sum all|long [PARTS]'
+    parts=${1:-${usual_parts[$list]}}
+  elif [ -n "$list" ] && [ $# -gt 0 ]; then
+    [[ $* =~ ^$number/$number$ && ${1%/*} -le ${1#*/} ]] ||
+      refuse "$list must stand alone, or before a part such as 2/${usual_parts[$list]}"
+    part=${1%/*} parts=${1#*/}
+  else
+    for name; do
+      [[ -n $name && -n ${kind[$name]:-} ]] ||
+        refuse "unknown step \"$name\": begin with all, long, sum or list, or use: ${steps[*]}"
+    done
+    named=$*
+  fi
 }
 
 main() {
-  local work words
-  case $* in -h | --help | help) sed -n '2,/^set /s/^# \?//p' .ci/run && return ;; esac
-  check_arguments "$@"
+  case $* in
+  -h | --help | help) sed -n '2,/^set /s/^# \?//p' .ci/run && return ;;
+  list) list_steps && return ;;
+  esac
+  parse_arguments "$@"
 
   scratch=$(mktemp -d)
-  trap 'rm -rf "$scratch"' EXIT
+  trap 'stop_jobs; rm -rf "$scratch"' EXIT
   trap 'exit 130' HUP INT TERM # before the step that was interrupted is recorded as failed
-  touch "$scratch/results"
   prepare
+  make_plan
 
-  everything=true list='' wanted=()
-  case $* in
-  list)
-    find_changes deep
-    list_steps
-    return
+  case $action in
+  list) print_plan ;;
+  sum) sum_parts ;;
+  run)
+    [ -n "$named" ] || open_records
+    run_plan
+    report_results
     ;;
-  '' | due | all | long)
-    choose_steps "$@"
-    open_records
-    ;;
-  *) wanted=("$@") ;;
   esac
-
-  plan_steps
-  for work in "${plan[@]}"; do
-    read -ra words <<<"$work"
-    run_step "${words[@]}"
-  done
-  report_results
 }

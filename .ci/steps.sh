@@ -106,16 +106,32 @@ checkout() {
   echo "$dir"
 }
 
+# built_dir COMMIT prints the folder that keeps what this Go has built from a commit. buildRevision
+# in clustertest uses it too.
+built_dir() { echo "$cache/built/${1:0:7}-$(go env GOVERSION)"; }
+
+# binary_of COMMIT prints the path of a commit's binary, which it builds only once.
+binary_of() {
+  local binary tree
+  binary=$(built_dir "$1")/ringfence
+  if [ ! -x "$binary" ]; then
+    tree=$(checkout "$1") &&
+      go build -C "$tree" -buildvcs=false -ldflags=-w -o "$binary.$$" ./cmd/ringfence &&
+      mv "$binary.$$" "$binary" || return 1
+  fi
+  echo "$binary"
+}
+
 step_apidiff() { test_module .ci/apidiff; }
 
 # The first version promised the public packages. Since 0.1.0 the names of all packages stay.
 step_api() {
   local release old
   old=$(checkout 74cef54)
-  go run -C .ci/apidiff . "$old" "$PWD"
+  go run -C .ci/apidiff . -keep "$(built_dir 74cef54)/api" "$old" "$PWD"
   for release in "${releases[@]}"; do
     old=$(checkout "$release")
-    go run -C .ci/apidiff . -all "$old" "$PWD"
+    go run -C .ci/apidiff . -all -keep "$(built_dir "$release")/api" "$old" "$PWD"
   done
 }
 
@@ -176,7 +192,7 @@ step_simulation() {
 
 step_model() {
   need 'command -v spin && command -v gcc' spin gcc libc6-dev
-  .ci/model
+  isolate .ci/model
 }
 
 step_seeds() {
@@ -228,6 +244,7 @@ packages_slow() {
 step_slow() {
   # Without it, the round trip of d1 export would skip.
   [[ " $* " != *' ./actor/stores/d1 '* ]] || need 'command -v sqlite3' sqlite3
+  [[ " $* " != *' ./node/internal/tree '* ]] || need 'command -v ip' iproute2
   run_slow_tests "$@"
 }
 
@@ -321,9 +338,9 @@ step_systemd() {
     mv "$root.new" "$root"
   fi
 
-  old=$(checkout b27f2b41)
+  old=$(binary_of b27f2b41)
   go build -o "$programs/new" ./cmd/ringfence
-  go build -C "$old" -buildvcs=false -o "$programs/0.4.0" ./cmd/ringfence
+  cp -f "$old" "$programs/0.4.0"
   RINGFENCE_TEST_DEBIAN=$root RINGFENCE_TEST_PROGRAMS=$programs run_own_tests
 }
 
@@ -346,13 +363,11 @@ step_damage() {
 # Its seeds mostly wait, so they run side by side.
 step_drill() {
   need 'command -v strace' strace
+  binary_of "${releases[-1]}" >/dev/null # while its modules can be fetched
   run_own_tests -parallel 10
 }
 
 step_licences() { go run -C .ci/licences . "$PWD"; }
-
-in_browser=(transport/web actor/examples/{shop,chat,editor} node/admin/console
-  cmd/internal/workerstest)
 
 # The generator's packages run no script of their own.
 step_web() {
@@ -430,10 +445,9 @@ step_containers() {
   need_conda kubectl kubernetes-client
   need_node26
 
-  old=$(checkout 5f5b2c66)
+  old=$(binary_of 5f5b2c66)
   go build -o "$programs/new" ./cmd/ringfence
-  go build -C "$old" -buildvcs=false -o "$programs/0.5.0" ./cmd/ringfence
-  .ci/containers/check "$programs/new" "$programs/0.5.0"
+  isolate .ci/containers/check "$programs/new" "$old"
 }
 
 step_deploy() {
@@ -563,9 +577,8 @@ step_nemesis() {
   [ "$(id -u)" -eq 0 ] || { echo 'network namespaces need root' && exit 1; }
   need 'command -v ip && command -v nft' iproute2 nftables
   unshare --net nft list ruleset >/dev/null
-  old=$(checkout "${releases[-1]}")
-  go build -C "$old" -buildvcs=false -o "$scratch/release" ./cmd/ringfence
+  old=$(binary_of "${releases[-1]}")
 
-  run_own_tests -nemesis -nemesis.install -nemesis.times=false -nemesis.release "$scratch/release"
+  run_own_tests -nemesis -nemesis.install -nemesis.times=false -nemesis.release "$old"
   must_run slow_test ./cmd/nemesis -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'
 }

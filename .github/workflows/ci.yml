@@ -14,6 +14,9 @@ on:
 permissions:
   contents: read
 
+env:
+  LIST: ${{ inputs.list || 'all' }}
+
 concurrency:
   group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
@@ -27,23 +30,48 @@ jobs:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the steps api, compat and upgrade compare with earlier commits
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/tools
         with:
-          go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # steps install Node.js and the linters with it
+          cache: plain
       # The commit before a push is unknown for a new branch, and gone after a forced push.
       - run: |
           git cat-file -e "$CI_BASE^{commit}" || CI_BASE=$(git merge-base HEAD "origin/$MAIN")
-          sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" "CI_BASE=$CI_BASE" .ci/run
+          .github/as-root env "CI_BASE=$CI_BASE" .ci/run
         env:
           CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
           MAIN: ${{ github.event.repository.default_branch }}
 
-  nightly:
+  part:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(inputs.list == 'long' && '[1,2,3,4,5,6,7,8]' || '[1,2,3,4]') }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+      - uses: ./.github/actions/tools
+        with:
+          cache: ${{ env.LIST }}-${{ matrix.part }}
+      - run: .github/as-root .ci/run "$LIST" "$PART"
+        env:
+          PART: ${{ matrix.part }}/${{ strategy.job-total }}
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: results-${{ matrix.part }}
+          path: .cache/ci
+          include-hidden-files: true
+          overwrite: true
+
+  sum:
+    needs: part
+    if: ${{ !cancelled() && needs.part.result != 'skipped' }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
         with:
@@ -51,14 +79,14 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # steps install SeaweedFS, PostgreSQL and Node 22 with it
-      # Root installs the tools of the steps, and makes the network namespaces of the step nemesis.
-      - run: |
-          sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" .ci/run "$LIST"
-        env:
-          LIST: ${{ inputs.list || 'all' }}
-      - run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: results-*
+          merge-multiple: true
+          path: .cache/ci
+      - run: .ci/run sum "$LIST"
+      - if: ${{ !cancelled() }}
+        run: go run golang.org/x/vuln/cmd/govulncheck@latest ./...
 
   macos:
     runs-on: macos-latest

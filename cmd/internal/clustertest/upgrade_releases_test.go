@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -76,10 +77,26 @@ func checkout(t *testing.T) string {
 	return strings.TrimSpace(string(top))
 }
 
-// buildRevision builds the stock binary of a revision.
+// buildRevision returns the stock binary of a revision. It is built once for each version of Go,
+// and kept where binary_of in .ci/steps.sh looks for it.
 func buildRevision(t *testing.T, rev string) string {
 	t.Helper()
-	return buildProgram(t, unpackRevision(t, rev))
+	tree := unpackRevision(t, rev)
+	cache, commit := filepath.Split(tree)
+	binary := filepath.Join(cache, "built", commit+"-"+runtime.Version(), "ringfence")
+
+	built.Lock()
+	defer built.Unlock()
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+
+	partial := binary + "." + rand.Text()
+	goBuild(t, tree, partial, "-buildvcs=false", "./cmd/ringfence")
+	if err := os.Rename(partial, binary); err != nil {
+		t.Fatal(err)
+	}
+	return binary
 }
 
 // resolveRevision returns the commit that a revision names, which must be an ancestor of HEAD.
@@ -158,12 +175,17 @@ func buildMain(t *testing.T, tree string, main ...string) string {
 		return binary
 	}
 
-	c := exec.Command("go", append([]string{"build", "-ldflags=-w", "-o", binary}, main...)...)
+	goBuild(t, tree, binary, main...)
+	return binary
+}
+
+func goBuild(t *testing.T, tree, binary string, args ...string) {
+	t.Helper()
+	c := exec.Command("go", append([]string{"build", "-ldflags=-w", "-o", binary}, args...)...)
 	c.Dir = tree
 	if out, err := c.CombinedOutput(); err != nil {
 		t.Fatalf("go build in %s: %v\n%s", tree, err, out)
 	}
-	return binary
 }
 
 // git runs a command in a directory and returns what it printed.

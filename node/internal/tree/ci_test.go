@@ -30,55 +30,49 @@ packages_soak() { printf '%s\n' a b; }
 in_lists all
 always quick ''
 each slow ''
-when a '' a '*.yml'
-when c '' c
+extra a ''
+extra c ''
 in_lists all long
-when sized '' '*.txt'
+extra sized ''
 in_lists long
 alone soak ''
 main "$@"`
 
-// threePackages makes a module in which b imports a, and the test of c imports b and reads a page.
+// threePackages makes a module in which b imports a, and the test of c imports b.
 // b has a part of its own below it.
 const threePackages = `git init -q; mkdir a b b/part c; echo 'module m' >go.mod
 echo .cache >.gitignore
 echo 'package a' >a/a.go; touch a/guide.md
 echo 'package part' >b/part/part.go
 echo 'package b; import (_ "m/a"; _ "m/b/part")' >b/b.go
-echo 'package c; import _ "m/b"; const page = "../a/guide.md"' >c/c_test.go
+echo 'package c; import _ "m/b"' >c/c_test.go
 commit; git branch first; `
 
-const (
-	dueSteps = "quick slow./a ./b ./c a c"
-	allSteps = dueSteps + " quick"
-)
+const allSteps = "quick slow./a ./b ./c a c quick"
 
 func TestRunnerChoosesSteps(t *testing.T) {
 	followRuns(t, script, "rm -rf .cache; ", []ciRun{
-		{"a commit without a parent", threePackages + "run due", 0, allSteps, ""},
-		{"nothing has changed", "CI_BASE=HEAD run due", 0, "quick", ""},
+		{"a commit without a parent", threePackages + "run", 0, "quick slow./a ./b ./c", ""},
+		{"nothing has changed", "CI_BASE=HEAD run", 0, "quick", ""},
 		{"an unknown step", "run quick quack", 2, "", `unknown step "quack"`},
 		{"all beside a step", "run all quick", 2, "", "all must stand alone"},
 		{"an unknown base", "CI_BASE=nowhere run", 2, "", "CI_BASE=nowhere"},
 		{"an unknown size", "SIZE=huge run sized", 2, "", `unknown SIZE "huge"`},
 		{"a new file below a package", "mkdir a/js; touch a/js/é.js; CI_BASE=HEAD run", 0,
 			"quick slow./a ./b", ""},
-		{"importers are due", "commit; run due", 0, dueSteps, ""},
-		{"imported packages are not due", "echo >>b/b.go; commit; run due", 0,
-			"quick slow./b ./c c", ""},
-		{"the list runs nothing", "run list", 0, "", "a            all      not due"},
+		{"importers are tested", "commit; run", 0, "quick slow./a ./b", ""},
+		{"imported packages are not", "echo >>b/b.go; commit; run", 0, "quick slow./b ./c", ""},
+		{"the list runs nothing", "run list", 0, "", "a            all      extra"},
 		{"the upstream is the base", "git branch -qu first; run; git branch --unset-upstream", 0,
 			"quick slow./a ./b ./c", ""},
 		{"a part is tested from outside", "echo >>b/part/part.go; commit; run", 0,
 			"quick slow./b ./c", ""},
 		{"a test has no users", "echo 'package b' >b/b_test.go; commit; run", 0, "quick slow./b", ""},
-		{"a page", "echo >>a/guide.md; commit; run due", 0, "quick slow./c c", ""},
-		{"a pattern", "touch x.yml; commit; run due", 0, "quick a", ""},
+		{"a page", "echo >>a/guide.md; commit; run", 0, "quick", ""},
 		{"the list all", "run all", 0, allSteps, "5 passed, 0 failed"},
 		{"the list long", "run long", 0, "long soak-long./a soak-long./b", "3 passed, 0 failed"},
 		{"a step at its large size", "SIZE=long run sized", 0, "long", ""},
-		{"go.mod", "echo >>go.mod; commit; run due", 0, allSteps, ""},
-		{"go.mod in a plain run", "run", 0, "quick slow./a ./b ./c", ""},
+		{"go.mod", "echo >>go.mod; commit; run", 0, "quick slow./a ./b ./c", ""},
 		{"a step whose first command fails", "flag broken; run a c", 1, "c", "failed: a"},
 		{"a step that cannot run", "flag no-tool; run all", 1, "quick slow./a ./b ./c a quick",
 			"failed: c"},
@@ -113,7 +107,7 @@ type ciRun struct {
 // followRuns runs a script like .ci/run in a small repository. It runs reset before each line.
 func followRuns(t *testing.T, script, reset string, runs []ciRun) {
 	repo := t.TempDir()
-	env := append(os.Environ(), "CI_BASE=", "SIZE=", "SCRIPT="+script,
+	env := append(os.Environ(), "CI_BASE=", "SIZE=", "CI_JOBS=", "SCRIPT="+script,
 		"RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
 	const functions = `run() { bash -c "$SCRIPT" run "$@"; }
 commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t; }
