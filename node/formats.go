@@ -12,7 +12,7 @@ import (
 )
 
 // formats is the ring.Format of this build, as gossip.Meta carries it.
-const formats = uint8(ring.Format060)
+const formats = uint8(ring.Format070)
 
 // hasFormat reports whether every member reads f. For a member that this process has not heard, it
 // believes the other members or its own record. Otherwise a restart, or a new node, while a member

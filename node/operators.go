@@ -49,6 +49,7 @@ func (n *Node) openOperators() (err error) {
 		Logger:       component(n.log, "security"),
 	}
 	c.CheckPrefixes = func() error { return n.known.checkFormat(ring.Format060) }
+	c.CheckShowIDs = func() error { return n.known.checkFormat(ring.Format070) }
 	_, port, _ := net.SplitHostPort(n.self.Addr)
 	if n.cfg.ConsoleHost != "" {
 		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)

@@ -16,4 +16,5 @@ const (
 	Format040    Format = 5 // what 0.4.0 adds
 	Format050    Format = 6 // what 0.5.0 adds
 	Format060    Format = 7 // what 0.6.0 adds
+	Format070    Format = 8 // what 0.7.0 adds
 )

@@ -63,7 +63,7 @@ func (a *Admin) editorOperations() []editorOperation {
 		}
 
 		v = hideSecrets(a, v) // a path may be older than the secret in it
-		if isReader(ctx) {
+		if a.cfg.Guard.HidesIDs(ctx) {
 			for i, r := range v.Requests {
 				v.Requests[i].Path = tail.HidePathTokens(r.Path)
 			}

@@ -27,6 +27,7 @@ type errorList struct {
 	Groups []tail.ErrorGroup `json:"groups"` // the most recent first
 	More   bool              `json:"more,omitempty"`
 	Silent []string          `json:"silent"`
+	Note   string            `json:"note,omitempty"` // why the search may miss errors
 }
 
 // readErrorsRequest reads and authorizes a request. It shows what a tail shows, and counts as one.
@@ -69,7 +70,7 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 	scope := a.cfg.Guard.FindScope(ctx)
 	out.Groups = slices.DeleteFunc(out.Groups,
 		func(g tail.ErrorGroup) bool { return !scope.Has(g.Worker) })
-	if isReader(ctx) {
+	if a.cfg.Guard.HidesIDs(ctx) {
 		for i, g := range out.Groups {
 			if shown := g.Latest.WithoutPathTokens(); shown != g.Latest {
 				tokens := tail.FindPathTokens(g.Latest.Key)
@@ -81,6 +82,7 @@ func (a *Admin) answerErrors(ctx context.Context, body []byte) ([]byte, error) {
 		search := tail.Filter{Search: f.Search} // or it would find a token letter by letter
 		out.Groups = slices.DeleteFunc(out.Groups,
 			func(g tail.ErrorGroup) bool { return !search.Match(g.Latest) })
+		out.Note = hiddenIDsNote(search)
 	}
 	return encodeJSON(joinGroups(out))
 }
@@ -123,7 +125,7 @@ func joinGroups(in errorList) errorList {
 	}
 	slices.SortStableFunc(all, func(a, b tail.ErrorGroup) int { return turn[a.ID] - turn[b.ID] })
 	out := errorList{append([]tail.ErrorGroup{}, all[:min(len(all), errorGroups)]...),
-		in.More || len(all) > errorGroups, append([]string{}, in.Silent...)}
+		in.More || len(all) > errorGroups, append([]string{}, in.Silent...), in.Note}
 	slices.SortStableFunc(out.Groups, byRecency)
 	slices.Sort(out.Silent)
 	return out

@@ -51,7 +51,7 @@ func (a *Admin) answerFailing(ctx context.Context, body []byte) ([]byte, error) 
 		out.Objects, out.More = append(out.Objects, part.Objects...), out.More || part.More
 	}
 	for i, o := range out.Objects {
-		if o.OfWorker && isReader(ctx) {
+		if o.OfWorker && a.cfg.Guard.HidesIDs(ctx) {
 			worker, path, _ := strings.Cut(o.Object, "/")
 			out.Objects[i].Object = worker + "/" + tail.HidePathTokens(path)
 			out.Objects[i].Gravest.Error = tail.FindPathTokens(path).Hide(o.Gravest.Error)

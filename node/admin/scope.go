@@ -10,7 +10,6 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // HasData reports whether an object has stored anything. Without a key, any object counts.
@@ -43,7 +42,15 @@ func checkRight(ctx context.Context, name string, right access.Right) error {
 	return nil
 }
 
-func isReader(ctx context.Context) bool { return access.FindPeer(ctx).Role == tcp.RoleReader }
+// hiddenIDsNote explains why a reader's filter may find nothing, or returns "". It depends on the
+// filter alone: a note that depended on the records would reveal an ID letter by letter.
+func hiddenIDsNote(f tail.Filter) string {
+	if !tail.ResemblesPathToken(f.Search) && !tail.ResemblesPathToken(f.Prefix) {
+		return ""
+	}
+	return "IDs in paths are hidden from this reader, so a search cannot find them; ask an admin " +
+		"for a token from `token create NAME --role reader --show-ids`"
+}
 
 // limitTail reads records for the sender, which may be a deployer or a reader.
 func (a *Admin) limitTail(ctx context.Context, q tail.Question,
@@ -52,14 +59,19 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 	if err != nil {
 		return nil, err
 	}
+
+	hidesIDs := a.cfg.Guard.HidesIDs(ctx)
 	q.Filter.Objects = objects
-	q.Filter.HidesTokens = q.Filter.HidesTokens || isReader(ctx)
+	q.Filter.HidesTokens = q.Filter.HidesTokens || hidesIDs
 	answer, err := read(&q)
 	if err == nil && shows != nil { // a node adds the classes of the Workers to the filter
 		answer.Records = slices.DeleteFunc(slices.Clone(answer.Records),
 			func(r *tail.Record) bool { return !shows(r.Class) })
 	}
-	if err == nil && isReader(ctx) {
+	if err == nil && hidesIDs {
+		if answer.New {
+			answer.Note = hiddenIDsNote(q.Filter)
+		}
 		answer.Records = slices.Clone(answer.Records)
 		for i, r := range answer.Records {
 			answer.Records[i] = r.WithoutPathTokens()

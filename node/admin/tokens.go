@@ -87,6 +87,7 @@ type tokenRequest struct {
 	Role    string   `json:"role"`
 	Workers []string `json:"workers"`
 	Expires string   `json:"expires"` // an age, or never
+	ShowIDs bool     `json:"show_ids"`
 }
 
 // newToken is its response, as that of `token create --json`.
@@ -97,7 +98,7 @@ type newToken struct {
 }
 
 func (a *Admin) createToken(ctx context.Context, q *tokenRequest) (*newToken, error) {
-	spec := tokens.Spec{Name: q.Name, Role: q.Role,
+	spec := tokens.Spec{Name: q.Name, Role: q.Role, ShowIDs: q.ShowIDs,
 		Workers: slices.Compact(slices.Sorted(slices.Values(q.Workers)))}
 	if expires := strings.ToLower(strings.TrimSpace(q.Expires)); expires != "never" {
 		life, err := tail.ParseAge(expires)

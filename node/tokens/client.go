@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -21,6 +22,7 @@ type Spec struct {
 	Role    string        `json:"role"`
 	Workers []string      `json:"workers,omitempty"`
 	Life    time.Duration `json:"life"` // 0: it never expires
+	ShowIDs bool          `json:"show_ids,omitempty"`
 }
 
 // Create adds a token to the cluster, at the first of the servers that answers. The token has the
@@ -33,6 +35,13 @@ func Create(ctx context.Context, s ops.Sender, servers []string,
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot create the token: %w", err)
 	}
+	if spec.ShowIDs && !r.Token.ShowIDs {
+		// An older node has ignored the field. Nobody gets its token, which must not keep the name.
+		_, err := Revoke(ctx, s, servers, secret.ID())
+		return nil, nil, errors.Join(fmt.Errorf("cannot create the token: %w: the member at %s "+
+			"runs an older version; update it", errShowIDsTooNew, server), err)
+	}
+
 	secret.Addr = cmp.Or(r.Addr, server)
 	copy(secret.Fingerprint[:], r.Fingerprint)
 	return secret, &r.Token, nil

@@ -46,6 +46,10 @@ type Token struct {
 	Revoked time.Time `json:"revoked,omitzero"`
 	Used    time.Time `json:"used,omitzero"` // only of a node's token
 
+	// ShowIDs lets a reader see the IDs in paths. It needs ring.Format070: an older node hides them
+	// anyway, and drops the field when it changes the list.
+	ShowIDs bool `json:"show_ids,omitempty"`
+
 	By      string `json:"by"`                 // ROLE/NAME of its creator
 	ByToken string `json:"by_token,omitempty"` // the ID of the creator's token
 
@@ -168,7 +172,7 @@ func (l *List) isRevoked(certificate string) bool {
 
 func describe(who tcp.Principal) string { return who.Role + "/" + who.Name }
 
-// CheckSpec returns an error unless a new token's name, role and Workers fit together.
+// CheckSpec returns an error unless a new token's name, role and options fit together.
 func (t *Token) CheckSpec() error {
 	switch isDeployer := t.Role == tcp.RoleDeployer; {
 	case !slices.Contains(Roles, t.Role):
@@ -178,6 +182,9 @@ func (t *Token) CheckSpec() error {
 	case !isDeployer && len(t.Workers) > 0:
 		return fmt.Errorf("the role %s cannot be limited to Workers: leave out --worker, or use "+
 			"--role %s", t.Role, tcp.RoleDeployer)
+	case t.ShowIDs && t.Role != tcp.RoleReader:
+		return fmt.Errorf("IDs are hidden only from readers: leave out --show-ids, or use "+
+			"--role %s", tcp.RoleReader)
 	case len(t.Workers) > plan.MaxWorkers:
 		return fmt.Errorf("a token has at most %d Workers", plan.MaxWorkers)
 	}

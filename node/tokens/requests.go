@@ -65,6 +65,8 @@ func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Conte
 	}
 }
 
+var errShowIDsTooNew = errors.New("--show-ids needs 0.7.0 on all nodes")
+
 func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse, error) {
 	if q.Life < 0 || q.Role == tcp.RoleNode && (q.Life == 0 || q.Life > NodeTime) {
 		return nil, errors.New("a token with the role node lasts at most an hour")
@@ -80,6 +82,11 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 			return nil, fmt.Errorf("a * in a token's Workers needs 0.6.0 on all nodes: %w", err)
 		}
 	}
+	if s.cfg.CheckShowIDs != nil && q.ShowIDs {
+		if err := s.cfg.CheckShowIDs(); err != nil {
+			return nil, fmt.Errorf("%w: %w", errShowIDsTooNew, err)
+		}
+	}
 
 	by := access.FindPeer(ctx).Principal
 	if by.Role == "" { // this process asks
@@ -87,7 +94,7 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	}
 	fingerprint := s.cfg.Files.Fingerprint()
 	t := Token{ID: q.ID, Name: q.Name, Role: q.Role, Workers: q.Workers, Hash: q.Hash,
-		SessionKey: []byte(rand.Text()), Authority: fingerprint[:]}
+		SessionKey: []byte(rand.Text()), Authority: fingerprint[:], ShowIDs: q.ShowIDs}
 	if q.Life > 0 {
 		t.Expires = readClock().Add(q.Life)
 	}

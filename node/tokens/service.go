@@ -46,6 +46,8 @@ type Config struct {
 	CheckMembers func() error
 	// CheckPrefixes, if not nil, returns an error unless every member knows plan.IsPrefix.
 	CheckPrefixes func() error
+	// CheckShowIDs, if not nil, returns an error unless every member knows Token.ShowIDs.
+	CheckShowIDs func() error
 	// Addr is the address for new tokens. If it is empty, their creator chooses one.
 	Addr string
 	// Settings returns what a new node needs beside its certificate. It may be nil.

@@ -241,6 +241,8 @@ type Answer struct {
 	// Omitted counts the errors within Since whose records have made room for others. Each was
 	// similar to one that is sent.
 	Omitted uint64 `json:"omitted,omitempty"`
+	// Note tells the user why the filter may miss records. Only the first answer has it.
+	Note string `json:"note,omitempty"`
 }
 
 // Read answers a question.

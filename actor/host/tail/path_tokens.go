@@ -106,6 +106,18 @@ func HidePathTokens(path string) string {
 	return strings.Join(segments, "/")
 }
 
+// ResemblesPathToken reports whether a search text seems to contain a token, or a part of one.
+func ResemblesPathToken(text string) bool {
+	const minPart = 6 // people abbreviate IDs
+
+	text = text[:min(len(text), searchedPath)]
+	return isPathToken(text) || slices.ContainsFunc(pathSeparator.Split(text, -1),
+		func(part string) bool {
+			return len(part) >= minPart && strings.ContainsAny(part, "0123456789") &&
+				!pathWord.MatchString(part)
+		})
+}
+
 func isPathToken(segment string) bool {
 	if len(segment) < minPathToken {
 		return false

@@ -72,3 +72,19 @@ func TestCountersDoNotDependOnAHiddenToken(t *testing.T) {
 		}
 	}
 }
+
+func TestSearchesForIDsAreToldFromSearchesForWords(t *testing.T) {
+	for text, want := range map[string]bool{
+		"order 0b9c7a1e-5f43-4c1d-9a55-3d2f6e8b7c10": true,
+		"01ARZ3NDEKTSV4RRFFQ69G5FAV":                 true,
+		"orders/0b9c7a1e":                            true,
+
+		"":                                    false,
+		"DOMException":                        false,
+		"TypeError: cannot ship order 123456": false,
+	} {
+		if got := ResemblesPathToken(text); got != want {
+			t.Errorf("%q: got %v, want %v", text, got, want)
+		}
+	}
+}

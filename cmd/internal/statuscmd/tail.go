@@ -143,6 +143,7 @@ type Follower struct {
 	server string // gave the last status; only run uses it
 
 	noFollow bool
+	noteOnce sync.Once // all nodes send the same note
 	// begun has the next request to each node whose past is printed. It is set before follow runs.
 	begun map[string]tail.Question
 
@@ -352,7 +353,12 @@ func (t *Follower) Ask(ctx context.Context, addr string,
 	}
 	ctx, cancel := context.WithTimeout(ctx, tailAsk)
 	defer cancel()
-	return ops.At(t.Asker.Conn, addr).Tail(ctx, q)
+
+	answer, err := ops.At(t.Asker.Conn, addr).Tail(ctx, q)
+	if err == nil && answer.Note != "" {
+		t.noteOnce.Do(func() { t.Say("note: %s", cli.OnLine(answer.Note)) })
+	}
+	return answer, err
 }
 
 func (t *Follower) Print(records []*tail.Record) {

@@ -39,7 +39,7 @@ func newCreate(a *shell.App) *cobra.Command {
 ROLE is one of:
   admin     may do everything
   deployer  deploys and tails the Workers of --worker, and uses their stores
-  reader    may see everything except code and secrets
+  reader    may see everything except code, secrets and the IDs in paths
   client    calls objects
   node      adds one server with "setup --join", within an hour; needs no NAME`,
 		Example: fmt.Sprintf("  %[1]s token create ci --role deployer --worker shop\n"+
@@ -51,6 +51,8 @@ ROLE is one of:
 	fl.StringVar(&f.spec.Role, "role", "", "the token's `role` (required)")
 	fl.StringSliceVar(&f.spec.Workers, "worker", nil,
 		"`names` of a deployer's Workers; a final * matches any ending")
+	fl.BoolVar(&f.spec.ShowIDs, "show-ids", false,
+		"let a reader see the IDs in paths, including secret ones such as a reset link's")
 	fl.StringVar(&f.expires, "expires", "",
 		"`time` until the token expires, such as 12h or 30d, or never (default 90d; for a node 1h)")
 	fl.StringVar(&f.address, "address", "",
@@ -107,7 +109,7 @@ func (f *createFlags) checkSpec(c *cobra.Command, args []string) (err error) {
 	case len(args) == 0:
 		return shell.Usagef(c, "NAME is missing: it says in logs who holds the token")
 	}
-	t := tokens.Token{Name: s.Name, Role: s.Role, Workers: s.Workers}
+	t := tokens.Token{Name: s.Name, Role: s.Role, Workers: s.Workers, ShowIDs: s.ShowIDs}
 	if err := t.CheckSpec(); err != nil {
 		return shell.Usagef(c, "%v", err)
 	}

@@ -94,8 +94,12 @@ func writeTokens(w io.Writer, all []tokens.Token) error {
 		if !t.Expires.IsZero() {
 			expires = shell.FormatDay(t.Expires)
 		}
-		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", t.Name, t.Role, workers,
-			t.FindState(time.Now()), expires, t.By, t.ID)
+		remark := "" // it comes last, because scripts count the columns
+		if t.ShowIDs {
+			remark = "\t--show-ids"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\t%s\t%s\t%s%s\n", t.Name, t.Role, workers,
+			t.FindState(time.Now()), expires, t.By, t.ID, remark)
 	}
 	return table.Flush()
 }

@@ -33,10 +33,12 @@ type follower struct {
 	filter       tailFilter
 	items        chan []*traceItem
 	begun        chan struct{} // closed when each node has been asked once
+	noteOnce     sync.Once     // all nodes send the same note
 }
 
 func newFollower(s ops.Sender, addr, worker string, f tailFilter) *follower {
-	return &follower{s, addr, worker, f, make(chan []*traceItem), make(chan struct{})}
+	return &follower{sender: s, addr: addr, worker: worker, filter: f,
+		items: make(chan []*traceItem), begun: make(chan struct{})}
 }
 
 // run returns why it has ended.
@@ -111,6 +113,9 @@ func (f *follower) followNode(ctx context.Context, m ring.Member, asked func()) 
 			continue
 		}
 		var items []*traceItem
+		if a.Note != "" {
+			f.noteOnce.Do(func() { items = append(items, makeNotice("%s", a.Note)) })
+		}
 		if a.New && known {
 			lost = 0
 			items = append(items, makeNotice("Events of node %s are missing: it has restarted, or "+

@@ -55,7 +55,7 @@ const silence = 25_000 // milliseconds; the node sends something every ten secon
 // are never looked at.
 //
 // A hidden tab ends its stream: a browser has only six connections to a host for all its tabs.
-export async function follow(filter, {records, missed, state}, signal) {
+export async function follow(filter, {records, missed, noted, state}, signal) {
   const query = new URLSearchParams(Object.entries(filter).filter(([, value]) => value))
   let last = '', lastAt, quiet
   document.addEventListener('visibilitychange', () => document.hidden && quiet?.abort('hidden'),
@@ -95,6 +95,7 @@ export async function follow(filter, {records, missed, state}, signal) {
           const at = event.startsWith('data: ') ? 0 : event.indexOf('\ndata: ') + 1
           const data = event.startsWith('data: ', at) ? event.slice(at + 6) : ''
           if (event.startsWith('event: missed')) missed(JSON.parse(data))
+          else if (event.startsWith(': note: ')) noted(event.slice(': note: '.length))
           else if (data) lines.push(data)
         }
         const id = rest.lastIndexOf('\nid: ', end) + 1

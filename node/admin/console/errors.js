@@ -124,7 +124,7 @@ export function errorsOf(worker, search, signal) {
 
   async function refresh() {
     const wanted = search
-    /** @type {{groups: Group[], more?: boolean, silent: string[]}} */
+    /** @type {{groups: Group[], more?: boolean, silent: string[], note?: string}} */
     const response = await ask('errors', {worker, since: '24h', search: wanted}, asking.signal)
     groups = response.groups
     // Rows do not move while somebody reads them.
@@ -134,7 +134,7 @@ export function errorsOf(worker, search, signal) {
     say(found, !groups.length ? `No errors ${wanted ? 'match' : 'in the last 24 hours'}.` :
       response.more ? `These are only ${groups.length} of the groups. Search for the others.` :
         `${plural(total, 'error')} in ${plural(groups.length, 'group')}, the most recent first.`)
-    say(gaps, silenceText('errors', response.silent))
+    say(gaps, [silenceText('errors', response.silent), response.note].filter(Boolean).join(' '))
   }
 
   function start() {

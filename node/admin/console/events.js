@@ -48,6 +48,7 @@ export class Events {
         if (m.events) this.lost += m.events
         else this.gaps.add(m.node)
       },
+      noted: (/** @type {string} */ note) => { this.note = note },
       state: problem => { this.problem = problem },
     }, signal)
     this.counted = performance.now()
@@ -102,6 +103,7 @@ export class Events {
     if (this.perSecond) words.push(`${this.perSecond.toLocaleString('en')} events/s`)
     if (this.lost) words.push(`${this.lost.toLocaleString('en')} skipped: too many to show`)
     for (const node of this.gaps) words.push(`events of node ${node} may be missing`)
+    if (this.note) words.push(this.note)
     set(this.said, words.join(' · '))
     set(this.button, !still ? 'Pause' : this.news ?
       `Resume (${this.news.toLocaleString('en')} new)` : 'Resume')

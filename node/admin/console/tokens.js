@@ -6,7 +6,7 @@ import {redraw, repeat} from './live.js'
 
 /**
  * @typedef {{id: string, name: string, role: string, workers?: string[], state: string,
- *   expires?: string, by: string}} Token
+ *   expires?: string, by: string, show_ids?: boolean}} Token
  */
 
 /** The role node is left to the command: its token gives away the cluster's keys. */
@@ -18,7 +18,8 @@ const drawTable = (tokens, revoke) => h('table', {class: 'versions'},
   headings(['Name', 'Role', 'State', 'Created by', '']),
   h('tbody', {}, tokens.map(t => h('tr', {class: t.state === 'valid' ? null : 'dim'},
     h('td', {}, text(t.name)),
-    h('td', {}, t.role, t.workers && [' of ', text(t.workers.join(', '), '')]),
+    h('td', {}, t.role, t.workers && [' of ', text(t.workers.join(', '), '')],
+      t.show_ids && ', sees IDs'),
     h('td', {}, t.state, t.state === 'valid' &&
       (t.expires ? ` until ${date(t.expires).slice(0, 16)}` : ', never expires')),
     h('td', {}, text(t.by, '')),
@@ -39,8 +40,11 @@ function newForm(create) {
   const workers = field({name: 'workers', disabled: true, placeholder: 'blog, shop-pr-*'})
   const expires = field({name: 'expires', value: '90d', placeholder: '12h, 30d or never'})
   const ofDeployer = h('label', {hidden: true}, 'Workers', workers)
+  const showIDs = h('input', {type: 'checkbox', name: 'show_ids'})
+  const ofReader = h('label', {class: 'check'}, showIDs, 'Show IDs in paths')
   const role = h('select', {name: 'role', onchange: () => {
     ofDeployer.hidden = workers.disabled = role.value !== 'deployer'
+    ofReader.hidden = role.value !== 'reader'
   }}, Object.entries(roles).map(([value, does]) => h('option', {value}, `${value}: ${does}`)))
   const button = h('button', {class: 'main'}, 'Create')
 
@@ -49,13 +53,16 @@ function newForm(create) {
     e.preventDefault()
     button.disabled = true
     const isDone = await create({name: name.value.trim(), role: role.value, expires: expires.value,
+      show_ids: !ofReader.hidden && showIDs.checked,
       workers: workers.disabled ? [] : workers.value.split(/[\s,]+/).filter(Boolean)})
     button.disabled = false
-    if (isDone) name.value = ''
+    if (!isDone) return
+    name.value = ''
+    showIDs.checked = false
   }
   return h('form', {class: 'fields', hidden: true, onsubmit: submit}, h('label', {}, 'Name', name),
-    h('label', {class: 'wide'}, 'Role', role), ofDeployer, h('label', {}, 'Expires in', expires),
-    button)
+    h('label', {class: 'wide'}, 'Role', role), ofDeployer, ofReader,
+    h('label', {}, 'Expires in', expires), button)
 }
 
 /** @type {(path: string[], query: URLSearchParams, signal: AbortSignal) => HTMLElement} */

@@ -40,6 +40,23 @@ func (g *Guard) FindScope(ctx context.Context) *plan.Scope {
 	return s
 }
 
+// HidesIDs reports whether the sender must not see the IDs in paths. g may be nil.
+//
+// A reader sees them only if its token says so. The tokens of 0.5.0, which saw them, look like
+// those of 0.6.0, which did not, so any other default would let an upgrade reveal secrets.
+func (g *Guard) HidesIDs(ctx context.Context) bool {
+	peer := access.FindPeer(ctx)
+	if peer.Role != tcp.RoleReader {
+		return false
+	}
+	if g == nil {
+		return true
+	}
+
+	t := g.Tokens.Find(peer.Token)
+	return t == nil || !t.ShowIDs
+}
+
 func forbid(format string, args ...any) error {
 	return transport.Refuse(transport.CodeForbidden, format+"; %v", append(args, plan.ErrScope)...)
 }

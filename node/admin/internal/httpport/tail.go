@@ -161,6 +161,9 @@ func eventsOf(at *position, b *batch) string {
 		fmt.Fprintf(&out, "event: missed\ndata: {\"node\":%q,\"silent\":true}\n\n", b.node)
 		return out.String()
 	}
+	if b.Note != "" { // as a comment, because a client may take an unknown event for a record
+		fmt.Fprintf(&out, ": note: %s\n\n", b.Note)
+	}
 	m := at.on[b.node]
 	if b.New {
 		m.lost = 0
