@@ -191,7 +191,7 @@ func (u *serviceUse) nameExport() string { return cmp.Or(u.Export, "default") }
 // observe gives req its logger, and returns its context. Call the function at the end, which counts
 // and traces the request.
 func (u *serviceUse) observe(ctx context.Context, req *Request,
-	e ServiceEvent) (context.Context, func(status int, err error)) {
+	e ServiceEvent) (context.Context, func(status int, header http.Header, err error)) {
 	rt, began := u.caller.iso.rt, time.Now()
 	e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker
 	if u.caller.object != nil {
@@ -209,7 +209,7 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 		begin = traffic.BeginCall
 	}
 	ctx, span := begin(ctx, u.target, u.caller.iso.version.redactor.Replace(e.Method))
-	return ctx, func(status int, err error) {
+	return ctx, func(status int, header http.Header, err error) {
 		span.Finish(status, err)
 		failed := status >= http.StatusInternalServerError || err != nil && ctx.Err() == nil
 		rt.traffic.Count(u.target, traffic.Request, time.Since(began), failed)
@@ -218,14 +218,19 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 			err = rt.viewVersion(u.target).describeError(err)
 		}
 		if !e.RPC && (err == nil || failed) { // a method's exception may be an ordinary result
-			u.noteResponse(e.Path, status, err)
+			u.noteResponse(e.Path, status, header, err)
 		}
 		end(ctx, status, err)
 	}
 }
 
-func (u *serviceUse) noteResponse(path string, status int, err error) {
+func (u *serviceUse) noteResponse(path string, status int, header http.Header, err error) {
 	rt := u.caller.iso.rt
+	if traffic.IsMaintenance(status, header) {
+		rt.traffic.NoteMaintenance(u.target, time.Now())
+		return
+	}
+
 	var failure string
 	if err != nil {
 		// Secrets are hidden when an exception is thrown. Readers see doctor's findings too.

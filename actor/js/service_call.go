@@ -29,7 +29,7 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 		if flowing != nil {
 			streams.outliveCall(flowing)
 		}
-		end(http.StatusOK, err)
+		end(http.StatusOK, nil, err)
 		if err != nil {
 			raw, err = u.encodeFailure(err)
 		}

@@ -75,11 +75,11 @@ func (f *serviceFetch) run(ctx context.Context) {
 	ctx, end := f.observe(ctx, f.req, ServiceEvent{Method: f.req.Method, Host: host, Path: path})
 	resp, err := f.caller.iso.rt.Fetch(ctx, f.target, f.req)
 	if err != nil {
-		end(0, err)
+		end(0, nil, err)
 		f.fail(f.encodeFailure(err))
 		return
 	}
-	end(resp.Status, nil)
+	end(resp.Status, resp.Header, nil)
 	if !resp.fromCode {
 		f.upload.close() // no asset reads it
 	} else if f.upload != nil {

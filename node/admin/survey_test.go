@@ -112,6 +112,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
 				{Worker: "shop", Periods: []ops.OutcomePeriod{{Age: time.Minute, Failed: 9}}}}}}
 		},
+		"workers-maintenance": func(f facts) {
+			closed := []ops.OutcomePeriod{{Age: time.Minute, Succeeded: 9, Maintenance: 9}}
+			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
+				{Worker: "shop", Periods: closed}}}}
+		},
 		"backup-ambiguous": func(f facts) {
 			backUp(f, ops.BackupStatus{Ambiguous: "x"})
 		},
@@ -244,6 +249,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems rebuilt")
 		delete(want, "problems scrub-late")
 		delete(want, "problems downgrade")
+		delete(want, "problems workers-maintenance")
 		if cause != "" {
 			if harms[cause] == nil || !strings.Contains(string(manual), "\n| `"+cause+"` |") {
 				t.Fatalf("add the cause %s to this test, and to troubleshooting.md", cause)
@@ -261,7 +267,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		if h := health.Diagnose(f); h.Findings == nil ||
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
-				"workers-v8", "held-objects", "backup-beside", "step-limit",
+				"workers-v8", "held-objects", "backup-beside", "step-limit", "workers-maintenance",
 				"workers-unsupported", "rebuilt", "scrub-late", "downgrade"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)

@@ -142,6 +142,10 @@ var checks = []check{
 			"longer need, or let it act with resume CLASS/KEY"},
 	// A note: an operator has asked for this wait.
 	{cause: "workers-queue-paused", note: true, find: checkQueues(judgePause)},
+	// A note: the Worker's code has chosen this response.
+	{cause: "workers-maintenance", note: true, find: findMaintenancePages,
+		advice: "if the site should be open, end its maintenance mode, or check the service " +
+			"whose responses it passes on"},
 	// A note: the class has asked for this wait.
 	{cause: "step-limit", note: true, find: findLimitedSteps,
 		advice: "if that is too long, raise flow.ConcurrentSteps"},

@@ -55,6 +55,31 @@ func TestWorkerFailsOnlyIfMostFailForLong(t *testing.T) {
 	}
 }
 
+func TestMaintenanceIsANoteThatHidesNoFailures(t *testing.T) {
+	closed := func(o outcomes) outcomes {
+		for i := range o {
+			o[i].Maintenance = o[i].Succeeded
+		}
+		return o
+	}
+	for name, c := range map[string]struct {
+		seen            outcomes
+		notes, problems int
+	}{
+		"closed":     {closed(periods(0, 46, 2, 9, 0)), 1, 0},
+		"restarted":  {append(closed(periods(0, 36, 2, 9, 0)), periods(38, 46, 2, 0, 9)...), 1, 0},
+		"most throw": {closed(periods(0, 46, 2, 2, 7)), 0, 1},
+		"open again": {append(periods(0, 0, 2, 5, 0), closed(periods(2, 46, 2, 9, 0))...), 0, 0},
+	} {
+		f := cluster("a")
+		f.Checkups[0].Outcomes = shopOutcomes("", c.seen)
+		notes, problems := findMaintenancePages(f), findFailingWorkers(f)
+		if len(notes) != c.notes || len(problems) != c.problems {
+			t.Errorf("%s: got the notes %+v and the problems %+v", name, notes, problems)
+		}
+	}
+}
+
 func TestRestartRevivesNoOutageOfAWorker(t *testing.T) {
 	for uptime, want := range map[time.Duration]int{time.Minute: 0, time.Hour: 1} {
 		f := cluster("ab")

@@ -144,14 +144,19 @@ const (
 	mostOften = ", most often with: "
 )
 
-func findFailingWorkers(f *Facts) (found []ops.Finding) {
+// shortestUptime is the argument of lasts.
+func shortestUptime(f *Facts) time.Duration {
 	uptime := failingLife
 	for _, c := range f.Checkups {
 		if c.Uptime > 0 {
 			uptime = min(uptime, c.Uptime)
 		}
 	}
+	return uptime
+}
 
+func findFailingWorkers(f *Facts) (found []ops.Finding) {
+	uptime := shortestUptime(f)
 	subjects, _ := workerOutcomes(f)
 	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
 		if o := subjects[subject].outage(); o.lasts(uptime) && !o.isIsolated() {
@@ -159,6 +164,30 @@ func findFailingWorkers(f *Facts) (found []ops.Finding) {
 			found = append(found, ops.Finding{Problem: fmt.Sprintf(
 				"%d of the last %d %s have failed", failed, all, subject) +
 				mostOften + o.commonestError()})
+		}
+	}
+	return found
+}
+
+// maintenance returns o with the maintenance pages as its only failures, so that the rules of an
+// outage also tell when a site is closed.
+func (o outcomes) maintenance() (pages outcomes) {
+	for _, p := range o {
+		others := p.Succeeded + p.Failed - p.Maintenance
+		pages = append(pages, ops.OutcomePeriod{Age: p.Age, Failed: p.Maintenance,
+			Succeeded: others, EndsWell: others > 0})
+	}
+	return pages
+}
+
+func findMaintenancePages(f *Facts) (found []ops.Finding) {
+	uptime := shortestUptime(f)
+	subjects, _ := workerOutcomes(f)
+	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
+		if o := subjects[subject].maintenance().outage(); o.lasts(uptime) {
+			pages, all := o.sum()
+			found = append(found, ops.Finding{Problem: fmt.Sprintf(
+				"%d of the last %d %s got its own 503 with Retry-After", pages, all, subject)})
 		}
 	}
 	return found
@@ -201,9 +230,13 @@ func checkedWorkers(f *Facts) string {
 	}
 
 	text := "the running Workers have had no recent event to judge them by"
-	if failed, all := slices.Concat(slices.Collect(maps.Values(subjects))...).sum(); all > 0 {
+	events := slices.Concat(slices.Collect(maps.Values(subjects))...)
+	if failed, all := events.sum(); all > 0 {
 		text = fmt.Sprintf("%d of the last %d requests, runs, alarms and batches of Workers "+
 			"have succeeded", all-failed, all)
+	}
+	if pages, _ := events.maintenance().sum(); pages > 0 {
+		text += fmt.Sprintf(", %d of them with a maintenance page", pages)
 	}
 	if len(uncounted) > 0 {
 		text += "; not checked on " + list(uncounted)

@@ -29,4 +29,6 @@ type OutcomePeriod struct {
 	Error     string        `json:"error,omitempty"`     // the commonest, redacted
 	// Sources has hashes of the first few objects or messages whose alarm or batch has failed.
 	Sources []uint32 `json:"sources,omitempty"`
+	// Maintenance counts the successes in which the code has returned 503 with Retry-After.
+	Maintenance int `json:"maintenance,omitempty"`
 }

@@ -42,11 +42,13 @@ type Period struct {
 	EndsWell          bool     // the last one has succeeded
 	Error             string   // the commonest
 	Sources           []uint32 // hashes of the first few objects or messages that have failed
+	Maintenance       int      // the successes that were maintenance pages
 }
 
 type period struct {
 	first, last       time.Time
 	succeeded, failed int
+	maintenance       int
 	endsWell          bool
 	errors            map[string]int
 	failedRun         string // the ID of the last one
@@ -71,6 +73,27 @@ func (m *Meter) NoteResponse(p *program.Program, at time.Time, status int, failu
 	}
 }
 
+// IsMaintenance reports whether a response of a Worker's code says that the site is closed on
+// purpose (RFC 9110, section 15.6.4).
+func IsMaintenance(status int, header http.Header) bool {
+	return status == http.StatusServiceUnavailable && header.Get("Retry-After") != ""
+}
+
+// NoteMaintenance is NoteResponse for a maintenance page.
+//
+// The page counts as a success, because the code works. Otherwise nothing would outweigh the few
+// failures of a restart while the site is closed.
+func (m *Meter) NoteMaintenance(p *program.Program, at time.Time) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+
+	if kept := m.outcomes[p]; kept != nil {
+		last := kept.open(subject{}, at)
+		last.add(at, "")
+		last.maintenance++
+	}
+}
+
 // NoteBrokenResponse turns a success that was noted at some time into a failure. A stream that has
 // lasted stays a success: each failover breaks those.
 func (m *Meter) NoteBrokenResponse(p *program.Program, noted time.Time, failure string) {
@@ -82,7 +105,7 @@ func (m *Meter) NoteBrokenResponse(p *program.Program, noted time.Time, failure 
 	defer m.mu.Unlock()
 	all := m.outcomes[p][subject{}]
 	for i := range slices.Backward(all) {
-		if x := &all[i]; !x.first.After(noted) && x.succeeded > 0 {
+		if x := &all[i]; !x.first.After(noted) && x.succeeded > x.maintenance {
 			x.succeeded--
 			x.add(x.last, failure)
 			return
@@ -115,20 +138,12 @@ func (m *Meter) noteOutcome(p *program.Program, s subject, source string, at tim
 		return
 	}
 
-	all := kept[s]
 	if s.workflow != "" && failure != "" &&
-		slices.ContainsFunc(all, func(p period) bool { return p.failedRun == source }) {
+		slices.ContainsFunc(kept[s], func(p period) bool { return p.failedRun == source }) {
 		return // each pass of its rollbacks replays the failure
 	}
-	if len(all) == 0 || at.Sub(all[len(all)-1].first) >= periodTime {
-		if len(all) == maxPeriods {
-			all = slices.Delete(all, 0, 1)
-		}
-		all = append(all, period{first: at})
-		kept[s] = all
-	}
 
-	last := &all[len(all)-1]
+	last := kept.open(s, at)
 	last.add(at, failure)
 	switch {
 	case failure == "":
@@ -137,6 +152,19 @@ func (m *Meter) noteOutcome(p *program.Program, s subject, source string, at tim
 	case s != subject{}:
 		last.addSource(source)
 	}
+}
+
+// open returns the period for an event, and begins a new one if the last is over.
+func (kept periods) open(s subject, at time.Time) *period {
+	all := kept[s]
+	if len(all) == 0 || at.Sub(all[len(all)-1].first) >= periodTime {
+		if len(all) == maxPeriods {
+			all = slices.Delete(all, 0, 1)
+		}
+		all = append(all, period{first: at})
+		kept[s] = all
+	}
+	return &all[len(all)-1]
 }
 
 func (p *period) addSource(source string) {
@@ -207,7 +235,7 @@ func (m *Meter) Outcomes() (all []Outcomes) {
 				if age := now.Sub(p.last); age < outcomeLife {
 					o.Periods = append(o.Periods, Period{Age: age, Succeeded: p.succeeded,
 						Failed: p.failed, EndsWell: p.endsWell, Error: p.commonestError(),
-						Sources: slices.Clone(p.sources)})
+						Sources: slices.Clone(p.sources), Maintenance: p.maintenance})
 				}
 			}
 			if len(o.Periods) > 0 {

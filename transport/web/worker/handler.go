@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/js/traffic"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/transport"
@@ -128,6 +129,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	t.isAsset = resp.IsAsset()
+	t.isMaintenance = traffic.IsMaintenance(resp.Status, resp.Header)
 	t.end(r.Context(), resp.Status, nil)
 	if resp.Socket != nil {
 		upgrade(w, r, resp)

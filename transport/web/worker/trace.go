@@ -30,6 +30,7 @@ type trace struct {
 	chain                []string         // the caller of a service
 	rpc                  bool
 	isAsset              bool
+	isMaintenance        bool
 	batch                int // the number of a queue's messages
 	emailSize            int64
 	span                 *traffic.Span // nil for a service, or if the request is not sampled
@@ -201,9 +202,12 @@ func (t *trace) end(ctx context.Context, status int, err error) {
 	meter := t.h.Runtime.Traffic()
 	meter.Count(t.program, traffic.Request, t.took, t.status >= http.StatusInternalServerError)
 	meter.NoteVisit(t.worker, t.status, t)
-	if !left && !t.isAsset { // assets are served even if the code is broken
+	switch {
+	case t.isMaintenance:
+		meter.NoteMaintenance(t.program, t.came.Add(t.took))
+	case !left && !t.isAsset: // assets are served even if the code is broken
 		meter.NoteResponse(t.program, t.came.Add(t.took), status, t.errorText(err))
-	} else if left && t.took >= hangTime {
+	case left && t.took >= hangTime:
 		meter.NoteResponse(t.program, t.came.Add(t.took), status, "no response until the client left")
 	}
 	t.span.Finish(status, err)

@@ -42,6 +42,43 @@ func TestServerErrorsAndBrokenStreamsCountOnce(t *testing.T) {
 	}
 }
 
+func TestOnlyA503WithRetryAfterIsAMaintenancePage(t *testing.T) {
+	p := jstest.NewProgram(`export default { fetch({ url }, env, ctx) {
+		const [status, wait, inner] = url.split("/").slice(3)
+		if (inner) return ctx.exports.default.fetch(url.replace("/service", ""))
+		return new Response("", { status: +status, headers: wait && { "retry-after": wait } })
+	} }`)
+	log := slog.New(slog.DiscardHandler)
+	rt := js.New(js.Config{Logger: log})
+	defer rt.Close()
+	h := New(Config{Runtime: rt, Logger: log,
+		Pick: func(*http.Request) *program.Program { return p }})
+
+	type counts struct{ pages, failed int }
+	for path, want := range map[string]counts{
+		"/503/60":         {pages: 1},
+		"/503/60/service": {pages: 2},
+		"/200/60":         {},
+		"/503":            {failed: 1},
+		"/500/60":         {failed: 1},
+		"/throws/60":      {failed: 1},
+	} {
+		rt.Traffic().Keep(nil)
+		rt.Traffic().Keep([]*program.Program{p})
+		h.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", path, nil))
+
+		var got counts
+		seen := rt.Traffic().Outcomes()[0].Periods
+		for _, period := range seen {
+			got.pages += period.Maintenance
+			got.failed += period.Failed
+		}
+		if got != want {
+			t.Errorf("%s: got %+v, want %+v", path, seen, want)
+		}
+	}
+}
+
 func TestOnlyALongWaitInVainCountsAsAFailure(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := jstest.NewProgram(`export default {
