@@ -13,36 +13,45 @@ import (
 // maxLaunchers bounds the processes between a script and its command.
 const maxLaunchers = 16
 
-// hasAncestor reports whether a program that matches has started this process, and has passed its
-// own terminal on as standard error. In doubt it returns false.
+// ancestors returns those whose controlling terminal is this process's standard error, the parent
+// first. It ends early at one that it cannot read.
 //
-// Process groups alone cannot tell: a typed command also shares its parent's group under npx, under
-// timeout, and in $(…). They only end the search, because a typed command begins a group.
-func hasAncestor(matches func(name string, args []string) bool) bool {
-	if _, err := unix.IoctlGetInt(unix.Stderr, unix.TIOCGPGRP); err != nil {
-		return false // it is not the terminal of this session
+// Sessions cannot bound the search, because the npm package starts the binary in a new one.
+func ancestors() (all []ancestor) {
+	var stderr unix.Stat_t
+	p, err := readProcess(os.Getpid())
+	if err != nil || unix.Fstat(unix.Stderr, &stderr) != nil {
+		return nil
+	}
+	terminal := int64(stderr.Rdev)
+	if _, err := unix.IoctlGetInt(unix.Stderr, unix.TIOCGPGRP); err == nil {
+		terminal = p.terminal // /dev/tty has a device number of its own
 	}
 
-	p, err := readProcess(os.Getpid())
-	if err != nil {
-		return false
-	}
 	for range maxLaunchers {
 		parent, err := readProcess(p.parent)
-		isSameJob := parent.group == p.group || p.name == "timeout" // which makes its own group
-		if err != nil || !isSameJob || parent.session != p.session {
-			return false
+		if err != nil || parent.terminal != terminal {
+			break
 		}
-		if matches(parent.name, parent.args) {
-			return true
-		}
+
+		input, err := os.Stat(fmt.Sprintf("/proc/%d/fd/0", p.parent))
+		all = append(all, ancestor{name: parent.name, args: parent.args,
+			isRedirected: err == nil && input.Mode()&os.ModeCharDevice == 0,
+			controlsJobs: p.group != parent.group && p.group == parent.foreground,
+			isFork:       parent.flags&forkedWithoutExec != 0})
 		p = parent
 	}
-	return false
+	return all
 }
+
+// forkedWithoutExec is the kernel's PF_FORKNOEXEC.
+const forkedWithoutExec = 0x40
 
 type process struct {
 	parent, group, session int
+	terminal               int64 // the device number
+	foreground             int   // the process group that has the terminal
+	flags                  uint
 	name                   string
 	args                   []string
 }
@@ -53,7 +62,11 @@ func readProcess(pid int) (p process, _ error) {
 		return p, err
 	}
 	words := strings.Split(strings.TrimSuffix(string(line), "\x00"), "\x00")
-	p.name, p.args = filepath.Base(words[0]), words[1:]
+	if strings.HasPrefix(words[0], "npm ") { // it replaces its arguments with a title
+		words = strings.Fields(words[0])
+	}
+	p.name = strings.TrimPrefix(filepath.Base(words[0]), "-") // a login shell has the dash
+	p.args = words[1:]
 
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -61,6 +74,7 @@ func readProcess(pid int) (p process, _ error) {
 	}
 	var state string
 	afterName := string(stat[bytes.LastIndexByte(stat, ')')+1:])
-	_, err = fmt.Sscan(afterName, &state, &p.parent, &p.group, &p.session)
+	_, err = fmt.Sscan(afterName, &state, &p.parent, &p.group, &p.session,
+		&p.terminal, &p.foreground, &p.flags)
 	return p, err
 }

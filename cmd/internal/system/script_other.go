@@ -2,5 +2,5 @@
 
 package system
 
-// hasAncestor cannot tell on this system.
-func hasAncestor(func(name string, args []string) bool) bool { return false }
+// ancestors are unknown on this system.
+func ancestors() []ancestor { return nil }

@@ -26,3 +26,29 @@ func TestScriptsAreToldFromLaunchers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyLaunchersStandBetweenAPromptAndATypedCommand(t *testing.T) {
+	for chain, want := range map[string]bool{ // the parent comes first
+		"node -r dotenv/config report.js < bash":                   true,
+		"node node_modules/.bin/tsx a.ts < sh -c tsx < npm < bash": true,
+		"node /usr/bin/ringfence < bash seed.sh < bash":            true,
+		"node ringfence.js < bash":                                 true,
+		"bash -c a;b < timeout 9 < bash":                           true,
+		"bun seed.ts < bash":                                       true,
+		"unheard-of < bash":                                        true,
+
+		"bash -l < python3 terminal.py": false,
+		"go run . < zsh":                false,
+		"node node_modules/.bin/ringfence < sh -c a < npm < bash": false,
+		"node node_modules/ringfence/ringfence < pnpm < fish":     false,
+	} {
+		var all []ancestor
+		for line := range strings.SplitSeq(chain, "<") {
+			words := strings.Fields(line)
+			all = append(all, ancestor{name: words[0], args: words[1:]})
+		}
+		if got := hasScript(all); got != want {
+			t.Errorf("hasScript(%s) = %v, want %v", chain, got, want)
+		}
+	}
+}

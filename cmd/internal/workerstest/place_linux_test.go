@@ -62,6 +62,14 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 		`MAKELEVEL=1 "$@"`:                     0,
 		`npm_lifecycle_event=seed "$@"`:        0,
 
+		`bash -c "$*; exit"; exit`:         0,
+		`bash -s "$@" <plain.sh >&2; exit`: 0,
+		`flock plain.sh "$@"; exit`:        0,
+		`sh plain.sh setsid "$@"; exit`:    0, // as the npm package starts it
+
+		`bash --norc -ic 'a=$("$@"); exit' - "$@"`:            shell.ExitUsage,
+		`bash --norc -ic 'echo | { "$@" >&2; exit; }' - "$@"`: shell.ExitUsage,
+
 		`npm_lifecycle_event=npx "$@"`:            shell.ExitUsage,
 		`exec "$@"`:                               shell.ExitUsage,
 		`"$@"; exit`:                              shell.ExitUsage,
