@@ -42,7 +42,7 @@ type ClassOptions struct {
 	Version           int
 	StateVersion      int            // 0: none
 	Family            *family.Family // nil: the class serves its own name
-	Traits            *traits.Traits // nil unless the class is a flow
+	Traits            *traits.Traits // nil for most classes
 
 	// upgrade is a pointer, because options must be comparable.
 	upgrade *func(context.Context, *State, int) error
@@ -107,12 +107,14 @@ func Version(n int) ClassOption { return func(o *ClassOptions) { o.Version = n }
 //
 //	func(ctx context.Context [, arg A]) ([R,] error)
 //
-// A method with a context and any other signature is an error. [Class.Err] reports it by name, and
+// Any other signature that begins with a context is an error. [Class.Err] reports it by name, and
 // so does every host that is given the class. Exported methods without a context cannot be called.
-// Neither can the alarm handler Alarm (see [AlarmInfo]) or the methods of a [SocketHandler].
+// Neither can the alarm handler Alarm (see [AlarmInfo]) or the methods of a [SocketHandler]. If the
+// context is a later parameter, the method cannot be called, and the host logs a warning.
 func Define[T any](name string, newT func(context.Context, *State) (T, error),
 	opts ...ClassOption) Class {
 	var methods []*Method
+	var uncallable []string
 	var errs []error
 	typ := reflect.TypeFor[T]()
 	for rm := range typ.Methods() {
@@ -124,9 +126,19 @@ func Define[T any](name string, newT func(context.Context, *State) (T, error),
 		if m != nil { // Join ignores nil
 			m.plain = plainOf[T](m.fn)
 			methods = append(methods, m)
+		} else if err == nil && rm.IsExported() && takesContext(rm.Type) {
+			uncallable = append(uncallable, rm.Name)
 		}
 	}
-	return define(name, newT, methods, errors.Join(errs...), opts)
+
+	c := define(name, newT, methods, errors.Join(errs...), opts)
+	if len(uncallable) > 0 {
+		if c.d.opts.Traits == nil {
+			c.d.opts.Traits = new(traits.Traits)
+		}
+		c.d.opts.Traits.Uncallable = uncallable
+	}
+	return c
 }
 
 // define makes a class from its table of methods. bad has the errors in that table.

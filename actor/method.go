@@ -28,8 +28,8 @@ var (
 	errorType   = reflect.TypeFor[error]()
 )
 
-// newMethod checks one exported method. It returns nil without an error if the method has no
-// context.
+// newMethod checks one exported method. It returns nil without an error if the first parameter is
+// not a context.
 func newMethod(class string, typ reflect.Type, rm reflect.Method) (*Method, error) {
 	if !rm.IsExported() { // only an interface has such methods
 		return nil, nil
@@ -71,6 +71,15 @@ func newMethod(class string, typ reflect.Type, rm reflect.Method) (*Method, erro
 		return bad(fmt.Sprintf("returns a %v, which cannot be sent", m.Result))
 	}
 	return m, nil
+}
+
+func takesContext(f reflect.Type) bool {
+	for in := range f.Ins() {
+		if in == contextType {
+			return true
+		}
+	}
+	return false
 }
 
 func travels(t reflect.Type) bool {

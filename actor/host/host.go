@@ -289,6 +289,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 			errs = append(errs, err)
 			continue
 		}
+		h.warnOfUncallable(c)
 		if c.Options().Family != nil && h.family == nil {
 			h.family = newClass(c, h.policy(c.Options()))
 			continue
@@ -315,6 +316,20 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 	h.postWaits.Store(opts.WorkBegins != nil)
 	go h.alarmLoop()
 	return h, nil
+}
+
+// warnOfUncallable names the methods whose context is misplaced. An error would stop the programs
+// that use such a method as a helper.
+func (h *Host) warnOfUncallable(c actor.Class) {
+	t := c.Options().Traits
+	if t == nil {
+		return
+	}
+	for _, name := range t.Uncallable {
+		h.log.Warn("a method cannot be called, because its context is not the first parameter",
+			"class", c.Name(), "method", name,
+			"advice", "move the context to the front, or unexport the method if it is a helper")
+	}
 }
 
 func (h *Host) policy(o actor.ClassOptions) tenure.Policy {

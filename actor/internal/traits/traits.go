@@ -23,6 +23,8 @@ type Traits struct {
 	Index *Index
 	// Replay is set for every flow. The command "runs check" calls it.
 	Replay Replayer
+	// Uncallable are the exported methods that take a context, but not as their first parameter.
+	Uncallable []string
 }
 
 // StepLimit returns ConcurrentSteps, and whether it is set.
