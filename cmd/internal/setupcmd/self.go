@@ -71,11 +71,29 @@ func (s selfSetup) hasTokenFile() bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
+// mayOwnVolume reports whether --setup may have made the volume's files. An unusable setup.json is
+// another program's, unless the CA's key may lie beside it. Without that exception, damage to the
+// file would start a cluster without its TLS.
+func (s selfSetup) mayOwnVolume() bool {
+	old, err := readSettings(s.settingsFile())
+	if err != nil {
+		_, err := os.Lstat(filepath.Join(s.tlsDir(), "ca.key"))
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return old != nil && old.Self
+}
+
 // prepare makes what the directory lacks, and completes the node's flags.
 func (s selfSetup) prepare(ctx context.Context, dir string) (err error) {
 	if s.machine, s.layout, err = openMachine(dir); err != nil {
 		return err
 	}
+	// A node that runs with its flags alone needs nothing of the volume but --data. So it must start
+	// even if it cannot create, list or lock the directory.
+	if s.hasTokenFile() && !s.mayOwnVolume() {
+		return nil
+	}
+
 	if err := s.machine.makeDirs(s.layout); err != nil {
 		return err
 	}
@@ -112,9 +130,6 @@ func (s selfSetup) inspectVolume() (isOwn bool, err error) {
 		return false, err
 	}
 	isOwn = s.old != nil && s.old.Self
-	if !isOwn && s.hasTokenFile() {
-		return false, nil
-	}
 
 	state, err := store.InspectTarget(s.data, store.Options{})
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-// The step containers runs the nodes of --setup. These tests have the starts that fail.
+// The step containers runs the nodes of --setup. These tests have the unusual starts.
 
 func (s *server) setUpItself(args ...string) cmdtest.Outcome {
 	return cmdtest.Run(s.t, append([]string{"node", "--setup", s.dir, "--listen", s.Listen,
@@ -63,4 +63,39 @@ func TestSelfSetupFoundsNoSecondCluster(t *testing.T) {
 	fails(t, s.setUpItself("--move-pause=0"), "--move-pause")
 	check(t, os.RemoveAll(s.path("node")))
 	fails(t, s.setUpItself(), "had a cluster")
+}
+
+func writeTokenFile(t *testing.T) string {
+	path := filepath.Join(t.TempDir(), "token")
+	check(t, os.WriteFile(path, []byte(strings.Repeat("0123456789abcdef", 4)), 0o600))
+	return path
+}
+
+func TestNodeWithATokenFileIgnoresTheRestOfItsVolume(t *testing.T) {
+	for name, prepare := range map[string]func(*server) error{
+		"unlistable": func(s *server) error { return os.Chmod(s.dir, 0o300) },
+		"foreign file": func(s *server) error {
+			return os.WriteFile(s.path("setup.json"), []byte(`{"theme": "dark"}`), 0o600)
+		},
+		"unreadable file": func(s *server) error { return os.WriteFile(s.path("setup.json"), nil, 0) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newServer(t)
+			check(t, os.MkdirAll(s.path("node"), 0o700))
+			check(t, prepare(s))
+			defer func() { check(t, os.Chmod(s.dir, 0o700)) }()
+
+			s.node = cmdtest.Start(t, cmdtest.Command(t.Context(), "node", "--setup", s.dir,
+				"--data", s.path("node"), "--listen", s.Listen, "--shards=2",
+				"--admin-token-file", writeTokenFile(t)), nil)
+			s.node.AwaitLine(t, "serving at")
+		})
+	}
+}
+
+func TestTokenFileDoesNotHideDamagedSettings(t *testing.T) {
+	s := newServer(t)
+	fails(t, s.setUpItself("--move-pause=0"), "--move-pause")
+	check(t, os.WriteFile(s.path("setup.json"), nil, 0o600))
+	fails(t, s.setUpItself("--admin-token-file", writeTokenFile(t)), "is damaged")
 }
