@@ -238,6 +238,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Host:         n.host,
 		Redirect:     n.frontend.Redirect,
 		DrainTimeout: n.cfg.DrainTimeout,
+		Heartbeat:    time.Duration(t.HeartbeatTicks) * t.Tick,
 		MovePause:    n.cfg.MovePause,
 		OldestEvent:  n.findOldestEvent,
 		ClockIsWrong: n.known.clockIsWrong,

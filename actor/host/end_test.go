@@ -114,6 +114,26 @@ func TestEviction(t *testing.T) {
 	}, actor.IdleTimeout(time.Second))
 }
 
+func TestOnlyAHandoverWritesTheLastOwnersDeath(t *testing.T) {
+	inWorld(t, Options{}, func(t *testing.T, w *world) {
+		w.died = true
+		w.open(2, false)
+		w.h.DrainShard(fakeShard, 0)
+		w.wait()
+		if batches, _, _ := w.l.count(); batches != 1 {
+			t.Errorf("a handover wrote %d batches, want 1", batches)
+		}
+
+		w.open(3, false) // applies nothing, like a group without a majority
+		w.wait()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := w.h.Close(ctx); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestDrain(t *testing.T) {
 	inWorld(t, Options{}, func(t *testing.T, w *world) {
 		goOn := make(chan struct{})

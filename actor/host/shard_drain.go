@@ -23,6 +23,7 @@ type Drained struct {
 // as no long event runs there: see Tenure.DrainSoon. Resume cancels the drain.
 func (h *Host) DrainShard(s ring.ShardID, calls int) {
 	if sh := h.open(s); sh != nil {
+		sh.passDeathOn()
 		sh.drain(calls)
 	}
 }
@@ -118,6 +119,9 @@ func (h *Host) open(s ring.ShardID) *ownedShard {
 
 // Drain drains all shards now and waits until they are quiet. If ctx ends before that, the error
 // says what is left.
+//
+// Unlike DrainShard it writes nothing. No handover follows, so the next owner finds the token
+// unreleased anyway. And the majority may have stopped, so a write would never let the drain end.
 func (h *Host) Drain(ctx context.Context) error {
 	h.each(func(sh *ownedShard) { sh.drain(0) })
 	var errs []error
@@ -126,7 +130,6 @@ func (h *Host) Drain(ctx context.Context) error {
 }
 
 func (s *ownedShard) drain(calls int) {
-	s.passDeathOn()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leaving.CompareAndSwap(0, int64(s.h.clock())+1) && s.moving != nil {

@@ -57,6 +57,8 @@ type Config struct {
 	Logger       *slog.Logger
 	Work         Work // may be nil
 
+	// Heartbeat is the interval at which leaders learn whether this node declines leadership.
+	Heartbeat time.Duration
 	// MovePause is the longest pause of a shard on a node that keeps running; 0 means move.Pause.
 	MovePause time.Duration
 	// OldestEvent is host.OldestEvent. It may be nil.
@@ -227,12 +229,20 @@ func (h *Handover) pass(ctx context.Context, s ring.ShardID, to ring.NodeID) err
 func (h *Handover) passGroup(ctx context.Context, g ring.GroupID, to ring.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, takeoverTime)
 	defer cancel()
+	held, _ := h.cfg.Groups.Hint(g)
 	if err := h.cfg.Groups.HandOver(ctx, g, to); err != nil {
 		return err
 	}
+
 	for {
-		if hint, ok := h.cfg.Groups.Hint(g); !ok || hint.Node == to {
+		hint, ok := h.cfg.Groups.Hint(g)
+		if !ok || hint.Node == to {
 			return nil
+		}
+		// After a refusal this node opens a new token. Waiting longer would delay its stop, and
+		// send callers to a node that will never own the shard.
+		if hint.Open && hint.Token > held.Token {
+			return fmt.Errorf("node %s did not take over %s", to, g)
 		}
 		if sleep.For(ctx, 2*time.Millisecond) != nil {
 			return fmt.Errorf("node %s did not take over %s within %v", to, g, takeoverTime)

@@ -48,7 +48,8 @@ func (h *Handover) Stop(ctx context.Context) error {
 		return nil
 	}
 	h.cfg.Groups.DeclineLeadership()
-	limit := h.now() + h.cfg.DrainTimeout
+	declined := h.now()
+	limit := declined + h.cfg.DrainTimeout
 	for {
 		var mu sync.Mutex
 		var errs []error
@@ -67,6 +68,7 @@ func (h *Handover) Stop(ctx context.Context) error {
 		}
 		p.wg.Wait()
 		if !h.cfg.Groups.MayFindSuccessor(ctx) {
+			h.awaitHeartbeats(ctx, r, declined, limit)
 			h.awaitWork(ctx, r, limit)
 			return nil
 		}
@@ -74,6 +76,20 @@ func (h *Handover) Stop(ctx context.Context) error {
 			return errors.Join(errs...)
 		}
 		time.Sleep(stopPause)
+	}
+}
+
+// awaitHeartbeats keeps a node that has found no successor running until two heartbeats after it
+// declined leadership. Its peers are probably stopping too, and those that began first still count
+// on it. If it ended before they heard its refusal, they would hand shards to a dead node, and
+// treat its silence as a failure.
+func (h *Handover) awaitHeartbeats(ctx context.Context, r *ring.Ring,
+	declined, limit time.Duration) {
+	for g := range ring.GroupID(r.Shards() + 1) {
+		if a, _ := r.Group(g); h.owns(g) && len(a.Replicas) > 1 {
+			_ = sleep.For(ctx, min(declined+2*h.cfg.Heartbeat, limit)-h.now())
+			return
+		}
 	}
 }
 

@@ -221,6 +221,7 @@ func (d *Driver) Run(ctx context.Context) error {
 		ticks := 0
 		select {
 		case <-ctx.Done():
+			d.failovers.log(d.cfg.Logger)
 			d.flushCommits()
 			d.endAll("the node is stopping")
 			for _, m := range d.order {
@@ -373,6 +374,9 @@ func (d *Driver) step(now time.Duration, from ring.NodeID, gm *GroupMessage) {
 func (d *Driver) ping(now time.Duration, from ring.NodeID, m *member, p *group.Ping) {
 	if m == nil || m.halted || p.To != m.self || !m.speaks(p.From, from) {
 		return
+	}
+	if d.declines {
+		d.failovers.notePing(from, p.Kind)
 	}
 	m.receive(from, func() { m.g.Ping(now, *p) })
 }

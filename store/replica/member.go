@@ -161,7 +161,7 @@ func (m *member) handle(e group.Event) {
 		m.lease.keys.paid = firstMisses
 		m.lease.keys.misses.Store(firstMisses)
 		if e.Orphaned && m.followed != 0 { // else the whole cluster has just started
-			m.d.failovers.taken, m.d.failovers.from = m.d.failovers.taken+1, m.followed
+			m.d.failovers.noteTakeover(m.followed)
 		}
 		m.followed = 0
 		m.publish()
