@@ -8,9 +8,23 @@ const (
 	// leastBulkRoom fits the pieces that one upload has in flight.
 	leastBulkRoom = 20 << 20
 	smallCall     = 4 << 10
+	// writeCost is how many times its size a call may take until its write is replicated.
+	writeCost = 6
 )
 
-// callRoom returns how many bytes the unanswered calls may have, with a new one of this size.
+// admitsCall reports whether the unanswered calls may have total bytes, including a new call of
+// this size. spare measures the unused memory.
+//
+// Calls may exceed callRoom while the spare memory would suffice to write the excess. Otherwise a
+// half-empty node would refuse calls that only wait. The measurement alone is no bound, because a
+// burst of calls is admitted before its writes take any memory.
+func (o *Options) admitsCall(total int64, size int, isAwaited bool, spare func() int64) bool {
+	excess := total - o.callRoom(size, isAwaited)
+	return excess <= 0 || total <= o.MaxBytes && excess*writeCost <= spare()
+}
+
+// callRoom returns how many bytes the unanswered calls may have, with a new one of this size, even
+// if no memory is spare.
 //
 // A write takes several times the size of its call until it is replicated. So on a small node, new
 // large calls stop early. Their own size does not count for that, or the largest would starve. The

@@ -27,3 +27,26 @@ func TestSmallNodeShedsOnlyNewLargeCalls(t *testing.T) {
 		}
 	}
 }
+
+func TestSmallNodeAdmitsCallsWhileMemoryIsSpare(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		name                string
+		limit, calls, spare int64 // in MiB
+		want                bool
+	}{
+		{"a fan-out in 1 GiB", 1024, 80, 300, true},
+		{"a fan-out in 512 MiB", 512, 25, 150, true},
+		{"the node is nearly full", 512, 25, 10, false},
+		{"a full node keeps its least room", 512, 20, 0, true},
+		{"a burst could not be written", 512, 120, 300, false},
+		{"MaxBytes still holds", 2048, 513, 1000, false},
+	} {
+		limits := memory.Limits{Cgroup: c.limit * mib, Machine: memory.NoLimit}
+		o := Options{MaxBytes: 512 * mib, Memory: limits}
+		spare := func() int64 { return c.spare * mib }
+		if got := o.admitsCall(c.calls*mib, 100<<10, false, spare); got != c.want {
+			t.Errorf("%s: admitted is %v", c.name, got)
+		}
+	}
+}

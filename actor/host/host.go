@@ -123,7 +123,7 @@ type Options struct {
 	HeldBytes  int
 	CacheBytes int   // bytes of stored values kept in memory per activation; default 64 KiB
 	MaxBytes   int64 // bytes of all unanswered calls of the node; default 512 MiB
-	// Memory, if not zero, lowers MaxBytes on a small node: see callRoom.
+	// Memory, if not zero, lowers MaxBytes on a small node: see admitsCall.
 	Memory memory.Limits
 	// With more activations than MaxActivations, idle ones are dropped early. Default 200,000.
 	MaxActivations int
@@ -443,7 +443,8 @@ func (cl *class) isQuiet(method string) bool {
 
 // charge counts the bytes of a call until it is answered.
 func (h *Host) charge(r *run) (*run, *actor.Error) {
-	if n := h.bytes.Add(int64(r.Bytes)); n > h.opts.callRoom(r.Bytes, r.Awaited) {
+	total := h.bytes.Add(int64(r.Bytes))
+	if !h.opts.admitsCall(total, r.Bytes, r.Awaited, h.opts.Memory.Spare) {
 		h.bytes.Add(-int64(r.Bytes))
 		return nil, overloaded(r.Object, textBytes)
 	}

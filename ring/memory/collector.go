@@ -14,11 +14,15 @@ const checkEvery = 250 * time.Millisecond
 func LimitGarbage(ctx context.Context, isolates func() int64) {
 	limits := ReadLimits()
 	defer debug.SetMemoryLimit(limits.Go)
+	defer isolateBytes.Store(0)
 	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for last := limits.Go; ctx.Err() == nil; {
+		f := measureFootprint(isolates())
+		isolateBytes.Store(f.isolates)
+
 		// Setting the limit stops the world, so small changes are left out.
-		if n := chooseGoLimit(limits, measureFootprint(isolates())); max(n-last, last-n) > last/64 {
+		if n := chooseGoLimit(limits, f); max(n-last, last-n) > last/64 {
 			debug.SetMemoryLimit(n)
 			last = n
 		}

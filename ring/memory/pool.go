@@ -6,8 +6,8 @@ const ample = 2 << 30
 // IsSmall reports whether pools are below their usual sizes.
 func (l Limits) IsSmall() bool { return l.Total() < ample }
 
-// IsAtRiskFromGarbage reports whether the process needs LimitGarbage even without isolates. In a
-// large container, an operator's GOMEMLIMIT does that job, and must stay as it was set.
+// IsAtRiskFromGarbage reports whether garbage could exhaust the memory even without isolates. In a
+// large container, an operator's GOMEMLIMIT prevents that.
 func (l Limits) IsAtRiskFromGarbage() bool {
 	return l.IsSmall() || l.Cgroup != NoLimit && l.Go == NoLimit
 }

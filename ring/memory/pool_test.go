@@ -58,3 +58,15 @@ func TestGarbageIsLimitedInEachContainerWithoutGoLimit(t *testing.T) {
 		}
 	}
 }
+
+func TestSpareMemoryExcludesAllThatCannotBeFreed(t *testing.T) {
+	for want, f := range map[int64]footprint{
+		200: {live: 100 * mib, outside: 200 * mib, isolates: 50 * mib},
+		100: {live: 100 * mib, outside: 20 * mib, isolates: 300 * mib}, // in child processes
+		0:   {live: 800 * mib},
+	} {
+		if got := limitsOf(0, 1000, 0).spareBeside(f) / mib; got != want {
+			t.Errorf("%+v: %d MiB, want %d", f, got, want)
+		}
+	}
+}

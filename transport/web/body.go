@@ -13,6 +13,8 @@ import (
 const (
 	// maxHeld is how many bytes of arguments and results the port keeps in memory for all callers.
 	maxHeld = 256 << 20
+	// bodyCopies is how often a call's argument is in memory: read, decoded, encoded and sent.
+	bodyCopies = 4
 	// firstRead is the initial buffer size for a body. The buffer grows as bytes arrive, so a
 	// caller cannot reserve 8 MiB just by declaring that length.
 	firstRead = 4 << 10
@@ -26,6 +28,10 @@ const (
 type budget struct {
 	most int64
 	held atomic.Int64
+
+	// spare, if not nil, measures the unused memory of a small node. The budget then stretches up
+	// to maxHeld, or a half-empty node would refuse calls.
+	spare func() int64
 }
 
 // reserve reports whether there is room for n bytes. Small calls always have room, so that large
@@ -40,7 +46,11 @@ func (b *budget) reserve(n int) bool {
 
 // reserveStrictly is reserve without the exception for small sizes.
 func (b *budget) reserveStrictly(n int) bool {
-	if b.held.Add(int64(n)) <= b.most {
+	held := b.held.Add(int64(n))
+	if held <= b.most {
+		return true
+	}
+	if b.spare != nil && held <= maxHeld && (held-b.most)*bodyCopies <= b.spare() {
 		return true
 	}
 	b.free(n)

@@ -108,6 +108,9 @@ func NewHandler(c Config) (http.Handler, error) {
 		sockets: newSockets(c.Pages), openAPI: openAPI,
 		edge: edge.Filter{Proxies: c.TrustedProxies, ProxyHeaders: c.ProxyHeaders,
 			Logger: c.Logger}}
+	if limits := memory.ReadLimits(); limits.IsSmall() {
+		h.budget.spare = limits.Spare
+	}
 	h.port = &port{h, sockets}
 	if c.Meter != nil {
 		h.sockets.meter = c.Meter

@@ -162,3 +162,16 @@ func TestMissingBodyUnderOtherServer(t *testing.T) {
 		}
 	})
 }
+
+func TestBudgetStretchesWhileMemoryIsSpare(t *testing.T) {
+	const mib = 1 << 20
+	for _, c := range []struct {
+		size, spare int
+		want        bool
+	}{{64, 0, true}, {80, 300, true}, {80, 20, false}, {257, 1000, false}} {
+		b := budget{most: 64 * mib, spare: func() int64 { return int64(c.spare) * mib }}
+		if got := b.reserve(c.size * mib); got != c.want {
+			t.Errorf("%d MiB with %d MiB spare: reserved is %v", c.size, c.spare, got)
+		}
+	}
+}

@@ -106,6 +106,44 @@ func TestNodesWithoutWorkersFitSmallContainers(t *testing.T) {
 	s.runLoads(s.valueLoad())
 }
 
+const fanOutProject = `{
+  "name": "fan-out", "main": "worker.js", "compatibility_date": "2026-06-01",
+  "durable_objects": {"bindings": [{"name": "INBOX", "class_name": "Inbox"}]},
+  "migrations": [{"tag": "v1", "new_sqlite_classes": ["Inbox"]}]
+}`
+
+// fanOutWorker keeps 25 MiB of calls unanswered on one node, until the last one arrives.
+const fanOutWorker = `import { DurableObject } from 'cloudflare:workers'
+const CALLS = 100
+export class Inbox extends DurableObject {
+  arrived = 0
+  async deliver(document) {
+    this.arrived++
+    while (this.arrived < CALLS) await scheduler.wait(10)
+  }
+}
+export default {
+  fetch(request, env) {
+    const kind = new URL(request.url).pathname
+    const calls = Array.from({ length: CALLS }, (_, i) => env.INBOX.getByName(kind)
+      .deliver(new Uint8Array(256 << 10).fill(kind === '/distinct' ? i : 0)))
+    return Promise.all(calls).then(() => 'delivered', String).then((text) => new Response(text))
+  },
+}`
+
+func TestSmallNodesAcceptCallsThatTheyHaveRoomFor(t *testing.T) {
+	slowtest.Step(t, "memory")
+	s := startSmall(t, "--workers")
+	save(t, s.project, files{"worker.js": fanOutWorker, "wrangler.json": fanOutProject})
+	s.does("deploy")
+
+	for _, path := range []string{"/shared", "/distinct"} {
+		if _, body, err := fetch(s.All[0], "", path); body != "delivered" {
+			t.Errorf("%s: %q, %v", path, body, err)
+		}
+	}
+}
+
 func startSmall(t *testing.T, flags ...string) *smallCluster {
 	s := &smallCluster{cluster: &cluster{t: t, project: t.TempDir(), log: cmdtest.NewOutput()},
 		noise: make([]byte, 100<<20)}
