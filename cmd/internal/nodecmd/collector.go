@@ -20,7 +20,13 @@ func tuneCollector(ctx context.Context, hasWorkers bool) {
 	if limits.IsSmall() {
 		malloc.ReleaseLargeBlocks()
 	}
-	if !hasWorkers && limits.IsAtRiskFromGarbage() {
+	if !hasWorkers && needsGarbageLimit(limits) {
 		go memory.LimitGarbage(ctx, func() int64 { return 0 })
 	}
+}
+
+// needsGarbageLimit reports whether a process without Workers chooses Go's memory limit itself. An
+// operator's GOMEMLIMIT stays as it was set, unless the process would be killed before reaching it.
+func needsGarbageLimit(l memory.Limits) bool {
+	return l.IsAtRiskFromGarbage() && l.Go >= l.Total()
 }
