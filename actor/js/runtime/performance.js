@@ -74,6 +74,12 @@ function timeOf(point) {
   return entries.find(matcher("mark", point))?.startTime ?? Date.now()
 }
 
+/** @param {object} target @param {string} name @param {unknown} value */
+function override(target, name, value) {
+  Object.defineProperty(target, name,
+    { value, writable: true, enumerable: true, configurable: true })
+}
+
 /** Its methods do not use `this`, so code may detach them. */
 export class Performance extends EventTarget {
   timeOrigin = 0
@@ -116,13 +122,30 @@ export class Performance extends EventTarget {
   eventLoopUtilization() { return { idle: 0, active: 0, utilization: 0 } }
   timerify(/** @type {Function} */ fn) { return fn }
   toJSON() { return { timeOrigin: 0 } }
+
+  // Polyfills assign these two, which would throw without a setter.
   get eventCounts() { return new Map() }
+  set eventCounts(value) { override(this, "eventCounts", value) }
 
   get nodeTiming() {
     return { name: "node", entryType: "node", startTime: 0, duration: 0, nodeStart: 0, v8Start: 0,
       bootstrapComplete: 0, environment: 0, loopStart: 0, loopExit: 0, idleTime: 0,
       uvMetricsInfo: { loopCount: 0, events: 0, eventsWaiting: 0 } }
   }
+  set nodeTiming(value) { override(this, "nodeTiming", value) }
 }
 
 export const performance = new Performance()
+
+// Programs of 0.5.0 copy these methods with {...performance}, so they are own properties too. Each
+// reads the prototype, or it would hide a patch that a program makes there.
+for (const name of ["now", "mark", "measure", "clearMarks", "clearMeasures", "eventLoopUtilization",
+  "getEntries", "getEntriesByName", "getEntriesByType", "timerify", "clearResourceTimings",
+  "markResourceTiming"]) {
+  Object.defineProperty(performance, name, {
+    get: () => Object.getPrototypeOf(performance)[name],
+    set(/** @type {unknown} */ value) { override(this, name, value) },
+    enumerable: true,
+    configurable: true,
+  })
+}

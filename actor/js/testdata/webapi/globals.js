@@ -130,3 +130,26 @@ test("performance keeps the latest entries, and a dropped mark fails no measure"
   clearMarks()
   is(getEntries().map((entry) => entry.name), ["work"])
 })
+
+test("a copy of performance has its methods", () => {
+  const copy = { ...performance }
+  is([typeof copy.now(), copy.mark("a").name, copy.timeOrigin], ["number", "a", 0])
+})
+
+test("performance can be patched, directly or through its prototype", () => {
+  const { now } = performance
+  Performance.prototype.now = () => 1
+  is(performance.now(), 1)
+  Performance.prototype.now = now
+
+  Object.assign(performance, { now: () => 2, nodeTiming: 3, eventCounts: 4 })
+  is([performance.now(), performance.nodeTiming, performance.eventCounts], [2, 3, 4])
+  performance.now = now
+})
+
+test("marks and measures are cloned as ordinary objects", async () => {
+  const mark = structuredClone(performance.mark("b", { startTime: 5, detail: [1] }))
+  is([mark.name, mark.entryType, mark.startTime, mark.detail], ["b", "mark", 5, [1]])
+  is(structuredClone(performance.measure("c", { start: 1, end: 4 })).duration, 3)
+  is((await thrown(() => structuredClone(performance))).split(":")[0], "DataCloneError")
+})
