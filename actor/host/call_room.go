@@ -1,6 +1,10 @@
 package host
 
-import "github.com/ringfence/ringfence/ring/memory"
+import (
+	"time"
+
+	"github.com/ringfence/ringfence/ring/memory"
+)
 
 const (
 	// leastCallRoom fits the largest call, and two objects of the node that pass it on.
@@ -10,7 +14,18 @@ const (
 	smallCall     = 4 << 10
 	// writeCost is how many times its size a call may take until its write is replicated.
 	writeCost = 6
+	// overloadTime is how long a node counts as overloaded after it has refused a call's bytes.
+	overloadTime = 10 * time.Second
 )
+
+// spareMemory returns the memory for calls beyond callRoom. An overloaded node has none. Otherwise
+// it would fill each gap with more writes, which its followers cannot refuse and may not survive.
+func (h *Host) spareMemory() int64 {
+	if int64(h.clock()) < h.overloadEnd.Load() {
+		return 0
+	}
+	return h.opts.Memory.Spare()
+}
 
 // admitsCall reports whether the unanswered calls may have total bytes, including a new call of
 // this size. spare measures the unused memory.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/ring/memory"
 )
@@ -48,5 +49,20 @@ func TestSmallNodeAdmitsCallsWhileMemoryIsSpare(t *testing.T) {
 		if got := o.admitsCall(c.calls*mib, 100<<10, false, spare); got != c.want {
 			t.Errorf("%s: admitted is %v", c.name, got)
 		}
+	}
+}
+
+func TestOverloadedNodeHasNoSpareMemory(t *testing.T) {
+	limits := memory.Limits{Cgroup: 1 << 40, Machine: 1 << 40}
+	h := &Host{began: time.Now(), opts: Options{MaxBytes: 1000, Memory: limits}}
+	r := &run{}
+	r.Bytes = 2000
+	if _, refusal := h.charge(r); refusal == nil || h.spareMemory() != 0 {
+		t.Errorf("the refusal is %v, and %d bytes are spare", refusal, h.spareMemory())
+	}
+
+	h.began = h.began.Add(-overloadTime)
+	if h.spareMemory() == 0 {
+		t.Error("the overload does not end")
 	}
 }

@@ -185,6 +185,8 @@ type Host struct {
 	live  atomic.Int64 // number of activations
 	crowd chan struct{}
 
+	overloadEnd atomic.Int64 // a time of clock: see spareMemory
+
 	activated chan struct{} // capacity 1; wakes the janitor
 	ticked    atomic.Uint64 // number of the janitor's ticks
 
@@ -444,7 +446,8 @@ func (cl *class) isQuiet(method string) bool {
 // charge counts the bytes of a call until it is answered.
 func (h *Host) charge(r *run) (*run, *actor.Error) {
 	total := h.bytes.Add(int64(r.Bytes))
-	if !h.opts.admitsCall(total, r.Bytes, r.Awaited, h.opts.Memory.Spare) {
+	if !h.opts.admitsCall(total, r.Bytes, r.Awaited, h.spareMemory) {
+		h.overloadEnd.Store(int64(h.clock() + overloadTime))
 		h.bytes.Add(-int64(r.Bytes))
 		return nil, overloaded(r.Object, textBytes)
 	}
