@@ -69,6 +69,7 @@ func TestMaintenanceIsANoteThatHidesNoFailures(t *testing.T) {
 		"closed":     {closed(periods(0, 46, 2, 9, 0)), 1, 0},
 		"restarted":  {append(closed(periods(0, 36, 2, 9, 0)), periods(38, 46, 2, 0, 9)...), 1, 0},
 		"most throw": {closed(periods(0, 46, 2, 2, 7)), 0, 1},
+		"half throw": {closed(periods(0, 46, 2, 2, 2)), 1, 0},
 		"open again": {append(periods(0, 0, 2, 5, 0), closed(periods(2, 46, 2, 9, 0))...), 0, 0},
 	} {
 		f := cluster("a")

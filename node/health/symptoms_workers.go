@@ -169,26 +169,44 @@ func findFailingWorkers(f *Facts) (found []ops.Finding) {
 	return found
 }
 
-// maintenance returns o with the maintenance pages as its only failures, so that the rules of an
-// outage also tell when a site is closed.
-func (o outcomes) maintenance() (pages outcomes) {
-	for _, p := range o {
-		others := p.Succeeded + p.Failed - p.Maintenance
-		pages = append(pages, ops.OutcomePeriod{Age: p.Age, Failed: p.Maintenance,
-			Succeeded: others, EndsWell: others > 0})
+// unserved returns o with the maintenance pages among its failures, so that the rules of an outage
+// also tell when a site is closed.
+func (o outcomes) unserved() outcomes {
+	o = slices.Clone(o)
+	for i, p := range o {
+		o[i].Failed += p.Maintenance
+		o[i].Succeeded -= p.Maintenance
+		o[i].EndsWell = p.EndsWell && o[i].Succeeded > 0
 	}
-	return pages
+	return o
 }
 
+func (o outcomes) maintenancePages() (n int) {
+	for _, p := range o {
+		n += p.Maintenance
+	}
+	return n
+}
+
+// findMaintenancePages reports the closed sites that findFailingWorkers does not. It counts pages
+// and failures together, or a Worker with half of each would go unmentioned.
 func findMaintenancePages(f *Facts) (found []ops.Finding) {
 	uptime := shortestUptime(f)
 	subjects, _ := workerOutcomes(f)
 	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
-		if o := subjects[subject].maintenance().outage(); o.lasts(uptime) {
-			pages, all := o.sum()
-			found = append(found, ops.Finding{Problem: fmt.Sprintf(
-				"%d of the last %d %s got its own 503 with Retry-After", pages, all, subject)})
+		o := subjects[subject].unserved().outage()
+		pages := o.maintenancePages()
+		if pages == 0 || !o.lasts(uptime) || subjects[subject].outage().lasts(uptime) {
+			continue
 		}
+
+		unserved, all := o.sum()
+		text := fmt.Sprintf("%d of the last %d %s got its own 503 with Retry-After", pages, all,
+			subject)
+		if unserved > pages {
+			text += fmt.Sprintf(", and %d have failed", unserved-pages)
+		}
+		found = append(found, ops.Finding{Problem: text})
 	}
 	return found
 }
@@ -235,7 +253,7 @@ func checkedWorkers(f *Facts) string {
 		text = fmt.Sprintf("%d of the last %d requests, runs, alarms and batches of Workers "+
 			"have succeeded", all-failed, all)
 	}
-	if pages, _ := events.maintenance().sum(); pages > 0 {
+	if pages := events.maintenancePages(); pages > 0 {
 		text += fmt.Sprintf(", %d of them with a maintenance page", pages)
 	}
 	if len(uncounted) > 0 {
