@@ -137,15 +137,31 @@ export class Performance extends EventTarget {
 
 export const performance = new Performance()
 
-// Programs of 0.5.0 copy these methods with {...performance}, so they are own properties too. Each
-// reads the prototype, or it would hide a patch that a program makes there.
+/**
+ * Returns a method that calls the prototype's current one, so that it hides no patch there. If the
+ * patch calls back, as a wrapper does, it reaches the original.
+ * @param {string} name
+ */
+function forwarder(name) {
+  const prototype = Object.getPrototypeOf(performance)
+  let isForwarding = false
+  return new Proxy(prototype[name], {
+    apply(original, self, args) {
+      if (isForwarding) return original.apply(self, args)
+      isForwarding = true
+      try {
+        return prototype[name].apply(self, args)
+      } finally {
+        isForwarding = false
+      }
+    },
+  })
+}
+
+// Programs of 0.5.0 copy these methods with {...performance}, so they are own properties too. They
+// must not be accessors, which mocking libraries such as Sinon fail to replace.
 for (const name of ["now", "mark", "measure", "clearMarks", "clearMeasures", "eventLoopUtilization",
   "getEntries", "getEntriesByName", "getEntriesByType", "timerify", "clearResourceTimings",
   "markResourceTiming"]) {
-  Object.defineProperty(performance, name, {
-    get: () => Object.getPrototypeOf(performance)[name],
-    set(/** @type {unknown} */ value) { override(this, name, value) },
-    enumerable: true,
-    configurable: true,
-  })
+  override(performance, name, forwarder(name))
 }

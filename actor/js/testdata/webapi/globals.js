@@ -147,6 +147,18 @@ test("performance can be patched, directly or through its prototype", () => {
   performance.now = now
 })
 
+test("a mock can wrap a method of performance", () => {
+  const was = Object.getOwnPropertyDescriptor(performance, "timerify")
+  Object.defineProperty(performance, "timerify", { ...was, value: (x) => was.value(x) + 1 })
+  is(performance.timerify(1), 2)
+  Object.defineProperty(performance, "timerify", was)
+
+  Performance.prototype.timerify = (x) => was.value(x) + 2
+  is(performance.timerify(1), 3)
+  Performance.prototype.timerify = was.value
+  is([performance.timerify(1), was.value.name, was.value.length], [1, "timerify", 1])
+})
+
 test("marks and measures are cloned as ordinary objects", async () => {
   const mark = structuredClone(performance.mark("b", { startTime: 5, detail: [1] }))
   is([mark.name, mark.entryType, mark.startTime, mark.detail], ["b", "mark", 5, [1]])
