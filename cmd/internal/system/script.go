@@ -16,9 +16,10 @@ var (
 	// These show a prompt if they have no arguments.
 	interpreters = []string{"node", "nu", "pwsh", "python"}
 
-	launchers = []string{"bunx", "doas", "go", "strace", "sudo", "time", "timeout", "xargs"}
+	launchers = []string{"bunx", "doas", "go", "strace", "sudo", "time", "timeout"}
 	// These launchers may pass the command through `sh -c`.
-	shellLaunchers = []string{"npm", "npx", "pnpm", "pnpx", "watch", "yarn"}
+	shellLaunchers = []string{"find", "flock", "npm", "npx", "pnpm", "pnpx", "watch", "xargs",
+		"yarn"}
 	// The files of package managers, and of this command's own npm package.
 	nodeLauncher = regexp.MustCompile(
 		`(^|/)(corepack|p?np[mx](-cli)?|yarn(pkg|-[\d.]+)?|ringfence)(\.[cm]?js)?$`)

@@ -36,9 +36,12 @@ func TestOnlyLaunchersStandBetweenAPromptAndATypedCommand(t *testing.T) {
 		"bash -c a;b < timeout 9 < bash":                           true,
 		"bun seed.ts < bash":                                       true,
 		"unheard-of < bash":                                        true,
+		"flock a < bash seed.sh < bash":                            true,
 
-		"bash -l < python3 terminal.py": false,
-		"go run . < zsh":                false,
+		"bash -l < python3 terminal.py":                           false,
+		"go run . < zsh":                                          false,
+		"sh -c a < xargs < bash":                                  false,
+		"find . -exec a < bash":                                   false,
 		"node node_modules/.bin/ringfence < sh -c a < npm < bash": false,
 		"node node_modules/ringfence/ringfence < pnpm < fish":     false,
 	} {
