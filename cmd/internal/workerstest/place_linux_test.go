@@ -64,8 +64,9 @@ func TestAPersonChoosesBetweenDevAndTheLogin(t *testing.T) {
 
 		`bash -c "$*; exit"; exit`:         0,
 		`bash -s "$@" <plain.sh >&2; exit`: 0,
-		`flock plain.sh "$@"; exit`:        0,
 		`sh plain.sh setsid "$@"; exit`:    0, // as the npm package starts it
+
+		`bash -c 'exec -a unknown flock plain.sh "$@"' - "$@"`: 0,
 
 		`bash --norc -ic 'a=$("$@"); exit' - "$@"`:            shell.ExitUsage,
 		`bash --norc -ic 'echo | { "$@" >&2; exit; }' - "$@"`: shell.ExitUsage,
