@@ -14,10 +14,10 @@ run_beside() {
   local label
   for label in $(longest_first "$@" | cut -d ' ' -f 2); do
     if [ ${#running[@]} -ge "$slots" ]; then await_job; fi
-    # Job control gives it a process group for stop_jobs. Without it, bash would also make the tests'
-    # processes ignore SIGINT.
+    # Job control gives it a process group for stop_jobs. Without it, bash would also make the
+    # tests' processes ignore SIGINT.
     set -m
-    run_locked "$label" </dev/null >"$scratch/$label.log" 2>&1 &
+    run_locked "$label" </dev/null >"$scratch/$(key_of "$label").log" 2>&1 &
     running[$!]=$label
     set +m
   done
@@ -37,7 +37,7 @@ await_job() {
   while sleep 0.2; do
     for pid in "${!running[@]}"; do
       if kill -0 "$pid" 2>/dev/null; then continue; fi
-      cat "$scratch/${running[pid]}.log"
+      cat "$scratch/$(key_of "${running[pid]}").log"
       unset 'running[pid]'
       return
     done

@@ -86,8 +86,8 @@ record() {
   cp "$1"/{events.json,output,result} "$records/$2" # the result comes last
 }
 
-# report_results fails unless each job of the plan has passed. It goes by the plan, so a job that was
-# killed before it wrote a result is not overlooked.
+# report_results fails unless each job of the plan has passed. It goes by the plan, so a job that
+# was killed before it wrote a result is not overlooked.
 report_results() {
   local label
   for label in "${plan[@]}"; do result_of "$label"; done >"$scratch/results"

@@ -14,7 +14,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/beside.sh"
 
 steps=()
-declare -A kind what lists packages_of
+declare -A kind what lists sharing packages_of
 
 # in_lists LIST… names the lists of the steps that are declared next: all, long, or both.
 in_lists() { next_lists=" $* "; }
@@ -26,6 +26,7 @@ declare_step() {
   kind[$2]=$1
   what[$2]=$3
   lists[$2]=$next_lists
+  sharing[$2]=alone
 }
 
 # always NAME WHAT declares a step that every change needs.
@@ -34,15 +35,18 @@ always() { declare_step always "$@"; }
 # extra NAME WHAT declares a step that runs only in its lists, or by name.
 extra() { declare_step extra "$@"; }
 
-# beside NAME WHAT is like extra, but the step shares the machine with others of its kind.
-beside() { declare_step beside "$@"; }
-
 # each NAME WHAT declares a step whose arguments are the packages that the function packages_NAME
 # prints. A plain run passes only those that the change touches.
 each() { declare_step each "$@"; }
 
-# alone NAME WHAT is like each, but the step gets one package at a time.
-alone() { declare_step alone "$@"; }
+# split NAME WHAT is like each, but the step gets one package at a time.
+split() { declare_step split "$@"; }
+
+# beside KIND NAME WHAT declares a step whose jobs share the machine with others that are so marked.
+beside() {
+  "$@"
+  sharing[$2]=beside
+}
 
 # find_changes sets changed to the packages that differ from the base, and those that use them
 # directly.
@@ -69,7 +73,7 @@ size_of() {
 # plan_step STEP adds the labels of a step's jobs to plan, and their arguments to packages_of.
 plan_step() {
   local size candidates package label=$1
-  if ! [[ ${kind[$1]} =~ each|alone ]]; then
+  if ! [[ ${kind[$1]} =~ each|split ]]; then
     plan+=("$1")
     return
   fi
@@ -78,7 +82,7 @@ plan_step() {
   candidates=$("packages_${1//-/_}")
   for package in $candidates; do
     has_changed "$package" || continue
-    if [ "${kind[$1]}" = alone ]; then label=$1:$package; fi
+    if [ "${kind[$1]}" = split ]; then label=$1:$package; fi
     [ -n "${packages_of[$label]:-}" ] || plan+=("$label")
     packages_of[$label]+=" ./$package"
   done
@@ -97,7 +101,7 @@ make_plan() {
       [[ " $named " = *" $name "* ]] || continue
     elif [ -n "$list" ]; then
       is_in_list "$name" "$list" || continue
-    elif ! is_in_list "$name" all || [[ ${kind[$name]} =~ extra|beside ]]; then
+    elif ! is_in_list "$name" all || [ "${kind[$name]}" = extra ]; then
       continue
     fi
     plan_step "$name"
@@ -121,7 +125,7 @@ run_plan() {
   echo
 
   for label in "${plan[@]}"; do
-    if [ "${kind[${label%%:*}]}" = beside ]; then
+    if [ "${sharing[${label%%:*}]}" = beside ]; then
       shared+=("$label")
     elif [ "$label" != listed ]; then
       run_once "$label"
@@ -136,7 +140,8 @@ run_listed() { if [[ " ${plan[*]} " = *' listed '* ]]; then run_once listed; fi;
 list_steps() {
   local name
   for name in "${steps[@]}"; do
-    printf '%-12s%-10s%-7s%s\n' "$name" "${lists[$name]}" "${kind[$name]}" "${what[$name]}"
+    printf '%-12s%-10s%-7s%-7s%s\n' "$name" "${lists[$name]}" "${kind[$name]}" \
+      "${sharing[$name]}" "${what[$name]}"
   done
 }
 

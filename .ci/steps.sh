@@ -230,8 +230,8 @@ run_slow_tests() {
   slow_test "$@" -run "$(slow_tests | awk -v all=" $* " 'index(all, " ./" $1 " ")' | match_tests)"
 }
 
-# The nodes of these packages are processes or use real time, so they lose their leases if other
-# tests take the CPUs.
+# The nodes of these packages are processes or use real time, so their tests mostly wait. The step
+# loaded holds that they can share a machine.
 real_time='bench|node|actor/examples/bank|node/admin/console'
 real_time+='|cmd/(internal/(clustertest|setupcmd|workerstest)|otel|workers/conform)'
 
@@ -569,7 +569,10 @@ step_peers() { test_module bench/peers; }
 # whose build has compiled SQLite.
 step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries -trimpath; }
 
-step_first() { run_own_tests; }
+step_first() {
+  go list -m all >/dev/null # the test serves these module files, but cannot fetch them
+  run_own_tests
+}
 
 # The machine may have other work, so a time fails only at three times its limit.
 step_nemesis() {

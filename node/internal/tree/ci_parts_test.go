@@ -107,11 +107,12 @@ step_right() { meet right left; [ ! -e .cache/killed ] || kill -9 0; }
 step_timed() { [ ! -e .cache/left.net ]; echo ran:timed; }
 step_endless() { isolate flock .cache/held sh -c "kill $$; sleep 120"; }
 in_lists all
-beside left ''
+beside extra left ''
 extra timed ''
-beside right ''
+beside extra right ''
 in_lists long
-beside endless ''
+packages_endless() { echo b/part; }
+beside split endless ''
 main "$@"`
 
 func TestWaitingStepsRunSideBySideInTheirOwnNetworks(t *testing.T) {
@@ -123,6 +124,6 @@ func TestWaitingStepsRunSideBySideInTheirOwnNetworks(t *testing.T) {
 		{"one fails", "flag broken; run all", 1, "timed", "failed: left\n2 passed"},
 		{"one is killed", "flag killed; run all", 1, "timed", "missing: right\n2 passed"},
 		{"an interruption ends them", "run long; flock -w 60 .cache/held true && run sum long", 1, "",
-			"MISSING endless"},
+			"MISSING endless:b/part"},
 	})
 }

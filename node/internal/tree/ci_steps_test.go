@@ -23,7 +23,7 @@ always scripts ''
 always test ''
 always listed ''
 in_lists long
-alone released ''
+split released ''
 main "$@"`
 
 // oneRelease makes a package with a test from outside, its data, and a test from within.

@@ -35,7 +35,7 @@ extra c ''
 in_lists all long
 extra sized ''
 in_lists long
-alone soak ''
+split soak ''
 main "$@"`
 
 // threePackages makes a module in which b imports a, and the test of c imports b.
