@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/danielgtaylor/huma/v2"
 
@@ -45,6 +46,8 @@ type methodInfo struct {
 }
 
 func (a *Admin) answerClasses(ctx context.Context, _ []byte) ([]byte, error) {
+	a.awaitDeployments(ctx)
+
 	out := a.describe()
 	out.Upgrading = a.lacksFormat(ring.Format030)
 	out.Classes = slices.Clip(out.Classes)
@@ -67,6 +70,18 @@ func (a *Admin) answerClasses(ctx context.Context, _ []byte) ([]byte, error) {
 		out.narrow(own)
 	}
 	return encodeJSON(&out)
+}
+
+// awaitDeployments waits until a node that has just started knows the deployed Workers. Otherwise
+// it would tell commands that their classes and workflows do not exist. The wait is short, because
+// the Go classes must be listed in an outage too.
+func (a *Admin) awaitDeployments(ctx context.Context) {
+	if a.cfg.Guard == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	_, _ = a.cfg.Guard.ReadTable(ctx, false)
 }
 
 // narrow keeps only some classes of Workers. It does not change the slices, which are shared.
