@@ -569,10 +569,8 @@ step_peers() { test_module bench/peers; }
 # whose build has compiled SQLite.
 step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries -trimpath; }
 
-step_first() {
-  go list -m all >/dev/null # the test serves these module files, but cannot fetch them
-  run_own_tests
-}
+# It cannot be isolated, because the tutorial's `go mod tidy` asks the module proxy.
+step_first() { run_own_tests; }
 
 # The machine may have other work, so a time fails only at three times its limit.
 step_nemesis() {
