@@ -139,13 +139,24 @@ func TestWideFanOutIsPacedOnlyByLargeReplies(t *testing.T) {
 
 func TestWaitingEventsKeepNoDeepStacks(t *testing.T) {
 	slowtest.Only(t)
+	checkStacksOfWaitingEvents(t, 40, `const f = () => 1 + f(); try { f() } catch {}`)
+}
+
+// Their calls do not nest deeply enough for the engine to report it.
+func TestManyWaitingEventsOfOneObjectShareAStack(t *testing.T) {
+	slowtest.Only(t)
+	checkStacksOfWaitingEvents(t, 800, `const f = (n) => n && 1 + f(n - 1); f(90)`)
+}
+
+// checkStacksOfWaitingEvents begins events that run some code and then wait.
+func checkStacksOfWaitingEvents(t *testing.T, events int, code string) {
 	synctest.Test(t, func(t *testing.T) {
 		p := pad{jstest.New(t, scratchpad), t}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		var calls []*actor.Pending
-		for range 40 {
-			calls = append(calls, p.start(`const f = () => 1 + f(); try { f() } catch {}
+		for range events {
+			calls = append(calls, p.start(code+`
 				storage.kv.put("n", 1); await new Promise((r) => setTimeout(r, 1000))`))
 		}
 		runtime.GC()

@@ -16,12 +16,16 @@ import (
 // stepQueue has the steps that wait for an isolate. One goroutine runs them back to back. So the
 // engine's code and heap stay in the CPU's caches, only one stack grows, and a child gets many
 // steps with one system call.
+//
+// An instance that has the isolate to itself runs its steps on its own goroutine instead, because
+// handing each one over and back would wake two threads for nothing.
 type stepQueue struct {
 	mu      sync.Mutex
 	waiting []*queuedStep
 	wake    chan struct{} // nil while no goroutine serves the queue
+	streak  place.Streak
+	load    place.Load
 
-	load        place.Load   // only that goroutine uses it
 	loadedUntil atomic.Int64 // by Runtime.readClock
 }
 
@@ -49,6 +53,11 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 
 	q := &iso.queue
 	q.mu.Lock()
+	if q.streak.Add(s.in.number) && !s.in.hasOtherEvents() {
+		q.mu.Unlock()
+		iso.runRound([]*queuedStep{t})
+		return t.err
+	}
 	q.waiting = append(q.waiting, t)
 	if q.wake == nil {
 		q.wake = make(chan struct{}, 1)
@@ -64,6 +73,10 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	}
 	return t.err
 }
+
+// hasOtherEvents reports whether events wait beside the one that has the turn. They have a
+// goroutine each, and thousands of long polls must not each keep a stack for the engine.
+func (in *instance) hasOtherEvents() bool { return in.object != nil && in.object.busy > 1 }
 
 // serveSteps ends with the isolate. A step that comes later starts it again, and fails.
 func (iso *isolate) serveSteps(wake <-chan struct{}) {
@@ -83,15 +96,8 @@ func (iso *isolate) serveSteps(wake <-chan struct{}) {
 		}
 		q.mu.Unlock()
 
-		began, wasDeep := iso.rt.readClock(), false
-		for rest := steps; len(rest) > 0; {
-			count, isDeep := iso.runFirst(rest)
-			rest, wasDeep = rest[count:], wasDeep || isDeep
-		}
+		wasDeep := iso.runRound(steps)
 		clear(steps)
-		if !hasEnded { // or else another goroutine may be serving the queue already
-			q.loadedUntil.Store(int64(q.load.Add(began, iso.rt.readClock())))
-		}
 
 		// Deep recursion grows the stack to megabytes, and Go takes many collections to shrink it.
 		if wasDeep && !hasEnded {
@@ -99,6 +105,24 @@ func (iso *isolate) serveSteps(wake <-chan struct{}) {
 			return
 		}
 	}
+}
+
+// runRound runs some steps, and reports whether one has nested its calls deeply.
+func (iso *isolate) runRound(steps []*queuedStep) (wasDeep bool) {
+	began := iso.rt.readClock()
+	for len(steps) > 0 {
+		count, isDeep := iso.runFirst(steps)
+		steps, wasDeep = steps[count:], wasDeep || isDeep
+	}
+
+	q := &iso.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.loadedUntil.Store(int64(q.load.Add(began, iso.rt.readClock())))
+	if wasDeep {
+		q.streak.Forbid()
+	}
+	return wasDeep
 }
 
 // runFirst runs the first of some steps, and on V8 those that can follow it at once.
