@@ -407,5 +407,10 @@ func writeSaved(results, file string) error {
 	if err := bench.Wrong(slices.Concat(r.Results, r.Trials)); err != nil {
 		return err
 	}
-	return writeReport(results, &r)
+
+	if r.Blocks == nil { // 0.6.0 has saved it
+		r.Blocks = comparisons
+	}
+	r.workloads = workloads()
+	return writeReport(results, r.finish()) // which finds the ranges of the ratios again
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,16 @@ import (
 
 // ratios is the spread of a ratio over the rounds. It is zero if no round has both figures.
 type ratios bench.Spread
+
+// MarshalJSON writes only the median, because scripts read a number. The report has the rounds.
+func (r ratios) MarshalJSON() ([]byte, error) { return json.Marshal(r.Median) }
+
+// UnmarshalJSON reads what MarshalJSON has written.
+func (r *ratios) UnmarshalJSON(b []byte) error {
+	err := json.Unmarshal(b, &r.Median)
+	r.Min, r.Max = r.Median, r.Median
+	return err
+}
 
 // divideRounds divides each round's figure in a by that in b.
 func divideRounds(a, b []float64) ratios {

@@ -171,3 +171,22 @@ func TestSavedReportRewritesOnlyItsBlocks(t *testing.T) {
 		t.Error("the plot was written without its figures")
 	}
 }
+
+// Scripts for 0.6.0 read each ratio as a number.
+func TestSavedRatiosAreNumbersAndRegainTheirRange(t *testing.T) {
+	path := copyResults(t)
+	r := &report{Build: build{Version: "9"}, Blocks: []string{"peers"}, workloads: workloads(),
+		Results: []*bench.Result{
+			result(1, "ringfence", "hot", "", 20, 1, true), result(1, "nats", "hot", "", 10, 1, true),
+			result(2, "ringfence", "hot", "", 40, 1, true), result(2, "nats", "hot", "", 10, 1, true)}}
+	saved, err := json.Marshal(r.finish())
+	if err != nil || !strings.Contains(string(saved), `"ringfence_ratio":3,`) {
+		t.Fatalf("got %s, %v", saved, err)
+	}
+
+	file := filepath.Join(t.TempDir(), "saved")
+	if err := errors.Join(os.WriteFile(file, saved, 0o644), writeSaved(path, file)); err != nil {
+		t.Fatal(err)
+	}
+	wantOnce(t, readFile(t, path), "| 3.00 (2.00 to 4.00) |")
+}
