@@ -3,6 +3,7 @@ package js_test
 import (
 	"errors"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -137,27 +138,37 @@ func TestWideFanOutIsPacedOnlyByLargeReplies(t *testing.T) {
 	})
 }
 
+// nestedCalls is not deep enough for the engine to report it.
+const nestedCalls = `const f = (n) => n && 1 + f(n - 1); f(90)`
+
 func TestWaitingEventsKeepNoDeepStacks(t *testing.T) {
 	slowtest.Only(t)
-	checkStacksOfWaitingEvents(t, 40, `const f = () => 1 + f(); try { f() } catch {}`)
+	checkStacks(t, 40, func(int) string { return "a" },
+		`const f = () => 1 + f(); try { f() } catch {}`)
 }
 
-// Their calls do not nest deeply enough for the engine to report it.
-func TestManyWaitingEventsOfOneObjectShareAStack(t *testing.T) {
+func TestManyWaitingEventsOfOneObjectKeepSmallStacks(t *testing.T) {
 	slowtest.Only(t)
-	checkStacksOfWaitingEvents(t, 800, `const f = (n) => n && 1 + f(n - 1); f(90)`)
+	checkStacks(t, 800, func(int) string { return "a" }, nestedCalls)
 }
 
-// checkStacksOfWaitingEvents begins events that run some code and then wait.
-func checkStacksOfWaitingEvents(t *testing.T, events int, code string) {
+func TestManyWaitingObjectsKeepSmallStacksAfterTheirStreaks(t *testing.T) {
+	slowtest.Only(t)
+	checkStacks(t, 800, strconv.Itoa,
+		`for (let i = 0; i < 20; i++) await new Promise((r) => setTimeout(r, 0));`+nestedCalls)
+}
+
+// checkStacks begins events one after another, which run some code and then wait.
+func checkStacks(t *testing.T, events int, key func(event int) string, code string) {
 	synctest.Test(t, func(t *testing.T) {
 		p := pad{jstest.New(t, scratchpad), t}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
 		var calls []*actor.Pending
-		for range events {
-			calls = append(calls, p.start(code+`
+		for i := range events {
+			calls = append(calls, p.Ref("Pad/"+key(i)).Start(t.Context(), "run", code+`
 				storage.kv.put("n", 1); await new Promise((r) => setTimeout(r, 1000))`))
+			synctest.Wait()
 		}
 		runtime.GC()
 		runtime.ReadMemStats(&after)

@@ -15,15 +15,12 @@ import (
 
 // stepQueue has the steps that wait for an isolate. One goroutine runs them back to back. So the
 // engine's code and heap stay in the CPU's caches, only one stack grows, and a child gets many
-// steps with one system call.
-//
-// An instance that has the isolate to itself runs its steps on its own goroutine instead, because
-// handing each one over and back would wake two threads for nothing.
+// steps with one system call. Only the steps of a streak bypass it.
 type stepQueue struct {
 	mu      sync.Mutex
 	waiting []*queuedStep
 	wake    chan struct{} // nil while no goroutine serves the queue
-	streak  place.Streak
+	streak  streak
 	load    place.Load
 
 	loadedUntil atomic.Int64 // by Runtime.readClock
@@ -53,7 +50,7 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 
 	q := &iso.queue
 	q.mu.Lock()
-	if q.streak.Add(s.in.number) && !s.in.hasOtherEvents() {
+	if q.streak.add(s.in.number) {
 		q.mu.Unlock()
 		iso.runRound([]*queuedStep{t})
 		return t.err
@@ -73,10 +70,6 @@ func (iso *isolate) run(s *step, c callback, w *wait) error {
 	}
 	return t.err
 }
-
-// hasOtherEvents reports whether events wait beside the one that has the turn. They have a
-// goroutine each, and thousands of long polls must not each keep a stack for the engine.
-func (in *instance) hasOtherEvents() bool { return in.object != nil && in.object.busy > 1 }
 
 // serveSteps ends with the isolate. A step that comes later starts it again, and fails.
 func (iso *isolate) serveSteps(wake <-chan struct{}) {
@@ -120,7 +113,7 @@ func (iso *isolate) runRound(steps []*queuedStep) (wasDeep bool) {
 	defer q.mu.Unlock()
 	q.loadedUntil.Store(int64(q.load.Add(began, iso.rt.readClock())))
 	if wasDeep {
-		q.streak.Forbid()
+		q.streak = streak{} // a few more such stacks would far exceed maxStacks
 	}
 	return wasDeep
 }
