@@ -90,6 +90,7 @@ func (iso *isolate) load() error {
 		Stopped: func() bool { return iso.life.Err() != nil }}
 	cfg.LastMatch = v.keepsLastMatch()
 	cfg.LenientDates = !v.Before070
+	cfg.BareLimits = v.Before070
 	var vm *engine.VM
 	err := iso.chooseEngine(&cfg)
 	if err == nil {

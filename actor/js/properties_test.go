@@ -1,6 +1,7 @@
 package js_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -197,6 +198,29 @@ func TestEarlierVersionsKeepTheirDatesAndStacks(t *testing.T) {
 	for _, want := range []string{"\ndate [true,null,", "\nconstructed \"Error\\n    at make "} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in\n%s", want, got)
+		}
+	}
+}
+
+func TestEarlierVersionsKeepTheirMessagesAtLimits(t *testing.T) {
+	if js.OnV8 {
+		t.Skip("V8 has not changed")
+	}
+	const code = `import { DurableObject } from "cloudflare:workers"
+		export class Test extends DurableObject {
+			run() { try { this.#recur() } catch (e) { return e.message === "stack overflow" } }
+			#recur() { return 1 + this.#recur() }
+		}`
+	if !program.DiffersSince070([]byte(code)) {
+		t.Error("a deployment of this code would get no mark")
+	}
+
+	for _, isEarlier := range []bool{true, false} {
+		p := jstest.NewProgram(code)
+		p.Before070 = isEarlier
+		got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "run", nil)
+		if got != fmt.Sprint(isEarlier) {
+			t.Errorf("an earlier version: %v; the message is as it was: %s", isEarlier, got)
 		}
 	}
 }

@@ -16,6 +16,8 @@ var newWords = []string{
 	"close", "dispose", // of an SQL cursor
 	"Date",                        // it reads more texts
 	"asUintN", "WeekInfo", "unit", // the last is an option of Intl.NumberFormat
+
+	"overflow", "too many", "too large", "out of memory", // the errors at these limits name V8
 }
 
 // DiffersSince070 reports whether Program.Before070 may matter to some code. Other code needs no
