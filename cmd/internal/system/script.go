@@ -100,15 +100,18 @@ func isOwnJavaScript(path string) bool {
 
 // namesScript reports whether a shell's arguments contain its commands, or name a file with them.
 func namesScript(args []string) bool {
+	readsInput := false // its other arguments are then no file names
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
 		case arg == "--rcfile", arg == "--init-file", arg == "--init-command":
-			return false
+			i++ // the option's value
 		case strings.HasPrefix(arg, "--"):
 		case !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+"):
+			return !readsInput
+		case strings.Contains(arg, "c"):
 			return true
-		case strings.ContainsAny(arg, "is"):
-			return false
+		case strings.Contains(arg, "s"):
+			readsInput = true
 		case strings.ContainsAny(arg, "oO"):
 			i++ // the option's name
 		}

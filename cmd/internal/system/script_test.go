@@ -12,7 +12,13 @@ func TestScriptsAreToldFromLaunchers(t *testing.T) {
 		"python -m tools.seed":            true,
 		"node --no-warnings bin/seed.mjs": true,
 		"just seed":                       true,
+		"bash --rcfile rc -c seed":        true,
+		"bash --init-file rc seed.sh":     true,
+		"bash -sc seed":                   true,
+		"bash -i -c seed":                 true,
 
+		"bash --rcfile rc -i":                   false,
+		"bash -s an-argument":                   false,
 		"bash -l":                               false,
 		"python3":                               false,
 		"timeout 60 ringfence":                  false,
