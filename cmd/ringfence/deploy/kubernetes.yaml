@@ -151,7 +151,8 @@ spec:
       containers:
         - name: ringfence
           image: ringfence:latest
-          imagePullPolicy: IfNotPresent # otherwise "latest" ignores an image on the machine
+          # This uses an image on the machine. If you push new builds to the same tag, write Always.
+          imagePullPolicy: IfNotPresent
           args:
             - node
             - --data=/var/lib/ringfence/node # not the volume itself: that may have a lost+found
