@@ -213,6 +213,7 @@ func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 			{`request.setReject("own"); await ` + reply, "rejected: own", 0},
 			{`await ` + reply + `.catch(() => {})`, "accepted", 0},
 			{`await ` + reply + `.catch(() => {}); null.x`, "deferred: TypeError", 0},
+			{`throw new Error("the database is down; retry when it has come back")`, "deferred", 0},
 			{`ctx.waitUntil(scheduler.wait(9).then(() => null.x)); await ` + reply, "deferred", 0},
 			{`await Promise.all([` + reply + `, request.forward("refused@b.test")])`, "deferred", 0},
 		} {

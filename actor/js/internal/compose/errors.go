@@ -7,10 +7,11 @@ import (
 	"github.com/ringfence/ringfence/actor/js/email"
 )
 
-// These texts are in the refusals that every delivery of an incoming message would meet again.
+// These texts are in the refusals that every delivery of an incoming message would meet again. Each
+// must be too long to occur in a program's own exception, whose message would then bounce.
 const (
 	textLoop     = "it would continue a mail loop"
-	textReturned = "it has come back"
+	textReturned = "it has come back from there; forward it to an address"
 	textNoReply  = "Original email is not replyable"
 )
 
@@ -21,7 +22,8 @@ const (
 func ExplainFinal(exception string) string {
 	for _, text := range []string{textLoop, textReturned, textNoReply} {
 		if strings.Contains(exception, text) {
-			return "cannot handle the message: " + text
+			cause, _, _ := strings.Cut(text, ";") // the remedy is not for the sender
+			return "cannot handle the message: " + cause
 		}
 	}
 	return ""

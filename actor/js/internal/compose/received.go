@@ -94,8 +94,8 @@ func (c Composer) Forward(to string, headers []Custom) (*Result, error) {
 	}
 	hop := m.to + " " + to
 	if indexFold(m.header.values("x-loop"), hop) >= 0 {
-		return nil, invalid("cannot forward the message to %s: %s from there; forward it to an "+
-			"address that does not lead to %s", to, textReturned, m.to)
+		return nil, invalid("cannot forward the message to %s: %s that does not lead to %s",
+			to, textReturned, m.to)
 	}
 	if m.isEchoOf(to) {
 		return nil, refuse("E_RECIPIENT_SUPPRESSED", "cannot forward the message to %s: %s, "+
