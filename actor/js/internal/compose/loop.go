@@ -3,7 +3,6 @@ package compose
 import (
 	"bytes"
 	"crypto/sha256"
-	"encoding/hex"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,24 +19,28 @@ import (
 // perhaps to another release, so this form never changes.
 //
 // Workers may also answer each other's ordinary messages, which have no Auto-Submitted because it
-// would forbid a reply. So each ID begins with hopStart and the number of Workers' messages before
-// it, and that beginning is the chain of such a message. Only its own ID counts, not its thread.
+// would forbid a reply. So each ID contains hopStart and a letter that counts the Workers' messages
+// before it, which is the chain of such a message. Only its own ID counts, not its thread.
+//
+// A chain stands in the middle of an ID, in capital letters, because programs check the form of an
+// ID and take its ends as short references.
 type Chain string
 
 const (
+	chainAt    = 8 // random characters precede it in an ID
 	chainStart = "LOOP"
 	chainEnd   = "X" // before the random rest of the ID
 	hashDigits = 5
 	maxChain   = len(chainStart) + 3*hashDigits // enough to try other addresses, and tell somebody
 
 	hopStart = "HOP"
-	firstHop = Chain(hopStart + "0")
-	lastHop  = Chain(hopStart + "7")
+	firstHop = Chain(hopStart + "A")
+	lastHop  = Chain(hopStart + "H")
 )
 
 var (
-	markedID  = regexp.MustCompile(`<(` + chainStart + `(?:[0-9a-f]{5}){1,3})` + chainEnd)
-	workersID = regexp.MustCompile(`^<(` + hopStart + `[0-7])` + chainEnd)
+	markedID  = regexp.MustCompile(`<\w{8}(` + chainStart + `(?:[A-P]{5}){1,3})` + chainEnd)
+	workersID = regexp.MustCompile(`^<\w{8}(` + hopStart + `[A-H])` + chainEnd)
 )
 
 // MarkUnique turns random letters and digits into a Composer's Unique.
@@ -55,7 +58,10 @@ func (c Chain) extend(to []string) (Chain, error) {
 	set := strings.Split(strings.ToLower(strings.Join(to, "\n")), "\n")
 	slices.Sort(set)
 	sum := sha256.Sum256([]byte(strings.Join(set, "\n")))
-	hash := hex.EncodeToString(sum[:])[:hashDigits]
+	var hash string
+	for _, b := range sum[:hashDigits] {
+		hash += string(rune('A' + b%16))
+	}
 
 	isKnown := false
 	for i := len(chainStart); i < len(c); i += hashDigits {
@@ -78,9 +84,9 @@ func (c Chain) nextHop(to []string) (Chain, error) {
 	return hopStart + Chain(rune(c[len(c)-1]+1)), nil
 }
 
-// mark replaces the start of a random text by c.
+// mark replaces the middle of a random text by c.
 func (c Chain) mark(unique string) string {
-	start := string(c) + chainEnd
+	start := unique[:min(chainAt, len(unique))] + string(c) + chainEnd
 	return start + unique[min(len(start), len(unique)):]
 }
 

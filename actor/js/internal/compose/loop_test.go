@@ -1,6 +1,8 @@
 package compose
 
 import (
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -19,23 +21,42 @@ func receive(t *testing.T, from, raw string) *Received {
 }
 
 func TestOnlyAnAutomaticMessageHasAChain(t *testing.T) {
-	const id, auto = "<LOOP12345X1@a.test>", "Auto-Submitted: auto-generated\n"
+	const id, auto = "<RANDOM23LOOPABCDEX1@a.test>", "Auto-Submitted: auto-generated\n"
 	for raw, want := range map[string]Chain{
 		"In-Reply-To: " + id:                    "",
 		"Auto-Submitted: No (a person)":         "",
 		"Precedence: bulk\nList-Id: <l.b.test>": "",
 		"X-Auto-Response-Suppress: OOF":         "",
 		"Precedence: bulk":                      "LOOP",
-		"X-Autoreply: yes\nIn-Reply-To: " + id:  "LOOP12345",
+		"X-Autoreply: yes\nIn-Reply-To: " + id:  "LOOPABCDE",
 
-		auto + "Message-ID: " + id:                                 "LOOP12345",
-		auto + "References: <0@a> " + id:                           "LOOP12345",
-		auto + "References: " + id + " <0@a>":                      "LOOP",
-		auto + "\nReferences: " + id:                               "LOOP",
-		auto + "\nX-Loop: <LOOP12345abcdeX1@a>\nMessage-Id: " + id: "LOOP12345abcde",
+		auto + "Message-ID: " + id:                                         "LOOPABCDE",
+		auto + "References: <0@a> " + id:                                   "LOOPABCDE",
+		auto + "References: " + id + " <0@a>":                              "LOOP",
+		auto + "\nReferences: " + id:                                       "LOOP",
+		auto + "\nX-Loop: <RANDOM23LOOPABCDEFGHIJX1@a>\nMessage-Id: " + id: "LOOPABCDEFGHIJ",
 	} {
 		if got := receive(t, "ann@b.test", raw).Chain(); got != want {
 			t.Errorf("%q: got %q, want %q", raw, got, want)
+		}
+	}
+}
+
+// Programs of 0.6.0 check an ID's form, and take either end of it as a short reference.
+func TestAMarkedIDKeepsItsFormAndItsRandomEnds(t *testing.T) {
+	random := strings.Repeat("Z", 36)
+	form := regexp.MustCompile(`^Z{8}[A-Z2-7]{20}Z{8}$`)
+	if id := MarkUnique(random); !form.MatchString(id) {
+		t.Errorf("got %s", id)
+	}
+
+	for _, c := range []Chain{firstHop, chainStart} {
+		for i := range 3 {
+			var err error
+			c, err = c.extend([]string{strconv.Itoa(i)})
+			if id := c.mark(MarkUnique(random)); err != nil || !form.MatchString(id) {
+				t.Errorf("got %s, %v", id, err)
+			}
 		}
 	}
 }
@@ -50,11 +71,13 @@ func TestAProgramsMessageMayBeForwardedToItsSender(t *testing.T) {
 }
 
 func FuzzEachChainEndsAndReadsBack(f *testing.F) {
-	for _, raw := range []string{"", "References: <", "\nX-Loop: <LOOP12345X", "X-Loop: <LOOP1X"} {
+	for _, raw := range []string{"", "References: <", "\nX-Loop: <RANDOM23LOOPABCDEX",
+		"X-Loop: <RANDOM23LOOPAX"} {
 		f.Add(raw)
 	}
 	f.Fuzz(func(t *testing.T, raw string) {
 		c := composer
+		c.Unique = strings.Repeat("Z", 36)
 		c.Chain = receive(t, "", raw).Chain()
 		for _, to := range []string{"a@b.test", "b@b.test", "c@b.test", "d@b.test"} {
 			r, err := c.Send(Draft{From: Address{Email: "app@a.test"}, To: []Address{{Email: to}},
