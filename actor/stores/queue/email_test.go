@@ -6,13 +6,34 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 func TestABatchHasOneChainOfAutomaticEmail(t *testing.T) {
+	for _, kind := range []binding.Kind{binding.SendEmail, binding.Service, binding.Queue} {
+		checkBatches(t, kind, ":ab", "x:cd", "y:e", ":f")
+	}
+}
+
+func TestAConsumerThatCannotSendEmailGetsWholeBatches(t *testing.T) {
+	checkBatches(t, binding.D1, ":abcdef")
+}
+
+// checkBatches sends messages with several chains to a consumer that has a binding of some kind.
+func checkBatches(t *testing.T, kind binding.Kind, want ...string) {
 	runRig(t, `"max_batch_size": 10, "max_batch_timeout": 5, "max_concurrency": 1`, func(r *rig) {
+		r.change(func() {
+			p, b := r.stable[0], binding.Binding{Kind: kind, Name: "B", Target: "other"}
+			if kind == binding.SendEmail {
+				p.Local = append(p.Local, b)
+			} else {
+				p.External = append(p.External, b)
+			}
+		})
+
 		var got []string
 		r.process.Run = func(ctx context.Context, p *program.Program,
 			e *program.Event) (program.Outcome, error) {
@@ -31,8 +52,8 @@ func TestABatchHasOneChainOfAutomaticEmail(t *testing.T) {
 		}
 		r.expect(5*time.Second, "a", "b", "c", "d", "e", "f")
 		r.wantLeft(0)
-		if want := []string{":ab", "x:cd", "y:e", ":f"}; !slices.Equal(got, want) {
-			r.t.Errorf("got the batches %q, want %q", got, want)
+		if !slices.Equal(got, want) {
+			r.t.Errorf("with %s: got the batches %q, want %q", kind, got, want)
 		}
 	})
 }

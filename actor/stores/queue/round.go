@@ -223,19 +223,24 @@ func (q *queue) cutOffOutdated(c *consumer, isWanted bool) (found bool) {
 // addBatch counts an attempt in each ticket, and adds their batch to the round. rest are the next
 // tickets.
 //
-// The messages of a batch must have the same chain of automatic email, because the handler runs
-// with one. A mixed batch would either continue a mail loop, or suppress ordinary email.
+// If the consumer may send email, the messages of a batch must have the same chain of automatic
+// email, because the handler runs with one. A mixed batch would either continue a mail loop, or
+// suppress ordinary email.
 func (q *queue) addBatch(ctx context.Context, c *consumer, tickets, rest []ticket) error {
 	b := &batch{consumer: c, tickets: tickets, isSuspect: tickets[0].isSuspect(),
 		isIsolated: tickets[0].countInterruptions() >= isolateAfter,
 		event:      &program.Event{Handler: program.Queue, Name: q.state.ID().Key}}
 	var chain string
+	maySend := maySendEmail(c.program)
 	for i := range tickets {
 		m, err := q.readMessage(ctx, tickets[i])
 		if err != nil {
 			return err
 		}
-		own := tracing.Decode(m.Trace).EmailChain()
+		var own string
+		if maySend {
+			own = tracing.Decode(m.Trace).EmailChain()
+		}
 		if i > 0 && own != chain {
 			b.tickets, rest = tickets[:i], tickets[i:]
 			break
