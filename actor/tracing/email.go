@@ -10,6 +10,10 @@ import "strings"
 // sends. It is no valid tracestate, so OpenTelemetry's parser drops it too.
 const emailPrefix = "Email:"
 
+// UnpromptedEmail is the chain of an automatic email that answers no other, such as a newsletter.
+// It is no part of a loop, so work for it may be combined with work that has no chain.
+const UnpromptedEmail = "AUTO"
+
 // WithEmailChain returns c with a chain instead of its State, or c itself if chain is empty. If c
 // is nil, it begins a trace that is not sampled.
 func (c *Context) WithEmailChain(chain string) *Context {

@@ -12,18 +12,27 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
+var mixedChains = []string{"", "", "x", "x", "y", ""}
+
 func TestABatchHasOneChainOfAutomaticEmail(t *testing.T) {
 	for _, kind := range []binding.Kind{binding.SendEmail, binding.Service, binding.Queue} {
-		checkBatches(t, kind, ":ab", "x:cd", "y:e", ":f")
+		checkBatches(t, kind, mixedChains, ":ab", "x:cd", "y:e", ":f")
 	}
 }
 
-func TestAConsumerThatCannotSendEmailGetsWholeBatches(t *testing.T) {
-	checkBatches(t, binding.D1, ":abcdef")
+func TestUnpromptedEmailSharesABatchWithOrdinaryEmail(t *testing.T) {
+	const auto = tracing.UnpromptedEmail
+	checkBatches(t, binding.SendEmail, []string{auto, "", auto, "", "", auto}, ":abcdef")
+	checkBatches(t, binding.SendEmail, []string{auto, auto, "x", auto, "", "x"},
+		auto+":ab", "x:c", ":de", "x:f")
 }
 
-// checkBatches sends messages with several chains to a consumer that has a binding of some kind.
-func checkBatches(t *testing.T, kind binding.Kind, want ...string) {
+func TestAConsumerThatCannotSendEmailGetsWholeBatches(t *testing.T) {
+	checkBatches(t, binding.D1, mixedChains, ":abcdef")
+}
+
+// checkBatches sends six messages with their chains to a consumer that has a binding of some kind.
+func checkBatches(t *testing.T, kind binding.Kind, chains []string, want ...string) {
 	runRig(t, `"max_batch_size": 10, "max_batch_timeout": 5, "max_concurrency": 1`, func(r *rig) {
 		r.change(func() {
 			p, b := r.stable[0], binding.Binding{Kind: kind, Name: "B", Target: "other"}
@@ -45,10 +54,9 @@ func checkBatches(t *testing.T, kind binding.Kind, want ...string) {
 			return r.consume(ctx, p, e)
 		}
 
-		for _, m := range [][2]string{{"", "a"}, {"", "b"}, {"x", "c"}, {"x", "d"}, {"y", "e"},
-			{"", "f"}} {
-			ctx := tracing.With(r.t.Context(), (*tracing.Context)(nil).WithEmailChain(m[0]))
-			check(r.t, stores.Change(ctx, r, "Send", post(m[1]), nil))
+		for i, text := range []string{"a", "b", "c", "d", "e", "f"} {
+			ctx := tracing.With(r.t.Context(), (*tracing.Context)(nil).WithEmailChain(chains[i]))
+			check(r.t, stores.Change(ctx, r, "Send", post(text), nil))
 		}
 		r.expect(5*time.Second, "a", "b", "c", "d", "e", "f")
 		r.wantLeft(0)

@@ -223,9 +223,7 @@ func (q *queue) cutOffOutdated(c *consumer, isWanted bool) (found bool) {
 // addBatch counts an attempt in each ticket, and adds their batch to the round. rest are the next
 // tickets.
 //
-// If the consumer may send email, the messages of a batch must have the same chain of automatic
-// email, because the handler runs with one. A mixed batch would either continue a mail loop, or
-// suppress ordinary email.
+// If the consumer may send email, the batch ends where joinChains refuses the next message.
 func (q *queue) addBatch(ctx context.Context, c *consumer, tickets, rest []ticket) error {
 	b := &batch{consumer: c, tickets: tickets, isSuspect: tickets[0].isSuspect(),
 		isIsolated: tickets[0].countInterruptions() >= isolateAfter,
@@ -241,11 +239,15 @@ func (q *queue) addBatch(ctx context.Context, c *consumer, tickets, rest []ticke
 		if maySend {
 			own = tracing.Decode(m.Trace).EmailChain()
 		}
-		if i > 0 && own != chain {
+		if i == 0 {
+			chain = own
+		}
+		joined, ok := joinChains(chain, own)
+		if !ok {
 			b.tickets, rest = tickets[:i], tickets[i:]
 			break
 		}
-		chain = own
+		chain = joined
 
 		tickets[i].Attempts++
 		if err := q.saveTicket(ctx, tickets[i]); err != nil {

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // A Chain lists the recipients of the messages that have led to an automatic message, such as a
@@ -36,23 +38,31 @@ const (
 	hopStart = "HOP"
 	firstHop = Chain(hopStart + "A")
 	lastHop  = Chain(hopStart + "H")
+
+	unprompted Chain = tracing.UnpromptedEmail // continues as chainStart, and stands in no ID
 )
 
 var (
 	markedID  = regexp.MustCompile(`<\w{8}(` + chainStart + `(?:[A-P]{5}){1,3})` + chainEnd)
 	workersID = regexp.MustCompile(`^<\w{8}(` + hopStart + `[A-H])` + chainEnd)
+	anyOwnID  = regexp.MustCompile(`<\w{8}(` + hopStart + `|` + chainStart + `)`)
 )
 
 // MarkUnique turns random letters and digits into a Composer's Unique.
 func MarkUnique(random string) string { return firstHop.mark(random) }
 
 // isAutomatic reports whether the chain began with an automatic message.
-func (c Chain) isAutomatic() bool { return strings.HasPrefix(string(c), chainStart) }
+func (c Chain) isAutomatic() bool {
+	return c == unprompted || strings.HasPrefix(string(c), chainStart)
+}
 
 // extend returns the chain of a message for some recipients.
 func (c Chain) extend(to []string) (Chain, error) {
 	if !c.isAutomatic() {
 		return c.nextHop(to)
+	}
+	if c == unprompted {
+		c = chainStart
 	}
 
 	set := strings.Split(strings.ToLower(strings.Join(to, "\n")), "\n")
@@ -118,10 +128,15 @@ func readChain(from string, h header, start []byte) Chain {
 
 	references := h.value("references")
 	ids := []string{h.value("in-reply-to"), references[max(0, strings.LastIndex(references, "<")):]}
+	isAnswer := from == "" || h.isAutoReply() || h.has("in-reply-to") || references != ""
 	for line := range bytes.Lines(start) {
 		if name := parseName(line); name == "message-id" || name == "x-loop" {
 			ids = append(ids, string(line))
+			isAnswer = isAnswer || anyOwnID.Match(line)
 		}
+	}
+	if !isAnswer {
+		return unprompted
 	}
 
 	longest := chainStart

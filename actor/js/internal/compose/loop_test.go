@@ -27,18 +27,25 @@ func TestOnlyAnAutomaticMessageHasAChain(t *testing.T) {
 		"Auto-Submitted: No (a person)":         "",
 		"Precedence: bulk\nList-Id: <l.b.test>": "",
 		"X-Auto-Response-Suppress: OOF":         "",
-		"Precedence: bulk":                      "LOOP",
+		"Precedence: bulk":                      unprompted,
+		"X-Autoreply: yes":                      "LOOP",
 		"X-Autoreply: yes\nIn-Reply-To: " + id:  "LOOPABCDE",
 
 		auto + "Message-ID: " + id:                                         "LOOPABCDE",
 		auto + "References: <0@a> " + id:                                   "LOOPABCDE",
 		auto + "References: " + id + " <0@a>":                              "LOOP",
-		auto + "\nReferences: " + id:                                       "LOOP",
+		auto + "In-Reply-To: <0@a>":                                        "LOOP",
+		auto + "\nMessage-ID: <RANDOM23HOPAX1@a.test>":                     "LOOP",
+		auto + "Message-ID: <0@a>":                                         unprompted,
+		auto + "\nReferences: " + id:                                       unprompted,
 		auto + "\nX-Loop: <RANDOM23LOOPABCDEFGHIJX1@a>\nMessage-Id: " + id: "LOOPABCDEFGHIJ",
 	} {
 		if got := receive(t, "ann@b.test", raw).Chain(); got != want {
 			t.Errorf("%q: got %q, want %q", raw, got, want)
 		}
+	}
+	if got := receive(t, "", "Subject: failure notice\n\n").Chain(); got != chainStart {
+		t.Errorf("a bounce that returns nothing: got %q, want %q", got, chainStart)
 	}
 }
 
@@ -50,7 +57,7 @@ func TestAMarkedIDKeepsItsFormAndItsRandomEnds(t *testing.T) {
 		t.Errorf("got %s", id)
 	}
 
-	for _, c := range []Chain{firstHop, chainStart} {
+	for _, c := range []Chain{firstHop, chainStart, unprompted} {
 		for i := range 3 {
 			var err error
 			c, err = c.extend([]string{strconv.Itoa(i)})
