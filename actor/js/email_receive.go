@@ -93,8 +93,8 @@ func (s *step) findReceived(number int) (*compose.Received, error) {
 	return m, nil
 }
 
-func (*step) explainFinalEmail(a engine.Args) (any, error) {
-	return compose.ExplainFinal(a.Text(0)), nil
+func (s *step) explainFinalEmail(a engine.Args) (any, error) {
+	return compose.ExplainFinal(a.Text(0), s.in.iso.version.Before070), nil
 }
 
 func (s *step) replyEmail(a engine.Args) (any, error) {

@@ -18,6 +18,8 @@ var newWords = []string{
 	"asUintN", "WeekInfo", "unit", // the last is an option of Intl.NumberFormat
 
 	"overflow", "too many", "too large", "out of memory", // the errors at these limits name V8
+
+	"email", // that handler is no longer retried after a refused reply
 }
 
 // DiffersSince070 reports whether Program.Before070 may matter to some code. Other code needs no

@@ -46,7 +46,8 @@ type Program struct {
 	// tag under every date, and getBuiltinModule finds no new module.
 	Before050 bool
 	// Before070 hides the globals and properties that 0.7.0 has added, for a version that 0.6.0
-	// stored. Its libraries have chosen their paths by testing for them.
+	// stored. Its libraries have chosen their paths by testing for them. It also keeps the
+	// retries of an email whose handler cannot reply to it.
 	Before070 bool
 	// Since050 and Since060 say that a version was stored by that release or a later one. Only a
 	// version to which the difference may matter has the mark, so false proves nothing by itself.

@@ -90,7 +90,7 @@ func FuzzEachChainEndsAndReadsBack(f *testing.F) {
 			r, err := c.Send(Draft{From: Address{Email: "app@a.test"}, To: []Address{{Email: to}},
 				Subject: new("")}, binding.EmailRules{})
 			if err != nil {
-				if ExplainFinal(err.Error()) == "" || c.Chain == chainStart {
+				if ExplainFinal(err.Error(), false) == "" || c.Chain == chainStart {
 					t.Error(err)
 				}
 				return
