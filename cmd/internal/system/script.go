@@ -108,6 +108,8 @@ func namesScript(args []string) bool {
 		case strings.HasPrefix(arg, "--"):
 		case !strings.HasPrefix(arg, "-") && !strings.HasPrefix(arg, "+"):
 			return !readsInput
+		case strings.Contains(arg, "i"): // an interactive shell counts as a prompt, even with -c
+			return false
 		case strings.Contains(arg, "c"):
 			return true
 		case strings.Contains(arg, "s"):

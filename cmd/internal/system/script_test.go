@@ -15,8 +15,9 @@ func TestScriptsAreToldFromLaunchers(t *testing.T) {
 		"bash --rcfile rc -c seed":        true,
 		"bash --init-file rc seed.sh":     true,
 		"bash -sc seed":                   true,
-		"bash -i -c seed":                 true,
 
+		"bash -i -c seed":                       false,
+		"bash --norc -ic seed":                  false,
 		"bash --rcfile rc -i":                   false,
 		"bash -s an-argument":                   false,
 		"bash -l":                               false,
