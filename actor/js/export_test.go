@@ -2,11 +2,14 @@ package js
 
 import (
 	"context"
+	"math"
 	"net"
 	"os"
 	"slices"
+	"strconv"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
@@ -41,6 +44,15 @@ func (rt *Runtime) CountSessions() [3]int {
 
 // LeaveLongPolls lets only n polls wait for news, as if other subscribers had the rest.
 func (rt *Runtime) LeaveLongPolls(n int32) { rt.sessions.longPolls.Add(maxLongPolls - n) }
+
+// KeepSlowObjects lets no object move for its CPU time, as if others had all places for slow ones.
+func (rt *Runtime) KeepSlowObjects() {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for i := range maxSlow {
+		rt.suspects.slow[actor.ID{Class: "Other", Key: strconv.Itoa(i)}] = math.MaxInt64
+	}
+}
 
 // GatherSteps lets no step of the only isolate begin until resume is called, so they run together.
 func (rt *Runtime) GatherSteps() (count func() int, resume func()) {

@@ -27,6 +27,9 @@ func TestLongDataURLsMatchAndResetNoObject(t *testing.T) {
 			}
 		}`)
 	w := jstest.NewWith(t, js.Config{Budget: 256 << 20, Isolates: 4}, p)
+	// On a slow CPU these matches make an object slow, and its move would look like a reset by the
+	// budget.
+	w.Runtime.KeepSlowObjects()
 	photo := func(i int) string { return fmt.Sprint("Photo/", i) }
 	for i := range 40 {
 		w.Call(photo(i), "count", nil)
