@@ -65,13 +65,16 @@ var outOfMemory = regexp.MustCompile(
 
 func runOut(t *testing.T, c *cluster, limit, judge func(p *process)) {
 	u := startUser(t, c)
-	for range rounds(3, 10) {
+	for round := range rounds(3, 10) {
 		victim, keys := u.busiest()
+		// The large calls do crash their node. A counter that got them in each round would rightly
+		// be quarantined, and so each round has its own.
+		spares := u.sparesOn(victim, round)
 		victim.running(t)
 		had := victim.usage(t).rss
 		limit(victim)
 		from := now()
-		took := u.devour(victim, keys)
+		took := u.devour(victim, spares)
 		u.more(2 * counters)
 		u.fault("out of memory", from, keys)
 		judge(victim)
@@ -82,6 +85,25 @@ func runOut(t *testing.T, c *cluster, limit, judge func(p *process)) {
 		u.more(2 * counters)
 	}
 	u.finish().wantOutages(t, silentLimit)
+}
+
+// sparesOn returns counters of a node that neither the load nor another round uses.
+func (u *user) sparesOn(p *process, round int) (keys []int) {
+	u.t.Helper()
+	for i := range counters {
+		key := (round+1)*counters + i
+		w, err := u.where(key)
+		if err != nil {
+			u.t.Fatalf("where counter %d is: %v", key, err)
+		}
+		if w.Owner.Addr == listenAddr(p.number) {
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 0 {
+		u.t.Fatalf("node %d owns no spare counter", p.number)
+	}
+	return keys
 }
 
 // devour sends large calls without writes to a node's counters until its process has ended.
