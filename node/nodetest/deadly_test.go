@@ -35,7 +35,7 @@ func callAmongHarmless(ctx context.Context, f *minefield, attempt int) {
 }
 
 func callUnborn(ctx context.Context, f *minefield, _ int) {
-	_ = f.client.Object("Mine", "unborn").Call(ctx, "Add", mineOrder{}, nil)
+	_ = f.client.Object("Mine", "unborn").Call(ctx, "Parse", mineOrder{}, nil)
 }
 
 func callOverWeb(ctx context.Context, f *minefield, _ int) {
@@ -56,7 +56,9 @@ func sendOverSocket(ctx context.Context, f *minefield, _ int) {
 }
 
 // A call without a key that ends the process costs four deaths, and a fifth after its quarantine.
-// No bystander is quarantined with it. Without the tag slow, only the first case runs.
+// No bystander is quarantined with it. If bystanders run the same method, each death from the
+// fourth on may count only half (see blame.Weigh), and the ninth convicts. Without the tag long,
+// only the first case runs.
 func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 	slowtest.Only(t)
 	const ms = time.Millisecond
@@ -66,12 +68,13 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 		nodes, size int
 		gap         time.Duration
 		alone       bool // there are no bystanders
+		most        int  // deaths before the quarantine, if not four
 	}{
 		{name: "plain", call: callMine("bad", "Parse", 50*ms)},
 		{name: "at once", call: callMine("bad", "Parse", 0)},
 		{name: "late", call: callMine("bad", "Parse", 1500*ms)},
 		{name: "changing argument", call: callWithCounter},
-		{name: "one argument of a method", call: callAmongHarmless},
+		{name: "one argument of a method", call: callAmongHarmless, most: 9},
 		{name: "constructor", call: callUnborn},
 		{name: "from an object", call: callMine("front", "Relay", 50*ms)},
 		{name: "in Await", call: callMine("bad", "Fetch", 50*ms)},
@@ -88,7 +91,7 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 			alone: true},
 		{name: "eager caller", call: callMine("bad", "Parse", 50*ms), gap: 200 * ms},
 		{name: "crowd", call: callMine("bad", "Parse", 0), size: 10},
-		{name: "crowd with the method", call: callAmongHarmless, size: 10},
+		{name: "crowd with the method", call: callAmongHarmless, size: 10, most: 9},
 	}
 	end := slowtest.Pick(20*time.Second, 5*time.Minute)
 	for i, tc := range cases[:slowtest.Pick(1, len(cases))] {
@@ -109,8 +112,12 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 					func(ctx context.Context, i int) { tc.call(ctx, f, i) })
 				f.supervise(end)
 				t.Logf("deaths after %v; bystanders: %v", f.deaths, f.results)
-				if n := len(f.deaths); n < 2 || n > 5 || n == 5 && f.deaths[4] < time.Minute {
-					t.Error("want 2 to 4 deaths in the first minute, and one more at most")
+				n, most := len(f.deaths), cmp.Or(tc.most, 4)
+				if n < 2 || n > most+1 || n > most && f.deaths[most] < time.Minute {
+					t.Errorf("want 2 to %d deaths in the first minute, and one more at most", most)
+				}
+				if n > 4 && f.deaths[n-1]-f.deaths[n-2] < 2*time.Minute {
+					t.Error("no quarantine came before the last death")
 				}
 				if n := f.results[actor.CodeQuarantined.String()]; n > 0 {
 					t.Errorf("%d calls of bystanders have met a quarantine", n)
