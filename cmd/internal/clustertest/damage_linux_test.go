@@ -263,15 +263,30 @@ func (y *yard) damageAndHeal(h *history, n *cmdtest.Node, kind, how string) {
 	y.wantValue()
 	t.Logf("the longest call took %v", h.longestSince(began).Round(time.Millisecond))
 
+	y.awaitCopies(n)
+	before = count()
+	repair()
+
+	// A node is "sound again" once the files that it has found damaged are replaced. If others
+	// remain, the restart rebuilds it, and the next case would damage a second copy meanwhile.
+	if count() > before {
+		y.awaitCopies(n)
+		y.flush(n)
+	}
+}
+
+// awaitCopies waits until n has its replicas again, and lets it forget its rebuilds, as a new disk
+// would.
+func (y *yard) awaitCopies(n *cmdtest.Node) {
+	y.awaitDoctor(0, "nothing is wrong")
 	var s ops.Status
-	cmdtest.EventuallyWithin(t, time.Minute, "there are three copies", func() bool {
-		cmdtest.Run(t, "status", "--json", "--server", y.server()).Decode(t, &s)
+	cmdtest.EventuallyWithin(y.t, time.Minute, "there are three copies", func() bool {
+		cmdtest.Run(y.t, "status", "--json", "--server", y.server()).Decode(y.t, &s)
 		return s.Tolerates == 1
 	})
-	if err := os.RemoveAll(filepath.Join(dirOf(n), "REBUILDS")); err != nil { // a new disk
-		t.Fatal(err)
+	if err := os.RemoveAll(filepath.Join(dirOf(n), "REBUILDS")); err != nil {
+		y.t.Fatal(err)
 	}
-	repair()
 }
 
 // noteFailedStart pretends that a start has failed long ago, which saves the next half a minute.
