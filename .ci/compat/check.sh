@@ -21,6 +21,8 @@ go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
   ./vault ./archive ./depot ./harbour ./lighthouse ./ferry
 
 # The scripts mostly wait for nodes, and each has its own ports, so several run at a time.
+# Their errors are printed last, or the end of a log would show only the scripts that passed.
+exec 8>&2 2>>"$work/errors"
 started=
 { ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
   data/d2ba972.py "$work/archive"; } 9>&- &
@@ -41,4 +43,5 @@ started="$started $!"
 
 code=0
 for pid in $started; do wait "$pid" || code=1; done
+cat "$work/errors" >&8
 exit "$code"
