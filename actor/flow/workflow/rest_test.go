@@ -28,10 +28,11 @@ func (r *rig) suspendDecision() {
 
 	r.restartNode()
 	r.expect(time.Hour, "")
-	r.expectStatus(`"waiting"`)
+	// Count first: the request for the status may still count just after it has answered.
 	if n := r.Runtime.Requests(); n != 0 {
 		r.t.Fatalf("%d passes are still in memory", n)
 	}
+	r.expectStatus(`"waiting"`)
 }
 
 func TestAttemptThatOnlyWaitsIsSuspendedWithoutARetry(t *testing.T) {
