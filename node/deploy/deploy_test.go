@@ -43,7 +43,10 @@ func follow(t *testing.T, s senderFunc) (f *Follower) {
 
 func numberAfterLateResponse(t *testing.T) uint64 {
 	n := uint64(2)
-	return follow(t, func(string) (*response, error) {
+	return follow(t, func(name string) (*response, error) {
+		if name != requestTable { // the relay of deletions may ask first
+			return &response{}, nil
+		}
 		defer func() { n = 1 }()
 		return &response{Table: &plan.Table{Head: plan.Head{Number: n, Revision: n}}}, nil
 	}).view.Load().table.Head.Number
