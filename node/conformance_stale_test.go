@@ -163,15 +163,30 @@ func testStaleOwner(t *testing.T, c *stage) {
 				!victim.host.Owns(c.shard(e.class, e.key)) {
 				t.Errorf("%v is still there", id)
 			}
-			if got := call[int64](t, victim.Client(), e.class, e.key, "Nonce",
-				nil); got == e.nonce {
+			if got := readAfterHeal(t, victim, id, "Nonce", nil); got == e.nonce {
 				t.Errorf("%v: the stale activation answers", id)
 			}
-			if v := call[int64](t, victim.Client(), e.class, e.key, "Get", "x"); v != 2 {
+			if v := readAfterHeal(t, victim, id, "Get", "x"); v != 2 {
 				t.Errorf("%v has %d, want 2", id, v)
 			}
 		}
 	})
+}
+
+// readAfterHeal repeats a call that has lost its connection. Heal closes those that have lost
+// bytes, and the client may use one before it has noticed. An idempotency key would not do: a stale
+// activation could not store its reply, and so would go unnoticed.
+func readAfterHeal(t *testing.T, n *running, id actor.ID, method string, arg any) (v int64) {
+	t.Helper()
+	var err error
+	until(t, "a new connection", func() bool {
+		v, err = actor.Call[int64](t.Context(), n.Client().Object(id.Class, id.Key), method, arg)
+		return !errors.Is(err, actor.ErrUnreachable)
+	})
+	if err != nil {
+		t.Fatalf("%v %s: %v", id, method, err)
+	}
+	return v
 }
 
 // key is keyOn for a node that has lost its leases: of a shard that the ring prefers there.
