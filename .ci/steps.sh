@@ -221,7 +221,7 @@ slow_tests() { if [ "$size" = long ]; then tests_of 'test|slow'; else tests_of s
 slow_packages() {
   {
     tests_of slow | cut -d ' ' -f 1
-    if [ "$size" = long ]; then dirs_with 'slowtest\.Pick' '*_test.go'; fi
+    if [ "$size" = long ]; then dirs_with 'slowtest\.(Pick|Sample)' '*_test.go'; fi
   } | sort -u
 }
 

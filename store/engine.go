@@ -72,6 +72,9 @@ type Options struct {
 	// engine's locks. A test in virtual time plays a slow disk with it. A slow FS would stop that
 	// time as soon as a goroutine waits for a lock that is held during the fsync.
 	BeforeSync func()
+	// BeforeRead, if not nil, is called before each Get and each step of a Scan of a group's state.
+	// Its error fails the read. A failing FS would miss what the memtable and the cache answer.
+	BeforeRead func(key []byte) error
 	// Rescue is what Open may do about damage. By default it only remembers it.
 	Rescue Rescue
 
@@ -93,7 +96,8 @@ type Engine struct {
 	db    io.Closer  // see dbOf
 	gate  *gate
 
-	beforeSync func() // see Options
+	beforeSync func()                 // see Options
+	beforeRead func(key []byte) error // see Options
 	rescue     Rescue
 	isReadOnly bool
 	isSalvage  bool // see OpenDamaged
@@ -153,6 +157,7 @@ func newEngine(dir string, opts Options) *Engine {
 		frozen:  make(map[*Frozen]struct{}),
 	}
 	e.beforeSync = opts.BeforeSync
+	e.beforeRead = opts.BeforeRead
 	e.rescue = opts.Rescue
 	e.isMemberStale.Store(true)
 	e.space.fixed = opts.Reserve

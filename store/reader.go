@@ -51,11 +51,22 @@ func (r *StateReader) Get(key []byte) ([]byte, bool, error) {
 	for {
 		gen := gs.generation.Load()
 		*buf = append(appendDataPrefix((*buf)[:0], r.g, gen), key...)
+		if err := r.e.admitRead((*buf)[dataPrefixLen:]); err != nil {
+			return nil, false, err
+		}
 		v, ok, err := r.e.find(*buf)
 		if ok || err != nil || gs.still(gen) {
 			return v, ok, err
 		}
 	}
+}
+
+// admitRead returns the error of Options.BeforeRead.
+func (e *Engine) admitRead(key []byte) error {
+	if e.beforeRead == nil {
+		return nil
+	}
+	return e.beforeRead(key)
 }
 
 // still reports whether gen is the current generation. The old data is removed only after the new
@@ -93,7 +104,7 @@ func (r *StateReader) ScanFrom(start, end []byte, reverse bool, begun func(),
 		}
 		if gs.still(gen) {
 			begun()
-			return scanIter(it, reverse, fn)
+			return r.e.scanIter(it, start, reverse, fn)
 		}
 		if err := it.Close(); err != nil {
 			return err
@@ -120,8 +131,13 @@ func newDataIter(from pebble.Reader, prefix, start, end []byte) (*pebble.Iterato
 }
 
 // scanIter passes the pairs of a data iterator to fn and closes the iterator.
-func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool) (err error) {
+func (e *Engine) scanIter(it *pebble.Iterator, start []byte, reverse bool,
+	fn func(key, value []byte) bool) (err error) {
 	defer func() { err = cmp.Or(err, it.Close()) }() // also if fn panics
+	if err := e.admitRead(start); err != nil {
+		return err
+	}
+
 	step, ok := it.Next, false
 	if reverse {
 		step, ok = it.Prev, it.Last()
@@ -129,12 +145,16 @@ func scanIter(it *pebble.Iterator, reverse bool, fn func(key, value []byte) bool
 		ok = it.First()
 	}
 	for ; ok; ok = step() {
+		key := it.Key()[dataPrefixLen:]
 		v, err := it.ValueAndErr()
 		if err != nil {
-			return &shard.ValueError{Key: bytes.Clone(it.Key()[dataPrefixLen:]), Err: err}
+			return &shard.ValueError{Key: bytes.Clone(key), Err: err}
 		}
-		if !fn(it.Key()[dataPrefixLen:], v) {
+		if !fn(key, v) {
 			return nil
+		}
+		if err := e.admitRead(key); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -197,7 +217,11 @@ func (f *Frozen) Get(key []byte) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	defer f.e.gate.leave()
-	return getCopy(snapshotOf(f), append(appendDataPrefix(nil, f.g, f.gen), key...))
+	stored := append(appendDataPrefix(nil, f.g, f.gen), key...)
+	if err := f.e.admitRead(stored[dataPrefixLen:]); err != nil {
+		return nil, false, err
+	}
+	return getCopy(snapshotOf(f), stored)
 }
 
 // Scan implements shard.Reader.
@@ -213,7 +237,7 @@ func (f *Frozen) Scan(start, end []byte, reverse bool, fn func(key, value []byte
 	if err != nil {
 		return err
 	}
-	return scanIter(it, reverse, fn)
+	return f.e.scanIter(it, start, reverse, fn)
 }
 
 // Export calls fn for all data after the key after, in ascending order; nil means from the

@@ -1,6 +1,10 @@
 package slowtest
 
-import "testing"
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
 
 const (
 	// Enabled reports whether slow tests are on.
@@ -35,4 +39,15 @@ func Pick[T any](quick, large T) T {
 		return large
 	}
 	return quick
+}
+
+// Sample returns the cases that a test tries, in order: k of the numbers from 1 to n, or all of
+// them at the large size. The same n gives the same sample.
+func Sample(n, k int) []int {
+	cases := rand.New(rand.NewPCG(uint64(n), 0)).Perm(n)[:min(Pick(k, n), n)]
+	for i := range cases {
+		cases[i]++
+	}
+	slices.Sort(cases)
+	return cases
 }
