@@ -26,6 +26,8 @@ type machine struct {
 	fuse   fuse
 	slow   slowness
 	log    *logBuffer
+
+	beforeRead atomic.Pointer[func(key []byte) error] // see store.Options
 }
 
 const (
@@ -87,10 +89,18 @@ func (m *machine) nodeMachine() *node.Machine {
 			CacheBytes:    cacheBytes,
 			Fatal:         m.fatal,
 			BeforeSync:    func() { m.slow.awaitSync(off) },
+			BeforeRead:    m.admitRead,
 		},
 		Now: func() time.Duration { return time.Since(began) },
 		Off: off,
 	}
+}
+
+func (m *machine) admitRead(key []byte) error {
+	if f := m.beforeRead.Load(); f != nil {
+		return (*f)(key)
+	}
+	return nil
 }
 
 // fatal is called when the database is about to end the process, which is the test.
