@@ -83,7 +83,10 @@ func (j *journal) ReadAt(b []byte, off int64) (int, error) {
 	if !j.tail[i].isPage {
 		return copy(b, j.tail[i].number[:]), nil
 	}
-	return len(b), j.readPage(b, binary.BigEndian.Uint32(j.tail[i].number[:]))
+	if err := j.readPage(b, binary.BigEndian.Uint32(j.tail[i].number[:])); err != nil {
+		return 0, err // with a full count, SQLite's binding would ignore the error
+	}
+	return len(b), nil
 }
 
 func (j *journal) readPage(b []byte, n uint32) error {

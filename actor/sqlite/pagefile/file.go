@@ -123,7 +123,12 @@ func (f *File) ReadAt(b []byte, off int64) (int, error) {
 		return 0, ErrChanged
 	}
 	if len(b) == PageSize {
-		return PageSize, f.readPage(b, n)
+		// SQLite's binding takes a full count for success, whatever the error. It would use what b
+		// held before, which is usually another page.
+		if err := f.readPage(b, n); err != nil {
+			return 0, err
+		}
+		return PageSize, nil
 	}
 	page, err := f.stored(n)
 	if err != nil {
@@ -169,7 +174,13 @@ func (f *File) readPage(page []byte, n uint32) error {
 	return nil
 }
 
-func (f *File) page(key string) ([]byte, bool, error) { return f.store.Page(f.Context, key) }
+func (f *File) page(key string) ([]byte, bool, error) {
+	raw, ok, err := f.store.Page(f.Context, key)
+	if err == io.EOF { // SQLite would take it for the end of the file, and read zeros
+		err = io.ErrUnexpectedEOF
+	}
+	return raw, ok, err
+}
 
 // base returns the page as it was last written whole. It must not be changed.
 func (f *File) base(n uint32) ([]byte, error) {
