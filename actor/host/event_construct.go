@@ -16,6 +16,7 @@ func (r *run) construct(version int) *actor.Error {
 	h := r.s.h
 	b := instanceOf(r.a)
 	r.b = b
+	r.deeds.Or(runsCode)
 	r.s.mu.Lock()
 	b.stage.Store(isBegun)
 	r.s.t.Pin(&r.Event)

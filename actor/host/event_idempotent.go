@@ -15,6 +15,9 @@ import (
 // was none, ok is false, r is now the attempt with that key, and its method must run. In both cases
 // the event ends as returned and not as skipped, because the constructor may have written.
 func (r *run) recall() (e ending, ok bool) {
+	r.deeds.And(^runsCode)
+	defer r.deeds.Or(runsCode)
+
 	b, key := r.b, r.call.Idempotent
 	for {
 		other := b.ledger().Attempt(key)
@@ -90,7 +93,7 @@ func (b *instance) remembered(r *run, key string) (rec ledger.Record, ok bool, e
 		return rec, false, err
 	}
 	if err := rec.Decode(value); err != nil {
-		return rec, false, b.failed("reading a stored reply", err)
+		return rec, false, b.Fail("reading a stored reply", err)
 	}
 	return rec, true, nil
 }
@@ -117,7 +120,7 @@ func (b *instance) loadLedger(kind ledger.Kind) error {
 		var rec ledger.Record
 		value := actor.SharedBytes(e.Value)
 		if err := rec.Decode(value); err != nil {
-			return b.failed("reading a stored reply", err)
+			return b.Fail("reading a stored reply", err)
 		}
 		keys = append(keys, ledger.Stored{Key: e.Key, Seq: rec.Seq,
 			Bytes: len(e.Key) + len(value)})

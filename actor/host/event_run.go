@@ -68,6 +68,7 @@ const (
 	wasDenied                       // storage has refused the event, because the lease was over
 	wentOutside                     // and has released the turn; cleared when it is back
 	isLarge                         // run.large is set
+	runsCode                        // the host's own reads are over: see instance.cut
 	foundedUnit                     // the bits from here on: see spacing.noteConstructed
 )
 
@@ -189,6 +190,7 @@ func (r *run) activate() ending {
 	if r.b = instanceOf(r.a); !r.b.constructed() {
 		return r.fail(skipped, r.call.cycle())
 	}
+	r.deeds.Or(runsCode)
 	return notEnded
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"log/slog"
 	"sync/atomic"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
@@ -98,6 +97,8 @@ type fatal struct {
 	all bool // queued events fail with it, too
 	// unsure: the event that was running is not to blame, and may have run like the others.
 	unsure bool
+	// early: the constructor had not returned, so no method has run.
+	early bool
 }
 
 func (f *fatal) Error() string { return f.err.Error() }
@@ -107,7 +108,10 @@ func (f *fatal) Unwrap() error { return f.err }
 func (f fatal) of(o actor.Outcome) *actor.Error {
 	e := *f.err
 	e.Outcome = o
-	if f.unsure && o == actor.Ran {
+	switch {
+	case f.early:
+		e.Outcome = actor.DidNotRun
+	case f.unsure && o == actor.Ran:
 		e.Outcome = actor.MayHaveRun
 	}
 	return &e
@@ -146,6 +150,9 @@ func (b *instance) enter(ctx context.Context) (*run, error) {
 	}
 	e := waited(b.id(), err, actor.Ran, "waiting for the owner's lease")
 	e.Remote = true
+	if r.hasWrites() { // the wait must not decide which of the event's writes stay
+		return nil, b.cut(e)
+	}
 	return nil, e
 }
 
@@ -169,36 +176,6 @@ func (b *instance) ended() error {
 		Object: b.id(),
 		Message: "storage used after the method had returned: wait in the method for the " +
 			"goroutines that it starts"}
-}
-
-// failedReadsPause is the time between two log lines about failed reads. Each call to a damaged
-// object would otherwise write one.
-const failedReadsPause = 10 * time.Second
-
-func (h *Host) logFailedRead(msg string, args ...any) {
-	last := h.failedReadLogged.Load()
-	isDue := last == nil || time.Since(*last) >= failedReadsPause
-	if isDue && h.failedReadLogged.CompareAndSwap(last, new(time.Now())) {
-		h.log.Error(msg, args...)
-	}
-}
-
-// failed returns the error for a read that has failed. Call it without the shard's lock.
-func (b *instance) failed(what string, err error) error {
-	if why, ok := errors.AsType[*shard.MovedError](err); ok {
-		b.flags.Or(readDenied)
-		if !b.s.over.Load() {
-			b.s.lose(why) // at once, or the event's reply could leave as if the read had worked
-		}
-		return moved(b.id(), b.s.lease, why)
-	}
-	b.s.h.logFailedRead("storage failed", "object", b.id(), "operation", what, "error", err)
-	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Object: b.id(),
-		Message: "storage failed on the owner: see its log"}
-	if errors.Is(err, shard.ErrUnknownRecord) {
-		e.Message = err.Error()
-	}
-	return e.WithCause(err)
 }
 
 // Sync implements actor.Backend.

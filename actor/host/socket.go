@@ -272,7 +272,7 @@ func (b *instance) toSockets(ctx context.Context, do func(*sockets, *outbox)) er
 		return err
 	}
 	if err := b.s.needSockets(b.id()); err != nil {
-		return b.failed("reading the record of sockets", err)
+		return b.Fail("reading the record of sockets", err)
 	}
 	if r.box.Load() == nil {
 		b.s.awaitRoom(ctx, r)
@@ -351,7 +351,7 @@ func (b *instance) awaitGateways(ctx context.Context) error {
 func (b *instance) absentGateways(ctx context.Context, r *run) (bool, error) {
 	s := b.s
 	if err := s.needSockets(b.id()); err != nil {
-		return false, b.failed("reading the record of sockets", err)
+		return false, b.Fail("reading the record of sockets", err)
 	}
 	for {
 		var woken chan struct{}

@@ -242,7 +242,7 @@ func (e *socketEvent) close(r *run) ending {
 		return r.fail(skipped, bad)
 	}
 	if err := r.s.needSockets(r.Object); err != nil {
-		return r.fail(skipped, notRun(instanceOf(r.a).failed("reading the record of sockets", err)))
+		return r.fail(skipped, notRun(instanceOf(r.a).Fail("reading the record of sockets", err)))
 	}
 	// An earlier owner has lost contact with the gateway, but this owner has not. The socket is
 	// still open, so no close may be recorded.

@@ -56,7 +56,7 @@ func (b *instance) recall(k []byte) ([]byte, bool, error) {
 	}
 	value, present, err := b.s.lease.Get(bytes.Clone(k))
 	if err != nil {
-		return nil, false, b.failed("read", err)
+		return nil, false, b.Fail("read", err)
 	}
 	if !shard.IsLargePage(k) {
 		b.s.mu.Lock()

@@ -243,9 +243,9 @@ func (r *run) explainFile(err error) *actor.Error {
 
 	r.s.h.log.Error("cannot use the temporary file of a large event", "object", r.Object,
 		"error", err)
-	e := &actor.Error{Code: actor.CodeInternal, Outcome: actor.Ran, Remote: true, Reset: true,
-		Object: r.Object, Message: "storage failed on the owner: see its log"}
-	return e.WithCause(err)
+	e := storageError(r.Object, err)
+	e.Remote, e.Reset = true, true
+	return e
 }
 
 // lookUp returns what the event has written under a key. Call it with the run's lock held.
@@ -336,12 +336,12 @@ func (b *instance) ExceedBound(ctx context.Context, err error) {
 	}
 }
 
-// LackSpace says that a large statement has failed, because the disk has no room for it.
+// LackSpace says that a statement has failed, because the disk has no room for it.
 func (b *instance) LackSpace(ctx context.Context) {
-	if r, _ := ctx.Value(runKey{}).(*run); r != nil && r.isLarge() {
+	if r, _ := ctx.Value(runKey{}).(*run); r != nil && (r.isLarge() || r.hasWrites()) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.large.lacksSpace = true
+		r.becomeLarge().lacksSpace = true
 	}
 }
 

@@ -27,7 +27,7 @@ func (b *instance) Restored(ctx context.Context) (time.Time, error) {
 		}
 		at, ok := shard.DecodeRestored(raw)
 		if !ok {
-			return time.Time{}, b.failed("read", fmt.Errorf("the time of a restore is %x", raw))
+			return time.Time{}, b.Fail("read", fmt.Errorf("the time of a restore is %x", raw))
 		}
 		if at.After(last) {
 			last = at.UTC()

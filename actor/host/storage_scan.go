@@ -73,7 +73,7 @@ func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) err
 	}
 	if !all {
 		if err := b.s.lease.Scan(start, end, reverse, m.next); err != nil {
-			return b.failed("list", err)
+			return b.Fail("list", err)
 		}
 	}
 	m.rest()

@@ -223,13 +223,16 @@ func (m *growthMeter) addOverflow(o *batch.Overflow) (err error) {
 	_, sent := o.Sent()
 	m.bytes, m.Written = m.bytes+o.Bytes(), m.Written+sent
 	if _, m.database, err = o.Lookup(m.b.pageKey(seam.HeadPage)); err != nil {
-		return err
+		return m.b.Fail("reading a temporary file", err)
 	}
 
 	for from := []byte(nil); ; {
 		ws, err := o.Part(from)
-		if err != nil || ws == nil {
-			return err
+		if err != nil {
+			return m.b.Fail("reading a temporary file", err)
+		}
+		if ws == nil {
+			return nil
 		}
 		for i := range ws {
 			if err := m.add(&ws[i]); err != nil {

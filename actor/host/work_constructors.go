@@ -72,11 +72,11 @@ type constructorCounts struct {
 	inARow    atomic.Int32
 }
 
-// awaitsRetry reports whether an object has an alarm that has failed.
+// awaitsRetry reports whether an object may have an alarm that has failed.
 func awaitsRetry(o work.Object) bool {
-	raw, _, _ := o.Get(alarm.RecordKey(o.ID))
+	raw, _, err := o.Get(alarm.RecordKey(o.ID))
 	rec, ok := alarm.DecodeRecord(raw)
-	return ok && rec.IsRetry()
+	return ok && rec.IsRetry() || err != nil
 }
 
 // NoteConstructor is for a family, whose objects run their own constructors later. thrown is the

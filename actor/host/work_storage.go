@@ -42,7 +42,7 @@ func (b *instance) workFailed(err error) error {
 	if _, ok := errors.AsType[*actor.Error](err); ok || err == nil {
 		return err
 	}
-	return b.failed("reading the object's records", err)
+	return b.Fail("reading the object's records", err)
 }
 
 // badWork returns the error for input of the class's code that cannot be stored.

@@ -27,6 +27,7 @@ func (pagesOnly) DropScratch(context.Context) error           { return nil }
 func (pagesOnly) Event(context.Context) (uint32, time.Time)   { return 1, time.Time{} }
 func (pagesOnly) Running(uint32) bool                         { return true }
 func (pagesOnly) AbortIfWritten(context.Context, error) error { return nil }
+func (pagesOnly) Fail(_ string, cause error) error            { return cause }
 func (pagesOnly) GuardDeadline()                              {}
 func (pagesOnly) Untimed(context.Context) func()              { return func() {} }
 func (pagesOnly) MaySync(context.Context) bool                { return false }

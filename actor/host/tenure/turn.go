@@ -32,6 +32,9 @@ type turns struct {
 
 var noTurns = new(turns)
 
+// Turn returns the event that has the turn, or nil.
+func (a *Activation) Turn() *Event { return a.turn }
+
 // needTurns gives a its own turns. Call it before an event or a task of a is added.
 func (t *Tenure) needTurns(a *Activation) {
 	if a.turns == noTurns {

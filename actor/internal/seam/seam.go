@@ -2,6 +2,7 @@ package seam
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -28,6 +29,7 @@ type SQL interface {
 	Event(ctx context.Context) (number uint32, deadline time.Time)
 	Running(number uint32) bool
 	AbortIfWritten(ctx context.Context, why error) error
+	Fail(operation string, cause error) error
 	GuardDeadline()
 	Untimed(ctx context.Context) (end func())
 	Begin(ctx context.Context) (actor.Savepoint, error)
@@ -37,6 +39,9 @@ type SQL interface {
 	NewFormats() bool
 	Notice(text string)
 }
+
+// ErrDamaged is in the cause of a failure that a later try will meet again. Callers see its text.
+var ErrDamaged = errors.New("the object's stored data is damaged")
 
 // Flow is what the run of a flow tells its host, and asks it.
 type Flow interface {
