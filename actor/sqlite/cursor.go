@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -165,7 +164,11 @@ func (c *cursor) writeAside() error {
 	}
 	at := c.file.size
 	c.rows += len(c.ahead)
-	if _, err := c.file.WriteAt(encoded, at); err != nil || c.rows > asideRows {
+	_, err = c.file.WriteAt(encoded, at)
+	if errors.Is(err, ioError) {
+		return c.db.report(err)
+	}
+	if err != nil || c.rows > asideRows {
 		return errAside
 	}
 
@@ -183,7 +186,7 @@ func (c *cursor) readAside() (sqlcursor.Batch, error) {
 		err = msgpack.Unmarshal(encoded, &b.Rows)
 	}
 	if err != nil {
-		return b, fmt.Errorf("cannot read the rows of the query from a temporary file: %w", err)
+		return b, c.db.host.Fail("reading rows from a temporary file", err)
 	}
 
 	c.batches = c.batches[1:]

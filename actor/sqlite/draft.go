@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -66,7 +67,11 @@ func (d *draft) WritePages(_ context.Context, entries []actor.Entry) error {
 				d.slots++
 				v.slot = d.slots
 			}
-			if _, err := d.spill.WriteAt(raw, (v.slot-1)*pagefile.PageSize); err != nil {
+			_, err := d.spill.WriteAt(raw, (v.slot-1)*pagefile.PageSize)
+			if errors.Is(err, ioError) {
+				return err
+			}
+			if err != nil {
 				return &Error{Code: Full, cause: err, Message: "cannot keep the changes in a " +
 					"temporary file: the node's disk is nearly full; change less at a time, or " +
 					"enlarge the disk"}

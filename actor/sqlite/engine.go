@@ -127,6 +127,9 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 	if err = e.syncForeignKeys(); err == nil {
 		err = e.explain(fn())
 	}
+	if err == nil && !e.file.committed {
+		err = e.explain(e.file.failure) // integrity_check, for one, goes on after a failed read
+	}
 	if err != nil || e.file.lock > vfs.LOCK_SHARED { // a function of a query may have written
 		if failed := e.endStreak(); failed != nil {
 			return cmp.Or(err, e.explain(failed)) // close the engine

@@ -8,6 +8,9 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // Error is an error of SQLite. Errors of the object's storage come as they are, for example
@@ -81,6 +84,37 @@ func (e *engine) explain(err error) error {
 	if err == nil {
 		return nil
 	}
+
+	err = e.translate(err)
+	if c := e.file.change; c != nil {
+		return c.db.report(err)
+	}
+	return err
+}
+
+// The codes of failures that no statement causes, and the exception among them: a class can spoil
+// its own full-text index.
+const (
+	ioError        Code = 10
+	corrupt        Code = 11
+	corruptVirtual Code = 267
+)
+
+// report hands err to the host if the platform has caused it, and returns the error for the caller.
+// The host knows of a failed read of a page already.
+func (db *DB) report(err error) error {
+	switch {
+	case errors.Is(err, actor.ErrInternal):
+	case errors.Is(err, ioError):
+		return db.host.Fail("using a temporary file", err)
+	case errors.Is(err, corrupt) && !errors.Is(err, corruptVirtual):
+		return db.host.Fail("reading the database", fmt.Errorf("%w: %w; %s", seam.ErrDamaged, err,
+			"see ringfence verify --sql"))
+	}
+	return err
+}
+
+func (e *engine) translate(err error) error {
 	code, ok := errors.AsType[sqlite3.ExtendedErrorCode](err)
 	if c := e.file.change; ok && c != nil && e.file.Context != nil &&
 		(Code(code)&0xff == Full || errors.Is(e.file.failure, Full)) {

@@ -2,6 +2,9 @@ package sqlite
 
 import (
 	"context"
+	"os"
+	"path/filepath"
+	"testing"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -34,18 +37,36 @@ const MaxOpen = maxOpen
 
 // CountPageReads counts the keys that statements read from storage, until stop.
 func (db *DB) CountPageReads(n *int64) (stop func()) {
-	db.store.host = readCounter{db.host, n}
+	return db.BeforePageRead(func() error {
+		*n++
+		return nil
+	})
+}
+
+// BeforePageRead calls f before each read of a key by a statement, until stop. Its error fails the
+// read, and the host does not learn of it.
+func (db *DB) BeforePageRead(f func() error) (stop func()) {
+	db.store.host = readHook{db.host, f}
 	return func() { db.store.host = db.host }
 }
 
-type readCounter struct {
+type readHook struct {
 	seam.SQL
-	n *int64
+	before func() error
 }
 
-func (c readCounter) Page(ctx context.Context, key string) ([]byte, bool, error) {
-	*c.n++
-	return c.SQL.Page(ctx, key)
+func (h readHook) Page(ctx context.Context, key string) ([]byte, bool, error) {
+	if err := h.before(); err != nil {
+		return nil, false, err
+	}
+	return h.SQL.Page(ctx, key)
+}
+
+// OpenTempFilesWith makes temporary files with the flags of os.OpenFile, until the test ends.
+func OpenTempFilesWith(t *testing.T, flag int) {
+	old, path := tempFile, filepath.Join(t.TempDir(), "spill")
+	tempFile = func() (*os.File, error) { return os.OpenFile(path, flag|os.O_CREATE, 0o600) }
+	t.Cleanup(func() { tempFile = old })
 }
 
 // HasModules reports whether the open engine has registered the modules.

@@ -66,13 +66,19 @@ func (f localFile) Finish() (warnings []string, _ error) {
 		return nil, fmt.Errorf("the database is damaged: %w; copy it again while nothing writes "+
 			"to it", cmp.Or(err, errors.New(strings.ReplaceAll(verdict, "\n", " "))))
 	}
-	// These two queries fail unless the file comes from workerd.
-	if found, _ := f.queryText("SELECT 1 FROM _cf_KV"); found != "" {
+
+	// Only a file from workerd has these two tables.
+	found, errKeys := f.queryText("SELECT 1 FROM _cf_KV")
+	at, errAlarm := f.queryText("SELECT value FROM _cf_METADATA WHERE key = 1")
+	if err := cmp.Or(unlessMissing(errKeys), unlessMissing(errAlarm)); err != nil {
+		return nil, err
+	}
+	if found != "" {
 		return nil, errors.New("its table _cf_KV has keys in a format that only Cloudflare " +
 			"reads; move the object as in cmd/workers/moving.md, or drop that table to import " +
 			"only the others")
 	}
-	if at, _ := f.queryText("SELECT value FROM _cf_METADATA WHERE key = 1"); at != "" {
+	if at != "" {
 		warnings = append(warnings, "the alarm in the table _cf_METADATA is not imported")
 	}
 	cleanup := "DROP TABLE IF EXISTS _cf_KV; DROP TABLE IF EXISTS _cf_METADATA;"
@@ -98,11 +104,22 @@ func (f localFile) Scrub(path string) error {
 	if err = cmp.Or(err, f.SetAuthorizer(nil), f.Exec(merges)); err != nil {
 		return err
 	}
-	_ = f.Exec("DELETE FROM sqlite_stat4") // samples of old rows; only ANALYZE creates the table
+	// It has samples of old rows. Only ANALYZE creates the table.
+	if err := unlessMissing(f.Exec("DELETE FROM sqlite_stat4")); err != nil {
+		return err
+	}
 	if err := f.Exec("COMMIT"); err != nil {
 		return err
 	}
 	return f.Exec("VACUUM INTO " + sqlite3.Quote(path))
+}
+
+// unlessMissing drops the error of a statement whose table does not exist, but not a failed read.
+func unlessMissing(err error) error {
+	if errors.Is(err, sqlite3.ERROR) {
+		return nil
+	}
+	return err
 }
 
 // queryText returns the first value of a query, or "" if it has no rows.

@@ -2,7 +2,10 @@ package sqlite
 
 import (
 	"bytes"
+	"errors"
+	"io"
 	"os"
+	"syscall"
 
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/vfs"
@@ -18,6 +21,8 @@ const (
 	spillStep = 8 << 20 // bytes between two looks at the disk
 )
 
+var tempFile = resources.TempFile // tests replace it
+
 // spill is a temporary file: of a sort, of a subquery, or of a draft. It is in memory while it is
 // small. Where no file can be made, it stays there up to maxMemory. It implements vfs.File.
 type spill struct {
@@ -30,21 +35,31 @@ type spill struct {
 }
 
 func (s *spill) ReadAt(b []byte, off int64) (int, error) {
-	if s.file != nil {
-		return s.file.ReadAt(b, off)
+	if s.file == nil {
+		return bytes.NewReader(s.memory).ReadAt(b, off)
 	}
-	return bytes.NewReader(s.memory).ReadAt(b, off)
+
+	n, err := s.file.ReadAt(b, off)
+	if err != nil && err != io.EOF {
+		return 0, fileError(err)
+	}
+	return n, err
+}
+
+// fileError tells a lack of space, which is a limit, from a failure of the disk.
+func fileError(err error) error {
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return vfs.SystemError(err, sqlite3.FULL)
+	}
+	// SQLite's binding gives an error that it does not know a code of the same kind.
+	return &Error{Code: ioError, Message: err.Error(), cause: err}
 }
 
 func (s *spill) WriteAt(b []byte, off int64) (int, error) {
 	end := off + int64(len(b))
 	if s.file == nil && !s.noFile && end > spillMemory {
-		s.file, _ = resources.TempFile()
-		if s.noFile = s.file == nil; !s.noFile {
-			if _, err := s.file.Write(s.memory); err != nil {
-				return 0, vfs.SystemError(err, sqlite3.FULL)
-			}
-			s.memory = nil
+		if err := s.moveToFile(); err != nil {
+			return 0, err
 		}
 	}
 	if s.limit > 0 && end > s.limit || s.file == nil && end > maxMemory {
@@ -59,11 +74,24 @@ func (s *spill) WriteAt(b []byte, off int64) (int, error) {
 		s.memory = append(s.memory, make([]byte, int(s.size)-len(s.memory))...)
 		return copy(s.memory[off:], b), nil
 	}
-	n, err := s.file.WriteAt(b, off)
-	if err != nil {
-		err = vfs.SystemError(err, sqlite3.FULL)
+	if _, err := s.file.WriteAt(b, off); err != nil {
+		return 0, fileError(err)
 	}
-	return n, err
+	return len(b), nil
+}
+
+// moveToFile leaves the spill in memory if it fails, because SQLite may read it to roll back.
+func (s *spill) moveToFile() error {
+	f, err := tempFile()
+	if s.noFile = err != nil; s.noFile {
+		return nil
+	}
+	if _, err := f.Write(s.memory); err != nil {
+		_ = f.Close() // nothing reads it
+		return fileError(err)
+	}
+	s.file, s.memory = f, nil
+	return nil
 }
 
 func (s *spill) Truncate(size int64) error {

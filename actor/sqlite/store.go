@@ -61,7 +61,10 @@ func (s *store) write(ctx context.Context, entries []actor.Entry, unsplit bool) 
 	}
 	// A DELETE rewrites pages, and their differences take more bytes than before. A full object
 	// could never make room if that was refused.
-	head, _, _ := s.host.Page(ctx, pagefile.HeadKey)
+	head, _, errHead := s.host.Page(ctx, pagefile.HeadKey)
+	if errHead != nil {
+		return errHead
+	}
 	if pagefile.SizeOf(actor.SharedBytes(entries[len(entries)-1].Value)) > pagefile.SizeOf(head) {
 		return err
 	}
