@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -18,12 +19,36 @@ import (
 // cursorMark begins each cursor, so that none begins like a flag.
 const cursorMark = "k"
 
-func cursorOf(key string) string {
-	return cursorMark + base64.RawURLEncoding.EncodeToString([]byte(key))
+// cursorOf returns the cursor of the page that follows an object.
+func cursorOf(q *ObjectsRequest, last actor.ID) string {
+	name := last.Key
+	if q.AllClasses {
+		name = last.String()
+	}
+	return cursorMark + base64.RawURLEncoding.EncodeToString([]byte(name))
+}
+
+// parseCursor undoes cursorOf.
+func parseCursor(q *ObjectsRequest) (last actor.ID, err error) {
+	name, err := base64.RawURLEncoding.DecodeString(q.Cursor[1:])
+	last = actor.ID{Class: q.Class, Key: string(name)}
+	if q.AllClasses {
+		last.Class, last.Key, _ = strings.Cut(last.Key, "/")
+	}
+	if err != nil || q.Cursor[:1] != cursorMark || last.Class == "" || last.Key == "" {
+		return last, fmt.Errorf("invalid cursor %.100q: pass one that an earlier list returned",
+			q.Cursor)
+	}
+	return last, nil
 }
 
 func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
-	if err := actor.ValidateClass(q.Class); err != nil {
+	if !q.AllClasses {
+		err = actor.ValidateClass(q.Class)
+	} else if q.Class != "" || q.Prefix != "" {
+		err = errors.New("all_classes excludes class and prefix")
+	}
+	if err != nil {
 		return s, err
 	}
 	if q.Limit == 0 {
@@ -34,14 +59,9 @@ func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
 	}
 	s = stored.Query{Class: q.Class, Prefix: q.Prefix, Limit: q.Limit}
 	if q.Cursor != "" {
-		key, err := base64.RawURLEncoding.DecodeString(q.Cursor[1:])
-		if err != nil || q.Cursor[:1] != cursorMark || len(key) == 0 {
-			return s, fmt.Errorf("invalid cursor %.100q: pass one that an earlier list returned",
-				q.Cursor)
-		}
-		s.After = actor.ID{Class: q.Class, Key: string(key)}
+		s.After, err = parseCursor(q)
 	}
-	return s, nil
+	return s, err
 }
 
 // orphanFinder is a Workers that knows which workflows are deployed.
@@ -171,7 +191,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 		out.Objects = append(out.Objects, Object{Object: id.String(), Key: id.Key})
 	}
 	if more && len(ids) > 0 {
-		out.Cursor = cursorOf(ids[len(ids)-1].Key)
+		out.Cursor = cursorOf(&q, ids[len(ids)-1])
 	}
 	return encodeJSON(out)
 }

@@ -31,6 +31,8 @@ type ObjectsRequest struct {
 	Prefix string `json:"prefix,omitempty"`
 	Limit  int    `json:"limit,omitempty"` // 0: ObjectsDefault
 	Cursor string `json:"cursor,omitempty"`
+	// AllClasses lists the objects of every class instead, even of those that no node serves.
+	AllClasses bool `json:"all_classes,omitempty"`
 	MayCopy
 }
 
