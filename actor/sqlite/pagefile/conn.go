@@ -23,6 +23,9 @@ type Driver interface {
 	OpenStored(ctx context.Context, s Store) (Conn, error)
 	// OpenFile opens an ordinary SQLite file that exists. Its journals get the file's mode.
 	OpenFile(ctx context.Context, path string) (Conn, error)
+	// Check runs SQLite's integrity check on the file in s, and returns the damage that it finds.
+	// An error says nothing about the file: the check could not be completed.
+	Check(ctx context.Context, s Store) (problems []string, _ error)
 }
 
 var driver atomic.Pointer[Driver]
