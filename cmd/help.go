@@ -50,7 +50,7 @@ var manualPages = []struct{ page, commands string }{
 	{"cmd/docs/runs.md", "runs, runs retry, runs resolve, runs wake, runs cancel, runs restart"},
 	{"cmd/docs/security.md", "node, cert, cert init, cert issue"},
 	{"cmd/docs/https.md", "cert rekey"},
-	{"cmd/docs/troubleshooting.md", "doctor"},
+	{"cmd/docs/troubleshooting.md", "doctor, verify"},
 }
 
 // synonyms are the names that other tools use for a command. They get a suggestion.

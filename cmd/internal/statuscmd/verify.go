@@ -22,10 +22,10 @@ import (
 func NewVerify(a *shell.App) *cobra.Command {
 	var f shell.ClientFlags
 	var dirs []string
-	var asJSON bool
+	var asJSON, sql bool
 	c := &cobra.Command{
 		Use:   "verify",
-		Short: "Check that replicas agree, and that owners never overlapped",
+		Short: "Check that replicas agree, or that SQL databases are intact",
 		Long: `Check the records of all replicas for these invariants:
 
   - write batches from two owners never interleave
@@ -39,7 +39,13 @@ then also looks for damaged files, replays the remaining logs, and compares the
 replicas key by key.
 
 The exit code is 1 if a check fails. Checks that could not run are listed, but
-are not errors.`,
+are not errors.
+
+With --sql, the command instead runs SQLite's integrity check on every SQL
+database of a running cluster, including D1, without waking any object. It
+downloads each database, and needs temporary disk space for the largest one.
+--timeout then applies to each request. The exit code is 1 if a database is
+damaged or could not be checked.`,
 		Args: shell.Exactly(0),
 	}
 	f.Add(c)
@@ -47,8 +53,13 @@ are not errors.`,
 		&dirs, "data", nil,
 		"data `directories` of stopped nodes of one cluster, to check instead of --server",
 	)
+	c.Flags().BoolVar(&sql, "sql", false, "check the integrity of all SQL databases instead")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		if sql {
+			return verifySQL(a, c, &f, asJSON)
+		}
+
 		v, err := verifyCluster(a, c, &f, dirs)
 		if err != nil {
 			return err
