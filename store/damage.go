@@ -64,6 +64,12 @@ func isRefusal(err error) bool {
 	return ok && errno != syscall.ENOENT && !isBadMedium(errno)
 }
 
+// isFailedRead reports whether err comes from a read that may succeed the next time. Such an error
+// says neither what a file contains, nor that it is absent.
+func isFailedRead(err error) bool {
+	return IsUnreadable(err) || isRefusal(err) || isBadMedium(err)
+}
+
 // isBadMedium reports whether the disk, or the checksums of its file system, have failed.
 func isBadMedium(err error) bool {
 	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) || isUnclean(err)
@@ -164,12 +170,16 @@ func (e *Engine) writeSuspects(all suspects) error {
 }
 
 // loadDamage reads what an earlier process has remembered. Call it before the database opens.
-func (e *Engine) loadDamage() {
+func (e *Engine) loadDamage() error {
 	b, err := e.readFile(fileDamaged)
-	if errors.Is(err, fs.ErrNotExist) || isRefusal(err) {
-		return
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case isFailedRead(err): // the next change of the suspects would overwrite the known ones
+		return e.openError(err)
 	}
 
 	e.damage.suspects = decodeSuspects(b)
 	e.damage.worst.Store(e.damage.suspects.worst())
+	return nil
 }

@@ -173,7 +173,7 @@ func TestFailedOpenConfirmsACauseThatNamesNoFile(t *testing.T) {
 	wantError(t, err, "does not exist")
 
 	e := newEngine("/d", Options{FS: fs})
-	e.loadDamage()
+	must(t, e.loadDamage())
 	all := e.suspects()
 	if len(all) != 1 || all[0].Cause != "the first cause" || all[0].Since.IsZero() {
 		t.Errorf("got %+v", all)

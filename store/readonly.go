@@ -89,7 +89,11 @@ func (e *Engine) loadReadOnly(opts Options, known ring.NodeID) error {
 	}
 	if e.isSalvage {
 		e.watermark.lost = true
-		e.lacksLogs = e.loadJournal() != nil
+		err := e.loadJournal()
+		if isRefusal(err) { // the logs may be intact, with writes that the state lacks
+			return err
+		}
+		e.lacksLogs = err != nil
 		return nil
 	}
 	if err := e.loadWatermark(); err != nil {
@@ -138,11 +142,14 @@ func (p paddedFS) List(dir string) ([]string, error) {
 // would open both, and delete the files of the lost part, which may be the only copy of their data.
 func (e *Engine) checkTornManifest(opts Options, known ring.NodeID) error {
 	r := newReader(e.dir, &opts)
-	_ = r.abandon(r.loadReadOnly(opts, known)) // Open meets the same error, and deletes nothing
-	if r.watermark.behind {
+	err := r.abandon(r.loadReadOnly(opts, known))
+	switch {
+	case r.watermark.behind:
 		return e.Damaged(errors.New("the MANIFEST of its database has lost its end"))
+	case isFailedRead(err):
+		return err
 	}
-	return nil
+	return nil // Open meets any other error too, and deletes nothing
 }
 
 var errReadOnly = errors.New("store: the data directory is open read-only")

@@ -89,8 +89,9 @@ const (
 
 // openOrRebuild returns e, or another engine with the same lock.
 func (e *Engine) openOrRebuild(opts Options) (*Engine, error) {
-	e.loadDamage()
-	e.loadRebuilds()
+	if err := cmp.Or(e.loadDamage(), e.loadRebuilds()); err != nil {
+		return e, err
+	}
 	if n := len(e.rebuilds); n > 0 && e.rebuilds[n-1].IsUnfinished {
 		return e.rebuild(opts, e.rebuilds)
 	}
@@ -336,12 +337,17 @@ func (e *Engine) readBack(records map[string][]byte) error {
 }
 
 // loadRebuilds reads the file. Without it, the disk counts as one that has never failed.
-func (e *Engine) loadRebuilds() {
+func (e *Engine) loadRebuilds() error {
 	b, err := e.readFile(fileRebuilds)
+	if isFailedRead(err) { // the file may say that the database is half made
+		return e.openError(err)
+	}
+
 	if err != nil || json.Unmarshal(b, &e.rebuilds) != nil {
 		e.rebuilds = nil
 	}
 	e.rebuilds = slices.DeleteFunc(e.rebuilds, func(r Rebuild) bool { return !isFolder(r.Folder) })
+	return nil
 }
 
 func isFolder(name string) bool {

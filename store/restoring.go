@@ -44,6 +44,7 @@ const (
 	TargetEmpty      TargetState = iota // or it does not exist
 	TargetUnfinished                    // a restore has begun there
 	TargetUsed                          // it has a node's data, a finished restore, or other files
+	TargetStandby                       // it has the mark of Engine.KeepRestore
 )
 
 var errNotEmpty = errors.New("it is not empty")
@@ -56,8 +57,15 @@ func InspectTarget(dir string, opts Options) (TargetState, error) {
 	} else if err != nil {
 		return TargetUsed, err
 	}
-	if _, err := e.fs.Stat(e.fs.PathJoin(dir, fileFormat)); errors.Is(err, os.ErrNotExist) {
+
+	b, err := e.readFile(fileFormat)
+	if errors.Is(err, os.ErrNotExist) {
 		return TargetEmpty, nil
+	} else if err != nil {
+		return TargetUsed, e.openError(err)
+	}
+	if _, ok := parseStandby(b); ok {
+		return TargetStandby, nil
 	}
 	return TargetUnfinished, nil
 }
@@ -83,7 +91,10 @@ func (e *Engine) checkRestore() (exists bool, _ error) {
 	if len(names) == 0 {
 		return true, nil
 	}
-	b, _ := e.readFile(fileFormat) // if it cannot be read, it does not say restoring
+	b, err := e.readFile(fileFormat)
+	if isFailedRead(err) {
+		return true, e.openError(err)
+	}
 	switch stage, _ := cutStage(b); stage {
 	case stageRestoring:
 		return true, nil
@@ -123,7 +134,10 @@ func (e *Engine) beginRestore(opts Options) error {
 	if _, err := e.checkRestore(); err != nil {
 		return err
 	}
-	if b, _ := e.readFile(fileFormat); strings.Contains(string(b), wordStandby) {
+	switch b, err := e.readFile(fileFormat); {
+	case isFailedRead(err):
+		return e.openError(err)
+	case strings.Contains(string(b), wordStandby):
 		return fmt.Errorf("cannot restore into %s: it has become a standby; repeat the command", e.dir)
 	}
 	e.stage = stageRestoring

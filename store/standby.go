@@ -24,8 +24,10 @@ func parseStandby(b []byte) (ring.NodeID, bool) {
 }
 
 // IsStandby reports whether [Engine.KeepRestore] has marked a directory, and it is not finished.
+// It reports false if the mark cannot be read, and [BeginRestore] then refuses the directory. Other
+// decisions need [InspectTarget].
 func IsStandby(dir string, opts Options) bool {
-	b, _ := newEngine(dir, opts).readFile(fileFormat) // if it cannot be read, it has no mark
+	b, _ := newEngine(dir, opts).readFile(fileFormat)
 	_, ok := parseStandby(b)
 	return ok
 }
@@ -44,7 +46,10 @@ func OpenStandby(dir string, opts Options) (*Engine, error) {
 		return nil, err
 	}
 
-	b, _ := e.readFile(fileFormat)
+	b, err := e.readFile(fileFormat)
+	if isFailedRead(err) {
+		return nil, errors.Join(e.openError(err), e.lock.Close())
+	}
 	node, ok := parseStandby(b)
 	if !ok {
 		return nil, errors.Join(fmt.Errorf("%s is no longer a standby: another restore has "+
@@ -52,7 +57,9 @@ func OpenStandby(dir string, opts Options) (*Engine, error) {
 	}
 
 	e.stage = stageRestoring
-	e.loadDamage()
+	if err := e.loadDamage(); err != nil {
+		return nil, errors.Join(err, e.lock.Close())
+	}
 	if err := e.openKnown(opts, node); err != nil {
 		return nil, errors.Join(e.abandon(err), e.lock.Close())
 	}

@@ -64,7 +64,7 @@ func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	if err != nil {
 		return err
 	}
-	if store.IsStandby(f.cfg.Data, f.cfg.Store) { // a reboot must not make the second site take over
+	if state == store.TargetStandby { // a reboot must not make the second site take over
 		return fmt.Errorf("cannot restore into %s: it is a standby; to take over, run the command "+
 			"with --replace, and without --if-empty", f.cfg.Data)
 	}

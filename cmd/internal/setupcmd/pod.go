@@ -113,7 +113,7 @@ func (p *podNode) given(flag string) string { return p.flags.Lookup(flag).Value.
 // a lost volume or a cut network cannot create a second cluster.
 func (p *podNode) foundIfFirst(c *cobra.Command) error {
 	state, err := store.InspectTarget(p.given("data"), store.Options{})
-	if err != nil || state == store.TargetUsed || state == store.TargetUnfinished {
+	if err != nil || state != store.TargetEmpty {
 		return err
 	}
 

@@ -140,7 +140,7 @@ func (s selfSetup) inspectVolume() (isOwn bool, err error) {
 	hasKeys := s.old != nil || exists(s.tlsDir()) || exists(s.tokenFile())
 
 	switch {
-	case state == store.TargetUnfinished:
+	case state == store.TargetUnfinished, state == store.TargetStandby:
 		return false, fmt.Errorf("the restore into %s was interrupted; repeat it first", s.data)
 	case isOwn && s.old.Founded && !s.hasData:
 		return false, fmt.Errorf("%s is empty, but had a cluster; `restore` into it, or use a new "+

@@ -126,9 +126,9 @@ func (s *setup) inspect() (err error) {
 	if err != nil {
 		return err
 	}
-	s.isFollowing = s.old != nil && store.IsStandby(s.data, store.Options{})
-	if state == store.TargetUnfinished && !s.isFollowing && !s.standby &&
-		(s.old == nil || !s.old.Standby) {
+	s.isFollowing = s.old != nil && state == store.TargetStandby
+	isRestoring := state == store.TargetUnfinished || state == store.TargetStandby
+	if isRestoring && !s.isFollowing && !s.standby && (s.old == nil || !s.old.Standby) {
 		return fmt.Errorf("the restore into %s was interrupted; repeat it first", s.data)
 	}
 	s.hasData = state == store.TargetUsed
@@ -309,7 +309,7 @@ func (s *setup) writeSecrets(token, keys string) (err error) {
 		}
 	}
 	old, err := os.ReadFile(s.keyFile())
-	if err != nil && exists(s.keyFile()) {
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return err
 	} else if len(old) == 0 && keys == "" {
 		if keys, err = backup.GenerateKey(); err != nil {
