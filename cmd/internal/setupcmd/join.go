@@ -139,7 +139,10 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 // uses it, so a repetition must have the same.
 func (s *setup) loadKey() (*ecdsa.PrivateKey, error) {
 	path := filepath.Join(s.tlsDir(), "tls.key")
-	text, _ := os.ReadFile(path)
+	text, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a new key would replace the file
+		return nil, err
+	}
 	if b, _ := pem.Decode(text); b != nil {
 		parsed, _ := x509.ParsePKCS8PrivateKey(b.Bytes)
 		if key, ok := parsed.(*ecdsa.PrivateKey); ok {
