@@ -19,7 +19,11 @@ var ErrDamaged = errors.New("has a damaged character")
 // bytes, because its first character is ASCII. Any other text is passed on as it is: see CheckUTF8.
 func NewReader(r io.Reader) io.Reader {
 	in := bufio.NewReaderSize(r, 64<<10)
-	head, _ := in.Peek(4) // the next read returns the error
+	head, err := in.Peek(4)
+	if err != nil && err != io.EOF { // bufio reports an error only once
+		return failedReader{err}
+	}
+
 	for _, e := range []struct {
 		mark  string
 		unit  int
@@ -47,6 +51,11 @@ func NewReader(r io.Reader) io.Reader {
 	}
 	return &wideReader{in: in, unit: 2, order: binary.LittleEndian}
 }
+
+// failedReader is a text whose encoding could not be read.
+type failedReader struct{ err error }
+
+func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
 
 // wideReader converts UTF-16 or UTF-32. The decoders of golang.org/x/text would write U+FFFD for
 // what they cannot read, which cannot be told from a U+FFFD in the data.
