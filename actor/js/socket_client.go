@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/budget"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // This file opens WebSockets to other servers. runtime/websocket-client.js is its other half.
@@ -146,13 +147,23 @@ type upgradeTrip struct {
 
 var errNotUpgraded = errors.New("the server has not upgraded the connection")
 
-func (u *upgradeTrip) RoundTrip(handshake *http.Request) (*http.Response, error) {
-	u.req.Header = handshake.Header
+func (u *upgradeTrip) RoundTrip(upgrade *http.Request) (*http.Response, error) {
+	u.req.Header = upgrade.Header
 	u.resp, u.err = u.transport.RoundTrip(u.req)
 	if u.err != nil || u.resp.StatusCode != http.StatusSwitchingProtocols {
 		return nil, errNotUpgraded
 	}
+	if conn, ok := u.resp.Body.(io.ReadWriteCloser); ok {
+		u.resp.Body = upgradedConn{conn}
+	}
 	return u.resp, nil
+}
+
+// upgradedConn is the connection of a WebSocket to a server.
+type upgradedConn struct{ io.ReadWriteCloser }
+
+func (c upgradedConn) Read(b []byte) (int, error) {
+	return handshake.ReadFrames(c.ReadWriteCloser, b)
 }
 
 // explainEnd returns the close frame for a socket that JavaScript has left open. For an object it

@@ -39,6 +39,11 @@ func serveSocket(w http.ResponseWriter, r *http.Request, note func(string)) {
 		switch command, arg, _ := strings.Cut(string(data), " "); command {
 		case "drop":
 			return
+		case "cut":
+			m, _ := c.Writer(ctx, kind)
+			m.Write(data)
+			c.Ping(c.CloseRead(ctx)) // it flushes the fragment
+			return
 		case "close":
 			c.Close(4001, "bye")
 			return
@@ -127,6 +132,14 @@ func TestClientSockets(t *testing.T) {
 		s.is(feeds(connected+`await ctx.storage.transaction(() => ws.send("x")).finally(() => ws.close())`),
 			"Error: cannot send to a server's WebSocket within...")
 		s.wantNoSocketMemory()
+	})
+}
+
+func TestClientSocketDropsAMessageThatTheConnectionCuts(t *testing.T) {
+	withSite(t, func(s site) {
+		s.origin()
+		s.is(connected+`ws.send("cut")
+			return Promise.race([next("message").then((e) => e.data), end()])`, `[1006,...`)
 	})
 }
 

@@ -213,11 +213,13 @@ func TestMessageWithoutRoomIsRefused(t *testing.T) {
 	})
 }
 
+const upgradeRequest = "GET /v1/objects/Desk/a/ HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\n" +
+	"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n" +
+	"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n"
+
 func TestStallWithinRefusedFrameEndsTheSocket(t *testing.T) {
 	inHall(t, func(w *world, h *hall) {
-		c := w.dial("GET /v1/objects/Desk/a/ HTTP/1.1\r\nHost: a\r\nConnection: upgrade\r\n" +
-			"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n" +
-			"Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n\r\n")
+		c := w.dial(upgradeRequest)
 		time.Sleep(time.Second)
 		const header = "\x82\xff\x00\x00\x00\x00\x00\x20\x00\x00\x00\x00\x00\x00" // of 2 MiB
 		_, _ = c.Write(append([]byte(header), zeros[:maxMessage+1]...))
@@ -226,4 +228,29 @@ func TestStallWithinRefusedFrameEndsTheSocket(t *testing.T) {
 			w.t.Errorf("the object hears %q", got)
 		}
 	})
+}
+
+// The message "crash" ends a socket with 1012, which shows that the object has received it.
+func TestMessageThatTheConnectionCutsIsDropped(t *testing.T) {
+	const mask = "\x00\x00\x00\x00"
+	const first = "\x01\x85" + mask + "crash"
+	for name, c := range map[string]struct{ frames, want string }{
+		"between frames":  {first, "1006"},
+		"within a header": {first + "\x80", "1006"},
+		"after a header":  {first + "\x80\x81" + mask, "1006"},
+		"after its end":   {first + "\x80\x80" + mask, "1012"},
+	} {
+		inHall(t, func(w *world, h *hall) {
+			conn := w.dial(upgradeRequest)
+			time.Sleep(time.Second)
+			_, _ = conn.Write([]byte(c.frames))
+			time.Sleep(time.Second)
+			_ = conn.(interface{ CloseWrite() error }).CloseWrite()
+
+			time.Sleep(closeTime + time.Second)
+			if got := h.ends(); got != c.want {
+				w.t.Errorf("%s: the object hears %q, want %q", name, got, c.want)
+			}
+		})
+	}
 }

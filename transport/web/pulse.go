@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/coder/websocket"
+
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 // This file has a socket's pings, pongs and heartbeats. They go through the socket's writer. The
@@ -112,6 +114,8 @@ type wire struct {
 	// readBy is when a peer at the slowest allowed rate has read all, in Unix nanoseconds.
 	readBy atomic.Int64
 }
+
+func (w *wire) Read(b []byte) (int, error) { return handshake.ReadFrames(w.Conn, b) }
 
 func (w *wire) Write(b []byte) (int, error) {
 	n, err := writeSteadily(w.Conn, b, writeTime)
