@@ -58,7 +58,8 @@ func (s *State) Restored(ctx context.Context) (time.Time, error) {
 //
 // Calls need the context of a running event of this activation, or they fail with [ErrNotInEvent].
 // Before a call, the host submits what the event has written. The call leaves when that and
-// everything before it is durable. So no other object can observe a write that is lost later.
+// everything before it is durable, and the lease is valid. So no other object can observe a write
+// that is lost later, and a former owner calls nobody.
 //
 // While the event waits for the reply, in Call or Pending.Wait, it is outside: in an [Interleaved]
 // class other events run. A call continues after the event that started it has ended. If the
@@ -67,8 +68,8 @@ func (s *State) Restored(ctx context.Context) (time.Time, error) {
 func (s *State) Object(class, key string) Ref { return s.runtime.Object(class, key) }
 
 // Await runs fn outside of the object's turn. Use it for work that takes time and needs no storage,
-// such as a request to another system. As before a call, the event's writes are made durable first,
-// and in an [Interleaved] class other events run meanwhile.
+// such as a request to another system. As before a call, the event's writes are made durable and
+// the lease is checked first, and in an [Interleaved] class other events run meanwhile.
 //
 // With the context of fn, storage and calls to objects fail with [ErrNotInEvent]. fn must not touch
 // the class's memory: return results in variables of the method. Await returns the error of fn, or

@@ -16,6 +16,7 @@ func init() {
 	kit.FindDial = func(object any) handshake.Dial { return object.(*Object[any]).w.dial }
 	kit.AddOldMember = func(object any) { findWorld(object).hasOldMember.Store(true) }
 	kit.RemoveOldMember = func(object any) { findWorld(object).hasOldMember.Store(false) }
+	kit.DelayLease = func(object any, isLate bool) { findWorld(object).s.delayLease(isLate) }
 	kit.FillDisk = func(object any, is bool) { object.(*Object[any]).w.s.faults.isFull.Store(is) }
 }
 

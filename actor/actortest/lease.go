@@ -104,6 +104,16 @@ func (s *theShard) move() {
 	s.lose(s.lease, "the test moved it")
 }
 
+// delayLease implements kit.DelayLease.
+func (s *theShard) delayLease(isLate bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lease.endDelay()
+	if isLate {
+		s.lease.late = make(chan struct{})
+	}
+}
+
 // release applies the batches that were held back.
 func (s *theShard) release() {
 	s.mu.Lock()
@@ -145,6 +155,7 @@ type lease struct {
 	why     *shard.MovedError
 	batches [][]shard.Write
 	applied int
+	late    chan struct{} // closed when a late lease is renewed or ends; nil unless it is late
 }
 
 var _ shard.Lease = (*lease)(nil)
@@ -154,6 +165,15 @@ func (l *lease) end(why string) {
 	if l.why == nil {
 		l.why = &shard.MovedError{HeldToken: l.token, HeldEpoch: 1, CurrentToken: l.token + 10,
 			CurrentEpoch: 1, Reason: why}
+	}
+	l.endDelay()
+}
+
+// endDelay wakes the callers of Check. Call it with the lock held.
+func (l *lease) endDelay() {
+	if l.late != nil {
+		close(l.late)
+		l.late = nil
 	}
 }
 
@@ -174,13 +194,23 @@ func (l *lease) Space() shard.Space {
 func (l *lease) Valid() bool {
 	l.s.mu.Lock()
 	defer l.s.mu.Unlock()
-	return l.why == nil
+	return l.why == nil && l.late == nil
 }
 
 // Check is called once before each access to storage.
-func (l *lease) Check(context.Context) error {
+func (l *lease) Check(ctx context.Context) error {
 	l.s.mu.Lock()
+	if late := l.late; late != nil {
+		l.s.mu.Unlock()
+		select {
+		case <-late:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+		l.s.mu.Lock()
+	}
 	defer l.s.mu.Unlock()
+
 	if f := &l.s.faults; l.why == nil && f.moveAt > 0 {
 		if f.moveAt--; f.moveAt == 0 {
 			l.s.lose(l, "the test moved it")

@@ -29,6 +29,7 @@ func TestRulesOfFlowsSeeMutants(t *testing.T) {
 		"journal.RestartsTwice":    "TestResentRestartActsOnce",
 		"journal.KeepsCompensated": "TestRestartKeepsNoCompensatedResult",
 		"flow.KeepsKeys":           "TestRestartChangesKeysOnlyAfterACompensation",
+		"host.AwaitsWithoutLease":  "TestFormerOwnerBeginsNoAttempt",
 		"journal.TrustsClock":      "TestOnlyAnImpossibleBackOffIsPulledIn",
 	} {
 		mutants.CheckFails(t, test, mutant)

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 )
 
 // A step that must wait stops all later ones, so these tests may list steps in cmp.Or.
@@ -44,6 +45,35 @@ func TestRetriesWithoutLimit(t *testing.T) {
 			if d := times[i].Sub(times[i-1]); d < least || d > least*5/4 {
 				t.Errorf("attempt %d came after %v; want %v, or a quarter more", i+1, d, least)
 			}
+		}
+	})
+}
+
+func TestFormerOwnerBeginsNoAttempt(t *testing.T) {
+	var attempts atomic.Int32
+	started(t, func(_ *run, f *flow.Flow) error {
+		return cmp.Or(f.Do("a", func(context.Context) error {
+			time.Sleep(time.Second) // virtual
+			return nil
+		}), f.Do("b", func(context.Context) error {
+			attempts.Add(1)
+			return nil
+		}))
+	}, func(r *run) {
+		r.Advance(500 * time.Millisecond)
+		r.Hold()
+		r.Advance(time.Second)
+		kit.DelayLease(r.Object, true) // it is paused while the attempt of b is being counted
+		r.Release()
+		r.Advance(time.Second)
+		if attempts.Load() != 0 {
+			t.Fatal("a step has begun without a lease")
+		}
+
+		r.Move()
+		r.after(time.Minute, "done", "", "", "")
+		if n := attempts.Load(); n != 1 {
+			t.Errorf("the step ran %d times", n)
 		}
 	})
 }

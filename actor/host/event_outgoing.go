@@ -21,8 +21,8 @@ const maxOutgoing = 1024
 // outRef is a reference that an object's code holds to another object.
 //
 // Its calls leave in the order in which they were made. A call leaves when all batches that the
-// calling object submitted before it are applied. Otherwise the other object could act on a write
-// that is lost later.
+// calling object submitted before it are applied, and the lease is valid. Otherwise the other
+// object could act on a write that is lost later, or for a former owner.
 type outRef struct {
 	b  *instance
 	id actor.ID

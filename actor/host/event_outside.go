@@ -285,6 +285,9 @@ func (b *instance) Await(ctx context.Context, fn func(context.Context) error) er
 	}
 	b.leave(r)
 	err = b.settled(ctx, r, wait)
+	if err == nil {
+		err = b.awaitLeaseOutside(ctx, r)
+	}
 	back := false
 	defer func() {
 		// fn panicked or ended the goroutine. The method's deferred functions must not run while

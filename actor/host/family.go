@@ -64,24 +64,15 @@ func (b *instance) ByUser(ctx context.Context) bool {
 	return r != nil && r.call != nil && r.call.byUser()
 }
 
-// Check returns the error that an access to storage would get now.
-func (b *instance) Check(ctx context.Context) error {
-	_, err := b.enter(ctx)
-	return err
-}
-
 // Submit submits what the event has written and sent so far, so that no reset discards it. The
 // event keeps the turn, and does not wait. Unless it is nil or Submit fails, passed is called once,
-// when the output gate has opened or never will. It must not block.
+// when the output gate has opened under a valid lease, or never will. It must not block.
 func (b *instance) Submit(ctx context.Context, passed func(error)) error {
 	r, err := b.inside(ctx)
 	if err != nil {
 		return err
 	}
 	if passed != nil {
-		if _, err := b.enter(ctx); err != nil { // the gate alone does not look at the lease
-			return err
-		}
 		return b.push(context.WithoutCancel(ctx), r, gateWaiter{b, passed}, true)
 	}
 	r.lockBatch()
@@ -99,7 +90,7 @@ type gateWaiter struct {
 	passed func(error)
 }
 
-func (w gateWaiter) wake(why tenure.Why) {
+func (w gateWaiter) opened(why tenure.Why) {
 	if why != 0 {
 		w.passed(w.b.unsent(why))
 	} else {

@@ -226,10 +226,8 @@ func (s *ownedShard) perform(out []tenure.Action) (next *tenure.Activation, next
 			switch w := a.Waiter.(type) {
 			case chan tenure.Why: // has capacity 1
 				w <- a.Why
-			case *outCall:
-				w.opened(a.Why)
-			case gateWaiter:
-				w.wake(a.Why)
+			case leaver:
+				s.openGate(w, a.Why)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (sc *scope) submit(ctx context.Context) error {
 	}
 	var passed func(error)
 	if len(outward) > 0 {
-		passed = func(err error) { startAll(outward, err) }
+		passed = func(err error) { sc.in.startAll(outward, err) }
 	}
 	if err := o.host.Submit(ctx, passed); err != nil {
 		return err

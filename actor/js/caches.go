@@ -106,7 +106,7 @@ func (s cacheStep) Begin(a engine.Args) (func(any, error), error) {
 // AfterGate does not delay a request to the Worker, which has no writes. So its client's next
 // request finds what a put in waitUntil has stored.
 func (s cacheStep) AfterGate(f func(error)) {
-	if s.in.object == nil {
+	if s.in.object == nil && s.in.mayLeaveAtOnce() {
 		f(nil)
 	} else {
 		s.leave(f)

@@ -152,6 +152,9 @@ func (c *outCall) start(ctx context.Context) {
 	go func() {
 		defer c.in.endDelivery()
 		defer cancel()
+		if c.in.hasLease() {
+			defer c.in.cancelWithOwner(cancel)()
+		}
 		if c.startStore == nil {
 			defer c.in.watchCall()()
 		}

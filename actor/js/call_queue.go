@@ -80,8 +80,9 @@ func notify(c chan struct{}) {
 // Send implements seam.Sender.
 func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
+	isReady := c.gathering == nil && in.mayLeaveAtOnce()
 	in.mu.Lock()
-	if ref.last == nil && !ref.isOld && c.gathering == nil && ref.inFlight < maxStubCalls &&
+	if isReady && ref.last == nil && !ref.isOld && ref.inFlight < maxStubCalls &&
 		c.enterBurst() && c.tryTurn() && (c.large == nil || len(in.window.turn) == 0) && c.admit() {
 		in.mu.Unlock()
 		return c.leave(ctx, to)
@@ -120,6 +121,9 @@ func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 		defer c.fetch.noteLeft(ctx, to)
 	}
 	if c.startStore != nil {
+		if c.in.hasLease() {
+			return c.startStore(ctx, leasedRef{to, c.in}, c.method, arg)
+		}
 		return c.startStore(ctx, to, c.method, arg)
 	}
 	return to.Start(ctx, c.method, arg)
@@ -180,6 +184,9 @@ func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	}
 	if err == nil {
 		err = q.awaitRoom()
+	}
+	if err == nil {
+		err = q.in.awaitLease()
 	}
 	if err == nil {
 		pending = q.leave(q.ctx, q.to)

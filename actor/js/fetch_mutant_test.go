@@ -21,3 +21,9 @@ func TestMutantsOfFetch(t *testing.T) {
 		t.Error("a mutant was not found")
 	}
 }
+
+func TestMutantsOfTheLease(t *testing.T) {
+	for _, name := range []string{"js.LeavesWithoutLease", "host.CallsWithoutLease"} {
+		mutants.CheckFails(t, "TestNothingLeavesAFormerOwner", name)
+	}
+}

@@ -27,7 +27,7 @@ var pureFuncs = []map[string]engine.Func{
 
 // stepFunc is a function for JavaScript that works only within a step, and so not while the version
 // loads. It runs under the isolate's lock, and must not wait for the network. One that has an
-// effect outside of the isolate belongs in sendingFuncs.
+// effect outside of the isolate belongs in sendingFuncs, and needs step.leave or awaitLease.
 type stepFunc func(*step, engine.Args) (any, error)
 
 // stepFuncs returns the lists of those.

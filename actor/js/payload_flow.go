@@ -179,6 +179,9 @@ func (q *queuedCall) resendWhole(ctx context.Context, reply any) error {
 	if err := account.Take(len(arg)); err != nil {
 		return err
 	}
+	if err := q.in.awaitLease(); err != nil {
+		return err
+	}
 	return q.to.Start(q.ctx, q.method, actor.Raw(arg)).Wait(ctx, reply)
 }
 

@@ -111,13 +111,17 @@ func closed(c <-chan struct{}) bool {
 }
 
 func (sc *scope) startOutward(err error) {
-	startAll(sc.event.outward, err)
+	sc.in.startAll(sc.event.outward, err)
 	sc.event.outward = nil
 }
 
-func startAll(outward []func(error), err error) {
+func (in *instance) startAll(outward []func(error), err error) {
 	for _, start := range outward {
-		go start(err)
+		if err != nil || in.mayLeaveAtOnce() {
+			go start(err)
+		} else {
+			go func() { start(in.awaitLease()) }()
+		}
 	}
 }
 
@@ -147,13 +151,8 @@ func (sc *scope) pause(ctx context.Context, over bool, until, giveUp <-chan stru
 	if o := in.object; o == nil || sc.inTx {
 		err = block(ctx)
 	} else {
-		if len(sc.event.outward) > 0 { // Await alone does not look at the lease
-			err = o.host.Check(ctx)
-		}
-		if err == nil {
-			sc.beginBatch() // Await submits the batch
-			err = o.state.Await(ctx, block)
-		}
+		sc.beginBatch() // Await submits the batch
+		err = o.state.Await(ctx, block)
 	}
 	if err == nil && in.life.Err() != nil && !closed(until) && !over {
 		err = in.failed(context.Cause(in.life))

@@ -336,6 +336,7 @@ func (r *request) finishCall(caller *instance) {
 		r.finish()
 		return
 	}
+	r.leaveOwner()
 	account := r.from.service.account
 	account.Add(serviceOverhead)
 	go func() {

@@ -68,6 +68,9 @@ func (d *objectDial) run(connect func(handshake.End)) (_ any, err error) {
 			return nil, err
 		}
 	}
+	if err := in.awaitLease(); err != nil {
+		return nil, err
+	}
 	end, opened, err := d.dial(d.ctx, to, d.request)
 	if err != nil {
 		return nil, err

@@ -280,6 +280,9 @@ func (l *remoteLink) deliver() {
 		code, text := int(a.Code), ""
 		if a.Kind == subscription.CloseSocket {
 			text = string(a.Data)
+			if l.in.awaitLease() != nil { // the object may act on the code's own close
+				code, text = codeLost, ""
+			}
 		} else if code, text = l.deliverMessage(a); code == 0 {
 			continue
 		}
@@ -295,6 +298,9 @@ func (l *remoteLink) deliver() {
 func (l *remoteLink) deliverMessage(a *subscription.Action) (code int, text string) {
 	l.out.account.Add(len(a.Data))
 	defer l.out.account.Release(len(a.Data))
+	if l.in.awaitLease() != nil {
+		return codeLost, ""
+	}
 	return l.end.Message(a.Kind == subscription.SendBinary, a.Data)
 }
 

@@ -117,6 +117,9 @@ func (rt *Runtime) newRequest(ctx context.Context, p *program.Program, req *Requ
 	r := &request{in: in, sc: in.newScope(nil), ctx: context.WithoutCancel(ctx), from: req,
 		trace: makeLabel(ctx)}
 	r.sc.news = make(chan struct{}, 1)
+	if u := req.service; u != nil {
+		r.lease = u.caller.leaseOfCaller()
+	}
 	in.logger, in.request = req.Logger, r
 	return r, nil
 }

@@ -91,6 +91,7 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 		return out, nil, err
 	}
 	defer r.finish()
+	r.lease = leaseOfEvent(e)
 	// As an exception, this mistake would use up the retries of all messages.
 	if e.Handler == program.Queue && !slices.Contains(r.in.iso.exports.Handlers, e.Handler) {
 		return out, nil, fmt.Errorf("the Worker %s has no handler queue; add one to its default "+
@@ -155,12 +156,15 @@ func (r *request) callTrigger(ctx context.Context, e *program.Event) (err error)
 	return err
 }
 
-// isBlameless reports whether err says that the process stops, or that another request has broken
-// the isolate. A call of a service does not count as another request: the instance may have made
-// it, and would then be repeated forever.
+// isBlameless reports whether err says that the process stops, that the shard is lost, or that
+// another request has broken the isolate. A call of a service does not count as another request:
+// the instance may have made it, and would then be repeated forever.
 func (in *instance) isBlameless(err error) bool {
+	if errors.Is(err, errClosed) || in.findCause() == error(errDropped) {
+		return true
+	}
 	culprit := in.iso.culprit.Load()
-	return errors.Is(err, errClosed) || errors.Is(err, context.Cause(in.iso.life)) &&
+	return errors.Is(err, context.Cause(in.iso.life)) &&
 		culprit != nil && culprit != in && culprit.findServiceUse() == nil
 }
 

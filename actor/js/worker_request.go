@@ -29,6 +29,9 @@ type request struct {
 	stalled bool // see hangs
 
 	trigger *triggered // only for Runtime.Event
+
+	lease      *ownerLease // nil unless it acts for the owner of a shard
+	isOnItsOwn atomic.Bool // see leaveOwner
 }
 
 const lingerTime = 30 * time.Second
@@ -159,6 +162,7 @@ func (iso *isolate) hasOneUser() bool {
 
 // finish ends the request, at once or when nothing keeps it any more.
 func (r *request) finish() {
+	r.leaveOwner()
 	if r.holds.Load() == 0 && !r.lingers.Load() && r.listWaiters() == nil {
 		r.in.end(errRequestEnded)
 		return

@@ -161,6 +161,40 @@ func TestFormerOwnerStartsNothing(t *testing.T) {
 	})
 }
 
+func TestFormerOwnersStepCallsNobody(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.start(`if (event.instanceId !== "a") return note(event.instanceId)
+			await step.do("x", async ({ attempt }) => {
+				await pause(1000)
+				try {
+					await this.env.JOB.create({ id: "of-attempt-" + attempt })
+				} catch (error) { note("caught " + error) }
+			})`)
+		r.expect(0, "")
+		kit.DelayLease(r.Object, true) // it is paused, and its timer fires first afterwards
+		r.expect(2*time.Second, "")
+		r.Move()
+		r.expect(time.Minute, "of-attempt-2")
+	})
+}
+
+func TestLateLeaseUsesUpNoRetry(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.start(`return step.do("x", { ...once, timeout: 2000 }, async ({ attempt }) => {
+			await pause(1000)
+			await Promise.all([1, 2, 3].map(() => this.env.Probe.getByName("a").Token()))
+			await pause(500)
+			return attempt
+		})`)
+		r.expect(0, "")
+		kit.DelayLease(r.Object, true)
+		r.expect(5*time.Second, "")
+		kit.DelayLease(r.Object, false)
+		r.expect(time.Second, "")
+		r.expectOutput("1")
+	})
+}
+
 func TestInterruptedAttemptsUseUpNoRetry(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
 		r.start(`const retries = { limit: 1, backoff: "linear", delay: () => "1 hour" }

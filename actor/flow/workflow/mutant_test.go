@@ -14,4 +14,5 @@ func TestRulesOfWorkflowsSeeMutants(t *testing.T) {
 		"TestFormerOwnerStartsNothing"} {
 		mutants.CheckFails(t, test, "workflow.OrdersEarly")
 	}
+	mutants.CheckFails(t, "TestFormerOwnersStepCallsNobody", "js.LeavesWithoutLease")
 }

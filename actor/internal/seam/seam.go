@@ -112,7 +112,7 @@ type Script interface {
 	Tenure() (shard int, token uint64)
 	Inner(context.Context) bool
 	ByUser(context.Context) bool
-	Check(context.Context) error
+	Lease() Lease
 	Submit(ctx context.Context, passed func(error)) error
 	HasReceipt(context.Context) bool
 	MayOverflow() bool
@@ -130,6 +130,14 @@ type Script interface {
 	NoteStatus(ctx context.Context, status int)
 	NoteMember(ctx context.Context, path string)
 	NoteConstructor(ctx context.Context, thrown string)
+}
+
+// Lease is the lease under which an activation runs. Any goroutine may use it, without an event.
+type Lease interface {
+	// Valid reports whether this node is known to own the shard now.
+	Valid() bool
+	// Check is Valid, but waits while a renewal is late. It fails if ctx or the lease ends.
+	Check(ctx context.Context) error
 }
 
 // The close of a WebSocket whose object has lost what the socket depends on. The reason has the

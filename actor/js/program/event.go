@@ -3,6 +3,7 @@ package program
 import (
 	"time"
 
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/email"
 )
 
@@ -22,6 +23,9 @@ type Event struct {
 	Handler string
 	Name    string // the cron expression, the queue, the workflow or the recipient
 	Origin  string // who starts it, for tail
+	// Lease is that of the owner for which the handler acts, or nil. Nothing leaves the handler
+	// unless it is valid.
+	Lease seam.Lease
 
 	Time time.Time // for which the trigger fires
 

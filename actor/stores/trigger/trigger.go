@@ -136,10 +136,6 @@ func (r *Runner) RunEvent(ctx context.Context, p *program.Program,
 func (r *Runner) AwaitHandlers(ctx context.Context, wait func(context.Context) error) error {
 	// The handler's limit must strike first: the host would retry a method that passes its own.
 	r.host.Extend(ctx, program.EventTime)
-	// Await alone does not look at the lease, so a former owner could start the run as well.
-	if err := r.host.Check(ctx); err != nil {
-		return err
-	}
 	return r.state.Await(ctx, wait)
 }
 
@@ -158,6 +154,7 @@ func Detach(ctx context.Context) (context.Context, context.CancelFunc) {
 func (r *Runner) RunHandler(ctx context.Context, p *program.Program,
 	e *program.Event) (program.Outcome, error) {
 	e.Origin = r.state.ID().String()
+	e.Lease = r.host.Lease()
 	out, err := r.process.Run(ctx, p, e)
 	if err != nil {
 		// Do not wrap it. A named error would end the schedule's run for good, and one of the
