@@ -139,8 +139,11 @@ func (v *reviewer) reviewShard(s *ownedShard) {
 		}
 		for _, e := range entries {
 			id, part := work.Split(e.ID)
-			// A record that cannot be read is reported when it is used.
-			if ws, _ := s.planPull(work.Stored(s.lease, id), e); len(ws) == 0 {
+			ws, err := s.planPull(work.Stored(s.lease, id), e)
+			if err != nil {
+				v.retryShard(s)
+			}
+			if len(ws) == 0 {
 				continue
 			}
 			if !warned && (part != "" || e.At > nowMilli()+alarm.FarRetry) {

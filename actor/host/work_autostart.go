@@ -41,10 +41,11 @@ func (s *ownedShard) start(cl *class, id actor.ID) {
 	defer s.recovers(key)
 	for f := (retry.Failure{}); !s.over.Load(); {
 		pause := time.Second
-		if _, started, _ := s.lease.Get(shard.StartedKey(id.Class, id.Key)); started {
+		_, started, errRead := s.lease.Get(shard.StartedKey(id.Class, id.Key))
+		if started && errRead == nil {
 			return
 		}
-		if !s.work.holds.isHeld(id) && s.h.hasFormat(ring.Format020) {
+		if errRead == nil && !s.work.holds.isHeld(id) && s.h.hasFormat(ring.Format020) {
 			e := &startEvent{call: Call{Object: id, Method: "Autostart"},
 				ended: make(chan *actor.Error, 1)}
 			s.deliverOwn(cl, e, &e.call)

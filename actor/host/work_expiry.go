@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -71,10 +72,11 @@ func (s *ownedShard) expire(id actor.ID, due dueEvent) {
 	var later postponed
 	due.deliverChore(id, func(r *run) ([]shard.Write, error) {
 		at, err := r.work().Expiry()
-		if held, _ := r.work().Held(); !held { // the expiry was moved, or the clock put back
+		held, errHeld := r.work().Held()
+		if !held { // the expiry was moved, or the clock put back
 			later.until.Store(at)
 		}
-		return nil, instanceOf(r.a).workFailed(err)
+		return nil, instanceOf(r.a).workFailed(cmp.Or(err, errHeld))
 	}, func(v alarm.Result, until int64) {
 		if v == alarm.Settled {
 			until = later.until.Load()

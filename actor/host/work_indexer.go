@@ -135,8 +135,8 @@ func (x indexer) sweepClass(class string, fill *backfill) {
 // ended in any case. An import or a rewind calls it, because its data may be of version 0.2.0.
 func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 	index := x.s.h.findDerivedIndex(id.Class)
-	// A record that cannot be read is reported when it is used.
-	if ws, _ := planEntry(work.Stored(x.s.lease, id), index); len(ws) == 0 {
+	// After a failed read the chore looks again.
+	if ws, err := planEntry(work.Stored(x.s.lease, id), index); len(ws) == 0 && err == nil {
 		ended()
 		return false
 	}

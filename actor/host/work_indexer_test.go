@@ -79,3 +79,16 @@ func TestEachStepStoresTheEntryBesideOlderMembers(t *testing.T) {
 		w.wantSteps("b", "b")
 	})
 }
+
+func TestFailedReadDoesNotPassForARightEntry(t *testing.T) {
+	inSlowRun(t, ring.Format040, func(w *world) {
+		w.pass(3 * time.Second)
+		w.l.failReads(errors.New("bad disk"))
+		if !(indexer{w.h.open(fakeShard)}).correctEntry(probeK, func() {}) {
+			w.t.Error("a sweep takes an entry that it could not read for right")
+		}
+		w.wait()
+		w.l.failReads(nil)
+		w.wantSteps("nap", "nap")
+	})
+}

@@ -219,8 +219,8 @@ func (e *scheduleEvent) note(run, after *work.Schedule, err *actor.Error) {
 		e.s.fails(key, failing{method: run.Method, Failure: after.Failure,
 			code: code, stuck: code == actor.CodeNewerState,
 			still: func(o work.Object) bool {
-				s, _ := o.Schedule(run.Name)
-				return s != nil && s.Nonce == run.Nonce && s.Failure.Tries > 0
+				s, err := o.Schedule(run.Name)
+				return err != nil || s != nil && s.Nonce == run.Nonce && s.Failure.Tries > 0
 			}})
 		return
 	}

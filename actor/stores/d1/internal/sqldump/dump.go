@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -139,7 +140,11 @@ func (w *writer) writeDatabase() error {
 		w.writeStatistics()); err != nil {
 		return err
 	}
-	if !w.NoData && !w.NoSchema && w.hasOrphans() {
+	hasOrphans, err := w.findOrphans()
+	if err != nil {
+		return err
+	}
+	if hasOrphans {
 		// D1 keeps foreign keys on. This makes it forget the violations that it has counted.
 		w.printf("PRAGMA defer_foreign_keys=FALSE;\n")
 	}
@@ -147,17 +152,20 @@ func (w *writer) writeDatabase() error {
 	return nil
 }
 
-// hasOrphans reports whether a chosen table has a row without its parent. It skips a table whose
-// keys are beyond checking.
-func (w *writer) hasOrphans() bool {
-	return slices.ContainsFunc(w.entries, func(e entry) bool {
-		if e.kind != table {
-			return false
+// findOrphans reports whether the dump has the keys of a table, and a row without its parent. It
+// skips a table whose keys are beyond checking.
+func (w *writer) findOrphans() (bool, error) {
+	for _, e := range w.entries {
+		if e.kind != table || w.NoData || w.NoSchema {
+			continue
 		}
-		found, _ := w.listTexts("SELECT 1 FROM pragma_foreign_key_check(" + sqlfile.QuoteText(e.name) +
-			") LIMIT 1")
-		return len(found) > 0
-	})
+		found, err := w.listTexts("SELECT 1 FROM pragma_foreign_key_check(" +
+			sqlfile.QuoteText(e.name) + ") LIMIT 1")
+		if len(found) > 0 || err != nil && !errors.Is(err, sqlite3.ERROR) {
+			return len(found) > 0, err
+		}
+	}
+	return false, nil
 }
 
 func (w *writer) writeDefinitions(kinds ...kind) error {
