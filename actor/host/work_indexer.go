@@ -185,7 +185,7 @@ func planEntry(o work.Object, index *traits.Index) ([]shard.Write, error) {
 // deriveEntry returns the entry that follows from the object's storage. Its By is nil if none does.
 func deriveEntry(o work.Object, index *traits.Index) (e work.IndexEntry, _ error) {
 	stored, found, err := o.Get(append(shard.ObjectPrefix(o.ID.Class, o.ID.Key), index.Key...))
-	if !found {
+	if !found || err != nil {
 		return e, err
 	}
 	if by, value := index.Derive(stored); by != "" {
