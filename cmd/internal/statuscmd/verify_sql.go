@@ -110,11 +110,10 @@ func formatSQLReport(r *sqlcheck.Report, program string) string {
 }
 
 const repairAdvice = `
-To repair a database, stop its callers, and keep a copy:
-  %[1]s export --db damaged.db CLASS/KEY
-Then rewind the object to a time before the damage, or rescue its rows with
-sqlite3's .recover and import them. The steps are under "Damaged SQL databases"
-in cmd/docs/troubleshooting.md.
+To repair a database, first stop its callers, and keep a copy:
+  %s export CLASS/KEY --out damaged.jsonl
+Then rebuild its indexes, rewind it, or rescue its rows. The manual explains
+each under "Repairing a database" in cmd/docs/troubleshooting.md.
 `
 
 func writeSQLFinding(w io.Writer, f sqlcheck.Finding) {
