@@ -29,10 +29,17 @@ const syncs = "fsync,fdatasync,sync_file_range"
 func (p *process) inject(t *testing.T, what string) *injected {
 	t.Helper()
 	p.running(t)
-	c := exec.Command(
-		"strace", "-f", "-o", "/dev/null", "-e", "trace="+syncs, "-e", "inject="+syncs+":"+what,
-		"-p", fmt.Sprint(p.cmd.Process.Pid),
-	)
+	i, err := p.trace(t, "-o", "/dev/null", "-e", "trace="+syncs, "-e", "inject="+syncs+":"+what)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return i
+}
+
+// trace attaches a strace with these arguments to a process. It fails if the process has ended.
+func (p *process) trace(t *testing.T, args ...string) (*injected, error) {
+	t.Helper()
+	c := exec.Command("strace", append(args, "-f", "-p", fmt.Sprint(p.cmd.Process.Pid))...)
 	stderr, err := c.StderrPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -43,7 +50,7 @@ func (p *process) inject(t *testing.T, what string) *injected {
 	said := bufio.NewReader(stderr)
 	for line := ""; !strings.Contains(line, " attached"); {
 		if line, err = said.ReadString('\n'); err != nil {
-			t.Fatalf("strace is not attached: %q: %v: %v", line, err, c.Wait())
+			return nil, fmt.Errorf("strace is not attached: %q: %w: %v", line, err, c.Wait())
 		}
 	}
 	i := &injected{c, make(chan struct{})}
@@ -53,7 +60,7 @@ func (p *process) inject(t *testing.T, what string) *injected {
 		close(i.ended)
 	}()
 	t.Cleanup(i.end)
-	return i
+	return i, nil
 }
 
 type nothing struct{}

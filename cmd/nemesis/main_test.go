@@ -11,10 +11,12 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -50,8 +52,8 @@ var (
 
 func TestMain(m *testing.M) {
 	if os.Getenv(nodeEnv) != "" { // before the flags, which belong to the command line
-		cmd.Main(append(append(stock.Classes(), watcherClass(), relayClass(), deadlyClass()),
-			thinkerClasses()...)...)
+		own := []actor.Class{watcherClass(), relayClass(), deadlyClass()}
+		cmd.Main(slices.Concat(stock.Classes(), own, thinkerClasses(), bankClasses())...)
 	}
 	flag.Parse()
 	if config := os.Getenv(probeEnv); config != "" {

@@ -17,6 +17,7 @@ import (
 
 const (
 	subnet   = "10.199.1."
+	clientIP = subnet + "100"
 	maxNodes = 7
 )
 
@@ -35,7 +36,7 @@ func (n network) members() (m []end) { // all except the hub
 	for i := range maxNodes {
 		m = append(m, end{n.node(i + 1), nodeIP(i + 1)})
 	}
-	return append(m, end{n.client(), subnet + "100"}, end{n.minority(), subnet + "101"})
+	return append(m, end{n.client(), clientIP}, end{n.minority(), subnet + "101"})
 }
 
 type end struct{ ns, ip string }
