@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host"
-	"github.com/ringfence/ringfence/ring/gossip"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // processes implements host.Processes.
@@ -24,20 +24,18 @@ func (p processes) Lives(ctx context.Context, other host.Process) bool {
 }
 
 // EndedWithAll implements host.Outages. The ring with which this process began has the processes
-// that ran when its predecessor ended.
+// that ran when its predecessor ended. If it has met one of them since, they ended one by one.
 func (p processes) EndedWithAll(dead host.Process) bool {
-	first := p.n.known.atStart.Load()
-	if first == nil {
+	first, g := p.n.known.atStart.Load(), p.n.known.gossip.Load()
+	if first == nil || g == nil {
 		return false
 	}
 	if m, ok := first.Member(dead.Node); !ok || m.Boot != dead.Boot {
 		return false
 	}
-	alive := p.n.known.View().Members
-	return len(alive) > 1 && !slices.ContainsFunc(alive, func(now gossip.Member) bool {
-		then, ok := first.Member(now.ID)
-		return ok && then.Boot == now.Meta.Boot
-	})
+
+	hasMet := func(m ring.Member) bool { return m.Boot != 0 && g.FirstBoot(m.ID) == m.Boot }
+	return len(g.View().Members) > 1 && !slices.ContainsFunc(first.Members(), hasMet)
 }
 
 var _ host.Outages = processes{}

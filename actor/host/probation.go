@@ -203,6 +203,8 @@ func (s *ownedShard) loadCrashes() error {
 	}
 	records, writes := map[actor.ID]*crashRecord{}, []shard.Write(nil)
 	var remarks []remark
+	var accused []actor.ID
+	doubted := map[actor.ID]bool{}
 	start, end := shard.CrashRange()
 	err := s.lease.Scan(start, end, false, func(key, value []byte) bool {
 		class, k, ok := shard.ParseCrashKey(key)
@@ -217,9 +219,14 @@ func (s *ownedShard) loadCrashes() error {
 			return true
 		}
 		id := actor.ID{Class: class, Key: k}
-		found, died := rec.Found(s.probation.orphan != 0, program(), nowMilli())
+		orphaned := s.probation.orphan != 0
+		if orphaned && rec.Token != 0 && s.h.endedWithAll(rec.Process) {
+			orphaned = false
+			doubted[id] = true
+		}
+		found, died := rec.Found(orphaned, program(), nowMilli())
 		if died {
-			s.logQuarantine(id, &found)
+			accused = append(accused, id)
 		}
 		if found != rec {
 			writes = append(writes, crashWrite(id, &found))
@@ -230,7 +237,10 @@ func (s *ownedShard) loadCrashes() error {
 	if err != nil {
 		return err
 	}
-	writes = append(writes, s.convict(records, remarks)...)
+	convicted, more := s.convict(records, remarks, doubted)
+	writes = append(writes, more...)
+	s.reportQuarantines(records, append(accused, convicted...))
+
 	var buf acts
 	s.mu.Lock()
 	s.synced.load(remarks)
@@ -256,10 +266,10 @@ func (s *ownedShard) loadCrashes() error {
 }
 
 // convict quarantines the objects that the shard's inquiry blames for the previous owner's death,
-// and returns the writes for that.
-func (s *ownedShard) convict(records map[actor.ID]*crashRecord,
-	remarks []remark) (writes []shard.Write) {
-	culprits, dead := s.loadInquiry(remarks)
+// and returns them with the writes for that. doubted is for inquiry.doubted.
+func (s *ownedShard) convict(records map[actor.ID]*crashRecord, remarks []remark,
+	doubted map[actor.ID]bool) (convicted []actor.ID, writes []shard.Write) {
+	culprits, dead := s.loadInquiry(remarks, doubted)
 	for id, method := range culprits {
 		if records[id] == nil {
 			records[id] = new(crashRecord)
@@ -267,17 +277,12 @@ func (s *ownedShard) convict(records map[actor.ID]*crashRecord,
 		x := records[id]
 		if !x.Quarantined(nowMilli()) { // otherwise its probation has counted this death
 			x.Record = x.Convict(method, dead, program(), nowMilli())
-			s.logQuarantine(id, &x.Record)
+			convicted = append(convicted, id)
 			writes = append(writes, crashWrite(id, &x.Record))
 		}
 		writes = append(writes, s.keepStrikes(id, x.Until)...)
 	}
-	return writes
-}
-
-func (s *ownedShard) logQuarantine(id actor.ID, rec *quarantine.Record) {
-	s.h.log.Error("an object may end the process that runs it",
-		"effect", s.h.quarantineText(id, rec), "object", id, "method", rec.Method, "deaths", rec.Deaths)
+	return convicted, writes
 }
 
 func (h *Host) quarantineText(id actor.ID, rec *quarantine.Record) string {

@@ -20,6 +20,9 @@ type inquiry struct {
 	cleared map[callName]bool
 	rests   map[actor.ID]int64 // until when an object that has waited long does not wait again
 	spent   int64              // see hasRoom
+	// doubted are the objects that were on probation when all nodes died together. Probation does
+	// not count such deaths, so the inquiry must, or an object could cause them forever.
+	doubted map[actor.ID]bool
 
 	counted  bool              // a batch is applied, so the log has the last death
 	changed  map[actor.ID]bool // files that the log lacks; the zero ID stands for the Inquiry
@@ -55,20 +58,21 @@ func (q *inquiry) hasRoom(now int64) bool {
 // loadInquiry continues the inquiry of the previous owner. It returns the methods that its death
 // convicts, and its process. It writes nothing: a token under which nothing is written passes a
 // death on.
-func (s *ownedShard) loadInquiry(remarks []remark) (culprits map[actor.ID]string, dead Process) {
+func (s *ownedShard) loadInquiry(remarks []remark,
+	doubted map[actor.ID]bool) (culprits map[actor.ID]string, dead Process) {
 	var last blame.Inquiry
 	for _, m := range remarks {
 		if m.kind == remarkInquiry {
 			m.decode(&last)
 		}
 	}
-	outages, _ := s.h.opts.Processes.(Outages)
-	shared := outages != nil && outages.EndedWithAll(last.Owner) // it takes a lock of gossip
+	shared := s.h.endedWithAll(last.Owner) // it takes a lock of gossip
 	s.h.trials.mu.Lock()
 	defer s.h.trials.mu.Unlock()
 	q, now, died := &s.inquiry, nowMilli(), s.probation.orphan != 0
 	q.files, culprits = map[actor.ID]blame.File{}, map[actor.ID]string{}
 	q.Inquiry, q.runs = last, map[*run]*recordedCall{}
+	q.doubted = doubted
 	for _, m := range remarks {
 		var file blame.File
 		id, err := actor.ParseID(m.name)

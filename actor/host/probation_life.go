@@ -25,6 +25,64 @@ type Outages interface {
 	EndedWithAll(p Process) bool
 }
 
+func (h *Host) endedWithAll(p Process) bool {
+	outages, ok := h.opts.Processes.(Outages)
+	return ok && outages.EndedWithAll(p)
+}
+
+const (
+	askPause = 300 * time.Millisecond // the least time between two requests to a silent owner
+	// answerTime is how long that owner may take before the log blames an object for its death.
+	answerTime = 3 * time.Second
+)
+
+// reportQuarantines logs the new quarantines of ids, unless their last owner answers. An owner
+// often loses a shard without dying, and the error would send its reader after a bug that does not
+// exist. The report outlasts the tenure, because the next owner does not repeat it.
+func (s *ownedShard) reportQuarantines(records map[actor.ID]*crashRecord, ids []actor.ID) {
+	byOwner := map[Process]map[actor.ID]quarantine.Record{}
+	for _, id := range ids {
+		rec := records[id].Record
+		if byOwner[rec.Process] == nil {
+			byOwner[rec.Process] = map[actor.ID]quarantine.Record{}
+		}
+		byOwner[rec.Process][id] = rec
+	}
+
+	for p, blamed := range byOwner {
+		go func() {
+			if s.h.answersSoon(p) {
+				return
+			}
+			for id, rec := range blamed {
+				s.h.log.Error("an object may end the process that runs it",
+					"effect", s.h.quarantineText(id, &rec), "object", id, "method", rec.Method,
+					"deaths", rec.Deaths)
+			}
+		}()
+	}
+}
+
+// answersSoon reports whether p answers within answerTime, and before the host stops.
+func (h *Host) answersSoon(p Process) bool {
+	if h.opts.Processes == nil || p == (Process{}) {
+		return false
+	}
+
+	ctx, cancel := context.WithTimeout(context.Background(), answerTime)
+	defer cancel()
+	for !h.opts.Processes.Lives(ctx, p) {
+		select {
+		case <-time.After(askPause):
+		case <-ctx.Done():
+			return false
+		case <-h.stop:
+			return false
+		}
+	}
+	return true
+}
+
 // presumedDead returns the objects in quarantine by the owner whose silence has put them there.
 // Call it with the lock held.
 func (s *ownedShard) presumedDead() map[Process][]actor.ID {
@@ -47,7 +105,7 @@ func (s *ownedShard) awaitLife(p Process) {
 		if waiting == 0 {
 			return
 		}
-		round := min(max(time.Since(began)/8, 300*time.Millisecond), 30*time.Second)
+		round := min(max(time.Since(began)/8, askPause), 30*time.Second)
 		ctx, cancel := context.WithTimeout(context.Background(), round)
 		go func() {
 			if s.h.opts.Processes.Lives(ctx, p) {

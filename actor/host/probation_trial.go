@@ -91,7 +91,8 @@ func (r *run) recordCall() {
 // chooseCall returns the call that an event begins, or nil if the event needs no record.
 func (q *inquiry) chooseCall(name callName, onProbation bool, now int64) *blame.Call {
 	file := q.files[name.object]
-	if q.cleared[name] || file == nil && (onProbation || !q.IsOpen(now)) {
+	isWatched := onProbation && !q.doubted[name.object]
+	if q.cleared[name] || file == nil && (isWatched || !q.IsOpen(now)) {
 		return nil
 	}
 	c := file.Find(name.method, name.sum)

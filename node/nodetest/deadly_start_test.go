@@ -39,6 +39,7 @@ type mine struct {
 type mineOrder struct {
 	Takes  time.Duration
 	Deadly bool
+	ForAll bool // a deadly call ends all nodes at once
 	N      int
 }
 
@@ -52,8 +53,24 @@ func (o *mine) work(order mineOrder) error {
 	if order.Deadly && !o.m.killed.Load() {
 		o.f.deaths = append(o.f.deaths, time.Since(o.f.began).Round(time.Second))
 		o.m.losePower(vfs.CrashCloneCfg{})
+		for _, m := range o.f.members {
+			if order.ForAll && !m.killed.Load() {
+				m.losePower(vfs.CrashCloneCfg{})
+			}
+		}
 	}
 	return nil
+}
+
+// Arm lets the alarm carry out the order.
+func (o *mine) Arm(ctx context.Context, order mineOrder) error {
+	return errors.Join(o.s.Storage().Put(ctx, "order", order),
+		o.s.Storage().SetAlarm(ctx, time.Now().Add(time.Second)))
+}
+
+func (o *mine) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
+	order, _, err := actor.Get[mineOrder](ctx, o.s.Storage(), "order")
+	return errors.Join(err, o.work(order))
 }
 
 func (o *mine) Add(ctx context.Context, order mineOrder) error {

@@ -127,6 +127,46 @@ func TestRepeatedDeadlyCallIsQuarantined(t *testing.T) {
 	}
 }
 
+// Owners that an alarm ends one by one are no outage, even when no original process is left.
+// An alarm that ends all nodes at once looks like one, and so is stopped later.
+func TestDeadlyAlarmIsQuarantined(t *testing.T) {
+	slowtest.Only(t)
+	for _, tc := range []struct {
+		name   string
+		nodes  int
+		forAll bool
+		deaths int // before the first quarantine, at most
+	}{
+		{"one node", 1, false, 2},
+		{"each owner in turn", 3, false, 2},
+		{"all nodes at once", 3, true, 12},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				const end = 5 * time.Minute
+				f := startMinefield(t, tc.nodes)
+				order := mineOrder{Takes: 2 * time.Second, Deadly: true, ForAll: tc.forAll}
+				bad := f.client.Object("Mine", "bad")
+				if err := bad.Call(t.Context(), "Arm", order, nil); err != nil {
+					t.Fatal(err)
+				}
+				f.supervise(end)
+				t.Logf("deaths after %v", f.deaths)
+
+				if len(f.deaths) < 2 {
+					t.Fatal("the alarm was not repeated")
+				}
+				for i := tc.deaths; i < len(f.deaths); i++ {
+					if f.deaths[i]-f.deaths[i-1] < 30*time.Second {
+						t.Errorf("no quarantine came before death %d", i+1)
+					}
+				}
+			})
+		})
+	}
+}
+
 // Nodes that die for other reasons leave calls in the log too. That must neither quarantine an
 // object nor fail a call, even if each commit is slow and one object is nearly always busy.
 func TestOrdinaryDeathsFailNoLaterCall(t *testing.T) {

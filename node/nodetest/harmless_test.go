@@ -125,6 +125,22 @@ func TestDeathsOutsideCountFromTheThird(t *testing.T) {
 	}
 }
 
+func TestDeathsOfAllNodesDoNotCountAgainstAnAlarm(t *testing.T) {
+	slowtest.Only(t)
+	withSettler(t, "inside",
+		func(t *testing.T, c *nodetest.Cluster, next func() int, _ func() bool) {
+			for range 4 {
+				next()                      // fails while the object is quarantined
+				time.Sleep(2 * time.Second) // until the ring has the new processes
+				for i := range c.Len() {
+					c.Kill(i)
+				}
+				c.Restart(0, 1, 2)
+			}
+			next()
+		})
+}
+
 // TestSlowAlarmsKeepNoCallWaiting: the alarms of a dead owner, and the calls that its callers
 // repeat, are all on probation.
 func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {

@@ -74,15 +74,16 @@ type Gossip struct {
 
 	listConfig *memberlist.Config // of list
 
-	mu      sync.Mutex
-	meta    Meta
-	members map[ring.NodeID]Member
-	formats map[ring.NodeID]uint8 // Meta.Formats, also of nodes that have left the view
-	moved   map[ring.NodeID]move
-	clocks  map[ring.NodeID]reading
-	version uint64
-	join    joiner
-	foreign error // the last refusal of a node from another cluster
+	mu         sync.Mutex
+	meta       Meta
+	members    map[ring.NodeID]Member
+	formats    map[ring.NodeID]uint8       // Meta.Formats, also of nodes that have left the view
+	firstBoots map[ring.NodeID]ring.BootID // see FirstBoot
+	moved      map[ring.NodeID]move
+	clocks     map[ring.NodeID]reading
+	version    uint64
+	join       joiner
+	foreign    error // the last refusal of a node from another cluster
 }
 
 // move is a node heard at a different address from the one in the view.
@@ -292,8 +293,10 @@ func (g *Gossip) updateMember(n *memberlist.Node) {
 	g.members[m.ID] = m
 	if g.formats == nil || len(g.formats) > everMax {
 		g.formats = map[ring.NodeID]uint8{}
+		g.firstBoots = map[ring.NodeID]ring.BootID{}
 	}
 	g.formats[m.ID] = m.Meta.Formats
+	g.firstBoots[m.ID] = cmp.Or(g.firstBoots[m.ID], m.Meta.Boot)
 	delete(g.moved, m.ID)
 	g.remember(m.Gossip)
 	g.version++
@@ -306,6 +309,13 @@ func (g *Gossip) Formats(id ring.NodeID) uint8 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return max(g.members[id].Meta.Formats, g.formats[id])
+}
+
+// FirstBoot returns the Meta.Boot with which a node was first heard, or 0 if it never was.
+func (g *Gossip) FirstBoot(id ring.NodeID) ring.BootID {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.firstBoots[id]
 }
 
 // Heard reports whether Formats knows a node. allRead is its Meta.AllRead, or 0 if it is not in the

@@ -6,6 +6,7 @@
 // its start before it runs, and its end afterwards. A new owner that finds an event without an end
 // suspects it. It quarantines the object: none of its events runs for a while, or until the old
 // owner turns out to be alive. If the event ran among others, it is first tried alone.
+// A death of all nodes at once proves too little, and is left to the inquiries of package blame.
 //
 // The package is pure: it has no clock, lock or I/O. Times are in milliseconds since the epoch.
 //

@@ -61,8 +61,9 @@ func (r Record) Begin(t shard.Token, method string) Record {
 }
 
 // Found returns the record that a new owner continues with. program is the build that it runs.
-// orphaned says that the previous owner went silent. It counts as dead until [Record.Lives]. died
-// reports whether this owner is the first to find out about a death.
+// orphaned says that the previous owner went silent, but not together with all other nodes. It
+// counts as dead until [Record.Lives]. died reports whether this owner is the first to find out
+// about a death.
 func (r Record) Found(orphaned bool, program uint64, now int64) (_ Record, died bool) {
 	died = r.Token != 0 && orphaned
 	if died && r.Outside && r.Excused < excusedMost {
