@@ -1,6 +1,7 @@
 package statuscmd
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -27,7 +28,7 @@ func TestSQLReportPassesOnlyWhatWasChecked(t *testing.T) {
 			t.Errorf("want %q and not %q:\n%s", c.want, c.never, text)
 		}
 		err := judgeSQLReport(&c.report)
-		if (err == nil) != (c.fails == "") || err != nil && !strings.Contains(err.Error(), c.fails) {
+		if (err == nil) != (c.fails == "") || !strings.Contains(fmt.Sprint(err), c.fails) {
 			t.Errorf("%+v: got %v, want %q", c.report, err, c.fails)
 		}
 	}
