@@ -155,7 +155,21 @@ func (s *s3) getRange(ctx context.Context, name string, offset, length int64) ([
 			return nil, err
 		}
 	}
-	return io.ReadAll(io.LimitReader(body, length))
+	data, err := io.ReadAll(io.LimitReader(body, length))
+	if err == nil && int64(len(data)) < min(length, rangeSize(header)) {
+		// A body with neither a length nor chunks ends without an error when it breaks off.
+		err = transfer.MarkTemporary(io.ErrUnexpectedEOF)
+	}
+	return data, err
+}
+
+// rangeSize returns how many bytes the Content-Range of an answer announces, or 0.
+func rangeSize(header http.Header) int64 {
+	var first, last int64
+	if _, err := fmt.Sscanf(header.Get("Content-Range"), "bytes %d-%d/", &first, &last); err != nil {
+		return 0
+	}
+	return last - first + 1
 }
 
 func (s *s3) List(ctx context.Context, dir string) ([]Entry, error) {

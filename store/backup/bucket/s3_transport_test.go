@@ -3,6 +3,7 @@ package bucket
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -188,4 +189,22 @@ func TestS3TransfersLastWhileBytesMove(t *testing.T) {
 			t.Errorf("%d bytes, %v", len(got), err)
 		}
 	})
+}
+
+// Without a length or chunks, a connection that closes looks like the end of the body. A short
+// result would make an intact file count as damaged.
+func TestBodyWithoutALengthThatBreaksOffIsContinued(t *testing.T) {
+	const file = "0123456789"
+	b := openFake(t, "s3://shop?region=r", func(r *http.Request) (*http.Response, error) {
+		var first int
+		_, err := fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-", &first)
+		answer := makeAnswer(http.StatusPartialContent, "")
+		answer.Header.Set("Content-Range", fmt.Sprintf("bytes %d-9/10", first))
+		answer.Body = io.NopCloser(strings.NewReader(file[first:min(first+4, len(file))]))
+		return answer, err
+	})
+
+	if got, err := b.Get(t.Context(), "a", 1, 100); string(got) != file[1:] || err != nil {
+		t.Errorf("got %q, %v", got, err)
+	}
 }
