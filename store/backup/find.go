@@ -235,7 +235,10 @@ func (b *Backup) timed(ctx context.Context, w When) (*header, error) {
 			return nil, err
 		}
 		gap := h.Log.lastGap()
-		if next, err := b.at(ctx, n+1); err == nil && w.time.After(h.Log.Last.time()) {
+		switch next, err := b.at(ctx, n+1); {
+		case IsBucketError(err): // that file may tell of a gap
+			return nil, err
+		case err == nil && w.time.After(h.Log.Last.time()):
 			gap = next.Log.lastGap()
 		}
 		if gap > max(h.Log.Last.Number, 1) {
