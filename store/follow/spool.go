@@ -112,7 +112,7 @@ func writeFrame(w *bufio.Writer, body []byte) error {
 func readFrame(r io.Reader) ([]byte, error) {
 	var b [frameHead]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
-		return nil, fmt.Errorf("%w: %w", errDamaged, err)
+		return nil, explainRead(err)
 	}
 	n := binary.BigEndian.Uint32(b[:])
 	if n > maxFrame {
@@ -121,12 +121,22 @@ func readFrame(r io.Reader) ([]byte, error) {
 
 	body := make([]byte, n)
 	if _, err := io.ReadFull(r, body); err != nil {
-		return nil, fmt.Errorf("%w: %w", errDamaged, err)
+		return nil, explainRead(err)
 	}
 	if checksum(b[:4], body) != binary.BigEndian.Uint32(b[4:]) {
 		return nil, errDamaged
 	}
 	return body, nil
+}
+
+// explainRead takes only a file that is cut short for damaged. Damage costs the sink its restore
+// point, which may be the last copy of the data, and a read that has failed may work next time.
+func explainRead(err error) error {
+	if err == io.EOF || err == io.ErrUnexpectedEOF {
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	}
+	return fmt.Errorf("cannot read the downloaded round: %w; if this lasts, check the disk, and "+
+		"empty that file's directory", err)
 }
 
 // read passes the stored round to use. It does nothing if there is none.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
@@ -27,9 +28,12 @@ func (r *run) openSurvivors(ctx context.Context) error {
 		r.Progress("opening the survivors", int64(i), int64(len(r.Survivors)))
 		e, err := store.OpenReadOnly(dir, opts)
 		if damage := store.Damage(err); damage != nil {
-			if rest, errRest := store.OpenDamaged(dir, opts); errRest == nil {
+			switch rest, errRest := store.OpenDamaged(dir, opts); {
+			case errRest == nil:
 				r.note("%s is damaged, so its intact replicas count for no majority: %v", dir, damage)
 				e, err = rest, nil
+			case isShortage(errRest):
+				err = errRest
 			}
 		}
 		switch damage := store.Damage(err); {
@@ -87,6 +91,9 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 		switch {
 		case ctx.Err() != nil:
 			return nil, context.Cause(ctx)
+		case isShortage(err):
+			return nil, fmt.Errorf("cannot read shard %d in %s: %w; repeat the command", s, e.Dir(),
+				err)
 		case err != nil:
 			if damage := store.Damage(err); damage != nil {
 				err = damage
@@ -126,9 +133,16 @@ func (r *run) chooseCopy(ctx context.Context, s ring.ShardID) (*replica.Survivor
 // alone.
 func openCopy(e *store.Engine, g ring.GroupID) (*replica.Survivor, error) {
 	if e.HasLogs() {
-		if c, err := replica.OpenSurvivor(e, g); err == nil {
-			return c, nil
+		if c, err := replica.OpenSurvivor(e, g); err == nil || isShortage(err) {
+			return c, err
 		}
 	}
 	return replica.OpenAppliedState(e, g)
+}
+
+// isShortage reports whether a read has failed for a lack of memory or of open files. That says
+// nothing about a replica, and leaving it out could drop writes that no other source has.
+func isShortage(err error) bool {
+	return errors.Is(err, syscall.ENOMEM) || errors.Is(err, syscall.EMFILE) ||
+		errors.Is(err, syscall.ENFILE)
 }
