@@ -29,6 +29,11 @@ type Config struct {
 
 	Copying func(objects int64) // is told how many a round has copied; may be nil
 	Fatal   func(error)         // ends the process after a failure of the disk
+
+	// Tests fail the storage through these. Each may be nil.
+	disk       vfs.FS // of the state
+	driver     pagefile.Driver
+	beforeRead func(key []byte) error // as in store.Options
 }
 
 // Result describes the file after a round. The command prints it as JSON.
@@ -90,6 +95,7 @@ func Open(ctx context.Context, cfg Config) (_ *Mirror, err error) {
 	if m.cfg.Copying == nil {
 		m.cfg.Copying = func(int64) {}
 	}
+	m.cfg.disk = cmp.Or(cfg.disk, vfs.Default)
 	if path, err := filepath.EvalSymlinks(cfg.Out); err == nil {
 		m.path = path
 	}
@@ -104,6 +110,7 @@ func (m *Mirror) open(ctx context.Context) (err error) {
 	if m.driver, err = pagefile.FindDriver(); err != nil {
 		return err
 	}
+	m.driver = cmp.Or(m.cfg.driver, m.driver)
 	if _, err := os.Stat(filepath.Dir(m.path)); err != nil {
 		return fmt.Errorf("%w; create the directory", err)
 	}
@@ -112,7 +119,7 @@ func (m *Mirror) open(ctx context.Context) (err error) {
 	}
 
 	dir := m.path + StateSuffix
-	m.state, err = openState(dir, newClasses(m.cfg.Classes),
+	m.state, err = openState(dir, &m.cfg,
 		func(err error) { m.cfg.Fatal(m.explain(stateError{err})) })
 	if err != nil {
 		return err
@@ -130,7 +137,7 @@ func (m *Mirror) open(ctx context.Context) (err error) {
 	} else if err := m.adoptFile(&mark); err != nil {
 		return err
 	}
-	m.follower, err = follow.Open(ctx, vfs.Default, dir, m.state, position)
+	m.follower, err = follow.Open(ctx, m.cfg.disk, dir, m.state, position)
 	return err
 }
 

@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -58,7 +59,8 @@ type ledger struct {
 // state is the mirrored part of a backup. It implements follow.Sink and shard.Reader.
 type state struct {
 	ledger
-	classes classes
+	classes    classes
+	beforeRead func(key []byte) error // may be nil
 
 	// These are interfaces for the reason in store/handles.go.
 	lock  io.Closer
@@ -92,11 +94,11 @@ func (l fatalLogger) Fatalf(format string, args ...any) { l(fmt.Errorf(format, a
 var errInUse = errors.New("another process writes it")
 
 // openState locks and opens the state in dir. fatal ends the process.
-func openState(dir string, c classes, fatal func(error)) (_ *state, err error) {
+func openState(dir string, cfg *Config, fatal func(error)) (_ *state, err error) {
 	if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return nil, err
 	}
-	lock, err := pebble.LockDirectory(dir, vfs.Default)
+	lock, err := pebble.LockDirectory(dir, cfg.disk)
 	if err != nil {
 		if _, ok := errors.AsType[*os.PathError](err); !ok {
 			err = errInUse
@@ -104,10 +106,10 @@ func openState(dir string, c classes, fatal func(error)) (_ *state, err error) {
 		return nil, err
 	}
 
-	s := &state{classes: c, lock: lock}
+	s := &state{classes: newClasses(cfg.Classes), beforeRead: cfg.beforeRead, lock: lock}
 	s.db, err = pebble.Open(dir, &pebble.Options{
 		// Pebble panics if it cannot begin its next log.
-		FS:                          vfs.OnDiskFull(vfs.Default, func() { fatal(syscall.ENOSPC) }),
+		FS:                          vfs.OnDiskFull(cfg.disk, func() { fatal(syscall.ENOSPC) }),
 		Lock:                        lock,
 		Logger:                      fatalLogger(fatal),
 		FormatMajorVersion:          pebble.FormatWALSyncChunks, // finds damage in its log
@@ -155,8 +157,19 @@ type stateError struct{ error }
 
 func (e stateError) Unwrap() error { return e.error }
 
+func (s *state) admitRead(key []byte) error {
+	if s.beforeRead == nil {
+		return nil
+	}
+	return s.beforeRead(key)
+}
+
 // Get implements shard.Reader.
 func (s *state) Get(key []byte) ([]byte, bool, error) {
+	if err := s.admitRead(key); err != nil {
+		return nil, false, stateError{err}
+	}
+
 	value, closer, err := dbOf(s).Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil, false, nil
@@ -176,14 +189,18 @@ func (s *state) Scan(start, end []byte, reverse bool, fn func(key, value []byte)
 		return stateError{err}
 	}
 
-	first, step := it.First, it.Next
+	step, next := it.First, it.Next
 	if reverse {
-		first, step = it.Last, it.Prev
+		step, next = it.Last, it.Prev
 	}
-	for ok := first(); ok && fn(it.Key(), it.Value()); {
-		ok = step()
+	for err = s.admitRead(start); err == nil && step(); step = next {
+		var value []byte
+		if value, err = it.ValueAndErr(); err != nil || !fn(it.Key(), value) {
+			break
+		}
+		err = s.admitRead(it.Key())
 	}
-	if err := it.Close(); err != nil {
+	if err := cmp.Or(err, it.Close()); err != nil {
 		return stateError{err}
 	}
 	return nil
