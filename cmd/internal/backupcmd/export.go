@@ -138,9 +138,8 @@ func runExport(ctx context.Context, a *shell.App, cl *shell.Asker, o ops.ExportO
 		}
 	case x.Missing > 0:
 		err = x.incomplete()
-	case x.objects == 0 && file.ReplacesObjects():
-		err = errors.New("an empty export would replace one that has objects; " +
-			"if you intend that, remove the file first")
+	case x.objects == 0:
+		err = keepEmpty(file)
 	default:
 		_, err = file.Keep("")
 	}
@@ -149,6 +148,21 @@ func runExport(ctx context.Context, a *shell.App, cl *shell.Asker, o ops.ExportO
 	}
 	x.Say("%s exported to %s", shell.Plural(x.objects, "object"), out)
 	return nil
+}
+
+// keepEmpty keeps an export without objects, unless the file that it replaces may have some.
+func keepEmpty(file *exportfile.File) error {
+	switch hasObjects, err := file.ReplacesObjects(); {
+	case err != nil:
+		return fmt.Errorf("cannot tell whether an empty export would replace one that has "+
+			"objects: %w", err)
+	case hasObjects:
+		return errors.New("an empty export would replace one that has objects; " +
+			"if you intend that, remove the file first")
+	}
+
+	_, err := file.Keep("")
+	return err
 }
 
 // exportRun is one export in progress.

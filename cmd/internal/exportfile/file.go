@@ -75,19 +75,26 @@ func removeStale(dir, prefix string) {
 }
 
 // ReplacesObjects reports whether the file that Keep would replace is an export with objects.
-func (f *File) ReplacesObjects() bool {
+// It fails if that file cannot be read.
+func (f *File) ReplacesObjects() (bool, error) {
 	if f.direct {
-		return false
+		return false, nil
 	}
 	old, err := os.Open(f.path)
-	if err != nil {
-		return false
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	} else if err != nil {
+		return false, err
 	}
 	defer old.Close()
+
 	for _, err := range NewReader(old).Lines() {
-		return err == nil
+		if failed, ok := errors.AsType[*fs.PathError](err); ok {
+			return false, failed
+		}
+		return err == nil, nil
 	}
-	return false
+	return false, nil
 }
 
 // Dir returns a directory for temporary files, or "" for the system's.

@@ -39,3 +39,35 @@ func TestFileIsReplacedOnlyWhenKept(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableFileMayHaveObjects(t *testing.T) {
+	dir := t.TempDir()
+	write := func(text string) func(string) error {
+		return func(path string) error { return os.WriteFile(path, []byte(text), 0o600) }
+	}
+	loop := func(path string) error { return os.Symlink(path, path) }
+	mkdir := func(path string) error { return os.Mkdir(path, 0o700) }
+
+	for name, c := range map[string]struct {
+		prepare     func(path string) error
+		has, failed bool
+	}{
+		"none":       {prepare: func(string) error { return nil }},
+		"empty":      {prepare: write(seal(t, ""))},
+		"other":      {prepare: write("text")},
+		"export":     {prepare: write(seal(t, plain)), has: true},
+		"unopenable": {prepare: loop, failed: true},
+		"unreadable": {prepare: mkdir, failed: true},
+	} {
+		path := filepath.Join(dir, name)
+		f, err := Create(path)
+		if err := errors.Join(err, c.prepare(path)); err != nil {
+			t.Fatal(err)
+		}
+
+		if has, err := f.ReplacesObjects(); has != c.has || (err != nil) != c.failed {
+			t.Errorf("%s: got %t, %v", name, has, err)
+		}
+		f.Discard()
+	}
+}
