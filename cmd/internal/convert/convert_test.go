@@ -162,3 +162,25 @@ func TestOnlyCopyOfKeysAndAlarmIsNotPutAtRisk(t *testing.T) {
 		}
 	}
 }
+
+// The log beside the file may have the latest commits.
+func TestUnresolvedPathHidesNoLog(t *testing.T) {
+	dir := t.TempDir()
+	path, loop := filepath.Join(dir, "a.db"), filepath.Join(dir, "loop")
+	conn, err := sqlite3.Open(path)
+	check(t, err)
+	check(t, cmp.Or(conn.Exec(`CREATE TABLE t (n)`), conn.Close(), os.Symlink(loop, loop)))
+	file, err := os.ReadFile(path)
+	check(t, err)
+
+	for path, works := range map[string]bool{loop: false, filepath.Join(dir, "pipe"): true} {
+		x, err := NewExport()
+		check(t, err)
+		o := x.BeginObject(0, ops.Exported{Object: "Map/a"})
+		if err := o.CopyDatabase(t.Context(), bytes.NewReader(file), path); (err == nil) != works {
+			t.Errorf("%s: %v", path, err)
+		}
+		o.Discard()
+		check(t, x.Close())
+	}
+}

@@ -39,7 +39,11 @@ func (o *Object) CopyDatabase(ctx context.Context, r io.Reader, path string) err
 	if err := writeFile(o.path(), io.MultiReader(bytes.NewReader(head), r)); err != nil {
 		return err
 	}
-	if target, err := filepath.EvalSymlinks(path); err == nil && path != "" {
+	switch target, err := filepath.EvalSymlinks(path); {
+	case path == "" || errors.Is(err, fs.ErrNotExist): // a pipe
+	case err != nil:
+		return fmt.Errorf("cannot look for its log: %w", err)
+	default:
 		if err := cmp.Or(o.copyLog(target, "-wal"), o.copyLog(target, "-journal")); err != nil {
 			return err
 		}
