@@ -92,17 +92,27 @@ func (w *writer) run(ctx context.Context) {
 	}
 }
 
+// openFiles finds the end of the backup. Without the landmark, it would continue an older backup
+// that lies below a missing mount, and then store that one's landmark.
+func (w *writer) openFiles(ctx context.Context) (*backup.Writer, error) {
+	m, err := w.recall()
+	if err != nil {
+		return nil, err
+	}
+
+	cfg := &w.service.cfg
+	return backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
+		Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
+		HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
+		Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown,
+		Every: cfg.Every})
+}
+
 // open reads the bucket, and reports whether it could before ctx ended.
 func (w *writer) open(ctx context.Context) bool {
-	cfg := &w.service.cfg
 	for {
 		w.survey.Store(w.look(ctx))
-		m, _ := w.recall() // after an error, updateMemory lets no restore point be announced
-		files, err := backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
-			Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
-			HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
-			Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown,
-			Every: cfg.Every})
+		files, err := w.openFiles(ctx)
 		if err == nil {
 			err = files.CheckSource(ctx, *cmp.Or(w.findOrigin(), &w.Origin))
 		}
@@ -134,7 +144,8 @@ func (w *writer) open(ctx context.Context) bool {
 	if w.files.State().File == "" {
 		w.wg.Go(func() { w.warnOfOthers(ctx) })
 	}
-	w.log.Info("this node writes the backup", "url", cfg.Bucket.String(), "token", w.lease.Token())
+	w.log.Info("this node writes the backup", "url", w.service.cfg.Bucket.String(), "token",
+		w.lease.Token())
 	return true
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // mount is a bucket whose files can be exchanged for others.
@@ -238,6 +239,33 @@ func TestRestartedWriterRefusesAnOlderBackup(t *testing.T) {
 		c.Store(share)
 		c.mustTake(o.Moment)
 		c.wantCause("backup-gone", false)
+	})
+}
+
+// The system shard's record tells how far the backup had come.
+func TestFailedReadLetsNoWriterContinueAnOlderBackup(t *testing.T) {
+	slowtest.Only(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := startBackedUp(t, 1)
+		o := c.dialOps()
+		below := c.Swap(bucket.NewMemory())
+		c.mustTake(o.FullMoment)
+		c.mustTake(o.Moment)
+		c.Kill(0)
+		share := c.Swap(below)
+
+		var hasFailed atomic.Bool
+		c.BeforeRead(func(key []byte) error {
+			if slices.Equal(key, shard.SystemKey("backup")) && !hasFailed.Swap(true) {
+				return syscall.EIO
+			}
+			return nil
+		})
+		c.Restart(0)
+		c.wantCause("backup-gone", true)
+
+		c.Store(share)
+		c.mustTake(o.Moment)
 	})
 }
 
