@@ -57,7 +57,7 @@ func (f *fuse) trigger() (cfg vfs.CrashCloneCfg, yes bool) {
 // but the next run finds none of its changes.
 func (m *machine) fs() vfs.FS {
 	off := m.off
-	return errorfs.Wrap(plainFS{m.disk}, errorfs.InjectorFunc(func(o errorfs.Op) error {
+	return plainFS{errorfs.Wrap(m.disk, errorfs.InjectorFunc(func(o errorfs.Op) error {
 		if o.Kind.ReadOrWrite() != errorfs.OpIsWrite || o.Kind == errorfs.OpFileClose ||
 			o.Kind == errorfs.OpLock {
 			return nil
@@ -70,11 +70,11 @@ func (m *machine) fs() vfs.FS {
 			}
 		}
 		return nil
-	}))
+	}))}
 }
 
 // plainFS does not reuse old files. MemFS would lock twice there, and hang if the power fails at
-// that moment.
+// that moment. And errorfs does not see the writes to a reused file.
 type plainFS struct{ vfs.FS }
 
 func (p plainFS) ReuseForWrite(oldname, newname string,
