@@ -74,14 +74,18 @@ func New(cfg Config) *Service {
 func (s *Service) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		closed, more := s.cfg.Host.ClosedObjects()
+		var again <-chan time.Time
 		for _, c := range closed {
-			// After an error the shard is elsewhere, or its disk fails, which ends the node.
+			// After a failed read nothing announces the object again, so it would stay closed.
 			if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
 				s.start(c.Object, w, c.Record, "")
+			} else {
+				again = time.After(firstPause)
 			}
 		}
 		select {
 		case <-more:
+		case <-again:
 		case <-ctx.Done():
 		}
 	}
