@@ -181,6 +181,8 @@ func sweepWrites(t *testing.T, least int, trial toolTrial) {
 				ended, err := l.runUntilChange(at, tool)
 				if ended {
 					reached++
+				} else if at <= least { // batching makes the number vary
+					t.Error("the tool has ended before its failure point")
 				}
 				return err
 			})
@@ -188,8 +190,8 @@ func sweepWrites(t *testing.T, least int, trial toolTrial) {
 	}
 
 	t.Logf("%d failure points, %d tried, %d reached", changes, len(points), reached)
-	if changes < least || 2*reached < len(points) {
-		t.Errorf("want at least %d failure points, and most of them reached", least)
+	if changes < least {
+		t.Errorf("want at least %d failure points", least)
 	}
 }
 

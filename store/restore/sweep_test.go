@@ -139,7 +139,7 @@ func TestRestoreFailsOrIsExact(t *testing.T) {
 	t.Parallel()
 	s := newSites(t, 1, 2)
 	want := s.storeHistory()
-	sweep(6, 100).Run(t, func(f *sweeptest.Fault) {
+	sweep(6, 300).Run(t, func(f *sweeptest.Fault) {
 		disk := vfs.NewCrashableMem()
 		s.restoreDuring(f, s.failing(disk, f), disk, want)
 	})

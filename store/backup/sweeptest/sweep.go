@@ -38,6 +38,8 @@ func (s Sweep) Run(t testing.TB, trial func(*Fault)) {
 		tried++
 		if f.failed != "" {
 			reached++
+		} else if f.count < s.Least { // work in the background makes the number vary
+			t.Errorf("a run has ended after %d operations, want at least %d", f.count, s.Least)
 		}
 		if f.outcome != nil {
 			reported++
@@ -46,9 +48,6 @@ func (s Sweep) Run(t testing.TB, trial func(*Fault)) {
 
 	t.Logf("%d failure points, %d tried, %d reached, %d reported", clean.count, tried, reached,
 		reported)
-	if 2*reached < tried {
-		t.Error("most runs have ended before their failure point")
-	}
 }
 
 func try(t testing.TB, at int, trial func(*Fault)) *Fault {
