@@ -99,9 +99,20 @@ const mergeIndexes = `SELECT group_concat(
 
 // Scrub leaves out free pages and the gaps within pages, where deleted rows stay readable. Unlike a
 // plain VACUUM, VACUUM INTO keeps all rowids.
+//
+// It refuses a damaged database. VACUUM would silently drop the pages that nothing leads to, and
+// with them the rows that sqlite3's .recover can rescue.
 func (f localFile) Scrub(path string) error {
+	err := cmp.Or(f.SetAuthorizer(nil), f.Exec("PRAGMA ignore_check_constraints = ON"))
+	if err != nil {
+		return err
+	}
+	if verdict, err := f.queryText("PRAGMA quick_check(1)"); err != nil || verdict != "ok" {
+		return cmp.Or(err, errors.New("the database is damaged"))
+	}
+
 	merges, err := f.queryText(mergeIndexes)
-	if err = cmp.Or(err, f.SetAuthorizer(nil), f.Exec(merges)); err != nil {
+	if err = cmp.Or(err, f.Exec(merges)); err != nil {
 		return err
 	}
 	// It has samples of old rows. Only ANALYZE creates the table.
