@@ -27,7 +27,7 @@ import (
 
 // Version of this build, as `ringfence version` and `ringfence status` print it. Between releases
 // it is the next version, followed by "-dev".
-const Version = "0.7.0-dev"
+const Version = "0.8.0-dev"
 
 // Config says how a node runs. Zero values mean the defaults named here. New checks the rest.
 type Config struct {
