@@ -33,7 +33,7 @@ class Agent extends RpcTarget {
 const ways = {
   call: (env) => () => far(env).hear(),
   stubFetch: (env) => () => far(env).fetch("http://far/hear"),
-  stub: async (env) => { const ear = await far(env).ear(); return () => ear.hear() },
+  stub: async (env) => { const ear = await env.SELF.ear(); return () => ear.hear() },
   upgrade: (env) => () => dial(env, "hear"),
   message: async (env) => {
     const { webSocket } = await dial(env, "")
@@ -65,7 +65,6 @@ export class Near extends DurableObject {
 }
 export class Far extends DurableObject {
   hear() { hear() }
-  ear() { return new Ear() }
   fetch(request) {
     if (request.url.endsWith("hear")) return hear(), new Response()
     const [webSocket, own] = new WebSocketPair()
@@ -78,6 +77,7 @@ export default class extends WorkerEntrypoint {
   scheduled({ cron }) { return act(this.env, cron) }
   act(way) { return act(this.env, way) }
   actLater(way) { this.ctx.waitUntil(act(this.env, way)) }
+  ear() { return new Ear() }
   agent() { return new Agent(this.env) }
   hear() { hear() }
   fetch() { return hear(), new Response() }

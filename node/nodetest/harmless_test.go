@@ -141,6 +141,27 @@ func TestDeathsOfAllNodesDoNotCountAgainstAnAlarm(t *testing.T) {
 		})
 }
 
+// The first node that restarts finds in the end that all processes of its first ring are gone.
+func TestDeathsOneByOneAreNoOutage(t *testing.T) {
+	slowtest.Only(t)
+	withSettler(t, "inside",
+		func(t *testing.T, c *nodetest.Cluster, next func() int, quarantined func() bool) {
+			first := next()
+			c.Kill(first)
+			second := next()
+			c.Restart(first)
+
+			third := 0 + 1 + 2 - first - second
+			for _, i := range []int{third, second} {
+				c.Kill(i)
+				c.Restart(i)
+			}
+			if !quarantined() {
+				t.Errorf("not quarantined on node %d", c.Owner("Settler", "inside"))
+			}
+		})
+}
+
 // TestSlowAlarmsKeepNoCallWaiting: the alarms of a dead owner, and the calls that its callers
 // repeat, are all on probation.
 func TestSlowAlarmsKeepNoCallWaiting(t *testing.T) {
