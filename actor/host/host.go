@@ -579,9 +579,7 @@ func (h *Host) Close(ctx context.Context) error {
 	first := !h.closed.Swap(true)
 	h.mu.Unlock()
 	err := h.Drain(ctx)
-	if err == nil {
-		h.withdrawStakes(ctx)
-	}
+	h.noteSurvival()
 	h.each(func(sh *ownedShard) { sh.cut() })
 	if first {
 		close(h.stop)

@@ -92,6 +92,18 @@ func TestOutageOfAllNodesQuarantinesNoObjectOnProbation(t *testing.T) {
 		time.Sleep(slotTime) // the call outlives its owner here, and keeps its slot so long
 		p.isOutage = true
 		w.ownerDies()
-		w.send("bad", "Read", nil).want(int64(0))
+		if all := w.h.Quarantined(); len(all) > 0 {
+			t.Errorf("in quarantine: %v", all)
+		}
+	})
+}
+
+func TestStopInGoodOrderIsNoDeathOfAnEventThatItCuts(t *testing.T) {
+	onProbation(t, func(t *testing.T, w *world, p *fakeProcesses) {
+		w.h.noteSurvival()
+		w.ownerDies()
+		if all := w.h.Quarantined(); len(all) > 0 {
+			t.Errorf("in quarantine: %v", all)
+		}
 	})
 }

@@ -4,25 +4,39 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor/host/internal/blame"
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
-// withdrawStakes records that the process has survived its calls, before it stops in good order.
+// noteSurvival records that no event has ended the process, before it stops in good order.
 //
 // A shard that no other node takes over is not released, so its next owner finds a death. Without
-// this, the last calls before each restart of a single node would get strikes.
-func (h *Host) withdrawStakes(ctx context.Context) {
-	var batches []<-chan struct{}
+// this, each restart of a single node would count against the events of its last moments.
+func (h *Host) noteSurvival() {
+	var waits []func(context.Context)
 	h.each(func(s *ownedShard) {
+		if !s.lease.Valid() { // the other nodes have stopped too
+			return
+		}
 		if stored := s.withdrawStakes(); stored != nil {
-			batches = append(batches, stored)
+			waits = append(waits, waitFor(stored))
+		}
+		if stored := s.endProbations(); stored != nil {
+			waits = append(waits, waitFor(stored))
 		}
 	})
 
-	ctx, cancel := context.WithTimeout(ctx, recordWait) // the other nodes may have stopped too
+	ctx, cancel := context.WithTimeout(context.Background(), recordWait)
 	defer cancel()
-	for _, stored := range batches {
+	for _, wait := range waits {
+		wait(ctx)
+	}
+}
+
+func waitFor[T any](c <-chan T) func(context.Context) {
+	return func(ctx context.Context) {
 		select {
-		case <-stored:
+		case <-c:
 		case <-ctx.Done():
 		}
 	}
@@ -33,6 +47,7 @@ func (s *ownedShard) withdrawStakes() (stored <-chan struct{}) {
 	s.h.trials.mu.Lock()
 	defer s.h.trials.mu.Unlock()
 
+	clear(s.inquiry.runs)
 	hadStake := false
 	for id, file := range s.inquiry.files {
 		for _, c := range file {
@@ -47,4 +62,29 @@ func (s *ownedShard) withdrawStakes() (stored <-chan struct{}) {
 		return nil
 	}
 	return s.storeInquiry()
+}
+
+// endProbations returns the batch that stores the change, or nil if no event runs on probation.
+func (s *ownedShard) endProbations() (stored <-chan tenure.Why) {
+	s.mu.Lock()
+	var writes []shard.Write
+	for id, x := range s.probation.records {
+		if x.Token != 0 {
+			x.Record, _ = x.End(nowMilli())
+			writes = append(writes, crashWrite(id, &x.Record))
+		}
+	}
+	if len(writes) == 0 {
+		s.mu.Unlock()
+		return nil
+	}
+
+	applied := make(chan tenure.Why, 1)
+	out, err := s.note(nil, applied, writes...)
+	s.applyLocked(out)
+	s.do(out)
+	if err != nil {
+		return nil
+	}
+	return applied
 }
