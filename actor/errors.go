@@ -55,8 +55,9 @@ import (
 //	     constructor again.
 //	15 CodeApp           –                 Ran        m
 //	     The method returned an error. App is the name that Fail gave it.
-//	16 CodeInternal      ErrInternal       any        (r m)
-//	     Something that should not happen. Report it.
+//	16 CodeInternal      ErrInternal       any        (r m x)
+//	     The owner's storage has failed, and with x the event's uncommitted writes are dropped. Or
+//	     something has happened that should not: see the node's log.
 //	17 CodeCanceled      ErrCanceled       any        (r m)
 //	     The caller's context was cancelled.
 //	18 CodeUnreachable   ErrUnreachable    any        (r)

@@ -70,7 +70,7 @@ func (t *thrown) failure() *actor.Error {
 // isTransient reports whether t is an error of the system that a later attempt may not meet.
 func (t *thrown) isTransient() bool {
 	e := t.failure()
-	return e.Code != actor.CodeApp && (e.Retryable || e.Overloaded) ||
+	return e.Code != actor.CodeApp && (mayPass(e) || e.Overloaded) ||
 		e.Code == actor.CodeStorageFull && e.Reset
 }
 
@@ -127,6 +127,10 @@ func failureOf(err error) []any {
 		return []any{"Error", err.Error()}
 	}
 	plain := actor.Error{Code: e.Code, Message: e.Message}
-	return []any{"Error", plain.Error(), []any{e.App, e.Retryable && !e.Overloaded, e.Overloaded,
+	return []any{"Error", plain.Error(), []any{e.App, mayPass(e) && !e.Overloaded, e.Overloaded,
 		e.Remote, e.Reset, encodeOrigin(e)}}
 }
+
+// mayPass reports whether the cause of e may be gone at a later attempt. A failed read counts, or a
+// moment's trouble with a disk would use up the retries of steps and messages.
+func mayPass(e *actor.Error) bool { return e.Retryable || e.Code == actor.CodeInternal }

@@ -132,6 +132,16 @@ func TestErrorsOfTheSystemUseUpNoRetryAtFirst(t *testing.T) {
 	})
 }
 
+func TestFailedReadOfAnObjectUsesUpNoRetry(t *testing.T) {
+	runRigWith(t, false, func(r *rig) {
+		r.start(`note(await step.do("read", { retries: { limit: 1, delay: 0 } }, async (c) => {
+			if (c.attempt < 4) await this.env.Probe.getByName("a").FailRead()
+			return c.attempt
+		}))`)
+		r.expect(10*time.Second, "4")
+	})
+}
+
 func TestErrorOfTheSystemRepeatsNoNestedStep(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
 		r.isFrom050 = true

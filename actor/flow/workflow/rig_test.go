@@ -117,6 +117,11 @@ func (p *probe) Overload(context.Context) error {
 	return &actor.Error{Code: actor.CodeOverloaded, Overloaded: true}
 }
 
+// FailRead fails as a call does whose object cannot be read.
+func (p *probe) FailRead(context.Context) error {
+	return &actor.Error{Code: actor.CodeInternal, Message: "storage failed"}
+}
+
 // findToken returns a number that changes with each crash. Call it while none is planned.
 func (r *rig) findToken() uint64 {
 	token, err := actor.Call[uint64](r.t.Context(), r.Ref("Probe/a"), "Token", nil)
