@@ -105,7 +105,8 @@ func (l *library) export(class string) (got almanacs, missing error) {
 	got = almanacs{}
 	o := operator(l.Cluster)
 	for line, err := range o.Export(l.t.Context(), ops.ExportOptions{Class: class}) {
-		if missing = errors.Join(missing, err); strings.HasPrefix(line.Object, "Almanac/") {
+		missing = errors.Join(missing, err)
+		if strings.HasPrefix(line.Object, "Almanac/") {
 			got[line.Object] += string(line.JSON) + "\n"
 		}
 	}

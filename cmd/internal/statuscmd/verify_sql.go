@@ -110,8 +110,8 @@ func formatSQLReport(r *sqlcheck.Report, program string) string {
 }
 
 const repairAdvice = `
-To repair a database, first stop its callers, and keep a copy:
-  %s export CLASS/KEY --out damaged.jsonl
+To repair a database, first stop its callers, and keep a copy in a new file:
+  %s export CLASS/KEY --out FILE
 Then rebuild its indexes, rewind it, or rescue its rows. The manual explains
 each under "Repairing a database" in cmd/docs/troubleshooting.md.
 `

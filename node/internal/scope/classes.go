@@ -36,6 +36,10 @@ func (g *Guard) CheckClass(ctx context.Context, class string) error {
 		return nil
 	}
 
+	if class == "" {
+		return forbid("a deployer may not read all classes, only those of its Workers")
+	}
+
 	for _, fresh := range []bool{false, true} { // a deployment may just have declared it
 		own, err := g.ReadableClasses(ctx, s, fresh)
 		if err != nil || slices.Contains(own, class) {
