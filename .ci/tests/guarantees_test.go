@@ -24,8 +24,9 @@ var guarantees = map[string][]string{
 	"A [mirror]": {"cmd/internal/mirror TestLargeEventIsWhole",
 		"cmd/internal/mirror TestMessagesAreListedUntilTheyRun"},
 	"A cluster in three zones": {"node/nodetest TestZoneLosesPower"},
-	"Programs, scripts and data": {"store/shard TestReleasedForm", "store/replica TestReleasedFrame",
-		"node/deploy TestStoredFormat", "node TestMetricsNames"},
+	"Stored data of every release": {"store/shard TestReleasedForm",
+		"store/replica TestReleasedFrame", "node/deploy TestStoredFormat"},
+	"Programs and scripts": {"node TestMetricsNames"},
 }
 
 // A user who runs only go test ./... must have seen each guarantee hold.
