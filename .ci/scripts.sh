@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # The step scripts lints shell and Python. Files that are older than this check are left alone.
 
-unlinted_release=5f5b2c66 # 0.5.0
+unlinted_commit=5f5b2c66
 
 # script_language FILE prints shell, python or nothing. The first line outranks the name.
 script_language() {
@@ -16,9 +16,9 @@ script_language() {
   fi
 }
 
-# new_files prints the files that the release lacks, committed or not.
+# new_files prints the files that unlinted_commit lacks, committed or not.
 new_files() {
-  git -c core.quotePath=false diff --name-only --no-renames --diff-filter=A "$unlinted_release" -- &&
+  git -c core.quotePath=false diff --name-only --no-renames --diff-filter=A "$unlinted_commit" -- &&
     git -c core.quotePath=false ls-files --others --exclude-standard
 }
 

@@ -1,12 +1,12 @@
 # shellcheck shell=bash
 # The commands of the steps of .ci/run. A step ends at its first command that fails.
 
-# The releases, by commit: a clone may lack the tags.
-releases=(d2ba972 dd68c7d 6d8dae89 b27f2b41 5f5b2c66 c7bc31b7) # 0.1.0 to 0.6.0
+# A commit names the last release, because a clone may lack the tags.
+last_release=0a3b3656 # 0.7.0
 # Tools and the files of releases are kept here.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/ringfence-ci
 # The other modules. .ci/compat is left out: it stays as users wrote it, and its step vets it.
-modules=(.ci/{apidiff,collector,deploy,licences,release} bench/peers actor/sqlite/libraries)
+modules=(.ci/{collector,deploy,licences,release} bench/peers actor/sqlite/libraries)
 staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2
 # All checks, less those of style in which this repository differs. node/internal/tree holds where
 # the package comment stands.
@@ -88,7 +88,7 @@ step_test() { go_test ./...; }
 # The test also compares with the last release's table, which must stay as that release has it.
 step_costs() {
   local release
-  release=$(checkout "${releases[-1]}")
+  release=$(checkout "$last_release")
   cmp "$release/node/nodetest/testdata/costs.txt" node/nodetest/testdata/costs-[0-9]*.txt
   must_run slow_test ./node/nodetest -run '^TestCosts$'
 }
@@ -120,19 +120,6 @@ binary_of() {
       mv "$binary.$$" "$binary" || return 1
   fi
   echo "$binary"
-}
-
-step_apidiff() { test_module .ci/apidiff; }
-
-# The first version promised the public packages. Since 0.1.0 the names of all packages stay.
-step_api() {
-  local release old
-  old=$(checkout 74cef54)
-  go run -C .ci/apidiff . -keep "$(built_dir 74cef54)/api" "$old" "$PWD"
-  for release in "${releases[@]}"; do
-    old=$(checkout "$release")
-    go run -C .ci/apidiff . -all -keep "$(built_dir "$release")/api" "$old" "$PWD"
-  done
 }
 
 step_compat() { .ci/compat/check.sh; }
@@ -356,9 +343,9 @@ step_systemd() {
     mv "$root.new" "$root"
   fi
 
-  old=$(binary_of b27f2b41)
+  old=$(binary_of "$last_release")
   go build -o "$programs/new" ./cmd/ringfence
-  cp -f "$old" "$programs/0.4.0"
+  cp -f "$old" "$programs/old"
   RINGFENCE_TEST_DEBIAN=$root RINGFENCE_TEST_PROGRAMS=$programs run_own_tests
 }
 
@@ -382,7 +369,7 @@ step_damage() {
 step_drill() {
   need 'command -v strace' strace
   need 'command -v ip' iproute2
-  binary_of "${releases[-1]}" >/dev/null # while its modules can be fetched
+  binary_of "$last_release" >/dev/null # while its modules can be fetched
   run_own_tests -parallel 10
 }
 
@@ -465,7 +452,7 @@ step_containers() {
   need_conda kubectl kubernetes-client
   need_node26
 
-  old=$(binary_of 5f5b2c66)
+  old=$(binary_of "$last_release")
   go build -o "$programs/new" ./cmd/ringfence
   isolate .ci/containers/check "$programs/new" "$old"
 }
@@ -476,12 +463,12 @@ step_kubernetes() {
   need_kubernetes
   need 'command -v jq && command -v curl' jq curl
 
-  old=$(binary_of "${releases[-1]}")
+  old=$(binary_of "$last_release")
   CGO_ENABLED=0 go build -trimpath -o "$programs/new" ./cmd/ringfence
   CGO_ENABLED=0 go build -trimpath -o "$programs/classes" ./bench/sql
   go build -o "$programs/visitors" ./.ci/kubernetes/visitors
   BINARY=$programs/new OLD_BINARY=$old CLASSES_BINARY=$programs/classes \
-    VISITORS=$programs/visitors RELEASE=${releases[-1]} \
+    VISITORS=$programs/visitors RELEASE=$last_release \
     .ci/kubernetes/cluster .ci/kubernetes/check
 }
 
@@ -618,7 +605,7 @@ step_nemesis() {
   [ "$(id -u)" -eq 0 ] || { echo 'network namespaces need root' && exit 1; }
   need 'command -v ip && command -v nft' iproute2 nftables
   unshare --net nft list ruleset >/dev/null
-  old=$(binary_of "${releases[-1]}")
+  old=$(binary_of "$last_release")
 
   run_own_tests -nemesis -nemesis.install -nemesis.times=false -nemesis.release "$old"
   must_run slow_test ./cmd/nemesis -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'

@@ -1,8 +1,8 @@
 version: 2
 updates:
-  # .ci/compat stays as it is: it is a program that was written against an earlier version.
+  # .ci/compat stays as it is: it has the programs of the last release.
   - package-ecosystem: gomod
-    directories: [/, /.ci/apidiff, /.ci/deploy, /.ci/release, /bench/peers]
+    directories: [/, /.ci/deploy, /.ci/release, /bench/peers]
     schedule: {interval: weekly}
     groups:
       modules:

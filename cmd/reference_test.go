@@ -25,23 +25,11 @@ import (
 	"github.com/ringfence/ringfence/node/admin"
 )
 
-var (
-	update       = flag.Bool("update", false, "regenerate docs/reference.md")
-	releasedDocs = flag.String("released-docs", "",
-		"put today's tables into the last release's pages in this `folder`, and check nothing")
-)
+var update = flag.Bool("update", false, "regenerate docs/reference.md")
 
 func TestReferenceIsCurrent(t *testing.T) {
-	source := referenceSource(t)
-	if *releasedDocs != "" {
-		if err := source.UpdateReleasedPages(*releasedDocs); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-
 	const file = "docs/reference.md"
-	want, err := source.Page()
+	want, err := referenceSource(t).Page()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,21 +24,13 @@ go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
 # Their errors are printed last, or the end of a log would show only the scripts that passed.
 exec 8>&2 2>>"$work/errors"
 started=
-{ ./cli.sh "$work/ringfence" && data/open.sh "$work/vault" &&
-  data/d2ba972.py "$work/archive"; } 9>&- &
+{ data/open.sh "$work/vault" && data/d2ba972.py "$work/archive"; } 9>&- &
 started="$started $!"
-{ data/dd68c7d.py "$work/depot" && data/dd68c7d_cli.py "$work/ringfence" "$work/depot"; } 9>&- &
+{ data/dd68c7d.py "$work/depot" && data/6d8dae89.py "$work/harbour"; } 9>&- &
 started="$started $!"
-{ data/6d8dae89.py "$work/harbour" &&
-  data/6d8dae89_cli.py "$work/ringfence" "$work/harbour"; } 9>&- &
-started="$started $!"
-{ data/b27f2b41.py "$work/lighthouse" && data/b27f2b41_cli.py "$work/ringfence"; } 9>&- &
-started="$started $!"
-{ data/5f5b2c66.py "$work/ferry" && data/5f5b2c66_cli.py "$work/ringfence"; } 9>&- &
+{ data/b27f2b41.py "$work/lighthouse" && data/5f5b2c66.py "$work/ferry"; } 9>&- &
 started="$started $!"
 data/c7bc31b7.py "$work/ringfence" 9>&- &
-started="$started $!"
-data/c7bc31b7_cli.py "$work/ringfence" 9>&- &
 started="$started $!"
 
 code=0

@@ -1,10 +1,10 @@
 #!/bin/bash
-# Lints the JavaScript files that are new since 0.1.0, checks the types of those that are no tests,
+# Lints the JavaScript files that unlinted_commit lacks, checks the types of those that are no tests,
 # and checks ringfence.d.ts against a sample of its use. It needs Node 20 or later, and npm.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 
-release=d2ba972
+unlinted_commit=d2ba972
 tools=.cache/js
 pinned=(eslint@9.39.1 @eslint/js@9.39.1 globals@17.15.1 typescript@5.9.3 @types/node@20.19.0)
 
@@ -15,7 +15,7 @@ if [ "$(cat "$tools/pinned" 2>/dev/null)" != "${pinned[*]}" ]; then
 fi
 PATH=$PWD/$tools/node_modules/.bin:$PATH
 
-old=$(git ls-tree -r --name-only "$release")
+old=$(git ls-tree -r --name-only "$unlinted_commit")
 new=() source=()
 while read -r file; do
   if [ ! -f "$file" ] || grep -qxF "$file" <<<"$old"; then continue; fi

@@ -1,4 +1,4 @@
-// The rules for JavaScript files that are new since 0.1.0. check.sh installs what this file loads.
+// The rules for the JavaScript files that check.sh lints. It also installs what this file loads.
 import { createRequire } from "node:module"
 
 const load = createRequire(new URL("../../.cache/js/", import.meta.url))

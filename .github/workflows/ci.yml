@@ -29,7 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the steps api, compat and upgrade compare with earlier commits
+          fetch-depth: 0 # steps such as costs and upgrade compare with earlier commits
       - uses: ./.github/actions/tools
         with:
           cache: plain

@@ -17,7 +17,7 @@ import (
 )
 
 // releaseCommit is the last release. It is not a tag, because a clone may lack the tags.
-const releaseCommit = "c7bc31b7"
+const releaseCommit = "0a3b3656"
 
 // build is a stock binary of Ringfence.
 type build struct {

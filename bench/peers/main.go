@@ -408,9 +408,6 @@ func writeSaved(results, file string) error {
 		return err
 	}
 
-	if r.Blocks == nil { // 0.6.0 has saved it
-		r.Blocks = comparisons
-	}
 	r.workloads = workloads()
 	return writeReport(results, r.finish()) // which finds the ranges of the ratios again
 }

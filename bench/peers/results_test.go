@@ -172,7 +172,7 @@ func TestSavedReportRewritesOnlyItsBlocks(t *testing.T) {
 	}
 }
 
-// Scripts for 0.6.0 read each ratio as a number.
+// Scripts read each ratio as a number.
 func TestSavedRatiosAreNumbersAndRegainTheirRange(t *testing.T) {
 	path := copyResults(t)
 	r := &report{Build: build{Version: "9"}, Blocks: []string{"peers"}, workloads: workloads(),

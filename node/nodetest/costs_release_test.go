@@ -14,7 +14,7 @@ import (
 const (
 	// releaseCostsFile is never rewritten. Against costsFile alone, many small rises would add up
 	// unnoticed, because each update of that table moves the baseline.
-	releaseCostsFile = "testdata/costs-0.6.0.txt"
+	releaseCostsFile = "testdata/costs-0.7.0.txt"
 	costRisesFile    = "testdata/cost-rises.txt"
 )
 

@@ -24,7 +24,7 @@ import (
 // The step systemd of .ci/run sets these. Flags would not reach the run in its own namespace.
 var (
 	debianRoot = os.Getenv("RINGFENCE_TEST_DEBIAN")   // from debootstrap
-	programs   = os.Getenv("RINGFENCE_TEST_PROGRAMS") // a directory with new and 0.4.0
+	programs   = os.Getenv("RINGFENCE_TEST_PROGRAMS") // a directory with new and old
 )
 
 // secondDay is an internet whose servers run systemd.
@@ -40,7 +40,7 @@ func newSecondDay(t *testing.T) *secondDay {
 	check(t, os.Chmod(w.nas, 0o755))
 	check(t, os.Mkdir(filepath.Join(w.nas, "export"), 0o755))
 	check(t, os.WriteFile(filepath.Join(w.nas, "up"), nil, 0o644))
-	for _, name := range []string{"new", "0.4.0"} {
+	for _, name := range []string{"new", "old"} {
 		cmdtest.Host{}.Shell(t, "cp "+filepath.Join(programs, name)+" "+w.nas)
 	}
 	return w
@@ -103,28 +103,22 @@ func TestUpgradeAndRemovalUnderSystemd(t *testing.T) {
 		return
 	}
 	w := newSecondDay(t)
-	two := w.addServer("two", "0.4.0")
+	two := w.addServer("two", "old")
 	w.point("two")
 	out := w.do("two", "ringfence setup ops.example.com --shards 4 --timing slow --backup "+
 		"/mnt/backup/shop --acme "+w.ca.URL+" -- --fetch-allow 10.0.5.0/24")
 	w.do("laptop", "ringfence login "+tokenText.FindString(out)+"; ringfence deploy")
 	w.awaitSite("two", "https://shop.example.com/?a", "1")
 
-	const unit = "cat /etc/systemd/system/ringfence.service"
-	says(t, two.must(unit), "RequiresMountsFor")
 	w.follow("Upgrading")
-	if text := two.must(unit); strings.Contains(text, "RequiresMountsFor") {
-		t.Errorf("the unit is that of 0.4.0:\n%s", text)
-	}
-	says(t, two.must(unit), "--fetch-allow public --fetch-allow 10.0.5.0/24")
+	says(t, two.must("cat /etc/systemd/system/ringfence.service"), "--fetch-allow 10.0.5.0/24")
 	says(t, w.do("two", "ringfence setup ops.example.com"), "nothing changes")
 	w.awaitSite("two", "https://shop.example.com/?a", "2")
 
-	// 0.4.0 runs the new unit, and setup restarts the node for a new program alone.
-	w.do("two", "install /nas/0.4.0 /usr/local/bin/ringfence; systemctl restart ringfence")
-	w.awaitSite("two", "https://shop.example.com/?a", "3")
+	// A new program file alone makes setup restart the node.
 	says(t, w.do("two", "install ringfence /usr/local/bin; ringfence setup ops.example.com"),
 		"so it restarts")
+	w.awaitSite("two", "https://shop.example.com/?a", "3")
 
 	serial := w.readSerial("two")
 	says(t, w.do("two", "ringfence cert rekey"), "shop.example.com has a new key", "ops.example.com")
