@@ -6,13 +6,10 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/transport"
 )
 
-// The mark says that the command setup has founded the cluster. It decides three defaults of
-// deployments, which other clusters keep for the sake of their scripts. Its value is the format of
-// the release that has founded the cluster, for defaults that came later.
+// The mark says that the command setup has founded the cluster, which status shows. Its value is
+// the format of the founding release, from which a node of 0.7.0 takes its defaults.
 const (
 	markKey    = "setup" // in the object vault.Cluster, so that a restore keeps it
 	markRecord = "setup" // a copy in the data directory, for a status without a majority
@@ -47,31 +44,16 @@ func (n *Node) ReadMark(ctx context.Context) (bool, error) {
 	if _, found, err := n.engine.Record(markRecord); found || err != nil {
 		return found, err
 	}
-	if !n.known.hasFormat(ring.Format040) { // an older member has no vault, and setup makes none
-		return false, nil
-	}
 
-	format, err := n.ReadMarkFormat(ctx)
-	if err != nil {
-		return false, err
-	}
-	return format != 0, n.rememberMark(format != 0)
-}
-
-// ReadMarkFormat returns the format of the release whose setup has founded the cluster. That is 1
-// before 0.6.0, and 0 without the mark. It is for package cmd.
-func (n *Node) ReadMarkFormat(ctx context.Context) (ring.Format, error) {
 	// The request is the node's own, and must not have the rights of the caller in ctx.
 	own, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	e, err := vault.NewClient(n.vault, vault.Cluster).Get(own, markKey)
 	if err != nil {
-		return 0, transport.Refuse(transport.CodeBusy, "cannot read the cluster's defaults: %v",
-			err)
+		return false, fmt.Errorf("cannot read the mark of setup: %w", err)
 	}
-	if e == nil || len(e.Value) == 0 {
-		return 0, nil
-	}
-	return ring.Format(e.Value[0]), nil
+
+	marked := e != nil && len(e.Value) > 0
+	return marked, n.rememberMark(marked)
 }

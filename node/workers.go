@@ -92,10 +92,6 @@ type forWorkers struct{ *Node }
 
 func (w forWorkers) Alive() []ring.NodeID { return w.known.alive() }
 
-func (w forWorkers) AllUpdated() bool { return w.known.hasFormat(ring.Format030) }
-
-func (w forWorkers) HasFormat(f ring.Format) bool { return w.known.hasFormat(f) }
-
 func (w forWorkers) Ask(ctx context.Context, id ring.NodeID, name string,
 	body []byte) ([]byte, error) {
 	p := w.inbound.peers.Load()

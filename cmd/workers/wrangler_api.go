@@ -12,8 +12,7 @@ import (
 
 func (p *process) ServeWrangler(n hook.Node) (_ http.Handler, stop func()) {
 	s := wranglerapi.New(wranglerapi.Config{Addr: n.LocalAddr(), Node: n.Client(), Tokens: n.Tokens(),
-		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload, ReadMark: n.ReadMark,
-		ReadMarkFormat: n.ReadMarkFormat, CheckFormat: n.CheckFormat})
+		Vault: n.Uploads(), Logger: p.cfg.Logger, Load: p.loadUpload})
 	return s, s.Close
 }
 

@@ -9,14 +9,13 @@ import (
 )
 
 // readStrategy reads code_update_strategy. A value that Wrangler refuses only gives a warning,
-// because 0.3.0 deployed it.
+// and leaves the default.
 func (p *Project) readStrategy(v *value) {
 	if v == nil {
 		return
 	}
-	p.upload.HasStrategy = true
 	reject := func(at *value, want string) {
-		p.warn(at, "%s must be %s; until then, updates are immediate", at.path, want)
+		p.warn(at, "%s must be %s; until then, it is ignored", at.path, want)
 	}
 	if _, ok := v.is.(table); !ok || v.get("mode") == nil {
 		reject(v, `an object with the key "mode"`)
@@ -30,7 +29,9 @@ func (p *Project) readStrategy(v *value) {
 	case !valid:
 		reject(v.get("max_delay"), "a number of seconds from 0 to 86400, with at most 3 decimals")
 	case mode.is == "deferred":
-		p.upload.MaxDelay = delay
+		p.upload.MaxDelay, p.upload.HasStrategy = delay, true
+	default:
+		p.upload.HasStrategy = true
 	}
 }
 

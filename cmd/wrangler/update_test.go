@@ -41,6 +41,7 @@ func TestInvalidCodeUpdateStrategyOnlyWarns(t *testing.T) {
 		p := mustRead(t, Options{})
 		says(t, p.Warnings, want)
 		same(t, p.upload.MaxDelay, time.Duration(0))
+		same(t, p.upload.HasStrategy, false) // so the default counts
 	}
 }
 

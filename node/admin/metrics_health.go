@@ -22,7 +22,7 @@ var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": tr
 	"backup-ambiguous": true, "automatic-sync": true,
 	"backup-beside": true, "step-limit": true, "workers-unsupported": true,
 	"workers-queue-paused": true, "workers-heavy": true, "workers-v8": true,
-	"rebuilt": true, "scrub-late": true, "downgrade": true, "workers-maintenance": true,
+	"rebuilt": true, "scrub-late": true, "workers-maintenance": true,
 	"workers-email-lost": true, "workers-email-bouncing": true}
 
 var healthFigures = []figure[health.Facts]{

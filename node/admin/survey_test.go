@@ -166,9 +166,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"scrub-late": func(f facts) {
 			f.Checkups[0].Uptime, f.Checkups[0].Files.ScrubEvery = 3*time.Hour, time.Hour
 		},
-		"downgrade": func(f facts) {
-			f.Checkups[0].Workers = &ops.WorkersStatus{NewFeatures: []string{"a limit"}}
-		},
 		"workers-v8": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NodeJS: "v24.16.0"}
 		},
@@ -260,7 +257,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems workers-v8")
 		delete(want, "problems rebuilt")
 		delete(want, "problems scrub-late")
-		delete(want, "problems downgrade")
 		delete(want, "problems workers-maintenance")
 		delete(want, "problems workers-email-lost")
 		delete(want, "problems workers-email-bouncing")
@@ -282,7 +278,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
 				"workers-v8", "held-objects", "backup-beside", "step-limit", "workers-maintenance",
-				"workers-unsupported", "rebuilt", "scrub-late", "downgrade",
+				"workers-unsupported", "rebuilt", "scrub-late",
 				"workers-email-lost", "workers-email-bouncing"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)

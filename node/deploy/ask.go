@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -42,7 +41,7 @@ func (a *asker) ask(ctx context.Context, name string, q *request) (r *response, 
 
 func (a *asker) once(ctx context.Context, name string, q *request) (*response, error) {
 	sent := *q
-	sent.Format = plan.Format
+	sent.previousRequest = requestForPrevious
 	body, err := actor.Marshal(&sent)
 	if err != nil {
 		return nil, transport.Refuse(transport.CodeOther, "cannot encode the request: %v", err)

@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -14,37 +13,22 @@ import (
 
 // This file connects package purge to the engine, the node and the command.
 
-var errNoPurge = errors.New("a member may run a version before 0.6.0; update all nodes")
-
 // PurgeCache empties a Worker's Cache API on all nodes and gateways. It returns the IDs of the
 // nodes that have not confirmed that yet.
 func PurgeCache(ctx context.Context, s Sender, worker string) (unconfirmed []string, _ error) {
-	d := &deployment{asker: asker{sender: s}}
-	r, err := d.ask(ctx, requestPurge, &request{Worker: worker})
-	if err == nil {
-		return r.Unheard, nil
+	r, err := (&asker{sender: s}).ask(ctx, requestPurge, &request{Worker: worker})
+	if err != nil {
+		return nil, fmt.Errorf("cannot purge the cache of %.100s: %w", worker, err)
 	}
-
-	// An older node refuses an unknown request as one that only members may send.
-	if _, refused := transport.Answer(err); refused && d.checkMembers(ctx) == nil {
-		for _, m := range d.members {
-			if !m.Reserves { // which came with the same release
-				err = errNoPurge
-			}
-		}
-	}
-	return nil, fmt.Errorf("cannot purge the cache of %.100s: %w", worker, err)
+	return r.Unheard, nil
 }
 
 // SpreadCacheDeletion tells all other processes of a deletion in this one. It does not wait.
 func (f *Follower) SpreadCacheDeletion(worker, key string) { f.deletions.Spread(worker, key) }
 
 func (s *Service) checkDeletions() error {
-	switch {
-	case s.follower == nil:
+	if s.follower == nil {
 		return transport.Refuse(transport.CodeOther, "node %v %s", s.node.ID(), lacksWorkers)
-	case !s.hasFormat(ring.Format060):
-		return transport.Refuse(transport.CodeOther, "%v", errNoPurge)
 	}
 	return nil
 }
@@ -105,7 +89,7 @@ func (n purgeNode) ID() string { return n.s.node.ID().String() }
 
 func (n purgeNode) Peers() (ids []string) {
 	r := n.s.node.Ring()
-	if r == nil || !n.s.hasFormat(ring.Format060) {
+	if r == nil {
 		return nil
 	}
 	for _, m := range r.Members() {

@@ -90,7 +90,7 @@ func (d *deployment) attempt(ctx context.Context) error {
 }
 
 func (d *deployment) announce(ctx context.Context) error {
-	r, err := d.askGuarded(ctx, requestAnnounce, &request{Change: &d.change})
+	r, err := d.ask(ctx, requestAnnounce, &request{Change: &d.change, Preview: d.change.Preview})
 	switch {
 	case err != nil:
 		return err
@@ -102,7 +102,7 @@ func (d *deployment) announce(ctx context.Context) error {
 	if err := d.checkUnchanged(ctx, r.Pending.Worker); err != nil {
 		return err
 	}
-	if err := d.checkPending(ctx, r.Pending); err != nil {
+	if err := d.checkRollback(ctx, r.Pending); err != nil {
 		return err
 	}
 	d.describe(r.Pending)

@@ -30,7 +30,7 @@ type Options struct {
 	// After, if not 0, is the number that the Worker's last deployment must still have.
 	After uint64
 	// Preview refuses a change of secrets, or a removal, unless the Worker is a preview or its name
-	// is unused. It needs 0.7.0 on all members.
+	// is unused.
 	Preview bool
 
 	Percent      *int     // nil: 100
@@ -185,25 +185,11 @@ func ListBrief(ctx context.Context, s Sender, except string) (*plan.Table, error
 }
 
 func readOverview(ctx context.Context, s Sender, q *request) (*Overview, error) {
-	d := deployment{asker: asker{sender: s}}
-	r, err := d.ask(ctx, requestList, q)
-	if _, refused := transport.Answer(err); refused && !transport.Transient(err) {
-		// If a node of 0.1.0 owns the table, its refusal does not name the cause.
-		if why := d.checkMembers(ctx); why != nil && d.members != nil {
-			err = why
-		}
-	}
+	r, err := (&asker{sender: s}).ask(ctx, requestList, q)
 	if err != nil {
-		return nil, fmt.Errorf("cannot list the deployments: %w", explain(err))
+		return nil, fmt.Errorf("cannot list the deployments: %w", err)
 	}
 	return newOverview(r), nil
-}
-
-func explain(err error) error {
-	if transport.UnknownRequest(err) {
-		return fmt.Errorf("a node runs a version without Workers; update all nodes: %w", err)
-	}
-	return err
 }
 
 // deployment is one on its way.
@@ -233,16 +219,13 @@ func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deploym
 func (d *deployment) run(ctx context.Context, what string, prepare func() error) (*Result, error) {
 	err := d.checkMembers(ctx)
 	if err == nil {
-		err = d.checkGuard(ctx)
-	}
-	if err == nil {
 		err = prepare()
 	}
 	if err == nil {
 		err = d.complete(ctx)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot %.400s: %w", what, explain(err))
+		return nil, fmt.Errorf("cannot %.400s: %w", what, err)
 	}
 	// The deployment is complete, whatever happens from here on.
 	behind, err := d.await(ctx, func(r *response) ([]string, error) {
@@ -266,11 +249,7 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 	}
 	var errs []error
 	for _, m := range r.Members {
-		switch {
-		case m.Old:
-			errs = append(errs, fmt.Errorf("node %s at %s runs a version without Workers; update "+
-				"it, and start it with --workers", m.Node, m.Addr))
-		case !m.Silent && !m.Workers:
+		if !m.Silent && !m.Workers {
 			errs = append(errs, fmt.Errorf("node %s at %s %s", m.Node, m.Addr, lacksWorkers))
 		}
 	}
@@ -279,16 +258,7 @@ func (d *deployment) checkMembers(ctx context.Context) error {
 }
 
 func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
-	if err := d.checkPreviews(); err != nil && u.Preview != "" {
-		return err
-	}
-
 	decision, t, err := d.fit(ctx, u, o)
-	if refusal, ok := errors.AsType[*fit.ModulesError](err); ok {
-		if u, err = d.bundleForOldMembers(ctx, u, refusal); err == nil {
-			decision, t, err = d.fit(ctx, u, o)
-		}
-	}
 	if err != nil {
 		return err
 	}
@@ -311,7 +281,6 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 		return err
 	}
 	d.warnOfCompat(ctx, t, u)
-	d.warnOfAssetRules(u)
 	if len(d.unexportedClasses(t, code.Exports)) > 0 {
 		code.Empty, err = d.emptyClasses(ctx, code.Exports)
 	}
@@ -335,7 +304,7 @@ func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) 
 		External: u.External, ExportNames: u.ExportNames, PrefersPrivate: u.PrefersPrivate,
 		AllowMissing: o.AllowMissing, Keep: o.Keep, MaxDelay: u.MaxDelay.Milliseconds(),
 		Routes: decision.Routes, FollowsFile: o.Hosts == nil, OnlyRoutes: decision.OnlyRoutes,
-		HasStrategy: u.HasStrategy, Sockets: o.Sockets, AllUpdated: d.storesSettings()}
+		HasStrategy: u.HasStrategy, Sockets: o.Sockets, AllUpdated: allUpdated}
 	if decision.Whole {
 		code.Percent = 100
 	}
@@ -343,7 +312,7 @@ func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) 
 	code.NewModules = u.NewModules
 	code.Preview = u.Preview
 	d.handlers = u.Exports.Handlers
-	if code.Email, err = d.chooseEmail(&u, o); err != nil {
+	if code.Email, err = chooseEmail(&u, o); err != nil {
 		return err
 	}
 	code.KeepsAddress, code.Tag, code.Amends = o.KeepsAddress, o.Tag, o.Amends

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"bytes"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -14,8 +15,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/ring/script"
-	"github.com/ringfence/ringfence/transport"
 )
 
 // Package node/nodetest has the tests with clusters.
@@ -55,19 +54,6 @@ func numberAfterLateResponse(t *testing.T) uint64 {
 func TestFollowerTakesNoOlderTable(t *testing.T) {
 	if n := numberAfterLateResponse(t); n != 2 {
 		t.Errorf("it runs table %d", n)
-	}
-}
-
-func TestOldNodesHaveNoWorkers(t *testing.T) {
-	old := senderFunc(func(name string) (*response, error) {
-		return nil, transport.Refuse(transport.CodeOther, "the question %q is not known here", name)
-	})
-	if f := follow(t, old); f.Serves("Room") {
-		t.Error("calls of unknown classes wait for a table")
-	}
-	_, err := Deploy(t.Context(), old, &Upload{Worker: "chat"}, Options{})
-	if err == nil || !strings.Contains(err.Error(), "update all nodes") {
-		t.Errorf("got %v", err)
 	}
 }
 
@@ -174,22 +160,29 @@ func sample(t testing.TB) (values map[string][]byte, manifest []byte) {
 
 // Clusters have stored such tables. Add a file for a new format; never change this one.
 func TestStoredFormat(t *testing.T) {
-	values, manifest := sample(t)
-	const file = "testdata/format-1.txt"
-	text := fmt.Sprintf("manifest %s\n", manifest)
-	for _, key := range []string{"head", "names", "worker/chat", "pending/one"} {
-		text += fmt.Sprintf("%s %x\n", key, values[key])
+	written, manifest := sample(t)
+	stored, _ := os.ReadFile("testdata/format-1.txt")
+	if !strings.HasPrefix(string(stored), fmt.Sprintf("manifest %s\n", manifest)) {
+		t.Errorf("the manifest is %s", manifest)
 	}
-	stored, _ := os.ReadFile(file)
-	script.Compare(t, file, text, string(stored))
+
+	values := map[string][]byte{}
 	for line := range strings.Lines(string(stored)) {
 		key, digits, _ := strings.Cut(strings.TrimSpace(line), " ")
 		values[key], _ = hex.DecodeString(digits)
 	}
 	table, err := decodeTable(values)
 	if err != nil || table.Workers["chat"].Secrets["KEY"] != "hush" || len(table.Pending) != 1 {
-		t.Errorf("got %+v, %v", table, err)
+		t.Fatalf("got %+v, %v", table, err)
 	}
+	const key = "worker/chat"
+	if !bytes.Equal(written[key], values[key]) {
+		t.Errorf("a Worker is written as %x", written[key])
+	}
+	if head, err := decodeHead(written[keyHead]); err != nil || head.Format != plan.Format {
+		t.Errorf("the written head is %+v: %v", head, err)
+	}
+
 	values[keyHead], _ = actor.Marshal(plan.Head{Format: plan.Format + 1})
 	if _, err := decodeTable(values); err == nil {
 		t.Error("it reads a later format")

@@ -12,16 +12,10 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-var errNoEmail = errors.New("email addresses need 0.6.0 on all nodes; update or remove each " +
-	"older one, and deploy again")
-
 // chooseEmail returns what the table's owner gets. The key of a Wrangler file fails no deployment:
 // see plan.Email.
-func (d *deployment) chooseEmail(u *Upload, o *Options) (*plan.Email, error) {
-	isMixed := slices.ContainsFunc(d.members, func(m member) bool { return !m.Reserves })
+func chooseEmail(u *Upload, o *Options) (*plan.Email, error) {
 	switch takes := o.TakeEmailFrom != ""; {
-	case (o.EmailAddresses != nil || takes) && isMixed:
-		return nil, errNoEmail
 	case o.EmailAddresses != nil:
 		return &plan.Email{Addresses: o.EmailAddresses, TakeFrom: o.TakeEmailFrom}, nil
 	case takes && len(u.EmailAddresses) == 0:
@@ -29,10 +23,6 @@ func (d *deployment) chooseEmail(u *Upload, o *Options) (*plan.Email, error) {
 	case takes:
 		return &plan.Email{Addresses: u.EmailAddresses, TakeFrom: o.TakeEmailFrom}, nil
 	case u.EmailAddresses == nil:
-		return nil, nil
-	case isMixed:
-		d.result.Warnings = append(d.result.Warnings,
-			"the key addresses has no effect: "+errNoEmail.Error())
 		return nil, nil
 	}
 	return &plan.Email{Addresses: u.EmailAddresses, FromFile: true}, nil

@@ -61,19 +61,6 @@ func TestOnlyTheNewestTableBouncesEmail(t *testing.T) {
 	})
 }
 
-func TestMixedClusterRefusesOnlyTheEmailFlag(t *testing.T) {
-	d := &deployment{members: []member{{Reserves: true}, {}}}
-	addresses := []string{"help@a.test"}
-
-	e, err := d.chooseEmail(&Upload{EmailAddresses: addresses}, &Options{})
-	if e != nil || err != nil || len(d.result.Warnings) != 1 {
-		t.Errorf("the key gives %v, %v, %q", e, err, d.result.Warnings)
-	}
-	if _, err := d.chooseEmail(&Upload{}, &Options{EmailAddresses: addresses}); err == nil {
-		t.Error("the flag is accepted")
-	}
-}
-
 func TestDoctorKnowsTheEventsOfEmailByTheMetersNames(t *testing.T) {
 	noted := [...]string{traffic.EmailReceived, traffic.EmailSent, traffic.EmailLost,
 		traffic.EmailBounced,

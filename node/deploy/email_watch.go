@@ -20,7 +20,7 @@ import (
 // domain. A project may have the key addresses for Cloudflare alone.
 
 // keyEmailDomains is the key of the table's object that records those domains, sorted. It is no
-// part of the table: earlier releases keep and skip it, and a change of it ends no announcement.
+// part of the table: decodeTable skips it, and a change of it ends no announcement.
 const keyEmailDomains = "email-domains"
 
 const (

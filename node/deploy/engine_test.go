@@ -86,9 +86,7 @@ func TestModulesAreFilesOfTheVersion(t *testing.T) {
 
 func TestUnfitMembersRefuseAnEngine(t *testing.T) {
 	for want, m := range map[string]member{
-		"node n at a cannot run V8":     {Format: plan.Format, NoV8: "cannot run V8: install it"},
-		"node n at a runs a version be": {Format: plan.BindingFormat},
-		"node n at a does not answer":   {Silent: true},
+		"node n at a cannot run V8": {NoV8: "cannot run V8: install it"},
 	} {
 		m.Node, m.Addr, m.Workers = "n", "a", true
 		cluster := senderFunc(func(name string) (*response, error) {

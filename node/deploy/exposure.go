@@ -1,21 +1,10 @@
 package deploy
 
-import (
-	"github.com/ringfence/ringfence/node/deploy/plan"
-)
+import "github.com/ringfence/ringfence/node/deploy/plan"
 
-// wrappedPending is the stored form of an announcement that hides another Worker. An owner of 0.3.0
-// finds no Worker in it and skips it, so the deployment fails and can be repeated. Otherwise that
-// owner would switch without hiding the Worker, which could then share its hosts with the new one.
+// wrappedPending is how releases up to 0.7.0 have stored an announcement that hides another Worker.
 type wrappedPending struct {
 	Hiding *plan.Pending `json:"hiding"`
-}
-
-func encodePending(p *plan.Pending) any {
-	if p.Hides != "" {
-		return wrappedPending{p}
-	}
-	return p
 }
 
 // decodePending returns nil for an announcement in a later version's form.

@@ -193,7 +193,7 @@ func (f *Follower) wake() {
 // poll reports, and takes a newer table if there is one.
 func (f *Follower) poll(ctx context.Context, process string, failing time.Duration) error {
 	q := request{Revision: anyRevision, Report: &plan.Report{Process: process},
-		Traffic: f.recentTraffic(), HasModules: true, EmailDomains: f.emailDomains}
+		Traffic: f.recentTraffic(), EmailDomains: f.emailDomains}
 	if q.Traffic != nil && strings.HasPrefix(process, gatewayPrefix) {
 		q.Traffic.Outcomes = f.outcomes()
 		q.Traffic.Outcomes.RelayProblem = f.describeEmail().RelayProblem

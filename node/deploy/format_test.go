@@ -38,9 +38,6 @@ func TestStoredFormatOfBindings(t *testing.T) {
 	if strings.Contains(string(worker), "hush") {
 		t.Error("the table shows props to readers")
 	}
-	if checkReadable(&table, 0) == nil || checkReadable(&table, plan.Format) != nil {
-		t.Errorf("the wrong processes get a table of format %d", table.Head.Format)
-	}
 
 	last, next := []byte("code"), p.files[p.manifest]
 	files := senderFunc(func(string) (*response, error) {

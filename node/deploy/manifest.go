@@ -37,8 +37,8 @@ type manifest struct {
 	Missing   map[string]string          `json:"missing,omitempty"`
 	Assets    *manifestAssets            `json:"assets,omitempty"`
 	CPUMillis int64                      `json:"cpu_ms,omitempty"`
-	External  []binding.Binding          `json:"external,omitempty"` // see fitFormat
-	Local     []binding.Binding          `json:"local,omitempty"`    // see addLocal
+	External  []binding.Binding          `json:"external,omitempty"`
+	Local     []binding.Binding          `json:"local,omitempty"`
 
 	// A process of 0.2.0 ignores these two, and still runs the version: see warnOfCompat.
 	Date  string   `json:"compatibility_date,omitempty"`
@@ -67,7 +67,7 @@ type manifestAssets struct {
 	RunWorkerFirst   []string          `json:"run_worker_first,omitempty"`
 	Files            map[string]string `json:"files"`
 
-	Rules *program.AssetRules `json:"rules,omitempty"` // 0.2.0 ignores them
+	Rules *program.AssetRules `json:"rules,omitempty"`
 }
 
 // files returns all that the manifest names.
@@ -167,7 +167,7 @@ func (u *Upload) pack() (*packed, error) {
 		return p, p.addReopened(u)
 	}
 	m := manifest{Code: p.add(u.encodeCode()), Vars: u.Vars, Required: u.Required,
-		Missing: addLocal(u.Missing, u.Local), Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
+		Missing: u.Missing, Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
 		Migrations: u.Migrations, Bindings: u.Bindings,
 		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
 	m.Intl = m.Date == "" && mentionsIntl(u.Code)

@@ -11,16 +11,12 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// A process of 0.3.0 may join after a version on V8 was deployed. With a higher format of the table
-// it would lose all other Workers too. So the table stays readable, and such a version is stored in
-// a form that the old process can neither run nor damage.
+// The stored form of a version on V8.
 const (
-	// v8Guard precedes the stored code. The old process ignores manifest.Engine, but it fails on
-	// this import before any statement runs.
+	// v8Guard precedes the stored code. decodeCode cuts it off by its length, so it never changes.
 	v8Guard = `import "this version runs on V8, which needs Ringfence 0.4.0";`
-	// wasmPrefix precedes the name of a WebAssembly module among the files of manifestAssets. The
-	// old process would delete a file that only a new field names. It serves no such asset, because
-	// every path begins with a slash.
+	// wasmPrefix precedes the name of a WebAssembly module among the files of manifestAssets. No
+	// such asset is served, because every path begins with a slash.
 	wasmPrefix = "wasm:"
 )
 
@@ -58,7 +54,7 @@ func (m *manifest) decodeCode(stored []byte) []byte {
 }
 
 // addEngine adds the engine and the modules of u to a manifest that has its assets. QuickJS leaves
-// no trace, so its versions keep the IDs that 0.3.0 gave them.
+// no trace.
 func (p *packed) addEngine(m *manifest, u *Upload) {
 	if u.Engine == program.V8 {
 		m.Engine = program.V8

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -24,7 +23,7 @@ func ForeseeClasses(ctx context.Context, s Sender, worker string,
 	classes []string) (map[string]ForeseenClass, error) {
 	d := &deployment{asker: asker{sender: s}}
 	if err := d.checkMembers(ctx); err != nil {
-		return nil, explain(err)
+		return nil, err
 	}
 	var code plan.Code
 	for _, m := range d.members {
@@ -62,7 +61,7 @@ func ForeseeClasses(ctx context.Context, s Sender, worker string,
 func AcceptOldIDs(ctx context.Context, s Sender, classes []string) (warnings []string, _ error) {
 	d := &deployment{asker: asker{sender: s}}
 	if err := d.markClasses(ctx, classes); err != nil {
-		return nil, fmt.Errorf("cannot import old IDs: %w", explain(err))
+		return nil, fmt.Errorf("cannot import old IDs: %w", err)
 	}
 	t, _, err := List(ctx, s)
 	if err != nil {
@@ -82,13 +81,6 @@ func AcceptOldIDs(ctx context.Context, s Sender, classes []string) (warnings []s
 // markClasses imports the marks as it would the names in an export: see Service.Adopt.
 func (d *deployment) markClasses(ctx context.Context, classes []string) error {
 	if err := d.checkMembers(ctx); err != nil {
-		return err
-	}
-	c, err := d.readCluster(ctx, func(*plan.Table) bool { return false })
-	if err == nil {
-		err = fit.CheckOldIDs(c)
-	}
-	if err != nil {
 		return err
 	}
 

@@ -44,19 +44,14 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 		return nil, errors.New("cannot read the request")
 	}
 	r := &response{Node: s.node.ID().String()}
-	if err := s.confirmGuard(q, r); err != nil {
-		return nil, err
-	}
 	switch q.Name {
 	case requestTable:
-		s.reports.note(q.Report, q.Traffic, q.Format)
+		s.reports.note(q.Report, q.Traffic)
 		s.reports.noteProgress(q.Report, q.Progress)
-		s.reports.noteModules(q.Report, q.HasModules)
 		s.reports.noteEmailDomains(q.Report, q.EmailDomains)
 		var newer *snapshot
 		if newer, err = s.snapshot(ctx, at, q); newer != nil {
 			newer.answer(q, r)
-			err = checkReadable(r.Table, q.Format)
 		}
 		if err == nil {
 			s.removals.notePoll()
@@ -78,18 +73,13 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 			return err
 		})
 	default:
-		if c := q.Change; c != nil && c.Code != nil && s.hasFormat(ring.Format040) {
-			c.Code.AllUpdated = true // an older command does not say so
-		}
-		if err = s.noteMark(ctx, q.Change); err != nil {
-			break
-		}
 		if err = s.noteEmptyStores(ctx, q.Change); err != nil {
 			break
 		}
 		if c := q.Change; c != nil {
 			c.Scope, c.ConsoleHost = q.Scope, s.consoleHost
-			if c.Capacity, err = s.capacity(ctx, at); err != nil {
+			c.Preview = q.Preview
+			if c.WorkerBytes, err = s.workerBytes(ctx, at); err != nil {
 				break
 			}
 		}
@@ -101,15 +91,16 @@ func (s *Service) Here(ctx context.Context, at ring.ShardID, id actor.ID,
 	if err != nil {
 		return nil, err
 	}
+	r.previousResponse = responseForPrevious(q, r.Reports)
 	return actor.Marshal(r)
 }
 
-func (s *Service) capacity(ctx context.Context, at ring.ShardID) (plan.Capacity, error) {
+func (s *Service) workerBytes(ctx context.Context, at ring.ShardID) (int, error) {
 	now, err := s.snapshot(ctx, at, &request{Revision: anyRevision})
 	if err != nil {
-		return plan.Capacity{}, err
+		return 0, err
 	}
-	return plan.Capacity{Upgraded: s.hasFormat(ring.Format060), Bytes: now.workerBytes()}, nil
+	return now.workerBytes(), nil
 }
 
 // step takes a step of a deployment.
@@ -137,8 +128,8 @@ func step(ctx context.Context, t *plan.Table, q *request, r *response) (err erro
 		if p, err = t.Announce(c); p != nil {
 			shown := plan.Table{Workers: map[string]*plan.Worker{"": p.Worker}}
 			r.Pending = &plan.Pending{ID: p.ID, Worker: shown.Redacted().Workers[""],
-				Names: plan.Names{Tags: p.Names.RedactedTags()}, Hides: p.Hides,
-				Deleted: p.Deleted, Warnings: p.Warnings, Orphaned: p.Orphaned}
+				Names: plan.Names{Tags: p.Names.RedactedTags()}, Deleted: p.Deleted,
+				Warnings: p.Warnings, Orphaned: p.Orphaned}
 			r.Pending.Names.Narrow(q.Scope)
 		} else if errors.Is(err, plan.ErrQueued) {
 			r.Queued, err = true, nil
@@ -310,11 +301,9 @@ func (s *Service) progress(ctx context.Context, at ring.ShardID, q *request, r *
 		if q.Brief {
 			shown = t.Brief(q.Worker)
 		}
-		r.Table, r.Outdated = shown.Redacted(), s.reports.listOutdated(plan.BindingFormat)
-		r.NoPatterns = s.reports.listOutdated(plan.Format)
-		r.NoModules = s.reports.listLackingModules()
+		r.Table = shown.Redacted()
 		r.EmailDomains = s.reports.emailDomains()
-		r.Progress, r.Counted = s.reports.sumProgress()
+		r.Progress = s.reports.sumProgress()
 	}
 	if q.WithTraffic {
 		r.Traffic = s.reports.sumTraffic()
@@ -342,14 +331,12 @@ type timedReport struct {
 	plan.Report
 	at       time.Time
 	traffic  *Traffic  // nil: not counted
-	format   int       // as in the request
 	progress *progress // nil: not counted
 
-	lacksModules bool // those of 0.5.0
 	emailDomains []string
 }
 
-func (r *reports) note(report *plan.Report, t *Traffic, format int) {
+func (r *reports) note(report *plan.Report, t *Traffic) {
 	if report == nil {
 		return
 	}
@@ -367,9 +354,8 @@ func (r *reports) note(report *plan.Report, t *Traffic, format int) {
 			return
 		}
 	}
-	r.all[report.Process] = timedReport{Report: *report, at: time.Now(), traffic: t, format: format,
-		progress: r.all[report.Process].progress, lacksModules: r.all[report.Process].lacksModules,
-		emailDomains: r.all[report.Process].emailDomains}
+	r.all[report.Process] = timedReport{Report: *report, at: time.Now(), traffic: t,
+		progress: r.all[report.Process].progress, emailDomains: r.all[report.Process].emailDomains}
 }
 
 func (r *reports) forget() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -73,7 +72,7 @@ func (p *progress) isTooLarge() bool {
 			return true
 		}
 	}
-	return len(p.Workers) > plan.MaxUpgradedWorkers
+	return len(p.Workers) > plan.MaxWorkers
 }
 
 // noteProgress adds p to a report that note has taken.
@@ -92,17 +91,16 @@ func (r *reports) noteProgress(report *plan.Report, p *progress) {
 	}
 }
 
-// sumProgress adds up the recent reports, and names the processes that it has counted.
-func (r *reports) sumProgress() (_ *progress, counted []string) {
+// sumProgress adds up the recent reports.
+func (r *reports) sumProgress() *progress {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.forget()
 	all := map[string]ops.WorkerProgress{}
-	for process, report := range r.all {
+	for _, report := range r.all {
 		if report.progress == nil {
 			continue
 		}
-		counted = append(counted, process)
 		for name, p := range report.progress.Workers {
 			sum := all[name]
 			sum.Older += p.Older
@@ -115,38 +113,21 @@ func (r *reports) sumProgress() (_ *progress, counted []string) {
 			all[name] = sum
 		}
 	}
-	return &progress{all}, counted
+	return &progress{all}
 }
 
 // Overview is the table without secrets, and what the processes say of it.
 type Overview struct {
 	Table   *plan.Table
 	Reports []plan.Report
-	// Uncounted are the nodes whose objects DescribeUpdates leaves out, because they or the table's
-	// owner run a version before 0.4.0. Such a node also ignores the Worker's settings.
-	Uncounted []string
-	// OldGateways may run a version before 0.4.0, which keeps no day of counts. If the table's
-	// owner runs one, it names all gateways, and takes the counts of none.
-	OldGateways []string
 
 	progress     map[string]ops.WorkerProgress
 	emailDomains email.Domains
 }
 
 func newOverview(r *response) *Overview {
-	o := &Overview{Table: cmp.Or(r.Table, new(plan.Table)), Reports: r.Reports,
-		Uncounted: []string{}, OldGateways: []string{}, emailDomains: r.EmailDomains,
-		progress: cmp.Or(r.Progress, new(progress)).Workers}
-	for _, report := range r.Reports {
-		switch {
-		case slices.Contains(r.Counted, report.Process):
-		case strings.HasPrefix(report.Process, gatewayPrefix):
-			o.OldGateways = append(o.OldGateways, report.Process)
-		default:
-			o.Uncounted = append(o.Uncounted, report.Process)
-		}
-	}
-	return o
+	return &Overview{Table: cmp.Or(r.Table, new(plan.Table)), Reports: r.Reports,
+		emailDomains: r.EmailDomains, progress: cmp.Or(r.Progress, new(progress)).Workers}
 }
 
 // Updates has a Worker's settings and their effects, as `deployments` and the console show them.

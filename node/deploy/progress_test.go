@@ -2,7 +2,6 @@ package deploy
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
@@ -37,7 +36,7 @@ func TestProgressAddsUpTheLatestReportOfEachNode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		all.note(q.Report, q.Traffic, q.Format)
+		all.note(q.Report, q.Traffic)
 		all.noteProgress(q.Report, q.Progress)
 		r.Reports = append(r.Reports, *q.Report)
 	}
@@ -46,9 +45,8 @@ func TestProgressAddsUpTheLatestReportOfEachNode(t *testing.T) {
 	poll("a", map[string]program.Progress{"chat": {Older: 1, CutOff: cut}})
 	poll("b", map[string]program.Progress{"chat": {Older: 2, CutOff: cut}, "gone": {Older: 5}})
 	poll("idle", map[string]program.Progress{})
-	poll("old", nil)
-	poll("gateway old on x", nil)
-	r.Progress, r.Counted = all.sumProgress()
+	poll("gateway on x", nil)
+	r.Progress = all.sumProgress()
 	o := newOverview(r)
 	for worker, want := range map[string]string{
 		"chat": "{{deferred 1.5} close 3 [{max_delay 6 " + program.RemedyDelay.Advise() + "}]}",
@@ -57,8 +55,5 @@ func TestProgressAddsUpTheLatestReportOfEachNode(t *testing.T) {
 		if got := fmt.Sprint(o.DescribeUpdates(worker)); got != want {
 			t.Errorf("%s: got %s, want %s", worker, got, want)
 		}
-	}
-	if !slices.Equal(o.Uncounted, []string{"old"}) {
-		t.Errorf("not counted: %q", o.Uncounted)
 	}
 }

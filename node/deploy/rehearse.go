@@ -51,7 +51,7 @@ func Try(ctx context.Context, s Sender, u *Upload, o Options) error {
 		_, _ = d.ask(ctx, requestAbort, &request{ID: d.change.ID}) // otherwise it expires
 	}
 	if err != nil && !mayRepeat(err) {
-		return fmt.Errorf("cannot deploy %s: %w", u.Worker, explain(err))
+		return fmt.Errorf("cannot deploy %s: %w", u.Worker, err)
 	}
 	return nil
 }

@@ -2,24 +2,10 @@ package deploy
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
-
-var errNoPreviews = errors.New("a member may run a version before 0.6.0, which has neither " +
-	"--name nor --delete-data; update all nodes")
-
-// checkPreviews refuses while a member would ignore plan.Code.Preview and plan.Change.DeletesData.
-// They came with the same release as reservations.
-func (d *deployment) checkPreviews() error {
-	if slices.ContainsFunc(d.members, func(m member) bool { return !m.Reserves }) {
-		return errNoPreviews
-	}
-	return nil
-}
 
 // PlanRemoval returns what Remove would delete. It changes nothing.
 func PlanRemoval(ctx context.Context, s Sender, worker string) (*plan.Removal, error) {
@@ -34,16 +20,13 @@ func PlanPreviewRemoval(ctx context.Context, s Sender, worker string) (*plan.Rem
 func (d *deployment) planRemoval(ctx context.Context) (*plan.Removal, error) {
 	worker := d.change.Worker
 	err := d.checkMembers(ctx)
-	if err == nil {
-		err = d.checkPreviews()
-	}
 
 	var r *response
 	if err == nil {
-		r, err = d.askGuarded(ctx, requestRemove, &request{Worker: worker})
+		r, err = d.ask(ctx, requestRemove, &request{Worker: worker, Preview: d.change.Preview})
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot undeploy %.255s: %w", worker, explain(err))
+		return nil, fmt.Errorf("cannot undeploy %.255s: %w", worker, err)
 	}
 	return r.Removal, nil
 }
@@ -64,13 +47,14 @@ func Remove(ctx context.Context, s Sender, worker string,
 		return removal, &d.result, nil
 	}
 	if removal.Number == 0 {
-		if _, err := d.run(ctx, "undeploy "+worker, d.checkPreviews); err != nil {
+		if _, err := d.run(ctx, "undeploy "+worker, d.change.Check); err != nil {
 			return nil, nil, err
 		}
 	}
 
 	for {
-		r, err := d.askGuarded(ctx, requestRemove, &request{Worker: worker, Deletes: true})
+		r, err := d.ask(ctx, requestRemove,
+			&request{Worker: worker, Deletes: true, Preview: o.Preview})
 		if err != nil {
 			return nil, nil, fmt.Errorf("cannot delete all data of %s, which no longer runs: %w; "+
 				"repeat the command", worker, err)

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -38,13 +37,6 @@ type Objects interface {
 // first request.
 func (s *Service) SetObjects(o Objects) { s.objects = o }
 
-func (s *Service) checkPreviews() error {
-	if s.objects == nil || !s.hasFormat(ring.Format060) { // the sender has asked, so gossip is behind
-		return transport.Refuse(transport.CodeBusy, "%v", errNoPreviews)
-	}
-	return nil
-}
-
 // asOperator returns a context with the deadline and the caller of ctx. A deployer counts as an
 // admin, because the table has chosen the objects.
 //
@@ -65,8 +57,6 @@ func asOperator(ctx context.Context, limit time.Duration) (context.Context, cont
 // answer: without it, its stores count as older than the Worker.
 func (s *Service) noteEmptyStores(ctx context.Context, c *plan.Change) error {
 	switch {
-	case c != nil && c.DeletesData:
-		return s.checkPreviews()
 	case c == nil || c.Code == nil || c.Code.Dev:
 		return nil
 	case c.Code.Preview != "":
@@ -78,9 +68,6 @@ func (s *Service) noteEmptyStores(ctx context.Context, c *plan.Change) error {
 }
 
 func (s *Service) findEmptyStores(ctx context.Context, c *plan.Change, limit time.Duration) error {
-	if err := s.checkPreviews(); err != nil {
-		return err
-	}
 	ctx, cancel := asOperator(ctx, limit)
 	defer cancel()
 	t, err := s.ReadTable(ctx, false)
@@ -106,7 +93,7 @@ func (s *Service) findEmptyStores(ctx context.Context, c *plan.Change, limit tim
 // The requests take turns. Otherwise one could finish a removal while another still deletes, and
 // that one would hit the stores of the next Worker with the name.
 func (s *Service) remove(ctx context.Context, at ring.ShardID, q *request, r *response) error {
-	if err := cmp.Or(q.Scope.CheckWorker(q.Worker), s.checkPreviews()); err != nil {
+	if err := q.Scope.CheckWorker(q.Worker); err != nil {
 		return convertScopeError(err)
 	}
 	if q.Deletes && plan.CheckName(q.Worker) == nil {

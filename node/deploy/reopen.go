@@ -37,7 +37,7 @@ func StoreWithWarnings(ctx context.Context, s Sender, u *Upload,
 		err = d.sendFiles(ctx) // once more: see fileObject.Alarm
 	}
 	if err != nil {
-		return "", nil, fmt.Errorf("cannot upload a version of %s: %w", u.Worker, explain(err))
+		return "", nil, fmt.Errorf("cannot upload a version of %s: %w", u.Worker, err)
 	}
 	return plan.VersionOf(d.change.Code.Manifest), append(d.result.Warnings, r.Warnings...), nil
 }

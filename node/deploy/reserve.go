@@ -3,17 +3,11 @@ package deploy
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"slices"
 
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/transport"
 )
-
-// ErrNoReservations says that a member would ignore a reservation.
-var ErrNoReservations = errors.New("a member may run a version before 0.6.0, which knows no " +
-	"reservations; update all nodes")
 
 // ReserveClasses keeps names in the cluster for those classes that a Worker does not have yet.
 // ForeseeClasses returns them.
@@ -29,12 +23,9 @@ func ReleaseClasses(ctx context.Context, s Sender, worker string) error {
 func askReserve(ctx context.Context, s Sender, q *request) error {
 	d := &deployment{asker: asker{sender: s}}
 	if err := d.checkMembers(ctx); err != nil {
-		return explain(err)
+		return err
 	}
 	for _, m := range d.members {
-		if !m.Reserves {
-			return ErrNoReservations
-		}
 		if code := q.Reserve; code != nil {
 			code.GoClasses = append(code.GoClasses, m.Classes...)
 			code.Reserved = append(code.Reserved, m.Reserved...)
@@ -47,10 +38,6 @@ func askReserve(ctx context.Context, s Sender, q *request) error {
 
 // reserve answers requestReserve on the table's owner.
 func (s *Service) reserve(ctx context.Context, at ring.ShardID, q *request) error {
-	if !s.hasFormat(ring.Format060) { // the sender has asked the members, so gossip is behind
-		return transport.Refuse(transport.CodeBusy, "%v", ErrNoReservations)
-	}
-
 	return s.update(ctx, at, func(t *plan.Table) error {
 		if q.Reserve == nil {
 			t.Release(q.Worker)
@@ -71,11 +58,11 @@ func uploadedClasses(n plan.Names) []string {
 // AnnounceDev tells commands that `dev` runs this node. Call it before the node is made.
 func (f *Follower) AnnounceDev() { f.dev = true }
 
-// IsDev reports whether `dev` runs the cluster. One of 0.5.0 does not say so.
+// IsDev reports whether `dev` runs the cluster.
 func IsDev(ctx context.Context, s Sender) (bool, error) {
 	r, err := (&asker{sender: s}).ask(ctx, requestMembers, &request{})
 	if err != nil {
-		return false, explain(err)
+		return false, err
 	}
 	return slices.ContainsFunc(r.Members, func(m member) bool { return m.Dev }), nil
 }

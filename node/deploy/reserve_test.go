@@ -49,13 +49,3 @@ func TestReservedClassGoesOnlyToItsWorker(t *testing.T) {
 		}
 	}
 }
-
-func TestNothingIsReservedInAMixedVersionCluster(t *testing.T) {
-	s := senderFunc(func(string) (*response, error) {
-		return &response{Members: []member{{Workers: true, Reserves: true}, {Workers: true}}}, nil
-	})
-	err := ReserveClasses(t.Context(), s, "wiki", []string{"Page"})
-	if !errors.Is(err, ErrNoReservations) {
-		t.Errorf("got %v", err)
-	}
-}

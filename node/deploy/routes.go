@@ -10,8 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// warnOfRoutes says where the Worker's address differs from its Wrangler file. The command compares
-// them, so that an older cluster gives the warning too.
+// warnOfRoutes says where the Worker's address differs from its Wrangler file.
 func (d *deployment) warnOfRoutes(t *plan.Table, w *plan.Worker) {
 	if w.FollowsFile {
 		if d.lacksRoutes && len(t.ListRoutes(w)) > 0 {

@@ -63,8 +63,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	s := &Service{node: n, follower: f, needed: needed{turn: make(chan struct{}, 1)}}
 	s.reading = make(chan struct{}, 1)
 	s.removing = make(chan struct{}, 1)
-	s.self = member{Workers: f != nil, Dates: true, Hides: true, Updates: true, Windows: true,
-		Reserves: true, Format: plan.Format, Classes: classes,
+	s.self = member{Workers: f != nil, Classes: classes, previousMember: memberForPrevious,
 		Reserved: append([]string{access.ClassTable, access.ClassFile, access.ClassVault},
 			reserved...)}
 	if f != nil {
@@ -209,12 +208,8 @@ func (s *Service) askMembers(ctx context.Context, q *request) []member {
 			} else if slices.Contains(alive, m.ID) {
 				is = memberOf(s.node.Ask(ctx, m.ID, requestHere, body))
 			}
-			if is.Silent {
-				is.Format, is.Updates = s.findSharedFormat(), s.hasFormat(ring.Format040)
-				is.Windows = s.hasFormat(ring.Format050)
-				is.Reserves = s.hasFormat(ring.Format060)
-			}
 			is.Node, is.Addr = m.ID.String(), m.Addr
+			is.previousMember = memberForPrevious
 			all[i] = is
 		})
 	}
@@ -228,8 +223,7 @@ func memberOf(b []byte, err error) member {
 			return r.Members[0]
 		}
 	}
-	old := transport.UnknownRequest(err)
-	return member{Old: old, Silent: !old}
+	return member{Silent: true}
 }
 
 // needed remembers the files that the versions of a table need.

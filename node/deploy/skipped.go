@@ -15,7 +15,7 @@ import (
 const skippedLookTime = 5 * time.Second
 
 // DescribeSkipped returns a warning for each binding whose skipped ID, in its Target, is the key of
-// a store with data. 0.4.0 bound that store, so the user would take the data for lost.
+// a store with data. A binding may have used it, so the user would take the data for lost.
 //
 // It is no reason to refuse: the data may be that of another project from the same template.
 func DescribeSkipped(ctx context.Context, s Sender, skipped []binding.Binding) (all []string) {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -35,9 +34,6 @@ func (f *Follower) Status() *ops.WorkersStatus {
 		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
 		s.Uploaded = uploadedClasses(v.table.Names)
 		s.Progress = f.readProgress()
-		for _, w := range v.table.Workers {
-			s.NewFeatures = append(s.NewFeatures, fit.ListNewFeatures(w)...)
-		}
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())

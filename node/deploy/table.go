@@ -101,10 +101,10 @@ func (o *tableObject) update(ctx context.Context, change func(*plan.Table) error
 func valuesOf(t *plan.Table) map[string]any {
 	values := map[string]any{keyHead: t.Head, KeyNames: t.Names}
 	for name, w := range t.Workers {
-		values[prefixWorker+name] = w.Shelve(t.Head.Format)
+		values[prefixWorker+name] = w
 	}
 	for _, p := range t.Pending {
-		values[prefixPending+p.ID] = encodePending(p)
+		values[prefixPending+p.ID] = p
 	}
 	return values
 }
@@ -114,8 +114,7 @@ func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old *snapshot) erro
 	values := valuesOf(t)
 	for key, v := range values {
 		name, isWorker := strings.CutPrefix(key, prefixWorker)
-		if isWorker && t.Head.Format == old.table.Head.Format && // see plan.Worker.Shelve
-			reflect.DeepEqual(t.Workers[name], old.table.Workers[name]) {
+		if isWorker && reflect.DeepEqual(t.Workers[name], old.table.Workers[name]) {
 			continue
 		}
 
@@ -138,7 +137,8 @@ func write(ctx context.Context, tx *actor.Tx, t *plan.Table, old *snapshot) erro
 	return nil
 }
 
-// decodeTable reads the values of the object. It skips keys that it does not know.
+// decodeTable reads the values of the object, in any stored format. It skips keys that it does not
+// know.
 func decodeTable(values map[string][]byte) (*plan.Table, error) {
 	head, err := decodeHead(values[keyHead])
 	if err != nil {

@@ -1,6 +1,7 @@
 package deploy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,7 +16,7 @@ type metered interface{ Traffic() *traffic.Meter }
 
 // maxTrafficRows bounds the rows that the table's owner keeps for one process. It has room for all
 // kinds of events of each Worker.
-const maxTrafficRows = 8 * plan.MaxUpgradedWorkers
+const maxTrafficRows = 8 * plan.MaxWorkers
 
 // Traffic has the recent events of a process, or of all.
 //
@@ -23,9 +24,9 @@ const maxTrafficRows = 8 * plan.MaxUpgradedWorkers
 // gateways, which may serve all requests.
 type Traffic struct {
 	Rows []traffic.Row `json:"rows,omitempty"`
-	// Uncounted names the processes whose events are missing, because of a release before 0.3.0.
+	// Uncounted names the processes whose events are missing, such as those that sent too many.
 	Uncounted []string `json:"uncounted,omitempty"`
-	// Outcomes come with the poll of a gateway, since 0.6.0. Earlier nodes ignore them.
+	// Outcomes come with the poll of a gateway.
 	Outcomes *ops.ProcessOutcomes `json:"outcomes,omitempty"`
 }
 
@@ -33,15 +34,9 @@ type Traffic struct {
 func ReadTraffic(ctx context.Context, s Sender) (*Traffic, error) {
 	r, err := (&asker{sender: s}).ask(ctx, requestList, &request{WithTraffic: true, Brief: true})
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the traffic of Workers: %w", explain(err))
+		return nil, fmt.Errorf("cannot read the traffic of Workers: %w", err)
 	}
-	if r.Traffic == nil { // the table's owner is too old
-		r.Traffic = new(Traffic)
-		for _, report := range r.Reports {
-			r.Traffic.Uncounted = append(r.Traffic.Uncounted, report.Process)
-		}
-	}
-	return r.Traffic, nil
+	return cmp.Or(r.Traffic, new(Traffic)), nil
 }
 
 // Totals returns the events of this process by version, for the metrics. f may be nil.

@@ -17,27 +17,21 @@ func TestTrafficAddsUpTheLatestReportOfEachProcess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		type requestBeforeTraffic struct {
-			Report *plan.Report `json:"report"`
-		}
-		if _, err := decode[requestBeforeTraffic](b); err != nil {
-			t.Fatalf("an older owner cannot read the poll: %v", err)
-		}
 		q, err := decode[request](b)
 		if err != nil {
 			t.Fatal(err)
 		}
-		all.note(q.Report, q.Traffic, q.Format)
+		all.note(q.Report, q.Traffic)
 	}
 	row := []traffic.Row{{Worker: "w", Version: "a", Counts: traffic.Counts{Events: 1}}}
 	poll("node", &Traffic{Rows: row})
 	poll("node", &Traffic{Rows: row})
 	poll("gateway", &Traffic{Rows: slices.Repeat(row, maxTrafficRows)})
 	poll("idle", &Traffic{})
-	poll("old", nil)
+	poll("engineless", nil)
 	poll("oversized", &Traffic{Rows: slices.Repeat(row, maxTrafficRows+1)})
 	if got := all.sumTraffic(); len(got.Rows) != 1 || got.Rows[0].Counts.Events != maxTrafficRows+1 ||
-		!slices.Equal(got.Uncounted, []string{"old", "oversized"}) {
+		!slices.Equal(got.Uncounted, []string{"engineless", "oversized"}) {
 		t.Errorf("the sum is %+v", got)
 	}
 }

@@ -35,15 +35,12 @@ func findUpdates(t *plan.Table, old *view) map[string]program.Update {
 // describeUpdate adds to the result what an announcement means for running instances.
 func (d *deployment) describeUpdate(p *plan.Pending) {
 	r, w := &d.result, p.Worker
-	if d.change.Code == nil || len(r.Classes) == 0 || len(w.History) == 0 {
+	if len(r.Classes) == 0 || len(w.History) == 0 {
 		return
 	}
 	r.Delay = time.Duration(w.History[len(w.History)-1].Delay) * time.Millisecond
-	if !d.storesSettings() {
-		return // package fit has warned, and would refuse what the advice says
-	}
 	t := plan.Table{Names: p.Names, Workers: map[string]*plan.Worker{w.Name: w}}
-	if t.FindSettings(w.Name).Inherited && d.change.Over == nil {
+	if t.FindSettings(w.Name).Inherited && d.change.Code != nil && d.change.Over == nil {
 		r.Warnings = append(r.Warnings, w.Name+" keeps WebSockets open when an object loses "+
 			"work, so its clients cannot notice the loss; deploy it with --sockets close, or "+
 			"with --sockets keep to confirm this")

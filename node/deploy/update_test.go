@@ -10,14 +10,14 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// applyChange completes a deployment of code with a delay, or of a secret if ms is negative.
+// applyChange completes a deployment of code with a delay, or a rollback if ms is negative.
 func applyChange(t *testing.T, table *plan.Table, worker string, ms int64) {
 	t.Helper()
 	c := &plan.Change{ID: fmt.Sprint(table.Head.Number), Worker: worker, Kind: plan.KindDeploy,
-		Code: &plan.Code{Manifest: "0123456789ab", Percent: 100, MaxDelay: ms, AllUpdated: true,
+		Code: &plan.Code{Manifest: "0123456789ab", Percent: 100, MaxDelay: ms, HasStrategy: true,
 			Hosts: &[]string{worker + ".test"}}}
 	if ms < 0 {
-		c.Kind, c.Code, c.Secret = plan.KindPutSecret, nil, "KEY"
+		c.Kind, c.Code, c.Version = plan.KindRollback, nil, "0123"
 	}
 	if _, err := table.Announce(c); err != nil {
 		t.Fatal(err)
@@ -28,14 +28,14 @@ func applyChange(t *testing.T, table *plan.Table, worker string, ms int64) {
 }
 
 func TestDelayIsTheShortestOfOneSwitch(t *testing.T) {
-	const secret = -1
+	const rollback = -1
 	var table plan.Table
 	var last *view
 	many := make([]int64, plan.MaxVersions+1)
 	for i := range many {
 		many[i] = 9
 	}
-	many[0] = secret
+	many[0] = rollback
 	for i, step := range []struct {
 		worker string
 		delays []int64
@@ -43,8 +43,8 @@ func TestDelayIsTheShortestOfOneSwitch(t *testing.T) {
 	}{
 		{"chat", []int64{7}, 0}, // the first
 		{"chat", []int64{7}, 7},
-		{"shop", []int64{3, secret}, 7},
-		{"chat", []int64{secret, 7}, 0},
+		{"shop", []int64{3, rollback}, 7},
+		{"chat", []int64{rollback, 7}, 0},
 		{"shop", []int64{3}, 0},
 		{"chat", []int64{9, 5, 7}, 5},
 		{"chat", nil, 5}, // an announcement

@@ -40,10 +40,6 @@ type Upload struct {
 	RoutesOf string
 	// EmailAddresses are the project's; nil keeps the Worker's. They are not part of the version.
 	EmailAddresses []string
-	// RouteHosts has no effect.
-	//
-	// Deprecated: Use Routes.
-	RouteHosts []string
 	// MaxDelay is that of a deferred code_update_strategy, or 0. It is not part of the version.
 	MaxDelay time.Duration
 	// HasStrategy says that the project has that key, so that a MaxDelay of 0 is its choice.

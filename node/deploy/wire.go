@@ -23,9 +23,9 @@ const (
 	requestSwitch   = "workers.switch"   // ID → Number
 	requestAbort    = "workers.abort"    // ID → Number, if it is too late
 	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
-	requestReserve  = "workers.reserve"  // Worker, Reserve; it needs ring.Format060
-	requestPurge    = "workers.purge"    // Worker → Unheard; it needs ring.Format060
-	requestRemove   = "workers.remove"   // Worker → Removal, or with Deletes → Complete; likewise
+	requestReserve  = "workers.reserve"  // Worker, Reserve
+	requestPurge    = "workers.purge"    // Worker → Unheard
+	requestRemove   = "workers.remove"   // Worker → Removal, or with Deletes → Complete
 	// Between nodes: → Members, with this one alone. It also makes the node ask for the table now.
 	requestHere = "workers.here"
 )
@@ -39,21 +39,18 @@ type request struct {
 	Revision uint64       `json:"revision,omitempty"`
 	Fresh    bool         `json:"fresh,omitempty"` // see Follower.Refresh
 	Report   *plan.Report `json:"report,omitempty"`
-	Format   int          `json:"format,omitempty"` // the highest that the sender reads; 0 in 0.2.0
 	// Changes allows a Table without the Workers that are as in Revision. Brief asks for a list as
-	// plan.Table.Brief returns it for Worker. 0.5.0 ignores both.
+	// plan.Table.Brief returns it for Worker.
 	Changes bool `json:"changes,omitempty"`
 	Brief   bool `json:"brief,omitempty"`
-	// Doubted is for requestHere: see Service.Doubt. 0.6.0 ignores it.
+	// Doubted is for requestHere: see Service.Doubt.
 	Doubted []string `json:"doubted,omitempty"`
-	// HasModules says that the sender of a Report has the modules of 0.5.0.
-	HasModules bool `json:"has_modules,omitempty"`
-	// EmailDomains are those for which the sender of a Report takes mail. 0.5.0 ignores them.
+	// EmailDomains are those for which the sender of a Report takes mail.
 	EmailDomains []string `json:"email_domains,omitempty"`
-	// Traffic comes with a Report. WithTraffic adds the sum to a list. 0.2.0 ignores both.
+	// Traffic comes with a Report. WithTraffic adds the sum to a list.
 	Traffic     *Traffic  `json:"traffic,omitempty"`
 	WithTraffic bool      `json:"with_traffic,omitempty"`
-	Progress    *progress `json:"progress,omitempty"` // comes with a Report since 0.4.0
+	Progress    *progress `json:"progress,omitempty"` // comes with a Report
 	// WithV8 makes the members look for Node.js.
 	WithV8 bool `json:"with_v8,omitempty"`
 
@@ -61,7 +58,7 @@ type request struct {
 	Size int    `json:"size,omitempty"`
 	Part int    `json:"part,omitempty"` // in a put, askOnly or the part's number
 	Data []byte `json:"data,omitempty"`
-	Long bool   `json:"long,omitempty"` // a put holds the file for longHoldTime; since 0.4.0
+	Long bool   `json:"long,omitempty"` // a put holds the file for longHoldTime
 
 	Change *plan.Change `json:"change,omitempty"`
 	ID     string       `json:"id,omitempty"`
@@ -70,8 +67,10 @@ type request struct {
 	Reserve *plan.Code `json:"reserve,omitempty"`
 	// Deletes continues a removal that a deployment has begun.
 	Deletes bool `json:"deletes,omitempty"`
-	// Preview is Options.Preview. It needs ring.Format070: see Service.confirmGuard.
+	// Preview is Options.Preview.
 	Preview bool `json:"preview,omitempty"`
+
+	previousRequest
 }
 
 // askOnly in place of a part only asks whether a file is complete.
@@ -87,28 +86,21 @@ type response struct {
 	Unchanged []string `json:"unchanged,omitempty"`
 	// Unheard are the members that may be alive, and have not reported. Their Reports are empty.
 	Unheard []string `json:"unheard,omitempty"`
-	// Outdated are the processes of Reports that do not read plan.BindingFormat.
-	Outdated []string `json:"outdated,omitempty"`
-	Traffic  *Traffic `json:"traffic,omitempty"`
-	// Progress is the sum over the processes in Counted.
+	Traffic *Traffic `json:"traffic,omitempty"`
+	// Progress is the sum over all processes.
 	Progress *progress `json:"progress,omitempty"`
-	Counted  []string  `json:"counted,omitempty"`
 
 	Data     []byte `json:"data,omitempty"`
 	Size     int    `json:"size,omitempty"`
 	Complete bool   `json:"complete,omitempty"`
 
-	Warnings []string `json:"warnings,omitempty"` // of an upload; 0.4.0 sends none
+	Warnings []string `json:"warnings,omitempty"` // of an upload
 
 	Pending   *plan.Pending `json:"pending,omitempty"`
 	Announced bool          `json:"announced,omitempty"`
 	Number    uint64        `json:"number,omitempty"`
 	Queued    bool          `json:"queued,omitempty"` // in place of Pending: see plan.ErrQueued
 
-	// NoPatterns are the processes of Reports that do not read plan.Format.
-	NoPatterns []string `json:"no_patterns,omitempty"`
-	// NoModules are those that lack the modules of 0.5.0. An older owner of the table lists none.
-	NoModules []string `json:"no_modules,omitempty"`
 	// EmailDomains are those for which a process of Reports takes mail.
 	EmailDomains []string `json:"email_domains,omitempty"`
 
@@ -118,7 +110,8 @@ type response struct {
 	Switched *switched `json:"switched,omitempty"` // unless the switch was repeated
 
 	Removal *plan.Removal `json:"removal,omitempty"`
-	Guarded bool          `json:"guarded,omitempty"` // the owner has honoured request.Preview
+
+	previousResponse
 }
 
 // switched describes a deployment for the log.
@@ -132,23 +125,18 @@ type member struct {
 	Node     string   `json:"node"`
 	Addr     string   `json:"addr"`
 	Silent   bool     `json:"silent,omitempty"`
-	Old      bool     `json:"old,omitempty"` // it does not know the request
 	Workers  bool     `json:"workers,omitempty"`
-	Dates    bool     `json:"dates,omitempty"`    // it honours compatibility_date
-	Hides    bool     `json:"hides,omitempty"`    // it honours plan.ExposedAlone
-	Updates  bool     `json:"updates,omitempty"`  // it is known to honour plan.Settings
-	Windows  bool     `json:"windows,omitempty"`  // it is known to honour concurrency.limit
-	Reserves bool     `json:"reserves,omitempty"` // it is known to honour reservations
 	Dev      bool     `json:"dev,omitempty"`      // `dev` runs it
 	ACME     bool     `json:"acme,omitempty"`     // it orders certificates
-	Format   int      `json:"format,omitempty"`   // the highest that it is known to read
 	AI       bool     `json:"ai,omitempty"`       // env.AI has a server there
 	Relay    bool     `json:"relay,omitempty"`    // send_email has a relay there
 	NoV8     string   `json:"no_v8,omitempty"`    // why it cannot run V8, if it was asked
 	Console  string   `json:"console,omitempty"`  // its URL on the web port
-	Web      string   `json:"web,omitempty"`      // a URL of its web port; since 0.6.0
+	Web      string   `json:"web,omitempty"`      // a URL of its web port
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
+
+	previousMember
 }
 
 func decode[T any](b []byte) (*T, error) {

@@ -250,10 +250,6 @@ var checks = []check{
 		meaning: "a node has not finished a scrub within twice --scrub-every",
 		advice: "see the node's log; if it only has too much data for that time, raise " +
 			"--scrub-every"},
-	{cause: "downgrade", note: true, find: findNewFeatures,
-		meaning: "a running Worker uses a feature that an earlier release lacks",
-		advice: "before a downgrade, deploy without it; for a module, deploy with the command " +
-			"of 0.4.0"},
 	{cause: "zones", note: true, find: zones, // each finding has its own advice
 		meaning: "zones are too few, unequal, or missing on some nodes"},
 	{cause: "workers-exposed", note: true, find: findExposedWorkers,

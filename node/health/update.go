@@ -68,22 +68,6 @@ func parseVersion(text string) []int {
 	return n
 }
 
-// findNewFeatures finds what closes the way back to the last release.
-func findNewFeatures(f *Facts) []ops.Finding {
-	var all []string
-	for _, c := range f.Checkups {
-		if c.Workers != nil {
-			all = append(all, c.Workers.NewFeatures...)
-		}
-	}
-	if len(all) == 0 {
-		return nil
-	}
-
-	slices.Sort(all)
-	return []ops.Finding{{Problem: "a downgrade to 0.4.0 would ignore " + list(slices.Compact(all))}}
-}
-
 // program returns a text that is equal for the nodes that run one program.
 func (f *Facts) program(n ops.NodeStatus) string {
 	text := n.Version + " " + n.Build

@@ -259,8 +259,6 @@ type WorkersStatus struct {
 	// lacks.
 	NodeJS string `json:"nodejs,omitempty"`
 	NoV8   string `json:"no_v8,omitempty"`
-	// NewFeatures describes what running versions use, and the last release lacks.
-	NewFeatures []string `json:"new_features,omitempty"`
 	// Uploaded names the classes with objects from Cloudflare that await their Worker.
 	Uploaded []string `json:"uploaded,omitempty"`
 	// InterruptedRemovals names the Workers whose undeploy --delete-data must be repeated.

@@ -20,6 +20,7 @@ const (
 	MaxTokens  = 1000 // that are valid, and as many that have ended
 	MaxRevoked = 1000 // certificates
 	MaxStores  = 100  // that one token has reserved
+	maxWorkers = 32   // of one token
 	// NodeTime is how long a token with the role node lasts at most.
 	NodeTime = time.Hour
 )
@@ -185,8 +186,8 @@ func (t *Token) CheckSpec() error {
 	case t.ShowIDs && t.Role != tcp.RoleReader:
 		return fmt.Errorf("IDs are hidden only from readers: leave out --show-ids, or use "+
 			"--role %s", tcp.RoleReader)
-	case len(t.Workers) > plan.MaxWorkers:
-		return fmt.Errorf("a token has at most %d Workers", plan.MaxWorkers)
+	case len(t.Workers) > maxWorkers:
+		return fmt.Errorf("a token has at most %d Workers", maxWorkers)
 	}
 	for _, name := range t.Workers {
 		if err := plan.CheckScopeEntry(name); err != nil {

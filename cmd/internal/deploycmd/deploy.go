@@ -68,10 +68,9 @@ The engine is part of a version. Without --engine, a Worker keeps that of its
 newest deployment in force. A static import of WebAssembly selects V8. V8 needs
 Node.js on all nodes and gateways, and a Worker's first use of it an admin.
 
-A Worker gets the routes of its Wrangler file, unless it was ever given --host or
-is older than 0.4.0; --routes returns to the file. The most specific route wins.
-A new Worker with workers_dev = false, no routes and no --host is private,
-except while no other Worker has an address in a cluster not created by setup.
+A Worker gets only the routes of its Wrangler file, unless it was ever given
+--host; --routes returns to the file. The most specific route wins. A Worker
+with workers_dev = false, no routes and no --host is private.
 
 The auxiliaryWorkers of a Vite build are deployed too, each before the Workers
 that bind it. All are checked first. --host and --routes are for the entry

@@ -83,7 +83,7 @@ type deploymentList struct {
 	Number    uint64          `json:"number"`
 	Workers   []listedWorker  `json:"workers"`
 	Processes []listedProcess `json:"processes"`
-	Uncounted []string        `json:"uncounted"` // see deploy.Overview
+	Uncounted []string        `json:"uncounted"` // empty; scripts may read it
 
 	Removing []string `json:"removing,omitempty"` // all, because a project does not know its previews
 }
@@ -133,7 +133,7 @@ func listDeployments(o *deploy.Overview, name string) (*deploymentList, error) {
 	if name == "" {
 		names = slices.Sorted(maps.Keys(t.Workers))
 	}
-	list := &deploymentList{t.Head.Number, []listedWorker{}, []listedProcess{}, o.Uncounted,
+	list := &deploymentList{t.Head.Number, []listedWorker{}, []listedProcess{}, []string{},
 		t.Removing()}
 	for _, name := range names {
 		w, err := workerOf(t, name)
@@ -197,11 +197,6 @@ func (l *deploymentList) text() string {
 			state = "behind"
 		}
 		fmt.Fprintf(t, "%s\tdeployment %d, %s\n", cli.OnLine(p.Name), p.Number, state)
-	}
-	if len(l.Uncounted) > 0 {
-		fmt.Fprintf(t, "\nThe counts of objects leave out %s. A node before 0.4.0 updates "+
-			"objects at once, and keeps their sockets; update all nodes.\n",
-			shell.Plural(len(l.Uncounted), "node"))
 	}
 	_ = t.Flush() // a Builder does not fail
 	return b.String()

@@ -25,8 +25,9 @@ func NewSecret(a *shell.App) *cobra.Command {
 never print a value, but secrets are not encrypted on disk, in an admin's
 export, or in a backup without --backup-key-file.
 
-A change of secrets is never deferred: busy objects may lose work, and their
-WebSockets then close, unless the Worker was deployed with --sockets keep.`,
+As after any deployment, a busy object keeps the old values until it is idle, by
+default for at most 300 s. To end that at once, deploy again with
+--durable-objects-code-update-mode immediate.`,
 		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.Name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    shell.NeedCommand,

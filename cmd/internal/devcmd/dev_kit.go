@@ -12,8 +12,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-// The test kits in users' projects are recognized by the names of their temporary directories. An
-// earlier release would refuse a flag that it does not know.
+// The test kits in users' projects are recognized by the names of their temporary directories.
 const (
 	kitPrefix      = "ringfence-test-"
 	pipedKitPrefix = kitPrefix + "piped-" // the kit holds a pipe to the standard input

@@ -20,7 +20,6 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 	"github.com/ringfence/ringfence/transport/web/drain"
@@ -179,12 +178,9 @@ type Replay struct {
 // types, and with the node's own type each would compile the generic types within it again.
 type Node interface {
 	LocalAddr() string
-	ReadMark(context.Context) (bool, error)
-	ReadMarkFormat(context.Context) (ring.Format, error)
 	Client() *client.Client
 	Tokens() *tokens.Service
 	Uploads() *vault.Client
-	CheckFormat(ring.Format) error
 }
 
 // Process is the engine of a node or gateway.

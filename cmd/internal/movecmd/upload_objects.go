@@ -99,7 +99,8 @@ func (p *placer) nameClasses(ctx context.Context, stores []store) error {
 		return nil
 	}
 	if !p.onlyChecks {
-		if err := p.reserveClasses(ctx, exports); err != nil {
+		err := deploy.ReserveClasses(ctx, p.cluster.Conn, p.project.outline.Worker, exports)
+		if err != nil {
 			return err
 		}
 	}

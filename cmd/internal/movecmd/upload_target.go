@@ -68,19 +68,6 @@ func (u *upload) mayBeLive() bool { return u.stage >= stageDeployed }
 // onlyAdds reports whether the upload leaves all that the cluster has.
 func (u *upload) onlyAdds() bool { return u.stage == stageFinished && !u.replace }
 
-// reserveClasses only warns in a mixed-version cluster, where uploads have always worked.
-func (u *upload) reserveClasses(ctx context.Context, classes []string) error {
-	err := deploy.ReserveClasses(ctx, u.cluster.Conn, u.project.outline.Worker, classes)
-	if !errors.Is(err, deploy.ErrNoReservations) {
-		return err
-	}
-	if u.stage == stageCopying {
-		u.say("Warning: the next Worker that is deployed with such a class gets the objects of %s: "+
-			"%v, and upload again.", joinWords(classes), err)
-	}
-	return nil
-}
-
 func (u *upload) describeHold() string {
 	switch {
 	case !u.hold && !u.sawHold.Load():

@@ -81,7 +81,7 @@ func writeStatus(w io.Writer, s *ops.Status, h *ops.Health) error {
 	fmt.Fprintln(w)
 	writeOtherNames(w, s)
 	if s.Setup {
-		fmt.Fprintln(w, "founded by setup, with its defaults for Workers")
+		fmt.Fprintln(w, "founded by setup")
 	}
 	if b := s.Backup; b != nil {
 		fmt.Fprintf(w, "backup %s  %s\n", cli.OnLine(b.URL), health.BackupAge(b))

@@ -104,16 +104,16 @@ func wantUpgradeStatus(t *testing.T, url string, want int) {
 	}
 }
 
-func TestLoneServiceIsPublicUntilAnotherWorkerHasAnAddress(t *testing.T) {
+func TestLoneServiceIsPrivate(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	save(t, dir, privateProjects)
 	c := startCluster(t, dir, 1, false, "slow")
-	const note = "back is public despite workers_dev = false"
-	c.does("deploy", "--config", "back.json").says(note)
-	c.answers("", "/", "back")
-	c.does("doctor").says(note, "--host none")
-	c.does("deploy", "--config", "front.json").says("back is now private")
+	c.does("deploy", "--config", "back.json").says("It has no address")
+	if status, body, err := fetch(c.All[0], "", "/"); status != http.StatusNotFound {
+		t.Errorf("got %d %q, %v", status, body, err)
+	}
+	c.does("deploy", "--config", "front.json")
 	c.answers("", "/", "front: back got 2")
 	c.does("deployments", "--name", "back").says("Hosts: none")
 	c.does("deploy", "--config", "back.json", "--host", "back.test")

@@ -38,8 +38,10 @@ func TestRoutes(t *testing.T) {
 	for _, row := range rows {
 		c.answers(row[3], row[4], row[1])
 	}
-	c.answers("other.test", "/api/", "shop")
-	c.does("deployments").says(`Hosts: shop.test, all others \(follows the Wrangler file\)`)
+	if status, got, err := fetch(c.All[0], "other.test", "/api/"); status != http.StatusNotFound {
+		t.Errorf("another host: got %d %q, %v", status, got, err)
+	}
+	c.does("deployments").says(`Hosts: shop.test \(follows the Wrangler file\)`)
 	c.does("deployments", "--json").says(`"shop.test/api/\*"`, `"follows_file": true`)
 	for _, path := range []string{"/api/../cart", "/cart/%2e%2e/api/", "/%61pi/"} {
 		if status, got, err := fetch(c.All[0], "shop.test", path); status != http.StatusNotFound {
@@ -71,6 +73,7 @@ func TestRoutes(t *testing.T) {
 	saveRouted(t, dir, "api", `"routes": []`)
 	c.does("deploy", "api").says("api keeps its routes")
 	saveRouted(t, dir, "more", `"routes": []`)
+	c.does("deploy", "shop", "--host", "*,shop.test")
 	c.refuses("deploy", "more").says("the Worker shop gets .* with --routes")
 	c.does("deploy", "shop", "--routes").says("shop no longer gets")
 	c.does("deploy", "more")

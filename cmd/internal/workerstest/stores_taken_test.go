@@ -28,9 +28,9 @@ func (c *cluster) createStores(token string, status int, text string) {
 	}
 }
 
-func TestANewClusterRefusesToCreateABoundStore(t *testing.T) {
+func TestClusterRefusesToCreateABoundStore(t *testing.T) {
 	t.Parallel()
-	c := startSetup(t, t.TempDir(), "localhost")
+	c := startAPI(t, t.TempDir(), 1)
 	save(t, c.project, shopWithStores)
 	admin := c.createToken("ann", "--role", "admin")
 	one := c.createToken("one", "--role", "deployer", "--worker", "shop")
@@ -44,15 +44,6 @@ func TestANewClusterRefusesToCreateABoundStore(t *testing.T) {
 	save(t, c.project, files{"wrangler.json": `{"name": "shop", "main": "w.js"}`})
 	c.does("deploy", "--yes")
 	c.createStores(admin, http.StatusOK, `"messages":[]`)
-}
-
-func TestOtherClustersWarnOfCreatingABoundStore(t *testing.T) {
-	t.Parallel()
-	c := startAPI(t, t.TempDir(), 1)
-	save(t, c.project, shopWithStores)
-	c.does("deploy")
-	c.createStores(c.createToken("ann", "--role", "admin"), http.StatusOK,
-		"the data of the Worker shop")
 }
 
 func TestWranglerProvisionsAgainButCreatesNoBoundStore(t *testing.T) {
@@ -71,17 +62,5 @@ func TestWranglerProvisionsAgainButCreatesNoBoundStore(t *testing.T) {
 			w.does(command)
 		}
 		w.refuses("d1", "create", "orders").says("already exists")
-	})
-}
-
-func TestWranglerPrintsThatACreatedDatabaseIsBound(t *testing.T) {
-	eachWrangler(t, func(t *testing.T, major string) {
-		c := startAPI(t, t.TempDir(), 1)
-		save(t, c.project, shopWithStores)
-		c.does("deploy")
-
-		w := c.openWrangler(t, major, c.createToken("ann", "--role", "admin"))
-		w.project = t.TempDir()
-		findID(t, w.does("d1", "create", "orders").says("Warning: .* the Worker shop").out)
 	})
 }

@@ -70,7 +70,7 @@ func TestUpdateSettingsAreRememberedAndShown(t *testing.T) {
 	c.does("deploy", "--durable-objects-code-update-mode", "deferred", "7s", dir, "--json").
 		says(`"max_delay": *7\b`)
 	c.does("rollback", "--json").says(`"max_delay": *0\b`)
-	c.run(0, "y", "secret", "put", "KEY", "--json").says(`"max_delay": *0\b`)
+	c.run(0, "y", "secret", "put", "KEY", "--json").says(`"max_delay": *90\.5`)
 	c.does("deployments", "--json").says(`"sockets": *"keep"`, `"uncounted": *\[\]`,
 		`"mode": *"deferred",\s*"max_delay": *90\.5`, `"older_objects": *0`, `"cut_off": *\[\]`)
 
@@ -80,7 +80,7 @@ func TestUpdateSettingsAreRememberedAndShown(t *testing.T) {
 
 	saveKiln(t, dir, 2, `{"mode": "soon"}`)
 	c.does("deploy").says(`wrangler.json:\d+:\d+: .*mode must be "immediate" or "deferred"`)
-	c.does("deployments").says(`Updates: immediate\. Sockets: keep\.`)
+	c.does("deployments").says(`Updates: deferred for at most 300 s\. Sockets: keep\.`)
 }
 
 func TestOlderObjectsAndCutWorkAreCountedInBrowser(t *testing.T) {

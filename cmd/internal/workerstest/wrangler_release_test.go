@@ -127,7 +127,7 @@ func TestWranglerAndRingfenceTakeTurnsOnAWorker(t *testing.T) {
 		d.save(t, dir)
 		w.does("deploy")
 		works("three")
-		if hosts := strings.Join(api.readWorker().Hosts, " "); hosts != "* moved.test route.test" {
+		if hosts := strings.Join(api.readWorker().Hosts, " "); hosts != "moved.test route.test" {
 			t.Errorf("the hosts are %s", hosts)
 		}
 
@@ -182,7 +182,7 @@ func TestWranglerGivesAWorkerWithoutRoutesAllHosts(t *testing.T) {
 				"compatibility_date": "2025-06-01"%s}`, name, keys)})
 		}
 		saveProject("front", "")
-		w.does("deploy").says(`front\.not_on\.workers\.dev`).lacks("WARNING")
+		w.does("deploy").says(`front\.localhost:\d+/#\.workers\.dev`).lacks("WARNING")
 		c.answers("any.test", "/", "front")
 		if major == "4" {
 			saveProject("front", `, "migrations": [{"tag": "1", "new_sqlite_classes": ["A"]}]`)
@@ -192,7 +192,8 @@ func TestWranglerGivesAWorkerWithoutRoutesAllHosts(t *testing.T) {
 			c.answers("any.test", "/", "k")
 		}
 		saveProject("back", "")
-		w.refuses("deploy").says("the Worker front gets the requests of all other hosts")
+		w.does("deploy")
+		c.answers("back.localhost", "/", "back")
 		saveProject("back", `, "workers_dev": false, "route": "back.test/*"`)
 		w.does("deploy")
 		c.answers("back.test", "/", "back")

@@ -20,7 +20,7 @@ func (s *Server) listAddressRoutes() []route {
 	none := []any{}
 	return []route{
 		{pattern: "GET " + account + "/workers/subdomain", right: access.Deploy,
-			answer: s.getAccountSubdomain},
+			answer: getAccountSubdomain},
 		// Wrangler looks for conflicts with these, which the plan finds later.
 		answerWith("GET "+root+"/zones", []any{map[string]string{"id": "ringfence"}}),
 		answerWith("GET "+root+"/zones/{zone}/workers/routes", none),
@@ -40,13 +40,8 @@ func (s *Server) listAddressRoutes() []route {
 
 // getAccountSubdomain makes Wrangler print a URL that works. It prints
 // https://NAME.SUBDOMAIN.workers.dev, so the subdomain turns that ending into a fragment.
-func (s *Server) getAccountSubdomain(q *request) (any, error) {
-	subdomain := "not_on" // nobody can register one with an underscore
-	marked, err := s.ReadMark(q.Context())
-	if marked {
-		subdomain = q.Host + "/#"
-	}
-	return map[string]string{"subdomain": subdomain}, err
+func getAccountSubdomain(q *request) (any, error) {
+	return map[string]string{"subdomain": q.Host + "/#"}, nil
 }
 
 // describeSubdomain has no previews_enabled, so that Wrangler 3 always sends workers_dev.
@@ -78,7 +73,7 @@ func (s *Server) place(q *request, w *workerState, routes []string,
 }
 
 // postSubdomain takes workers_dev. As with `ringfence deploy`, that gives or takes the Worker's own
-// host. Without those, it gives a new Worker all other hosts, and tells doctor whether to warn.
+// host, and all other hosts if the Worker has no routes.
 //
 // It is also false if routes follow, so a new Worker then stays unplaced.
 func (s *Server) postSubdomain(q *request) (any, error) {
@@ -86,15 +81,11 @@ func (s *Server) postSubdomain(q *request) (any, error) {
 	if err := q.readJSON(&body); err != nil {
 		return nil, err
 	}
-	marked, err := s.ReadMark(q.Context())
-	if err != nil {
-		return nil, err
-	}
 
 	var out map[string]bool
-	err = s.changeWorker(q, func(w *workerState) error {
+	err := s.changeWorker(q, func(w *workerState) error {
 		out = describeSubdomain(w)
-		dev := chooseWorkersDev(w, body.Enabled, marked)
+		dev := chooseWorkersDev(w, body.Enabled)
 		if dev == "" {
 			return w.checkDeployed()
 		}
@@ -114,16 +105,16 @@ func (s *Server) postSubdomain(q *request) (any, error) {
 }
 
 // chooseWorkersDev returns what Wrangler's workers_dev means, or "" if it changes nothing.
-func chooseWorkersDev(w *workerState, enabled, marked bool) plan.WorkersDev {
+func chooseWorkersDev(w *workerState, enabled bool) plan.WorkersDev {
 	hasOwn := w.table.Names.FindOwnHost(w.Worker) != ""
 	switch {
-	case !enabled && (hasOwn || describeSubdomain(w)["enabled"] && w.FollowsFile && w.Exposed == ""):
+	case !enabled && (hasOwn || describeSubdomain(w)["enabled"] && w.FollowsFile):
 		return plan.WorkersDevOff
 	case !enabled || hasOwn:
 		return ""
 	case w.Unplaced || w.Exposed == plan.ExposedAlone || w.Exposed == plan.ExposedBefore:
 		return plan.WorkersDevDefault
-	case marked && w.FollowsFile && (w.table.Names.HadOwnHost(w.Worker) || len(w.Routes) > 0):
+	case w.FollowsFile && (w.table.Names.HadOwnHost(w.Worker) || len(w.Routes) > 0):
 		return plan.WorkersDevOn // it was off, so the file has changed
 	}
 	return ""
@@ -184,7 +175,7 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 		want := append(slices.DeleteFunc(slices.Clone(w.Routes),
 			func(route string) bool { return isDomain(route) == areDomains }), given...)
 		switch {
-		case !w.FollowsFile || isSameSet(want, w.Routes):
+		case !w.FollowsFile || isSameSet(want, w.Routes) && !exceedsRoutes(w.Worker):
 			return w.checkDeployed()
 		case len(want) == 0:
 			return errors.New("cannot remove a Worker's last route this way; run `ringfence " +
@@ -207,6 +198,13 @@ func (s *Server) replaceRoutes(q *request, given []string, areDomains bool) erro
 		return nil
 	})
 	return errors.Join(err, unmet)
+}
+
+// exceedsRoutes reports whether w gets all other hosts beside routes that do not ask for them. A
+// stored Worker may, until it is deployed again.
+func exceedsRoutes(w *plan.Worker) bool {
+	hosts, _ := plan.CleanHosts(w.Routes) // the table has only valid ones
+	return w.IsDefault() && len(hosts) > 0 && !slices.Contains(hosts, plan.OtherHosts)
 }
 
 // checkOwnRoutes refuses the first routes of the Worker TOP-ENV if they take visitors from TOP.

@@ -58,9 +58,6 @@ func (s *Server) postImport(q *request) (any, error) {
 
 	switch body.Action {
 	case "init":
-		if err := s.checkUpdated("import"); err != nil {
-			return nil, err
-		}
 		// A sender who may not use the database learns that before the upload.
 		if _, err := d1.RunText(q.Context(), db, "SELECT 1"); err != nil {
 			return nil, convertSQLError(err)

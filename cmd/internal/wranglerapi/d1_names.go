@@ -78,7 +78,7 @@ func (s *Server) findDatabaseKey(q *request, given string) (string, error) {
 		"`wrangler d1 create` with its database_name, which gives the same ID again", id)
 }
 
-// checkPlaceholder accepts only one that 0.4.0 has made the key of a Worker's database. Any other
+// checkPlaceholder accepts only one that is stored as the key of a Worker's database. Any other
 // would silently open a database that is not the Worker's.
 func checkPlaceholder(q *request, given string) error {
 	t, _, err := deploy.List(q.Context(), q.client)
@@ -107,14 +107,11 @@ func (s *Server) openDatabase(q *request) (actor.Ref, error) {
 // findDatabaseByName also takes an ID.
 func (s *Server) findDatabaseByName(q *request, name string) (*store, error) {
 	_, isID := binding.NormalizeID(name)
-	var err error
 	if isID {
-		name, err = s.findDatabaseKey(q, name)
-	} else {
-		err = s.checkUpdated("find a database by its name")
-	}
-	if err != nil {
-		return nil, err
+		var err error
+		if name, err = s.findDatabaseKey(q, name); err != nil {
+			return nil, err
+		}
 	}
 
 	all, err := s.listStores(q, binding.D1)

@@ -56,9 +56,8 @@ type envelope struct {
 	Messages []string    `json:"messages"`
 }
 
-func respond(w http.ResponseWriter, result any, err error, messages ...string) {
+func respond(w http.ResponseWriter, result any, err error) {
 	out, status := envelope{true, result, []*apiError{}, []string{}}, http.StatusOK
-	out.Messages = append(out.Messages, messages...)
 	if err != nil {
 		e := convertError(err)
 		out.Success = false

@@ -15,7 +15,6 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -43,12 +42,6 @@ type Config struct {
 	Tokens Tokens
 	Vault  *vault.Client
 	Logger *slog.Logger
-	// ReadMark reports whether setup has founded the cluster.
-	ReadMark func(context.Context) (bool, error)
-	// ReadMarkFormat returns the format of the release whose setup has done so, or 0.
-	ReadMarkFormat func(context.Context) (ring.Format, error)
-	// CheckFormat returns an error unless every member reads a format.
-	CheckFormat func(ring.Format) error
 	// Load loads code once, outside the cluster, and returns what it exports.
 	Load func(context.Context, *deploy.Upload) (program.Exports, error)
 }
@@ -86,8 +79,6 @@ type request struct {
 	client *client.Client // has the token's rights
 	worker string         // of the path or the ticket; may be empty
 	ticket *ticket        // nil unless the route takes one
-
-	messages []string // for the response
 }
 
 // New returns a Server. The caller must call Close.
@@ -141,7 +132,7 @@ func (s *Server) serve(r route) http.HandlerFunc {
 		q := &request{Request: req, w: w, worker: req.PathValue("worker")}
 		result, err := s.answer(r, q)
 		if _, done := result.(written); !done {
-			respond(w, result, err, q.messages...)
+			respond(w, result, err)
 		}
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // listStoreRoutes returns the endpoints that create and list stores.
@@ -43,21 +42,9 @@ func (s *Server) listStoreRoutes() []route {
 	}
 }
 
-// checkUpdated refuses while a node of 0.4.0 may get the next request. That node would take a
-// derived ID for a key, and so begin a second store.
-func (s *Server) checkUpdated(action string) error {
-	if err := s.CheckFormat(ring.Format050); err != nil {
-		return fmt.Errorf("cannot %s: %v", action, err)
-	}
-	return nil
-}
-
 // createStore succeeds for an existing store that no Worker binds, unlike Cloudflare. Wrangler
 // provisions a binding again after a refused upload or a deleted Worker, and needs the same store.
 func (s *Server) createStore(q *request, kind binding.Kind, key, name string) (*store, error) {
-	if err := s.checkUpdated("create a store"); err != nil {
-		return nil, err
-	}
 	for _, text := range []string{name, key} {
 		if err := (actor.ID{Class: kind.Class(), Key: text}).Validate(); err != nil {
 			return nil, fmt.Errorf("cannot create the store %.100q: %w", name, err)
@@ -79,7 +66,7 @@ func (s *Server) createStore(q *request, kind binding.Kind, key, name string) (*
 		}
 		st.Workers = scope.Workers
 	}
-	if err := s.checkUnbound(q, t, kind, st); err != nil {
+	if err := checkUnbound(q, t, kind, st); err != nil {
 		return nil, err
 	}
 
@@ -154,12 +141,7 @@ func (s *Server) postDatabase(q *request) (any, error) {
 		return nil, err
 	}
 
-	result := describeDatabase(db)
-	if len(q.messages) > 0 && strings.HasPrefix(q.UserAgent(), "wrangler") {
-		// Wrangler prints no messages, but it prints this field after "in region".
-		result["created_in_region"] = "default\n\nWarning: " + q.messages[0] + "\n"
-	}
-	return result, nil
+	return describeDatabase(db), nil
 }
 
 func describeNamespace(st *store) map[string]any {

@@ -1,14 +1,12 @@
 package wranglerapi
 
 import (
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // takenCodes are Cloudflare's codes for a name that is in use.
@@ -18,9 +16,8 @@ var takenCodes = map[binding.Kind]int{binding.D1: 7502, binding.KV: 10014, bindi
 // checkUnbound refuses to create a store that a running Worker binds, whatever the sender's role. A
 // second project would take it for empty, and its schema could drop the first one's tables.
 //
-// Scripts for 0.5.0 may create their stores before each deployment, so their clusters only warn. A
-// deployer of a single Worker has no second project.
-func (s *Server) checkUnbound(q *request, t *plan.Table, kind binding.Kind, st store) error {
+// A deployer of a single Worker has no second project.
+func checkUnbound(q *request, t *plan.Table, kind binding.Kind, st store) error {
 	workers := bindingWorkers(t, kind, st.Key)
 	scope := q.findScope()
 	isOwn := scope != nil && len(scope.Workers) == 1 && slices.Contains(workers, scope.Workers[0])
@@ -32,21 +29,9 @@ func (s *Server) checkUnbound(q *request, t *plan.Table, kind binding.Kind, st s
 	if i := slices.IndexFunc(workers, scope.Has); i >= 0 {
 		user = "the Worker " + workers[i]
 	}
-	founded, err := s.ReadMarkFormat(q.Context())
-	if err != nil {
-		return err
-	}
-	if founded >= ring.Format060 {
-		return refuse(http.StatusBadRequest, takenCodes[kind], "cannot create %s: it already "+
-			"exists, and %s uses it; choose another name, or bind it without creating it to share "+
-			"its data", st.Name, user)
-	}
-
-	q.messages = append(q.messages, fmt.Sprintf("%s already exists, and has the data of %s; for "+
-		"an empty store, choose another name", st.Name, user))
-	s.Logger.Warn("Wrangler's create has returned a store that is in use", "store", st.Name,
-		"workers", workers, "advice", "for an empty store, choose another name")
-	return nil
+	return refuse(http.StatusBadRequest, takenCodes[kind], "cannot create %s: it already exists, "+
+		"and %s uses it; choose another name, or bind it without creating it to share its data",
+		st.Name, user)
 }
 
 // bindingWorkers returns the Workers whose running versions reach a store, sorted. Other versions

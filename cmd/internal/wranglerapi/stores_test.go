@@ -1,27 +1,10 @@
 package wranglerapi
 
 import (
-	"errors"
 	"fmt"
 	"net/http/httptest"
-	"strings"
 	"testing"
-
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/ring"
 )
-
-func TestNoIDIsDerivedBesideOlderNodes(t *testing.T) {
-	s := &Server{Config: Config{CheckFormat: func(ring.Format) error { return errors.New("old") }}}
-	_, created := s.createStore(nil, binding.D1, "a", "a")
-	_, found := s.findDatabaseByName(nil, "a")
-
-	for _, err := range []error{created, found} {
-		if err == nil || !strings.HasSuffix(err.Error(), ": old") {
-			t.Errorf("got %v", err)
-		}
-	}
-}
 
 // Wrangler asks for pages until one is short.
 func TestListsEndWithAShortPage(t *testing.T) {

@@ -124,20 +124,15 @@ func checkFree(r Route, taken []*claim) error {
 		c.Route)
 }
 
-// takeRoutes gives the Worker the routes of its Wrangler file.
+// takeRoutes gives the Worker the routes of its Wrangler file, and takes all other hosts from it.
 //
-// 0.3.0 ignored routes, and its scripts must keep working. So a Worker keeps all other hosts, a new
-// one gets them if they are free, and a bad route fails only a deployment that 0.3.0 refused too.
-// With the mark, a Worker that has routes gets only those.
+// A bad route only warns, unless the user has asked for exactly these routes, or the visitors of a
+// new Worker would reach the default one.
 func (d *draft) takeRoutes(code *Code, taken []*claim) (err error) {
 	w := d.Worker
 	isNew := w.Split.Stable == ""
-	mayBeDefault := w.IsDefault() || isNew && checkFree(otherHosts, taken) == nil
+	strict := code.OnlyRoutes || isNew && checkFree(otherHosts, taken) != nil
 	var hosts, routes []string
-	if mayBeDefault && !code.OnlyRoutes && !d.c.Marked {
-		hosts = []string{OtherHosts}
-	}
-	strict := code.OnlyRoutes || isNew && !mayBeDefault
 	for _, given := range code.Routes {
 		r, err := ParseRoute(given)
 		if err != nil && !strict {

@@ -9,27 +9,25 @@ import (
 
 func TestFullTableRefusesNewWorkersFirst(t *testing.T) {
 	s := newScoped(t)
-	try := func(kind Kind, worker string, c Capacity, refusal string) {
+	try := func(kind Kind, worker string, size int, refusal string) {
 		t.Helper()
-		_, err := s.apply(&Change{Kind: kind, Worker: worker, Secret: "KEY", Capacity: c})
+		_, err := s.apply(&Change{Kind: kind, Worker: worker, Secret: "KEY", WorkerBytes: size})
 		if (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
-			t.Fatalf("%s of %s with %+v: got %v, want %q", kind, worker, c, err, refusal)
+			t.Fatalf("%s of %s with %d bytes: got %v, want %q", kind, worker, size, err, refusal)
 		}
 	}
-	upgraded := Capacity{Upgraded: true}
-	for i := 1; i < MaxUpgradedWorkers; i++ {
+	for i := 1; i < MaxWorkers; i++ {
 		name := fmt.Sprint("w", i)
 		s.table.Workers[name] = &Worker{Name: name}
 	}
 
-	try(KindPutSecret, "new", upgraded, "at most 512 Workers")
-	try(KindUndeploy, "w1", Capacity{true, maxBytesToGrow + 1}, "")
-	try(KindPutSecret, "new", Capacity{}, "until all members run 0.6.0")
-	try(KindPutSecret, "blog", Capacity{}, "")
-	try(KindPutSecret, "new", Capacity{true, maxBytesToAdd + 1}, "no room")
-	try(KindPutSecret, "blog", Capacity{true, maxBytesToAdd + 1}, "")
-	try(KindPutSecret, "blog", Capacity{true, maxBytesToGrow + 1}, "no room")
-	try(KindPutSecret, "new", upgraded, "")
+	try(KindPutSecret, "new", 0, "at most 512 Workers")
+	try(KindUndeploy, "w1", maxBytesToGrow+1, "")
+	try(KindPutSecret, "blog", 0, "")
+	try(KindPutSecret, "new", maxBytesToAdd+1, "no room")
+	try(KindPutSecret, "blog", maxBytesToAdd+1, "")
+	try(KindPutSecret, "blog", maxBytesToGrow+1, "no room")
+	try(KindPutSecret, "new", 0, "")
 }
 
 func TestChangesOfAForkLeaveItsTableAlone(t *testing.T) {

@@ -40,7 +40,7 @@ type Change struct {
 	Over *Split `json:"over,omitempty"`
 	// After, if not 0, is the number that the Worker's last deployment must still have.
 	After uint64 `json:"after,omitempty"`
-	// Waits asks for ErrQueued while another deployment is in progress. 0.3.0 ignores it.
+	// Waits asks for ErrQueued while another deployment is in progress.
 	Waits bool `json:"waits,omitempty"`
 
 	Code    *Code  `json:"code"`    // of KindDeploy
@@ -49,19 +49,17 @@ type Change struct {
 	Value   string `json:"value"`
 	// Secrets are those that KindBulkSecrets or KindDeploy changes. A nil value deletes one.
 	Secrets map[string]*string `json:"secrets,omitempty"`
-	// DeletesData makes KindUndeploy begin a Removal. It needs ring.Format060.
+	// DeletesData makes KindUndeploy begin a Removal.
 	DeletesData bool `json:"deletes_data,omitempty"`
 
 	// The table's owner sets these.
-	At   int64  `json:"-"`
-	Seed []byte `json:"-"` // random, for the secrets of new classes
-	// Marked says that the command setup has founded the cluster. Such a cluster has no scripts for
-	// 0.3.0, so it has better defaults: see takeRoutes, limitExposure and chooseDelay.
-	Marked bool   `json:"-"`
-	Scope  *Scope `json:"-"` // of the sender
+	At    int64  `json:"-"`
+	Seed  []byte `json:"-"` // random, for the secrets of new classes
+	Scope *Scope `json:"-"` // of the sender
 	// ConsoleHost is the name that no Worker may claim, or "".
-	ConsoleHost string   `json:"-"`
-	Capacity    Capacity `json:"-"`
+	ConsoleHost string `json:"-"`
+	// WorkerBytes is the stored size of all Workers.
+	WorkerBytes int `json:"-"`
 	// EmptyStores are those of Table.NewStores that have no data.
 	EmptyStores []string `json:"-"`
 	// Preview refuses the change unless the Worker is a preview, or its name is unused.
@@ -80,7 +78,7 @@ type Code struct {
 	Required []string           `json:"required"`
 	VarBytes int                `json:"var_bytes"`
 	Tag      string             `json:"tag,omitempty"`
-	// Engine is that of the manifest. Only a sender before 0.4.0 leaves it empty.
+	// Engine is that of the manifest.
 	Engine program.Engine `json:"engine,omitempty"`
 
 	External    []binding.Binding `json:"external,omitempty"`
@@ -89,13 +87,13 @@ type Code struct {
 	// AllowMissing lets a binding name a class that is not deployed.
 	AllowMissing bool `json:"allow_missing,omitempty"`
 	// Following are the Workers that the same command deploys next. A binding to one may be open
-	// until then. 0.3.0 ignores it.
+	// until then.
 	Following []string `json:"following,omitempty"`
-	// PrefersPrivate makes a new Worker without Hosts private, once another one has an address.
+	// PrefersPrivate says that the project asks for no address: see limitExposure.
 	PrefersPrivate bool `json:"prefers_private,omitempty"`
-	// WorkersDev decides on the Worker's own host. 0.4.0 ignores it.
+	// WorkersDev decides on the Worker's own host.
 	WorkersDev WorkersDev `json:"workers_dev,omitempty"`
-	// Preview is the name from `deploy --name`. It needs ring.Format060.
+	// Preview is the name from `deploy --name`.
 	Preview string `json:"preview,omitempty"`
 	Email   *Email `json:"email,omitempty"` // nil: as before
 
@@ -118,7 +116,7 @@ type Code struct {
 	Sockets  Sockets `json:"sockets,omitempty"` // empty: as before
 	// HasStrategy says that the file has a code_update_strategy, even if MaxDelay is 0.
 	HasStrategy bool `json:"has_strategy,omitempty"`
-	// AllUpdated says that every member honours Settings. Only then does a new Worker get close.
+	// AllUpdated is sent for an owner of 0.7.0, and never read: see previous.go in package deploy.
 	AllUpdated bool `json:"all_updated,omitempty"`
 
 	Exports    []string            `json:"exports"`
@@ -211,9 +209,10 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	d.warnOfLostOrder()
 	entry := Deployment{Number: t.Head.Number + 1, Kind: c.Kind, Secret: c.Secret, By: c.By,
 		At: c.At, Message: c.Message, Split: w.Split}
-	if c.Kind == KindDeploy {
+	switch {
+	case c.Kind == KindDeploy:
 		entry.Delay = d.storeSettings(c.Code)
-	} else if d.completesRollout() {
+	case entry.isSecret(), d.completesRollout():
 		entry.Delay = t.FindSettings(c.Worker).Delay.Milliseconds()
 	}
 	w.History = last(append(w.History, entry), MaxVersions)

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Email addresses belong to a Worker and to no version, as routes do. This entry of Names.Tags,
-// which an owner of 0.5.0 keeps and ignores, has them sorted and separated by spaces.
+// Email addresses belong to a Worker and to no version, as routes do. This entry of Names.Tags
+// has them sorted and separated by spaces.
 const suffixEmail = "/email"
 
 const (
@@ -18,11 +18,10 @@ const (
 	maxAllEmailAddresses = 2000 // each announcement has a copy of all
 )
 
-// Email replaces the email addresses of a Worker. It needs ring.Format060.
+// Email replaces the email addresses of a Worker.
 type Email struct {
 	Addresses []string `json:"addresses"`
-	// FromFile skips, with a warning, each address that the Worker cannot have. 0.5.0 ignored the
-	// key in a Wrangler file, so a refusal would stop projects that it has deployed.
+	// FromFile skips, with a warning, each address that the Worker cannot have.
 	FromFile bool `json:"from_file,omitempty"`
 	// TakeFrom names a Worker that loses those of Addresses that it has. One table has both changes:
 	// between two deployments, mail would bounce or go to a catch-all.
@@ -31,7 +30,7 @@ type Email struct {
 
 // EmailAddresses returns those of a Worker, sorted.
 func (t *Table) EmailAddresses(worker string) []string {
-	if t.Workers[worker].stable() == nil { // an undeploy by 0.5.0 leaves the entry
+	if t.Workers[worker].stable() == nil { // a stored table may have kept the entry
 		return nil
 	}
 	return strings.Fields(t.Names.Tags[worker+suffixEmail])

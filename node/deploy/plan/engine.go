@@ -10,8 +10,7 @@ import (
 )
 
 // suffixV8 is that of the entry of Names.Tags which lists a Worker's versions on V8, separated by
-// spaces: see suffixSockets. A field of Version would not survive an owner of 0.3.0, and the next
-// deployment would then return to QuickJS unasked.
+// spaces: see suffixSockets.
 //
 // The entry stays until the Worker is removed, even if it is empty. It records that an admin has
 // let the Worker use V8.
@@ -56,9 +55,6 @@ func (d *draft) storeEngine(code *Code, version string) error {
 	w := d.Worker
 	list, isAllowed := d.Names.Tags[w.Name+suffixV8]
 	switch {
-	case code.Engine == "" && d.table.FindEngine(w.Name) == program.V8:
-		return fmt.Errorf("it runs on V8, which a program before 0.4.0 would replace with "+
-			"QuickJS; deploy %s with 0.4.0 or later", w.Name)
 	case code.Engine == program.V8 && !isAllowed && d.c.Scope != nil && !d.hasSiblingOnV8():
 		// The child process runs as the node's user, beside its keys.
 		return fmt.Errorf("it uses V8 for the first time; %w", ErrScope)

@@ -40,18 +40,11 @@ func TestWorkerKeepsTheEngineOfItsNewestDeployment(t *testing.T) {
 	if !canary.ChoosesV8() || !forth.ChoosesV8() || secret.ChoosesV8() || back.ChoosesV8() {
 		t.Error("the wrong changes need Node.js")
 	}
-	if _, err := s.deploy(nil, "shop"); err == nil || !strings.Contains(err.Error(),
-		"before 0.4.0") {
-		t.Errorf("a sender that knows no engines: %v", err)
-	}
 	for range 2 * MaxVersions {
 		s.mustDeploy(nil, "shop", "engine=v8")
 	}
 	if n := len(strings.Fields(s.table.Names.Tags["shop"+suffixV8])); n != MaxVersions {
 		t.Errorf("it lists %d versions", n)
-	}
-	if s.table.Head.Format > BindingFormat {
-		t.Error("0.3.0 cannot read the table, and would lose all Workers")
 	}
 
 	// The permission outlasts the versions, but not the Worker, and is not another Worker's.

@@ -5,22 +5,21 @@ type Exposure string
 
 // The exposures. They are stored, so their values never change.
 const (
-	// ExposedAlone lasts until another Worker gets an address.
+	// ExposedAlone is only in stored tables. It lasts until the Worker is deployed again, or
+	// another one gets an address.
 	ExposedAlone Exposure = "alone"
-	// ExposedBefore is that of a Worker that was public before the setting was known.
+	// ExposedBefore is that of a Worker that was public before its project said so. If it does
+	// not follow its Wrangler file, that lasts until the user chooses.
 	ExposedBefore Exposure = "before"
 	// ExposedOnRequest is that of a Worker that was deployed with --host '*'.
 	ExposedOnRequest Exposure = "on-request"
 )
 
-// limitExposure makes a new Worker private if its project asks for no address. Cloudflare gives
-// such a Worker none, so it rarely checks its callers, and any visitor could use it.
-//
-// Scripts for 0.3.0 rely on two exceptions: a lone Worker is public, and an existing one keeps its
-// address. A cluster with the mark has only the second.
+// limitExposure makes a Worker private if its project asks for no address, unless --host may have
+// given it one. Cloudflare gives such a Worker none, so it rarely checks its callers, and any
+// visitor could use it.
 func (d *draft) limitExposure(code *Code) {
 	w := d.Worker
-	isNew := w.Split.Stable == ""
 	switch {
 	case d.c.Over != nil && code.Hosts == nil && !code.PrefersPrivate:
 		return // the editor has no Wrangler file, so the last one still counts
@@ -28,12 +27,12 @@ func (d *draft) limitExposure(code *Code) {
 		w.Exposed = ""
 	case code.Hosts != nil:
 		w.Exposed = ExposedOnRequest
-	case isNew && (d.c.Marked || d.hasPublicWorker()):
+	case w.Split.Stable == "":
 		w.Private = true
-	case isNew || w.Exposed == ExposedAlone:
-		w.Exposed = ExposedAlone
-		d.warn("%s is public despite workers_dev = false, until another Worker gets an address; "+
-			"to make it private now, deploy it with --host %s", w.Name, NoHost)
+	case w.FollowsFile || w.Exposed == ExposedAlone:
+		w.Private, w.Exposed = true, ""
+		d.warn("%s is now private, because it has workers_dev = false and no routes; if visitors "+
+			"need it, deploy it with --host '*'", w.Name)
 	case w.Exposed != ExposedOnRequest:
 		w.Exposed = ExposedBefore
 		d.warn("%s is public despite workers_dev = false, because it keeps its address; deploy "+
@@ -51,13 +50,4 @@ func (d *draft) hideExposed() {
 				"other Worker had an address; if visitors need it, deploy it with a --host", name)
 		}
 	}
-}
-
-func (d *draft) hasPublicWorker() bool {
-	for _, w := range d.table.Workers {
-		if w.HasAddress() {
-			return true
-		}
-	}
-	return false
 }

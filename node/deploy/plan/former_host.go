@@ -11,8 +11,8 @@ import (
 // Its clients do not know that it is gone, so a test for staging would otherwise change production.
 //
 // The entry of suffixOwnHost remembers one host while the Worker exists. Each other host has an
-// entry of Names.Tags, which an owner of 0.5.0 keeps and ignores. The key is the Worker, this infix
-// and the host. The value is the number of a table.
+// entry of Names.Tags. The key is the Worker, this infix and the host. The value is the number of a
+// table.
 const infixFormerHost = "/former_host/"
 
 // A preview's route with a wildcard or a path has such an entry too. It is kept only from the
@@ -59,7 +59,7 @@ func (d *draft) rememberHosts() {
 	hosts := []string{d.table.Names.Tags[name+suffixOwnHost]}
 	named := hostLabel(name) + "." + d.c.ConsoleHost // by --host or a route
 	before := cmp.Or(d.table.Workers[name], d.Worker)
-	if d.c.Marked && slices.Contains(slices.Concat(before.Hosts, d.Worker.Hosts), named) {
+	if d.c.ConsoleHost != "" && slices.Contains(slices.Concat(before.Hosts, d.Worker.Hosts), named) {
 		hosts = append(hosts, named)
 	}
 

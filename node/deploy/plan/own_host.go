@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// In a cluster that setup has founded, a Worker can have a host of its own: its name, below that of
-// the cluster. It stands for Cloudflare's NAME.SUBDOMAIN.workers.dev.
+// In a cluster with a name (Change.ConsoleHost), a Worker can have a host of its own: its name,
+// below that of the cluster. It stands for Cloudflare's NAME.SUBDOMAIN.workers.dev.
 //
-// The host is an ordinary entry of Worker.Hosts, so that 0.4.0 routes it and renews its
-// certificate. An entry of Names.Tags says which one it is. That stays when the host is taken away,
-// and so tells the Workers that follow workers_dev from those that must opt in.
+// The host is an ordinary entry of Worker.Hosts. An entry of Names.Tags says which one it is. That
+// stays when the host is taken away, and so tells the Workers that follow workers_dev from those
+// that must opt in.
 const suffixOwnHost = "/own_host"
 
 // WorkersDev is what a project says of its own host. The empty value keeps what the Worker has.
@@ -88,7 +88,7 @@ func (d *draft) chooseOwnHost(code *Code, had string) string {
 	default:
 		return ""
 	}
-	if !d.c.Marked || d.c.ConsoleHost == "" {
+	if d.c.ConsoleHost == "" {
 		return had
 	}
 
@@ -150,7 +150,7 @@ func (d *draft) setAddress(code *Code) error {
 	case code.KeepsAddress && w.Split.Stable == "":
 		w.Private, w.Unplaced, w.FollowsFile = true, true, true
 		// Wrangler asks for the host later, but prints only the warnings of its upload.
-		if c := d.rivalRoute(hostLabel(w.Name) + "." + d.c.ConsoleHost); c != nil && d.c.Marked {
+		if c := d.rivalRoute(hostLabel(w.Name) + "." + d.c.ConsoleHost); c != nil {
 			d.warnOfRival(c)
 		}
 		return nil
@@ -208,8 +208,8 @@ func (d *draft) setAddress(code *Code) error {
 
 // withholdsOtherHosts reports whether a Worker without routes has at most its own host.
 //
-// Scripts for 0.4.0 rely on the first such Worker getting all other hosts too. It loses them with
-// its own host, or workers_dev = false would leave it public.
+// The first such Worker gets all other hosts too. It loses them with its own host, or
+// workers_dev = false would leave it public.
 func (d *draft) withholdsOtherHosts(code *Code, had, own string) bool {
 	w := d.Worker
 	switch {

@@ -14,14 +14,14 @@ import (
 // when another Worker binds the store. That Worker may have written all the data, and undeploy has
 // promised it that the data stays, so it is not enough to ask who binds the store now.
 //
-// The notes are entries of Names.Tags, which an owner of 0.5.0 keeps and ignores. Each key is a
-// Worker, one of these infixes, and a store. The value is the number of a deployment.
+// The notes are entries of Names.Tags. Each key is a Worker, one of these infixes, and a store.
+// The value is the number of a deployment.
 const (
 	// The store had neither data nor a binding when the Worker first bound it. All stores of a
 	// preview are noted under the preview's name.
 	infixMade = "/made/"
-	// The store was the Worker's own when the Worker was undeployed without its data. An owner of
-	// 0.6.0 deletes no such store. The infix ends in infixMade, so no release imports the note.
+	// The store was the Worker's own when the Worker was undeployed without its data. The infix ends
+	// in infixMade, so the note is not imported.
 	infixLeft = "/left" + infixMade
 )
 
@@ -120,7 +120,7 @@ func (d *draft) noteLeftStores() {
 }
 
 // forgetSharedStores drops the notes that others have on the stores of the Workers that change.
-// Their bindings from before the change count too: an owner of 0.6.0 has left those notes, and the
+// Their bindings from before the change count too: a stored table may have such notes, and the
 // change may remove the last evidence of the sharing.
 func (d *draft) forgetSharedStores() {
 	binders := map[string][]string{} // by store; a preview stands for all its Workers

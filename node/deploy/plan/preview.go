@@ -14,8 +14,8 @@ import (
 // A preview is a Worker from `deploy --name`. Its Wrangler file describes production, so the
 // command replaces the bindings. The table holds every later deployment to that, whoever sends it.
 //
-// This entry of Names.Tags, which an owner of 0.5.0 keeps and ignores, has the preview's name. That
-// is the Worker's own, unless it is an auxiliary one.
+// This entry of Names.Tags has the preview's name. That is the Worker's own, unless it is an
+// auxiliary one.
 const suffixPreview = "/preview"
 
 // PreviewOf returns the preview that a Worker is, or is a part of, or "".
@@ -23,7 +23,7 @@ func (t *Table) PreviewOf(worker string) string {
 	preview := t.Names.Tags[worker+suffixPreview]
 	if v := t.Workers[worker].stable(); preview != "" && v != nil &&
 		slices.ContainsFunc(v.External, binding.Preview(preview).Excludes) {
-		return "" // an owner of 0.5.0 has made it an ordinary Worker
+		return "" // a stored table may have kept the entry for an ordinary Worker
 	}
 	return preview
 }

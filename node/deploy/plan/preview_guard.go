@@ -6,9 +6,8 @@ import "fmt"
 // every Worker with that prefix, and CI names previews after branches. Without the rule, a branch
 // called staging would overwrite the secrets of staging, and then delete its data.
 
-// This entry of Names.Tags, which an owner of 0.6.0 keeps and ignores, says that an unfinished
-// removal is a preview's. The value is the removal's number, so an entry that such an owner leaves
-// behind does not count for a later removal.
+// This entry of Names.Tags says that an unfinished removal is a preview's. The value is the
+// removal's number, so a stale entry does not count for a later removal.
 const suffixRemovingPreview = "/removing_preview"
 
 func (d *draft) checkPreviewFlag() error {

@@ -16,8 +16,8 @@ import (
 // deleted. The table's owner deletes that. FinishRemoval then drops the notes. Until then nobody
 // gets the name or the stores, or a repeated removal would delete new data.
 //
-// The notes are entries of Names.Tags, which an owner of 0.5.0 keeps and ignores. Each key is a
-// Worker, this infix, and a class or a store. The value is the number of a deployment.
+// The notes are entries of Names.Tags. Each key is a Worker, this infix, and a class or a store.
+// The value is the number of a deployment.
 const infixRemoving = "/removing/"
 
 // Removal says what goes with a Worker. All lists are sorted.
@@ -144,7 +144,7 @@ func (t *Table) Unfinished(worker string) *Removal {
 
 	r.Number, _ = strconv.ParseUint(t.Names.Tags[removalKey(worker)], 10, 64) // see note
 	for _, target := range t.Names.noted(worker + infixRemoving) {
-		// An owner of 0.5.0 may have let a Worker bind it.
+		// In a stored table, a Worker may bind it.
 		if worker+infixRemoving+target != removalKey(worker) && !t.isBoundBeyond(target, nil) {
 			r.add(target)
 		}

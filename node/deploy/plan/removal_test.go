@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// shopTable is a table in a cluster that setup has founded.
+// shopTable is a table in a cluster with a name.
 type shopTable struct {
 	Table
 	t *testing.T
@@ -37,7 +37,7 @@ func removalOf(worker string) *Change {
 func (s *shopTable) try(c *Change) error {
 	c.ID = fmt.Sprint(s.Head.Revision)
 	c.Seed = []byte(c.ID)
-	c.Marked, c.ConsoleHost = true, "ops.test"
+	c.ConsoleHost = "ops.test"
 	if _, err := s.Announce(c); err != nil {
 		return err
 	}

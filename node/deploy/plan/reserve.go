@@ -10,8 +10,8 @@ import (
 // uploaded under that name days ahead. Without it, the next Worker with such a class would get
 // them, and fire their alarms.
 //
-// It is an entry of Names.Tags, which an owner of 0.5.0 keeps and ignores. The key is the Worker,
-// this infix and the name. The value is the class's secret in hexadecimal, a space and its export.
+// It is an entry of Names.Tags. The key is the Worker, this infix and the name. The value is the
+// class's secret in hexadecimal, a space and its export.
 // An entry of Names.Classes would not do: the Worker's migrations would rename or delete it.
 const infixReserved = "/reserved/"
 
@@ -20,7 +20,7 @@ func (n Names) Reservations() map[string]Class {
 	all := map[string]Class{}
 	for _, key := range keys(n.Tags) {
 		worker, name, ok := strings.Cut(key, infixReserved)
-		if _, isGiven := n.Classes[name]; !ok || isGiven { // by an owner of 0.5.0
+		if _, isGiven := n.Classes[name]; !ok || isGiven { // a stored table may have both
 			continue
 		}
 

@@ -129,7 +129,7 @@ func TestOverlappingRoutes(t *testing.T) {
 
 func TestRoutesBeyondTheLimitOnlyWarn(t *testing.T) {
 	code := parseCode("a", []string{"file="})
-	for i := range MaxHosts {
+	for i := range MaxHosts + 1 {
 		code.Routes = append(code.Routes, fmt.Sprint("a.test/", i))
 	}
 	p, err := new(Table).Announce(&Change{ID: "one", Kind: KindDeploy, Worker: "w", Code: code})

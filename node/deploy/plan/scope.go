@@ -134,18 +134,8 @@ func (d *draft) checkScope() error {
 
 // checkAllHosts refuses a new route that names no domain. It would get the visitors of each site
 // that the cluster does not serve yet, with their cookies.
-//
-// A cluster without the mark has no other address for a project without routes. So there, a Worker
-// still gets all other hosts if it has not asked for them.
 func (d *draft) checkAllHosts(before *Worker) error {
-	isAsked := d.c.Marked
-	if code := d.c.Code; code != nil {
-		for _, given := range slices.Concat(code.Routes, *cmp.Or(code.Hosts, new([]string))) {
-			r, _ := ParseRoute(given)
-			isAsked = isAsked || r == otherHosts
-		}
-	}
-	if isAsked && d.Worker.IsDefault() && !before.IsDefault() {
+	if d.Worker.IsDefault() && !before.IsDefault() {
 		return fmt.Errorf("it would get the requests of all other hosts, so give it routes with "+
 			"a domain; otherwise %w", ErrScope)
 	}

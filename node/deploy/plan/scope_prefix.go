@@ -9,7 +9,6 @@ import (
 )
 
 // An entry of Scope.Workers that ends in * stands for all Workers whose names begin with the rest.
-// A node before 0.6.0 takes it for a name. No Worker can have that name, so the node allows nothing.
 
 // IsPrefix reports whether an entry of Scope.Workers ends in *.
 func IsPrefix(entry string) bool { return strings.HasSuffix(entry, "*") }

@@ -45,6 +45,9 @@ func (s *scoped) deploy(scope *Scope, worker string, options ...string) (*Pendin
 	})
 	code := parseCode(fmt.Sprint("v", s.count), options)
 	code.External = append(code.External, stores...)
+	if scope != nil && code.Hosts == nil && len(code.Routes) == 0 {
+		code.WorkersDev = cmp.Or(code.WorkersDev, WorkersDevDefault) // as in a Wrangler file
+	}
 	return s.apply(&Change{Kind: KindDeploy, Worker: worker, Code: code, Scope: scope})
 }
 

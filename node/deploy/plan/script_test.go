@@ -28,7 +28,8 @@ func TestScripts(t *testing.T) {
 //	get URL…                          again ID: may that announcement be repeated?
 //	mail RECIPIENT…                   old-undeploy WORKER
 //	upload WORKER VERSION [OPTION…]
-//	mark [NAME]: setup has founded the cluster; old-class WORKER CLASS
+//	name NAME: of the cluster         old-class WORKER CLASS
+//	stored WORKER alone|before|default: it is public, as only a stored table can say
 //	as WORKER COMMAND…: a deployer of that Worker sends it
 func play(text string) string {
 	p := player{}
@@ -48,7 +49,6 @@ type player struct {
 	t     Table
 	out   strings.Builder
 	count int
-	mark  bool
 	name  string // of the cluster
 	scope *Scope
 	first map[string]*Worker // of each announcement
@@ -63,8 +63,16 @@ func (p *player) say(format string, args ...any) {
 func (p *player) do(w []string) {
 	p.count++
 	switch w[0] {
-	case "mark":
-		p.mark, p.name = true, strings.Join(w[1:], "")
+	case "name":
+		p.name = w[1]
+	case "stored":
+		stored := p.t.Workers[w[1]]
+		stored.Private = false
+		if w[2] == "default" {
+			stored.Hosts = append([]string{OtherHosts}, stored.Hosts...)
+		} else {
+			stored.Exposed = Exposure(w[2])
+		}
 	case "as":
 		p.scope = &Scope{Workers: w[1:2]}
 		p.do(w[2:])
@@ -135,7 +143,6 @@ func (p *player) do(w []string) {
 }
 
 func (p *player) listWorkers() {
-	p.say("format %d", p.t.Head.Format)
 	for _, name := range keys(p.t.Workers) {
 		w := p.t.Workers[name]
 		line := fmt.Sprintf("%s: default %v, private %v, env %v", name, w.IsDefault(), w.Private,
@@ -148,8 +155,7 @@ func (p *player) listWorkers() {
 }
 
 func (p *player) announce(id string, w []string) bool {
-	c := &Change{ID: id, Worker: w[1], Seed: []byte(id), Marked: p.mark,
-		ConsoleHost: p.name, Scope: p.scope}
+	c := &Change{ID: id, Worker: w[1], Seed: []byte(id), ConsoleHost: p.name, Scope: p.scope}
 	switch w = append(w, ""); w[0] {
 	case "deploy":
 		c.Kind, c.Code = KindDeploy, parseCode(w[2], w[3:len(w)-1])
@@ -227,7 +233,7 @@ func (p *player) complete(id string) {
 // parseCode reads options. A migration is TAG:+New,-Deleted,Old>New,^Transferred.
 func parseCode(version string, options []string) *Code {
 	c := &Code{Manifest: (version + "~~~~~~~~~~~~")[:versionDigits], Percent: 100,
-		AllUpdated: true, GoClasses: []string{"Counter"}, Reserved: []string{"RingfenceFile"},
+		GoClasses: []string{"Counter"}, Reserved: []string{"RingfenceFile"},
 		Bindings: map[string]string{}, Declared: map[string]Declared{}}
 	for _, o := range options {
 		name, value, _ := strings.Cut(o, "=")
@@ -249,8 +255,6 @@ func parseCode(version string, options []string) *Code {
 			c.Delay = &ms
 		case "sockets":
 			c.Sockets = Sockets(value)
-		case "beside-old-nodes":
-			c.AllUpdated = false
 		case "keep":
 			c.Keep = list
 		case "allow-missing":

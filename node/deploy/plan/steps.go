@@ -103,16 +103,7 @@ func (t *Table) drop(ends func(*Pending) bool) {
 
 func (t *Table) changed() {
 	t.Head.Revision++
-	t.Head.Format = FirstFormat
-	if len(t.Names.OldIDs) > 0 {
-		t.Head.Format = BindingFormat
-	}
-	for _, w := range t.Workers {
-		t.Head.Format = max(t.Head.Format, w.findFormat())
-	}
-	for _, p := range t.Pending {
-		t.Head.Format = max(t.Head.Format, p.Worker.findFormat())
-	}
+	t.Head.Format = Format
 }
 
 // Announced returns a pending deployment, or nil.

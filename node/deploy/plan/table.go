@@ -9,7 +9,7 @@ import (
 
 // Limits of a table.
 const (
-	MaxWorkers   = 32        // in a mixed-version cluster: see MaxUpgradedWorkers
+	MaxWorkers   = 512
 	MaxVersions  = 20        // of each Worker; also the length of its history
 	MaxVariables = 256 << 10 // bytes of a Worker's secrets and variables, with their names
 	MaxClasses   = 4096      // including deleted ones
@@ -17,15 +17,9 @@ const (
 	MaxHosts     = 100       // of each Worker
 )
 
-// A table has the lowest format that can express it, so that older processes can share it for as
-// long as possible.
-const (
-	FirstFormat = 1 // of 0.2.0
-	// BindingFormat, of 0.3.0, adds Version.External, Worker.Private and Names.OldIDs.
-	BindingFormat = 2
-	// Format adds patterns to Worker.Hosts, and workflows. This version cannot read a higher one.
-	Format = 3
-)
+// Format is that of each table that is written. A higher one cannot be read. Stored tables may have
+// format 1, without external bindings, or 2, without patterns and running workflows.
+const Format = 3
 
 // Table says what a cluster runs. It and its parts are stored and sent under the names in the tags,
 // so those never change. Times are Unix milliseconds.
@@ -71,8 +65,7 @@ type Worker struct {
 	// Hosts are routes, as CleanHosts returns them. Without any, the Worker gets all other
 	// requests, unless it is private.
 	Hosts []string `json:"hosts"`
-	// FollowsFile says that each deployment takes Hosts from the routes of its Wrangler file. 0.3.0
-	// drops the field, and the Worker then keeps its address.
+	// FollowsFile says that each deployment takes Hosts from the routes of its Wrangler file.
 	FollowsFile bool `json:"follows_file,omitempty"`
 	// Routes are the routes of that file that have an effect, as it has them, sorted. Unlike Hosts,
 	// they tell a custom domain, which has no slash, from a route.
@@ -81,8 +74,7 @@ type Worker struct {
 	Unplaced bool `json:"unplaced,omitempty"`
 	// Private says that the Worker has no address: only bindings reach it.
 	Private bool `json:"private,omitempty"`
-	// Exposed says why the Worker is the default, though its project asks for no address. 0.3.0
-	// drops the field, and the Worker then keeps its address.
+	// Exposed says why the Worker is the default, though its project asks for no address.
 	Exposed Exposure `json:"exposed,omitempty"`
 	// Secrets belong to no version. So a rollback does not bring back one that has leaked.
 	Secrets  map[string]string `json:"secrets"`
@@ -91,10 +83,9 @@ type Worker struct {
 	Previous string            `json:"previous"` // the version that had 100 % before Split.Stable
 	Era      int               `json:"era"`      // counts the deployments that had a migration
 	History  []Deployment      `json:"history"`  // the newest is last
-	// Uploads are the last versions of KindUpload, the newest last. 0.3.0 drops the field.
+	// Uploads are the last versions of KindUpload, the newest last.
 	Uploads []Version `json:"uploads,omitempty"`
-	// ForPreview says that the Worker has only secrets, all set with --preview. 0.6.0 drops the
-	// field, and --preview then refuses the Worker.
+	// ForPreview says that the Worker has only secrets, all set with --preview.
 	ForPreview bool `json:"for_preview,omitempty"`
 }
 
@@ -122,11 +113,11 @@ type Version struct {
 
 	// Of External, only consumers and workflows have Props.
 	External []binding.Binding `json:"external,omitempty"`
-	// Exports are all names that the code exports. If it is empty, as in 0.2.0, they are unknown.
+	// Exports are all names that the code exports. If it is empty, they are unknown.
 	Exports []string `json:"exports,omitempty"`
 	// NewModules are the modules that the code needs and 0.4.0 lacks.
 	NewModules []string `json:"new_modules,omitempty"`
-	// Shelved is its place in Worker.Versions, from 1, while it is stored among the uploads.
+	// Shelved is its place in Worker.Versions, from 1, if it was stored among the uploads.
 	Shelved int `json:"shelved,omitempty"`
 }
 
@@ -139,8 +130,7 @@ type Deployment struct {
 	At      int64  `json:"at"`
 	Message string `json:"message"`
 	Split   Split  `json:"split"`
-	// Delay is how many milliseconds older instances may go on. If an owner of 0.3.0 drops it, a
-	// process that has not switched yet does so at once, as that version would.
+	// Delay is how many milliseconds older instances may go on.
 	Delay int64 `json:"delay,omitempty"`
 }
 
@@ -165,19 +155,6 @@ type Pending struct {
 // removes reports whether the switch removes another Worker.
 func (p *Pending) removes(worker string) bool {
 	return p.Alone && !slices.Contains(p.Keep, worker) || slices.Contains(p.Removes, worker)
-}
-
-// findFormat returns the lowest format that can express w. Versions that do not run count for
-// their bindings, which a rollback needs, but not for their workflows: see Shelve.
-func (w *Worker) findFormat() int {
-	binds := func(v Version) bool { return len(v.External) > 0 }
-	switch {
-	case slices.ContainsFunc(w.Hosts, IsPattern), w.RunsWorkflows():
-		return Format
-	case w.Private || slices.ContainsFunc(w.Versions, binds):
-		return BindingFormat
-	}
-	return FirstFormat
 }
 
 // Version returns a version that is kept, or nil.

@@ -50,8 +50,8 @@ func (d *draft) warnOfRemovedTriggers() {
 	}
 }
 
-// warnOfLostOrder names the queues whose batches begin to overlap. 0.3.0 accepted max_concurrency
-// without honouring it, so a consumer may have come to rely on the order.
+// warnOfLostOrder names the queues whose batches begin to overlap. A consumer may have come to
+// rely on the order.
 func (d *draft) warnOfLostOrder() {
 	var before []binding.Binding
 	if old := d.table.Workers[d.Worker.Name]; old != nil && old.stable() != nil {

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strconv"
 	"time"
 )
@@ -26,16 +25,16 @@ const (
 // Settings say how the instances of a Worker's objects end. They belong to no version, so a
 // rollback leaves them alone.
 type Settings struct {
-	// Delay is the max_delay of the Wrangler file that was deployed last; 0: immediate.
+	// Delay is the max_delay of the Wrangler file that was deployed last; 0: immediate. It applies
+	// to changes of secrets too. A rollback is immediate, because it must stop bad code.
 	Delay   time.Duration
 	Sockets Sockets
 	// Inherited says that Sockets is keep only because the Worker is older than the setting.
 	Inherited bool
 }
 
-// The settings are entries of Names.Tags, under the Worker's name and one of these suffixes. An
-// owner of 0.3.0 stores, serves and exports that map whole, but would drop a new field at its next
-// write. No Worker's name has a slash.
+// The settings are entries of Names.Tags, under the Worker's name and one of these suffixes. No
+// Worker's name has a slash.
 const (
 	suffixSockets = "/sockets"
 	suffixDelay   = "/max_delay_ms"
@@ -44,9 +43,11 @@ const (
 // FindSettings returns those of a Worker. For one without code, they are what its first deployment
 // starts from.
 func (t *Table) FindSettings(worker string) Settings {
-	ms, _ := strconv.ParseInt(t.Names.Tags[worker+suffixDelay], 10, 64) // absent: 0
-	s := Settings{Delay: time.Duration(ms) * time.Millisecond,
-		Sockets: Sockets(t.Names.Tags[worker+suffixSockets])}
+	s := Settings{Delay: DefaultDelay, Sockets: Sockets(t.Names.Tags[worker+suffixSockets])}
+	if ms, err := strconv.ParseInt(t.Names.Tags[worker+suffixDelay], 10, 64); err == nil {
+		s.Delay = time.Duration(ms) * time.Millisecond
+	}
+
 	w := t.Workers[worker]
 	switch {
 	case s.Sockets != "":
@@ -59,27 +60,24 @@ func (t *Table) FindSettings(worker string) Settings {
 }
 
 // storeSettings notes the settings that a deployment of code brings, and returns its delay in
-// milliseconds. Call it when the draft has its era and secrets.
+// milliseconds. Call it when the draft has its era.
 func (d *draft) storeSettings(code *Code) int64 {
 	name := d.Worker.Name
 	before := d.table.FindSettings(name)
 	if d.dev {
 		d.Names.Tags[name+suffixSockets] = string(SocketsClose)
-	} else if code.Sockets != "" || code.AllUpdated && !before.Inherited {
+	} else if code.Sockets != "" || !before.Inherited {
 		d.Names.Tags[name+suffixSockets] = string(cmp.Or(code.Sockets, before.Sockets))
 	}
 	delay := d.chooseDelay(code, before)
-	delete(d.Names.Tags, name+suffixDelay)
-	if delay > 0 && !d.dev {
-		d.Names.Tags[name+suffixDelay] = strconv.FormatInt(delay, 10)
-	}
-	// Older code must not outlive its classes, or go on using a secret that has leaked.
+	d.Names.Tags[name+suffixDelay] = strconv.FormatInt(delay, 10)
+
 	old, delay := d.table.Workers[name], *cmp.Or(code.Delay, &delay)
 	switch {
 	case d.dev || delay == 0 || old == nil || old.Split.Stable == "":
 		return 0
-	case old.Era != d.Worker.Era || !maps.Equal(old.Secrets, d.Worker.Secrets):
-		d.warn("this update is immediate, because it has a migration or changes secrets")
+	case old.Era != d.Worker.Era: // older code must not outlive its classes
+		d.warn("this update is immediate, because it has a migration")
 		return 0
 	}
 	return delay
@@ -88,14 +86,14 @@ func (d *draft) storeSettings(code *Code) int64 {
 // chooseDelay returns the Worker's max_delay in milliseconds.
 func (d *draft) chooseDelay(code *Code, before Settings) int64 {
 	switch {
+	case d.dev:
+		return 0
 	case code.MaxDelay > 0 || code.HasStrategy:
 		return code.MaxDelay
 	case d.c.Over != nil: // the editor has no Wrangler file, so the last one counts
 		return before.Delay.Milliseconds()
-	case d.c.Marked:
-		return DefaultDelay.Milliseconds()
 	}
-	return 0
+	return DefaultDelay.Milliseconds()
 }
 
 // completesRollout reports whether the console sends all to the new version of a split. It asks for
@@ -115,8 +113,8 @@ func (n Names) deleteSettings(worker string) {
 // FindDelay returns the shortest delay of the Worker's deployments after the table with a number.
 // ok is false if there was none.
 //
-// A process may skip tables. If the last delay alone counted, deferred code could extend the life
-// of a secret that was replaced just before it.
+// A process may skip tables. If the last delay alone counted, a deferred update could extend the
+// life of code that was rolled back just before it.
 func (w *Worker) FindDelay(after uint64) (delay time.Duration, ok bool) {
 	if len(w.History) == MaxVersions && w.History[0].Number > after+1 {
 		return 0, true // one that the history has lost may have been immediate

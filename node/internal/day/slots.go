@@ -24,7 +24,7 @@ const (
 	// maxSlots is how many slots of SlotTime a node keeps, and also how many hourly ones. It leaves
 	// room for slots from a wrong clock.
 	maxSlots   = Slots + 12
-	maxWorkers = 2 * plan.MaxUpgradedWorkers // in a slot, during which some may be replaced
+	maxWorkers = 2 * plan.MaxWorkers // in a slot, during which some may be replaced
 )
 
 // SlotAt returns the number of the slot that contains t.

@@ -41,9 +41,9 @@ type Listing struct {
 	Number    uint64    `json:"number"` // of the newest table
 	Workers   []Worker  `json:"workers"`
 	Processes []Process `json:"processes"`
-	Uncounted []string  `json:"uncounted"` // see deploy.Overview
+	Uncounted []string  `json:"uncounted"` // empty; scripts may read it
 
-	OldGateways []string `json:"old_gateways"` // see deploy.Overview
+	OldGateways []string `json:"old_gateways"` // empty; scripts may read it
 	Web         string   `json:"web"`          // see Editor.Web
 }
 
@@ -93,7 +93,7 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 		return nil, err
 	}
 	t := o.Table
-	l := &Listing{t.Head.Number, []Worker{}, []Process{}, o.Uncounted, o.OldGateways, e.Web}
+	l := &Listing{t.Head.Number, []Worker{}, []Process{}, []string{}, []string{}, e.Web}
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,

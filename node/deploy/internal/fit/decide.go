@@ -2,13 +2,11 @@ package fit
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -17,21 +15,15 @@ import (
 type Request struct {
 	Worker          string
 	Engine          program.Engine
-	Code            []byte
-	Compat          compat.Settings
 	External, Local []binding.Binding
 	Missing         map[string]string
 	ExportNames     []string
-	NewModules      []string
 	Routes          []string
 	RoutesOf        string
 	Hosts           []string
 	Secrets         map[string]string
-	Sockets         plan.Sockets
 
-	HasWasm, HasClasses, PrefersPrivate      bool
-	Defers                                   bool // the file or a flag asks for a deferred update
-	OnlyRoutes, AllowMissing, Dev, Auxiliary bool
+	HasWasm, OnlyRoutes, AllowMissing, Dev, Auxiliary bool
 }
 
 // Decision replaces some fields of a Request.
@@ -84,59 +76,13 @@ func Decide(c *Cluster, q *Request) (Decision, error) {
 		Missing: maps.Clone(q.Missing), Hosts: q.Hosts, OnlyRoutes: q.OnlyRoutes}
 
 	if d.Engine == program.V8 {
-		d.fail(c.checkV8())
+		d.fail(c.CheckV8())
 	}
-	d.fail(c.checkModules(q.NewModules))
 	d.fitAuxiliary()
 	d.fitRoutes()
-	d.fitPrivacy()
-	d.checkSettings()
 	d.checkLocal()
 	d.fitWorkflows()
-	d.fitBindings()
 	d.checkMissing()
 
 	return d.Decision, d.err
-}
-
-// checkV8 refuses unless every member that answers can run V8. Gateways have their say when they
-// load the announcement. A silent member that returns without Node.js gives up its shards.
-func (c *Cluster) checkV8() error {
-	if err := c.require(v8, "V8"); err != nil {
-		return err
-	}
-
-	var errs []error
-	for _, m := range c.Members {
-		if m.NoV8 != "" {
-			errs = append(errs, errors.New(m.Name+" "+m.NoV8))
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// checkSettings refuses --sockets if a member would ignore it, and warns of the other settings that
-// it would. Those come from the Wrangler file or from a default.
-func (d *draft) checkSettings() {
-	q, stored := d.q, d.c.Table.FindSettings(d.q.Worker)
-	// An old owner of the table stores no choice. That amounts to keep, unless close is stored.
-	closes := stored.Sockets == plan.SocketsClose
-	if q.Sockets == plan.SocketsClose || q.Sockets == plan.SocketsKeep && closes && !d.isNew() {
-		d.use(socketsFlag, "--sockets "+string(q.Sockets))
-	}
-
-	for _, b := range q.External {
-		if b.FindConcurrency() > 1 { // an old owner of the table would not mention the order
-			d.use(consumers, "the max_concurrency of the queue "+b.Target)
-		}
-	}
-	if q.HasClasses && closes && q.Sockets == "" {
-		d.use(closing, "closing WebSockets")
-	}
-	if q.HasClasses && (q.Defers || stored.Delay > 0) {
-		d.use(deferring, "a deferred update")
-	}
-	if len(q.Compat.ListChanges(compat.Settings{})) > 0 {
-		d.use(dates, "compatibility_date")
-	}
 }

@@ -2,7 +2,6 @@ package fit
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -17,10 +16,9 @@ func TestScripts(t *testing.T) {
 
 // play runs the commands of a script. Lines that begin with a space are their output.
 //
-//	cluster RELEASE…: a new one; silent4 does not answer, gateway3 is a gateway, bare4 lacks Node.js
-//	format N: of the table          has WORKER OPTION…: it is deployed
-//	deploy WORKER OPTION…           rollback WORKER OPTION…, hide WORKER: an announcement
-//	doctor WORKER OPTION…: what closes the way back
+//	cluster MEMBER…: a new one; each member is node, silent, or bare, which lacks Node.js
+//	has WORKER OPTION…: it is deployed
+//	deploy WORKER OPTION…
 func play(text string) string {
 	var out strings.Builder
 	var c *Cluster
@@ -34,8 +32,6 @@ func play(text string) string {
 		case "#":
 		case "cluster":
 			c = parseCluster(words[1 : len(words)-1])
-		case "format":
-			c.Table.Head.Format, _ = strconv.Atoi(words[1])
 		default:
 			for _, said := range do(c, words[0], parseRequest(words[1], words[2:len(words)-1])) {
 				out.WriteString("  " + said + "\n")
@@ -46,19 +42,11 @@ func play(text string) string {
 }
 
 func do(c *Cluster, command string, q *Request) (said []string) {
-	w := &plan.Worker{Name: q.Worker, Hosts: q.Hosts, FollowsFile: q.Hosts == nil,
-		Split: plan.Split{Stable: "v"}, Versions: []plan.Version{{ID: "v", External: q.External,
-			NewModules: q.NewModules}}}
-	switch command {
-	case "has":
-		c.Table.Workers[q.Worker] = w
+	if command == "has" {
+		c.Table.Workers[q.Worker] = &plan.Worker{Name: q.Worker, Hosts: q.Hosts,
+			FollowsFile: q.Hosts == nil, Split: plan.Split{Stable: "v"},
+			Versions: []plan.Version{{ID: "v", External: q.External}}}
 		return nil
-	case "rollback":
-		return []string{fmt.Sprint(CheckPending(c, plan.KindRollback, &plan.Pending{Worker: w}))}
-	case "doctor":
-		return ListNewFeatures(w)
-	case "hide":
-		return []string{fmt.Sprint(CheckPending(c, plan.KindDeploy, &plan.Pending{Hides: w.Name}))}
 	}
 
 	d, err := Decide(c, q)
@@ -75,27 +63,19 @@ func do(c *Cluster, command string, q *Request) (said []string) {
 
 func parseCluster(words []string) *Cluster {
 	c := &Cluster{Table: &plan.Table{Workers: map[string]*plan.Worker{}}}
-	for i, word := range words {
-		kind, name := word[:len(word)-1], string(rune('a'+i))
-		p := Process{Name: "node " + name, Addr: name, Release: Release(word[len(kind)] - '0'),
-			Silent: kind == "silent"}
+	for i, kind := range words {
+		name := string(rune('a' + i))
+		m := Member{Name: "node " + name, Addr: name, Silent: kind == "silent"}
 		if kind == "bare" {
-			p.NoV8 = "lacks Node.js"
+			m.NoV8 = "lacks Node.js"
 		}
-		if kind == "gateway" {
-			p.Name = "gateway " + name
-			c.Followers = append(c.Followers, p)
-		} else {
-			c.Members = append(c.Members, p)
-		}
+		c.Members = append(c.Members, m)
 	}
 	return c
 }
 
 var samples = map[string]binding.Binding{
 	"kv":       {Kind: binding.KV, Name: "KV", Target: "notes"},
-	"cron":     {Kind: binding.Cron, Target: "0 3 * * *"},
-	"consumer": {Kind: binding.Consumer, Target: "jobs", Props: `{"max_concurrency":2}`},
 	"workflow": {Kind: binding.Workflow, Name: "JOB", Target: "job", Export: "Job"},
 	"limited": {Kind: binding.Workflow, Name: "JOB", Target: "job", Export: "Job",
 		Props: `{"concurrency":2}`},
@@ -103,8 +83,7 @@ var samples = map[string]binding.Binding{
 
 func parseRequest(worker string, options []string) *Request {
 	q := &Request{Worker: worker, ExportNames: []string{"Job"}}
-	flags := map[string]*bool{"wasm": &q.HasWasm, "classes": &q.HasClasses, "dev": &q.Dev,
-		"private": &q.PrefersPrivate, "defers": &q.Defers, "only-routes": &q.OnlyRoutes,
+	flags := map[string]*bool{"wasm": &q.HasWasm, "dev": &q.Dev, "only-routes": &q.OnlyRoutes,
 		"allow-missing": &q.AllowMissing, "auxiliary": &q.Auxiliary}
 	for _, o := range options {
 		switch name, value, _ := strings.Cut(o, "="); name {
@@ -114,22 +93,14 @@ func parseRequest(worker string, options []string) *Request {
 			q.Local = append(q.Local, binding.Binding{Kind: binding.Kind(value), Name: "X"})
 		case "missing":
 			q.Missing = map[string]string{"X": value}
-		case "imports":
-			q.Code = fmt.Appendf(nil, "import x from %q", value)
-		case "module":
-			q.NewModules = append(q.NewModules, value)
 		case "exports":
 			q.ExportNames = []string{value}
-		case "date":
-			q.Compat.Date = value
 		case "hosts":
 			q.Hosts = strings.Split(value, ",")
 		case "routes":
 			q.Routes = strings.Split(value, ",")
 		case "routes-of":
 			q.RoutesOf = value
-		case "sockets":
-			q.Sockets = plan.Sockets(value)
 		default:
 			*flags[name] = true
 		}
