@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -13,7 +12,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -24,9 +22,6 @@ const (
 	exportTime    = 500 * time.Millisecond
 	exportPage    = 4 << 20 // bytes, not counting its last object
 	exportBytes   = 4 << 20 // bytes of one object: storage as JSON, and pages
-	// oldExportBytes replaces exportBytes for commands of 0.1.0. They lose the view with a
-	// hand-over, and promise one moment for objects of up to this size.
-	oldExportBytes = 12 << 20
 )
 
 func ofExport(body []byte) (t target, err error) {
@@ -39,6 +34,9 @@ func ofExport(body []byte) (t target, err error) {
 	}
 	t = target{shard: q.Shard, copy: q.Copy, unowned: q.Copy && q.Unowned}
 	if q.After.WithinObject() { // the cursor may name another object than the request
+		if q.After.View == "" { // the parts would be of different moments
+			return t, errGone
+		}
 		t.object, t.view = actor.ID{Class: q.After.Class, Key: q.After.Key}, q.After.View
 		t.access = []actor.Access{{Object: t.object, Action: actor.ActionExport}}
 	}
@@ -80,13 +78,6 @@ type exporter struct {
 func (x *exporter) resume() error {
 	after := &x.q.After
 	x.out.View = after.View
-	if after.View == "" {
-		name := x.a.views.find(x.at.object, positionOf(after))
-		if at, err := x.a.views.open(name, x.at.object); err == nil {
-			defer at.release()
-			x.at = at
-		}
-	}
 	err := x.add(after)
 	if x.out.Next == nil && x.q.Key == "" {
 		x.out.Next = &ExportCursor{Class: after.Class, Key: after.Key}
@@ -118,7 +109,7 @@ func (x *exporter) addObjects() error {
 
 // add adds lines of an object, from the cursor on. If they are not the last ones, it sets out.Next.
 func (x *exporter) add(from *ExportCursor) error {
-	at, room := x.at, exportBytes
+	at := x.at
 	at.object = actor.ID{Class: from.Class, Key: from.Key}
 	if from.Class == access.ClassVault {
 		return nil
@@ -131,15 +122,8 @@ func (x *exporter) add(from *ExportCursor) error {
 		return err
 	}
 	x.a.keepBlobs(at)
-	if !x.q.KeepGoing {
-		room = oldExportBytes
-	}
-	causes := x.q.Causes && x.a.hasFormat(ring.Format030)
-	copies := x.q.HeldCopies && x.a.hasFormat(ring.Format040)
-	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), room, causes, copies)
-	if err == nil && next != nil && next.Work != nil && !x.q.KeepGoing {
-		err = errOldCommand(at.object)
-	}
+
+	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), exportBytes)
 	if err != nil {
 		if !x.q.KeepGoing || errors.Is(err, store.ErrClosed) {
 			return err
@@ -153,7 +137,7 @@ func (x *exporter) add(from *ExportCursor) error {
 	}
 	x.out.Objects, x.out.Next = append(x.out.Objects, lines...), next
 	if next != nil {
-		next.View = x.a.views.keep(x.a.cfg.Node, at, positionOf(next))
+		next.View = x.a.views.keep(x.a.cfg.Node, at)
 	}
 	return nil
 }
@@ -164,15 +148,4 @@ func (a *Admin) keepBlobs(at place) {
 	if at.object.Class == binding.ClassR2 && a.cfg.NoteExport != nil {
 		a.cfg.NoteExport(at.shard)
 	}
-}
-
-// positionOf returns a text that is equal for cursors at the same place within an object.
-func positionOf(c *ExportCursor) string {
-	if w := c.Work; w != nil {
-		return fmt.Sprintf("work %t %x", w.Messages, w.From)
-	}
-	if d := c.Database; d != nil {
-		return fmt.Sprintf("page %x of %x", d.From, d.Head)
-	}
-	return "key " + string(c.From)
 }

@@ -1,9 +1,7 @@
 package admin
 
 import (
-	"bytes"
 	"encoding/json"
-	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
@@ -44,13 +42,13 @@ const (
 // then its schedules and messages. They have about room bytes. next is nil after the last line. r
 // must not change meanwhile.
 func exportLines(r shard.Reader, from *ExportCursor, now int64,
-	room int, causes, copies bool) (lines []json.RawMessage, next *ExportCursor, err error) {
+	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
 		return nil, nil, err
 	}
 	if from.Work != nil {
-		return workLines(r, id, from.Work, room, causes)
+		return workLines(r, id, from.Work, room)
 	}
 	records, err := stored.ReadRecords(r, id)
 	if err != nil {
@@ -63,10 +61,10 @@ func exportLines(r shard.Reader, from *ExportCursor, now int64,
 			expired, err = work.Stored(r, id).Expired(now)
 		}
 		if err == nil {
-			w, err = firstWork(r, id, expired, causes)
+			w, err = firstWork(r, id, expired)
 		}
 	}
-	if err == nil && copies {
+	if err == nil {
 		w.CopySince, err = readCopySince(r, id)
 	}
 	switch {
@@ -84,7 +82,7 @@ func exportLines(r shard.Reader, from *ExportCursor, now int64,
 	for _, line := range lines {
 		room -= len(line)
 	}
-	more, next, err := workLines(r, id, &ops.WorkCursor{Messages: expired}, room, causes)
+	more, next, err := workLines(r, id, &ops.WorkCursor{Messages: expired}, room)
 	return append(lines, more...), next, err
 }
 
@@ -96,7 +94,7 @@ func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w op
 	if err != nil {
 		return nil, nil, err
 	}
-	at := DatabaseCursor{Head: head}
+	var at DatabaseCursor
 	if from.Database == nil {
 		var key *value.Text
 		lines, key, err = storageLines(r, id, string(from.From), records, w, head != nil, room)
@@ -109,15 +107,12 @@ func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w op
 		for _, line := range lines {
 			room -= len(line)
 		}
-	} else if at, err = resumeDatabase(id, *from.Database, head); err != nil {
-		return nil, nil, err
+	} else {
+		at = *from.Database
 	}
 	p, err := readPages(r, id, string(at.From), max(room, partBytes))
 	if err != nil {
 		return nil, nil, err
-	}
-	if head == nil { // it was deleted: see resumeDatabase
-		p.Pages = []Page{{Name: []byte(pagefile.HeadKey)}}
 	}
 	more, err := pageLines(id, p.Pages, p.Next != nil, w.MoreWork)
 	at.From = p.Next
@@ -125,23 +120,6 @@ func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w op
 		next = &ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
 	}
 	return append(lines, more...), next, err
-}
-
-// exportTries bounds how often a database starts over.
-const exportTries = 100
-
-// resumeDatabase returns where the export of a database with the given head goes on. Only a command
-// of 0.1.0 that has lost its view meets another head than before. Its export then starts over:
-// pages of two states would make a corrupt database.
-func resumeDatabase(id actor.ID, at DatabaseCursor, head []byte) (DatabaseCursor, error) {
-	switch {
-	case bytes.Equal(head, at.Head):
-		return at, nil
-	case at.Tries+1 >= exportTries:
-		return at, fmt.Errorf("the database of object %v changes too fast for this version of "+
-			"the command: use version 0.2.0 or later", id)
-	}
-	return DatabaseCursor{Head: head, Tries: at.Tries + 1}, nil
 }
 
 // storageLines returns the lines with an object's records and storage, from the key from on. next

@@ -88,53 +88,45 @@ func (s pageStore) write(t *testing.T, pages ...int) {
 	}
 }
 
-// TestExportWhileDatabaseChanges exports a database that comes in parts, and changes or deletes it
-// between them, as a command of 0.1.0 sees it that has lost its view. What an import stores is the
-// database as it was in the end, never half of each.
-func TestExportWhileDatabaseChanges(t *testing.T) {
+func TestDatabaseThatComesInPartsIsImportedWhole(t *testing.T) {
 	slowtest.Only(t)
-	for _, change := range []string{"nothing", "changed", "deleted"} {
-		from, to := pageStore{}, pageStore{}
-		all := make([]int, 3*partBytes/pagefile.PageSize)
-		for i := range all {
-			all[i] = i + 1
+	from, to := pageStore{}, pageStore{}
+	all := make([]int, 3*partBytes/pagefile.PageSize)
+	for i := range all {
+		all[i] = i + 1
+	}
+	from.write(t, all...)
+
+	answers := 0
+	after := &ExportCursor{Class: pageOwner.Class, Key: pageOwner.Key}
+	for ; after != nil; answers++ {
+		lines, next, err := exportLines(from, after, 0, partBytes)
+		if err != nil {
+			t.Fatal(err)
 		}
-		from.write(t, all...)
-		answers := 0
-		for after := (&ExportCursor{Class: pageOwner.Class,
-			Key: pageOwner.Key}); after != nil; answers++ {
-			lines, next, err := exportLines(from, after, 0, partBytes, true, true)
+		for _, line := range lines {
+			var e Exported
+			if err := json.Unmarshal(line, &e); err != nil {
+				t.Fatal(err)
+			}
+			c, err := e.Content()
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, line := range lines {
-				var e Exported
-				if err := json.Unmarshal(line, &e); err != nil {
-					t.Fatal(err)
-				}
-				c, err := e.Content()
-				if err != nil {
-					t.Fatal(err)
-				}
-				if c.NewPages { // as the host does
-					clear(to)
-				}
-				if err := to.WritePages(t.Context(), c.Pages); err != nil {
-					t.Fatal(err)
-				}
+			if c.NewPages { // as the host does
+				clear(to)
 			}
-			after = next
-			if answers == 1 && change == "changed" {
-				from.write(t, 7, len(all))
-			} else if answers == 1 && change == "deleted" {
-				clear(from)
+			if err := to.WritePages(t.Context(), c.Pages); err != nil {
+				t.Fatal(err)
 			}
 		}
-		if answers < 3 {
-			t.Errorf("%s: the database came in %d answers", change, answers)
-		}
-		if !bytes.Equal(to.content(t), from.content(t)) || len(to) != len(from) {
-			t.Errorf("%s: the import has another database", change)
-		}
+		after = next
+	}
+
+	if answers < 3 {
+		t.Errorf("the database came in %d answers", answers)
+	}
+	if !bytes.Equal(to.content(t), from.content(t)) || len(to) != len(from) {
+		t.Error("the import has another database")
 	}
 }

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"encoding/json"
-	"fmt"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -18,8 +17,8 @@ const fewWorkBytes = 256 << 10
 
 // firstWork returns the work for an object's first line. Of an expired object, only the messages
 // are left.
-func firstWork(r shard.Reader, id actor.ID, expired, causes bool) (ops.ExportedWork, error) {
-	w, next, err := readWork(r, id, ops.WorkCursor{Messages: expired}, fewWorkBytes, causes)
+func firstWork(r shard.Reader, id actor.ID, expired bool) (ops.ExportedWork, error) {
+	w, next, err := readWork(r, id, ops.WorkCursor{Messages: expired}, fewWorkBytes)
 	if next != nil {
 		w = ops.ExportedWork{MoreWork: true}
 	}
@@ -54,7 +53,7 @@ func readCopySince(r shard.Reader, id actor.ID) (time.Time, error) {
 // readWork reads schedules and then messages, until an import would write about room bytes for
 // them. next is nil if none are left.
 func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
-	room int, causes bool) (w ops.ExportedWork, next *ops.WorkCursor, err error) {
+	room int) (w ops.ExportedWork, next *ops.WorkCursor, err error) {
 	each := 3 * (len(id.Class) + len(id.Key) + 64) // a batch has the name with each key
 	if !from.Messages {
 		err = work.Stored(r, id).EachSchedule(string(from.From), func(p work.Planned) bool {
@@ -63,9 +62,6 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 				return false
 			}
 			room -= each + 3*len(p.Name) + len(p.Arg) + len(p.When.Spec) + len(p.Failure.Error)
-			if !causes {
-				p.Nonce = 0
-			}
 			w.AddSchedule(&p)
 			return true
 		})
@@ -84,9 +80,6 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 			return false
 		}
 		room -= each + 2*len(m.To.Key) + len(m.Tag) + len(m.Arg)
-		if !causes {
-			m.Cause = 0
-		}
 		w.AddMessage(&m.Message)
 		return true
 	})
@@ -98,10 +91,10 @@ const workLineBytes = 1 << 20
 
 // workLines returns lines with schedules and messages, of about room bytes.
 func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
-	room int, causes bool) (lines []json.RawMessage, next *ExportCursor, err error) {
+	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
 	for from != nil && room > 0 {
 		line := exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{}}
-		line.ExportedWork, from, err = readWork(r, id, *from, workLineBytes, causes)
+		line.ExportedWork, from, err = readWork(r, id, *from, workLineBytes)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -116,11 +109,4 @@ func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
 		next = &ExportCursor{Class: id.Class, Key: id.Key, Work: from}
 	}
 	return lines, next, nil
-}
-
-// errOldCommand is for a command of 0.1.0. It would drop the position within an object's work from
-// its cursor, and go on with the next object.
-func errOldCommand(id actor.ID) error {
-	return fmt.Errorf("object %v has too many schedules or messages for this version of the "+
-		"command: use version 0.2.0 or later", id)
 }

@@ -32,7 +32,7 @@ func (a *Admin) pages(_ context.Context, at place, body []byte) ([]byte, error) 
 	}
 	out.Copied, out.View = at.token == 0, q.View
 	if q.Hold && out.Next != nil {
-		out.View = a.views.keep(a.cfg.Node, at, "")
+		out.View = a.views.keep(a.cfg.Node, at)
 	}
 	return encodeJSON(out)
 }

@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -102,21 +101,15 @@ type keptView struct {
 	place      // only its object may be read: no other was authorized
 	made, used time.Time
 	timer      *time.Timer
-	// cursors are the last positions of an export in it. Commands of 0.1.0 drop the view's name.
-	cursors [2]string
 }
 
-// keep keeps the view of a place for further reads of its object, and returns its name. cursor is
-// the position at which the next one begins.
-func (v *views) keep(node ring.NodeID, at place, cursor string) string {
+// keep keeps the view of a place for further reads of its object, and returns its name.
+func (v *views) keep(node ring.NodeID, at place) string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	var idlest string
 	for name, k := range v.kept {
 		if k.view == at.view && k.object == at.object {
-			if k.cursors[1] != cursor {
-				k.cursors = [2]string{k.cursors[1], cursor}
-			}
 			return name
 		}
 		if idlest == "" || k.used.Before(v.kept[idlest].used) {
@@ -131,7 +124,7 @@ func (v *views) keep(node ring.NodeID, at place, cursor string) string {
 	}
 	name, now := node.String()+"-"+rand.Text(), time.Now()
 	v.kept[name] = &keptView{place: at.retain(), made: now, used: now,
-		cursors: [2]string{1: cursor}, timer: time.AfterFunc(viewIdle, func() {
+		timer: time.AfterFunc(viewIdle, func() {
 			v.mu.Lock()
 			defer v.mu.Unlock()
 			v.drop(name)
@@ -166,17 +159,4 @@ func (v *views) open(name string, object actor.ID) (place, error) {
 	k.used = time.Now()
 	k.timer.Reset(min(viewIdle, viewLife-k.used.Sub(k.made)))
 	return k.retain(), nil
-}
-
-// find returns the name of the newest view in which an export of an object has come to a cursor.
-func (v *views) find(object actor.ID, cursor string) (found string) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	for name, k := range v.kept {
-		if k.object == object && slices.Contains(k.cursors[:], cursor) &&
-			(found == "" || k.made.After(v.kept[found].made)) {
-			found = name
-		}
-	}
-	return found
 }

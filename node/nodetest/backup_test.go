@@ -157,8 +157,8 @@ func TestExportIsOfOneMoment(t *testing.T) {
 	})
 }
 
-// TestLongReadsOfBusyDatabase reads as `sql` does, and as `export` of 0.1.0 does, which drops the
-// view from its cursor.
+// TestLongReadsOfBusyDatabase reads as `sql` does, and as a script that drops the view from an
+// export's cursor.
 func TestLongReadsOfBusyDatabase(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
@@ -185,27 +185,11 @@ func TestLongReadsOfBusyDatabase(t *testing.T) {
 			t.Errorf("after a minute: %v", err)
 		}
 
-		for range 4 {
-			mustCall[int](t, j, "Add", 1<<20)
-		}
-		q := ops.ExportRequest{Shard: int(c.Node(0).Ring().ShardOf("Journal", "j")),
-			Class: "Journal",
-			Key:   "j"}
-		for responses := 1; ; responses++ {
-			var page ops.Export
-			body, _ := json.Marshal(q)
-			b, err := c.Client().Request(t.Context(), c.Node(0).Addr(), "export", body)
-			if err = cmp.Or(err, json.Unmarshal(b, &page)); err != nil {
-				t.Fatal(err)
-			}
-			if page.Next == nil && responses == 2 {
-				break
-			}
-			if page.Next == nil || responses == 2 {
-				t.Fatalf("after %d responses the cursor is %+v", responses, page.Next)
-			}
-			mustCall[int](t, j, "Add", 1)
-			q.After, q.After.View = *page.Next, ""
+		body, _ := json.Marshal(ops.ExportRequest{
+			After: ops.ExportCursor{Class: "Journal", Key: "j", From: "m3"}})
+		_, err = c.Client().Request(t.Context(), c.Node(0).Addr(), "export", body)
+		if transport.CodeOf(err) != transport.CodeGone {
+			t.Errorf("an export continues without its view: %v", err)
 		}
 	})
 }

@@ -108,18 +108,20 @@ func TestOldNodeSkipsNoLeftover(t *testing.T) {
 	}
 }
 
-// TestExportLeavesOutFailedAttempts: the first attempt of a large object meets an owner of 0.1.0,
-// which ignores the view. The second fails for good.
+// TestExportLeavesOutFailedAttempts: the first attempt of a large object loses its view. The second
+// fails for good.
 func TestExportLeavesOutFailedAttempts(t *testing.T) {
 	const first = `{"objects":[{"object":"C/a"},{"object":"C/b"}],
 		"next":{"class":"C","key":"b","from":"k","view":"v"}}`
-	responses := []string{first, `{"objects":[{"object":"C/b","part":true}]}`, first, "",
-		`{"objects":[{"object":"C/c"}]}`}
+	responses := []string{first, "gone", first, "", `{"objects":[{"object":"C/c"}]}`}
 	var got []string
 	x := exporter{c: At(senderFunc(func(context.Context, string, string, []byte) ([]byte, error) {
 		next := responses[0]
 		responses = responses[1:]
-		if next == "" {
+		switch next {
+		case "gone":
+			return nil, transport.Refuse(transport.CodeGone, "the view has ended")
+		case "":
 			return nil, transport.Refuse(transport.CodeOther, "unreadable")
 		}
 		return []byte(next), nil

@@ -18,9 +18,7 @@ type ExportOptions struct {
 	FromCopies bool   // a shard without an owner is read from any copy
 	Dir        string // for a temporary file; empty: the system's
 
-	// These may be nil.
-	Progress func(ExportProgress)
-	Torn     func(object string) // see Chunk.Torn
+	Progress func(ExportProgress) // may be nil
 }
 
 // ExportProgress says how far an export has come.
@@ -82,7 +80,6 @@ type exporter struct {
 	lost     map[int]bool // shards that are reported as missing
 	copied   map[int]bool // shards of which a copy was read
 	held     spool        // lines since the last whole chunk
-	torn     string
 
 	dependents dependents
 	late       bool // only dependents are left to read
@@ -135,8 +132,6 @@ func (x *exporter) read(ctx context.Context, q ExportRequest, more bool) error {
 	copies, unowned := x.progress.Copied, slices.Contains(x.unowned, s) || x.copied[s]
 	err := errUnowned
 	if !unowned || x.o.FromCopies {
-		q.Causes = true
-		q.HeldCopies = true
 		q.Copy = x.o.FromCopies
 		q.Unowned = unowned
 		err = x.shard(ctx, q)
@@ -173,10 +168,6 @@ func (x *exporter) shard(ctx context.Context, q ExportRequest) error {
 		if chunk.Copied && !x.copied[q.Shard] {
 			x.copied[q.Shard] = true
 			x.progress.Copied++
-		}
-		if chunk.Torn != "" && chunk.Torn != x.torn && x.o.Torn != nil {
-			x.torn = chunk.Torn
-			x.o.Torn(chunk.Torn)
 		}
 		for _, l := range chunk.Lines {
 			x.progress.Bytes += int64(len(l.JSON)) + 1

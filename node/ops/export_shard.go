@@ -24,11 +24,6 @@ type ExportRequest struct {
 	Unowned bool `json:"unowned,omitempty"`
 	// NoCode asks for what a reader gets: see Export.NoCode.
 	NoCode bool `json:"no_code,omitempty"`
-	// Causes asks for the field "cause" of schedules and messages, which version 0.2.0 cannot
-	// import. It is left out while a member runs that version.
-	Causes bool `json:"causes,omitempty"`
-	// HeldCopies asks for the field "copy_since", which version 0.3.0 cannot read.
-	HeldCopies bool `json:"held_copies,omitempty"`
 }
 
 // ExportCursor is the position of an export in a shard.
@@ -40,8 +35,8 @@ type ExportCursor struct {
 	Database *DatabaseCursor `json:"database,omitempty"`
 	// Work is set if only schedules or messages of the object are left.
 	Work *WorkCursor `json:"work,omitempty"`
-	// View names the state from which the object's first part was read. If it has ended, the
-	// request fails with transport.CodeGone.
+	// View names the state from which the object's first part was read. If it has ended or is
+	// missing, the request fails with transport.CodeGone.
 	View string `json:"view,omitempty"`
 }
 
@@ -58,9 +53,8 @@ type WorkCursor struct {
 
 // DatabaseCursor is the position of an export in the database of an object.
 type DatabaseCursor struct {
-	From  []byte `json:"from"`
-	Head  []byte `json:"head"`            // head page of the state being exported
-	Tries int    `json:"tries,omitempty"` // how often the database has changed meanwhile
+	From []byte `json:"from"`
+	previousCursor
 }
 
 // Export is the response to an ExportRequest.
@@ -91,8 +85,6 @@ type Chunk struct {
 	Whole   bool      // no object is left in the middle
 	Copied  bool      // a copy was read, not the owner
 	NoCode  bool      // see Export.NoCode
-	// Torn names an object whose parts may be of different moments: a node of 0.1.0 has read it.
-	Torn string
 }
 
 // restarts bounds how often the export of one object starts over. Each time, the node that was
@@ -106,10 +98,7 @@ func (c *Client) ExportShard(ctx context.Context, q ExportRequest) iter.Seq2[*Ch
 		whole, tries, restart := q.After, 0, false // whole: the cursor after the last whole chunk
 		for {
 			at := q.After
-			page, err := askJSON[Export](ctx, c, "export", &q)
-			if err == nil && page.View != at.View {
-				err = transport.Refuse(transport.CodeGone, "its shard has moved to a node of 0.1.0")
-			}
+			page, err := askJSON[Export](ctx, c, "export", withAllFields(q))
 			switch code := transport.CodeOf(err); {
 			case err == nil:
 			case !at.WithinObject() || ctx.Err() != nil || !answered(err) ||
@@ -125,7 +114,7 @@ func (c *Client) ExportShard(ctx context.Context, q ExportRequest) iter.Seq2[*Ch
 					page.Next = &ExportCursor{Class: at.Class, Key: at.Key}
 				}
 			}
-			chunk, err := chunkOf(page, &at)
+			chunk, err := chunkOf(page)
 			if err != nil {
 				yield(nil, err)
 				return
@@ -142,13 +131,9 @@ func (c *Client) ExportShard(ctx context.Context, q ExportRequest) iter.Seq2[*Ch
 	}
 }
 
-// chunkOf converts the response to a request with the cursor at.
-func chunkOf(page *Export, at *ExportCursor) (*Chunk, error) {
+func chunkOf(page *Export) (*Chunk, error) {
 	chunk := &Chunk{Failed: page.Failed, Whole: !page.Next.WithinObject(), Copied: page.Copied,
 		NoCode: page.NoCode}
-	if at.WithinObject() && at.View == "" {
-		chunk.Torn = at.Class + "/" + at.Key
-	}
 	for _, text := range page.Objects {
 		l, err := lineOf(text)
 		if err != nil {

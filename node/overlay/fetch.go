@@ -1,14 +1,10 @@
 package overlay
 
 import (
-	"bytes"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash"
-	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -58,34 +54,16 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	return nil
 }
 
-// read returns an object as it was at one moment. A node of 0.1.0 reads a large object in parts of
-// different moments, so then it is read until two reads are equal, or fetchTime has passed.
+// read returns an object as it was at one moment.
 func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error) {
 	r, err := o.ops.Ring(ctx)
 	if err != nil {
 		return nil, err
 	}
-	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key,
-		HeldCopies: true, NoCode: true} // of the deployments, only what stored IDs need
-	for began, last := time.Now(), []byte(nil); ; {
-		object, err := o.readOnce(ctx, q)
-		if err != nil {
-			return nil, err
-		}
-		sum := object.hash.Sum(nil)
-		if !object.torn || bytes.Equal(sum, last) {
-			return object.parts, nil
-		}
-		if last != nil && time.Since(began) > fetchTime {
-			return nil, errors.New("it keeps changing, and its node of 0.1.0 cannot read it " +
-				"consistently; call it again while nothing writes to it")
-		}
-		last = sum
-	}
-}
 
-func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCopy, error) {
-	object := &objectCopy{hash: sha256.New()}
+	q := ops.ExportRequest{Shard: int(r.ShardOf(id.Class, id.Key)), Class: id.Class, Key: id.Key,
+		NoCode: true} // of the deployments, only what stored IDs need
+	var object objectCopy
 	for chunk, err := range o.ops.ExportShard(ctx, q) {
 		if err != nil {
 			return nil, err
@@ -94,57 +72,57 @@ func (o *Overlay) readOnce(ctx context.Context, q ops.ExportRequest) (*objectCop
 			return nil, errors.New(chunk.Failed[0].Error)
 		}
 		if chunk.Restart {
-			object = &objectCopy{hash: sha256.New()}
+			object = objectCopy{}
 		}
-		object.torn = object.torn || chunk.Torn != ""
 		for _, line := range chunk.Lines {
-			object.hash.Write(line.JSON)
-			var e ops.Exported
-			if err := json.Unmarshal(line.JSON, &e); err != nil {
-				return nil, err
-			}
-			c, err := e.Content()
+			c, err := decodeLine(line.JSON)
 			if err != nil {
 				return nil, err
 			}
 			object.add(c)
-			if object.size() > o.limit {
+			if object.size > o.limit {
 				return nil, fmt.Errorf("it stores more than the limit of %d MiB; run `dev "+
 					"--from` with a higher --copy-limit, or let --live %s send its calls to the "+
-					"cluster", o.limit>>20, nameLive(actor.ID{Class: q.Class, Key: q.Key}))
+					"cluster", o.limit>>20, nameLive(id))
 			}
 		}
 	}
-	return object, nil
+	return object.parts, nil
+}
+
+// decodeLine returns what a line of an export stores, without the causes of its work. With those,
+// the flows that the session starts would have the idempotency keys of the cluster's own runs.
+func decodeLine(line []byte) (*host.Content, error) {
+	var e ops.Exported
+	if err := json.Unmarshal(line, &e); err != nil {
+		return nil, err
+	}
+
+	for i := range e.Schedules {
+		e.Schedules[i].Cause = 0
+	}
+	for i := range e.Messages {
+		e.Messages[i].Cause = 0
+	}
+	return e.Content()
 }
 
 // objectCopy collects the parts of an object.
 type objectCopy struct {
-	parts                []*host.Content
-	itemBytes, pageBytes int
-	hash                 hash.Hash // of the lines
-	torn                 bool      // see ops.Chunk
+	parts []*host.Content
+	size  int
 }
 
-// add appends a part. If the part restarts the database, add drops the earlier parts with pages.
-// An export puts nothing else into those.
 func (o *objectCopy) add(c *host.Content) {
-	if c.NewPages {
-		o.parts = slices.DeleteFunc(o.parts, func(p *host.Content) bool { return len(p.Pages) > 0 })
-		o.pageBytes = 0
-	}
 	o.parts = append(o.parts, c)
-	o.itemBytes += sizeOf(c.Items)
-	o.pageBytes += sizeOf(c.Pages)
+	o.size += sizeOf(c.Items) + sizeOf(c.Pages)
 	for _, s := range c.Work.Schedules {
-		o.itemBytes += len(s.Name) + len(s.Arg)
+		o.size += len(s.Name) + len(s.Arg)
 	}
 	for _, m := range c.Work.Messages {
-		o.itemBytes += len(m.To.Key) + len(m.Tag) + len(m.Arg)
+		o.size += len(m.To.Key) + len(m.Tag) + len(m.Arg)
 	}
 }
-
-func (o *objectCopy) size() int { return o.itemBytes + o.pageBytes }
 
 func sizeOf(entries []actor.Entry) (n int) {
 	for _, e := range entries {

@@ -2,23 +2,16 @@
 
 package overlay
 
-import (
-	"testing"
+import "testing"
 
-	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/host"
-)
-
-// TestRestartedDatabaseCountsOnce: replaced pages are neither counted nor kept.
-func TestRestartedDatabaseCountsOnce(t *testing.T) {
-	ten := []actor.Entry{{Key: "k", Value: actor.NewValue(make([]byte, 9))}}
-	var o objectCopy
-	o.add(&host.Content{Items: ten})
-	for range 3 {
-		o.add(&host.Content{Pages: ten, NewPages: true})
-		o.add(&host.Content{Pages: ten})
+func TestCopiedWorkHasNoCauses(t *testing.T) {
+	c, err := decodeLine([]byte(`{"object":"C/k",
+		"schedules":[{"name":"s","method":"M","at":"2100-01-01T00:00:00Z","cause":7}],
+		"messages":[{"to":"C/b","method":"M","cause":8}]}`))
+	if err != nil {
+		t.Fatal(err)
 	}
-	if o.size() != 30 || len(o.parts) != 3 {
-		t.Errorf("%d bytes in %d parts, want 30 in 3", o.size(), len(o.parts))
+	if s, m := c.Work.Schedules[0], c.Work.Messages[0]; s.Cause() != 0 || m.Cause != 0 {
+		t.Errorf("got %+v and %+v", s, m)
 	}
 }

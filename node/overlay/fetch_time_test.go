@@ -5,7 +5,6 @@ package overlay_test
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,9 +23,7 @@ import (
 // link delays each request for a page of an export.
 type link struct {
 	ops.Sender
-	delay  time.Duration
-	old    bool   // answers have no view, like those of 0.1.0
-	before func() // runs before each request, if set
+	delay time.Duration
 }
 
 func (l link) Request(ctx context.Context, to, name string, body []byte) ([]byte, error) {
@@ -38,22 +35,7 @@ func (l link) Request(ctx context.Context, to, name string, body []byte) ([]byte
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if l.before != nil {
-		l.before()
-	}
-	answer, err := l.Sender.Request(ctx, to, name, body)
-	if err != nil || !l.old {
-		return answer, err
-	}
-	var page ops.Export
-	if err := json.Unmarshal(answer, &page); err != nil {
-		return nil, err
-	}
-	page.View = ""
-	if page.Next != nil {
-		page.Next.View = ""
-	}
-	return json.Marshal(page)
+	return l.Sender.Request(ctx, to, name, body)
 }
 
 // TestFetchOverASlowLink: a copy takes as long as it needs, but ends if it makes no progress.
@@ -70,17 +52,13 @@ func TestFetchOverASlowLink(t *testing.T) {
 		for i := range entries {
 			put(fmt.Sprint(i), bytes.Repeat([]byte("x"), 1<<20))
 		}
-		changes := 0
-		change := func() { changes++; put("changes", changes) }
 		for _, c := range []struct {
 			name string
 			link link
 			want string // in the error
 		}{
 			{"slow", link{delay: 20 * time.Second}, ""},
-			{"slow and old", link{delay: 20 * time.Second, old: true}, ""},
 			{"silent", link{delay: time.Hour}, "deadline exceeded"},
-			{"old and changing", link{delay: 5 * time.Second, old: true, before: change}, "0.1.0"},
 		} {
 			o := overlay.Of(cl, overlay.Config{}, 0)
 			c.link.Sender = cl

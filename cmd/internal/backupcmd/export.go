@@ -199,11 +199,6 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 		x.Show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
 			shell.MiB(p.Bytes))
 	}
-	o.Torn = func(object string) {
-		x.Say("warning: a node of version 0.1.0 reads %s in parts, "+
-			"which may not be consistent with each other",
-			object)
-	}
 	several := o.Key == "" // one object is of one moment
 	var before *traffic
 	if several {
