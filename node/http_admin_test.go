@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
 )
 
 // TestAdminHTTP asks over HTTP what commands ask, and follows a tail that is cut off.
@@ -66,7 +68,7 @@ func TestAdminHTTP(t *testing.T) {
 				last = id
 			}
 			if data, ok := strings.CutPrefix(lines.Text(), "data: "); ok {
-				var rec TailRecord
+				var rec tail.Record
 				if err := json.Unmarshal([]byte(data), &rec); err != nil || rec.Key != want {
 					t.Errorf("got %s, want %s", data, want)
 				}

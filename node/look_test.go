@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -42,7 +43,7 @@ func TestLookingWakesNobody(t *testing.T) {
 				ask("import",
 					fmt.Sprintf(`{"object":"Counter/%d","storage":[{"key":"n","value":%d}]}`, i, i),
 					&struct{}{})
-				var got Inspection
+				var got ops.Inspection
 				ask("inspect", fmt.Sprintf(`{"object":"Counter/%d"}`, i), &got)
 				if got.Keys != 1 ||
 					got.Active {
@@ -52,7 +53,7 @@ func TestLookingWakesNobody(t *testing.T) {
 		})
 	}
 	all.Wait()
-	var list Objects
+	var list ops.Objects
 	ask("objects", `{"class":"Counter","limit":10000}`, &list)
 	if len(list.Objects) != objects ||
 		list.Cursor != "" {

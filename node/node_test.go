@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
@@ -238,7 +239,7 @@ func sendRequest(t *testing.T, n *running, name string, body any, into any) erro
 	return transport.DecodeBody(resp.Body, into)
 }
 
-func status(t *testing.T, n *running) (st Status) {
+func status(t *testing.T, n *running) (st ops.Status) {
 	t.Helper()
 	if err := sendRequest(t, n, "status", nil, &st); err != nil {
 		t.Fatal(err)
@@ -252,8 +253,8 @@ func TestWhereNamesTheOwner(t *testing.T) {
 	nodes := trio(t, unhurried)
 	waitServing(t, nodes...)
 	increment(t, dialTo(t, nodes...), "a")
-	var w Where
-	if err := sendRequest(t, nodes[2], "where", WhereRequest{Class: "Counter", Key: "a"},
+	var w ops.Where
+	if err := sendRequest(t, nodes[2], "where", ops.WhereRequest{Class: "Counter", Key: "a"},
 		&w); err != nil {
 		t.Fatal(err)
 	}
@@ -261,7 +262,7 @@ func TestWhereNamesTheOwner(t *testing.T) {
 		w.Epoch != 1 {
 		t.Fatalf("%+v", w)
 	}
-	if err := sendRequest(t, nodes[2], "where", WhereRequest{Class: "9bad", Key: "a"},
+	if err := sendRequest(t, nodes[2], "where", ops.WhereRequest{Class: "9bad", Key: "a"},
 		&w); err == nil || !strings.Contains(err.Error(), "9bad") {
 		t.Fatal(err)
 	}

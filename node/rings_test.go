@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
 )
@@ -91,7 +91,7 @@ func checkAccused(t *testing.T, nodes []*running, sender string) {
 	t.Helper()
 	n := nodes[0]
 	refused := status(t, n).Refused
-	if !slices.ContainsFunc(refused, func(m RefusedMessages) bool {
+	if !slices.ContainsFunc(refused, func(m ops.RefusedMessages) bool {
 		return m.From == sender && m.Refused > 0
 	}) {
 		t.Errorf("the status does not name node %s: %+v", sender, refused)
@@ -100,7 +100,7 @@ func checkAccused(t *testing.T, nodes []*running, sender string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !slices.ContainsFunc(v.Wrong, func(w admin.WrongSender) bool { return w.Node == sender }) {
+	if !slices.ContainsFunc(v.Wrong, func(w ops.WrongSender) bool { return w.Node == sender }) {
 		t.Errorf("verify does not name node %s: %+v", sender, v.Wrong)
 	}
 	page := httptest.NewRecorder()

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -22,13 +21,6 @@ type Options struct {
 
 	Bound *syscall.SysProcAttr // if not nil, the attributes of each node's process
 	Dial  func(ctx context.Context, servers []string) (*client.Client, error)
-	// Deprecated: Ask is not called.
-	Ask func(ctx context.Context, cl *client.Client, servers []string, name string,
-		body []byte) ([]byte, error)
-	// Deprecated: Serving is not called.
-	//
-	//lint:ignore SA1019 the comparison of APIs takes an alias for another type
-	Serving func(ctx context.Context, number int, listen string, nodes int) (*node.Status, error)
 }
 
 // longest bounds the time of the whole demonstration.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
@@ -35,7 +36,7 @@ func answerPorts(context.Context, []byte) ([]byte, error) { return ports.Answer(
 // self returns this node's own status.
 func (a *Admin) self(ctx context.Context) selfStatus {
 	s := selfStatus{
-		NodeStatus: NodeStatus{
+		NodeStatus: ops.NodeStatus{
 			ID:      a.cfg.Node.String(),
 			Addr:    a.cfg.Addr,
 			State:   "up",
@@ -80,18 +81,20 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 }
 
 // quarantined returns the objects in quarantine on this node, sorted by name.
-func (a *Admin) quarantined() (out []Quarantined) {
+func (a *Admin) quarantined() (out []ops.Quarantined) {
 	for _, q := range a.cfg.Host.Quarantined() {
 		out = append(out,
-			Quarantined{Object: q.Object.String(), Method: q.Method, Until: q.Until.UTC()})
+			ops.Quarantined{Object: q.Object.String(), Method: q.Method, Until: q.Until.UTC()})
 	}
-	slices.SortFunc(out, func(a, b Quarantined) int { return strings.Compare(a.Object, b.Object) })
+	slices.SortFunc(out, func(a, b ops.Quarantined) int {
+		return strings.Compare(a.Object, b.Object)
+	})
 	return hideSecrets(a, out[:min(len(out), quarantinedMax)])
 }
 
-func (a *Admin) refused() (out []RefusedMessages) {
+func (a *Admin) refused() (out []ops.RefusedMessages) {
 	for _, r := range a.cfg.Refusals.List() {
-		out = append(out, RefusedMessages{
+		out = append(out, ops.RefusedMessages{
 			From:    r.From.String(),
 			By:      a.cfg.Node.String(),
 			Refused: r.Refused,
@@ -119,7 +122,7 @@ func (a *Admin) answerStatusJSON(ctx context.Context, _ []byte) ([]byte, error) 
 }
 
 // status collects the status of all members concurrently.
-func (a *Admin) status(ctx context.Context) (*Status, error) {
+func (a *Admin) status(ctx context.Context) (*ops.Status, error) {
 	r := a.cfg.Ring()
 	if r == nil {
 		return nil, errForming
@@ -173,7 +176,7 @@ func (a *Admin) readMark(ctx context.Context) bool {
 // still shows it, and dead after that.
 func (a *Admin) askSelf(ctx context.Context, id ring.NodeID, inView bool) selfStatus {
 	s := selfStatus{
-		NodeStatus: NodeStatus{ID: id.String(), Addr: a.cfg.Peers().Address(id), State: "dead"},
+		NodeStatus: ops.NodeStatus{ID: id.String(), Addr: a.cfg.Peers().Address(id), State: "dead"},
 	}
 	if inView {
 		s.State = "suspect"
@@ -238,7 +241,7 @@ func (a *Admin) owner(s ring.ShardID) transport.Owner {
 // answerWhere says where an object is: its shard, the shard's replicas, and its owner as the
 // replica with the highest token knows it.
 func (a *Admin) answerWhere(ctx context.Context, body []byte) ([]byte, error) {
-	var q WhereRequest
+	var q ops.WhereRequest
 	if err := transport.DecodeBody(body, &q); err != nil {
 		return nil, err
 	}
@@ -251,7 +254,7 @@ func (a *Admin) answerWhere(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, errForming
 	}
 	s := r.ShardOf(q.Class, q.Key)
-	w := Where{Object: object.String(), Shard: uint32(s), Epoch: uint64(r.Epoch())}
+	w := ops.Where{Object: object.String(), Shard: uint32(s), Epoch: uint64(r.Epoch())}
 	var best transport.Owner
 	for _, rep := range r.Shard(s).Replicas {
 		w.Replicas = append(w.Replicas, a.info(rep.Node))
@@ -266,8 +269,8 @@ func (a *Admin) answerWhere(ctx context.Context, body []byte) ([]byte, error) {
 	return msgpack.Marshal(&w)
 }
 
-func (a *Admin) info(id ring.NodeID) NodeInfo {
-	return NodeInfo{ID: id.String(), Addr: a.cfg.Peers().Address(id)}
+func (a *Admin) info(id ring.NodeID) ops.NodeInfo {
+	return ops.NodeInfo{ID: id.String(), Addr: a.cfg.Peers().Address(id)}
 }
 
 func (a *Admin) ownerFrom(ctx context.Context, id ring.NodeID,

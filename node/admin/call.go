@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -18,7 +19,7 @@ const callAs = "call-as"
 
 // userCall is a call that may name a user.
 type userCall struct {
-	CallRequest
+	ops.CallRequest
 	As *actor.Principal `json:"as"`
 }
 
@@ -59,7 +60,7 @@ func (a *Admin) answerCallAs(ctx context.Context, body []byte) ([]byte, error) {
 
 // call makes the call as a program would. A failed call is reported in the response, not as an
 // error.
-func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
+func (a *Admin) call(ctx context.Context, q *ops.CallRequest) ([]byte, error) {
 	id, err := actor.ParseID(q.Object)
 	if err != nil {
 		return nil, err
@@ -74,10 +75,10 @@ func (a *Admin) call(ctx context.Context, q *CallRequest) ([]byte, error) {
 	// one.
 	if q.Argument != nil {
 		if why := a.checkArgument(&argument{id.Class, q.Method, q.Argument}); why != "" {
-			return encodeJSON(&CallAnswer{Outcome: outcomeName(actor.DidNotRun), Error: why})
+			return encodeJSON(&ops.CallAnswer{Outcome: outcomeName(actor.DidNotRun), Error: why})
 		}
 	}
-	out := CallAnswer{Outcome: outcomeName(actor.Ran)}
+	out := ops.CallAnswer{Outcome: outcomeName(actor.Ran)}
 	result, err := a.cfg.Client().CallJSON(ctx, id.Class, id.Key, q.Method, q.Argument)
 	if err != nil {
 		out.Outcome, out.Error = outcomeName(actor.MayHaveRun), err.Error()
@@ -107,10 +108,10 @@ func (a *Admin) evict(ctx context.Context, at place, _ []byte) ([]byte, error) {
 	id := at.object
 	for began := time.Now(); ; {
 		if active, running := a.cfg.Host.Look(at.shard, id); !active && len(running) == 0 {
-			return encodeJSON(&Eviction{})
+			return encodeJSON(&ops.Eviction{})
 		}
 		if a.cfg.Host.Evict(at.shard, id) {
-			return encodeJSON(&Eviction{Evicted: true})
+			return encodeJSON(&ops.Eviction{Evicted: true})
 		}
 		if ctx.Err() != nil || time.Since(began) > evictTime {
 			return nil, errors.New("cannot evict the object: it has running or queued events")

@@ -93,7 +93,7 @@ func refusal(err *actor.Error) error {
 
 // answerImport stores one line of an export, for a sender that has no ticket.
 func (a *Admin) answerImport(ctx context.Context, body []byte) ([]byte, error) {
-	var q ObjectRequest
+	var q ops.ObjectRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
@@ -102,7 +102,7 @@ func (a *Admin) answerImport(ctx context.Context, body []byte) ([]byte, error) {
 
 // answerDelete deletes an object, for a sender that has no ticket.
 func (a *Admin) answerDelete(ctx context.Context, body []byte) ([]byte, error) {
-	var q DeleteRequest
+	var q ops.DeleteRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func (a *Admin) answerDelete(ctx context.Context, body []byte) ([]byte, error) {
 }
 
 // DeleteObject implements deploy.Objects.
-func (a *Admin) DeleteObject(ctx context.Context, q DeleteRequest) error {
+func (a *Admin) DeleteObject(ctx context.Context, q ops.DeleteRequest) error {
 	_, err := a.changeFor(ctx, ops.ChangeRequest{Object: q.Object, Delete: true, Unserved: q.Unserved})
 	return err
 }

@@ -46,14 +46,14 @@ func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) 
 }
 
 // checkup returns this node's own view. It does not ping members that answered within trust.
-func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out Checkup) {
+func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Checkup) {
 	if a.cfg.CheckWeb != nil { // beside the pings: a survey has no time for both in turn
 		web := make(chan *ops.WebStatus, 1)
 		go func() { web <- a.cfg.CheckWeb(ctx) }()
 		defer func() { out.Web = <-web }()
 	}
 
-	out = Checkup{
+	out = ops.Checkup{
 		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
 		AwaitsImport: a.awaitsImport(),
 		Closed:       a.closedObjects(),
@@ -149,20 +149,20 @@ func (a *Admin) awaitsImport() string {
 
 // hot returns up to ten hot objects, ordered by refused calls, highest first. Events that the
 // host retries are no refused calls: a slow method refuses the repetitions of its own message.
-func hot(records []*tail.Record) []Hot {
+func hot(records []*tail.Record) []ops.Hot {
 	refused := map[string]int{}
 	for _, r := range records {
 		if r.Outcome == tail.Overloaded && !r.Retried {
 			refused[r.Class+"/"+r.Key]++
 		}
 	}
-	out := []Hot{}
+	out := []ops.Hot{}
 	for object, n := range refused {
 		if n >= hotCalls {
-			out = append(out, Hot{Object: object, Refused: n})
+			out = append(out, ops.Hot{Object: object, Refused: n})
 		}
 	}
-	slices.SortFunc(out, func(a, b Hot) int {
+	slices.SortFunc(out, func(a, b ops.Hot) int {
 		return cmp.Or(cmp.Compare(b.Refused, a.Refused), cmp.Compare(a.Object, b.Object))
 	})
 	return out[:min(len(out), 10)]

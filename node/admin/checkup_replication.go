@@ -49,7 +49,7 @@ func isSameLayout(a, b *ring.Ring) bool {
 }
 
 // checkReplicas adds what only the driver knows. A driver that is stuck costs one timeout.
-func (a *Admin) checkReplicas(ctx context.Context, out *Checkup) {
+func (a *Admin) checkReplicas(ctx context.Context, out *ops.Checkup) {
 	ctx, cancel := context.WithTimeout(ctx, reachTime)
 	defer cancel()
 	out.Replication = a.replication(ctx)

@@ -27,7 +27,7 @@ const (
 )
 
 // checkWork adds the work that fails or cannot run to a checkup.
-func (a *Admin) checkWork(out *Checkup) {
+func (a *Admin) checkWork(out *ops.Checkup) {
 	if a.cfg.Work == nil {
 		return
 	}

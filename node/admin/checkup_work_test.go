@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func TestReportsOfFailingWorkStaySmall(t *testing.T) {
@@ -24,7 +25,7 @@ func TestReportsOfFailingWorkStaySmall(t *testing.T) {
 		Failure: retry.Failure{Tries: 1, Since: 1, Error: "stuck"}}
 	var f health.Facts
 	for _, part := range [][]host.Failing{all[50_000:], all[:50_000]} {
-		c := Checkup{FailingCount: len(part),
+		c := ops.Checkup{FailingCount: len(part),
 			FailingWork: sortFailing(part, func(f *host.Failing) string { return f.Method })}
 		if b, _ := json.Marshal(c); len(b) > 150<<10 {
 			t.Errorf("a checkup has %d bytes", len(b))

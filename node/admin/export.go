@@ -25,7 +25,7 @@ const (
 )
 
 func ofExport(body []byte) (t target, err error) {
-	var q ExportRequest
+	var q ops.ExportRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return t, err
 	}
@@ -46,7 +46,8 @@ func ofExport(body []byte) (t target, err error) {
 }
 
 func (a *Admin) export(ctx context.Context, at place, body []byte) ([]byte, error) {
-	x := exporter{a: a, at: at, out: Export{Objects: []json.RawMessage{}, Copied: at.token == 0}}
+	x := exporter{a: a, at: at,
+		out: ops.Export{Objects: []json.RawMessage{}, Copied: at.token == 0}}
 	err := decodeJSON(body, &x.q)
 	x.code = mayReadCode(ctx) && !x.q.NoCode
 	switch {
@@ -54,7 +55,7 @@ func (a *Admin) export(ctx context.Context, at place, body []byte) ([]byte, erro
 	case x.q.After.WithinObject():
 		err = x.resume()
 	case x.q.Key != "":
-		err = x.add(&ExportCursor{Class: x.q.Class, Key: x.q.Key})
+		err = x.add(&ops.ExportCursor{Class: x.q.Class, Key: x.q.Key})
 	default:
 		err = x.addObjects()
 	}
@@ -68,8 +69,8 @@ func (a *Admin) export(ctx context.Context, at place, body []byte) ([]byte, erro
 type exporter struct {
 	a    *Admin
 	at   place
-	q    ExportRequest
-	out  Export
+	q    ops.ExportRequest
+	out  ops.Export
 	size int  // of the lines
 	code bool // deployments are exported too
 }
@@ -80,7 +81,7 @@ func (x *exporter) resume() error {
 	x.out.View = after.View
 	err := x.add(after)
 	if x.out.Next == nil && x.q.Key == "" {
-		x.out.Next = &ExportCursor{Class: after.Class, Key: after.Key}
+		x.out.Next = &ops.ExportCursor{Class: after.Class, Key: after.Key}
 	}
 	return err
 }
@@ -94,7 +95,7 @@ func (x *exporter) addObjects() error {
 		return err
 	}
 	for i, id := range ids {
-		at := &ExportCursor{Class: id.Class, Key: id.Key}
+		at := &ops.ExportCursor{Class: id.Class, Key: id.Key}
 		if err := x.add(at); err != nil || x.out.Next != nil {
 			return err
 		}
@@ -108,7 +109,7 @@ func (x *exporter) addObjects() error {
 }
 
 // add adds lines of an object, from the cursor on. If they are not the last ones, it sets out.Next.
-func (x *exporter) add(from *ExportCursor) error {
+func (x *exporter) add(from *ops.ExportCursor) error {
 	at := x.at
 	at.object = actor.ID{Class: from.Class, Key: from.Key}
 	if from.Class == access.ClassVault {

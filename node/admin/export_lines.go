@@ -18,10 +18,10 @@ type exportedJSON struct {
 	Part         bool        `json:"part,omitempty"`
 	Next         *value.Text `json:"next,omitempty"`
 	StateVersion int         `json:"state_version,omitempty"`
-	Alarm        *Alarm      `json:"alarm,omitempty"`
-	Idempotent   []Entry     `json:"idempotent,omitempty"`
+	Alarm        *ops.Alarm  `json:"alarm,omitempty"`
+	Idempotent   []ops.Entry `json:"idempotent,omitempty"`
 	Storage      []entryJSON `json:"storage"`
-	Pages        []Page      `json:"pages,omitempty"`
+	Pages        []ops.Page  `json:"pages,omitempty"`
 	MorePages    bool        `json:"more_pages,omitempty"`
 	ops.ExportedWork
 }
@@ -41,8 +41,8 @@ const (
 // exportLines returns the next lines of the cursor's object: first its storage, then its database,
 // then its schedules and messages. They have about room bytes. next is nil after the last line. r
 // must not change meanwhile.
-func exportLines(r shard.Reader, from *ExportCursor, now int64,
-	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+func exportLines(r shard.Reader, from *ops.ExportCursor, now int64,
+	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
 		return nil, nil, err
@@ -87,19 +87,19 @@ func exportLines(r shard.Reader, from *ExportCursor, now int64,
 }
 
 // dataLines is exportLines for the storage and the database. w goes into the object's first line.
-func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w ops.ExportedWork,
-	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+func dataLines(r shard.Reader, from *ops.ExportCursor, records *stored.Records, w ops.ExportedWork,
+	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	head, err := stored.Page(r, id, pagefile.HeadKey)
 	if err != nil {
 		return nil, nil, err
 	}
-	var at DatabaseCursor
+	var at ops.DatabaseCursor
 	if from.Database == nil {
 		var key *value.Text
 		lines, key, err = storageLines(r, id, string(from.From), records, w, head != nil, room)
 		if key != nil {
-			next = &ExportCursor{Class: id.Class, Key: id.Key, From: *key}
+			next = &ops.ExportCursor{Class: id.Class, Key: id.Key, From: *key}
 		}
 		if err != nil || next != nil || head == nil {
 			return lines, next, err
@@ -117,7 +117,7 @@ func dataLines(r shard.Reader, from *ExportCursor, records *stored.Records, w op
 	more, err := pageLines(id, p.Pages, p.Next != nil, w.MoreWork)
 	at.From = p.Next
 	if p.Next != nil {
-		next = &ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
+		next = &ops.ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
 	}
 	return append(lines, more...), next, err
 }
@@ -141,7 +141,8 @@ func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Reco
 		line.Part, line.ExportedWork = false, w
 		line.StateVersion, line.Alarm = records.Version, alarmOf(records.Alarm)
 		for _, r := range records.Replies {
-			line.Idempotent = append(line.Idempotent, Entry{Key: value.Text(r.Key), Value: r.Value})
+			line.Idempotent = append(line.Idempotent,
+				ops.Entry{Key: value.Text(r.Key), Value: r.Value})
 		}
 	}
 	for first := true; first || len(entries) > 0; first = false {
@@ -165,7 +166,7 @@ func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Reco
 }
 
 // pageLines returns lines with pages. Each fits into a batch. more says that other pages follow.
-func pageLines(id actor.ID, pages []Page,
+func pageLines(id actor.ID, pages []ops.Page,
 	more, moreWork bool) (lines []json.RawMessage, err error) {
 	for len(pages) > 0 {
 		n, size := 0, 0

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -98,14 +99,14 @@ func TestDatabaseThatComesInPartsIsImportedWhole(t *testing.T) {
 	from.write(t, all...)
 
 	answers := 0
-	after := &ExportCursor{Class: pageOwner.Class, Key: pageOwner.Key}
+	after := &ops.ExportCursor{Class: pageOwner.Class, Key: pageOwner.Key}
 	for ; after != nil; answers++ {
 		lines, next, err := exportLines(from, after, 0, partBytes)
 		if err != nil {
 			t.Fatal(err)
 		}
 		for _, line := range lines {
-			var e Exported
+			var e ops.Exported
 			if err := json.Unmarshal(line, &e); err != nil {
 				t.Fatal(err)
 			}

@@ -91,7 +91,7 @@ const workLineBytes = 1 << 20
 
 // workLines returns lines with schedules and messages, of about room bytes.
 func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
-	room int) (lines []json.RawMessage, next *ExportCursor, err error) {
+	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
 	for from != nil && room > 0 {
 		line := exportedJSON{Object: id.String(), Part: true, Storage: []entryJSON{}}
 		line.ExportedWork, from, err = readWork(r, id, *from, workLineBytes)
@@ -106,7 +106,7 @@ func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
 		lines, room = append(lines, b), room-len(b)
 	}
 	if from != nil {
-		next = &ExportCursor{Class: id.Class, Key: id.Key, Work: from}
+		next = &ops.ExportCursor{Class: id.Class, Key: id.Key, Work: from}
 	}
 	return lines, next, nil
 }

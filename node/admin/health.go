@@ -49,8 +49,8 @@ func leads(ctx context.Context, r *ring.Ring, groups Groups, owned []ring.ShardI
 }
 
 // statusOf merges the members' responses, which must be in the order of r.Members.
-func statusOf(r *ring.Ring, answers []selfStatus) *Status {
-	s := &Status{
+func statusOf(r *ring.Ring, answers []selfStatus) *ops.Status {
+	s := &ops.Status{
 		Cluster:  r.Cluster().String(),
 		Epoch:    uint64(r.Epoch()),
 		Shards:   r.Shards(),
@@ -90,15 +90,15 @@ func statusOf(r *ring.Ring, answers []selfStatus) *Status {
 }
 
 // isSilent reports whether a node did not answer.
-func isSilent(s NodeStatus) bool { return s.State == "dead" || s.State == "suspect" }
+func isSilent(s ops.NodeStatus) bool { return s.State == "dead" || s.State == "suspect" }
 
 // movesOf lists the replicas that a ring is adding or removing.
-func movesOf(r *ring.Ring) []Move {
-	out := []Move{}
+func movesOf(r *ring.Ring) []ops.Move {
+	out := []ops.Move{}
 	for g := range ring.GroupID(r.Shards() + 1) {
 		a, _ := r.Group(g)
 		for _, rep := range a.Replicas {
-			m := Move{Group: g.String(), Node: rep.Node.String()}
+			m := ops.Move{Group: g.String(), Node: rep.Node.String()}
 			switch rep.Role {
 			case ring.Learner:
 				m.Step = "filling"
@@ -149,7 +149,7 @@ func groupsWithoutMajority(r *ring.Ring, silent map[ring.NodeID]bool) (names []s
 // where voters should be, the leaders of the groups know which of them are alive. It needs the
 // answers of all nodes that are not silent. Nodes of 74cef54 do not report their groups; if there
 // is one, judge cannot say which shards have no owner.
-func judge(s *Status, led []*groupsLed) {
+func judge(s *ops.Status, led []*groupsLed) {
 	owned := make([]bool, s.Shards)
 	system, all := false, true
 	for i, l := range led {
@@ -180,10 +180,11 @@ func judge(s *Status, led []*groupsLed) {
 }
 
 // halted lists the replicas on a node that do not work any more.
-func halted(id ring.NodeID, r *ring.Ring, groups Groups) (out []HaltedReplica) {
+func halted(id ring.NodeID, r *ring.Ring, groups Groups) (out []ops.HaltedReplica) {
 	for g := range ring.GroupID(r.Shards() + 1) {
 		if h, ok := groups.Hint(g); ok && h.Halted != "" {
-			out = append(out, HaltedReplica{Group: g.String(), Node: id.String(), Cause: h.Halted})
+			out = append(out,
+				ops.HaltedReplica{Group: g.String(), Node: id.String(), Cause: h.Halted})
 		}
 	}
 	return out
@@ -242,7 +243,7 @@ func (a *Admin) trouble() string {
 				"have a replica here", c.replicas-c.known, c.replicas))
 		}
 	}
-	if slices.ContainsFunc(a.refused(), func(m RefusedMessages) bool { return m.Refused > 0 }) {
+	if slices.ContainsFunc(a.refused(), func(m ops.RefusedMessages) bool { return m.Refused > 0 }) {
 		all = append(all, "other members have sent invalid messages")
 	}
 	return strings.Join(all, "; ")

@@ -4,39 +4,40 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 )
 
 // TestStatusJudgesByLiveVoters: the ring says that a node may fail; what the groups' leaders say
 // holds.
 func TestStatusJudgesByLiveVoters(t *testing.T) {
-	up, dead := NodeStatus{State: "up"}, NodeStatus{State: "dead"}
+	up, dead := ops.NodeStatus{State: "up"}, ops.NodeStatus{State: "dead"}
 	leads := func(system bool, spare int, shards ...ring.ShardID) *groupsLed {
 		return &groupsLed{Shards: shards, System: system, Spare: spare}
 	}
 	for _, c := range []struct {
 		name      string
-		nodes     []NodeStatus
+		nodes     []ops.NodeStatus
 		groups    []*groupsLed
 		tolerates int
 		unowned   []int
 	}{
-		{"all is well", []NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0, 2),
+		{"all is well", []ops.NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0, 2),
 			leads(false, 1, 1)}, 1, nil},
-		{"one shard has lost a voter", []NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0, 2),
+		{"one shard has lost a voter", []ops.NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0, 2),
 			leads(false, 0, 1)}, 0, nil},
-		{"a shard has no owner", []NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0),
+		{"a shard has no owner", []ops.NodeStatus{up, up}, []*groupsLed{leads(true, 1, 0),
 			leads(false, 1, 1)}, 0, []int{2}},
-		{"the system shard has none", []NodeStatus{up, up}, []*groupsLed{leads(false, 1, 0, 2),
+		{"the system shard has none", []ops.NodeStatus{up, up}, []*groupsLed{leads(false, 1, 0, 2),
 			leads(false, 1, 1)}, 0, nil},
-		{"a dead node says nothing", []NodeStatus{dead, up},
+		{"a dead node says nothing", []ops.NodeStatus{dead, up},
 			[]*groupsLed{nil, leads(true, 1, 0, 1, 2)}, 1, nil},
-		{"a build of 74cef54 does not say", []NodeStatus{up, up},
+		{"a build of 74cef54 does not say", []ops.NodeStatus{up, up},
 			[]*groupsLed{nil, leads(true, 1, 1)}, 1, nil},
-		{"beside such a build, a shard has lost a voter", []NodeStatus{up, up},
+		{"beside such a build, a shard has lost a voter", []ops.NodeStatus{up, up},
 			[]*groupsLed{nil, leads(true, 0, 1)}, 0, nil},
 	} {
-		s := Status{Shards: 3, Tolerates: 1, Nodes: c.nodes}
+		s := ops.Status{Shards: 3, Tolerates: 1, Nodes: c.nodes}
 		judge(&s, c.groups)
 		if s.Tolerates != c.tolerates || !reflect.DeepEqual(s.UnownedShards, c.unowned) ||
 			s.Unowned != len(c.unowned) {

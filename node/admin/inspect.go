@@ -13,11 +13,11 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-func alarmOf(r *alarm.Record) *Alarm {
+func alarmOf(r *alarm.Record) *ops.Alarm {
 	if r == nil {
 		return nil
 	}
-	a := &Alarm{At: time.UnixMilli(r.Scheduled).UTC(), Failures: int(r.Failures)}
+	a := &ops.Alarm{At: time.UnixMilli(r.Scheduled).UTC(), Failures: int(r.Failures)}
 	if r.Due != r.Scheduled && !r.IsHeld() {
 		a.Due = time.UnixMilli(r.Due).UTC()
 	}
@@ -33,7 +33,7 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 		return nil, err
 	}
 	id := at.object
-	out := Inspection{Object: id.String(), Shard: uint32(at.shard), Token: uint64(at.token),
+	out := ops.Inspection{Object: id.String(), Shard: uint32(at.shard), Token: uint64(at.token),
 		Running: []string{}}
 	if at.token != 0 {
 		owner := a.info(a.cfg.Node)
@@ -96,7 +96,7 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 const storageBytes = 4 << 20
 
 func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error) {
-	var q StorageRequest
+	var q ops.StorageRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}

@@ -3,10 +3,12 @@ package admin
 import (
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 func TestRequestsAreReadAsOtherJSON(t *testing.T) {
-	var q CallRequest
+	var q ops.CallRequest
 	err := decodeJSON([]byte("\ufeff"+`{"object":"Map/a"}`), &q)
 	if q.Object != "Map/a" {
 		t.Errorf("with a byte-order mark: %+v, %v", q, err)

@@ -15,7 +15,7 @@ type Queues struct {
 	Backlogs  []host.Backlog
 }
 
-func (q Queues) addTo(out *Checkup) {
+func (q Queues) addTo(out *ops.Checkup) {
 	for _, o := range q.Mailboxes.Crowded {
 		out.Crowded = append(out.Crowded, ops.Crowded{Object: o.Object.String(), Method: o.Method,
 			Cost: o.Cost, Calls: o.Calls, Messages: o.Messages, Delay: o.Delay, Refused: o.Refused})

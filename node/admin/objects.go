@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -20,7 +21,7 @@ import (
 const cursorMark = "k"
 
 // cursorOf returns the cursor of the page that follows an object.
-func cursorOf(q *ObjectsRequest, last actor.ID) string {
+func cursorOf(q *ops.ObjectsRequest, last actor.ID) string {
 	name := last.Key
 	if q.AllClasses {
 		name = last.String()
@@ -29,7 +30,7 @@ func cursorOf(q *ObjectsRequest, last actor.ID) string {
 }
 
 // parseCursor undoes cursorOf.
-func parseCursor(q *ObjectsRequest) (last actor.ID, err error) {
+func parseCursor(q *ops.ObjectsRequest) (last actor.ID, err error) {
 	name, err := base64.RawURLEncoding.DecodeString(q.Cursor[1:])
 	last = actor.ID{Class: q.Class, Key: string(name)}
 	if q.AllClasses {
@@ -42,7 +43,7 @@ func parseCursor(q *ObjectsRequest) (last actor.ID, err error) {
 	return last, nil
 }
 
-func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
+func queryOf(q *ops.ObjectsRequest) (s stored.Query, err error) {
 	if !q.AllClasses {
 		err = actor.ValidateClass(q.Class)
 	} else if q.Class != "" || q.Prefix != "" {
@@ -52,10 +53,10 @@ func queryOf(q *ObjectsRequest) (s stored.Query, err error) {
 		return s, err
 	}
 	if q.Limit == 0 {
-		q.Limit = ObjectsDefault
+		q.Limit = ops.ObjectsDefault
 	}
-	if q.Limit < 1 || q.Limit > ObjectsMax {
-		return s, fmt.Errorf("invalid limit %d: want 1 to %d", q.Limit, ObjectsMax)
+	if q.Limit < 1 || q.Limit > ops.ObjectsMax {
+		return s, fmt.Errorf("invalid limit %d: want 1 to %d", q.Limit, ops.ObjectsMax)
 	}
 	s = stored.Query{Class: q.Class, Prefix: q.Prefix, Limit: q.Limit}
 	if q.Cursor != "" {
@@ -115,7 +116,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 	if r == nil {
 		return out, errForming
 	}
-	if q.Query.Limit < 1 || q.Query.Limit > ObjectsMax {
+	if q.Query.Limit < 1 || q.Query.Limit > ops.ObjectsMax {
 		return out, fmt.Errorf("invalid limit %d", q.Query.Limit)
 	}
 	wanted := make([]bool, r.Shards())
@@ -160,7 +161,7 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 // answerObjects merges the lists of all nodes. The pages follow the order of the keys and not the
 // shards, so that a cursor stays valid when shards move and objects come and go.
 func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) {
-	var q ObjectsRequest
+	var q ops.ObjectsRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
@@ -175,7 +176,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	if r == nil {
 		return nil, errForming
 	}
-	out := Objects{Objects: []Object{}}
+	out := ops.Objects{Objects: []ops.Object{}}
 	var ids []actor.ID
 	var more bool
 	for _, share := range []int{shareOf(query.Limit, r.Shards()), query.Limit} {
@@ -188,7 +189,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 		}
 	}
 	for _, id := range ids {
-		out.Objects = append(out.Objects, Object{Object: id.String(), Key: id.Key})
+		out.Objects = append(out.Objects, ops.Object{Object: id.String(), Key: id.Key})
 	}
 	if more && len(ids) > 0 {
 		out.Cursor = cursorOf(&q, ids[len(ids)-1])
@@ -199,7 +200,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 // gather asks all members until every shard is covered by its owner. If copied is set, a copy may
 // cover a shard that has had no owner for ownerTime.
 func (a *Admin) gather(ctx context.Context, request objectsHere, copied bool,
-	out *Objects) (parts []stored.Part, err error) {
+	out *ops.Objects) (parts []stored.Part, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -112,7 +113,7 @@ func TestTimeoutOfAListingNamesASlowOwner(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), c.timeout)
 			defer cancel()
 
-			_, err := newOutsider(t, c.peers).gather(ctx, objectsHere{}, false, new(Objects))
+			_, err := newOutsider(t, c.peers).gather(ctx, objectsHere{}, false, new(ops.Objects))
 			if !strings.HasSuffix(fmt.Sprint(err), c.want) {
 				t.Errorf("%s: got %v; want %q", name, err, c.want)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -15,7 +16,7 @@ import (
 const pagesBytes = 4 << 20
 
 func (a *Admin) pages(_ context.Context, at place, body []byte) ([]byte, error) {
-	var q PagesRequest
+	var q ops.PagesRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
@@ -38,19 +39,19 @@ func (a *Admin) pages(_ context.Context, at place, body []byte) ([]byte, error) 
 }
 
 // readPages reads pages until they have size bytes.
-func readPages(r shard.Reader, id actor.ID, from string, size int) (*Pages, error) {
+func readPages(r shard.Reader, id actor.ID, from string, size int) (*ops.Pages, error) {
 	head, err := stored.Page(r, id, pagefile.HeadKey)
 	if err != nil {
 		return nil, err
 	}
-	out := &Pages{Head: head, Pages: []Page{}}
+	out := &ops.Pages{Head: head, Pages: []ops.Page{}}
 	return out, stored.Pages(r, id, from, func(name string, v []byte) bool {
 		if size <= 0 {
 			out.Next = []byte(name)
 			return false
 		}
 		size -= len(name) + len(v)
-		out.Pages = append(out.Pages, Page{Name: []byte(name), Value: bytes.Clone(v)})
+		out.Pages = append(out.Pages, ops.Page{Name: []byte(name), Value: bytes.Clone(v)})
 		return true
 	})
 }

@@ -87,7 +87,7 @@ func (a *Admin) closedObjects() (all []ops.Closed) {
 }
 
 // inspectRewind adds an object's last rewind, and one that has not ended, to its inspection.
-func (a *Admin) inspectRewind(at place, out *Inspection) (err error) {
+func (a *Admin) inspectRewind(at place, out *ops.Inspection) (err error) {
 	if out.Rewound, err = stored.Rewound(at, at.object); err != nil {
 		return err
 	}

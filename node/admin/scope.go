@@ -9,17 +9,18 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
 
 // HasData reports whether an object has stored anything. Without a key, any object counts.
 func (a *Admin) HasData(ctx context.Context, id actor.ID) (bool, error) {
-	page, err := a.ListObjects(ctx, ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
+	page, err := a.ListObjects(ctx, ops.ObjectsRequest{Class: id.Class, Prefix: id.Key, Limit: 1})
 	return err == nil && len(page.Objects) > 0 && (id.Key == "" || page.Objects[0].Key == id.Key), err
 }
 
 // ListObjects implements deploy.Objects.
-func (a *Admin) ListObjects(ctx context.Context, q ObjectsRequest) (*Objects, error) {
+func (a *Admin) ListObjects(ctx context.Context, q ops.ObjectsRequest) (*ops.Objects, error) {
 	body, err := encodeJSON(q)
 	if err == nil {
 		body, err = a.answerObjects(ctx, body)
@@ -28,7 +29,7 @@ func (a *Admin) ListObjects(ctx context.Context, q ObjectsRequest) (*Objects, er
 		return nil, err
 	}
 
-	page := new(Objects)
+	page := new(ops.Objects)
 	return page, json.Unmarshal(body, page)
 }
 

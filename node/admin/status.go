@@ -14,16 +14,16 @@ import (
 // selfStatus is a node's report of its own status. The lists are not fields of NodeStatus, because
 // programs may compare values of that type with ==.
 type selfStatus struct {
-	NodeStatus
-	Quarantined []Quarantined     `msgpack:"quarantined,omitempty"`
-	Halted      []HaltedReplica   `msgpack:"halted,omitempty"`
-	Refused     []RefusedMessages `msgpack:"refused,omitempty"`
-	Groups      *groupsLed        `msgpack:"groups,omitempty"`
-	Classes     *build.Build      `msgpack:"classes,omitempty"`
-	Backup      *ops.BackupStatus `msgpack:"backup,omitempty"`
-	Held        *ops.Holds        `msgpack:"held,omitempty"`
-	Rebalancing *ops.Rebalancing  `msgpack:"rebalancing,omitempty"`
-	Unreachable []ring.NodeID     `msgpack:"unreachable,omitempty"` // if it runs the sequencer
+	ops.NodeStatus
+	Quarantined []ops.Quarantined     `msgpack:"quarantined,omitempty"`
+	Halted      []ops.HaltedReplica   `msgpack:"halted,omitempty"`
+	Refused     []ops.RefusedMessages `msgpack:"refused,omitempty"`
+	Groups      *groupsLed            `msgpack:"groups,omitempty"`
+	Classes     *build.Build          `msgpack:"classes,omitempty"`
+	Backup      *ops.BackupStatus     `msgpack:"backup,omitempty"`
+	Held        *ops.Holds            `msgpack:"held,omitempty"`
+	Rebalancing *ops.Rebalancing      `msgpack:"rebalancing,omitempty"`
+	Unreachable []ring.NodeID         `msgpack:"unreachable,omitempty"` // if it runs the sequencer
 }
 
 // NodeRequest encodes the body of the requests "leave" and "remove" for the node with the given ID.
@@ -36,15 +36,15 @@ func NodeRequest(id string) ([]byte, error) {
 }
 
 // DecodeStatus decodes the response to "status". It is safe on untrusted input.
-func DecodeStatus(b []byte) (Status, error) {
-	var s Status
+func DecodeStatus(b []byte) (ops.Status, error) {
+	var s ops.Status
 	err := transport.DecodeBody(b, &s)
 	return s, err
 }
 
 // DecodeWhere decodes the response to "where". It is safe on untrusted input.
-func DecodeWhere(b []byte) (Where, error) {
-	var w Where
+func DecodeWhere(b []byte) (ops.Where, error) {
+	var w ops.Where
 	err := transport.DecodeBody(b, &w)
 	return w, err
 }

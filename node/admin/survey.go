@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -94,7 +95,7 @@ func (a *Admin) survey() *health.Facts {
 	members := a.members()
 	if members == nil {
 		return &health.Facts{
-			Status:    Status{Nodes: []NodeStatus{a.self(ctx).NodeStatus}},
+			Status:    ops.Status{Nodes: []ops.NodeStatus{a.self(ctx).NodeStatus}},
 			Checkups:  []health.Checkup{a.askCheckup(ctx, a.cfg.Node)},
 			Unchecked: fmt.Sprintf("node %s has no ring yet", a.cfg.Node),
 		}

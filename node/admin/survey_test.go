@@ -78,9 +78,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"web-certificate": func(f facts) {
 			f.Checkups[1].Web = &ops.WebStatus{Uncovered: []string{"shop.test"}}
 		},
-		"halted": func(f facts) { f.Status.Halted = []HaltedReplica{{Group: "system", Node: "a"}} },
+		"halted": func(f facts) {
+			f.Status.Halted = []ops.HaltedReplica{{Group: "system", Node: "a"}}
+		},
 		"impossible-messages": func(f facts) {
-			f.Status.Refused = []RefusedMessages{{From: "a", By: "b", Refused: 1}}
+			f.Status.Refused = []ops.RefusedMessages{{From: "a", By: "b", Refused: 1}}
 		},
 		"slow-network": func(f facts) {
 			f.Checkups[0].Slow = []ops.SlowNode{{Node: "b", Network: true}}
@@ -96,9 +98,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"dropped-alarm": func(f facts) {
 			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}
 		},
-		"failing-work":   func(f facts) { f.Checkups[0].FailingCount = 3 },
-		"unknown-class":  func(f facts) { f.Checkups[0].Unserved = []string{"Job/x"} },
-		"hot-object":     func(f facts) { f.Checkups[1].Hot = []Hot{{Object: "Job/x", Refused: 50}} },
+		"failing-work":  func(f facts) { f.Checkups[0].FailingCount = 3 },
+		"unknown-class": func(f facts) { f.Checkups[0].Unserved = []string{"Job/x"} },
+		"hot-object": func(f facts) {
+			f.Checkups[1].Hot = []ops.Hot{{Object: "Job/x", Refused: 50}}
+		},
 		"clocks":         func(f facts) { f.Checkups[1].Ahead = -time.Minute },
 		"backup-foreign": func(f facts) { backUp(f, ops.BackupStatus{Foreign: "x"}) },
 		"backup-age":     func(f facts) { backUp(f, ops.BackupStatus{AgeSeconds: 61}) },
@@ -119,10 +123,12 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-ambiguous": func(f facts) {
 			backUp(f, ops.BackupStatus{Ambiguous: "x"})
 		},
-		"backup-key":     func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
-		"backup-tidy":    func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
-		"backup-unseen":  func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
-		"quarantined":    func(f facts) { f.Status.Quarantined = []Quarantined{{Object: "Job/x"}} },
+		"backup-key":    func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
+		"backup-tidy":   func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
+		"backup-unseen": func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },
+		"quarantined": func(f facts) {
+			f.Status.Quarantined = []ops.Quarantined{{Object: "Job/x"}}
+		},
 		"mixed-builds":   func(f facts) { f.Status.Nodes[2].Version = "2" },
 		"zones":          func(f facts) { f.Status.Nodes[2].Zone = "a" },
 		"unencrypted":    func(f facts) { f.Status.Nodes[2].Addr = "10.0.0.1:7420" },
@@ -226,12 +232,12 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 	}
 	for _, cause := range append(health.Causes(), "") {
-		f := &health.Facts{Status: Status{Shards: 8, Tolerates: 1}}
+		f := &health.Facts{Status: ops.Status{Shards: 8, Tolerates: 1}}
 		for _, id := range []string{"a", "b", "c"} {
 			f.Status.Nodes = append(f.Status.Nodes,
-				NodeStatus{ID: id, Addr: "[::1]:1", State: "up"})
+				ops.NodeStatus{ID: id, Addr: "[::1]:1", State: "up"})
 			f.Checkups = append(f.Checkups,
-				health.Checkup{Node: id, Checkup: Checkup{Now: time.Now()}})
+				health.Checkup{Node: id, Checkup: ops.Checkup{Now: time.Now()}})
 		}
 		want := map[string]float64{}
 		if cause != "unchecked" {

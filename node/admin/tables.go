@@ -27,7 +27,7 @@ const (
 )
 
 func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, error) {
-	var q TablesRequest
+	var q ops.TablesRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
 	}
@@ -58,8 +58,8 @@ func (a *Admin) tables(ctx context.Context, at place, body []byte) ([]byte, erro
 // readTables lists the tables and reads rows of one. It omits SQLite's internal and shadow tables,
 // such as those of a full-text index.
 func readTables(ctx context.Context, r shard.Reader, id actor.ID,
-	q *TablesRequest) (*Tables, error) {
-	out := &Tables{Tables: []string{}, Columns: []string{}, Rows: [][]json.RawMessage{}}
+	q *ops.TablesRequest) (*ops.Tables, error) {
+	out := &ops.Tables{Tables: []string{}, Columns: []string{}, Rows: [][]json.RawMessage{}}
 	head, err := stored.Page(r, id, pagefile.HeadKey)
 	if err != nil || head == nil {
 		return out, err

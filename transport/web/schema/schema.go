@@ -74,11 +74,6 @@ func verbatim(b json.RawMessage) *huma.Schema {
 	return &s
 }
 
-// Finish does nothing.
-//
-// Deprecated: Schemas are complete when Of returns.
-func (s *Set) Finish() {}
-
 // walk is the way from an argument or a result to one of the types in it.
 type walk struct {
 	*Set
