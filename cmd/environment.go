@@ -14,7 +14,6 @@ import (
 // checkEnvironment runs before every command.
 func checkEnvironment(a *shell.App, c *cobra.Command) error {
 	// `up` and `dev` have checked the environment of the node that they start with --web-loopback.
-	// The `dev` of 0.1.0 gives it an empty tlsEnv, also when it is built with this version.
 	if c.Name() == cobra.ShellCompRequestCmd || c.Flags().Changed("web-loopback") {
 		return nil
 	}

@@ -31,7 +31,7 @@ func TestEmptyVariablesAreRefused(t *testing.T) {
 		{shell.ServerEnv, "status --timeout 0", "RINGFENCE_SERVER is empty"},
 		{shell.ServerEnv, "status --server x", "want HOST:PORT"},
 		{shell.TLSEnv, "node --tls dir", "--data is missing"},
-		{shell.TLSEnv, "node --web-loopback", "--data is missing"}, // as `dev` of 0.1.0 starts it
+		{shell.TLSEnv, "node --web-loopback", "--data is missing"}, // `dev` has checked
 		{shell.TLSEnv, "up --nodes 0", "0 nodes"},
 		{shell.TLSEnv, "dev --watch no-such-directory", "--watch"},
 	} {

@@ -61,8 +61,7 @@ func TestConsoleStaysBelowAPrefix(t *testing.T) {
 	send("GET", "/rf/v1/admin/tail", "", 401)
 }
 
-// A node of 0.1.0 gives its cookie another path.
-func TestLogoutEndsSessionsOfOldNodes(t *testing.T) {
+func TestLogoutRemovesTheCookie(t *testing.T) {
 	t.Parallel()
 	p := probe(t, func(c *Config) { c.AdminToken = "secret" })
 	defer p.Close()
@@ -76,9 +75,7 @@ func TestLogoutEndsSessionsOfOldNodes(t *testing.T) {
 	if cookie.Secure {
 		t.Error("the browser would drop the cookie of a port without TLS")
 	}
-	old := *cookie
-	old.Path = "/v1/admin/"
-	jar.SetCookies(at, []*http.Cookie{cookie, &old})
+	jar.SetCookies(at, []*http.Cookie{cookie})
 	_, _, h = p.post(t, "logout", "")
 	jar.SetCookies(at, (&http.Response{Header: h}).Cookies())
 	if jar.Cookies(at) != nil {

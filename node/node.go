@@ -379,7 +379,6 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		HTTPTLS:     n.security.site.Config(),
 		Origins:     pages,
 		ClockIsFar:  n.known.clockIsFar,
-		CheckFormat: func(f ring.Format) error { return n.known.checkFormat(f) },
 		Build:       n.build,
 		Expect:      n.cfg.BootstrapExpect,
 		ClusterName: n.cfg.ClusterName,

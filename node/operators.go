@@ -39,17 +39,14 @@ func (o operators) NoteChange(ctx context.Context, action, subject string) {
 func (n *Node) openOperators() (err error) {
 	log := changes.New(component(n.log, "operator"))
 	c := tokens.Config{
-		Files:        n.security.files,
-		Vault:        vault.NewClient(n.vault, vault.Cluster),
-		Records:      n.engine,
-		CheckMembers: func() error { return n.known.checkFormat(ring.Format040) },
-		Settings:     n.cfg.JoinSettings,
-		Disconnect:   func(refuse func(tcp.Principal) bool) { n.server.Load().Disconnect(refuse) },
-		NoteChange:   log.Note,
-		Logger:       component(n.log, "security"),
+		Files:      n.security.files,
+		Vault:      vault.NewClient(n.vault, vault.Cluster),
+		Records:    n.engine,
+		Settings:   n.cfg.JoinSettings,
+		Disconnect: func(refuse func(tcp.Principal) bool) { n.server.Load().Disconnect(refuse) },
+		NoteChange: log.Note,
+		Logger:     component(n.log, "security"),
 	}
-	c.CheckPrefixes = func() error { return n.known.checkFormat(ring.Format060) }
-	c.CheckShowIDs = func() error { return n.known.checkFormat(ring.Format070) }
 	_, port, _ := net.SplitHostPort(n.self.Addr)
 	if n.cfg.ConsoleHost != "" {
 		c.Addr = net.JoinHostPort(n.cfg.ConsoleHost, port)

@@ -1,19 +1,15 @@
 package node
 
-import (
-	"github.com/ringfence/ringfence/node/internal/rewind"
-	"github.com/ringfence/ringfence/ring"
-)
+import "github.com/ringfence/ringfence/node/internal/rewind"
 
 // newRewinds returns the service that rewinds this node's objects.
 func (n *Node) newRewinds() *rewind.Service {
 	cfg := rewind.Config{
-		Host:       n.host,
-		Backup:     n.backup,
-		Cluster:    n.known.Cluster,
-		Understood: func() bool { return n.known.heardFormat(ring.FormatClosed) },
-		DiskLow:    func() bool { return n.engine.Disk().Low() },
-		Logger:     component(n.log, "rewind"),
+		Host:    n.host,
+		Backup:  n.backup,
+		Cluster: n.known.Cluster,
+		DiskLow: func() bool { return n.engine.Disk().Low() },
+		Logger:  component(n.log, "rewind"),
 	}
 	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk
 		cfg.TempDir = n.cfg.Data

@@ -11,8 +11,6 @@ import (
 // forVault implements vault.Node.
 type forVault struct{ *Node }
 
-func (v forVault) CheckFormat(f ring.Format) error { return v.known.checkFormat(f) }
-
 func (v forVault) AtOwner(ctx context.Context, body []byte) ([]byte, error) {
 	return v.admin.AtVaultOwner(ctx, body)
 }

@@ -45,7 +45,7 @@ func DecodeHello(b []byte, h *Hello) error {
 }
 
 func (r *reader) cluster() (c ring.ClusterID) {
-	if r.left == 0 { // older versions do not send this field
+	if r.left == 0 { // like any missing field, it reads as zero
 		return c
 	}
 	v := r.bytes("cluster", len(c))

@@ -64,13 +64,8 @@ func AppendFrame(dst []byte, h Header, body []byte) []byte {
 // FrameSize returns the length of the whole frame that has this header.
 func FrameSize(header []byte) int { return HeaderSize + int(binary.LittleEndian.Uint32(header)) }
 
-// FlagIdle marks a KindGoAway that closes one idle connection while the node keeps running. Clients
-// of version 0.1 do not know the flag, and avoid the node for a second.
+// FlagIdle marks a KindGoAway that closes one idle connection while the node keeps running.
 const FlagIdle uint16 = 1
-
-// FlagPaces marks the KindHelloReply of a node that reads pieces and marks in Raft's frames.
-// Versions before 0.3.0 neither set nor read it.
-const FlagPaces uint16 = 2
 
 // growStep limits how much is allocated before the bytes have arrived.
 const growStep = 64 << 10

@@ -15,7 +15,7 @@ func appendString(b []byte, s string) []byte { return msgpack.AppendString(b, s)
 func appendBytes(b, v []byte) []byte         { return msgpack.AppendBytes(b, v) }
 
 // reader reads the fields of an array in order and remembers the first error. The array must have
-// passed Validate. A field that an older version did not send reads as zero.
+// passed Validate. A missing field reads as zero, so that a release can append fields.
 type reader struct {
 	b    []byte
 	left int

@@ -10,7 +10,7 @@ type Owner struct {
 	Token uint64 `msgpack:"token"`
 	Epoch uint64 `msgpack:"epoch"`
 
-	// ReleasedBy is the node that handed the shard over to Node. It is 0 after a failover, if the
-	// answering node does not know, and from nodes before 0.6.0.
+	// ReleasedBy is the node that handed the shard over to Node. It is 0 after a failover, and if
+	// the answering node does not know.
 	ReleasedBy uint64 `msgpack:"released_by,omitempty"`
 }

@@ -78,39 +78,10 @@ func UnknownRequest(err error) bool {
 		strings.HasSuffix(e.Text, "one of the roles node"))
 }
 
-// UnknownPurpose reports whether a node has refused a connection because it does not know its
-// purpose. There is no code for that.
-func UnknownPurpose(err error) bool {
-	e, ok := errors.AsType[*Refused](err)
-	return ok && e.Handshake && strings.HasPrefix(e.Text, "unknown connection purpose")
-}
-
-// earlierTexts give the code for refusals of version 0.1, which sends only texts. The first match
-// counts.
-var earlierTexts = []struct {
-	part string
-	code Code
-}{
-	{"too many questions", CodeBusy},
-	{"too many changes of the cluster wait", CodeBusy},
-	{"as many snapshots are being received", CodeBusy},
-	{"does not run the sequencer", CodeNotSequencer},
-	{"is no member of this cluster any more", CodeNoMember},
-	{"--shards", CodeMismatch},
-	{"--replicas", CodeMismatch},
-	{"members are too many for", CodeMismatch},
-	{"is already running here", CodeInUse},
-}
-
 // refused returns the error for a peer's text and code, or nil if the text is empty.
 func refused(text string, code Code, handshake bool) error {
 	if text == "" {
 		return nil
-	}
-	for _, e := range earlierTexts {
-		if code == CodeOther && strings.Contains(text, e.part) {
-			code = e.code
-		}
 	}
 	return &Refused{Code: code, Text: text, Handshake: handshake}
 }

@@ -17,7 +17,6 @@ const (
 	MaxAttachment = 2 << 10
 	MaxMessage    = 1 << 20 // bytes of one message of a WebSocket
 	// MaxWideAttachment is for classes in JavaScript: 16 KiB, and what the runtime keeps beside it.
-	// Gateways and nodes of 0.1.0 refuse more than MaxAttachment.
 	MaxWideAttachment = 21 << 10
 	// MaxWideMessage is MaxMessage for JavaScript: as much as a call of a stub carries.
 	MaxWideMessage = 30 << 20
@@ -65,8 +64,6 @@ type Part struct {
 	Stream  uint64 // only in part 0
 	Lost    bool   // only in part 0
 	Actions []SocketAction
-	// TakesReports, in part 0, says that the owner reads Seen.Answered. Those of 0.5.0 do not.
-	TakesReports bool
 }
 
 // SocketActionKind is what happens to a socket.
@@ -229,7 +226,7 @@ func AppendPart(b []byte, p *Part) []byte {
 			b = appendSocketState(b, a.State)
 		}
 	}
-	return appendBool(b, p.TakesReports)
+	return appendBool(b, takesReports)
 }
 
 // DecodePart reads the body of a Part. Nothing aliases b.
@@ -254,7 +251,6 @@ func DecodePart(b []byte, p *Part) error {
 		})
 		p.Actions = append(p.Actions, a)
 	})
-	p.TakesReports = r.bool("takes reports")
 	return r.end()
 }
 

@@ -20,7 +20,7 @@ func socketBodies() map[string]socketBody {
 		Ended: true,
 		Clean: true, Sockets: []SocketState{state, {Socket: 8}}}
 	seen := Seen{Part: 4, Over: true, Stream: 3, Socket: 7, Answered: 1 << 41, Clock: 1 << 42}
-	part := Part{Number: 10, Stream: 4, Lost: true, TakesReports: true, Actions: []SocketAction{
+	part := Part{Number: 10, Stream: 4, Lost: true, Actions: []SocketAction{
 		{Kind: SocketText, Sockets: []uint64{1, 2, 300}, Data: []byte("hi")},
 		{Kind: SocketClose, Sockets: []uint64{1}, Data: []byte("bye"), Code: 4000},
 		{Kind: SocketKeep, State: &state}}}

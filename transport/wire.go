@@ -39,7 +39,7 @@ const (
 	// refuses such connections.
 	PurposeSockets Purpose = 4
 	// PurposeRelay carries another connection in chunks, which have no answer. The node passes
-	// their bytes on to the member Hello.WantNode, and back. Versions before 0.4.0 refuse it.
+	// their bytes on to the member Hello.WantNode, and back.
 	PurposeRelay Purpose = 5
 )
 
@@ -122,27 +122,24 @@ type Call struct {
 	// Waiting is how many objects at the end of Chain certainly wait until this call is answered.
 	// It is not sent if it is 0, and old versions do not know it.
 	Waiting uint64
-	// Repeated says that an earlier attempt may have run. Versions that do not know the field
-	// ignore it.
+	// Repeated says that an earlier attempt may have run.
 	Repeated bool
 	// Caller is the principal that started the call chain, or nil. It is encoded as two fields,
-	// role and name. Old versions ignore them. The zero Principal is an anonymous user of a
-	// gateway: a field after SentMillis tells it from nil.
+	// role and name. The zero Principal is an anonymous user of a gateway: a field after
+	// SentMillis tells it from nil.
 	Caller *Principal
 	// SentMillis is when the call was sent, counted from before the connection was dialed. 0 means
-	// the same as for the call before. Old versions neither send nor read it.
+	// the same as for the call before.
 	SentMillis uint64
-	// Cause says why the calling object runs, or is 0. Versions before 0.3.0 ignore it.
+	// Cause says why the calling object runs, or is 0.
 	Cause uint32
 	// NoRetry says that the client treats the call like one without an idempotency key: it does not
-	// send it again if it may have run. Versions before 0.3.0 ignore it.
+	// send it again if it may have run.
 	NoRetry bool
-	// Trace is an encoded tracing.Context, or empty. Versions before 0.3.0 ignore it. Like Arg, it
-	// aliases the decoded body.
+	// Trace is an encoded tracing.Context, or empty. Like Arg, it aliases the decoded body.
 	Trace []byte
 	// InSeries says that the call belongs to a Series. If a reset or the end of the lease fails it,
-	// the server refuses the later calls of its generation that have not begun. Versions before
-	// 0.4.0 ignore it.
+	// the server refuses the later calls of its generation that have not begun.
 	InSeries bool
 }
 
@@ -163,7 +160,7 @@ type Reply struct {
 	// Hint is the node to ask next, or 0 if unknown. Token and Epoch are then those under which
 	// that node owned the shard.
 	Hint ring.NodeID
-	// RetryMillis is actor.Error.RetryAfter. Versions before 0.3.0 neither send nor read it.
+	// RetryMillis is actor.Error.RetryAfter.
 	RetryMillis uint32
 }
 
@@ -173,7 +170,7 @@ const (
 	FlagOverloaded uint8 = 1 << 1
 	FlagRemote     uint8 = 1 << 2
 	FlagReset      uint8 = 1 << 3
-	FlagRelayed    uint8 = 1 << 4 // old versions do not know this flag or FlagConflict
+	FlagRelayed    uint8 = 1 << 4
 	FlagConflict   uint8 = 1 << 5
 )
 
@@ -183,8 +180,7 @@ type Request struct {
 	Name   string
 	Body   []byte
 	Caller *Principal // as in a Call
-	// PatienceMillis is the sender's AttemptTimeout; 0 means MinAttemptTimeout. Old versions
-	// ignore it.
+	// PatienceMillis is the sender's AttemptTimeout; 0 means MinAttemptTimeout.
 	PatienceMillis uint64
 }
 

@@ -9,7 +9,7 @@ import (
 
 // RequestWithdraw names the request with which a sender gives up an earlier request of the same
 // connection. Its body is the ID of that request's frame, as an unsigned varint. Closing the
-// connection withdraws all its requests. Version 0.1.0 does only that, and refuses this request.
+// connection withdraws all its requests.
 const RequestWithdraw = "withdraw"
 
 type doubtKey struct{}

@@ -10,7 +10,7 @@ import (
 )
 
 // ownAttrs are to a line what ownFields are to a record.
-var ownAttrs = []string{"component", "node", "trace_id", "trace"}
+var ownAttrs = []string{"component", "node", "trace_id"}
 
 // Logger returns a logger that redacts the message and all attributes of each line. It does not see
 // the attributes that log has already.

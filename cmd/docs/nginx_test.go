@@ -135,12 +135,6 @@ func TestConsoleBehindNginxInBrowser(t *testing.T) {
 		}
 	}
 
-	// A node of 0.1.0 does not know the request, and the page must not try another one.
-	b.eval(`const real = fetch
-		window.fetch = (url, o) => real(url.replace("call-as", "unknown"), o); ""`)
-	b.do(chromedp.Click(".call .main"))
-	b.await(".call .note", "This node cannot call as a user")
-
 	b.do(chromedp.Click(`header [data-page=tail]`))
 	b.await("h1", "Tail")
 	b.await(".events .bar", "Live") // a tail that nginx buffers gets no header

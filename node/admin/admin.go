@@ -158,12 +158,6 @@ type Config struct {
 	FetchUnrestricted bool
 	// ProxiesUnrestricted says that a node has --trusted-proxies without --proxy-headers.
 	ProxiesUnrestricted bool
-	// CheckFormat is as in host.Options. If it is nil, the members' formats are unknown.
-	CheckFormat func(ring.Format) error
-	// NewWork reports whether every member reads ring.Format030.
-	//
-	// Deprecated: Use CheckFormat.
-	NewWork func() bool
 	// Holds is host.Host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
 	// NoteExport is host.Host.NoteExport. It may be nil.
@@ -242,7 +236,7 @@ func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, err
 			return a.answer(ctx, o, body)
 		}
 	}
-	// The status is JSON only over HTTP: clients of 74cef54 expect msgpack.
+	// The status is JSON only over HTTP: as a named request it is msgpack.
 	maps.Copy(all, map[string]func(context.Context, []byte) ([]byte, error){
 		requestStatus:   a.answerStatus,
 		requestSelf:     a.answerSelf,

@@ -145,7 +145,7 @@ func (a *Admin) status(ctx context.Context) (*ops.Status, error) {
 	wg.Wait()
 	zones := a.zones()
 	for i, m := range members {
-		if answers[i].Zone == "" { // the member is silent, or an older build
+		if answers[i].Zone == "" { // the member is silent
 			answers[i].Zone = zones[m.ID]
 		}
 	}

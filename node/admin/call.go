@@ -13,8 +13,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// callAs is the name of a call for a user, which only HTTP serves. It is no mere field of "call":
-// a node of 0.1.0 would ignore the field, and run the call as the operator.
+// callAs is the name of a call for a user, which only HTTP serves.
 const callAs = "call-as"
 
 // userCall is a call that may name a user.

@@ -2,14 +2,12 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -89,10 +87,9 @@ func (a *Admin) CatchUp(ctx context.Context) {
 }
 
 // awaitRebuild waits until the replicas that this node has lost are replaced. Until then they are
-// no voters, so behind would not miss them. An older sequencer replaces none, and only the rest of
-// the update cures that, so with older members there is no wait.
+// no voters, so behind would not miss them.
 func (a *Admin) awaitRebuild(ctx context.Context) error {
-	for lost := a.cfg.IsRebuilt; !a.lacksFormat(ring.Format040); {
+	for lost := a.cfg.IsRebuilt; ; {
 		r := a.cfg.Ring()
 		me, _ := r.Member(a.cfg.Node)
 		missing := listShortGroups(r)
@@ -107,14 +104,13 @@ func (a *Admin) awaitRebuild(ctx context.Context) error {
 			}
 		}
 		if !lost || len(missing) == 0 {
-			break
+			return nil
 		}
 		a.catchUp.behind.Store(int64(len(missing)))
 		if err := sleep.For(ctx, catchUpPoll); err != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 // behind counts the voters on this node that have not reached their index in want. It asks the
@@ -155,18 +151,11 @@ func (a *Admin) askApplied(ctx context.Context, id ring.NodeID, groups []ring.Gr
 	want indices) {
 	var all indices
 	b, err := a.cfg.Peers().Ask(ctx, id, requestApplied, nil)
-	_, old := errors.AsType[*transport.Refused](err)
-	if !old && (err != nil || transport.DecodeBody(b, &all) != nil) {
+	if err != nil || transport.DecodeBody(b, &all) != nil {
 		return
 	}
 	for _, g := range groups {
-		index, ok := all[g]
-		if old { // 0.1.0 says it only together with the group's history
-			index, ok = verify.Applied(g, func(name string, body []byte) ([]byte, error) {
-				return a.cfg.Peers().AskOften(ctx, id, name, body)
-			})
-		}
-		if ok {
+		if index, ok := all[g]; ok {
 			want[g] = index
 		}
 	}

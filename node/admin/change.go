@@ -137,11 +137,7 @@ func (a *Admin) changeFor(ctx context.Context, q ops.ChangeRequest) ([]byte, err
 type toOwner struct{ a *Admin }
 
 func (o toOwner) Request(ctx context.Context, _, name string, body []byte) ([]byte, error) {
-	find := o.a.operations[name].target
-	if find == nil { // the owner is of 0.1.0, and gets the request as it has arrived
-		find = ofObject(name)
-	}
-	t, err := find(body)
+	t, err := o.a.operations[name].target(body)
 	var s ring.ShardID
 	if err == nil {
 		s, err = t.shardIn(o.a.cfg.Ring())

@@ -10,9 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica/pulse"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -42,7 +40,7 @@ func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) 
 	} else if a.cfg.CheckBackup != nil {
 		a.cfg.CheckBackup(ctx)
 	}
-	return encodeJSON(a.checkup(ctx, trust))
+	return encodeJSON(withAbilities(a.checkup(ctx, trust)))
 }
 
 // checkup returns this node's own view. It does not ping members that answered within trust.
@@ -65,8 +63,6 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 		ClockIsWrong: readOwnState(a.cfg.Groups())&pulse.WrongClock != 0,
 		CutOff:       readOwnState(a.cfg.Groups())&pulse.CutOff != 0,
 		Usage:        a.readUsage(),
-		CanHold:      a.hasFormat(ring.Format030),
-		CanRunAlarm:  a.hasFormat(ring.Format060),
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {
@@ -98,7 +94,6 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	a.checkWork(&out)
 	out.DueWork = a.dueWork(ctx)
 	out.Outcomes = a.outcomes()
-	health.SumUpEmail(&out)
 	a.checkReplicas(ctx, &out)
 	out.Synced = a.listSyncedMethods()
 	out.Unreached = a.unreached(ctx, trust)

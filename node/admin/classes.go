@@ -8,7 +8,6 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
 
@@ -24,8 +23,6 @@ type classes struct {
 	Flows []string `json:"flows,omitempty"`
 	// Workflows are those that are deployed. It is absent if the node cannot run any.
 	Workflows []ops.Workflow `json:"workflows,omitzero"`
-	// Upgrading says that some member may be older than 0.3.0.
-	Upgrading bool `json:"upgrading,omitempty"`
 }
 
 type classInfo struct {
@@ -49,7 +46,6 @@ func (a *Admin) answerClasses(ctx context.Context, _ []byte) ([]byte, error) {
 	a.awaitDeployments(ctx)
 
 	out := a.describe()
-	out.Upgrading = a.lacksFormat(ring.Format030)
 	out.Classes = slices.Clip(out.Classes)
 	for _, name := range a.scriptClasses() {
 		if !slices.ContainsFunc(out.Classes, func(c classInfo) bool { return c.Class == name }) {

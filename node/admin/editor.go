@@ -34,7 +34,6 @@ var _ webSource = (*deploy.Service)(nil)
 
 func (a *Admin) editorOperations() []editorOperation {
 	e := editor.New(a.cfg.Workers, a.cfg.Bundler, a.cfg.Preview)
-	e.HasFormat = a.hasFormat
 	if w, ok := a.cfg.Workers.(webSource); ok {
 		e.Web = w.WebURL()
 	}

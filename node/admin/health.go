@@ -58,7 +58,6 @@ func statusOf(r *ring.Ring, answers []selfStatus) *ops.Status {
 		Moves:    movesOf(r),
 		Backup:   backupOf(answers),
 	}
-	s.Unowned = s.Shards
 	silent := make(map[ring.NodeID]bool)
 	var led []*groupsLed
 	var nodes []string
@@ -75,13 +74,11 @@ func statusOf(r *ring.Ring, answers []selfStatus) *ops.Status {
 		s.Refused = append(s.Refused, a.Refused...)
 		s.Held = ops.MergeHolds(s.Held, a.Held)
 		s.Rebalancing = cmp.Or(s.Rebalancing, a.Rebalancing)
-		s.Unowned -= a.Owned
 		silent[r.Members()[i].ID] = isSilent(a.NodeStatus)
 		led = append(led, a.Groups)
 		nodes, builds = append(nodes, a.ID), append(builds, a.Classes)
 	}
 	s.Differences = build.Differences(nodes, builds)
-	s.Unowned = max(s.Unowned, 0)
 	s.Tolerates = tolerates(r, silent)
 	s.WithoutMajority = groupsWithoutMajority(r, silent)
 	judge(s, led)
@@ -146,16 +143,13 @@ func groupsWithoutMajority(r *ring.Ring, silent map[ring.NodeID]bool) (names []s
 }
 
 // judge finds the shards without an owner, and corrects how many more nodes may fail: the ring says
-// where voters should be, the leaders of the groups know which of them are alive. It needs the
-// answers of all nodes that are not silent. Nodes of 74cef54 do not report their groups; if there
-// is one, judge cannot say which shards have no owner.
+// where voters should be, the leaders of the groups know which of them are alive.
+// led has nil for a node that is silent, or has no ring yet.
 func judge(s *ops.Status, led []*groupsLed) {
 	owned := make([]bool, s.Shards)
-	system, all := false, true
-	for i, l := range led {
+	system := false
+	for _, l := range led {
 		if l == nil {
-			n := s.Nodes[i]
-			all = all && (isSilent(n) || n.State == "joining" && n.Owned == 0)
 			continue
 		}
 		for _, id := range l.Shards {
@@ -166,9 +160,7 @@ func judge(s *ops.Status, led []*groupsLed) {
 		system = system || l.System
 		s.Tolerates = max(0, min(s.Tolerates, l.Spare))
 	}
-	if !all {
-		return
-	}
+
 	for id, ok := range owned {
 		if !ok {
 			s.UnownedShards = append(s.UnownedShards, id)

@@ -32,10 +32,6 @@ func TestStatusJudgesByLiveVoters(t *testing.T) {
 			leads(false, 1, 1)}, 0, nil},
 		{"a dead node says nothing", []ops.NodeStatus{dead, up},
 			[]*groupsLed{nil, leads(true, 1, 0, 1, 2)}, 1, nil},
-		{"a build of 74cef54 does not say", []ops.NodeStatus{up, up},
-			[]*groupsLed{nil, leads(true, 1, 1)}, 1, nil},
-		{"beside such a build, a shard has lost a voter", []ops.NodeStatus{up, up},
-			[]*groupsLed{nil, leads(true, 0, 1)}, 0, nil},
 	} {
 		s := ops.Status{Shards: 3, Tolerates: 1, Nodes: c.nodes}
 		judge(&s, c.groups)

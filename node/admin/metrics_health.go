@@ -16,8 +16,8 @@ var problems = prometheus.NewDesc("ringfence_problems",
 		"included are zones and unencrypted.",
 	[]string{"cause"}, nil)
 
-// unmeteredNotes have no series in ringfence_problems. The alert rules of 0.2.0 fire for every
-// cause that they do not know, so a newer note would page the operators who update.
+// unmeteredNotes have no series in ringfence_problems. An installed alert rule may fire for every
+// cause that it does not list, so a new note would page the operators who update.
 var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": true,
 	"backup-ambiguous": true, "automatic-sync": true,
 	"backup-beside": true, "step-limit": true, "workers-unsupported": true,

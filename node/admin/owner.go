@@ -47,17 +47,13 @@ func (a *Admin) here(ctx context.Context, q *hereRequest) (out hereAnswer, err e
 	if err := checkShard(a.cfg.Ring(), int(q.Shard)); err != nil {
 		return out, err
 	}
-	switch o := a.operations[q.Name]; {
-	case o != nil && o.run != nil:
-		out.Body, err = a.run(ctx, o, q)
-	case o != nil && o.changes: // a node of 0.1.0 forwards an import or a deletion
-		if _, err = a.place(q.Shard, false, false); err == nil {
-			out.Body, err = a.answer(ctx, o, q.Body)
-		}
-	default:
-		err = fmt.Errorf("the request %q is not known here: this node runs version %s", q.Name,
-			a.cfg.Version)
+	o := a.operations[q.Name]
+	if o == nil || o.run == nil {
+		return out, fmt.Errorf("the request %q is not known here: this node runs version %s",
+			q.Name, a.cfg.Version)
 	}
+
+	out.Body, err = a.run(ctx, o, q)
 	if errors.Is(err, errElsewhere) || errors.Is(err, store.ErrClosed) {
 		return hereAnswer{Elsewhere: true}, nil
 	}

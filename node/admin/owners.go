@@ -84,7 +84,7 @@ func (w *ownerWatch) askAll(ctx context.Context, r *ring.Ring, ask askFunc) bool
 	return w.last != 0
 }
 
-// ownsShard asks a member whether it owns a shard. If its release cannot tell, any answer counts.
+// ownsShard asks a member whether it owns a shard.
 func ownsShard(ctx context.Context, r *ring.Ring, id ring.NodeID, ask askFunc) bool {
 	var shards []ring.ShardID
 	for s := range ring.ShardID(r.Shards()) {
@@ -102,7 +102,7 @@ func ownsShard(ctx context.Context, r *ring.Ring, id ring.NodeID, ask askFunc) b
 	var owners []transport.Owner
 	b, err := ask(ctx, id, transport.RequestOwners, body)
 	if err != nil || transport.DecodeBody(b, &owners) != nil {
-		return transport.UnknownRequest(err)
+		return false
 	}
 	return slices.ContainsFunc(owners,
 		func(o transport.Owner) bool { return o.Node == uint64(id) && o.Token != 0 })

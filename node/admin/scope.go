@@ -77,10 +77,6 @@ func (a *Admin) limitTail(ctx context.Context, q tail.Question,
 		for i, r := range answer.Records {
 			answer.Records[i] = r.WithoutPathTokens()
 		}
-		// A node of 0.5.0 has matched the whole path.
-		search := tail.Filter{Search: q.Filter.Search, Prefix: q.Filter.Prefix}
-		answer.Records = slices.DeleteFunc(answer.Records,
-			func(r *tail.Record) bool { return !search.Match(r) })
 	}
 	return answer, err
 }

@@ -130,9 +130,7 @@ func (a *Admin) askCheckup(ctx context.Context, id ring.NodeID) health.Checkup {
 	}
 
 	if _, refused := transport.Answer(err); refused {
-		if !transport.UnknownRequest(err) {
-			c.Refusal = err.Error()
-		}
+		c.Refusal = err.Error()
 		return c
 	}
 	if err == nil {

@@ -194,7 +194,8 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{RelayProblem: "x"}}
 		},
 		"workers-email-deferred": func(f facts) {
-			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{LMTPProblem: "x"}}
+			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Email: []ops.EmailOutcomes{
+				{Event: ops.EmailTaken, Periods: []ops.OutcomePeriod{{Failed: 3}}}}}}
 		},
 		"workers-email-unserved": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{

@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/health"
-	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
@@ -130,7 +128,7 @@ func findRunElsewhere(missing []string, isKnown bool, others []health.Checkup) e
 			missing = c.Workers.Loaded
 		}
 		for _, version := range missing {
-			if slices.Contains(c.Workers.Loaded, version) || hasServed(c.Checkup, version) {
+			if slices.Contains(c.Workers.Loaded, version) {
 				return fmt.Errorf("this node serves, but no other may go yet: it has not "+
 					"loaded %s, which node %s runs; remove the cause that this node's log names, "+
 					"or deploy a version that loads", version, c.Node)
@@ -138,19 +136,4 @@ func findRunElsewhere(missing []string, isKnown bool, others []health.Checkup) e
 		}
 	}
 	return nil
-}
-
-// hasServed reports whether a member's events show that it runs a version. A member of 0.6.0 gives
-// no other sign: it loads a version only for an event, so the lack of a failure proves nothing.
-func hasServed(c ops.Checkup, version string) bool {
-	if c.Workers.NoV8 != "" || slices.Contains(c.Workers.Unloadable, version) {
-		return false
-	}
-	succeeds := func(w ops.WorkerOutcomes) bool {
-		return strings.HasSuffix(version, " of "+w.Worker) && slices.ContainsFunc(w.Periods,
-			func(p ops.OutcomePeriod) bool { return p.Succeeded > 0 })
-	}
-	return slices.ContainsFunc(c.Outcomes, func(p ops.ProcessOutcomes) bool {
-		return p.Gateway == "" && slices.ContainsFunc(p.Workers, succeeds)
-	})
 }

@@ -9,26 +9,16 @@ import (
 
 func TestOnlyEvidenceShowsThatAnotherMemberRunsAVersion(t *testing.T) {
 	missing := []string{"version 1 of shop"}
-	served := func(gateway, worker string, succeeded int) []ops.ProcessOutcomes {
-		return []ops.ProcessOutcomes{{Gateway: gateway, Workers: []ops.WorkerOutcomes{
-			{Worker: worker, Periods: []ops.OutcomePeriod{{Succeeded: succeeded, Failed: 1}}}}}}
-	}
 	type status = ops.WorkersStatus
 
 	for want, cases := range map[bool]map[string]ops.Checkup{
 		true: {
-			"loaded and idle":    {Workers: &status{Loaded: missing}},
-			"0.6.0 has answered": {Workers: &status{}, Outcomes: served("", "shop", 1)},
+			"loaded and idle": {Workers: &status{Loaded: missing}},
 		},
 		false: {
-			"without --workers":   {},
-			"another version":     {Workers: &status{Loaded: []string{"version 2 of shop"}}},
-			"0.6.0 has not tried": {Workers: &status{}},
-			"0.6.0 has failed":    {Workers: &status{}, Outcomes: served("", "shop", 0)},
-			"another Worker":      {Workers: &status{}, Outcomes: served("", "hop", 1)},
-			"only a gateway":      {Workers: &status{}, Outcomes: served("gateway x", "shop", 1)},
-			"it loads no more": {Workers: &status{Unloadable: missing},
-				Outcomes: served("", "shop", 1)},
+			"without --workers": {},
+			"another version":   {Workers: &status{Loaded: []string{"version 2 of shop"}}},
+			"it loads no more":  {Workers: &status{Unloadable: missing}},
 		},
 	} {
 		for name, c := range cases {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -40,17 +39,10 @@ func (b *Service) Now(ctx context.Context) (name string, err error) {
 	return b.awaitMoment(ctx, "")
 }
 
-// answerMoment leaves the cluster out of the bookmark unless the client asks for it. A client of
-// 0.2.0 sends no body, and its own restore command would refuse the longer form.
-func (b *Service) answerMoment(ctx context.Context, body []byte) ([]byte, error) {
+func (b *Service) answerMoment(ctx context.Context, _ []byte) ([]byte, error) {
 	name, err := b.Now(ctx)
 	if err != nil {
 		return nil, err
-	}
-	var withCluster bool
-	_ = transport.DecodeBody(body, &withCluster) // any other body means no
-	if !withCluster && strings.Count(name, "-") == 2 {
-		_, name, _ = strings.Cut(name, "-")
 	}
 	return msgpack.Marshal(momentResponse{name})
 }

@@ -60,7 +60,7 @@ func certificates(f *Facts) []ops.Finding {
 			}
 		}
 	}
-	for _, n := range f.Status.Nodes { // a node of 0.1.0 tells only its status
+	for _, n := range f.Status.Nodes { // a node may have given no checkup
 		if n.Certificate != "" && !slices.Contains(told, n.ID) {
 			g.add("its certificate "+n.Certificate, n.ID)
 		}

@@ -2,7 +2,7 @@
 // status, the console and the metrics all gather [Facts] and pass them to [Diagnose], so none of
 // them knows more than another. The package is pure.
 //
-// Nodes of earlier versions leave some facts empty. A check must take an empty fact for good news.
+// A node that gives no checkup leaves facts empty. A check must take an empty fact for good news.
 //
 // Not for applications.
 package health

@@ -1,7 +1,6 @@
 package health
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,17 +10,14 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// SumUpEmail writes the problems that a node's own outcomes show into the fields of WorkersEmail,
-// where the doctor of 0.6.0 looks for them.
-func SumUpEmail(c *ops.Checkup) {
-	if w := c.Workers; w != nil {
-		w.Email.RelayProblem = cmp.Or(w.Email.RelayProblem, sending.sumUp(c))
-		w.Email.LMTPProblem = cmp.Or(w.Email.LMTPProblem, receiving.sumUp(c))
-	}
-}
-
 func findFailingRelays(f *Facts) []ops.Finding {
-	found := sending.findStated(f, func(e ops.WorkersEmail) string { return e.RelayProblem })
+	var nodes groups
+	for _, c := range f.Checkups {
+		if c.Workers != nil && c.Workers.Email.RelayProblem != "" {
+			nodes.add(sending.trouble+c.Workers.Email.RelayProblem, c.Node)
+		}
+	}
+	found := nodes.byNodes()
 
 	var gateways groups
 	reports := processOutcomes(f)
@@ -37,25 +33,7 @@ func findFailingRelays(f *Facts) []ops.Finding {
 	return append(found, sending.findOutages(f)...)
 }
 
-func findDeferredEmail(f *Facts) []ops.Finding {
-	found := receiving.findStated(f, func(e ops.WorkersEmail) string { return e.LMTPProblem })
-	return append(found, receiving.findOutages(f)...)
-}
-
-// findStated reports a problem in the nodes' WorkersEmail: that of the relay's probe, or any of a
-// node of 0.6.0. It skips what SumUpEmail has written, because findOutages knows all processes.
-func (d direction) findStated(f *Facts, field func(ops.WorkersEmail) string) []ops.Finding {
-	var g groups
-	for _, c := range f.Checkups {
-		if c.Workers == nil {
-			continue
-		}
-		if problem := field(c.Workers.Email); problem != "" && problem != d.sumUp(&c.Checkup) {
-			g.add(d.trouble+problem, c.Node)
-		}
-	}
-	return g.byNodes()
-}
+func findDeferredEmail(f *Facts) []ops.Finding { return receiving.findOutages(f) }
 
 func findLostForwards(f *Facts) (found []ops.Finding) {
 	subjects := emailOutcomes(processOutcomes(f), map[string]string{ops.EmailLost: ""})

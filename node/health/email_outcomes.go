@@ -78,18 +78,6 @@ func (d direction) findOutages(f *Facts) (found []ops.Finding) {
 	return found
 }
 
-// sumUp describes the first outage that a node shows alone, or returns "".
-func (d direction) sumUp(c *ops.Checkup) string {
-	var self process
-	subjects := emailOutcomes(processOutcomes(&Facts{Checkups: []Checkup{{Checkup: *c}}}), d.subjects)
-	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
-		if o := subjects[subject][self].emailOutage(emailLife, forever); o != nil {
-			return o.describe(subject, nil)
-		}
-	}
-	return ""
-}
-
 // emailOutage returns the outage that is worth a finding, or nil. For uptime, see lasts.
 func (o outcomes) emailOutage(life, uptime time.Duration) outcomes {
 	outage := o.outage()

@@ -28,7 +28,6 @@ func emailFacts(event string, byNode ...outcomes) *Facts {
 		c := ops.Checkup{Uptime: 24 * time.Hour, Workers: new(ops.WorkersStatus),
 			Outcomes: []ops.ProcessOutcomes{{Email: []ops.EmailOutcomes{
 				{Worker: "desk", Event: event, Periods: o}}}}}
-		SumUpEmail(&c)
 		f.Checkups = append(f.Checkups, Checkup{Node: string(rune('a' + i)), Checkup: c})
 	}
 	return f
@@ -80,9 +79,6 @@ func TestNoOtherWorkerHidesFailingEmail(t *testing.T) {
 	if got := findFailingRelays(f); len(got) != 1 || !strings.Contains(got[0].Problem, want) {
 		t.Errorf("got %v", got)
 	}
-	if got := f.Checkups[0].Workers.Email.RelayProblem; !strings.Contains(got, want) {
-		t.Errorf("an older doctor gets %q", got)
-	}
 }
 
 func TestNobodyRetriesARefusedMessageSoItsReportEndsSooner(t *testing.T) {
@@ -97,7 +93,6 @@ func TestTheEmailOfGatewaysIsJudged(t *testing.T) {
 	c := &f.Checkups[0]
 	c.Outcomes = append(c.Outcomes, ops.ProcessOutcomes{Gateway: "gateway x", RelayProblem: "login",
 		Email: []ops.EmailOutcomes{{Event: ops.EmailTaken, Periods: periods(0, 0, 1, 0, 3)}}})
-	SumUpEmail(&c.Checkup)
 
 	for _, got := range [][]ops.Finding{findDeferredEmail(f), findFailingRelays(f)} {
 		if len(got) != 1 || !strings.Contains(got[0].Problem, "gateway x") || got[0].Nodes != nil {

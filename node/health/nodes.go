@@ -39,11 +39,8 @@ func (f *Facts) Refusals() (all []Checkup) {
 }
 
 // lacksShardMajority reports whether the silent members have stopped a group. No member of such a
-// group can be replaced or removed. A status before 0.6.0 has only the shards without an owner.
-func (f *Facts) lacksShardMajority() bool {
-	s := &f.Status
-	return len(s.WithoutMajority) > 0 || s.Unowned > 0 && 2*len(f.Silent()) >= s.Replicas
-}
+// group can be replaced or removed.
+func (f *Facts) lacksShardMajority() bool { return len(f.Status.WithoutMajority) > 0 }
 
 func noMajority(f *Facts) []ops.Finding {
 	s := &f.Status

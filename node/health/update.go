@@ -61,7 +61,7 @@ func mixedBuilds(f *Facts) []ops.Finding {
 	return []ops.Finding{x}
 }
 
-// parseVersion returns the numbers of a version such as 0.5.0-dev.
+// parseVersion returns the numbers of a version such as 1.2.3-dev.
 func parseVersion(text string) []int {
 	n := make([]int, 3)
 	fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d", &n[0], &n[1], &n[2]) // or they stay 0
@@ -81,8 +81,8 @@ func (f *Facts) program(n ops.NodeStatus) string {
 	return text
 }
 
-// newest returns the nodes of the program that has run for the shortest time. A program that only
-// nodes of 0.1.0 run does not say how long; then the one that lacks nothing is the newest.
+// newest returns the nodes of the program that has run for the shortest time. Without checkups,
+// the one that lacks nothing is the newest.
 func (f *Facts) newest(programs *groups) (ids []string, ok bool) {
 	shortest := time.Duration(math.MaxInt64)
 	for _, p := range programs.keys {

@@ -40,7 +40,6 @@ var remedies = map[string]string{
 		"not leave, fix their receiver; if the storage is full, raise the StorageLimit",
 	"autostart": "fix the constructor and deploy it: until it succeeds, the object declares no " +
 		"schedules",
-	// Nodes of 0.2.0 report stuck runs under this kind too.
 	"flow": "remove the cause of the error: the step is retried, unless Status says that the run " +
 		"is stuck and needs other code; delete gives a run up without undoing it",
 }

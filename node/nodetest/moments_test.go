@@ -128,8 +128,7 @@ func (c *Cluster) bookmark(i int, patience time.Duration) (string, error) {
 	var a struct {
 		Name string `msgpack:"name"`
 	}
-	withCluster := []byte{0xc3} // as Client.Moment sends it
-	b, err := c.client.Request(ctx, c.members[i].listen(), "moment", withCluster)
+	b, err := c.client.Request(ctx, c.members[i].listen(), "moment", nil)
 	if err == nil {
 		err = transport.DecodeBody(b, &a)
 	}

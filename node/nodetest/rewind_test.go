@@ -526,8 +526,7 @@ func TestRewindAndStateVersions(t *testing.T) {
 	})
 }
 
-// TestRewindNeedsAllMembersKnown: a member that the owner has never heard may be an older build.
-func TestRewindNeedsAllMembersKnown(t *testing.T) {
+func TestRewindWorksWhileAMemberIsUnheard(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
@@ -537,7 +536,8 @@ func TestRewindNeedsAllMembersKnown(t *testing.T) {
 			c.Kill(i)
 		}
 		c.Restart(0, 1)
-		wantFailure(t, startRewind(t.Context(), c, "Memo", "m", good).wait(), actor.DidNotRun,
-			"older version")
+		if err := startRewind(t.Context(), c, "Memo", "m", good).wait(); err != nil {
+			t.Error(err)
+		}
 	})
 }

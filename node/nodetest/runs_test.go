@@ -187,7 +187,7 @@ func TestCopyIsResumedOnlyByItsName(t *testing.T) {
 			t.Helper()
 			for _, q := range []ops.ResumeRequest{{DryRun: true}, {Scope: "Trip", Shift: true}, {}} {
 				r, err := operator(a.Cluster).Resume(t.Context(), q, nil)
-				if err != nil || r.IncludesCopies || !slices.Equal(r.Copies, []string{"Trip/copy"}) {
+				if err != nil || !slices.Equal(r.Copies, []string{"Trip/copy"}) {
 					t.Errorf("after %s, %+v: %+v, %v", after, q, r, err)
 				}
 			}

@@ -52,7 +52,7 @@ type BackupStatus struct {
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.
 func (c *Client) Moment(ctx context.Context) (string, error) {
-	return c.askMoment(ctx, "moment", true) // a bookmark with its cluster
+	return c.askMoment(ctx, "moment", momentBody)
 }
 
 // FullMoment is Moment, but first stores a new copy of all data, so the restore point needs no

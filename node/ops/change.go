@@ -39,7 +39,7 @@ type ChangeRequest struct {
 	HoldSince int64 `msgpack:"hold_since,omitempty"`
 
 	RunSchedule string `msgpack:"run_schedule,omitempty"` // see host.Change
-	RunAlarm    bool   `msgpack:"run_alarm,omitempty"`    // it needs ring.Format060
+	RunAlarm    bool   `msgpack:"run_alarm,omitempty"`
 
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
@@ -106,16 +106,6 @@ func (c *Client) Delete(ctx context.Context, q DeleteRequest) error {
 
 // Change makes a change, at most once. It gets the tickets itself.
 func (c *Client) Change(ctx context.Context, q ChangeRequest) error {
-	_, err := c.change(ctx, q, true)
-	return err
-}
-
-// errOldNode means that a node on the way is of version 0.1.0, which has no tickets.
-var errOldNode = errors.New(
-	"a node of version 0.1.0 prevents this; repeat the command when all nodes are updated")
-
-// change is Change. It reports whether it went to a node of 0.1.0, which mayBeOld must allow.
-func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (old bool, _ error) {
 	ch := changer{c: c, q: q}
 	ctx, cancel := c.limitTime(ctx)
 	defer cancel()
@@ -125,14 +115,12 @@ func (c *Client) change(ctx context.Context, q ChangeRequest, mayBeOld bool) (ol
 		err = context.Cause(ctx)
 	}
 	switch {
-	case errors.Is(err, errOldNode) && mayBeOld:
-		return true, c.changeOld(ctx, ch.server, &q)
 	case err != nil && ch.doubt:
-		return false, fmt.Errorf("%w: %w", ErrMayHaveRun, err)
+		return fmt.Errorf("%w: %w", ErrMayHaveRun, err)
 	case err != nil && ch.inUse:
-		return false, ErrInUse
+		return ErrInUse
 	}
-	return false, err
+	return err
 }
 
 // changer is the state of one change between its attempts.
@@ -169,9 +157,6 @@ func (ch *changer) attempt(ctx context.Context, server string) error {
 	}
 	ch.doubt = true
 	b, err := ch.c.sender.Request(ctx, server, "change", body)
-	if transport.UnknownRequest(err) { // a later owner or another server may know the receipt
-		return transport.Refuse(transport.CodeBusy, "%v", errOldNode)
-	}
 	if e, ok := transport.Answer(err); ok && !Passes(err) {
 		ch.doubt, ch.inUse = doubted, false
 		return transport.Final(e)
@@ -207,8 +192,6 @@ func (ch *changer) getTicket(ctx context.Context, again bool) error {
 	}
 	b, err := ch.c.sender.Request(ctx, ch.server, "ticket", body)
 	switch {
-	case transport.UnknownRequest(err):
-		return transport.Final(errOldNode)
 	case err != nil:
 		return err
 	case ctx.Err() != nil:

@@ -2,11 +2,9 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,62 +48,6 @@ func TestRetryPolicy(t *testing.T) {
 			t.Errorf("at the timeout: %v", err)
 		}
 	})
-}
-
-// TestChangesAtOldNodes: nodes of 0.1.0 have no tickets and hold no alarms. So nothing is sent
-// twice, and alarms come last.
-func TestChangesAtOldNodes(t *testing.T) {
-	for _, unknown := range []error{
-		transport.Refuse(transport.CodeOther, `the question "ticket" is not known here`),
-		transport.Refuse(transport.CodeForbidden, "… it takes one of the roles node"),
-	} {
-		var mu sync.Mutex
-		var sent []string
-		c := New(senderFunc(func(_ context.Context, _, name string, body []byte) ([]byte, error) {
-			if name == "ticket" {
-				return nil, unknown
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			sent = append(sent, name+" "+string(body))
-			if name == "delete" {
-				return nil, errors.New("connection reset")
-			}
-			return []byte("{}"), nil
-		}), []string{"a", "b"}, time.Minute)
-		if err := c.Delete(t.Context(), DeleteRequest{Object: "C/k"}); !errors.Is(err,
-			ErrMayHaveRun) {
-			t.Errorf("a deletion without a response: %v", err)
-		}
-		n, err := c.Import(t.Context(), func(yield func(Line, error) bool) {
-			yield(ParseLine(1, []byte(`{"object":"C/k","alarm":{"at":"X"}}`)))
-		}, ImportOptions{})
-		want := []string{`delete {"object":"C/k"}`,
-			`import {"object":"C/k","alarm":{"at":"X"},"alarm":null}`,
-			`import {"alarm":{"at":"X"},"object":"C/k","part":true}`}
-		if !slices.Equal(sent, want) || n.Objects != 1 || n.Held != 0 || err != nil {
-			t.Errorf("sent %q: %+v, %v", sent, n, err)
-		}
-	}
-}
-
-// TestOldNodeSkipsNoLeftover: what is not empty there may be half of the file's object.
-func TestOldNodeSkipsNoLeftover(t *testing.T) {
-	c := At(senderFunc(func(_ context.Context, _, name string, _ []byte) ([]byte, error) {
-		if name == "ticket" {
-			return nil, transport.Refuse(transport.CodeOther, "it is not known here")
-		}
-		return nil, transport.Refuse(transport.CodeOther,
-			"the object is not empty: delete it first")
-	}), "a")
-	n, err := c.Import(t.Context(), func(yield func(Line, error) bool) {
-		yield(ParseLine(1, []byte(`{"object":"C/small"}`)))
-		yield(ParseLine(2, []byte(`{"object":"C/alarm","alarm":{}}`)))
-		yield(ParseLine(3, []byte(`{"object":"C/large","more_pages":true}`)))
-	}, ImportOptions{Existing: Skip})
-	if n.Skipped != 1 || n.Failed != 2 || err != nil {
-		t.Errorf("%+v, %v", n, err)
-	}
 }
 
 // TestExportLeavesOutFailedAttempts: the first attempt of a large object loses its view. The second

@@ -31,8 +31,7 @@ type Status struct {
 	Moves []Move `json:"moves" msgpack:"moves"`
 	// Quarantined lists at most 100 objects of each node.
 	Quarantined []Quarantined `json:"quarantined,omitempty" msgpack:"quarantined,omitempty"`
-	// UnownedShards lists the shards that Unowned counts, if all responding nodes report their
-	// shards.
+	// UnownedShards lists the shards that Unowned counts.
 	UnownedShards []int             `json:"unowned_shards,omitempty" msgpack:"unowned_shards,omitempty"`
 	Halted        []HaltedReplica   `json:"halted,omitempty" msgpack:"halted,omitempty"`
 	Refused       []RefusedMessages `json:"refused,omitempty" msgpack:"refused,omitempty"`
@@ -153,10 +152,6 @@ type Checkup struct {
 	// Slow are the slow ones among this node and its peers, whose own checkups may come too late.
 	Slow  []SlowNode `json:"slow,omitempty"`
 	Files Files      `json:"files,omitzero"`
-	// CanHold says that all members know holds.
-	CanHold bool `json:"can_hold,omitempty"`
-	// CanRunAlarm says that all members know ChangeRequest.RunAlarm.
-	CanRunAlarm bool `json:"can_run_alarm,omitempty"`
 	// Unreached are the members that do not answer this node, though they may answer others.
 	Unreached []string `json:"unreached"`
 	Hot       []Hot    `json:"hot"`
@@ -179,12 +174,11 @@ type Checkup struct {
 	Crowded  []Crowded `json:"crowded,omitempty"` // the worst first
 	CPU      CPUQueue  `json:"cpu,omitzero"`
 	Backlogs []Backlog `json:"backlogs,omitempty"`
-	DueWork  *DueWork  `json:"due_work,omitempty"` // nil before 0.6.0
+	DueWork  *DueWork  `json:"due_work,omitempty"`
 
 	DelayedMoves []DelayedMove `json:"delayed_moves,omitempty"`
 	// Laggards are those of the groups that this node leads.
-	Laggards []Laggard `json:"laggards,omitempty"`
-	// Replication is nil before 0.6.0.
+	Laggards    []Laggard    `json:"laggards,omitempty"`
 	Replication *Replication `json:"replication,omitempty"`
 
 	// FailingCount is how much of this node's work has been failing for FailingTime. FailingWork
@@ -200,12 +194,12 @@ type Checkup struct {
 	Workers *WorkersStatus `json:"workers,omitempty"` // nil without --workers
 	// WorkersUnserved says that this node stores deployments, and runs without --workers.
 	WorkersUnserved bool `json:"workers_unserved,omitempty"`
-	// Outcomes are those of this node, and of the gateways that report to it. None before 0.6.0.
+	// Outcomes are those of this node, and of the gateways that report to it.
 	Outcomes []ProcessOutcomes `json:"outcomes,omitempty"`
 
-	Web *WebStatus `json:"web,omitempty"` // nil without a web port, and before 0.5.0
+	Web *WebStatus `json:"web,omitempty"` // nil without a web port
 
-	Usage Usage `json:"usage,omitzero"` // zero before 0.5.0
+	Usage Usage `json:"usage,omitzero"`
 }
 
 // Usage is how much of its disk and memory a node uses, in bytes. What is not known is 0.
@@ -237,11 +231,11 @@ type WorkersStatus struct {
 	WaitUntilCut uint64 `json:"wait_until_cut,omitempty"`
 	StreamsCut   uint64 `json:"streams_cut,omitempty"`
 	// Loaded, Unloadable and Breaking name running versions, as in "version ID of WORKER". Loaded
-	// is empty for a gateway, and for a node before 0.7.0.
+	// is empty for a gateway.
 	Loaded     []string `json:"loaded,omitempty"`
 	Unloadable []string `json:"unloadable,omitempty"`
 	Breaking   []string `json:"breaking,omitempty"`
-	// Memory, Isolates and Triggers are zero for a process of 0.2.0.
+
 	Memory   WorkersMemory   `json:"memory,omitzero"`
 	Isolates WorkersIsolates `json:"isolates,omitzero"`
 	Triggers WorkersTriggers `json:"triggers,omitzero"`
@@ -253,7 +247,7 @@ type WorkersStatus struct {
 	ProxiesUnrestricted bool `json:"proxies_unrestricted,omitempty"`
 	// Exposed is the Worker that answers visitors despite workers_dev = false, if one is known to.
 	Exposed string `json:"exposed,omitempty"`
-	// Progress has an entry for each Worker. It is empty for a process before 0.4.0.
+	// Progress has an entry for each Worker.
 	Progress map[string]WorkerProgress `json:"progress,omitempty"`
 	// While a running version uses V8, NodeJS is the version of Node.js, or NoV8 says what it
 	// lacks.

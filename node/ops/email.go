@@ -4,10 +4,8 @@ package ops
 type WorkersEmail struct {
 	Domains  string `json:"domains,omitempty"` // of --email-domains: sorted, with commas
 	HasRelay bool   `json:"has_relay,omitempty"`
-	// RelayProblem says why messages cannot be sent, and LMTPProblem why they keep being deferred.
-	// A checkup also sums up the node's EmailOutcomes in them.
+	// RelayProblem says why messages cannot be sent.
 	RelayProblem string `json:"relay_problem,omitempty"`
-	LMTPProblem  string `json:"lmtp_problem,omitempty"`
 
 	// These count the messages for the relay, by outcome.
 	Sent    uint64 `json:"sent,omitempty"`

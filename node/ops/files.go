@@ -2,8 +2,7 @@ package ops
 
 import "time"
 
-// Files is what a node knows of the soundness of data directories. Nodes before 0.5.0 leave it
-// empty.
+// Files is what a node knows of the soundness of data directories.
 type Files struct {
 	Damage *Damage `json:"damage,omitempty"` // of its own
 	// Reported is what other nodes have lately told it of theirs. They may be unable to run.

@@ -29,7 +29,7 @@ type Finding struct {
 	Objects []string `json:"objects,omitempty"` // each Class/key
 }
 
-// Health returns the problems of the cluster, as a node sees them. Nodes of 0.1.0 refuse it.
+// Health returns the problems of the cluster, as a node sees them.
 func (c *Client) Health(ctx context.Context) (*Health, error) {
 	return askJSON[Health](ctx, c, "health", struct{}{})
 }

@@ -45,7 +45,6 @@ type Imported struct {
 	Bytes     int64 // of the lines
 	Held      int   // objects whose alarm, schedules, messages or expiry may not fire yet
 	Releasing bool  // all objects are stored, and the alarms are being released
-	OldNode   bool  // a node of 0.1.0 has stored something
 }
 
 // Limits on the lines in flight. A large line takes several slots, which bounds the memory of the
@@ -63,11 +62,6 @@ const (
 // The same goes for schedules, messages and expiries.
 func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	o ImportOptions) (Imported, error) {
-	if !o.HoldSince.IsZero() {
-		if err := c.CheckHolds(ctx); err != nil {
-			return Imported{}, err
-		}
-	}
 	im := c.importer(o)
 	defer im.alarms.reset()
 	err := im.store(ctx, lines)
@@ -80,7 +74,7 @@ func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 
 // Pause holds the alarms and the work that the objects of an export have in the cluster. Call it
 // before an Import that replaces them. Otherwise an object that is not replaced yet could act on
-// one that is, and would do so again once it is replaced itself. Nodes of 0.1.0 hold nothing.
+// one that is, and would do so again once it is replaced itself.
 func (c *Client) Pause(ctx context.Context, lines iter.Seq2[Line, error],
 	progress func(Imported)) error {
 	im := c.importer(ImportOptions{Progress: progress})
@@ -132,7 +126,6 @@ type importedObject struct {
 	fires               bool // it has schedules, messages or an expiry
 	schedules, messages int  // in the lines before
 	announced           bool // the line before has said that another follows
-	old                 bool // its first line went to a node of 0.1.0
 	counted             bool
 	over                bool // it was skipped or refused, so its other lines are left out
 }
@@ -142,7 +135,6 @@ type heldAlarm struct {
 	Object string
 	Line   int
 	Alarm  json.RawMessage `json:",omitempty"`
-	Old    bool            // it is not stored yet
 	Work   bool            // the object has schedules, messages or an expiry; then Alarm may be nil
 	// Skipped: the object has a held alarm only if an earlier import has stored or paused it.
 	Skipped bool
@@ -221,27 +213,18 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 	if !im.o.HoldSince.IsZero() && !isReserved(l.Object) {
 		holdSince = max(im.o.HoldSince.UnixMilli(), 1)
 	}
-	// A node of 0.1.0 would finish an object without removing the record that it is unfinished.
-	// It would refuse work, but only after it has deleted the object that is to be replaced.
-	old, err := im.c.change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
+	err := im.c.Change(ctx, ChangeRequest{Object: l.Object, Line: l.JSON,
 		Delete: im.o.Existing == Replace && !l.Part && !isReserved(l.Object), Import: im.name,
-		Announced: o.announced && !o.old, Hold: true, Alarm: o.alarm, HoldSince: holdSince,
-		Schedules: o.schedules, Messages: o.messages}, (!o.announced || o.old) && !l.work)
+		Announced: o.announced, Hold: true, Alarm: o.alarm, HoldSince: holdSince,
+		Schedules: o.schedules, Messages: o.messages})
 	o.fires, o.schedules, o.messages = o.fires || l.fires, o.schedules+l.schedules,
 		o.messages+l.messages
-	if l.work && errors.Is(err, errOldNode) {
-		err = fmt.Errorf("it has schedules, messages, an expiry or index entries: %w", err)
-	}
-	o.announced, o.old = l.Continues, o.old || old
+	o.announced = l.Continues
+
 	im.mu.Lock()
 	defer im.mu.Unlock()
 	im.count.Bytes += int64(len(l.JSON))
-	im.count.OldNode = im.count.OldNode || old
 	switch {
-	case errors.Is(err, ErrNotEmpty) && o.old && (l.Part || l.Continues || o.alarm != nil):
-		o.over = true
-		im.fail(l.Number, l.Object, errOldLeftover)
-		return
 	case err == nil && (l.Continues || o.counted):
 	case err == nil:
 		o.counted = true
@@ -262,8 +245,8 @@ func (im *importer) storeLine(ctx context.Context, l *Line, o *importedObject) {
 		im.fail(l.Number, l.Object, err)
 		return
 	}
-	if o.over && !o.old || (o.alarm != nil || o.fires) && !o.over && !l.Continues {
-		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.old, o.fires, o.over})
+	if o.over || (o.alarm != nil || o.fires) && !l.Continues {
+		b, err := json.Marshal(heldAlarm{l.Object, l.Number, o.alarm, o.fires, o.over})
 		im.err = cmp.Or(im.err, err, im.alarms.add(b))
 		o.alarm, o.fires = nil, false
 		if !o.over {
@@ -281,16 +264,12 @@ func isReserved(object string) bool {
 var errDeployed = errors.New("the cluster has other deployments of Workers, and an import never " +
 	"replaces them; pass --skip-existing to keep them, or import before the first deployment")
 
-var errOldLeftover = errors.New("the object is not empty, and a node of version 0.1.0 cannot " +
-	"tell whether an interrupted import has left it incomplete; use --replace, or delete it")
-
 // fail reports an object that was refused, or else ends the import. Call it with the lock held.
 func (im *importer) fail(line int, object string, err error) {
 	switch {
 	case errors.Is(err, ErrMayHaveRun) && !errors.Is(im.err, ErrMayHaveRun):
 		im.err = fmt.Errorf("line %d: %w", line, err)
-	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errOldNode),
-		errors.Is(err, errOldLeftover), errors.Is(err, errDeployed),
+	case errors.Is(err, ErrNotEmpty), errors.Is(err, ErrInUse), errors.Is(err, errDeployed),
 		!errors.Is(err, ErrMayHaveRun) && !Passes(err):
 		im.count.Failed++
 		if im.o.Failed != nil {
@@ -321,7 +300,7 @@ func (im *importer) release(ctx context.Context) error {
 func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
 	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
 	if err == nil && a.Alarm != nil && !a.Skipped {
-		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: !a.Old})
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: true})
 	}
 	if err == nil && (a.Work || a.Skipped) {
 		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Resume: true})

@@ -26,7 +26,7 @@ type Exported struct {
 	Idempotent   []Entry     `json:"idempotent,omitempty"`
 	Storage      []Entry     `json:"storage"`
 	// Pages holds pages of the object's database. A line that begins with the head page restarts
-	// the database. Version 0.1.0 writes such lines if it changes during the export.
+	// the database. Exports of 0.1.0 have such lines if it changed meanwhile.
 	Pages     []Page `json:"pages,omitempty"`
 	MorePages bool   `json:"more_pages,omitempty"` // a later line has pages of this object
 	ExportedWork
@@ -113,7 +113,7 @@ func (a *Alarm) record() (*alarm.Record, error) {
 	if !a.Due.IsZero() {
 		rec.Due = a.Due.UnixMilli()
 	}
-	if rec.IsHeld() { // version 0.1.0 exports the due time of a held alarm
+	if rec.IsHeld() { // exports of 0.1.0 have the due time of a held alarm
 		rec = rec.Release()
 	}
 	rec.Failures = uint8(a.Failures)
@@ -146,8 +146,8 @@ type Line struct {
 	Continues bool // the next line belongs to the same object
 	Dump      bool // it comes from Cloudflare, and must be converted before a node can store it
 	alarm     json.RawMessage
-	// work: it has or announces what version 0.1.0 cannot store. fires: and an import holds that.
-	work, fires         bool
+
+	fires               bool // it has or announces work that an import holds
 	isCopy              bool // it begins a held copy
 	schedules, messages int
 }
@@ -161,9 +161,9 @@ func ParseLine(number int, text []byte) (Line, error) {
 		MorePages bool `json:"more_pages"`
 		Alarm     *json.RawMessage
 
-		Expiry                       *json.RawMessage
-		Indexes, Schedules, Messages []struct{}
-		MoreWork                     bool `json:"more_work"`
+		Expiry              *json.RawMessage
+		Schedules, Messages []struct{}
+		MoreWork            bool `json:"more_work"`
 
 		CopySince *json.RawMessage `json:"copy_since"`
 
@@ -182,7 +182,6 @@ func ParseLine(number int, text []byte) (Line, error) {
 		schedules: len(l.Schedules), messages: len(l.Messages)}
 	out.fires = l.Expiry != nil || l.MoreWork || out.schedules+out.messages > 0
 	out.isCopy = l.CopySince != nil
-	out.work = out.fires || len(l.Indexes) > 0 || out.isCopy
 	if l.Alarm != nil {
 		out.alarm = *l.Alarm
 	}

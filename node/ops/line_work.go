@@ -17,15 +17,14 @@ import (
 )
 
 // ExportedWork is what a line of an export has of an object's schedules, messages, expiry and index
-// entries. Version 0.1.0 refuses a line with any of these fields.
+// entries.
 type ExportedWork struct {
 	Expiry    *time.Time         `json:"expiry,omitempty"`
 	Indexes   []ExportedEntry    `json:"indexes,omitempty"`
 	Schedules []ExportedSchedule `json:"schedules,omitempty"`
 	Messages  []ExportedMessage  `json:"messages,omitempty"`
 	MoreWork  bool               `json:"more_work,omitempty"` // a later line has the last two
-	// CopySince marks a held copy from rewind --as, and is the time at which it was made. Version
-	// 0.3.0 refuses it, and so does not let the copy act.
+	// CopySince marks a held copy from rewind --as, and is the time at which it was made.
 	CopySince time.Time `json:"copy_since,omitzero"`
 }
 

@@ -1,12 +1,8 @@
 package ops
 
 import (
-	"context"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/ringfence/ringfence/transport"
 )
 
 func TestEditedWorkIsChecked(t *testing.T) {
@@ -43,30 +39,5 @@ func TestEditedWorkIsChecked(t *testing.T) {
 		if (err == nil) != (c[1] == "") || err != nil && !strings.Contains(err.Error(), c[1]) {
 			t.Errorf("%.120s: %v, want %q", c[0], err, c[1])
 		}
-	}
-}
-
-// withoutTickets is a node of 0.1.0 that must be asked for no change.
-type withoutTickets struct{ t *testing.T }
-
-func (o withoutTickets) Request(_ context.Context, _, name string, _ []byte) ([]byte, error) {
-	if name != "ticket" {
-		o.t.Errorf("the node got the request %s", name)
-	}
-	return nil, transport.Refuse(transport.CodeOther, "%s is not known here", name)
-}
-
-// A node of 0.1.0 would delete the object, and then refuse its line.
-func TestReplaceSendsNoWorkToOldNode(t *testing.T) {
-	l, err := ParseLine(1, []byte(`{"object":"C/k","indexes":[{"index":"i","by":1}]}`))
-	if err != nil {
-		t.Fatal(err)
-	}
-	var why error
-	n, err := New(withoutTickets{t}, []string{"a"}, time.Minute).Import(t.Context(),
-		func(yield func(Line, error) bool) { yield(l, nil) },
-		ImportOptions{Existing: Replace, Failed: func(_ int, _ string, err error) { why = err }})
-	if n.Failed != 1 || err != nil || !strings.Contains(why.Error(), "index entries") {
-		t.Errorf("%+v, %v, %v", n, err, why)
 	}
 }

@@ -149,7 +149,7 @@ type Pages struct {
 	Head   []byte `json:"head"`
 	Pages  []Page `json:"pages"`
 	Next   []byte `json:"next,omitempty"`   // the first unread page; nil if there is none
-	View   string `json:"view,omitempty"`   // see PagesRequest; nodes of 0.1.0 give none
+	View   string `json:"view,omitempty"`   // see PagesRequest
 	Copied bool   `json:"copied,omitempty"` // the shard has no owner: a copy was read
 }
 

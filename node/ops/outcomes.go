@@ -5,9 +5,9 @@ import "time"
 // ProcessOutcomes says how the latest events of Workers have ended in one node or gateway.
 type ProcessOutcomes struct {
 	Gateway   string           `json:"gateway,omitempty"`   // empty: the node itself
-	Uncounted bool             `json:"uncounted,omitempty"` // it runs a release before 0.6.0
+	Uncounted bool             `json:"uncounted,omitempty"` // its report had no outcomes
 	Workers   []WorkerOutcomes `json:"workers,omitempty"`
-	// Email is not part of Workers, because the doctor of 0.6.0 would take it for requests.
+	// Email is not part of Workers, whose entries are judged as requests.
 	Email []EmailOutcomes `json:"email,omitempty"`
 	// RelayProblem is that of a gateway's WorkersEmail.
 	RelayProblem string `json:"relay_problem,omitempty"`

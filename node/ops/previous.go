@@ -12,6 +12,10 @@ func withAllFields(q ExportRequest) any {
 	}{q, true, true}
 }
 
+// momentBody is the body of the request "moment". Without it, 0.7.0 would leave the cluster out of
+// the bookmark.
+const momentBody = true
+
 // previousCursor returns the head page to the node of 0.7.0 that has put it into a DatabaseCursor.
 // Without it, that node would begin the database again with each request.
 type previousCursor struct {

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -95,9 +94,6 @@ type Resumed struct {
 	// them. Copies names up to 100.
 	CopyCount int      `json:"copy_count,omitempty"`
 	Copies    []string `json:"copies,omitempty"`
-	// IncludesCopies says that an owner of version 0.3.0 has holds in the scope. It cannot tell
-	// whether some are those of copies, and ends them all. Only Client.Resume sets it.
-	IncludesCopies bool `json:"includes_copies,omitempty"`
 }
 
 const namedCopies = 100
@@ -112,15 +108,14 @@ func (r *Resumed) Add(o Resumed) {
 	slices.Sort(copies)
 	*r = Resumed{r.Held || o.Held, r.Expiries + o.Expiries, r.Waits + o.Waits,
 		pickEarlier(r.Since, o.Since), tally.List(), r.OverdueWaits + o.OverdueWaits,
-		r.CopyCount + o.CopyCount, copies[:min(len(copies), namedCopies)],
-		r.IncludesCopies || o.IncludesCopies}
+		r.CopyCount + o.CopyCount, copies[:min(len(copies), namedCopies)]}
 }
 
 // ResumeResponse is the response to a ResumeRequest.
 type ResumeResponse struct {
 	Resumed
 	Next *int `json:"next,omitempty"` // the Shard of the next request; nil at the end
-	// KeepsCopies says that the owner releases a copy only if the scope names it.
+	// KeepsCopies is always true: the owner releases a copy only if the scope names it.
 	KeepsCopies bool `json:"keeps_copies,omitempty"`
 }
 
@@ -134,30 +129,17 @@ func (c *Client) Resume(ctx context.Context, q ResumeRequest,
 		}
 		part, err := askJSON[ResumeResponse](ctx, c, "resume", &q)
 		switch {
-		case transport.UnknownRequest(err):
-			return sum, fmt.Errorf("cannot resume: %w", errNoHolds)
 		case err != nil && !q.DryRun && (sum.Held || Passes(err) || ctx.Err() != nil):
 			return sum, fmt.Errorf("%w: %w; repeat the command, which shifts nothing twice",
 				ErrMayHaveRun, err)
 		case err != nil:
 			return sum, err
 		}
-		part.IncludesCopies = part.Held && !part.KeepsCopies && !strings.Contains(q.Scope, "/")
 		sum.Add(part.Resumed)
 		q.Shard = part.Next
 	}
 	return sum, nil
 }
 
-var errNoHolds = errors.New("a member may run a version before 0.3.0, which knows no holds; " +
-	"update all nodes first")
-
-// CheckHolds returns an error unless all members know holds. An older owner would store an object
-// without its hold.
-func (c *Client) CheckHolds(ctx context.Context) error {
-	got, err := askJSON[Checkup](ctx, c, "checkup", struct{}{})
-	if transport.UnknownRequest(err) || err == nil && !got.CanHold {
-		return fmt.Errorf("cannot hold objects: %w", errNoHolds)
-	}
-	return err
-}
+// CheckHolds returns nil, because all members know holds.
+func (c *Client) CheckHolds(context.Context) error { return nil }

@@ -151,13 +151,3 @@ func FindRuns(ctx context.Context, from actor.Finder, q RunsRequest) (*Runs, err
 	}
 	return out, nil
 }
-
-// ListFlows returns the classes of a node's flows and workflows. upgrading says that some member
-// may be older than 0.3.0, so that the index of runs may be incomplete.
-func (c *Client) ListFlows(ctx context.Context) (names []string, upgrading bool, _ error) {
-	all, err := c.ListRunClasses(ctx)
-	if err != nil {
-		return nil, false, err
-	}
-	return all.Flows, all.Upgrading, nil
-}

@@ -16,8 +16,8 @@ type SummariesRequest struct {
 
 // Summaries is the response to a SummariesRequest.
 type Summaries struct {
-	// Summaries are by Class/Key. An object is missing if its owner does not answer or runs version
-	// 0.1.0, or if Authorize does not let the caller inspect it.
+	// Summaries are by Class/Key. An object is missing if its owner does not answer, or if
+	// Authorize does not let the caller inspect it.
 	Summaries map[string]*Summary `json:"summaries"`
 }
 
@@ -53,7 +53,7 @@ type FailingRequest struct {
 type Failing struct {
 	Objects []FailingObject `json:"objects"`        // the gravest first, and of those the newest
 	More    bool            `json:"more,omitempty"` // others are left out
-	// Silent are the nodes whose errors are missing: they do not answer, or run version 0.1.0.
+	// Silent are the nodes whose errors are missing: they do not answer.
 	Silent []string `json:"silent,omitempty"`
 }
 

@@ -2,7 +2,6 @@ package ops
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -100,7 +99,7 @@ type FailingWork struct {
 	Count  int           `json:"count"`
 	Oldest []FailingItem `json:"oldest"` // some of them
 	// Reason is set if the work needs another remedy than most of its kind: "stuck" for a run,
-	// "newer-state" or "constructor" for a schedule. Nodes of 0.2.0 give none.
+	// "newer-state" or "constructor" for a schedule.
 	Reason string `json:"reason,omitempty"`
 }
 
@@ -148,9 +147,7 @@ func (c *Client) Drop(ctx context.Context, object, message string) (*Dropped, er
 	ctx, cancel := c.limitTime(ctx)
 	defer cancel()
 	q := DropRequest{Object: object, Message: message, DryRun: true}
-	if _, err := askJSON[Dropped](ctx, c, "drop", &q); transport.UnknownRequest(err) {
-		return nil, errNoMessages
-	} else if err != nil {
+	if _, err := askJSON[Dropped](ctx, c, "drop", &q); err != nil {
 		return nil, err
 	}
 	q.DryRun = false
@@ -180,8 +177,6 @@ func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, e
 	q := DropRequest{Object: object, To: to, DryRun: true}
 	all, err := askJSON[DroppedAll](ctx, c, "drop", &q)
 	switch {
-	case transport.UnknownRequest(err):
-		return nil, errNoMessages
 	case err != nil:
 		return nil, err
 	case all.Left == 0:
@@ -203,6 +198,3 @@ func (c *Client) DropAll(ctx context.Context, object, to string) (*DroppedAll, e
 	}
 	return all, nil
 }
-
-var errNoMessages = errors.New("cannot drop the message: a node runs a version without " +
-	"messages; finish the update")

@@ -1,6 +1,9 @@
 package ops
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // Workflow is a workflow that a Worker declares.
 type Workflow struct {
@@ -16,13 +19,29 @@ type RunClasses struct {
 	// Workflows are those that are deployed. It is nil if the node cannot run any.
 	Workflows []Workflow
 	// Classes are those whose objects can be called, such as Durable Objects.
-	Classes   []struct{ Class string }
-	Upgrading bool // see ListFlows
+	Classes []struct{ Class string }
 }
 
 // ListRunClasses asks one node.
 func (c *Client) ListRunClasses(ctx context.Context) (*RunClasses, error) {
 	return askJSON[RunClasses](ctx, c, "classes", struct{}{})
+}
+
+// ListServedFlows returns the Go flows of the node that answers, as far as operators see them.
+func (c *Client) ListServedFlows(ctx context.Context) (names []string, _ error) {
+	all, err := c.ListRunClasses(ctx)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, class := range all.Classes {
+		isWorkflow := func(w Workflow) bool { return w.Class == class.Class }
+		if slices.Contains(all.Flows, class.Class) &&
+			!slices.ContainsFunc(all.Workflows, isWorkflow) {
+			names = append(names, class.Class)
+		}
+	}
+	return names, nil
 }
 
 // RunCounts counts the runs of a workflow that have started and ended on one node.

@@ -46,15 +46,10 @@ func (p *Peers) prepareUrgent(to ring.NodeID, body []byte) {
 // unreachable when that one breaks.
 func (p *Peers) SendUrgent(to ring.NodeID, body []byte) { sendFrame(p.link(urgentKey(to)), body) }
 
-// Paces implements replica.PacedNetwork. It asks the connection and not gossip, which learns only
-// later that a node has gone back to an older version.
+// Paces implements replica.PacedNetwork.
 func (p *Peers) Paces(to ring.NodeID) bool {
 	l := p.link(raftKey(to))
-	if l == nil {
-		return false
-	}
-	c := l.Conn()
-	return c != nil && c.Paces()
+	return l != nil && l.Conn() != nil
 }
 
 // sendFrame writes at once if it can, because a lease may depend on the frame.

@@ -17,7 +17,6 @@ import (
 
 // otherNode is node 2. It answers handshakes with its flags, and discards all other frames.
 type otherNode struct {
-	flags       uint16
 	conns       chan net.Conn
 	unreachable atomic.Int32
 }
@@ -38,7 +37,7 @@ func (o *otherNode) dial(context.Context, string) (net.Conn, error) {
 			} else if h.Kind == transport.KindHello {
 				reply := transport.HelloReply{Version: tcp.MaxVersion, Node: 2}
 				_, _ = far.Write(transport.AppendFrame(nil,
-					transport.Header{Kind: transport.KindHelloReply, Flags: o.flags},
+					transport.Header{Kind: transport.KindHelloReply},
 					transport.AppendHelloReply(nil, &reply)))
 			}
 		}
@@ -46,9 +45,9 @@ func (o *otherNode) dial(context.Context, string) (net.Conn, error) {
 	return near, nil
 }
 
-// sendBulk connects to a node with these flags, and sends it a large frame.
-func sendBulk(t *testing.T, flags uint16) (*Peers, *otherNode) {
-	o := &otherNode{flags: flags, conns: make(chan net.Conn, 8)}
+// sendBulk connects to a node, and sends it a large frame.
+func sendBulk(t *testing.T) (*Peers, *otherNode) {
+	o := &otherNode{conns: make(chan net.Conn, 8)}
 	p := New(Config{Node: 1, Members: o, Dial: o.dial, Logger: slog.New(slog.DiscardHandler),
 		Unreachable: func(ring.NodeID) { o.unreachable.Add(1) }})
 	t.Cleanup(p.Close)
@@ -59,18 +58,10 @@ func sendBulk(t *testing.T, flags uint16) (*Peers, *otherNode) {
 	return p, o
 }
 
-func TestOlderNodeIsNotPaced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		if p, o := sendBulk(t, 0); p.Paces(2) || len(o.conns) != 1 {
-			t.Errorf("paced: %v; %d connections", p.Paces(2), len(o.conns))
-		}
-	})
-}
-
 func TestOnlyTheFirstConnectionMakesANodeUnreachable(t *testing.T) {
 	for broken, want := range []int32{1, 0} {
 		synctest.Test(t, func(t *testing.T) {
-			p, o := sendBulk(t, transport.FlagPaces)
+			p, o := sendBulk(t)
 			_ = []net.Conn{<-o.conns, <-o.conns}[broken].Close()
 			synctest.Wait()
 			if n := o.unreachable.Load(); n != want || p.Paces(2) != (want == 0) {

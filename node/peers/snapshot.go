@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
@@ -24,10 +23,6 @@ const (
 	// room. It refuses the first chunk, so an attempt costs little.
 	busyFirst = 100 * time.Millisecond
 	busyMost  = 2 * time.Second
-
-	// Bounds of the backoff after isFullMidway, where each attempt costs a transfer.
-	fullFirst = 15 * time.Second
-	fullMost  = 4 * time.Minute
 )
 
 // Every chunk fits into a frame.
@@ -90,31 +85,14 @@ func (p *Peers) sendInTurn(ctx context.Context, to ring.NodeID, src *replica.Sna
 
 // retryBusy repeats send for as long as the receiver is busy, or lacks room.
 func retryBusy(ctx context.Context, send func() error) error {
-	busy, full := busyFirst, fullFirst
-	for {
-		var pause time.Duration
-		switch err := send(); {
-		case transport.CodeOf(err) == transport.CodeBusy:
-			pause = busy
-			busy = min(2*busy, busyMost)
-		case isFullMidway(err):
-			pause = full
-			full = min(2*full, fullMost)
-		default:
+	for pause := busyFirst; ; pause = min(2*pause, busyMost) {
+		if err := send(); transport.CodeOf(err) != transport.CodeBusy {
 			return err
 		}
-
 		if sleep.For(ctx, pause/2+rand.N(pause)) != nil {
 			return context.Cause(ctx)
 		}
 	}
-}
-
-// isFullMidway reports whether a node up to 0.5.0 has run out of room for a snapshot. It has no
-// code for that, and would take the next attempt at once.
-func isFullMidway(err error) bool {
-	e, ok := transport.Answer(err)
-	return ok && strings.HasPrefix(e.Text, "cannot store a snapshot: the disk is nearly full")
 }
 
 func (p *Peers) sendChunk(ctx context.Context, c *tcp.Conn, b []byte) error {

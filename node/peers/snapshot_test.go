@@ -14,8 +14,7 @@ import (
 // A peer that is busy is asked again, ever more slowly, until it takes the chunk, fails, or the
 // snapshot is of no use any more.
 func TestRetryBusy(t *testing.T) {
-	// As a node of version 0.1 says it.
-	busy := (&transport.Response{Error: replica.ErrBusy.Error()}).Err()
+	busy := transport.Refuse(transport.CodeBusy, "%v", replica.ErrBusy)
 	synctest.Test(t, func(t *testing.T) {
 		asked := 0
 		began := time.Now()
@@ -40,31 +39,6 @@ func TestRetryBusy(t *testing.T) {
 		time.AfterFunc(5*time.Second, func() { cancel(broken) })
 		if err := retryBusy(ctx, func() error { return busy }); err != broken {
 			t.Error(err)
-		}
-	})
-}
-
-func TestPauseDoublesForAnOlderReceiverWithoutRoom(t *testing.T) {
-	full := (&transport.Response{Error: "cannot store a snapshot: the disk is nearly full; " +
-		"delete data, or enlarge the disk"}).Err()
-	synctest.Test(t, func(t *testing.T) {
-		var attempts []time.Time
-		err := retryBusy(t.Context(), func() error {
-			attempts = append(attempts, time.Now())
-			if len(attempts) < 10 {
-				return full
-			}
-			return nil
-		})
-		if err != nil {
-			t.Fatalf("the sender gives up, so Raft begins again at once: %v", err)
-		}
-
-		for i, at := range attempts[1:] {
-			want := min(fullFirst<<i, fullMost)
-			if got := at.Sub(attempts[i]); got < want/2 || got > want*3/2 {
-				t.Errorf("pause %d takes %v, want about %v", i, got, want)
-			}
 		}
 	})
 }

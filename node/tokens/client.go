@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -34,12 +33,6 @@ func Create(ctx context.Context, s ops.Sender, servers []string,
 		createRequest{spec, secret.ID(), secret.Hash()})
 	if err != nil {
 		return nil, nil, fmt.Errorf("cannot create the token: %w", err)
-	}
-	if spec.ShowIDs && !r.Token.ShowIDs {
-		// An older node has ignored the field. Nobody gets its token, which must not keep the name.
-		_, err := Revoke(ctx, s, servers, secret.ID())
-		return nil, nil, errors.Join(fmt.Errorf("cannot create the token: %w: the member at %s "+
-			"runs an older version; update it", errShowIDsTooNew, server), err)
 	}
 
 	secret.Addr = cmp.Or(r.Addr, server)
@@ -78,9 +71,6 @@ func ask[A any](ctx context.Context, s ops.Sender, servers []string, name string
 			b, err = s.Request(ctx, to, name, body)
 			return err
 		})
-	if transport.UnknownRequest(err) {
-		err = fmt.Errorf("the node runs a version without tokens; update all nodes (%w)", err)
-	}
 	if err != nil {
 		return nil, "", err
 	}

@@ -47,8 +47,7 @@ type Token struct {
 	Revoked time.Time `json:"revoked,omitzero"`
 	Used    time.Time `json:"used,omitzero"` // only of a node's token
 
-	// ShowIDs lets a reader see the IDs in paths. It needs ring.Format070: an older node hides them
-	// anyway, and drops the field when it changes the list.
+	// ShowIDs lets a reader see the IDs in paths.
 	ShowIDs bool `json:"show_ids,omitempty"`
 
 	By      string `json:"by"`                 // ROLE/NAME of its creator

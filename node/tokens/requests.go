@@ -6,11 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/node/access"
-	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -65,8 +63,6 @@ func inJSON[Q, A any](f func(context.Context, *Q) (A, error)) func(context.Conte
 	}
 }
 
-var errShowIDsTooNew = errors.New("--show-ids needs 0.7.0 on all nodes")
-
 func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse, error) {
 	if q.Life < 0 || q.Role == tcp.RoleNode && (q.Life == 0 || q.Life > NodeTime) {
 		return nil, errors.New("a token with the role node lasts at most an hour")
@@ -76,16 +72,6 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 	}
 	if err := s.cfg.Files.CheckSigning(); err != nil {
 		return nil, err
-	}
-	if s.cfg.CheckPrefixes != nil && slices.ContainsFunc(q.Workers, plan.IsPrefix) {
-		if err := s.cfg.CheckPrefixes(); err != nil {
-			return nil, fmt.Errorf("a * in a token's Workers needs 0.6.0 on all nodes: %w", err)
-		}
-	}
-	if s.cfg.CheckShowIDs != nil && q.ShowIDs {
-		if err := s.cfg.CheckShowIDs(); err != nil {
-			return nil, fmt.Errorf("%w: %w", errShowIDsTooNew, err)
-		}
 	}
 
 	by := access.FindPeer(ctx).Principal
@@ -117,9 +103,6 @@ func (s *Service) create(ctx context.Context, q *createRequest) (*createResponse
 func readClock() time.Time { return time.Now().UTC().Truncate(time.Millisecond) }
 
 func (s *Service) readList(ctx context.Context, _ *struct{}) (*List, error) {
-	if err := s.cfg.CheckMembers(); err != nil {
-		return nil, err
-	}
 	e, err := s.cfg.Vault.Get(ctx, listKey)
 	if err == nil {
 		err = s.adopt(e, time.Time{})

@@ -42,12 +42,6 @@ type Config struct {
 	Files   *secure.Files // nil without --tls
 	Vault   *vault.Client // of the object vault.Cluster
 	Records Records
-	// CheckMembers returns an error unless every member honours revocations.
-	CheckMembers func() error
-	// CheckPrefixes, if not nil, returns an error unless every member knows plan.IsPrefix.
-	CheckPrefixes func() error
-	// CheckShowIDs, if not nil, returns an error unless every member knows Token.ShowIDs.
-	CheckShowIDs func() error
 	// Addr is the address for new tokens. If it is empty, their creator chooses one.
 	Addr string
 	// Settings returns what a new node needs beside its certificate. It may be nil.
@@ -196,9 +190,6 @@ func (s *Service) update(ctx context.Context, change func(*List) error) error {
 	if s.cfg.Files == nil {
 		return errNoTLS
 	}
-	if err := s.cfg.CheckMembers(); err != nil {
-		return err
-	}
 	e, err := s.cfg.Vault.Get(ctx, listKey)
 	for swapped := false; err == nil && !swapped; {
 		l, known, before := new(List), uint64(0), []byte(nil)
@@ -226,9 +217,6 @@ func (s *Service) update(ctx context.Context, change func(*List) error) error {
 
 // getRecent returns the list, or an error if it is too old to accept a token.
 func (s *Service) getRecent() (*List, error) {
-	if err := s.cfg.CheckMembers(); err != nil {
-		return nil, transport.Refuse(transport.CodeBusy, "cannot accept tokens: %v", err)
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.read.IsZero() || time.Since(s.read) > StaleTime {

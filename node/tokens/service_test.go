@@ -28,7 +28,6 @@ import (
 type rig struct {
 	*Service
 	list      atomic.Pointer[List] // nil: nobody answers
-	hasOld    atomic.Bool
 	records   sync.Map
 	cutOff    sync.Map // the principals that were disconnected
 	watching  []tcp.Principal
@@ -68,12 +67,6 @@ func (r *rig) start(t *testing.T) (stop func()) {
 	files, err2 := secure.Open(dir, nil)
 	s, err3 := NewService(Config{Files: files, Vault: vault.NewClient(r, vault.Cluster), Records: r,
 		Logger: slog.New(slog.DiscardHandler),
-		CheckMembers: func() error {
-			if r.hasOld.Load() {
-				return errors.New("a member runs an older version")
-			}
-			return nil
-		},
 		Disconnect: func(refuse func(tcp.Principal) bool) {
 			for _, who := range r.watching {
 				r.cutOff.Store(who, refuse(who))
@@ -133,10 +126,6 @@ func TestNodeRefusesTokensThatItCannotCheck(t *testing.T) {
 		r.list.Store(l)
 		time.Sleep(3 * pollTime)
 		r.wantAdmitted(t, "with a majority", true, true, false)
-
-		r.hasOld.Store(true)
-		time.Sleep(2 * pollTime)
-		r.wantAdmitted(t, "beside an older member", false, true, false)
 	})
 }
 

@@ -19,8 +19,6 @@ import (
 
 // Node is what a Service needs of its node.
 type Node interface {
-	// CheckFormat returns an error unless every member reads a format.
-	CheckFormat(ring.Format) error
 	// AtOwner has the owner of the object that Service.Target finds in body run Service.Here.
 	AtOwner(ctx context.Context, body []byte) ([]byte, error)
 	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
@@ -48,10 +46,6 @@ func Class() actor.Class {
 
 // Request implements ops.Sender for this process, which reaches all objects.
 func (s *Service) Request(ctx context.Context, _, _ string, body []byte) ([]byte, error) {
-	// An older member would not reserve the class, and a reader could export the keys there.
-	if err := s.node.CheckFormat(ring.Format040); err != nil {
-		return nil, transport.Refuse(transport.CodeBusy, "%v", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx))
 	defer cancel()
 	return s.node.AtOwner(ctx, body)
@@ -64,13 +58,6 @@ func (s *Service) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, err
 	} else if q.Object != ACME && q.Object != Email {
 		return nil, transport.Refuse(transport.CodeForbidden, "cannot use this part of the vault")
-	}
-
-	// Without the key, no address is signed. An older member would reject the bounces for one.
-	if q.Object == Email && q.Next != nil {
-		if err := s.node.CheckFormat(ring.Format070); err != nil {
-			return nil, transport.Refuse(transport.CodeForbidden, "%v", err)
-		}
 	}
 	return s.Request(ctx, "", Request, body)
 }

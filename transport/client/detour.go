@@ -173,15 +173,9 @@ func (c *Client) openRelay(ctx context.Context, m member, entrances []string,
 	opts tcp.DialOptions) *way {
 	opened := make(chan *way, len(entrances))
 	for ok := range hedge.Answers(ctx, entrances, func(ctx context.Context, addr string) bool {
-		if c.paths.declines(addr, time.Now()) {
-			return false
-		}
 		relay, err := tcp.OpenRelay(ctx, addr, c.hello(m.id), opts)
 		if err != nil {
 			c.log.Debug("cannot open a relay", "peer", m.id, "addr", addr, "error", err)
-			if transport.UnknownPurpose(err) {
-				c.paths.noteDeclined(addr, time.Now())
-			}
 			return false
 		}
 		c.paths.note(addr, relay.Node())

@@ -24,11 +24,11 @@ func (n refusingNode) Request(context.Context, transport.Request) (transport.Res
 	return transport.Response{}, transport.Refuse(transport.CodeOther, "%s", n.text)
 }
 
-// TestFindNamesAnOlderMember, by what 0.1.0 answers without and with TLS.
+// TestFindNamesAnOlderMember, by what it answers without and with TLS.
 func TestFindNamesAnOlderMember(t *testing.T) {
 	r := newFakeCluster(t, 1).ring()
 	for _, text := range []string{
-		`the request "find" is not known here: this node runs version 0.1.0`,
+		`the request "find" is not known here: this node runs version 0.7.0`,
 		"that takes a certificate with one of the roles node"} {
 		id := r.Members()[0].ID
 		c, err := New(&Options{Local: refusingNode{id: id, text: text}})

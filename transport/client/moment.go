@@ -20,8 +20,7 @@ func (c *Client) Moment(ctx context.Context) (string, error) {
 	var out struct {
 		Name string `msgpack:"name"`
 	}
-	withCluster := []byte{0xc3} // true in MessagePack: the bookmark may name its cluster
-	b, err := c.askPatiently(ctx, new(string), "moment", func() []byte { return withCluster })
+	b, err := c.askPatiently(ctx, new(string), "moment", momentBody)
 	if err == nil {
 		err = transport.DecodeBody(b, &out)
 	}

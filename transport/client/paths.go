@@ -5,20 +5,15 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ringfence/ringfence/ring"
 )
-
-// declineTime is how long a node that is too old to relay is not asked again. It logs each refusal.
-const declineTime = 5 * time.Second
 
 // pathTable remembers how members were reached. It is safe for concurrent use, and its zero value
 // is ready.
 type pathTable struct {
 	mu       sync.Mutex
 	answered map[string]ring.NodeID // the last node to answer at an address
-	declined map[string]time.Time   // when an address has last declined to relay
 	detours  map[member]*detour
 	best     string // the entrance of the last detour, if that has worked
 }
@@ -54,7 +49,6 @@ func (p *pathTable) keep(ok func(addr string) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	maps.DeleteFunc(p.answered, func(addr string, _ ring.NodeID) bool { return !ok(addr) })
-	maps.DeleteFunc(p.declined, func(addr string, _ time.Time) bool { return !ok(addr) })
 }
 
 // entrances returns the addresses at which a detour around another one can begin: the one that has
@@ -79,23 +73,6 @@ func (p *pathTable) entrances(seeds []string, around string) []string {
 		known[0], known[i] = known[i], known[0]
 	}
 	return append(known, untried...)
-}
-
-func (p *pathTable) noteDeclined(addr string, now time.Time) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.declined == nil {
-		p.declined = make(map[string]time.Time)
-	}
-	p.declined[addr] = now
-}
-
-// declines reports whether asking an address for a relay is pointless for now.
-func (p *pathTable) declines(addr string, now time.Time) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	at, ok := p.declined[addr]
-	return ok && now.Sub(at) < declineTime
 }
 
 // enter returns the detour of a member, for a dial. exit must follow.

@@ -120,7 +120,7 @@ func (c *Client) takenOver(silent ring.NodeID, shards map[ring.ShardID]bool,
 }
 
 // askOwners returns what a node knows of the owners of some shards, in their order. It returns
-// nothing if the node does not say, as one of 0.1.0 does: then the keepalive decides.
+// nothing if the node does not answer: then the keepalive decides.
 func (c *Client) askOwners(addr string, n ring.NodeID, shards []ring.ShardID) []transport.Owner {
 	ctx, cancel := context.WithTimeout(c.ctx, hangTime)
 	defer cancel()

@@ -57,8 +57,8 @@ func (s *Socket) check() {
 	}
 }
 
-// isRefusal reports whether a failed check is a verdict. Overload, a failover or an older owner
-// closes no socket: the next heartbeat asks again.
+// isRefusal reports whether a failed check is a verdict. Overload or a failover closes no socket:
+// the next heartbeat asks again.
 func isRefusal(e *actor.Error) bool {
 	switch e.Code {
 	case actor.CodeForbidden, actor.CodeUnauthenticated, actor.CodeUnknownClass,

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Request asks a node for its ports. Versions before 0.4.0 do not know it.
+// Request asks a node for its ports.
 const Request = "ports"
 
 const (

@@ -43,8 +43,8 @@ func findResponse(attachment, text []byte) *Action {
 
 // stamp writes the time of the last automatic response into a state that goes to an owner.
 //
-// The time must arrive with the socket, and where 0.5.0 reads it too. Otherwise an alarm that runs
-// right after a change of owner would take the socket for silent, and close it.
+// The time must arrive with the socket. Otherwise an alarm that runs right after a change of owner
+// would take the socket for silent, and close it.
 func stamp(s *State, answered int64) {
 	if answered == 0 {
 		return
@@ -67,12 +67,9 @@ func stamp(s *State, answered int64) {
 
 // Answer returns the automatic response to a text message for a class in JavaScript. The driver
 // then calls Report. If the result is nil, the message is an event.
-//
-// An owner that takes no reports gets the event, and answers it. Otherwise its object would never
-// learn the time.
 func (g *Gateway) Answer(n uint64, text []byte, now int64) *Action {
 	k := g.find(n)
-	if !g.takesReports || k == nil || k.phase != open || k.dismissed {
+	if k == nil || k.phase != open || k.dismissed {
 		return nil
 	}
 
@@ -85,7 +82,7 @@ func (g *Gateway) Answer(n uint64, text []byte, now int64) *Action {
 }
 
 func (g *Gateway) queueReport(k *held) {
-	if k.answered != 0 && !k.unreported && g.takesReports {
+	if k.answered != 0 && !k.unreported {
 		k.unreported = true
 		g.unreported = append(g.unreported, k.Socket)
 	}

@@ -39,14 +39,9 @@ func wantStamped(t *testing.T, attachment []byte) {
 	}
 }
 
-func TestOlderOwnerGetsTheTimeAndThenTheRequests(t *testing.T) {
+func TestNextOwnerGetsTheTimeWithTheSocket(t *testing.T) {
 	g, _ := newPinged(t)
 	wantStamped(t, g.Subscribe().Sockets[0].Attachment)
-
-	g.Part(&Part{Stream: 2})
-	if g.Answer(1, []byte("ping"), 6000) != nil {
-		t.Error("the gateway answers for an owner that takes no reports")
-	}
 }
 
 func TestReportOutlastsAFullBufferAndABrokenConnection(t *testing.T) {

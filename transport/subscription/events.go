@@ -16,7 +16,7 @@ const (
 )
 
 // MethodCheck asks whether the owner would admit a message of the caller. It has neither argument
-// nor result, and is no event. Owners that set Part.TakesReports know it.
+// nor result, and is no event.
 const MethodCheck = "socket.check"
 
 // Missing is the App of the error for an event that did not run because the owner does not know its
@@ -32,8 +32,7 @@ type Open struct {
 	Header       map[string][]string `msgpack:"h,omitempty"`
 	Role         string              `msgpack:"r,omitempty"` // of the caller
 	Name         string              `msgpack:"c,omitempty"` // of the caller
-	// URL is the whole address. A gateway that sets it also knows transport.SocketPiece,
-	// transport.MaxWideAttachment and all of Opened. Those of 0.1.0 do not.
+	// URL is the whole address.
 	URL string `msgpack:"u,omitempty"`
 	// Request is the request of a Worker, which only a class in JavaScript reads.
 	Request []byte `msgpack:"w,omitempty"`
@@ -50,8 +49,7 @@ type Opened struct {
 	Response []byte `msgpack:"w,omitempty"`
 	// Touch asks the gateway to keep the object in memory: see Resumed.Touch.
 	Touch bool `msgpack:"k,omitempty"`
-	// Wide says that the class is in JavaScript, and takes larger messages. An older gateway ignores
-	// it, and keeps the limit of Go classes.
+	// Wide says that the class is in JavaScript, and takes larger messages.
 	Wide bool `msgpack:"l,omitempty"`
 	Changed
 }

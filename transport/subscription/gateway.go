@@ -26,8 +26,7 @@ type Gateway struct {
 	last       uint64
 	pieces     [][]byte // the beginning of the next message
 
-	takesReports bool     // see Part.TakesReports
-	unreported   []uint64 // the sockets for Report
+	unreported []uint64 // the sockets for Report
 }
 
 // held is a socket that the gateway holds.
@@ -146,7 +145,6 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 		if !g.asked {
 			return nil, true
 		}
-		g.takesReports = p.TakesReports
 		// Resume opening sockets too: the last owner may have accepted them and sent messages.
 		for _, k := range g.sockets {
 			if p.Lost && p.Stream != g.stream && k.phase != closing {

@@ -72,7 +72,7 @@ func (o *Owner) adopt(s *sub, m *Subscribe) {
 
 // replay answers Subscribe, and repeats the parts that the gateway has not confirmed.
 func (s *sub) replay() []Frame {
-	hello := &Part{Stream: s.stream, Lost: s.lost, TakesReports: true}
+	hello := &Part{Stream: s.stream, Lost: s.lost}
 	out := []Frame{{To: s.number, Line: s.line, Part: hello}}
 	for _, p := range s.unseen {
 		out = append(out, Frame{To: s.number, Line: s.line, Part: p})

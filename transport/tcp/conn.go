@@ -78,7 +78,6 @@ type Conn struct {
 	nc      net.Conn
 	purpose transport.Purpose
 	peer    Peer
-	paces   bool
 	times   times
 	epoch   func() ring.Epoch // epoch of the newest ring known here, for headers; may be nil
 	handler Handler
@@ -208,9 +207,6 @@ func (c *Conn) run() {
 
 // Peer returns the identity of the other end.
 func (c *Conn) Peer() Peer { return c.peer }
-
-// Paces reports whether the node that this side has dialed has set transport.FlagPaces.
-func (c *Conn) Paces() bool { return c.paces }
 
 // Purpose returns what the connection is for.
 func (c *Conn) Purpose() transport.Purpose { return c.purpose }

@@ -95,7 +95,7 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 		return nil, err
 	}
 	br := bufio.NewReaderSize(nc, 64<<10)
-	h, body, err := transport.ReadFrame(br, helloOnly(transport.KindHelloReply), nil)
+	_, body, err := transport.ReadFrame(br, helloOnly(transport.KindHelloReply), nil)
 	if err != nil {
 		return nil, fmt.Errorf("%s does not speak Ringfence's protocol, or closed at once: %w",
 			addr, err)
@@ -118,7 +118,6 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 	c := newConn(nc, br, hello.Purpose,
 		Peer{Cluster: r.Cluster, Node: r.Node, Boot: r.Boot, Version: r.Version, Principal: who},
 		opts.Epoch, opts.Handler)
-	c.paces = h.Flags&transport.FlagPaces != 0
 	return c, nil
 }
 

@@ -119,7 +119,7 @@ func silent(err error) bool {
 }
 
 func helloReply(id uint64, r transport.HelloReply) []byte {
-	h := transport.Header{Kind: transport.KindHelloReply, Flags: transport.FlagPaces, ID: id}
+	h := transport.Header{Kind: transport.KindHelloReply, Flags: flagPaces, ID: id}
 	return transport.AppendFrame(nil, h, transport.AppendHelloReply(nil, &r))
 }
 

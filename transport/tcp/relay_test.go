@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"strings"
@@ -119,7 +120,7 @@ func TestRelayRefuses(t *testing.T) {
 		}
 		want(0, "not a member")
 		want(3, "not a member")
-		if _, _, err := w.dial(2, 1); !transport.UnknownPurpose(err) {
+		if _, _, err := w.dial(2, 1); !strings.Contains(fmt.Sprint(err), "unknown connection") {
 			t.Errorf("a node without relays: %v", err)
 		}
 		w.servers[1].relays.Add(maxRelays - 1)

@@ -89,9 +89,8 @@ func (h *handler) refuse(w http.ResponseWriter, id actor.ID, e *actor.Error) {
 // with the caller's trace ID, so that operators can search for it.
 func (h *handler) failed(w http.ResponseWriter, r *http.Request, t target, e *actor.Error) {
 	if h.Logger.Enabled(r.Context(), slog.LevelInfo) {
-		id := tracing.From(r.Context()).ID()
 		h.Logger.Info("a call over HTTP failed", "class", t.class, "key", t.key, "method", t.method,
-			"error", e, "trace_id", id, "trace", id) // "trace" is the name in 0.2.0
+			"error", e, "trace_id", tracing.From(r.Context()).ID())
 	}
 	writeError(w, withoutNames(e, t))
 }

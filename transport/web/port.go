@@ -48,7 +48,7 @@ func (p *port) Upgrade(w http.ResponseWriter, r *http.Request, header http.Heade
 		go lost()
 		return
 	}
-	s.limit = transport.MaxWideMessage // only JavaScript has Ends, also on an older node
+	s.limit = transport.MaxWideMessage // only JavaScript has Ends
 	to.Attach(s.send)
 	addHeader(w, header)
 	s.begin(w, r, nil, to, done)

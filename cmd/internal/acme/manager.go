@@ -81,7 +81,7 @@ type obstacle struct{ reason, advice string }
 
 func blameVault(err error) *obstacle {
 	return &obstacle{"the cluster cannot store it: " + err.Error(),
-		"start the nodes that are down, free their disks, and update those of an older version"}
+		"start the nodes that are down, and free their disks"}
 }
 
 // New returns a Manager that serves the copies on disk, and nothing else until it runs.

@@ -135,9 +135,6 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 	}
 	var since time.Time
 	if hold {
-		if err := cl.CheckHolds(ctx); err != nil { // before Pause changes anything
-			return n, err
-		}
 		since = cmp.Or(checked.Time, in.modified, time.Now())
 		if checked.Time.IsZero() {
 			p.Say("warning: this export does not say when it was made, so resume --shift "+
@@ -196,9 +193,7 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 	if n.Failed > 1 {
 		err = fmt.Errorf("%w; %d objects have failed", err, n.Failed)
 	}
-	if n.OldNode {
-		err = fmt.Errorf("%w; nodes of version 0.1.0 need --replace to repeat an import", err)
-	} else if notEmpty {
+	if notEmpty {
 		err = fmt.Errorf("%w; --skip-existing keeps an object that has different data, "+
 			"and --replace overwrites it", err)
 	}

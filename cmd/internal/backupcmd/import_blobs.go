@@ -37,8 +37,8 @@ func (b *bucketCheck) noteBuckets(lines iter.Seq2[ops.Line, error]) iter.Seq2[op
 	}
 }
 
-// reportFiles names each file that lacks a blob. That is no failure of the import: scripts for
-// version 0.3.0 import a bucket with one command, and its blobs with the next.
+// reportFiles names each file that lacks a blob. That is no failure of the import: a script may
+// import a bucket with one command, and its blobs with the next.
 func (b *bucketCheck) reportFiles(ctx context.Context, cl *shell.Asker, p *shell.Progress) {
 	for _, bucket := range slices.Sorted(maps.Keys(b.buckets)) {
 		p.Show("checking the files of bucket %q", bucket)

@@ -70,8 +70,8 @@ func (s *importSource) close() {
 }
 
 // check reads a sealed export to its end, and returns what is wrong with it. If always is set, it
-// does so with a plain one too. Otherwise a plain one is stored up to its first fault, as version
-// 0.1.0 does. Afterwards the source is read from its start again.
+// does so with a plain one too. Otherwise a plain one is stored up to its first fault. Afterwards
+// the source is read from its start again.
 func (s *importSource) check(ctx context.Context, p *shell.Progress,
 	always bool) (exportfile.Summary, error) {
 	if s.file == nil {

@@ -87,10 +87,6 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 	if err := checkScope(c.Context(), a, cl, f.request.Scope, &r); err != nil {
 		return err
 	}
-	if r.IncludesCopies {
-		fmt.Fprintln(a.Err, "warning: a member runs version 0.3.0, and also resumes any copies "+
-			"from rewind --as that it owns; to prevent that, delete them or update all nodes first")
-	}
 	what := cli.OnLine(cmp.Or(f.request.Scope, "everything"))
 	text := formatHeld(&r, f.request.Shift)
 	if f.request.Scope != "" && r.Waits > 0 {

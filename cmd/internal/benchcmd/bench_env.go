@@ -2,7 +2,6 @@ package benchcmd
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +14,6 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/local"
-	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node"
@@ -199,11 +197,10 @@ func ReadMetrics(ctx context.Context, cl *client.Client, listen string) (map[str
 		return nil, errors.New("its --http port is not reachable from here; " +
 			"run this workload inside the cluster's network")
 	}
-	if self.HTTP == "" { // Older nodes do not report it.
-		self.HTTP = nodecmd.HTTPAddr("", listen)
+	if self.HTTPURL == "" {
+		return nil, errors.New("it serves no metrics; start it with --http")
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		cmp.Or(self.HTTPURL, "http://"+self.HTTP)+"/metrics", nil)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, self.HTTPURL+"/metrics", nil)
 	if err != nil {
 		return nil, err
 	}

@@ -181,17 +181,3 @@ func TestOperatorRunsAnAlarmNow(t *testing.T) {
 		want("retry:false", "retry:true")
 	})
 }
-
-// olderNode answers every request with a checkup of 0.5.0.
-type olderNode struct{}
-
-func (olderNode) Request(context.Context, string, string, []byte) ([]byte, error) {
-	return []byte(`{"can_hold": true}`), nil
-}
-
-func TestAlarmIsNotRunInAMixedVersionCluster(t *testing.T) {
-	err := ops.New(olderNode{}, []string{"a"}, time.Minute).RunAlarm(t.Context(), "Log/a")
-	if !strings.Contains(fmt.Sprint(err), "update all nodes first") {
-		t.Errorf("got %v", err)
-	}
-}

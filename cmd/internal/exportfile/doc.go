@@ -5,7 +5,7 @@
 //
 // A sealed export has the same lines between two others:
 //
-//	{"export":"begin","format":1,"has_end":true,"version":"0.2.0","time":"2027-01-01T03:00:00Z"}
+//	{"export":"begin","format":1,"has_end":true,"version":"0.8.0","time":"2027-01-01T03:00:00Z"}
 //	{"export":"end","objects":2,"lines":3,"sha256":"…"}
 //
 // The checksum covers all lines before the last, each in UTF-8, without the spaces around it, and

@@ -144,8 +144,6 @@ func (u *upload) settle(ctx context.Context, item string, err error) error {
 		return err
 	case errors.Is(err, actor.ErrUnknownClass):
 		return endedError{fmt.Errorf("%w; start all nodes with --workers", err)}
-	case errors.Is(err, actor.ErrUnknownMethod):
-		err = errors.New("its node runs a version before 0.5.0; update all nodes first")
 	case errors.Is(err, actor.ErrForbidden):
 		return endedError{err}
 	default:

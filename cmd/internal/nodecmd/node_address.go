@@ -11,8 +11,7 @@ import (
 )
 
 // ChosenAddressFile is beside the operators' token. It has the value of --advertise-listen if setup
-// has chosen that, and not the user. A flag would say the same, but 0.4.0 could not run the unit
-// after a rollback.
+// has chosen that, and not the user.
 const ChosenAddressFile = "address"
 
 // followAddress chooses the node's address again if the server has lost the one that setup chose.

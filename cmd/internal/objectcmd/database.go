@@ -16,8 +16,8 @@ import (
 )
 
 // database reads the database of an object from a cluster. It implements pagefile.Store. All pages
-// are as of one moment. If the node loses its view of that moment, or is of 0.1.0 and the database
-// changes, reading fails with pagefile.ErrChanged.
+// are as of one moment. If the node loses its view of that moment, reading fails with
+// pagefile.ErrChanged.
 type database struct {
 	cl       *shell.Asker
 	object   string
@@ -104,8 +104,7 @@ func readSnapshot(ctx context.Context, cl *shell.Asker, object string,
 		}
 		if try == databaseTries {
 			return false, fmt.Errorf("cannot read a consistent snapshot of the database of %s: "+
-				"its nodes keep failing, or they run version 0.1.0 and the database keeps changing",
-				object)
+				"its nodes keep failing", object)
 		}
 		if sleep.For(ctx, databasePause) != nil {
 			return false, ctx.Err()

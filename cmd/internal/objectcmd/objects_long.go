@@ -13,7 +13,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/transport"
 )
 
 // summarizeObjects gives each object its summary, as far as the nodes have one.
@@ -26,9 +25,7 @@ func summarizeObjects(ctx context.Context, a *shell.App, cl *shell.Asker,
 			names[i] = o.Object
 		}
 		found, err := cl.Summaries(ctx, names)
-		if _, refused := transport.Answer(err); refused { // a node of 0.1.0 lacks the request
-			found = new(ops.Summaries)
-		} else if err != nil {
+		if err != nil {
 			return err
 		}
 		for i, name := range names {
@@ -38,8 +35,8 @@ func summarizeObjects(ctx context.Context, a *shell.App, cl *shell.Asker,
 		}
 	}
 	if missing > 0 {
-		fmt.Fprintf(a.Err, "no details of %s: a node does not answer or runs version 0.1.0, or "+
-			"Authorize refuses\n", shell.Plural(missing, "object"))
+		fmt.Fprintf(a.Err, "no details of %s: a node does not answer, or Authorize refuses\n",
+			shell.Plural(missing, "object"))
 	}
 	return nil
 }

@@ -127,9 +127,6 @@ func dialFlow(a *shell.App, c *cobra.Command, f *runsFlags) (*shell.Asker, error
 		cl.Close()
 		return nil, err
 	}
-	if all.Upgrading {
-		fmt.Fprintln(a.Err, "warning: runs may be missing or stale until every node runs 0.3.0")
-	}
 	return cl, nil
 }
 

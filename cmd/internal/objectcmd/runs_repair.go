@@ -211,7 +211,7 @@ func chooseRun(ctx context.Context, cl *shell.Asker, f *repairFlags, object stri
 	case err != nil:
 		return nil, err
 	case i.Run == nil:
-		why = "no such run has started, or its owner is older than 0.3.0"
+		why = "no such run has started"
 	case f.repair.Action == runs.Restart:
 		why = f.explainNoRestart(i.Run.Run)
 	case i.Run.State == "done":
@@ -282,14 +282,10 @@ type repairReport struct {
 
 	worst        error // of unknown outcome, if there is such an error
 	compensating int   // skipped runs that have refused a cancel
-	oldNode      error // ends a restart: every run would refuse it
 }
 
-func (r *repairReport) add(action, object string, accepted bool, err error) {
-	switch old := explainOldNode(err); {
-	case action == runs.Restart && old != nil:
-		r.Untried++
-		r.oldNode = old
+func (r *repairReport) add(object string, accepted bool, err error) {
+	switch {
 	case errors.Is(err, flow.ErrCompensating):
 		r.Skipped++
 		r.compensating++
@@ -330,17 +326,17 @@ func sendRepairs(ctx context.Context, a *shell.App, cl *shell.Asker, f *repairFl
 	}
 	for pending, unanswered := 0, 0; ; pending-- {
 		for ; pending < repairsAtOnce && len(chosen) > 0 && ctx.Err() == nil &&
-			unanswered < repairsUnanswered && report.oldNode == nil; pending++ {
+			unanswered < repairsUnanswered; pending++ {
 			go send(chosen[0])
 			chosen = chosen[1:]
 		}
 		if pending == 0 {
 			report.Untried += len(chosen)
-			report.worst = cmp.Or(report.worst, report.oldNode, ctx.Err())
+			report.worst = cmp.Or(report.worst, ctx.Err())
 			return report
 		}
 		r := <-results
-		report.add(f.repair.Action, r.object, r.accepted, trimLease(r.err))
+		report.add(r.object, r.accepted, trimLease(r.err))
 		if r.timedOut {
 			unanswered++
 		}

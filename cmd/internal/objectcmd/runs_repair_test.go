@@ -7,13 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
@@ -97,39 +95,4 @@ func TestResolveAppliesOnlyToTheConfirmedStep(t *testing.T) {
 			t.Errorf("%+v, want the step %q", got, want)
 		}
 	}
-}
-
-// oldRun answers a repair as version 0.4.0 answers a restart.
-type oldRun struct{ calls *atomic.Int32 }
-
-func (o *oldRun) Repair(context.Context, struct{ Action string }) (bool, error) {
-	o.calls.Add(1)
-	return false, actor.Fail("cannot-repair", "cannot repair the run: unknown action")
-}
-
-func TestOldOwnerEndsARestartWithOneRefusal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var calls atomic.Int32
-		c := nodetest.Start(t, 1, actor.Define("Trip",
-			func(context.Context, *actor.State) (*oldRun, error) { return &oldRun{&calls}, nil }))
-		chosen := make([]ops.Run, 10*repairsAtOnce)
-		for n := range chosen {
-			chosen[n] = ops.Run{Object: fmt.Sprint("Trip/", n), Key: fmt.Sprint(n), State: "failed"}
-		}
-		f := &repairFlags{repair: runs.Repair{Action: runs.Restart}}
-		f.filter.Class = "Trip"
-		f.Timeout = 30 * time.Second
-
-		var out strings.Builder
-		a := &shell.App{Out: &out, Err: io.Discard}
-		err := writeRepairReport(a, f, sendRepairs(t.Context(), a, cmdtest.NewAsker(c), f, chosen))
-
-		if shell.ExitCode(err) != 1 || !strings.Contains(err.Error(), "update all nodes") {
-			t.Errorf("got %v", err)
-		}
-		const want = "restart: accepted by 0 of 160 runs; stopped before the last 160\n"
-		if out.String() != want || calls.Load() > repairsAtOnce {
-			t.Errorf("%d calls, and the output %q", calls.Load(), &out)
-		}
-	})
 }

@@ -3,13 +3,11 @@ package objectcmd
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -98,16 +96,4 @@ func (f *repairFlags) describeRestart() string {
 		text += "Their waits take the events that the run has received.\n"
 	}
 	return text
-}
-
-// explainOldNode returns the error of the whole command if a restart was refused with err because a
-// node is too old, and otherwise nil. Only an owner that knows no restart answers cannot-repair.
-func explainOldNode(err error) error {
-	switch {
-	case errors.Is(err, actor.Fail("needs-upgrade", "")):
-		return err
-	case errors.Is(err, actor.Fail("cannot-repair", "")):
-		return errors.New("cannot restart runs: a node is older than 0.5.0; update all nodes first")
-	}
-	return nil
 }

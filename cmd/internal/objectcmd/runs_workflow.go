@@ -40,7 +40,7 @@ func (f *runsFlags) selectClass(ctx context.Context, a *shell.App, cl *shell.Ask
 		}
 	}
 	return fmt.Errorf("cannot find the flow %s: the node has %s", name,
-		cmp.Or(strings.Join(flows, ", "), "no flows, or is older than 0.3.0"))
+		cmp.Or(strings.Join(flows, ", "), "no flows"))
 }
 
 // findWorkflowClass returns "" unless name means a workflow that is deployed, or still has runs.

@@ -1,6 +1,6 @@
 // Package runcheck replays a cluster's stored runs with the flows of this build, or the workflows
 // of a Workers project, and reports those that the new code would break. It reads the runs by
-// export, so it wakes and changes none, and the nodes may be of an older version.
+// export, so it wakes and changes none.
 //
 // Check replays all runs, for `runs check`. Project.Foresee replays a sample, for `deploy`.
 package runcheck

@@ -164,8 +164,8 @@ func writeDiagnosis(a *shell.App, d *ops.Health) error {
 	return err
 }
 
-// examine requests a checkup from all nodes concurrently. It does not leave that to a node: those
-// of 0.1.0 cannot do it, and only this machine can tell which nodes it reaches.
+// examine requests a checkup from all nodes concurrently. It does not leave that to a node: only
+// this machine can tell which nodes it reaches.
 func examine(ctx context.Context, cl *shell.Asker, s *ops.Status) *health.Facts {
 	f := &health.Facts{Status: *s, Checkups: make([]health.Checkup, len(s.Nodes))}
 	var wg sync.WaitGroup
@@ -188,11 +188,11 @@ func examine(ctx context.Context, cl *shell.Asker, s *ops.Status) *health.Facts 
 	return f
 }
 
-// recordError notes why a node gave no checkup. Only a node that is too old for one is excused.
+// recordError notes why a node gave no checkup.
 func recordError(x *health.Checkup, err error) {
 	if _, refused := errors.AsType[*transport.Refused](err); !refused {
 		x.Failure = shell.OneLine(err.Error())
-	} else if !transport.UnknownRequest(err) {
+	} else {
 		x.Refusal = shell.OneLine(err.Error())
 	}
 }

@@ -16,8 +16,8 @@ import (
 const strangerTimeout = 2 * time.Second
 
 // addOtherClusters asks which cluster answers at the addresses of silent members. Nodes report that
-// too, but only after some seconds, and those before 0.4.0 never do. From outside the cluster's
-// network it asks nothing: the same addresses belong to other hosts there.
+// too, but only after some seconds. From outside the cluster's network it asks nothing: the same
+// addresses belong to other hosts there.
 func addOtherClusters(ctx context.Context, cl *shell.Asker, tls string, f *health.Facts) {
 	if cl.Conn.Relayed() {
 		return

@@ -45,7 +45,6 @@ func TestDoctorWaitsOutOnlyWhatPasses(t *testing.T) {
 		"a start":         {forming, 2 * time.Second, true},
 		"no ring":         {forming, time.Hour, false},
 		"no rights":       {refuse(transport.CodeForbidden, "forbidden"), time.Hour, false},
-		"an old node":     {refuse(transport.CodeOther, "it is not known here"), time.Hour, true},
 		"a failover":      {low, 10 * time.Second, true},
 		"a stuck replica": {low, time.Hour, false},
 	} {

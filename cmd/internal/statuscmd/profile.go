@@ -119,9 +119,6 @@ func requestProfile(ctx context.Context, cl *client.Client, target string,
 
 	ctx = transport.WithAttemptTimeout(ctx, transport.MaxAttemptTimeout)
 	body, err = cl.Request(ctx, target, profile.Request, body)
-	if transport.UnknownRequest(err) {
-		return nil, fmt.Errorf("%w; upgrade it to 0.6.0 or later", err)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func NewStatus(a *shell.App) *cobra.Command {
 		if asJSON {
 			return shell.WriteJSON(a.Out, s)
 		}
-		// The status alone shows only some problems. A node of 0.1.0 cannot name the others.
+		// The status alone shows only some problems. It is printed even if this request fails.
 		h, _ := nodes.Health(ctx)
 		return writeStatus(a.Out, s, h)
 	}

@@ -369,9 +369,6 @@ func (t *Follower) Ask(ctx context.Context, addr string,
 func (t *Follower) Print(records []*tail.Record) {
 	var b strings.Builder
 	for _, r := range records {
-		if id := t.Query.Filter.Trace; id != "" && r.Trace != id {
-			continue // nodes before 0.3.0 ignore this filter
-		}
 		if t.AsJSON {
 			e := json.NewEncoder(&b)
 			e.SetEscapeHTML(false)

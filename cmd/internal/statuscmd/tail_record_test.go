@@ -45,11 +45,10 @@ func TestRecordIsShownInItsLines(t *testing.T) {
 	}
 }
 
-func TestTailFiltersTracesForOldNodes(t *testing.T) {
+func TestTailShowsTheTrace(t *testing.T) {
 	var out strings.Builder
 	f := Follower{App: &shell.App{Out: &out}}
-	f.Query.Filter.Trace = "ab"
-	f.Print([]*tail.Record{{}, {Trace: "ab"}})
+	f.Print([]*tail.Record{{Trace: "ab"}})
 	if s := out.String(); strings.Count(s, "\n") != 1 || !strings.Contains(s, "trace_id=ab") {
 		t.Errorf("the tail shows %q", s)
 	}

@@ -35,7 +35,7 @@ func addRemedies(commands []*cobra.Command) {
 		c.RunE = func(c *cobra.Command, args []string) error {
 			err := run(c, args)
 			if errors.Is(err, actor.ErrUnknownClass) {
-				return fmt.Errorf("%w; start all nodes with --workers, on 0.3.0 or later", err)
+				return fmt.Errorf("%w; start all nodes with --workers", err)
 			}
 			return err
 		}

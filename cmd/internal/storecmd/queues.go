@@ -83,7 +83,6 @@ type queueTarget struct {
 	*target
 	a       *shell.App
 	command *cobra.Command
-	since   string // the version that nodes need for the command
 
 	// Set by useQueue.
 	objects actor.Objects
@@ -91,7 +90,7 @@ type queueTarget struct {
 }
 
 func addQueueTarget(a *shell.App, c *cobra.Command) *queueTarget {
-	return &queueTarget{target: addTarget(c), a: a, command: c, since: "0.4.0"}
+	return &queueTarget{target: addTarget(c), a: a, command: c}
 }
 
 // useQueue connects to a queue that exists, and runs use. Its errors begin with "cannot VERB".
@@ -112,9 +111,7 @@ func (t *queueTarget) useQueue(verb, name string,
 	if _, isUsage := errors.AsType[*shell.UsageError](err); err == nil || isUsage {
 		return err
 	}
-	if errors.Is(err, actor.ErrUnknownMethod) {
-		err = fmt.Errorf("its node runs a version before %s; update all nodes first", t.since)
-	} else if e, ok := errors.AsType[*actor.Error](err); ok && e.App != "" {
+	if e, ok := errors.AsType[*actor.Error](err); ok && e.App != "" {
 		err = errors.New(e.Message)
 	}
 	return fmt.Errorf("cannot %s the queue %s: %w", verb, cli.Shown(name), err)

@@ -105,7 +105,6 @@ IDs, and get all retries again.
 // useDeadLetters is useQueue for the dead-letter queue that a name stands for.
 func (t *queueTarget) useDeadLetters(verb, name string,
 	use func(context.Context, actor.Ref) error) error {
-	t.since = "0.5.0"
 	return t.useQueue(verb, name, func(ctx context.Context, q actor.Ref) error {
 		switch named := t.queues[name]; {
 		case len(listSources(t.queues, name)) > 0:

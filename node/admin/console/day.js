@@ -101,7 +101,7 @@ function drawStatuses(statuses, requests) {
     Object.keys(statuses).sort((a, b) => a.padEnd(4, '9').localeCompare(b.padEnd(4, '9'))).map(s =>
       h('li', {}, drawStatus(Number(s)), ' ', statuses[s].toLocaleString('en'))),
     rest > 0 && h('li', {class: 'dim'}, rest.toLocaleString('en'),
-      ' without a status: from other Workers, or at an older node or gateway')]
+      ' without a status: from other Workers')]
 }
 
 export class DayCharts {

@@ -44,7 +44,7 @@ async function follow(cls, show, signal) {
     if (document.hidden && shown) continue
     /** @type {[Failing, string?] | null} */
     const now = await ask('failing', {class: cls}, signal).then(failing => [failing],
-      e => e.status === 403 || e.status === 404 ? [{objects: []}, e.message] : null)
+      e => e.status === 403 ? [{objects: []}, e.message] : null)
     if (!now || JSON.stringify(now) === shown) continue
     shown = JSON.stringify(now)
     show(...now)

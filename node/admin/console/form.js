@@ -221,8 +221,7 @@ export function caller(cls, key, signal) {
       result.textContent = clip(JSON.stringify(answer.result, null, 2), shown)
         .split('\n').map(visible).join('\n')
     } catch (e) {
-      const old = 'This node cannot call as a user. Update it, or use the console of a newer one.'
-      if (!signal.aborted) tell(said, e.status === 404 ? old : e.message, true)
+      if (!signal.aborted) tell(said, e.message, true)
     } finally {
       send.disabled = false
     }

@@ -13,8 +13,7 @@ import {cluster} from './health.js'
  */
 /** @typedef {{name: string, number: number, runs: Record<string, Split>}} Process */
 /**
- * @typedef {{number: number, workers: Worker[], processes: Process[], uncounted: string[],
- *   old_gateways: string[], web?: string}} Listing
+ * @typedef {{number: number, workers: Worker[], processes: Process[], web?: string}} Listing
  */
 
 /**
@@ -71,14 +70,10 @@ const nameSome = ids => ids.slice(0, 3).map(addressOf).join(', ') +
 
 /** @type {(what: string, silent: string[]) => string} */
 export const silenceText = (what, silent) => silent.length ?
-  `The ${what} of ${nameSome(silent)} are missing: no response, or an older version. ` : ''
+  `The ${what} of ${nameSome(silent)} are missing: no response. ` : ''
 
 /**
  * gapsText says whose events the day lacks, or returns ''.
- * @type {(day: Day | undefined, listing: Listing | undefined) => string}
+ * @type {(day: Day | undefined) => string}
  */
-export function gapsText(day, listing) {
-  const old = listing?.old_gateways ?? []
-  return silenceText('counts', day?.silent ?? []) + (old.length ?
-    `The counts leave out ${nameSome(old)}. Update all nodes and gateways to 0.4.0 or later.` : '')
-}
+export const gapsText = day => silenceText('counts', day?.silent ?? [])

@@ -2,7 +2,7 @@
 import {h} from './dom.js'
 
 /**
- * Ending is how an event has ended. Nodes of 0.1.0 send no code.
+ * Ending is how an event has ended.
  * @typedef {{outcome: string, code?: string}} Ending
  */
 

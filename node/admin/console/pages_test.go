@@ -88,7 +88,7 @@ func TestPagesInBrowser(t *testing.T) {
 		b.eval(`answers.health = () => Response.json({ok: true, checked: ['shards', 'members']}), ''`)
 		b.await("main", "Checked: shards; members.")
 	})
-	run("owner of 0.1.0", func(b browser) {
+	run("object without a summary", func(b browser) {
 		b.eval(`answers.objects = () => Response.json({objects: [{key: 'old'}, {key: 'new'}]})
 			answers.summaries = () => Response.json({summaries: {'Lot/new': {keys: 1, bytes: 7}}})
 			location.hash = '#/objects/Lot'`)

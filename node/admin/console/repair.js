@@ -34,16 +34,6 @@ const sameKeys = "Idempotency keys made of the run's ID stay the same unless the
   'event.rollbacks too, so another system may ignore a step that was rolled back.'
 
 /**
- * explainOldNode returns '' unless a restart was refused because a node is too old. Only an owner
- * that knows no restart answers cannot-repair.
- * @param {{app?: string, error?: string}} answer
- */
-function explainOldNode({app, error = ''}) {
-  if (app === 'needs-upgrade') return error
-  return app === 'cannot-repair' ? 'A node is older than 0.5.0. Update all nodes first.' : ''
-}
-
-/**
  * repairView offers the repairs for the unfinished runs among those given to show, and a restart
  * for the failed ones.
  * @param {{state?: string, step?: string}} filter which has selected the runs
@@ -153,10 +143,7 @@ export function repairView(filter, changed) {
           argument: {...repair, if_state: guard.state, if_step: repair.step ? '' : guard.step,
             if_restarts: restarts ? run.restarts : undefined}})
           .catch(e => ({outcome: 'may-have-run', error: e.message}))
-        if (restarts && explainOldNode(answer)) {
-          left.length = 0
-          problem = explainOldNode(answer)
-        } else if (answer.outcome === 'may-have-run') {
+        if (answer.outcome === 'may-have-run') {
           left.length = 0
           problem = `Stopped at ${run.object}, which may have accepted: ${answer.error}`
         } else if (answer.error) problem ||= `${run.object}: ${answer.error}`

@@ -96,8 +96,7 @@ export function page([cls = ''], query, signal) {
       // A copy would repeat the step of its source, under another key.
       const originals = runs.filter(r => !r.copy)
       tell(said, (cut ? 'Only the first ' : '') + countRuns(runs) +
-        (originals.length < runs.length ? '. Repairs on this page leave out held copies' : '') +
-        (known.upgrading ? '. Runs may be missing or stale until every node runs 0.3.0' : ''))
+        (originals.length < runs.length ? '. Repairs on this page leave out held copies' : ''))
       rows.replaceChildren()
       addRows()
       repair.show(originals)

@@ -64,5 +64,5 @@ export function trafficTable(worker, split, {rows, uncounted}) {
     h('thead', {}, h('tr', {}, headings.map(name => h('th', {scope: 'col'}, name)))), groups) :
     h('p', {class: 'dim'}, 'No requests were counted in the last 5 minutes.'),
   uncounted.length && h('p', {class: 'system'}, `The counts leave out ${uncounted.length} of the ` +
-    'nodes and gateways. Update all of them to 0.3.0 or later.')].filter(Boolean)
+    'nodes and gateways.')].filter(Boolean)
 }

@@ -11,12 +11,11 @@ const countOf = (n, noun) => `${n.toLocaleString('en')} ${noun}${n === 1 ? '' : 
 
 /**
  * @param {Updates} updates
- * @param {string[]} uncounted the nodes that the figures leave out
  * @returns {HTMLElement[]}
  */
-export function drawUpdates(updates, uncounted) {
+export function drawUpdates(updates) {
   const {code_update_strategy: {mode, max_delay: delay}, older_objects: older} = updates
-  const lines = [
+  return [
     h('p', {class: 'dim'}, `Updates: ${mode}${delay ? ` for at most ${delay} s` : ''}. `,
       `Sockets: ${updates.sockets}.`),
     h('p', {class: older ? 'older system' : 'older dim'},
@@ -25,10 +24,4 @@ export function drawUpdates(updates, uncounted) {
       h('span', {class: 'bad'},
         `Cut off with unfinished work: ${countOf(c.instances, 'instance')}.`),
       ` To avoid that, ${c.advice}.`))]
-  if (uncounted.length) {
-    lines.push(h('p', {class: 'system'},
-      `These counts leave out ${countOf(uncounted.length, 'node')}. ` +
-      'A node before 0.4.0 updates objects at once, and keeps their sockets. Update all nodes.'))
-  }
-  return lines
 }

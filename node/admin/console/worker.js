@@ -99,8 +99,6 @@ export function workerPage(name, search, signal) {
     refreshCharts().catch(e => say(dayTrouble, visible(e.message), true))
   })
   gaps.classList.add('system')
-  /** @type {Listing | undefined} */
-  let listing
 
   /** @type {(w: Worker, v: Version) => Promise<void>} */
   async function sendAll(w, v) {
@@ -124,7 +122,7 @@ export function workerPage(name, search, signal) {
     redraw(about, [w.hosts, w.private],
       () => h('p', {class: 'dim'}, 'Hosts: ', drawSites(w, found.web)))
     secrets.show(w.secrets)
-    redraw(updates, [w, found.uncounted], () => drawUpdates(w, found.uncounted))
+    redraw(updates, w, () => drawUpdates(w))
     redraw(versions, [w.split, w.versions],
       () => [versionsTable(w, sendAll), orphanedDrafts(name, w.versions)])
     redraw(stores, w.stores, () => w.stores.length && [h('h2', {}, 'Stores'), drawStores(w.stores)])
@@ -138,8 +136,7 @@ export function workerPage(name, search, signal) {
     const [found, recent] = await Promise.all([ask('worker-list', {}, signal),
       ask('worker-traffic', {}, signal).catch(e => e)])
     const w = found.workers.find(w => w.name === name)
-    listing = found
-    say(gaps, gapsText(charts.day, listing))
+    say(gaps, gapsText(charts.day))
     charts.mark(w?.history ?? [])
     redraw(parts, w?.classes ?? [], () => drawParts(w?.classes ?? [], errors))
     deployed.hidden = !w
@@ -160,7 +157,7 @@ export function workerPage(name, search, signal) {
     const asked = period, day = await ask('worker-day', {worker: name, period: asked}, signal)
     if (asked !== period) return
     charts.show(day, periods[asked])
-    say(gaps, gapsText(charts.day, listing))
+    say(gaps, gapsText(charts.day))
   }
 
   repeat(2000, signal, trouble, refresh)

@@ -86,7 +86,7 @@ function listPage(signal) {
       [w.name, ...w.hosts].some(word => word.toLowerCase().includes(wanted)))
     filter.hidden = workers.length < 2 && !wanted
     say(matches, wanted && `${shown.length} of ${plural(workers.length, 'Worker')}`)
-    say(gaps, workers.length ? gapsText(day, listing) : '')
+    say(gaps, workers.length ? gapsText(day) : '')
     redraw(all, [workers.length, shown.map(w => w.name)], () => workers.length ? table(shown) :
       h('p', {class: 'dim'}, 'No Worker is deployed. Start the nodes with --workers, ',
         'and run “ringfence deploy” in the directory of a Workers project.'))

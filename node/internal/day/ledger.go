@@ -56,8 +56,8 @@ func (l *ledger) load(r Records, log *slog.Logger) {
 	}
 }
 
-// fill takes the sums of finer wherever they have more events than l. A node before 0.5.0 keeps no
-// hours, and may have run in between.
+// fill takes the sums of finer wherever they have more events than l. Data directories from before
+// 0.5.0 have no hours.
 func (l *ledger) fill(finer history) {
 	sums := newLedger("", l.width)
 	for _, s := range finer {

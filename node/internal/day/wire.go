@@ -8,14 +8,13 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// The requests, in msgpack under the names in the tags. Nodes before 0.4.0 refuse them.
+// The requests, in msgpack under the names in the tags.
 const (
 	RequestCount = "workers.count" // batch → nothing
 	RequestRead  = "workers.day"   // readRequest → Sum
 )
 
-// These also take a readRequest and return a Sum. They have names of their own, so that nodes before
-// 0.5.0 refuse them, and count as silent. Those would return a part of the week as if it were all.
+// These also take a readRequest and return a Sum.
 const (
 	RequestWeek   = "workers.week"
 	RequestLatest = "workers.latest"

@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Request is the name of the request that Relay.Answer takes. It needs ring.Format060.
+// Request is the name of the request that Relay.Answer takes.
 const Request = "workers.deletions"
 
 // maxText bounds the strings of a deletion together.

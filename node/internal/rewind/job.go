@@ -205,7 +205,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	result.Notes = last.Notes(passed, posts, j.rec.From != "", j.w.IsRun())
 	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
 	if j.rec.From != "" {
-		result.Notes = append(result.Notes, plan.NoteHold(j.id, j.w.HoldsCopy(), j.w.KeepsCopy()))
+		result.Notes = append(result.Notes, plan.NoteHold(j.id))
 	}
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
 }
@@ -225,9 +225,6 @@ func (j *job) checkTarget() error {
 // close closes the object, unless the rewind has done so, and returns the undo.
 func (j *job) close(ctx context.Context) (string, error) {
 	if _, mine := j.w.Record(); !mine {
-		if !j.s.cfg.Understood() {
-			return "", errOlderBuild
-		}
 		if err := j.w.Close(func(old *shard.Rewind) (shard.Rewind, error) {
 			return plan.Close(j.rec, old)
 		}); err != nil {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -22,9 +21,6 @@ const (
 	ticketLife = 15 * time.Second // after the last request of its sender
 	pollTime   = time.Second      // how long a response waits for the end of the rewind
 )
-
-var errOlderBuild = errors.New("a member runs an older version, or has not been heard since the " +
-	"object's owner started; update, start or remove it")
 
 // Answer answers a request at the owner of id, which is the object to change. Errors of the host
 // are an *actor.Error or a *shard.MovedError.
@@ -61,11 +57,8 @@ func (s *Service) Answer(ctx context.Context, at ring.ShardID, id actor.ID,
 func (s *Service) prepare(ctx context.Context, at ring.ShardID, id actor.ID,
 	q *transport.RewindRequest) (out transport.RewindResponse, _ error) {
 	asked := time.Now().Add(-time.Duration(max(q.WaitedMillis, 0)) * time.Millisecond)
-	switch {
-	case s.cfg.Backup.Bucket() == nil:
+	if s.cfg.Backup.Bucket() == nil {
 		return out, errNoBackup
-	case !s.cfg.Understood(): // before the search: such a cluster has no moments either
-		return out, errOlderBuild
 	}
 	moment, err := s.findMoment(ctx, q.Object, q.At, asked)
 	if err != nil {

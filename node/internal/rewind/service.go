@@ -30,11 +30,9 @@ type Config struct {
 	Host    *host.Host
 	Backup  Backup
 	Cluster func() ring.ClusterID
-	// Understood reports whether every member heeds the record of a closed object.
-	Understood func() bool
-	TempDir    string      // "": the system's
-	DiskLow    func() bool // the disk of TempDir will soon be full
-	Logger     *slog.Logger
+	TempDir string      // "": the system's
+	DiskLow func() bool // the disk of TempDir will soon be full
+	Logger  *slog.Logger
 }
 
 // Service runs the rewinds of one node. Its methods are safe for concurrent use.

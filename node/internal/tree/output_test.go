@@ -28,7 +28,7 @@ var outputTerms = []term{
 
 // keptTexts may stand in a string, although they have a word to avoid.
 var keptTexts = regexp.MustCompile(`(?i)` + strings.Join([]string{
-	`is no member of this cluster`, // older nodes match it: see transport/refused.go
+	`is no member of this cluster`, // operators search their logs for it
 	`^at the moment$`,              // a value in the JSON of restore
 	`^base accent case`,            // values of an option of Intl.Collator
 	// The names of figures in the JSON of bench.

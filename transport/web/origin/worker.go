@@ -6,7 +6,7 @@ import (
 )
 
 // workerHeader marks the requests of Workers. Its name must contain "Forwarded": that makes
-// showsProxy true, also in 0.2.0. Proxies pass it on, while they may replace the standard headers.
+// showsProxy true. Proxies pass it on, while they may replace the standard headers.
 const workerHeader = "Ringfence-Forwarded"
 
 // MarkWorker marks a request that a Worker sends. Call it after the Worker has set its headers.

@@ -11,7 +11,6 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -23,8 +22,6 @@ type Editor struct {
 	preview  deploy.Previewer
 	building chan struct{} // semaphore: a version may have hundreds of megabytes of assets
 
-	// HasFormat reports whether all members read a format. If it is nil, some may not.
-	HasFormat func(ring.Format) bool
 	// Web is a URL with the scheme and the port at which visitors reach this node, or "".
 	Web string
 }
@@ -228,7 +225,6 @@ func (e *Editor) build(ctx context.Context, d *Draft, use func(*deploy.Upload) e
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	if len(changed) > 0 {
 		project := originals(u.Sources, changed)
-		u.Sources.ForOldNodes = e.HasFormat == nil || !e.HasFormat(ring.Format030)
 		if u, err = e.bundler.Rebundle(ctx, u, changed); err != nil {
 			return err
 		}

@@ -127,10 +127,7 @@ func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
 		answerProblem(w, http.StatusForbidden, err)
 		return
 	}
-	ended := g.cookie(r, "", -1)
-	g.setCookie(w, *ended)
-	ended.Path = "/v1/admin/" // as nodes of 0.1.0 set it
-	g.setCookie(w, *ended)
+	g.setCookie(w, *g.cookie(r, "", -1))
 	g.endTokenSession(w, r)
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -78,7 +78,6 @@ type batch struct {
 	*tail.Answer // nil: it does not answer
 	// the node had answered this tail before
 	known bool
-	trace string // of the filter, which nodes before 0.3.0 ignore
 }
 
 // serveTail sends the records of all nodes as server-sent events, until the client disconnects. A
@@ -181,9 +180,6 @@ func eventsOf(at *position, b *batch) string {
 	for i, rec := range b.Records {
 		m.last = b.Last - uint64(len(b.Records)-1-i)
 		at.on[b.node] = m
-		if b.trace != "" && rec.Trace != b.trace {
-			continue
-		}
 		if data, err := jsonbody.Encode(namedRecord{rec, rec.Class + "/" + rec.Key}); err == nil {
 			fmt.Fprintf(&out, "id: %s\ndata: %s\n\n", at, data)
 		}
@@ -222,7 +218,7 @@ func (t Tails) follow(ctx context.Context, id ring.NodeID, q tail.Question, know
 		}
 		q.After, q.Since = answer.Last, 0
 		if len(answer.Records) > 0 || answer.New || answer.Lost > 0 {
-			deliver(batch{id.String(), answer, known, q.Filter.Trace})
+			deliver(batch{id.String(), answer, known})
 		}
 		known, silent = true, false
 		if len(answer.Records) > 0 && len(answer.Records) < tailMany {

@@ -76,17 +76,3 @@ func decodeHistories(b []byte) (map[ring.GroupID]shard.ReplicaHistory, error) {
 	}
 	return out, nil
 }
-
-// Applied asks a node how far its replica of a group has applied the log.
-func Applied(g ring.GroupID, ask func(name string, body []byte) ([]byte, error)) (uint64, bool) {
-	b, err := msgpack.Marshal(historyRequest{From: uint32(g), Count: 1})
-	if err == nil {
-		b, err = ask(RequestHistory, b)
-	}
-	if err != nil {
-		return 0, false
-	}
-	all, _ := decodeHistories(b) // nil after an error
-	h, ok := all[g]
-	return h.Head.Index, ok
-}

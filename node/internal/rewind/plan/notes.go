@@ -8,24 +8,14 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// NoteHold tells the operator whether a copy is held, and how to resume it. kept is false if some
-// member would release the copy without its name.
-func NoteHold(id actor.ID, held, kept bool) string {
-	if !held {
-		return "warning: the copy is not held, because a member runs a version before 0.3.0: " +
-			"alarms and schedules that a call sets will fire; read it with inspect"
-	}
+// NoteHold tells the operator that a copy is held, and how to resume it.
+func NoteHold(id actor.ID) string {
 	name := id.String()
 	if !plainWord.MatchString(name) {
 		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 	}
-	const note = "the copy is held: calls run, but its alarms, schedules, messages and expiry wait "
-	if !kept {
-		return "warning: while a member runs version 0.3.0, a plain resume or a repair of the " +
-			"class may include the copy, so delete it first; " + note +
-			"until then, or until you run: ringfence resume " + name
-	}
-	return note + "until you run: ringfence resume " + name
+	return "the copy is held: calls run, but its alarms, schedules, messages and expiry wait " +
+		"until you run: ringfence resume " + name
 }
 
 var plainWord = regexp.MustCompile(`^[\w./@-]+$`)
