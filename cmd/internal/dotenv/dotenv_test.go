@@ -9,7 +9,7 @@ func TestReferencesExpand(t *testing.T) {
 	for text, want := range map[string]string{
 		"${NO:-${A}}": "a", "${A:+set}": "set", "${NO:+set}": "", "${A+x$A}": "xa",
 		"${NO-a-b}": "a-b", "${EMPTY:-d}": "d", "${NO:-${NO:-${A:+deep}}}": "deep",
-		"${LATE:-d}": "d", "$LATE": "late", "$X.": ".", "$OUTER": "outer",
+		"${LATE:-d}": "d", "$LATE": "", "$X.": ".", "$OUTER": "outer",
 		`\${A} $ $1 ${} } ${A`: "${A} $ $1 ${} } ${A", `"$A\n$A"`: "a\na",
 	} {
 		all, _ := Parse("A=a\nEMPTY=\nOUTER=file\nX=" + text + "\nLATE=late")

@@ -1,10 +1,8 @@
 package dotenv
 
 import (
-	"cmp"
 	"maps"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -17,35 +15,31 @@ var (
 )
 
 type expander struct {
-	raw, done, outer map[string]string
-	order            map[string]int // of each name's first assignment
-	added            int
+	values map[string]string // the outer variables, and those that are expanded so far
+	added  int
 }
 
 // Expand returns the variables of all and outer, with $NAME, ${NAME}, ${NAME:-DEFAULT} and
-// ${NAME:+TEXT} replaced in the former. A value of outer wins unless it is empty.
+// ${NAME:+TEXT} replaced in the former. A value of outer wins unless it is empty. As in Wrangler, a
+// variable counts as unset until its first assignment.
 func Expand(all []Variable, outer map[string]string) map[string]string {
-	e := expander{raw: Collect(all), done: map[string]string{}, outer: outer,
-		order: map[string]int{}}
-	for i, v := range slices.Backward(all) {
-		e.order[v.Name] = i
-	}
-	values := map[string]string{}
-	maps.Copy(values, outer)
+	e := expander{values: map[string]string{}}
+	maps.Copy(e.values, outer)
+
+	pending := Collect(all)
 	for _, v := range all {
-		values[v.Name] = e.expandVariable(v.Name)
+		if text, isFirst := pending[v.Name]; isFirst && outer[v.Name] == "" {
+			e.values[v.Name] = e.expand(text)
+		}
+		delete(pending, v.Name)
 	}
-	return values
+	return e.values
 }
 
-func (e *expander) expandVariable(name string) string {
-	if value, begun := e.done[name]; begun || e.outer[name] != "" {
-		return cmp.Or(e.outer[name], value)
-	}
-	e.done[name] = "" // for a variable that refers to itself
+func (e *expander) expand(text string) string {
 	var out []byte
 	var open []int // the offsets in out of each unclosed ${
-	for _, t := range token.FindAllString(e.raw[name], -1) {
+	for _, t := range token.FindAllString(text, -1) {
 		switch last := len(open) - 1; {
 		case t == `\$`:
 			t = "$"
@@ -53,35 +47,28 @@ func (e *expander) expandVariable(name string) string {
 			open = append(open, len(out))
 		case t == "}" && last >= 0:
 			if inner := string(out[open[last]+2:]); inner != "" {
-				out, t = out[:open[last]], e.expandReference(inner, name)
+				out, t = out[:open[last]], e.expandReference(inner)
 			}
 			open = open[:last]
 		case len(t) > 1 && t[0] == '$':
-			t = e.expandReference(t[1:], name)
+			t = e.expandReference(t[1:])
 		}
 		out = append(out, t...)
 	}
-	e.done[name] = string(out)
-	return e.done[name]
+	return string(out)
 }
 
-// expandReference returns the value of ${ref} within the variable user.
-//
-// In Wrangler a later variable counts as unset. That decides between the alternatives here too.
-// A plain reference to one gets its value, because projects written for 0.2.0 may rely on that.
-func (e *expander) expandReference(ref, user string) (value string) {
-	if op := operator.FindString(ref); op == "" {
-		value = e.expandVariable(ref)
-	} else {
+// expandReference returns the value of ${ref}.
+func (e *expander) expandReference(ref string) string {
+	value := e.values[ref]
+	if op := operator.FindString(ref); op != "" {
 		name, text, _ := strings.Cut(ref, op)
-		value = e.outer[name]
-		if e.order[name] < e.order[user] {
-			value = e.expandVariable(name)
-		}
+		value = e.values[name]
 		if strings.HasSuffix(op, "+") == (value != "") {
 			value = text
 		}
 	}
+
 	if e.added += len(value); e.added > maxExpanded {
 		return ""
 	}
