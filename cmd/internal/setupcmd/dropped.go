@@ -1,7 +1,6 @@
 package setupcmd
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -14,19 +13,14 @@ import (
 )
 
 // warnOfDropped names each flag and each entry of a list that the flags after -- take from the
-// node. The names of the flags are not enough: 0.4.0 added a list to the default, so an unchanged
-// command line would cut Workers off the internet without a word.
+// node. The names of the flags are not enough: after migrate, a list has entries that the user
+// never gave, so an unchanged command line would cut Workers off the internet without a word.
 func (s *setup) warnOfDropped() {
-	if s.nodeArgs == nil {
+	if s.nodeArgs == nil || s.old == nil {
 		return
 	}
 
 	defined := nodecmd.NewNode(s.app).Flags()
-	if s.old == nil {
-		s.noteFetchLimit(parseArgs(defined, s.nodeArgs)["fetch-allow"].values)
-		return
-	}
-
 	before := parseArgs(defined, s.old.replaceableArgs())
 	after := parseArgs(defined, s.replaceableArgs())
 	dropped, keeping := compareArgs(before, after, parseArgs(defined, s.nodeArgs))
@@ -41,18 +35,6 @@ func (s *setup) warnOfDropped() {
 		s.warn("Workers may now connect to the whole internet; to keep the limit, repeat the "+
 			"command with `%s` after --", argSet{"fetch-allow": before["fetch-allow"]})
 	}
-}
-
-// noteFetchLimit tells a new server that its ranges exclude the internet. Nothing is dropped there,
-// but a script that was written for 0.4.0 expects both.
-func (s *setup) noteFetchLimit(ranges []string) {
-	if len(ranges) == 0 || slices.Contains(ranges, "public") || slices.Contains(ranges, "none") {
-		return
-	}
-
-	both := argSet{"fetch-allow": {values: append([]string{"public"}, ranges...)}}
-	fmt.Fprintf(s.app.Err, "note: Workers may connect only to %s; to add the internet, repeat the "+
-		"command with `%s`\n", strings.Join(ranges, " and "), both)
 }
 
 // replaceableArgs returns the node's arguments that flags after -- can replace.

@@ -50,14 +50,6 @@ func (s *settings) addDefaults() {
 	}
 }
 
-// dropReplaced deletes the entries of Flags that NodeArgs replace. After a rollback, 0.4.0 would
-// add them up.
-func (s *settings) dropReplaced() {
-	maps.DeleteFunc(s.Flags, func(name, _ string) bool {
-		return s.namesFlag(name) && !slices.Contains(ownFlags, name)
-	})
-}
-
 // findFlag returns the value that the node gets for a flag, or the last one of several.
 func (s *settings) findFlag(name string) string {
 	value := s.Flags[name]
@@ -98,6 +90,5 @@ func (s *settings) migrate(l layout) (twice []string) {
 			twice = append(twice, strings.Join(flag, " "))
 		}
 	}
-	s.dropReplaced()
 	return twice
 }

@@ -116,7 +116,6 @@ func (s *setup) adopt(ctx context.Context, given *nodecmd.JoinSettings) error {
 		return addr == s.formatGossip(s.Advertise)
 	})
 	s.Join, s.Flags, s.Env = others, given.Flags, given.Env
-	s.dropReplaced()
 	s.adoptEmailPassword(given.EmailPassword)
 	s.PlainBackup = s.backup() != "" && given.BackupKeys == ""
 	s.Cluster, s.members = given.Cluster, len(others)+1

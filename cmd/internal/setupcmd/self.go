@@ -124,7 +124,7 @@ func (s selfSetup) prepare(ctx context.Context, dir string) (err error) {
 	return s.completeFlags()
 }
 
-// inspectVolume reports false for a node that runs with its flags alone, as in the image of 0.5.0.
+// inspectVolume reports false for a node that runs with its flags alone.
 // That needs --admin-token-file, or one that was asked to be safe would run open to everybody.
 func (s selfSetup) inspectVolume() (isOwn bool, err error) {
 	if s.old, err = readSettings(s.settingsFile()); err != nil {

@@ -195,7 +195,6 @@ func (s *setup) decide(ctx context.Context) (err error) {
 	if err := s.decideEmailPassword(); err != nil {
 		return err
 	}
-	s.dropReplaced()
 	if !s.needsEnrolment() { // a join learns its flags later
 		s.warnOfDropped()
 	}

@@ -136,9 +136,6 @@ func TestPermissionsCanBeTakenBack(t *testing.T) {
 			strings.Count(args, "--fetch-allow") != 1 || !strings.HasSuffix(args, "allow none") {
 			t.Errorf("got %s", args)
 		}
-		if strings.Contains(s.read("setup.json"), "public") {
-			t.Error("0.4.0 would add the default after a rollback")
-		}
 		says(t, succeeds(t, s.setup("localhost", "--")).Stderr, "whole internet", "--fetch-allow none")
 	}
 }
@@ -156,7 +153,8 @@ func TestTheLineOfAnOlderServerSaysHowToKeepTheInternet(t *testing.T) {
 
 	for s, line := range map[*server][]string{a: {"localhost"}, b: join} {
 		of040 := strings.NewReplacer(`"format": 1,`, "",
-			`"flags": {`, `"flags": {"fetch-allow": "public",`).Replace(s.read("setup.json"))
+			`"fetch-allow": "10.0.5.7:5432"`, `"fetch-allow": "public"`).
+			Replace(s.read("setup.json"))
 		check(t, os.WriteFile(s.path("setup.json"), []byte(of040), 0o600))
 
 		said := succeeds(t, s.setup(append(line, flags...)...)).Stderr
