@@ -11,10 +11,8 @@ import (
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
-// timeToStop lets a person act on a warning. A question would block scripts of 0.5.0.
+// timeToStop lets a person act on a warning. A question would block scripts.
 const timeToStop = 15 * time.Second
-
-const adviceUpdate = "run `move init`, use the lines that it prints, and deploy to the old home"
 
 // warnOfWaking says what the application may notice, before any object is woken. Only an object
 // that is awake can tell whether it has stored its name.
@@ -43,10 +41,6 @@ func (f *finder) warnOfWaking(ctx context.Context) error {
 	risk := "One that has not been used since keepName was deployed then has no ctx.id.name, even " +
 		"for visitors, until it leaves memory. Nor has a constructor without SQLite. If your code " +
 		"uses the name, stop now, and list the names in " + namesFile
-	if f.route.IsOutdated() {
-		risk = "With the dump.js of 0.5.0, each then has no ctx.id.name, even for visitors, until " +
-			"it leaves memory. If your code uses the name, stop now, " + adviceUpdate
-	}
 	f.say("Warning: about to wake %s by ID. %s.", shell.Plural(nameless, "object"), risk)
 
 	if !isFirst || !shell.IsTerminal(os.Stderr) {

@@ -164,8 +164,7 @@ func (p *pauser) noteAnswer(s store, r record, head *oldhome.Page) {
 }
 
 // checkPause lists the objects of a download that a pause has missed, such as those created after
-// it. Their alarms would fire in both homes. Without any pause, as in the steps of 0.5.0, it gives
-// only a note.
+// it. Their alarms would fire in both homes. Without any pause, it gives only a note.
 func (f *finder) checkPause() error {
 	var active []string
 	hasPause := false

@@ -59,10 +59,6 @@ func (p *pauser) attach(a *shell.App, c *cobra.Command) {
 		if d.route, err = f.openRoute(a, c, args[0]); err != nil {
 			return err
 		}
-		if d.route.IsOutdated() && len(d.project.names(movedir.Class)) > 0 {
-			return fmt.Errorf("cannot %s: the Worker has the dump.js of 0.5.0; %s", p.action,
-				adviceUpdate)
-		}
 
 		if p.action == oldhome.Resume && !p.force {
 			if err := checkUnfinished(args[1:]); err != nil {

@@ -156,7 +156,7 @@ const MaxHeads = 32
 // an object without an answer has nil, and ReadPage tells why.
 func (r *Route) ReadHeads(ctx context.Context, all []PageRequest) ([]*Page, error) {
 	heads := make([]*Page, len(all))
-	if len(all) == 0 || r.IsOutdated() {
+	if len(all) == 0 {
 		return heads, nil
 	}
 

@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
-	"sync/atomic"
 )
 
 const (
@@ -23,8 +22,6 @@ const (
 type Route struct {
 	*sender
 	URL *url.URL
-
-	revision atomic.Int64 // of dump.js, from the last greeting; that of 0.5.0 has none
 }
 
 // NewRoute takes the URL of the Worker, or of its route.
@@ -57,21 +54,21 @@ type routeError string
 
 func (e routeError) Error() string { return string(e) }
 
-// Greet returns an error unless the route answers, and accepts the token.
+var errOutdated = errors.New("the Worker's dump.js is outdated; run `move init`, use the lines " +
+	"that it prints, and deploy to the old home")
+
+// Greet returns an error unless the route answers, is up to date, and accepts the token.
 func (r *Route) Greet(ctx context.Context) error {
 	var hello struct{ Revision int64 }
 	err := r.post(ctx, fixed(request{Op: "hello"}), decodeInto(&hello))
+	if err == nil && hello.Revision == 0 {
+		err = errOutdated
+	}
 	if err != nil && ctx.Err() == nil {
 		return stoppedError{fmt.Errorf("cannot use %s: %w", r.URL.Redacted(), err)}
 	}
-
-	r.revision.Store(hello.Revision)
 	return err
 }
-
-// IsOutdated reports whether Greet has found the dump.js of 0.5.0, which knows neither an Action
-// nor ReadHeads, and restores no names.
-func (r *Route) IsOutdated() bool { return r.revision.Load() == 0 }
 
 // ask sends a request. If something other than dump.js has failed it, the item may have exceeded a
 // limit of the platform, or the Worker may be gone. A greeting tells which.

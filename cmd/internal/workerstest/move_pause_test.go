@@ -206,7 +206,6 @@ func TestPauseNamesWhatTheOldHomeLacks(t *testing.T) {
 		}
 		return isGreeting
 	}))
-	m.alarms(1, "pause").says("dump.js of 0.5.0", "move init")
-	m.download(0).says("Warning: .*dump.js of 0.5.0")
-	m.download(0, "--again").says("Fetched: 0")
+	m.alarms(1, "pause").says("dump.js is outdated", "move init")
+	m.download(1).says("dump.js is outdated", "move init")
 }
