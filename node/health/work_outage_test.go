@@ -16,7 +16,7 @@ func TestLostMajorityComesBeforeAFixOfTheCode(t *testing.T) {
 			t.Errorf("%q in a sound cluster: %s", reason, got)
 		}
 
-		f.Status.Unowned = 1
+		f.Status.WithoutMajority = []string{"shard-1"}
 		if got := failingWork(f)[0].Advice; strings.HasPrefix(got, outageFirst) != isEffect {
 			t.Errorf("%q in an outage: %s", reason, got)
 		}
