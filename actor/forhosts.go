@@ -246,13 +246,6 @@ func (c Class) Fire(ctx context.Context, in Instance, info AlarmInfo) error {
 	return err
 }
 
-// Ring is Fire.
-//
-// Deprecated: use Fire.
-func (c Class) Ring(ctx context.Context, in Instance, info AlarmInfo) error {
-	return c.Fire(ctx, in, info)
-}
-
 // Sockets reports whether the class accepts WebSockets, and whether it is a [SocketResumer]. For
 // hosts.
 func (c Class) Sockets() (accepts, resumes bool) { return c.d.sockets, c.d.resumes }

@@ -17,11 +17,6 @@ const (
 	IdempotentBatchBytes = 6 << 20
 )
 
-// IdempotentHours is how long earlier versions kept a key at most.
-//
-// Deprecated: The age of a key no longer matters, because a node cannot trust its clock that far.
-const IdempotentHours = 24
-
 // Idempotent makes a call take effect at most once, however often it is sent. key names the call
 // among all calls of the object. The caller chooses it.
 //

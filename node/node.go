@@ -130,7 +130,6 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
 		WorkBegins:     n.workBegins,
 		WorkWaits:      func() bool { return n.backup.HoldsWork() },
-		CheckFormat:    func(f ring.Format) error { return n.known.checkFormat(f) },
 		Disk: func() (limit.Disk, bool) {
 			d := n.known.engine.Disk()
 			return limit.Disk{Free: d.Free, Reserve: d.Reserve}, d.Total > 0

@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/kit"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
@@ -14,8 +13,9 @@ import (
 
 func init() {
 	kit.FindDial = func(object any) handshake.Dial { return object.(*Object[any]).w.dial }
-	kit.AddOldMember = func(object any) { findWorld(object).hasOldMember.Store(true) }
-	kit.RemoveOldMember = func(object any) { findWorld(object).hasOldMember.Store(false) }
+	kit.BoundEvents = func(bytes int) any {
+		return Option(func(c *config) { c.host.MaxEventBytes = bytes })
+	}
 	kit.DelayLease = func(object any, isLate bool) { findWorld(object).s.delayLease(isLate) }
 	kit.FillDisk = func(object any, is bool) { object.(*Object[any]).w.s.faults.isFull.Store(is) }
 }
@@ -24,16 +24,6 @@ func (o *Object[T]) world() *world { return o.w }
 
 // findWorld returns the world of an *Object of any type.
 func findWorld(object any) *world { return object.(interface{ world() *world }).world() }
-
-var errOldMember = errors.New("a member runs an older version")
-
-// checkFormat implements host.Options.CheckFormat.
-func (w *world) checkFormat(f ring.Format) error {
-	if f > ring.Format040 && w.hasOldMember.Load() {
-		return errOldMember
-	}
-	return nil
-}
 
 // dialed is a socket that JavaScript has opened. It implements handshake.End.
 type dialed struct {

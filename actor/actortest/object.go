@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,8 +35,6 @@ type world struct {
 
 	gateways map[actor.ID]*gateway // hold the WebSockets; guarded by the shard's lock
 	sockets  uint64                // the number of the newest gateway
-
-	hasOldMember atomic.Bool // see kit.AddOldMember
 }
 
 func (w *world) host() *host.Host { return w.s.h.Load() }
@@ -69,7 +66,7 @@ func New[T any](t testing.TB, c actor.Class, key string, opts ...Option) *Object
 	o.apply(opts)
 	w := &world{t: t, s: newShard()}
 	o.host.Objects = func(id actor.ID) actor.Ref { return &ref{w, id} }
-	o.host.Find, o.host.CheckFormat = w.find, w.checkFormat
+	o.host.Find = w.find
 	h, err := host.New(o.classes, o.host)
 	if err != nil {
 		close(w.s.work)

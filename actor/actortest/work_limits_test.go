@@ -108,23 +108,35 @@ func (x *millTest) Write(b []byte) (int, error) {
 	return x.log.Write(b)
 }
 
-func withMill(t *testing.T, body millBody, test func(*millTest), opts ...actor.ClassOption) {
+// eventBound is the bound on an event's writes, in bytes.
+type eventBound int
+
+const (
+	usualBound eventBound = 0
+	smallBound eventBound = actor.MaxBatchBytes
+)
+
+var withMill, runRetried = usualBound.withMill, usualBound.runRetried
+
+func (b eventBound) withMill(t *testing.T, body millBody, test func(*millTest),
+	opts ...actor.ClassOption) {
 	synctest.Test(t, func(t *testing.T) {
 		x := &millTest{t: t, body: body, billed: map[int]int{}}
 		class := actor.Define("Mill", func(_ context.Context, s *actor.State) (*mill, error) {
 			return &mill{s: s, test: x}, nil
 		}, opts...)
-		x.Object = actortest.New[*mill](t, class, "a",
+		x.Object = actortest.New[*mill](t, class, "a", kit.BoundEvents(int(b)).(actortest.Option),
 			actortest.Logger(slog.New(slog.NewTextHandler(x, nil))))
 		test(x)
 	})
 }
 
 // runRetried runs body for 10 seconds as each kind of event that is retried, and then check.
-func runRetried(t *testing.T, body millBody, check func(*millTest), opts ...actor.ClassOption) {
+func (b eventBound) runRetried(t *testing.T, body millBody, check func(*millTest),
+	opts ...actor.ClassOption) {
 	for _, kind := range []string{"schedule", "message", "alarm"} {
 		t.Run(kind, func(t *testing.T) {
-			withMill(t, body, func(x *millTest) {
+			b.withMill(t, body, func(x *millTest) {
 				x.start(kind, 10*time.Second)
 				check(x)
 			}, opts...)
@@ -210,14 +222,6 @@ func TestRetriedMethodSendsManyBatches(t *testing.T) {
 	})
 }
 
-// besideOldMember returns body in a cluster where no event may outgrow a batch.
-func besideOldMember(body millBody) millBody {
-	return func(ctx context.Context, m *mill) error {
-		kit.AddOldMember(m.test.Object)
-		return body(ctx, m)
-	}
-}
-
 // The first attempt ends as by a crash. With a sync, its retry would count and bill again.
 func TestRetriedMethodIsWholeAtAnySize(t *testing.T) {
 	const bills = 200 // more than a batch holds
@@ -238,21 +242,21 @@ func TestRetriedMethodIsWholeAtAnySize(t *testing.T) {
 	})
 }
 
-func TestRetriedMethodSyncsAtAFullBatchBesideAnOldMember(t *testing.T) {
+func TestRetriedMethodSyncsAtTheBound(t *testing.T) {
 	check := func(x *millTest) {
 		x.want("keys", len(x.Stored()), 9)
 		x.want("runs", int(x.runs.Load()), 1)
 		x.wantLogged("was synced", 1)
 	}
-	runRetried(t, besideOldMember(func(ctx context.Context, m *mill) error {
+	smallBound.runRetried(t, func(ctx context.Context, m *mill) error {
 		return m.fill(ctx, 0, 9)
-	}), check)
-	runRetried(t, besideOldMember(func(ctx context.Context, m *mill) (err error) {
+	}, check)
+	smallBound.runRetried(t, func(ctx context.Context, m *mill) (err error) {
 		for i := 0; i < 9 && err == nil; i++ {
 			err = m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, i, 1) })
 		}
 		return err
-	}), check)
+	}, check)
 }
 
 func TestRetriedMethodWaitsForRoomBeyondItsTime(t *testing.T) {
@@ -319,10 +323,10 @@ func writeAndFail(err error) millBody {
 func TestRefusedAttemptLeavesNothing(t *testing.T) {
 	overfill := func(ctx context.Context, m *mill) error { return m.fill(ctx, 0, 9) }
 	runRetried(t, writeThen(overfill), wantNothingLeft, actor.StorageLimit(1000))
-	runRetried(t, besideOldMember(writeThen(overfill)), wantNothingLeft, actor.Atomic())
-	runRetried(t, besideOldMember(writeThen(func(ctx context.Context, m *mill) error {
+	smallBound.runRetried(t, writeThen(overfill), wantNothingLeft, actor.Atomic())
+	smallBound.runRetried(t, writeThen(func(ctx context.Context, m *mill) error {
 		return m.transact(ctx, func(ctx context.Context) error { return overfill(ctx, m) })
-	})), wantNothingLeft)
+	}), wantNothingLeft)
 	runRetried(t, writeThen(func(ctx context.Context, m *mill) error {
 		return fmt.Errorf("billing: %w", m.send(ctx, "b", 1, 65<<10))
 	}), wantNothingLeft)

@@ -13,10 +13,10 @@ import (
 
 func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
 	slowtest.Only(t)
-	runRetried(t, besideOldMember(func(ctx context.Context, m *mill) (refusal error) {
+	smallBound.runRetried(t, func(ctx context.Context, m *mill) (refusal error) {
 		err := m.transact(ctx, func(ctx context.Context) error {
 			at, _, err := actor.Get[int](ctx, m.s.Storage(), "count")
-			for ; at < 150; at++ {
+			for ; at < 250; at++ {
 				if refusal = m.send(ctx, "b", at, 60<<10); refusal != nil {
 					break
 				}
@@ -24,15 +24,18 @@ func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
 			return errors.Join(err, m.s.Storage().Put(ctx, "count", at))
 		})
 		return errors.Join(err, refusal)
-	}), func(x *millTest) { x.wantBilled(150) })
+	}, func(x *millTest) {
+		x.wantBilled(250)
+		x.want("runs", int(x.runs.Load()), 2)
+	})
 }
 
 // If the transaction failed, each retry would repeat the bill that was synced.
 func TestSyncedMethodHasRoomForALargeTransaction(t *testing.T) {
-	withMill(t, besideOldMember(writeThen(func(ctx context.Context, m *mill) error {
+	smallBound.withMill(t, writeThen(func(ctx context.Context, m *mill) error {
 		return errors.Join(m.fill(ctx, 0, 10),
 			m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, 10, 4) }))
-	})), func(x *millTest) {
+	}), func(x *millTest) {
 		x.start("schedule", 10*time.Second)
 		x.wantBilled(1)
 		x.want("keys", len(x.Stored()), 15)

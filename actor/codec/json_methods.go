@@ -61,7 +61,7 @@ func (d *decoder) json() ([]byte, error) {
 }
 
 // jsonMethods encodes types with MarshalJSON and UnmarshalJSON. It uses plain, the encoding by
-// kind, unless that would leave something out. Earlier versions always used plain.
+// kind, unless that would leave something out. Stored values may be plain in any case.
 type jsonMethods struct {
 	plain codec
 	shape *shape // nil unless the type is a struct

@@ -77,8 +77,7 @@ func (s *shape) encodeListed(e *encoder, v reflect.Value) error {
 }
 
 // offsetEntry writes an entry with the offset of t before the field: see encoder.offsetEntry. If
-// the field is an any, the entry has no name. Earlier versions fail if an any comes twice, but skip
-// names that a struct does not have.
+// the field is an any, the entry has no name.
 func (f *field) offsetEntry(e *encoder, t time.Time) {
 	name := msgpack.AppendString(nil, f.name)
 	if f.open && offsetOf(t) != 0 {
@@ -216,9 +215,8 @@ func (s *shape) decodeList(d *decoder, v reflect.Value) error {
 	return nil
 }
 
-// If a field had the option intern in its msgpack tag, earlier versions wrote a repeated string
-// only once in a value. Later fields refer to it by number. This version reads such references, but
-// does not write them.
+// If a field had the option intern in its msgpack tag, a stored value may have a repeated string
+// only once. Later fields refer to it by number. Such references are read, but never written.
 
 // intern remembers the next value for later references, if it is a string.
 func (d *decoder) intern() {

@@ -9,13 +9,12 @@ import (
 	"github.com/ringfence/ringfence/actor/codec/msgpack"
 )
 
-// A time is stored with its offset from UTC, so that it reads the same on every node. Earlier
-// versions store only the instant, as a timestamp of msgpack, and must be able to read what this
-// version writes:
+// A time is stored with its offset from UTC, so that it reads the same on every node. A stored
+// value may have only the instant, as a timestamp of msgpack. The forms are:
 //
 //   - A time in UTC is a timestamp.
 //   - In a field of a struct, or a value of a map, any other time is a timestamp, too. Before it
-//     comes an entry with the same name and the offset. Earlier versions keep the later of the two.
+//     comes an entry with the same name and the offset.
 //   - Elsewhere such a time is text with a marked length, see appendMarked.
 
 // offsetMark begins the value of an entry with an offset. It is a timestamp with more nanoseconds

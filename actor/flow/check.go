@@ -58,7 +58,7 @@ func (r *run) replay(ctx context.Context, stateVersion int, fn func(*Flow) error
 		_, err = f.pass.End(r.head, now())
 	} else {
 		err = cmp.Or(f.stop.stuck, f.stop.broken)
-		if r.head.Step != out.Step { // version 0.2.0 stores the last step, not the failed one
+		if r.head.Step != out.Step { // a stored head may name the last step, not the failed one
 			out.Step = cmp.Or(f.stop.failed, out.Step)
 		}
 	}

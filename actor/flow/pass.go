@@ -189,7 +189,7 @@ func (f *Flow) pause() error {
 			return err
 		}
 	}
-	// A run may rest for weeks, and meet a node that lacks its class or is of version 0.3.0.
+	// A run may rest for weeks, and meet a node that lacks its class.
 	if err := driver.StoreEntry(f.ctx, f.r.s, f.r.head); err != nil {
 		return err
 	}

@@ -8,16 +8,12 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 )
 
 // restart lets a run that has failed begin again, and reports whether it has acted.
 func (o *object[A]) restart(ctx context.Context, q runs.Repair) (bool, error) {
-	if err := driver.CheckRestart(o.host); err != nil {
-		return false, err
-	}
 	if !o.head.AcceptsRestart(q) {
 		return false, nil
 	}

@@ -213,7 +213,8 @@ func TestConformanceIdempotent(t *testing.T) {
 		})
 	})
 	t.Run("room in the batch", func(t *testing.T) {
-		inWorld(t, besideOldMember, func(t *testing.T, w *world) {
+		inWorld(t, Options{}, func(t *testing.T, w *world) {
+			w.keepToBatch()
 			w.l.auto = true
 			w.hooks.do["much"] = func(ctx context.Context, p *probe) (string, error) {
 				for i := range 3 {

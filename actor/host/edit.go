@@ -255,23 +255,14 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		return nil, overloaded(r.Object, textInUse)
 	}
 	ws, err := r.planContents(func(o *contents.Object) (_ []shard.Write, err error) {
-		if e.Content != nil && e.Content.Work.Any() {
-			err = b.allowWork("the schedules, messages, expiry or index entries of an export")
-		}
-		holds := e.HoldSince > 0 || e.Content != nil && e.Content.CopySince > 0
-		if holds && !r.s.h.hasFormat(ring.Format030) {
-			err = b.badWork("cannot hold the object: a member of the cluster runs a version " +
-				"before 0.3.0; update all nodes first")
-		}
 		if e.RunSchedule != "" && (o.Closed || o.Importing) {
-			err = b.badWork("cannot run the schedule %.60q: the object is being imported or "+
-				"rewound; let that finish", e.RunSchedule)
+			return nil, b.badWork("cannot run the schedule %.60q: the object is being imported "+
+				"or rewound; let that finish", e.RunSchedule)
 		}
-		if err == nil {
-			e.plan, err = o.Plan(e.Change)
-			hold := r.s.work.holds.planChange(r.Object, e.Change, e.plan.NeedsIdle)
-			e.plan.Writes = append(e.plan.Writes, hold...)
-		}
+
+		e.plan, err = o.Plan(e.Change)
+		hold := r.s.work.holds.planChange(r.Object, e.Change, e.plan.NeedsIdle)
+		e.plan.Writes = append(e.plan.Writes, hold...)
 		return e.plan.Writes, err
 	})
 	if err == nil && shard.CheckBatch(ws) != nil {

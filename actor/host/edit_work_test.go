@@ -2,7 +2,6 @@ package host
 
 import (
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
@@ -16,21 +15,7 @@ func plannedWork(name string) work.Contents {
 		Method: "Read", When: work.When{At: 4e12}}}}}
 }
 
-func TestImportOfWorkNeedsNewMembers(t *testing.T) {
-	allow := func() error { return errors.New("a member is old") }
-	inAlarms(t, Options{AllowWork: allow}, func(w *alarmTest) {
-		w.send("k", "Add", int64(5)).want(int64(5))
-		err := w.h.changeNow(w.t.Context(), fakeShard, actor.ID{Class: "Probe", Key: "k"},
-			Change{Delete: true, Content: &Content{Work: plannedWork("s")}})
-		if err == nil || !strings.Contains(err.Message, "schedules") ||
-			!strings.Contains(err.Message, "a member is old") {
-			t.Errorf("the error: %v", err)
-		}
-		w.send("k", "Read", nil).want(int64(5))
-	})
-}
-
-// TestHoldOfWork imports as a command of 0.1.0 does, which sends no Resume. Then it pauses.
+// TestHoldOfWork imports without a Resume. Then it pauses.
 func TestHoldOfWork(t *testing.T) {
 	inAlarms(t, Options{}, func(w *alarmTest) {
 		id := actor.ID{Class: "Probe", Key: "k"}

@@ -16,16 +16,11 @@ import (
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-var besideOldMember = Options{CheckFormat: func(f ring.Format) error {
-	if f > ring.Format040 {
-		return errOldMember
-	}
-	return nil
-}}
+// keepToBatch limits the events of Probe as those of the node's own classes, but lets calls in.
+func (w *world) keepToBatch() { w.h.classes["Probe"].reserved = true }
 
 // largeKeys values of putLarge are more than a batch, and each is a part.
 const largeKeys = 5

@@ -8,7 +8,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // This file gives events their trace context and their spans: see package tracing.
@@ -129,9 +128,9 @@ func (r *run) finishSpan(err *actor.Error) {
 	span.Finish(failure)
 }
 
-// encodeContext returns the post.Message.Trace of a message that r sends with ctx.
-func (r *run) encodeContext(ctx context.Context) string {
-	if c := tracing.From(ctx); c != nil && r.s.h.hasFormat(ring.Format030) {
+// encodeContext returns the post.Message.Trace of a message that is sent with ctx.
+func encodeContext(ctx context.Context) string {
+	if c := tracing.From(ctx); c != nil {
 		return string(c.Defer().Encode())
 	}
 	return ""

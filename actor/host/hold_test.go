@@ -240,15 +240,10 @@ func placeInFake(actor.ID) ring.ShardID { return fakeShard }
 
 func TestHoldOfAnImportOutlastsItsPause(t *testing.T) {
 	for _, ends := range []bool{true, false} {
-		var updated atomic.Bool
-		inAlarms(t, Options{NewWork: updated.Load}, func(w *alarmTest) {
+		inAlarms(t, Options{}, func(w *alarmTest) {
 			w.handle(nil)
 			c := Change{HoldSince: nowMilli(), Content: &Content{Hold: true,
 				Alarm: new(alarm.NewRecord(nowMilli())), Work: work.Contents{Expiry: nowMilli() + 9}}}
-			if w.h.changeNow(w.t.Context(), fakeShard, probeK, c) == nil {
-				w.t.Error("a hold was stored beside an old member")
-			}
-			updated.Store(true)
 			w.change(c, Done)
 			w.change(Change{Delete: true}, Done)
 			if w.openHolds().Covers(actor.ID{}) {

@@ -42,13 +42,6 @@ type Options struct {
 	// event is queued and delays other calls, so it must not block. If it is nil, nothing is
 	// refused.
 	Authorize func(context.Context, actor.Access) error
-	// CheckFormat returns nil if every member of the cluster reads a format, and otherwise an error
-	// that names one that may not. It must not block. If it is nil, all members read all formats.
-	CheckFormat func(ring.Format) error
-	// NewFormats reports whether every member reads ring.FormatTimes. It may be nil.
-	//
-	// Deprecated: Use CheckFormat.
-	NewFormats func() bool
 	// Cluster returns the cluster's ID, which is part of each message's origin. It must be known
 	// before a shard is opened. If it is nil, the ID is zero.
 	Cluster func() ring.ClusterID
@@ -56,14 +49,6 @@ type Options struct {
 	ShardOf func(actor.ID) ring.ShardID
 	// Shards returns how many shards the cluster has. If it is nil, this host owns them all.
 	Shards func() int
-	// AllowWork says why a member may not read ring.Format020. It may be nil.
-	//
-	// Deprecated: Use CheckFormat.
-	AllowWork func() error
-	// NewWork reports whether every member reads ring.Format030. It may be nil.
-	//
-	// Deprecated: Use CheckFormat.
-	NewWork func() bool
 	// ClockIsFar reports whether this node's clock is far from those of the other members. Nothing
 	// expires while it is. It must not block, and may be nil.
 	ClockIsFar func() bool
@@ -136,9 +121,6 @@ type Options struct {
 func (o *Options) fill() {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
-	}
-	if o.CheckFormat == nil {
-		o.CheckFormat = o.askDeprecated
 	}
 	def(&o.IdleTimeout, time.Minute)
 	def(&o.MailboxLimit, 4096)

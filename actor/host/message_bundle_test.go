@@ -17,7 +17,6 @@ import (
 type postWorld struct {
 	*world
 	ran atomic.Int64
-	old atomic.Bool // a member runs 0.2.0
 }
 
 type postRef struct {
@@ -47,7 +46,7 @@ func (r postRef) Call(ctx context.Context, method string, arg, reply any,
 
 func inPost(t *testing.T, test func(*postWorld) error, class ...actor.ClassOption) (err error) {
 	w := new(postWorld)
-	opts := Options{NewWork: func() bool { return !w.old.Load() }, CommitTimeout: time.Second,
+	opts := Options{CommitTimeout: time.Second,
 		Objects: func(id actor.ID) actor.Ref { return postRef{w: w, id: id} }}
 	inWorld(t, opts, func(_ *testing.T, inner *world) {
 		w.world = inner
@@ -133,12 +132,6 @@ var deliveryRules = map[string]func(*postWorld) error{
 		w.pass(commitTime)
 		read.want(int64(300))
 		return w.expect(300, 0)
-	},
-	"one at a time beside 0.2.0": func(w *postWorld) error {
-		w.old.Store(true)
-		w.post("a", 10, "quick")
-		w.pass(3 * commitTime)
-		return w.expect(3, 8)
 	},
 	"a failure holds up the rest": func(w *postWorld) error {
 		var tries atomic.Int64

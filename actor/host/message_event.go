@@ -10,7 +10,6 @@ import (
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/tracing"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -148,7 +147,7 @@ func (e *messageEvent) receipts(r *run) post.Book {
 	if e.key == nil {
 		e.key = post.ReceiptsKey(r.Object, e.env.Origin)
 	}
-	return post.Book{Getter: r.work().Reader, Key: e.key}
+	return post.Book{Getter: r.work().Reader, Key: e.key, Spans: post.MaxSpans}
 }
 
 // check decides whether the method may run. It comes after the receipts: a message that has run is
@@ -179,17 +178,13 @@ func (e *messageEvent) stillRuns(r *run) (runs bool) {
 // result returns the writes of the receipt and the reply. It reads the receipts again, because
 // other messages may have run while the method was outside.
 func (e *messageEvent) result(r *run, value []byte, failure *actor.Error) ([]shard.Write, error) {
-	book := e.receipts(r)
-	if r.s.h.hasFormat(ring.Format030) {
-		book.Spans = post.MaxSpans
-	}
-	ws, err := book.Add(&e.env)
+	ws, err := e.receipts(r).Add(&e.env)
 	if err != nil {
 		return nil, err
 	}
 	if e.env.ReplyTo != "" {
 		reply := e.env.Reply(e.env.From, r.s.work.office.Origin(), value, failure)
-		reply.Trace = r.encodeContext(r)
+		reply.Trace = encodeContext(r)
 		ws = append(ws, reply.Writes(r.Object, post.ReplyPlace)...)
 	}
 	return ws, nil

@@ -23,12 +23,9 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 		return err
 	}
 	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg,
-		Cause: r.ensureCause(ctx), Trace: r.encodeContext(ctx)}
+		Cause: r.ensureCause(ctx), Trace: encodeContext(ctx)}
 	if err := r.class.checkMessage(&m); err != nil {
 		return b.badWork("cannot send %.60q to %v: %v", method, to, err)
-	}
-	if err := b.allowWork("Send"); err != nil {
-		return err
 	}
 	l := limiting{r}
 	return l.admit(func() (limit.Verdict, error) { return l.send(&m) })

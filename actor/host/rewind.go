@@ -194,7 +194,9 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 				return nil, err
 			}
 		}
-		if w.HoldsCopy() {
+		// A copy is held. Its constructor would otherwise set alarms and schedules, and the copy
+		// would act beside its source.
+		if w.rec.From != "" {
 			ws = append(ws, holdCopy(w.id, o.Now))
 		}
 		// The time must grow whatever this owner's clock says, because tokens of locks rest on it.
@@ -211,13 +213,6 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		return append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)}), nil
 	}, func() []shard.Write { return w.opening(result) })
 }
-
-// HoldsCopy reports whether Finish holds the object, because it is a copy. Its constructor would
-// otherwise set alarms and schedules, and the copy would act beside its source.
-func (w *Rewinding) HoldsCopy() bool { return w.rec.From != "" && w.s.h.hasFormat(ring.Format030) }
-
-// KeepsCopy reports whether every member would leave a held copy out of a wider resume.
-func (w *Rewinding) KeepsCopy() bool { return w.s.h.hasFormat(ring.Format040) }
 
 // IsRun reports whether the object's class is a flow.
 func (w *Rewinding) IsRun() bool {

@@ -15,7 +15,6 @@ var (
 	_ seam.Script = (*instance)(nil)
 	_ seam.Socket = (*socketRef)(nil)
 
-	_ seam.Formats  = (*instance)(nil)
 	_ seam.Workflow = (*instance)(nil)
 
 	_ actor.SocketRuntime                   = (*instance)(nil)

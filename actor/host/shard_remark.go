@@ -8,9 +8,8 @@ import (
 )
 
 // A remark is a small record that the owner of a shard leaves for the next one. It is stored as the
-// crash record of a class that cannot exist, with JSON in the place of the method. So every version
-// can read it, older ones leave it alone, and a restore drops it. A new kind of key would have to
-// wait for all members, and older versions could not restore it.
+// crash record of a class that cannot exist, with JSON in the place of the method. So a restore
+// drops it.
 
 // The kinds of remarks, with what names each.
 const (

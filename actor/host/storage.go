@@ -3,14 +3,12 @@ package host
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/internal/seam"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -99,11 +97,7 @@ func (b *instance) Put(ctx context.Context, entries []actor.Entry, o actor.PutOp
 	for i := range entries {
 		ws[i] = b.write(entries[i].Key, actor.SharedBytes(entries[i].Value), false)
 	}
-	mode := modeOf(o)
-	if r.call.Visit != nil {
-		mode |= oneBatch
-	}
-	return b.change(r, ws, mode)
+	return b.change(r, ws, modeOf(o))
 }
 
 // Delete implements actor.Backend. It writes nothing for a key that does not exist.
@@ -193,9 +187,6 @@ type writeMode uint8
 const (
 	gated   writeMode = 1 << iota // replies wait for the batch
 	unsplit                       // the host must not sync to make room
-	// oneBatch refuses writes that would begin an overflow. Tests that were written for earlier
-	// releases expect that of PutMany within actortest's Inside, and must keep passing.
-	oneBatch
 )
 
 func modeOf(o actor.PutOptions) writeMode {
@@ -218,7 +209,7 @@ func (b *instance) addLocked(r *run, ws []shard.Write, mode writeMode) (limit.Ve
 	maxKeys, maxBytes := r.room()
 	keys, size := r.pending.After(ws)
 	full := keys > maxKeys || size > maxBytes
-	if r.pending.Overflow != nil || full && mode&oneBatch == 0 && r.mayOverflow() {
+	if r.pending.Overflow != nil || full && r.mayOverflow() {
 		return limiting{r}.overflow(ws, mode)
 	}
 	if full {
@@ -230,20 +221,12 @@ func (b *instance) addLocked(r *run, ws []shard.Write, mode writeMode) (limit.Ve
 			return limit.Sync, nil
 		}
 		return limit.Refuse, r.refuseWrite("the event's batch would have %d keys and %d bytes, "+
-			"counting the object's name in each key, and at most %d and %d are allowed%s",
-			keys, size, maxKeys, maxBytes, b.explainSmallBatch())
+			"counting the object's name in each key, and at most %d and %d are allowed",
+			keys, size, maxKeys, maxBytes)
 	}
 	for _, w := range ws {
 		r.pending.Add(w)
 	}
 	r.pending.Gates = r.pending.Gates || mode&gated != 0 && len(ws) > 0
 	return limit.Proceed, nil
-}
-
-// explainSmallBatch names the member because of which an event cannot overflow, if there is one.
-func (b *instance) explainSmallBatch() string {
-	if err := b.CheckFormat(ring.Format050); err != nil {
-		return fmt.Sprintf(" for now (%v)", err)
-	}
-	return ""
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -74,18 +73,9 @@ func (r *run) awaitParts() {
 	}
 }
 
-// MayOverflow reports whether the events of the object may write more than a batch.
-//
-// An older member would neither fold parts nor remove them. The node's own classes keep to a batch,
-// because the node reads their storage without parts.View.
-func (b *instance) MayOverflow() bool {
-	return b.s.h.hasFormat(ring.Format050) && !b.s.h.classOf(b).reserved
-}
-
-// mayOverflow is MayOverflow for a running event. Call it with the run's lock held.
-func (r *run) mayOverflow() bool {
-	return r.pending.Overflow != nil || instanceOf(r.a).MayOverflow()
-}
+// mayOverflow reports whether the event may write more than a batch. The node's own classes keep to
+// a batch, because the node reads their storage without parts.View.
+func (r *run) mayOverflow() bool { return !r.s.h.classOf(instanceOf(r.a)).reserved }
 
 // bound returns the weight that the event's keys and pages may reach. Call it with the run's lock
 // held.
@@ -369,21 +359,6 @@ func (r *run) inOvertime() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.large.storing != nil || r.s.h.clock() < r.large.until
-}
-
-// IsCrowded reports whether the event of ctx cannot overflow, and should sync before it writes
-// more. There is still room for the largest value, also in the smaller batch of an idempotent call.
-func (b *instance) IsCrowded(ctx context.Context) bool {
-	const most = actor.IdempotentBatchBytes - actor.MaxStorageValue - 1<<16
-	r, _ := ctx.Value(runKey{}).(*run)
-	if r == nil {
-		return false
-	}
-
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	keys, size := r.pending.After(nil)
-	return (keys >= actor.MaxBatchKeys/2 || size >= most) && !r.mayOverflow()
 }
 
 // TakesSmallWrites reports whether no limit is near that could refuse some dozens of small writes

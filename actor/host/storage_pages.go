@@ -3,10 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
-	"slices"
-	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/store/shard"
@@ -41,8 +38,8 @@ func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error 
 	return b.change(r, b.pageWrites(entries), gated)
 }
 
-// TryPages is WritePages, but fails where the host would sync to make room. A database that has
-// another way to store the pages can then keep its event whole.
+// TryPages is WritePages, but fails where the host would sync to make room. The database can then
+// keep its event whole, by asking WriteWhole for a larger bound.
 func (b *instance) TryPages(ctx context.Context, entries []actor.Entry) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -74,44 +71,29 @@ func (b *instance) WritePagesOver(ctx context.Context, entries []actor.Entry, al
 	return b.changeUpTo(r, b.pageWrites(entries), gated, limit)
 }
 
-// WriteScratch stores scratch pages at once, beside the event's batch: see shard.Scratch. No
-// rollback takes them back. It returns when they are durable.
-func (b *instance) WriteScratch(ctx context.Context, entries []actor.Entry) error {
-	for _, e := range entries {
-		if !strings.HasPrefix(e.Key, shard.Scratch) {
-			return fmt.Errorf("page %x is not a scratch page", e.Key)
-		}
-	}
-	return b.aside(ctx, b.pageWrites(entries))
-}
-
-// DropScratch removes all scratch pages, as WriteScratch stores them.
+// DropScratch removes all scratch pages at once, beside the event's batch: see shard.Scratch. No
+// rollback brings them back. It returns when the removal is durable.
 func (b *instance) DropScratch(ctx context.Context) error {
 	prefix := b.pageKey(shard.Scratch)
 	if found, err := b.listSubmitted(prefix, 0, 1); err != nil || len(found) == 0 {
 		return err
 	}
-	return b.aside(ctx, []shard.Write{b.removal(prefix)})
-}
 
-func (b *instance) aside(ctx context.Context, ws []shard.Write) error {
 	r, err := b.enter(ctx)
 	if err != nil {
 		return err
 	}
 	r.mu.Lock()
-	over, cleared := r.over, r.pending.Clears(b.pageKey(shard.Scratch))
+	over, cleared := r.over, r.pending.Clears(prefix)
 	r.mu.Unlock()
 	switch {
 	case over:
 		return b.ended()
 	case cleared: // the event's DeleteAll would remove them later
 		return tooLarge(b.id())
-	case spacing{r}.applies() && slices.ContainsFunc(ws, storesData):
-		return noSpaceError(b.id())
 	}
 	r.waits()
-	if err := r.store(ws); err != nil {
+	if err := r.store([]shard.Write{b.removal(prefix)}); err != nil {
 		return cmp.Or(b.standing(r), err)
 	}
 	return nil

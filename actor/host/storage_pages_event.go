@@ -7,7 +7,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // A database does long work, and has state of its own during an event. These methods tell it what
@@ -125,6 +124,3 @@ func (b *instance) MaySync(ctx context.Context) bool {
 	defer r.mu.Unlock()
 	return r.pending.Top == nil && r.pending.IsEmpty() && r.attempt == nil
 }
-
-// NewFormats reports whether every member of the cluster reads the formats that came after 0.1.0.
-func (b *instance) NewFormats() bool { return b.s.h.hasFormat(ring.FormatTimes) }

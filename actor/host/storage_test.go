@@ -90,8 +90,9 @@ func TestReadsAreRemembered(t *testing.T) {
 	})
 }
 
-func TestBatchLimitsBesideAnOldMember(t *testing.T) {
-	inWorld(t, besideOldMember, func(t *testing.T, w *world) {
+func TestReservedClassKeepsToABatch(t *testing.T) {
+	inWorld(t, Options{}, func(t *testing.T, w *world) {
+		w.keepToBatch()
 		w.l.auto = true
 		w.hooks.do["keys"] = func(ctx context.Context, p *probe) (string, error) {
 			many := map[string]any{}

@@ -45,7 +45,7 @@ func (s *ownedShard) start(cl *class, id actor.ID) {
 		if started && errRead == nil {
 			return
 		}
-		if errRead == nil && !s.work.holds.isHeld(id) && s.h.hasFormat(ring.Format020) {
+		if errRead == nil && !s.work.holds.isHeld(id) {
 			e := &startEvent{call: Call{Object: id, Method: "Autostart"},
 				ended: make(chan *actor.Error, 1)}
 			s.deliverOwn(cl, e, &e.call)

@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,17 +15,12 @@ import (
 // withAutostart runs before, then the autostart of Probe/k with a constructor, and then after.
 func withAutostart(t *testing.T, construct func(context.Context, *actor.State) error,
 	before, after func(*alarmTest)) {
-	var ready atomic.Bool
+	ready := make(chan struct{})
 	shardOf := func(actor.ID) ring.ShardID { return fakeShard }
-	inAlarms(t, Options{ShardOf: shardOf, AllowWork: func() error {
-		if !ready.Load() {
-			return errors.New("not yet")
-		}
-		return nil
-	}}, func(w *alarmTest) {
+	inAlarms(t, Options{ShardOf: shardOf, WorkBegins: ready}, func(w *alarmTest) {
 		before(w)
 		w.hooks.construct = construct
-		ready.Store(true)
+		close(ready)
 		time.Sleep(2 * time.Second)
 		if _, ok, _ := w.l.Get(shard.StartedKey("Probe", "k")); !ok {
 			w.t.Fatal("the object has not started")

@@ -21,8 +21,9 @@ const sweepAgain = 5 * time.Second // after a failure
 // indexer corrects a shard's entries in derived indexes: see traits.Index. It runs no code of the
 // class, so it also reaches objects that are held or have newer state.
 //
-// Each owner sweeps its shard once. A stored mark would not do: the owner in between may have been
-// of version 0.2.0, which changes a run and leaves its entry as it was.
+// Each owner sweeps its shard once, because stored runs may lack their entries. A stored mark would
+// not do: an import or a rewind can bring such runs back, and the owner may die before it has
+// corrected them.
 type indexer struct{ s *ownedShard }
 
 // backfill knows whether a host's derived indexes are incomplete. A sweep that has found nothing
@@ -51,8 +52,8 @@ func (b *backfill) awaitEntries(ctx context.Context, class string) *actor.Error 
 		select {
 		case <-time.After(reviewPause):
 		case <-ctx.Done():
-			return index.Refusal(actor.CodeOverloaded, "a node is still indexing the runs of %s "+
-				"that version 0.2.0 has stored; try again shortly", class)
+			return index.Refusal(actor.CodeOverloaded, "a node is still indexing the runs of %s; "+
+				"try again shortly", class)
 		}
 	}
 	return nil
@@ -132,7 +133,7 @@ func (x indexer) sweepClass(class string, fill *backfill) {
 }
 
 // correctEntry delivers a chore if the object's entry is wrong, and does not wait for it. It calls
-// ended in any case. An import or a rewind calls it, because its data may be of version 0.2.0.
+// ended in any case. An import or a rewind calls it, because its data may lack the entry.
 func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 	index := x.s.h.findDerivedIndex(id.Class)
 	// After a failed read the chore looks again.
@@ -152,7 +153,7 @@ func (x indexer) correctEntry(id actor.ID, ended func()) (wrong bool) {
 			if !o.Uses {
 				ws = append(ws, shard.Write{Key: shard.UsesKey(id.Class), Value: []byte{}})
 			}
-			return ws, instanceOf(r.a).allowWork("SetIndex")
+			return ws, nil
 		})
 	}, func(result alarm.Result, _ int64) {
 		ended()

@@ -13,24 +13,16 @@ import (
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/work"
-	"github.com/ringfence/ringfence/ring"
 )
 
-// inSlowRun starts Probe/k, whose steps a, b and nap take a second, a second and an hour, in a
-// cluster that reads formats up to newest.
-func inSlowRun(t *testing.T, newest ring.Format, test func(w *world)) {
+// inSlowRun starts Probe/k, whose steps a, b and nap take a second, a second and an hour.
+func inSlowRun(t *testing.T, test func(w *world)) {
 	synctest.Test(t, func(t *testing.T) {
 		class := flow.Define("Probe", 1, func(f *flow.Flow, _ int) error {
 			return cmp.Or(f.Do("a", taking(time.Second)), f.Do("b", taking(time.Second)),
 				f.Sleep("nap", time.Hour))
 		})
-		h, err := New([]actor.Class{class}, Options{Logger: slog.New(slog.DiscardHandler),
-			CheckFormat: func(f ring.Format) error {
-				if f > newest {
-					return errOldMember
-				}
-				return nil
-			}})
+		h, err := New([]actor.Class{class}, Options{Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +54,7 @@ func (w *world) wantSteps(found, stored string) {
 }
 
 func TestEntryOfARunIsStoredWhenItPauses(t *testing.T) {
-	inSlowRun(t, ring.Format040, func(w *world) {
+	inSlowRun(t, func(w *world) {
 		w.pass(1500 * time.Millisecond)
 		w.wantSteps("b", "")
 		if (indexer{w.h.open(fakeShard)}).correctEntry(probeK, func() {}) {
@@ -73,15 +65,8 @@ func TestEntryOfARunIsStoredWhenItPauses(t *testing.T) {
 	})
 }
 
-func TestEachStepStoresTheEntryBesideOlderMembers(t *testing.T) {
-	inSlowRun(t, ring.Format030, func(w *world) {
-		w.pass(1500 * time.Millisecond)
-		w.wantSteps("b", "b")
-	})
-}
-
 func TestFailedReadDoesNotPassForARightEntry(t *testing.T) {
-	inSlowRun(t, ring.Format040, func(w *world) {
+	inSlowRun(t, func(w *world) {
 		w.pass(3 * time.Second)
 		w.l.failReads(errors.New("bad disk"))
 		if !(indexer{w.h.open(fakeShard)}).correctEntry(probeK, func() {}) {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/work"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -57,10 +56,6 @@ func (r *run) planSchedule(o work.Object, s work.Schedule, arg []byte) ([]shard.
 	})
 	if err != nil {
 		return nil, err
-	}
-	if len(ws) > 0 && s.When.IsInterval() && !b.s.h.hasFormat(ring.Format030) {
-		return nil, b.badWork("cannot use Every: a member of the cluster runs a version before " +
-			"0.3.0; update all nodes first, or use Cron")
 	}
 	if on.Declared && s.When.At != 0 {
 		known := b.ensureOccasions()

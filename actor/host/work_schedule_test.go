@@ -126,10 +126,9 @@ func TestAdviceOnSchedulesHelps(t *testing.T) {
 	}
 }
 
-func TestIntervalsNeedEveryAndUpdatedMembers(t *testing.T) {
-	var updated atomic.Bool
-	inWorld(t, Options{NewWork: updated.Load}, func(t *testing.T, w *world) {
-		for when, want := range map[actor.When]string{actor.Every(time.Hour): "update all nodes",
+func TestIntervalsNeedEvery(t *testing.T) {
+	inWorld(t, Options{}, func(t *testing.T, w *world) {
+		for when, want := range map[actor.When]string{
 			actor.Every(0): "at least 1ms", actor.Every(-time.Hour): "at least 1ms",
 			actor.Cron("@every 1h", ""): "actor.Every", actor.Cron("every 1h", ""): "actor.Every"} {
 			call := w.declareJob(fixedWhen(when), "Add", 1)
@@ -138,7 +137,6 @@ func TestIntervalsNeedEveryAndUpdatedMembers(t *testing.T) {
 				t.Errorf("got %v, want an error with %q", err, want)
 			}
 		}
-		updated.Store(true)
 		w.declareJob(fixedWhen(actor.Every(time.Hour)), "Add", 1)
 		time.Sleep(2*time.Hour + time.Second)
 		w.send("k", "Read", nil).want(int64(2))

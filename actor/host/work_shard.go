@@ -8,7 +8,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/post"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -60,7 +59,6 @@ func (s *ownedShard) loadWork() error {
 		s.mu.Lock()
 		s.work.office, s.work.saved = office, -saveEvery
 		office.MeasureWaits(func() time.Duration { return s.h.clock() - s.opened })
-		office.AllowBundles(func() bool { return s.h.hasFormat(ring.Format030) })
 		office.HeedHolds(s.work.holds.isHeld)
 		s.work.courier.watchRetries()
 		s.pausePost(s.drained.Paused)

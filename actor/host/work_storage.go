@@ -5,13 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/internal/seam"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -51,16 +49,8 @@ func (b *instance) badWork(format string, args ...any) error {
 		Object: b.id(), Message: fmt.Sprintf(format, args...)}
 }
 
-// allowWork refuses what a member of the cluster could lose.
-func (b *instance) allowWork(what string) error {
-	if err := b.s.h.opts.CheckFormat(ring.Format020); err != nil {
-		return b.badWork("cannot use %s: %v", what, err)
-	}
-	return nil
-}
-
-// changeWork adds the writes that decide returns to the event's batch. what names the operation.
-func (b *instance) changeWork(ctx context.Context, what string,
+// changeWork adds the writes that decide returns to the event's batch.
+func (b *instance) changeWork(ctx context.Context,
 	decide func(work.Object) ([]shard.Write, error)) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -71,13 +61,6 @@ func (b *instance) changeWork(ctx context.Context, what string,
 	ws, err := decide(r.work())
 	if err != nil || len(ws) == 0 {
 		return b.workFailed(err)
-	}
-	// What only removes is always allowed.
-	if what != "Unschedule" && slices.ContainsFunc(ws,
-		func(w shard.Write) bool { return !w.Delete }) {
-		if err := b.allowWork(what); err != nil {
-			return err
-		}
 	}
 	if !r.usesWork() {
 		ws = append(ws, shard.Write{Key: shard.UsesKey(r.Object.Class), Value: []byte{}})
@@ -142,7 +125,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 	if ctx.Value(seam.SoonKey{}) != nil {
 		s.MarkSoon()
 	}
-	err = b.changeWork(ctx, "Schedule", func(o work.Object) ([]shard.Write, error) {
+	err = b.changeWork(ctx, func(o work.Object) ([]shard.Write, error) {
 		return r.planSchedule(o, s, arg)
 	})
 	if doubt := s.When.FindDoubt(); doubt != "" && err == nil {
@@ -153,7 +136,7 @@ func (b *instance) Schedule(ctx context.Context, name string, at int64, spec, zo
 
 // Unschedule implements actor.State.Unschedule.
 func (b *instance) Unschedule(ctx context.Context, name string) error {
-	return b.changeWork(ctx, "Unschedule", func(o work.Object) ([]shard.Write, error) {
+	return b.changeWork(ctx, func(o work.Object) ([]shard.Write, error) {
 		return b.occasions.planChange(o, name, func(o work.Object) ([]shard.Write, error) {
 			return o.Unschedule(name)
 		})
@@ -177,7 +160,7 @@ func (b *instance) Schedules(ctx context.Context) (list []actor.Scheduled, _ err
 
 // SetExpiry implements actor.Storage.SetExpiry.
 func (b *instance) SetExpiry(ctx context.Context, at int64) error {
-	return b.changeWork(ctx, "SetExpiry", func(o work.Object) ([]shard.Write, error) {
+	return b.changeWork(ctx, func(o work.Object) ([]shard.Write, error) {
 		if at != 0 && b.s.h.opts.hasUnsafeClock() { // a good clock might delete the object at once
 			return nil, b.badWork("cannot set the expiry: the clock of this node is far from " +
 				"those of the others; synchronize the clocks, and call again")
@@ -208,7 +191,7 @@ func (b *instance) SetIndex(ctx context.Context, index string, by any, value []b
 			return b.badWork("cannot set the entry in the index %.80q: %v", index, err)
 		}
 	}
-	return b.changeWork(ctx, "SetIndex", func(o work.Object) ([]shard.Write, error) {
+	return b.changeWork(ctx, func(o work.Object) ([]shard.Write, error) {
 		return o.SetIndex(e)
 	})
 }

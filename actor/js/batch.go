@@ -13,30 +13,11 @@ import (
 // written. So each step's writes are submitted before the next step. deleteAll stays in its
 // step, so that an object that clears and rebuilds its data has the old data or the new. But
 // `await storage.deleteAll(); ctx.abort()` is how objects end themselves: see keepCleared.
-//
-// An event may outgrow a batch, unless a member of the cluster runs an older version. Until that is
-// updated, the promise of a write waits for a sync when the batch is half full, because an event on
-// Cloudflare has no limit. Writes with no await between them are in one step, and still in one
-// batch.
 
-// room returns the operation that waits for the batch after this step, or 0 if the batch has enough
-// room. Beside an older member, no large change can follow deleteAll in its batch.
-func (s *step) room(a engine.Args) (any, error) {
-	insists := a.Bool(1) && !s.in.object.host.MayOverflow()
-	if a.Bool(1) && !insists {
-		s.sc.event.cleared = true
-	}
-	if s.waitsForRoom == 0 && (insists || s.sc.needsRoom(s.ctx)) {
-		s.waitsForRoom = a.Int(0)
-	}
-	return s.waitsForRoom, nil
-}
-
-// hasRoom is the result of a write. It saves JavaScript the call of room.
-func (s *step) hasRoom() bool { return s.waitsForRoom == 0 && !s.sc.needsRoom(s.ctx) }
-
-func (sc *scope) needsRoom(ctx context.Context) bool {
-	return !sc.inTx && sc.in.object.host.IsCrowded(ctx)
+// noteCleared is called when the promise of deleteAll is about to resolve.
+func (s *step) noteCleared(engine.Args) (any, error) {
+	s.sc.event.cleared = true
+	return nil, nil
 }
 
 // beginBatch notes that the event's batch is being submitted.
@@ -80,16 +61,6 @@ func (sc *scope) submit(ctx context.Context) error {
 func (sc *scope) sync(ctx context.Context) error {
 	sc.beginBatch()
 	return sc.in.object.state.Storage().Sync(ctx)
-}
-
-// makeRoom returns the callback that settles the operation of host.room. The event's deadline
-// holds, or an endless loop of writes would keep the object for ever.
-func (sc *scope) makeRoom(ctx context.Context, operation int) callback {
-	if err := sc.sync(ctx); err != nil {
-		return callback{export: "settle",
-			args: []any{sc.in.number, operation, false, failureOf(err)}}
-	}
-	return callback{export: "settle", args: []any{sc.in.number, operation, true, nil}}
 }
 
 // inTermsOfJS replaces the advice for Go in the error for a full batch. The code stays, or the

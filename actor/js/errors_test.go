@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/js/jstest"
@@ -86,12 +87,16 @@ func TestErrorsOfTheSystemKeepTheirCode(t *testing.T) {
 
 func TestFullBatchKeepsItsCode(t *testing.T) {
 	withPad(t, func(p pad) {
-		kit.AddOldMember(p.Object)
+		p.Object = actortest.Update[any](p.Object, p.Runtime.Class(),
+			kit.BoundEvents(actor.MaxBatchBytes).(actortest.Option))
 		err := p.Ref("Pad/a").Call(p.t.Context(), "run", `ctx.storage.transactionSync(() => {
 			for (let i = 0; i < 9; i++) ctx.storage.kv.put("k" + i, new Uint8Array(1e6))
 		})`, nil)
 		if !errors.Is(err, actor.ErrBatchTooLarge) {
 			t.Errorf("a caller in Go gets %#v", err)
 		}
+		p.want(`await storage.transaction(async (txn) => {
+			for (let i = 0; i < 5; i++) await txn.put("k" + i, new Uint8Array(2e6)) })`,
+			"error await storage.sync()")
 	})
 }

@@ -48,8 +48,8 @@ func encodePush(kind byte, offset int, secret string, piece []byte) []byte {
 
 var (
 	errUploadLost = connectionLost{errors.New("the sender of the request has failed or left")}
-	errOldOwner   = engine.Throw("RangeError", "cannot send the request: its body has more than "+
-		"30 MiB, and the object's node cannot stream it; update that node")
+	errUploadSize = engine.Throw("RangeError", "cannot send the request: its body has more than "+
+		"30 MiB, and its object has just been given a name; try again in 10 seconds")
 )
 
 // upload is the caller's side of a streamed request, or of a stream in a method's arguments.
@@ -62,7 +62,7 @@ type upload struct {
 }
 
 // push sends the body. It reads nothing until the object knows the secret, because the fetch may
-// wait in a mailbox, be sent again to a new owner, or meet a node of 0.2.0.
+// wait in a mailbox, be sent again to a new owner, or be refused by object.forward.
 func (f *stubFetch) push(u *upload) {
 	offset := 0
 	put := func(life context.Context, kind byte, piece []byte) (wanted bool) {
@@ -101,8 +101,8 @@ func (f *stubFetch) push(u *upload) {
 	}
 }
 
-// finishUpload takes the reply of the fetch. A node of 0.2.0 refuses the call's kind before any
-// code runs, and then gets the whole body in one call.
+// finishUpload takes the reply of the fetch. An object that only forwards its calls refuses the
+// call's kind before any code runs, and then gets the whole body in one call: see object.forward.
 func (f *stubFetch) finishUpload(raw []byte, err error) ([]byte, error) {
 	u := f.upload
 	defer close(u.answered)
@@ -116,12 +116,12 @@ func (f *stubFetch) finishUpload(raw []byte, err error) ([]byte, error) {
 	if !ok || e.Code != actor.CodeBadArgument || f.to == nil {
 		return nil, err
 	}
-	if u.request[3], err = u.from.readWhole(maxCall, errOldOwner); err != nil {
+	if u.request[3], err = u.from.readWhole(maxCall, errUploadSize); err != nil {
 		return nil, passedOn(err)
 	}
 	arg, err := encodeArgument(string(callFetch), u.request)
 	if err != nil {
-		return nil, errOldOwner
+		return nil, errUploadSize
 	}
 	return f.send(context.Background(), "fetch", arg)
 }

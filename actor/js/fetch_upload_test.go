@@ -208,19 +208,19 @@ func TestAPieceOfARequestPassesTheOutputGate(t *testing.T) {
 	})
 }
 
-// oldOwner answers as a node of 0.2.0 does, which knows no streamed requests.
-type oldOwner struct{ actor.Ref }
+// forwarder refuses streamed requests, as the object of an old ID does once it only forwards.
+type forwarder struct{ actor.Ref }
 
-func (o oldOwner) Start(ctx context.Context, method string, arg any,
+func (o forwarder) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
 	arg = actor.Raw(bytes.Replace(arg.(actor.Raw), []byte("\xc1jsu"), []byte("\xc1js?"), 1))
 	return o.Ref.Start(ctx, strings.Replace(method, "push", "unknown", 1), arg, opts...)
 }
 
-func TestAnOldOwnerGetsAnUploadInOneCall(t *testing.T) {
+func TestRefusedUploadIsSentAgainInOneCall(t *testing.T) {
 	withSite(t, func(s site) {
 		s.rt = js.New(js.Config{Objects: func(id actor.ID) actor.Ref {
-			return oldOwner{s.world.Ref(id.String())}
+			return forwarder{s.world.Ref(id.String())}
 		}})
 		defer s.rt.Close()
 		if got := s.upload(forwards(readsText), nil, "a", "b"); got != "ab" {

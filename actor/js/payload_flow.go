@@ -166,8 +166,8 @@ func isKindRefused(err error) bool {
 	return ok && e.Code == actor.CodeBadArgument && strings.Contains(e.Message, textUnknownKind)
 }
 
-// resendWhole sends a call again, with its streams in it. No piece has left, because the object has
-// never known their secrets.
+// resendWhole sends a call again with its streams in it, because object.forward has refused them.
+// No piece has left, because the object has never known their secrets.
 func (q *queuedCall) resendWhole(ctx context.Context, reply any) error {
 	q.gathering.start(false)
 	arg, _, err := q.gathering.awaitArgument(q.ctx)

@@ -136,7 +136,7 @@ func (s site) wantWholeStreams(stub string) {
 	s.logged("has run", 0)
 }
 
-// gatheringOwner answers as a node of 0.3.0 does, which knows no streams that flow.
+// gatheringOwner refuses streams that flow, as the object of an old ID does once it only forwards.
 type gatheringOwner struct{ actor.Ref }
 
 func (o gatheringOwner) Start(ctx context.Context, method string, arg any,
@@ -145,7 +145,7 @@ func (o gatheringOwner) Start(ctx context.Context, method string, arg any,
 	return o.Ref.Start(ctx, method, arg, opts...)
 }
 
-func TestOldOwnerGetsWholeStreams(t *testing.T) {
+func TestRefusedStreamsAreSentAgainWhole(t *testing.T) {
 	slowtest.Only(t)
 	withRPC(t, 1024, func(s site) {
 		s.rt = js.New(js.Config{Budget: 1 << 30, Source: s.world.Source,

@@ -75,9 +75,6 @@ func (sc *scope) section(ctx context.Context, s section) error {
 			return broken
 		}
 		err = sc.in.object.transact(ctx, !sc.inTx, body)
-		if err == nil && sc.needsRoom(ctx) {
-			err = sc.sync(ctx)
-		}
 	case syncing:
 		err = sc.sync(ctx)
 	}

@@ -33,7 +33,7 @@ func (o *object) serveKind(ctx context.Context, kind byte, method string, conten
 	return nil, refuseKind(kind)
 }
 
-// textUnknownKind must not change: callers know the refusal of an older node by it.
+// textUnknownKind must not change: callers on other nodes know the refusal by it, and resend.
 const textUnknownKind = "this node does not know calls of the kind"
 
 func refuseKind(kind byte) error { return badCall("%s %q; update it", textUnknownKind, kind) }

@@ -25,8 +25,6 @@ type step struct {
 	sent     socketSends
 	abort    error // of ctx.abort()
 
-	waitsForRoom int // the number of an operation, or 0: see batch.go
-
 	largeStatements  uint8 // that were exempt from the CPU limit: see overtime.go
 	inLargeStatement bool  // one of them runs
 }
@@ -120,13 +118,6 @@ func (sc *scope) await(ctx context.Context, c callback, w *wait, giveUp <-chan s
 func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 	s := &step{ctx: ctx, in: sc.in, sc: sc}
 	err := s.run(c, w)
-	// What has awaited a write goes on before all else, as if the write had answered within the
-	// step.
-	for err == nil && s.waitsForRoom != 0 {
-		c = sc.makeRoom(ctx, s.waitsForRoom)
-		s = &step{ctx: ctx, in: sc.in, sc: sc, sections: s.sections}
-		err = s.run(c, nil)
-	}
 	for i := 0; err == nil && i < len(s.sections); i++ {
 		err = sc.section(ctx, s.sections[i])
 	}

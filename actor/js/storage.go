@@ -16,7 +16,6 @@ var storageFuncs = map[string]stepFunc{
 	"put":       resetIfUnanswered(own((*step).put)),
 	"getMany":   own((*step).getMany),
 	"delete":    own((*step).delete),
-	"room":      own((*step).room),
 	"list":      own((*step).list),
 	"deleteAll": own((*step).deleteAll),
 	"getAlarm":  own((*step).alarm),
@@ -25,6 +24,7 @@ var storageFuncs = map[string]stepFunc{
 		return nil,
 			s.storage().DeleteAlarm(s.ctx)
 	}),
+	"noteCleared":     own((*step).noteCleared),
 	"transactionSync": own((*step).transactionSync),
 	"sql":             own((*step).sql),
 	"takeRows":        own((*step).takeRows),
@@ -113,8 +113,7 @@ func (s *step) put(a engine.Args) (any, error) {
 			return nil, err
 		}
 		if len(pairs) == 2 {
-			err := s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
-			return s.hasRoom(), err
+			return nil, s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
 		}
 		if entries == nil {
 			entries = make(map[string]any, len(pairs)/2)

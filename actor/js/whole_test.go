@@ -5,7 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
@@ -47,22 +46,14 @@ func (p pad) runNightly(body string) {
 }
 
 func TestStatementsOfAnAlarmCommitTogether(t *testing.T) {
-	for name, prepare := range map[string]func(any){
-		"as a large event":     func(any) {},
-		"beside an old member": kit.AddOldMember,
-	} {
-		t.Run(name, func(t *testing.T) {
-			withNightly(t, func(p pad) {
-				prepare(p.Object)
-				p.want(`sql("CREATE TABLE t AS SELECT 1 n, zeroblob(1e5) b FROM generate_series(1, 45)")
-					await storage.sync(); sql("CREATE TABLE u AS SELECT * FROM t")`, "null")
+	withNightly(t, func(p pad) {
+		p.want(`sql("CREATE TABLE t AS SELECT 1 n, zeroblob(1e5) b FROM generate_series(1, 45)")
+			await storage.sync(); sql("CREATE TABLE u AS SELECT * FROM t")`, "null")
 
-				p.runNightly(`sql("UPDATE t SET n = n - 1, b = randomblob(1e5)")
-					sql("UPDATE u SET n = n + 1, b = randomblob(1e5)")`)
-				p.want(`return sql("SELECT max(t.n), max(u.n) FROM t, u")`, `"0,2"`)
-			})
-		})
-	}
+		p.runNightly(`sql("UPDATE t SET n = n - 1, b = randomblob(1e5)")
+			sql("UPDATE u SET n = n + 1, b = randomblob(1e5)")`)
+		p.want(`return sql("SELECT max(t.n), max(u.n) FROM t, u")`, `"0,2"`)
+	})
 }
 
 func TestAwaitedWritesOfAnAlarmCommitTogether(t *testing.T) {

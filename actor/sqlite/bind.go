@@ -167,7 +167,7 @@ func (st *statement) bindOne(at int, v any, shortTimes bool) error {
 		if shortTimes && v != nil {
 			return st.BindRawText(at, v)
 		}
-		return st.BindBlob(at, v) // as the rows of a database of 0.1.0 have it
+		return st.BindBlob(at, v) // as the rows of a database with long times have it
 	case time.Time:
 		text, err := timeText(v, shortTimes)
 		if err != nil {

@@ -144,9 +144,3 @@ func (d *draft) each(ctx context.Context, stored pagefile.Store,
 	}
 	return nil
 }
-
-// file returns the draft as it is now.
-func (d *draft) file(ctx context.Context) (*pagefile.File, error) {
-	f := pagefile.New(ctx, d)
-	return f, f.Begin()
-}

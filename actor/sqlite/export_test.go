@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
@@ -15,21 +14,6 @@ func Opened() int {
 	pool.mu.Lock()
 	defer pool.mu.Unlock()
 	return len(pool.all)
-}
-
-// RecordStaged adds the key of each page that the database stages to keys.
-func (db *DB) RecordStaged(keys *[]string) { db.host = stageRecorder{db.host, keys} }
-
-type stageRecorder struct {
-	seam.SQL
-	keys *[]string
-}
-
-func (r stageRecorder) WriteScratch(ctx context.Context, entries []actor.Entry) error {
-	for _, e := range entries {
-		*r.keys = append(*r.keys, e.Key)
-	}
-	return r.SQL.WriteScratch(ctx, entries)
 }
 
 // MaxOpen is the default of SetMaxOpen.

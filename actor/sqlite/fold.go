@@ -11,7 +11,7 @@ import (
 
 // Checkpoint moves staged pages to their final place, and frees those that they replace. If there
 // are such pages, it calls [actor.Storage.Sync]. Without it, that work follows the next [Open].
-// Pages are staged only by versions before 0.5.0, and while a member of the cluster runs one.
+// Nothing stages pages any more, but stored databases may still have some.
 func (db *DB) Checkpoint(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
@@ -22,19 +22,6 @@ func (db *DB) Checkpoint(ctx context.Context) error {
 	defer db.ended.Add(1)
 	defer db.host.Untimed(ctx)()
 	return db.fold(ctx)
-}
-
-// foldIfFree folds before a statement, unless that would split its event. Otherwise a row of large
-// changes could outrun the tasks that fold them. Call it with the lock held.
-func (db *DB) foldIfFree(u *use) error {
-	if db.script != nil || db.reading != nil || db.engine != nil && db.engine.tx.open ||
-		!db.host.MaySync(u.ctx) {
-		return nil
-	}
-
-	db.ended.Add(1) // u.head is no longer current
-	defer db.host.Untimed(u.ctx)()
-	return db.fold(context.WithoutCancel(u.ctx))
 }
 
 func (db *DB) foldLaterIfStaged(ctx context.Context) error {
@@ -60,25 +47,23 @@ func (db *DB) foldPart(ctx context.Context) (more bool, _ error) {
 	if err := f.Begin(); err != nil {
 		return false, err
 	}
-	storage := db.state.Storage()
-	switch {
-	case f.Staged():
-		if err := storage.Sync(ctx); err != nil { // the event's own writes may fill the batch
-			return false, err
-		}
-		// It removes as many pages as it writes. A refusal would reset the object at each
-		// activation, and DELETE gives no space back while pages are staged.
-		seam.FindDisk(ctx).NoteDeletion()
-		if err := f.Fold(); err != nil {
-			return false, err
-		}
-		if err := storage.Sync(ctx); err != nil || f.Staged() {
-			return true, err
-		}
-	case db.large.stages == 0: // otherwise, a rollback may have left staged pages
+	if !f.Staged() {
 		return false, nil
 	}
-	db.large.stages = 0
+
+	storage := db.state.Storage()
+	if err := storage.Sync(ctx); err != nil { // the event's own writes may fill the batch
+		return false, err
+	}
+	// It removes as many pages as it writes. A refusal would reset the object at each activation,
+	// and DELETE gives no space back while pages are staged.
+	seam.FindDisk(ctx).NoteDeletion()
+	if err := f.Fold(); err != nil {
+		return false, err
+	}
+	if err := storage.Sync(ctx); err != nil || f.Staged() {
+		return true, err
+	}
 	return false, db.host.DropScratch(ctx)
 }
 

@@ -37,7 +37,6 @@ type largeChanges struct {
 	allowed bool
 	folding bool // a task is queued
 	paused  bool // the last task has met an open script
-	stages  int  // since the last fold has ended
 }
 
 // change is the pagefile.Store of an object's engine. It sees to transactions that grow large.
@@ -62,23 +61,17 @@ func (c *change) WritePages(ctx context.Context, entries []actor.Entry) error {
 	if c.draft != nil {
 		return c.draft.WritePages(ctx, entries)
 	}
-	return c.db.store.write(ctx, entries, c.db.mayStage())
+	return c.db.store.write(ctx, entries, c.db.large.allowed)
 }
 
 // makeRoom comes before SQLite writes a page of f.
-func (c *change) makeRoom(f *file) error {
+func (c *change) makeRoom(f *file) {
 	if f.Dirty() == largePages {
 		f.beginLargeStatement()
 	}
-	if f.Dirty() < maxPages {
-		return nil
+	if f.Dirty() >= maxPages {
+		c.beginDraft(f)
 	}
-
-	if !c.db.host.MayOverflow() && !c.db.mayStage() {
-		return errTooManyPages
-	}
-	c.beginDraft(f)
-	return nil
 }
 
 // beginLargeStatement asks for more time, for the event and for the running statement.
@@ -109,8 +102,8 @@ func (c *change) beginDraft(f *file) {
 
 // commit follows the last Flush of a transaction, which has returned err.
 func (c *change) commit(f *file, err error) error {
-	// A draft can still be staged, or make the host sync before it.
-	if c.draft == nil && errors.Is(err, actor.ErrBatchTooLarge) && c.db.mayStage() {
+	// A draft can still get a larger bound, or make the host sync before it.
+	if c.draft == nil && errors.Is(err, actor.ErrBatchTooLarge) && c.db.large.allowed {
 		c.beginDraft(f)
 		_, err = f.Flush()
 	}
@@ -118,13 +111,9 @@ func (c *change) commit(f *file, err error) error {
 		return err
 	}
 
-	err = c.db.commitChange(context.WithoutCancel(f.Context), c.draft, f.ShortTimes)
+	err = c.db.commitChange(context.WithoutCancel(f.Context), c.draft)
 	c.dropDraft(f)
 	c.spoiled = err != nil
-	if err == nil {
-		// Staged pages have another head than the draft. The next use meets any error again.
-		_ = f.File.Begin()
-	}
 	return err
 }
 
@@ -137,11 +126,8 @@ func (c *change) dropDraft(f *file) {
 }
 
 // commitChange adds the draft of a transaction to the event's writes.
-func (db *DB) commitChange(ctx context.Context, d *draft, shortTimes bool) error {
+func (db *DB) commitChange(ctx context.Context, d *draft) error {
 	defer db.host.Untimed(ctx)()
-	if !db.host.MayOverflow() {
-		return db.stageChange(ctx, d, shortTimes)
-	}
 
 	head, _, err := db.store.Page(ctx, pagefile.HeadKey)
 	if err == nil {
@@ -173,11 +159,6 @@ func (db *DB) writeDraft(ctx context.Context, d *draft, extra int64,
 	})
 }
 
-var (
-	errGrowth = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
-		Message: fmt.Sprintf("cannot add more than %d GiB and the database's own size in one "+
-			"transaction; insert fewer rows at a time", maxGrowth>>30)}
-	errTooManyPages = &actor.Error{Code: actor.CodeBatchTooLarge, Outcome: actor.Ran, Remote: true,
-		Message: "cannot change more than 10,000 pages of 4 KiB in one statement while a member " +
-			"of the cluster runs a version before 0.5.0; update all nodes, or change fewer rows"}
-)
+var errGrowth = &Error{Code: Full, cause: actor.ErrBatchTooLarge,
+	Message: fmt.Sprintf("cannot add more than %d GiB and the database's own size in one "+
+		"transaction; insert fewer rows at a time", maxGrowth>>30)}

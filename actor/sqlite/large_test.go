@@ -12,22 +12,17 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-// stagedKeys has what largeBoxes have staged since the last wantTidy.
-var stagedKeys []string
-
 var largeBoxes = actor.Define("Box", func(ctx context.Context, s *actor.State) (*box, error) {
 	b, err := newBox()(ctx, s)
 	if err == nil {
 		b.db.AllowLargeChanges()
 		b.db.AllowPragmas()
-		b.db.RecordStaged(&stagedKeys)
 	}
 	return b, err
 })
@@ -41,19 +36,6 @@ const (
 	summary    = `SELECT count(*) c, sum(n) n, (SELECT * FROM pragma_quick_check) s FROM t`
 )
 
-// inBoth runs a test in a cluster whose events may outgrow a batch, and in one that stages pages.
-func inBoth(t *testing.T, c actor.Class, test func(*testing.T, *object)) {
-	t.Run("overflow", func(t *testing.T) { in(t, c, test) })
-	t.Run("beside an old member", func(t *testing.T) { besideOldMember(t, c, test) })
-}
-
-func besideOldMember(t *testing.T, c actor.Class, test func(*testing.T, *object)) {
-	in(t, c, func(t *testing.T, o *object) {
-		kit.AddOldMember(o)
-		test(t, o)
-	})
-}
-
 func runTable(ctx context.Context, b *box, query string, args ...any) error {
 	_, err := b.db.Table(ctx, 0, query, args...)
 	return err
@@ -64,24 +46,9 @@ func table(t *testing.T, o *object, query string) {
 	do(t, o, func(ctx context.Context, b *box) error { return runTable(ctx, b, query) })
 }
 
-// wantTidy waits for the fold, and checks that nothing else than the database's pages is stored.
-func wantTidy(t *testing.T, o *object) {
-	t.Helper()
-	synctest.Wait()
-	do(t, o, func(ctx context.Context, b *box) error {
-		for _, key := range stagedKeys {
-			if _, ok, err := actor.Pages(b.s).Page(ctx, key); ok || err != nil {
-				return fmt.Errorf("the staged page %x is left; %v", key, err)
-			}
-		}
-		stagedKeys = nil
-		return nil
-	})
-}
-
 func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
 	slowtest.Only(t)
-	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
+	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		do(t, o, func(ctx context.Context, b *box) error {
 			err := runTable(ctx, b, `INSERT INTO t (n) VALUES (1000);`+rewriteTen+`;
@@ -95,40 +62,14 @@ func TestLargeStatementRunsOnceAmongItsNeighbours(t *testing.T) {
 			}
 			return err
 		})
-		wantTidy(t, o)
 		o.Evict()
 		want(t, o, summary, fmt.Sprintf("map[c:102 n:%d s:ok]", 200+1001+101))
 	})
 }
 
-func TestStagedChangesRollBackWithTheirTransaction(t *testing.T) {
-	slowtest.Only(t)
-	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
-		table(t, o, fillTen)
-		wantTidy(t, o)
-		do(t, o, func(ctx context.Context, b *box) error {
-			changes := 0
-			err := b.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-				for ; changes < 20; changes++ {
-					if err := runTable(ctx, b, rewriteTen); err != nil {
-						return err
-					}
-				}
-				return nil
-			})
-			if changes != 8 || !errors.Is(err, actor.ErrBatchTooLarge) {
-				t.Errorf("after %d changes: %v", changes, err)
-			}
-			return nil
-		})
-		want(t, o, summary, "map[c:100 n:0 s:ok]")
-		wantTidy(t, o)
-	})
-}
-
 func TestLargeBatchIsOneTransaction(t *testing.T) {
 	slowtest.Only(t)
-	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
+	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen+`; CREATE TABLE small (n CHECK (n > 0))`)
 		batch := func(want string, queries ...string) {
 			t.Helper()
@@ -157,17 +98,15 @@ func TestLargeBatchIsOneTransaction(t *testing.T) {
 		batch("100 [[100]]", `DELETE FROM t`, `VACUUM`, `SELECT changes()`)
 		want(t, o, `SELECT page_count < 9 small FROM pragma_page_count`, "map[small:1]")
 		batch("cannot VACUUM", `VACUUM INTO 'copy.db'`)
-		wantTidy(t, o)
 	})
 }
 
 func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 	slowtest.Only(t)
-	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
+	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, fillTen)
 		applied, lost := 0, 0
 		for at := 1; at < 40_000; at += slowtest.Pick(12007, 1499) {
-			wantTidy(t, o)
 			o.MoveAt(at)
 			err := o.Inside(t.Context(), func(ctx context.Context, b *box) error {
 				return runTable(ctx, b, rewriteTen)
@@ -181,25 +120,9 @@ func TestLargeChangeIsWholeWhereverItsOwnerIsLost(t *testing.T) {
 			}
 			want(t, o, summary, fmt.Sprintf("map[c:100 n:%d s:ok]", 100*applied))
 		}
-		wantTidy(t, o)
 		if applied == 0 || lost == 0 {
 			t.Errorf("%d changes were applied, and %d lost", applied, lost)
 		}
-	})
-}
-
-func TestFoldGoesOnAfterAScriptIsDiscarded(t *testing.T) {
-	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
-		var script *sqlite.Script
-		do(t, o, func(ctx context.Context, b *box) (err error) {
-			if err = runTable(ctx, b, fillTen); err == nil {
-				script, err = b.db.BeginScript(ctx)
-			}
-			return err
-		})
-		synctest.Wait()
-		do(t, o, func(context.Context, *box) error { script.Discard(); return nil })
-		wantTidy(t, o)
 	})
 }
 
@@ -223,7 +146,7 @@ func TestVacuumKeepsRowIDs(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBoth(t, largeBoxes, func(t *testing.T, o *object) {
+			in(t, largeBoxes, func(t *testing.T, o *object) {
 				table(t, o, `CREATE TABLE "a'""b" (x); CREATE TABLE t (x, data);
 					CREATE VIRTUAL TABLE f USING fts5(x, content = t);
 					INSERT INTO t VALUES ('a', zeroblob(1e6)), ('b', 0), ('c', 0);
@@ -241,7 +164,7 @@ func TestVacuumKeepsRowIDs(t *testing.T) {
 // full has no room for that.
 func TestDeletionMayExceedTheMemoryOfSQLite(t *testing.T) {
 	slowtest.Only(t)
-	inBoth(t, largeBoxes, func(t *testing.T, o *object) {
+	in(t, largeBoxes, func(t *testing.T, o *object) {
 		table(t, o, `CREATE TABLE t (n, data);
 			INSERT INTO t SELECT 1, zeroblob(1000) FROM generate_series(1, 150000)`)
 		resources.SetTempRoom(func(uint64) bool { return false })
@@ -281,36 +204,13 @@ func TestConstructorIsWholeWithTwoLargeStatements(t *testing.T) {
 		return b, errors.Join(runTable(ctx, b, fillTen), runTable(ctx, b, rewriteTen), failure)
 	})
 
-	inBoth(t, class, func(t *testing.T, o *object) {
+	in(t, class, func(t *testing.T, o *object) {
 		failure = errWanted
 		if err := o.Inside(t.Context(), nothing); !errors.Is(err, actor.ErrConstructor) {
 			t.Fatal(err)
 		}
 		failure = nil
 		want(t, o, `SELECT count(*) c FROM sqlite_schema`, "map[c:0]")
-	})
-}
-
-// 0.4.0 may have been stopped before its fold.
-func TestStagedPagesAreFoldedAfterTheUpdate(t *testing.T) {
-	besideOldMember(t, largeBoxes, func(t *testing.T, o *object) {
-		do(t, o, func(ctx context.Context, b *box) error {
-			err := runTable(ctx, b, fillTen)
-			if err == nil {
-				_, err = b.db.BeginScript(ctx) // the fold yields to it
-			}
-			return err
-		})
-		synctest.Wait()
-		if headOf(t, o)[0]&4 == 0 {
-			t.Fatal("no pages are staged")
-		}
-
-		kit.RemoveOldMember(o)
-		o.Move()
-		table(t, o, rewriteTen)
-		wantTidy(t, o)
-		want(t, o, summary, "map[c:100 n:100 s:ok]")
 	})
 }
 

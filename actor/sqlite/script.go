@@ -56,7 +56,6 @@ func (db *DB) BeginScript(ctx context.Context) (*Script, error) {
 		return nil, err
 	}
 	db.script = &Script{db: db, draft: d, engine: e, base: bytes.Clone(head)}
-	e.file.ShortTimes = db.host.NewFormats()
 	e.rules.purpose = forObject // unlike a step, a statement must not end the transaction
 	if db.settings != nil {
 		e.rules.settings = settings{}
@@ -186,7 +185,7 @@ func (s *Script) Commit(ctx context.Context) error {
 		}
 		db.close()
 		defer db.ended.Add(1)
-		return db.commit(ctx, s.draft, e.file.ShortTimes)
+		return db.commit(ctx, s.draft)
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -220,15 +221,15 @@ func TestReturning(t *testing.T) {
 	})
 }
 
-// TestRefusedBatch: a statement whose changes do not fit into a batch changes nothing, and the
+// TestRefusedBatch: a statement whose changes exceed the event's bound changes nothing, and the
 // activation and its database go on.
 func TestRefusedBatch(t *testing.T) {
 	slowtest.Only(t)
-	besideOldMember(t, boxes(`CREATE TABLE t (x)`), func(t *testing.T, o *object) {
+	class := boxes(`CREATE TABLE t (x)`)
+	in(t, class, func(t *testing.T, o *object) {
+		o = actortest.Update[*box](o, class, kit.BoundEvents(actor.MaxBatchBytes).(actortest.Option))
+		exec(t, o, `INSERT INTO t VALUES (1)`)
 		do(t, o, func(ctx context.Context, b *box) error {
-			if _, err := b.db.Exec(ctx, `INSERT INTO t VALUES (1)`); err != nil {
-				return err
-			}
 			for _, rows := range []int{9000, 50_000} { // of 1 KiB: too many bytes, too many pages
 				_, err := b.db.Exec(ctx, `
 					WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < ?)

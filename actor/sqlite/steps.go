@@ -66,7 +66,7 @@ func (db *DB) migrate(ctx context.Context) error {
 		return nil
 	}
 	if f.Size() == 0 {
-		if db.store.template = knownTemplate(db.templateKey()); db.store.template != nil {
+		if db.store.template = knownTemplate(keyOfTemplate(db.steps)); db.store.template != nil {
 			return nil
 		}
 	}
@@ -90,18 +90,15 @@ func (db *DB) migrate(ctx context.Context) error {
 	return db.fold(ctx)
 }
 
-func (db *DB) templateKey() templateKey { return keyOfTemplate(db.steps, db.host.NewFormats()) }
-
 // runSteps runs the steps after those that the database has had, and stores all or none of them.
 func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) error {
-	d, key := newDraft(db.host), db.templateKey()
+	d := newDraft(db.host)
 	defer d.spill.Close()
 	e, err := openEngine(ctx, d, forSteps)
 	if err != nil {
 		return err
 	}
 	defer e.close()
-	e.file.ShortTimes = key.shortTimes
 	harmless := countHarmless(record, had)
 	for i := had; i < len(db.steps); i++ {
 		old, err := e.listTables(ctx)
@@ -127,7 +124,7 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 		return err
 	}
 	if !isNew || len(d.written) > pagefile.StagedPages || e.hasRows(ctx) {
-		if err := db.commit(ctx, d, key.shortTimes, steps); err != nil {
+		if err := db.commit(ctx, d); err != nil {
 			return fmt.Errorf("sqlite: cannot store the schema steps up to %d: %w",
 				len(db.steps), err)
 		}
@@ -143,16 +140,12 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 			db.store.template[e.Key] = raw
 		}
 	}
-	keepTemplate(key, db.store.template)
+	keepTemplate(keyOfTemplate(db.steps), db.store.template)
 	return nil
 }
 
 // commit adds the draft of steps or of a script to the event's writes. No limit refuses it.
-func (db *DB) commit(ctx context.Context, d *draft, shortTimes bool, also ...actor.Entry) error {
-	if !db.host.MayOverflow() {
-		return db.stageOrWrite(ctx, d, shortTimes, len(d.written) > pagefile.StagedPages, also...)
-	}
-
+func (db *DB) commit(ctx context.Context, d *draft) error {
 	return db.writeDraft(ctx, d, 2*d.size(), func(entries []actor.Entry) error {
 		return db.host.WritePagesOver(ctx, entries, true)
 	})
@@ -196,7 +189,7 @@ func (db *DB) fitsNewer(record []byte, had int) bool {
 }
 
 // The value under pagefile.StepsKey has the sum of each step. Two more bytes say how many of the
-// last steps are harmless. Version 0.4.0 ignores those, and drops them when it adds a step.
+// last steps are harmless. A stored value may lack them.
 const harmlessSize = 2
 
 // countHarmless returns that number, or 0 if the record lacks it.

@@ -156,7 +156,7 @@ func checkWide(t *testing.T, o *object, rows int) {
 // file that shrinks. The class's limit refuses none of them.
 func TestLargeSteps(t *testing.T) {
 	slowtest.Only(t)
-	inBoth(t, boxes(wideTable), func(t *testing.T, o *object) {
+	in(t, boxes(wideTable), func(t *testing.T, o *object) {
 		for range 9 {
 			exec(t, o, wideMB)
 		}
@@ -218,7 +218,7 @@ func TestLargeStepWithinUpgrade(t *testing.T) {
 		o.Hold()
 		called := make(chan error, 1)
 		go func() { called <- o.Inside(t.Context(), nothing) }()
-		time.Sleep(45 * time.Second) // the first staged pages are not durable yet
+		time.Sleep(45 * time.Second) // the first parts are not durable yet
 		o.Release()
 		if err := <-called; err != nil {
 			t.Fatal(err)

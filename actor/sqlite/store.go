@@ -71,7 +71,7 @@ func (s *store) write(ctx context.Context, entries []actor.Entry, unsplit bool) 
 	return s.host.WritePagesOver(ctx, entries, false)
 }
 
-// unlimited is the pagefile.Store of schema steps. The class's storage limit does not refuse them,
+// unlimited is the pagefile.Store of a fold. The class's storage limit does not refuse its writes,
 // because the object could then serve no call, not even one that deletes.
 type unlimited struct{ seam.SQL }
 
@@ -101,20 +101,18 @@ var templates struct {
 	known map[templateKey]template
 }
 
-type templateKey struct {
-	steps      [sha256.Size]byte
-	shortTimes bool
-}
+// templateKey is the hash of the steps.
+type templateKey [sha256.Size]byte
 
 // templatesMost bounds the templates. Each has at most pagefile.StagedPages keys.
 const templatesMost = 64
 
-func keyOfTemplate(steps []string, shortTimes bool) templateKey {
+func keyOfTemplate(steps []string) templateKey {
 	sum := sha256.New()
 	for _, step := range steps {
 		fmt.Fprintf(sum, "%d %s", len(step), step)
 	}
-	return templateKey{[sha256.Size]byte(sum.Sum(nil)), shortTimes}
+	return templateKey(sum.Sum(nil))
 }
 
 func knownTemplate(k templateKey) template {

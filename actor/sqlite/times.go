@@ -12,7 +12,7 @@ import (
 const (
 	// shortTime is what CURRENT_TIMESTAMP writes, with a fraction if there is one.
 	shortTime = "2006-01-02 15:04:05.999999999"
-	// longTime is the form of databases that were made while the cluster had a member of 0.1.0.
+	// longTime is the form of databases without pagefile.ShortTimes. No new database gets it.
 	longTime = "2006-01-02 15:04:05.000000000Z"
 )
 

@@ -67,13 +67,13 @@ func (db *DB) vacuumOnDraft(ctx context.Context) error {
 	}
 	defer e.close()
 
-	e.vacuums, e.file.ShortTimes = true, db.engine.shortTimes
+	e.vacuums = true
 	if err := e.use(ctx, e.vacuumIfDue); err != nil || d.head == nil {
 		return err
 	}
 
 	db.engine.file.head = nil
-	return db.commitChange(ctx, d, e.file.ShortTimes)
+	return db.commitChange(ctx, d)
 }
 
 // pinRowIDs makes the statements that add and drop an empty index for each table without any key.

@@ -154,15 +154,13 @@ func (f *file) WriteAt(b []byte, off int64) (int, error) {
 		return 0, f.keep(errGrowth)
 	}
 
-	var err error
 	switch c := f.change; {
 	case c != nil && c.draft == nil:
-		err = c.makeRoom(f)
+		c.makeRoom(f)
 	case f.Dirty() >= pagefile.StagedPages && (c != nil || f.draft):
-		err = f.Spill()
-	}
-	if err != nil {
-		return 0, f.keep(err)
+		if err := f.Spill(); err != nil {
+			return 0, f.keep(err)
+		}
 	}
 	return f.File.WriteAt(b, off)
 }

@@ -137,7 +137,7 @@ func (c *Context) Encode() []byte {
 	copy(b, c.TraceID[:])
 	copy(b[16:], c.SpanID[:])
 	b[24] = c.Deferrals << 1
-	if c.Sampled { // version 0.3.0 reads only the lowest bit
+	if c.Sampled {
 		b[24] |= 1
 	}
 	return append(b, c.State...)

@@ -3,8 +3,8 @@ package tracing
 import "strings"
 
 // emailPrefix begins a State that holds the chain of an automatic email, with which the Workers'
-// runtime ends mail loops. A context travels with calls, messages and runs, also through nodes of
-// earlier releases, so the chain reaches whichever code sends the next email.
+// runtime ends mail loops. A context travels with calls, messages and runs, so the chain reaches
+// whichever code sends the next email.
 //
 // Headers never carry such a State. Otherwise a visitor could suppress the email that a request
 // sends. It is no valid tracestate, so OpenTelemetry's parser drops it too.

@@ -31,7 +31,6 @@ func (s *serving) openWork() {
 	origin := post.Origin{Shard: ring.ShardID(s.r.group - 1)}
 	s.work = &workshop{inc: s.r.n.inc, office: must(post.Open(origin, s.token, state(s.r.kv()))),
 		running: map[actor.ID][]string{}, memory: map[*tenure.Activation]int64{}}
-	s.work.office.AllowBundles(func() bool { return s.token%8 != 0 }) // else as beside 0.2.0
 	if s.r.n.w.cfg.Profile.Large {
 		s.tidyStages()
 	}

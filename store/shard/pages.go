@@ -42,7 +42,7 @@ func IsLargePage[T string | []byte](key T) bool {
 	return ok && len(name) > 1
 }
 
-// Scratch begins the names of scratch pages. They hold a large change until one write of another
-// page puts it into effect. Until then they are not part of the object's state, and they never
-// count for its storage limit.
+// Scratch begins the names of scratch pages. Nothing writes them any more, but a stored database
+// may have some: see package pagefile. They are part of the object's state only if another page
+// refers to them, and they never count for its storage limit.
 const Scratch = "\xff"

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 )
 
@@ -12,11 +11,6 @@ import (
 func (o *object) Repair(ctx context.Context, q runs.Repair) (acted bool, err error) {
 	if o.run.Head.State == "" {
 		return false, nil
-	}
-	if q.Action == runs.Restart {
-		if err := driver.CheckRestart(o.host); err != nil {
-			return false, err
-		}
 	}
 
 	err = o.change(ctx, func() (err error) {

@@ -17,12 +17,10 @@ type Getter interface {
 // They are one record while they are few. But they have a gap for each waiting message that another
 // line has passed, and each message would write them all. So many are split into pages. The record
 // then lists the highest number of each page but the last. Pages merge as their gaps close.
-//
-// Version 0.2.0 refuses that list, so it never runs a message whose receipt it cannot see.
 type Book struct {
 	Getter
 	Key []byte // see ReceiptsKey
-	// Spans is how many spans one record may have, and a page half as many. 0: nothing is split.
+	// Spans is how many spans one record may have, and a page half as many. Only Add needs it.
 	Spans int
 }
 
@@ -105,7 +103,7 @@ func (b Book) Add(e *Envelope) (ws []shard.Write, _ error) {
 		ws = append(ws, shard.Write{Key: b.pageKey(old, i), Delete: true})
 	}
 	r = r.With(&next)
-	if whole := last-first == len(old); whole && (b.Spans == 0 || len(r) <= b.Spans) {
+	if whole := last-first == len(old); whole && len(r) <= b.Spans {
 		return append(ws, shard.Write{Key: b.Key, Value: r.Encode()}), nil
 	}
 	pages, cuts := splitReceipts(r, b.Spans/2)
@@ -128,7 +126,7 @@ func (b Book) Add(e *Envelope) (ws []shard.Write, _ error) {
 // splitReceipts splits r into half-full pages if it has more than most spans. cuts are the bounds
 // between the pages.
 func splitReceipts(r Receipts, most int) (pages []Receipts, cuts []Seq) {
-	if most > 0 && len(r) > most {
+	if len(r) > most {
 		for size := 1 + max(most/2, len(r)/maxPages); len(r) > size; r = r[size:] {
 			pages, cuts = append(pages, r[:size]), append(cuts, r[size-1].last)
 		}

@@ -21,15 +21,10 @@ const (
 	bundleFormat = 0x80 // an envelope begins with another byte
 )
 
-// AllowBundles says whether a delivery may have several messages, or a trace context. Version 0.2.0
-// cannot read those.
-func (o *Office) AllowBundles(allowed func() bool) { o.bundles = allowed }
-
 // addFollowers adds the messages that may leave together with the first.
 func (o *Office) addFollowers(d *Delivery) {
-	d.allNew = o.bundles
 	l, n := d.item.line, d.item.inLine.Next
-	if n == nil || d.item.failure.Tries > 0 || o.bundles == nil || !o.bundles() {
+	if n == nil || d.item.failure.Tries > 0 {
 		return
 	}
 	d.room = maxBundleBytes / d.item.line.outlet.countRivals()

@@ -59,7 +59,7 @@ func TestReceiptCostsLittleBesideABacklog(t *testing.T) {
 	}
 }
 
-// Version 0.2.0 has left one large record, and then the backlog is dropped.
+// One large record is stored, and then the backlog is dropped.
 func TestManyReceiptsSplitAndMergeInSmallBatches(t *testing.T) {
 	s, n := state{}, uint64(0)
 	add := func(spans int, after uint64) {
@@ -70,12 +70,12 @@ func TestManyReceiptsSplitAndMergeInSmallBatches(t *testing.T) {
 			t.Fatalf("%d writes, %v", len(ws), err)
 		}
 	}
-	for _, spans := range []int{0, 4} {
+	for _, spans := range []int{1000, 4} {
 		for range 200 {
 			add(spans, n+1)
 		}
-		if _, err := DecodeReceipts(s["k"]); (err == nil) != (spans == 0) {
-			t.Fatalf("with Spans %d, version 0.2.0 reads: %v", spans, err)
+		if _, err := DecodeReceipts(s["k"]); (err == nil) != (spans > 4) {
+			t.Fatalf("with Spans %d, reading one record: %v", spans, err)
 		}
 	}
 	for i := range n {

@@ -20,17 +20,13 @@ type Delivery struct {
 	item   *item
 
 	followers []Delivery
-	room      int         // bytes of the bundle
-	allNew    func() bool // see Office.AllowBundles; nil for a follower
+	room      int // bytes of the bundle
 }
 
 // Envelope returns what to send. record is the message's record.
 func (d *Delivery) Envelope(record []byte) (Envelope, error) {
 	m, err := DecodeMessage(record)
 	m.Trace = cmp.Or(m.Trace, d.item.trace)
-	if m.Trace != "" && d.allNew != nil && !d.allNew() {
-		m.Trace = "" // a member was rolled back since, and may be the receiver
-	}
 	return Envelope{From: d.From, Seq: d.Seq, After: d.after, Again: d.again, Message: m}, err
 }
 

@@ -104,7 +104,6 @@ func (m *model) open() {
 	m.flying = nil
 	m.office, err = Open(m.origin, m.token, m.state)
 	m.check(err == nil, "cannot open the office: %v", err)
-	m.office.AllowBundles(func() bool { return m.token%4 != 0 })
 }
 
 func (m *model) submit(ws []shard.Write) {

@@ -32,7 +32,6 @@ type Office struct {
 	flying  int
 	cached  int // bytes of item.record
 	paused  bool
-	bundles func() bool          // see AllowBundles
 	held    func(actor.ID) bool  // see HeedHolds
 	age     func() time.Duration // see MeasureWaits
 

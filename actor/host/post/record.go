@@ -40,8 +40,7 @@ type Origin struct {
 
 func (o Origin) append(b []byte) []byte { return o.appendWithCause(b, 0) }
 
-// appendWithCause puts a message's cause above the 32 bits of the shard, where version 0.2.0
-// ignores it. With a field of its own, the messages that wait at a rollback would never leave.
+// appendWithCause puts a message's cause above the 32 bits of the shard.
 func (o Origin) appendWithCause(b []byte, cause uint32) []byte {
 	return binary.AppendUvarint(append(b, o.Cluster[:]...), uint64(cause)<<32|uint64(o.Shard))
 }

@@ -7,8 +7,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Version 0.2.0 must be able to read every stored message. People roll back when a release makes
-// messages fail, and those could not be drained first.
+// Stored messages have one format, which has no field for a trace context.
 //
 // A message without ReplyTo has no use for its tag, and keeps its trace context there, after
 // tracePrefix. One with ReplyTo has no such room. It needs tracedFormat, in which the context

@@ -8,7 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-func TestTracedMessagesKeepWhatOldNodesRead(t *testing.T) {
+func TestTracedMessagesKeepTheStoredFormat(t *testing.T) {
 	id := actor.ID{Class: "A", Key: "a"}
 	for _, m := range []Message{{}, {ReplyTo: "Done", Tag: tracePrefix + "mine"}} {
 		m.To, m.Method, m.Arg = id, "Do", []byte{1}
@@ -25,12 +25,7 @@ func TestTracedMessagesKeepWhatOldNodesRead(t *testing.T) {
 		trace, _ := cutTrace(traced[0].Value)
 		d := Delivery{item: &item{trace: string(trace)}}
 		if e, err := d.Envelope(record); err != nil || !reflect.DeepEqual(e.Message, m) {
-			t.Errorf("a new node gets %+v, %v", e, err)
-		}
-		d.allNew = func() bool { return false }
-		e, err := d.Envelope(record)
-		if err != nil || !bytes.HasSuffix(e.Encode(), plain[0].Value) {
-			t.Errorf("an old node gets %+v, %v", e, err)
+			t.Errorf("the receiver gets %+v, %v", e, err)
 		}
 	}
 }

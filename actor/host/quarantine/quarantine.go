@@ -182,12 +182,12 @@ func Decode(b []byte) (r Record, ok bool) {
 		return Record{}, false
 	}
 	r.Method = string(b[head+size:][:n])
-	if b = b[head+size:][n:]; len(b) >= 2*8+2 { // records of 0.1.0 end before
+	if b = b[head+size:][n:]; len(b) >= 2*8+2 { // a short record ends before
 		r.Process = Process{ring.NodeID(binary.BigEndian.Uint64(b)),
 			ring.BootID(binary.BigEndian.Uint64(b[8:]))}
 		r.Excused, r.Outside = b[16], b[17] != 0
 	}
-	if len(b) >= 3*8+3 { // those of 0.2.0 too
+	if len(b) >= 3*8+3 { // or here
 		r.Crowded, r.Spared = b[18] != 0, int64(binary.BigEndian.Uint64(b[19:]))
 		b = b[3*8+3:]
 		if n, size := binary.Uvarint(b); size > 0 && n <= uint64(len(b)-size) {

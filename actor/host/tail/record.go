@@ -32,7 +32,6 @@ type Record struct {
 	Chain   []string  `json:"chain"`
 	Logs    []Log     `json:"logs"`
 	// Code names the actor.Code of the error: "application" for one that the method has returned.
-	// Nodes of 0.1.0 do not send it.
 	Code string `json:"code,omitempty"`
 	// Schedule is the name of the schedule, if Kind is "schedule". The sender of a message is its
 	// Chain.
@@ -114,7 +113,7 @@ type Filter struct {
 	Search  string   `json:"search,omitempty"` // in names, errors and logs, in any case
 	Trace   string   `json:"trace_id,omitempty"`
 	// HidesTokens makes the filter see records without the tokens of their paths. Otherwise the
-	// counters of an Answer would reveal one letter by letter. Nodes up to 0.5.0 ignore it.
+	// counters of an Answer would reveal one letter by letter.
 	HidesTokens bool `json:"hides_tokens,omitempty"`
 }
 

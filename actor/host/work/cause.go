@@ -1,7 +1,7 @@
 package work
 
 // Cause returns why a schedule that runs once was set, or 0. It is the upper half of the nonce. So
-// the record keeps the format of 0.2.0, and that version's schedules have a cause too.
+// every stored schedule has one.
 func (s *Schedule) Cause() uint32 {
 	if s.When.At == 0 {
 		return 0

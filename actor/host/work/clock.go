@@ -53,7 +53,7 @@ func (o Object) PullIn(now int64) ([]shard.Write, error) {
 }
 
 // MarkSoon says that s, which runs once, is no further ahead than a retry: a flow's back-off, for
-// example. The mark is a Failure.Since without any tries, which means nothing to 0.2.0.
+// example. The mark is a Failure.Since without any tries.
 func (s *Schedule) MarkSoon() { s.Failure.Since = s.When.At }
 
 // pullIn returns s with possible times. If For has moved, last is the time before the old For.

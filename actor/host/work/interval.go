@@ -41,6 +41,5 @@ func (i interval) after(ms int64) int64 {
 
 func (i interval) latest(first, now int64) int64 { return max(first, i.after(now)-i.step) }
 
-// intervalSuffix follows the stored method of an interval, so that 0.2.0 finds no such method
-// after a rollback. Otherwise it would run the method, fail to find the next time, and retry.
+// intervalSuffix follows the stored method of an interval. Its text is part of the format.
 const intervalSuffix = " (needs 0.3.0)"

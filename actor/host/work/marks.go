@@ -14,7 +14,7 @@ import (
 //
 // Marks lie in the range of the schedules. All of them together count as one schedule, the anchor,
 // which has no name and never falls due. So the head exists while they do, and whatever removes,
-// rewinds or restores schedules does the same to marks, even in version 0.2.0.
+// rewinds or restores schedules does the same to marks.
 
 const (
 	maxMarked = 10_000 // names with marks; a further one pushes out the first by name

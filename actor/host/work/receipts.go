@@ -14,7 +14,7 @@ import (
 // Without them, it would run again on the empty object.
 //
 // A record names the receipts that the object had, and when they go. Its key is the bare prefix of
-// the receipts, so every tool treats it as one of them, and so does version 0.2.0.
+// the receipts, so every tool treats it as one of them.
 
 // ReceiptsLife is how long receipts outlive an expiry, in milliseconds.
 const ReceiptsLife = 7 * 24 * 60 * 60 * 1000

@@ -8,7 +8,7 @@ import (
 )
 
 // Cause is 0 if there is none. It only has to tell runs of the same name apart. It has 32 bits,
-// because version 0.2.0 ignores so many in a message, and still reads it after a rollback.
+// because stored messages and schedules have room for so many.
 // Two runs of one name thus share their keys by accident with a chance of one in four billion.
 type Cause = uint32
 

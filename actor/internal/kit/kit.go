@@ -13,9 +13,6 @@ var FillDisk func(object any, isFull bool)
 // paused, nothing tells the host. A move ends the late lease. Package actortest sets it.
 var DelayLease func(object any, isLate bool)
 
-// AddOldMember lets an *actortest.Object run as beside a node of 0.4.0, where no event may outgrow
-// a batch. Package actortest sets it.
-var AddOldMember func(object any)
-
-// RemoveOldMember undoes AddOldMember.
-var RemoveOldMember func(object any)
+// BoundEvents returns an actortest.Option that lowers the bound on an event's writes, so that a
+// test need not write a GiB to reach it. Package actortest sets it.
+var BoundEvents func(bytes int) (option any)

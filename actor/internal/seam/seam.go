@@ -8,18 +8,15 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/tracing"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // SQL is the object's storage, with what a database must know of events.
 type SQL interface {
 	actor.PageBackend
-	WriteScratch(ctx context.Context, entries []actor.Entry) error
 	DropScratch(ctx context.Context) error
 	TryPages(ctx context.Context, entries []actor.Entry) error
 	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
 
-	MayOverflow() bool
 	WriteWhole(ctx context.Context, bytes, extra int, write func() error) error
 	ExceedBound(ctx context.Context, err error)
 	LackSpace(ctx context.Context)
@@ -36,7 +33,6 @@ type SQL interface {
 	MaySync(ctx context.Context) bool
 	Moving() <-chan struct{}
 
-	NewFormats() bool
 	Notice(text string)
 }
 
@@ -88,12 +84,6 @@ type Place interface {
 	Release()
 }
 
-// Formats tells a store which records it may write.
-type Formats interface {
-	// CheckFormat returns nil if every member of the cluster reads a format.
-	CheckFormat(ring.Format) error
-}
-
 // SoonKey is a key in the context of State.Schedule. With any value it says that the time is no
 // further ahead than a retry. So the host may pull it in if a wrong clock has set it.
 type SoonKey struct{}
@@ -115,8 +105,6 @@ type Script interface {
 	Lease() Lease
 	Submit(ctx context.Context, passed func(error)) error
 	HasReceipt(context.Context) bool
-	MayOverflow() bool
-	IsCrowded(context.Context) bool
 	TakesSmallWrites(context.Context) bool
 	InOvertime(context.Context) bool
 	EnterScript(context.Context) error

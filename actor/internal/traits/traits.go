@@ -52,7 +52,7 @@ func (t *Traits) RefusesGateways(method string) bool {
 }
 
 // Index is an index whose entries follow from one key of each object's storage. Objects set their
-// entries themselves, and the host corrects those that an older program has not kept. A stored
+// entries themselves, and the host corrects those that stored objects lack. A stored
 // value may be behind, so Find derives it anew. Only objects and operators may read the index.
 type Index struct {
 	Name, Key string

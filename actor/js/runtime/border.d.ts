@@ -122,13 +122,12 @@ export interface Host {
   get(context: number, key: string): [Tree] | null
   /** Returns the results of get for the first keys, at least for one. */
   getMany(context: number, keys: string[]): ([Tree] | null)[]
-  /** true says that room would return 0. */
-  put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): boolean | null
+  put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
   delete(context: number, keys: string[]): number
   list(context: number, start: string, end: string, prefix: string, reverse: boolean,
     limit: number): Tree[]
   deleteAll(context: number): void
-  room(context: number, op: Op<null>, insists: boolean): number
+  noteCleared(context: number): void
   getAlarm(context: number): number | null
   setAlarm(context: number, at: number): void
   deleteAlarm(context: number): void

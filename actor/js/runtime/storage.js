@@ -1,5 +1,5 @@
 // The storage of an object. Go answers within the step, so the promises are settled already, and no
-// other event comes between a read and a write. That also holds for a write that waits.
+// other event comes between a read and a write.
 import { begin, bound, expect, handlers, host, nextNumber, origins, unsupported } from "./host.js"
 import { SqlStorage } from "./sql.js"
 import { pack, unpack } from "./values.js"
@@ -10,9 +10,6 @@ import { pack, unpack } from "./values.js"
  * @typedef {{ start?: string, startAfter?: string, end?: string, prefix?: string,
  *   reverse?: boolean, limit?: number }} ListOptions
  */
-
-/** Whether the last put has said that room would not wait. */
-let hasRoom = false
 
 /** The synchronous API, on which the other is built. */
 class SyncKvStorage {
@@ -35,7 +32,7 @@ class SyncKvStorage {
    * @param {PutOptions} [options]
    */
   put(key, value, options) {
-    hasRoom = !!host.put(this.#n, !!options?.allowUnconfirmed, [`${key}`, pack(value)])
+    host.put(this.#n, !!options?.allowUnconfirmed, [`${key}`, pack(value)])
   }
 
   /** @param {string} key */
@@ -68,25 +65,6 @@ function byCodePoints(a, b) {
   let i = 0
   while (i < a.length && a[i] === b[i]) i++
   return (a.codePointAt(i) ?? -1) - (b.codePointAt(i) ?? -1)
-}
-
-/** What all writes of a step wait for, once its batch is crowded. @type {Promise<void>} */
-let roomMade
-
-/**
- * Returns a promise if the next write should wait: see batch.go.
- * @param {Context} context
- * @param {boolean} [cleared] deleteAll is about to resolve
- */
-function room(context, cleared = false) {
-  const number = nextNumber(), waiting = host.room(context.number, number, cleared)
-  if (waiting === 0) return undefined
-  if (waiting === number) {
-    roomMade = new Promise((resolve, reject) => {
-      expect(number, { resolve: () => resolve(), reject })
-    })
-  }
-  return roomMade
 }
 
 /** What storage and a transaction share. */
@@ -142,7 +120,7 @@ class Operations {
     if (typeof key !== "object" || key === null) {
       if (value === undefined) throw new TypeError("put() called with undefined value.")
       this.#kv.put(key, value, options)
-      return (hasRoom ? undefined : room(this.#context)) ?? Promise.resolve()
+      return Promise.resolve()
     }
     if (value !== undefined && typeof value !== "object") {
       throw new TypeError("put() may only be called with a single key-value pair and optional " +
@@ -150,16 +128,15 @@ class Operations {
         "options as put(entries, options)")
     }
     const pairs = Object.entries(key).flatMap(([k, v]) => v === undefined ? [] : [k, pack(v)])
-    hasRoom = !!host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
-    return (hasRoom ? undefined : room(this.#context)) ?? Promise.resolve()
+    host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
+    return Promise.resolve()
   }
 
   /** @param {string | string[]} keys */
   async delete(keys) {
     this.#check?.("delete()")
-    const deleted = Array.isArray(keys) ? host.delete(this.#context.number, keys.map(String))
+    return Array.isArray(keys) ? host.delete(this.#context.number, keys.map(String))
       : this.#kv.delete(keys)
-    return room(this.#context)?.then(() => deleted) ?? deleted
   }
 
   /** @param {ListOptions} [options] */
@@ -249,7 +226,7 @@ export class DurableObjectStorage extends Operations {
   async deleteAll() {
     host.deleteAll(this.#context.number)
     await undefined // a reset before this undoes it, as it does any other write
-    await room(this.#context, true)
+    host.noteCleared(this.#context.number)
   }
 
   async sync() {

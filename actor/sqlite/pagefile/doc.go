@@ -16,8 +16,8 @@
 // the stage, if there is one; the difference of page 1. A page that is missing is all zeros.
 //
 // The form is 1, plus 2 if times are stored as SQLite writes them, plus 4 if there is a stage.
-// Version 0.1.0 refuses any other form than 1. The stage has three numbers of 4 bytes: its name,
-// the last page that is folded, and the last page of which anything may be stored.
+// The stage has three numbers of 4 bytes: its name, the last page that is folded, and the last page
+// of which anything may be stored.
 //
 // A difference is a list of runs of bytes: how many bytes are equal before the run, the run's
 // length, and the run. Both numbers are unsigned varints.

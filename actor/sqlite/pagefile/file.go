@@ -31,9 +31,6 @@ type File struct {
 	// Context is what the Store is given. Set it before each use by another event: files of SQLite
 	// have no way for it.
 	Context context.Context
-	// ShortTimes is recorded in the head when the file is made. It says in which form the database
-	// stores times.
-	ShortTimes bool
 
 	store Store
 	head  head // as Begin or Flush has seen it
@@ -263,7 +260,7 @@ func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
 	next := f.head
 	next.pages, next.stage = f.pages, s
 	if f.head.raw == nil {
-		next.shortTimes = f.ShortTimes
+		next.shortTimes = true
 	}
 	bases := map[uint32][]byte{}
 	for _, n := range slices.Sorted(maps.Keys(f.dirty)) {
@@ -299,10 +296,8 @@ func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
 			}
 		}
 	}
-	if s.name == f.head.stage.name { // a new stage leaves these to Fold
-		if out, err = f.removePages(out, f.pages+1, f.head.pages); err != nil {
-			return 0, err
-		}
+	if out, err = f.removePages(out, f.pages+1, f.head.pages); err != nil {
+		return 0, err
 	}
 	next.raw = next.encode()
 	out = append(out, entry(HeadKey, next.raw))

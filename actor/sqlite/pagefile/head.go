@@ -12,8 +12,7 @@ const HeadKey = "\x00"
 // StepsKey is the key of the record of the schema steps that the database has had.
 const StepsKey = "\x01"
 
-// The first byte of the head is formFirst with any of the other bits. Version 0.1.0 reads only
-// formFirst alone.
+// The first byte of the head is formFirst with any of the other bits.
 const (
 	formFirst      = 1
 	formShortTimes = 2
@@ -73,7 +72,8 @@ func SizeOf(head []byte) int64 {
 	return int64(binary.BigEndian.Uint32(head[1:])) * PageSize
 }
 
-// ShortTimes reports whether a file with this head was made with File.ShortTimes.
+// ShortTimes reports whether the database with this head stores times as SQLite writes them. Every
+// new File does.
 func ShortTimes(head []byte) bool { return len(head) > 0 && head[0]&formShortTimes != 0 }
 
 func (h *head) encode() []byte {

@@ -146,7 +146,7 @@ func TestStoredForm(t *testing.T) {
 	}
 	const count = "7477656e74792062797465732c20636f756e7473"
 	for key, want := range map[string]string{
-		"\x00":                 "01" + "00000002" + count + "1814" + count,
+		"\x00":                 "03" + "00000002" + count + "1814" + count,
 		"\x00\x00\x00\x02\x01": "ac020108",
 	} {
 		if got := hex.EncodeToString(store[key]); got != want {

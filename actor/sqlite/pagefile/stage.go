@@ -1,19 +1,16 @@
 package pagefile
 
 import (
-	"bytes"
-	"context"
 	"encoding/binary"
 	"fmt"
-	"math/rand/v2"
 
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Where an event cannot outgrow a batch, a larger change takes three steps. Its pages are staged
-// under other names, where no reader looks. One write of the head puts them into effect. Then they
-// are folded back to their own names, a batch at a time. So the file is sound after each batch: for
-// an export, and for the next owner, which goes on folding.
+// A stored file may have staged pages, although nothing stages any more. They lie under other
+// names, where only the head makes a reader look. They are folded back to their own names, a batch
+// at a time. So the file is sound after each batch: for an export, and for the next owner, which
+// continues the fold.
 
 // stage is the part of the head that names staged pages. The zero value says that there are none.
 type stage struct {
@@ -22,7 +19,7 @@ type stage struct {
 	extent uint32 // pages up to this one may be stored, although the file is shorter
 }
 
-// StagedPages is how many pages one batch stages or folds.
+// StagedPages is how many pages are written at a time, as by one Fold.
 const StagedPages = 512
 
 func (s stage) covers(n uint32) bool { return s.name != 0 && n > s.folded }
@@ -49,59 +46,8 @@ func (f *File) staged(n uint32) ([]byte, error) {
 	return page, nil
 }
 
-// Scratch stores pages at once, beside the batch that a Store's writes join.
-type Scratch interface {
-	WriteScratch(ctx context.Context, entries []actor.Entry) error
-	DropScratch(ctx context.Context) error
-}
-
 // Staged reports whether the file has pages that Fold has yet to move.
 func (f *File) Staged() bool { return f.head.stage.name != 0 }
-
-// Replace gives the file the content of draft, which began as this file. changed reports whether
-// the draft's Store has written a key since. Only the first page, the head and the entries in also
-// are written to the Store.
-func (f *File) Replace(s Scratch, draft *File, changed func(key string) bool,
-	also ...actor.Entry) error {
-	// What an interrupted attempt has left can go only if no head refers to a stage. A head without
-	// one is always durable before it is used here: see Fold.
-	if !f.Staged() {
-		if err := s.DropScratch(f.Context); err != nil {
-			return err
-		}
-	}
-	// The name is new, because a rollback may bring back a head with any earlier one.
-	next := stage{name: f.head.stage.name, folded: 1, extent: max(f.head.extent(), draft.pages)}
-	for next.name == f.head.stage.name {
-		next.name = 0xff<<24 | rand.Uint32()
-	}
-	var batch []actor.Entry
-	for n := uint32(2); n <= draft.pages; n++ {
-		page, err := draft.staged(n)
-		if err == nil && page == nil && (changed(pageKey(n)) || changed(differenceKey(n))) {
-			page, err = draft.stored(n)
-		}
-		if err != nil {
-			return err
-		}
-		if page != nil {
-			batch = append(batch, entry(next.key(n), page))
-		}
-		if len(batch) == StagedPages || n == draft.pages && len(batch) > 0 {
-			if err := s.WriteScratch(f.Context, batch); err != nil {
-				return err
-			}
-			batch = nil
-		}
-	}
-	first, err := draft.stored(1)
-	if err != nil {
-		return err
-	}
-	f.pages, f.dirty = draft.pages, map[uint32][]byte{1: bytes.Clone(first)}
-	_, err = f.flush(next, also)
-	return err
-}
 
 // Fold moves the next staged pages to their own names. Make each of its writes durable before the
 // next, and the last one before anything else is written. Then drop the scratch pages.

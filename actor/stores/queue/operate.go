@@ -9,16 +9,11 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/stores"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // SetPaused pauses or resumes delivery, and reports whether that was a change. Running batches go
 // on to their end.
 func (q *queue) SetPaused(ctx context.Context, w stores.Write[bool]) (bool, error) {
-	if w.Arg && q.runner.CheckFormat(ring.Format040) != nil {
-		return false, actor.Fail("old-member", "a member of the cluster may run a version before "+
-			"0.4.0, which would ignore the pause; update all nodes first")
-	}
 	return operate(ctx, q, w, func(ctx context.Context, paused bool) (bool, error) {
 		n := q.notes
 		n.Paused = paused

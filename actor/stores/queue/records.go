@@ -28,7 +28,7 @@ type head struct {
 	Bytes int    `json:"bytes"`
 }
 
-// notes are stored apart from the head, because 0.3.0 would drop new fields when it writes that.
+// notes are stored in a record of their own, beside the head.
 type notes struct {
 	Paused bool `json:"paused,omitempty"`
 

@@ -12,7 +12,6 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/tracing"
-	"github.com/ringfence/ringfence/ring"
 )
 
 const (
@@ -55,7 +54,6 @@ func (p *Process) FindUpdateDelay(worker string) time.Duration {
 type host interface {
 	seam.Script
 	seam.Flow
-	seam.Formats
 }
 
 // Runner belongs to one activation.
@@ -114,9 +112,6 @@ func (r *Runner) WaitsToMove() bool {
 		return false
 	}
 }
-
-// CheckFormat returns nil if every member of the cluster reads a format.
-func (r *Runner) CheckFormat(f ring.Format) error { return r.host.CheckFormat(f) }
 
 // RunEvent runs a handler once the writes of the scheduled method are durable. Other events run
 // meanwhile. The results are those of Process.Run.

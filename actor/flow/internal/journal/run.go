@@ -62,7 +62,7 @@ type Run struct {
 	Trace     string `json:"trace,omitempty"`
 	Deferrals uint8  `json:"deferrals,omitempty"` // of that trace context
 
-	Restarts int `json:"restarts,omitempty"` // since version 0.5.0, which counts them
+	Restarts int `json:"restarts,omitempty"` // may be missing although there were some
 }
 
 // Active reports whether the run has started and not ended.

@@ -47,8 +47,7 @@ type Step struct {
 	App      string `json:"app,omitempty"` // the name of the error that is its result
 	Error    string `json:"error,omitempty"`
 
-	// Lost says why a Call that has succeeded lacks its value. HasValue is set too: 0.2.0 would
-	// otherwise go on with a zero value.
+	// Lost says why a Call that has succeeded lacks its value. HasValue is set too.
 	Lost string `json:"lost,omitempty"`
 	// Aside says why a Wait has set an event aside.
 	Aside string `json:"aside,omitempty"`
@@ -57,12 +56,12 @@ type Step struct {
 	// Strict says that the value of a Call or a Wait is checked for renamed fields. Another type
 	// has encoded it, so it may look renamed from the start. Then the first read clears Strict.
 	Strict bool `json:"strict,omitempty"`
-	// Partial says that the first read has cleared Strict. A record of 0.2.0 has neither, so a
-	// field that looks renamed there may really be.
+	// Partial says that the first read has cleared Strict. A stored step may have neither, and
+	// a field that looks renamed there may really be.
 	Partial bool `json:"partial,omitempty"`
 
 	// Optional says that a pass need not meet the step. It followed a failure that an operator has
-	// since repaired, so the code may now take another way. Version 0.2.0 is then stuck.
+	// since repaired, so the code may now take another way.
 	Optional bool `json:"optional,omitempty"`
 	// Repaired is what an operator has last done to the step: retry or resolve.
 	Repaired string `json:"repaired,omitempty"`

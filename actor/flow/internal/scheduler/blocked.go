@@ -13,8 +13,7 @@ import (
 // it. Nobody knows whether the step has had its effect: another attempt could charge twice, and a
 // failure would roll finished work back.
 
-// never is the Due of a blocked step: the year 2200. Older releases take it for a back-off, so they
-// leave the step alone too. They would ignore a new field, and repeat the step.
+// never is the Due of a blocked step: the year 2200. Nothing else marks the stored step.
 const never = 7_258_118_400_000
 
 func (s *Step) isBlocked() bool {

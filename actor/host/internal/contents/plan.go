@@ -249,7 +249,7 @@ func (o *Object) compare(c *Content) (match, error) {
 			return empty, err
 		}
 	}
-	// Commands of 0.1.0 send the alarm of a large object after its last part.
+	// Without Hold, the alarm of a large object may follow its last part.
 	sameAlarm := o.Alarm == nil || c.Alarm == nil && c.continues() && !c.Hold ||
 		c.Alarm != nil && c.Alarm.Scheduled == o.Alarm.Scheduled
 	if found != len(want) || !sameAlarm || !sameWork {
@@ -332,7 +332,7 @@ func (o *Object) dataWrites(c *Content) (ws []shard.Write) {
 		ws = append(ws, shard.Write{Key: o.pageKey(e.Key), Value: actor.SharedBytes(e.Value)})
 	}
 	for _, e := range c.Replies {
-		if !shard.IsAutomaticKey(e.Key) { // exports of 0.1.0 have them
+		if !shard.IsAutomaticKey(e.Key) { // stored exports may have them
 			ws = append(ws, shard.Write{Key: o.recordKey(shard.MetaReply, e.Key),
 				Value: actor.SharedBytes(e.Value)})
 		}

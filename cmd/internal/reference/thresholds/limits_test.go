@@ -56,7 +56,7 @@ func TestLimits(t *testing.T) {
 	for name := range defs {
 		ref := "actor." + name
 		limit := strings.HasPrefix(name, "Max") ||
-			strings.HasPrefix(name, "Idempotent") && name != "IdempotentHours" // deprecated
+			strings.HasPrefix(name, "Idempotent")
 		if limit && !named[ref] && !strings.Contains(rows, strconv.Quote(ref)) {
 			t.Errorf("neither %s nor thresholds.tmpl has a row for %s", limitsPage, ref)
 		}

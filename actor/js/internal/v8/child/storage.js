@@ -71,7 +71,6 @@ export function makeStorage(go, post, isOwn) {
       postable--
       post.put(instance, unconfirmed, pairs)
       remember(pairs[0], [pairs[1]])
-      return true
     },
   }
 }
