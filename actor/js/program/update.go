@@ -35,7 +35,7 @@ func (r Remedy) Advise() string {
 	switch r {
 	case RemedyStrategy:
 		return `set durable_objects.code_update_strategy to {"mode": "deferred"}; ` +
-			"rollbacks, secrets and migrations are immediate even then"
+			"rollbacks and migrations are immediate even then"
 	case RemedyDelay:
 		return "raise max_delay in durable_objects.code_update_strategy"
 	case RemedyDrain:

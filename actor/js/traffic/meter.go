@@ -17,7 +17,7 @@ const (
 	// maxRetired bounds the versions that no longer run but still have counts. Without it, a series
 	// of deployments would inflate the metrics.
 	maxRetired = 16
-	// fewVersions is more than 32 Workers can have. Each version makes over a hundred series.
+	// fewVersions is enough for 32 Workers. Each version makes over a hundred series.
 	fewVersions = 96
 )
 
