@@ -19,7 +19,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// startShop deploys the word "good" as the default Worker of one node.
+// startShop deploys the word "good" at shop.localhost, on one node.
 func startShop(t *testing.T) (_ *releaseAPI, uuid string) {
 	dir := t.TempDir()
 	save(t, dir, files{"w.js": "export default {}",
@@ -40,7 +40,7 @@ func TestAPIRollsBackPastTriggers(t *testing.T) {
 	bad := a.sendCode("PUT S", "bad", "", succeeds)
 	a.sendJSON("PUT S/schedules", `[{"cron": "0 3 1 1 *"}]`, succeeds)
 	a.does("rollback")
-	a.answers("", "/", "good")
+	a.answers("shop.localhost", "/", "good")
 
 	a.sendCode("PUT S", "bad", "", succeeds)
 	for i := range plan.MaxVersions { // each is a deployment and a version of ours
@@ -50,7 +50,7 @@ func TestAPIRollsBackPastTriggers(t *testing.T) {
 		t.Errorf("Wrangler sees the deployments %s, want %s and %s", got, bad, good)
 	}
 	a.roll(succeeds, good, 100)
-	a.answers("", "/", "good")
+	a.answers("shop.localhost", "/", "good")
 }
 
 func TestAPIKeepsTheSecretsOfAnUploadDuringADeployment(t *testing.T) {
@@ -65,7 +65,7 @@ func TestAPIKeepsTheSecretsOfAnUploadDuringADeployment(t *testing.T) {
 	next := a.sendCode("POST S/versions", "next", formatKey("-new"), succeeds)
 	wg.Wait()
 	a.roll(succeeds, next, 100)
-	a.answers("", "/", "next-new")
+	a.answers("shop.localhost", "/", "next-new")
 }
 
 func TestAPIRollbackSetsNoSecrets(t *testing.T) {
@@ -74,7 +74,7 @@ func TestAPIRollbackSetsNoSecrets(t *testing.T) {
 	a.sendCode("PUT S", "one", formatKey("-leaked"), succeeds)
 	a.sendCode("PUT S", "two", formatKey("-new"), succeeds)
 	a.roll(succeeds, one, 100)
-	a.answers("", "/", "one-new")
+	a.answers("shop.localhost", "/", "one-new")
 }
 
 func TestAPIHasRemediesThatWorkWithWrangler(t *testing.T) {
@@ -86,7 +86,7 @@ func TestAPIHasRemediesThatWorkWithWrangler(t *testing.T) {
 	named := string(regexp.MustCompile(`[0-9a-f]{12}`).Find(refusal))
 	a.sendJSON("GET S/versions/"+named, "", good)
 	a.roll(succeeds, named, 100)
-	a.answers("", "/", "good")
+	a.answers("shop.localhost", "/", "good")
 	a.roll(succeeds, three, 100)
 
 	// To deploy a Worker without its consumer does not remove that.

@@ -67,7 +67,10 @@ func TestWranglerAsInTheManual(t *testing.T) {
 		w.does(commands[0]).says("Uploaded 1 file")
 		tail := w.start(commands[1])
 		tail.until("the tail shows a visit", func() bool {
-			r, err := visitor.Get("https://" + c.All[0].Web)
+			q, err := http.NewRequest("GET", "https://"+c.All[0].Web, nil)
+			check(t, err)
+			q.Host = "shop.localhost"
+			r, err := visitor.Do(q)
 			check(t, err)
 			check(t, r.Body.Close())
 			return strings.Contains(tail.output(), "a visit")

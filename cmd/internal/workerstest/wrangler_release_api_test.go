@@ -163,13 +163,14 @@ func TestAPIMergesConcurrentTriggersAndHosts(t *testing.T) {
 	blog.sendCode("PUT S", "blog", "", succeeds)
 	blog.hasHosts("[] true")
 	blog.sendJSON("POST S/subdomain", `{"enabled": true}`, succeeds)
-	c.answers("any.test", "/", "blog")
+	blog.hasHosts("[blog.localhost] false")
+	c.answers("blog.localhost", "/", "blog")
 
 	deaf := shop.sendCode("PUT S", "deaf", "", succeeds)
 	const job = `, "bindings": [{"type": "workflow", "name": "JOB", "workflow_name": "job",
 		"class_name": "Job"}]`
 	uuid := shop.sendCode("PUT S", "shop", job, succeeds)
-	shop.sendJSON("POST S/subdomain", `{"enabled": true}`, "set workers_dev = false")
+	shop.sendJSON("POST S/subdomain", `{"enabled": true}`, succeeds)
 	const limited = `{"script_name": "shop", "class_name": "Job", "limits": {"steps": 9}}`
 	const batched = `{"script_name": "shop", "settings": {"batch_size": 5}}`
 	sendAll := func() {
@@ -251,7 +252,7 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	two := a.sendCode("POST S/versions", "two", "", succeeds)
 	three := a.sendCode("POST S/versions", "three",
 		`, "bindings": [{"type": "secret_text", "name": "KEY", "text": "-old"}]`, succeeds)
-	c.answers("", "/", "one")
+	c.answers("shop.localhost", "/", "one")
 	if a.readWorker().FindNumber() != number {
 		t.Error("an upload has made a deployment")
 	}
@@ -266,13 +267,13 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	a.roll(succeeds, one, 0, two, 100)
 	a.sendJSON("PUT S/schedules", `[{"cron": "0 3 1 1 *"}]`, succeeds)
 	a.roll(succeeds, three, 100)
-	c.answers("", "/", "three-old")
+	c.answers("shop.localhost", "/", "three-old")
 	a.sendJSON("PUT S/secrets", `{"type": "secret_text", "name": "KEY", "text": "-new"}`, succeeds)
 	a.roll(succeeds, one, 100)
-	c.answers("", "/", "one-new")
+	c.answers("shop.localhost", "/", "one-new")
 	a.hasTriggers("0 3 1 1 *")
 	a.roll(succeeds, three, 100)
-	c.answers("", "/", "three-new")
+	c.answers("shop.localhost", "/", "three-new")
 
 	const v2 = `, "migrations": {"old_tag": %q, "new_tag": "v2", "steps": [{"new_classes": ["B"]}]}`
 	a.sendCode("POST S/versions", "five", fmt.Sprintf(v2, "v1"), "with `wrangler deploy`")
@@ -285,11 +286,11 @@ func TestAPIDeploysStoredVersions(t *testing.T) {
 	a.sendCode("PUT S", "seven", fmt.Sprintf(bound, "new"), "the binding FILES leaves")
 	seven := a.sendCode("POST S/versions", "seven", fmt.Sprintf(bound, "new"), succeeds)
 	a.roll("ringfence deploy --yes", seven, 100)
-	c.answers("", "/", "six-new")
+	c.answers("shop.localhost", "/", "six-new")
 	save(t, dir, files{"w.js": "export class A {}; export class B {}; export default {}",
 		"wrangler.json": `{"name": "shop", "main": "w.js",
 		"r2_buckets": [{"binding": "FILES", "bucket_name": "new"}]}`})
 	c.does("deploy", "--yes")
 	a.roll(succeeds, seven, 100)
-	c.answers("", "/", "seven-new")
+	c.answers("shop.localhost", "/", "seven-new")
 }

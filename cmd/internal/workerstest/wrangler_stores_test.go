@@ -51,11 +51,11 @@ func TestWranglerCreatesAndListsStores(t *testing.T) {
 		w.project = saveLedger(t, id)
 		w.does("d1", "migrations", "apply", "DB", "--remote")
 		w.does("deploy")
-		c.answers("", "/", "1")
+		c.answers("ledger.localhost", "/", "1")
 		c.does("deploy").says("RingfenceD1/books")
 		c.project = w.project
 		c.does("deploy").says("RingfenceD1/books")
-		c.answers("", "/", "1")
+		c.answers("ledger.localhost", "/", "1")
 	})
 }
 
@@ -87,12 +87,12 @@ func TestWranglerProvisionsStoresThatOutliveTheWorker(t *testing.T) {
 		w := c.openWrangler(t, major, c.createToken("ci", "--role", "deployer", "--worker", "shop"))
 
 		w.does("deploy").says("provisioned")
-		c.answers("", "/", "11111")
+		c.answers("shop.localhost", "/", "11111")
 		w.does("deploy")
-		c.answers("", "/", "22222")
+		c.answers("shop.localhost", "/", "22222")
 		c.does("deploy").says("RingfenceD1/orders", "RingfenceKV/shop.MY_KV",
 			"RingfenceKV/shop.HELD")
-		c.answers("", "/", "33333")
+		c.answers("shop.localhost", "/", "33333")
 		w.does("d1", "execute", "BARE", "--remote", "--command", "SELECT 7 * count(*) FROM t").
 			says("21")
 		c.does("d1", "execute", "BARE", "--command", "SELECT 7 * count(*) FROM t").says("21")
@@ -101,7 +101,7 @@ func TestWranglerProvisionsStoresThatOutliveTheWorker(t *testing.T) {
 		w.refuses("delete").says(`not\s+deployed`)
 		w.token = c.createToken("ann", "--role", "admin")
 		w.does("deploy")
-		c.answers("", "/", "44444")
+		c.answers("shop.localhost", "/", "44444")
 	})
 }
 
@@ -231,6 +231,6 @@ func TestWranglerFillsStoresBeforeTheFirstDeployment(t *testing.T) {
 			remote)
 		w.does("kv", "bulk", "put", "keys.json", "--binding=TAGS", remote)
 		w.does("deploy")
-		c.answers("", "/", "6291456,text/html,b")
+		c.answers("site.localhost", "/", "6291456,text/html,b")
 	})
 }

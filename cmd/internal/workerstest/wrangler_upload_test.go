@@ -46,10 +46,10 @@ func TestWranglerUploadsModulesAndAssets(t *testing.T) {
 		c := startAPI(t, dir, 1)
 		w := c.openWrangler(t, major, c.createToken("ci", "--role=deployer", "--worker=app"))
 		w.does("deploy", "--var", "OLD:kept").says("Uploaded 2 files")
-		c.answers("", "/", "text 3 a/b 1 kept 4,0 61 function")
+		c.answers("app.localhost", "/", "text 3 a/b 1 kept 4,0 61 function")
 		save(t, dir, files{"public/a.html": "longer"})
 		w.does("deploy").says(`Uploaded 1 file \(1 already uploaded\)`)
-		c.answers("", "/", "text 3 a/b 1 kept 6,0 61 function")
+		c.answers("app.localhost", "/", "text 3 a/b 1 kept 6,0 61 function")
 		save(t, dir, files{"src/index.ts": "export default {}\n\nthrow new Error('broken')"})
 		w.refuses("deploy").says("broken", `[ (]src/index.ts:3:`)
 	})
@@ -196,7 +196,10 @@ func TestAPITakesManyAssetsOnAllNodes(t *testing.T) {
 		strings.NewReader(`{"enabled": true}`))
 	u.wantRefusal(why, "")
 	for _, path := range []string{"/7", "/twin", "/4999", "/empty"} {
-		r, err := http.Get("http://" + c.All[0].Web + path)
+		q, err := http.NewRequest("GET", "http://"+c.All[0].Web+path, nil)
+		check(t, err)
+		q.Host = "app.localhost"
+		r, err := http.DefaultClient.Do(q)
 		check(t, err)
 		got, err := io.ReadAll(r.Body)
 		r.Body.Close()
@@ -264,6 +267,6 @@ func TestAPIOutlivesDeeplyNestedCode(t *testing.T) {
 	kind, body := encodeForm(files{"metadata": `{"main_module": "w.js"}`,
 		"w.js": "export default " + strings.Repeat("[", 4<<20)})
 	a.send("PUT S", kind, body.String(), "cannot bundle the code: it was aborted")
-	a.answers("", "/", "good")
+	a.answers("shop.localhost", "/", "good")
 	a.sendCode("PUT S", "next", "", succeeds)
 }

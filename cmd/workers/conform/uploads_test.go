@@ -3,6 +3,8 @@
 package conform
 
 import (
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -49,7 +51,7 @@ func findFaultsOfUpload(t *testing.T, dir string, want []byte) []string {
 	must(t, os.WriteFile(file, placeholderID.ReplaceAll(read(t, file),
 		[]byte(`$1"01234567-89ab-cdef-0123-456789abcdef"`)), 0o644))
 	prepareApp(t, dir)
-	c, token := startAPI(t, filepath.Base(dir)+",prices")
+	c, token, admin := startAPI(t, filepath.Base(dir)+",prices")
 	w := newWrangler(t, dir, packagesOf(dir))
 	w.env = append(w.env, "CLOUDFLARE_API_BASE_URL=http://localhost:7423/client/v4",
 		"CLOUDFLARE_API_TOKEN="+token, "CLOUDFLARE_ACCOUNT_ID="+strings.Repeat("0", 32))
@@ -71,6 +73,8 @@ func findFaultsOfUpload(t *testing.T, dir string, want []byte) []string {
 			return []string{"deploy: " + strings.Join(strings.Fields(why), " ")}
 		}
 	}
+	giveAllHosts(t, admin, filepath.Base(dir))
+
 	stop := func() { _ = c.All[0].Stop(t.Context()) } // it fails if a client keeps a stream open
 	start := func() func() {
 		must(t, c.Start(c.All[0]))
@@ -83,8 +87,25 @@ func findFaultsOfUpload(t *testing.T, dir string, want []byte) []string {
 	return findFaults(driveApp(t, dir, start(), start), want)
 }
 
-// startAPI starts a node that serves the apps' port, and returns a deployer's token.
-func startAPI(t *testing.T, workers string) (*local.Cluster, string) {
+// giveAllHosts lets the apps' clients reach a Worker. A deployer can give it only its own host.
+func giveAllHosts(t *testing.T, adminToken, worker string) {
+	q, err := http.NewRequestWithContext(t.Context(), http.MethodPut,
+		"http://localhost:7423/client/v4/accounts/0/workers/scripts/"+worker+"/routes",
+		strings.NewReader(`[{"pattern": "*/*"}]`))
+	must(t, err)
+	q.Header.Set("Authorization", "Bearer "+adminToken)
+	q.Header.Set("Content-Type", "application/json")
+
+	r, err := http.DefaultClient.Do(q)
+	must(t, err)
+	defer r.Body.Close()
+	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusOK {
+		t.Fatalf("cannot give %s all hosts: %s", worker, body)
+	}
+}
+
+// startAPI starts a node that serves the apps' port, and returns two tokens.
+func startAPI(t *testing.T, workers string) (_ *local.Cluster, deployer, admin string) {
 	r := newRingfence(t, t.TempDir())
 	run := func(args ...string) string {
 		out, err := r.makeRunner()(args)
@@ -103,6 +124,8 @@ func startAPI(t *testing.T, workers string) (*local.Cluster, string) {
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())
 	must(t, err)
-	return c, run("token", "create", "ci", "--role=deployer", "--worker="+workers,
-		"--server="+c.Servers()[0], "--tls="+issue("admin"))
+
+	server, tls := "--server="+c.Servers()[0], "--tls="+issue("admin")
+	return c, run("token", "create", "ci", "--role=deployer", "--worker="+workers, server, tls),
+		run("token", "create", "ann", "--role=admin", server, tls)
 }

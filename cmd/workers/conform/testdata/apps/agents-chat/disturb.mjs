@@ -5,7 +5,7 @@ import { asked } from "./model.mjs"
 
 /**
  * Begins an answer of 60 s. The page must stop waiting, and show what the agent has stored. A
- * deployment must not be noticed.
+ * deployment or a new secret must not be noticed.
  * @param {import("../disturb.mjs").Scene} scene
  * @param {string} order for the model
  * @param {string} ending that of the whole answer
@@ -32,7 +32,7 @@ async function beginChat({ how, host, findName }, order, ending) {
       await until(async () => !page.isWaiting && (await readAnswer()).includes(ending),
         2 * patience)
       if (!cameLate) await page.awaitAnswer()
-      if (how !== "deploy") return
+      if (how !== "deploy" && how !== "secret") return
       assert.equal(countRequests(), 1, "the model was asked again")
       assert.deepEqual([page.chat.status, page.closes], ["ready", []], "the page was disturbed")
     },

@@ -42,7 +42,7 @@ export async function begin({ how, host, isHit }) {
     async finish() {
       await until(() => ended, 2 * patience)
       assert.equal(await client.use("add", { n: 1 }), "2", "the session has lost its state")
-      if (how === "deploy" || how === "stop") assert.equal(outcome, "finished")
+      if (how !== "kill") assert.equal(outcome, "finished")
     },
     describe: () => ({ progress, ended, outcome }),
     close: () => client.close(),

@@ -26,7 +26,9 @@ export async function begin({ how, host, findName }) {
       await until(() => seen.state?.notes.length)
       assert.equal(await client.call("add", [1]), 1)
       assert.deepEqual(seen.state?.notes, ["once"])
-      if (how === "deploy") assert.deepEqual([outcome, chunks, seen.closes], ["end", 150, []])
+      if (how === "deploy" || how === "secret") {
+        assert.deepEqual([outcome, chunks, seen.closes], ["end", 150, []])
+      }
     },
     describe: () => ({ chunks, outcome, notes: seen.state?.notes, closes: seen.closes }),
     close: () => client.close(),
