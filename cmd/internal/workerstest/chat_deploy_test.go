@@ -112,7 +112,7 @@ func TestChatThroughDeploymentsInBrowser(t *testing.T) {
 
 	replace(t, dir, "src/worker.js", "'a')", "'b')")
 	replace(t, dir, "src/worker.js", "text.slice(", `text.replace("!", " (new)").slice(`)
-	next("10 % with all nodes alive", "deploy", "--percent", "10")
+	next("10 % with all nodes alive", "deploy", immediate, "--percent", "10")
 	annSays("two", "two")
 
 	owned := map[string]bool{}
@@ -121,7 +121,7 @@ func TestChatThroughDeploymentsInBrowser(t *testing.T) {
 	}
 	load.killed.Store(true)
 	victim.Kill()
-	next("100 % right after the kill", "deploy")
+	next("100 % right after the kill", "deploy", immediate)
 	annSays("three!", "three (new)")
 	next("the rollback with a dead node", "rollback")
 	annSays("four!", "four!")

@@ -164,7 +164,7 @@ func TestRelaysDeliverABroadcast(t *testing.T) {
 	a.recoverFrom("a deployment", func() {
 		save(t, c.project, files{"example.js": pagetest.Read(t, c.project+"/example.js") +
 			"\nglobalThis.version = 2"})
-		c.does("deploy", "--engine", *relayEngine)
+		c.does("deploy", immediate, "--engine", *relayEngine)
 	})
 	victim := c.owners()(actor.ID{Class: "Room", Key: "/lobby"})
 	a.recoverFrom("the kill of the room's node", victim.Kill)

@@ -111,16 +111,16 @@ func TestTwoWorkersGoThroughDeploymentsApart(t *testing.T) {
 	load.talks()
 	replace(t, dir, "back/index.js", `"a"`, `"b"`)
 	replace(t, dir, "front/index.js", `"a"`, `"b"`)
-	next("a.", "deploy", "back", "--percent", "10")
-	next("..", "deploy", "front", "--percent", "10")
+	next("a.", "deploy", immediate, "back", "--percent", "10")
+	next("..", "deploy", immediate, "front", "--percent", "10")
 	owned := map[string]bool{}
 	for _, room := range rooms {
 		owned[room] = owner(actor.ID{Class: room[:4], Key: room}) == victim
 	}
 	load.killed.Store(true)
 	victim.Kill()
-	next(".b", "deploy", "back")
-	next("bb", "deploy", "front")
+	next(".b", "deploy", immediate, "back")
+	next("bb", "deploy", immediate, "front")
 	next("ba", "rollback", "--name", "back")
 	next("aa", "rollback", "--name", "front")
 	load.stop()

@@ -84,7 +84,7 @@ func (s *soak) runLoad(length time.Duration) {
 	for next := time.Now().Add(period / 2); waitUntil(ctx, next); next = next.Add(period) {
 		began, n := time.Now(), len(deployments)
 		replace(s.t, s.project, "worker.js", fmt.Sprint("release ", n), fmt.Sprint("release ", n+1))
-		s.does("deploy")
+		s.does("deploy", immediate)
 		s.answers("", "/release", fmt.Sprint("release ", n+1))
 		deployments = append(deployments, span{began, time.Now()})
 		s.checkMemory(fmt.Sprintf("deployment %d, which took %v", n+1,

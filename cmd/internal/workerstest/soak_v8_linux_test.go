@@ -134,7 +134,7 @@ func (s *soak) checkSamples(samples [][]sample) {
 // socket, so it cannot learn from there that its node is gone.
 func (s *soak) killInLoops() {
 	replace(s.t, s.project, "wrangler.json", `"cpu_ms": 1000`, `"cpu_ms": 300000`)
-	s.does("deploy")
+	s.does("deploy", immediate)
 	before := map[int]time.Duration{}
 	for _, c := range listChildren(s.All...) {
 		before[c.pid] = c.cpu

@@ -17,6 +17,9 @@ import (
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
+// immediate is for deployments after which even a busy object must run the new code.
+const immediate = "--durable-objects-code-update-mode=immediate"
+
 // saveKiln writes a project whose objects stay busy after a call of start.
 func saveKiln(t *testing.T, dir string, version int, strategy string) {
 	save(t, dir, files{"wrangler.json": `{"name": "kiln", "main": "w.js",

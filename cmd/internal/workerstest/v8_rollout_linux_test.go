@@ -60,11 +60,11 @@ func TestV8RolloutUnderKills(t *testing.T) {
 		load.talks()
 	}
 	load.talks()
-	next("deploy", "--engine", "v8", "--percent", "10")
+	next("deploy", immediate, "--engine", "v8", "--percent", "10")
 	load.killed.Store(true)
 	c.killChildren(load, 10)
 	victim.Kill()
-	next("deploy") // the Worker remembers its engine
+	next("deploy", immediate) // the Worker remembers its engine
 	c.killChildren(load, 10)
 	load.killed.Store(false)
 	next("rollback")

@@ -256,7 +256,7 @@ func testWorkflowsThroughFaults(t *testing.T, engine string) {
 		replace(t, c.project, "w.js", fmt.Sprint("VERSION = ", version),
 			fmt.Sprint("VERSION = ", version+1))
 		version++
-		c.does("deploy", "--engine", engine)
+		c.does("deploy", immediate, "--engine", engine)
 	}
 	restart := func(n *local.Node) {
 		check(t, c.Start(n))
