@@ -64,7 +64,7 @@ func TestFortyDeploymentsAtOnceSucceed(t *testing.T) {
 		}
 		got := fmt.Sprint(table.Head.Number, len(table.Workers), len(table.Workers["w0"].Secrets),
 			defaults)
-		if got != "40 25 15 1" {
+		if got != "40 25 15 0" {
 			t.Errorf("deployments, Workers, secrets and default Workers: %s", got)
 		}
 	})

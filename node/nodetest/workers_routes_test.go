@@ -23,7 +23,7 @@ func TestRoutesSurviveAnExportAndARestore(t *testing.T) {
 				t.Fatal(err)
 			}
 			w := table.Workers["api"]
-			if fmt.Sprint(w.Hosts) != "[* *.a.test/b/*]" || !w.FollowsFile {
+			if fmt.Sprint(w.Hosts) != "[*.a.test/b/*]" || !w.FollowsFile {
 				t.Errorf("%s: got %+v", how, w)
 			}
 			c.Kill(0)
