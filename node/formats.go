@@ -8,119 +8,88 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/ring/sleep"
 )
 
-// formats is the ring.Format of this build, as gossip.Meta carries it.
-const formats = uint8(ring.Format070)
+// ownFormat is the ring.Format of this build.
+const ownFormat = ring.Format080
 
-// hasFormat reports whether every member reads f. For a member that this process has not heard, it
-// believes the other members or its own record. Otherwise a restart, or a new node, while a member
-// is dead would stop all messages.
-func (k *known) hasFormat(f ring.Format) bool { return k.clusterReads() > uint8(f) }
+// floor returns the format that every member has. It is the last release's until the upgrade has
+// finished, and this build's from then on.
+func (k *known) floor() ring.Format {
+	if k.engine.IsRaised() {
+		return ownFormat
+	}
+	return ring.Format070
+}
 
-// checkFormat implements host.Options.CheckFormat.
+// hasFormat reports whether every member reads f.
+func (k *known) hasFormat(f ring.Format) bool { return k.checkFormat(f) == nil }
+
+// checkFormat returns an error unless every member reads f.
 func (k *known) checkFormat(f ring.Format) error {
-	if k.hasFormat(f) {
+	if f <= ring.Format070 || f <= k.floor() {
 		return nil
 	}
-	if r, g := k.Ring(), k.gossip.Load(); r != nil && g != nil {
-		for _, m := range r.Members() {
-			if g.Formats(m.ID) >= uint8(f) {
-				continue
-			}
-			is := "runs an older version"
-			if heard, _ := g.Heard(m.ID); !heard {
-				is = "does not answer, may run an older version,"
-			}
-			return fmt.Errorf("the member at %s %s and could lose it; update or remove that member",
-				m.Addr, is)
+	if r := k.Ring(); r != nil {
+		if err := checkUpgraded(r, k.View().Members); err != nil {
+			return err
 		}
 	}
 	return errors.New("this node does not know the other members yet; try again")
 }
 
-// heardFormat is a stricter hasFormat: this process has heard from every member that it reads f.
-func (k *known) heardFormat(f ring.Format) bool {
-	r, g := k.Ring(), k.gossip.Load()
-	return r != nil && g != nil && !slices.ContainsFunc(r.Members(), func(m ring.Member) bool {
-		return g.Formats(m.ID) < uint8(f)
-	})
-}
-
-// clusterReads returns this node's gossip.Meta.AllRead.
-func (k *known) clusterReads() uint8 {
-	r, g := k.Ring(), k.gossip.Load()
-	if r == nil || g == nil {
-		return 0
-	}
-	var e evidence
-	self := k.engine.Identity().Node
+// checkUpgraded returns an error unless every member of r is alive and runs this release. A member
+// that is down does not count, whatever it ran last: its operator may be going back.
+func checkUpgraded(r *ring.Ring, alive []gossip.Member) error {
 	for _, m := range r.Members() {
-		if m.ID != self {
-			heard, says := g.Heard(m.ID)
-			e.add(heard, g.Formats(m.ID), says)
+		i := slices.IndexFunc(alive, func(a gossip.Member) bool { return a.ID == m.ID })
+		switch {
+		case i < 0:
+			return fmt.Errorf("the member at %s does not answer, and may run the previous "+
+				"version; start, upgrade or remove that member", m.Addr)
+		case alive[i].Meta.Formats < ownFormat:
+			return fmt.Errorf("the member at %s runs the previous version; upgrade or remove that "+
+				"member", m.Addr)
 		}
 	}
-	return e.allRead(uint8(k.stored.Load()))
+	return nil
 }
 
-// evidence is what a node knows of the formats that the other members read. Its numbers are as in
-// gossip.Meta.AllRead: one more than the format, and 0 for none.
-type evidence struct {
-	least   uint8 // of the members that were heard
-	said    uint8 // the least that they say of all members
-	unheard bool
+// isUpgradeFinished decides whether the node self may raise its floor.
+//
+// The ring must name this process. A ring from disk may lack members that have joined since, which
+// could then never go back. Another node's raised floor is proof enough, so a dead member does not
+// hold up a node that has joined or was rebuilt.
+func isUpgradeFinished(self ring.Member, r *ring.Ring, alive []gossip.Member) bool {
+	isRaised := func(m gossip.Member) bool {
+		return m.Meta.Cluster == r.Cluster() && m.Meta.Floor >= ownFormat && inRing(r, m)
+	}
+	me, _ := r.Member(self.ID)
+	return slices.ContainsFunc(alive, isRaised) ||
+		me.Boot == self.Boot && checkUpgraded(r, alive) == nil
 }
 
-func (e *evidence) add(heard bool, reads, says uint8) {
-	if !heard {
-		e.unheard = true
+// raiseFloor raises the format of the data directory if the upgrade has finished. The directory is
+// first, so that nothing new is stored where the last release could open it.
+func (n *Node) raiseFloor() {
+	r := n.known.Ring()
+	if r == nil || n.engine.IsRaised() || !isUpgradeFinished(n.self, r, n.known.View().Members) {
 		return
 	}
-	e.least, e.said = lower(e.least, min(reads, formats)+1), lower(e.said, says)
+
+	if err := n.engine.RaiseFormat(); err != nil {
+		component(n.log, "node").Warn("cannot raise the format of the data directory; retrying",
+			"error", err)
+		return
+	}
+	n.known.gossip.Load().SetFloor(ownFormat)
 }
 
-// allRead concludes. For members that this process has not heard, it believes the others, who may
-// have run while this node did not. Without them it believes what it has stored. With neither it
-// knows nothing, unless it has heard a member of 0.1.0, than which none is older.
-func (e *evidence) allRead(stored uint8) uint8 {
-	heard := lower(e.least, formats+1)
-	switch {
-	case e.unheard && e.said != 0:
-		return min(heard, e.said)
-	case e.unheard && (stored != 0 || heard > 1):
-		return min(heard, stored)
+// awaitUpgrade returns when the floor is raised, or ctx ends.
+func (n *Node) awaitUpgrade(ctx context.Context) {
+	for !n.engine.IsRaised() && sleep.For(ctx, time.Second) == nil {
+		n.raiseFloor()
 	}
-	return heard
-}
-
-// lower is min, where 0 is no number.
-func lower(a, b uint8) uint8 {
-	if a == 0 || b != 0 && b < a {
-		return b
-	}
-	return a
-}
-
-const allReadRecord = "formats"
-
-// trackFormats announces and stores what all members read, until ctx ends.
-func (k *known) trackFormats(ctx context.Context) error {
-	b, _, err := k.engine.Record(allReadRecord)
-	if len(b) == 1 {
-		k.stored.Store(uint32(b[0]))
-	}
-	for err == nil {
-		if n := k.clusterReads(); n != 0 {
-			k.gossip.Load().SetAllRead(n)
-			if k.stored.Swap(uint32(n)) != uint32(n) {
-				err = k.engine.PutRecord(allReadRecord, []byte{n})
-			}
-		}
-		if sleep.For(ctx, time.Second) != nil {
-			return nil
-		}
-	}
-	return err
 }

@@ -1,41 +1,52 @@
 package node
 
-import "testing"
+import (
+	"testing"
 
-func TestWhatAllMembersRead(t *testing.T) {
-	const unknown, old, current = 0, 1, formats + 1
-	type member struct {
-		heard       bool
-		reads, says uint8
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/gossip"
+)
+
+func TestUpgradeFinishesOnlyWhenNoMemberCanGoBack(t *testing.T) {
+	cluster := ring.ClusterID{1}
+	self := ring.Member{ID: 1, Addr: "a:1", Boot: 1}
+	members := []ring.Member{self, {ID: 2, Addr: "b:1", Boot: 1}, {ID: 3, Addr: "c:1", Boot: 1}}
+	r, err := ring.First(cluster, members, 4, 3)
+	if err != nil {
+		t.Fatal(err)
 	}
-	silent := member{}
+
+	with := func(format, floor ring.Format) func(ring.NodeID) gossip.Member {
+		return func(id ring.NodeID) gossip.Member {
+			meta := gossip.Meta{Cluster: cluster, Formats: format, Floor: floor}
+			return gossip.Member{ID: id, Meta: meta}
+		}
+	}
+	previous := with(ring.Format070, ring.Format070)
+	upgraded := with(ownFormat, ring.Format070)
+	raised := with(ownFormat, ownFormat)
+
 	for name, c := range map[string]struct {
-		others       []member
-		stored, want uint8
+		others []gossip.Member
+		boot   ring.BootID
+		want   bool
 	}{
-		"alone":                     {nil, unknown, current},
-		"the last update has ended": {[]member{{true, formats, old}}, old, current},
-		"one is old": {[]member{{true, formats, current}, {true, 0, 0}},
-			current, old},
-		"one is old, and one silent":  {[]member{{true, 0, 0}, silent}, unknown, old},
-		"one is newer":                {[]member{{true, 255, 255}}, unknown, current},
-		"restarted while one is dead": {[]member{silent}, current, current},
-		"restarted in an update":      {[]member{silent}, old, old},
-		"joined while one is dead": {[]member{{true, formats, current}, silent}, unknown,
-			current},
-		"one went back while this slept": {[]member{{true, formats, old}, silent}, current, old},
-		"one is of the last release":     {[]member{{true, formats - 1, formats}}, current, formats},
-		"nobody knows, in an update": {[]member{{true, formats - 1, unknown}, silent}, unknown,
-			unknown},
-		"nobody knows": {[]member{{true, formats, unknown}, silent}, unknown,
-			unknown},
+		"all are upgraded":          {[]gossip.Member{upgraded(2), upgraded(3)}, 1, true},
+		"one is not":                {[]gossip.Member{upgraded(2), previous(3)}, 1, false},
+		"one is down":               {[]gossip.Member{upgraded(2)}, 1, false},
+		"the ring is from disk":     {[]gossip.Member{upgraded(2), upgraded(3)}, 2, false},
+		"one has seen the end":      {[]gossip.Member{raised(2)}, 2, true},
+		"a stranger claims the end": {[]gossip.Member{upgraded(2), raised(4)}, 1, false},
 	} {
-		var e evidence
-		for _, m := range c.others {
-			e.add(m.heard, m.reads, m.says)
+		self.Boot = c.boot
+		if got := isUpgradeFinished(self, r, append(c.others, upgraded(1))); got != c.want {
+			t.Errorf("%s: got %v", name, got)
 		}
-		if got := e.allRead(c.stored); got != c.want {
-			t.Errorf("%s: got %d, want %d", name, got, c.want)
-		}
+	}
+}
+
+func TestNothingAtTheFloorWaitsForMembers(t *testing.T) {
+	if err := new(known).checkFormat(ring.Format070); err != nil {
+		t.Error(err)
 	}
 }

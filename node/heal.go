@@ -19,7 +19,7 @@ var ErrRebuild = errors.New("the data directory is damaged, and the next start r
 // memberRecords are the records that a rebuilt directory keeps. Without the tokens, it would admit
 // revoked certificates until it has read their list again.
 var memberRecords = []string{control.RecordRing, "left", "founding", "restored", "tokens",
-	allReadRecord, markRecord, control.RecordNew}
+	markRecord, control.RecordNew}
 
 // openEngine opens the data directory, and rebuilds it if it is damaged and may be.
 func (n *Node) openEngine() (err error) {

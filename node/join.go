@@ -21,6 +21,9 @@ func (n *Node) join(ctx context.Context) error {
 	if err := n.bootstrap.FoundRestored(n.engine, n.self); err != nil {
 		return err
 	}
+	if err := n.checkRunning(ctx); err != nil {
+		return err
+	}
 	if err := n.enter(ctx); err != nil || ctx.Err() != nil {
 		return err
 	}
@@ -62,7 +65,7 @@ func (n *Node) enter(ctx context.Context) error {
 		seeds = func() []gossip.Seed { return answers }
 	}
 
-	a := control.Admission{Member: n.self, Zone: n.cfg.Zone, KnowsHolds: true,
+	a := control.Admission{Member: n.self, Zone: n.cfg.Zone, Format: ownFormat,
 		Former: n.engine.FormerNode(), ClusterName: n.cfg.ClusterName}
 	if n.cfg.ShardsSet {
 		a.Shards = n.cfg.Shards
@@ -84,6 +87,9 @@ func (n *Node) enter(ctx context.Context) error {
 		Ask:     p.AskAt,
 		Seeds:   seeds,
 		JoinVia: func(ctx context.Context, via gossip.Member) (bool, error) {
+			if err := via.CheckFloor(ring.Format070); err != nil {
+				return false, err
+			}
 			a.Via = via.ID
 			return control.Join(ctx, n.engine, log, a, []string{via.Meta.Listen}, p)
 		},

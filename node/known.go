@@ -35,7 +35,6 @@ type known struct {
 	atStart   atomic.Pointer[ring.Ring]      // the one with which this process began
 	former    atomic.Pointer[ring.Ring]      // on a returning node, the last one of its old ID
 	driver    atomic.Pointer[replica.Driver] // nil before the node belongs to a cluster
-	stored    atomic.Uint32                  // gossip.Meta.AllRead, as this node has stored it
 }
 
 func (k *known) Ring() *ring.Ring        { return k.ring.Load() }

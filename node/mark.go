@@ -21,7 +21,7 @@ type mark struct{ known atomic.Pointer[bool] }
 // StoreMark notes that the command setup has founded this cluster. It is for package cmd. Call it
 // before another node joins, because nodes remember that a cluster has no mark.
 func (n *Node) StoreMark(ctx context.Context) error {
-	err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{formats})
+	err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{byte(ownFormat)})
 	if err != nil {
 		return fmt.Errorf("cannot store the mark of setup: %w", err)
 	}

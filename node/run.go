@@ -70,6 +70,7 @@ func (n *Node) run(ctx context.Context) error {
 		ViewOf:       n.known.viewOf,
 		Dial:         n.cfg.dial(),
 		Security:     n.security.connections(),
+		Check:        n.known.checkDialed,
 		SnapshotRate: n.cfg.SnapshotRate,
 		Heard:        n.inbound.Heard,
 		Unreachable:  n.noteBrokenLink,
@@ -101,7 +102,6 @@ func (n *Node) run(ctx context.Context) error {
 	background(func() error { return n.server.Load().Serve(serving, n.ln) })
 	background(func() error { return n.admin.ServeHTTP(serving, n.httpLn, draining.Done()) })
 	background(func() error { return n.cfg.Machine.awaitPowerLoss(ctx) })
-	background(func() error { return n.known.trackFormats(ctx) })
 	wg.Go(func() { n.security.watch(serving) })
 	wg.Go(func() { n.tokens.Follow(serving) })
 	wg.Go(func() { n.saveErrors(serving) })
@@ -147,7 +147,8 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 			Cluster:  n.engine.Identity().Cluster,
 			Listen:   n.self.Addr,
 			Version:  Version,
-			Formats:  formats,
+			Formats:  ownFormat,
+			Floor:    n.known.floor(),
 			Expect:   n.cfg.BootstrapExpect,
 			Shards:   n.cfg.Shards,
 			Replicas: n.cfg.Replicas,
@@ -173,7 +174,11 @@ func (n *Node) openGossip(c gossip.Config) (_ *gossip.Gossip, err error) {
 
 func (n *Node) handshake(h transport.Hello) transport.HelloReply {
 	n.overlaps.RecordHello(h)
-	return frontend.Handshake(n.self, n.engine.Identity().Cluster, h)
+	r := frontend.Handshake(n.self, n.engine.Identity().Cluster, h)
+	if err := n.known.checkHello(h); err != nil && r.Error == "" {
+		r.Error = err.Error()
+	}
+	return r
 }
 
 // serve runs the node's groups until ctx ends, and hands them over.
@@ -239,6 +244,7 @@ func (n *Node) serve(ctx context.Context) error {
 	wg.Go(func() { n.engine.Reclaim(ctx) })
 	wg.Go(func() { n.engine.Scrub(ctx, n.cfg.ScrubEvery) })
 	wg.Go(func() { n.heal(ctx) })
+	wg.Go(func() { n.awaitUpgrade(ctx) })
 	wg.Go(func() { n.rewinds.Run(driving) })
 	wg.Go(func() { n.workers.Follow(driving) })
 	wg.Go(func() { n.workers.KeepDay(driving, n.engine, component(n.log, "node")) })
@@ -284,6 +290,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 		ListsReplaced: func() bool { return n.known.hasFormat(ring.Format060) },
 		Visible:       n.known.visibleMembers,
 		CheckName:     n.checkName,
+		CheckFormat:   n.known.checkAdmission,
 		LeavesOnStop:  n.cfg.LeaveOnStop,
 		Delivered:     p.DeliveredBytes,
 		Logger:        component(n.log, "control"),
@@ -292,6 +299,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			// ring's epoch.
 			func(_, r *ring.Ring) { d.SetEpoch(r.Epoch()) },
 			func(_, r *ring.Ring) { n.known.atStart.CompareAndSwap(nil, r) },
+			func(_, _ *ring.Ring) { n.raiseFloor() },
 			h.FollowRing,
 			n.admin.FollowRing,
 			// The links and the client learn the members' new addresses before anything is sent

@@ -1,13 +1,22 @@
 package ring
 
+import "fmt"
+
 // A Format counts the additions to stored data and to the wire that a build understands. Members
 // gossip theirs, and a new kind of record is written only when every member has reached its Format.
-// Otherwise a shard could move to an older member, which would misread or drop the record.
+// Otherwise a shard could move to a member that would misread or drop the record.
 //
-// Version 0.1.0 has Format 0. Numbers only grow, and a used one keeps its meaning.
+// All additions of one release share a number. Numbers only grow, and a used one keeps its meaning.
 type Format uint8
 
-// The formats so far. All additions of one release share a number.
+const (
+	// Format070 is the floor. Members below it are refused, so nothing waits for it.
+	Format070 Format = 8
+	// Format080 is this build's.
+	Format080 Format = 9
+)
+
+// Formats below the floor.
 const (
 	FormatTimes  Format = 1 // databases with times as SQLite writes them
 	FormatClosed Format = 2 // records of objects that are closed for a rewind
@@ -16,5 +25,18 @@ const (
 	Format040    Format = 5 // what 0.4.0 adds
 	Format050    Format = 6 // what 0.5.0 adds
 	Format060    Format = 7 // what 0.6.0 adds
-	Format070    Format = 8 // what 0.7.0 adds
 )
+
+// CheckMember returns why the node at addr, whose build has format f, cannot be a member beside
+// nodes that need the format floor, or nil. Both sides log the text.
+func CheckMember(addr string, f, floor Format) error {
+	switch {
+	case f >= floor:
+		return nil
+	case floor > Format070:
+		return fmt.Errorf("cannot accept the node at %s: it runs a version before 0.8.0, and the "+
+			"cluster has finished its upgrade; start that node with the new binary", addr)
+	}
+	return fmt.Errorf("cannot accept the node at %s: it runs a version before 0.7.0, which cannot "+
+		"run beside 0.8.0; stop all nodes, then start the new binary everywhere", addr)
+}

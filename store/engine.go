@@ -7,9 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -26,9 +23,6 @@ import (
 // which hides damage in the middle of the WAL: at open it silently drops everything after the
 // damage. This number may only grow.
 const pebbleFormat = pebble.FormatValueSeparation
-
-// dataFormat is the format of the data directory. The engine refuses directories of other formats.
-const dataFormat = 2
 
 // Names in a data directory.
 const (
@@ -107,6 +101,7 @@ type Engine struct {
 	scrubbed      atomic.Pointer[time.Time]
 	lastSave      atomic.Pointer[time.Time]
 	isMemberStale atomic.Bool // the file MEMBER differs from the database
+	isRaised      atomic.Bool // FORMAT has raisedFormat
 	rebuilds      []Rebuild   // not changed after Open
 	isRebuilt     bool
 
@@ -455,62 +450,4 @@ func (p pebbleError) Unwrap() (errs []error) {
 		}
 	}
 	return errs
-}
-
-// readFormat returns the node in the FORMAT file, or 0 if there is no such file yet.
-func (e *Engine) readFormat() (ring.NodeID, error) {
-	b, err := e.readFile(fileFormat)
-	if errors.Is(err, os.ErrNotExist) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, e.openError(err)
-	}
-	if _, ok := parseStandby(b); ok {
-		return 0, fmt.Errorf("data directory %s holds a standby, a restore that has not finished: "+
-			"to take over, run `setup --take-over`, or else the command restore again with "+
-			"--replace in place of --follow", e.dir)
-	}
-	if e.stage, b = cutStage(b); e.stage == stageRestoring {
-		return 0, fmt.Errorf("data directory %s holds a restore that has not finished: "+
-			"run the command restore again", e.dir)
-	}
-	n, format, err := parseFormat(b)
-	switch {
-	case err != nil:
-		return 0, e.Damaged(fmt.Errorf("%s: %w", fileFormat, err))
-	case format != dataFormat:
-		return 0, fmt.Errorf("data directory %s has format %d, and this version reads format %d: "+
-			"run the version that wrote it", e.dir, format, dataFormat)
-	}
-	return n, nil
-}
-
-// parseFormat parses the FORMAT file of a directory of any format.
-func parseFormat(b []byte) (n ring.NodeID, format uint64, err error) {
-	f := strings.Fields(string(b))
-	if len(f) != 4 || f[0] != "ringfence-data" || f[2] != "node" {
-		return 0, 0, errors.New("its text is not the one that Ringfence writes")
-	}
-	if format, err = strconv.ParseUint(f[1], 10, 32); err != nil {
-		return 0, 0, err
-	}
-	n, err = ring.ParseNodeID(f[3])
-	return n, format, err
-}
-
-// unfinished reports whether the directory, which has no FORMAT file, was certainly never in use,
-// because its first Open did not return.
-func (e *Engine) unfinished() bool {
-	names, err := e.fs.List(e.dir)
-	return err == nil && !slices.Contains(names, fileWatermark) &&
-		!slices.Contains(names, fileFormat) && !slices.Contains(names, fileMember)
-}
-
-func (e *Engine) writeFormat(n ring.NodeID) error {
-	return e.writeFile(fileFormat, formatFile(n))
-}
-
-func formatFile(n ring.NodeID) []byte {
-	return fmt.Appendf(nil, "ringfence-data %d node %v\n", dataFormat, n)
 }

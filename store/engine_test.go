@@ -167,7 +167,7 @@ func TestOpenErrors(t *testing.T) {
 		{"newer format", func(t *testing.T, fs vfs.FS) {
 			write(t, fs, fileFormat, "ringfence-data 7 node 0000000000000001\n")
 		},
-			[]string{"format 7", "format 2", "version that wrote it"}},
+			[]string{"format 7", "formats 2 and 3", "version that wrote it"}},
 		{"garbage format", func(t *testing.T, fs vfs.FS) {
 			write(t, fs, fileFormat, "hello\n")
 		}, []string{fileFormat, "damaged", "another, empty --data"}},

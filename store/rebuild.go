@@ -224,6 +224,11 @@ func (e *Engine) tryRebuild(opts Options, rebuilds []Rebuild) (*Engine, error) {
 		fresh.rebuilds = append(fresh.rebuilds, r)
 	}
 
+	// The new database keeps the format. If FORMAT is the damaged file, the node raises it again.
+	b, _ := fresh.readFile(fileFormat)
+	_, format, _ := parseFormat(b)
+	fresh.isRaised.Store(format == raisedFormat)
+
 	id, records, err := fresh.readMember()
 	if err == nil {
 		err = fresh.saveRebuilds(rebuilds)
@@ -282,7 +287,8 @@ func (e *Engine) setAside(folder string, id Identity) error {
 	if err := e.syncDir(e.dir); err != nil {
 		return err
 	}
-	for name, text := range map[string][]byte{fileFormat: formatFile(id.Node), fileLock: nil} {
+	files := map[string][]byte{fileFormat: formatFile(id.Node, e.format()), fileLock: nil}
+	for name, text := range files {
 		if err := e.replaceFile(e.fs.PathJoin(folder, name), text); err != nil {
 			return err
 		}

@@ -10,8 +10,8 @@ import (
 )
 
 // What FORMAT has in place of the format's number, from the beginning of a restore until the
-// directory has a cluster. Older builds refuse both. They would take the directory for that of a
-// new node, and bring its shards into whatever cluster they join.
+// directory has a cluster. With a number, a node would take the directory for that of a new node,
+// and bring its shards into whatever cluster it joins.
 const (
 	stageRestoring = "restoring"
 	stageRestored  = "restored"
@@ -24,7 +24,7 @@ func cutStage(b []byte) (stage string, plain []byte) {
 	case slices.Contains(f, stageRestoring):
 		return stageRestoring, nil
 	case len(f) > 1 && f[1] == stageRestored:
-		f[1] = strconv.Itoa(dataFormat)
+		f[1] = strconv.Itoa(baseFormat)
 		return stageRestored, []byte(strings.Join(f, " "))
 	}
 	return "", b

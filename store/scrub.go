@@ -214,7 +214,7 @@ func (e *Engine) scrubSmallFiles(ctx context.Context) error {
 	e.isMemberStale.Store(true)
 	e.admin.Lock()
 	defer e.admin.Unlock()
-	want := formatFile(e.Identity().Node)
+	want := formatFile(e.Identity().Node, e.format())
 	if b, _ := e.readFile(fileFormat); e.stage != "" || slices.Equal(b, want) {
 		return nil
 	}

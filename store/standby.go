@@ -10,7 +10,7 @@ import (
 )
 
 // wordStandby follows stageRestoring in FORMAT if the restore follows a backup, and is continued
-// rather than begun again. Older builds see only the stage, and so start no node there either.
+// rather than begun again.
 const wordStandby = "standby"
 
 // parseStandby returns the node that the FORMAT file of a standby names.

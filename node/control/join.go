@@ -19,12 +19,12 @@ type Admission struct {
 	Shards   int         `msgpack:"shards"`   // 0: not given
 	Replicas int         `msgpack:"replicas"` // 0: not given
 	Zone     string      `msgpack:"zone,omitempty"`
-	// KnowsHolds is false for versions before 0.3.0.
-	KnowsHolds bool `msgpack:"knows_holds,omitempty"`
+	// Format is that of the node's build. 0.7.0 does not send it: see KnownFormat.
+	Format ring.Format `msgpack:"format,omitempty"`
 	// Former is the old ID of a replaced node. Its admission deletes that entry. Otherwise a remove
 	// of the old ID would succeed, while the machine stays a member.
 	Former ring.NodeID `msgpack:"former,omitempty"`
-	// ClusterName is the node's --cluster-name. Versions before 0.7.0 do not send it.
+	// ClusterName is the node's --cluster-name.
 	ClusterName string `msgpack:"cluster_name,omitempty"`
 	// Via is the only node that may receive the request; 0: any. Without it, a node of another
 	// cluster that has taken over the address would admit the new one.
@@ -47,7 +47,7 @@ func Join(
 	addrs []string,
 	peers Peers,
 ) (joined bool, err error) {
-	body, err := msgpack.Marshal(a)
+	body, err := msgpack.Marshal(sentAdmission{Admission: a, KnowsHolds: true})
 	if err != nil {
 		return false, err
 	}

@@ -141,6 +141,12 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 	if err := transport.DecodeBody(body, &a); err != nil {
 		return nil, err
 	}
+	if l.cfg.CheckFormat != nil && l.sequencer.runs() {
+		if err := l.cfg.CheckFormat(&a); err != nil {
+			return nil, err
+		}
+	}
+
 	// The node has checked its name too, but cannot tell members from former ones. An old disk that
 	// runs under another name would lend that name to this cluster. The node may ask again, because
 	// gossip here may not show a renamed member yet.
@@ -160,9 +166,6 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 			return nil, transport.Refuse(transport.CodeMismatch,
 				"--replicas %d: cluster %s keeps %d replicas: leave the flag out", a.Replicas,
 				r.Cluster(), r.Replicas())
-		}
-		if err := a.checkHold(l.cfg.Engine, r); err != nil {
-			return nil, err
 		}
 		next, err := l.sequencer.machine.Admit(a.Member, a.Zone) // changes run under its lock
 		if err != nil {

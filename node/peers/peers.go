@@ -27,6 +27,8 @@ type Config struct {
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
 	// Security secures what Dial returns; nil leaves it as it is.
 	Security tcp.Security
+	// Check is tcp.DialOptions.Check.
+	Check func(addr string, purpose transport.Purpose, r transport.HelloReply) error
 	// SnapshotRate is how many bytes of snapshots a second go to all other nodes together.
 	SnapshotRate int
 	// Heard is called with the epoch of the ring that another node knows.
@@ -212,7 +214,7 @@ func (p *Peers) hello(purpose transport.Purpose, want ring.NodeID) transport.Hel
 
 func (p *Peers) dialOptions() tcp.DialOptions {
 	return tcp.DialOptions{Handler: epochs{p.cfg.Heard}, Epoch: p.epoch, Net: p.cfg.Dial,
-		Security: p.cfg.Security}
+		Security: p.cfg.Security, Check: p.cfg.Check}
 }
 
 func (p *Peers) epoch() ring.Epoch {

@@ -11,7 +11,7 @@ import (
 )
 
 // A node adds its time of day to each exchange of state, such as a join, and to each answer to a
-// probe. Versions before 0.3.0 send none, and ignore it.
+// probe.
 
 // farClock is how far a clock may be from the median. It is far above the delay of a packet.
 const farClock = time.Minute

@@ -127,7 +127,6 @@ func (t *connected) serve(raw net.Conn) {
 
 // refuse sends an error as memberlist does, so that the other node can log it.
 func refuse(nc net.Conn, why error) {
-	const errMsg = 13 // memberlist's message type for errors
 	b, err := msgpack.Marshal(map[string]string{"Error": why.Error()})
 	if err != nil {
 		return

@@ -73,11 +73,12 @@ type Gossip struct {
 	wg      sync.WaitGroup
 
 	listConfig *memberlist.Config // of list
+	refusals   *strangers         // limits the warnings of checkMember
 
 	mu         sync.Mutex
 	meta       Meta
 	members    map[ring.NodeID]Member
-	formats    map[ring.NodeID]uint8       // Meta.Formats, also of nodes that have left the view
+	formats    map[process]ring.Format     // see noteFormat
 	firstBoots map[ring.NodeID]ring.BootID // see FirstBoot
 	moved      map[ring.NodeID]move
 	clocks     map[ring.NodeID]reading
@@ -132,16 +133,14 @@ func begin(cfg Config) (*Gossip, error) {
 			allTried: make(chan struct{}),
 		},
 	}
+	g.refusals = newStrangers(g.log)
 	mc, err := g.memberlistConfig()
 	if err != nil {
 		return nil, bindError(cfg.Bind, err)
 	}
 	g.listConfig = mc
 	if g.list, err = memberlist.Create(mc); err != nil {
-		if mc.Transport != nil && cfg.Transport == nil {
-			err = errors.Join(err, mc.Transport.Shutdown())
-		}
-		return nil, bindError(cfg.Bind, err)
+		return nil, bindError(cfg.Bind, errors.Join(err, mc.Transport.Shutdown()))
 	}
 	// The address is read once, because memberlist writes to its node whenever the metadata
 	// changes.
@@ -291,11 +290,9 @@ func (g *Gossip) updateMember(n *memberlist.Node) {
 	}
 	g.mu.Lock()
 	g.members[m.ID] = m
-	if g.formats == nil || len(g.formats) > everMax {
-		g.formats = map[ring.NodeID]uint8{}
+	if g.firstBoots == nil || len(g.firstBoots) > everMax {
 		g.firstBoots = map[ring.NodeID]ring.BootID{}
 	}
-	g.formats[m.ID] = m.Meta.Formats
 	g.firstBoots[m.ID] = cmp.Or(g.firstBoots[m.ID], m.Meta.Boot)
 	delete(g.moved, m.ID)
 	g.remember(m.Gossip)
@@ -304,32 +301,12 @@ func (g *Gossip) updateMember(n *memberlist.Node) {
 	g.signal()
 }
 
-// Formats returns the Meta.Formats that a node has announced last, or 0 if it was never heard.
-func (g *Gossip) Formats(id ring.NodeID) uint8 {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return max(g.members[id].Meta.Formats, g.formats[id])
-}
-
 // FirstBoot returns the Meta.Boot with which a node was first heard, or 0 if it never was.
 func (g *Gossip) FirstBoot(id ring.NodeID) ring.BootID {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.firstBoots[id]
 }
-
-// Heard reports whether Formats knows a node. allRead is its Meta.AllRead, or 0 if it is not in the
-// view.
-func (g *Gossip) Heard(id ring.NodeID) (heard bool, allRead uint8) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	m, inView := g.members[id]
-	_, heard = g.formats[id]
-	return heard || inView, m.Meta.AllRead
-}
-
-// SetAllRead announces Meta.AllRead.
-func (g *Gossip) SetAllRead(n uint8) { g.update(func(m *Meta) { m.AllRead = n }) }
 
 // everMax limits how many addresses are remembered.
 const everMax = 1024
@@ -407,6 +384,7 @@ func (g *Gossip) admits(n *memberlist.Node) error {
 	if err != nil {
 		return err
 	}
+	g.noteFormat(theirs)
 	if err := g.checkName(theirs); err != nil {
 		return err
 	}

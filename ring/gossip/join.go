@@ -195,7 +195,7 @@ func (g *Gossip) try(ctx context.Context, target string) {
 		case isSeed && seeksName && a != g.addr:
 			wg.Go(func() { errs[i] = g.trySeed(a) })
 		case !skip:
-			wg.Go(func() { _, errs[i] = g.list.Join([]string{a}) })
+			wg.Go(func() { errs[i] = g.joinAt(a) })
 		}
 	}
 	wg.Wait()

@@ -68,14 +68,14 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 	mc.Conflict = d
 	mc.Ping = d
 	if g.cfg.Transport != nil {
-		mc.Transport = g.cfg.Transport
+		mc.Transport = screen(g.cfg.Transport, g.checkMember)
 		return mc, nil
 	}
 	t, err := newGated(mc, g.cfg.Gate, g.log)
 	if err != nil {
 		return nil, err
 	}
-	mc.Transport = t
+	mc.Transport = screen(t, g.checkMember)
 	return mc, nil
 }
 

@@ -21,12 +21,13 @@ type Meta struct {
 	// --bootstrap-expect.
 	Expect, Shards, Replicas int
 	Timing                   string
-	// Formats counts the additions to stored data that the build reads. Version 0.1.0 has 0.
-	Formats uint8
-	// AllRead is one more than the Formats that all members of its cluster read, as far as the node
-	// knows. It is 0 if the node cannot tell.
-	AllRead uint8
-	// ClusterName is its --cluster-name. Versions before 0.6.0 have none.
+	// Formats is the ring.Format of the build.
+	Formats ring.Format
+	// Floor is the lowest format that the node accepts in a member. The wire has one more, which
+	// 0.7.0 takes for the format that all members read; without it, 0.7.0 would shut its gates
+	// while a member is unheard.
+	Floor ring.Format
+	// ClusterName is its --cluster-name.
 	ClusterName string
 }
 
@@ -35,14 +36,13 @@ const metaFormat = 1
 var errMeta = errors.New("gossip: cannot read metadata")
 
 // encode returns the metadata in binary form: format, cluster, uvarints, strings with a length
-// byte, Formats and AllRead. A node with a cluster name appends the name and Expect.
+// byte, Formats and Floor. A node with a cluster name appends the name and Expect.
 func (m Meta) encode() ([]byte, error) {
 	if err := CheckClusterName(m.ClusterName); err != nil {
 		return nil, fmt.Errorf("gossip: cluster name: %w", err)
 	}
 
-	// Versions without names read 0 for Expect. Otherwise they would count this node as a founder,
-	// and wait for it forever.
+	// A node with a name has 0 in the first place for Expect, and the value after the name.
 	var named []byte
 	if m.ClusterName != "" {
 		named = append([]byte{byte(len(m.ClusterName))}, m.ClusterName...)
@@ -61,7 +61,7 @@ func (m Meta) encode() ([]byte, error) {
 		}
 		b = append(append(b, byte(len(s))), s...)
 	}
-	b = append(b, m.Formats, m.AllRead)
+	b = append(b, byte(m.Formats), byte(m.Floor)+1)
 	b = append(b, named...)
 	if len(b) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf(
@@ -100,10 +100,10 @@ func decodeMeta(b []byte) (m Meta, err error) {
 		*s, b = string(b[1:n]), b[n:]
 	}
 	if len(b) > 0 {
-		m.Formats = b[0]
+		m.Formats = ring.Format(b[0])
 	}
 	if len(b) > 1 {
-		m.AllRead = b[1]
+		m.Floor = ring.Format(max(b[1], 1) - 1)
 	}
 	if len(b) > 2 && b[2] > 0 {
 		err = m.decodeName(b[2:])

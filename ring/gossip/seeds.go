@@ -167,7 +167,7 @@ func (dialOnly) FinalAdvertiseAddr(string, int) (net.IP, int, error) { return ne
 // stateReader is the delegate of one exchange of state. Join calls it on its own goroutine.
 type stateReader struct {
 	nodes  []Member
-	sender ring.NodeID // zero before version 0.3.0
+	sender ring.NodeID // zero from the first releases, which are read in order to refuse them
 }
 
 var errOnlyReads = errors.New("this exchange only reads")
@@ -203,8 +203,7 @@ func (r *stateReader) seed(addr string) (Seed, error) {
 	i := slices.IndexFunc(r.nodes,
 		func(m Member) bool { return m.ID == r.sender || r.sender == 0 && m.Gossip == addr })
 	if i < 0 {
-		return Seed{}, fmt.Errorf("the node at %s does not identify itself; if it is older than "+
-			"0.3.0, give --join the address that it advertises", addr)
+		return Seed{}, fmt.Errorf("the node at %s does not identify itself", addr)
 	}
 
 	s := Seed{Node: r.nodes[i]}

@@ -35,6 +35,8 @@ type DialOptions struct {
 	Net func(ctx context.Context, addr string) (net.Conn, error)
 	// Security secures that connection; nil leaves it as it is.
 	Security Security
+	// Check, if set, may refuse the node that has answered the handshake.
+	Check func(addr string, purpose transport.Purpose, r transport.HelloReply) error
 	// Route, if set, chooses how to reach addr. Dial only calls it, with options that lack it.
 	Route func(ctx context.Context, addr string, h transport.Hello, o DialOptions) (*Conn, error)
 }
@@ -113,6 +115,11 @@ func greet(nc net.Conn, addr string, hello transport.Hello, opts DialOptions) (*
 	}
 	if why := notWanted(&hello, &r); why != "" {
 		return nil, &RefusedError{addr, &transport.Refused{Text: why, Handshake: true}}
+	}
+	if opts.Check != nil {
+		if err := opts.Check(addr, hello.Purpose, r); err != nil {
+			return nil, err
+		}
 	}
 	_ = nc.SetDeadline(time.Time{})
 	c := newConn(nc, br, hello.Purpose,
