@@ -86,7 +86,7 @@ func (n *Node) enter(ctx context.Context) error {
 		Gossip:  g,
 		Ask:     p.AskAt,
 		Seeds:   seeds,
-		JoinVia: func(ctx context.Context, via gossip.Member) (bool, error) {
+		Join: func(ctx context.Context, via gossip.Member) (bool, error) {
 			if err := via.CheckFloor(ring.Format070); err != nil {
 				return false, err
 			}

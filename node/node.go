@@ -296,8 +296,6 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	b.Boot = n.self.Boot
 	b.Ring = n.known.Ring
 	b.Logger = component(n.log, "backup")
-	b.AllNew = func() bool { return n.known.hasFormat(ring.Format030) }
-	b.AllStandDown = func() bool { return n.known.hasFormat(ring.Format050) }
 	if b.Succession, err = n.openSuccession(); err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ type circle struct {
 	begin   []int // first point of each shard
 }
 
-func newCircle(ids []NodeID, shards, points int) circle {
+func newCircle(ids []NodeID, shards int) circle {
 	type spot struct {
 		hash   uint64
 		member int

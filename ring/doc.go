@@ -35,8 +35,7 @@
 //
 // A join therefore copies only the new node's share, and a level ring stays unchanged. Placement
 // ignores liveness, or every failover would copy data. It counts learners, so a new sequencer
-// continues its predecessor's moves. Leveling waits until every member runs version 0.3.0 or later:
-// see [PlaceMixed].
+// continues its predecessor's moves.
 //
 // [Zones] apply once every staying member has one, and never to the first ring. Each replica,
 // including the system shard's voters, then goes to a zone holding the fewest of its group, and a

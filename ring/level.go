@@ -34,21 +34,6 @@ func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
 	return out, nil
 }
 
-// PlaceMixed is PlaceInZones for a cluster with a member older than 0.3.0. That member may run the
-// next sequencer, which places by the hash ring alone and would undo any levelling. So PlaceMixed
-// places as it would, unless r is much closer to a level placement: then r was levelled before, and
-// downgrading one node should not move most of the data.
-func PlaceMixed(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
-	level, err := PlaceInZones(r, members, zones)
-	if err != nil {
-		return nil, err
-	}
-	if hashed := placeByHash(r, members, zones); r.moves(hashed) <= 4*r.moves(level) {
-		return hashed, nil
-	}
-	return level, nil
-}
-
 // LevelOwners returns the result of [First] with its owners spread evenly, which spares a new
 // cluster the hand-overs. The epoch and each group's replicas stay, because every founder derives
 // the groups' initial voters from First.
@@ -75,7 +60,7 @@ type leveler struct {
 
 func newLeveler(r *Ring, ids []NodeID, zones Zones) *leveler {
 	l := &leveler{ring: r, ids: ids, zones: zones, present: make([][]int, len(r.shards)),
-		circle: newCircle(ids, len(r.shards), points), distances: make([][]int32, len(ids))}
+		circle: newCircle(ids, len(r.shards)), distances: make([][]int32, len(ids))}
 	for s, a := range r.shards {
 		for _, rep := range a.Replicas {
 			if m := slices.Index(ids, rep.Node); m >= 0 && rep.Role != Outgoing {

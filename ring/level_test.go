@@ -198,35 +198,7 @@ func TestMoreOwnersFillMoreReplicasAtOnce(t *testing.T) {
 	}
 }
 
-func TestLevellingWaitsForTheLastUpgrade(t *testing.T) {
-	for _, zones := range []string{"aaa", "aaaaaaaaaa", "abcabcabc"} {
-		c := zonedToy(t, 1, zones, slowtest.Pick(24, 64), 3)
-		ids := c.ring.staying()
-		c.plan = NewPlanner(PlanConfig{
-			PlaceMixed: func(r *Ring, ids []NodeID, z Zones) ([][]NodeID, error) {
-				return placeByHash(r, ids, z), nil // a sequencer of 0.2.0
-			}})
-		c.mixed = true
-		c.settle(1)
-		old := c.ring
-		c.plan = NewPlanner(PlanConfig{})
-		c.settle(1)
-		if c.ring != old {
-			t.Errorf("%s: the ring changed during the upgrade", zones)
-		}
-		c.mixed = false
-		c.settle(1)
-		wantLevel(t, c.ring, ids)
-		c.mixed, c.joins = true, 0
-		c.settle(1)
-		if c.joins != 0 {
-			t.Errorf("%s: downgrading one member moved %d replicas", zones, c.joins)
-		}
-	}
-}
-
-// TestUpgradeMovesLittle measures the figures of cmd/docs/upgrading.md.
-func TestUpgradeMovesLittle(t *testing.T) {
+func TestLevellingAHashedRingMovesLittle(t *testing.T) {
 	rng, clusters := rand.New(rand.NewPCG(2, 2)), slowtest.Pick(1, 20)
 	for _, size := range [][2]int{{3, 64}, {5, 64}, {16, 64}, {31, 64}, {100, 384}} {
 		replicas, owners := 0, 0
@@ -245,20 +217,11 @@ func TestUpgradeMovesLittle(t *testing.T) {
 	}
 }
 
-func TestANodeForEachShardNeedsTheUpgrade(t *testing.T) {
+func TestEachShardMayHaveANode(t *testing.T) {
 	q := NewSequencer(SequencerConfig{Alive: time.Second, ReplaceAfter: time.Hour})
 	q.Committed(0, newToy(t, 1, 3, 4, 3).ring)
-	q.SetMixed(true)
-	if _, err := q.Admit(Member{ID: 3, Addr: "moved:1"}, ""); err != nil {
-		t.Errorf("a member: %v", err)
-	}
-	m := Member{ID: 4, Addr: "new:1"}
-	if _, err := q.Admit(m, ""); err == nil || !strings.Contains(err.Error(), "upgrade or remove") {
-		t.Errorf("with an old member: %v", err)
-	}
-	q.SetMixed(false)
-	if _, err := q.Admit(m, ""); err != nil {
-		t.Errorf("after the upgrade: %v", err)
+	if _, err := q.Admit(Member{ID: 4, Addr: "new:1"}, ""); err != nil {
+		t.Error(err)
 	}
 }
 

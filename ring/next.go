@@ -14,7 +14,6 @@ type Facts struct {
 	Zones  Zones
 	// Regressed are the replicas that have lost what they had written, and must be rebuilt.
 	Regressed []ReplicaID
-	Mixed     bool // a member may be older than 0.3.0: see [PlaceMixed]
 
 	// unconfirmed are the members that have not reported since the last admission, or in this
 	// tenure. A deleted machine still counts as alive when its replacement joins.

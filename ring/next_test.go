@@ -23,7 +23,6 @@ type toy struct {
 	alive  map[NodeID]bool
 	gone   map[NodeID]bool // dead forever
 	zones  Zones
-	mixed  bool
 	groups []*toyGroup
 	used   ReplicaID
 	joins  int
@@ -239,7 +238,7 @@ func sortedIDs(m map[ReplicaID]NodeID) []ReplicaID {
 
 func (c *toy) facts() *Facts {
 	f := &Facts{Now: c.now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
-		Zones: c.zones, Mixed: c.mixed}
+		Zones: c.zones}
 	for id, ok := range c.alive {
 		f.Nodes[id] = NodeFacts{Alive: ok}
 	}
@@ -389,7 +388,7 @@ func TestNextAgainstAModel(t *testing.T) {
 				c.disturb(&next)
 			}
 			if seed%3 == 0 && rng.IntN(10) == 0 {
-				c.plan, c.mixed = NewPlanner(PlanConfig{}), rng.IntN(4) == 0
+				c.plan = NewPlanner(PlanConfig{})
 			}
 			for range 1 + rng.IntN(10) {
 				c.work(rng.IntN(len(c.groups)))

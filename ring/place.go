@@ -16,33 +16,6 @@ const (
 	points = 128 // per member, on the hash ring
 )
 
-// earlierPoints is how many points a member had in versions up to 0.1. Those versions used fewer
-// points in large clusters, so adding the 17th or the 33rd member moved nearly all replicas.
-func earlierPoints(members int) int {
-	switch {
-	case members <= 16:
-		return points
-	case members <= 32:
-		return points / 2
-	}
-	return points / 4
-}
-
-// placeByHash places as versions up to 0.2.0 do: like Place, but each replica after the first goes
-// to a zone with the fewest. Version 0.1 may have placed r with fewer points, so it computes both
-// placements and returns the one that moves fewer replicas.
-func placeByHash(r *Ring, members []NodeID, zones Zones) [][]NodeID {
-	ids, zones := sorted(members), zones.spreading(members)
-	placed := place(zones, ids, len(r.shards), r.replicas, points)
-	if n := earlierPoints(len(ids)); n != points {
-		earlier := place(zones, ids, len(r.shards), r.replicas, n)
-		if r.moves(earlier) < r.moves(placed) {
-			return earlier
-		}
-	}
-	return placed
-}
-
 // moves counts the replicas of a placement that are not in the ring.
 func (r *Ring) moves(placed [][]NodeID) (n int) {
 	for s, nodes := range placed {
@@ -69,7 +42,7 @@ func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
 	if err := checkPlacement(ids, shards, replicas); err != nil {
 		return nil, err
 	}
-	return place(nil, ids, shards, replicas, points), nil
+	return place(ids, shards, replicas), nil
 }
 
 func checkPlacement(ids []NodeID, shards, replicas int) error {
@@ -96,7 +69,7 @@ func sorted(members []NodeID) []NodeID {
 }
 
 // place finds replica 1 of all shards with the library, and the others on a copy of its hash ring.
-func place(zones Zones, ids []NodeID, shards, replicas, points int) [][]NodeID {
+func place(ids []NodeID, shards, replicas int) [][]NodeID {
 	members := make([]consistent.Member, len(ids))
 	for i, id := range ids {
 		members[i] = point(id)
@@ -115,7 +88,7 @@ func place(zones Zones, ids []NodeID, shards, replicas, points int) [][]NodeID {
 	if replicas == 1 || len(ids) == 1 {
 		return out
 	}
-	w := newCircle(ids, shards, points)
+	w := newCircle(ids, shards)
 	for k := 1; k < min(replicas, len(ids)); k++ {
 		tables := map[string][]int{} // shards by the set of nodes that they already have
 		for s, nodes := range out {
@@ -123,7 +96,7 @@ func place(zones Zones, ids []NodeID, shards, replicas, points int) [][]NodeID {
 			tables[gone] = append(tables[gone], s)
 		}
 		for _, same := range tables {
-			owners := w.without(zones.barred(ids, out[same[0]]))
+			owners := w.without(Zones(nil).barred(ids, out[same[0]]))
 			for _, s := range same {
 				out[s] = append(out[s], ids[owners[s]])
 			}

@@ -198,10 +198,6 @@ func TestPlaceGolden(t *testing.T) {
 			t.Fatal(err)
 		}
 		writePlacement(&b, placed)
-		if n := earlierPoints(len(ids)); n != points {
-			fmt.Fprintf(&b, "the same in a cluster of an earlier version, points=%d\n", n)
-			writePlacement(&b, place(nil, ids, c[1], c[2], n))
-		}
 	}
 	for _, id := range [][2]string{{"Counter", "a"}, {"Counter", "b"}, {"Map", "a/b"}, {"A", "é"},
 		{strings.Repeat("C", 64), strings.Repeat("k", 1024)}} {
@@ -222,24 +218,6 @@ func writePlacement(b *strings.Builder, placed [][]NodeID) {
 			fmt.Fprintf(b, " %2d", uint32(id))
 		}
 		b.WriteByte('\n')
-	}
-}
-
-// TestEarlierPlacementStays: nothing moves during an upgrade from 0.1.0.
-func TestEarlierPlacementStays(t *testing.T) {
-	rng := rand.New(rand.NewPCG(8, 8))
-	for _, m := range []int{3, 16, 17, 40} {
-		ids := randomIDs(rng, m)
-		r := placedRing(t, ids, 256, func(ids []NodeID, shards, replicas int) ([][]NodeID, error) {
-			return place(nil, sorted(ids), shards, replicas, earlierPoints(len(ids))), nil
-		})
-		next, err := PlaceMixed(r, ids, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if n := r.moves(next); n != 0 {
-			t.Errorf("%d members: %d replicas move", m, n)
-		}
 	}
 }
 

@@ -26,8 +26,6 @@ type PlanConfig struct {
 	// PlaceInZones takes the place of Place if the members are in several zones. Default
 	// [PlaceInZones].
 	PlaceInZones func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
-	// PlaceMixed takes the place of both while [Facts.Mixed] is set. Default [PlaceMixed].
-	PlaceMixed func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
 }
 
 // Planner finds the next safe ring. It is a state machine without goroutines, locks or clocks: the
@@ -43,7 +41,7 @@ type Planner struct {
 
 // target is the placement that a planner works towards.
 type target struct {
-	input  string // the members, their zones and Facts.Mixed
+	input  string // the members and their zones
 	epoch  Epoch  // of the newest ring for which it holds
 	shards [][]NodeID
 }
@@ -82,9 +80,6 @@ func NewPlanner(cfg PlanConfig) *Planner {
 	if cfg.PlaceInZones == nil {
 		cfg.PlaceInZones = PlaceInZones
 	}
-	if cfg.PlaceMixed == nil {
-		cfg.PlaceMixed = PlaceMixed
-	}
 	return &Planner{
 		cfg:   cfg,
 		moved: map[GroupID]movedAt{},
@@ -101,9 +96,9 @@ func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 	// The target outlasts failovers. Otherwise a flapping node would be given other shards each
 	// time, and their dampers would not hold them back. But a ring that has become level in another
 	// way is placed again, to save the remaining hand-overs.
-	input, t := fmt.Sprint(stay, zones, f.Mixed), &p.target
+	input, t := fmt.Sprint(stay, zones), &p.target
 	if t.input != input || t.epoch != r.epoch && r.rivals(t.shards) {
-		shards, err := p.placeShards(r, stay, zones, f.Mixed)
+		shards, err := p.placeShards(r, stay, zones)
 		if err != nil {
 			return nil, err
 		}
@@ -113,11 +108,8 @@ func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 	return append([][]NodeID{wantedSystem(r.system, stay, f, zones)}, t.shards...), nil
 }
 
-func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones, mixed bool) ([][]NodeID, error) {
-	switch {
-	case mixed:
-		return p.cfg.PlaceMixed(r, stay, zones)
-	case zones != nil:
+func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones) ([][]NodeID, error) {
+	if zones != nil {
 		return p.cfg.PlaceInZones(r, stay, zones)
 	}
 	return p.cfg.Place(r, stay)

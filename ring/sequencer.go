@@ -60,7 +60,6 @@ type Sequencer struct {
 	regressed map[NodeID][]ReplicaID
 	zones     Zones    // replaced, never changed
 	replaced  []NodeID // likewise
-	mixed     bool
 
 	confirmed map[NodeID]bool // see Facts.unconfirmed
 }
@@ -99,9 +98,6 @@ func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 
 // Current returns the committed ring, or nil before the first call of Committed.
 func (q *Sequencer) Current() *Ring { return q.current }
-
-// SetMixed sets [Facts.Mixed].
-func (q *Sequencer) SetMixed(mixed bool) { q.mixed = mixed }
 
 // Hear handles a member's report. It returns ErrBehind if the member knows a newer ring. Then
 // another sequencer has taken over, and this one's decisions no longer count; above all, it must
@@ -151,7 +147,7 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 // Facts returns what members have reported recently.
 func (q *Sequencer) Facts(now time.Duration) *Facts {
 	f := &Facts{Now: now, Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{},
-		Zones: q.zones, Mixed: q.mixed}
+		Zones: q.zones}
 	for _, m := range q.current.Members() {
 		f.Nodes[m.ID] = NodeFacts{Alive: now-q.heard[m.ID] < q.cfg.Alive}
 		f.Regressed = append(f.Regressed, q.regressed[m.ID]...)

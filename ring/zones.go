@@ -9,7 +9,7 @@ import (
 )
 
 // Zones has the zone of each member that has one. A zone is a set of nodes that may fail together.
-// Zones are no part of a [Ring], because nodes and clients of 0.1.0 refuse a ring with more fields.
+// Zones are no part of a [Ring]: the system shard keeps them in a record of their own.
 type Zones map[NodeID]string
 
 // maxZone is the longest name of a zone.
@@ -177,12 +177,6 @@ func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
 	next, err := q.current.Admit(m)
 	if err != nil {
 		return nil, err
-	}
-	// An older sequencer would compute no ring for such a cluster, and so repair nothing.
-	if n := len(next.staying()); q.mixed && n > max(len(q.current.staying()), next.Shards()/2) {
-		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
-			"shards while a member is older than 0.3.0; upgrade or remove that member first",
-			m.ID, n, next.Shards())
 	}
 	q.setZone(m.ID, zone)
 	q.KeepOut(m.ID) // otherwise a leave or remove would delete the entry, and keep the member

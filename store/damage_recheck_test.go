@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -68,12 +67,6 @@ func TestDamageBecomesLastingThroughRestarts(t *testing.T) {
 		wantDamage(t, e, true, false)
 		run(20 * time.Second)
 		wantDamage(t, e, true, true)
-
-		file, err := e.readFile(fileDamaged)
-		must(t, err)
-		if old := strings.TrimSpace(string(file[:maxCause])); old != e.KnownDamage() {
-			t.Errorf("version 0.5.0 reads the cause %q", old)
-		}
 
 		spoil(t, fs, blob, "changed") // back
 		run(2 * recheckPause)

@@ -86,11 +86,10 @@ func shortCause(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxCause)], "")
 }
 
-// encode returns the file DAMAGED. Version 0.5.0 takes its first maxCause bytes for the cause, so
-// the first line is padded.
+// encode returns the file DAMAGED: the worst cause in one line, and all suspects in the next.
 func (all suspects) encode() ([]byte, error) {
 	list, err := json.Marshal(all)
-	return fmt.Appendf(nil, "%-*s\n%s\n", maxCause, all.worst().Cause, list), err
+	return fmt.Appendf(nil, "%s\n%s\n", all.worst().Cause, list), err
 }
 
 // decodeSuspects returns at least one suspect. The file of version 0.5.0 has only a cause.

@@ -195,7 +195,7 @@ func (s *logScan) window(from, to uint64) (next uint64, err error) {
 		if err != nil {
 			return 0, err
 		}
-		if ok && bytes.Equal(own.Key(), appendEntryKey(s.key[:0], s.g, index)) { // an older version
+		if ok && bytes.Equal(own.Key(), appendEntryKey(s.key[:0], s.g, index)) { // overwritten
 			ok = own.Next()
 		}
 		k++

@@ -62,10 +62,7 @@ func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, er
 
 func answerMark(ctx context.Context, g Groups, r round) (owned, error) {
 	id := replica.Round{Token: r.Token, Number: r.Number}
-	if newer, ok := g.(newerGroups); ok {
-		return encodeOwned(newer.MarkFor(ctx, id, limitHold(r.Hold, g.HoldLimit())))
-	}
-	return encodeOwned(g.Mark(ctx, id))
+	return encodeOwned(g.Mark(ctx, id, limitHold(r.Hold, g.HoldLimit())))
 }
 
 func encodeOwned(all moment.Answer, err error) (owned, error) {

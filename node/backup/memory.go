@@ -25,8 +25,8 @@ type facts struct {
 	Origin backup.Origin `msgpack:"origin"`
 }
 
-func (b *Service) ownFacts() *facts {
-	return &facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep,
+func (b *Service) ownFacts() facts {
+	return facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep,
 		Keys: backup.KeysOf(b.cfg.Bucket).IDs()}
 }
 
@@ -57,8 +57,6 @@ func (w *writer) recall() (memory, error) {
 	return m, err
 }
 
-var errOldMembers = errors.New("not all members are known to run 0.3.0 or later")
-
 // remember changes the memory, and returns when the change is durable. It writes nothing if
 // nothing changes. ctx must be that of the tenure: a later call would undo a change that was given
 // up but still takes effect.
@@ -77,8 +75,6 @@ func (w *writer) remember(ctx context.Context, change func(*memory)) error {
 	change(&m)
 	if reflect.DeepEqual(m, old) {
 		return nil
-	} else if !w.service.allNew() {
-		return errOldMembers
 	}
 	want, err := msgpack.Marshal(m)
 	if err == nil {
@@ -95,8 +91,6 @@ func (w *writer) remember(ctx context.Context, change func(*memory)) error {
 	return err
 }
 
-func (b *Service) allNew() bool { return b.cfg.AllNew != nil && b.cfg.AllNew() }
-
 // memberFacts returns what each member has said last, to this writer or to an earlier one. If a
 // member has never told, it returns those of the others, and an error.
 func (w *writer) memberFacts() (map[ring.NodeID]facts, error) {
@@ -112,15 +106,13 @@ func (w *writer) memberFacts() (map[ring.NodeID]facts, error) {
 	for _, member := range r.Members() {
 		f, known := m.Members[member.ID]
 		if heard, ok := w.heard.Load(member.ID); ok {
-			if known = heard.(*facts) != nil; known {
-				f = *heard.(*facts)
-			}
+			f, known = heard.(facts), true
 		}
 		if known {
 			all[member.ID] = f
 		} else {
 			err = fmt.Errorf("the member at %s has not reported its backup flags; "+
-				"start, update or remove it", member.Addr)
+				"start or remove it", member.Addr)
 		}
 	}
 	return all, err
@@ -128,7 +120,7 @@ func (w *writer) memberFacts() (map[ring.NodeID]facts, error) {
 
 // updateMemory stores the members' facts, and that the URL has files.
 func (w *writer) updateMemory(ctx context.Context) error {
-	err := w.remember(ctx, func(m *memory) {
+	return w.remember(ctx, func(m *memory) {
 		if all, _ := w.memberFacts(); all != nil {
 			m.Members = all
 		}
@@ -138,10 +130,6 @@ func (w *writer) updateMemory(ctx context.Context) error {
 			m.Landmarks[w.service.cfg.Bucket.String()] = w.files.State().Landmark
 		}
 	})
-	if errors.Is(err, errOldMembers) {
-		return nil
-	}
-	return err
 }
 
 // hadFiles implements backup.WriterConfig.HadFiles. Whoever asks for a full backup accepts a new

@@ -45,11 +45,11 @@ func checkKeeps(t *testing.T) error {
 		if err != nil {
 			t.Fatal(err)
 		}
-		w := newWriter(New(Config{Node: 1, Keep: h, Ring: func() *ring.Ring { return r },
-			AllNew: func() bool { return true }}), &Cluster{}, system)
-		w.heard.Store(ring.NodeID(1), &facts{Backup: true, Keep: h})
+		w := newWriter(New(Config{Node: 1, Keep: h, Ring: func() *ring.Ring { return r }}),
+			&Cluster{}, system)
+		w.heard.Store(ring.NodeID(1), facts{Backup: true, Keep: h})
 		if x.says != nil {
-			w.heard.Store(ring.NodeID(2), x.says)
+			w.heard.Store(ring.NodeID(2), *x.says)
 		}
 		if err := w.updateMemory(t.Context()); err != nil {
 			t.Fatal(err)

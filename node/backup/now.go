@@ -69,14 +69,11 @@ func (b *Service) awaitMoment(ctx context.Context, full string) (name string, er
 			began := time.Now()
 			a, err := b.askWriter(ctx, c.Peers, id, full, patience)
 			code := transport.CodeOf(err)
-			_, answered := transport.Answer(err)
 			switch {
 			case err == nil:
 				return a.Name, nil
 			case code == transport.CodeMismatch:
 				return "", fmt.Errorf("cannot create a restore point: %v", err)
-			case code == transport.CodeOther && answered && full != "" && !b.allNew():
-				return "", fmt.Errorf("cannot take a full backup: %v; update all nodes", err)
 			case code == transport.CodeBusy:
 				why = err
 			case code == transport.CodeOther && why == errNoWriter && ctx.Err() == nil:

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,13 +13,8 @@ import (
 	"github.com/ringfence/ringfence/store/backup"
 )
 
-// findOrigin returns how the cluster began, which only its founders know. It returns nil while a
-// member may run 0.2.0.
+// findOrigin returns how the cluster began, which only its founders know.
 func (w *writer) findOrigin() *backup.Origin {
-	if !w.service.allNew() {
-		return nil
-	}
-
 	o := w.Origin
 	all, _ := w.memberFacts() // any founder will do
 	for _, f := range all {
@@ -35,7 +29,7 @@ func (w *writer) findOrigin() *backup.Origin {
 
 // checkClaim decides whether the first file may tell the source to stand down.
 func (w *writer) checkClaim(ctx context.Context, files *backup.Writer) error {
-	o := cmp.Or(w.findOrigin(), &w.Origin)
+	o := w.findOrigin()
 	claim, err := files.CheckClaim(ctx, *o, time.Now())
 	if claim.IsStale {
 		w.staleClaim.Store(true)

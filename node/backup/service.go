@@ -20,7 +20,7 @@ import (
 type Groups interface {
 	Hint(ring.GroupID) (replica.Hint, bool)
 	Positions(context.Context) (map[ring.ShardID]shard.Position, error)
-	Mark(context.Context, replica.Round) (map[ring.ShardID]shard.Position, error)
+	Mark(context.Context, replica.Round, time.Duration) (map[ring.ShardID]shard.Position, error)
 	Lift(context.Context, replica.Round) ([]ring.ShardID, time.Duration, error)
 	HoldLimit() time.Duration
 	ReadLog(ctx context.Context, s ring.ShardID, from shard.Position, to uint64,
@@ -28,15 +28,8 @@ type Groups interface {
 	ReadPage(ctx context.Context, s ring.ShardID, after []byte, atLeast uint64,
 		maxBytes int) (ws []shard.Write, index uint64, more bool, err error)
 	KeepLogs(stored []uint64)
-}
-
-// newerGroups are the methods that Groups has gained since its release.
-type newerGroups interface {
-	MarkFor(context.Context, replica.Round, time.Duration) (map[ring.ShardID]shard.Position, error)
 	LogsFill(context.Context) bool
 }
-
-var _ newerGroups = (*replica.Driver)(nil)
 
 // Peers are the other nodes: see peers.Peers.
 type Peers interface {
@@ -54,11 +47,8 @@ type Config struct {
 	Keep   time.Duration // 0: nothing is deleted
 	Ring   func() *ring.Ring
 	Logger *slog.Logger
-	// AllNew reports whether every member runs 0.3.0 or later. nil means no.
-	AllNew func() bool
-	// AllStandDown reports whether every member heeds a successor. nil means no.
-	AllStandDown func() bool
-	Succession   Succession
+
+	Succession Succession
 }
 
 // Cluster is what a Service needs once its node belongs to a cluster.
@@ -155,9 +145,7 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { b.watch(ctx) })
-	if g, ok := c.Groups.(newerGroups); ok {
-		wg.Go(func() { b.relieveLogs(ctx, g) })
-	}
+	wg.Go(func() { b.relieveLogs(ctx, c.Groups) })
 	if keep := b.cfg.Keep; keep > 0 && keep < time.Hour {
 		b.cfg.Logger.Warn("--backup-keep is below an hour; m means minutes, and a month is 30d",
 			"keep", keep, "effect", "older restore points are deleted")
@@ -201,7 +189,7 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 
 // relieveLogs asks for a round when the log that this node keeps for the backup is half full.
 // Otherwise a long --backup-every would tear a gap although the bucket works.
-func (b *Service) relieveLogs(ctx context.Context, g newerGroups) {
+func (b *Service) relieveLogs(ctx context.Context, g Groups) {
 	for sleep.For(ctx, 250*time.Millisecond) == nil {
 		if g.LogsFill(ctx) {
 			asking, cancel := context.WithTimeout(ctx, firstPatience)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
-	"github.com/ringfence/ringfence/transport"
 )
 
 // phase is how far a member has come in an orderly stop.
@@ -133,9 +132,6 @@ func (b *Service) askPhases(ctx context.Context, p Peers, r *ring.Ring, before p
 	for id := range before {
 		wg.Go(func() {
 			a, err := ask[phase](ctx, b, p, id, requestStop, struct{}{})
-			if _, ok := transport.Answer(err); ok && !b.allNew() {
-				a, err = serving, nil // 0.2.0 does not know the request
-			}
 			answers <- answer[phase]{from: id, body: a, err: err}
 		})
 	}

@@ -176,8 +176,7 @@ func (w *writer) take(ctx context.Context, s *survey) cut {
 	} else {
 		c.void, c.pause = errVoid, try.Pause()
 	}
-	// A longer hold helps with neither a dead owner nor one of 0.2.0, which ignores it.
-	if allAnswered && w.service.allNew() {
+	if allAnswered { // a longer hold does not help with a dead owner
 		w.hold = nextHold(hold, usual, max(try.Held(), c.taken.Sub(began)), c.void == nil)
 	}
 	return c

@@ -17,7 +17,7 @@ import (
 const (
 	requestMoment     = "moment"
 	requestFullMoment = "moment.full"
-	requestFull       = "backup.full" // not a requestNow, whose Full a writer of 0.2.0 would ignore
+	requestFull       = "backup.full" // a requestNow with Full
 	requestNow        = "backup.now"  // a requestMoment that is passed to the writer
 	requestStop       = "backup.stop"
 	requestLook       = "backup.look"
@@ -61,9 +61,8 @@ func (p *position) decode() (shard.Position, error) {
 // owned answers a look or a mark.
 type owned struct {
 	Positions []position `msgpack:"positions"`
-	Now       int64      `msgpack:"now"` // the node's clock, in microseconds since 1970
-	// Facts answer a look. They are nil from a node of 0.2.0.
-	Facts *facts `msgpack:"facts,omitempty"`
+	Now       int64      `msgpack:"now"`   // the node's clock, in microseconds since 1970
+	Facts     facts      `msgpack:"facts"` // only in the answer to a look
 }
 
 func (o *owned) decode() (moment.Answer, error) {

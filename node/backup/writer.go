@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +39,7 @@ type writer struct {
 	survey atomic.Pointer[survey] // of the last look
 	warned atomic.Int64           // when, in seconds since 1970
 
-	heard       sync.Map      // NodeID → *facts, which are nil for a node of 0.2.0
+	heard       sync.Map      // NodeID → facts
 	remembering chan struct{} // the lock of remember
 	troubled    chan struct{} // an error has occurred since the last tidy
 	sawFiles    atomic.Bool
@@ -104,8 +103,7 @@ func (w *writer) openFiles(ctx context.Context) (*backup.Writer, error) {
 	return backup.NewWriter(ctx, backup.WriterConfig{Bucket: cfg.Bucket,
 		Settings: w.Settings, Token: w.lease.Token(), Boot: cfg.Boot, Source: w,
 		HadFiles: w.hadFiles, Landmark: m.Landmarks[cfg.Bucket.String()], Pruned: w.logPruned,
-		Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, StandsDown: cfg.AllStandDown,
-		Every: cfg.Every})
+		Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, Every: cfg.Every})
 }
 
 // open reads the bucket, and reports whether it could before ctx ended.
@@ -114,7 +112,7 @@ func (w *writer) open(ctx context.Context) bool {
 		w.survey.Store(w.look(ctx))
 		files, err := w.openFiles(ctx)
 		if err == nil {
-			err = files.CheckSource(ctx, *cmp.Or(w.findOrigin(), &w.Origin))
+			err = files.CheckSource(ctx, *w.findOrigin())
 		}
 		if err == nil {
 			err = w.checkClaim(ctx, files)

@@ -53,11 +53,8 @@ type Config struct {
 
 	Gossip Gossip
 	Ask    Ask
-	// Join asks the nodes at addrs, which have a cluster, to admit this node. joined is false if it
-	// should ask again later.
-	Join func(ctx context.Context, addrs []string) (joined bool, err error)
-	// JoinVia, if not nil, is called instead of Join. It can check who answers at the address.
-	JoinVia func(ctx context.Context, via gossip.Member) (joined bool, err error)
+	// Join asks a member to admit this node. joined is false if it should ask again later.
+	Join func(ctx context.Context, via gossip.Member) (joined bool, err error)
 	// Seeds returns what the seeds have answered. Only a named or returning node needs it.
 	Seeds func() []gossip.Seed
 }
@@ -65,11 +62,6 @@ type Config struct {
 func (c *Config) setDefaults() {
 	if c.Seeds == nil {
 		c.Seeds = func() []gossip.Seed { return nil }
-	}
-	if c.JoinVia == nil {
-		c.JoinVia = func(ctx context.Context, via gossip.Member) (bool, error) {
-			return c.Join(ctx, []string{via.Meta.Listen})
-		}
 	}
 }
 
@@ -244,7 +236,7 @@ func (r *run) hasAwaitedSeeds(limit time.Duration) bool {
 // join asks the members of the chosen cluster to admit this node, until one does.
 func (r *run) join(ctx context.Context, members []gossip.Member) error {
 	for _, m := range members {
-		joined, err := r.JoinVia(ctx, m)
+		joined, err := r.Join(ctx, m)
 		if err != nil || ctx.Err() != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ func TestJoiningNodePromisesNothing(t *testing.T) {
 		Self: founding.Candidate{Member: members[1], Expect: 2, Shards: 8, Replicas: 2,
 			Timing: "lan"},
 		Gossip: formedCluster{},
-		Join: func(ctx context.Context, _ []string) (bool, error) {
+		Join: func(ctx context.Context, _ gossip.Member) (bool, error) {
 			out, err := b.Requests()[requestPromise](ctx, proposal)
 			if err == nil && founding.Outcome(out[0]) == founding.OutcomeCommitted {
 				t.Error("the node has promised itself to another cluster")

@@ -74,11 +74,8 @@ type Config struct {
 	ReplaceAfter time.Duration
 	Quarantine   time.Duration // of the data of departed replicas
 	Plan         ring.PlanConfig
-	Mixed        func() bool // reports ring.Facts.Mixed; may be nil
 	Logger       *slog.Logger
 
-	// ListsReplaced reports whether all members know the list of replaced nodes. It may be nil.
-	ListsReplaced func() bool
 	// Visible returns the other nodes of the cluster that gossip shows. It may be nil.
 	Visible func() []ring.Member
 	// CheckName refuses a --cluster-name that must not be admitted. It may be nil.

@@ -2,8 +2,8 @@ package control
 
 import "github.com/ringfence/ringfence/store"
 
-// RecordNew is 1 from a node's admission until it is first ready. Founders lack the record, as do
-// members that were admitted before 0.6.0.
+// RecordNew is 1 from a node's admission until it is first ready. Founders lack the record, and so do
+// directories that were admitted before it existed.
 const RecordNew = "new"
 
 // IsNew reports whether the node was admitted, and has never been ready. If the record cannot be

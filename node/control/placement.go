@@ -23,26 +23,23 @@ type placement struct {
 	err    error
 }
 
-type placeFunc = func(*ring.Ring, []ring.NodeID, ring.Zones) ([][]ring.NodeID, error)
-
 var errPlacing = errors.New("the placement of replicas is being computed")
 
 // placeInBackground returns the plan for one tenure. Its functions return errPlacing until their
 // result is ready.
 func placeInBackground(plan ring.PlanConfig, done func()) ring.PlanConfig {
 	p := &placement{done: done}
-	wrap := func(kind string, place, standard placeFunc) placeFunc {
-		if place == nil {
-			place = standard
-		}
-		return func(r *ring.Ring, members []ring.NodeID, z ring.Zones) ([][]ring.NodeID, error) {
-			members, z = slices.Clone(members), maps.Clone(z)
-			return p.find(fmt.Sprint(kind, members, z),
-				func() ([][]ring.NodeID, error) { return place(r, members, z) })
-		}
+	inZones := plan.PlaceInZones
+	if inZones == nil {
+		inZones = ring.PlaceInZones
 	}
-	plan.PlaceInZones = wrap("zones", plan.PlaceInZones, ring.PlaceInZones)
-	plan.PlaceMixed = wrap("mixed", plan.PlaceMixed, ring.PlaceMixed)
+	plan.PlaceInZones = func(r *ring.Ring, members []ring.NodeID,
+		z ring.Zones) ([][]ring.NodeID, error) {
+		members, z = slices.Clone(members), maps.Clone(z)
+		return p.find(fmt.Sprint(members, z),
+			func() ([][]ring.NodeID, error) { return inZones(r, members, z) })
+	}
+
 	place := plan.Place
 	if place == nil {
 		place = ring.PlaceFor

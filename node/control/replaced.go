@@ -13,8 +13,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// replacedKey is where the system shard keeps ring.Sequencer.Replaced. It needs ring.Format060,
-// because an older sequencer would remove a node and leave its entry.
+// replacedKey is where the system shard keeps ring.Sequencer.Replaced.
 var replacedKey = shard.SystemKey("replaced")
 
 func readReplaced(get func(key []byte) ([]byte, bool, error)) (ids []ring.NodeID, err error) {

@@ -27,7 +27,7 @@ type report struct {
 	Addr   string        `msgpack:"addr"`
 	Gossip string        `msgpack:"gossip"`
 	Epoch  ring.Epoch    `msgpack:"epoch"`
-	Hash   uint64        `msgpack:"hash,omitempty"` // of the ring; builds of 74cef54 do not say
+	Hash   uint64        `msgpack:"hash,omitempty"` // of the ring
 	Groups []group.Facts `msgpack:"groups"`
 	// Of the groups, those that are being handed over.
 	Moves []ring.GroupID `msgpack:"moves,omitempty"`

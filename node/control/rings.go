@@ -213,8 +213,8 @@ func (c *Control) adopt(ctx context.Context, r *ring.Ring) error {
 // serves reports whether this node has an owner for each shard that it votes in, and closes Serving
 // the first time that it does.
 //
-// A regressed replica hears of no owner, and an older sequencer never replaces it. So it is left
-// out once the ring names this process, which shows that the cluster works.
+// A regressed replica hears of no owner, and its replacement may take long. So it is left out
+// once the ring names this process, which shows that the cluster works.
 func (c *Control) serves() bool {
 	select {
 	case <-c.cfg.Serving:

@@ -86,8 +86,6 @@ func (regressedGroups) Hint(ring.GroupID) (replica.Hint, bool) {
 	return replica.Hint{Halted: "lost", Regressed: 1}, true
 }
 
-// A sequencer of 0.3.0 rebuilds nothing. If the node waited for that, a rolling update would never
-// get to the sequencer.
 func TestRegressedNodeServesOnceTheSequencerKnowsIt(t *testing.T) {
 	r := makeRing(t, 3)
 	me, _ := r.Member(1)

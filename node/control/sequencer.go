@@ -25,9 +25,7 @@ type sequencer struct {
 	log     *slog.Logger
 	start   time.Time
 	cfg     ring.SequencerConfig
-	first   *ring.Ring  // from ring.First; the same on every founder, nil on other nodes
-	mixed   func() bool // see Config.Mixed
-	lists   func() bool // see Config.ListsReplaced
+	first   *ring.Ring // from ring.First; the same on every founder, nil on other nodes
 	publish func(context.Context, *ring.Ring)
 	wake    chan struct{}
 
@@ -44,7 +42,6 @@ type sequencer struct {
 	planDue bool      // a step has skipped the planner
 
 	replaced []ring.NodeID // as this tenure has read or written them
-	mayList  bool          // the last result of lists
 
 	progress measuredProgress
 }
@@ -67,8 +64,6 @@ func newSequencer(cfg *Config, publish func(context.Context, *ring.Ring)) *seque
 		log:     cfg.Logger,
 		start:   time.Now(),
 		first:   cfg.First,
-		mixed:   cfg.Mixed,
-		lists:   cfg.ListsReplaced,
 		publish: publish,
 		wake:    make(chan struct{}, 1),
 	}
@@ -199,8 +194,6 @@ func (q *sequencer) runs() bool {
 // step begins to commit the next ring, if there is one. It returns the ring that is committed, nil
 // if this node does not know it.
 func (q *sequencer) step(now time.Time) *ring.Ring {
-	mixed := q.mixed != nil && q.mixed() // outside our lock, because it takes gossip's
-	mayList := q.lists != nil && q.lists()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.lease == nil {
@@ -223,8 +216,6 @@ func (q *sequencer) step(now time.Time) *ring.Ring {
 			return nil
 		}
 	}
-	q.machine.SetMixed(mixed)
-	q.mayList = mayList
 	q.decide(now)
 	if q.lease == nil {
 		return nil
@@ -291,9 +282,6 @@ func (q *sequencer) decide(at time.Time) {
 		q.failed = err.Error() // it is logged once, not at every step
 		q.log.Error("cannot compute the next ring", "error", err)
 	}
-	if lost != 0 && !q.mayList {
-		q.machine.KeepOut(lost)
-	}
 	if lost != 0 {
 		q.log.Warn("a member has been dead for too long",
 			"effect", "its replicas are rebuilt on other nodes",
@@ -359,7 +347,7 @@ func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 	}
 	news, err := q.machine.Hear(time.Since(q.start), &heard)
 	now := q.machine.Current()
-	other := rep.Epoch == now.Epoch() && rep.Hash != 0 && rep.Hash != now.Hash()
+	other := rep.Epoch == now.Epoch() && rep.Hash != now.Hash()
 	switch {
 	case errors.Is(err, ring.ErrBehind) || other:
 		// Either this tenure is over; then the fence refuses what is committed here. Or the member

@@ -44,7 +44,7 @@ func TestDelayedReportIsNoInvalidMessage(t *testing.T) {
 		return !here
 	})
 	for epoch, want := range map[ring.Epoch]int{r.Epoch() - 1: 0, r.Epoch(): 1} {
-		refused, err := q.hear(&report{Node: r.Members()[outside].ID, Epoch: epoch,
+		refused, err := q.hear(&report{Node: r.Members()[outside].ID, Epoch: epoch, Hash: r.Hash(),
 			Groups: []group.Facts{{Group: ring.SystemGroup}}})
 		if err != nil || len(refused) != want || len(q.machine.Facts(0).Groups) > 0 {
 			t.Errorf("ring %d: refused %v, %v; facts %v", epoch, refused, err, q.machine.Facts(0))

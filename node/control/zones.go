@@ -12,8 +12,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// zonesKey is where the system shard keeps the members' zones. Builds of 0.1.0 keep the record, and
-// do not read it.
+// zonesKey is where the system shard keeps the members' zones.
 var zonesKey = shard.SystemKey("zones")
 
 // zoneTable is the record of zones, and the sequencer's answer to a report whose sender has another

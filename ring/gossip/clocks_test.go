@@ -21,7 +21,7 @@ func TestOnlyAClockFarFromTheMedianIsFar(t *testing.T) {
 				g.noteClock(encodeClock(id, time.Now().Add(ahead)))
 			}
 			g.noteClock(encodeClock(99, time.Time{})) // a stranger
-			g.noteClock(nil)                          // version 0.2.0
+			g.noteClock(nil)                          // no time
 			if g.ClockIsFar() != far {
 				t.Errorf("the others are ahead by %v: want far to be %t", others, far)
 			}

@@ -12,7 +12,7 @@ func named(name string, c byte) func(*Config) {
 	return func(cfg *Config) { cfg.Meta.ClusterName, cfg.Meta.Cluster = name, ring.ClusterID{c} }
 }
 
-func TestOlderVersionsCountNoNamedFounder(t *testing.T) {
+func TestNameAndExpectFollowTheOtherMetadata(t *testing.T) {
 	m := Meta{ClusterName: strings.Repeat("n", maxClusterName), Expect: 3,
 		Listen: strings.Repeat("l", 255)}
 	b, err := m.encode()
@@ -23,9 +23,9 @@ func TestOlderVersionsCountNoNamedFounder(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 
-	older, err := decodeMeta(b[:len(b)-maxClusterName-2])
-	if err != nil || older != (Meta{Listen: m.Listen}) {
-		t.Errorf("an older version reads %+v, %v", older, err)
+	head, err := decodeMeta(b[:len(b)-maxClusterName-2])
+	if err != nil || head != (Meta{Listen: m.Listen}) {
+		t.Errorf("without them: %+v, %v", head, err)
 	}
 }
 

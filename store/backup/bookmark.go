@@ -14,7 +14,7 @@ import (
 const bookmarkDigits = 8
 
 // bookmark returns what users call the end of a log file. All clusters count from the same name, so
-// it begins with the cluster. 0.2.0 cannot parse that; an origin shows that no member runs it.
+// it begins with the cluster. A file without an origin keeps the short form that it was given.
 func (h *header) bookmark() string { return h.formatBookmark(h.Log.File.name()) }
 
 func (h *header) formatBookmark(n Name) string {

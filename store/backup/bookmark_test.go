@@ -11,7 +11,7 @@ func TestBookmarkAndOriginTellClustersApart(t *testing.T) {
 	m, ctx := twoBases(t), t.Context()
 	old := m.w.State().Bookmark
 	if old != "0000000001-0000000012" {
-		t.Fatalf("beside 0.2.0, the bookmark is %s", old)
+		t.Fatalf("without an origin, the bookmark is %s", old)
 	}
 	// A founder is heard late, and then leaves.
 	for _, o := range []*Origin{{}, {Restored: true, Cluster: "ab", Bookmark: "1-2"}, {}, nil} {

@@ -7,8 +7,8 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// A successor keeps its origin in a file of its own too. Log files are not enough: 0.4.0 drops the
-// claim from them, and after a rotation the source lacks their key. No release deletes this file.
+// A successor keeps its origin in a file of its own too. Log files are not enough: stored ones may
+// lack the claim, and after a rotation the source lacks their key. No release deletes this file.
 
 func claimPath(c ring.ClusterID) string { return c.String() + "/claim" }
 

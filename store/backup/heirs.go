@@ -43,7 +43,7 @@ type Lookout struct {
 }
 
 // After eagerLooks, only one look in lazyLooks reads a cluster whose origin is unclear. A new one
-// soon has a file, but one with another key or of 0.2.0 may stay unclear forever.
+// soon has a file, but one with another key, or without an origin, may stay unclear forever.
 const (
 	eagerLooks = 12
 	lazyLooks  = 6

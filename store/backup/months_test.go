@@ -62,8 +62,8 @@ func (d *mount) Delete(ctx context.Context, name string) error {
 type life struct {
 	*model
 	disk *mount
-	// remembers says that the cluster knows of its earlier files. One with a node of 0.2.0 does
-	// not, and what it stores below the mount is lost.
+	// remembers says that the cluster knows of its earlier files. If it does not, what it
+	// stores below the mount is lost.
 	remembers bool
 	acked     []taken
 	landmark  Name

@@ -19,9 +19,9 @@ type log struct {
 	KeySince *ref `msgpack:"key_since,omitempty"`
 	// Offset is the size of all earlier files of this token. It is 0 in the files of 0.2.0.
 	Offset int64 `msgpack:"offset,omitempty"`
-	// Origin is nil until every member runs 0.3.0.
+	// Origin is nil in the files of 0.2.0.
 	Origin *Origin `msgpack:"origin,omitempty"`
-	// StandsDown says that every member heeds a successor, as those since 0.5.0 do.
+	// StandsDown says that every member heeds a successor. Files before 0.5.0 lack it.
 	StandsDown bool `msgpack:"stands_down,omitempty"`
 	// Every is the writer's interval in milliseconds, if that exceeds a minute.
 	Every int64 `msgpack:"every,omitempty"`

@@ -17,7 +17,7 @@ import (
 // sealed by itself, so that it can be read alone. All hashes are of the sealed bytes. So they tell
 // nothing about the data, and damage is told from a wrong key before any key is tried.
 const (
-	// sealedVersion stops a writer of 0.2.0, which would otherwise go on in plain text.
+	// sealedVersion is the version byte of an encrypted file.
 	sealedVersion = 0x80 | version
 	saltBytes     = 32
 	labelBytes    = keyIDBytes + saltBytes

@@ -14,7 +14,7 @@ import (
 // When says which point of a backup is wanted. The zero value is the newest moment.
 type When struct {
 	name    Name
-	cluster string // how the ID of the name's cluster begins; empty for a bookmark of 0.2.0
+	cluster string // how the ID of the name's cluster begins; empty for a short bookmark
 	time    time.Time
 	future  bool
 	end     bool

@@ -53,10 +53,8 @@ type WriterConfig struct {
 	Every    time.Duration // between restore points
 	// Failed is told of each error that the writer gets over by itself.
 	Failed func(error)
-	// Origin returns how the cluster began, or nil while a member may run 0.2.0. It may be nil.
+	// Origin returns how the cluster began. If it is nil, files have no origin.
 	Origin func() *Origin
-	// StandsDown reports whether every member heeds a successor. If it is nil, they do not.
-	StandsDown func() bool
 	// Gap is told of each gap, once it is stored.
 	Gap func(s ring.ShardID, why error)
 	// Pruned is told of what each Tidy has deleted. It may be nil.

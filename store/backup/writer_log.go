@@ -186,8 +186,7 @@ func (w *Writer) readLog(ctx context.Context, s ring.ShardID, c *logCopy) int {
 // next returns the header of the file after prev, which may be nil.
 func (w *Writer) next(prev *header, copies []logCopy, pieces []piece, at time.Time,
 	isMoment bool) *header {
-	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)),
-		StandsDown: w.cfg.StandsDown != nil && w.cfg.StandsDown()}
+	l := &log{Writer: w.cfg.Boot, Shards: make([]shardLog, len(copies)), StandsDown: true}
 	if w.cfg.Every > time.Minute {
 		l.Every = w.cfg.Every.Milliseconds()
 	}

@@ -19,8 +19,8 @@ import (
 // laggard is a trio whose third node needs a snapshot of shard 0. The test carries the chunks.
 type laggard struct {
 	*trio
-	old, mute atomic.Bool // the third node is of 0.2.0; its frames are lost
-	offers    chan offer
+	mute   atomic.Bool // the third node's frames are lost
+	offers chan offer
 	offer
 	writes int
 }
@@ -35,7 +35,7 @@ type laggardPort struct {
 	c *laggard
 }
 
-func (p laggardPort) Paces(ring.NodeID) bool              { return !p.c.old.Load() }
+func (p laggardPort) Paces(ring.NodeID) bool              { return true }
 func (p laggardPort) SendUrgent(to ring.NodeID, b []byte) { p.SendRaft(to, b) }
 
 func (p laggardPort) SendRaft(to ring.NodeID, b []byte) {
@@ -188,18 +188,15 @@ func TestSnapshotThatTheReceiverLostIsSentAgain(t *testing.T) {
 	})
 }
 
-func TestLargeValuesAreSplitOnlyForNewNodes(t *testing.T) {
-	for _, old := range []bool{false, true} {
-		withLaggard(t, func(c *laggard) {
-			c.old.Store(old)
-			c.write(0, kv("large", strings.Repeat("0123456", 20_000)))
-			c.outrunLog()
-			if largest := c.carryRest(); old != (largest > 32<<10) {
-				c.t.Errorf("old receiver: %v; a chunk has %d bytes", old, largest)
-			}
-			c.checkCaughtUp()
-		})
-	}
+func TestLargeValuesAreSplit(t *testing.T) {
+	withLaggard(t, func(c *laggard) {
+		c.write(0, kv("large", strings.Repeat("0123456", 20_000)))
+		c.outrunLog()
+		if largest := c.carryRest(); largest > 32<<10 {
+			c.t.Errorf("a chunk has %d bytes", largest)
+		}
+		c.checkCaughtUp()
+	})
 }
 
 func TestPartsOfAChunkAreBounded(t *testing.T) {

@@ -14,7 +14,6 @@ import (
 // acknowledged writes. Raft cannot notice that once the leader's log is truncated.
 //
 // So a MsgSnap has the sender's tenures in Context, which Raft does not read in such a message.
-// Nodes up to 0.5.0 send none, and ignore them.
 
 // announcedTenures keeps the first chunk small enough for a slow link.
 const announcedTenures = 256

@@ -33,7 +33,7 @@ func TestOnlyAFenceOutsideTheSendersPastHasDiverged(t *testing.T) {
 			t.Errorf("%+v: want %v", own, want)
 		}
 		if hasDiverged(own, new(raftpb.Message)) {
-			t.Errorf("%+v refuses a snapshot of 0.5.0", own)
+			t.Errorf("%+v refuses a snapshot without tenures", own)
 		}
 	}
 }

@@ -16,8 +16,7 @@ import (
 // group.Lane. The frames of SendRaft must arrive in order.
 type PacedNetwork interface {
 	Network
-	// Paces reports whether a node is connected, and reads pieces and marks. Other nodes get each
-	// message whole and at once.
+	// Paces reports whether a node is connected. Nothing is queued for one that is not.
 	Paces(to ring.NodeID) bool
 	// SendUrgent is SendRaft on a second connection.
 	SendUrgent(to ring.NodeID, body []byte)

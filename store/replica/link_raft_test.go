@@ -59,8 +59,8 @@ func (e *raftEnd) stepRaft(frames *[][]byte, n int) {
 
 func (e *raftEnd) leads() bool { return e.rn.BasicStatus().RaftState == raft.StateLeader }
 
-// Appends are trimmed, cut and overtaken while frames are lost, leaders change, and a node goes
-// back to an older version. Both logs must end up equal and complete.
+// Appends are trimmed, cut and overtaken while frames are lost, leaders change, and the
+// connection breaks. Both logs must end up equal and complete.
 func TestLogsAgreeAcrossAFaultyLink(t *testing.T) {
 	data := make([]byte, 200<<10)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
@@ -75,7 +75,7 @@ func TestLogsAgreeAcrossAFaultyLink(t *testing.T) {
 			case n < 2:
 				noErr(t, a.rn.Campaign())
 			case n < 3:
-				a.old, a.main = rng.IntN(2) == 0, nil
+				a.down, a.main = rng.IntN(2) == 0, nil
 				a.d.Unreachable(2)
 			case n < 6:
 				a.rn.ReportUnreachable(b.rn.BasicStatus().ID)
@@ -91,8 +91,8 @@ func TestLogsAgreeAcrossAFaultyLink(t *testing.T) {
 				a.stepRaft(&b.main, rng.IntN(16))
 			}
 		}
-		a.old = false
-		b.old = false
+		a.down = false
+		b.down = false
 		a.stalled = false
 		b.stalled = false
 		for i := range 600 {

@@ -18,15 +18,15 @@ import (
 // linkEnd is a driver without groups or goroutines, and its network. It calls the other end node 2.
 type linkEnd struct {
 	Network
-	t            *testing.T
-	d            *Driver
-	now          time.Duration
-	old, stalled bool // the other end is of 0.2.0; the disk writes nothing
-	main, urgent [][]byte
-	got          []GroupMessage
+	t             *testing.T
+	d             *Driver
+	now           time.Duration
+	down, stalled bool // the connection is broken; the disk writes nothing
+	main, urgent  [][]byte
+	got           []GroupMessage
 }
 
-func (e *linkEnd) Paces(ring.NodeID) bool           { return !e.old }
+func (e *linkEnd) Paces(ring.NodeID) bool           { return !e.down }
 func (e *linkEnd) SendRaft(_ ring.NodeID, b []byte) { e.main = append(e.main, bytes.Clone(b)) }
 
 func (e *linkEnd) SendUrgent(_ ring.NodeID, b []byte) {
@@ -171,10 +171,10 @@ func TestCalmLinkGainsNoFrame(t *testing.T) {
 	}
 }
 
-func TestOlderNodeGetsWholeMessages(t *testing.T) {
+func TestNothingIsQueuedForABrokenLink(t *testing.T) {
 	a, m := newLinkEnd(t), linkMessage(raftpb.MsgApp, 1, 1<<19)
 	a.send(1, m)
-	a.old, a.main = true, nil // the node was rolled back
+	a.down, a.main = true, nil
 	a.send(1, m)
 	want, err := appendMessage([]byte{frameVersion}, 1, m)
 	if err != nil || len(a.main) != 1 || !bytes.Equal(a.main[0], want) {

@@ -68,15 +68,10 @@ func (d *Driver) shards(yield func(ring.ShardID, *member) bool) {
 	}
 }
 
-// Mark is Positions, but these shards then hold their replies until Lift, or for HoldLimit. It
+// Mark is Positions, but these shards then hold their replies until Lift, or for limit. It
 // returns ErrOldRound unless r is later than every round before. A process forgets its rounds when
 // it ends, so never send a mark again whose answer has arrived. Safe from any goroutine.
-func (d *Driver) Mark(ctx context.Context, r Round) (map[ring.ShardID]shard.Position, error) {
-	return d.MarkFor(ctx, r, d.HoldLimit())
-}
-
-// MarkFor is Mark with a limit in place of HoldLimit.
-func (d *Driver) MarkFor(ctx context.Context, r Round,
+func (d *Driver) Mark(ctx context.Context, r Round,
 	limit time.Duration) (map[ring.ShardID]shard.Position, error) {
 	all := map[ring.ShardID]shard.Position{}
 	if err := d.on(ctx, func() error {

@@ -125,7 +125,7 @@ func (c *trio) position(s ring.ShardID) shard.Position {
 
 func (c *trio) mark(number uint64) map[ring.ShardID]shard.Position {
 	c.t.Helper()
-	marks, err := c.Mark(c.t.Context(), Round{Token: 1, Number: number})
+	marks, err := c.Mark(c.t.Context(), Round{Token: 1, Number: number}, c.HoldLimit())
 	noErr(c.t, err)
 	return marks
 }
@@ -164,7 +164,8 @@ func TestMarkHoldsUntilLift(t *testing.T) {
 				c.t.Errorf("held for %v, told: %v, after %v", held, told(), time.Since(began))
 			}
 			c.lift(1, 0, 1) // a lift may come twice
-			marks, err := c.nodes[1].d.Mark(c.t.Context(), Round{Token: 1, Number: 1})
+			marks, err := c.nodes[1].d.Mark(c.t.Context(), Round{Token: 1, Number: 1},
+				c.nodes[1].d.HoldLimit())
 			if err != nil || len(marks) > 0 {
 				c.t.Errorf("a follower has marked %v: %v", marks, err)
 			}
@@ -199,12 +200,12 @@ func TestOldRoundsHoldNothing(t *testing.T) {
 		c.lift(2, 0, 1)
 		c.lift(4) // overtakes its mark
 		for _, r := range []Round{{Token: 1, Number: 2}, {Token: 1, Number: 4}, {Number: 9}} {
-			if _, err := c.Mark(c.t.Context(), r); !errors.Is(err, ErrOldRound) {
+			if _, err := c.Mark(c.t.Context(), r, c.HoldLimit()); !errors.Is(err, ErrOldRound) {
 				c.t.Errorf("%+v: %v", r, err)
 			}
 		}
 		c.write(0, kv("a", "1"))
-		marks, err := c.Mark(c.t.Context(), Round{Token: 2, Number: 1})
+		marks, err := c.Mark(c.t.Context(), Round{Token: 2, Number: 1}, c.HoldLimit())
 		if len(marks) != trioShards {
 			c.t.Errorf("a new writer has marked %v: %v", marks, err)
 		}

@@ -13,11 +13,10 @@ import (
 )
 
 // pulseGroup is a group that no cluster has. Pulses travel as its pings, in the frames of the
-// heartbeats. Versions before 0.3.0 drop those silently, whereas they would refuse a whole frame
-// with a new kind of item.
+// heartbeats.
 const pulseGroup ring.GroupID = 1 << 31
 
-// inquiryGroup carries inquiries in the same way. Versions that do not know them drop them.
+// inquiryGroup carries inquiries in the same way.
 const inquiryGroup = pulseGroup - 1
 
 // encodePulse packs a pulse into the four numbers of a ping, none of which may be 0.

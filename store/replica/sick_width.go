@@ -49,7 +49,6 @@ func (l *pulseLoop) abandonBacklogs() {
 }
 
 // Rates travel in the bits above the low byte of a pulse's state, and its high byte above those.
-// Nodes of 0.3.0 cut both off.
 const (
 	stateBits, rateBits = 8, 24
 	highShift           = stateBits + 2*rateBits

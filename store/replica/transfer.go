@@ -24,10 +24,10 @@ import (
 // Raft's MsgSnap with the fence and no data. Data chunks have uvarint(len) ‖ key ‖ uvarint(len) ‖
 // value, repeated. The last chunk (end) is empty. The receiver loads the data beside its current
 // state, so both sides need little memory. On a slow link, the front of a data chunk's body goes
-// ahead in parts, unless the receiver is older than 0.3.0.
+// ahead in parts.
 //
 // The MsgSnap has the estimated size of the data in RejectHint, which Raft does not read in such a
-// message. Nodes up to 0.5.0 send no size, and ignore it.
+// message.
 const (
 	chunkVersion = 1
 

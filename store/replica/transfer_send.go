@@ -108,10 +108,9 @@ type SnapshotSource struct {
 	cancel   context.CancelCauseFunc // for the driver's goroutine only: see freeze
 	progress atomic.Int64            // bytes since the driver last took the count
 
-	msg    *raftpb.Message
-	state  *FrozenState
-	splits bool      // the receiver knows chunkPart
-	sized  time.Time // when msg got its size
+	msg   *raftpb.Message
+	state *FrozenState
+	sized time.Time // when msg got its size
 
 	sizes  pace.Chunks
 	number uint64 // of the next chunk
@@ -150,7 +149,7 @@ func (s *SnapshotSource) Next() ([]byte, error) {
 		}
 	}
 	kind, n, size := chunkData, len(s.unsent), s.sizes.Size()
-	if parts := (n + size/2) / size; s.splits && parts > 1 {
+	if parts := (n + size/2) / size; parts > 1 {
 		kind, n = chunkPart, n/parts
 	} else if n == 0 {
 		kind, s.ended = chunkEnd, true
@@ -200,7 +199,6 @@ func (s *SnapshotSource) freeze() (err error) {
 		return err
 	}
 	s.to.keepAfter, s.to.judge = s.state.Index, catchup.NewReceiver(m.d.now())
-	s.splits = m.d.outgoing(s.to.node).paced
 	return nil
 }
 
@@ -208,12 +206,9 @@ var errChunkFull = errors.New("chunk is full")
 
 // readKeys fills unsent with the next keys and their values.
 func (s *SnapshotSource) readKeys() error {
-	b, limit := s.buf[:0], ChunkBytes
-	if !s.splits {
-		limit = s.sizes.Size()
-	}
+	b := s.buf[:0]
 	err := s.state.Export(s.after, func(key, value []byte) error {
-		if len(b)+len(key)+len(value) > limit && len(b) > 0 {
+		if len(b)+len(key)+len(value) > ChunkBytes && len(b) > 0 {
 			return errChunkFull
 		}
 		b = binary.AppendUvarint(b, uint64(len(key)))

@@ -231,7 +231,6 @@ func TestStandbyRefusesAndRemedies(t *testing.T) {
 	next.StorePoint()
 	refused(func(*Config) {}, "has been replaced by "+next.ID.String())
 
-	s.IsOld = true
 	s.Commit("C", "o", put(shard.MetaKey("C", "o", 99), "of a later release"))
 	s.StorePoint()
 	refused(func(*Config) {}, "newer version", "add --offline")
@@ -250,13 +249,21 @@ func TestStandbyRefusesAndRemedies(t *testing.T) {
 	}
 }
 
+func TestReplaceWarnsIfTheSourcesFilesLackStandsDown(t *testing.T) {
+	r := &run{Config: Config{Replace: true}}
+	err := r.declare(ring.ClusterID{1}, &backup.Activity{}, false)
+	if err != nil || !strings.Contains(fmt.Sprint(r.report.Notes), "stop them yourself") {
+		t.Fatalf("%+v, %v", r.report, err)
+	}
+}
+
 func TestReplaceAsksOnlyIfTheSourceMayRun(t *testing.T) {
 	s := newSites(t, 3, 0)
-	s.Ahead, s.IsOld = -2*aliveTime, true
+	s.Ahead = -2 * aliveTime
 	s.StorePoint()
 	s.cfg.Replace, s.cfg.Confirm = true, errors.New
 	r, err := Run(t.Context(), s.cfg)
-	if err != nil || !strings.Contains(fmt.Sprint(r.Notes), "earlier release") {
+	if err != nil || len(r.Notes) > 0 {
 		t.Fatalf("%+v, %v", r, err)
 	}
 

@@ -24,7 +24,7 @@ func (h Hold) Holds() bool { return h.Since != 0 }
 
 // HoldKey returns the key of the hold of an object: kind ‖ class ‖ 0 ‖ key. Without a key it is
 // that of a class, and without both that of the shard. It is not a MetaKey, because a hold also
-// covers objects that do not exist yet. Version 0.2.0 keeps these keys and never reads them.
+// covers objects that do not exist yet.
 func HoldKey(class, key string) []byte { return makeNamed(kindHold, class, key) }
 
 // ParseHoldKey returns the parts of a key that HoldKey made. ok is false for any other key.
@@ -41,7 +41,7 @@ func HoldRange() (start, end []byte) { return []byte{kindHold}, []byte{kindHold 
 
 const holdFormat = 1
 
-// Values of a record's second byte. Version 0.3.0 reads holdCopy as an ordinary hold.
+// Values of a record's second byte.
 const (
 	holdResumed = 1
 	holdCopy    = 2

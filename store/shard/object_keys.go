@@ -89,7 +89,7 @@ func ParseStateKey(b []byte) (class string, ok bool) {
 func StateRange() (start, end []byte) { return []byte{kindState}, []byte{kindState + 1} }
 
 // ReceiptKey returns the key of one slot for receipts of operators' changes: kind ‖ slot, which is
-// big endian. Version 0.1.0 keeps these keys and never reads them.
+// big endian.
 func ReceiptKey(slot uint16) []byte {
 	return binary.BigEndian.AppendUint16([]byte{kindReceipt}, slot)
 }
@@ -99,7 +99,7 @@ func ReceiptRange() (start, end []byte) { return []byte{kindReceipt}, []byte{kin
 
 // ImportKey returns the key of the record that an import has stored only a part of an object: kind
 // ‖ class ‖ 0 ‖ key. The value names the import. All these records are in one range, so a new owner
-// finds them with one short scan. Version 0.1.0 keeps these keys and never reads them.
+// finds them with one short scan.
 func ImportKey(class, key string) []byte { return makeNamed(kindImport, class, key) }
 
 // ParseImportKey returns the parts of a key that ImportKey made. ok is false for any other key.

@@ -9,8 +9,7 @@ import (
 // has the protocol, and the form of names and values.
 
 // PartKey returns the key of a part: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ name. It is not a MetaKey: a new
-// owner finds all parts in one range, and an older version can still delete and export an object
-// whose parts were never committed.
+// owner finds all parts in one range.
 func PartKey(class, key string, name []byte) []byte {
 	b := make([]byte, 0, len(class)+len(key)+3+len(name))
 	return append(appendObject(b, kindPart, class, key), name...)
@@ -43,7 +42,7 @@ func IsMessagePart(part []byte) bool {
 func PartRange() (start, end []byte) { return []byte{kindPart}, []byte{kindPart + 1} }
 
 // FoldPrefix begins the value of an ImportKey that stands for committed parts, not for an import.
-// Versions since 0.2.0 run no object with that key, so none runs one that is half folded.
+// No object with that key runs, so none runs half folded.
 const FoldPrefix = "\x00fold"
 
 // IsFold reports whether the value of an ImportKey stands for committed parts.

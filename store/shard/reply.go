@@ -3,7 +3,7 @@ package shard
 import "strings"
 
 // The product makes idempotency keys of its own, which begin like this. Their records stand among
-// those of MetaReply, where nodes of 0.1.0 find them too.
+// those of MetaReply.
 const (
 	ScriptKeyPrefix = "ringfence.auto:" // ringfence.js, because a browser may repeat a request
 	CloseKeyPrefix  = "socket.close "   // a closed WebSocket, which two parties may report

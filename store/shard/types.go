@@ -188,15 +188,14 @@ const (
 	MetaSockets byte = 6
 	// MetaRestored has the time of the object's last rewind: see AppendRestored.
 	MetaRestored byte = 7
-	// Packages actor/host/work and actor/host/post define the next six. Version 0.1.0 knows none.
+	// Packages actor/host/work and actor/host/post define the next six.
 	MetaExpiry    byte = 8  // when the object is deleted
 	MetaHold      byte = 9  // its schedules, messages and expiry are held back
 	MetaIndexes   byte = 10 // its entries in the indexes of its class
 	MetaSchedules byte = 11 // begins the keys of its schedules
 	MetaMessages  byte = 12 // begins the keys of the messages that it has sent, while they wait
 	MetaReceipts  byte = 13 // begins the keys that say which messages it has received
-	// MetaFolding says that a large event is committed, and not yet folded. Version 0.4.0 does not
-	// know it, and so refuses to delete an object that it takes for half imported.
+	// MetaFolding says that a large event is committed, and not yet folded.
 	MetaFolding byte = 14
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.

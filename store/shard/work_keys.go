@@ -12,7 +12,7 @@ import (
 // a whole shard with one scan. A batch that writes such a record also writes these keys.
 
 // DueKey returns a key of the index of alarms for something else that falls due: AlarmKey ‖ 0 ‖
-// part. Version 0.1.0 skips these keys, and so never removes one with an alarm.
+// part.
 func DueKey(at int64, class, key, part string) []byte {
 	return AlarmKey(at, class, key+"\x00"+part)
 }

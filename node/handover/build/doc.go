@@ -14,8 +14,8 @@
 // A node that stops or leaves breaks rules 1 and 2 if no other node can take its shards: then their
 // objects wait for a node with a newer program.
 //
-// Nodes of earlier versions do not report their build. Rule 1 treats them as programs without state
-// versions, rule 2 treats them as equal to the owner's, and rule 3 ignores them.
+// A node that does not answer has no known build. Rule 1 treats it as a program without state
+// versions, rule 2 treats it as equal to the owner's, and rule 3 ignores it.
 //
 // Not for applications.
 package build

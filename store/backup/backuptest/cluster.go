@@ -39,7 +39,6 @@ type Cluster struct {
 	States []State       // by shard
 	Ahead  time.Duration // of its clock
 	Every  time.Duration // between its restore points; counts from ChangeWriter on
-	IsOld  bool          // its nodes would ignore a successor
 	Origin backup.Origin // counts until the first restore point
 
 	t      testing.TB
@@ -82,12 +81,11 @@ func (c *Cluster) ChangeWriter() {
 	var err error
 	c.writer, err = backup.NewWriter(c.t.Context(), backup.WriterConfig{
 		Bucket: c.bucket, Token: c.token, Boot: ring.BootID(c.token), Source: (*source)(c),
-		Settings:   backup.Settings{Cluster: c.ID, Shards: len(c.States), Replicas: 3, Timing: "lan"},
-		Failed:     func(err error) { c.t.Log("the writer:", err) },
-		Every:      c.Every,
-		StandsDown: func() bool { return !c.IsOld },
-		Gap:        func(ring.ShardID, error) {},
-		Origin:     func() *backup.Origin { return new(c.Origin) },
+		Settings: backup.Settings{Cluster: c.ID, Shards: len(c.States), Replicas: 3, Timing: "lan"},
+		Failed:   func(err error) { c.t.Log("the writer:", err) },
+		Every:    c.Every,
+		Gap:      func(ring.ShardID, error) {},
+		Origin:   func() *backup.Origin { return new(c.Origin) },
 	})
 	c.must(err)
 }

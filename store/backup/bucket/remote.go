@@ -19,8 +19,8 @@ func looksRemote(path string) bool {
 	return strings.ContainsAny(path, `:?$\{`)
 }
 
-// openDoubtfulPath opens a path that looks remote only if it has a backup: 0.2.0 accepted it, and
-// such a node must still start.
+// openDoubtfulPath opens a path that looks remote only if it has a backup: such backups exist, and
+// their nodes must still start.
 func openDoubtfulPath(path string) (Bucket, error) {
 	root, err := filepath.Abs(path)
 	if logs, _ := fs.Glob(os.DirFS(root), "*/log"); err != nil || len(logs) == 0 {

@@ -171,8 +171,8 @@ func (g *Group) answerOrHold(p Ping) {
 // That is so from the moment at which the change is stored, because a request may overtake the
 // news that it is committed. Raft commits or replaces the entry without a lease, so the wait ends.
 //
-// Before that moment a slow disk need not cost the lease: see noteLacking. But leaders of 0.2.0
-// lack that rule, so a change that is known to be committed counts even if it is not stored.
+// Before that moment a slow disk need not cost the lease: see noteLacking. But a change that
+// is known to be committed counts even if it is not stored.
 func (g *Group) awaitsConf() bool {
 	if g.applied < g.storedConf {
 		return true

@@ -114,8 +114,7 @@ func TestLinkThatFlapsMovesShardsOnce(t *testing.T) {
 	}
 }
 
-// Nodes of 0.3.0 know only the first four bits.
-func TestOlderPeersSeeALaterVerdictAsDoubt(t *testing.T) {
+func TestPeersSeeACutAsDoubt(t *testing.T) {
 	w := newWorld(3)
 	w.cut[[2]ring.NodeID{0, 1}] = true
 	w.run(10 * time.Second)

@@ -31,10 +31,10 @@ const LacksEngine State = 1 << 8
 const Damaged State = 1 << 9
 
 // IsSick reports whether the node gives up its shards.
-func (s State) IsSick() bool { return s&(SlowLinks|SlowDisk|laterVerdicts) != 0 }
+func (s State) IsSick() bool { return s&(SlowLinks|SlowDisk|plainVerdicts) != 0 }
 
-// laterVerdicts are the kinds of sickness that nodes of 0.3.0 do not know.
-const laterVerdicts = WrongClock | CutOff | NarrowLinks | LacksEngine | Damaged
+// plainVerdicts are the kinds of sickness that peers see as doubt for as long as they hold.
+const plainVerdicts = WrongClock | CutOff | NarrowLinks | LacksEngine | Damaged
 
 // Vitals are what a node has measured of itself. A duration is 0 if it is unknown.
 type Vitals struct {
@@ -151,8 +151,7 @@ func (m *Monitor) Receive(now time.Duration, from ring.NodeID, p Pulse) (answer 
 	if !p.Answer {
 		m.noteShortage(from, p)
 		own := m.own
-		// An older node would otherwise keep giving shards back to this one.
-		own.State |= Doubtful.keepIf(own.State&laterVerdicts != 0)
+		own.State |= Doubtful.keepIf(own.State&plainVerdicts != 0)
 		return Pulse{Answer: true, Sent: p.Sent, Vitals: own}, true
 	}
 	// A request from the future is one of an earlier process.
