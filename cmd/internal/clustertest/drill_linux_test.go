@@ -14,7 +14,7 @@ import (
 var (
 	drillBinary   = flag.String("drill.binary", "", "the binary to test (default: of this tree)")
 	drillPrevious = flag.String("drill.previous", "",
-		"the binary to roll back to (default: the last release)")
+		"the binary to upgrade from (default: the last release)")
 	drillSeeds = flag.String("drill.seeds",
 		slowtest.Pick("3,4,6,7,11,19,39,93,249", "1-20,93,249,360"),
 		"seeds and ranges of them, such as 3,10-19")
@@ -32,7 +32,7 @@ func TestDoctorAndItsAdviceHoldInADrill(t *testing.T) {
 		cfg.Binary = buildProgram(t, checkout(t))
 	}
 	if cfg.Previous == "" {
-		cfg.Previous = buildRevision(t, release060)
+		cfg.Previous = buildRevision(t, lastRelease)
 	}
 
 	flags := []string{"-drill.binary=" + cfg.Binary, "-drill.previous=" + cfg.Previous}

@@ -1,17 +1,14 @@
 package clustertest
 
 import (
-	"context"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
@@ -19,7 +16,6 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/restore"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -201,29 +197,5 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 	call(old, &count, "Counter/c", "Get")
 	if count != 6 {
 		t.Errorf("the old cluster's counter is %d, want 6", count)
-	}
-}
-
-// Version 0.1.0 starts on neither an unfinished restore nor a finished one.
-func TestUpgradeOfRestoredDirectory(t *testing.T) {
-	slowtest.Step(t, "upgrade")
-	older := buildRevision(t, release010)
-	for _, finished := range []bool{false, true} {
-		dir := t.TempDir()
-		e, err := store.BeginRestore(dir, store.Options{})
-		if err == nil && finished {
-			err = e.FinishRestore(1, 1, "lan")
-		}
-		if err != nil || e.Close() != nil {
-			t.Fatal(err)
-		}
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		out, err := exec.CommandContext(ctx, older, "node", "--data", dir, "--listen",
-			"127.0.0.1:0",
-			"--http", "off").CombinedOutput()
-		cancel()
-		if err == nil || !strings.Contains(string(out), "FORMAT") {
-			t.Errorf("finished %v: %v, %s", finished, err, out)
-		}
 	}
 }

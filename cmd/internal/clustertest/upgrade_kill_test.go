@@ -6,29 +6,27 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
-// TestUpgradeAfterAKill: each version reads the write-ahead log that the other has left open. The
-// node is alone, so no replica can make up for a loss.
+// TestUpgradeAfterAKill: a node reads the write-ahead log that the last release has left open. It
+// is alone, so no replica can make up for a loss.
 func TestUpgradeAfterAKill(t *testing.T) {
+	slowtest.Step(t, "upgrade")
 	t.Parallel()
-	runUpgrades(t, anyRevision, func(t *testing.T, rev string) {
-		older := buildRevision(t, rev)
-		n := cmdtest.StartNodesOf(t, older, 1, "--shards", "4", "--timing", "slow")[0]
-		count := countOn(t, n, 0)
+	older := buildRevision(t, lastRelease)
+	n := cmdtest.StartNodesOf(t, older, 1, "--shards", "4", "--timing", "slow")[0]
+	count := countOn(t, n, 0)
 
-		for _, binary := range []string{"", older, ""} {
-			n.Kill(t)
-			n.Binary = binary
-			n.Start(t)
-			n.WaitServing(t)
-			count = countOn(t, n, count)
-		}
-		if log := n.Err.String(); strings.Contains(log, "lost the end") {
-			t.Error(log)
-		}
-	})
+	n.Kill(t)
+	n.Binary = ""
+	n.Start(t)
+	n.WaitServing(t)
+	countOn(t, n, count)
+	if log := n.Err.String(); strings.Contains(log, "lost the end") {
+		t.Error(log)
+	}
 }
 
 // countOn increments a counter that must be at count, in many small writes, and returns its value.

@@ -5,74 +5,29 @@ import (
 	"bytes"
 	"crypto/rand"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
-
-	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // Releases are named by commit, because a clone may lack the tags.
 const (
-	release010 = "d2ba972"
-	release020 = "dd68c7d"
-	release030 = "6d8dae89"
-	release040 = "b27f2b41"
-	release050 = "5f5b2c66"
-	release060 = "c7bc31b7"
+	lastRelease    = "0a3b3656" // 0.7.0
+	refusedRelease = "c7bc31b7" // 0.6.0, the last one below the floor
 )
-
-var upgradeFrom = flag.String("upgrade.from",
-	strings.Join([]string{release010, release020, release030, release040, release050,
-		release060}, ","),
-	"the revisions that the upgrade tests begin with: ancestors of HEAD, separated by commas")
-
-// A revisionFilter reports whether an upgrade test applies to a revision.
-type revisionFilter func(t *testing.T, rev string) bool
-
-func anyRevision(*testing.T, string) bool { return true }
-
-func sinceRelease(release string) revisionFilter {
-	return func(t *testing.T, rev string) bool {
-		_, err := git(".", "merge-base", "--is-ancestor", resolveRevision(t, release),
-			resolveRevision(t, rev))
-		return err == nil
-	}
-}
-
-func beforeRelease(release string) revisionFilter {
-	return func(t *testing.T, rev string) bool { return !sinceRelease(release)(t, rev) }
-}
-
-// runUpgrades runs a test for the last revision of -upgrade.from to which it applies, and with the
-// tag long for each of them.
-func runUpgrades(t *testing.T, applies revisionFilter, test func(t *testing.T, rev string)) {
-	t.Helper()
-	slowtest.Step(t, "upgrade")
-	revs := slices.DeleteFunc(strings.Split(*upgradeFrom, ","),
-		func(rev string) bool { return !applies(t, rev) })
-	if len(revs) == 0 {
-		t.Skipf("this test does not apply to %s", *upgradeFrom)
-	}
-	for _, rev := range slowtest.Pick(revs[len(revs)-1:], revs) {
-		t.Run(rev, func(t *testing.T) { test(t, rev) })
-	}
-}
 
 // checkout returns the top directory of the git checkout that this test is in.
 func checkout(t *testing.T) string {
 	t.Helper()
 	top, err := git(".", "rev-parse", "--show-toplevel")
 	if err != nil {
-		t.Fatalf("-upgrade.from needs a git checkout of this module, and here is none: %v", err)
+		t.Fatalf("this test needs a git checkout of this module, and here is none: %v", err)
 	}
 	return strings.TrimSpace(string(top))
 }
@@ -109,7 +64,7 @@ func resolveRevision(t *testing.T, rev string) string {
 	}
 	id := strings.TrimSpace(string(commit))
 	if _, err := git(top, "merge-base", "--is-ancestor", id, "HEAD"); err != nil {
-		t.Fatalf("-upgrade.from=%s: %s is no ancestor of what is checked out: %v", rev, id, err)
+		t.Fatalf("%s is no ancestor of what is checked out: %v", rev, err)
 	}
 	return id
 }

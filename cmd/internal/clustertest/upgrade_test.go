@@ -1,158 +1,166 @@
 package clustertest
 
 import (
-	"bytes"
-	"flag"
+	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
-var upgradeMay = flag.Bool("upgrade.refused", false,
-	"the versions differ in a format: allow the newer one to refuse the older one's data by name")
+var upgradeFlags = []string{"--shards", "6", "--timing", "slow", "--workers"}
 
-// TestUpgrade replaces an older program by a newer one, node by node and under load, and then goes
-// back to the older one. The older one is built from a revision, the newer one from the current
-// files. No call may fail, and the history must be linearizable. If a version cannot read the
-// other's data, it must name the format and leave the data alone, so that the node can go on with
-// the other version. Going back, this is always allowed; going forward, only with -upgrade.refused.
+// TestUpgrade upgrades three nodes of the last release one by one, under load. It goes back before
+// the last node, and then finishes. No call may fail, and nothing acknowledged may be lost. Every
+// mix of nodes serves the gateways and commands of both releases.
 func TestUpgrade(t *testing.T) {
-	t.Parallel()
-	runUpgrades(t, anyRevision, testUpgrade)
-}
+	slowtest.Step(t, "upgrade")
+	source := filepath.Join(checkout(t), "cmd", "internal", "clustertest", "testdata", "upgrade")
+	main := filepath.Join(source, "main.go")
+	older := buildMain(t, unpackRevision(t, lastRelease), main)
+	newer := buildMain(t, checkout(t), main)
 
-func testUpgrade(t *testing.T, rev string) {
-	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
-	nodes := cmdtest.StartNodesOf(t, older, 3)
-	h := newHistory(t, nodes)
-	h.waitForMore(t, 3*killCounters, "with all nodes of the older version")
-	refused := h.replace(t, nodes, newer)
-	if refused != "" && !*upgradeMay {
-		t.Errorf(
-			"the newer version refuses what the older one wrote (if that is meant, give -upgrade.refused): %s",
-			refused,
-		)
-	}
-	if refused == "" {
-		h.waitForMore(t, 3*killCounters, "with all nodes of the newer version")
-		refused = h.replace(t, nodes, older)
-	}
-	h.waitForMore(t, killCounters, "at the end")
-	h.finish(t)
-	if n := h.failed.Load(); n > 0 {
-		t.Errorf("%d calls failed, the last one: %v", n, *h.lastErr.Load())
-	}
-	for _, n := range nodes {
-		if strings.Contains(n.Err.String(), "panic") ||
-			strings.Contains(n.Err.String(), "a version that knows it must run here") ||
-			t.Failed() {
-			t.Errorf("node %d, stderr:\n%s", n.Number, n.Err)
-		}
-	}
-	if refused == "" {
-		t.Logf("both ways, from %s and back", rev)
-	}
-}
+	backup := t.TempDir()
+	nodes := cmdtest.StartNodesOf(t, older, 3, append(upgradeFlags, "--backup", backup)...)
+	u := &upgrade{shop: openShop(t, nodes), binaries: []string{older, newer},
+		worker: filepath.Join(source, "worker")}
+	u.run(older, "", "deploy", u.worker)
+	u.startGateway(older)
+	u.startGateway(newer)
+	u.history = newHistory(t, nodes)
+	u.openSockets()
 
-// replace stops the nodes one after the other and starts them with another program. It ends at a
-// node that refuses: that node says why and goes on with its old program.
-func (h *history) replace(t *testing.T, nodes []*cmdtest.Node, binary string) (refused string) {
-	t.Helper()
-	for _, n := range nodes {
-		before, stopped := n.Binary, time.Since(h.began)
-		n.Terminate(t)
-		h.waitForMore(t, killCounters, "with one node of three stopped")
-		n.Binary = binary
-		n.Start(t)
-		refused := waitServingOrRefused(t, n)
-		if refused != "" {
-			n.Binary = before
-			n.Start(t)
-			n.WaitServing(t)
-		}
-		// The first new node learns from old leaders whether it has caught up.
-		cmdtest.Eventually(t, "the node is ready", func() bool {
-			resp, err := http.Get("http://" + n.Args[slices.Index(n.Args, "--http")+1] + "/readyz")
-			return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+	u.round("before the upgrade", func() {})
+	before := u.createRestorePoint(older)
+
+	u.replace(nodes[0], newer)
+	u.replace(nodes[1], newer)
+	u.round("with the last old node down", func() {
+		nodes[2].Terminate(t)
+		awaitStatus(t, ops.At(u.cl, nodes[0].Listen), func(s *ops.Status) bool {
+			return s.Tolerates == 0
 		})
-		h.waitForMore(t, killCounters, "with two versions side by side")
-		t.Logf("node %d: the longest that a caller waited: %v", n.Number,
-			h.longest(stopped).Round(time.Millisecond))
-		if refused != "" {
-			t.Logf("node %d was refused: %s", n.Number, refused)
-			return refused
-		}
+		u.restart(nodes[2], older)
+	})
+	mixed := u.createRestorePoint(older)
+	u.replace(nodes[0], older)
+	u.replace(nodes[1], older)
+
+	for _, n := range nodes {
+		wantFormat(t, n, 2)
+		u.replace(n, newer)
 	}
-	return ""
+	awaitFormat(t, nodes, 3)
+
+	u.round("while the last release is refused", func() {
+		wantExit(t, newNodeBeside(t, nodes[0], older), "cluster has finished its upgrade")
+		nodes[0].Terminate(t)
+		nodes[0].Binary = older
+		wantExit(t, nodes[0], "has format 3, and this version reads format 2")
+		u.restart(nodes[0], newer)
+	})
+	after := u.createRestorePoint(newer)
+
+	u.history.finish(t)
+	if n := u.history.failed.Load(); n > 0 {
+		t.Errorf("%d calls failed, the last one: %v", n, *u.history.lastErr.Load())
+	}
+	t.Logf("%d rounds: %d rows and messages of Go objects, %d messages of sockets", u.done.rounds,
+		u.done.turns*shopObjects, u.done.turns*len(u.sockets))
+	for _, n := range nodes {
+		n.Kill(t)
+	}
+
+	runBinary(t, newer, "", "backup", "verify", backup)
+	checkRestore(t, older, before.done, "--from", backup, "--at", before.name)
+	checkRestore(t, older, mixed.done, "--from", backup, "--at", mixed.name)
+	checkRestore(t, newer, after.done, "--from", backup, "--at", after.name)
+	checkRestore(t, newer, u.done, "--survivors", dataOf(nodes[1])+","+dataOf(nodes[2]))
 }
 
-// waitServingOrRefused waits until the node serves, or has ended because it does not know a format.
-func waitServingOrRefused(t *testing.T, p *cmdtest.Node) (refused string) {
+// upgrade is a shop whose nodes change their binary.
+type upgrade struct {
+	*shop
+	history  *history
+	binaries []string
+	worker   string
+}
+
+func (u *upgrade) replace(n *cmdtest.Node, binary string) {
+	release := []string{"the last release", "this one"}[slices.Index(u.binaries, binary)]
+	u.round(fmt.Sprintf("node %d goes to %s", n.Number, release), func() {
+		n.Terminate(u.t)
+		u.restart(n, binary)
+	})
+}
+
+// restart starts a stopped node once the others have worked without it, and waits until the next
+// may stop.
+func (u *upgrade) restart(n *cmdtest.Node, binary string) {
+	u.history.waitForMore(u.t, killCounters/2, "with one node of three stopped")
+	n.Binary = binary
+	n.Start(u.t)
+	n.WaitServing(u.t)
+	awaitShop(u.t, "the node is ready", func() bool {
+		resp, err := http.Get("http://" + flagOf(n, "--http") + "/readyz")
+		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+	})
+	awaitStatus(u.t, ops.At(u.cl, n.Listen), func(s *ops.Status) bool { return s.Tolerates == 1 })
+}
+
+// round makes a change under load, with flows that wait across it. Then it runs the commands of
+// both releases.
+func (u *upgrade) round(what string, change func()) {
+	u.t.Logf("round %d: %s", u.done.rounds, what)
+	u.beginRound()
+	u.runUnderLoad(change)
+	u.endRound()
+
+	for i, binary := range u.binaries {
+		word := fmt.Sprint("word-", u.done.rounds, "-", i)
+		u.run(binary, word, "secret", "put", "WORD", "--name", "shop")
+		u.run(binary, "", "deploy", u.worker)
+		for _, gateway := range u.gateways {
+			u.awaitPage(gateway+"/", word)
+		}
+
+		u.run(binary, "", "status")
+		u.run(binary, "", "backup", "now")
+		got := u.run(binary, "", "call", "Ledger/0", "Count")
+		if strings.TrimSpace(got) != fmt.Sprint(u.done.turns) {
+			u.t.Errorf("call prints %q, want %d", got, u.done.turns)
+		}
+		if got := u.run(binary, "", "export", "Ledger/0"); !strings.Contains(got, `"Ledger/0"`) {
+			u.t.Errorf("export prints %q", got)
+		}
+	}
+	u.check()
+}
+
+type restorePoint struct {
+	name string
+	done progress
+}
+
+func (u *upgrade) createRestorePoint(binary string) restorePoint {
+	return restorePoint{strings.TrimSpace(u.run(binary, "", "backup", "now")), u.done}
+}
+
+// checkRestore restores a single node, which must have all that was done.
+func checkRestore(t *testing.T, binary string, done progress, source ...string) {
 	t.Helper()
-	if p.Out.Wait(time.After(40*time.Second), p.Ended, "serving at ") {
-		return ""
-	}
-	select {
-	case <-p.Ended:
-	default:
-		t.Fatalf("node %d neither serves nor ends; stderr:\n%s", p.Number, p.Err)
-	}
-	all := strings.Split(strings.TrimSpace(p.Err.String()), "\n")
-	last := all[len(all)-1]
-	if code := p.Cmd.ProcessState.ExitCode(); code != shell.ExitError || !namesVersions(last) {
-		t.Fatalf(
-			"node %d ended with exit code %d, and not with a line that names the format and the version to run; stderr:\n%s",
-			p.Number, code, p.Err,
-		)
-	}
-	return last
-}
+	data := filepath.Join(t.TempDir(), "restored")
+	runBinary(t, binary, "", append([]string{"restore", "--data", data}, source...)...)
 
-// namesVersions reports whether an error says which format cannot be read and what to do about it.
-func namesVersions(line string) bool {
-	return strings.HasPrefix(line, "ringfence: ") && strings.Contains(line, "format") &&
-		strings.Contains(line, "version")
-}
-
-// A data directory of another format is refused by name and left unchanged: the program that wrote
-// it opens it again.
-func TestOtherFormat(t *testing.T) {
-	slowtest.Only(t)
-	t.Parallel()
-	n := cmdtest.StartNodes(t, 1)[0]
-	n.Terminate(t)
-	format := filepath.Join(n.Args[2], "FORMAT")
-	mine, err := os.ReadFile(format)
-	if err != nil {
-		t.Fatal(err)
-	}
-	other := bytes.Replace(mine, []byte(" 2 "), []byte(" 7 "), 1)
-	if bytes.Equal(mine, other) {
-		t.Fatalf("%s holds %q, which does not say 2", format, mine)
-	}
-	write := func(b []byte) {
-		if err := os.WriteFile(format, b, 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	write(other)
-	n.Start(t)
-	refused := waitServingOrRefused(t, n)
-	for _, want := range []string{n.Args[2], "format 7", "reads format 2",
-		"run the version that wrote it"} {
-		if !strings.Contains(refused, want) {
-			t.Errorf("want %q in: %q", want, refused)
-		}
-	}
-	write(mine)
-	n.Start(t)
-	n.WaitServing(t)
+	nodes := cmdtest.StartNodesOf(t, binary, 1, append(upgradeFlags, "--data", data)...)
+	s := openShop(t, nodes)
+	s.done = done
+	s.startGateway(binary)
+	s.check()
+	nodes[0].Terminate(t)
 }

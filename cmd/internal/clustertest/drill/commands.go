@@ -27,9 +27,6 @@ const workerConfig = `{"name": "drill", "main": "worker.js", "compatibility_date
 	"migrations": [{"tag": "v1", "new_sqlite_classes": ["Box"]}],
 	"workflows": [{"name": "errand", "binding": "ERRAND", "class_name": "Errand"}]}`
 
-// beforeSymptoms matches the versions whose doctor knows only causes.
-var beforeSymptoms = regexp.MustCompile(`^\S+ v?0\.[1-5]\.`)
-
 // run runs a command of the binary under test. The error has its standard error.
 func (w *world) run(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), 3*time.Minute)

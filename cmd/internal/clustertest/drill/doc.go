@@ -21,5 +21,7 @@
 // The drill judges by its own calls (checks.go). It reads status only to look up IDs. It knows
 // advice by its text, so new or reworded advice needs a row in advice.go.
 //
+// Every fifth seed begins with the previous release, and upgrades a majority of its nodes.
+//
 // A seed fixes the draws, but not the timing. A new kind of draw changes what each seed does.
 package drill

@@ -288,19 +288,29 @@ func takeOver(w *world) {
 	})
 }
 
+// rollBackAndUpgrade goes back only while a member still runs the previous release. Afterwards,
+// that release refuses the directories.
 func rollBackAndUpgrade(w *world) {
 	upgraded := w.victims(pick(w, 1, w.size))
-	w.announce("roll all nodes back, and upgrade %v", upgraded)
-
-	w.wasMixed = true
-	roll := func(machines []*machine, binary string) {
-		for _, m := range machines {
-			m.Binary = binary
-			w.restart(m)
-			w.mustBeReady(m)
-		}
+	if !w.isMixed() {
+		w.announce("restart %v in turn", upgraded)
+		w.roll(upgraded, w.cfg.Binary)
+		return
 	}
-	roll(w.machines, w.cfg.Previous)
+
+	upgraded = w.machines[:pick(w, 1, len(w.machines))]
+	w.announce("roll all nodes back, and upgrade %v", upgraded)
+	w.roll(w.machines, w.cfg.Previous)
 	w.checkLedger()
-	roll(upgraded, w.cfg.Binary)
+	w.roll(upgraded, w.cfg.Binary)
+}
+
+// roll restarts machines in turn with a binary.
+func (w *world) roll(machines []*machine, binary string) {
+	w.wasMixed = w.wasMixed || w.isMixed()
+	for _, m := range machines {
+		m.Binary = binary
+		w.restart(m)
+		w.mustBeReady(m)
+	}
 }

@@ -106,7 +106,7 @@ func (j *judge) observe() {
 func (j *judge) isWell() bool { return j.outage == nil && !j.hasHiddenFault() }
 
 func (j *judge) lacksSymptom() bool {
-	return j.outage != nil && j.knowsSymptoms && !j.isMixed() && !j.hasSymptom
+	return j.outage != nil && !j.isMixed() && !j.hasSymptom
 }
 
 func (j *judge) compare() {

@@ -30,8 +30,18 @@ func Run(t *testing.T, cfg Config, seed uint64) {
 	defer w.reportFailure()
 
 	w.beginStep(0)
+	isUpgrading := seed%5 == 1
+	if isUpgrading {
+		w.cfg.Binary = cfg.Previous
+	}
 	w.create(pick(w, 3, 4, 3, 1, 3, 4, 5))
 	defer w.load.start()()
+	if isUpgrading {
+		w.cfg.Binary = cfg.Binary
+		upgraded := w.machines[:1+w.size/2]
+		w.announce("it has begun with the previous release; upgrade %v", upgraded)
+		w.roll(upgraded, cfg.Binary)
+	}
 	w.settle()
 
 	for i := 1; i <= cfg.Steps; i++ {

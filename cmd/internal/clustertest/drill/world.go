@@ -49,7 +49,6 @@ type world struct {
 	isBucketAway    bool
 	isBucketEmptied bool
 	isCodeBroken    bool
-	knowsSymptoms   bool // the binary's doctor reports them
 }
 
 func (w *world) create(size int) {
@@ -60,7 +59,6 @@ func (w *world) create(size int) {
 	w.load = newLoad()
 	w.bucket = w.newBucket()
 	w.rotateKey()
-	w.knowsSymptoms = !beforeSymptoms.MatchString(w.mustRun("version"))
 
 	w.startSite(w.newMachine(w.newHost()))
 	w.deploy("")

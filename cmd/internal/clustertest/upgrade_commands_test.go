@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/slowtest"
 )
 
 // runBinary runs another program than this one, which must succeed, and returns its output.
@@ -25,14 +26,11 @@ func runBinary(t *testing.T, binary, stdin string, args ...string) string {
 	return string(out)
 }
 
-// TestUpgradeOfBackups lets the commands of each version work against the nodes of the other.
-func TestUpgradeOfBackups(t *testing.T) {
+// TestUpgradeOfExports lets the commands of each release work against the nodes of the other.
+func TestUpgradeOfExports(t *testing.T) {
+	slowtest.Step(t, "upgrade")
 	t.Parallel()
-	runUpgrades(t, anyRevision, testUpgradeOfBackups)
-}
-
-func testUpgradeOfBackups(t *testing.T, rev string) {
-	older, newer := buildRevision(t, rev), buildProgram(t, checkout(t))
+	older, newer := buildRevision(t, lastRelease), buildProgram(t, checkout(t))
 	export := `{"object":"Map/large","next":"b","alarm":{"at":"2100-01-01T00:00:00Z"},` +
 		`"storage":[{"key":"a","value":"` + strings.Repeat("x", 2<<20-8) + `"}]}` + "\n" +
 		`{"object":"Map/large","part":true,"storage":[{"key":"b","value":1}]}` + "\n" +
@@ -60,12 +58,9 @@ func testUpgradeOfBackups(t *testing.T, rev string) {
 // TestUpgradeDropsLateRequests halts the node that an older command is talking to. The command goes
 // on with the next one, and ends. What the first node has received must not run when it wakes up.
 func TestUpgradeDropsLateRequests(t *testing.T) {
+	slowtest.Step(t, "upgrade")
 	t.Parallel()
-	runUpgrades(t, anyRevision, testUpgradeDropsLateRequests)
-}
-
-func testUpgradeDropsLateRequests(t *testing.T, rev string) {
-	older := buildRevision(t, rev)
+	older := buildRevision(t, lastRelease)
 	nodes := cmdtest.StartNodes(t, 3, "--shards", "6", "--timing", "slow")
 	stored := func() string {
 		o := cmdtest.Run(t, "objects", "Gone", "--server", nodes[1].Listen)
