@@ -69,6 +69,6 @@ func TestSeedMayAdvertiseAnotherAddress(t *testing.T) {
 
 	r.sender = 0
 	if s, err := r.seed("a:1"); err != nil || s.Node.ID != 1 {
-		t.Errorf("before 0.3.0: %+v, %v", s, err)
+		t.Errorf("without a sender: %+v, %v", s, err)
 	}
 }
