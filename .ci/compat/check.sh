@@ -1,9 +1,15 @@
 #!/bin/sh
-# check.sh [CHECKOUT]   checks that everything that worked with 74cef54, d2ba972 (0.1.0), dd68c7d
-# (0.2.0), 6d8dae89 (0.3.0), b27f2b41 (0.4.0), 5f5b2c66 (0.5.0) and c7bc31b7 (0.6.0) works with
-# this checkout (default: the one that this file is in): programs and their tests, the command line,
-# data directories, backups and exports. It uses the ports 25000 to 25399, so a second run on this
-# machine waits for the first.
+# check.sh [CHECKOUT]   checks the promises of CONTRIBUTING.md for a checkout, by default this one.
+#
+#   Go packages   programs that use what the manual and the examples of the last release show
+#   commands      that release's command line
+#   data          what 74cef54 and every release have stored, with one script for each. The programs
+#                 vault, archive, depot, harbour, lighthouse and ferry have the classes that read it
+#
+# Keep every archive. A name or a JSON field that the last release's manual does not show is no
+# promise, so it may be removed here along with the product's.
+#
+# It uses the ports 25000 to 25399, so a second run on this machine waits for the first.
 set -eu
 here=$(cd "$(dirname "$0")" && pwd)
 main=$(cd "${1:-$here/../..}" && pwd)
@@ -22,18 +28,17 @@ go build -ldflags=-w -o "$work/" github.com/ringfence/ringfence/cmd/ringfence \
 
 # The scripts mostly wait for nodes, and each has its own ports, so several run at a time.
 # Their errors are printed last, or the end of a log would show only the scripts that passed.
-exec 8>&2 2>>"$work/errors"
-started=
-{ data/open.sh "$work/vault" && data/d2ba972.py "$work/archive"; } 9>&- &
-started="$started $!"
-{ data/dd68c7d.py "$work/depot" && data/6d8dae89.py "$work/harbour"; } 9>&- &
-started="$started $!"
-{ data/b27f2b41.py "$work/lighthouse" && data/5f5b2c66.py "$work/ferry"; } 9>&- &
-started="$started $!"
-data/c7bc31b7.py "$work/ringfence" 9>&- &
-started="$started $!"
+run() { "$@" 2>>"$work/errors" 9>&- || touch "$work/failed"; }
+run_commands() { for part; do run python3 -B -m commands "$work" "$part"; done; }
 
-code=0
-for pid in $started; do wait "$pid" || code=1; done
-cat "$work/errors" >&8
-exit "$code"
+{ run data/open.sh "$work/vault" && run data/d2ba972.py "$work/archive"; } &
+{ run data/dd68c7d.py "$work/depot" && run data/6d8dae89.py "$work/harbour"; } &
+{ run data/b27f2b41.py "$work/lighthouse" && run data/5f5b2c66.py "$work/ferry"; } &
+run data/c7bc31b7.py "$work/ringfence" &
+run data/0a3b3656.py "$work/ringfence" &
+run_commands cluster flags recovery &
+run_commands objects flows stores previews &
+wait
+
+cat "$work/errors" >&2
+[ ! -e "$work/failed" ]
