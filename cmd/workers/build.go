@@ -1,7 +1,6 @@
 package workers
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -93,10 +92,6 @@ func (linked) Build(ctx context.Context, which hook.Project,
 			p.Warnings = append(p.Warnings, listUnhandledTriggers(b.Upload.External, exports)...)
 		}
 		p.Lacks = append(p.Lacks, wrangler.UncalledHandlers(exports)...)
-		if b.Upload.Engine != program.V8 && (wrangler.ImportsNewModules(b.Upload.Code) ||
-			bytes.Contains(b.Upload.Code, []byte(`"node:async_hooks"`))) {
-			b.LowerAwait = func() (*deploy.Upload, error) { return lowerAwait(p, b.Upload.Exports) }
-		}
 	}
 	b.FindUnsupported = func(ctx context.Context) ([]hook.Use, error) {
 		if b.NoV8 != nil {
@@ -141,15 +136,6 @@ func build(ctx context.Context, p *wrangler.Project, dev bool,
 		}
 	}
 	return p.Bundle()
-}
-
-func lowerAwait(p *wrangler.Project, exports program.Exports) (*deploy.Upload, error) {
-	p.LowerAwait = true
-	u, err := p.Bundle()
-	if err == nil {
-		u.Exports = exports
-	}
-	return u, err
 }
 
 func (l loader) findUnsupported(ctx context.Context, p *wrangler.Project,

@@ -63,8 +63,8 @@ func (p *Project) warnOfDevServer(dev *value) {
 	}
 }
 
-// readRoutes adds a route, or a list of them, to the upload. A mistake only warns, because 0.3.0
-// deployed such projects. The cluster decides whether it can do without that route.
+// readRoutes adds a route, or a list of them, to the upload. A mistake only warns: the cluster
+// decides whether it can do without that route.
 func (p *Project) readRoutes(v *value) {
 	if v.empty() {
 		return

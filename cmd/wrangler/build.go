@@ -56,7 +56,6 @@ func (p *Project) Bundle() (*deploy.Upload, error) {
 	if err := errors.Join(codeErr, assetsErr); err != nil {
 		return nil, err
 	}
-	p.offerOldModules(&u)
 	p.warnOfOverrides(u.Sources)
 	return &u, nil
 }

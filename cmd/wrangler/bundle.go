@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,10 +21,9 @@ import (
 
 // bundler bundles the files of a project. Its plugin runs on many goroutines.
 type bundler struct {
-	p       *Project
-	c       codeOptions
-	unenv   string // its directory; empty: not installed
-	streams string // the same of readable-stream
+	p     *Project
+	c     codeOptions
+	unenv string // its directory; empty: not installed
 
 	mu       sync.Mutex
 	inputs   map[string]deploy.Input // all that was loaded, by name
@@ -54,12 +52,7 @@ func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 	}
 	b := &bundler{p: p, c: p.code, unenv: findUnenv(p.home), inputs: map[string]deploy.Input{},
 		packages: packageFiles{}}
-	if b.unenv != "" {
-		b.c.Unenv = b.name(b.unenv) + "/"
-	}
-	b.streams = findStreams(p.dir)
-	b.c.KeepsAwait, b.c.Wasm = !p.LowerAwait, u.Engine == program.V8
-	b.c.AllModules = p.moduleSet() == allModules
+	b.c.Wasm = u.Engine == program.V8
 	b.readTSConfig(entry)
 	// Windows also corrects the case of letters here. The bundler would keep that of main, and
 	// Sources.Entry must be the name of an input.
@@ -75,9 +68,7 @@ func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 		}
 		p.Cache.remember(b, key, entry)
 	}
-	if err := b.check(out); err != nil {
-		return err
-	}
+	b.warnOfPipelines(out)
 	p.bundled, p.wasmImports = b, b.listWasmImports(out)
 	if u.Engine != program.V8 {
 		p.warnOfSmallCPU()
@@ -85,9 +76,7 @@ func (p *Project) bundleForEngine(u *deploy.Upload) (err error) {
 		p.Warnings = append(p.Warnings, b.c.warnOfWasm(out)...)
 	}
 	u.Code, u.Map, u.Wasm = out.code, out.sourceMap, collectWasm(b.inputs, out.code)
-	u.NewModules = out.listNewModules()
 	guessExports(u, out.meta.Outputs["worker.js"].Exports)
-	b.c.NewModules = ImportsNewModules(out.code)
 	u.Sources, err = b.sources(out, entry)
 	return err
 }
@@ -109,14 +98,8 @@ func (b *bundler) options(entry string) api.BuildOptions {
 	return o
 }
 
-var (
-	callsBuffer = regexp.MustCompile(`[^.\w$]Buffer\.\w+\(`)
-	// Code that tests for Buffer, or has its own, runs without the global one.
-	bringsBuffer = regexp.MustCompile(`(typeof|var|let|const|class|function) Buffer\b|\.Buffer\b`)
-)
-
-// bundle bundles a second time if the code needs the global Buffer, or lowered `await`. Both cost
-// time in each isolate, so other code does not get them.
+// bundle bundles a second time if the code needs a shim, such as that of the global Buffer. Shims
+// cost time in each isolate, so other code does not get them.
 func (b *bundler) bundle(entry string) (*output, error) {
 	r := api.Build(b.options(entry))
 	if len(r.Errors) > 0 {
@@ -127,10 +110,7 @@ func (b *bundler) bundle(entry string) (*output, error) {
 	if err != nil {
 		return nil, err
 	}
-	if b.c.Prelude = b.preludeFor(out); b.c.Prelude == noBufferShim {
-		b.p.Warnings = append(b.p.Warnings, "the code uses Buffer, which is not there: "+needsUnenv)
-	}
-	lower := out.needsLowering(&b.c)
+	b.c.Prelude = preludeFor(out)
 	b.c.URLPattern = b.addsURLPattern(out)
 	b.c.WasmShim = b.c.chooseWasmShim(out)
 	if b.p.search.isOn && out.usesFiles() {
@@ -138,24 +118,15 @@ func (b *bundler) bundle(entry string) (*output, error) {
 			return nil, err
 		}
 	}
-	if b.c.Prelude == "" && !b.c.URLPattern && len(b.c.listLateShims()) == 0 && !lower {
+	if b.c.Prelude == "" && !b.c.URLPattern && len(b.c.listLateShims()) == 0 {
 		return out, nil
 	}
-	return rebuild(b.options(entry), lower, b.shown)
+	return runBundler(b.options(entry), b.shown)
 }
 
-func (b *bundler) preludeFor(out *output) string {
-	switch {
-	case !b.p.LowerAwait:
-		if hasWord(out.code, "Buffer") {
-			return builtinBufferShim
-		}
-	// The functions of node:crypto return a Buffer.
-	case !hasWord(out.code, "Buffer") && !bytes.Contains(out.code, []byte(`"node:crypto"`)):
-	case b.unenv != "":
+func preludeFor(out *output) string {
+	if hasWord(out.code, "Buffer") {
 		return bufferShim
-	case callsBuffer.Match(out.code) && !bringsBuffer.Match(out.code):
-		return noBufferShim
 	}
 	return ""
 }
@@ -174,12 +145,8 @@ func hasWord(code []byte, word string) bool {
 	}
 }
 
-// check warns of the modules whose functions only throw.
-func (b *bundler) check(out *output) error {
+func (b *bundler) warnOfPipelines(out *output) {
 	var found []string
-	if bytes.Contains(out.code, []byte("makeStreamStandIn()")) && out.importsStreams() {
-		found = append(found, needsStreams)
-	}
 	for name, in := range out.meta.Inputs {
 		for _, i := range in.Imports {
 			if isOwn(name) && i.Path == "cloudflare:pipelines" {
@@ -190,7 +157,6 @@ func (b *bundler) check(out *output) error {
 	}
 	slices.Sort(found)
 	b.p.Warnings = append(b.p.Warnings, slices.Compact(found)...)
-	return nil
 }
 
 // aliased marks a path that an alias has given, so that no alias applies to it again.
@@ -213,25 +179,21 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 		}
 		return api.OnResolveResult{Path: r.Path, Namespace: r.Namespace, External: r.External}, nil
 	}
-	a.Path = b.redirectPolyfill(a)
 	if b.isInstalled(build, a) {
 		return api.OnResolveResult{}, nil
 	}
-	if r, ok := b.resolveNodeShim(a); ok {
-		return r, nil
-	}
-	module, set := platformModule(a.Path), b.p.moduleSet()
+	module := platformModule(a.Path)
 	if !b.prefersUnenv(module) {
-		if r, ok, err := b.c.resolveOwn(a, set); ok {
+		if r, ok, err := b.c.resolveOwn(a); ok {
 			return r, err
 		}
 	}
 	if module != "" {
 		file := unenvFile(b.unenv, module)
 		switch {
-		case file == "" && set == allModules:
+		case file == "":
 			return resolveUnknown(module), nil
-		case file != "" && a.Kind == api.ResolveJSRequireCall:
+		case a.Kind == api.ResolveJSRequireCall:
 			return shim("require", module), nil
 		}
 		return api.OnResolveResult{Path: file, SideEffects: api.SideEffectsFalse}, nil
@@ -356,10 +318,8 @@ func (b *bundler) advise(messages []api.Message) []api.Message {
 			continue
 		}
 		var why string
-		switch module := platformModule(path); {
-		case module != "" && b.unenv == "":
-			why = needsUnenv
-		case module != "":
+		switch {
+		case platformModule(path) != "":
 			why = "it is not supported by Ringfence"
 		case path[0] == '.' || path[0] == '/':
 			why = "there is no such file"

@@ -38,8 +38,7 @@ func (p *Project) readModuleSearch(keys *value) {
 }
 
 func (out *output) usesFiles() bool {
-	modules := out.listNewModules()
-	return slices.Contains(modules, "node:fs") || slices.Contains(modules, "node:fs/promises")
+	return out.imports("node:fs") || out.imports("node:fs/promises")
 }
 
 func isData(loader string) bool { return loader == "text" || loader == "data" }

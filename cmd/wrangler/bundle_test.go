@@ -1,7 +1,6 @@
 package wrangler
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"os"
@@ -42,34 +41,17 @@ func stored(t *testing.T, u *deploy.Upload) *deploy.Upload {
 
 func rebundle(t *testing.T, u *deploy.Upload, changed map[string][]byte) *deploy.Upload {
 	t.Helper()
-	from := stored(t, u)
-	from.Sources.ForOldNodes = u.Sources.ForOldNodes
-	u, err := Rebundle(from, changed)
+	u, err := Rebundle(stored(t, u), changed)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return u
 }
 
-func buildFor(t *testing.T, oldModules bool) (*Project, *deploy.Upload) {
-	t.Helper()
-	p := mustRead(t, Options{})
-	p.oldModules = oldModules
-	u, err := p.Bundle()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return p, u
-}
-
 // unenvIn returns a small unenv in a directory.
 func unenvIn(dir string, more files) files {
 	all := files{dir + "/package.json": `{"type": "module", "sideEffects": false}`,
-		dir + "/dist/runtime/node/path.mjs": `export const sep = "/"; export default { sep }`,
-		dir + "/dist/runtime/node/os.mjs":   `export const EOL = "n"; export default { EOL }`,
-		dir + "/dist/runtime/node/events.mjs": `import * as hooks from "node:async_hooks"
-			export default () => hooks`,
-		dir + "/dist/runtime/node/buffer.mjs": `export class Buffer { static from = () => "b" }`}
+		dir + "/dist/runtime/node/dgram.mjs": `export const name = "d"; export default { name }`}
 	maps.Copy(all, more)
 	return all
 }
@@ -80,7 +62,6 @@ func TestBundles(t *testing.T) {
 	for name, c := range map[string]struct {
 		keys, code, want string
 		files            files
-		isFor040         bool
 	}{
 		"conditions and names": {code: `import { A } from "p"; import { A as B } from "./b.js"
 			result = [A.name, A.from, B.name]`, want: "A,workerd,A",
@@ -126,24 +107,16 @@ func TestBundles(t *testing.T) {
 			const s = new AsyncLocalStorage(), one = 1
 			result = [await s.run(5, async () => { await 0; return s.getStore() }),
 				await (globalThis.x ? 0 : Promise.resolve(one)) + 1]`},
-		"unenv": {isFor040: true,
-			want: "n,n,b", code: `import { EOL } from "node:os"; import p from "p"
-			result = [EOL, p.EOL, p.early]`,
+		"unenv": {want: "d,d,a", code: `import { name } from "node:dgram"; import p from "p"
+			result = [name, p.name, p.early]`,
 			files: unenvIn("node_modules/unenv", files{"node_modules/p/index.js": `
-				module.exports = { EOL: require("os").EOL, early: Buffer.from("b") }`})},
-		"wrong functions of unenv": {isFor040: true,
-			want: "6,true,1",
-			code: `import net, { isIP, Server } from "node:net"
-				result = [isIP("::1"), net.isIPv4("127.0.0.1"), Server]`,
-			files: files{"node_modules/unenv/dist/runtime/node/net.mjs": `
-				export const isIP = () => 0, Server = 1; export default {}`}},
-		"a library inherits from stream": {isFor040: true,
+				module.exports = { name: require("dgram").name, early: Buffer.from("a") }`})},
+		"a library inherits from stream": {
 			want: "on,a", code: `import p from "p"; result = p`,
 			files: files{"node_modules/p/index.js": `const Stream = require("stream")
 				module.exports = [new (class extends Stream {})().on.name]
 				new Stream.Writable({ write: (chunk) => module.exports.push(chunk) }).write("a")`}},
-		"unenv under pnpm": {isFor040: true,
-			want: "n", code: `import { EOL } from "os"; result = EOL`,
+		"unenv under pnpm": {want: "d", code: `import { name } from "dgram"; result = name`,
 			files: unenvIn("node_modules/.pnpm/unenv@2/node_modules/unenv", files{
 				"node_modules/.pnpm/w@4/node_modules/wrangler/package.json": "{}",
 
@@ -186,7 +159,7 @@ func TestBundles(t *testing.T) {
 			enter(t, c.files)
 			write(t, files{"wrangler.jsonc": config(c.keys),
 				"src/index.ts": "let result\n" + c.code + "\nthrow new Error(`<${result}>`)"})
-			_, u := buildFor(t, c.isFor040)
+			_, u := build(t, Options{})
 			t.Chdir(t.TempDir())
 			for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
 				_, err := tryLoad(t, u)
@@ -195,39 +168,6 @@ func TestBundles(t *testing.T) {
 			}
 		})
 	}
-}
-
-func TestAwaitIsLoweredOnlyForAStoreOnOldNodes(t *testing.T) {
-	for module, kept := range map[string]bool{"node:events": true, "node:async_hooks": false} {
-		enter(t, unenvIn("node_modules/unenv", files{"src/index.ts": `import * as m from "` +
-			module + `"; export default { async fetch() { await m } }`}))
-		p, _ := build(t, Options{})
-		for _, p.LowerAwait = range []bool{false, true} {
-			u, err := p.Bundle()
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, u := range []*deploy.Upload{u, rebundle(t, u, nil)} {
-				same(t, bytes.Contains(u.Code, []byte("await ")), kept || !p.LowerAwait)
-				same(t, bytes.Contains(u.Code, []byte("Buffer")), false)
-			}
-		}
-	}
-}
-
-func TestLoweredAwaitKeepsTheStore(t *testing.T) {
-	enter(t, files{"src/index.ts": `import { AsyncLocalStorage } from "node:async_hooks"
-		const s = new AsyncLocalStorage()
-		throw new Error(await s.run("kept", async () => {
-			for await (const _ of [1]) return s.getStore()
-		}))`})
-	p, _ := build(t, Options{})
-	p.LowerAwait = true
-	u, err := p.Bundle()
-	if err == nil {
-		_, err = tryLoad(t, u)
-	}
-	says(t, err, "Error: kept")
 }
 
 func TestForAwaitWaitsForCleanup(t *testing.T) {
@@ -343,15 +283,5 @@ func TestCache(t *testing.T) {
 				t.Fatalf("step %d: got %+v, %v\nwant %+v, %v", i, got, err, want, wantErr)
 			}
 		}
-	}
-}
-
-func TestAStoreThatAnEditAddsWorksOnOldNodes(t *testing.T) {
-	enter(t, files{"src/index.ts": `export default {}`})
-	_, u := build(t, Options{})
-	for _, u.Sources.ForOldNodes = range []bool{false, true} {
-		edited := rebundle(t, u, map[string][]byte{"src/index.ts": []byte(
-			`import * as m from "node:async_hooks"; export default { async fetch() { await m } }`)})
-		same(t, bytes.Contains(edited.Code, []byte("await ")), !u.Sources.ForOldNodes)
 	}
 }

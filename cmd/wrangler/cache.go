@@ -21,7 +21,7 @@ type Cache struct {
 func (b *bundler) key(entry string) string {
 	options, _ := json.Marshal(b.c) // it has only strings
 	return fmt.Sprintf("%q", []string{string(options), b.p.dir, entry, b.unenv, b.c.tsconfig,
-		b.streams, fmt.Sprint(b.c.noBundle)})
+		fmt.Sprint(b.c.noBundle)})
 }
 
 // remember prepares bundles like the one that b has made.
@@ -35,9 +35,9 @@ func (c *Cache) remember(b *bundler, key, entry string) {
 		c.context.Dispose()
 	}
 	*c = Cache{prelude: b.c.Prelude,
-		current: bundler{p: b.p, c: b.c, unenv: b.unenv, streams: b.streams}}
+		current: bundler{p: b.p, c: b.c, unenv: b.unenv}}
 	o := c.current.options(entry)
-	if context, err := api.Context(o); err == nil && b.c.Prelude != noBufferShim {
+	if context, err := api.Context(o); err == nil {
 		c.options, c.context = key, context
 	}
 }
@@ -54,7 +54,7 @@ func (c *Cache) bundle(b *bundler, key string) *output {
 		return nil
 	}
 	out, err := newOutput(r)
-	if err != nil || out.needsLowering(&b.c) || c.prelude == "" && b.preludeFor(out) != "" {
+	if err != nil || c.prelude == "" && preludeFor(out) != "" {
 		return nil
 	}
 	if b.addsURLPattern(out) != c.current.c.URLPattern {

@@ -37,7 +37,6 @@ type bundled struct {
 	Code, Map   []byte
 	Wasm        map[string][]byte
 	ExportNames []string
-	NewModules  []string
 	Engine      program.Engine          // of a form
 	Warnings    []string                // of a form
 	Inputs      map[string]deploy.Input // of an edit
@@ -47,8 +46,7 @@ type bundled struct {
 func newBundled(out *output, inputs map[string]deploy.Input) bundled {
 	sourceMap := bytes.ReplaceAll(out.sourceMap, []byte(storedSpace+":"), nil)
 	return bundled{Code: out.code, Map: bytes.ReplaceAll(sourceMap, []byte(moduleMark), nil),
-		Wasm: collectWasm(inputs, out.code), ExportNames: out.meta.Outputs["worker.js"].Exports,
-		NewModules: out.listNewModules()}
+		Wasm: collectWasm(inputs, out.code), ExportNames: out.meta.Outputs["worker.js"].Exports}
 }
 
 func callChild[In any](ctx context.Context, f *subprocess.Func[In, bundled],

@@ -6,8 +6,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// readEmailAddresses reads the key addresses. A mistake only warns, because 0.5.0 deployed such
-// projects.
+// readEmailAddresses reads the key addresses. A mistake only warns.
 func (p *Project) readEmailAddresses(keys *value) {
 	v := keys.get("addresses")
 	if v == nil || p.o.Dev {

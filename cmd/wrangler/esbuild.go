@@ -35,21 +35,14 @@ type codeOptions struct {
 	Modules  []string                   `json:"modules,omitempty"`  // those of "type": "module"
 
 	Prelude string `json:"prelude,omitempty"` // an input that runs first
-	Unenv   string `json:"unenv,omitempty"`   // what the names of unenv's inputs begin with
 	// URLPattern adds that global: see urlpattern.go.
 	URLPattern bool `json:"url_pattern,omitempty"`
-	// NewModules says that only nodes of 0.3.0 or later can run the version, and so its edits.
-	NewModules bool `json:"new_modules,omitempty"`
-	// AllModules says that the version leaves all of Node's modules to the runtime, as from 0.5.0.
-	AllModules bool `json:"all_modules,omitempty"`
 	// WasmShim stands in for WebAssembly: see wasm_stand_in.go.
 	WasmShim string `json:"wasm_shim,omitempty"`
 	// FilesShim has the files of /bundle: see bundle_files.go.
 	FilesShim string `json:"files_shim,omitempty"`
 	// Wasm makes imports of WebAssembly real, which needs V8: see wasm.go.
 	Wasm bool `json:"wasm,omitempty"`
-	// KeepsAwait is false in a bundle for nodes of 0.2.0: see withoutAwait.
-	KeepsAwait bool `json:"-"`
 
 	tsconfig string
 	noBundle bool
@@ -114,6 +107,15 @@ type metafile struct {
 type metaImport struct {
 	Path, Original string
 	External       bool
+}
+
+// runBundler makes one bundle. name gives the file of an input.
+func runBundler(o api.BuildOptions, name func(string) string) (*output, error) {
+	r := api.Build(o)
+	if len(r.Errors) > 0 {
+		return nil, failure(r.Errors, name)
+	}
+	return newOutput(r)
 }
 
 func newOutput(r api.BuildResult) (*output, error) {
@@ -231,15 +233,4 @@ func (c *codeOptions) loaded(name, loader string, content []byte) (api.OnLoadRes
 			"cannot import %s: its type is not known; add it to rules, as Text or Data", name)
 	}
 	return api.OnLoadResult{Contents: &text, Loader: loaders[loader]}, nil
-}
-
-// imports reports whether an input that is not unenv's imports a module of the runtime.
-func (m *metafile) imports(module, unenv string) bool {
-	for name, in := range m.Inputs {
-		if (unenv == "" || !strings.HasPrefix(inputName(name), unenv)) &&
-			slices.ContainsFunc(in.Imports, func(i metaImport) bool { return i.Path == module }) {
-			return true
-		}
-	}
-	return false
 }

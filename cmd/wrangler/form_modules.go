@@ -32,7 +32,6 @@ type formBundler struct {
 	main    string
 	modules map[string]Module // by their clean names
 	inputs  map[string]deploy.Input
-	set     moduleSet
 }
 
 func cleanModuleName(name string) string { return strings.TrimPrefix(path.Clean(name), "/") }
@@ -42,12 +41,10 @@ type formCode struct {
 	Main    string
 	Modules map[string]Module
 	Engine  program.Engine
-	Set     moduleSet
 }
 
 func (p *Project) bundleForm(ctx context.Context, f *Form, u *deploy.Upload) error {
-	code := formCode{Main: f.Metadata.MainModule, Modules: importBlobs(f), Engine: f.Engine,
-		Set: allModules}
+	code := formCode{Main: f.Metadata.MainModule, Modules: importBlobs(f), Engine: f.Engine}
 	out, err := callChild(ctx, &bundleFormInChild, code)
 	if err != nil {
 		return err
@@ -58,29 +55,20 @@ func (p *Project) bundleForm(ctx context.Context, f *Form, u *deploy.Upload) err
 	p.Warnings = append(p.Warnings, out.Warnings...)
 	u.Code, u.Map, u.Wasm = out.Code, out.Map, out.Wasm
 	guessExports(u, out.ExportNames)
-
-	u.NewModules = out.NewModules
-	if len(u.NewModules) > 0 {
-		code.Set = modules040
-		u.WithOldModules = func(ctx context.Context) (*deploy.Upload, []string, error) {
-			old, err := callChild(ctx, &bundleFormInChild, code)
-			return &deploy.Upload{Code: old.Code, Map: old.Map, Wasm: old.Wasm}, nil, err
-		}
-	}
 	return nil
 }
 
 // bundleFormCode chooses the engine as bundleCode does.
 func bundleFormCode(f formCode) (bundled, error) {
 	b := &formBundler{main: cleanModuleName(f.Main), modules: map[string]Module{},
-		inputs: map[string]deploy.Input{}, set: f.Set}
+		inputs: map[string]deploy.Input{}}
 	for name, m := range f.Modules {
 		name = cleanModuleName(name)
 		b.modules[name] = m
 		if loader := formLoaders[m.Type]; loader != "" {
 			b.inputs[name] = deploy.Input{Content: m.Content, Loader: loader}
 			if loader == "js" && hasWord(m.Content, "Buffer") {
-				b.c.Prelude = builtinBufferShim
+				b.c.Prelude = bufferShim
 			}
 		}
 	}
@@ -88,7 +76,7 @@ func bundleFormCode(f formCode) (bundled, error) {
 		return bundled{}, fmt.Errorf("the upload has no JavaScript for its main module %.200s",
 			b.main)
 	}
-	b.c.KeepsAwait, b.c.Wasm = true, f.Engine == program.V8
+	b.c.Wasm = f.Engine == program.V8
 	// Wrangler's bundle sets the names already. To do that twice would slow each function.
 	b.c.DropsNames = bytes.Contains(b.inputs[b.main].Content, []byte("var __name = "))
 	b.c.openNext = isOpenNext(b.inputs[b.main].Content)
@@ -112,11 +100,6 @@ func bundleFormCode(f formCode) (bundled, error) {
 		}
 	}
 
-	if b.set == modules040 {
-		if lacking := b.listLacking(out); len(lacking) > 0 {
-			return bundled{}, fmt.Errorf("it imports %s", strings.Join(lacking, ", "))
-		}
-	}
 	result := newBundled(out, b.inputs)
 	result.Engine = f.Engine
 	result.Warnings = warnings
@@ -140,11 +123,8 @@ func (b *formBundler) bundle() (*output, error) {
 		build.OnLoad(api.OnLoadOptions{Filter: ".*"}, b.load)
 	})
 	o.TsconfigRaw = "{}"
-	return rebuild(o, false, inputName)
+	return runBundler(o, inputName)
 }
-
-// withoutPackages resolves the shims of Node's modules as for a project that has no packages.
-var withoutPackages = &bundler{p: &Project{oldModules: true}}
 
 // resolve always returns a result or an error. Otherwise the bundler would read the node's disk.
 func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
@@ -155,10 +135,7 @@ func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) 
 	if name, ok := strings.CutPrefix(a.Path, shimPrefix); ok && a.Namespace != storedSpace {
 		return api.OnResolveResult{Namespace: shimSpace, Path: name}, nil
 	}
-	if r, ok := withoutPackages.resolveNodeShim(a); ok && b.set == modules040 {
-		return r, nil
-	}
-	if r, ok, err := b.c.resolveOwn(a, b.set); ok {
+	if r, ok, err := b.c.resolveOwn(a); ok {
 		return r, err
 	}
 	for _, text := range []string{a.Path, strings.TrimSuffix(a.Path, "?module")} {
@@ -168,16 +145,8 @@ func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) 
 			}
 		}
 	}
-	if module := platformModule(a.Path); module != "" && b.set == allModules {
+	if module := platformModule(a.Path); module != "" {
 		return resolveUnknown(module), nil
-	}
-	if code := b.inputs[inputName(a.Importer)].Content; platformModule(a.Path) == "node:os" &&
-		importsOnlyEOL(code, a.Path) {
-		return shim("line-end", "node:os"), nil
-	}
-	if module := platformModule(a.Path); module != "" { // see listLacking
-		return api.OnResolveResult{Path: module, External: true,
-			SideEffects: api.SideEffectsFalse}, nil
 	}
 	if a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall {
 		return shim("refused", a.Path), nil // it throws on Cloudflare too

@@ -189,23 +189,6 @@ func TestFormKeepsItsSourceMap(t *testing.T) {
 	says(t, err, "src/own.ts:5")
 }
 
-func TestFormHasNoBundleForOldMembersWithoutItsModules(t *testing.T) {
-	for code, want := range map[string]string{
-		`import a from "os"; import { URL } from "url"; export { a, URL }`: "node:os, node:url",
-
-		`import { EOL } from "node:os"; export { arch } from "node:os"`: "node:os",
-
-		`export default () => import("node:fs")`:           "node:fs",
-		`export { Readable, Writable } from "node:stream"`: "node:stream",
-		`export { pipeline } from "node:stream/promises"`:  "node:stream",
-	} {
-		_, u := mustReadForm(t, makeForm(t, "", code))
-		load(t, u)
-		_, _, err := u.WithOldModules(t.Context())
-		says(t, err, "it imports "+want)
-	}
-}
-
 func TestFormReadsNoFile(t *testing.T) {
 	const mark = "from-the-disk"
 	enter(t, files{"own.js": `export default "` + mark + `"`,

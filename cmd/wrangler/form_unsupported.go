@@ -159,5 +159,5 @@ func (b *formBundler) markPlatform() (*output, error) {
 	for _, name := range searchedGlobals {
 		o.Define[name] = globalMark + name
 	}
-	return rebuild(o, false, inputName)
+	return runBundler(o, inputName)
 }

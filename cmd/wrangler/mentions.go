@@ -88,7 +88,7 @@ func (b *bundler) markPlatform(entry string) (*output, error) {
 			return api.OnLoadResult{Contents: new(packageStub)}, nil
 		})
 	}})
-	return rebuild(o, false, b.shown)
+	return runBundler(o, b.shown)
 }
 
 // isPlatform is false for an installed package with the name of a module of Node.

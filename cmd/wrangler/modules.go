@@ -38,33 +38,9 @@ const (
 	shimSpace  = "ringfence"
 	shimPrefix = shimSpace + ":"
 
-	builtinBufferShim = shimPrefix + "builtin/node:buffer"
-	// These two, base64url and requiredStream serve only bundles for nodes of 0.2.0.
-	bufferShim   = shimPrefix + "global/node:buffer"
-	noBufferShim = shimPrefix + "absent/node:buffer"
+	// bufferShim defines the global Buffer.
+	bufferShim = shimPrefix + "builtin/node:buffer"
 )
-
-const needsUnenv = "it comes from the package unenv, which is installed with Wrangler; " +
-	"run `npm install`, or `npm install --save-dev wrangler`"
-
-// base64url adds that encoding to unenv's Buffer, whose decoder of base64 takes both alphabets.
-const base64url = `const { byteLength, isEncoding, prototype } = Buffer, { toString, write } = prototype
-const plain = name => typeof name === "string" && /^base64url$/i.test(name) ? "base64" : name
-Buffer.isEncoding = name => isEncoding(plain(name))
-Buffer.byteLength = (value, name) => byteLength(value, plain(name))
-prototype.write = function (text, ...rest) { return write.call(this, text, ...rest.map(plain)) }
-prototype.toString = function (name, start, end) {
-  const text = toString.call(this, plain(name), start, end)
-  return plain(name) === name ? text : text.replace(/[+/=]/g, c => ({ "+": "-", "/": "_" })[c] ?? "")
-}`
-
-// requiredStream is require("stream"). In Node that is a class, and libraries inherit from it while
-// they load. That of unenv is a plain object.
-const requiredStream = `import all from "node:stream"
-import { EventEmitter } from "node:events"
-function Stream() {}
-Object.setPrototypeOf(Stream.prototype, EventEmitter.prototype)
-module.exports = Object.assign(Stream, all, { Stream })`
 
 func shim(kind, module string) api.OnResolveResult {
 	return api.OnResolveResult{Namespace: shimSpace, Path: kind + "/" + module}
@@ -72,16 +48,10 @@ func shim(kind, module string) api.OnResolveResult {
 
 // shimText returns the code of a shim, by its name without shimPrefix.
 func shimText(path string) string {
-	if text, ok := nodeShims[path]; ok {
-		return text
-	}
 	kind, module, _ := strings.Cut(path, "/")
 	name := quote(module)
 	switch kind {
 	case "require": // a bundle has no function require for the modules that it leaves out
-		if module == "node:stream" {
-			return requiredStream
-		}
 		return "import * as all from " + name + "\nmodule.exports = all.default ?? all"
 	case "lazy":
 		return fmt.Sprintf(lazyShim, name)
@@ -91,31 +61,24 @@ func shimText(path string) string {
 		return wasmShimText(module)
 	case "urlpattern":
 		return lazyURLPattern
-	case "default":
-		return "import all from " + name + "\nmodule.exports = all"
 	case "import":
 		if strings.HasPrefix(module, "node:") {
 			return "export * from " + name + "\nexport { default } from " + name
 		}
 		return "export * from " + name
-	case "global":
-		return "import { Buffer } from " + name + "\nglobalThis.Buffer = Buffer\n" + base64url
-	case "absent":
-		return `Object.defineProperty(globalThis, "Buffer", { configurable: true,
-  get() { throw new ReferenceError(` + quote("Buffer is not defined: "+needsUnenv) + `) },
-  set(value) { Object.defineProperty(globalThis, "Buffer", { value, writable: true }) } })`
+	case "builtin":
+		return "import { Buffer } from " + name + "\nglobalThis.Buffer = Buffer"
 	}
 	return "throw new Error(" + quote(module+" is not supported by Ringfence") + ")"
 }
 
 // resolveOwn resolves the modules that the runtime has, and those that it refuses. Libraries try
 // import() and require() to learn what there is, so these fail only when they run.
-func (c *codeOptions) resolveOwn(a api.OnResolveArgs,
-	set moduleSet) (r api.OnResolveResult, ok bool, err error) {
+func (c *codeOptions) resolveOwn(a api.OnResolveArgs) (r api.OnResolveResult, ok bool, err error) {
 	module := platformModule(a.Path)
 	late := a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall
-	switch builtin := set.has(module); {
-	case builtin && late && program.IsNewModule(module) && strings.HasPrefix(module, "node:"):
+	switch builtin := slices.Contains(program.Builtin, module); {
+	case builtin && late && loadsLazily(module):
 		return shim("lazy", module), true, nil
 	case builtin && a.Kind == api.ResolveJSRequireCall:
 		return shim("require", module), true, nil

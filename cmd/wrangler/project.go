@@ -53,13 +53,8 @@ type Project struct {
 	// Files and Trees are what was read, or looked for: files, and directories with all in them.
 	Files, Trees []string
 	// Cache, if the caller sets it, is used by Build and Bundle.
-	Cache *Cache
-	// LowerAwait, if the caller sets it, makes a bundle that nodes of 0.2.0 can run too: it lowers
-	// `await` for AsyncLocalStorage, and takes the modules that they lack from unenv.
-	LowerAwait bool
-	// oldModules makes a bundle that nodes of 0.3.0 and 0.4.0 can run too.
-	oldModules bool
-	search     moduleSearch
+	Cache  *Cache
+	search moduleSearch
 	// Engine is the engine that the user has chosen, now or earlier, if the caller sets it. Without
 	// a choice, a static import of WebAssembly selects V8. Upload.Engine has the result.
 	Engine program.Engine

@@ -280,7 +280,7 @@ func TestSecrets(t *testing.T) {
 		{files{".dev.vars": "", ".env": "A=1"}, secrets{}},
 		{files{".env/bin": ""}, secrets{}},
 		{files{".env": "A=1\nB=${A}-$C-\\$A-${X:-d}\nL=$L.", ".env.local": "C=3", ".env.e": "A=2"},
-			secrets{"A": "2", "B": "2-3-$A-d", "C": "3", "L": "."}},
+			secrets{"A": "2", "B": "2--$A-d", "C": "3", "L": "."}},
 		{files{".env": "A=1\nB=2",
 			"wrangler.jsonc": config(`"secrets": {"required": ["A", "OF_THE_SHELL", "UNSET"]}`)},
 			secrets{"A": "1", "OF_THE_SHELL": "3"}},

@@ -51,7 +51,7 @@ func RebundleContext(ctx context.Context, u *deploy.Upload,
 		return nil, errors.New("cannot change this version: its code is the output of a build; " +
 			"change the project, and run `deploy`")
 	}
-	out, err := callChild(ctx, &rebundleInChild, edit{s, s.ForOldNodes, changed})
+	out, err := callChild(ctx, &rebundleInChild, edit{s, changed})
 	if err != nil {
 		return nil, err
 	}
@@ -61,17 +61,14 @@ func RebundleContext(ctx context.Context, u *deploy.Upload,
 	next.Map = out.Map
 	next.Wasm = out.Wasm
 	next.ExportNames = out.ExportNames
-	next.NewModules = out.NewModules
-	next.WithOldModules = nil
 	next.Sources, next.Exports = &sources, deploy.Upload{}.Exports
 	return &next, nil
 }
 
 // edit has the arguments of Rebundle.
 type edit struct {
-	Sources     *deploy.Sources
-	ForOldNodes bool // the JSON of Sources lacks it
-	Changed     map[string][]byte
+	Sources *deploy.Sources
+	Changed map[string][]byte
 }
 
 func bundleEdit(e edit) (bundled, error) {
@@ -81,7 +78,6 @@ func bundleEdit(e edit) (bundled, error) {
 	if err := json.Unmarshal(s.Options, &b.c); err != nil {
 		return bundled{}, fmt.Errorf("cannot read the options of this version: %w", err)
 	}
-	b.c.KeepsAwait = !e.ForOldNodes
 	if err := b.change(e.Changed); err != nil {
 		return bundled{}, err
 	}
@@ -94,10 +90,7 @@ func bundleEdit(e edit) (bundled, error) {
 		return bundled{}, err
 	}
 	o.TsconfigRaw = string(compiler)
-	out, err := rebuild(o, false, inputName)
-	if err == nil && out.needsLowering(&b.c) {
-		out, err = rebuild(o, true, inputName)
-	}
+	out, err := runBundler(o, inputName)
 	if err != nil {
 		return bundled{}, err
 	}
@@ -143,11 +136,11 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		name = b.inputs[inputName(a.Importer)].Imports[a.Path]
 	}
 	// One text may stand in import(), and also in an import of another kind.
-	if !b.has(name) || b.c.AllModules && strings.HasPrefix(name, shimPrefix+"import/") {
+	if !b.has(name) || strings.HasPrefix(name, shimPrefix+"import/") {
 		if to := b.c.Alias[a.Path]; platformModule(to) != "" {
 			a.Path = to
 		}
-		r, ok, err := b.c.resolveOwn(a, b.chooseModuleSet(a))
+		r, ok, err := b.c.resolveOwn(a)
 		if ok && r.Namespace != shimSpace {
 			return r, err
 		}
@@ -175,21 +168,6 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 		r.SideEffects = api.SideEffectsFalse
 	}
 	return r, nil
-}
-
-// chooseModuleSet keeps an edit with the modules that its version has, so that the same members can
-// load it. Only an import that such a version cannot satisfy gets a new module.
-func (b *rebundler) chooseModuleSet(a api.OnResolveArgs) moduleSet {
-	importer := inputName(a.Importer)
-	switch {
-	case b.c.AllModules:
-		return allModules
-	case !b.c.KeepsAwait && !b.c.NewModules:
-		return modules020
-	case b.inputs[importer].Own && b.find(importer, a.Path) == "":
-		return allModules
-	}
-	return modules040
 }
 
 func (b *rebundler) has(name string) bool {

@@ -25,7 +25,7 @@ func TestDotEnvChoosesTheEnvironment(t *testing.T) {
 	_, err := Read(Options{})
 	says(t, err, "cannot read .env")
 	for _, save := range savedAs {
-		write(t, files{".env": save("CLOUDFLARE_ENV=a\nNEXT=b")})
+		write(t, files{".env": save("NEXT=b\nCLOUDFLARE_ENV=a")})
 		same(t, mustRead(t, Options{}).Name, "app-a")
 	}
 	write(t, files{".env.local": "CLOUDFLARE_ENV=${NEXT}"})

@@ -22,8 +22,7 @@ const disabledPrefix = "(disabled):"
 // sources records what Rebundle needs.
 func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
 	s := &deploy.Sources{Entry: b.name(entry), Inputs: map[string]deploy.Input{},
-		ReadOnly:    b.p.redirected || b.p.command.line != "" || b.p.pages != nil,
-		ForOldNodes: b.p.LowerAwait}
+		ReadOnly: b.p.redirected || b.p.command.line != "" || b.p.pages != nil}
 	for _, key := range slices.Sorted(maps.Keys(out.meta.Inputs)) {
 		name := b.loadedAs(key)
 		in, ok := b.inputs[name]
@@ -45,7 +44,7 @@ func (b *bundler) sources(out *output, entry string) (*deploy.Sources, error) {
 		}
 	}
 	var err error
-	s.Options, err = json.Marshal(b.c)
+	s.Options, err = b.c.encode()
 	return s, err
 }
 

@@ -14,8 +14,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/binding"
 )
 
-// A store or trigger with a bad setting is missing, and not an error of the file. 0.2.0 read none
-// of these settings, and all that it deployed with --allow-missing must still deploy.
+// A store or trigger with a bad setting is missing, and not an error of the file. So the
+// project still deploys with --allow-missing.
 
 // storeKeys has the keys of each kind's entries, apart from queue settings. Those that choose among
 // Cloudflare's copies of a store are ignored.
@@ -228,7 +228,7 @@ func (p *Project) checkConsumer(v *value) error {
 	return nil
 }
 
-// readConcurrency only warns of a bad max_concurrency, because 0.3.0 deployed any value.
+// readConcurrency only warns of a bad max_concurrency.
 func (p *Project) readConcurrency(v *value) int {
 	if v == nil || v.is == nil {
 		return 1

@@ -74,7 +74,7 @@ func (b *bundler) probe(mentions []mention, first string,
 	o := b.options("")
 	o.EntryPoints, o.Sourcemap = nil, api.SourceMapNone
 	o.Stdin = &api.StdinOptions{Contents: probeCode(mentions, first), ResolveDir: b.p.dir}
-	out, err := rebuild(o, false, b.shown)
+	out, err := runBundler(o, b.shown)
 	if err != nil {
 		return nil, err
 	}

@@ -7,9 +7,8 @@ import (
 	"strings"
 )
 
-// A project that has this package keeps it as its URLPattern, in place of the runtime's, so that
-// its versions also run on members of 0.3.0. Versions of the package before 10 follow an older
-// draft of the standard, and match other URLs.
+// A project that has this package keeps it as its URLPattern, in place of the runtime's. Versions
+// of the package before 10 follow an older draft of the standard, and match other URLs.
 const (
 	urlPatternPackage = "urlpattern-polyfill"
 	urlPatternMajor   = 10

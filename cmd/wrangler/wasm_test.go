@@ -87,7 +87,7 @@ func TestTheTextOfAnErrorSelectsNoEngine(t *testing.T) {
 	same(t, u.Engine, program.Engine(""))
 }
 
-// These projects deploy in 0.3.0, so they must not change their engine.
+// These projects run on QuickJS, so they must not change their engine.
 func TestOtherImportsOfWasmStayOnQuickJS(t *testing.T) {
 	for code, keys := range map[string]string{
 		`export const load = () => import("./a.wasm")`:    "",

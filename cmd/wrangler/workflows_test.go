@@ -94,7 +94,7 @@ func TestWorkflowsHaveAConcurrencyLimit(t *testing.T) {
 	same(t, p.upload.External[1].ReadWorkflowSettings().Limit, 10)
 }
 
-// None is an error, because 0.3.0 has deployed all of these with --allow-missing.
+// None is an error, so all of these deploy with --allow-missing.
 func TestWorkflowsWithBadSettingsAreMissing(t *testing.T) {
 	entry := func(rest string) string {
 		return `"workflows": [{"binding": "A", "name": "job", "class_name": "Job"` + rest + `}]`

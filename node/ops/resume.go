@@ -140,6 +140,3 @@ func (c *Client) Resume(ctx context.Context, q ResumeRequest,
 	}
 	return sum, nil
 }
-
-// CheckHolds returns nil, because all members know holds.
-func (c *Client) CheckHolds(context.Context) error { return nil }

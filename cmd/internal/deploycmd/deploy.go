@@ -18,7 +18,6 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -169,13 +168,6 @@ func (f *deployFlags) readDeployed(c *cobra.Command) error {
 func (f *deployFlags) prepareParts(ctx context.Context, a *shell.App, c *cobra.Command,
 	cl *client.Client, parts []*part) (err error) {
 	for _, p := range parts {
-		if _, hasToken := cl.DescribeToken(); !hasToken {
-			// older members make a cluster refuse those
-			checkHolds := ops.New(cl, f.Servers, f.Timeout).CheckHolds
-			if p.Upload, err = chooseUpload(ctx, a, checkHolds, p.Built); err != nil {
-				return err
-			}
-		}
 		if err := confirmStores(ctx, a, c, cl, f, p.Upload); err != nil {
 			return err
 		}

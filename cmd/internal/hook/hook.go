@@ -103,8 +103,6 @@ type Built struct {
 	// CheckSecrets returns a dry run's warnings about the local secrets. It is nil for Project.Dev,
 	// and after an error.
 	CheckSecrets func(context.Context) []string
-	// LowerAwait bundles again, for nodes of 0.2.0. It is nil if those can run Upload.
-	LowerAwait func() (*deploy.Upload, error)
 	// Load is set for Project.Dev, where Build loads nothing, so that a change answers sooner. It
 	// prints what the code logs at its top level, and returns further Lacks.
 	Load     func(context.Context) []binding.Lack
