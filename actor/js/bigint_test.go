@@ -8,16 +8,15 @@ import (
 )
 
 func TestAsUintNIsNeverNegative(t *testing.T) {
-	changesWithDeployment(t, `[[64, -1n], [32, 2n ** 31n], [64, 2n ** 63n], ["40.5", "-2"]]
+	wantValue(t, `[[64, -1n], [32, 2n ** 31n], [64, 2n ** 63n], ["40.5", "-2"]]
 		.map(([bits, n]) => BigInt.asUintN(bits, n)).join()`,
-		`"18446744073709551615,2147483648,9223372036854775808,1099511627774"`,
-		`"-1,-2147483648,-9223372036854775808,-2"`)
+		`"18446744073709551615,2147483648,9223372036854775808,1099511627774"`)
 
 	const healthy = `"255,5,0,0,7,TypeError,RangeError"`
-	changesWithDeployment(t, `[[8, -1n], [64, 2n ** 64n + 5n], [0, -1n], [NaN, -1n], [2 ** 40, 7n],
+	wantValue(t, `[[8, -1n], [64, 2n ** 64n + 5n], [0, -1n], [NaN, -1n], [2 ** 40, 7n],
 		[8, 1], [-1, 1n]].map(([bits, n]) => {
 			try { return BigInt.asUintN(bits, n) } catch (e) { return e.name }
-		}).join()`, healthy, healthy)
+		}).join()`, healthy)
 }
 
 // QuickJS ignores the sign when a BigInt and a number differ in their binary exponent, and nothing

@@ -54,14 +54,6 @@ func TestTheSuccessorOfAnUndeployedWorkerSharesNothingWithIt(t *testing.T) {
 	})
 }
 
-func TestAnEarlierVersionCachesNothing(t *testing.T) {
-	withSite(t, func(s site) {
-		s.program.Before050 = true
-		s.is(putEntry, "true")
-		s.is(readEntry, `"miss"`)
-	})
-}
-
 func TestAnObjectsPutWaitsUntilItsWritesAreDurable(t *testing.T) {
 	withSite(t, func(s site) {
 		s.is(`await inside("return new Response()"); return true`, "true")

@@ -229,19 +229,6 @@ func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 	})
 }
 
-func TestAVersionOf060IsRetriedAfterAFailedReply(t *testing.T) {
-	withMailSite(t, func(s site, _ *mailRelay) {
-		s.program.Before070 = program.DiffersSince070([]byte(`export default {email(m) {}}`))
-		const auto = "Auto-Submitted: auto-generated\r\n"
-		s.deliver("ann@b.test", auto+mailThatRuns(`await request.reply(draft)`),
-			"deferred: Error: Original email is not replyable")
-
-		const returned = "X-Loop: app@a.test bob@b.test\r\n"
-		s.deliver("ann@b.test", returned+mailThatRuns(`await request.forward("bob@b.test")`),
-			"rejected: cannot handle the message: it has come back")
-	})
-}
-
 func TestAnAddressThatNeedsQuotesCanBeAnswered(t *testing.T) {
 	withMailSite(t, func(s site, relay *mailRelay) {
 		const ann, app = `"ann \"lee\""@b.test`, `"app+a b"@a.test`

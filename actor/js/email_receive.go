@@ -94,7 +94,7 @@ func (s *step) findReceived(number int) (*compose.Received, error) {
 }
 
 func (s *step) explainFinalEmail(a engine.Args) (any, error) {
-	return compose.ExplainFinal(a.Text(0), s.in.iso.version.Before070), nil
+	return compose.ExplainFinal(a.Text(0)), nil
 }
 
 func (s *step) replyEmail(a engine.Args) (any, error) {

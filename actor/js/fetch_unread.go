@@ -16,8 +16,7 @@ import (
 // hand-over or an update would wait for that in vain. So they cancel the bodies that nobody wants.
 //
 // Only the holder can tell, and it may be on another node. So the source asks it to review the
-// body. The holder then closes its inlet, and the source sees an ordinary cancel. An older node
-// takes the request for a push to an upload that it does not know.
+// body. The holder then closes its inlet, and the source sees an ordinary cancel.
 //
 // A request to the Worker needs none of this: it ends when it has nothing to do, with its bodies.
 

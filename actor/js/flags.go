@@ -16,15 +16,9 @@ func (v *version) listFlags(engine.Args) (any, error) {
 	return strings.Join(v.Compat.Enabled(), " "), nil
 }
 
-func (v *version) hidesIntl(engine.Args) (any, error) { return v.HidesIntl, nil }
-
-func (v *version) isBefore050(engine.Args) (any, error) { return v.Before050, nil }
-
-func (v *version) isBefore070(engine.Args) (any, error) { return v.Before070, nil }
-
 // needsLastMatch scans the whole bundle, so version.keepsLastMatch remembers its result.
 func (v *version) needsLastMatch() bool {
-	return !v.Before070 && !v.isOnV8() && program.MayReadLastMatch(v.Code)
+	return !v.isOnV8() && program.MayReadLastMatch(v.Code)
 }
 
 // routedRequest returns a request as the choice between the Worker and its assets sees it.

@@ -101,11 +101,3 @@ func TestRequestSignalPassesThroughToSubrequests(t *testing.T) {
 		s.want(takeNotes, "AbortError")
 	})
 }
-
-func TestHiddenIntlStillAppliesZones(t *testing.T) {
-	p := jstest.NewProgram(siteCode)
-	p.HidesIntl = true
-	w := jstest.NewWith(t, js.Config{Isolates: 1}, p)
-	site{t, w.Runtime, p, w}.is(`return [new Date(0).toLocaleDateString("en",
-		{ timeZone: "America/Lima" }), "Intl" in globalThis]`, `["12/31/1969",false]`)
-}

@@ -69,17 +69,13 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["notice"] = iso.notice
 	all["noteSecret"] = iso.noteSecret
 	maps.Copy(all, iso.version.idFuncs())
-	all["listModules"] = iso.version.listModules
+	all["listModules"] = listModules
 	all["readBundle"] = iso.version.readBundle
 	all["preparesStacks"] = iso.version.preparesStacks
 	all["disposeStub"] = disposeStub
 	all["addressService"] = iso.version.addressService
-	all["hidesIntl"] = iso.version.hidesIntl
-	all["isBefore050"] = iso.version.isBefore050
-	all["isBefore070"] = iso.version.isBefore070
 	all["nameVersion"] = iso.version.nameVersion
 	all["listClasses"] = iso.version.listClasses
-	all["refusesExports"] = iso.version.refusesExports
 	all["describeHyperdrive"] = iso.version.describeHyperdrive
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {

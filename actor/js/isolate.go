@@ -85,12 +85,10 @@ func (iso *isolate) load() error {
 	v := iso.version
 	cfg := engine.Config{Memory: iso.rt.cfg.Memory, Funcs: iso.funcs(),
 		PlainFuncs: value.PlainFuncs, BorrowFuncs: nodeapi.Funcs,
-		Module: v.findModule, Failure: failureOf, Route: iso.route,
+		Module: findModule, Failure: failureOf, Route: iso.route,
 		Resized: iso.chargeBudget, Matching: iso.chargeMatch, Overtime: iso.inOvertime,
 		Stopped: func() bool { return iso.life.Err() != nil }}
 	cfg.LastMatch = v.keepsLastMatch()
-	cfg.LenientDates = !v.Before070
-	cfg.BareLimits = v.Before070
 	var vm *engine.VM
 	err := iso.chooseEngine(&cfg)
 	if err == nil {

@@ -37,20 +37,18 @@ func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
 	}
 }
 
-func TestAMissingBindingIsUndefinedExceptInEarlierVersions(t *testing.T) {
+func TestAMissingBindingIsUndefined(t *testing.T) {
 	const code = `import { DurableObject, cache } from "cloudflare:workers"
 		export class Test extends DurableObject {
 			run() { return [typeof this.env.EMAIL, "NEW" in this.env, typeof cache.purge].join() }
 		}`
-	for earlier, want := range map[bool]string{false: `"undefined,false,undefined"`,
-		true: `"object,true,undefined"`} {
-		p := jstest.NewProgram(code)
-		p.Missing = map[string]string{"EMAIL": "send_email"}
-		p.Local = []binding.Binding{{Name: "NEW", Kind: "of_a_later_release"}}
-		p.Before050 = earlier
-		if got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "run", nil); got != want {
-			t.Errorf("stored by 0.4.0: %v; got %s, want %s", earlier, got, want)
-		}
+	p := jstest.NewProgram(code)
+	p.Missing = map[string]string{"EMAIL": "send_email"}
+	p.Local = []binding.Binding{{Name: "NEW", Kind: "of_a_later_release"}}
+
+	const want = `"undefined,false,undefined"`
+	if got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "run", nil); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 

@@ -60,8 +60,6 @@ func (v *version) listClasses(engine.Args) (any, error) {
 	return all, nil
 }
 
-func (v *version) refusesExports(engine.Args) (any, error) { return v.RefusesExports, nil }
-
 // reachesAssets reports whether the assets may answer a request. A loopback always runs the code.
 // u may be nil.
 func (u *serviceUse) reachesAssets() bool {

@@ -38,12 +38,10 @@ func TestLoopbacksEndAndNeedNoBinding(t *testing.T) {
 }
 
 func TestExportsUnderAnEarlyDate(t *testing.T) {
-	for stored, want := range map[bool]string{false: `"undefined"`, true: `"object"`} {
-		synctest.Test(t, func(t *testing.T) {
-			p := jstest.NewProgram(siteCode)
-			p.Compat, p.RefusesExports = compat.Settings{Date: "2025-11-16"}, stored
-			w := jstest.NewWith(t, js.Config{}, p)
-			site{t, w.Runtime, p, w}.is(`return typeof ctx.exports`, want)
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(siteCode)
+		p.Compat = compat.Settings{Date: "2025-11-16"}
+		w := jstest.NewWith(t, js.Config{}, p)
+		site{t, w.Runtime, p, w}.is(`return typeof ctx.exports`, `"undefined"`)
+	})
 }

@@ -1,6 +1,7 @@
 package js
 
 import (
+	"bytes"
 	"embed"
 	"io/fs"
 	"maps"
@@ -51,26 +52,17 @@ func moduleFile(module string) string {
 
 func runtimeModule(name string) *engine.Module { return runtimeModules()[name] }
 
-// findModule implements engine.Config.Module. The bundler has resolved all names but the computed
-// ones, which may lack "node:".
-func (v *version) findModule(from, name string) *engine.Module {
-	switch {
-	case strings.HasPrefix(from, runtimePrefix):
-	case v.Before050 && program.IsNewModule(name):
-		return nil // its libraries have a fallback, which they must keep
-	case !v.Before050 && slices.Contains(program.Builtin, "node:"+name):
-		name = "node:" + name
-	}
-	return findModule(from, name)
-}
-
-// findModule lets a bundle import only the built-in modules.
+// findModule implements engine.Config.Module. It lets a bundle import only the built-in modules.
+// The bundler has resolved all names but the computed ones, which may lack "node:".
 func findModule(from, name string) *engine.Module {
 	if slices.Contains(program.Builtin, name) {
 		return runtimeModule(moduleFile(name))
 	}
 	if own, ok := strings.CutPrefix(from, runtimePrefix); ok {
 		return runtimeModule(path.Join(path.Dir(own), name))
+	}
+	if slices.Contains(program.Builtin, "node:"+name) {
+		return runtimeModule(moduleFile("node:" + name))
 	}
 	return nil
 }
@@ -80,9 +72,9 @@ func (v *version) nameVersion(engine.Args) (any, error) {
 }
 
 // listModules returns the modules that the code may ask for while it runs.
-func (v *version) listModules(engine.Args) (any, error) {
+func listModules(engine.Args) (any, error) {
 	names := slices.DeleteFunc(slices.Clone(program.Builtin), func(name string) bool {
-		return strings.HasPrefix(name, "node:internal/") || v.Before050 && program.IsNewModule(name)
+		return strings.HasPrefix(name, "node:internal/")
 	})
 	return strings.Join(names, " "), nil
 }
@@ -90,8 +82,9 @@ func (v *version) listModules(engine.Args) (any, error) {
 // readBundle returns the code, which node:fs shows as a file.
 func (v *version) readBundle(engine.Args) (any, error) { return v.Code, nil }
 
+// preparesStacks reports whether the code may set Error.prepareStackTrace.
 func (v *version) preparesStacks(engine.Args) (any, error) {
-	return !v.Before070 && program.MayPrepareStacks(v.Code), nil
+	return bytes.Contains(v.Code, []byte("prepareStackTrace")), nil
 }
 
 // configuration returns the arguments of configure in runtime/env.js.

@@ -41,10 +41,9 @@ func (s *step) hasHostOvertime() bool {
 	return s.in.object != nil && s.in.object.host.InOvertime(s.ctx)
 }
 
-// boundsLargeEvents reports whether the CPU limit also holds for large events. A version that an
-// earlier release has stored may rely on their overtime, whatever its limit.
+// boundsLargeEvents reports whether the CPU limit also holds for large events.
 func (v *version) boundsLargeEvents() bool {
-	return v.Since060 && v.CPU > 0 && v.CPU < stepTime
+	return v.CPU > 0 && v.CPU < stepTime
 }
 
 // reviewVersion starts the grace period of an object's instance if another version has replaced its

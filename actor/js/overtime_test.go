@@ -23,9 +23,8 @@ const (
 	countKeys = `return [...storage.kv.list()].length`
 )
 
-// withLowCPU runs a test on a version whose limit is lowCPU. Unless 0.6.0 has stored it, its large
-// events are treated like those under the default limit.
-func withLowCPU(t *testing.T, since060 bool, test func(pad)) {
+// withLowCPU runs a test on a version whose limit is lowCPU.
+func withLowCPU(t *testing.T, test func(pad)) {
 	if slowtest.Instrumented {
 		t.Skip("the writes would use up the limit before they have made the event large")
 	}
@@ -33,7 +32,6 @@ func withLowCPU(t *testing.T, since060 bool, test func(pad)) {
 	synctest.Test(t, func(t *testing.T) {
 		code := jstest.NewProgram(nightly)
 		code.CPU = lowCPU
-		code.Since060 = since060
 		test(pad{jstest.NewWith(t, js.Config{}, code), t})
 	})
 }
@@ -66,8 +64,19 @@ func duringStep(f func()) (undo func()) {
 	})
 }
 
+func TestLargeEventOutlastsTheDefaultCPULimit(t *testing.T) {
+	slowtest.Only(t)
+	withLowCPU(t, func(p pad) {
+		// The step has begun with lowCPU, which then stands for the default.
+		defer duringStep(func() { p.Source.Program.Load().CPU = 0 })()
+
+		p.want(longWork, "error CPU")
+		p.want(`storage.kv.get("now");`+largeWrites+longWork, "null")
+	})
+}
+
 func TestLoweredCPULimitEndsALoopThatWrites(t *testing.T) {
-	withLowCPU(t, true, func(p pad) {
+	withLowCPU(t, func(p pad) {
 		p.want(largeWrites+`for (let i = 0; i < 1e6; i++) await storage.put("n", i)`, "error CPU")
 		p.want(countKeys, "0")
 	})
@@ -75,7 +84,7 @@ func TestLoweredCPULimitEndsALoopThatWrites(t *testing.T) {
 
 func TestLargeEventCommitsOnceItsLimitIsRaised(t *testing.T) {
 	slowtest.Only(t)
-	withLowCPU(t, true, func(p pad) {
+	withLowCPU(t, func(p pad) {
 		p.want(largeWrites+longWork, "error raise limits.cpu_ms and deploy")
 		p.deployVersion("2", 20*time.Second, 0)
 		p.want(largeWrites+longWork+countKeys, "5")
@@ -88,7 +97,7 @@ func TestOnlyALargeStatementItselfIsExemptFromTheCPULimit(t *testing.T) {
 	const insert = `INSERT INTO t SELECT iif(value < 20, zeroblob(1e6), (` + longQuery +
 		`)) FROM generate_series(1, 20);`
 
-	withLowCPU(t, true, func(p pad) {
+	withLowCPU(t, func(p pad) {
 		p.deployVersion("2", 2*lowCPU, 0)
 		p.want(`sql("CREATE TABLE t (b)")`, "null")
 		p.want(`sql("`+insert+`"); for (let i = 0; i < 1e5; i++);`, "null")
@@ -123,15 +132,22 @@ func TestReplacedVersionKeepsItsOvertimeForItsGracePeriod(t *testing.T) {
 		"rolled back":              {[]deployment{{"2", 0, s}, {"1", 0, 60 * s}}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withLowCPU(t, false, func(p pad) {
+			withLowCPU(t, func(p pad) {
+				running := p.Source.Program.Load()
 				defer duringStep(func() {
+					// The step has begun with lowCPU, which from now on stands for the default.
+					if running.CPU != 0 {
+						running.CPU = 0
+						return
+					}
 					for _, d := range c.deployments {
 						p.deployVersion(d.version, 0, d.delay)
 						time.Sleep(d.wait)
 					}
 				})()
 
-				err := p.callPatiently("Pad/a", largeWrites+`storage.kv.get("now");`+longWork)
+				const now = `storage.kv.get("now");`
+				err := p.callPatiently("Pad/a", now+largeWrites+now+longWork)
 				switch {
 				case c.commits && err == nil:
 					p.want(countKeys, "5")

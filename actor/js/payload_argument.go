@@ -37,8 +37,8 @@ var (
 	errArgumentSize = engine.Throw("RangeError", "cannot send the call: its arguments have more "+
 		"than 30 MiB; pass large data as a ReadableStream")
 	errStreamsSize = engine.Throw("RangeError", "cannot send the call: its arguments and their "+
-		"streams have more than 30 MiB, and the streams cannot flow; update all nodes, deploy the "+
-		"calling and the called Worker again, and pass at most %d streams", maxFlowing)
+		"streams have more than 30 MiB, and the streams cannot flow; pass at most %d streams",
+		maxFlowing)
 )
 
 // gathering reads the streams among a call's arguments, outside the isolate.
@@ -66,10 +66,9 @@ func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, er
 	}
 	var streams []*argumentStream
 	size, overhead := len(p.value), (len(p.bodies)+2)*bodyOverhead
-	flows := !in.iso.version.GathersStreams
 	for i, b := range p.bodies {
 		l, gone := in.iso.takeInlet(b.body)
-		if n := sizeOf(b.body); flows && n > heldBody && size+n > maxCall-overhead {
+		if n := sizeOf(b.body); n > heldBody && size+n > maxCall-overhead {
 			l, gone = in.holdToPush(b.body)
 		}
 		err = cmp.Or(err, gone)
@@ -96,12 +95,12 @@ func (in *instance) takeArguments(p *payload, err error) ([]byte, *gathering, er
 		g.close()
 		return nil, nil, err
 	}
-	g.start(flows && len(streams) <= maxFlowing)
+	g.start(len(streams) <= maxFlowing)
 	return nil, g, nil
 }
 
 func (p *payload) encodeArguments() ([]byte, error) {
-	kind := callPayload // a node of 0.3.0 must refuse the other two
+	kind := callPayload
 	if slices.ContainsFunc(p.bodies, func(b answer) bool { return b.rest != nil }) {
 		kind = callWithStreams
 	} else if p.stubs != nil {

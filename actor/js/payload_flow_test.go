@@ -157,21 +157,6 @@ func TestRefusedStreamsAreSentAgainWhole(t *testing.T) {
 	})
 }
 
-func TestEarlierVersionGetsWholeStreams(t *testing.T) {
-	slowtest.Only(t)
-	withStubs(t, 1024, func(s site, stub string) {
-		caller := *s.program
-		caller.Worker, s.program.GathersStreams = "caller", true
-		s.rt = js.New(js.Config{Budget: 1 << 30, Source: s.world.Source,
-			Objects: func(id actor.ID) actor.Ref { return s.world.Ref(id.String()) }})
-		defer s.rt.Close()
-		s.program = &caller
-		s.wantWholeStreams(stub)
-		time.Sleep(time.Second)
-		s.wantNoBodies()
-	})
-}
-
 // onRPCCluster is withRPC on three nodes.
 func onRPCCluster(t *testing.T, test func(site, *nodetest.Cluster)) {
 	_ = onCluster(t, func(s site, c *nodetest.Cluster) error { // it reports by itself

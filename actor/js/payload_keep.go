@@ -21,8 +21,7 @@ const (
 	replyPause = 2 * time.Second
 	// replyTime is how long it waits for a stream without a declared length.
 	replyTime = 10 * time.Second
-	// keptPrefix begins the secret of a pushKept. A node of 0.4.0 would take that push for a piece,
-	// so it must not find the stream.
+	// keptPrefix begins the secret of a pushKept.
 	keptPrefix = "?"
 )
 

@@ -38,8 +38,6 @@ func (o *object) servePayload(ctx context.Context, kind byte, method string, con
 	in, err := o.enter(ctx)
 	if err != nil {
 		return nil, err
-	} else if kind == callWithStreams && in.iso.version.GathersStreams {
-		return nil, refuseKind(kind) // the caller then sends them in the call
 	}
 
 	inlets := in.openArguments(p, func(secret string, length int64) *inlet {

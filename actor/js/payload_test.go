@@ -91,14 +91,32 @@ func TestCallWithAStreamKeepsItsPlace(t *testing.T) {
 	})
 }
 
-func TestEarlierVersionLetsCallsOvertakeASlowStream(t *testing.T) {
+// crowded makes an argument with too many streams for them to flow. The others are empty.
+const crowded = `const crowded = (stream) => [stream,
+	...Array.from({ length: 256 }, () => new ReadableStream({ start: (c) => c.close() }))];`
+
+func TestCallsOvertakeASlowStreamThatCannotFlow(t *testing.T) {
 	withRPC(t, 0, func(s site) {
-		s.program.GathersStreams = true
-		s.is(roomStub+`stub.note(1, drip(100, 3)); stub.note(2, new Response("a"))
+		const stub = crowded + roomStub
+		s.is(stub+`stub.note(1, crowded(drip(100, 3))); stub.note(2, new Response("a"))
 			return stub.note(3)`, "[1,2,3]")
-		s.is(roomStub+`return stub.note(5, new ReadableStream({
-			async pull(c) { await scheduler.wait(1); await stub.note(4); c.close() } }))`, "[1,2,3,4,5]")
-		s.is(roomStub+`await stub.note(6, new ReadableStream())`, "Error: context deadline...")
+		s.is(stub+`return stub.note(5, crowded(new ReadableStream({ async pull(c) {
+			await scheduler.wait(1); await stub.note(4); c.close() } })))`, "[1,2,3,4,5]")
+		s.is(stub+`await stub.note(6, crowded(new ReadableStream()))`, "Error: context deadline...")
+	})
+}
+
+func TestMethodWaitsForStreamsThatCannotFlow(t *testing.T) {
+	slowtest.Only(t)
+	withStubs(t, 1024, func(s site, stub string) {
+		stub = crowded + stub
+		s.is(stub+`return stub.run("return read(arg[0])", crowded(drip(700, 3)))`, `"aaa"`)
+		s.is(stub+`await stub.run("console.log('has run')", crowded(`+tornLate+`))`, prematurely)
+		s.is(stub+`await stub.run("console.log('has run')", crowded(drip(0, -1, 1 << 20)))`,
+			"RangeError: cannot send the call: its arguments and their streams...")
+		s.logged("has run", 0)
+		synctest.Wait()
+		s.wantNoBodies()
 	})
 }
 
@@ -178,9 +196,10 @@ func TestStreamsInArgumentsObeyTheBudget(t *testing.T) {
 	withStubs(t, 32, func(s site, stub string) {
 		s.is(stub+`return Promise.all([1, 2, 3, 4].map(() =>
 			stub.run("return await count(arg) >> 20", drip(0, 400, 64 << 10))))`, "[25,25,25,25]")
-		s.program.GathersStreams = true
-		s.is(stub+`return stub.run("", drip(0, 400, 64 << 10)).catch(e => e.overloaded)`, "true")
-		s.is(stub+`return stub.run("return count(arg)", drip(0, 2, 1e6))`, "2000000")
+		stub = crowded + stub
+		s.is(stub+`return stub.run("", crowded(drip(0, 400, 64 << 10))).catch(e => e.overloaded)`,
+			"true")
+		s.is(stub+`return stub.run("return count(arg[0])", crowded(drip(0, 2, 1e6)))`, "2000000")
 	})
 }
 

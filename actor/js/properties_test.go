@@ -1,7 +1,6 @@
 package js_test
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -17,11 +16,10 @@ import (
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/compat"
 	"github.com/ringfence/ringfence/actor/js/jstest"
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // globalsDir has a Worker and its recorded answers. TestRecordedGlobalsAreThoseOfWorkerd in
-// cmd/workers/conform records workerd's. The files 0.6.0-*.txt come from that release's binary.
+// cmd/workers/conform records workerd's.
 const globalsDir = "testdata/globals/"
 
 func engineName() string {
@@ -40,7 +38,7 @@ func readText(t *testing.T, file string) string {
 }
 
 // askGlobals calls a method of the Worker in globalsDir.
-func askGlobals(t *testing.T, method string, before070 bool) (answer string) {
+func askGlobals(t *testing.T, method string) (answer string) {
 	built := api.Build(api.BuildOptions{EntryPoints: []string{globalsDir + "worker.js"},
 		Bundle: true, Format: api.FormatESModule, External: []string{"cloudflare:*"}})
 	if len(built.Errors) > 0 {
@@ -49,7 +47,6 @@ func askGlobals(t *testing.T, method string, before070 bool) (answer string) {
 	p := jstest.NewProgram(string(built.OutputFiles[0].Contents) +
 		"export class Probe extends Test {}")
 	p.Compat = compat.Settings{Date: "2026-12-01"}
-	p.Before070 = before070
 
 	w := jstest.NewWith(t, js.Config{}, p)
 	if err := w.Ref("Probe/a").Call(t.Context(), method, nil, &answer); err != nil {
@@ -68,10 +65,6 @@ func parseProperties(text string) properties {
 		all[fields[0]] = fields[1:]
 	}
 	return all
-}
-
-func propertiesOf060(t *testing.T) properties {
-	return parseProperties(readText(t, globalsDir+"0.6.0-"+strings.ToLower(engineName())+".txt"))
 }
 
 func (p properties) has(object, key string) bool {
@@ -112,10 +105,9 @@ func matchesPattern(pattern, name string) bool {
 
 func TestManualListsThePropertiesThatDifferFromWorkerd(t *testing.T) {
 	workerd := parseProperties(readText(t, globalsDir+"properties.txt"))
-	ours, earlier := parseProperties(askGlobals(t, "properties", false)), propertiesOf060(t)
+	ours := parseProperties(askGlobals(t, "properties"))
 	missing, extra := workerd.without(ours), ours.without(workerd)
-	t.Logf("%d are missing and %d extra; in 0.6.0, %d and %d", len(missing), len(extra),
-		len(workerd.without(earlier)), len(earlier.without(workerd)))
+	t.Logf("%d are missing and %d extra", len(missing), len(extra))
 
 	listed := readDifferences(t, "no")
 	for _, name := range missing {
@@ -130,43 +122,10 @@ func TestManualListsThePropertiesThatDifferFromWorkerd(t *testing.T) {
 			}
 		}
 	}
-
-	if removed := earlier.without(ours); len(removed) > 0 {
-		t.Errorf("these were removed: %v", removed)
-	}
-}
-
-func TestEarlierVersionsKeepTheirProperties(t *testing.T) {
-	got, want := parseProperties(askGlobals(t, "properties", true)), propertiesOf060(t)
-	if added, removed := got.without(want), want.without(got); len(added)+len(removed) > 0 {
-		t.Errorf("added %v, and removed %v", added, removed)
-	}
-}
-
-func TestCodeThatMayNoticeAnAdditionIsMarked(t *testing.T) {
-	added := parseProperties(askGlobals(t, "properties", false)).without(propertiesOf060(t))
-	if len(added) == 0 {
-		t.Fatal("nothing was added")
-	}
-	for _, code := range append(added, `const g = globalThis; g[name]`, `for (k in self) {}`,
-		`Object.keys(global)`, `Function("return this")()`, `(0, eval)("this")`,
-		`new Date(text)`, `Date.parse(text)`, `Error.prepareStackTrace = f`) {
-		if strings.HasPrefix(code, "@@") { // a symbol is no variable
-			code = "globalThis." + code
-		}
-		if !program.DiffersSince070([]byte(code)) {
-			t.Errorf("%s is not marked", code)
-		}
-	}
-
-	const trivial = `export default { async fetch(request, env) { return new Response("hello") } }`
-	if program.DiffersSince070([]byte(trivial)) {
-		t.Error("a trivial Worker is marked")
-	}
 }
 
 func TestGlobalsBehaveAsInWorkerd(t *testing.T) {
-	got := strings.Split(askGlobals(t, "behavior", false), "\n")
+	got := strings.Split(askGlobals(t, "behavior"), "\n")
 	for i, want := range strings.Split(readText(t, globalsDir+"behavior.txt"), "\n") {
 		if got[i] != want {
 			t.Errorf("got %s\nwant %s", got[i], want)
@@ -175,52 +134,19 @@ func TestGlobalsBehaveAsInWorkerd(t *testing.T) {
 }
 
 func TestDatesAreReadAsInWorkerd(t *testing.T) {
-	// QuickJS has always read these, and some that V8 refuses. Stored data may depend on that.
-	differs := regexp.MustCompile(`^"(-1|0001-01-01 00:00:00)" | null$`)
+	// QuickJS reads some texts that V8 refuses or reads otherwise. Stored data may depend on that.
+	differing := map[string]string{}
+	for line := range strings.Lines(readText(t, globalsDir+"dates-quickjs.txt")) {
+		differing[line[:strings.LastIndexByte(line, ' ')]] = strings.TrimSuffix(line, "\n")
+	}
 
-	got := strings.Split(askGlobals(t, "dates", false), "\n")
-	earlier := strings.Split(askGlobals(t, "dates", true), "\n")
+	got := strings.Split(askGlobals(t, "dates"), "\n")
 	for i, want := range strings.Split(readText(t, globalsDir+"dates.txt"), "\n") {
-		if !js.OnV8 && differs.MatchString(want) {
-			want = earlier[i]
+		if own, ok := differing[want[:max(strings.LastIndexByte(want, ' '), 0)]]; ok && !js.OnV8 {
+			want = own
 		}
 		if got[i] != want {
 			t.Errorf("got %s, want %s", got[i], want)
-		}
-	}
-}
-
-func TestEarlierVersionsKeepTheirDatesAndStacks(t *testing.T) {
-	if js.OnV8 {
-		t.Skip("V8 has not changed")
-	}
-	got := askGlobals(t, "behavior", true)
-	for _, want := range []string{"\ndate [true,null,", "\nconstructed \"Error\\n    at make "} {
-		if !strings.Contains(got, want) {
-			t.Errorf("%q is not in\n%s", want, got)
-		}
-	}
-}
-
-func TestEarlierVersionsKeepTheirMessagesAtLimits(t *testing.T) {
-	if js.OnV8 {
-		t.Skip("V8 has not changed")
-	}
-	const code = `import { DurableObject } from "cloudflare:workers"
-		export class Test extends DurableObject {
-			run() { try { this.#recur() } catch (e) { return e.message === "stack overflow" } }
-			#recur() { return 1 + this.#recur() }
-		}`
-	if !program.DiffersSince070([]byte(code)) {
-		t.Error("a deployment of this code would get no mark")
-	}
-
-	for _, isEarlier := range []bool{true, false} {
-		p := jstest.NewProgram(code)
-		p.Before070 = isEarlier
-		got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "run", nil)
-		if got != fmt.Sprint(isEarlier) {
-			t.Errorf("an earlier version: %v; the message is as it was: %s", isEarlier, got)
 		}
 	}
 }

@@ -175,22 +175,16 @@ func TestTheRuntimeLeavesTheLastMatchAlone(t *testing.T) {
 	}
 }
 
-func TestOnlyNewCodeThatNamesTheLastMatchHasIt(t *testing.T) {
-	for _, c := range []struct {
-		expression string
-		isOld      bool
-		want       string
-	}{
-		{`typeof RegExp.$1`, false, `"string"`},
-		{`typeof RegExp.$1`, true, `"undefined"`},
-		{`typeof Reflect.get(/a/.constructor, "$1")`, false, `"undefined"`},
+func TestOnlyCodeThatNamesTheLastMatchHasIt(t *testing.T) {
+	for _, c := range []struct{ expression, want string }{
+		{`typeof RegExp.$1`, `"string"`},
+		{`typeof Reflect.get(/a/.constructor, "$1")`, `"undefined"`},
 	} {
 		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
 			export class Test extends DurableObject { run() { return ` + c.expression + ` } }`)
 		p.Engine = ""
-		p.Before070 = c.isOld
 		if got := jstest.NewWith(t, js.Config{}, p).Call("Test/a", "run", nil); got != c.want {
-			t.Errorf("%s, stored by 0.6.0: %v; got %s, want %s", c.expression, c.isOld, got, c.want)
+			t.Errorf("%s: got %s, want %s", c.expression, got, c.want)
 		}
 	}
 }

@@ -2,7 +2,7 @@ package js_test
 
 import "testing"
 
-// These tests hold what programs of 0.3.0 did with the results and members of stubs.
+// These tests hold what programs do with the results and members of stubs.
 
 func TestResultsOfCallsArePromises(t *testing.T) {
 	withEachPeer(t,

@@ -44,10 +44,6 @@ func (u *serviceUse) gatherArgument(ctx context.Context, streams *gathering) ([]
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	arg, flowing, err := streams.awaitArgument(ctx)
-	if flowing != nil && err == nil && u.target.GathersStreams {
-		streams.start(false)
-		arg, flowing, err = streams.awaitArgument(ctx)
-	}
 	if err == nil {
 		err = u.account.Take(len(arg))
 	}

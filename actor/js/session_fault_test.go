@@ -142,7 +142,7 @@ func TestAnOwnerWithoutSessionsHoldsNoTargets(t *testing.T) {
 		s.goIs(&request, `await `+room+`.run("this.kept = a.dup()", new Counter("mine"))
 			await scheduler.wait(25_000); return settle()`, `["mine"]`)
 		path.setFault(func(_ []byte, reply *actor.Raw, _ func() error) (err error) {
-			*reply, err = actor.Marshal(false) // as 0.3.0 answers
+			*reply, err = actor.Marshal(false)
 			return err
 		})
 		request.Wait()

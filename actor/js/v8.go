@@ -52,7 +52,7 @@ func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 		if code, ok := v.Wasm[name]; ok {
 			return &engine.Module{Name: name, Source: code, Wasm: true}
 		}
-		return v.findModule(from, name)
+		return findModule(from, name)
 	}
 	if childSize > 0 {
 		cfg.Occupied = iso.chargeOverhead

@@ -5,7 +5,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -137,23 +136,5 @@ func TestDeferredKeysMayCoverALargeChange(t *testing.T) {
 		p.Move()
 		p.want(`return sql("SELECT sum(length(b)), (SELECT * FROM pragma_integrity_check) FROM c")`,
 			`"45000000,ok"`)
-	})
-}
-
-func TestLargeEventOutlastsItsLimitOfCPUTime(t *testing.T) {
-	slowtest.Only(t)
-	if slowtest.Instrumented {
-		t.Skip("the writes would use up the limit before they have made the event large")
-	}
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		code := jstest.NewProgram(nightly)
-		code.CPU = 50 * time.Millisecond
-		p := pad{jstest.NewWith(t, js.Config{}, code), t}
-		const work = `for (let i = 0; i < 30; i++) sql("SELECT sum(value) FROM generate_series(1, 2e5)")`
-
-		p.want(`const pad = new Uint8Array(2e6); for (const k of "abcde") storage.kv.put(k, pad);`+work,
-			"null")
-		p.want(work, "error CPU")
 	})
 }

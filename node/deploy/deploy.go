@@ -207,7 +207,6 @@ type deployment struct {
 	orphaned    []string     // see plan.Pending
 	routes      []string     // of the Wrangler file
 	lacksRoutes bool         // there is such a file, and it has none
-	isUnmarked  bool         // see keepUnmarkedVersion
 }
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
@@ -265,9 +264,6 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 	if err := d.describeCode(*u, o, &decision); err != nil {
 		return err
 	}
-	if err := d.keepUnmarkedVersion(t.Workers[u.Worker]); err != nil {
-		return err
-	}
 
 	code := d.change.Code
 	if w := t.Workers[u.Worker]; o.Together && w != nil &&
@@ -309,7 +305,6 @@ func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) 
 		code.Percent = 100
 	}
 	code.Following, code.Engine, code.WorkersDev = o.Following, u.Engine, u.WorkersDev
-	code.NewModules = u.NewModules
 	code.Preview = u.Preview
 	d.handlers = u.Exports.Handlers
 	if code.Email, err = chooseEmail(&u, o); err != nil {

@@ -139,6 +139,8 @@ func sample(t testing.TB) (values map[string][]byte, manifest []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.dropMarks()
+
 	var table plan.Table
 	_, err = table.Announce(&plan.Change{ID: "one", Kind: plan.KindDeploy, Worker: "chat",
 		By:      "ann",

@@ -33,13 +33,12 @@ func mustPack(t *testing.T, u Upload) *packed {
 
 func TestEngineIsPartOfTheVersion(t *testing.T) {
 	code := []byte("export default {}")
-	const of030 = `{"code":"%s"}`
-	want := hashOf([]byte(strings.Replace(of030, "%s", hashOf(code), 1)))
+	want := hashOf([]byte(`{"code":"` + hashOf(code) + `"` + sixMarks + "}"))
 	for engine, isSame := range map[program.Engine]bool{"": true, program.QuickJS: true,
 		program.V8: false} {
 		if got := mustPack(t, Upload{Code: code,
 			Engine: engine}).manifest; (got == want) != isSame {
-			t.Errorf("%q: got %s, and 0.3.0 has %s", engine, got, want)
+			t.Errorf("%q: got %s, and a version without an engine has %s", engine, got, want)
 		}
 	}
 }

@@ -23,6 +23,8 @@ func TestStoredFormatOfBindings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.dropMarks()
+
 	var table plan.Table
 	pending, err := table.Announce(&plan.Change{ID: "one", Kind: plan.KindDeploy, Worker: "front",
 		Code: &plan.Code{Manifest: p.manifest, Percent: 100, Hosts: &[]string{plan.NoHost},

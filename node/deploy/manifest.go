@@ -40,21 +40,9 @@ type manifest struct {
 	External  []binding.Binding          `json:"external,omitempty"`
 	Local     []binding.Binding          `json:"local,omitempty"`
 
-	// A process of 0.2.0 ignores these two, and still runs the version: see warnOfCompat.
 	Date  string   `json:"compatibility_date,omitempty"`
 	Flags []string `json:"compatibility_flags,omitempty"`
-	// Intl tells a new version without a date from one that 0.2.0 stored: see Program.HidesIntl.
-	Intl bool `json:"intl,omitempty"`
-	// HidesExports tells a new version from one that 0.3.0 stored: see Program.RefusesExports.
-	HidesExports bool `json:"hides_exports,omitempty"`
-	// StreamsFlow does the same for Program.GathersStreams.
-	StreamsFlow bool `json:"streams_flow,omitempty"`
-	// Since050 does the same for Program.Before050.
-	Since050 bool `json:"since_050,omitempty"`
-	// Since060 is Program.Since060. A process of 0.5.0 ignores it, and still runs the version.
-	Since060 bool `json:"since_060,omitempty"`
-	// Since070 tells a new version from one that 0.6.0 stored: see Program.Before070.
-	Since070 bool `json:"since_070,omitempty"`
+	marks
 
 	Migrations []plan.Migration         `json:"migrations,omitempty"`
 	Declared   map[string]plan.Declared `json:"declared,omitempty"`
@@ -170,12 +158,7 @@ func (u *Upload) pack() (*packed, error) {
 		Missing: u.Missing, Local: u.Local, CPUMillis: u.CPU.Milliseconds(),
 		Migrations: u.Migrations, Bindings: u.Bindings,
 		Declared: u.Declared, Date: u.Compat.Date, Flags: u.Compat.Flags, External: u.External}
-	m.Intl = m.Date == "" && mentionsIntl(u.Code)
-	m.HidesExports = hidesExports(u.Compat, u.Code)
-	m.StreamsFlow = mayServeRPC(u.Code)
-	m.Since050 = m.differsSince050(u.Code)
-	m.Since060 = m.differsSince060(u.Code)
-	m.Since070 = program.DiffersSince070(u.Code)
+	m.marks = allMarks
 	m.Map = p.addOptional(u.Map, "the source map has", "stacks show the bundle's lines")
 	if u.Sources != nil {
 		b, err := json.Marshal(u.Sources)
@@ -222,12 +205,6 @@ func (a *asker) code(ctx context.Context, hash string) (*program.Program, error)
 	if err == nil {
 		p.Wasm, err = a.fetchFiles(ctx, wasm)
 	}
-	p.HidesIntl = m.Date == "" && !m.Intl && mentionsIntl(p.Code)
-	p.RefusesExports = !m.HidesExports && hidesExports(p.Compat, p.Code)
-	p.GathersStreams = !m.StreamsFlow && mayServeRPC(p.Code)
-	p.Before050 = !m.Since050 && m.differsSince050(p.Code)
-	p.Before070 = !m.Since070 && program.DiffersSince070(p.Code)
-	p.Since050, p.Since060 = m.Since050, m.Since060
 	return p, err
 }
 
@@ -278,8 +255,7 @@ func DownloadCode(ctx context.Context, s Sender, worker string, v *plan.Version)
 		Required: m.Required, Bindings: m.Bindings, Missing: m.listMissing(), Local: m.Local,
 		Migrations: m.Migrations, Engine: cmp.Or(m.Engine, program.QuickJS),
 		Declared: m.Declared, CPU: time.Duration(m.CPUMillis) * time.Millisecond,
-		Compat: m.settings(), External: m.External, ExportNames: v.Exports,
-		NewModules: v.NewModules}
+		Compat: m.settings(), External: m.External, ExportNames: v.Exports}
 	if b := get(m.Sources); b != nil {
 		err = json.Unmarshal(b, &u.Sources)
 	}

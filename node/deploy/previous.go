@@ -49,3 +49,18 @@ func responseForPrevious(q *request, reports []plan.Report) previousResponse {
 	}
 	return r
 }
+
+// marks are part of a manifest. Without them, 0.7.0 would take a version for one that an early
+// release has stored, and run it with that release's bugs. This release never acts on them. A
+// reopened version keeps those that it has, and so its ID.
+type marks struct {
+	Intl         bool `json:"intl,omitempty"`
+	HidesExports bool `json:"hides_exports,omitempty"`
+	StreamsFlow  bool `json:"streams_flow,omitempty"`
+	Since050     bool `json:"since_050,omitempty"`
+	Since060     bool `json:"since_060,omitempty"`
+	Since070     bool `json:"since_070,omitempty"`
+}
+
+var allMarks = marks{Intl: true, HidesExports: true, StreamsFlow: true, Since050: true,
+	Since060: true, Since070: true}

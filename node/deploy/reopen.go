@@ -57,7 +57,7 @@ func Reopen(ctx context.Context, s Sender, worker string,
 	u := &Upload{Worker: worker, reopened: m, Engine: cmp.Or(m.Engine, program.QuickJS),
 		Vars: m.Vars, Required: m.Required, Bindings: m.Bindings, Local: m.Local,
 		External: slices.Clone(m.External), Migrations: m.Migrations, Declared: m.Declared,
-		Compat: m.settings(), ExportNames: v.Exports, NewModules: v.NewModules}
+		Compat: m.settings(), ExportNames: v.Exports}
 	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
 	bare := *m
 	bare.Migrations, bare.External = nil, nil

@@ -1,7 +1,6 @@
 package deploy
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"time"
@@ -59,12 +58,6 @@ type Upload struct {
 	ExportNames []string
 	Sources     *Sources // nil: the version cannot be edited
 
-	// NewModules are the modules that Code needs and 0.4.0 lacks.
-	NewModules []string
-	// WithOldModules, unless it is nil, bundles again without NewModules, and returns warnings. Of
-	// the result, Code, Map, Wasm and Sources count.
-	WithOldModules func(context.Context) (*Upload, []string, error) `json:"-"`
-
 	reopened *manifest // see Reopen
 }
 
@@ -90,8 +83,6 @@ type Sources struct {
 	// Project has the project's own content of each file that the editor has changed since, in any
 	// number of deployments. It is nil for a file that the editor has added.
 	Project map[string][]byte `json:"project,omitempty"`
-	// ForOldNodes asks a Bundler for code that nodes of 0.2.0 can run too. It is not stored.
-	ForOldNodes bool `json:"-"`
 }
 
 // Input is a file that went into a bundle.

@@ -115,19 +115,17 @@ func TestFailedReplayLetsItsAttemptFinish(t *testing.T) {
 
 func TestErrorsOfTheSystemUseUpNoRetryAtFirst(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
-		r.isFrom050 = true
-		r.start(`note(await step.do("passes", once, async ({ attempt }) => {
+		r.start(`note(await step.do("passes", lateRetry, async ({ attempt }) => {
 				if (attempt < 4) await this.env.Probe.getByName("a").Overload()
 				return attempt
 			}))
-			await step.do("lasts", once, async ({ attempt }) => {
-				globalThis.last = attempt
+			await step.do("lasts", lateRetry, async ({ attempt }) => {
+				note(attempt)
 				await this.env.Probe.getByName("a").Overload()
-			}).catch(() => step.do("end", () => note("failed " + globalThis.last)))`)
-		r.expect(10*time.Second, "4")
+			})`)
 		r.Advance(time.Hour)
-		if notes := r.takeNotes(); notes[len(notes)-1] != "failed 11" {
-			t.Errorf("got the notes %q, want a failure of attempt 11", notes)
+		if notes := r.takeNotes(); notes[0] != "4" || notes[len(notes)-1] != "11" {
+			t.Errorf("got the notes %q, want 4, and then the attempts up to 11", notes)
 		}
 	})
 }
@@ -144,8 +142,7 @@ func TestFailedReadOfAnObjectUsesUpNoRetry(t *testing.T) {
 
 func TestErrorOfTheSystemRepeatsNoNestedStep(t *testing.T) {
 	runRigWith(t, false, func(r *rig) {
-		r.isFrom050 = true
-		r.start(`await step.do("outer", once, async ({ attempt }) => {
+		r.start(`await step.do("outer", lateRetry, async ({ attempt }) => {
 			const packed = step.waitForEvent("packed", { type: "packed" })
 			await step.do("charge", () => note("charge"))
 			if (attempt < 3) await this.env.Probe.getByName("a").Overload()
@@ -229,9 +226,8 @@ func TestVisitorWhoExhaustsAnIsolateInterruptsNoAttempt(t *testing.T) {
 func TestRunThatBreaksItsIsolateInterruptsOthersOnceAndFailsNone(t *testing.T) {
 	slowtest.Only(t)
 	runRigWith(t, false, func(r *rig) {
-		r.isFrom050 = true
 		r.start(`const isLeaky = event.instanceId === "leaky"
-		await step.do("x", isLeaky ? {} : once, async ({ attempt }) => {
+		await step.do("x", isLeaky ? {} : lateRetry, async ({ attempt }) => {
 			for (const all = []; isLeaky;) all.push(new Uint8Array(1 << 20))
 			note(attempt)
 			await pause(300e3)

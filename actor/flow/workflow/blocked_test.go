@@ -170,45 +170,6 @@ func TestSuspendedSingleAttemptContinuesOnlyIfItHasSentNothing(t *testing.T) {
 	}
 }
 
-func TestOnlyAVersionThatShowsRelease050RepeatsASingleAttempt(t *testing.T) {
-	for _, c := range []struct {
-		since050, since060 bool
-		props, want        string
-	}{
-		{false, false, "", ""},
-		{true, false, "", "charge"},
-		{false, false, `{"concurrency":5}`, "charge"},
-		{true, true, `{"concurrency":5}`, ""},
-	} {
-		runRigWith(t, false, func(r *rig) {
-			r.props = c.props
-			p := r.makeProgram("await " + chargeOnce(hang))
-			p.Since050, p.Since060 = c.since050, c.since060
-			r.Source.Program.Store(p)
-			r.createMany(1)
-			r.expect(time.Second, "charge")
-
-			r.Move()
-			r.expect(time.Minute, c.want)
-		})
-	}
-}
-
-func TestDeploymentEndsTheRuleOf050ForARunThatWaits(t *testing.T) {
-	runRigWith(t, false, func(r *rig) {
-		code := reserve + "await " + chargeOnce("await probe.Token();"+nestedWait)
-		r.isFrom050 = true
-		r.start(code)
-		r.expect(time.Second, "charge")
-
-		r.isFrom050 = false
-		r.deploy(code)
-		r.restartNode()
-		r.send("go", "1")
-		r.expectStuck()
-	})
-}
-
 func TestBrokenIsolateBlocksAWaitingStepOnlyIfItHasSent(t *testing.T) {
 	for first, continues := range map[string]bool{"": true, "await probe.Token();": false} {
 		runRigWith(t, false, func(r *rig) {

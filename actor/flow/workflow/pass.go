@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -12,7 +11,6 @@ import (
 	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/internal/scheduler"
 	"github.com/ringfence/ringfence/actor/host/retry"
-	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
 	"github.com/ringfence/ringfence/actor/tracing"
@@ -84,16 +82,6 @@ func (o *object) givesWay(ctx context.Context, first bool) bool {
 // finds the event in the context.
 func (o *object) mustLeave(first bool) bool { return o.givesWay(context.Background(), first) }
 
-// isFrom050 reports whether the stored version shows that 0.5.0 has deployed it. Earlier releases
-// stored no limit of concurrency.
-func isFrom050(w program.Declared) bool {
-	hasLimit := func(b binding.Binding) bool {
-		return b.DeclaresWorkflow() && b.ReadWorkflowSettings().Limit != 0
-	}
-	p := w.Program
-	return !p.Since060 && (p.Since050 || slices.ContainsFunc(p.External, hasLimit))
-}
-
 // endPass stores the run, and plans its next pass.
 func (o *object) endPass(ctx context.Context, d scheduler.Decision) error {
 	o.save(ctx)
@@ -144,7 +132,6 @@ func (o *object) makePass(ctx context.Context, w program.Declared,
 	if err = errors.Join(err, o.load(ctx)); err != nil {
 		return scheduler.Decision{}, err
 	}
-	o.run.RepeatsAnyStep = isFrom050(w)
 	p := &pass{object: o, declared: w, place: place, changed: o.news,
 		spans: map[int]*tracing.Span{}, plan: o.run.Begin(w.ReadWorkflowSettings().Steps, now()),
 		code: newCode(w, o.state.ID().Key, &o.run.Head, params)}
@@ -231,11 +218,6 @@ func (p *pass) conditions(ctx context.Context) scheduler.Conditions {
 }
 
 func (p *pass) decide(ctx context.Context) scheduler.Decision {
-	// A pass may outlast its version by days, and the stable one would run the step again.
-	if stable := p.process.Table.FindWorkflow(p.state.ID().Class); stable.Program != nil {
-		p.run.RepeatsAnyStep = isFrom050(stable)
-	}
-
 	d := p.plan.Decide(p.conditions(ctx))
 	if d.Rests {
 		p.place.rest()

@@ -33,9 +33,6 @@ type rig struct {
 	t     *testing.T
 	props string // of the next deployment's binding
 	read  int    // bytes of the log
-	// isFrom050 marks the next deployments as those of 0.5.0, where any step may run again. A step
-	// without retries then shows that nothing has used one up.
-	isFrom050 bool
 
 	triggers *trigger.Process
 	passes   atomic.Int64
@@ -156,6 +153,8 @@ func (r *rig) makeProgram(body string) *program.Program {
 		const note = (text) => console.log("<" + text + ">")
 		const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms))
 		const once = { retries: { limit: 0, delay: 0 } }
+		// A step that uses up this retry does not run again within a test.
+		const lateRetry = { retries: { limit: 1, delay: "9 days" } }
 		class Job extends WorkflowEntrypoint { async run(event, step) {`+body+`
 		} }
 		export { Job }
@@ -169,7 +168,6 @@ func (r *rig) makeProgram(body string) *program.Program {
 		} }`, actor.Define("Probe", newProbe))
 	p.External = []binding.Binding{{Kind: binding.Workflow, Name: "JOB", Target: "my-job",
 		Export: "Job", Props: r.props}}
-	p.Since050, p.Since060 = true, !r.isFrom050
 	return p
 }
 

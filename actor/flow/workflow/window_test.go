@@ -182,8 +182,7 @@ func TestRunsThatTakeTurnsLeaveRoomForObjects(t *testing.T) {
 func TestRunsThatBreakAnIsolateTogetherAllComplete(t *testing.T) {
 	slowtest.Only(t)
 	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20}, false, func(r *rig) {
-		r.isFrom050 = true
-		r.deploy(`await step.do("x", once, async () => {
+		r.deploy(`await step.do("x", lateRetry, async () => {
 			const all = []
 			for (let i = 0; i < 12; i++) all.push(new Uint8Array(1 << 20).fill(1), await pause(1000))
 		})`)
@@ -234,8 +233,7 @@ func TestSmallRunsGoOnWhileLargeOnesWaitForThem(t *testing.T) {
 func TestStallThatFiresATimerUsesUpNoRetry(t *testing.T) {
 	slowtest.Only(t)
 	runRigIn(t, js.Config{Isolates: 1, Memory: 32 << 20, Budget: 64 << 20}, false, func(r *rig) {
-		r.isFrom050 = true
-		r.deploy(`await step.do("x", once, async () => {
+		r.deploy(`await step.do("x", lateRetry, async () => {
 			const began = Date.now()
 			await pause(1000)
 			if (Date.now() - began > 15e3) throw new Error("late")

@@ -43,7 +43,7 @@ type Binding struct {
 	Name   string `json:"name"`
 	Target string `json:"target"`
 	// Export is a class or an entrypoint in the target's code. Empty means the default export.
-	// For a database it is the database_name, unless that is the Target: 0.4.0 keeps this field.
+	// For a database it is the database_name, unless that is the Target.
 	// For a preview's consumer it is the queue's name in the Wrangler file.
 	Export string `json:"export,omitempty"`
 	// Props is JSON: ctx.props of an entrypoint, or the settings of a queue or a workflow.

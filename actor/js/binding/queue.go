@@ -18,8 +18,8 @@ func (b Binding) readConsumer() (p consumerProps) {
 	return p
 }
 
-// FindConcurrency returns how many batches a consumer may run at a time. It is 1 for a version
-// that 0.3.0 deployed, because that did not record max_concurrency.
+// FindConcurrency returns how many batches a consumer may run at a time. It is 1 for a stored
+// version that has no record of max_concurrency.
 func (b Binding) FindConcurrency() int {
 	return min(max(b.readConsumer().Concurrency, 1), MaxConcurrency)
 }

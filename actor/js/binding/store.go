@@ -87,14 +87,6 @@ func NormalizeID(id string) (key string, ok bool) {
 	return key, true
 }
 
-// ChooseKey returns the key that a first binding has in a cluster without other Workers. id and
-// storeName may be empty.
-//
-// Deprecated: Use StoreEntry.Key, which knows the kind of the store and the deployed bindings.
-func ChooseKey(id, storeName, worker, bindingName string) string {
-	return StoreEntry{D1, worker, bindingName, id, storeName}.Key("", nil)
-}
-
 // Database is an entry of d1_databases, for the commands. It is not deployed.
 type Database struct {
 	Binding, Name, Key string

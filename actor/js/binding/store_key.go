@@ -24,7 +24,7 @@ func (e StoreEntry) Key(previous string, bound []string) string {
 	own := e.Worker + "." + e.Binding
 
 	switch {
-	case isID && id == previous: // 0.4.0 took any 32 digits
+	case isID && id == previous: // a stored binding may have a placeholder as its key
 		return id
 	case IsRealID(e.ID):
 		return e.resolveID(id, bound)
@@ -57,8 +57,8 @@ func (e StoreEntry) resolveID(id string, bound []string) string {
 	return id
 }
 
-// KeyPrefix before an ID makes its digits count, even if they are those of a placeholder. 0.4.0 has
-// stored data under such keys, which no new binding could reach otherwise.
+// KeyPrefix before an ID makes its digits count, even if they are those of a placeholder. Stored
+// data may have such keys, which no new binding could reach otherwise.
 const KeyPrefix = "key:"
 
 // IsRealID reports whether id has 32 hexadecimal digits that are not all the same, or that follow

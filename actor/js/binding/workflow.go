@@ -41,8 +41,8 @@ func NameWorkflowClass(name string) string {
 	return class
 }
 
-// IsWorkflowClass reports whether class has the form of NameWorkflowClass. A class of objects that
-// was deployed before 0.4.0 may have that form too.
+// IsWorkflowClass reports whether class has the form of NameWorkflowClass. A stored class of
+// objects may have that form too.
 func IsWorkflowClass(class string) bool { return strings.HasPrefix(class, WorkflowPrefix) }
 
 // DeclaresWorkflow reports whether b binds a workflow whose code is in b's own Worker.

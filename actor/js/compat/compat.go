@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Settings are the compatibility_date and compatibility_flags of a Worker. The zero value selects
-// the behaviour of Ringfence 0.2.0, which stored neither.
+// Settings are the compatibility_date and compatibility_flags of a Worker. A stored version may
+// have neither, and then has the zero value.
 type Settings struct {
 	Date  string // as 2006-01-02, so that dates compare as strings
 	Flags []string

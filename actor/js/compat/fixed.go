@@ -5,7 +5,7 @@ package compat
 // versions of node: modules and require. A project that names one of those gets a warning.
 
 // alwaysOn are the flags whose new behaviour applies under every date. For most, the old behaviour
-// is an error or a missing API, which would stop programs that run on Ringfence 0.2.0.
+// is an error or a missing API, which would stop programs that run without a date.
 var alwaysOn = []flag{
 	{name: "fetch_refuses_unknown_protocols", opposite: "fetch_treats_unknown_protocols_as_http",
 		since: "2021-11-10", signs: "ws:// wss:// ftp://"},

@@ -19,10 +19,6 @@ type dates struct{ construct, parse builtin }
 
 // installDateParser must run before any code, which could replace the global Date.
 func (vm *VM) installDateParser() {
-	if !vm.cfg.LenientDates {
-		return
-	}
-
 	global := lib.XJS_GetGlobalObject(vm.tls, vm.cx)
 	defer vm.free(global)
 	constructor := vm.property(global, "Date")

@@ -51,10 +51,6 @@ type Config struct {
 	// LastMatch gives QuickJS the legacy properties of RegExp, such as $1. They ignore the matches
 	// of modules whose names begin as that of the main module does, up to its colon.
 	LastMatch bool
-	// LenientDates lets QuickJS read some texts as dates that otherwise only V8 reads.
-	LenientDates bool
-	// BareLimits leaves the messages at the lower limits of QuickJS without the advice to use V8.
-	BareLimits bool
 
 	// V8, unless it is nil, runs the VM in a child process. The rest applies only to that.
 	V8 *v8.Node

@@ -34,7 +34,7 @@ var (
 
 // MayReadLastMatch reports whether code may read a legacy property of RegExp, such as $1: directly,
 // or from any object if RegExp may have another name. A wrong yes only makes matches a little
-// slower. Stored versions have their mark by this answer: see DiffersSince070.
+// slower.
 func MayReadLastMatch(code []byte) bool {
 	hasAlias := false
 	for _, at := range regExpName.FindAllIndex(code, -1) {

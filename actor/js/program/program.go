@@ -32,27 +32,6 @@ type Program struct {
 	External []binding.Binding
 	// Local are the bindings that each process provides by itself.
 	Local []binding.Binding
-	// HidesIntl leaves the global Intl undefined, for a version that 0.2.0 stored. Its libraries
-	// would otherwise give up working fallbacks and polyfills for a partial Intl.
-	HidesIntl bool
-	// RefusesExports keeps the stand-in for ctx.exports where the flags ask for undefined, for a
-	// version that 0.3.0 stored. Its code may read members of ctx.exports without a test.
-	RefusesExports bool
-	// GathersStreams reads the streams in a call's arguments to their end before the method runs,
-	// for a version that 0.3.0 stored. Its methods may rely on never getting a part of a stream.
-	GathersStreams bool
-	// Before050 keeps what a version that 0.4.0 stored may rely on: its caches keep nothing, a
-	// missing binding is a stand-in that throws, rowsRead counts ahead of the cursor, process has its
-	// tag under every date, and getBuiltinModule finds no new module.
-	Before050 bool
-	// Before070 hides the globals and properties that 0.7.0 has added, for a version that 0.6.0
-	// stored. Its libraries have chosen their paths by testing for them. It also keeps the
-	// retries of an email whose handler cannot reply to it.
-	Before070 bool
-	// Since050 and Since060 say that a version was stored by that release or a later one. Only a
-	// version to which the difference may matter has the mark, so false proves nothing by itself.
-	// From 0.6.0 on, Since060 is on each that declares a workflow, or lowers its objects' CPU limit.
-	Since050, Since060 bool
 
 	Engine Engine
 	// Wasm has the WebAssembly modules that Code imports, by the names in its imports. The default
@@ -98,8 +77,7 @@ type Assets struct {
 	Rules            *AssetRules       // nil: none
 }
 
-// PagesHandling is the HTMLHandling of a Pages project. It differs from the default in details,
-// which versions before 0.5.0 lack.
+// PagesHandling is the HTMLHandling of a Pages project. It differs from the default in details.
 const PagesHandling = "pages"
 
 // Source says which Program runs an object. It is safe for concurrent use.

@@ -121,7 +121,7 @@ export const refuseDisturbed = () => new TypeError("This ReadableStream is distu
 /**
  * Returns what is left of a stream, for code that stores or sends it. A stream that somebody has
  * read must have something left: otherwise a program's mistake would silently replace its data with
- * nothing. workerd refuses a rest too, but programs for version 0.3.0 may rely on it.
+ * nothing. workerd refuses a rest too, but programs may rely on it.
  * @param {ReadableStream} stream
  * @returns {ReadableStream}
  */

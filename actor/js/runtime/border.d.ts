@@ -82,12 +82,8 @@ export interface Host {
   listFlags(): string
   /** Whether QuickJS must call Error.prepareStackTrace. */
   preparesStacks(): boolean
-  hidesIntl(): boolean
-  isBefore050(): boolean
-  isBefore070(): boolean
   nameVersion(): string
   listClasses(): [exported: string, cls: string][]
-  refusesExports(): boolean
   now(): number
   setTimer(id: number, ms: number, repeats: boolean): void
   weakenTimer(id: number): void

@@ -17,10 +17,8 @@ import { INTERNAL, badArgument, expose, internalOnly, wellFormed } from "./webid
 /** How far a put reads a clone in any case, so that the writer of a short body can finish. */
 const READ_AHEAD = 1 << 20
 
-const isOldVersion = host.isBefore050()
-
 /** Reports whether entries are kept. They are not while the version loads. */
-const isOn = () => !isOldVersion && current.number !== 0
+const isOn = () => current.number !== 0
 
 /**
  * @param {string} name of the cache

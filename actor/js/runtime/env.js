@@ -54,14 +54,12 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
 
 /**
  * Leaves a binding that Ringfence lacks undefined, so that code which tests for it takes its
- * fallback. A version of 0.4.0 keeps its stand-in: it may read members without a test.
+ * fallback.
  * @param {string} name
  * @param {string} kind
  */
 function bindMissing(name, kind) {
-  const description = `The binding ${name} (${kind})`
-  if (host.isBefore050()) env[name] = refused(description)
-  else undefinedBindings.set(name, description)
+  undefinedBindings.set(name, `The binding ${name} (${kind})`)
 }
 
 /**
@@ -98,10 +96,7 @@ export function refused(name, remedy) {
 export const findLoopbacks = () => hasRun ? load("./exports.js").loopbacks : {}
 
 /** Returns ctx.exports. */
-export function findExports() {
-  if (flags.enable_ctx_exports) return findLoopbacks()
-  return host.refusesExports() ? refused("ctx.exports") : undefined
-}
+export const findExports = () => flags.enable_ctx_exports ? findLoopbacks() : undefined
 
 const handlerNames = ["email", "fetch", "queue", "scheduled", "tail"]
 

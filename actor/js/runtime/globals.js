@@ -11,7 +11,6 @@ import { CloseEvent, CustomEvent, ErrorEvent, Event, EventTarget, MessageEvent }
 import { DOMException } from "./exception.js"
 import { FormData } from "./formdata.js"
 import { flags } from "./flags.js"
-import { host } from "./host.js"
 import { defineLazily } from "./lazy.js"
 import { process } from "./process.js"
 import { refused } from "./refused.js"
@@ -68,15 +67,12 @@ defineLazily(globalThis, "./cloudflare.js", "Cloudflare")
 defineLazily(globalThis, "./performance.js", "performance", "Performance", "PerformanceEntry",
   "PerformanceMark", "PerformanceMeasure", "PerformanceObserver", "PerformanceObserverEntryList",
   "PerformanceResourceTiming")
-defineLazily(globalThis, "./navigator.js", "navigator")
-if (!host.isBefore070()) {
-  Object.setPrototypeOf(globalThis, ServiceWorkerGlobalScope.prototype)
-  Reflect.deleteProperty(globalThis, Symbol.toStringTag) // QuickJS's own would hide the class's
-  install({ ServiceWorkerGlobalScope, origin: "null" })
-  defineLazily(globalThis, "./navigator.js", "Navigator")
-  defineLazily(globalThis, "./scope-classes.js", "WorkerGlobalScope", "ExtendableEvent",
-    "FetchEvent", "ScheduledEvent")
-}
+defineLazily(globalThis, "./navigator.js", "navigator", "Navigator")
+Object.setPrototypeOf(globalThis, ServiceWorkerGlobalScope.prototype)
+Reflect.deleteProperty(globalThis, Symbol.toStringTag) // QuickJS's own would hide the class's
+install({ ServiceWorkerGlobalScope, origin: "null" })
+defineLazily(globalThis, "./scope-classes.js", "WorkerGlobalScope", "ExtendableEvent",
+  "FetchEvent", "ScheduledEvent")
 if (flags.enable_nodejs_global_timers) {
   defineLazily(globalThis, "./timer-objects.js", "setTimeout", "setInterval", "setImmediate")
 }

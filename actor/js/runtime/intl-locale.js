@@ -57,6 +57,3 @@ export class Locale {
     return this.#parsed.tag
   }
 }
-
-// Date libraries test for it, and otherwise begin every week on Monday.
-if (host.isBefore070()) Reflect.deleteProperty(Locale.prototype, "getWeekInfo")

@@ -150,10 +150,8 @@ export class NumberFormat {
     const o = this.#options
     this.#label = o.unit = `${options.unit}`
     this.#pattern = "-# ¤"
-    if (!host.isBefore070()) {
-      o.unitDisplay = readChoice(options, "unitDisplay", "short narrow long") ?? "short"
-    }
-    const names = o.unitDisplay && nameUnit(o.unit, o.unitDisplay)
+    o.unitDisplay = readChoice(options, "unitDisplay", "short narrow long") ?? "short"
+    const names = nameUnit(o.unit, o.unitDisplay)
     if (!names) {
       warnOnce("Intl.NumberFormat writes the option unit as it is given")
       return

@@ -121,8 +121,8 @@ for (const Class of [Collator, DateTimeFormat, ListFormat, NumberFormat, PluralR
 const recent = new Map(), MOST_RECENT = 512
 
 /**
- * Returns the formatter for a method such as toLocaleString. Version 0.2.0 ignored its arguments,
- * so invalid ones only warn. An unknown zone throws, because every answer would be wrong.
+ * Returns the formatter for a method such as toLocaleString. Invalid arguments only warn.
+ * An unknown zone throws, because every answer would be wrong.
  * @param {any} Class @param {string} method @param {any} locales @param {any} options
  */
 function getFormatter(Class, method, locales, options) {

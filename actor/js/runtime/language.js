@@ -83,22 +83,18 @@ add(Array, {
   },
 })
 
-// The engine's result is signed when the bits fill its 32-bit words. A stored version keeps that,
-// because it may have named objects by such a hash.
-if (!host.isBefore070()) {
-  const { asUintN } = BigInt
-  add(BigInt, {
-    /** @param {number} bits @param {bigint} value */
-    asUintN(bits, value) {
-      bits = Math.trunc(bits)
-      const result = asUintN(bits, value)
-      return result < 0n ? result + (1n << BigInt(bits)) : result
-    },
-  })
-}
+// The engine's result is signed when the bits fill its 32-bit words.
+const { asUintN } = BigInt
+add(BigInt, {
+  /** @param {number} bits @param {bigint} value */
+  asUintN(bits, value) {
+    bits = Math.trunc(bits)
+    const result = asUintN(bits, value)
+    return result < 0n ? result + (1n << BigInt(bits)) : result
+  },
+})
 
-if (host.hidesIntl()) Reflect.deleteProperty(globalThis, "Intl")
-else if (!isV8) defineLazily(globalThis, "./intl.js", "Intl")
+if (!isV8) defineLazily(globalThis, "./intl.js", "Intl")
 
 /** @returns {typeof import("./intl.js")} */
 const loadIntl = () => load("./intl.js")

@@ -229,7 +229,7 @@ class MemberTraps {
       return member[name]
     }
     const longer = [...path, name]
-    // Unlike in workerd, stub.method.apply(…) calls the method, as it did in version 0.2.0.
+    // Unlike in workerd, stub.method.apply(…) calls the method.
     const use = name === "call" || name === "apply" || name === "bind" ? member[name].bind(member)
       : (/** @type {any[]} */ ...args) =>
         load("./rpc-promise.js").makePromise(usePath(target, longer, args))

@@ -1,18 +1,15 @@
 // navigator. This module loads at its first use.
 import { waitUntil } from "./env.js"
 import { fetch } from "./fetch.js"
-import { current, host } from "./host.js"
+import { current } from "./host.js"
 import { badArgument, expose, INTERNAL, internalOnly } from "./webidl.js"
-
-const fields = {
-  userAgent: "Cloudflare-Workers", hardwareConcurrency: 1, language: "en", languages: ["en"],
-}
 
 export class Navigator {
   /** @param {unknown} key */
   constructor(key) {
     internalOnly(key)
-    Object.assign(this, fields, { platform: "" })
+    Object.assign(this, { userAgent: "Cloudflare-Workers", hardwareConcurrency: 1, language: "en",
+      languages: ["en"], platform: "" })
   }
 
   /**
@@ -29,4 +26,4 @@ export class Navigator {
 }
 expose(Navigator)
 
-export const navigator = host.isBefore070() ? fields : new Navigator(INTERNAL)
+export const navigator = new Navigator(INTERNAL)

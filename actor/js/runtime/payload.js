@@ -24,7 +24,7 @@ const MAX_PEEKS = 64
 /** The most that one read takes of a body that has moved into the isolate. */
 const KEPT_PIECE = 256 << 10
 
-/** Begins the head of a result of R2. A node of 0.3.0 would take mere JSON for a Response. */
+/** Begins the head of a result of R2. Mere JSON would be that of a Response. */
 const R2_MARK = "R2:"
 
 const refuseLocked = () => new TypeError("The ReadableStream has been locked to a reader.")

@@ -158,7 +158,7 @@ function forwarder(name) {
   })
 }
 
-// Programs of 0.5.0 copy these methods with {...performance}, so they are own properties too. They
+// Programs copy these methods with {...performance}, so they are own properties too. They
 // must not be accessors, which mocking libraries such as Sinon fail to replace.
 for (const name of ["now", "mark", "measure", "clearMarks", "clearMeasures", "eventLoopUtilization",
   "getEntries", "getEntriesByName", "getEntriesByType", "timerify", "clearResourceTimings",

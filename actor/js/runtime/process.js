@@ -1,7 +1,7 @@
 // The global process: the variables of the Worker, and what libraries read to learn where they run.
 // The values are those of workerd, so that libraries take the paths that they take there.
 import { flags } from "./flags.js"
-import { host, markRefused, unsupported, warnOnce } from "./host.js"
+import { host, markRefused, unsupported } from "./host.js"
 import { load } from "./lazy.js"
 
 /** The variables and secrets, as text: see configure in env.js. @type {Record<string, any>} */
@@ -23,14 +23,8 @@ export const listModules = () => modules ??= host.listModules().split(" ")
 /** @param {string} id */
 export function getBuiltinModule(id) {
   const name = id.includes(":") ? id : `node:${id}`
-  if (listModules().includes(name)) {
-    return name.startsWith("node:") ? load(name).default : load(name)
-  }
-
-  if (host.isBefore050()) {
-    warnOnce(`process.getBuiltinModule returns undefined for ${name}; deploy the Worker again`)
-  }
-  return undefined
+  if (!listModules().includes(name)) return undefined
+  return name.startsWith("node:") ? load(name).default : load(name)
 }
 
 /** @param {[number, number]} [since] */
@@ -98,4 +92,4 @@ export const process = {
 
 // Libraries take the tag for Node.js, and then send iterables as bodies. So Wrangler hides it under
 // the dates that would turn those into "[object Object]".
-if (flags.fetch_iterable_type_support || host.isBefore050()) process[Symbol.toStringTag] = "process"
+if (flags.fetch_iterable_type_support) process[Symbol.toStringTag] = "process"

@@ -13,7 +13,7 @@ import { packForSession, packThrown, refusal, unpack } from "./values.js"
 
 /** @typedef {import("./host.js").Context} Context */
 
-/** Begins the head of a stub. A node of 0.3.0 takes that for JSON, and shows it in its error. */
+/** Begins the head of a stub. Its words are part of the format. */
 const HEAD = "update this node\n"
 
 /** The targets of each sending, by its number. @type {WeakMap<Context, Map<number, Sent>>} */

@@ -1,7 +1,5 @@
 // Streams as targets: each WritableStream in RPC, and the bodies in the calls of stubs. The chunks
 // that gather during one call share the next, and a full batch makes the faster side wait.
-//
-// A target of 0.4.0 has only read, write and close, each for one chunk.
 import { current, host } from "./host.js"
 import { dispose } from "./language.js"
 import { Batch, BATCH_CHUNKS, batchBytes, unpackBatch } from "./rpc-batch.js"
@@ -24,7 +22,7 @@ export function offerWritable(stream) {
     writer.closed.catch(ignore)
 
     return {
-      /** Its result says that writeBatch exists. @param {unknown} chunk */
+      /** Without the result, 0.7.0 would send each chunk alone. @param {unknown} chunk */
       write: (chunk) => writer.write(chunk).then(() => true),
       /** @param {Packed} packed */
       writeBatch(packed) {
@@ -51,7 +49,6 @@ export function offerWritable(stream) {
  */
 class Outflow {
   #handle
-  #hasBatches = false
   #batch = new Batch()
   #sent = 0
   /** The chunks in the stream's queue. @type {unknown[]} */
@@ -79,7 +76,7 @@ class Outflow {
 
   write() {
     const chunk = this.#queue.shift(), batch = this.#batch
-    if (!this.#hasBatches || !(typeof chunk === "string" || chunk instanceof Uint8Array ||
+    if (!(typeof chunk === "string" || chunk instanceof Uint8Array ||
       chunk instanceof ArrayBuffer)) return this.#writeAlone(chunk)
 
     batch.add(chunk)
@@ -90,7 +87,7 @@ class Outflow {
   /** @param {unknown} chunk */
   async #writeAlone(chunk) {
     if (this.#batch.parts.length > 0) await this.#flush()
-    this.#hasBatches = await this.#call("write", chunk) === true
+    await this.#call("write", chunk)
   }
 
   async close() {
@@ -221,8 +218,8 @@ export function offerReadable(stream, toBytes) {
 
   return {
     // A source on demand may take its chunks from a queue. A cancel would lose those read ahead.
-    read: (/** @type {boolean} */ takesBatches) => takesBatches && !source.onDemand ? feed.take()
-      : readOne().then((next) => next && toBytes(next.chunk)),
+    read: () => source.onDemand ? readOne().then((next) => next && toBytes(next.chunk))
+      : feed.take(),
     keep() { current.waitUntil?.(disposed.promise) },
     cancel,
     [dispose]() {
@@ -253,6 +250,7 @@ class Inflow {
     try {
       while (chunks === 0 && !hasEnded) {
         this.#isReading = true
+        // Without the argument, 0.7.0 would send each chunk alone.
         const answer = await this.#handle.use(["read"], [true])
         this.#isReading = false
         hasEnded = answer === null || answer[2] === true

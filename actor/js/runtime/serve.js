@@ -139,7 +139,7 @@ class ExecutionContext {
     return load("./spans.js").tracing
   }
 
-  /** Code may bring its own, as it had to before 0.6.0. */
+  /** Code may bring its own. */
   set tracing(value) {
     Object.defineProperty(this, "tracing",
       { value, writable: true, enumerable: true, configurable: true })

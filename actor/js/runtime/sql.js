@@ -44,9 +44,6 @@ function argument(value) {
   return `${value}`
 }
 
-/** @type {boolean | undefined} */
-let countsAhead
-
 class SqlStorageCursor {
   #context
   #columns
@@ -77,8 +74,7 @@ class SqlStorageCursor {
 
   /** As in workerd, a query is one row ahead of its cursor. */
   get rowsRead() {
-    countsAhead ??= host.isBefore050()
-    if (countsAhead || this.#written > 0) return this.#earlier + this.#rows.length
+    if (this.#written > 0) return this.#earlier + this.#rows.length
     const ahead = this.#hasRow() ? 1 : 0
     return this.#earlier + this.#at + ahead
   }
@@ -128,7 +124,7 @@ class SqlStorageCursor {
     const row = this.#at < this.#rows.length || this.#hasRow() ? this.#take() : null
     if (row !== null && !this.#hasRow()) return row
 
-    this.#close()
+    this.close()
     throw new Error("Expected exactly one result from SQL query, but got " +
       (row ? "multiple results." : "no results."))
   }
@@ -137,21 +133,13 @@ class SqlStorageCursor {
     while (this.#at < this.#rows.length || this.#hasRow()) yield this.#rows[this.#at++]
   }
 
-  #close() {
+  close() {
     if (this.#rest !== null) host.closeRows(this.#context, this.#rest)
     this.#rest = null
     this.#at = this.#rows.length
   }
 
-  close() {
-    this.#close()
-  }
-
   [dispose]() {
-    this.#close()
+    this.close()
   }
-}
-
-if (host.isBefore070()) {
-  for (const key of ["close", dispose]) Reflect.deleteProperty(SqlStorageCursor.prototype, key)
 }

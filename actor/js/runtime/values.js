@@ -357,7 +357,7 @@ function packInstance(value, node, p) {
       for (const entry of value) node.push(...entry)
       return true
     }
-    // An entry has no private state, and programs of 0.5.0 clone, store and send marks.
+    // An entry has no private state, and programs clone, store and send marks.
     if (ours && /^Performance(Entry|Mark|Measure|ResourceTiming)$/.test(name)) {
       node.push(OBJECT)
       return false

@@ -49,7 +49,7 @@ func TestDoctorsAdviceEndsALoopThatWrites(t *testing.T) {
 	dir := t.TempDir()
 	c := startCluster(t, dir, 1, false, "slow")
 	saveMill(t, dir, `{}`)
-	c.does("deploy").lacks("large events")
+	c.does("deploy")
 	c.does("call", "Mill/a", "start")
 
 	report := c.awaitHolder(true)
@@ -59,7 +59,7 @@ func TestDoctorsAdviceEndsALoopThatWrites(t *testing.T) {
 		t.Fatalf("doctor names no limit and no flag:\n%s", report)
 	}
 	saveMill(t, dir, `{"cpu_ms": 2000}`)
-	c.does("deploy", advice[1], advice[2]).says("also bounds large events")
+	c.does("deploy", advice[1], advice[2])
 
 	c.awaitHolder(false)
 	c.does("call", "Mill/a", "count").says(`(?m)^0$`)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // A binding to another Worker's class is resolved if Version.Bindings has the class's name in the
@@ -50,22 +49,11 @@ func (d *draft) findWorker(name string) *Worker {
 	return d.table.Workers[name]
 }
 
-// listKnownModules bounds a sender's list of new modules.
-func listKnownModules(names []string) (known []string) {
-	for _, name := range names {
-		if program.IsNewModule(name) && !slices.Contains(known, name) {
-			known = append(known, name)
-		}
-	}
-	return known
-}
-
 // bindExternal sets the exports and the external bindings of a new version.
 func (d *draft) bindExternal(code *Code, v *Version) error {
 	if len(code.ExportNames) <= maxExports {
 		v.Exports = code.ExportNames
 	}
-	v.NewModules = listKnownModules(code.NewModules)
 	var errs []error
 	for _, b := range code.External {
 		if b.Kind != binding.Consumer && b.Kind != binding.Workflow { // whose settings are no secret

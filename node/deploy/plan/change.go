@@ -83,7 +83,6 @@ type Code struct {
 
 	External    []binding.Binding `json:"external,omitempty"`
 	ExportNames []string          `json:"export_names,omitempty"` // see Version.Exports
-	NewModules  []string          `json:"new_modules,omitempty"`  // see Version
 	// AllowMissing lets a binding name a class that is not deployed.
 	AllowMissing bool `json:"allow_missing,omitempty"`
 	// Following are the Workers that the same command deploys next. A binding to one may be open

@@ -115,8 +115,6 @@ type Version struct {
 	External []binding.Binding `json:"external,omitempty"`
 	// Exports are all names that the code exports. If it is empty, they are unknown.
 	Exports []string `json:"exports,omitempty"`
-	// NewModules are the modules that the code needs and 0.4.0 lacks.
-	NewModules []string `json:"new_modules,omitempty"`
 	// Shelved is its place in Worker.Versions, from 1, if it was stored among the uploads.
 	Shelved int `json:"shelved,omitempty"`
 }

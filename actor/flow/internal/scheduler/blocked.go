@@ -17,16 +17,16 @@ import (
 const never = 7_258_118_400_000
 
 func (s *Step) isBlocked() bool {
-	return s.Kind == journal.Work && s.Config.Retries == 0 && s.Due >= never
+	return s.hasSingleAttempt() && s.Due >= never
 }
 
-func (r *Run) hasSingleAttempt(s *Step) bool {
-	return s.Kind == journal.Work && s.Config.Retries == 0 && !r.RepeatsAnyStep
+func (s *Step) hasSingleAttempt() bool {
+	return s.Kind == journal.Work && s.Config.Retries == 0
 }
 
 // saveExcused stores a step whose attempt has used up no retry. It blocks a single attempt.
 func (p *Pass) saveExcused(s *Step) {
-	if p.run.hasSingleAttempt(s) {
+	if s.hasSingleAttempt() {
 		s.Due = never
 		p.blocked = append(p.blocked, s)
 	}

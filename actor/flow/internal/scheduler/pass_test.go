@@ -46,3 +46,28 @@ func TestProbeWaitsForABranchThatMayReachARollback(t *testing.T) {
 		t.Errorf("got %+v, and the obstacle %q", d, p.FindObstacle())
 	}
 }
+
+// 0.5.0 excused the lost attempt of a step without retries, and stored the step as due again.
+func TestStoredRepetitionOfASingleAttemptRunsButIsTheLast(t *testing.T) {
+	const now = 1000
+	config := &program.StepConfig{Timeout: 1000}
+	s := &Step{Step: journal.Step{Number: 1, Kind: journal.Work, Tries: 1, Excused: 1},
+		Label: "charge", Count: 1, Config: config}
+	r := &Run{Head: Head{Run: journal.Run{State: journal.Running, Started: 1}}}
+	if err := r.Load([]*Step{s}, nil); err != nil {
+		t.Fatal(err)
+	}
+	decide := func() Decision {
+		p := r.Begin(0, now)
+		p.Apply(program.Report{Idle: true,
+			Asks: []program.Ask{{ID: 1, Kind: journal.Work, Name: "charge", Config: config}}}, now)
+		return p.Decide(Conditions{Now: now})
+	}
+
+	if d := decide(); len(d.Orders) != 1 || d.Orders[0].Action != program.Attempt {
+		t.Fatalf("got %+v, want an attempt", d)
+	}
+	if d := decide(); len(d.Orders) > 0 || r.Head.State != journal.Stuck {
+		t.Errorf("after another lost attempt, the run is %s, with %+v", r.Head.State, d)
+	}
+}

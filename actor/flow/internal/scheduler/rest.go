@@ -70,7 +70,7 @@ func (p *Pass) suspends(c Conditions, due int64) bool {
 
 // mayContinue reports whether the callback of an attempt may run again after a suspension.
 func (p *Pass) mayContinue(a *attempt) bool {
-	return !a.hasSent || !p.run.hasSingleAttempt(a.step)
+	return !a.hasSent || !a.step.hasSingleAttempt()
 }
 
 // suspendAttempts ends the attempts, which only wait, and returns when the next pass is due. They

@@ -14,8 +14,6 @@ import (
 // and the Changes before anything follows from them. Methods that need the steps say so.
 type Run struct {
 	Head Head
-	// RepeatsAnyStep keeps the rule of 0.5.0, under which no step becomes blocked.
-	RepeatsAnyStep bool
 
 	records *records // nil until Load
 	changes []Change

@@ -19,16 +19,8 @@ const (
 // or "" if another delivery may help. The reason has no address, because the sender reads it.
 //
 // It goes by the text, which survives calls, and code that wraps one exception in another.
-//
-// With retriesReplies, a refused reply is not final. A handler that 0.6.0 stored may count on the
-// retries to keep the message until its code is mended.
-func ExplainFinal(exception string, retriesReplies bool) string {
-	final := []string{textLoop, textReturned}
-	if !retriesReplies {
-		final = append(final, textNoReply)
-	}
-
-	for _, text := range final {
+func ExplainFinal(exception string) string {
+	for _, text := range []string{textLoop, textReturned, textNoReply} {
 		if strings.Contains(exception, text) {
 			cause, _, _ := strings.Cut(text, ";") // the remedy is not for the sender
 			return "cannot handle the message: " + cause

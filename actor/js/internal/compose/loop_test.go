@@ -49,7 +49,7 @@ func TestOnlyAnAutomaticMessageHasAChain(t *testing.T) {
 	}
 }
 
-// Programs of 0.6.0 check an ID's form, and take either end of it as a short reference.
+// Programs check an ID's form, and take either end of it as a short reference.
 func TestAMarkedIDKeepsItsFormAndItsRandomEnds(t *testing.T) {
 	random := strings.Repeat("Z", 36)
 	form := regexp.MustCompile(`^Z{8}[A-Z2-7]{20}Z{8}$`)
@@ -90,7 +90,7 @@ func FuzzEachChainEndsAndReadsBack(f *testing.F) {
 			r, err := c.Send(Draft{From: Address{Email: "app@a.test"}, To: []Address{{Email: to}},
 				Subject: new("")}, binding.EmailRules{})
 			if err != nil {
-				if ExplainFinal(err.Error(), false) == "" || c.Chain == chainStart {
+				if ExplainFinal(err.Error()) == "" || c.Chain == chainStart {
 					t.Error(err)
 				}
 				return

@@ -23,6 +23,6 @@ export function toBytes(data, name, encoding) {
  */
 export function result(buffer, encoding) {
   if (encoding != null && encoding !== "buffer") return Buffer.from(buffer).toString(encoding)
-  // A bundle of 0.2.0 has unenv's Buffer, whose methods refuse ours, or a getter that throws.
+  // A stored bundle may have unenv's Buffer, whose methods refuse ours, or a getter that throws.
   return (Object.getOwnPropertyDescriptor(globalThis, "Buffer")?.value ?? Buffer).from(buffer)
 }

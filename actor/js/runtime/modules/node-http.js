@@ -1,4 +1,4 @@
-// The runtime's share of node:http in a bundle for 0.4.0, whose shim calls completeHTTP. Other
+// The runtime's share of node:http in a stored bundle whose shim calls completeHTTP. Other
 // bundles get node-http-modules.js.
 import { EventEmitter } from "./node-events.js"
 import { METHODS, STATUS_CODES } from "./node-http-constants.js"

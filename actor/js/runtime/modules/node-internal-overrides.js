@@ -1,4 +1,4 @@
-// Replacements for single functions of unenv that answer wrongly, in bundles for 0.4.0.
+// Replacements for single functions of unenv that answer wrongly. Only stored bundles import them.
 import { host } from "../host.js"
 import { load } from "../lazy.js"
 import { refusedFunction } from "./refused.js"

@@ -1,4 +1,4 @@
-// node:stream in the bundles of 0.3.0 and 0.4.0, whose shim calls one of the exports. Those that
+// node:stream in the stored bundles whose shim calls one of the exports. Those that
 // have the package readable-stream keep its classes, from which their own code inherits.
 import { load } from "../lazy.js"
 import { inheritTransform } from "./node-stream-lazy.js"

@@ -83,7 +83,7 @@ export const _makeLong = toNamespacedPath, matchesGlob = refusedFunction("path.m
 export const posix = { _makeLong, basename, delimiter, dirname, extname, format, isAbsolute, join,
   matchesGlob, normalize, parse, relative, resolve, sep, toNamespacedPath }
 
-/** As with 0.2.0, it reads backslashes and drives, but writes slashes. @type {typeof posix} */
+/** It reads backslashes and drives, but writes slashes. @type {typeof posix} */
 export const win32 = { ...posix }
 for (const name of "basename dirname extname isAbsolute join normalize parse relative resolve"
   .split(" ")) {
