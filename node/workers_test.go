@@ -95,13 +95,17 @@ func TestWhoMayReadCodeAndSecrets(t *testing.T) {
 
 	// Neither a cursor within the table nor another name in the body gets a reader more.
 	reader, shard := as[tcp.RoleReader], n.Ring().ShardOf(access.ClassTable, "table")
-	for _, after := range []string{`{}`, `{"class":"RingfenceWorkers","key":"table","from":"p"}`} {
-		b, err := reader.Request(ctx, "", "export", fmt.Appendf(nil, `{"shard":%d,"after":%s}`,
+	export := func(after string) ([]byte, error) {
+		return reader.Request(ctx, "", "export", fmt.Appendf(nil, `{"shard":%d,"after":%s}`,
 			shard, after))
-		if err != nil || bytes.Contains(b, []byte("hush")) || !bytes.Contains(b,
-			[]byte(`"no_code":true`)) {
-			t.Errorf("export after %s: %s, %v", after, b, err)
-		}
+	}
+	if b, err := export(`{}`); err != nil || bytes.Contains(b, []byte("hush")) ||
+		!bytes.Contains(b, []byte(`"no_code":true`)) {
+		t.Errorf("export: %s, %v", b, err)
+	}
+	b, err := export(`{"class":"RingfenceWorkers","key":"table","from":"p"}`)
+	if transport.CodeOf(err) != transport.CodeGone {
+		t.Errorf("export within the table: %s, %v", b, err)
 	}
 	body, _ := actor.Marshal(map[string]string{"name": "workers.table"})
 	if b, err := reader.Request(ctx, "", "workers.list", body); err != nil ||

@@ -34,9 +34,6 @@ func ofExport(body []byte) (t target, err error) {
 	}
 	t = target{shard: q.Shard, copy: q.Copy, unowned: q.Copy && q.Unowned}
 	if q.After.WithinObject() { // the cursor may name another object than the request
-		if q.After.View == "" { // the parts would be of different moments
-			return t, errGone
-		}
 		t.object, t.view = actor.ID{Class: q.After.Class, Key: q.After.Key}, q.After.View
 		t.access = []actor.Access{{Object: t.object, Action: actor.ActionExport}}
 	}
@@ -78,6 +75,10 @@ type exporter struct {
 // resume adds the next lines of the cursor's object, and no other object: the view is old by now.
 func (x *exporter) resume() error {
 	after := &x.q.After
+	if after.View == "" { // the parts would be of different moments
+		return errGone
+	}
+
 	x.out.View = after.View
 	err := x.add(after)
 	if x.out.Next == nil && x.q.Key == "" {

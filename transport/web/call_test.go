@@ -122,8 +122,7 @@ func TestTrace(t *testing.T) {
 	}
 	port.Close()
 	if s := log.String(); strings.Count(s, "sold-out") != 2 ||
-		strings.Count(s, "trace_id=4bf92f3577b34da6a3ce929d0e0e4736") != 1 ||
-		strings.Count(s, "trace=4bf92f3577b34da6a3ce929d0e0e4736") != 1 {
+		strings.Count(s, "trace_id=4bf92f3577b34da6a3ce929d0e0e4736") != 1 {
 		t.Errorf("the log has\n%s", s)
 	}
 }

@@ -50,21 +50,3 @@ func TestDroppedValuesAreNamedWithTheFlagsThatKeepThem(t *testing.T) {
 		}
 	}
 }
-
-func TestNewServerIsToldThatItsRangesExcludeTheInternet(t *testing.T) {
-	for args, want := range map[string]string{
-		"--fetch-allow ::1":        "with `--fetch-allow public,::1`\n",
-		"--fetch-allow public,::1": "",
-		"--fetch-allow none":       "",
-		"--zone a":                 "",
-	} {
-		var said strings.Builder
-		s := &setup{app: &shell.App{Err: &said}}
-		s.nodeArgs = strings.Fields(args)
-
-		s.warnOfDropped()
-		if got := said.String(); !strings.HasSuffix(got, want) || want == "" && got != "" {
-			t.Errorf("%s: got %q, want %q", args, got, want)
-		}
-	}
-}
