@@ -120,7 +120,7 @@ type Call struct {
 	// this key repeats its answer.
 	Idempotent string
 	// Waiting is how many objects at the end of Chain certainly wait until this call is answered.
-	// It is not sent if it is 0, and old versions do not know it.
+	// It is not sent if it is 0.
 	Waiting uint64
 	// Repeated says that an earlier attempt may have run.
 	Repeated bool

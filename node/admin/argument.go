@@ -17,8 +17,7 @@ type argument struct {
 }
 
 // CheckArgument asks a node whether the JSON argument of a call has something that the method does
-// not read, which may be mistyped: see actor.Method.CheckJSON. It returns nil if the request fails,
-// as it does on old nodes.
+// not read, which may be mistyped: see actor.Method.CheckJSON. It returns nil if the request fails.
 func CheckArgument(ctx context.Context, c *client.Client, class, method string, arg []byte) error {
 	q, err := json.Marshal(argument{class, method, arg})
 	if err != nil {

@@ -25,7 +25,7 @@ type Checkup struct {
 	ops.Checkup
 	Node    string
 	Failure string        // why the node did not answer; "" if it did
-	Refusal string        // why it refused, unless it is too old to know the request
+	Refusal string        // why it refused
 	Ahead   time.Duration // how far the node's clock is ahead of the observer's
 }
 

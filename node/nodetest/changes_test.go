@@ -51,7 +51,7 @@ func mustCall[T any](t *testing.T, ref actor.Ref, method string, arg any,
 	return v
 }
 
-// askPastSilentNode sends a request without a ticket, as the commands of 0.1.0 do: to the first
+// askPastSilentNode sends a request without a ticket, as a script may: to the first
 // node, and after three seconds without an answer to the second. The first node stays cut off.
 func askPastSilentNode(t *testing.T, c *nodetest.Cluster, first, second int, name string,
 	body []byte) {

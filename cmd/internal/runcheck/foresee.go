@@ -65,7 +65,7 @@ func (p *Project) Foresee(ctx context.Context, cl *client.Client, u *deploy.Uplo
 		new(plan.Table)) // the deployment itself warns of one that it removes
 	sample, err := askForSample(ctx, cl, workflows)
 	if err != nil && !hasWorkflows(p.Deployed.Workers[u.Worker]) {
-		return nil, nil // a first deployment, or a cluster that is too old for workflows
+		return nil, nil // the deployed Worker can have no runs
 	} else if err != nil || len(sample) == 0 {
 		return nil, err
 	}

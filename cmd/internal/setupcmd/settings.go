@@ -32,7 +32,7 @@ func (l layout) tlsDir() string       { return filepath.Join(l.config, "tls") }
 
 func (l layout) emailPasswordFile() string { return filepath.Join(l.config, "email.password") }
 
-// settingsFormat is that of this release. 0.4.0 has none, and drops the fields that it lacks.
+// settingsFormat is that of this release. The files of 0.4.0 have none.
 const settingsFormat = 1
 
 // settings are the contents of setup.json. Later versions read them, so the tags never change.
