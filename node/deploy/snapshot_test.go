@@ -41,7 +41,7 @@ func TestFollowerGetsOnlyTheWorkersThatHaveChanged(t *testing.T) {
 	store(3, 1, 2)
 	check(first, true, 1)
 	check(second, true, 0)
-	check(second, false, 2) // as 0.5.0 asks
+	check(second, false, 2) // without request.Changes
 
 	store(5, 1, 2) // another owner has had revision 4
 	check(second, true, 2)

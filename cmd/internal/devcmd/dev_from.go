@@ -61,7 +61,7 @@ func (o *devOptions) fromArgs() (args []string) {
 	if o.from.Alarms {
 		args = append(args, "--alarms")
 	}
-	if o.from.CopyLimit != overlay.DefaultCopyLimit { // an older program lacks the flag
+	if o.from.CopyLimit != overlay.DefaultCopyLimit {
 		args = append(args, "--copy-limit", strconv.Itoa(o.from.CopyLimit))
 	}
 	return args

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"runtime/debug"
@@ -99,7 +98,7 @@ func (d *developer) report(ctx context.Context) {
 	took := time.Since(d.began)
 	if !d.introduced {
 		again, d.introduced = "", true
-		d.introduce(ctx)
+		d.introduce()
 	}
 	fmt.Fprintf(d.say, "%s%s in %.1f s.\n", did, again, took.Seconds())
 }
@@ -283,7 +282,7 @@ func dropLogged(records []*tail.Record, level string) {
 const devPause = 10 * time.Millisecond
 
 // introduce says how to reach the node.
-func (d *developer) introduce(ctx context.Context) {
+func (d *developer) introduce() {
 	server := ""
 	if !shell.ReachesByDefault(d.addrs.Listen) {
 		server = " --server " + d.addrs.Listen
@@ -304,29 +303,11 @@ func (d *developer) introduce(ctx context.Context) {
 		fmt.Fprintf(d.say, "  curl -d 1 localhost:%s/v1/objects/Counter/hello/Increment\n\n", port)
 		fmt.Fprintf(d.say, "Web port: http://localhost:%s/\n", port)
 	}
-	if console := "http://" + d.addrs.HTTP + "/ui/"; hasPage(ctx, console) {
-		fmt.Fprintf(d.say, "Console: %s\n", console)
-	}
+	fmt.Fprintf(d.say, "Console: http://%s/ui/\n", d.addrs.HTTP)
 	if d.o.session() {
 		fmt.Fprintln(d.say, "Objects are copied from the cluster when they are first called. "+
 			"Ctrl-C ends the session, and deletes its data.")
 		return
 	}
 	fmt.Fprintf(d.say, "Data: %s. Ctrl-C stops the node.\n", d.o.data)
-}
-
-// hasPage reports whether a page is there: an older program may have no console.
-func hasPage(ctx context.Context, url string) bool {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
-	if err != nil {
-		return false
-	}
-	resp, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return false
-	}
-	resp.Body.Close()
-	return resp.StatusCode != http.StatusNotFound
 }

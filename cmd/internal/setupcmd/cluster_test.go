@@ -141,7 +141,7 @@ func (s *server) visit(host string) string {
 	return string(body)
 }
 
-func TestMarkDecidesTheDefaultsOfDeployments(t *testing.T) {
+func TestServerFromSetupHasTheDefaultsOfDeployments(t *testing.T) {
 	t.Parallel()
 	s := newServer(t)
 	s.found()
