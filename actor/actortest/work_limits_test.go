@@ -113,7 +113,7 @@ type eventBound int
 
 const (
 	usualBound eventBound = 0
-	smallBound eventBound = actor.MaxBatchBytes
+	smallBound eventBound = 3 << 19 // beyond the first batch, so at most 8 MiB of fill fit
 )
 
 var withMill, runRetried = usualBound.withMill, usualBound.runRetried

@@ -16,7 +16,7 @@ func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
 	smallBound.runRetried(t, func(ctx context.Context, m *mill) (refusal error) {
 		err := m.transact(ctx, func(ctx context.Context) error {
 			at, _, err := actor.Get[int](ctx, m.s.Storage(), "count")
-			for ; at < 250; at++ {
+			for ; at < 150; at++ {
 				if refusal = m.send(ctx, "b", at, 60<<10); refusal != nil {
 					break
 				}
@@ -25,7 +25,7 @@ func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
 		})
 		return errors.Join(err, refusal)
 	}, func(x *millTest) {
-		x.wantBilled(250)
+		x.wantBilled(150)
 		x.want("runs", int(x.runs.Load()), 2)
 	})
 }
@@ -33,12 +33,12 @@ func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {
 // If the transaction failed, each retry would repeat the bill that was synced.
 func TestSyncedMethodHasRoomForALargeTransaction(t *testing.T) {
 	smallBound.withMill(t, writeThen(func(ctx context.Context, m *mill) error {
-		return errors.Join(m.fill(ctx, 0, 10),
-			m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, 10, 4) }))
+		return errors.Join(m.fill(ctx, 0, 14),
+			m.transact(ctx, func(ctx context.Context) error { return m.fill(ctx, 14, 4) }))
 	}), func(x *millTest) {
 		x.start("schedule", 10*time.Second)
 		x.wantBilled(1)
-		x.want("keys", len(x.Stored()), 15)
+		x.want("keys", len(x.Stored()), 19)
 	})
 }
 

@@ -15,12 +15,13 @@ import (
 // withAutostart runs before, then the autostart of Probe/k with a constructor, and then after.
 func withAutostart(t *testing.T, construct func(context.Context, *actor.State) error,
 	before, after func(*alarmTest)) {
-	ready := make(chan struct{})
 	shardOf := func(actor.ID) ring.ShardID { return fakeShard }
-	inAlarms(t, Options{ShardOf: shardOf, WorkBegins: ready}, func(w *alarmTest) {
+	inAlarms(t, Options{ShardOf: shardOf, NoAutostart: true}, func(w *alarmTest) {
 		before(w)
+		w.wait() // until the shard has skipped its own autostart
 		w.hooks.construct = construct
-		close(ready)
+		w.h.opts.NoAutostart = false
+		w.h.open(fakeShard).autostart()
 		time.Sleep(2 * time.Second)
 		if _, ok, _ := w.l.Get(shard.StartedKey("Probe", "k")); !ok {
 			w.t.Fatal("the object has not started")
