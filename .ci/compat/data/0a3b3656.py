@@ -256,13 +256,14 @@ def check_export() -> None:
 
 # hidden and routed
 
+FIRST: dict[str, dict[str, object]] = {"hidden": {"workers_dev": False},
+                                       "routed": {"routes": ["first.test/*"]}}
+
 
 def make_bare(cluster: str) -> None:
     with p.node(f"{cluster}/node", *SMALL, *backup_flags(cluster), shards=1):
-        if cluster == "hidden":
-            deploy_slip("first", "own", workers_dev=False)
-        else:
-            deploy_slip("first", "own", routes=["first.test/*"])
+        deploy_slip("first", "own", **FIRST[cluster])
+        if cluster == "routed":
             deploy_slip("second", routes=["second.test/*"])
         p.await_page("/kv/own/kept", "kept", "any.test")
         check_addresses(cluster)
@@ -287,6 +288,11 @@ def check_bare(cluster: str) -> None:
             check_addresses(cluster)
             p.run("secret", "put", "WORD", "--name=first", input="only a test")
             await_slip("any.test", "first", "only a test")
+
+            deploy_slip("first", "own", **FIRST[cluster])
+            p.becomes("any host, afterwards", lambda: p.get("/", host="any.test")[0], 404)
+            if cluster == "routed":
+                p.await_page("/kv/own", "kept", "first.test")
 
 
 def begin(case: str) -> None:
