@@ -88,7 +88,7 @@ func TestErrorsOfTheSystemKeepTheirCode(t *testing.T) {
 func TestFullBatchKeepsItsCode(t *testing.T) {
 	withPad(t, func(p pad) {
 		p.Object = actortest.Update[any](p.Object, p.Runtime.Class(),
-			kit.BoundEvents(actor.MaxBatchBytes).(actortest.Option))
+			kit.BoundEvents(1<<19).(actortest.Option))
 		err := p.Ref("Pad/a").Call(p.t.Context(), "run", `ctx.storage.transactionSync(() => {
 			for (let i = 0; i < 9; i++) ctx.storage.kv.put("k" + i, new Uint8Array(1e6))
 		})`, nil)
