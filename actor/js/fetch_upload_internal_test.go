@@ -9,8 +9,8 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// FuzzPieces feeds the decoders of pushes and pulls. It also checks that the general decoder, which
-// nodes of 0.2.0 use, reads a pulledPiece.
+// FuzzPieces feeds the decoders of pushes and pulls. It also checks that the general decoder
+// reads a pulledPiece.
 func FuzzPieces(f *testing.F) {
 	f.Add(pulledPiece{[]byte("a"), true}.encode())
 	f.Add(wrap("m\x00\x00\x00\x00\x00\x00\x00\x00\xffshort", nil))
