@@ -73,7 +73,7 @@ func TestUploadsHaveTheModulesOfNode(t *testing.T) {
 		save(t, dir, files{"index.js": `import { stringify } from "node:querystring"
 			export default { fetch: () => new Response(stringify({ a: 1 })) }`})
 		w.does("deploy")
-		c.answers("", "/", "a=1")
+		c.answers("app.localhost", "/", "a=1")
 	})
 }
 
