@@ -23,8 +23,8 @@ type shop struct {
 	t        *testing.T
 	cl       *client.Client
 	servers  string
-	gateways []string          // their URLs
-	sockets  []*websocket.Conn // each to the room of its number
+	gateways []string      // their URLs
+	sockets  []*roomSocket // each to the room of its number
 	done     progress
 }
 
@@ -91,7 +91,44 @@ func (s *shop) openSockets() {
 			s.t.Fatal(err)
 		}
 		s.t.Cleanup(func() { _ = socket.CloseNow() })
-		s.sockets = append(s.sockets, socket)
+		r := &roomSocket{socket, make(chan string, 1)}
+		go r.read(s.t.Context())
+		s.sockets = append(s.sockets, r)
+	}
+}
+
+// roomSocket reads all the time, because a gateway closes a socket that answers no pings.
+type roomSocket struct {
+	conn    *websocket.Conn
+	answers chan string // the last one is the error
+}
+
+func (r *roomSocket) read(ctx context.Context) {
+	for err := error(nil); err == nil; {
+		var b []byte
+		if _, b, err = r.conn.Read(ctx); err != nil {
+			b = []byte(err.Error())
+		}
+		select {
+		case r.answers <- string(b):
+		case <-ctx.Done():
+		}
+	}
+}
+
+// ask returns the answer to a message, or the text of an error.
+func (r *roomSocket) ask(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	if err := r.conn.Write(ctx, websocket.MessageText, []byte("hello")); err != nil {
+		return err.Error()
+	}
+
+	select {
+	case answer := <-r.answers:
+		return answer
+	case <-ctx.Done():
+		return ctx.Err().Error()
 	}
 }
 
@@ -119,15 +156,8 @@ func (s *shop) takeTurn() {
 			s.t.Errorf("ledger %d has %d rows after %d calls", i, rows, s.done.turns)
 		}
 
-		ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-		var answer []byte
-		err := socket.Write(ctx, websocket.MessageText, []byte("hello"))
-		if err == nil {
-			_, answer, err = socket.Read(ctx)
-		}
-		cancel()
-		if string(answer) != strconv.Itoa(s.done.turns) {
-			s.t.Errorf("room %d answers %q to message %d: %v", i, answer, s.done.turns, err)
+		if answer := socket.ask(s.t.Context()); answer != strconv.Itoa(s.done.turns) {
+			s.t.Errorf("room %d answers %q to message %d", i, answer, s.done.turns)
 		}
 	}
 }
