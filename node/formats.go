@@ -24,12 +24,11 @@ func (k *known) floor() ring.Format {
 	return ring.Format070
 }
 
-// hasFormat reports whether every member reads f.
-func (k *known) hasFormat(f ring.Format) bool { return k.checkFormat(f) == nil }
-
-// checkFormat returns an error unless every member reads f.
-func (k *known) checkFormat(f ring.Format) error {
-	if f <= ring.Format070 || f <= k.floor() {
+// CheckFormat returns an error unless every member reads a format. A new kind of record or request
+// must pass it first. It is not for applications.
+func (n *Node) CheckFormat(f ring.Format) error {
+	k := n.known
+	if f <= k.floor() {
 		return nil
 	}
 	if r := k.Ring(); r != nil {

@@ -3,8 +3,10 @@ package node
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
+	"github.com/ringfence/ringfence/transport"
 )
 
 func TestUpgradeFinishesOnlyWhenNoMemberCanGoBack(t *testing.T) {
@@ -45,8 +47,73 @@ func TestUpgradeFinishesOnlyWhenNoMemberCanGoBack(t *testing.T) {
 	}
 }
 
-func TestNothingAtTheFloorWaitsForMembers(t *testing.T) {
-	if err := new(known).checkFormat(ring.Format070); err != nil {
+// newUnraised returns a node that has heard nobody, and has no ring.
+func newUnraised(t *testing.T) *Node {
+	n, err := New(quietConfig(t, t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = n.Close() })
+	n.known.gossip.Store(new(gossip.Gossip))
+	return n
+}
+
+func TestOnlyTheNewFormatWaitsForMembers(t *testing.T) {
+	n := newUnraised(t)
+	if err := n.CheckFormat(ring.Format070); err != nil {
 		t.Error(err)
 	}
+	if n.CheckFormat(ring.Format080) == nil {
+		t.Error("the new format passes before the members are known")
+	}
+
+	alone := launch(t, quietConfig(t, t.TempDir()))
+	<-alone.Serving()
+	if err := alone.CheckFormat(ring.Format080); err != nil || !alone.engine.IsRaised() {
+		t.Errorf("a cluster of this release: %v; raised: %v", err, alone.engine.IsRaised())
+	}
+}
+
+func TestUnheardProcessGetsNoRaftTrafficUntilTheFloorIsRaised(t *testing.T) {
+	n := newUnraised(t)
+	accepts := func(p transport.Purpose) bool {
+		hello := transport.Hello{Purpose: p, Cluster: ring.ClusterID{1}, Node: 2, Boot: 1}
+		return n.known.checkHello(hello) == nil
+	}
+	if accepts(transport.PurposeRaft) || accepts(transport.PurposeBulk) {
+		t.Error("a process of an unknown version may send entries or snapshots")
+	}
+	if !accepts(transport.PurposeCalls) {
+		t.Error("a damaged node, which does not gossip, cannot ask whether it may rebuild")
+	}
+
+	if err := n.engine.RaiseFormat(); err != nil {
+		t.Fatal(err)
+	}
+	if !accepts(transport.PurposeRaft) {
+		t.Error("Raft still depends on gossip")
+	}
+}
+
+func TestLastReleaseIsAdmittedOnlyUntilTheFloorIsRaised(t *testing.T) {
+	n := newUnraised(t)
+	want := func(a control.Admission, code transport.Code) {
+		t.Helper()
+		err := n.known.checkAdmission(&a)
+		if transport.CodeOf(err) != code || (err == nil) != (code == transport.CodeOther) {
+			t.Errorf("%+v: got %v, want the code %d", a, err, code)
+		}
+	}
+	unheard, named := control.Admission{}, control.Admission{ClusterName: "shop"}
+	upgraded := control.Admission{Format: ownFormat}
+	want(unheard, transport.CodeBusy)
+	want(named, transport.CodeOther)
+	want(upgraded, transport.CodeOther)
+
+	if err := n.engine.RaiseFormat(); err != nil {
+		t.Fatal(err)
+	}
+	want(unheard, transport.CodeMismatch)
+	want(named, transport.CodeMismatch)
+	want(upgraded, transport.CodeOther)
 }

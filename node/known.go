@@ -175,7 +175,7 @@ func (i *inbound) ReceiveChunk(from ring.NodeID, chunk []byte) error {
 		return errors.New("the node is starting")
 	}
 	err := d.ReceiveChunk(from, chunk)
-	// Senders of all releases answer CodeBusy with a pause, and then with the first chunk alone.
+	// Senders answer CodeBusy with a pause, and then with the first chunk alone.
 	if errors.Is(err, replica.ErrBusy) || errors.Is(err, store.ErrSnapshotTooLarge) {
 		err = transport.Refuse(transport.CodeBusy, "%v", err)
 	}

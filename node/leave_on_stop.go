@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/node/control"
-	"github.com/ringfence/ringfence/ring"
 )
 
 // Stopping is closed when the node begins to hand its shards over and stop, which takes
@@ -34,9 +33,6 @@ func (n *Node) leaveCluster(ctx context.Context) error {
 	c := n.inbound.control.Load()
 	if c == nil {
 		return errors.New("it is still starting")
-	}
-	if !n.known.hasFormat(ring.Format070) {
-		return errors.New("--leave-on-stop needs version 0.7.0 on all members")
 	}
 	return c.Leave(ctx, n.cfg.DrainTimeout)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/ringfence/ringfence/node/internal/scope"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -69,9 +68,6 @@ func (n *Node) Console() http.Handler { return n.admin.PublicHandler() }
 
 // Tokens returns the cluster's tokens. It is for package cmd, which serves Cloudflare's API.
 func (n *Node) Tokens() *tokens.Service { return n.tokens }
-
-// CheckFormat returns an error unless every member reads a format. It is for package cmd.
-func (n *Node) CheckFormat(f ring.Format) error { return n.known.checkFormat(f) }
 
 // Uploads returns the part of the vault in which that API keeps its state. It is for package cmd.
 func (n *Node) Uploads() *vault.Client { return vault.NewClient(n.vault, vault.Uploads) }

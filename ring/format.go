@@ -16,17 +16,6 @@ const (
 	Format080 Format = 9
 )
 
-// Formats below the floor.
-const (
-	FormatTimes  Format = 1 // databases with times as SQLite writes them
-	FormatClosed Format = 2 // records of objects that are closed for a rewind
-	Format020    Format = 3 // schedules, messages, expiry and index entries
-	Format030    Format = 4 // holds, intervals, paged receipts and trace contexts
-	Format040    Format = 5 // what 0.4.0 adds
-	Format050    Format = 6 // what 0.5.0 adds
-	Format060    Format = 7 // what 0.6.0 adds
-)
-
 // CheckMember returns why the node at addr, whose build has format f, cannot be a member beside
 // nodes that need the format floor, or nil. Both sides log the text.
 func CheckMember(addr string, f, floor Format) error {

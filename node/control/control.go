@@ -80,8 +80,8 @@ type Config struct {
 	Visible func() []ring.Member
 	// CheckName refuses a --cluster-name that must not be admitted. It may be nil.
 	CheckName func(name string) error
-	// CheckFormat refuses a node whose version must not be admitted. It may be nil.
-	CheckFormat func(*Admission) error
+	// CheckAdmission refuses a node whose version must not be admitted. It may be nil.
+	CheckAdmission func(*Admission) error
 
 	LeavesOnStop bool // the node calls Leave when it is told to stop
 	// Delivered returns the bytes of snapshots that other nodes have accepted from this one.

@@ -141,8 +141,8 @@ func (l *leader) admit(ctx context.Context, body []byte) ([]byte, error) {
 	if err := transport.DecodeBody(body, &a); err != nil {
 		return nil, err
 	}
-	if l.cfg.CheckFormat != nil && l.sequencer.runs() {
-		if err := l.cfg.CheckFormat(&a); err != nil {
+	if l.cfg.CheckAdmission != nil && l.sequencer.runs() {
+		if err := l.cfg.CheckAdmission(&a); err != nil {
 			return nil, err
 		}
 	}

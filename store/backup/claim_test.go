@@ -103,7 +103,7 @@ func TestClaimOutlastsADowngradeOfTheSuccessor(t *testing.T) {
 		heir := newSuccessor(t, b)
 		runSites(1, heir)
 
-		// 0.4.0 passes on only the fields that it knows, and the founders may be gone.
+		// Stored files may lack the claim, and the founders may be gone.
 		heir.cfg.Origin = func() *Origin { return &Origin{} }
 		heir.restart()
 		old := heir.w.next(heir.w.head, make([]logCopy, 1), nil, time.Now(), true)
