@@ -85,7 +85,7 @@ func TestMissingOrFailedPartFailsTheSum(t *testing.T) {
 
 func TestSkippedTestFailsTheSum(t *testing.T) {
 	followRuns(t, realSteps, "", []ciRun{
-		{"all tests run", oneRelease + "run all 1/2; run all 2/2; run sum all", 0, "", "3 passed"},
+		{"all tests run", onePackage + "run all 1/2; run all 2/2; run sum all", 0, "", "3 passed"},
 		{"one skips", "sed -i 's/if b,/t.Skip(); &/' a/a_test.go; commit; run all 1/2", 0, "", ""},
 		{"in its part", "run all 2/2", 1, "", "TestAnswer did not run"},
 		{"in the sum", "run sum all", 1, "", "TestAnswer did not run"},
