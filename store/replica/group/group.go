@@ -53,10 +53,6 @@ type Config struct {
 	Fresh bool
 	// MergeWrites lets an entry omit writes that it overwrites itself.
 	MergeWrites bool
-	// Abstain is Regressed.
-	//
-	// Deprecated: use Regressed.
-	Abstain bool
 	// Regressed says that the log ends before the replica's own watermark. Such a replica starts
 	// halted. It is not enough that it gives no vote: it may have forgotten a term, and then its
 	// promises and acknowledgements would bring a deposed leader back.
@@ -189,18 +185,13 @@ func New(cfg Config) (*Group, error) {
 	if !cfg.Fresh {
 		g.promise.quiet = cfg.Now + cfg.Timing.Promise
 	}
-	if cfg.Regressed || cfg.Abstain {
+	if cfg.Regressed {
 		g.halt(errRegressed)
 	}
 	return g, nil
 }
 
 var errRegressed = errors.New("it has lost what it had written, and waits to be rebuilt")
-
-// Abstains reports whether the replica has halted because of Config.Regressed.
-//
-// Deprecated: use Err.
-func (g *Group) Abstains() bool { return g.failed == errRegressed }
 
 // Tick advances Raft's time by one tick. After a pause, call it once or twice and not for each tick
 // missed, or followers campaign.
