@@ -25,8 +25,7 @@ var guarantees = map[string][]string{
 		"cmd/internal/mirror TestMessagesAreListedUntilTheyRun"},
 	"A cluster in three zones": {"node/nodetest TestZoneLosesPower"},
 	"Stored data of every release": {"store/shard TestReleasedForm",
-		"store/replica TestReleasedFrame", "node/deploy TestStoredFormat"},
-	"Programs and scripts": {"node TestMetricsNames"},
+		"store/replica TestReleasedFrame", "node/deploy TestStoredFormat", "node TestMetricsNames"},
 }
 
 // A user who runs only go test ./... must have seen each guarantee hold.
