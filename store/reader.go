@@ -104,7 +104,7 @@ func (r *StateReader) ScanFrom(start, end []byte, reverse bool, begun func(),
 		}
 		if gs.still(gen) {
 			begun()
-			return r.e.scanIter(it, start, reverse, fn)
+			return scanIter(r.e, it, start, reverse, fn)
 		}
 		if err := it.Close(); err != nil {
 			return err
@@ -131,7 +131,7 @@ func newDataIter(from pebble.Reader, prefix, start, end []byte) (*pebble.Iterato
 }
 
 // scanIter passes the pairs of a data iterator to fn and closes the iterator.
-func (e *Engine) scanIter(it *pebble.Iterator, start []byte, reverse bool,
+func scanIter(e *Engine, it *pebble.Iterator, start []byte, reverse bool,
 	fn func(key, value []byte) bool) (err error) {
 	defer func() { err = cmp.Or(err, it.Close()) }() // also if fn panics
 	if err := e.admitRead(start); err != nil {
@@ -237,7 +237,7 @@ func (f *Frozen) Scan(start, end []byte, reverse bool, fn func(key, value []byte
 	if err != nil {
 		return err
 	}
-	return f.e.scanIter(it, start, reverse, fn)
+	return scanIter(f.e, it, start, reverse, fn)
 }
 
 // Export calls fn for all data after the key after, in ascending order; nil means from the
