@@ -35,6 +35,17 @@ func formatKey(value string) string {
 	return fmt.Sprintf(`, "bindings": [{"type": "secret_text", "name": "KEY", "text": %q}]`, value)
 }
 
+func TestOnlyAnAdminGivesAWorkerAllHosts(t *testing.T) {
+	a, _ := startShop(t)
+	const all = `[{"pattern": "*/*"}]`
+	a.hasHosts("[shop.localhost] false")
+	a.sendJSON("PUT S/routes", all, "needs an admin")
+
+	admin := a.openReleaseAPI(a.createToken("ann", "--role", "admin"), "shop")
+	admin.sendJSON("PUT S/routes", all, succeeds)
+	a.answers("any.test", "/", "good")
+}
+
 func TestAPIRollsBackPastTriggers(t *testing.T) {
 	a, good := startShop(t)
 	bad := a.sendCode("PUT S", "bad", "", succeeds)
