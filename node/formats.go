@@ -72,23 +72,27 @@ func isUpgradeFinished(self ring.Member, r *ring.Ring, alive []gossip.Member) bo
 
 // raiseFloor raises the format of the data directory if the upgrade has finished. The directory is
 // first, so that nothing new is stored where the last release could open it.
-func (n *Node) raiseFloor() {
+func (n *Node) raiseFloor() error {
 	r := n.known.Ring()
 	if r == nil || n.engine.IsRaised() || !isUpgradeFinished(n.self, r, n.known.View().Members) {
-		return
+		return nil
 	}
 
 	if err := n.engine.RaiseFormat(); err != nil {
-		component(n.log, "node").Warn("cannot raise the format of the data directory; retrying",
-			"error", err)
-		return
+		return err
 	}
 	n.known.gossip.Load().SetFloor(ownFormat)
+	return nil
 }
 
 // awaitUpgrade returns when the floor is raised, or ctx ends.
 func (n *Node) awaitUpgrade(ctx context.Context) {
+	hasWarned := false
 	for !n.engine.IsRaised() && sleep.For(ctx, time.Second) == nil {
-		n.raiseFloor()
+		if err := n.raiseFloor(); err != nil && !hasWarned {
+			hasWarned = true
+			component(n.log, "node").Warn("cannot raise the format of the data directory; retrying",
+				"error", err)
+		}
 	}
 }

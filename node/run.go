@@ -297,7 +297,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			// ring's epoch.
 			func(_, r *ring.Ring) { d.SetEpoch(r.Epoch()) },
 			func(_, r *ring.Ring) { n.known.atStart.CompareAndSwap(nil, r) },
-			func(_, _ *ring.Ring) { n.raiseFloor() },
+			func(_, _ *ring.Ring) { _ = n.raiseFloor() }, // awaitUpgrade tries again
 			h.FollowRing,
 			n.admin.FollowRing,
 			// The links and the client learn the members' new addresses before anything is sent

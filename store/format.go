@@ -29,7 +29,8 @@ func (e *Engine) RaiseFormat() error {
 		return fmt.Errorf("cannot raise the format of %s: its restore has no cluster yet", e.dir)
 	}
 
-	if err := e.writeFile(fileFormat, formatFile(e.Identity().Node, raisedFormat)); err != nil {
+	// A failed fsync need not end the process: the next call writes the whole file again.
+	if err := e.replaceFile(fileFormat, formatFile(e.Identity().Node, raisedFormat)); err != nil {
 		return err
 	}
 	e.isRaised.Store(true)
