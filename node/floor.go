@@ -54,7 +54,7 @@ func (k *known) checkHello(h transport.Hello) error {
 	return k.checkPeer(addr, h.Purpose, h.Node, h.Boot)
 }
 
-// checkAdmission refuses a new node below the floor, with the code that makes it exit with the text.
+// checkAdmission refuses a new node below the floor, with the code that makes it exit.
 func (k *known) checkAdmission(a *control.Admission) error {
 	f, isKnown := a.KnownFormat()
 	if !isKnown {

@@ -2,7 +2,7 @@ package control
 
 import "github.com/ringfence/ringfence/store"
 
-// RecordNew is 1 from a node's admission until it is first ready. Founders lack the record, and so do
+// RecordNew is 1 from a node's admission until it is first ready. Founders lack the record, as do
 // directories that were admitted before it existed.
 const RecordNew = "new"
 

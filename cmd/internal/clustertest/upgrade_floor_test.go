@@ -120,7 +120,8 @@ func TestOtherFormat(t *testing.T) {
 
 	mine := readFormat(t, n)
 	write := func(text string) {
-		if err := os.WriteFile(filepath.Join(dataOf(n), "FORMAT"), []byte(text), 0o644); err != nil {
+		err := os.WriteFile(filepath.Join(dataOf(n), "FORMAT"), []byte(text), 0o644)
+		if err != nil {
 			t.Fatal(err)
 		}
 	}
