@@ -99,7 +99,8 @@ func giveAllHosts(t *testing.T, adminToken, worker string) {
 	r, err := http.DefaultClient.Do(q)
 	must(t, err)
 	defer r.Body.Close()
-	if body, _ := io.ReadAll(r.Body); r.StatusCode != http.StatusOK {
+	if r.StatusCode != http.StatusOK {
+		body, _ := io.ReadAll(r.Body)
 		t.Fatalf("cannot give %s all hosts: %s", worker, body)
 	}
 }

@@ -1,3 +1,4 @@
+/* global WebSocketPair */
 import { DurableObject } from "cloudflare:workers";
 
 // A Room stores each message of its sockets, and answers with their number.
