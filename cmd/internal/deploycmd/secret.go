@@ -26,8 +26,8 @@ never print a value, but secrets are not encrypted on disk, in an admin's
 export, or in a backup without --backup-key-file.
 
 As after any deployment, a busy object keeps the old values until it is idle, by
-default for at most 300 s. To end that at once, deploy again with
---durable-objects-code-update-mode immediate.`,
+default for at most 300 s. To end that at once, run rollback with the version
+that is running.`,
 		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.Name),
 		Args:    cobra.ArbitraryArgs,
 		RunE:    shell.NeedCommand,
