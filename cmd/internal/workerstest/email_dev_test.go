@@ -76,7 +76,7 @@ func TestEditorsPreviewShowsEmailAndAClusterDoesNot(t *testing.T) {
 			o.Flags = append(o.Flags, "--email-relay", "smtp://"+relay.Listener.Addr().String(),
 				"--email-domains", "a.test")
 		})
-	version := c.does("deploy", "--json").deployed().Version
+	version := c.does("deploy", "--host", "*", "--json").deployed().Version
 	wantPostReply(t, "http://"+c.All[0].Web+postedEmailPath, postedEmail, 200, "fetch")
 	c.answers("", "/cdn-cgi/ringfence/emails", "fetch")
 

@@ -157,7 +157,11 @@ func TestAPITakesTheMostAssetsWithOneContent(t *testing.T) {
 		kind, body.String(), succeeds)
 	a.sendCode("PUT S", "good", fmt.Sprintf(`, "assets": {"jwt": %q}`, r.Result.JWT), succeeds)
 	for path, want := range map[string]string{dir + "0": "same", dir + "19998": "same", "/empty": ""} {
-		r, err := http.Get((&url.URL{Scheme: "http", Host: a.All[0].Web, Path: path}).String())
+		q, err := http.NewRequest(http.MethodGet,
+			(&url.URL{Scheme: "http", Host: a.All[0].Web, Path: path}).String(), nil)
+		check(t, err)
+		q.Host = "shop.localhost"
+		r, err := http.DefaultClient.Do(q)
 		check(t, err)
 		got, _ := io.ReadAll(r.Body)
 		r.Body.Close()
