@@ -220,11 +220,7 @@ func (s *sweep) failWrite(n int, during func()) int {
 	s.KillAt(0, n)
 	during()
 
-	f := &s.members[0].fuse
-	f.mu.Lock()
-	left := f.left
-	f.left = 0
-	f.mu.Unlock()
+	left := s.CancelKill(0)
 	if s.members[0].killed.Load() {
 		s.reboot(0)
 	}

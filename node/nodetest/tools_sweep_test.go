@@ -205,6 +205,7 @@ func (l *library) runUntilChange(at int, tool func() error) (ended bool, _ error
 		time.Sleep(10 * time.Millisecond) // virtual
 	}
 
+	l.CancelKill(0)
 	if ended = l.Node(0) == nil; !ended {
 		l.Kill(0)
 	}
