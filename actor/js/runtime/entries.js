@@ -23,10 +23,19 @@ export function withEntry(list, name, value) {
  */
 export function iterate(list, pick) {
   let i = 0
-  // Unlike a generator, this iterator can go on after a loop over it has ended with break.
-  const next = () => i < list().length
+  return iterator(() => i < list().length
     ? { value: pick(list()[i++]), done: false }
-    : { value: undefined, done: true }
+    : { value: undefined, done: true })
+}
+
+/**
+ * Returns an iterator like workerd's. A generator would lose its remaining values when a loop over
+ * it ends with break, or when it is destructured.
+ * @template T
+ * @param {() => {done: boolean, value: T | undefined}} next
+ * @returns {IterableIterator<T>}
+ */
+export function iterator(next) {
   return /** @type {any} */ ({ __proto__: iterators, next })
 }
 

@@ -1,4 +1,5 @@
 // Intl.Segmenter, by the main rules of Unicode's annex 29, without dictionaries.
+import { iterator } from "./entries.js"
 import { warnOnce } from "./host.js"
 import { chooseLocale, readChoice } from "./intl-options.js"
 
@@ -47,13 +48,16 @@ export class Segmenter {
       warnOnce("Intl.Segmenter has no dictionaries, and splits Chinese, Japanese and Thai words")
     }
     return {
-      *[Symbol.iterator]() {
-        for (let index = 0, segment = ""; index < input.length; index += segment.length) {
-          pattern.lastIndex = index
-          segment = /** @type {RegExpExecArray} */ (pattern.exec(input))[0]
-          yield { segment, index, input,
-            ...words && { isWordLike: /[\p{L}\p{Nd}]/u.test(segment) } }
-        }
+      [Symbol.iterator]() {
+        let next = 0
+        return iterator(() => {
+          if (next >= input.length) return { value: undefined, done: true }
+          const index = pattern.lastIndex = next
+          const segment = /** @type {RegExpExecArray} */ (pattern.exec(input))[0]
+          next += segment.length
+          const kind = words ? { isWordLike: /[\p{L}\p{Nd}]/u.test(segment) } : {}
+          return { value: { segment, index, input, ...kind }, done: false }
+        })
       },
       containing(at = 0) {
         for (const s of this) if (at >= s.index && at < s.index + s.segment.length) return s

@@ -1,5 +1,6 @@
 // The SQL database of an object. A statement has made all its changes when exec returns. Its rows
 // come in batches, as the cursor advances.
+import { iterator } from "./entries.js"
 import { host } from "./host.js"
 import { dispose } from "./language.js"
 
@@ -47,6 +48,8 @@ function argument(value) {
 class SqlStorageCursor {
   #context
   #columns
+  /** @type {string[] | undefined} the copy of #columns that the code may change */
+  #names
   #written
   /** The current batch. */
   #rows
@@ -69,7 +72,7 @@ class SqlStorageCursor {
   }
 
   get columnNames() {
-    return [...this.#columns]
+    return this.#names ??= [...this.#columns]
   }
 
   /** As in workerd, a query is one row ahead of its cursor. */
@@ -109,7 +112,7 @@ class SqlStorageCursor {
   }
 
   [Symbol.iterator]() {
-    return this
+    return iterator(() => this.next())
   }
 
   toArray() {
@@ -129,8 +132,11 @@ class SqlStorageCursor {
       (row ? "multiple results." : "no results."))
   }
 
-  * raw() {
-    while (this.#at < this.#rows.length || this.#hasRow()) yield this.#rows[this.#at++]
+  raw() {
+    return iterator(() => {
+      const done = this.#at >= this.#rows.length && !this.#hasRow()
+      return { done, value: done ? undefined : this.#rows[this.#at++] }
+    })
   }
 
   close() {

@@ -132,9 +132,8 @@ export class WebSocketPair {
     this[1] = b.socket
   }
 
-  *[Symbol.iterator]() {
-    yield this[0]
-    yield this[1]
+  [Symbol.iterator]() {
+    return [this[0], this[1]].values()
   }
 }
 
