@@ -45,13 +45,14 @@ func (s *step) sql(a engine.Args) (any, error) {
 	}
 	if !s.in.usesSQL {
 		s.in.usesSQL = true
-		o.db.AllowPragmas()  // forgets those of an earlier instance
-		if o.cursor != nil { // likewise
+		o.reconnect()
+		if o.cursor != nil { // of an earlier instance
 			o.cursor.Close()
 		}
 	}
 
-	r, err := sqlcursor.Query(statementContext{s}, o.db, a.Text(0), a.List(1))
+	s.implicit.Open = s.implicit.Open || s.sc.inTx
+	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit, a.Text(0), a.List(1))
 	if err != nil {
 		return nil, sqlFailure(err)
 	}
@@ -62,6 +63,21 @@ func (s *step) sql(a engine.Args) (any, error) {
 	o.cursor = r.Rest
 	s.in.iso.vm.NoteGrowth(measureRows(r.First))
 	return []any{columns, listRows(r.First), r.Written, r.Rest != nil}, nil
+}
+
+// reconnect forgets SQLite's pragmas and counters. As in workerd, they last until the instance ends
+// or calls deleteAll. They must outlast an event, because a function can continue in another one.
+func (o *object) reconnect() {
+	o.db.AllowPragmas()
+	o.db.ActAsConnection()
+}
+
+// writing marks an operation with which workerd begins its implicit transaction.
+func writing(f func(*step, engine.Args) (any, error)) func(*step, engine.Args) (any, error) {
+	return func(s *step, a engine.Args) (any, error) {
+		s.implicit.Open = true
+		return f(s, a)
+	}
 }
 
 // takeRows returns the cursor of the last statement.

@@ -62,8 +62,14 @@ func (s *step) deleteAll(engine.Args) (any, error) {
 		}
 		return s.in.object.keepOldID(s.ctx)
 	}
-	if d := s.in.object.deferred; d != nil {
-		return nil, d.DeleteAll(remove)
+	s.implicit.Open = false
+	o := s.in.object
+	if o.db == nil {
+		return nil, remove()
 	}
-	return nil, remove()
+	if err := o.deferred.DeleteAll(remove); err != nil {
+		return nil, err
+	}
+	o.reconnect()
+	return nil, nil
 }

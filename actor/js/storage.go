@@ -13,19 +13,19 @@ import (
 
 var storageFuncs = map[string]stepFunc{
 	"get":       own((*step).get),
-	"put":       resetIfUnanswered(own((*step).put)),
+	"put":       resetIfUnanswered(own(writing((*step).put))),
 	"getMany":   own((*step).getMany),
-	"delete":    own((*step).delete),
+	"delete":    own(writing((*step).delete)),
 	"list":      own((*step).list),
 	"deleteAll": own((*step).deleteAll),
 	"getAlarm":  own((*step).alarm),
-	"setAlarm":  own((*step).setAlarm),
+	"setAlarm":  own(writing((*step).setAlarm)),
 	"deleteAlarm": own(func(s *step, _ engine.Args) (any, error) {
 		return nil,
 			s.storage().DeleteAlarm(s.ctx)
 	}),
 	"noteCleared":     own((*step).noteCleared),
-	"transactionSync": own((*step).transactionSync),
+	"transactionSync": own(writing((*step).transactionSync)),
 	"sql":             own((*step).sql),
 	"takeRows":        own((*step).takeRows),
 	"readRows":        own((*step).readRows),

@@ -46,14 +46,15 @@ type asideBatch struct {
 	length, size int // encoded, and as result.size
 }
 
-func queryCursor(ctx context.Context, db any, query string, args []any) (sqlcursor.Result, error) {
-	c := &cursor{result: result{db: db.(*DB), ctx: ctx}}
+func queryCursor(ctx context.Context, db any, tx *sqlcursor.Implicit, query string,
+	args []any) (sqlcursor.Result, error) {
+	c := &cursor{result: result{db: db.(*DB), ctx: ctx, implicit: tx}}
 	c.cursor = c
 	err := c.query(query, args)
 
 	c.db.mu.Lock()
 	defer c.db.mu.Unlock()
-	c.ctx = nil // or the cursor would keep its first event
+	c.ctx, c.implicit = nil, nil // or the cursor would keep its first event
 	r := sqlcursor.Result{Columns: c.columns, Written: c.changed.RowsAffected}
 	if err == nil {
 		r.First, err = c.take()

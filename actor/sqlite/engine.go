@@ -10,6 +10,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 	"github.com/ncruces/go-sqlite3/vfs"
 
+	"github.com/ringfence/ringfence/actor/internal/sqlcursor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -54,6 +55,8 @@ type engine struct {
 	streak      streak
 	tx          transaction
 	session     *session
+	implicit    *sqlcursor.Implicit // nil unless a statement of a JavaScript object begins
+	counting    counting
 	text        string // of the statement that runs
 	vacuums     bool   // the transaction has met a VACUUM
 	inBatch     bool   // see DB.Batch
@@ -124,9 +127,8 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 		// Or an idle database would keep the call's argument.
 		e.file.Context, e.interrupt.ctx = nil, nil
 	}()
-	if err = e.syncForeignKeys(); err == nil {
-		err = e.explain(fn())
-	}
+	e.setKeysOff(e.session.keysOff)
+	err = e.explain(fn())
 	if err == nil && !e.file.committed {
 		err = e.explain(e.file.failure) // integrity_check, for one, goes on after a failed read
 	}

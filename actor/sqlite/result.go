@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/ncruces/go-sqlite3"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlcursor"
 )
 
 // result has the rows of a query. While the statement has more of them, it is db.reading: another
@@ -21,6 +23,8 @@ type result struct {
 	// fits checks the rows of a statement that writes, before it commits. nil: any row fits.
 	fits   func(db *DB, columns []string) (func(row []any) error, error)
 	cursor *cursor // nil unless the result is a part of one
+
+	implicit *sqlcursor.Implicit // nil outside JavaScript objects
 
 	event   uint32
 	effort  effort
@@ -61,6 +65,7 @@ func (r *result) query(text string, args []any) error {
 
 // start is query within a use of the engine.
 func (r *result) start(e *engine, text string, args []any) error {
+	e.implicit = r.implicit
 	st, err := e.last(text)
 	if err != nil {
 		return err
@@ -75,7 +80,7 @@ func (r *result) start(e *engine, text string, args []any) error {
 	}
 	e.begin(st)
 	switch {
-	case !st.ReadOnly():
+	case st.writes:
 		err := e.retryDeferred(st, r.write(e), func() error {
 			r.ahead, r.size = nil, 0
 			if r.cursor != nil {

@@ -19,16 +19,21 @@ type rules struct {
 	mayDefer      bool     // see package deferral
 	settings      settings // nil: their pragmas are refused
 	denied        error    // what was refused last, and what to do instead
+	traits
+}
 
-	// What the statement that is being prepared does.
-	usesSetting, defersKeys, readsRowID, deletes bool
-	keysValue                                    string // of PRAGMA foreign_keys
+// traits is what the statement that is being prepared does.
+type traits struct {
+	usesSetting, readsRowID, triggerCounts bool
+	deletes, dropsTable                    bool
+	setsDeferral, defersKeys               bool   // PRAGMA defer_foreign_keys has a value; it is ON
+	keysValue                              string // of PRAGMA foreign_keys
 }
 
 // pragmas that objects may use. They read, but for foreign_keys and optimize.
 var pragmas = func() map[string]bool {
 	all := map[string]bool{}
-	for _, name := range strings.Fields(`data_version page_size page_count freelist_count
+	for _, name := range strings.Fields(`data_version encoding page_size page_count freelist_count
 		foreign_keys foreign_key_check foreign_key_list index_info index_list index_xinfo
 		integrity_check quick_check optimize table_list table_info table_xinfo`) {
 		all[name] = true
@@ -37,7 +42,7 @@ var pragmas = func() map[string]bool {
 }()
 
 func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, schema,
-	_ string) sqlite3.AuthorizerReturnCode {
+	trigger string) sqlite3.AuthorizerReturnCode {
 	// VACUUM attaches a file without a name. VACUUM INTO would write one of the node's machine.
 	if r.off && (action != sqlite3.AUTH_ATTACH || name == "") {
 		return sqlite3.AUTH_OK
@@ -64,10 +69,17 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 		}
 	case sqlite3.AUTH_DELETE: // DROP deletes from the schema's table
 		r.deletes = true
+	case sqlite3.AUTH_DROP_TABLE:
+		r.dropsTable = true
 	case sqlite3.AUTH_PRAGMA:
-		deny = r.pragma(strings.ToLower(name), value)
+		name = strings.ToLower(name)
+		deny = r.pragma(name, value)
+		if deny == "" && r.mayDefer && name == "foreign_keys" && value != "" {
+			return sqlite3.AUTH_IGNORE // keySettings decides
+		}
 	case sqlite3.AUTH_FUNCTION:
 		r.readsRowID = r.readsRowID || strings.EqualFold(value, "last_insert_rowid")
+		r.triggerCounts = r.triggerCounts || trigger != "" && strings.EqualFold(value, "changes")
 	}
 	if r.purpose == forConstants && action != sqlite3.AUTH_SELECT &&
 		action != sqlite3.AUTH_FUNCTION {
@@ -96,15 +108,17 @@ func (r *rules) pragma(name, value string) string {
 		if value != "" && !isSwitch {
 			return "not authorized: PRAGMA " + name + " takes ON or OFF"
 		}
-		r.usesSetting, r.defersKeys = true, defers && on
+		r.usesSetting, r.setsDeferral, r.defersKeys = true, defers && isSwitch, defers && on
 		if isSwitch && !defers {
 			r.settings[name] = on
 		}
 	case name == "foreign_keys" && value != "" && r.inTransaction && r.purpose == forSteps:
 		return "PRAGMA foreign_keys has no effect after BEGIN: put it first"
+	case name == "foreign_keys" && value != "" && !isSwitch && r.mayDefer:
+		return "not authorized: PRAGMA foreign_keys takes ON or OFF"
 	case name == "foreign_keys":
 		r.usesSetting, r.keysValue = true, value
-	case !pragmas[name] || name == "page_size" && value != "":
+	case !pragmas[name] || (name == "page_size" || name == "encoding") && value != "":
 		return "PRAGMA " + name + " is not allowed in objects"
 	}
 	return ""

@@ -9,13 +9,14 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
-// session is what SQLite keeps for a connection, and an object has for one event. It lives outside
-// the engine. So it does not depend on other events, or on when the pool closes the database.
+// session is what SQLite keeps for a connection. A Go object has one for each event, and a database
+// with ActAsConnection one for all. It lives outside the engine, so it does not depend on when the
+// pool closes the database.
 type session struct {
 	event          uint32
 	lastRowID      int64
 	changes, total int64
-	keysOff        bool // PRAGMA foreign_keys = OFF
+	keySettings
 }
 
 // sessions has the session of the event that has run a statement last, and those of events that are
@@ -43,14 +44,27 @@ func (s *sessions) of(event uint32, running func(uint32) bool) *session {
 	return &s.current
 }
 
+// counting describes the running statement.
+type counting struct {
+	total     int64 // SQLite's total_changes before it
+	inTrigger bool  // one of its triggers calls changes
+}
+
 // sessionFunctions replaces the functions of SQLite that read counters of the connection.
 func (e *engine) sessionFunctions() error {
 	define := func(name string, value func() int64) error {
 		return e.conn.CreateFunction(name, 0, sqlite3.INNOCUOUS,
 			func(ctx sqlite3.Context, _ ...sqlite3.Value) { ctx.ResultInt64(value()) })
 	}
-	return cmp.Or(define("changes", func() int64 { return e.session.changes }),
+	return cmp.Or(define("changes", e.changes),
 		define("total_changes", func() int64 { return e.session.total }))
+}
+
+func (e *engine) changes() int64 {
+	if e.counting.inTrigger { // only SQLite has the count of the trigger's previous statement
+		return e.conn.Changes()
+	}
+	return e.session.changes
 }
 
 // begin comes before a statement's first step.
@@ -63,10 +77,19 @@ func (e *engine) begin(st *statement) {
 	if st.deletes {
 		seam.FindDisk(e.file.Context).NoteDeletion()
 	}
-	if e.tx.open && !st.changesRows && !st.ReadOnly() {
+	if e.tx.open && !st.changesRows && st.writes {
 		e.tx.altered = true
 		e.forgetPrepared()
 	}
+	if e.implicit != nil {
+		e.implicit.Open = e.implicit.Open || st.writes
+		e.session.defersNext = e.session.defersNext && st.pragma
+	}
+	e.counting = counting{}
+	if st.changesRows {
+		e.counting = counting{e.conn.TotalChanges(), st.triggerCounts}
+	}
+
 	switch {
 	case st.readsRowID:
 		e.conn.SetLastInsertRowID(e.session.lastRowID)
@@ -77,6 +100,8 @@ func (e *engine) begin(st *statement) {
 					rowID == e.session.lastRowID
 			})
 		}
+	case st.changesRows && e.plain: // which must tell a row with the ID 0 from no row
+		e.conn.SetLastInsertRowID(e.session.lastRowID)
 	case st.changesRows:
 		e.conn.SetLastInsertRowID(0)
 	}
@@ -88,26 +113,24 @@ func (e *engine) finish(st *statement, succeeded bool) (r Result) {
 		return r
 	}
 	s := e.session
-	r = Result{e.conn.Changes(), e.conn.LastInsertRowID()}
+	counted := Result{e.conn.Changes(), e.conn.LastInsertRowID()}
+	if succeeded && counted.RowsAffected > 0 {
+		r = counted
+	}
 	if st.readsRowID {
 		e.conn.UpdateHook(nil)
-		if r.LastInsertID == s.lastRowID && !st.inserted {
-			r.LastInsertID = 0
-		}
 	}
-	if !succeeded || r.RowsAffected == 0 {
-		r = Result{}
+	if (st.readsRowID || e.plain) && r.LastInsertID == s.lastRowID && !st.inserted {
+		r.LastInsertID = 0
 	}
-	s.changes, s.total = r.RowsAffected, s.total+r.RowsAffected
-	s.lastRowID = cmp.Or(r.LastInsertID, s.lastRowID)
-	return r
-}
 
-// syncForeignKeys gives the connection the session's setting.
-func (e *engine) syncForeignKeys() (err error) {
-	if e.keysOff != e.session.keysOff {
-		e.keysOff = e.session.keysOff
-		_, err = e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY, !e.keysOff)
+	if e.plain { // a connection also remembers what a failed statement has done
+		s.changes, s.lastRowID = counted.RowsAffected, counted.LastInsertID
+	} else {
+		s.changes, s.lastRowID = r.RowsAffected, cmp.Or(r.LastInsertID, s.lastRowID)
 	}
-	return err
+	if succeeded || e.plain {
+		s.total += e.conn.TotalChanges() - e.counting.total // with triggers and cascades
+	}
+	return r
 }

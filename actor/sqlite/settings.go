@@ -19,9 +19,15 @@ func (db *DB) AllowPragmas() {
 }
 
 // ActAsConnection is for SQL that was written for one ordinary connection of SQLite. Counters such
-// as last_insert_rowid then last until the activation ends, $2 is a name like any other, and PRAGMA
-// foreign_keys has no effect within [DB.Batch]. Call it before the first statement.
-func (db *DB) ActAsConnection() { db.plain = true }
+// as last_insert_rowid and PRAGMA foreign_keys then last until the activation ends or
+// ActAsConnection is called again. $2 is a name like any other, and the pragma has no effect within
+// [DB.Batch]. Call it before the first statement.
+func (db *DB) ActAsConnection() {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	db.plain = true
+	db.sessions = sessions{}
+}
 
 // settings has the pragmas of AllowPragmas that were set. They live outside the engine, so that
 // they do not depend on when the pool closes it.

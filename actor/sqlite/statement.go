@@ -15,6 +15,8 @@ type statement struct {
 	text        string // "": it is not worth keeping
 	vacuum      bool
 	selects     bool
+	pragma      bool
+	writes      bool // or may write
 	changesRows bool // it is an INSERT, an UPDATE or a DELETE
 	deletes     bool // it or one of its triggers deletes rows, or it drops something
 	readsRowID  bool // it or one of its triggers calls last_insert_rowid
@@ -22,6 +24,8 @@ type statement struct {
 	parameters  []parameter
 	inOrder     bool     // no parameter has a number other than its place
 	columns     []string // shared by all its results
+
+	triggerCounts bool // one of its triggers calls changes
 }
 
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
@@ -74,6 +78,9 @@ func (e *engine) last(text string) (*statement, error) {
 		if err := e.refresh(); err != nil {
 			return nil, err
 		}
+		if err := e.resumeDeferral(); err != nil {
+			return nil, err
+		}
 	}
 	if st := e.prepared[text]; st != nil {
 		delete(e.prepared, text)
@@ -89,7 +96,8 @@ func (e *engine) last(text string) (*statement, error) {
 		}
 		e.text = rest[:len(rest)-len(tail)]
 		if isBlank(tail) {
-			if rest == text && !e.rules.usesSetting { // such a pragma acts when it is prepared
+			// Such a pragma acts when it is prepared, and so does keysOffFor.
+			if rest == text && !e.rules.usesSetting && !e.rules.dropsTable {
 				st.text = text
 			}
 			return st, nil
@@ -109,31 +117,24 @@ func (e *engine) last(text string) (*statement, error) {
 
 // prepare prepares the first statement of a text.
 func (e *engine) prepare(text string) (st *statement, tail string, err error) {
-	e.rules.readsRowID, e.rules.usesSetting, e.rules.defersKeys = false, false, false
-	e.rules.keysValue, e.rules.deletes = "", false
+	e.setKeysOff(e.session.keysOffFor(text))
+	e.rules.traits = traits{}
 	e.rules.inTransaction = e.tx.open || e.purpose == forSteps && !e.conn.GetAutocommit()
 	st, tail, err = e.compile(text)
-	if on, ok := parseSwitch(e.rules.keysValue); ok && e.tx.open && !e.plain {
-		// SQLite ignores the pragma here, and rebuilding a table would then cascade to its children.
-		_, _ = e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY, on)
-	}
+	e.noteKeyPragmas()
 	if err == nil && e.rules.defersKeys && !e.tx.open {
 		if err = e.beginTransaction(); err != nil {
 			_ = st.Close() // it has not run
 		}
-	}
-	if e.rules.usesSetting {
-		// Which fails only for unknown settings.
-		on, _ := e.conn.Config(sqlite3.DBCONFIG_ENABLE_FKEY)
-		e.keysOff, e.session.keysOff = !on, !on
-		e.keysWereOff = e.keysWereOff || !on
 	}
 	if err != nil {
 		return nil, "", err
 	}
 	st.vacuum, st.selects = beginsWith(text, "VACUUM"), beginsWith(text, "SELECT")
 	st.readsRowID, st.deletes = e.rules.readsRowID, e.rules.deletes
-	st.changesRows = !st.ReadOnly() && slices.ContainsFunc(rowWords,
+	st.pragma, st.triggerCounts = beginsWith(text, "PRAGMA"), e.rules.triggerCounts
+	st.writes = !st.ReadOnly()
+	st.changesRows = st.writes && slices.ContainsFunc(rowWords,
 		func(word string) bool { return beginsWith(text, word) })
 	st.inOrder = st.inOrder || e.plain
 	return st, tail, nil

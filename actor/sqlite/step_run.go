@@ -10,7 +10,7 @@ import (
 // step runs step i on a draft.
 func (e *engine) step(ctx context.Context, steps []string, i int) error {
 	text := upOf(steps[i])
-	e.session = &session{keysOff: keysOffBefore(steps, i)}
+	e.session = &session{keySettings: keySettings{keysOff: keysOffBefore(steps, i)}}
 	return e.use(ctx, func() error {
 		check, before := e.session.keysOff || namesForeignKeys(text), int64(0)
 		if check {

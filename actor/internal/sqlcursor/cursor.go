@@ -28,5 +28,10 @@ type Cursor interface {
 	Close()
 }
 
-// Query runs statements on a *sqlite.DB as its Exec does. Package sqlite sets it.
-var Query func(ctx context.Context, db any, query string, args []any) (Result, error)
+// Implicit stands for the transaction that workerd begins at a callback's first write, and commits
+// after the callback. Two pragmas depend on it.
+type Implicit struct{ Open bool }
+
+// Query runs statements on a *sqlite.DB as its Exec does. A statement that may write opens tx.
+// Package sqlite sets it.
+var Query func(ctx context.Context, db any, tx *Implicit, query string, args []any) (Result, error)
