@@ -172,7 +172,7 @@ func (r *run) markBegun() {
 	if a == nil || a.Noted || r.pending.Find(r.b.recordKey(a.Key)) >= 0 {
 		return
 	}
-	for _, w := range r.recordWrites(r.record(ledger.Begun), r.pending.Bytes) {
+	for _, w := range r.recordWrites(r.record(ledger.Begun), r.pending.Bytes()) {
 		r.pending.Add(w)
 	}
 }

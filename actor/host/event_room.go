@@ -59,9 +59,9 @@ func (l limiting) measureBatch() (b limit.Batch) {
 	p := &l.r.pending
 	switch {
 	case p.Overflow != nil:
-		b.Keys, b.Bytes = p.Overflow.Weight(), p.Bytes-p.Data
+		b.Keys, b.Bytes = p.Overflow.Weight(), p.Bytes()-p.Data()
 	case l.r.mayOverflow():
-		b.Bytes = p.Bytes - p.Data
+		b.Bytes = p.Bytes() - p.Data()
 	default:
 		b.Keys, b.Bytes = p.After(nil)
 	}

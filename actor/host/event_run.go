@@ -260,7 +260,7 @@ func (r *run) seal(e ending) []shard.Write {
 		r.keepVersion()
 	}
 	r.unconfirmed = !r.pending.Gates && r.attempt == nil
-	size := r.pending.Bytes
+	size := r.pending.Bytes()
 	ws := r.pending.Drain()
 	r.wrote(ws)
 	if e == returned {

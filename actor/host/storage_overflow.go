@@ -1,11 +1,9 @@
 package host
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"syscall"
 	"time"
 
@@ -106,7 +104,7 @@ func (l limiting) overflow(ws []shard.Write, mode writeMode) (limit.Verdict, err
 
 	after := l.measureBatch()
 	_, after.Bytes = r.pending.After(records)
-	after.Keys, after.Bytes = after.Keys+alone.Keys, after.Bytes-r.pending.Data
+	after.Keys, after.Bytes = after.Keys+alone.Keys, after.Bytes-r.pending.Data()
 	if v, err := l.admitLarge(alone, after, mode); v != limit.Proceed {
 		return v, err
 	}
@@ -136,7 +134,7 @@ func (l limiting) deletesInParts(ws []shard.Write, mode writeMode) bool {
 		return false
 	}
 
-	bytes := r.pending.Data
+	bytes := r.pending.Data()
 	if o := r.pending.Overflow; o != nil {
 		bytes += o.Bytes()
 	}
@@ -252,27 +250,6 @@ func (r *run) lookUp(key []byte) (value []byte, present, found bool, _ error) {
 
 	value, present, found = r.pending.Lookup(key)
 	return value, present, found, nil
-}
-
-// listOverflow merges as much of the overflow into mem as m can take. It returns the key at which
-// the listing may begin, and a function to call after it. Call it with the run's lock held.
-func (r *run) listOverflow(m *merger, mem []shard.Write, start, end []byte,
-	reverse bool) (_ []shard.Write, from []byte, done func(), _ error) {
-	o := r.pending.Overflow
-	from, ticket := o.SkipGap(start)
-	own, err := o.List(from, end, reverse, m.limit, m.maxBytes)
-	if err != nil {
-		return nil, nil, nil, r.spoil(r.explainFile(err), true)
-	}
-
-	mem = slices.DeleteFunc(mem, func(w shard.Write) bool { return bytes.Compare(w.Key, from) < 0 })
-	return batch.Merge(mem, own), from, func() {
-		if !reverse && len(m.out) > 0 {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			o.NoteGap(start, slices.Concat(start[:m.prefix], []byte(m.out[0].Key)), ticket)
-		}
-	}, nil
 }
 
 // WriteWhole calls write, which adds pages of about so many bytes in many calls. If it fails, none

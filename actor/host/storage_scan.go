@@ -3,10 +3,11 @@ package host
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math"
-	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/scan"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -44,43 +45,13 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 
 // merge fills m with what r sees from start to end, or with what is submitted if r is nil.
 func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) error {
-	if r != nil {
-		r.lockBatch()
+	keys := scan.Range{Start: start, End: end, Reverse: reverse}
+	err := b.view(r, keys, false).Scan(keys, scan.Demand{Values: m.limit, Bytes: m.maxBytes}, m.add)
+	if errors.Is(err, errWritten) {
+		m.out, m.bytes = nil, 0
+		err = b.view(r, keys, true).Scan(keys, scan.Demand{Bytes: m.maxBytes, Whole: true}, m.add)
 	}
-	b.s.mu.Lock()
-	mem, all := b.s.t.Unapplied(&b.act, start, end)
-	b.s.mu.Unlock()
-
-	var done func()
-	if r != nil {
-		var err error
-		mem, all = r.pending.Over(mem, start, end), all || r.pending.Clears(start)
-		if r.over {
-			err = b.ended()
-		} else if r.pending.Overflow != nil && shard.IsObjectKey(start) {
-			mem, start, done, err = r.listOverflow(m, mem, start, end, reverse)
-		}
-		r.mu.Unlock()
-		if err != nil || done != nil && bytes.Compare(start, end) >= 0 {
-			return err
-		}
-	}
-
-	m.mem, m.less = mem, -1
-	if reverse {
-		slices.Reverse(m.mem)
-		m.less = 1
-	}
-	if !all {
-		if err := b.s.lease.Scan(start, end, reverse, m.next); err != nil {
-			return b.Fail("list", err)
-		}
-	}
-	m.rest()
-	if done != nil {
-		done()
-	}
-	return nil
+	return err
 }
 
 // listSubmitted returns the first limit entries with a prefix, or all if limit is 0, without what
@@ -91,50 +62,23 @@ func (b *instance) listSubmitted(prefix []byte, strip, limit int) ([]actor.Entry
 	return m.out, err
 }
 
-// merger merges unapplied writes into a scan of the shard's state. Both come in the order of the
-// scan.
+// merger collects the result of a scan.
 type merger struct {
-	mem      []shard.Write
 	prefix   int
 	limit    int
 	maxBytes int
-	less     int // result of bytes.Compare for a key that comes before another
 	out      []actor.Entry
 	bytes    int
 }
 
 func (m *merger) full() bool { return m.limit > 0 && len(m.out) == m.limit || m.bytes > m.maxBytes }
 
-// next adds one entry of the scan. It returns false to end the scan.
-func (m *merger) next(key, value []byte) bool {
-	for len(m.mem) > 0 && !m.full() && bytes.Compare(m.mem[0].Key, key) == m.less {
-		m.emitPending()
+// add is a scan.Yield.
+func (m *merger) add(key, value []byte, borrowed bool) bool {
+	if borrowed {
+		value = bytes.Clone(value)
 	}
-	switch {
-	case m.full():
-	case len(m.mem) > 0 && bytes.Equal(m.mem[0].Key, key):
-		m.emitPending()
-	default:
-		m.emit(key, bytes.Clone(value))
-	}
-	return !m.full()
-}
-
-func (m *merger) emitPending() {
-	w := &m.mem[0]
-	m.mem = m.mem[1:]
-	if !w.Delete {
-		m.emit(w.Key, w.Value)
-	}
-}
-
-func (m *merger) rest() {
-	for len(m.mem) > 0 && !m.full() {
-		m.emitPending()
-	}
-}
-
-func (m *merger) emit(key, value []byte) {
 	m.out = append(m.out, actor.Entry{Key: string(key[m.prefix:]), Value: actor.NewValue(value)})
 	m.bytes += len(key) + len(value)
+	return !m.full()
 }

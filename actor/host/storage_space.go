@@ -61,7 +61,7 @@ func (p spacing) CountSpareRemovals() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	_, size := r.room()
-	return max(size/2-r.pending.Bytes, 0) / shard.WriteSize(&removal)
+	return max(size/2-r.pending.Bytes(), 0) / shard.WriteSize(&removal)
 }
 
 // applies reports whether the event's batches must be judged now.

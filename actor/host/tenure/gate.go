@@ -145,7 +145,7 @@ func (t *Tenure) Applied(out []Action, pos uint64) []Action {
 	for t.batches.Len() > 0 && t.batches.Front().pos <= pos {
 		b := t.batches.Pop()
 		b.o.applied(b.pos, b.o.policy.CacheBytes)
-		if b.o.count == 0 {
+		if b.o.count == 0 && b.o.listing == nil {
 			b.o.overlay = noOverlay
 		}
 		for h := b.waiting; h != nil; {

@@ -1,7 +1,6 @@
 package tenure
 
 import (
-	"bytes"
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/list"
@@ -20,6 +19,7 @@ type overlay struct {
 	clean   list.List[entry]  // least recently used first
 	size    int               // bytes of the clean entries
 	cleared []removal         // the newest removal of each range until it is applied
+	listing *listing          // nil until a listing has met many writes, or a costly gap
 }
 
 // removal is the removal of a range. Its entry is in overlay.dirty, under the range's first key.
@@ -67,6 +67,7 @@ func (v *overlay) put(w *shard.Write, tag uint64) {
 	}
 	e.val, e.present, e.tag = w.Value, !w.Delete, tag
 	v.dirty.PushBack(&e.Node)
+	v.listing.noteWrite(e.key, w)
 	if w.IsRange() {
 		v.cleared = append(v.cleared, removal{e, string(w.End)})
 	}
@@ -90,6 +91,7 @@ func (v *overlay) clear(w *shard.Write) {
 				v.size -= e.weight()
 			}
 			l.Remove(&e.Node)
+			v.listing.remove(e.key)
 			v.drop(e)
 		}
 	}
@@ -162,6 +164,7 @@ func (v *overlay) applied(pos uint64, room int) {
 	for v.dirty.First != nil && v.dirty.First.Value.tag <= pos {
 		e := v.dirty.First.Value
 		v.dirty.Remove(&e.Node)
+		v.listing.remove(e.key)
 		e.tag = 0
 		// Such an entry is not worth keeping: the state now says the same, and no object reads it
 		// from here again.
@@ -174,6 +177,9 @@ func (v *overlay) applied(pos uint64, room int) {
 		v.keep(e)
 	}
 	v.trim(room)
+	if v.listing != nil && v.dirty.First == nil {
+		v.endOrder()
+	}
 }
 
 func (v *overlay) keep(e *entry) {
@@ -218,24 +224,4 @@ func (t *Tenure) Fill(a *Activation, key, value []byte, present bool, pos uint64
 	e.val, e.present = value, present
 	v.keep(e)
 	v.trim(a.o.policy.CacheBytes)
-}
-
-// Unapplied returns the object's writes to keys in [start, end) that are not known to be applied,
-// one for each key, in ascending order. A nil end means no end.
-//
-// If all is true, these are all the values there are, and the shard's state must not be read.
-// Otherwise read the state after this call, never before it: a batch that is applied in between
-// would be in neither.
-func (t *Tenure) Unapplied(a *Activation, start, end []byte) (ws []shard.Write, all bool) {
-	v := a.o.overlay
-	for n := v.dirty.First; n != nil; n = n.Next {
-		e := n.Value
-		if !v.isRemoval(e) && e.key >= string(start) && (end == nil || e.key < string(end)) {
-			ws = append(ws, shard.Write{Key: []byte(e.key), Value: e.val, Delete: !e.present})
-		}
-	}
-	slices.SortFunc(ws, func(x, y shard.Write) int { return bytes.Compare(x.Key, y.Key) })
-	return ws, end != nil && slices.ContainsFunc(v.cleared, func(r removal) bool {
-		return r.covers(string(start)) && string(end) <= r.end
-	})
 }

@@ -51,7 +51,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
 	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
 	"node/internal/progress", "node/internal/heal/verdict",
-	"actor/host/internal/claim", "node/admin/value/plain",
+	"actor/host/internal/claim", "actor/host/internal/scan", "node/admin/value/plain",
 	"actor/host/internal/blame", "actor/host/parts", "node/deploy/internal/fit",
 	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
 	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",

@@ -1,14 +1,13 @@
 package batch
 
 import (
-	"bytes"
 	"io"
 	"math"
-	"slices"
 
 	"github.com/google/btree"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/internal/scan"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/post"
@@ -27,11 +26,6 @@ type Overflow struct {
 	contents
 	id   actor.ID
 	file File
-
-	// The event sees no key from gapStart up to gapEnd. A loop that lists some keys and deletes
-	// them would otherwise step over all its earlier deletions in each round.
-	gapStart, gapEnd []byte
-	changes          int // counts the writes and rollbacks that may have filled a gap
 }
 
 // contents is what a savepoint keeps of an Overflow. The trees share the nodes that have not
@@ -91,12 +85,6 @@ func (o *Overflow) clone() *contents {
 	return &c
 }
 
-func (o *Overflow) restore(c *contents) {
-	o.contents = *c
-	o.gapStart, o.gapEnd = nil, nil
-	o.changes++
-}
-
 // Weight returns how much the overflow counts for limit.MaxEvent. Values that savepoints have kept
 // count too once they fill most of the file, or a loop of transactions could fill the disk.
 func (o *Overflow) Weight() int { return max(o.weight, int(o.end/4)) }
@@ -121,6 +109,7 @@ func (p *Pending) Spill(w *shard.Write) error {
 	if p.Top != nil && p.Top.overflow != nil {
 		kept = p.Top.overflow.end
 	}
+	p.noteWrite(w)
 	return p.Overflow.add(w, kept)
 }
 
@@ -169,10 +158,6 @@ func (o *Overflow) add(w *shard.Write, kept int64) error {
 	}
 
 	o.stores = o.stores || shard.IsObjectKey(w.Key)
-	o.changes++
-	if shard.IsObjectKey(w.Key) && o.isInGap(w.Key) {
-		o.gapEnd = bytes.Clone(w.Key)
-	}
 	_, err := o.file.WriteAt(w.Value, e.offset)
 	return err
 }
@@ -230,16 +215,13 @@ func (o *Overflow) load(e entry) (w shard.Write, err error) {
 	return w, err
 }
 
-// List returns the writes to keys in [start, end), sorted. It reads them from the front, or from
-// the back if reverse is set, until it has more than maxBytes or, unless that is 0, most values.
-// start must be a key of the object's storage or pages.
-func (o *Overflow) List(start, end []byte, reverse bool, most, maxBytes int) (ws []shard.Write,
-	err error) {
-	first, values := probe(start), 0
+// fill adds the writes to a window, which must begin at a key of the object's storage or pages.
+func (o *Overflow) fill(w *scan.Window) (err error) {
+	first := probe(w.Start)
 	last := entry{key: string([]byte{first.key[0] + 1})}
-	if class, key, _, ok := shard.ParseObject(end); ok && shard.IsObjectKey(end) &&
+	if class, key, _, ok := shard.ParseObject(w.End); ok && shard.IsObjectKey(w.End) &&
 		(actor.ID{Class: string(class), Key: string(key)}) == o.id {
-		last = probe(end)
+		last = probe(w.End)
 	}
 
 	visit := func(e entry) bool {
@@ -247,26 +229,20 @@ func (o *Overflow) List(start, end []byte, reverse bool, most, maxBytes int) (ws
 			return false
 		}
 		if e.key == last.key {
-			return reverse
+			return w.Reverse
 		}
 
-		var w shard.Write
-		w, err = o.load(e)
-		ws = append(ws, w)
-		if !w.Delete {
-			values++
-			maxBytes -= len(e.key) - 1 + len(w.Value)
-		}
-		return err == nil && maxBytes >= 0 && (most == 0 || values < most)
+		var write shard.Write
+		write, err = o.load(e)
+		return err == nil && w.Add(write)
 	}
 
-	if reverse {
+	if w.Reverse {
 		o.entries.DescendLessOrEqual(last, visit)
-		slices.Reverse(ws)
 	} else {
 		o.entries.AscendRange(first, last, visit)
 	}
-	return ws, err
+	return err
 }
 
 // Part returns the writes of the part that begins at a key, or nil if none is left. from is nil for
@@ -293,23 +269,4 @@ func (o *Overflow) Part(from []byte) (ws []shard.Write, err error) {
 		return err == nil && len(ws) < parts.MaxWrites && size < parts.MaxBytes
 	})
 	return ws, err
-}
-
-func (o *Overflow) isInGap(key []byte) bool {
-	return bytes.Compare(o.gapStart, key) <= 0 && bytes.Compare(key, o.gapEnd) < 0
-}
-
-// SkipGap returns the key at which a listing from start may begin, and the ticket for NoteGap.
-func (o *Overflow) SkipGap(start []byte) (from []byte, ticket int) {
-	if o.isInGap(start) {
-		start = o.gapEnd
-	}
-	return start, o.changes
-}
-
-// NoteGap notes that a listing from start has found first as its first key.
-func (o *Overflow) NoteGap(start, first []byte, ticket int) {
-	if ticket == o.changes {
-		o.gapStart, o.gapEnd = start, first
-	}
 }

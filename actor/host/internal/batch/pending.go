@@ -13,8 +13,8 @@ import (
 type Pending struct {
 	Writes  []shard.Write
 	index   map[string]int // index of each key in writes; nil while there are few
-	Bytes   int
-	Data    int    // the share of Bytes that keys and pages have
+	bytes   int32
+	data    int32
 	records int32  // writes of the host's own records
 	Sent    uint16 // new messages
 	cleared uint8  // writes that remove ranges
@@ -23,19 +23,21 @@ type Pending struct {
 	// Overflow has the keys and pages that were written after Writes was full. They hide those in
 	// Writes. It is nil until then.
 	Overflow *Overflow
+	listing  *listing // nil until the event lists many writes
 }
 
 // Mark is a savepoint, to which writes can be undone. While one is open, nothing is submitted or
 // cleared.
 type Mark struct {
-	outer    *Mark
-	n, bytes int       // len(Pending.Writes) and Pending.Bytes when the mark was made
-	gates    bool      // Pending.Gates when the mark was made
-	data     int       // Pending.Data
-	overflow *contents // of Pending.Overflow; nil if there was none
+	outer       *Mark
+	n           int   // len(Pending.Writes) when the mark was made
+	bytes, data int32 // those of Pending, likewise
+	gates       bool
+	overflow    *contents // of Pending.Overflow; nil if there was none
 	// saved holds the old values of the first n writes, if they were overwritten since. A later
 	// Mark may have them instead.
-	saved map[int]shard.Write
+	saved   map[int]shard.Write
+	deleted [][]byte // the first keys that were deleted since: see noteWrite
 }
 
 const indexFrom = 8
@@ -54,6 +56,12 @@ func (p *Pending) Find(key []byte) int {
 	}
 	return -1
 }
+
+// Bytes returns the weight of Writes.
+func (p *Pending) Bytes() int { return int(p.bytes) }
+
+// Data returns the share of Bytes that keys and pages have.
+func (p *Pending) Data() int { return int(p.data) }
 
 // IsEmpty reports whether the event has no unsubmitted writes.
 func (p *Pending) IsEmpty() bool { return len(p.Writes) == 0 && p.Overflow == nil }
@@ -125,7 +133,7 @@ func countRecord(w *shard.Write) int32 {
 // After returns how many keys and bytes there would be with ws added. The host's own records do not
 // count as keys. No key may be in ws twice.
 func (p *Pending) After(ws []shard.Write) (keys, size int) {
-	keys, size = len(p.Writes)-int(p.records), p.Bytes
+	keys, size = len(p.Writes)-int(p.records), p.Bytes()
 	for i := range ws {
 		if j := p.Find(ws[i].Key); j >= 0 {
 			size -= Weight(&p.Writes[j])
@@ -143,15 +151,16 @@ func IsData(w *shard.Write) bool { return !w.IsRange() && shard.IsObjectKey(w.Ke
 
 // count adds the weight of w, or takes it away if sign is -1.
 func (p *Pending) count(w *shard.Write, sign int) {
-	n := sign * Weight(w)
-	p.Bytes += n
+	n := int32(sign * Weight(w))
+	p.bytes += n
 	if IsData(w) {
-		p.Data += n
+		p.data += n
 	}
 }
 
 // Add adds a write to Writes. While there is an Overflow, keys and pages need Spill instead.
 func (p *Pending) Add(w shard.Write) {
+	p.noteWrite(&w)
 	p.count(&w, 1)
 	if i := p.Find(w.Key); i >= 0 {
 		p.count(&p.Writes[i], -1)
@@ -182,7 +191,7 @@ func (p *Pending) Add(w shard.Write) {
 
 // Mark makes a savepoint.
 func (p *Pending) Mark() *Mark {
-	m := &Mark{outer: p.Top, n: len(p.Writes), bytes: p.Bytes, data: p.Data, gates: p.Gates}
+	m := &Mark{outer: p.Top, n: len(p.Writes), bytes: p.bytes, data: p.data, gates: p.Gates}
 	if p.Overflow != nil {
 		m.overflow = p.Overflow.clone()
 	}
@@ -218,24 +227,26 @@ func (p *Pending) Release() {
 		for i, w := range m.saved {
 			p.Top.save(i, w)
 		}
+		p.Top.noteDeleted(m.deleted...)
 	}
 }
 
 // Undo closes the open savepoint m and those within it, and undoes the writes made since.
 func (p *Pending) Undo(m *Mark) {
 	for ; p.Top != m.outer; p.Top = p.Top.outer {
+		p.noteUndo()
 		for k, w := range p.Top.saved {
 			p.records += countRecord(&w) - countRecord(&p.Writes[k])
 			p.Writes[k] = w
 		}
 	}
 
-	p.Bytes, p.Gates = m.bytes, m.gates
-	p.Data = m.data
+	p.bytes, p.Gates = m.bytes, m.gates
+	p.data = m.data
 	if m.overflow == nil {
 		p.Overflow = nil
 	} else {
-		p.Overflow.restore(m.overflow)
+		p.Overflow.contents = *m.overflow
 	}
 	for k := m.n; k < len(p.Writes); k++ {
 		if isRecord(&p.Writes[k]) {
@@ -273,40 +284,3 @@ func (p *Pending) Drain() []shard.Write {
 	*p = Pending{}
 	return ws
 }
-
-// Over merges the writes of p to keys in [start, end) into base, which is sorted. The result is
-// sorted too, and writes of p win.
-func (p *Pending) Over(base []shard.Write, start, end []byte) []shard.Write {
-	var own []shard.Write
-	if p.cleared > 0 {
-		base = slices.DeleteFunc(base, func(w shard.Write) bool { return p.Clears(w.Key) })
-	}
-	for _, w := range p.Writes {
-		if !w.IsRange() && bytes.Compare(w.Key, start) >= 0 &&
-			(end == nil || bytes.Compare(w.Key, end) < 0) {
-			own = append(own, w)
-		}
-	}
-	slices.SortFunc(own, byKey)
-	return Merge(base, own)
-}
-
-// Merge returns the writes of base and own, which are sorted. Those of own win.
-func Merge(base, own []shard.Write) []shard.Write {
-	if len(own) == 0 {
-		return base
-	}
-	out := make([]shard.Write, 0, len(base)+len(own))
-	for _, w := range own {
-		for len(base) > 0 && byKey(base[0], w) < 0 {
-			out, base = append(out, base[0]), base[1:]
-		}
-		if len(base) > 0 && byKey(base[0], w) == 0 {
-			base = base[1:]
-		}
-		out = append(out, w)
-	}
-	return append(out, base...)
-}
-
-func byKey(a, b shard.Write) int { return bytes.Compare(a.Key, b.Key) }
