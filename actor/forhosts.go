@@ -167,7 +167,7 @@ func Refusal(err error) (status int, text string, ok bool) {
 }
 
 // NewValue returns a Value that shares raw. For hosts.
-func NewValue(raw []byte) Value { return Value{raw} }
+func NewValue(raw []byte) Value { return Value{raw: raw} }
 
 // SharedBytes returns the encoded value, which must not be modified. For hosts.
 func SharedBytes(v Value) []byte { return v.raw }

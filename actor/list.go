@@ -32,7 +32,7 @@ func (s *Storage) List(ctx context.Context, o ListOptions) ([]Entry, error) {
 			"List: the result has more than %d bytes: set a Limit and continue with StartAfter, "+
 				"or use All", maxListBytes)
 	}
-	return entries, err
+	return s.own(entries), err
 }
 
 // Limits for the pages that All reads ahead.
@@ -89,7 +89,7 @@ func (p *pager) read(ctx context.Context) error {
 	}
 	p.writes = p.s.writes.Load()
 	page, more, err := p.s.b.List(ctx, r, pageBytes)
-	p.page, p.last = page, !more && len(page) < r.Limit
+	p.page, p.last = p.s.own(page), !more && len(page) < r.Limit
 	return err
 }
 

@@ -130,7 +130,7 @@ func (s *Socket) Attachment(into any) (bool, error) {
 	if raw == nil {
 		return false, nil
 	}
-	if err := Unmarshal(raw, into); err != nil {
+	if err := s.storage().decode(s.attachmentKey(), raw, into); err != nil {
 		return false, inEvent(CodeBadArgument,
 			"the attachment of a socket cannot be stored in a %T: %v", into, err)
 	}
@@ -138,20 +138,24 @@ func (s *Socket) Attachment(into any) (bool, error) {
 }
 
 // SetAttachment keeps v with the socket, in up to 2 KiB. It stays as long as the socket is open,
-// also when the object is not in memory. nil removes it.
+// also when the object is not in memory. nil removes it. Like [Storage.Put], it keeps the fields
+// that Attachment could not read.
 func (s *Socket) SetAttachment(ctx context.Context, v any) error {
+	tags, old := s.b.State()
 	var raw []byte
 	if v != nil {
 		var err error
 		if raw, err = Marshal(v); err != nil {
 			return inEvent(CodeBadArgument, "SetAttachment: a %T cannot be encoded: %v", v, err)
 		}
+		if raw, err = s.keepUnread(old, v, raw); err != nil {
+			return err
+		}
 	}
 	if len(raw) > maxAttachment {
 		return inEvent(CodeBadArgument, "SetAttachment: %d bytes: an attachment has at most %d",
 			len(raw), maxAttachment)
 	}
-	tags, _ := s.b.State()
 	return s.b.Keep(ctx, tags, raw)
 }
 

@@ -34,6 +34,8 @@ type Storage struct {
 	b Backend
 	// writes counts changes, so that All knows when entries that it has read ahead may be stale.
 	writes atomic.Uint64
+	// partial is nil until a struct has had no place for a stored field.
+	partial atomic.Pointer[partialReads]
 }
 
 // Getter is a source for Get: a Storage or a Tx.
@@ -49,7 +51,11 @@ func Get[T any](ctx context.Context, g Getter, key string) (T, bool, error) {
 }
 
 // Value is a stored value, still encoded.
-type Value struct{ raw []byte }
+type Value struct {
+	raw  []byte
+	from *Storage // nil unless an object has read it
+	key  string
+}
 
 // Decode stores the value in into, a pointer. The result shares nothing with storage. The zero
 // Value is an error; maps return it for keys that were not found.
@@ -58,7 +64,7 @@ func (v Value) Decode(into any) error {
 		return inEvent(CodeBadArgument,
 			"cannot read a value as a %T: its key was not found", into)
 	}
-	return Unmarshal(v.raw, into)
+	return v.from.decode(v.key, v.raw, into)
 }
 
 // Entry is one key with its value.
@@ -78,7 +84,7 @@ func (s *Storage) Get(ctx context.Context, key string, into any) (bool, error) {
 		return false, err
 	}
 	// into is nil, not a pointer, or a pointer to another type.
-	if err := Unmarshal(raw, into); err != nil {
+	if err := s.decode(key, raw, into); err != nil {
 		return true, inEvent(CodeBadArgument,
 			"storage key %.100q: the stored value cannot be read as a %T: %v", key, into,
 			err).WithCause(err)
@@ -97,7 +103,7 @@ func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value
 		return nil, err
 	}
 	values := make(map[string]Value, len(entries))
-	for _, e := range entries {
+	for _, e := range s.own(entries) {
 		values[e.Key] = e.Value
 	}
 	return values, nil
@@ -132,8 +138,13 @@ func putOptions(opts []PutOption) PutOptions {
 
 // Put stores value under key. It encodes value before it returns, so later changes of value make no
 // difference.
+//
+// If the activation has read the key into a struct that had no place for some stored fields, and
+// value has a struct of that type in the same position, Put keeps those fields. If it cannot tell
+// which element of a list they belong to, it fails with [ErrBadArgument]. To drop them, Delete the
+// key first.
 func (s *Storage) Put(ctx context.Context, key string, value any, opts ...PutOption) error {
-	e, err := newEntry(key, value)
+	e, err := s.newEntry(ctx, key, value)
 	if err != nil {
 		return err
 	}
@@ -150,7 +161,7 @@ func (s *Storage) PutMany(ctx context.Context, entries map[string]any, opts ...P
 	}
 	encoded := make([]Entry, 0, len(entries))
 	for _, key := range slices.Sorted(maps.Keys(entries)) {
-		e, err := newEntry(key, entries[key])
+		e, err := s.newEntry(ctx, key, entries[key])
 		if err != nil {
 			return err
 		}
@@ -189,7 +200,7 @@ func (s *Storage) DeleteAll(ctx context.Context) error {
 // before it are durable. After an error the batch may or may not take effect.
 func (s *Storage) Sync(ctx context.Context) error { return s.b.Sync(ctx) }
 
-func newEntry(key string, value any) (Entry, error) {
+func (s *Storage) newEntry(ctx context.Context, key string, value any) (Entry, error) {
 	if err := checkKey(key); err != nil {
 		return Entry{}, err
 	}
@@ -198,12 +209,17 @@ func newEntry(key string, value any) (Entry, error) {
 		return Entry{}, inEvent(CodeBadArgument, "storage key %.100q: a %T cannot be stored: %v",
 			key, value, err).WithCause(err)
 	}
+	if s.partial.Load() != nil {
+		if b, err = s.keepUnread(ctx, key, value, b); err != nil {
+			return Entry{}, err
+		}
+	}
 	if len(b) > MaxStorageValue {
 		return Entry{}, inEvent(CodeBadArgument,
 			"Values cannot be larger than %d bytes. A value of size %d was provided.",
 			MaxStorageValue, len(b))
 	}
-	return Entry{key, Value{b}}, nil
+	return Entry{key, Value{raw: b}}, nil
 }
 
 func checkKey(key string) error {

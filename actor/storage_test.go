@@ -33,7 +33,7 @@ func (m *memory) GetMany(_ context.Context, keys []string) (found []Entry, _ err
 	}
 	for _, k := range keys {
 		if raw, ok := m.data[k]; ok {
-			found = append(found, Entry{k, Value{raw}})
+			found = append(found, Entry{k, Value{raw: raw}})
 		}
 	}
 	return found, m.fail
@@ -60,7 +60,7 @@ func (m *memory) List(_ context.Context, o ListOptions,
 	m.list = o
 	for _, k := range slices.Sorted(maps.Keys(m.data)) {
 		if k >= o.Start && (o.End == "" || k < o.End) {
-			out = append(out, Entry{k, Value{m.data[k]}})
+			out = append(out, Entry{k, Value{raw: m.data[k]}})
 		}
 	}
 	if o.Reverse {

@@ -57,7 +57,7 @@ func Unmarshal(b []byte, into any) error {
 	return unmarshal(b, into, nil)
 }
 
-func unmarshal(b []byte, into any, lost *[]Lost) (err error) {
+func unmarshal(b []byte, into any, found *findings) (err error) {
 	p := reflect.ValueOf(into)
 	if p.Kind() != reflect.Pointer || p.IsNil() {
 		return fmt.Errorf("cannot decode into a %T: want a pointer to a variable", into)
@@ -67,7 +67,10 @@ func unmarshal(b []byte, into any, lost *[]Lost) (err error) {
 		return nil
 	}
 	d := decoders.Get().(*decoder)
-	*d = decoder{b: b, watch: lost != nil}
+	*d = decoder{b: b}
+	if found != nil {
+		d.findings = *found
+	}
 	defer func() {
 		if r := recover(); r != nil { // from a type's own decoder
 			err = fmt.Errorf("decoding a %T panicked: %v", into, r)
@@ -81,8 +84,8 @@ func unmarshal(b []byte, into any, lost *[]Lost) (err error) {
 	if n := len(d.b); n > 0 {
 		return fmt.Errorf("%d bytes after the value", n)
 	}
-	if lost != nil {
-		*lost = d.lost
+	if found != nil {
+		*found = d.findings
 	}
 	return nil
 }

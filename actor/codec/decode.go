@@ -15,8 +15,15 @@ type decoder struct {
 	depth  int
 	offset int      // UTC offset of the next time value, see offsetEntry
 	texts  []string // interned strings, see decoder.intern
-	watch  bool     // fill lost
+	findings
+}
+
+// findings are what a decoder notes about the fields that it skips.
+type findings struct {
+	watch  bool // fill lost
+	track  bool // fill unread
 	lost   []Lost
+	unread unread
 }
 
 func isText(c byte) bool  { return isBytes(c) || msgpack.KindOf(c) == msgpack.String }

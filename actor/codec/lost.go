@@ -20,10 +20,11 @@ const maxLost = 16
 
 // UnmarshalLost is Unmarshal, and also returns the fields that it has skipped, at any depth.
 func UnmarshalLost(b []byte, into any) (lost []Lost, err error) {
+	found := findings{watch: true}
 	if !readInto(b, into) {
-		err = unmarshal(b, into, &lost)
+		err = unmarshal(b, into, &found)
 	}
-	return lost, err
+	return found.lost, err
 }
 
 // noteLost looks again at the n entries of a map that were decoded into a t without an error.

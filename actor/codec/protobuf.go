@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
@@ -74,7 +76,22 @@ func (m *messageCodec) decode(d *decoder, v reflect.Value) error {
 		d.b = start
 		return m.fields.decode(d, v)
 	}
-	return proto.Unmarshal(wire, v.Addr().Interface().(proto.Message))
+
+	message := v.Addr().Interface().(proto.Message)
+	err = proto.Unmarshal(wire, message)
+	if err == nil && d.track && hasUnknown(message) {
+		d.unread.add(v.Type(), start)
+	}
+	return err
+}
+
+// hasUnknown reports whether a message has unknown fields, at any depth.
+func hasUnknown(m proto.Message) (found bool) {
+	_ = protorange.Range(m.ProtoReflect(), func(p protopath.Values) error {
+		found = found || p.Index(-1).Step.Kind() == protopath.UnknownAccessStep
+		return nil
+	})
+	return found
 }
 
 // maxMessageDepth is half of what the library reads, which also counts the entries of maps.

@@ -146,7 +146,7 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 		}
 		if f == nil {
 			skipped = true
-			d.b, err = anyValue.Skip(d.b)
+			err = d.skipField(v.Type())
 		} else {
 			err = f.decodeIn(d, v)
 		}
@@ -160,6 +160,15 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 	}
 	d.depth--
 	return nil
+}
+
+// skipField consumes a value for which the struct type t has no field.
+func (d *decoder) skipField(t reflect.Type) error {
+	value, err := d.raw()
+	if err == nil && d.track {
+		d.unread.add(t, value)
+	}
+	return err
 }
 
 // clear empties the fields that an encoder leaves out if they are empty.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/seam/core"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -156,6 +157,10 @@ func (k *socketRef) State() ([]string, []byte) {
 	st := k.state()
 	return st.Tags, st.Attachment
 }
+
+var _ core.Holder[*actor.Storage] = (*socketRef)(nil)
+
+func (k *socketRef) Storage() *actor.Storage { return k.b.state.Storage() }
 
 // Answered implements seam.Socket.
 func (k *socketRef) Answered() (at int64) {

@@ -31,3 +31,6 @@ type (
 		Find(context.Context, Query) ([]Found, error)
 	}
 )
+
+// Holder is the part of a SocketBackend that leads to the storage of the socket's activation.
+type Holder[Storage any] interface{ Storage() Storage }
