@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 func TestAsUintNIsNeverNegative(t *testing.T) {
@@ -19,13 +20,18 @@ func TestAsUintNIsNeverNegative(t *testing.T) {
 		}).join()`, healthy)
 }
 
-// QuickJS ignores the sign when a BigInt and a number differ in their binary exponent, and nothing
-// can replace an operator. Once an update of the engine fails this test, correct the manual.
-func TestQuickJSMiscomparesNegativeBigIntsWithNumbers(t *testing.T) {
-	want := `[true,false]`
-	if js.OnV8 {
-		want = `[false,false]`
+// The reader's code makes no BigInt, and its isolate has seen none before.
+func TestStoredBigIntsCompareCorrectly(t *testing.T) {
+	withMethod := func(method string) *program.Program {
+		return jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+			export class Test extends DurableObject { async run() { ` + method + ` } }`)
 	}
-	runScripts(t, jstest.New(t, scripted), [][2]string{{`const least = Number.MIN_SAFE_INTEGER
-		return [-5n < least, -5n < BigInt(least)]`, want}})
+	w := jstest.NewWith(t, js.Config{}, withMethod(`await this.ctx.storage.put("n", -5n)`))
+	w.Call("Test/a", "run", nil)
+
+	w.Source.Program.Store(withMethod(`const n = await this.ctx.storage.get("n")
+		return [typeof n, n < -0.5, n < -1e18, -1e18 <= n]`))
+	if got := w.Call("Test/a", "run", nil); got != `["bigint",true,false,true]` {
+		t.Error(got)
+	}
 }

@@ -124,9 +124,13 @@ func TestManualListsThePropertiesThatDifferFromWorkerd(t *testing.T) {
 	}
 }
 
-func TestGlobalsBehaveAsInWorkerd(t *testing.T) {
-	got := strings.Split(askGlobals(t, "behavior"), "\n")
-	for i, want := range strings.Split(readText(t, globalsDir+"behavior.txt"), "\n") {
+func TestGlobalsBehaveAsInWorkerd(t *testing.T) { wantRecording(t, "behavior") }
+
+func TestSortsGiveTheOrderOfWorkerd(t *testing.T) { wantRecording(t, "sorts") }
+
+func wantRecording(t *testing.T, method string) {
+	got := strings.Split(askGlobals(t, method), "\n")
+	for i, want := range strings.Split(readText(t, globalsDir+method+".txt"), "\n") {
 		if got[i] != want {
 			t.Errorf("got %s\nwant %s", got[i], want)
 		}
@@ -134,7 +138,7 @@ func TestGlobalsBehaveAsInWorkerd(t *testing.T) {
 }
 
 func TestDatesAreReadAsInWorkerd(t *testing.T) {
-	// QuickJS reads some texts that V8 refuses or reads otherwise. Stored data may depend on that.
+	// QuickJS also reads some times that V8 refuses. Stored data may depend on that.
 	differing := map[string]string{}
 	for line := range strings.Lines(readText(t, globalsDir+"dates-quickjs.txt")) {
 		differing[line[:strings.LastIndexByte(line, ' ')]] = strings.TrimSuffix(line, "\n")

@@ -3,6 +3,7 @@ package engine
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ type Module struct {
 
 	compiled       atomic.Pointer[[]byte]
 	hasLargeRegExp atomic.Bool // set before compiled
+	hasBigInt      atomic.Bool // likewise
 }
 
 // Import runs a module, and then calls an export of the main module with its namespace. If that
@@ -73,7 +75,21 @@ func (vm *VM) evaluate(m *Module) (value, error) {
 	return lib.XJS_GetModuleNamespace(tls, cx, uintptr(v.Fu.Fuint641)), nil
 }
 
-func (vm *VM) compile(m *Module) (v value) {
+func (vm *VM) compile(m *Module) value {
+	v := vm.readOrParse(m)
+	if v.Ftag != lib.EJS_TAG_EXCEPTION && !vm.isRuntime([]byte(m.Name)) {
+		vm.prepareDetours(v, m.hasBigInt.Load())
+	}
+	return v
+}
+
+// isRuntime reports whether a module's name begins like the main module's, up to its colon.
+func (vm *VM) isRuntime(name []byte) bool {
+	scheme := vm.mainName[:strings.IndexByte(vm.mainName, ':')+1]
+	return scheme != "" && bytes.HasPrefix(name, []byte(scheme))
+}
+
+func (vm *VM) readOrParse(m *Module) (v value) {
 	tls, cx := vm.tls, vm.cx
 	if code := m.compiled.Load(); code != nil {
 		if m.hasLargeRegExp.Load() {
@@ -96,6 +112,9 @@ func (vm *VM) compile(m *Module) (v value) {
 		return v
 	}
 	m.hasLargeRegExp.Store(vm.regexps.largeLiterals > largeLiterals)
+	if !vm.isRuntime([]byte(m.Name)) {
+		m.hasBigInt.Store(vm.addDetours(v))
+	}
 	size := tls.Alloc(8)
 	defer tls.Free(8)
 	if p := lib.XJS_WriteObject(tls, cx, size, v, lib.MJS_WRITE_OBJ_BYTECODE); p != 0 {

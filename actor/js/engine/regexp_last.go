@@ -1,9 +1,6 @@
 package engine
 
 import (
-	"bytes"
-	"strings"
-
 	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
 )
@@ -57,8 +54,7 @@ func (vm *VM) keepsMatch() bool {
 		}
 		atom := uintptr(at[lib.TJSFunctionBytecode](code).Fdebug.Ffilename)
 		file := charsOf(*at[uintptr](rt.Fatom_array + atom*sizeOf[uintptr]()))
-		scheme := vm.mainName[:strings.IndexByte(vm.mainName, ':')+1]
-		return scheme == "" || !bytes.HasPrefix(file, []byte(scheme))
+		return !vm.isRuntime(file)
 	}
 	return true
 }

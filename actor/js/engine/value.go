@@ -59,7 +59,9 @@ func pointer(f any) uintptr { return (*[2]uintptr)(unsafe.Pointer(&f))[1] }
 // at and bytesAt take addresses outside of Go's heap.
 func at[T any](p uintptr) *T { return *(**T)(unsafe.Pointer(&p)) }
 
-func bytesAt(p uintptr, n int) []byte { return unsafe.Slice(at[byte](p), n) }
+func sliceAt[T any](p uintptr, n int) []T { return unsafe.Slice(at[T](p), n) }
+
+func bytesAt(p uintptr, n int) []byte { return sliceAt[byte](p, n) }
 
 // copyIn copies b and a NUL to where the engine may read them: Go's stacks move. Call release.
 func (vm *VM) copyIn(b []byte) uintptr {

@@ -102,6 +102,9 @@ type VM struct {
 	locator   initializerLocator
 	regexps   regexps
 	dates     dates
+	sorts     sorts
+
+	comparisons comparisons
 
 	funcs    []Func // Config.Funcs, and then Config.PlainFuncs
 	mainName string
@@ -178,6 +181,8 @@ func (vm *VM) start() {
 	vm.installStackHeads()
 	vm.installRegExps()
 	vm.installDateParser()
+	vm.installSorts()
+	vm.installComparisons()
 	host := lib.XJS_NewObject(tls, vm.cx)
 	vm.installHooks(host)
 	vm.installBorrowFuncs(host)

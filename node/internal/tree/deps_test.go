@@ -44,6 +44,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
 	"actor/js/email/idn",
 	"actor/js/internal/place", "actor/js/internal/session", "actor/js/compat", "actor/js/binding",
+	"actor/js/internal/mergesort", "actor/js/internal/datetext",
 	"actor/js/internal/pending", "actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
 	"store/replica/pulse", "actor/host/internal/contents", "actor/host/limit",
 	"actor/host/internal/load", "store/replica/internal/pace", "store/replica/internal/catchup",

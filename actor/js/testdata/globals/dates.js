@@ -34,7 +34,9 @@ const others = ["", " ", "2024", "2024-03", "2024-3", "March 2024", "Mar 5", "3/
   "3/5/2024 14:07 GMT\u22120500", "/Date(1709647629000)/", "\"2024-03-05T14:07:09Z\"", "now",
   "null", "Invalid Date", "Room 1", "1.2.3", "v1.2", "555-1234", "Date: 5 March 2024",
   "\n2024-03-05", " \r\n 2024-03-05 14:07\n", "\t2024/03/05", "\u00a02024-03-05",
-  "\ufeff2024-03-05", "March\t5,\t2024", "5 March\n2024", "Mar 5,\u00a02024", "Tue,\t05 Mar 2024"]
+  "\ufeff2024-03-05", "March\t5,\t2024", "5 March\n2024", "Mar 5,\u00a02024", "Tue,\t05 Mar 2024",
+  "0099-03-05 14:07", "0024/3/5", "3/5/0024", "5 March 0001", "March 5, 024", "Dec 0099", "03/024",
+  "03/50", "12/0/31", "Dec 31, 50 GMT+530", "March 30, 1999 14:60", "0001 Feb 32", "0024 GMT"]
 
 /** Returns a line for each text, with the time that it means. */
 export function parseDates() {
