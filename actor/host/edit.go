@@ -143,11 +143,7 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 	}
 	c := &chore{Call: Call{Object: id}, plan: e.planBatch, revise: e.reviseBatch}
 	c.Deadline, _ = ctx.Deadline()
-	c.noteSubmitted = func() {
-		if e.submits {
-			e.book.Use(id, e.Ticket)
-		}
-	}
+	c.noteSubmitted = e.noteSubmitted
 	cancelReset := e.planReset(s, id, left)
 	done := s.deliverChore(c, c.weight())
 	expired := time.NewTimer(left)
@@ -156,6 +152,7 @@ func (s *ownedShard) editOnce(ctx context.Context, id actor.ID, e *edit) (Outcom
 		select {
 		case res := <-done:
 			cancelReset()
+			s.dropEmptySockets(id)
 			if res.Err != nil && res.Err.Reset && e.hasReset.Load() {
 				return "", overloaded(id, textInUse) // the reset has hit the chore, so try again
 			} else if res.Err != nil {
@@ -265,6 +262,9 @@ func (e *edit) planBatch(r *run) ([]shard.Write, error) {
 		e.plan.Writes = append(e.plan.Writes, hold...)
 		return e.plan.Writes, err
 	})
+	if err == nil && e.plan.RemovesData {
+		ws, err = r.planRevocation(ws)
+	}
 	if err == nil && shard.CheckBatch(ws) != nil {
 		err = tooLarge(r.Object)
 	}
@@ -300,4 +300,17 @@ func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 		messages = r.s.work.office.RemovalOfAll(r.Object)
 	}
 	return slices.Concat(writes, messages, e.book.Receipt(e.Ticket))
+}
+
+func (e *edit) noteSubmitted(r *run) {
+	if !e.submits {
+		return
+	}
+
+	e.book.Use(r.Object, e.Ticket)
+	if e.Content == nil && e.plan.RemovesData {
+		r.revoke(objectDeleted)
+	} else if e.plan.RemovesData {
+		r.revoke(objectReplaced)
+	}
 }

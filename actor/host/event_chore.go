@@ -16,7 +16,7 @@ type chore struct {
 	// until the batch is submitted, so its checks still hold. It runs again if the lease is busy.
 	revise func(*run, []shard.Write) []shard.Write
 	// noteSubmitted, if set, runs under the same hold of the lock, after the batch is submitted.
-	noteSubmitted func()
+	noteSubmitted func(*run)
 	writes        []shard.Write
 }
 
@@ -58,8 +58,8 @@ func (c *chore) lastBatch(r *run, _ []shard.Write) []shard.Write {
 	return c.writes
 }
 
-func (c *chore) submitted(*run) {
+func (c *chore) submitted(r *run) {
 	if c.noteSubmitted != nil {
-		c.noteSubmitted()
+		c.noteSubmitted(r)
 	}
 }

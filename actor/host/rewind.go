@@ -153,9 +153,10 @@ func (w *Rewinding) Abandon(result []byte) error {
 	}, nil)
 }
 
-// Clear adds the undo to the record and deletes the object, in one batch. Its sockets stay open.
+// Clear adds the undo to the record and deletes the object, in one batch. Its sockets close.
 func (w *Rewinding) Clear(undo string) error {
-	return w.step(func(o *contents.Object) ([]shard.Write, error) {
+	defer w.s.dropEmptySockets(w.id)
+	return w.step(&objectReplaced, func(o *contents.Object) ([]shard.Write, error) {
 		// Otherwise doctor would report the failure of a rewound run until its next pass.
 		w.s.recovers(failingKey{id: w.id, kind: KindFlow})
 		ws, err := o.Deletion()
@@ -171,14 +172,15 @@ func (w *Rewinding) Clear(undo string) error {
 // Write stores one batch of the object's storage, pages, schedules and replies. It must have one
 // write for each key, and ranges before all others. The host owns ws afterwards.
 func (w *Rewinding) Write(ws []shard.Write) error {
-	return w.step(func(*contents.Object) ([]shard.Write, error) { return ws, nil }, nil)
+	ws = withoutCloses(w.id, ws)
+	return w.step(nil, func(*contents.Object) ([]shard.Write, error) { return ws, nil }, nil)
 }
 
 // Finish stores the alarm, the state version and the time of the rewind, and opens the object, in
 // one batch. work is what work.Object.Reinstate has returned. It stores result with the receipt.
 func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, result []byte) error {
 	defer indexer{w.s}.correctEntry(w.id, func() {})
-	return w.step(func(o *contents.Object) ([]shard.Write, error) {
+	return w.step(nil, func(o *contents.Object) ([]shard.Write, error) {
 		ws, err := o.StateWrites(&Content{Alarm: al, Version: version}, nil)
 		if err != nil {
 			return nil, err
@@ -234,15 +236,27 @@ func (w *Rewinding) recordWrite(rec *shard.Rewind) shard.Write {
 	return write
 }
 
-// step writes one batch of the rewind. last, if not nil, adds writes under the shard's lock.
-func (w *Rewinding) step(plan func(*contents.Object) ([]shard.Write, error),
+// step writes one batch of the rewind. why, if not nil, closes the object's sockets. last, if not
+// nil, adds writes under the shard's lock.
+func (w *Rewinding) step(why *revocation, plan func(*contents.Object) ([]shard.Write, error),
 	last func() []shard.Write) error {
 	_, mine := w.Record()
 	if !mine { // the object may be open, and busy for long
 		return ErrReplaced
 	}
-	c := &chore{Call: Call{Object: w.id},
-		plan: func(r *run) ([]shard.Write, error) { return r.planContents(plan) }}
+	c := &chore{Call: Call{Object: w.id}}
+	c.plan = func(r *run) ([]shard.Write, error) {
+		ws, err := r.planContents(plan)
+		if err != nil || why == nil {
+			return ws, err
+		}
+		return r.planRevocation(ws)
+	}
+	c.noteSubmitted = func(r *run) {
+		if mine && why != nil {
+			r.revoke(*why)
+		}
+	}
 	// Without this check, a batch could go into an object that another command has opened.
 	c.revise = func(_ *run, ws []shard.Write) []shard.Write {
 		if _, mine = w.Record(); !mine {

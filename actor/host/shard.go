@@ -31,28 +31,29 @@ type ownedShard struct {
 	allowance atomic.Pointer[limit.Allowance] // nil unless space is short; its use needs the lock
 	exported  atomic.Pointer[time.Time]       // see NoteExport
 
-	mu         sync.Mutex
-	t          *tenure.Tenure
-	why        *shard.MovedError        // set when the Tenure is lost, if known
-	space      chan struct{}            // closed at the next Applied or Lost; nil if not needed
-	index      list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
-	firing     map[actor.ID]*alarmEvent // alarms whose delivery has begun
-	probation  probation
-	inquiry    inquiry
-	synced     syncMarks
-	work       shardWork
-	versions   mirror[string, int]            // the highest state version of each class
-	book       atomic.Pointer[ticket.Book]    // nil until loaded; its methods need the lock
-	unfinished mirror[actor.ID, string]       // the name of each unfinished import
-	closed     mirror[actor.ID, shard.Rewind] // see rewind_closed.go
-	sockets    map[actor.ID]*sockets          // WebSockets by object; allocated on first use
-	opened     time.Duration                  // by Host.clock
-	clockEnd   time.Duration                  // of the pause for an unsafe clock; 0 while the clock is right
-	drained    Drained
-	moving     chan struct{}          // closed when a drain begins; nil if not needed
-	leaving    atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
-	onDrop     map[*instance][]func() // see actor.PageBackend; nil until one is needed
-	lifetimes  map[*instance]lifetime // see construction; nil until one is needed
+	mu          sync.Mutex
+	t           *tenure.Tenure
+	why         *shard.MovedError        // set when the Tenure is lost, if known
+	space       chan struct{}            // closed at the next Applied or Lost; nil if not needed
+	index       list.Queue[alarm.Change] // changes to the alarm index in unapplied batches
+	firing      map[actor.ID]*alarmEvent // alarms whose delivery has begun
+	probation   probation
+	inquiry     inquiry
+	synced      syncMarks
+	work        shardWork
+	versions    mirror[string, int]            // the highest state version of each class
+	book        atomic.Pointer[ticket.Book]    // nil until loaded; its methods need the lock
+	unfinished  mirror[actor.ID, string]       // the name of each unfinished import
+	closed      mirror[actor.ID, shard.Rewind] // see rewind_closed.go
+	sockets     map[actor.ID]*sockets          // WebSockets by object; allocated on first use
+	revocations uint64                         // see needSockets
+	opened      time.Duration                  // by Host.clock
+	clockEnd    time.Duration                  // of the pause for an unsafe clock; 0 while the clock is right
+	drained     Drained
+	moving      chan struct{}          // closed when a drain begins; nil if not needed
+	leaving     atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
+	onDrop      map[*instance][]func() // see actor.PageBackend; nil until one is needed
+	lifetimes   map[*instance]lifetime // see construction; nil until one is needed
 	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.
 	changed chan struct{}
 }

@@ -76,7 +76,7 @@ func parseSocketRecord(b []byte) (list []subscription.Listed) {
 // the record.
 func (s *ownedShard) needSockets(id actor.ID) error {
 	s.mu.Lock()
-	have := s.sockets[id] != nil
+	have, revocations := s.sockets[id] != nil, s.revocations
 	s.mu.Unlock()
 	if have {
 		return nil
@@ -86,6 +86,10 @@ func (s *ownedShard) needSockets(id actor.ID) error {
 		return err
 	}
 	s.mu.Lock()
+	if raw != nil && s.revocations != revocations { // the record may be gone by now
+		s.mu.Unlock()
+		return s.needSockets(id)
+	}
 	defer s.mu.Unlock()
 	if s.sockets[id] == nil && !s.t.IsLost() {
 		if s.sockets == nil {

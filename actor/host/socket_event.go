@@ -249,7 +249,7 @@ func (e *socketEvent) close(r *run) ending {
 	if arg.Silent && r.s.subscribed(r.Object, e.number) {
 		return skipped
 	}
-	outlived, err := e.outlived(r)
+	outlived, err := e.outlived(r, arg.Opening)
 	if err != nil {
 		return r.fail(skipped, notRun(err))
 	}

@@ -160,14 +160,8 @@ func TestRewindPutsBack(t *testing.T) {
 		if r.Moment != good || r.Empty || fired.Load() != 2 {
 			t.Errorf("got %+v, and the alarm has fired %d times", r, fired.Load())
 		}
-		if err := socket.Send(ctx, actor.Message{Text: "?"}); err != nil {
-			t.Fatal(err)
-		}
-		if got, err := socket.Receive(ctx); err != nil || got.Text != "a" {
-			t.Errorf("the socket gets %+v, %v", got, err)
-		}
-		if err := socket.Close(ctx, 1000, ""); err != nil {
-			t.Fatal(err)
+		if why, _ := socket.Closed(); why.Code != 1012 {
+			t.Errorf("the socket is closed with %+v", why)
 		}
 		mustCall[string](t, m, "Append", "a", actor.Idempotent("early"))
 		wantMemo(t, c, "m", "a")

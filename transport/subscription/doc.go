@@ -17,7 +17,8 @@
 //     reaches them any more: the gateway closes them when it comes back.
 //  5. Once an object has closed a socket, no event but [MethodClosed] runs for it, at this owner or
 //     a later one. A close is lost only as a message is: with its owner, and under rule 3.
-//  6. When an object expires, its subscriptions end, and no event runs for their sockets.
+//  6. When an object expires, or an operator removes or replaces its data, its subscriptions end,
+//     and no event runs for their sockets.
 //
 // Not for applications.
 package subscription

@@ -108,6 +108,8 @@ type Closed struct {
 	Last bool `msgpack:"l,omitempty"`
 	// Silent says that an owner closes the socket because its gateway is silent.
 	Silent bool `msgpack:"o,omitempty"`
+	// Opening says that the gateway has never learnt whether the object has accepted the socket.
+	Opening bool `msgpack:"u,omitempty"`
 }
 
 // Key returns the idempotency key of the call. So the event takes effect once, though both the

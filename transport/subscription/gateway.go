@@ -299,6 +299,7 @@ func (g *Gateway) Closing(n uint64) *Closed {
 	c := &Closed{Subscription: g.number, Socket: n, Last: true}
 	for _, k := range g.sockets {
 		if k.Socket == n {
+			c.Opening = k.phase == opening && !k.accepted()
 			k.phase, k.early = closing, nil
 			stamp(&k.State, k.answered)
 			c.Tags, c.Attachment = k.Tags, k.Attachment

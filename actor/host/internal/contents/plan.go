@@ -75,6 +75,7 @@ type Plan struct {
 	Writes        []shard.Write
 	NeedsIdle     bool // the writes change what an activation may have in memory
 	DropsMessages bool // the batch also removes the object's waiting messages
+	RemovesData   bool // the object's storage goes, so its WebSockets must close
 	NotEmpty      bool // the object has other data, so nothing is written
 }
 
@@ -140,9 +141,10 @@ func (o *Object) Plan(ch *Change) (p Plan, err error) {
 		return Plan{Writes: append(p.Writes, c.alarmWrites(o.Work.ID, old)...)}, err
 	}
 	p.NeedsIdle = true
+	p.RemovesData = p.DropsMessages || found == onlyStarted
 	mark := shard.Write{Key: shard.ImportKey(o.Work.ID.Class, o.Work.ID.Key), Delete: true}
 	if c != nil {
-		ws, err := o.importPart(c, old, p.DropsMessages || found == onlyStarted)
+		ws, err := o.importPart(c, old, p.RemovesData)
 		if err != nil {
 			return p, err
 		}

@@ -6,16 +6,16 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Expire closes all sockets with code 1000, because the object is deleted with its record. Their
+// Revoke closes all sockets, because the object's data is removed together with its record. Their
 // subscriptions end as gone, so each gateway goes on under a new number. The old numbers never get
 // into the record again, which tells their late Closed events from those of new sockets.
-func (o *Owner) Expire() (out []Frame) {
+func (o *Owner) Revoke(code uint16, reason string) (out []Frame) {
 	for _, s := range slices.Clone(o.subs) {
 		if !s.stored && len(s.sockets) == 0 { // its first socket belongs to the next object
 			continue
 		}
 		if o.Subscribed(s.number) && s.line != nil {
-			a := Action{Kind: CloseSocket, Code: 1000, Data: []byte("the object has expired")}
+			a := Action{Kind: CloseSocket, Code: code, Data: []byte(reason)}
 			for _, k := range s.sockets {
 				a.Sockets = append(a.Sockets, k.Socket)
 			}
