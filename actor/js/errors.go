@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -127,9 +128,20 @@ func failureOf(err error) []any {
 		return []any{"Error", err.Error()}
 	}
 	plain := actor.Error{Code: e.Code, Message: e.Message}
+	if e.Code != actor.CodeApp {
+		plain.Message = namesOfJS.Replace(e.Message)
+	}
 	return []any{"Error", plain.Error(), []any{e.App, mayPass(e) && !e.Overloaded, e.Overloaded,
 		e.Remote, e.Reset, encodeOrigin(e)}}
 }
+
+// namesOfJS replaces Go's names in the host's errors.
+var namesOfJS = strings.NewReplacer(
+	"Sync, Await and calls", "storage.sync(), fetch() and calls",
+	"call Storage.Sync", "await storage.sync()",
+	"call Sync", "await storage.sync()",
+	"calls of this Ref", "calls of this stub",
+	"SetAlarm cannot", "setAlarm() cannot")
 
 // mayPass reports whether the cause of e may be gone at a later attempt. A failed read counts, or a
 // moment's trouble with a disk would use up the retries of steps and messages.

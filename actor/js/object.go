@@ -47,6 +47,7 @@ type object struct {
 	deferred deferral.Transaction // of db
 	cursor   sqlcursor.Cursor     // of the last statement, if that has more than one batch
 
+	keySize keySize
 	dataKey string    // the value of program.OldIDKey; empty if there is none
 	aliasOf actor.Ref // set if that key names another object
 

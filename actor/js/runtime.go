@@ -77,6 +77,8 @@ type Config struct {
 	EmailRelay email.Relay
 	// EmailDomains are those that Workers may send from.
 	EmailDomains email.Domains
+	// CheckUpgraded, if not nil, fails while a member of the cluster may run the previous release.
+	CheckUpgraded func() error
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.

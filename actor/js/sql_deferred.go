@@ -38,6 +38,7 @@ const textRolledBack = "Durable Object was reset and rolled back to its last kno
 func (o *object) transact(ctx context.Context, checksKeys bool,
 	body func(context.Context) error) error {
 	saved := o.deferred != nil && o.deferred.Enter(ctx)
+	size := o.keySize
 	err := o.state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
 		err := body(ctx)
 		if err == nil && checksKeys && o.deferred != nil {
@@ -45,6 +46,7 @@ func (o *object) transact(ctx context.Context, checksKeys bool,
 		}
 		if err != nil {
 			o.keepRows(ctx)
+			o.keySize.rollBack(size)
 		}
 		return err
 	})
@@ -60,6 +62,7 @@ func (s *step) deleteAll(engine.Args) (any, error) {
 		if err := s.storage().DeleteAll(s.deleteAllContext()); err != nil {
 			return err
 		}
+		s.in.object.keySize.isMeasured = false
 		return s.in.object.keepOldID(s.ctx)
 	}
 	s.implicit.Open = false

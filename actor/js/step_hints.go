@@ -3,7 +3,6 @@ package js
 import (
 	"slices"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
@@ -27,7 +26,7 @@ type hintedKeys struct {
 }
 
 // noteRead notes that a child had to ask for a key.
-func (s *step) noteRead(key string, raw actor.Raw) {
+func (s *step) noteRead(key string, raw []byte) {
 	h := &s.in.hinted
 	if s.in.iso.version.isOnV8() && len(key)+len(raw) <= maxHintedBytes &&
 		len(h.keys) < maxHintedKeys && !slices.Contains(h.keys, key) {

@@ -7,8 +7,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
-	"github.com/ringfence/ringfence/actor/js/internal/value"
-	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 var storageFuncs = map[string]stepFunc{
@@ -17,6 +15,7 @@ var storageFuncs = map[string]stepFunc{
 	"getMany":   own((*step).getMany),
 	"delete":    own(writing((*step).delete)),
 	"list":      own((*step).list),
+	"keyBytes":  own((*step).keyBytes),
 	"deleteAll": own((*step).deleteAll),
 	"getAlarm":  own((*step).alarm),
 	"setAlarm":  own(writing((*step).setAlarm)),
@@ -59,99 +58,6 @@ func own(f stepFunc) stepFunc {
 }
 
 func (s *step) storage() *actor.Storage { return s.in.object.state.Storage() }
-
-func (s *step) get(a engine.Args) (any, error) {
-	found, raw, err := s.read(a.Text(0))
-	if err == nil {
-		s.noteRead(a.Text(0), raw)
-	}
-	return found, err
-}
-
-// read returns a key's value in a list, or nil if there is none.
-func (s *step) read(key string) (found any, raw actor.Raw, _ error) {
-	if ok, err := s.storage().Get(s.ctx, key, &raw); !ok || err != nil {
-		return nil, nil, err
-	}
-	tree, err := decodeStored(raw)
-	return []any{tree}, raw, err
-}
-
-// getManyBytes is the size after which getMany leaves the other keys to its next call.
-const getManyBytes = 1 << 20
-
-// getMany returns the results of get for the first keys of a list, at least for one.
-func (s *step) getMany(a engine.Args) (any, error) {
-	var all []any
-	for keys, size := a.List(0), 0; len(all) < len(keys) && size < getManyBytes; {
-		found, raw, err := s.read(keys.Text(len(all)))
-		if err != nil {
-			return nil, err
-		}
-		all, size = append(all, found), size+len(raw)
-	}
-	return all, nil
-}
-
-func decodeStored(raw actor.Raw) (any, error) {
-	if len(raw) == 0 { // stands for nil
-		return nil, nil
-	}
-	return value.Decode(raw)
-}
-
-func (s *step) put(a engine.Args) (any, error) {
-	var opts []actor.PutOption
-	if a.Bool(0) {
-		opts = append(opts, actor.Unconfirmed())
-	}
-	pairs := a.List(1)
-	var entries map[string]any
-	for i := 0; i+1 < len(pairs); i += 2 {
-		b, err := value.Encode(pairs[i+1])
-		if err != nil {
-			return nil, err
-		}
-		if len(pairs) == 2 {
-			return nil, s.storage().Put(s.ctx, pairs.Text(0), actor.Raw(b), opts...)
-		}
-		if entries == nil {
-			entries = make(map[string]any, len(pairs)/2)
-		}
-		entries[pairs.Text(i)] = actor.Raw(b)
-	}
-	return nil, s.storage().PutMany(s.ctx, entries, opts...)
-}
-
-func (s *step) delete(a engine.Args) (any, error) {
-	existed := 0
-	for keys := texts(a.List(0)); len(keys) > 0; {
-		some := keys[:min(len(keys), actor.MaxKeysPerCall)]
-		n, err := s.storage().Delete(s.ctx, some...)
-		if err != nil {
-			return nil, err
-		}
-		existed, keys = existed+n, keys[len(some):]
-	}
-	return existed, nil
-}
-
-// list returns keys and values in turn.
-func (s *step) list(a engine.Args) (any, error) {
-	end := a.Text(1)
-	if end == "" && s.in.object.dataKey != "" {
-		end = program.OldIDKey
-	}
-	entries, err := s.storage().List(s.ctx, actor.ListOptions{Start: a.Text(0), End: end,
-		Prefix: a.Text(2), Reverse: a.Bool(3), Limit: a.Int(4)})
-	pairs := make([]any, 0, 2*len(entries))
-	for i := 0; i < len(entries) && err == nil; i++ {
-		var tree any
-		tree, err = decodeStored(actor.SharedBytes(entries[i].Value))
-		pairs = append(pairs, entries[i].Key, tree)
-	}
-	return pairs, err
-}
 
 func (s *step) alarm(engine.Args) (any, error) {
 	at, ok, err := s.storage().Alarm(s.ctx)

@@ -42,6 +42,7 @@ type process struct {
 	outbox   *tail.Outbox                  // used only in a gateway
 	tracer   atomic.Pointer[js.Tracer]
 	clock    atomic.Pointer[func() bool]   // see SetClockCheck
+	upgrade  atomic.Pointer[func() error]  // see SetUpgradeCheck
 	own      atomic.Pointer[ports.Cluster] // see isOwnPort
 	copied   atomic.Pointer[ports.Cluster]
 	gateway  func() *gateway.Gateway // for the sockets of code that has no web port
@@ -67,7 +68,8 @@ func (linked) Start(c hook.Config) hook.Process {
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
-		EmailDomains: c.EmailDomains, Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion}
+		EmailDomains: c.EmailDomains, Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion,
+		CheckUpgraded: p.checkUpgraded}
 	p.bounces = &mail.Bounces{Address: c.EmailBounces, Domains: c.EmailDomains, Cluster: p}
 	if c.Dev { // even with a relay: copied objects have the addresses of real people
 		p.inbox = inbox.New(cmp.Or(c.Logger, slog.Default()))

@@ -33,6 +33,15 @@ func (p *process) listStoreClasses() []actor.Class {
 
 func (p *process) SetClockCheck(isFar func() bool) { p.clock.Store(&isFar) }
 
+func (p *process) SetUpgradeCheck(check func() error) { p.upgrade.Store(&check) }
+
+func (p *process) checkUpgraded() error {
+	if check := p.upgrade.Load(); check != nil {
+		return (*check)()
+	}
+	return nil
+}
+
 func (p *process) isClockFar() bool {
 	isFar := p.clock.Load()
 	return isFar != nil && (*isFar)()

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/transport"
@@ -38,7 +39,7 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 	if e.Next != nil {
 		c.Next = string(*e.Next)
 	}
-	if c.Items, err = entriesOf(e.Storage, actor.MaxStorageKey); err != nil {
+	if c.Items, err = entriesOf(e.Storage, limit.MaxKey); err != nil {
 		return nil, err
 	}
 	if err := pagesOf(e.Pages, &c); err != nil {
@@ -75,10 +76,10 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 			return nil, transport.Refuse(transport.CodeOther,
 				"the key %.40q has %d bytes: want 1 to %d", string(e.Key), len(e.Key), maxKey)
 		}
-		if len(e.Value) == 0 || len(e.Value) > actor.MaxStorageValue {
+		if len(e.Value) == 0 || len(e.Value) > limit.MaxValue {
 			return nil, transport.Refuse(transport.CodeOther,
 				"the value of the key %.40q has %d bytes: want 1 to %d", string(e.Key),
-				len(e.Value), actor.MaxStorageValue)
+				len(e.Value), limit.MaxValue)
 		}
 		out = append(out, actor.Entry{Key: string(e.Key), Value: actor.NewValue(e.Value)})
 	}

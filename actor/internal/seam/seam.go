@@ -97,6 +97,7 @@ type ConstructorKey struct{}
 
 // Script is what an object in JavaScript asks its host.
 type Script interface {
+	actor.Backend
 	Caller(context.Context) actor.ID
 	BindAlarm(ctx, life context.Context)
 	Tenure() (shard int, token uint64)

@@ -64,6 +64,9 @@ type Class struct {
 // JavaScript cannot use it, and it sorts after all keys of JavaScript.
 const OldIDKey = "\xffid"
 
+// EmptyKey is the storage key that stands for JavaScript's empty one, which storage cannot have.
+const EmptyKey = "\xff"
+
 // IsGo reports whether the class is written in Go.
 func (c Class) IsGo() bool { return c.Export == "" && c.Worker == "" }
 

@@ -120,8 +120,10 @@ export interface Host {
   getMany(context: number, keys: string[]): ([Tree] | null)[]
   put(context: number, unconfirmed: boolean, keysAndValues: Tree[]): void
   delete(context: number, keys: string[]): number
-  list(context: number, start: string, end: string, prefix: string, reverse: boolean,
-    limit: number): Tree[]
+  /** Returns whether it stopped at pageBytes, then keys and values; null for an empty range. */
+  list(context: number, start: string, end: string | null, prefix: string, reverse: boolean,
+    limit: number, pageBytes: number): [boolean, ...Tree[]] | null
+  keyBytes(context: number): number
   deleteAll(context: number): void
   noteCleared(context: number): void
   getAlarm(context: number): number | null

@@ -27,7 +27,8 @@ export class SqlStorage {
   get databaseSize() {
     const read = (/** @type {string} */ name) =>
       Number(host.sql(this.#n, `PRAGMA ${name}`, [])[1][0][0])
-    return (read("page_count") - read("freelist_count")) * read("page_size")
+    return (read("page_count") - read("freelist_count")) * read("page_size") +
+      host.keyBytes(this.#n)
   }
 }
 

@@ -1,22 +1,31 @@
 // The keys and the alarm of an object. Go answers within the step, so the promises are settled
 // already, and no other event comes between a read and a write.
 import { host, origins } from "./host.js"
+import { ListIterator, listAll, noteChange } from "./storage-list.js"
 import { pack, unpack } from "./values.js"
 
 /**
  * @typedef {import("./host.js").Context} Context
  * @typedef {{ allowUnconfirmed?: boolean }} PutOptions
- * @typedef {{ start?: string, startAfter?: string, end?: string, prefix?: string,
- *   reverse?: boolean, limit?: number }} ListOptions
+ * @typedef {import("./storage-list.js").ListOptions} ListOptions
  */
+
+/** @type {(kv: SyncKvStorage) => import("./storage-list.js").Keys} */
+let keysOf
 
 /** The synchronous API, on which the other is built. */
 export class SyncKvStorage {
   #n
+  #listings
+
+  static {
+    keysOf = (kv) => kv.#listings
+  }
 
   /** @param {number} context */
   constructor(context) {
     this.#n = context
+    this.#listings = { context, listings: 0 }
   }
 
   /** @param {string} key */
@@ -32,27 +41,30 @@ export class SyncKvStorage {
    */
   put(key, value, options) {
     host.put(this.#n, !!options?.allowUnconfirmed, [`${key}`, pack(value)])
+    noteChange()
   }
 
   /** @param {string} key */
   delete(key) {
+    noteChange()
     return host.delete(this.#n, [`${key}`]) > 0
   }
 
   /** @param {ListOptions} [options] */
-  list({ start, startAfter, end, prefix = "", reverse = false, limit } = {}) {
-    if (start !== undefined && startAfter !== undefined) {
-      throw new TypeError("list() cannot be called with both start and startAfter values.")
-    }
-    if (limit !== undefined && !(limit >= 1)) throw new TypeError("List limit must be positive.")
-    const from = startAfter === undefined ? `${start ?? ""}` : `${startAfter}\0`
-    const flat = end === "" ? []
-      : host.list(this.#n, from, `${end ?? ""}`, `${prefix}`, !!reverse, Number(limit ?? 0))
-    /** @type {[unknown, any][]} */
-    const entries = []
-    for (let i = 0; i < flat.length; i += 2) entries.push([flat[i], unpack(flat[i + 1])])
-    return entries.values()
+  list(options) {
+    return new ListIterator(this.#listings, options)
   }
+}
+
+/**
+ * Returns the promise of a write that has failed, or throws. Code for Cloudflare need not await a
+ * write. If a limit or a failure of Ringfence only rejected the promise, the reply would report a
+ * write that was never made.
+ * @param {any} error
+ */
+function refuseWrite(error) {
+  if (origins.has(error)) throw error
+  return Promise.reject(error)
 }
 
 /**
@@ -90,8 +102,8 @@ export class Operations {
     const found = new Map(), sorted = keys.map(String).sort(byCodePoints)
     for (let next = 0; next < sorted.length;) {
       for (const result of host.getMany(this.#context.number, sorted.slice(next, next + 128))) {
-        const key = sorted[next++], value = result === null ? undefined : unpack(result[0])
-        if (value !== undefined) found.set(key, value)
+        const key = sorted[next++]
+        if (result !== null) found.set(key, unpack(result[0]))
       }
     }
     return found
@@ -106,19 +118,16 @@ export class Operations {
     try {
       return this.#put(key, value, options)
     } catch (e) {
-      // Code for Cloudflare need not await a write. If a limit or a failure of Ringfence only
-      // rejected the promise, the reply would report a write that was never made.
-      if (origins.has(/** @type {object} */ (e))) throw e
-      return Promise.reject(e)
+      return refuseWrite(e)
     }
   }
 
   /** @param {string | Record<string, any>} key @param {any} value @param {PutOptions} [options] */
   #put(key, value, options) {
     this.#check?.("put()")
-    if (typeof key !== "object" || key === null) {
+    if (typeof key !== "object" || key === null || Array.isArray(key)) {
       if (value === undefined) throw new TypeError("put() called with undefined value.")
-      this.#kv.put(key, value, options)
+      this.#kv.put(`${key}`, value, options)
       return Promise.resolve()
     }
     if (value !== undefined && typeof value !== "object") {
@@ -127,21 +136,28 @@ export class Operations {
         "options as put(entries, options)")
     }
     const pairs = Object.entries(key).flatMap(([k, v]) => v === undefined ? [] : [k, pack(v)])
+    noteChange()
     host.put(this.#context.number, !!value?.allowUnconfirmed, pairs)
     return Promise.resolve()
   }
 
   /** @param {string | string[]} keys */
-  async delete(keys) {
-    this.#check?.("delete()")
-    return Array.isArray(keys) ? host.delete(this.#context.number, keys.map(String))
-      : this.#kv.delete(keys)
+  delete(keys) {
+    try {
+      this.#check?.("delete()")
+      const all = Array.isArray(keys) && keys.map(String)
+      noteChange()
+      return Promise.resolve(all ? host.delete(this.#context.number, all)
+        : this.#kv.delete(`${keys}`))
+    } catch (e) {
+      return refuseWrite(e)
+    }
   }
 
   /** @param {ListOptions} [options] */
   async list(options) {
     this.#check?.("list()")
-    return new Map(this.#kv.list(options ?? undefined))
+    return listAll(keysOf(this.#kv), options)
   }
 
   async getAlarm() {
@@ -150,7 +166,16 @@ export class Operations {
   }
 
   /** @param {number | Date} time */
-  async setAlarm(time) {
+  setAlarm(time) {
+    try {
+      return Promise.resolve(this.#setAlarm(time))
+    } catch (e) {
+      return refuseWrite(e)
+    }
+  }
+
+  /** @param {number | Date} time */
+  #setAlarm(time) {
     this.#check?.("setAlarm()")
     const at = Number(time), { self, number } = this.#context
     if (!Number.isFinite(at)) {
@@ -164,8 +189,12 @@ export class Operations {
     host.setAlarm(number, at)
   }
 
-  async deleteAlarm() {
-    this.#check?.("deleteAlarm()")
-    host.deleteAlarm(this.#context.number)
+  deleteAlarm() {
+    try {
+      this.#check?.("deleteAlarm()")
+      return Promise.resolve(host.deleteAlarm(this.#context.number))
+    } catch (e) {
+      return refuseWrite(e)
+    }
   }
 }

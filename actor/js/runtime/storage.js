@@ -2,6 +2,7 @@
 import { begin, bound, expect, handlers, host, nextNumber, unsupported } from "./host.js"
 import { SqlStorage } from "./sql.js"
 import { Operations, SyncKvStorage } from "./storage-keys.js"
+import { noteChange } from "./storage-list.js"
 
 /** @typedef {import("./host.js").Context} Context */
 
@@ -58,6 +59,7 @@ export class DurableObjectStorage extends Operations {
   }
 
   async deleteAll() {
+    noteChange()
     host.deleteAll(this.#context.number)
     await undefined // a reset before this undoes it, as it does any other write
     host.noteCleared(this.#context.number)
@@ -79,6 +81,7 @@ export class DurableObjectStorage extends Operations {
         if (state.rolledBack) throw rollback
       })
     } catch (e) {
+      noteChange()
       state.rolledBack = true
       if (e !== rollback) throw e
     } finally {
@@ -122,6 +125,7 @@ export function inTransaction() {
     work.value = work.callback.call(undefined)
     return true
   } catch (e) {
+    noteChange()
     work.error = e
     return false
   }

@@ -194,6 +194,8 @@ type Process interface {
 	AvoidCluster(c *client.Client)
 	// SetClockCheck keeps the stores from deleting expired data while isFar reports true.
 	SetClockCheck(isFar func() bool)
+	// SetUpgradeCheck keeps objects from storing what only this release reads, while check fails.
+	SetUpgradeCheck(check func() error)
 	// Web adds the Workers to the configuration of a web port, whose Pages are set already.
 	// events is the node's tail, or nil in a gateway. d may be nil.
 	Web(c *web.Config, events *tail.Hub, d *drain.Drain)

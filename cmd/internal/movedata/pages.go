@@ -1,13 +1,14 @@
 package movedata
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/js/foreign"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/movedir"
@@ -127,19 +128,27 @@ func (s *Summary) AddKey(e ops.Entry) {
 // Keys yields those that the cluster can store, in order.
 func (d Download) Keys() iter.Seq2[ops.Entry, error] {
 	return func(yield func(ops.Entry, error) bool) {
+		var empty *ops.Entry // it comes first in a download, and last in storage
 		for c, err := range d.contents() {
 			if err != nil {
 				yield(ops.Entry{}, err)
 				return
 			}
 			for _, e := range c.Keys {
-				if entry, err := convertEntry(e); err == nil && !yield(entry, nil) {
+				switch entry, err := convertEntry(e); {
+				case err != nil:
+				case e.Key == "":
+					empty = &entry
+				case !yield(entry, nil):
 					return
 				}
 			}
 			if len(c.Tables) > 0 { // they follow the keys
-				return
+				break
 			}
+		}
+		if empty != nil {
+			yield(*empty, nil)
 		}
 	}
 }
@@ -149,15 +158,15 @@ func convertEntry(e oldhome.Entry) (ops.Entry, error) {
 	switch {
 	case e.Error != "":
 		err = errors.New(e.Error)
-	case e.Key == "" || len(e.Key) > actor.MaxStorageKey:
-		err = fmt.Errorf("a key needs 1 to %d bytes", actor.MaxStorageKey)
-	case len(raw) > actor.MaxStorageValue:
-		err = fmt.Errorf("its value has %d bytes, and the limit is %d", len(raw),
-			actor.MaxStorageValue)
+	case len(e.Key) > limit.MaxKey:
+		err = fmt.Errorf("it has %d bytes, and the limit is %d", len(e.Key), limit.MaxKey)
+	case len(raw) > limit.MaxValue:
+		err = fmt.Errorf("its value has %d bytes, and the limit is %d", len(raw), limit.MaxValue)
 	}
 	if err != nil {
 		return ops.Entry{}, fmt.Errorf("the key %.100q is left out: %w; change or delete it in the "+
 			"old home, and download with --again", e.Key, err)
 	}
-	return ops.Entry{Key: value.Text(e.Key), Value: value.Value(raw)}, nil
+	key := cmp.Or(e.Key, program.EmptyKey)
+	return ops.Entry{Key: value.Text(key), Value: value.Value(raw)}, nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -212,6 +213,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		a.Workers.Node(n.Client(), n.Tail())
 		a.Workers.AvoidCluster(n.CopiedFrom())
 		a.Workers.SetClockCheck(n.ClockIsFar)
+		a.Workers.SetUpgradeCheck(func() error { return n.CheckFormat(ring.Format080) })
 		defer runPreviews(ctx, a, previews, f, n.LocalAddr())()
 	}
 	if port != nil {
