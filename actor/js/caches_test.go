@@ -78,6 +78,17 @@ func TestAPutWithinATransactionTakesEffectAfterIt(t *testing.T) {
 	})
 }
 
+func TestADeleteWithinATransactionReportsItsEntry(t *testing.T) {
+	const remove = "return inside(`return Response.json(await this.ctx.storage.transaction(() =>" +
+		" caches.default.delete('http://a/gone')))`)"
+	withSite(t, func(s site) {
+		s.is(`await caches.default.put("http://a/gone", new Response("x")); return 1`, `1`)
+		s.want(remove, "true")
+		synctest.Wait()
+		s.want(remove, "false")
+	})
+}
+
 func TestAHugeCloneDoesNotFillTheIsolate(t *testing.T) {
 	slowtest.Only(t)
 	w := jstest.NewWith(t, js.Config{Memory: 32 << 20, Budget: 2 << 30}, jstest.NewProgram(scripted))

@@ -140,8 +140,7 @@ var namesOfJS = strings.NewReplacer(
 	"Sync, Await and calls", "storage.sync(), fetch() and calls",
 	"call Storage.Sync", "await storage.sync()",
 	"call Sync", "await storage.sync()",
-	"calls of this Ref", "calls of this stub",
-	"SetAlarm cannot", "setAlarm() cannot")
+	"calls of this Ref", "calls of this stub")
 
 // mayPass reports whether the cause of e may be gone at a later attempt. A failed read counts, or a
 // moment's trouble with a disk would use up the retries of steps and messages.

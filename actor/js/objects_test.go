@@ -81,7 +81,6 @@ func TestStorage(t *testing.T) {
 		p.want(`return [...(await storage.list({ startAfter: "a", reverse: true })).keys()]`, `["c","b"]`)
 		p.want(`return [await storage.delete(["a", "x"]), storage.kv.delete("b"), [...storage.kv.list()]]`,
 			`[1,true,[["c",null]]]`)
-		p.want(`await storage.put("", 1)`, "error empty")
 		p.want(`storage.put("k", 1); throw new Error("kept")`, "error kept")
 		p.want(`const had = storage.kv.get("k"); await storage.deleteAll(); return [had, (await storage.list()).size]`,
 			`[1,0]`)

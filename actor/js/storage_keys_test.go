@@ -112,14 +112,13 @@ func TestUnawaitedWriteThatFailsEndsItsCall(t *testing.T) {
 		for write, want := range map[string]string{
 			fmt.Sprintf(`put({ a: 1, ["k".repeat(%d)]: 1 })`, limit.MaxKey+1): "cannot store a key",
 			fmt.Sprintf(`put({ a: 1, b: "v".repeat(%d) })`, limit.MaxValue):   "cannot store a value",
-			`setAlarm(1e15)`: "setAlarm() cannot",
 		} {
 			p.want(`storage.`+write+`; return "stored"`, "error "+want)
 		}
 		p.want(`return (await storage.list()).size`, `0`)
 
 		// What workerd refuses too still rejects.
-		p.want(`return Promise.all([storage.put("a"), storage.setAlarm(0), storage.delete(Symbol())]
+		p.want(`return Promise.all([storage.put("a"), storage.setAlarm(1e15), storage.delete(Symbol())]
 			.map((promise) => promise.catch((e) => e.name)))`, `["TypeError","TypeError","TypeError"]`)
 	})
 }

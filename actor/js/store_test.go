@@ -41,7 +41,7 @@ func TestStoreCallsObeyTheGatesOfTheirObject(t *testing.T) {
 	})
 }
 
-// Wrangler throws the same errors, but also for the rest of a stream, on which programs may rely.
+// Wrangler throws the same errors.
 func TestUsedUpStreamIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
@@ -76,6 +76,13 @@ func TestUsedUpStreamIsRefused(t *testing.T) {
 		    return (await FILES.get("k")).text()
 		  },
 		  kv: ({ KV }, r) => KV.put("k", r.body).then(() => KV.get("k")),
+		  async kvOfOwnStream({ KV }) {
+		    const own = ReadableStream.from(["ab", "cdef"].map((s) => new TextEncoder().encode(s)))
+		    const reader = own.getReader()
+		    await reader.read()
+		    reader.releaseLock()
+		    return KV.put("k", own).then(() => KV.get("k"))
+		  },
 		  cache: (_, r) => caches.default.put("http://a/", r).then(() => "kept"),
 		  argument: ({ Room }, r) => Room.getByName("b").take(r.body),
 		  response: ({ Room }, r) => Room.getByName("b").take(r),
@@ -105,13 +112,43 @@ func TestUsedUpStreamIsRefused(t *testing.T) {
 			expect(sink, "drained", disturbed)
 			expect(sink, "cancelled", disturbed)
 			expect(sink, "exhausted", `Error: .* old old"`)
-			expect(sink, "begun", `^"cdef"`)
 			expect(sink, "empty", `^""`)
+		}
+		for _, sink := range []string{"put", "uploadPart", "kv"} {
+			expect(sink, "begun", disturbed)
+		}
+		for _, sink := range []string{"argument", "response", "result", "kvOfOwnStream"} {
+			expect(sink, "begun", `^"cdef"`)
 		}
 		expect("cache", "drained", "TypeError: Body has already been used")
 		expect("cache", "cancelled", "TypeError: Body has already been used")
 		expect("cache", "begun", "kept")
 		expect("cache", "empty", "kept")
+	})
+}
+
+func TestBufferThatChangesDuringItsUploadIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+		export class Room extends DurableObject {
+		  async put([mib, reuses]) {
+		    const { FILES } = this.env, bytes = new Uint8Array(mib << 20).fill(mib)
+		    const put = FILES.put("k", bytes).then(() => "stored", (e) => e.name)
+		    if (reuses) bytes.fill(0)
+		    return [await put, ...await (await FILES.get("k", { range: { suffix: 1 } })).bytes()]
+		  }
+		}`)
+		p.External = []binding.Binding{{Kind: binding.R2, Name: "FILES", Target: "files"}}
+		w := jstest.NewWith(t, js.Config{}, p, r2.NewClass(nil), r2.BlobClass)
+		for _, c := range []struct {
+			mib    int
+			reuses bool
+			want   string
+		}{{2, true, `["stored",2]`}, {17, true, `["TypeError",2]`}, {17, false, `["stored",17]`}} {
+			if got := w.Call("Room/a", "put", []any{c.mib, c.reuses}); got != c.want {
+				t.Errorf("%+v: got %s", c, got)
+			}
+		}
 	})
 }
 

@@ -23,7 +23,7 @@ func TestBadArgumentsRejectAndLimitsThrow(t *testing.T) {
 	runScripts(t, jstest.New(t, scripted), [][2]string{
 		{`return Promise.all([s.put("k"), s.put("k", () => 1), this.ctx.blockConcurrencyWhile(1)]
 			.map((p) => p.catch((e) => e.name)))`, `["TypeError","DataCloneError","TypeError"]`},
-		{`s.put("k".repeat(3000), 1); return "stored"`, "error: "},
+		{`s.put("k".repeat(3e5), 1); return "stored"`, "error: "},
 	})
 }
 

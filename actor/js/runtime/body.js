@@ -121,7 +121,7 @@ export const refuseDisturbed = () => new TypeError("This ReadableStream is distu
 /**
  * Returns what is left of a stream, for code that stores or sends it. A stream that somebody has
  * read must have something left: otherwise a program's mistake would silently replace its data with
- * nothing. workerd refuses a rest too, but programs may rely on it.
+ * nothing.
  * @param {ReadableStream} stream
  * @returns {ReadableStream}
  */
@@ -140,6 +140,16 @@ export function takeRest(stream) {
     },
     cancel: (reason) => reader.cancel(reason),
   }, { highWaterMark: 0 })
+}
+
+/**
+ * Is takeRest for KV and R2. Like workerd, they refuse the rest of a body, or a program that has
+ * looked at the start of an upload would store a truncated file.
+ * @param {ReadableStream} stream
+ */
+export function takeForStore(stream) {
+  if (lengths.has(stream) && isDisturbed(stream)) throw refuseDisturbed()
+  return takeRest(stream)
 }
 
 /**

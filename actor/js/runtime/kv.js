@@ -1,5 +1,5 @@
 // KV bindings. The class in actor/stores/kv checks most limits; the texts are Cloudflare's.
-import { Source, chunkBytes, takeInlet, takeRest } from "./body.js"
+import { Source, chunkBytes, takeForStore, takeInlet } from "./body.js"
 import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
 import { Turn } from "./store.js"
 import { ReadableStream } from "./streams.js"
@@ -137,7 +137,7 @@ function toBytes(value) {
 /** Reads a value, and cancels its stream once it is too long. @param {ReadableStream} stream */
 async function readStream(stream) {
   if (stream.locked) throw new TypeError("The ReadableStream has been locked to a reader.")
-  const reader = takeRest(stream).getReader(), parts = []
+  const reader = takeForStore(stream).getReader(), parts = []
   try {
     for (let next, length = 0; !(next = await reader.read()).done;) {
       const bytes = typeof next.value === "string" ? encode(next.value) : chunkBytes(next.value)

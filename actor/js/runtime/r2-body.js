@@ -1,6 +1,6 @@
 // Moves the bodies of R2 files to and from their blobs, piece by piece: see actor/stores/r2.
 import { Blob, blobBytes } from "./blob.js"
-import { chunkBytes, lengthOf, takeInlet, takeRest } from "./body.js"
+import { chunkBytes, lengthOf, takeForStore, takeInlet } from "./body.js"
 import { bytesOf, encode, isBufferSource } from "./encoding.js"
 import { host } from "./host.js"
 import { makeError } from "./r2-options.js"
@@ -15,6 +15,9 @@ const MAX_INLINE = 64 << 10, PIECE = 1 << 20, MAX_BLOB = 32 << 20, MAX_FILE = 1 
 
 /** A larger buffer is read in place, because the isolate may have no room for a copy. */
 const MAX_COPY = 16 << 20
+
+/** Such buffers, whose owners could change them during the upload. */
+const borrowed = new WeakSet()
 
 const ignore = () => {}
 
@@ -34,7 +37,10 @@ export function checkBody(value, owner, method) {
   if (typeof value === "string") return encode(value)
   if (value instanceof Blob) return blobBytes(value)
   if (isBufferSource(value)) {
-    return value.byteLength > MAX_COPY ? bytesOf(value) : new Uint8Array(bytesOf(value))
+    const bytes = bytesOf(value)
+    if (bytes.length <= MAX_COPY) return new Uint8Array(bytes)
+    borrowed.add(bytes)
+    return bytes
   }
   if (!(value instanceof ReadableStream)) {
     throw badArgument(owner, method, 2,
@@ -43,6 +49,15 @@ export function checkBody(value, owner, method) {
   if (lengths.has(value)) return value
   throw new TypeError("Provided readable stream must have a known length (request/response body " +
     "or readable half of FixedLengthStream)")
+}
+
+/** @param {Uint8Array} bytes */
+function sumMD5(bytes) {
+  let state = null
+  for (let at = 0; at < bytes.length; at += PIECE) {
+    state = host.hashUpdate("MD5", state, bytes.subarray(at, at + PIECE))
+  }
+  return host.textFromBytes(host.hashSum("MD5", state), "hex")
 }
 
 /** Stores one body. It fills the next piece while the last one is on its way. */
@@ -84,6 +99,7 @@ export class BodyWriter {
    */
   async store(body, commit) {
     try {
+      const sum = borrowed.has(body) && sumMD5(/** @type {Uint8Array} */ (body))
       await (body instanceof ReadableStream ? this.#addStream(body) : this.#addBytes(body))
       if (this.#sent + this.#filled <= MAX_INLINE && this.#note.upload === undefined) {
         this.inline = this.#takePiece()
@@ -91,6 +107,10 @@ export class BodyWriter {
         await this.#sendPiece()
       }
       await this.#sending
+      if (sum && sum !== this.sumHash("MD5")) {
+        throw new TypeError(`cannot store the buffer: it changed during ${this.#method}(); await ` +
+          "the upload before you reuse a buffer above 16 MiB")
+      }
       const committed = commit()
       this.#cancelCleanup() // the commit goes on without its request
       return await nameErrors(this.#method, committed)
@@ -123,7 +143,7 @@ export class BodyWriter {
   async #addStream(stream) {
     const inlet = takeInlet(stream)
     if (inlet) return this.#addInlet(inlet)
-    const reader = takeRest(stream).getReader()
+    const reader = takeForStore(stream).getReader()
     try {
       this.#checkSize(lengthOf(stream))
       for (let next; !(next = await reader.read()).done;) {

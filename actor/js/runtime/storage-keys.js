@@ -182,6 +182,7 @@ export class Operations {
       throw new TypeError("The value cannot be converted because it is not a valid Date.")
     }
     if (at <= 0) throw new TypeError("setAlarm() cannot be called with an alarm time <= 0")
+    if (at >= Date.UTC(10000, 0)) throw new TypeError("This API doesn't support dates after 9999.")
     if (self !== undefined && typeof self.alarm !== "function") {
       throw new TypeError(
         "Your Durable Object class must have an alarm() handler in order to call setAlarm()")

@@ -78,7 +78,7 @@ func remove(s Step, a engine.Args) (any, error) {
 		return nil, nil
 	}
 	k, _ := readRequest(a.List(1))
-	publish(s, complete, c.beginDelete(k), func() {})
+	publish(s, complete, c.beginDelete(k), func() {}, s.InTransaction() && c.has(k))
 	return nil, nil
 }
 
@@ -124,7 +124,7 @@ func commitPut(s Step, a engine.Args) (any, error) {
 		w.commit()
 		return true
 	}
-	publish(s, complete, commit, w.abandon)
+	publish(s, complete, commit, w.abandon, false)
 	return nil, nil
 }
 
@@ -143,11 +143,11 @@ func readPiece(a engine.Args, i int) []byte {
 // publish makes a change once the object's earlier writes are durable. Otherwise another request
 // could read from the cache what a crash then loses.
 //
-// Within a transaction the operation completes at once, with false. Code that awaits it would
+// Within a transaction the operation completes at once, with early. Code that awaits it would
 // otherwise never end the transaction.
-func publish(s Step, complete func(any, error), commit func() bool, abandon func()) {
+func publish(s Step, complete func(any, error), commit func() bool, abandon func(), early bool) {
 	if s.InTransaction() {
-		complete(false, nil)
+		complete(early, nil)
 		complete = func(any, error) {}
 	}
 
