@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -51,8 +52,8 @@ func (s *step) sql(a engine.Args) (any, error) {
 		}
 	}
 
-	s.implicit.Open = s.implicit.Open || s.sc.inTx
-	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit, a.Text(0), a.List(1))
+	s.implicit.advance(a.Int(2), s.sc.inTx)
+	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit.Implicit, a.Text(0), a.List(1))
 	if err != nil {
 		return nil, sqlFailure(err)
 	}
@@ -70,6 +71,19 @@ func (s *step) sql(a engine.Args) (any, error) {
 func (o *object) reconnect() {
 	o.db.AllowPragmas()
 	o.db.ActAsConnection()
+}
+
+// implicitTransaction follows workerd's transaction through a step.
+type implicitTransaction struct {
+	sqlcursor.Implicit
+	turn int // of the step's last statement, as runtime/sql.js counts; 0: unknown
+}
+
+// advance comes before a statement.
+func (t *implicitTransaction) advance(turn int, inTx bool) {
+	committed := t.turn != 0 && turn != 0 && turn != t.turn
+	t.Open = t.Open && !committed || inTx
+	t.turn = cmp.Or(turn, t.turn)
 }
 
 // writing marks an operation with which workerd begins its implicit transaction.

@@ -81,6 +81,8 @@ func TestForeignKeysPragmaIsIgnoredAfterAWrite(t *testing.T) {
 		`sql("SELECT * FROM p"); s.kv.get("k");` + keysOff:             `"0"`,
 		`add("c", 1); await s.sync();` + keysOff:                       `"0"`,
 		`await s.transaction(async () => add("c", 1));` + keysOff:      `"0"`,
+		`add("c", 1); await new Response("a").text();` + keysOff:       `"0"`,
+		`await new Response("a").text(); s.kv.put("k", 1);` + keysOff:  `"1"`,
 		keysOff + `add("c", 1);` + keysOn:                              `"0"`,
 		`sql("DELETE FROM c WHERE 0; PRAGMA foreign_keys = OFF")`:      `"1"`,
 		`await s.put("k", 1);` + keysOff:                               `"1"`,

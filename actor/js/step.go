@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/internal/sqlcursor"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
@@ -25,7 +24,7 @@ type step struct {
 	sections []section
 	sent     socketSends
 	abort    error // of ctx.abort()
-	implicit sqlcursor.Implicit
+	implicit implicitTransaction
 
 	largeStatements  uint8 // that were exempt from the CPU limit: see overtime.go
 	inLargeStatement bool  // one of them runs

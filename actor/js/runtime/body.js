@@ -4,6 +4,7 @@ import { bytesOf, concat, decode, encode, isBufferSource } from "./encoding.js"
 import { flags } from "./flags.js"
 import { FormData, encodeForm, parseForm } from "./formdata.js"
 import { Inlet } from "./inlet.js"
+import { noteTurn } from "./sql.js"
 import { allowByob, isUsedUp, lengths } from "./streams-readable.js"
 import { ReadableStream, isDisturbed } from "./streams.js"
 import { URLSearchParams } from "./url.js"
@@ -46,6 +47,7 @@ export class Source {
       },
     } : {
       pull: (controller) => {
+        noteTurn()
         const bytes = toBytes(/** @type {Whole} */ (release(this)))
         if (bytes.length > 0) controller.enqueue(bytes)
         controller.close()
@@ -311,6 +313,7 @@ export class Body {
    */
   async #read(convert) {
     const content = this.#source?.take() ?? ""
+    noteTurn()
     if (typeof content === "string") return convert(content)
     if (content instanceof Inlet) return convert((await content.read(true))[0])
     return convert(content instanceof ReadableStream ? await readAll(content) : content)

@@ -129,7 +129,7 @@ export interface Host {
   getAlarm(context: number): number | null
   setAlarm(context: number, at: number): void
   deleteAlarm(context: number): void
-  sql(context: number, query: string, args: (string | number | Bytes | null)[]):
+  sql(context: number, query: string, args: (string | number | Bytes | null)[], turn?: number):
     [columns: string[], first: Row[], written: number, hasMore: boolean]
   takeRows(context: number): Native
   /** No rows say that the cursor has ended. */

@@ -4,6 +4,11 @@ import { iterator } from "./entries.js"
 import { host } from "./host.js"
 import { dispose } from "./language.js"
 
+/** Counts the waits that end a callback in workerd, and commit its writes, but end no step here. */
+let turn = 1
+
+export const noteTurn = () => { turn = turn % 2 ** 30 + 1 }
+
 export class SqlStorage {
   #n
 
@@ -21,7 +26,7 @@ export class SqlStorage {
     for (let i = 0; i < args.length; i++) {
       if (typeof args[i] !== "string") args[i] = argument(args[i])
     }
-    return new SqlStorageCursor(this.#n, host.sql(this.#n, query, args))
+    return new SqlStorageCursor(this.#n, host.sql(this.#n, query, args, turn))
   }
 
   get databaseSize() {
