@@ -56,3 +56,11 @@ func TestACursorKeepsTheRowsOfItsStart(t *testing.T) {
 			return c.raw().toArray()[15].map((v) => v?.byteLength ?? v)`, `[1,1.5,"a",0,null,100000]`},
 	})
 }
+
+func TestACursorIsNotStoredAsAnEmptyObject(t *testing.T) {
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{`return fails(() => s.kv.put("k", s.sql.exec("SELECT 1")))`, "Could not serialize"},
+		{`return fails(() => s.kv.put("k", s.sql.exec("SELECT 1").raw()))`, "Could not serialize"},
+		{`s.kv.put("k", s.sql.exec("SELECT 1 a").toArray()); return s.kv.get("k")`, `[{"a":1}]`},
+	})
+}

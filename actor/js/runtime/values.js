@@ -337,7 +337,8 @@ function clones(object, key) {
 
 /** The classes of the runtime that are no globals. */
 const internal = new Set(["DurableObjectId", "DurableObjectNamespace", "DurableObjectState",
-  "DurableObjectStorage", "DurableObjectTransaction", "DurableObject", "SqlStorage"])
+  "DurableObjectStorage", "DurableObjectTransaction", "DurableObject", "SqlStorage",
+  "SqlStorageCursor"])
 
 /**
  * Refuses an object whose state is private, because its copy would be empty.
