@@ -1,6 +1,7 @@
 package js_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -86,5 +87,36 @@ func TestStatementMayChangeMoreThanABatch(t *testing.T) {
 			throw Error() })); return ` + size, `"100,0,1"`},
 		{`return s.sql.exec("UPDATE t SET n = ?, b = randomblob(1e5)", 2).rowsWritten`, "100"},
 		{`sql("DELETE FROM t LIMIT 99; VACUUM"); return ` + size, `"1,2,0"`},
+	})
+}
+
+func TestRollbackClauseDiscardsTheWritesOfItsCallback(t *testing.T) {
+	const stored = `return [sql("SELECT * FROM t"), s.kv.get("k")]`
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{`sql("CREATE TABLE t (a UNIQUE)"); add("t", 1)`, "null"},
+		{`add("t", 2); fails(() => sql("INSERT OR ROLLBACK INTO t VALUES (1)"))`, "was reset"},
+		{`sql("CREATE TRIGGER g BEFORE INSERT ON t WHEN new.a < 0 " +
+			"BEGIN SELECT RAISE(ROLLBACK, 'negative'); END")`, "null"},
+		{`s.kv.put("k", 1); fails(() => add("t", -1))`, "was reset"},
+		{stored, `["1",null]`},
+
+		// These have nothing else to discard, or do not ask for it.
+		{`return fails(() => add("t", -1))`, `"negative`},
+		{`return fails(() => s.transactionSync(() => { add("t", 2); add("t", -1) }))`, `"negative`},
+		{`s.kv.put("k", 1); fails(() => add("t", 1))
+			fails(() => sql("INSERT OR FAIL INTO t VALUES (3), (1), (4)"))
+			return sql("SELECT changes()")`, `"1"`},
+		{stored, `["1,3",1]`},
+	})
+}
+
+func TestRowsWrittenIsZeroOnlyWithoutAChange(t *testing.T) {
+	const written = `return [%q, %[1]q].map((q) => s.sql.exec(q).rowsWritten)`
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{fmt.Sprintf(written, "CREATE TABLE IF NOT EXISTS t (a UNIQUE)"), "[1,0]"},
+		{`sql("CREATE VIEW v AS SELECT * FROM t; CREATE TRIGGER g INSTEAD OF INSERT ON v " +
+			"BEGIN INSERT OR IGNORE INTO t VALUES (new.a); END")`, "null"},
+		{fmt.Sprintf(written, "INSERT INTO v VALUES (1), (2)"), "[2,0]"},
+		{fmt.Sprintf(written, "DELETE FROM t"), "[2,0]"},
 	})
 }

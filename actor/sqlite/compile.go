@@ -6,14 +6,14 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
-	"github.com/ringfence/ringfence/actor/sqlite/internal/rowlimit"
+	"github.com/ringfence/ringfence/actor/sqlite/internal/rewrite"
 )
 
 // compile prepares the first statement of a text.
 func (e *engine) compile(text string) (_ *statement, tail string, err error) {
 	prepared, tail, err := e.conn.Prepare(text)
 	if errors.Is(err, sqlite3.ERROR) {
-		if limited := rowlimit.Parse(text); limited != nil {
+		if limited := rewrite.ParseLimited(text); limited != nil {
 			st, err := e.compileLimited(limited)
 			return st, limited.Tail, err
 		}
@@ -27,12 +27,12 @@ func (e *engine) compile(text string) (_ *statement, tail string, err error) {
 	st := &statement{Stmt: prepared, columns: nameColumns(prepared)}
 	st.parameters, st.inOrder = parseParameters(prepared.BindCount(),
 		func(i int) string { return prepared.BindName(i + 1) })
-	return st, tail, nil
+	return st, tail, e.adapt(st, text[:len(text)-len(tail)])
 }
 
 // compileLimited prepares a DELETE or UPDATE with LIMIT. Its columns and parameters keep the names
 // that they have in the user's text.
-func (e *engine) compileLimited(s *rowlimit.Statement) (*statement, error) {
+func (e *engine) compileLimited(s *rewrite.Limited) (*statement, error) {
 	unlimited, _, err := e.conn.Prepare(s.Unlimited)
 	if err != nil {
 		return nil, locateError(err, s.Unlimited)
@@ -52,7 +52,7 @@ func (e *engine) compileLimited(s *rowlimit.Statement) (*statement, error) {
 	}
 	st.parameters, st.inOrder = parseParameters(len(s.Parameters),
 		func(i int) string { return s.Parameters[i] })
-	return st, nil
+	return st, e.adapt(st, text)
 }
 
 // keysQuery lists the primary key of a table without rowid, or else a name of the rowid that no
@@ -66,7 +66,7 @@ const keysQuery = `
 		LIMIT 1)`
 
 // findKeys returns the columns that identify a row of a table, if it has such columns.
-func (e *engine) findKeys(table string) (keys []rowlimit.Key, _ error) {
+func (e *engine) findKeys(table string) (keys []rewrite.Key, _ error) {
 	st, _, err := e.conn.Prepare(keysQuery)
 	if err != nil {
 		return nil, err
@@ -74,7 +74,7 @@ func (e *engine) findKeys(table string) (keys []rowlimit.Key, _ error) {
 	defer st.Close()
 	err = st.BindText(1, table)
 	for err == nil && st.Step() {
-		keys = append(keys, rowlimit.Key{Column: st.ColumnText(0), Collation: st.ColumnText(1)})
+		keys = append(keys, rewrite.Key{Column: st.ColumnText(0), Collation: st.ColumnText(1)})
 	}
 	return keys, cmp.Or(err, st.Err())
 }

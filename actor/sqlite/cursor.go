@@ -55,7 +55,7 @@ func queryCursor(ctx context.Context, db any, tx *sqlcursor.Implicit, query stri
 	c.db.mu.Lock()
 	defer c.db.mu.Unlock()
 	c.ctx, c.implicit = nil, nil // or the cursor would keep its first event
-	r := sqlcursor.Result{Columns: c.columns, Written: c.changed.RowsAffected}
+	r := sqlcursor.Result{Columns: c.columns, Written: c.written}
 	if err == nil {
 		r.First, err = c.take()
 	}

@@ -64,6 +64,7 @@ type engine struct {
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection
+	adapts      bool   // see adapt
 	shortTimes  bool   // the form in which times are bound
 	schema      uint32 // number of the schema that SQLite knows
 	// running is set while SQLite runs. If it is still set after that, SQLite has panicked, and the

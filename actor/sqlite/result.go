@@ -34,6 +34,7 @@ type result struct {
 	ahead   [][]any
 	size    int // bytes of ahead, about
 	changed Result
+	written int64 // see sqlcursor.Result
 	err     error // that comes after ahead
 }
 
@@ -78,20 +79,14 @@ func (r *result) start(e *engine, text string, args []any) error {
 	for i := 0; !r.all && r.cursor == nil && i < len(r.columns); i++ {
 		r.types = append(r.types, strings.ToUpper(st.ColumnDeclType(i)))
 	}
-	e.begin(st)
-	switch {
-	case st.writes:
-		err := e.retryDeferred(st, r.write(e), func() error {
-			r.ahead, r.size = nil, 0
-			if r.cursor != nil {
-				r.cursor.dropAside()
-			}
-			return r.write(e)
-		})
-		r.changed = e.finish(st, err == nil)
+	if st.writes {
+		err := r.change(e)
 		r.end(nil)
 		return err
-	case r.all:
+	}
+
+	e.begin(st)
+	if r.all {
 		err := r.read(e, cmp.Or(r.most, -1))
 		if r.st != nil {
 			r.end(nil)
@@ -104,6 +99,27 @@ func (r *result) start(e *engine, text string, args []any) error {
 		return r.read(e, cursorBatch)
 	}
 	return r.read(e, chunkBytes)
+}
+
+// change is start for a statement that writes.
+func (r *result) change(e *engine) (err error) {
+	total, schema := e.session.total, e.file.Schema()
+	size := r.size
+	r.changed, err = e.runWrite(r.st, func() error {
+		r.ahead, r.size = nil, size
+		if r.cursor != nil {
+			r.cursor.dropAside()
+		}
+		return r.write(e)
+	})
+
+	// Programs ask whether rowsWritten is 0. workerd also counts what the trigger of a view writes,
+	// and the schema's own rows.
+	r.written = cmp.Or(r.changed.RowsAffected, e.session.total-total)
+	if r.written == 0 && e.file.Schema() != schema {
+		r.written = 1
+	}
+	return err
 }
 
 var errSeveral = errors.New("sqlite: One wants exactly one row, and the statement returns more; " +

@@ -25,6 +25,7 @@ type rules struct {
 // traits is what the statement that is being prepared does.
 type traits struct {
 	usesSetting, readsRowID, triggerCounts bool
+	callsJSON, callsLike                   bool
 	deletes, dropsTable                    bool
 	setsDeferral, defersKeys               bool   // PRAGMA defer_foreign_keys has a value; it is ON
 	keysValue                              string // of PRAGMA foreign_keys
@@ -78,8 +79,7 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 			return sqlite3.AUTH_IGNORE // keySettings decides
 		}
 	case sqlite3.AUTH_FUNCTION:
-		r.readsRowID = r.readsRowID || strings.EqualFold(value, "last_insert_rowid")
-		r.triggerCounts = r.triggerCounts || trigger != "" && strings.EqualFold(value, "changes")
+		r.noteFunction(strings.ToLower(value), trigger != "")
 	}
 	if r.purpose == forConstants && action != sqlite3.AUTH_SELECT &&
 		action != sqlite3.AUTH_FUNCTION {
@@ -90,6 +90,13 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	}
 	r.denied = errors.New(deny)
 	return sqlite3.AUTH_DENY
+}
+
+func (t *traits) noteFunction(name string, inTrigger bool) {
+	t.readsRowID = t.readsRowID || name == "last_insert_rowid"
+	t.triggerCounts = t.triggerCounts || inTrigger && name == "changes"
+	t.callsJSON = t.callsJSON || strings.HasPrefix(name, "json")
+	t.callsLike = t.callsLike || name == "like" || name == "glob"
 }
 
 const noTemp = "temporary tables, views, indexes and triggers would be lost with the object's " +

@@ -57,6 +57,7 @@ func (db *DB) BeginScript(ctx context.Context) (*Script, error) {
 	}
 	db.script = &Script{db: db, draft: d, engine: e, base: bytes.Clone(head)}
 	e.rules.purpose = forObject // unlike a step, a statement must not end the transaction
+	e.adapts = db.plain
 	if db.settings != nil {
 		e.rules.settings = settings{}
 	}

@@ -21,7 +21,8 @@ func (db *DB) AllowPragmas() {
 // ActAsConnection is for SQL that was written for one ordinary connection of SQLite. Counters such
 // as last_insert_rowid and PRAGMA foreign_keys then last until the activation ends or
 // ActAsConnection is called again. $2 is a name like any other, and the pragma has no effect within
-// [DB.Batch]. Call it before the first statement.
+// [DB.Batch]. LIKE matches blobs, and JSON from a subquery stays JSON, as in workerd's build of
+// SQLite. Call it before the first statement.
 func (db *DB) ActAsConnection() {
 	db.mu.Lock()
 	defer db.mu.Unlock()

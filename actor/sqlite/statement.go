@@ -150,12 +150,23 @@ var (
 
 // run runs a statement to its end.
 func (e *engine) run(st *statement) (Result, error) {
-	e.begin(st)
 	if st.vacuum {
+		e.begin(st)
 		return Result{}, e.vacuum(st)
 	}
-	err := e.retryDeferred(st, st.Exec(), st.Exec)
-	return e.finish(st, err == nil), err
+	return e.runWrite(st, st.Exec)
+}
+
+// runWrite runs a statement that may write, by calling run once or more.
+func (e *engine) runWrite(st *statement, run func() error) (Result, error) {
+	hasEarlierWrites := e.implicit != nil && e.implicit.Open
+	e.begin(st)
+	err := e.retryDeferred(st, run(), run)
+	changed := e.finish(st, err == nil)
+	if hasEarlierWrites {
+		err = e.retryRollback(st, err, run)
+	}
+	return changed, err
 }
 
 // release keeps a statement for later.

@@ -1,8 +1,10 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/ncruces/go-sqlite3"
 )
@@ -66,6 +68,34 @@ func (e *engine) runAtomically(fn func() error) error {
 	err = e.endTransaction(err)
 	committed = err == nil
 	return err
+}
+
+// rollbackQuery finds a table or trigger with ON CONFLICT ROLLBACK or RAISE(ROLLBACK).
+const rollbackQuery = `SELECT count(*) FROM sqlite_schema WHERE instr(upper(sql), 'ROLLBACK')`
+
+// retryRollback repeats a failed statement within a transaction, the only place where a
+// constraint's ROLLBACK differs from ABORT. If SQLite rolls that back, deferred.observe finds it
+// lost, and the object is reset as in workerd. Without this, the callback's earlier writes would be
+// committed although the statement has asked to discard them.
+func (e *engine) retryRollback(st *statement, err error, run func() error) error {
+	if e.tx.open || !errors.Is(err, sqlite3.CONSTRAINT) {
+		return err
+	}
+	_ = st.Reset() // it returns err again
+	if n, failed := e.number(rollbackQuery); failed != nil ||
+		n == 0 && !strings.Contains(strings.ToUpper(e.text), "ROLLBACK") {
+		return cmp.Or(failed, err)
+	}
+
+	if failed := e.beginTransaction(); failed != nil {
+		return failed
+	}
+	_ = run() // only its effect on the transaction counts
+	_ = st.Reset()
+	if e.conn.GetAutocommit() {
+		return err
+	}
+	return e.endTransaction(err)
 }
 
 // retryDeferred repeats a statement within a transaction, if it has failed with err for a foreign

@@ -59,7 +59,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/flow/internal/scheduler",
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
 	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
-	"actor/sqlite/internal/rowlimit", "transport/web/internal/coding",
+	"actor/sqlite/internal/rewrite", "transport/web/internal/coding",
 	"actor/js/internal/cache/rules", "cmd/internal/mail/bounce"}
 
 // impure are the imports that no pure package has.

@@ -1,4 +1,4 @@
-package rowlimit
+package rewrite
 
 import (
 	"strings"
@@ -17,7 +17,7 @@ func FuzzRewrite(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		s := Parse(text)
+		s := ParseLimited(text)
 		if s == nil {
 			return
 		}

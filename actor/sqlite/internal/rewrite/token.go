@@ -1,4 +1,4 @@
-package rowlimit
+package rewrite
 
 import "strings"
 

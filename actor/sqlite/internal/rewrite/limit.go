@@ -1,4 +1,4 @@
-package rowlimit
+package rewrite
 
 import (
 	"errors"
@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// Statement is a DELETE or UPDATE that has ORDER BY or LIMIT.
-type Statement struct {
+// Limited is a DELETE or UPDATE that has ORDER BY or LIMIT, which the driver's build lacks. As with
+// SQLITE_ENABLE_UPDATE_DELETE_LIMIT, a subquery selects the keys of the rows.
+type Limited struct {
 	Table string // its name, without quotes
 	// Unlimited is the statement without these clauses. Rewrite is right only if SQLite accepts it:
 	// a WHERE that ends in GROUP BY is a mistake here, but would not be one in the subquery.
@@ -34,10 +35,10 @@ type Key struct {
 // maxParameter is SQLite's limit.
 const maxParameter = 32766
 
-// Parse returns the first statement of text, or nil if this package cannot help with it.
-func Parse(text string) *Statement {
+// ParseLimited returns the first statement of text, or nil if it is not a Limited.
+func ParseLimited(text string) *Limited {
 	tokens, tail, ok := splitStatement(text)
-	s := &Statement{tokens: tokens, Tail: tail}
+	s := &Limited{tokens: tokens, Tail: tail}
 	if !ok || !s.findTable() {
 		return nil
 	}
@@ -59,7 +60,7 @@ func Parse(text string) *Statement {
 }
 
 // find returns the first of some keywords outside of parentheses, or else the number of tokens.
-func (s *Statement) find(from int, words ...string) int {
+func (s *Limited) find(from int, words ...string) int {
 	for ; from < len(s.tokens); from++ {
 		if t := s.tokens[from]; t.depth == 0 && t.is(words...) {
 			return from
@@ -69,7 +70,7 @@ func (s *Statement) find(from int, words ...string) int {
 }
 
 // findTable reads the statement up to the end of the table, with its alias and its index hint.
-func (s *Statement) findTable() bool {
+func (s *Limited) findTable() bool {
 	i := s.find(0, "DELETE", "UPDATE", "INSERT", "INTO", "SELECT", "VALUES", "CREATE", "ALTER")
 	// skip passes n tokens if the next one is the word.
 	skip := func(word string, n int) bool {
@@ -101,7 +102,7 @@ func (s *Statement) findTable() bool {
 }
 
 // numberParameters gives each parameter the number that SQLite would give it.
-func (s *Statement) numberParameters() bool {
+func (s *Limited) numberParameters() bool {
 	for i, t := range s.tokens {
 		if !t.isParameter() {
 			continue
@@ -132,13 +133,13 @@ func (s *Statement) numberParameters() bool {
 }
 
 // continuesName reports whether token i belongs to the parameter before it, as in Tcl's $a(b).
-func (s *Statement) continuesName(i int) bool {
+func (s *Limited) continuesName(i int) bool {
 	return i < len(s.tokens) && s.tokens[i].gap == "" && s.tokens[i].is("(", ":")
 }
 
 // Rewrite returns the statement in a form that SQLite accepts. Without keys, it explains that the
 // table has none.
-func (s *Statement) Rewrite(keys []Key) (string, error) {
+func (s *Limited) Rewrite(keys []Key) (string, error) {
 	switch {
 	case !s.hasLimit:
 		return "", errors.New("ORDER BY without LIMIT on " + s.verb) // SQLite's own words
