@@ -41,7 +41,8 @@ func writeNotices(w io.Writer, targets []string) error {
 	if err != nil {
 		return err
 	}
-	paths := map[string]string{"Go: LICENSE": goLicence} // by heading
+	paths := map[string]string{"Go: LICENSE": goLicence, // by heading
+		"Unicode CLDR: LICENSE": filepath.Join(root, "actor/js/internal/intl/LICENSE")}
 	for m, packages := range linked {
 		names, err := findNotices(m, packages)
 		if err != nil {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
 )
 
@@ -36,4 +37,22 @@ func TestUnitsHaveEnglishNames(t *testing.T) {
 		{ style: "unit", unit: "week", minimumFractionDigits: 1 })`, `"1.0 wks"`)
 	wantValue(t, `(1).toLocaleString("en", { style: "currency", currency: "USD" })`,
 		`"$1.00"`)
+}
+
+func TestFormatsThatWouldBeWrongThrow(t *testing.T) {
+	const attempt = `[() => (5).toLocaleString("en", { style: "currency" }),
+		() => (5).toLocaleString("en", { maximumFractionDigits: -1 }),
+		() => new Date(0).toLocaleDateString("en", { month: "full" }),
+	].map((f) => { try { return f() } catch (e) { return e.name } }).join()`
+	wantValue(t, attempt, `"TypeError,RangeError,RangeError"`)
+	if js.OnV8 {
+		return
+	}
+
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{`return new Date(0).toLocaleDateString("he-u-ca-hebrew")`, "use --engine v8"},
+		{`return ["de_DE", "da,en;q=0.9", ["xx", "de"], "?"]
+			.map((locale) => new Date(1e8).toLocaleDateString(locale))`,
+			`["2.1.1970","2.1.1970","2.1.1970","1/2/1970"]`},
+	})
 }

@@ -128,6 +128,13 @@ func TestGlobalsBehaveAsInWorkerd(t *testing.T) { wantRecording(t, "behavior") }
 
 func TestSortsGiveTheOrderOfWorkerd(t *testing.T) { wantRecording(t, "sorts") }
 
+func TestLocalesFormatAsInWorkerd(t *testing.T) {
+	if js.OnV8 {
+		t.Skip("Node.js has its own release of the data")
+	}
+	wantRecording(t, "locales")
+}
+
 func wantRecording(t *testing.T, method string) {
 	got := strings.Split(askGlobals(t, method), "\n")
 	for i, want := range strings.Split(readText(t, globalsDir+method+".txt"), "\n") {

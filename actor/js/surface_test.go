@@ -33,9 +33,9 @@ func TestIgnoredLocaleOptionsWarnOnce(t *testing.T) {
 	}
 	w := jstest.New(t, scripted)
 	runScripts(t, w, [][2]string{{`return ["en", "en-US", "en_US"].map((locale) =>
-		new Date(0).toLocaleDateString(locale, { calendar: "hebrew", timeZone: "America/Lima" }))`,
+		new Date(0).toLocaleDateString(locale, { dayPeriod: "long", timeZone: "America/Lima" }))`,
 		`["12/31/1969","12/31/1969","12/31/1969"]`}})
-	for _, text := range []string{"the option calendar", "invalid locale"} {
+	for _, text := range []string{"the option dayPeriod", "invalid locale"} {
 		if n := strings.Count(w.Log(), text); n != 1 {
 			t.Errorf("%q was logged %d times", text, n)
 		}

@@ -164,7 +164,7 @@ export interface Host {
   allowRate(namespace: string, key: string, delta: number, limit: number, seconds: number): boolean
   fetchAsset(...args: Parameters<Host["fetch"]>): void
   fetchObject(op: Op<Result<Answer>>, cls: string, key: string,
-    request: [...Sent, cf?: string], stub: number): void
+    request: [...Sent, cf?: string], stub: number, keepEncoded: boolean): void
   fetchService(op: Op<Result<Answer>>, inlet: number, binding: string,
     request: [...Sent, cf?: string], keepEncoded: boolean): void
   readInlet(op: Op<Result<[piece: ArrayBuffer, last: boolean]> | string>, inlet: number,
@@ -246,12 +246,12 @@ export interface Host {
   decodeLegacy(encoding: string, bytes: Bytes, state: number, last: boolean, fatal: boolean):
     [text: string | null, open: number, state: number]
   guessSubtags(locale: string): string[]
-  findCollation(locale: string): number
+  findCollation(locale: string, kind: string): number
   collate(a: string, b: string, collation?: number, numeric?: boolean, sensitivity?: string): number
   findZone(name: string): string | null
   readZone(zone: string, time: number): [seconds: number, abbreviation: string]
-  sampleNumbers(locale: string): [decimal: string, percent: string]
-  findCurrency(locale: string, code: string): [symbol: string, narrow: string, digits: number]
+  readLocale(locale: string, section: string): string
+  countCurrencyDigits(code: string): number
   selectPlural(locale: string, ordinal: boolean, whole: string, fraction: string): string
   atob(text: string): string | null
   btoa(text: string): string | null

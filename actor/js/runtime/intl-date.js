@@ -1,23 +1,11 @@
-// Intl.DateTimeFormat, for the Gregorian calendar.
-import { unsupported, warnOnce } from "./host.js"
-import {
-  chooseLocale, dropUnset, joinParts, readChoice, readInteger, warnUnless,
-} from "./intl-options.js"
-import { buildPattern, findLocale, getPatterns, namesMonth } from "./intl-patterns.js"
+// Intl.DateTimeFormat, for the Gregorian calendar and the locale's own.
+import { unsupported } from "./host.js"
+import { chooseSystem, readSection, resolveLocale, writeDigits } from "./intl-data.js"
+import { dropUnset, joinParts, readChoice, readInteger, warnUnless } from "./intl-options.js"
+import { buildPattern } from "./intl-patterns.js"
 import { findZone, nameZone, readZone } from "./intl-zone.js"
 
 /** @typedef {import("./intl-options.js").Options} Options */
-
-const MONTHS = ["January", "February", "March", "April", "May", "June", "July", "August",
-  "September", "October", "November", "December"]
-const WEEKDAYS = ["Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday"]
-/** @type {Options} */
-const ERAS = { long: ["Before Christ", "Anno Domini"], short: ["BC", "AD"], narrow: ["B", "A"] }
-/** @type {Options} */
-const LETTERS = { short: 3, narrow: 1 }
-/** @type {Options} */
-const TYPES = { G: "era", y: "year", M: "month", N: "month", d: "day", E: "weekday", h: "hour",
-  m: "minute", s: "second", S: "fractionalSecond", a: "dayPeriod", z: "timeZoneName" }
 
 const NAME = "narrow short long", NUMBER = "numeric 2-digit", STYLE = "full long medium short"
 const FIELDS = Object.entries({ weekday: NAME, era: NAME, year: NUMBER, month: `${NUMBER} ${NAME}`,
@@ -26,12 +14,6 @@ const FIELDS = Object.entries({ weekday: NAME, era: NAME, year: NUMBER, month: `
 
 const DATE = { year: "numeric", month: "numeric", day: "numeric" }
 const TIME = { hour: "numeric", minute: "numeric", second: "numeric" }
-/** @type {Options} */
-const DATE_STYLES = { short: DATE, medium: { ...DATE, month: "short" },
-  long: { ...DATE, month: "long" }, full: { ...DATE, month: "long", weekday: "long" } }
-/** @type {Options} */
-const TIME_STYLES = { short: { ...TIME, second: undefined }, medium: TIME,
-  long: { ...TIME, timeZoneName: "short" }, full: { ...TIME, timeZoneName: "long" } }
 
 /**
  * Returns the styles or the fields that options ask for.
@@ -58,39 +40,56 @@ function readFields(options, method) {
   return hasDate || hasTime ? f : { ...f, ...DATE, ...method && TIME }
 }
 
+/** @param {string} locale @param {unknown} given */
+function chooseCalendar(locale, given) {
+  const own = readSection(locale, "defaults").calendar, calendar = `${given ?? own}`.toLowerCase()
+  if (calendar === own || calendar === "gregory") return calendar
+  if (calendar !== "iso8601") {
+    throw unsupported(`The calendar "${calendar}" of Intl.DateTimeFormat on QuickJS`,
+      "use --engine v8")
+  }
+  warnUnless("DateTimeFormat", "calendar", calendar) // it has the same days, in another order
+  return "gregory"
+}
+
+const DAY = 86_400_000, PERSIAN_EPOCH = Date.UTC(622, 2, 21) / DAY
+
+/** @param {Date} date @returns {number[]} year, month and day, by the cycle of 33 years */
+function toPersian(date) {
+  const days = Math.floor(+date / DAY) - PERSIAN_EPOCH
+  const year = 1 + Math.floor((33 * days + 3) / 12053)
+  const day = days - 365 * (year - 1) - Math.floor((8 * year + 21) / 33)
+  return day < 6 * 31 ? [year, 1 + Math.floor(day / 31), 1 + day % 31]
+    : [year, 1 + Math.floor((day - 6) / 30), 1 + (day - 6) % 30]
+}
+
+/** @param {Date} date @param {string} calendar @returns {Options} */
+function readDay(date, calendar) {
+  const [year, month, day] = calendar === "persian" ? toPersian(date)
+    : [date.getUTCFullYear(), date.getUTCMonth() + 1, date.getUTCDate()]
+  return { era: +(year > 0), month, day, weekday: date.getUTCDay(),
+    year: calendar === "gregory" ? Math.max(year, 1 - year)
+      : calendar === "buddhist" ? year + 543 : year }
+}
+
 export class DateTimeFormat {
   /** @type {Options} */
   #options
-  /** The options, with styles replaced by their fields. @type {Options} */
-  #fields
-  #locale
-  #patterns
   #pattern
 
   /** @param {any} [locales] @param {Options} options @param {string} [method] see readFields */
   constructor(locales, options = {}, method = undefined) {
-    const { name, regional, language, keys } = chooseLocale(locales), exact = findLocale(regional)
-    // Most of the English-speaking world writes the day first.
-    this.#locale = exact ?? findLocale(language === "en" ? "en-GB" : language) ?? "en-US"
-    const p = this.#patterns = getPatterns(this.#locale), asked = readFields(options, method)
+    const locale = resolveLocale(locales), { name, keys } = locale
+    const calendar = chooseCalendar(name, options.calendar ?? keys.ca)
+    const data = readSection(name, calendar), asked = readFields(options, method)
     let hourCycle = readChoice({ hourCycle: options.hourCycle ?? keys.hc }, "hourCycle",
-      "h11 h12 h23 h24") ?? p.cycle
-    if (options.hour12 !== undefined) {
-      hourCycle = !options.hour12 ? "h23" : language === "ja" ? "h11" : "h12"
-    }
-    this.#options = { locale: exact ? name : this.#locale, calendar: "gregory",
-      numberingSystem: "latn", timeZone: findZone(options.timeZone),
-      ...(asked.hour || asked.timeStyle) && { hourCycle, hour12: hourCycle < "h2" }, ...asked }
-    const f = this.#fields =
-      { ...this.#options, ...DATE_STYLES[asked.dateStyle], ...TIME_STYLES[asked.timeStyle] }
-    this.#pattern = buildPattern(p, f)
+      "h11 h12 h23 h24") ?? data.cycle
+    if (options.hour12 !== undefined) hourCycle = options.hour12 ? data.cycle12 : "h23"
 
-    if (!exact) warnOnce(`Intl.DateTimeFormat lacks this locale, and uses ${this.#locale}`)
-    else if (language !== "en" && (namesMonth(f) || f.weekday || f.era)) {
-      warnOnce("Intl.DateTimeFormat has the names of months, weekdays and eras only in English")
-    }
-    warnUnless("DateTimeFormat", "calendar", options.calendar ?? keys.ca, "gregory")
-    warnUnless("DateTimeFormat", "numberingSystem", options.numberingSystem ?? keys.nu, "latn")
+    this.#options = { locale: name, calendar, numberingSystem: chooseSystem(locale, options),
+      timeZone: findZone(options.timeZone),
+      ...(asked.hour || asked.timeStyle) && { hourCycle, hour12: hourCycle < "h2" }, ...asked }
+    this.#pattern = buildPattern(data, this.#options)
     warnUnless("DateTimeFormat", "dayPeriod", options.dayPeriod)
   }
 
@@ -102,36 +101,31 @@ export class DateTimeFormat {
   formatToParts(date = Date.now()) {
     const time = new Date(+date).getTime()
     if (Number.isNaN(time)) throw new RangeError("Invalid time value")
-    const zone = readZone(this.#fields.timeZone, time), local = new Date(time + zone[0] * 1000)
-    return this.#pattern.map((piece) => {
-      const type = TYPES[piece[0]]
-      if (type === undefined) return { type: "literal", value: piece.replaceAll("'", "") }
-      const value = piece === "z" ? nameZone(zone, this.#fields.timeZoneName, this.#locale)
-        : `${this.#formatField(piece[0], local)}`
-      return { type, value: piece.length === 2 ? `0${value}`.slice(-2) : value }
+
+    const o = this.#options, zone = readZone(o.timeZone, time)
+    const fields = this.#readTime(new Date(time + zone[0] * 1000))
+    return this.#pattern.map(({ type, text, padded, names }) => {
+      if (type === "timeZoneName") {
+        const style = o.timeZoneName ?? (o.timeStyle === "full" ? "long" : "short")
+        text = nameZone(zone, style, o.locale)
+      }
+      const n = fields[type]
+      return { type, value: text ?? names?.[type === "month" ? n - 1 : n] ??
+        writeDigits(padded ? `0${n}`.slice(-2) : `${n}`, o.numberingSystem) }
     })
   }
 
-  /** @param {string} letter @param {Date} local has the zone's time as its UTC */
-  #formatField(letter, local) {
-    const f = this.#fields
-    switch (letter) {
-    case "G": return ERAS[f.era][+(local.getUTCFullYear() > 0)]
-    case "y": return Math.max(local.getUTCFullYear(), 1 - local.getUTCFullYear())
-    case "M": return local.getUTCMonth() + 1
-    case "N": {
-      const name = MONTHS[local.getUTCMonth()].slice(0, LETTERS[f.month])
-      return name === "Sep" && !this.#patterns.monthFirst ? "Sept" : name
-    }
-    case "d": return local.getUTCDate()
-    case "E": return WEEKDAYS[local.getUTCDay()].slice(0, LETTERS[f.weekday])
-    case "h": return local.getUTCHours() % (f.hour12 ? 12 : 24) ||
-      (f.hourCycle === "h12" ? 12 : f.hourCycle === "h24" ? 24 : 0)
-    case "m": return local.getUTCMinutes()
-    case "s": return local.getUTCSeconds()
-    case "S": return `${1000 + local.getUTCMilliseconds()}`.slice(1, 1 + f.fractionalSecondDigits)
-    default: return this.#patterns.periods[+(local.getUTCHours() >= 12)]
-    }
+  /** @param {Date} local has the zone's time as its UTC @returns {Options} */
+  #readTime(local) {
+    const { calendar, hour12, hourCycle, fractionalSecondDigits = 0 } = this.#options
+    return Object.assign(readDay(local, calendar), {
+      dayPeriod: local.getUTCHours(),
+      hour: local.getUTCHours() % (hour12 ? 12 : 24) ||
+        (hourCycle === "h12" ? 12 : hourCycle === "h24" ? 24 : 0),
+      minute: local.getUTCMinutes(),
+      second: local.getUTCSeconds(),
+      fractionalSecond: `${1000 + local.getUTCMilliseconds()}`.slice(1, 1 + fractionalSecondDigits),
+    })
   }
 
   formatRange() {

@@ -1,62 +1,41 @@
-// Intl.NumberFormat. Go supplies the symbols of a locale.
+// Intl.NumberFormat.
 import { host, unsupported, warnOnce } from "./host.js"
+import { choosePlural, chooseSystem, readSection, resolveLocale, writeDigits } from "./intl-data.js"
 import { readDigitOptions, roundDigits, toDecimal } from "./intl-digits.js"
-import { chooseLocale, dropUnset, joinParts, readChoice, warnUnless } from "./intl-options.js"
+import { dropUnset, joinParts, readChoice, warnUnless } from "./intl-options.js"
 import { nameUnit } from "./intl-units.js"
 
 /** @typedef {import("./intl-options.js").Options} Options */
 /** @typedef {import("./intl-options.js").Part} Part */
-/** @typedef {import("./intl-options.js").Locale} Locale */
 /** @typedef {import("./intl-digits.js").Decimal} Decimal */
-
-/** Where locales put sign, currency and number. x/text does not know that. */
-const MONEY = Object.entries({
-  "-¤#": "en es-MX es-US hi id ja ko th tr zh",
-  "-#\xa0¤": "bg cs da de el es es-ES fi fr hu it nb pl pt-PT ro ru sk sv uk vi",
-  "-¤\xa0#": "de-AT de-CH es-AR es-CO pt",
-  "¤\xa0-#": "nl",
-})
-
-/** These locales write 1000, but 10 000. */
-const GROUPS_LATE = /^(es|es-ES|pt-PT|(be|bg|et|hu|it|lv|pl|sl)(-..)?)$/
 
 /** Fraction digits that have changed since the data of x/text. @type {Options} */
 const NEWER_DIGITS = { AMD: 2, GYD: 2, HUF: 0, MNT: 2, MUR: 2, TZS: 2, UZS: 2 }
-/** The same for numbering systems and symbols. @type {Options} */
-const NEWER_SYSTEMS = { ar: "latn", "ar-EG": "arab" }
+
+/** The numbering systems with separators of their own, and a locale of each. @type {Options} */
+const SYSTEM_LOCALES = { arab: "ar-EG", arabext: "fa" }
+
 /** @type {Options} */
-const NEWER_SYMBOLS = { "zh CNY": "¥", "zh-CN CNY": "¥", "en-IN USD": "$" }
+const SIGNS = { "+": "plusSign", "%": "percentSign", "٪": "percentSign" }
 
-/** @type {Record<string, string[]>} */
-const COMPACT = { short: ["K", "M", "B", "T"],
-  long: ["thousand", "million", "billion", "trillion"] }
+/** @param {string} locale @param {string} system @returns {Options} */
+function readNumbers(locale, system) {
+  const own = readSection(locale, "numbers")
+  if (system === own.system) return own
 
-/** The numbering systems that are the default of some locale, by their zero. @type {Options} */
-const SYSTEMS = { 0: "latn", "٠": "arab", "۰": "arabext", "०": "deva", "০": "beng", "၀": "mymr" }
-
-/** Reads a locale's symbols from -1,234,567,890.5 and 1%. @param {string} tag */
-function readSymbols(tag) {
-  const [sample, percent] = host.sampleNumbers(tag)
-  const runs = sample.split(/(\p{Nd}+)/u), digits = sample.match(/\p{Nd}/gu) ?? []
-  const [secondary, group = "", primary, decimal] = [7, 6, 5, 4].map((i) => runs.at(1 - i))
-  return {
-    minus: runs[0], decimal, digits: [digits[9], ...digits],
-    group: /^fr\b(?!-CA)/.test(tag) ? "\u202f" : group,
-    sizes: [primary, secondary].map((run) => [...run ?? "000"].length),
-    percent: "-" + percent.replace(/\p{Nd}/u, "#"),
-  }
+  const latin = readSection(locale, "latinNumbers")
+  if (!SYSTEM_LOCALES[system]) return latin
+  const { symbols } = readSection(SYSTEM_LOCALES[system], "numbers")
+  return { ...latin, symbols, moneySymbols: symbols }
 }
 
-/** @param {Locale} locale @param {string} symbol */
-function findMoneyPattern({ regional, language }, symbol) {
-  const find = (/** @type {string} */ name) =>
-    MONEY.find(([, names]) => names.split(" ").includes(name))?.[0]
-  let pattern = find(regional) ?? (language === "es" ? undefined : find(language))
-  if (pattern === undefined) {
-    warnOnce("Intl.NumberFormat places the currency as in English for this locale")
-    pattern = "-¤#"
-  }
-  return /\p{S}$/u.test(symbol) ? pattern : pattern.replace("¤#", "¤\xa0#")
+/**
+ * Returns the patterns that set a currency apart if it has a letter beside the digits.
+ * @param {string[][]} choices for a symbol, and for a code @param {string} label
+ */
+function chooseMoneyPatterns([forSymbol, forCode], label) {
+  const leads = forSymbol[0].indexOf("¤") < forSymbol[0].indexOf("#")
+  return (leads ? /\p{S}$/u : /^\p{S}/u).test(label) ? forSymbol : forCode
 }
 
 /** @param {Options} options */
@@ -87,43 +66,44 @@ export class NumberFormat {
   /** @type {Options} */
   #options
   #symbols
-  #pattern = "-#"
+  /** For a number without a sign, with a minus, and with a plus. @type {string[]} */
+  #patterns
   /** The currency's symbol, or the unit. */
   #label = ""
   /** The unit after the number 1. @type {string | undefined} */
   #singular
   /** The number of digits from which on there are groups. */
   #groupsFrom
+  /** The exponent and patterns for each magnitude. @type {[number, Options][] | undefined} */
+  #compact
 
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
-    const locale = chooseLocale(locales), english = locale.language === "en"
-    const system = options.numberingSystem ?? locale.keys.nu ?? NEWER_SYSTEMS[locale.regional]
-    const symbols = this.#symbols = readSymbols(
-      locale.name + (Object.values(SYSTEMS).includes(system) ? `-u-nu-${system}` : ""))
+    const locale = resolveLocale(locales), numberingSystem = chooseSystem(locale, options)
+    const data = readNumbers(locale.name, numberingSystem)
     const style = readChoice(options, "style", "decimal percent currency unit") ?? "decimal"
     const notation = readChoice(options, "notation", "standard scientific engineering compact")
     const compact = notation === "compact"
     /** @type {Options} */
-    const o = this.#options =
-      { locale: locale.name, numberingSystem: SYSTEMS[symbols.digits[0]], style }
+    const o = this.#options = { locale: locale.name, numberingSystem, style }
+    const symbols = this.#symbols = style === "currency" ? data.moneySymbols : data.symbols
+    this.#patterns = data.decimal
     let least = 0, most = 3
     if (style === "currency") {
       Object.assign(o, readCurrencyOptions(options))
-      const [older, narrowSymbol, digits] = host.findCurrency(locale.name, o.currency)
-      const symbol = NEWER_SYMBOLS[`${locale.regional} ${o.currency}`] ?? older
+      const [symbol, narrowSymbol] = readSection(o.locale, "currencies")[o.currency] ?? []
       this.#label = /** @type {Options} */ ({ symbol, narrowSymbol })[o.currencyDisplay] ??
         o.currency
-      this.#pattern = findMoneyPattern(locale, this.#label)
+      this.#patterns = chooseMoneyPatterns(data[o.currencySign], this.#label)
       if ((notation ?? "standard") === "standard") {
-        least = most = NEWER_DIGITS[o.currency] ?? digits
+        least = most = NEWER_DIGITS[o.currency] ?? host.countCurrencyDigits(o.currency)
       }
     } else if (style === "percent") {
-      this.#pattern = symbols.percent
+      this.#patterns = data.percent
       most = 0
     } else if (style === "unit") {
       if (options.unit === undefined) throw new TypeError("Unit is required with unit style.")
-      this.#chooseUnit(locale, options)
+      this.#chooseUnit(options)
     }
     Object.assign(o, readDigitOptions(options, least, most, compact), {
       useGrouping: readGrouping(options, compact),
@@ -133,34 +113,28 @@ export class NumberFormat {
       signDisplay:
         readChoice(options, "signDisplay", "auto never always exceptZero negative") ?? "auto",
     })
-    const late = o.useGrouping === "min2" ||
-      o.useGrouping === "auto" && GROUPS_LATE.test(locale.regional)
+    const late = o.useGrouping === "min2" || o.useGrouping === "auto" && symbols.groupsLate
     this.#groupsFrom = o.useGrouping ? symbols.sizes[0] + 1 + +late : Infinity
-
-    warnUnless("NumberFormat", "numberingSystem", system, o.numberingSystem)
-    warnUnless("NumberFormat", "currencyDisplay", o.currencyDisplay === "name", false)
-    if (!english && o.currencySign === "accounting" ||
-      compact && !/^en(-US|-CA|-AU)?$/.test(locale.regional)) {
-      warnOnce("Intl.NumberFormat has compact and accounting formats only as in en-US")
+    if (compact) {
+      const display = style === "currency" ? "short" : o.compactDisplay
+      this.#compact = readSection(o.locale, "compact")[display]
     }
+    warnUnless("NumberFormat", "currencyDisplay", o.currencyDisplay === "name", false)
   }
 
-  /** @param {Locale} locale @param {Options} options */
-  #chooseUnit({ regional }, options) {
+  /** @param {Options} options */
+  #chooseUnit(options) {
     const o = this.#options
-    this.#label = o.unit = `${options.unit}`
-    this.#pattern = "-# ¤"
+    o.unit = `${options.unit}`
     o.unitDisplay = readChoice(options, "unitDisplay", "short narrow long") ?? "short"
     const names = nameUnit(o.unit, o.unitDisplay)
-    if (!names) {
-      warnOnce("Intl.NumberFormat writes the option unit as it is given")
-      return
-    }
+    if (!names) warnOnce("Intl.NumberFormat writes the option unit as it is given")
+    else if (!/^en(-US)?$/.test(o.locale)) warnOnce("Intl.NumberFormat names units as in en-US")
 
-    this.#singular = names[0]
-    this.#label = names[1]
-    if (o.unitDisplay === "narrow" || /^[°%]/.test(this.#label)) this.#pattern = "-#¤"
-    if (!/^en(-US)?$/.test(regional)) warnOnce("Intl.NumberFormat names units only as in en-US")
+    this.#singular = names?.[0]
+    this.#label = names?.[1] ?? o.unit
+    const isJoined = names && (o.unitDisplay === "narrow" || /^[°%]/.test(this.#label))
+    this.#patterns = this.#patterns.map((pattern) => pattern + (isJoined ? "¤" : " ¤"))
   }
 
   get format() {
@@ -169,7 +143,7 @@ export class NumberFormat {
 
   /** @param {any} value */
   formatToParts(value) {
-    const { signDisplay, currencySign, style } = this.#options, number = Number(value)
+    const { signDisplay, style } = this.#options, number = Number(value)
     const [digits, zero] = typeof value === "bigint" || Number.isFinite(number)
       ? this.#formatFinite(toDecimal(value))
       : number ? [[{ type: "infinity", value: "∞" }], false]
@@ -177,31 +151,44 @@ export class NumberFormat {
     const negative = number < 0 || Object.is(number, -0)
     const signed = signDisplay === "always" || signDisplay === "auto" && negative ||
       !zero && (signDisplay === "exceptZero" || signDisplay === "negative" && negative)
-    const pattern = signed && negative && currencySign === "accounting"
-      ? `(${this.#pattern.replace("-", "")})` : this.#pattern
+    const pattern = this.#patterns[!signed ? 0 : negative ? 1 : 2]
     const label = this.#singular && joinParts(digits) === "1" ? this.#singular : this.#label
-    /** @type {Part[]} */
-    const parts = []
-    for (const c of pattern) {
-      if (c === "#") parts.push(...digits)
-      else if (c === "¤") parts.push({ type: style, value: label })
-      else if (c !== "-") parts.push({ type: c === "%" ? "percentSign" : "literal", value: c })
-      else if (signed && negative) parts.push({ type: "minusSign", value: this.#symbols.minus })
-      else if (signed) parts.push({ type: "plusSign", value: "+" })
-    }
-    return parts
+    return (pattern.match(/[#¤%٪+-]|[^#¤%٪+-]+/g) ?? []).flatMap((piece) => {
+      if (piece === "#") return digits
+      if (piece === "¤") return { type: style, value: label }
+      if (piece === "-") return { type: "minusSign", value: this.#symbols.minus }
+      return { type: SIGNS[piece] ?? "literal", value: piece }
+    })
   }
 
   /** Returns the power of ten that the notation takes out. @param {number} point */
   #chooseExponent(point) {
-    const { notation } = this.#options, thousands = Math.floor((point - 1) / 3) * 3
+    if (this.#compact) return this.#findCompact(point)[0]
+    const { notation } = this.#options
     return notation === "standard" ? 0 : notation === "scientific" ? point - 1
-      : notation === "engineering" ? thousands : Math.min(Math.max(thousands, 0), 12)
+      : Math.floor((point - 1) / 3) * 3
+  }
+
+  /** @param {number} point */
+  #findCompact(point) {
+    const all = /** @type {[number, Options][]} */ (this.#compact)
+    return all[Math.min(Math.max(point - 1, 0), all.length - 1)]
+  }
+
+  /** @param {Part[]} parts @param {string} whole @param {string} fraction @param {number} point */
+  #addCompactName(parts, whole, fraction, point) {
+    const [, forms] = this.#findCompact(point)
+    const pattern = whole === "1" && !fraction && forms[1] ||
+      choosePlural(forms, this.#options.locale, whole, fraction)
+    /** @type {string[]} */
+    const pieces = pattern.match(/#|\s+|[^#\s]([^#]*[^#\s])?/g) ?? []
+    return pieces.flatMap((value) =>
+      value === "#" ? parts : { type: value.trim() ? "compact" : "literal", value })
   }
 
   /** @param {Decimal} number @returns {[parts: Part[], roundsToZero: boolean]} */
   #formatFinite(number) {
-    const o = this.#options, { sizes, group, decimal, digits, minus } = this.#symbols
+    const o = this.#options, { sizes, group, decimal, minus } = this.#symbols
     if (o.style === "percent" && number.digits) number.point += 2
     let exponent = this.#chooseExponent(number.point)
     const round = () => roundDigits({ ...number, point: number.point - exponent }, o)
@@ -210,8 +197,8 @@ export class NumberFormat {
     const [whole, fraction, rounded] = round()
     /** @type {Part[]} */
     const parts = []
-    const add = (/** @type {string} */ type, text = "") => parts.push(
-      { type, value: digits[0] === "0" ? text : text.replace(/\d/g, (d) => digits[+d]) })
+    const add = (/** @type {string} */ type, text = "") =>
+      parts.push({ type, value: writeDigits(text, o.numberingSystem) })
     let end = whole.length
     for (let size = sizes[0]; whole.length >= this.#groupsFrom && end > size; size = sizes[1]) {
       add("integer", whole.slice(end - size, end))
@@ -228,11 +215,10 @@ export class NumberFormat {
       add("exponentSeparator", "E")
       if (exponent < 0) add("exponentMinusSign", minus)
       add("exponentInteger", `${Math.abs(exponent)}`)
-    } else if (exponent > 0) {
-      if (o.compactDisplay === "long") add("literal", " ")
-      add("compact", COMPACT[o.compactDisplay][exponent / 3 - 1])
     }
-    return [parts, rounded.digits === ""]
+    return [exponent > 0 && this.#compact
+      ? this.#addCompactName(parts, whole, fraction, rounded.point + exponent) : parts,
+    rounded.digits === ""]
   }
 
   formatRange() {

@@ -1,37 +1,18 @@
-// Intl.RelativeTimeFormat and Intl.ListFormat, in English.
-import { warnOnce } from "./host.js"
+// Intl.RelativeTimeFormat and Intl.ListFormat.
+import { choosePlural, chooseSystem, readSection, resolveLocale } from "./intl-data.js"
+import { roundDigits, toDecimal } from "./intl-digits.js"
 import { NumberFormat } from "./intl-number.js"
-import { chooseLocale, joinParts, readChoice, warnUnless } from "./intl-options.js"
+import { joinParts, readChoice } from "./intl-options.js"
 
 /** @typedef {import("./intl-options.js").Options} Options */
+/** @typedef {import("./intl-options.js").Part} Part */
 
-/** @param {string} type @param {any} locales @param {Options} options */
-function readLocaleAndStyle(type, locales, options) {
-  const { name, language } = chooseLocale(locales)
-  if (language !== "en") warnOnce(`Intl.${type} lacks this locale, and uses en-US`)
-  return { locale: language === "en" ? name : "en-US",
-    style: readChoice(options, "style", "long short narrow") ?? "long" }
-}
+/** @param {Options} options */
+const readStyle = (options) => readChoice(options, "style", "long short narrow") ?? "long"
 
-/** The narrow, short and short plural name of each unit. @type {Options} */
-const UNITS = { __proto__: null, second: ["s", "sec."], minute: ["m", "min."], hour: ["h", "hr."],
-  day: ["d", "day", "days"], week: ["w", "wk."], month: ["mo", "mo."],
-  quarter: ["q", "qtr.", "qtrs."], year: ["y", "yr."] }
-
-/** @param {string} value */
-const toLiteral = (value) => ({ type: "literal", value })
-
-/**
- * Returns a phrase such as "next week", if there is one.
- * @param {number} count @param {string} unit @param {string} name of the unit in the chosen style
- */
-function findPhrase(count, unit, name) {
-  if (!Number.isInteger(count)) return undefined
-  if (unit === "day") return ["yesterday", "today", "tomorrow"][count + 1]
-  if (unit === "second") return count === 0 ? "now" : undefined
-  if (unit === "minute" || unit === "hour") return count === 0 ? `this ${unit}` : undefined
-  return [`last ${name}`, `this ${name}`, `next ${name}`][count + 1]
-}
+/** @param {string} pattern @param {(index: number) => Part | Part[]} fill gives each # its parts */
+const fillPattern = (pattern, fill) => pattern.split("#").flatMap((value, i) =>
+  [i > 0 ? fill(i - 1) : [], value ? { type: "literal", value } : []].flat())
 
 export class RelativeTimeFormat {
   #options
@@ -39,10 +20,10 @@ export class RelativeTimeFormat {
 
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
-    this.#options = { ...readLocaleAndStyle("RelativeTimeFormat", locales, options),
-      numeric: readChoice(options, "numeric", "always auto") ?? "always", numberingSystem: "latn" }
-    this.#numbers = new NumberFormat(this.#options.locale)
-    warnUnless("RelativeTimeFormat", "numberingSystem", options.numberingSystem, "latn")
+    const locale = resolveLocale(locales), numberingSystem = chooseSystem(locale, options)
+    this.#options = { locale: locale.name, style: readStyle(options),
+      numeric: readChoice(options, "numeric", "always auto") ?? "always", numberingSystem }
+    this.#numbers = new NumberFormat(locale.name, { numberingSystem })
   }
 
   /** @param {number} value @param {string} units */
@@ -52,16 +33,19 @@ export class RelativeTimeFormat {
 
   /** @param {number} value @param {string} units */
   formatToParts(value, units) {
-    const count = +value, unit = `${units}`.replace(/s$/, ""), { style, numeric } = this.#options
+    const { locale, style, numeric } = this.#options
+    const count = +value, unit = `${units}`.replace(/s$/, "")
+    const all = readSection(locale, "relativeTimes")[style]
     if (!Number.isFinite(count)) throw new RangeError(`Invalid relative time: ${count}`)
-    if (!UNITS[unit]) throw new RangeError(`Invalid unit argument for format() '${units}'`)
-    const [narrow, one, many = one] = style === "long" ? ["", unit, `${unit}s`] : UNITS[unit]
-    const phrase = numeric === "auto" && findPhrase(count, unit, one)
-    if (phrase) return [toLiteral(phrase)]
-    const digits = this.#numbers.formatToParts(Math.abs(count)).map((part) => ({ ...part, unit }))
-    const name = style === "narrow" ? narrow : ` ${joinParts(digits) === "1" ? one : many}`
-    return 1 / count < 0 ? [...digits, toLiteral(`${name} ago`)]
-      : [toLiteral("in "), ...digits, toLiteral(name)]
+    if (!Object.hasOwn(all, unit)) {
+      throw new RangeError(`Invalid unit argument for format() '${units}'`)
+    }
+
+    const { named, past, future } = all[unit]
+    if (numeric === "auto" && named[count]) return [{ type: "literal", value: named[count] }]
+    const [whole, fraction] = roundDigits(toDecimal(count), this.#numbers.resolvedOptions())
+    return fillPattern(choosePlural(1 / count < 0 ? past : future, locale, whole, fraction),
+      () => this.#numbers.formatToParts(Math.abs(count)).map((part) => ({ ...part, unit })))
   }
 
   resolvedOptions() {
@@ -74,7 +58,7 @@ export class ListFormat {
 
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
-    this.#options = { ...readLocaleAndStyle("ListFormat", locales, options),
+    this.#options = { locale: resolveLocale(locales).name, style: readStyle(options),
       type: readChoice(options, "type", "conjunction disjunction unit") ?? "conjunction" }
   }
 
@@ -86,17 +70,15 @@ export class ListFormat {
   /** @param {Iterable<string>} list */
   formatToParts(list = []) {
     const items = [...list], { locale, type, style } = this.#options
-    const american = /^en(-US)?$/.test(locale)
-    const comma = type === "unit" && style === "narrow" ? " " : ", "
-    let last = comma
-    if (type === "disjunction" || type === "conjunction" && style !== "narrow") {
-      const word = type === "disjunction" ? "or" : style === "short" && american ? "&" : "and"
-      last = `${items.length > 2 && american ? "," : ""} ${word} `
+    if (items.some((item) => typeof item !== "string")) {
+      throw new TypeError("Iterable yielded a non-string value")
     }
-    return items.flatMap((value, i) => {
-      if (typeof value !== "string") throw new TypeError("Iterable yielded a non-string value")
-      return [toLiteral(i === items.length - 1 ? last : comma), { type: "element", value }]
-    }).slice(1)
+
+    const [two, four] = readSection(locale, "lists")[style][type]
+    const [before, first, middle, last, after] = four.split("#")
+    const pattern = items.length < 2 ? "#".repeat(items.length) : items.length === 2 ? two
+      : [before, first, ...Array(items.length - 3).fill(middle), last, after].join("#")
+    return fillPattern(pattern, (i) => ({ type: "element", value: items[i] }))
   }
 
   resolvedOptions() {

@@ -1,11 +1,11 @@
 // Intl, and the methods of the language that depend on a locale. It loads at its first use.
 import { host, warnOnce } from "./host.js"
+import { findRecorded } from "./intl-data.js"
 import { DateTimeFormat } from "./intl-date.js"
 import { readDigitOptions, roundDigits, toDecimal } from "./intl-digits.js"
 import { Locale } from "./intl-locale.js"
 import { NumberFormat } from "./intl-number.js"
 import { chooseLocale, parseLocales, readChoice, warnUnless } from "./intl-options.js"
-import { findLocale } from "./intl-patterns.js"
 import { ListFormat, RelativeTimeFormat } from "./intl-phrases.js"
 import { Segmenter } from "./intl-segments.js"
 
@@ -17,7 +17,8 @@ class Collator {
 
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
-    const { name, keys } = chooseLocale(locales), collation = host.findCollation(name)
+    const { name, language, keys } = chooseLocale(locales), kind = options.collation ?? keys.co
+    const collation = host.findCollation(name, `${kind}`)
     const { numeric, sensitivity, ignorePunctuation, usage } = this.#options = {
       locale: name,
       usage: readChoice(options, "usage", "sort search") ?? "sort",
@@ -26,7 +27,7 @@ class Collator {
       collation: "default",
       numeric: !!(options.numeric ?? keys.kn === "true"),
       caseFirst: readChoice({ caseFirst: options.caseFirst ?? keys.kf }, "caseFirst",
-        "upper lower false") ?? "false",
+        "upper lower false") ?? (language === "da" ? "upper" : "false"),
     }
     const upperFirst = this.#options.caseFirst === "upper"
     const prepare = (/** @type {string} */ text) => {
@@ -41,7 +42,9 @@ class Collator {
       return sensitivity !== "case" ? collate(a, b, sensitivity)
         : collate(a, b, "base") || collate(dropAccents(a), dropAccents(b), "variant")
     }
-    warnUnless("Collator", "collation", options.collation ?? keys.co, "default", "pinyin")
+    if (collation === host.findCollation(name, "")) {
+      warnUnless("Collator", "collation", kind, "default", "pinyin")
+    }
     if (!name.startsWith("en")) warnUnless("Collator", "usage", usage, "sort")
   }
 
@@ -92,10 +95,9 @@ const define = (target, name, value) =>
 const listTags = (locales) => [...new Set(locales.map(({ tag }) => tag))]
 
 /** @param {unknown} Class @param {import("./intl-options.js").Locale} locale */
-function supportsLocale(Class, { language, regional }) {
-  if (Class === ListFormat || Class === RelativeTimeFormat) return language === "en"
-  return Class === DateTimeFormat ? !!findLocale(regional) : language.length <= 3
-}
+const supportsLocale = (Class, { language, name }) =>
+  Class === Collator || Class === PluralRules || Class === Segmenter ? language.length <= 3
+    : !!findRecorded(name)
 
 // Intl's other classes are undefined, because libraries and polyfills test for them.
 export const Intl = {}
@@ -121,8 +123,23 @@ for (const Class of [Collator, DateTimeFormat, ListFormat, NumberFormat, PluralR
 const recent = new Map(), MOST_RECENT = 512
 
 /**
- * Returns the formatter for a method such as toLocaleString. Invalid arguments only warn.
- * An unknown zone throws, because every answer would be wrong.
+ * Reads de_DE, or a whole Accept-Language, as its writer meant it. An invalid locale only warns.
+ * @param {any} locales @param {string} method
+ */
+function repairLocales(locales, method) {
+  for (const tags of [locales, String(locales).replaceAll("_", "-").split(/[,;.]/)[0]]) {
+    try {
+      parseLocales(tags)
+      return tags
+    } catch {
+      warnOnce(`${method} has got an invalid locale, which throws on Cloudflare`)
+    }
+  }
+  return undefined
+}
+
+/**
+ * Returns the formatter for a method such as toLocaleString.
  * @param {any} Class @param {string} method @param {any} locales @param {any} options
  */
 function getFormatter(Class, method, locales, options) {
@@ -130,14 +147,7 @@ function getFormatter(Class, method, locales, options) {
   for (const name in options) key += ` ${name} ${typeof options[name]} ${String(options[name])}`
   let formatter = recent.get(key)
   if (formatter !== undefined) return formatter
-  for (const tags of [locales, undefined]) {
-    try {
-      formatter ??= new Class(tags, options, method)
-    } catch {
-      warnOnce(`${method} has got an invalid locale or option, which throws on Cloudflare`)
-    }
-  }
-  formatter ??= new Class(undefined, { timeZone: options?.timeZone }, method)
+  formatter = new Class(repairLocales(locales, method), options, method)
   if (recent.size >= MOST_RECENT) recent.clear()
   recent.set(key, formatter)
   return formatter

@@ -30,7 +30,7 @@ func TestRecordedGlobalsAreThoseOfWorkerd(t *testing.T) {
 		t.Fatal(built.Errors[0].Text)
 	}
 
-	for _, method := range []string{"properties", "dates", "sorts", "behavior"} {
+	for _, method := range []string{"properties", "dates", "sorts", "locales", "behavior"} {
 		workerd := exec.CommandContext(t.Context(),
 			filepath.Join(*npm, "node_modules/.bin/workerd"), "test", "workerd.capnp")
 		workerd.Dir = dir

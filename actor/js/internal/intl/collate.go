@@ -16,10 +16,19 @@ import (
 // collations are the locales that have an order of their own. The first is the root.
 var collations = sync.OnceValue(collate.Supported)
 
-// findCollation returns the index of a locale's order in collations.
+// findCollation returns the index in collations for a locale and a kind of order, such as phonebk.
 func findCollation(a engine.Args) (any, error) {
-	for tag := parseLocale(a.Text(0)); !tag.IsRoot(); tag = tag.Parent() {
-		name := tag.String()
+	tag := parseLocale(a.Text(0))
+	base, _ := tag.Base()
+	if name := base.String(); name == "nb" || name == "nn" {
+		tag = language.Danish // the library lacks their order, which has the same letters after z
+	}
+
+	names := []string{base.String() + "-u-co-" + a.Text(1)}
+	for ; !tag.IsRoot(); tag = tag.Parent() {
+		names = append(names, tag.String())
+	}
+	for _, name := range names {
 		matches := func(t language.Tag) bool { return t.String() == name }
 		if i := slices.IndexFunc(collations(), matches); i >= 0 {
 			return i, nil

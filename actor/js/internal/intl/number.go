@@ -6,8 +6,6 @@ import (
 	"golang.org/x/text/currency"
 	"golang.org/x/text/feature/plural"
 	"golang.org/x/text/language"
-	"golang.org/x/text/message"
-	"golang.org/x/text/number"
 
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
@@ -20,22 +18,14 @@ func parseLocale(name string) language.Tag {
 	return language.Make(name)
 }
 
-// sampleNumbers formats numbers from which JavaScript reads a locale's digits, separators and
-// signs. The library exports none of them, and rounds differently than Intl.
-func sampleNumbers(a engine.Args) (any, error) {
-	p := message.NewPrinter(parseLocale(a.Text(0)))
-	return []any{p.Sprint(number.Decimal(-1234567890.5)), p.Sprint(number.Percent(0.01))}, nil
-}
-
-// findCurrency returns a currency's symbol, its narrow symbol, and its number of fraction digits.
-func findCurrency(a engine.Args) (any, error) {
-	unit, err := currency.ParseISO(a.Text(1))
+// countCurrencyDigits returns a currency's number of fraction digits.
+func countCurrencyDigits(a engine.Args) (any, error) {
+	unit, err := currency.ParseISO(a.Text(0))
 	if err != nil {
-		return []any{a.Text(1), a.Text(1), 2}, nil
+		return 2, nil
 	}
-	p := message.NewPrinter(parseLocale(a.Text(0)))
 	digits, _ := currency.Standard.Rounding(unit)
-	return []any{p.Sprint(currency.Symbol(unit)), p.Sprint(currency.NarrowSymbol(unit)), digits}, nil
+	return digits, nil
 }
 
 var pluralNames = [...]string{plural.Other: "other", plural.Zero: "zero", plural.One: "one",
@@ -50,6 +40,33 @@ func selectPlural(a engine.Args) (any, error) {
 	for i := range digits {
 		digits[i] = (digits[i] - '0') % 10
 	}
-	form := rules.MatchDigits(parseLocale(a.Text(0)), digits, len(whole), len(fraction))
+	tag := parseLocale(a.Text(0))
+	form := rules.MatchDigits(tag, digits, len(whole), len(fraction))
+	if rules == plural.Cardinal {
+		base, _ := tag.Base()
+		form = updatePlural(form, base.String(), whole, fraction)
+	}
 	return pluralNames[form], nil
+}
+
+// updatePlural applies the cardinal rules that have changed since the data of x/text.
+func updatePlural(form plural.Form, language, whole, fraction string) plural.Form {
+	switch language {
+	case "ca", "es", "fr", "it", "pt":
+		if fraction == "" && strings.HasSuffix(strings.TrimLeft(whole, "0"), "000000") {
+			return plural.Many
+		}
+	case "mr":
+		if strings.Trim(whole, "0") == "" {
+			return plural.Other
+		}
+	case "he":
+		if fraction != "" && strings.Trim(whole, "0") == "" {
+			return plural.One
+		}
+		if form == plural.Many {
+			return plural.Other
+		}
+	}
+	return form
 }

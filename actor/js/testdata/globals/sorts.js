@@ -14,7 +14,7 @@ const comparisons = {
   text: (a, b) => `${(a - b) / 8}`,
 }
 
-/** Its answers contradict each other, so only short arrays have an order that V8's releases share. */
+/** It contradicts itself, so only short arrays have an order that V8's releases share. */
 const withGaps = (a, b) => a % 5 === 0 || b % 5 === 0 ? NaN : a - b
 
 const digest = (list) => list.reduce((sum, n) => (sum * 31 + n) % 1_000_003, 0)

@@ -3,12 +3,14 @@ import { DurableObject } from "cloudflare:workers"
 import { observeBehavior } from "./behavior.js"
 import { parseDates } from "./dates.js"
 import { listProperties } from "./list.js"
+import { formatInLocales } from "./locales.js"
 import { listOrders } from "./sorts.js"
 
 export class Test extends DurableObject {
   properties() { return listProperties(this.ctx.storage.sql) }
   dates() { return parseDates() }
   sorts() { return listOrders() }
+  locales() { return formatInLocales() }
   behavior() { return observeBehavior(this.ctx.storage.sql) }
 }
 
