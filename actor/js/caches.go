@@ -115,11 +115,13 @@ func (s cacheStep) AfterGate(f func(error)) {
 
 func (s cacheStep) InTransaction() bool { return s.sc.inTx }
 
-func (s cacheStep) OpenBody(r io.Reader, length int64, zipped bool, release func()) []any {
+func (s cacheStep) Decodes(coding string) bool { return s.in.iso.version.decodes(coding) }
+
+func (s cacheStep) OpenBody(r io.Reader, length int64, coding string, release func()) []any {
 	l := s.in.newInlet(s.in.newNumber())
 	l.onClose(release)
-	if zipped {
-		l.openZipped(r, length)
+	if coding != "" {
+		l.openZipped(r, length, coding)
 	} else {
 		l.open(r, length)
 	}

@@ -2,10 +2,8 @@ package js
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -171,8 +169,8 @@ func outgoing(method, address, lines string, body []byte, served *Request) (*htt
 	if req.Header["User-Agent"] == nil {
 		req.Header["User-Agent"] = []string{""} // or net/http sends its own
 	}
-	// Workers pass on the headers of browsers, and expect to read the body. We cannot decode
-	// Brotli.
+	// Workers pass on the headers of browsers, and expect to read the body. Brotli takes far
+	// more memory to decode than gzip.
 	if accepted := req.Header.Values("Accept-Encoding"); accepted != nil {
 		all := strings.Split(strings.Join(accepted, ","), ",")
 		left := slices.DeleteFunc(all, func(s string) bool {
@@ -197,49 +195,12 @@ func (l *inlet) receive(resp *http.Response, raw bool) answer {
 	}
 	l.onClose(func() { _ = resp.Body.Close() }) // nobody could use the error
 	source := networkReader{resp.Body}
-	if encoding := resp.Header.Get("Content-Encoding"); encoding != "gzip" || raw {
-		a.encoded = encoding != ""
+	coding := resp.Header.Get("Content-Encoding")
+	if raw || !l.in.iso.version.decodes(coding) {
+		a.encoded = coding != ""
 		l.open(source, resp.ContentLength)
 		return a.withInlet(l)
 	}
-	l.openZipped(source, resp.ContentLength)
+	l.openZipped(source, resp.ContentLength, coding)
 	return a.withInlet(l)
-}
-
-// openZipped is open for a source in gzip, which JavaScript reads decoded.
-func (l *inlet) openZipped(source io.Reader, length int64) {
-	l.zipped = l.in.newInlet(l.in.newNumber())
-	l.zipped.open(source, length)
-	l.zipped.unread.Stop()
-	l.zipped.onClose(l.close)
-	l.onClose(l.zipped.close)
-	l.open(networkReader{&gunzipper{of: l}}, -1)
-}
-
-// takeZipped returns the encoded form of a body, once. It returns nil if there is none.
-func (l *inlet) takeZipped() *inlet {
-	if l.zipped == nil || l.zipped.used.Swap(true) {
-		return nil
-	}
-	return l.zipped
-}
-
-// gunzipper begins only at its first read. So a response need not wait for the header of gzip, and
-// can be passed on without being decoded.
-type gunzipper struct {
-	of *inlet
-	z  *gzip.Reader
-}
-
-func (g *gunzipper) Read(p []byte) (_ int, err error) {
-	if g.z == nil {
-		from := g.of.takeZipped()
-		if from == nil {
-			return 0, errBodyGone
-		}
-		if g.z, err = gzip.NewReader(from.reader()); err != nil {
-			return 0, err
-		}
-	}
-	return g.z.Read(p)
 }

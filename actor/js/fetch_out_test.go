@@ -16,6 +16,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/andybalholm/brotli"
+
+	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // origin is the server of all hosts. Its connections are pipes, so time can be virtual.
@@ -84,6 +89,11 @@ func (o *origin) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "gzip":
 		w.Header().Set("Content-Encoding", "gzip")
 		z := gzip.NewWriter(w)
+		defer z.Close()
+		io.WriteString(z, "abc")
+	case "br":
+		w.Header().Set("Content-Encoding", "br")
+		z := brotli.NewWriter(w)
 		defer z.Close()
 		io.WriteString(z, "abc")
 	case "cut", "quiet":
@@ -182,4 +192,49 @@ func TestFetchWaitsForEarlierWrites(t *testing.T) {
 			s.t.Errorf("%v has arrived", seen)
 		}
 	})
+}
+
+// encodeResponse returns code that makes r, a response of so many letters that its handler has
+// compressed into zipped.
+func encodeResponse(coding string, letters int, body string) string {
+	pack := map[string]string{"gzip": "gzipSync", "br": "brotliCompressSync"}[coding]
+	return fmt.Sprintf(`const zlib = process.getBuiltinModule("zlib")
+		const zipped = zlib.%s("a".repeat(%d), { params: { 1: 1 } })
+		const r = new Response(%s, { encodeBody: "manual",
+			headers: { "content-encoding": %q, "cache-control": "max-age=9" } });`,
+		pack, letters, body, coding)
+}
+
+func TestEncodedResponsesAreReadDecoded(t *testing.T) {
+	const slowly = `new ReadableStream({ async start(c) {
+		c.enqueue(zipped.subarray(0, 3)); await scheduler.wait(1)
+		c.enqueue(zipped.subarray(3)); c.close() } })`
+	withSite(t, func(s site) {
+		s.origin()
+		for _, coding := range []string{"gzip", "br"} {
+			ask := func(letters int, body, init string) string {
+				code := encodeResponse(coding, letters, body) + "return r"
+				return fmt.Sprintf(`const r = await inside(%q, %s);`, code, init)
+			}
+			s.is(`return (await fetch("http://a.test/`+coding+`")).text()`, `"abc"`)
+			s.is(ask(3, "zipped", "{}")+`return r.text()`, `"aaa"`)
+			s.is(ask(3, slowly, "{}")+`return r.text()`, `"aaa"`)
+			s.is(ask(3e6, "zipped", "{}")+`return (await r.text()).length`, "3000000")
+			s.is(ask(3, slowly, `{ encodeResponseBody: "manual" }`)+
+				`return await r.text() === "aaa"`, "false")
+			s.is(encodeResponse(coding, 3, "zipped")+`await caches.default.put("http://c/", r)
+				return (await caches.default.match("http://c/")).text()`, `"aaa"`)
+
+			resp, err := s.rt.Fetch(s.t.Context(), s.program, runs(ask(3, slowly, "{}")+"return r"))
+			if err != nil || !resp.Encoded || drain(resp.Stream) == "aaa" {
+				t.Errorf("%s is not passed on as it is: %+v, %v", coding, resp, err)
+			}
+		}
+	})
+}
+
+func TestBrotliIsNotDecodedBeforeItsDate(t *testing.T) {
+	s := newSiteWith(t, js.Config{}, func(p *program.Program) { p.Compat.Date = "2024-04-28" })
+	s.is(`return (await inside("return new Response('raw', " +
+		"{ encodeBody: 'manual', headers: { 'content-encoding': 'br' } })")).text()`, `"raw"`)
 }

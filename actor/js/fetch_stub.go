@@ -1,6 +1,7 @@
 package js
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -26,13 +27,15 @@ type stubFetch struct {
 	ctx    context.Context // only its values count
 	to     actor.Ref       // nil until the fetch has left
 	upload *upload         // nil if the body travels in the call
+
+	keepEncoded bool
 }
 
 func (s *step) fetchObject(a engine.Args) (any, error) {
 	if s.sc.inTx {
 		return nil, errInTransaction
 	}
-	f, request, kind := new(stubFetch), a.List(3), string(callFetch)
+	f, request, kind := &stubFetch{keepEncoded: a.Bool(5)}, a.List(3), string(callFetch)
 	from, err := s.in.inletToPush(request.Any(3))
 	if err != nil {
 		return nil, err
@@ -138,26 +141,52 @@ func (f *stubFetch) receive(raw []byte) (any, error) {
 	}
 	a := readAnswer(pair[1])
 	// A stream gets its inlet even if the caller has ended, because closing that cancels it.
-	if a.rest == nil && (len(raw) <= heldBody || in.life.Err() != nil) {
+	coding := f.codingToUndo(a)
+	if a.rest == nil && (len(raw) <= heldBody && coding == "" || in.life.Err() != nil) {
 		return result, nil
-	} else if a.rest == nil && in.object != nil {
+	} else if a.rest == nil && in.object != nil && coding == "" {
 		return in.holdResult(string(callFetch), raw)
 	}
-	l, err := f.openBody(a)
+	l, err := f.openBody(a, coding)
 	if err != nil {
 		return nil, err
 	}
+	a.encoded = a.encoded && coding == ""
 	pair[1] = a.withInlet(l).list()
 	return result, nil
 }
 
-// openBody returns an inlet for the body of an object's answer.
-func (f *stubFetch) openBody(a answer) (*inlet, error) {
+// codingToUndo returns the coding of a body that its handler has encoded itself, if the caller
+// reads it decoded, or else "".
+func (f *stubFetch) codingToUndo(a answer) string {
+	if !a.encoded || f.keepEncoded || a.rest == nil && sizeOf(a.body) == 0 {
+		return ""
+	}
+	coding := parseLines(a.lines).Get("Content-Encoding")
+	if f.op.sc.in.iso.version.decodes(coding) {
+		return coding
+	}
+	return ""
+}
+
+// openBody returns an inlet for the body of an object's answer, which undoes a coding unless that
+// is "".
+func (f *stubFetch) openBody(a answer, coding string) (*inlet, error) {
 	in := f.op.sc.in
 	l, first := in.newInlet(in.newNumber()), bodyOf(a.body)
-	if stream, ok := a.rest.([]any); ok {
+	stream, streams := a.rest.([]any)
+	switch {
+	case streams && coding == "":
 		l.open(&body.Reader{Piece: first, Next: f.newPuller(l, stream, len(first))}, a.length)
-	} else if l.openShared(first) != nil {
+	case streams:
+		l.openZipped(&body.Reader{Piece: first, Next: f.newPuller(l, stream, len(first))}, a.length,
+			coding)
+	case coding != "":
+		account := in.iso.rt.budget.Account(budget.Bodies)
+		account.Add(len(first))
+		l.onClose(account.Close)
+		l.openZipped(bytes.NewReader(first), int64(len(first)), coding)
+	case l.openShared(first) != nil:
 		return nil, errResultDropped
 	}
 	return l, nil

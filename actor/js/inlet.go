@@ -34,6 +34,7 @@ type inlet struct {
 
 	writer *io.PipeWriter // set if JavaScript writes it: see inlet_write.go
 	zipped *inlet         // set if it decodes another one
+	coding string         // set if another one decodes it
 	socket *clientSocket  // set in place of Body after an upgrade
 	tcp    *tcpSocket     // set in place of Body by connect
 	whole  []byte         // set if it was complete from the start

@@ -142,10 +142,10 @@ func (m *methodCall) openResultBody(b answer) (*inlet, error) {
 		if sizeOf(b.body) <= heldBody || in.object != nil { // see stubFetch.receive
 			return nil, nil
 		}
-		return m.openBody(b)
+		return m.openBody(b, "")
 	case []any:
 		if !fromService {
-			return m.openBody(b)
+			return m.openBody(b, "")
 		}
 	case float64:
 		if l := in.iso.inlet(int(rest)); fromService && l != nil {

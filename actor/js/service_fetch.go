@@ -116,11 +116,10 @@ func (f *serviceFetch) receive(resp *Response) answer {
 	if resp.Stream != nil {
 		source, length = f.passStream(l, resp.Stream), resp.Stream.Length()
 	}
-	switch {
-	case a.encoded && !f.keepEncoded && length != 0 &&
-		resp.Header.Get("Content-Encoding") == "gzip":
+	switch coding := resp.Header.Get("Content-Encoding"); {
+	case a.encoded && !f.keepEncoded && length != 0 && l.in.iso.version.decodes(coding):
 		a.encoded = false
-		l.openZipped(source, length)
+		l.openZipped(source, length, coding)
 	case resp.Stream != nil || length > heldBody:
 		l.open(source, length)
 	default:

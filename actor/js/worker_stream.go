@@ -129,8 +129,8 @@ func (r *request) attachBody(ctx context.Context, resp *Response, a answer) erro
 		r.keepUpload(ctx)
 		return nil
 	}
-	if from != nil && !a.encoded && resp.Header.Get("Content-Encoding") == "gzip" {
-		if zipped := from.takeZipped(); zipped != nil {
+	if from != nil && !a.encoded {
+		if zipped := from.takeZipped(resp.Header.Get("Content-Encoding")); zipped != nil {
 			from, a.length, resp.Encoded = zipped, zipped.Length(), true
 		}
 	}

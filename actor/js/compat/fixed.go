@@ -102,8 +102,6 @@ var alwaysOn = []flag{
 var alwaysOff = []flag{
 	{name: "web_socket_compression", opposite: "no_web_socket_compression", since: "2023-08-15",
 		signs: "permessage-deflate"},
-	{name: "brotli_content_encoding", opposite: "no_brotli_content_encoding", since: "2024-04-29",
-		signs: "\"br\" 'br'"},
 	{name: "bind_asynclocalstorage_snapshot_to_request",
 		opposite: "do_not_bind_asynclocalstorage_snapshot_to-request", since: "2025-06-16",
 		signs: "AsyncLocalStorage.snapshot AsyncLocalStorage.bind"},

@@ -89,7 +89,7 @@ export class ObjectExchange {
     /** @type {Promise<any>} */
     this.reply = isUpgrade(lines) ? upgrades.open(target, head).then((answer) => [true, answer])
       : begin(host.fetchObject, target.cls, target.key,
-        [head.method, head.url, lines, body, cfText(head)], target.stub ?? 0)
+        [head.method, head.url, lines, body, cfText(head)], target.stub ?? 0, !!head.raw)
   }
 
   /** @param {import("./border.js").Result} reply */

@@ -256,8 +256,12 @@ func (e *entry) answer(request rules.Header, now time.Time) *hit {
 	return h
 }
 
-func (h *hit) isZipped() bool {
-	return h.Encoded && h.Length() > 0 && h.Header.Get("content-encoding") == "gzip"
+// coding returns the Content-Encoding that the stored bytes have, or "".
+func (h *hit) coding() string {
+	if !h.Encoded || h.Length() == 0 {
+		return ""
+	}
+	return h.Header.Get("content-encoding")
 }
 
-func (h *hit) isCopied() bool { return h.Length() <= copiedBody && !h.isZipped() }
+func (h *hit) isCopied() bool { return h.Length() <= copiedBody && h.coding() == "" }

@@ -17,8 +17,11 @@ type Step interface {
 	AfterGate(f func(error))
 	// InTransaction reports whether the gate stays shut until the code ends a transaction.
 	InTransaction() bool
+	// Decodes reports whether JavaScript reads a body with this Content-Encoding decoded.
+	Decodes(coding string) bool
 	// OpenBody returns the number and the length of a body that JavaScript can read or pass on.
-	OpenBody(r io.Reader, length int64, zipped bool, release func()) []any
+	// Reading undoes the coding, unless that is "".
+	OpenBody(r io.Reader, length int64, coding string, release func()) []any
 	// HasSpareMemory reports whether the isolate, which has just grown by some bytes, may grow
 	// further for the sake of the cache.
 	HasSpareMemory(grown int) bool
@@ -53,15 +56,20 @@ func match(s Step, a engine.Args) (any, error) {
 		return nil, nil
 	}
 
+	coding := h.coding()
+	if !s.Decodes(coding) {
+		coding = ""
+	}
+
 	var content any
 	if h.isCopied() {
 		whole := make([]byte, h.Length())
 		_, _ = io.ReadFull(h.body, whole) // it reads memory
 		content = whole
 	} else {
-		content = s.OpenBody(h.body, h.Length(), h.isZipped(), h.release)
+		content = s.OpenBody(h.body, h.Length(), coding, h.release)
 	}
-	encoded := h.Encoded && !h.isZipped()
+	encoded := h.Encoded && coding == ""
 	complete([]any{h.Status, h.StatusText, string(h.Header), encoded, content}, nil)
 	return nil, nil
 }
