@@ -158,8 +158,8 @@ func TestReplacingCallsTheCodesOwnExec(t *testing.T) {
 }
 
 func TestTheRuntimeLeavesTheLastMatchAlone(t *testing.T) {
-	if jstest.NewProgram("").Engine == "v8" {
-		return // there it shares the realm, and with it the last match
+	if js.OnV8 {
+		t.Skip("the runtime shares the realm, and with it the last match")
 	}
 	got := jstest.Eval(t, `
 		const before = RegExp.input + RegExp.lastMatch
@@ -171,6 +171,23 @@ func TestTheRuntimeLeavesTheLastMatchAlone(t *testing.T) {
 		new Date(0).toString()
 		return [before, RegExp.$1, RegExp.input]`)
 	if got != `["","a","cab"]` {
+		t.Error(got)
+	}
+}
+
+func TestCommonAPIsKeepTheLastMatchOnBothEngines(t *testing.T) {
+	got := jstest.Eval(t, `
+		const { createHash } = await import("node:crypto")
+		;/(a)/.test("cab")
+		const headers = new Headers({ "X-New": " y\u00a0 " })
+		const url = new URL("https://example.com/?b#?c")
+		url.searchParams.set("b", "c d")
+		new Response(new Blob(["x"], { type: "text/plain" }), { headers })
+		new Request(url, { method: "POST", body: "x" })
+		createHash("RSA-SHA512-256").update("x").digest("hex")
+		console.log("text")
+		return [headers.get("x-new").length, url.origin, url.href, RegExp.$1]`)
+	if got != `[2,"https://example.com","https://example.com/?b=c+d#?c","a"]` {
 		t.Error(got)
 	}
 }

@@ -14,7 +14,7 @@ const PIECE = 64 << 10
 /** @param {unknown} type */
 function mediaType(type = "") {
   const text = `${type}`
-  return /^[ -~]*$/.test(text) ? text.toLowerCase() : ""
+  return /[^ -~]/.test(text) ? "" : text.toLowerCase()
 }
 
 export class Blob {

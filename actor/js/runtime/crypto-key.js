@@ -47,7 +47,8 @@ function purposeOf(algorithm, params) {
   }
   if (algorithm.kind !== "EC") return { algorithm }
   const given = `${required(params, "namedCurve")}`, curve = given.toUpperCase()
-  return /^P-(256|384|521)$/.test(curve) ? { algorithm, curve } : refuse(`The curve "${given}"`)
+  return ["P-256", "P-384", "P-521"].includes(curve) ? { algorithm, curve }
+    : refuse(`The curve "${given}"`)
 }
 
 /** Returns what Go calls the keys of a purpose. @param {Purpose} purpose */

@@ -4,9 +4,10 @@
 import { flags } from "./flags.js"
 import { badArgument, expose } from "./webidl.js"
 
-const token = /^[\w!#$%&'*+.^`|~-]*$/
-const unusual = /^[\t ]|[\0\n\r]|[\t ]$/
-const edges = /^[\t\n\r ]+|[\t\n\r ]+$/g
+// These match only what is invalid, because on V8 a match would overwrite the program's RegExp.$1.
+const notInName = /[^\w!#$%&'*+.^`|~-]/, notInValue = /[\0\n\r]/
+
+const SPACES = "\t\n\r "
 
 /** @type {Map<unknown, string>} names that were checked, in lower case; the check is slow */
 const known = new Map()
@@ -16,7 +17,7 @@ function nameOf(name) {
   let lower = known.get(name)
   if (lower !== undefined) return lower
   const text = `${name}`
-  if (!token.test(text)) throw new TypeError("Invalid header name.")
+  if (notInName.test(text)) throw new TypeError("Invalid header name.")
   lower = text.toLowerCase()
   if (known.size < 256 && text.length < 64) known.set(text, lower)
   return lower
@@ -25,11 +26,17 @@ function nameOf(name) {
 /** @param {unknown} value */
 function valueOf(value) {
   let text = `${value}`
-  if (unusual.test(text)) {
-    text = text.replace(edges, "")
-    if (unusual.test(text)) throw new TypeError("Invalid header value.")
-  }
+  if (text.trim() !== text) text = trimSpaces(text)
+  if (notInValue.test(text)) throw new TypeError("Invalid header value.")
   return /** @type {any} */ (text).toWellFormed()
+}
+
+/** Unlike trim, it keeps spaces such as U+00A0. @param {string} text */
+function trimSpaces(text) {
+  let start = 0, end = text.length
+  while (start < end && SPACES.includes(text[start])) start++
+  while (end > start && SPACES.includes(text[end - 1])) end--
+  return text.slice(start, end)
 }
 
 /**

@@ -1,5 +1,6 @@
 // The global performance, which is also that of node:perf_hooks.
 import { EventTarget } from "./events.js"
+import { DOMException } from "./exception.js"
 
 /**
  * An isolate keeps this many marks and measures, and drops the oldest. Libraries mark each request
@@ -9,6 +10,7 @@ const MAX_ENTRIES = 1000
 
 /** @type {PerformanceEntry[]} */
 let entries = []
+let hasDropped = false
 
 export class PerformanceEntry {
   duration = 0
@@ -49,7 +51,10 @@ export class PerformanceObserverEntryList {
 
 /** @param {PerformanceEntry} entry */
 function keep(entry) {
-  if (entries.push(entry) > MAX_ENTRIES) entries.shift()
+  if (entries.push(entry) > MAX_ENTRIES) {
+    entries.shift()
+    hasDropped = true
+  }
   return entry
 }
 
@@ -65,13 +70,15 @@ function clear(type, name) {
 }
 
 /**
- * Returns a time, or that of the first mark with this name, as workerd does. An unknown mark counts
- * as now: it may have been dropped, and an error would fail a correct program under load.
+ * Returns a time, or that of the first mark with this name, as workerd does. Once entries have been
+ * dropped, an unknown mark counts as now, because an error would fail a correct program under load.
  * @param {string | number} point
  */
 function timeOf(point) {
   if (typeof point !== "string") return Number(point)
-  return entries.find(matcher("mark", point))?.startTime ?? Date.now()
+  const mark = entries.find(matcher("mark", point))
+  if (mark || hasDropped) return mark?.startTime ?? Date.now()
+  throw new DOMException(`The mark "${point}" does not exist.`, "SyntaxError")
 }
 
 /** @param {object} target @param {string} name @param {unknown} value */
@@ -93,7 +100,8 @@ export class Performance extends EventTarget {
   measure(name, from, to) {
     const options = typeof from === "object" ? from ?? {} : { start: from }
     const { start, end = to, duration, detail } = options
-    const startTime = timeOf(start ?? 0)
+    const startTime = start === undefined && end !== undefined && duration !== undefined
+      ? timeOf(end) - duration : timeOf(start ?? 0)
     const endTime = timeOf(end ?? (duration === undefined ? Date.now() : startTime + duration))
 
     const entry = new PerformanceMeasure(name, { startTime, detail })

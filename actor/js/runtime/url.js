@@ -55,9 +55,11 @@ export class URL {
   /** @returns {string} */
   get origin() {
     const protocol = this.#parts[PROTOCOL]
-    if (/^(https?|wss?|ftp):$/.test(protocol)) return `${protocol}//${this.host}`
+    if (["https:", "http:", "wss:", "ws:", "ftp:"].includes(protocol)) {
+      return `${protocol}//${this.host}`
+    }
     const inner = protocol === "blob:" ? URL.parse(this.pathname) : null
-    return inner && /^https?:$/.test(inner.protocol) ? inner.origin : "null"
+    return inner && ["https:", "http:"].includes(inner.protocol) ? inner.origin : "null"
   }
 
   get href() { return this.#parts[HREF] }
@@ -125,9 +127,10 @@ export class URL {
     if (!this.#params) return
     attach(this.#params, this.#parts[SEARCH], (query) => {
       const parts = this.#parts
-      // The query is escaped already, and holds no $ that replace would expand.
+      const hash = `${parts[HREF]}#`.indexOf("#")
+      const [start] = parts[HREF].slice(0, hash).split("?", 1)
       parts[SEARCH] = query && "?" + query
-      parts[HREF] = parts[HREF].replace(/\?[^#]*|(?=#)|$/, parts[SEARCH])
+      parts[HREF] = start + parts[SEARCH] + parts[HREF].slice(hash)
     })
   }
 }

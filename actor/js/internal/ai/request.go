@@ -36,7 +36,7 @@ const (
 // otherInputs are those of other tasks, and options that only Cloudflare's own models have.
 var otherInputs = []string{"audio", "image", "image_b64", "mask", "num_steps", "steps", "input",
 	"input_text", "source_lang", "target_lang", "speaker", "lang", "query", "contexts", "requests",
-	"lora", "raw"}
+	"lora", "raw", "web_search_options"}
 
 // chatInputs are those that Cloudflare's chat models take, and that reach the server. Any other may
 // mean more there: a router's fallbacks or api_base would get past the operator's list of models.
@@ -112,6 +112,12 @@ func (t *task) convertTools(inputs object) error {
 		}
 	}
 	t.body.set("tools", all)
+	if choice := inputs["function_call"]; inputs.has("function_call") && !inputs.has("tool_choice") {
+		t.body["tool_choice"] = choice // "none" or "auto"
+		if choice[0] == '{' {
+			t.body.set("tool_choice", object{"type": []byte(`"function"`), "function": choice})
+		}
+	}
 	if all == nil { // servers refuse an empty list
 		delete(t.body, "tools")
 		delete(t.body, "tool_choice")

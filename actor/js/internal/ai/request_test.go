@@ -21,3 +21,25 @@ func TestOnlyKnownInputsReachTheServer(t *testing.T) {
 		t.Errorf("the server gets %v: %v", got, err)
 	}
 }
+
+func TestInputsThatChangeTheAnswerAreNotDropped(t *testing.T) {
+	for input, want := range map[string]string{
+		`"function_call": "none"`:       `"none"`,
+		`"function_call": {"name":"f"}`: `{"function":{"name":"f"},"type":"function"}`,
+		`"web_search_options": {}`:      "refused",
+	} {
+		var inputs object
+		text := `{"prompt": "hi", "functions": [{"name": "f"}], ` + input + `}`
+		if err := json.Unmarshal([]byte(text), &inputs); err != nil {
+			t.Fatal(err)
+		}
+
+		got := "refused"
+		if task, err := convertInputs(inputs, "model"); err == nil {
+			got = string(task.body["tool_choice"])
+		}
+		if got != want {
+			t.Errorf("%s: got %s, want %s", input, got, want)
+		}
+	}
+}

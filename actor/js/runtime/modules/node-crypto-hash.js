@@ -11,11 +11,16 @@ export const LARGEST = 2 ** 31 - 1
 
 export const getHashes = () => ["md5", "sha1", "sha224", "sha256", "sha384", "sha512", "sha512-256"]
 
+const SIZES = ["1", "224", "256", "384", "512", "512/256"]
+
 /** Returns the name that Go has for a hash. @param {any} algorithm */
 export function hashName(algorithm, argument = "algorithm") {
   checkType(algorithm, argument, "string")
-  const found = /^(?:rsa-)?(?:md5|sha-?(1|224|256|384|512|512[-/]256))$/i.exec(algorithm)
-  if (found) return found[1] ? `SHA-${found[1].replace("-", "/")}` : "MD5"
+  const lower = algorithm.toLowerCase(), name = lower.startsWith("rsa-") ? lower.slice(4) : lower
+  if (name === "md5") return "MD5"
+
+  const size = name.slice(name[3] === "-" ? 4 : 3).replace("-", "/")
+  if (name.startsWith("sha") && SIZES.includes(size)) return `SHA-${size}`
   if (/^(md4|md5-sha1)$/i.test(algorithm)) throw unsupported(`The hash ${algorithm}`)
   throw argument === "digest" ? new TypeError(`Invalid digest: ${algorithm}`) :
     new Error("Digest method not supported")

@@ -1,5 +1,6 @@
 // node:path. That of unenv takes backslashes and drive letters for those of Windows.
 import { checkType } from "./node-errors.js"
+import * as windows from "./node-path-windows.js"
 import { refusedFunction } from "./refused.js"
 
 export const sep = "/", delimiter = ":"
@@ -83,19 +84,8 @@ export const _makeLong = toNamespacedPath, matchesGlob = refusedFunction("path.m
 export const posix = { _makeLong, basename, delimiter, dirname, extname, format, isAbsolute, join,
   matchesGlob, normalize, parse, relative, resolve, sep, toNamespacedPath }
 
-/** It reads backslashes and drives, but writes slashes. @type {typeof posix} */
-export const win32 = { ...posix }
-for (const name of "basename dirname extname isAbsolute join normalize parse relative resolve"
-  .split(" ")) {
-  const restore = (/** @type {string} */ path) => path.replace(/^\/(?=[a-z]:)/i, "")
-  win32[name] = (/** @type {unknown[]} */ ...args) => {
-    const got = posix[name](...args.map((arg) => typeof arg === "string"
-      ? arg.replaceAll("\\", "/").replace(/^[a-z]:\//i, "/$&") : arg))
-    if (name !== "parse") return typeof got === "string" ? restore(got) : got
-    const dir = restore(got.dir)
-    return { ...got, dir, root: dir === got.dir ? got.root : `${dir.slice(0, 2)}/` }
-  }
-}
+/** @type {typeof posix} */
+export const win32 = { ...windows, matchesGlob }
 
 Object.assign(win32, { posix, win32 })
 export default Object.assign(posix, { posix, win32 })

@@ -122,6 +122,13 @@ test("data URLs", async () => {
   is(await thrown(fetch("data:;base64,a")), "TypeError: Invalid data URL.")
 })
 
+test("a measure needs its marks, or an end and a duration", async () => {
+  is(await thrown(() => performance.measure("work", "typo")),
+    'SyntaxError: The mark "typo" does not exist.')
+  is(performance.measure("work", { end: 100, duration: 10 }).startTime, 90)
+  performance.clearMeasures()
+})
+
 test("performance keeps the latest entries, and a dropped mark fails no measure", () => {
   const { mark, measure, getEntries, clearMarks } = performance
   for (let i = 0; i < 1100; i++) mark(`m${i}`)

@@ -169,3 +169,12 @@ test("one read returns all the output that is ready", async () => {
   is([...zlib.gunzipSync(zipped)], [1, 2])
   is(await convert(new DecompressionStream("gzip"), zipped, false), [1, 2])
 })
+
+test("path.win32 writes backslashes", () => {
+  const { win32 } = process.getBuiltinModule("path")
+  is([win32.sep, win32.delimiter, win32.join("C:/a", "..", "b/"),
+    win32.normalize("//srv/share/../a"),
+    win32.resolve("D:\\x", "C:\\a", "b"), win32.relative("c:\\A\\b", "C:\\a\\c"),
+    win32.dirname("C:\\a"), win32.basename("C:a.txt", ".txt"), win32.isAbsolute("C:a")],
+  ["\\", ";", "C:\\b\\", "\\\\srv\\share\\a", "C:\\a\\b", "..\\c", "C:\\", "a", false])
+})
