@@ -23,7 +23,8 @@ func mustRun(t *testing.T, vm *VM, code string) any {
 }
 
 func randomPair(r *rand.Rand) (*big.Int, float64) {
-	n := new(big.Int).Lsh(big.NewInt(r.Int64()>>r.IntN(64)), uint(max(r.IntN(1500)-400, 0)*r.IntN(2)))
+	n := big.NewInt(r.Int64() >> r.IntN(64))
+	n.Lsh(n, uint(r.IntN(2)*r.IntN(1100)))
 	if r.IntN(4) > 0 {
 		n.Neg(n)
 	}
@@ -37,7 +38,8 @@ func randomPair(r *rand.Rand) (*big.Int, float64) {
 	case 2:
 		f = math.Ldexp(r.Float64()-0.8, r.IntN(80)-10)
 	case 3:
-		f = []float64{math.Inf(-1), -5e-324, math.Copysign(0, -1), -1 << 31, -math.MaxFloat64}[r.IntN(5)]
+		edges := []float64{math.Inf(-1), -5e-324, math.Copysign(0, -1), -1 << 31, -math.MaxFloat64}
+		f = edges[r.IntN(len(edges))]
 	}
 	return n.Add(n, big.NewInt(r.Int64N(3)-1)), f
 }
@@ -91,19 +93,23 @@ func TestComparisonsKeepTheirMeaning(t *testing.T) {
 	padding := strings.Repeat("n += +(a < b);", 4000)
 	cases := map[string]string{
 		`[all("a", "b"), all("10", 9), all(NaN, 1), all(null, 0), all(undefined, 0),
-			all(new Date(1), new Date(2))]`: "11001100,00110011,00000000,01010101,00000000,11001100",
+			all(new Date(1), new Date(2)),
+		]`: "11001100,00110011,00000000,01010101,00000000,11001100",
 		`[all(-1, 2), all(2, 2), all(3, 2)]`: "11001100,01010101,00110011",
 		`const seen = [], v = (n) => ({ valueOf() { return seen.push(n) } })
 			v(1) < v(2); v(3) >= v(4); seen`: "1,2,3,4",
-		`try { const s = Symbol(); s < s } catch (e) { e.name }`:                     "TypeError",
-		`try { const o = { valueOf() { throw "no" } }; 1.5 < o } catch (e) { e }`:    "no",
-		`const f = (a, b) => a < b; f`:                                               "(a, b) => a < b",
+		`try { const s = Symbol(); s < s } catch (e) { e.name }`:                  "TypeError",
+		`try { const o = { valueOf() { throw "no" } }; 1.5 < o } catch (e) { e }`: "no",
+
+		`const f = (a, b) => a < b; f`: "(a, b) => a < b",
+
 		`let n = 0, a = 1, b = 2; for (let i = 0; i < b; i++) {` + padding + `}; n`:  "8000",
 		`Function("o", "with (o) { return a < b ? c : a }")({ a: 1, b: 2, c: "c" })`: "c",
 		`let s = "", m = 3; for (let i = 0; i < m; i++) {
-			try { if (i >= m - 1) throw i; continue } catch (e) { s += "c" } finally { s += i < m } }
+			try { if (i >= m - 1) throw i; continue } catch (e) { s += "c" }
+			finally { s += i < m } }
 			s`: "truetruectrue",
-		"let a = 1\nif (a < a || a <= a)\n\n /:(\\d+):\\d+/.exec(new Error().stack)[1]": "4",
+		"let a = 1\nif (a < a || a <= a)\n\n />:(\\d+):/.exec(new Error().stack)[1]": "4",
 	}
 	for _, first := range []string{"", "1n"} {
 		vm, _ := newVM(t)

@@ -1,8 +1,3 @@
-// Package datetext reads a text as Date.parse does on V8, in the zone UTC.
-//
-// A text is in ISO 8601, or is a loose sequence of numbers and words. In a loose text, numbers with
-// colons are the time, and the others are month, day and year, or year, month and day if the first
-// cannot be a day. Its years below 100 mean 1950 to 2049.
 package datetext
 
 import (
@@ -149,7 +144,8 @@ func (p *parser) readNumber(n int) bool {
 		return len(p.clock) <= 4
 	}
 
-	continuesClock := len(p.clock) > 0 && len(p.clock) < 3 && n < 60 || len(p.clock) == 3 && n < 1000
+	continuesClock := len(p.clock) > 0 && len(p.clock) < 3 && n < 60 ||
+		len(p.clock) == 3 && n < 1000
 	switch {
 	case p.skip('.') && continuesClock:
 		p.clock = append(p.clock, n)

@@ -12,7 +12,8 @@ func FuzzParse(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		if got := Parse(text); !math.IsNaN(got) && (math.Abs(got) > farthest || got != math.Trunc(got)) {
+		got := Parse(text)
+		if !math.IsNaN(got) && (math.Abs(got) > farthest || got != math.Trunc(got)) {
 			t.Errorf("%q is %v, which no Date can be", text, got)
 		}
 	})
