@@ -112,7 +112,8 @@ func (t *task) convertTools(inputs object) error {
 		}
 	}
 	t.body.set("tools", all)
-	if choice := inputs["function_call"]; inputs.has("function_call") && !inputs.has("tool_choice") {
+	if inputs.has("function_call") && !inputs.has("tool_choice") {
+		choice := inputs["function_call"]
 		t.body["tool_choice"] = choice // "none" or "auto"
 		if choice[0] == '{' {
 			t.body.set("tool_choice", object{"type": []byte(`"function"`), "function": choice})

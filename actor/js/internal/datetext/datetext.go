@@ -78,7 +78,8 @@ func (p *parser) readISOClock() bool {
 		if !ok {
 			return false
 		}
-		if p.clock = append(p.clock, n); p.kind != ':' {
+		p.clock = append(p.clock, n)
+		if p.kind != ':' {
 			break
 		}
 	}
