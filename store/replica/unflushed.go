@@ -19,8 +19,9 @@ type unflushedWrites struct {
 	writes map[string]shard.Write // no ranges; the keys alias the writes
 	sealed map[string]shard.Write // older writes, which are being stored
 
-	sorted []string     // the keys of both maps in order, or nil: see sortIfScannedOften
-	walks  atomic.Int64 // scans of many writes without sorted
+	sorted []*shard.Write // the newest writes of both maps in order, or nil: see sortIfScannedOften
+	shared atomic.Bool    // a scan may be reading sorted, so add must copy it
+	walks  atomic.Int64   // scans of many writes without sorted
 }
 
 const (
@@ -47,14 +48,30 @@ func (u *unflushedWrites) add(ws []shard.Write) {
 		u.forgetOrder()
 	}
 	for _, w := range ws {
-		key := aliasKey(w.Key)
-		u.writes[key] = w
-		if u.sorted != nil {
-			if i, found := slices.BinarySearch(u.sorted, key); !found {
-				u.sorted = slices.Insert(u.sorted, i, key)
-			}
+		u.writes[aliasKey(w.Key)] = w
+	}
+	if u.sorted != nil {
+		u.addSorted(slices.Clone(ws))
+	}
+}
+
+func (u *unflushedWrites) addSorted(ws []shard.Write) {
+	if u.shared.Swap(false) {
+		u.sorted = slices.Clone(u.sorted)
+	}
+	for j := range ws {
+		if i, found := u.search(ws[j].Key); found {
+			u.sorted[i] = &ws[j]
+		} else {
+			u.sorted = slices.Insert(u.sorted, i, &ws[j])
 		}
 	}
+}
+
+func (u *unflushedWrites) search(key []byte) (i int, found bool) {
+	return slices.BinarySearchFunc(u.sorted, key, func(w *shard.Write, key []byte) int {
+		return bytes.Compare(w.Key, key)
+	})
 }
 
 func aliasKey(key []byte) string { return unsafe.String(unsafe.SliceData(key), len(key)) }
@@ -68,10 +85,7 @@ func (u *unflushedWrites) sortIfScannedOften() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if u.walks.Swap(0) >= sortWalks {
-		keys := make([]string, 0, len(u.writes)+len(u.sealed))
-		keys = slices.AppendSeq(slices.AppendSeq(keys, maps.Keys(u.writes)), maps.Keys(u.sealed))
-		slices.Sort(keys)
-		u.sorted = slices.Compact(keys)
+		u.sorted = u.walk(nil, nil)
 	}
 }
 
@@ -129,26 +143,36 @@ func (u *unflushedWrites) scan(stored storedState, start, end []byte, reverse bo
 	u.mu.RLock()
 	unlock := sync.OnceFunc(u.mu.RUnlock)
 	defer unlock() // also when fn panics
-	over := u.between(start, end, reverse)
+	over := u.between(start, end)
 	if len(over) == 0 {
 		unlock()
 		return stored.Scan(start, end, reverse, fn)
 	}
 	order, more := orderOf(reverse), true
+	first := func() *shard.Write {
+		if reverse {
+			return over[len(over)-1]
+		}
+		return over[0]
+	}
 	emit := func() { // passes on the first write in over
-		w := over[0]
-		over = over[1:]
+		w := first()
+		if reverse {
+			over = over[:len(over)-1]
+		} else {
+			over = over[1:]
+		}
 		if !w.Delete {
 			more = fn(w.Key, w.Value)
 		}
 	}
 	err := stored.ScanFrom(start, end, reverse, unlock, func(key, value []byte) bool {
-		for more && len(over) > 0 && order(over[0].Key, key) < 0 {
+		for more && len(over) > 0 && order(first().Key, key) < 0 {
 			emit()
 		}
 		switch {
 		case !more:
-		case len(over) > 0 && bytes.Equal(over[0].Key, key):
+		case len(over) > 0 && bytes.Equal(first().Key, key):
 			emit()
 		default:
 			more = fn(key, value)
@@ -161,15 +185,27 @@ func (u *unflushedWrites) scan(stored storedState, start, end []byte, reverse bo
 	return err
 }
 
-// between returns the writes with keys in [start, end), in the order of a scan. The caller must
-// hold u.mu.
-func (u *unflushedWrites) between(start, end []byte, reverse bool) []shard.Write {
-	if u.sorted != nil {
-		return u.searchRange(start, end, reverse)
+// between returns the writes with keys in [start, end), in ascending order. The caller must hold
+// u.mu. Later writes leave the result alone.
+func (u *unflushedWrites) between(start, end []byte) []*shard.Write {
+	if u.sorted == nil {
+		if len(u.writes)+len(u.sealed) > fewWrites {
+			u.walks.Add(1)
+		}
+		return u.walk(start, end)
 	}
-	if len(u.writes)+len(u.sealed) > fewWrites {
-		u.walks.Add(1)
+
+	u.shared.Store(true)
+	first, _ := u.search(start)
+	last := len(u.sorted)
+	if end != nil {
+		last, _ = u.search(end)
 	}
+	return u.sorted[first:max(first, last)]
+}
+
+// walk is between without sorted.
+func (u *unflushedWrites) walk(start, end []byte) []*shard.Write {
 	var in []shard.Write
 	within := func(w *shard.Write) bool {
 		return bytes.Compare(w.Key, start) >= 0 && (end == nil || bytes.Compare(w.Key, end) < 0)
@@ -184,27 +220,13 @@ func (u *unflushedWrites) between(start, end []byte, reverse bool) []shard.Write
 			in = append(in, w)
 		}
 	}
-	order := orderOf(reverse)
-	slices.SortFunc(in, func(a, b shard.Write) int { return order(a.Key, b.Key) })
-	return in
-}
 
-// searchRange is between for sorted keys.
-func (u *unflushedWrites) searchRange(start, end []byte, reverse bool) []shard.Write {
-	first, _ := slices.BinarySearch(u.sorted, aliasKey(start))
-	keys := u.sorted[first:]
-	if end != nil {
-		n, _ := slices.BinarySearch(keys, aliasKey(end))
-		keys = keys[:n]
+	sorted := make([]*shard.Write, len(in))
+	for i := range in {
+		sorted[i] = &in[i]
 	}
-	in := make([]shard.Write, len(keys))
-	for i, key := range keys {
-		in[i], _ = u.newest(key)
-	}
-	if reverse {
-		slices.Reverse(in)
-	}
-	return in
+	slices.SortFunc(sorted, func(a, b *shard.Write) int { return bytes.Compare(a.Key, b.Key) })
+	return sorted
 }
 
 // orderOf compares keys in the order of a scan.

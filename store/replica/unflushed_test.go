@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -170,6 +171,35 @@ func TestUnflushedReplacesWhatIsStored(t *testing.T) {
 	}
 }
 
+// A scan that is repeated copies no writes, and still keeps its moment.
+func TestUnflushedScanPaysForWhatItReads(t *testing.T) {
+	r := newViewRig(t)
+	for i := range 2000 {
+		r.v.add([]shard.Write{{Key: fmt.Append(nil, 1000+i), Value: []byte("old")}})
+	}
+	for range sortWalks + 1 {
+		r.scan(nil, nil, true, 1)
+	}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for range 100 {
+		r.scan(nil, nil, true, 1)
+	}
+	runtime.ReadMemStats(&after)
+	if each := (after.TotalAlloc - before.TotalAlloc) / 100; each > 16<<10 {
+		t.Errorf("a scan of one key allocates %d bytes", each)
+	}
+
+	noErr(t, r.v.scan(r.stored, nil, []byte("1003"), false, func(k, v []byte) bool {
+		r.v.add([]shard.Write{{Key: []byte("1002"), Value: []byte("new")}})
+		if string(v) != "old" {
+			t.Errorf("%s is %s", k, v)
+		}
+		return true
+	}))
+}
+
 // The function of a scan may read, and may panic. No lock is held meanwhile or afterwards.
 func TestUnflushedIsFreeDuringAScan(t *testing.T) {
 	r := newViewRig(t)
@@ -285,7 +315,7 @@ func BenchmarkUnflushedBacklog(b *testing.B) {
 			key := fmt.Append(nil, i*7919%12000)
 			u.add([]shard.Write{{Key: key}})
 			u.sortIfScannedOften()
-			u.between(key, append(key, 0), false)
+			u.between(key, append(key, 0))
 		}
 	}
 }
