@@ -134,6 +134,7 @@ type socketRef struct {
 	b         *instance
 	number, n uint64
 	last      *subscription.State // final state of a closed socket
+	drains    bool                // it is closed, but its client reads until Close; guarded by the shard's lock
 }
 
 func (k *socketRef) ID() string { return subscription.SocketID(k.number, k.n) }
@@ -219,7 +220,7 @@ func (k *socketRef) Share(ctx context.Context, binary bool, data []byte) error {
 		a.Kind = subscription.SendBinary
 	}
 	return k.b.toSockets(ctx, func(o *sockets, box *outbox) {
-		if _, open := o.Socket(k.number, k.n); open && !box.join(k.number, k.n, &a) {
+		if _, open := o.Socket(k.number, k.n); (open || k.drains) && !box.join(k.number, k.n, &a) {
 			a.Sockets = []uint64{k.n}
 			box.add(k.number, a)
 		}
@@ -231,7 +232,10 @@ func (k *socketRef) Close(ctx context.Context, code int, text string) error {
 	a := subscription.Action{Kind: subscription.CloseSocket, Sockets: []uint64{k.n},
 		Code: uint16(code), Data: []byte(text)}
 	return k.b.toSockets(ctx, func(o *sockets, box *outbox) {
-		if o.Hide(k.number, k.n, true) {
+		if k.drains {
+			k.drains = false
+			box.add(k.number, a)
+		} else if o.Hide(k.number, k.n, true) {
 			box.add(k.number, a)
 			box.undo = append(box.undo, func(o *sockets) { o.Hide(k.number, k.n, false) })
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/actor/internal/family"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -216,7 +217,7 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 	before := s.state().Version
 	// After Socket.Close, only Closed runs. Otherwise a guest who was turned away could write until
 	// the close has reached the gateway. This comes after the constructor, which may close sockets.
-	if c := s.changed(before); c.Dismissed {
+	if c := s.changed(before); c.Dismissed && !e.isLate(r, s) {
 		return r.setResult(&c)
 	}
 	if err := handle(actor.NewSocket(s)); err != nil {
@@ -231,6 +232,12 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 	}
 	c := s.changed(before)
 	return r.setResult(&c)
+}
+
+// isLate reports whether e is a message that the object takes although it has closed the socket.
+func (e *socketEvent) isLate(r *run, s *socketRef) bool {
+	o, ok := r.b.object.Value().(seam.HalfOpen)
+	return ok && e.Method == subscription.MethodMessage && o.ReadsAfterClose(s)
 }
 
 // close tells the object that a socket has ended. The owner need not know the socket: its gateway
@@ -267,7 +274,7 @@ func (e *socketEvent) close(r *run) ending {
 	}
 	// The socket's state comes with the event, because Sockets must no longer return the socket.
 	s := &socketRef{b: r.b, number: e.number, n: e.n, last: &subscription.State{Socket: e.n,
-		Tags: arg.Tags, Attachment: arg.Attachment}}
+		Tags: arg.Tags, Attachment: arg.Attachment}, drains: arg.Drains}
 	r.s.closeSocket(r.Object, e.number, e.n)
 	e.closed, e.last, e.silent = true, arg.Last, arg.Silent
 	if err := e.handlerOf(r).Closed(r, actor.NewSocket(s),

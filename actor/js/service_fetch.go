@@ -105,7 +105,7 @@ func (f *serviceFetch) receive(resp *Response) answer {
 	a := answer{status: resp.Status, statusText: resp.statusText, lines: headerLines(resp.Header),
 		encoded: resp.Encoded}
 	if resp.Socket != nil && f.link == nil {
-		l.openSocket(newEndConn(l, resp.Socket))
+		l.openSocket(newEndConn(l, resp.Socket), nil)
 		return a
 	}
 	if resp.Socket != nil {

@@ -39,8 +39,9 @@ type serverConn interface {
 // clientSocket is a WebSocket to a server. It takes the place of the body of its response: it has
 // the number of that inlet, and ends with it.
 type clientSocket struct {
-	inlet *inlet
-	conn  serverConn
+	inlet  *inlet
+	conn   serverConn
+	frames *handshake.Writer // under conn; nil for an endConn
 
 	// See socket_client_read.go.
 	reads    chan operation // has capacity 1: JavaScript reads one frame at a time
@@ -94,7 +95,8 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 			op.complete(nil, err)
 			return
 		}
-		switch conn, resp, err := dialSocket(transport, req.WithContext(l.life)); {
+		frames := &handshake.Writer{Masks: true}
+		switch conn, resp, err := dialSocket(transport, req.WithContext(l.life), frames); {
 		case err != nil:
 			l.close()
 			op.failFetch(err)
@@ -102,17 +104,17 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 			op.complete(l.receive(resp, keepEncoded).list(), nil)
 		default:
 			conn.SetReadLimit(maxServerMessage)
-			l.openSocket(conn)
+			l.openSocket(conn, frames)
 			op.complete(answer{status: resp.StatusCode, lines: headerLines(resp.Header)}.list(), nil)
 		}
 	})
 	return nil, nil
 }
 
-func (l *inlet) openSocket(conn serverConn) {
+func (l *inlet) openSocket(conn serverConn, frames *handshake.Writer) {
 	b := l.in.iso.rt.budget
 	ctx, cancel := context.WithCancel(context.Background())
-	l.socket = &clientSocket{inlet: l, conn: conn, reads: make(chan operation, 1),
+	l.socket = &clientSocket{inlet: l, conn: conn, frames: frames, reads: make(chan operation, 1),
 		received: b.Account(budget.Sockets), unsent: b.Account(budget.Sockets),
 		news: make(chan struct{}, 1), written: make(chan struct{}), stopWriter: cancel}
 	l.unread = time.AfterFunc(unreadTime, l.close)
@@ -122,12 +124,12 @@ func (l *inlet) openSocket(conn serverConn) {
 }
 
 // dialSocket returns a response without a connection if the server does not upgrade.
-func dialSocket(transport http.RoundTripper, req *http.Request) (*websocket.Conn, *http.Response,
-	error) {
+func dialSocket(transport http.RoundTripper, req *http.Request,
+	frames *handshake.Writer) (*websocket.Conn, *http.Response, error) {
 	req.Header.Del("Sec-WebSocket-Extensions") // a browser's offer, which a Worker has passed on
 	offered := strings.FieldsFunc(strings.Join(req.Header.Values("Sec-WebSocket-Protocol"), ","),
 		func(r rune) bool { return r == ',' || r == ' ' })
-	u := &upgradeTrip{transport: transport, req: req}
+	u := &upgradeTrip{transport: transport, req: req, frames: frames}
 	conn, resp, err := websocket.Dial(req.Context(), "ws://replaced", &websocket.DialOptions{
 		HTTPClient: &http.Client{Transport: u}, HTTPHeader: req.Header, Subprotocols: offered})
 	if errors.Is(err, errNotUpgraded) {
@@ -141,6 +143,7 @@ func dialSocket(transport http.RoundTripper, req *http.Request) (*websocket.Conn
 type upgradeTrip struct {
 	transport http.RoundTripper
 	req       *http.Request
+	frames    *handshake.Writer
 	resp      *http.Response
 	err       error
 }
@@ -154,16 +157,20 @@ func (u *upgradeTrip) RoundTrip(upgrade *http.Request) (*http.Response, error) {
 		return nil, errNotUpgraded
 	}
 	if conn, ok := u.resp.Body.(io.ReadWriteCloser); ok {
-		u.resp.Body = upgradedConn{conn}
+		u.frames.To = conn
+		u.resp.Body = upgradedConn{conn, u.frames}
 	}
 	return u.resp, nil
 }
 
 // upgradedConn is the connection of a WebSocket to a server.
-type upgradedConn struct{ io.ReadWriteCloser }
+type upgradedConn struct {
+	io.ReadCloser
+	io.Writer
+}
 
 func (c upgradedConn) Read(b []byte) (int, error) {
-	return handshake.ReadFrames(c.ReadWriteCloser, b)
+	return handshake.ReadFrames(c.ReadCloser, b)
 }
 
 // explainEnd returns the close frame for a socket that JavaScript has left open. For an object it

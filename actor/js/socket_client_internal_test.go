@@ -9,6 +9,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
 func TestClientSocketAvoidsAnOpenHTTP2Connection(t *testing.T) {
@@ -32,7 +33,7 @@ func TestClientSocketAvoidsAnOpenHTTP2Connection(t *testing.T) {
 		t.Fatal(resp, err)
 	}
 	resp.Body.Close()
-	conn, resp, err := dialSocket(rt.transport, req)
+	conn, resp, err := dialSocket(rt.transport, req, new(handshake.Writer))
 	if conn == nil {
 		t.Fatal(resp, err)
 	}

@@ -139,6 +139,13 @@ func (c *clientSocket) endConnection(err error) error {
 		err = websocket.CloseError{Code: websocket.StatusMessageTooBig,
 			Reason: "the message is too large"}
 	}
+	if frame, ok := errors.AsType[websocket.CloseError](err); ok && c.frames == nil {
+		c.closeAfterQueue(frame) // the far end takes what was sent before its close was seen
+		select {
+		case <-c.written:
+		case <-time.After(closeTime):
+		}
+	}
 	_ = c.conn.CloseNow() // it may be closed already
 	c.stopWriter()
 	<-c.written

@@ -87,21 +87,21 @@ func (s *step) closeServer(a engine.Args) (any, error) {
 func (in *instance) closeIdleSockets() (found bool) {
 	for _, v := range in.iso.inlets.Range {
 		if l := v.(*inlet); l.in == in && l.used.Load() && l.socket != nil {
-			found = l.socket.closeAsIdle() || found
+			idle := websocket.CloseError{Code: websocket.StatusGoingAway, Reason: "idle"}
+			found = l.socket.closeAfterQueue(idle) || found
 		}
 	}
 	return found
 }
 
-func (c *clientSocket) closeAsIdle() (wasOpen bool) {
+func (c *clientSocket) closeAfterQueue(frame websocket.CloseError) (wasOpen bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closing {
 		return false
 	}
 	c.closing = true
-	b := &parcel{gate: make(chan error, 1),
-		close: &websocket.CloseError{Code: websocket.StatusGoingAway, Reason: "idle"}}
+	b := &parcel{gate: make(chan error, 1), close: &frame}
 	b.gate <- nil // it reveals no write
 	c.queueParcel(b)
 	return true
@@ -172,7 +172,22 @@ func (c *clientSocket) runWriter(ctx context.Context) {
 		_ = c.conn.CloseNow() // it may be closed already
 		return
 	}
+	if c.frames != nil && c.inlet.life.Err() == nil {
+		c.closeAndListen(ctx, frame)
+		return
+	}
 	c.ending = cmp.Or[error](c.conn.Close(frame.Code, frame.Reason), frame)
+}
+
+// closeAndListen sends the close, and lets the reader go on until the server's. The library's Close
+// would discard the messages in between, such as the reply to the last request.
+func (c *clientSocket) closeAndListen(ctx context.Context, frame websocket.CloseError) {
+	ctx, cancel := context.WithTimeout(ctx, closeTime)
+	defer cancel()
+	context.AfterFunc(ctx, func() { _ = c.conn.CloseNow() }) // also ends a write that hangs
+	if c.frames.WriteClose(int(frame.Code), frame.Reason) == nil {
+		<-ctx.Done()
+	}
 }
 
 // writeParcels returns the frame with which the socket closes.

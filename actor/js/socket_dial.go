@@ -131,7 +131,7 @@ func (s *step) dialObject(a engine.Args) (any, error) {
 	s.leave(func(err error) {
 		var result any
 		if err == nil {
-			result, err = d.run(func(end handshake.End) { l.openSocket(newEndConn(l, end)) })
+			result, err = d.run(func(end handshake.End) { l.openSocket(newEndConn(l, end), nil) })
 		}
 		if err != nil || l.socket == nil {
 			l.close()

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"time"
 
 	"github.com/coder/websocket"
 
@@ -51,7 +52,6 @@ func (c *endConn) Reader(context.Context) (websocket.MessageType, io.Reader, err
 		case a == nil:
 			<-c.news
 		case a.Kind == subscription.CloseSocket:
-			c.finish(int(a.Code), string(a.Data))
 			return 0, nil, websocket.CloseError{Code: websocket.StatusCode(a.Code),
 				Reason: string(a.Data)}
 		case a.Kind == subscription.SendBinary:
@@ -82,10 +82,17 @@ func (c *endConn) Close(code websocket.StatusCode, reason string) error {
 func (c *endConn) CloseNow() error { return c.Close(codeLost, "") }
 
 // finish tells both sides of the first close. It does not wait for the far end, which may have no
-// owner for long.
+// owner for long. After a proper close, the reader first gets that end's last messages.
 func (c *endConn) finish(code int, reason string) {
 	c.closing.Do(func() {
-		c.push(closeAction(code, reason))
-		go c.end.Closed(code, reason)
+		confirm := func() { c.push(closeAction(code, reason)) }
+		if code == codeLost || code == codeRestart {
+			confirm()
+		}
+		go func() {
+			defer time.AfterFunc(closeTime, confirm).Stop()
+			c.end.Closed(code, reason)
+			confirm()
+		}()
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // socketOf returns the instance's socket for s, or else what the host has of it.
@@ -64,16 +65,29 @@ func (o *object) Message(ctx context.Context, s *actor.Socket, m actor.Message) 
 		return err
 	}
 	if m.Binary != nil {
-		return o.handle(ctx, in, "socketMessage", k.number, m.Binary)
+		return o.handle(ctx, in, nil, "socketMessage", k.number, m.Binary)
 	}
-	return o.handle(ctx, in, "socketMessage", k.number, m.Text)
+	return o.handle(ctx, in, nil, "socketMessage", k.number, m.Text)
 }
 
-// Closed implements actor.SocketHandler.
+var _ seam.HalfOpen = (*object)(nil)
+
+// ReadsAfterClose is false for a socket that was dismissed, which has no attachment.
+func (*object) ReadsAfterClose(s seam.Socket) bool {
+	_, attachment := s.State()
+	return len(attachment) > 0
+}
+
+// Closed implements actor.SocketHandler. A client that has closed the socket reads until the handler
+// has closed it too, or has ended.
 func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseReason) error {
 	defer o.pin().unpin()
+	confirm := func(ctx context.Context) {
+		_ = backendOf(s).Close(ctx, why.Code, why.Text) // if it fails, the gateway gives up waiting
+	}
 	k := o.socketOf(s)
 	if !k.named || k.number == 0 && !k.Hibernates { // nobody listens
+		confirm(ctx)
 		return nil
 	}
 
@@ -87,14 +101,40 @@ func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseRea
 	if k == nil {
 		return err
 	}
+
 	// As in workerd, getWebSockets lists the socket during the handler's first step.
-	err = o.handle(ctx, in, "socketClosed", k.number, why.Code, why.Text)
-	in.removeSocket(k)
+	k.host = backendOf(s)
+	err = o.handle(ctx, in, func(ctx context.Context) {
+		if !k.Hibernates && !k.closed && why.Code != codeLost {
+			in.keepHalfOpen(k) // nothing tells when a listener has ended
+			return
+		}
+		delete(in.links, k.number)
+		confirm(ctx)
+	}, "socketClosed", k.number, why.Code, why.Text)
+	in.unlistSocket(k)
 	_, gone := in.event(ctx, nil, "socketGone", k.number)
 	if err == nil {
 		err = gone
 	}
 	return err
+}
+
+// halfOpenLink is the link of a socket that only its client has closed.
+type halfOpenLink struct {
+	number int
+	until  time.Time
+}
+
+// keepHalfOpen lets JavaScript send to k for as long as the client reads. It removes the links whose
+// time is over.
+func (in *instance) keepHalfOpen(k *socket) {
+	now, t := time.Now(), &in.sockets
+	for len(t.halfOpen) > 0 && now.After(t.halfOpen[0].until) {
+		delete(in.links, t.halfOpen[0].number)
+		t.halfOpen = t.halfOpen[1:]
+	}
+	t.halfOpen = append(t.halfOpen, halfOpenLink{k.number, now.Add(closeTime)})
 }
 
 // Resumed implements actor.SocketResumer. It also gets the calls with which a gateway keeps the
@@ -125,14 +165,16 @@ type running struct {
 	until time.Time
 	end   func() // of object.use
 	span  span
+	then  func(context.Context) // may be nil
 }
 
 // handle runs a handler of a socket, but does not wait for its promise. So the socket's next
-// message can overtake it, as in workerd.
+// message can overtake it, as in workerd. then, unless it is nil, runs when the handler has ended.
 //
 // One task waits for all such handlers. Without it, neither a hand-over nor new code would wait for
 // them. A task for each could pass the host's limit.
-func (o *object) handle(ctx context.Context, in *instance, name string, args ...any) error {
+func (o *object) handle(ctx context.Context, in *instance, then func(context.Context), name string,
+	args ...any) error {
 	end := o.use(in)
 	span := o.rt.beginSpan(in.iso.version.Program, name)
 	defer span.count()
@@ -142,14 +184,18 @@ func (o *object) handle(ctx context.Context, in *instance, name string, args ...
 		span.noteWait(w)
 		in.abandon(w)
 		end()
+		if then != nil {
+			then(ctx)
+		}
 		if t, ok := errors.AsType[*thrown](w.err); ok {
 			return t.failure()
 		}
 		return err
 	}
 	t := &in.sockets
-	in.dropSettled()
-	t.running = append(t.running, running{w, time.Now().Add(keptFor), end, span.detach()})
+	in.finishSettled(ctx)
+	t.running = append(t.running,
+		running{w, time.Now().Add(keptFor), end, span.detach(), then})
 	if !t.waiting {
 		t.waiting = true
 		o.state.WaitUntil(func(ctx context.Context) error { return o.awaitHandlers(ctx, in) })
@@ -168,15 +214,28 @@ func (in *instance) dropSettled() {
 			in.abandon(r.wait)
 			r.end()
 		}
+		if over && r.then != nil {
+			in.sockets.thens = append(in.sockets.thens, r.then)
+		}
 		return over
 	})
+}
+
+// finishSettled is dropSettled, and also runs what follows the handlers that were dropped.
+func (in *instance) finishSettled(ctx context.Context) {
+	in.dropSettled()
+	thens := in.sockets.thens
+	in.sockets.thens = nil
+	for _, then := range thens {
+		then(ctx)
+	}
 }
 
 func (o *object) awaitHandlers(ctx context.Context, in *instance) error {
 	defer o.pin().unpin()
 	t := &in.sockets
 	defer func() { t.waiting = false }()
-	for in.dropSettled(); len(t.running) > 0; in.dropSettled() {
+	for in.finishSettled(ctx); len(t.running) > 0; in.finishSettled(ctx) {
 		first := t.running[0]
 		if err := o.state.Await(ctx, func(ctx context.Context) error {
 			late := time.NewTimer(time.Until(first.until))

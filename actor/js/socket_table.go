@@ -40,6 +40,7 @@ type socket struct {
 	tags    []string
 	number  int  // its link; 0 if no instance has it
 	named   bool // the response of the object's fetch has named it
+	closed  bool // by JavaScript
 	changed bool // it is in sending.changed
 }
 
@@ -82,8 +83,10 @@ type socketTable struct {
 	hasSet   bool // the instance has set the settings
 	marks    marks
 	running  []running // see handle
-	waiting  bool      // a task waits for those
-	upgraded bool      // the instance has answered a request for a socket
+	halfOpen []halfOpenLink
+	thens    []func(context.Context) // see finishSettled
+	waiting  bool                    // a task waits for those
+	upgraded bool                    // the instance has answered a request for a socket
 }
 
 func (in *instance) addSocket(k *socket) {
@@ -97,8 +100,11 @@ func (in *instance) addSocket(k *socket) {
 
 func (in *instance) removeSocket(k *socket) {
 	delete(in.links, k.number)
-	delete(in.sockets.byID, k.host.ID())
+	in.unlistSocket(k)
 }
+
+// unlistSocket is removeSocket for a socket to which JavaScript may still send.
+func (in *instance) unlistSocket(k *socket) { delete(in.sockets.byID, k.host.ID()) }
 
 // adopt adds a hibernating socket that an earlier instance has accepted.
 func (in *instance) adopt(k *socket) {
@@ -156,6 +162,7 @@ func (k *socket) send(s *step, m *message) {
 }
 
 func (k *socket) close(s *step, code int, reason string) {
+	k.closed = true
 	s.sent.actions = append(s.sent.actions, action{to: k, code: code, reason: reason})
 }
 
@@ -283,7 +290,7 @@ func (k *socket) tagList() []any {
 func (s *step) unlistedSockets(engine.Args) (any, error) {
 	var list []any
 	for _, k := range s.in.sockets.unlisted {
-		if s.in.links[k.number] != nil {
+		if s.in.sockets.byID[k.host.ID()] == k {
 			list = append(list, []any{k.number, k.tagList()})
 		}
 	}

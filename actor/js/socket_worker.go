@@ -21,8 +21,14 @@ const maxQueued = 64 << 20
 
 const textTooSlow = "the messages were read too slowly"
 
-// takeTime is how long a browser's message waits for the Worker.
-const takeTime = time.Minute
+const (
+	takeTime = time.Minute // how long a browser's message waits for the Worker
+	// closeTime is how long the side that has closed a socket reads on, unless the other side
+	// confirms the close.
+	closeTime = 5 * time.Second
+	// confirmTime is closeTime for a Worker's own socket, whose code need never confirm.
+	confirmTime = time.Second
+)
 
 var workerSocketFuncs = map[string]stepFunc{
 	"openSocket": (*step).openSocket,
@@ -144,14 +150,15 @@ type localLink struct {
 	handshake.Relay
 	inbox
 	in      *instance
-	release func() // of the request
+	release func()        // of the request
+	closed  chan struct{} // has capacity 1, and says that the Worker has closed the socket
 
 	early   budget.Account // for the messages that the Relay keeps until Attach
 	refused bool           // one of them had no room; only steps use it
 }
 
 func newLocalLink(in *instance) *localLink {
-	l := &localLink{in: in}
+	l := &localLink{in: in, closed: make(chan struct{}, 1)}
 	l.queue.paced = true
 	in.openSocketAccount(&l.queue.account)
 	in.openSocketAccount(&l.early)
@@ -181,7 +188,10 @@ func (l *localLink) send(_ *step, m *message) {
 	l.Send(a)
 }
 
-func (l *localLink) close(_ *step, code int, reason string) { l.Send(closeAction(code, reason)) }
+func (l *localLink) close(_ *step, code int, reason string) {
+	l.Send(closeAction(code, reason))
+	notify(l.closed)
+}
 
 // Message waits for the Worker, so that the port's limits hold for what a browser sends.
 func (l *localLink) Message(binary bool, data []byte) (code int, text string) {
@@ -199,9 +209,19 @@ func (l *localLink) Message(binary bool, data []byte) (code int, text string) {
 	return 0, ""
 }
 
+// Closed waits for the Worker's last messages.
 func (l *localLink) Closed(code int, text string) {
 	l.push(closeAction(code, text))
 	l.release()
+	if code == codeLost || code == codeRestart {
+		return
+	}
+
+	select {
+	case <-l.closed:
+	case <-l.in.life.Done():
+	case <-time.After(confirmTime):
+	}
 }
 
 // remoteLink connects the Worker to a socket of an object or of another Worker.

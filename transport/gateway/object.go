@@ -378,6 +378,7 @@ func (o *object) missed(l *line, stream uint64) {
 // resume resumes the sockets that may have missed messages. The caller holds the lock.
 func (o *object) resume() {
 	for _, s := range o.sockets {
+		s.finishClose()
 		if s.opened { // Open resumes the others, once they are accepted
 			s.handleLoss()
 		}

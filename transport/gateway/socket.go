@@ -24,13 +24,11 @@ const (
 	maxEventPause = time.Second
 	// lastAttemptTime is the least time with which a refused event is sent again.
 	lastAttemptTime = 250 * time.Millisecond
-	// maxClosedPause is the longest time between two rounds of Closed. A failing constructor or a
-	// quarantine may last long.
-	maxClosedPause = 10 * time.Second
 )
 
 // WebSocket close codes; see RFC 6455 and the IANA registry.
 const (
+	codeLost     = 1006
 	codeInternal = 1011
 	codeRestart  = 1012
 	codeLater    = 1013
@@ -60,6 +58,9 @@ type Socket struct {
 	touch   bool             // it keeps its object in memory; guarded by object.mu
 	wide    bool             // its class is in JavaScript
 	resumes atomic.Int32     // goroutines in resume
+
+	ending  *subscription.Action // the close that has set ended
+	drained chan struct{}        // closed with that; nil unless Closed waits for it
 
 	checking  bool // check runs, or its timer is set; guarded by object.mu
 	unchecked bool // an automatic response awaits its check; guarded by object.mu
@@ -133,7 +134,7 @@ func (s *Socket) open(ctx context.Context, r subscription.Open,
 		return &r
 	}, &answer)
 	if e, ok := errors.AsType[*actor.Error](err); ok && e.Outcome == actor.MayHaveRun {
-		go s.Closed(1006, "")
+		go s.Closed(codeLost, "")
 		return nil, err
 	}
 	if err != nil || answer.Status != 0 {
@@ -157,31 +158,6 @@ func (s *Socket) open(ctx context.Context, r subscription.Open,
 // MessageLimit returns how many bytes the object takes in one message.
 func (s *Socket) MessageLimit() int { return s.limit }
 
-// apply delivers an action of the object. The caller holds the object's lock.
-//
-// After a close, Closed runs at once, although the browser may read earlier messages for long.
-// The next owner will not know the socket, so it could not report it if this process died.
-func (s *Socket) apply(a *subscription.Action) {
-	if s.ended {
-		return
-	}
-	s.deliver(a)
-	if s.ended = a.Kind == subscription.CloseSocket; s.ended {
-		go s.Closed(int(a.Code), string(a.Data))
-	}
-}
-
-// dismissed reports whether the object has closed the socket. If that close may have been lost
-// with its owner, dismissed makes up for it. The caller holds the object's lock.
-func (s *Socket) dismissed() bool {
-	sub := s.object.sub
-	if !s.ended && sub.Dismissed(s.number) && sub.MustResume(s.number) {
-		s.apply(&subscription.Action{Kind: subscription.CloseSocket, Code: codeRestart,
-			Data: []byte(errDismissed.Error())})
-	}
-	return s.ended || sub.Dismissed(s.number)
-}
-
 // context returns the context for events after Open. It carries the caller that opened the socket.
 func (s *Socket) context() context.Context {
 	if s.caller == nil {
@@ -200,7 +176,7 @@ func (s *Socket) messageContext() (context.Context, context.CancelFunc) {
 }
 
 // Message sends a message to the object, and returns when its event has ended. If code is not 0,
-// the socket must be closed with it. The message is dropped if the object has closed the socket.
+// the socket must be closed with it. It is dropped if a class in Go has closed the socket.
 func (s *Socket) Message(binary bool, data []byte) (code int, text string) {
 	if !binary && s.Answer(data) {
 		return 0, ""
@@ -298,43 +274,6 @@ func (s *Socket) resumeNow(ctx context.Context) error {
 	return nil
 }
 
-// Closed tells the object that the socket has ended. It returns when the object knows, or when the
-// client is closed. Only the first call counts.
-func (s *Socket) Closed(code int, text string) {
-	s.turn <- struct{}{}
-	defer func() { <-s.turn }()
-	o := s.object
-	o.mu.Lock()
-	c, gone := o.sub.Closing(s.number), s.gone
-	s.gone = true
-	o.mu.Unlock()
-	c.Code, c.Text = code, text
-	for try := 0; !gone; try++ {
-		ctx, cancel := context.WithTimeout(s.context(), eventTime)
-		err := s.event(ctx, subscription.MethodClosed, func(number uint64) any { return c }, nil,
-			actor.Idempotent(c.Key()))
-		cancel()
-		if gone = !mustRepeatClosed(err); !gone {
-			time.Sleep(backOff(try, maxClosedPause))
-		}
-	}
-	o.gateway.forget(s)
-}
-
-// mustRepeatClosed reports whether MethodClosed must be sent again after err. If the gateway gave
-// up too early, the object would keep a socket that no longer exists.
-func mustRepeatClosed(err error) bool {
-	e, failed := errors.AsType[*actor.Error](err)
-	switch {
-	case !failed || e.Outcome == actor.Ran || e.Conflict || e.Code == actor.CodeInterrupted:
-		return false // the object has seen the close
-	case e.Code == actor.CodeStopping:
-		return false
-	}
-	return e.Outcome != actor.DidNotRun || e.Retryable || e.Overloaded ||
-		e.Code == actor.CodeConstructor || e.Code == actor.CodeQuarantined
-}
-
 // backOff returns a random pause that doubles with each try, up to limit.
 func backOff(try int, limit time.Duration) time.Duration {
 	d := min(retryPause<<min(try, 10), limit)
@@ -374,7 +313,7 @@ func (s *Socket) event(ctx context.Context, method string, arg func(number uint6
 		o.mu.Lock()
 		number, l, known := o.sub.Number(), o.line, o.sockets[s.number] == s
 		stream := o.sub.Stream()
-		if needsOpen && s.dismissed() {
+		if needsOpen && s.dismissed() && !(method == subscription.MethodMessage && s.lingers()) {
 			err = errDismissed
 		}
 		o.mu.Unlock()

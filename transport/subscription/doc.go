@@ -16,7 +16,8 @@
 //  4. Once an owner has told an object that the sockets of a silent gateway are closed, no message
 //     reaches them any more: the gateway closes them when it comes back.
 //  5. Once an object has closed a socket, no event but [MethodClosed] runs for it, at this owner or
-//     a later one. A close is lost only as a message is: with its owner, and under rule 3.
+//     a later one. A close is lost only as a message is: with its owner, and under rule 3. A class
+//     in JavaScript is the exception: see [Gateway.Lingers].
 //  6. When an object expires, or an operator removes or replaces its data, its subscriptions end,
 //     and no event runs for their sockets.
 //

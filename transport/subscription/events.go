@@ -110,6 +110,8 @@ type Closed struct {
 	Silent bool `msgpack:"o,omitempty"`
 	// Opening says that the gateway has never learnt whether the object has accepted the socket.
 	Opening bool `msgpack:"u,omitempty"`
+	// Drains says that the client still reads. The object ends its last messages with a close.
+	Drains bool `msgpack:"d,omitempty"`
 }
 
 // Key returns the idempotency key of the call. So the event takes effect once, though both the

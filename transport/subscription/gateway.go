@@ -38,6 +38,8 @@ type held struct {
 	// resuming is set while MethodResumed is in flight, and again if there is another loss then.
 	resuming, again bool
 	dismissed       bool // the object has closed it
+	disowned        bool // and a Subscribe has left it out since
+	drains          bool // see Gateway.Drain
 
 	answered   int64 // the time of the last automatic response
 	unreported bool  // it is in Gateway.unreported
@@ -123,6 +125,7 @@ func (g *Gateway) Subscribe() *Subscribe {
 	m := &Subscribe{Class: g.class, Key: g.key, Gateway: g.process, Try: g.try, Seen: g.seen,
 		Stream: g.stream, Ended: g.ended, Clean: g.clean}
 	for _, k := range g.sockets {
+		k.disowned = k.dismissed
 		if k.accepted() && !k.dismissed { // the next owner would take it for open
 			stamp(&k.State, k.answered)
 			m.Sockets = append(m.Sockets, k.State)
@@ -187,7 +190,7 @@ func (g *Gateway) Part(p *Part) (do []Delivery, ok bool) {
 				k.dismissed = true
 			}
 			switch {
-			case k == nil || k.phase == closing:
+			case k == nil || k.phase == closing && !k.drains:
 			case k.phase == opening:
 				k.early = append(k.early, a)
 			default:
@@ -271,6 +274,15 @@ func (g *Gateway) Dismissed(n uint64) bool {
 	return k != nil && k.dismissed
 }
 
+// Lingers reports whether the object has closed a socket by its own code, and its owner still knows
+// the socket. As in workerd, JavaScript then gets what the client has sent before it saw the close.
+// A socket that was closed in the object's place has lost its attachment.
+func (g *Gateway) Lingers(n uint64) bool {
+	k := g.find(n)
+	return k != nil && k.phase == open && k.dismissed && !k.disowned && !k.resume &&
+		len(k.Attachment) > 0
+}
+
 // MustResume reports whether the driver must call MethodResumed before the socket's next event.
 func (g *Gateway) MustResume(n uint64) bool {
 	k := g.find(n)
@@ -308,6 +320,13 @@ func (g *Gateway) Closing(n uint64) *Closed {
 		}
 	}
 	return c
+}
+
+// Drain lets parts reach the socket of c, which is closing, until Forget.
+func (g *Gateway) Drain(c *Closed) {
+	if k := g.find(c.Socket); k != nil {
+		k.drains, c.Drains = true, true
+	}
 }
 
 // Forget drops a socket: it was refused, or the object knows that it is closed.

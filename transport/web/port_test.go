@@ -3,11 +3,15 @@ package web
 import (
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/coder/websocket"
 
+	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 
@@ -47,4 +51,74 @@ func TestUpgradeWithLocalEnd(t *testing.T) {
 			t.Errorf("the ends have heard %s", got)
 		}
 	})
+}
+
+// As in workerd, each side of a socket of JavaScript closes only its own direction.
+func TestLocalEndGetsWhatWasSentBeforeItsCloseWasSeen(t *testing.T) {
+	inHall(t, func(w *world, _ *hall) {
+		end := new(recordingEnd)
+		w.h.Pages = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+			handshake.PortOf(r.Context()).Upgrade(rw, r, nil, end)
+		})
+		c, _, err := w.connect("/own")
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		end.Send(&subscription.Action{Kind: subscription.CloseSocket, Code: 4000})
+		time.Sleep(time.Second) // virtual
+		for _, m := range []string{"a", "b", "c"} {
+			w.write(c, websocket.MessageText, m)
+		}
+		if _, _, err := c.Read(w.t.Context()); websocket.CloseStatus(err) != 4000 {
+			t.Errorf("the client gets %v", err)
+		}
+		time.Sleep(time.Second)
+		if got := end.list(); got != "a b c 4000" {
+			t.Errorf("the end has heard %q", got)
+		}
+	})
+}
+
+func TestClientThatNeverConfirmsACloseIsCutOff(t *testing.T) {
+	inHall(t, func(w *world, _ *hall) {
+		end := new(recordingEnd)
+		w.h.Pages = http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+			handshake.PortOf(r.Context()).Upgrade(rw, r, nil, end)
+		})
+		c, _, err := w.connect("/own")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.CloseNow()
+
+		end.Send(&subscription.Action{Kind: subscription.CloseSocket, Code: 4000})
+		time.Sleep(halfOpenTime + time.Second) // virtual
+		_ = c.Write(w.t.Context(), websocket.MessageText, []byte("too late"))
+		time.Sleep(time.Second)
+		if got := end.list(); got != "4000" {
+			t.Errorf("the end has heard %q", got)
+		}
+	})
+}
+
+type recordingEnd struct {
+	handshake.Relay
+	mu    sync.Mutex
+	heard []string
+}
+
+func (e *recordingEnd) Message(_ bool, data []byte) (int, string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.heard = append(e.heard, string(data))
+	return 0, ""
+}
+
+func (e *recordingEnd) Closed(code int, _ string) { e.Message(false, []byte(strconv.Itoa(code))) }
+
+func (e *recordingEnd) list() string {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return strings.Join(e.heard, " ")
 }

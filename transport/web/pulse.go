@@ -29,7 +29,6 @@ const heartbeat = "\x00"
 
 // The first bytes of final frames: see section 5.2 of RFC 6455.
 const (
-	frameText = 0x81
 	framePing = 0x89
 	framePong = 0x8a
 )
@@ -86,7 +85,7 @@ func (s *socket) tend() {
 		return
 	}
 	if !active && s.beats {
-		s.sendFrame(frameText, heartbeat)
+		s.sendFrame(handshake.FrameText, heartbeat)
 	}
 	if !active && s.due.IsZero() {
 		s.due = time.Now().Add(pongTime + s.wire.lag())
@@ -100,10 +99,10 @@ func (s *socket) tend() {
 // take the last messages with it.
 func (s *socket) endAfterReading(why websocket.CloseError) {
 	lag := s.wire.lag()
-	if lag == 0 {
-		s.end(why)
+	if lag == 0 || s.half != nil && s.half.holding() != nil { // no pong follows a close
+		s.closeOwnSide(why)
 	} else if s.why.CompareAndSwap(nil, &why) {
-		s.ending.Store(time.AfterFunc(pongTime+lag, func() { s.end(why) }))
+		s.ending.Store(time.AfterFunc(pongTime+lag, func() { s.closeOwnSide(why) }))
 		s.sendFrame(framePing, lastPing)
 	}
 }

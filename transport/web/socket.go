@@ -35,6 +35,7 @@ type socket struct {
 	port  *sockets
 	conn  atomic.Pointer[websocket.Conn] // nil until the object has accepted the socket
 	wire  wire                           // what conn writes to
+	half  *halfOpen                      // between the two; nil unless the far end is JavaScript
 	to    events
 	why   atomic.Pointer[websocket.CloseError] // this side's reason to close
 }
@@ -64,6 +65,7 @@ func (s *socket) serve(conn *websocket.Conn, to events) {
 	if isRefused { // at once, because the browser is still sending
 		s.end(refused.why)
 	}
+	finish := s.listenOn(why)
 	s.in.drain() // messages that came before the end are handled before it
 	if why == notText {
 		s.end(why)
@@ -74,13 +76,18 @@ func (s *socket) serve(conn *websocket.Conn, to events) {
 	if isRefused && why == refused.why && why.Code == websocket.StatusMessageTooBig {
 		why.Reason = "" // by this, JavaScript tells the port's refusal from a browser's close
 	}
-	s.port.backlog.shut(s)
+	if finish == nil {
+		s.port.backlog.shut(s)
+	}
 	s.beat.Stop()
 	if t := s.ending.Load(); t != nil {
 		t.Stop()
 	}
 	s.port.meter.SocketClosed(int(why.Code))
 	s.to.Closed(int(why.Code), why.Reason)
+	if finish != nil {
+		finish()
+	}
 	_ = conn.CloseNow()
 }
 
@@ -150,6 +157,7 @@ func (s *socket) end(why websocket.CloseError) {
 	s.why.CompareAndSwap(nil, &why)
 	s.port.backlog.shut(s)
 	if conn, first := s.conn.Load(), s.why.Load(); conn != nil {
+		s.half.release()
 		_ = s.wire.SetReadDeadline(time.Now().Add(closeTime))
 		_ = conn.Close(first.Code, first.Reason) // fails if the connection is already dead
 	}
@@ -158,6 +166,7 @@ func (s *socket) end(why websocket.CloseError) {
 // cut closes an unresponsive connection without the closing handshake.
 func (s *socket) cut() {
 	s.port.backlog.shut(s)
+	s.half.release()
 	_ = s.conn.Load().CloseNow()
 }
 
@@ -191,8 +200,11 @@ func (s *socket) write() {
 }
 
 func (s *socket) writeOne(m *subscription.Action) error {
-	kind, data := websocket.MessageText, m.Data
+	kind, first, data := websocket.MessageText, byte(handshake.FrameText), m.Data
 	switch {
+	case m.Kind == rawFrames && s.half != nil:
+		_, err := s.half.frames.Write(data)
+		return err
 	case m.Kind == rawFrames:
 		_, err := s.wire.Write(data)
 		return err
@@ -201,10 +213,13 @@ func (s *socket) writeOne(m *subscription.Action) error {
 			Reason: string(data)})
 		return nil
 	case m.Kind == transport.SocketBinary:
-		kind = websocket.MessageBinary
+		kind, first = websocket.MessageBinary, handshake.FrameBinary
 	case s.beats && len(data) > 0 && data[0] == heartbeat[0]:
 		data = append([]byte(heartbeat), data...)
 	}
 	s.port.meter.MessageSent()
+	if s.half != nil {
+		return s.half.frames.WriteFrame(first, data)
+	}
 	return s.conn.Load().Write(context.Background(), kind, data)
 }

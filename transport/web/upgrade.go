@@ -11,6 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // isUpgrade reports whether r asks for a WebSocket upgrade.
@@ -103,7 +104,13 @@ func addHeader(w http.ResponseWriter, header http.Header) {
 // upgrade upgrades the request to the WebSocket of s. On error it has already responded.
 func (s *socket) upgrade(w http.ResponseWriter, r *http.Request,
 	protocols []string) (*websocket.Conn, error) {
-	conn, err := websocket.Accept(takeover{w, &s.wire}, r, &websocket.AcceptOptions{
+	var library net.Conn = &s.wire
+	if s.limit == transport.MaxWideMessage {
+		s.half = newHalfOpen(&s.wire)
+		library = s.half
+	}
+
+	conn, err := websocket.Accept(takeover{w, &s.wire, library}, r, &websocket.AcceptOptions{
 		Subprotocols:       protocols,
 		InsecureSkipVerify: true, // the gate has checked the origin
 		OnPingReceived:     s.pinged,
@@ -119,7 +126,8 @@ func (s *socket) upgrade(w http.ResponseWriter, r *http.Request,
 // takeover makes Hijack return a wire with small buffers.
 type takeover struct {
 	http.ResponseWriter
-	wire *wire
+	wire    *wire
+	library net.Conn // wire, or what stands before it
 }
 
 // idleBuffer is the size of a socket's read and write buffers. Those of net/http are larger than an
@@ -131,7 +139,7 @@ func (t takeover) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	t.wire.Conn, nc = nc, t.wire
+	t.wire.Conn, nc = nc, t.library
 	if rw.Reader.Buffered() == 0 {
 		rw.Reader = bufio.NewReaderSize(nc, idleBuffer)
 	}

@@ -154,6 +154,10 @@ type Sender interface {
 	Send(ctx context.Context, to actor.Ref) *actor.Pending
 }
 
+// HalfOpen is an object that gets the messages of a socket which it has closed, until the client
+// has seen the close.
+type HalfOpen interface{ ReadsAfterClose(Socket) bool }
+
 // Socket is a WebSocket of an object in JavaScript.
 type Socket interface {
 	actor.SocketBackend

@@ -266,12 +266,11 @@ export class End {
     dispatchEvent.call(this.socket, trusted(event))
   }
 
-  /** Takes a socket that has ended out of its table. */
+  /** Takes a socket that has ended out of its table. Its link serves its close handler. */
   forget() {
     const table = tableOf(this.context)
     table.linked.delete(this.link)
     table.hibernating.delete(this)
     table.unnamed.delete(this)
-    this.link = 0
   }
 }
