@@ -22,11 +22,12 @@ type instance struct {
 	request *request     // nil for an object
 	logger  *slog.Logger // nil until an object logs
 
-	links   map[int]link // see addLink
-	sockets socketTable
-	work    instanceWork
-	reviews reviews
-	resumes int // steps that postResume has posted and that have not run; guarded by owners.mu
+	links        map[int]link            // see addLink
+	serviceTurns map[string]*serviceTurn // the newest, by Worker; only steps use it
+	sockets      socketTable
+	work         instanceWork
+	reviews      reviews
+	resumes      int // steps that postResume has posted and that have not run; guarded by owners.mu
 
 	share        atomic.Int64 // of the heap: see place.Heap
 	moves, stays atomic.Bool  // see noteLongStep

@@ -1,6 +1,9 @@
 package js_test
 
-import "testing"
+import (
+	"strconv"
+	"testing"
+)
 
 // These tests hold what programs do with the results and members of stubs.
 
@@ -60,4 +63,32 @@ func TestAPipelinedPartHasItsOwnDisposal(t *testing.T) {
 		data[Symbol.dispose](); p[Symbol.dispose](); await p
 		return [await c.add(1), await p.c.add(1).catch((e) => e.message)]`,
 		`[2,"RPC stub used after being disposed."]`)
+}
+
+func TestAPipelinedCallCopiesItsArgumentsAtOnce(t *testing.T) {
+	withEachPeer(t, `const p = peer.run("return { echo: async (a, f) => [a, await f()] }")
+		const a = { n: 1, list: [{}], map: new Map(), bytes: new Uint8Array(1), at: new Date(0) }
+		a.same = a.list
+		const sent = p.echo(a, () => "called")
+		a.n = a.list[0].n = a.bytes[0] = 2; a.map.set(1, 1); a.at.setTime(2)
+		const [b, called] = await sent
+		return [b.n, b.list, b.map.size, b.bytes[0], +b.at, b.same === b.list, called]`,
+		`[1,[{}],0,0,0,true,"called"]`)
+}
+
+func TestCallsOfAServiceBeginInTheirOrder(t *testing.T) {
+	const calls = `const numbers = [...Array(200).keys()], { Back } = ctx.exports
+		await Back.run("globalThis.begun = []")
+		await Promise.all(numbers.map((i) => Back.run("begun.push(a)", i)))
+		return await Back.run("return begun.join()") === numbers.join()`
+	withPeers(t, func(s site) {
+		s.is(calls, "true")
+		s.is(`return `+room+`.run(`+strconv.Quote(calls)+`)`, "true")
+
+		// A call does not wait until the one before it has returned.
+		s.is(`const { Back } = ctx.exports, { promise, resolve } = Promise.withResolvers()
+			const first = Back.run("return a()", () => promise)
+			resolve(await Back.run("return 2"))
+			return first`, "2")
+	})
 }

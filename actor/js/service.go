@@ -63,6 +63,7 @@ type serviceUse struct {
 	// account is that of the outermost caller, so that one tree of calls cannot use up the budget.
 	account *budget.Account
 	charge  int
+	turn    *serviceTurn // nil if the use is not ordered
 }
 
 func (u *serviceUse) release() { u.account.Release(u.charge) }
@@ -166,6 +167,7 @@ func (u *serviceUse) start(life context.Context, s *step, run func(context.Conte
 	values := context.WithoutCancel(s.findContext())
 	s.leave(func(err error) {
 		defer u.release()
+		defer u.turn.pass()
 		if err != nil {
 			fail(err)
 			return
@@ -174,6 +176,7 @@ func (u *serviceUse) start(life context.Context, s *step, run func(context.Conte
 		defer cancel()
 		defer context.AfterFunc(life, cancel)()
 		defer u.caller.watchCall()()
+		u.turn.await(ctx)
 		run(ctx)
 	})
 }

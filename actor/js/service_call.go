@@ -13,9 +13,13 @@ func (s *step) callService(name, method string, arg []byte, streams *gathering,
 	if err != nil {
 		return err
 	}
+	u.queue(s)
 	u.start(s.in.life, s, func(ctx context.Context) {
 		var flowing []*argumentStream
 		if streams != nil {
+			if !streams.leavesInTime() {
+				u.turn.pass()
+			}
 			var err error
 			if arg, flowing, err = u.gatherArgument(ctx, streams); err != nil {
 				done(nil, err)

@@ -50,6 +50,9 @@ func (s *step) fetchService(a engine.Args) (_ any, err error) {
 		f.link = newRemoteLink(in)
 		f.linkNumber = in.addLink(f.link)
 	}
+	if f.upload == nil { // a body may wait for the result of a later call
+		f.queue(s)
+	}
 	f.start(f.response.life, s, f.run, func(err error) { f.fail(nil, err) })
 	return nil, nil
 }

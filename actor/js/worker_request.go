@@ -79,6 +79,9 @@ func (r *request) call(ctx context.Context, name string, args ...any) (any, erro
 	c, w := r.in.handler(name, args...)
 	defer r.in.abandon(w)
 	err := r.run(c, w)
+	if u := r.from.service; u != nil && name != "entrypoint" {
+		u.turn.pass()
+	}
 	if err == nil {
 		err = r.drive(ctx, w.done)
 	}

@@ -5,6 +5,7 @@
 import { disposer } from "./call.js"
 import { dispose } from "./language.js"
 import { isPromiseMethod, RpcPromise, RpcProperty, RpcStub } from "./rpc-classes.js"
+import { copyData } from "./rpc-copy.js"
 import { followPath } from "./rpc-path.js"
 
 /**
@@ -52,10 +53,17 @@ export function makeProperty(use, path) {
 }
 
 /** @param {Promise<any>} result @returns {Use} */
-const pipeline = (result) => (path, args) => result.then((value) => {
-  const found = followPath(value, path, args)
-  return args === undefined ? makeDisposable(found) : found
-})
+const pipeline = (result) => (path, args) => {
+  try {
+    args = copyData(args)
+  } catch (error) {
+    return Promise.reject(error)
+  }
+  return result.then((value) => {
+    const found = followPath(value, path, args)
+    return args === undefined ? makeDisposable(found) : found
+  })
+}
 
 /**
  * Gives a part of a result a disposal of its own. A stub then outlives the result.

@@ -167,7 +167,7 @@ function packAny(value, p, depth) {
  * would lose its methods, since programs also pass the proxies of reactive data.
  * @param {any} value
  */
-function isTarget(value) {
+export function isTarget(value) {
   if (typeof value === "function") return true
   const prototype = getPrototypeOf(value)
   if (prototype !== objectPrototype) {
