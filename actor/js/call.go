@@ -113,6 +113,8 @@ type outCall struct {
 	startStore func(ctx context.Context, to actor.Ref, method string, arg any) *actor.Pending
 	turn       *budget.Turn // only in a call to a store
 
+	hold func() // if set, the call never leaves, and only keeps later ones waiting for this
+
 	gathering *gathering // set in place of arg while the streams of the arguments are read
 
 	arg      []byte         // nil once the call has left

@@ -80,7 +80,7 @@ func notify(c chan struct{}) {
 // Send implements seam.Sender.
 func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	in, ref := c.in, c.ref
-	isReady := c.gathering == nil && in.mayLeaveAtOnce()
+	isReady := c.gathering == nil && c.hold == nil && in.mayLeaveAtOnce()
 	in.mu.Lock()
 	if isReady && ref.last == nil && !ref.isOld && ref.inFlight < maxStubCalls &&
 		c.enterBurst() && c.tryTurn() && (c.large == nil || len(in.window.turn) == 0) && c.admit() {
@@ -169,6 +169,11 @@ type queuedCall struct {
 func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	if q.before != nil {
 		<-q.before
+	}
+	if q.hold != nil {
+		q.hold()
+		q.leaveQueue()
+		return nil
 	}
 	if q.gathering != nil && !q.gathering.leavesInTime() {
 		q.leaveQueue()

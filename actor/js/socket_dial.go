@@ -3,6 +3,8 @@ package js
 import (
 	"context"
 	"errors"
+	"sync"
+	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
@@ -23,11 +25,13 @@ var errNoGateway = errors.New("cannot open a WebSocket to an object: the runtime
 
 // objectDial is a stub.fetch with Upgrade: websocket.
 type objectDial struct {
-	op      operation
-	ctx     context.Context // only its values count
-	dial    handshake.Dial
-	to      actor.ID
-	request subscription.Open
+	op       operation
+	ctx      context.Context // only its values count
+	dial     handshake.Dial
+	to       actor.ID
+	request  subscription.Open
+	isFirst  chan struct{} // closed when the calls before it have left
+	answered chan struct{} // closed when run has returned
 }
 
 // prepareDial reads the class, the key and the request, which follow the operation in a.
@@ -46,8 +50,34 @@ func (s *step) prepareDial(a engine.Args) (*objectDial, error) {
 		return nil, errNoGateway
 	}
 	request, err := encodeContent(callFetch, a.Any(3))
+	if err != nil {
+		return nil, err
+	}
 	d.request = subscription.Open{URL: a.List(3).Text(1), Request: request}
-	return d, err
+	return d, d.queue(s)
+}
+
+// maxUpgradeHold bounds the wait of later calls, because the object may need one to answer.
+const maxUpgradeHold = time.Second
+
+// queue gives the upgrade its place among the instance's calls to the object. It takes longer than
+// they do, through a gateway, so a broadcast that follows it would miss the new socket.
+func (d *objectDial) queue(s *step) error {
+	d.isFirst, d.answered = make(chan struct{}), make(chan struct{})
+	begin := sync.OnceFunc(func() { close(d.isFirst) })
+	if err := s.sendCall(d.to, "fetch", nil, func([]byte, error) { begin() }); err != nil {
+		return err
+	}
+
+	until := time.Now().Add(maxUpgradeHold)
+	s.calls[len(s.calls)-1].hold = func() {
+		begin()
+		select {
+		case <-d.answered:
+		case <-time.After(time.Until(until)):
+		}
+	}
+	return nil
 }
 
 // findCallingObject returns the instance's object, or the one whose use of a service it serves.
@@ -60,6 +90,9 @@ func (in *instance) findCallingObject() *object {
 
 // run returns the result of the fetch. It calls connect first if the object has accepted.
 func (d *objectDial) run(connect func(handshake.End)) (_ any, err error) {
+	<-d.isFirst
+	defer close(d.answered)
+
 	in, to := d.op.sc.in, d.to
 	if in.iso.version.isOldID(to) {
 		ctx, cancel := context.WithTimeout(d.ctx, callTime)

@@ -37,6 +37,7 @@ export class Peer extends DurableObject {
     if (query === "loop") return this.env.Peer.get(this.ctx.id).fetch(request)
     if (query === "throw") throw new RangeError("no")
     if (query === "slow") await scheduler.wait(1000)
+    if (query === "asks") await (this.asked ??= Promise.withResolvers()).promise
     if (+query) return new Response("x".repeat(query), { status: 403 })
     this.ctx.acceptWebSocket(own)
     return new Response(null, { status: 101, webSocket })
@@ -107,6 +108,19 @@ func TestAllCodeOpensSocketsToObjects(t *testing.T) {
 		}
 		p.logged("far heard last", 1)
 		p.logged("far closed 1006", 1)
+	})
+}
+
+func TestCallsDoNotOvertakeAnUpgrade(t *testing.T) {
+	withDialers(t, func(p dialers) {
+		p.gives(`const b = peer("b"), count = () => b.run("return ctx.getWebSockets().length")
+			const all = await Promise.all([dial(b), count(), dial(b), count()])
+			return [all[1], all[3]]`, "[1,2]")
+
+		// The answer may depend on a later call.
+		p.gives(`const b = peer("c"), ws = dial(b, "asks")
+			await b.run("(this.asked ??= Promise.withResolvers()).resolve()")
+			return (await ws).ask("open")`, `"open"`)
 	})
 }
 
