@@ -108,18 +108,18 @@ func TestRewriteNeverGivesAFieldToAnotherElement(t *testing.T) {
 		now    []line
 		want   any
 	}{
-		"reordered":          {list(a, b), []line{{2, "b"}, {1, "a"}}, list(b, a)},
-		"prepended":          {list(a, b), []line{{3, "c"}, {1, "a"}, {2, "b"}}, list(c, a, b)},
-		"removed":            {list(a, b), []line{{2, "b"}}, list(b)},
-		"emptied":            {list(a, b), nil, `null`},
-		"a window":           {list(a, b), []line{{2, "b"}, {3, "c"}}, list(b, c)},
-		"edited":             {list(a, b), []line{{1, "a"}, {5, "b"}, {3, "c"}}, list(a, edited, c)},
-		"edited and removed": {list(a, b), []line{{5, "b"}}, list(edited)},
-		"twins stay":         {list(a, twin), []line{{1, "a"}, {1, "a"}}, list(a, twin)},
-		"one twin goes":      {list(a, twin), []line{{1, "a"}}, errWhich},
-		"edited and moved":   {list(a, b), []line{{5, "b"}, {1, "a"}}, errWhich},
-		"renamed or new":     {list(a, b), []line{{1, "a"}, {2, "c"}}, errWhich},
-		"nothing to lose":    {`[{"Name":"a","N":1,"X":0}]`, []line{{3, "c"}}, list(c)},
+		"reordered":        {list(a, b), []line{{2, "b"}, {1, "a"}}, list(b, a)},
+		"prepended":        {list(a, b), []line{{3, "c"}, {1, "a"}, {2, "b"}}, list(c, a, b)},
+		"removed":          {list(a, b), []line{{2, "b"}}, list(b)},
+		"emptied":          {list(a, b), nil, `null`},
+		"a window":         {list(a, b), []line{{2, "b"}, {3, "c"}}, list(b, c)},
+		"edited":           {list(a, b), []line{{1, "a"}, {5, "b"}, {3, "c"}}, list(a, edited, c)},
+		"edit, removal":    {list(a, b), []line{{5, "b"}}, list(edited)},
+		"twins stay":       {list(a, twin), []line{{1, "a"}, {1, "a"}}, list(a, twin)},
+		"one twin goes":    {list(a, twin), []line{{1, "a"}}, errWhich},
+		"edited and moved": {list(a, b), []line{{5, "b"}, {1, "a"}}, errWhich},
+		"renamed or new":   {list(a, b), []line{{1, "a"}, {2, "c"}}, errWhich},
+		"nothing to lose":  {`[{"Name":"a","N":1,"X":0}]`, []line{{3, "c"}}, list(c)},
 	} {
 		checkRewrite(t, name, tc.stored, func(l *[]line) { *l = tc.now }, tc.want)
 	}

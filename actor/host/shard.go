@@ -45,7 +45,7 @@ type ownedShard struct {
 	book        atomic.Pointer[ticket.Book]    // nil until loaded; its methods need the lock
 	unfinished  mirror[actor.ID, string]       // the name of each unfinished import
 	closed      mirror[actor.ID, shard.Rewind] // see rewind_closed.go
-	sockets     map[actor.ID]*sockets          // WebSockets by object; allocated on first use
+	sockets     map[actor.ID]*sockets          // WebSockets by object; nil until used
 	revocations uint64                         // see needSockets
 	opened      time.Duration                  // by Host.clock
 	clockEnd    time.Duration                  // of the pause for an unsafe clock; 0 while the clock is right

@@ -134,7 +134,7 @@ type socketRef struct {
 	b         *instance
 	number, n uint64
 	last      *subscription.State // final state of a closed socket
-	drains    bool                // it is closed, but its client reads until Close; guarded by the shard's lock
+	drains    bool                // its client reads until Close; guarded by the shard's lock
 }
 
 func (k *socketRef) ID() string { return subscription.SocketID(k.number, k.n) }

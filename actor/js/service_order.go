@@ -7,8 +7,8 @@ import (
 )
 
 // serviceTurn is the place of one use among those that an instance makes of a Worker. A use begins
-// when the handler of the one before has run its first step. Each has a goroutine and an instance of
-// its own, so "append a, append b" could otherwise append b first.
+// when the handler of the one before has run its first step. Each has a goroutine and an instance
+// of its own, so "append a, append b" could otherwise append b first.
 type serviceTurn struct {
 	event  *scope      // its outward starts the use
 	left   atomic.Bool // the use has passed the output gate

@@ -105,7 +105,8 @@ func (s *step) dialServer(a engine.Args) (any, error) {
 		default:
 			conn.SetReadLimit(maxServerMessage)
 			l.openSocket(conn, frames)
-			op.complete(answer{status: resp.StatusCode, lines: headerLines(resp.Header)}.list(), nil)
+			head := answer{status: resp.StatusCode, lines: headerLines(resp.Header)}
+			op.complete(head.list(), nil)
 		}
 	})
 	return nil, nil

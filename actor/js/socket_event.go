@@ -78,8 +78,8 @@ func (*object) ReadsAfterClose(s seam.Socket) bool {
 	return len(attachment) > 0
 }
 
-// Closed implements actor.SocketHandler. A client that has closed the socket reads until the handler
-// has closed it too, or has ended.
+// Closed implements actor.SocketHandler. A client that has closed the socket reads until the
+// handler has closed it too, or has ended.
 func (o *object) Closed(ctx context.Context, s *actor.Socket, why actor.CloseReason) error {
 	defer o.pin().unpin()
 	confirm := func(ctx context.Context) {
@@ -126,8 +126,8 @@ type halfOpenLink struct {
 	until  time.Time
 }
 
-// keepHalfOpen lets JavaScript send to k for as long as the client reads. It removes the links whose
-// time is over.
+// keepHalfOpen lets JavaScript send to k for as long as the client reads. It removes the links
+// whose time is over.
 func (in *instance) keepHalfOpen(k *socket) {
 	now, t := time.Now(), &in.sockets
 	for len(t.halfOpen) > 0 && now.After(t.halfOpen[0].until) {

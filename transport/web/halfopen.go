@@ -67,8 +67,8 @@ func (h *halfOpen) holding() <-chan struct{} {
 	return h.done
 }
 
-// release leaves the close to the library. If that has tried it already, release sends its frame and
-// closes the connection. h may be nil.
+// release leaves the close to the library. If that has tried it already, release sends its frame
+// and closes the connection. h may be nil.
 func (h *halfOpen) release() {
 	if h == nil {
 		return
