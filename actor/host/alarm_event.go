@@ -29,7 +29,7 @@ type alarmEvent struct {
 	result alarm.Result       // what to tell the schedule if the alarm did not fire
 	until  int64              // with result: the alarm must not fire before this time
 	limit  *time.Timer        // of the handler's time; only its event uses it
-	life   context.Context    // see BindAlarm; may be nil
+	life   context.Context    // see BeginAlarm; nil before it, and for a Go class
 	retried
 
 	orphan   bool // the class has no handler for alarms
@@ -144,12 +144,8 @@ func (al *alarmEvent) fire(r *run) ending {
 	// handler must run all the same, or it never would.
 	moved := rec != al.rec
 	if moved {
-		r.class.movesAlarm.Do(func() {
-			h.log.Warn("a constructor postponed an alarm that was due",
-				"advice", "its handler still runs, but each activation moves the alarm: let the"+
-					" constructor set it only if State.Storage().Alarm reports none",
-				"class", b.id().Class, "object", b.id())
-		})
+		r.warnOfPostponedAlarm("its handler still runs, but each activation moves the alarm: let " +
+			"the constructor set it only if State.Storage().Alarm reports none")
 	}
 	submitted := moved && !r.writesAlarm()
 	r.s.mu.Lock()
@@ -169,17 +165,40 @@ func (al *alarmEvent) fire(r *run) ending {
 	return returned
 }
 
-// BindAlarm says that the handler of the event of ctx cannot go on after life. From then on the
-// alarm counts as set again. Otherwise the constructor of new code would find none, and set a later
-// one in place of that which has yet to run.
-func (b *instance) BindAlarm(ctx, life context.Context) {
-	if r, _ := ctx.Value(runKey{}).(*run); r != nil {
-		if al, ok := r.kind.(*alarmEvent); ok {
-			b.s.mu.Lock()
-			defer b.s.mu.Unlock()
-			al.life = life
-		}
+func (r *run) warnOfPostponedAlarm(advice string) {
+	r.class.movesAlarm.Do(func() {
+		r.s.h.log.Warn("a constructor postponed an alarm that was due", "advice", advice,
+			"class", r.Object.Class, "object", r.Object)
+	})
+}
+
+// BeginAlarm comes right before a script's handler, which cannot continue after life. The alarm
+// reads as unset only in between. Otherwise a constructor would find none, and set a later one in
+// place of that which has yet to run.
+//
+// If the alarm was moved or deleted since its event began, the handler must not run, as in workerd.
+func (b *instance) BeginAlarm(ctx, life context.Context) (isDue bool, _ error) {
+	r, err := b.enter(ctx)
+	if err != nil {
+		return false, err
 	}
+	al := r.kind.(*alarmEvent)
+	rec, ok, err := b.alarm(r)
+	if err != nil || !ok {
+		return false, err
+	}
+	if rec != al.rec {
+		if rec.Due > nowMilli() {
+			r.warnOfPostponedAlarm("its handler runs only at the new time: let the constructor " +
+				"call setAlarm only if getAlarm returns null")
+		}
+		return false, nil
+	}
+
+	b.s.mu.Lock()
+	defer b.s.mu.Unlock()
+	al.life = life
+	return true, nil
 }
 
 // willRetry reports whether the handler runs again for this alarm after err. It does not if it has

@@ -99,5 +99,8 @@ func (b *instance) alarmRuns(r *run) bool {
 	b.s.mu.Lock()
 	defer b.s.mu.Unlock()
 	al := b.s.firing[b.id()]
-	return al != nil && al.begun && !al.replaced && (al.life == nil || al.life.Err() == nil)
+	if al == nil || !al.begun || al.replaced {
+		return false
+	}
+	return r.class != b.s.h.family || al.life != nil && al.life.Err() == nil
 }

@@ -13,8 +13,11 @@ import (
 func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	defer o.pin().unpin()
 	in, err := o.enter(ctx)
+	isDue := false
 	if err == nil {
-		o.host.BindAlarm(ctx, in.life)
+		isDue, err = o.host.BeginAlarm(ctx, in.life)
+	}
+	if isDue {
 		_, err = o.eventOn(ctx, in, "alarm", info.RetryCount, info.IsRetry,
 			info.Scheduled.UnixMilli())
 		o.noteAlarm(ctx, in, err)

@@ -99,7 +99,7 @@ type ConstructorKey struct{}
 type Script interface {
 	actor.Backend
 	Caller(context.Context) actor.ID
-	BindAlarm(ctx, life context.Context)
+	BeginAlarm(ctx, life context.Context) (isDue bool, _ error)
 	Tenure() (shard int, token uint64)
 	Inner(context.Context) bool
 	ByUser(context.Context) bool

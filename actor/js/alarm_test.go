@@ -1,0 +1,47 @@
+package js_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/ringfence/ringfence/actor/js/jstest"
+)
+
+// The answers are workerd's.
+func TestAConstructorFindsTheAlarmThatWakesIt(t *testing.T) {
+	t.Parallel()
+	for constructor, want := range map[string]string{
+		`this.note(await storage.getAlarm() !== null)`:                   `[[true,"fails","runs"],null]`,
+		`if (await storage.getAlarm() === null) storage.setAlarm(4e12)`:  `[["fails","runs"],null]`,
+		`await scheduler.wait(9); this.note(!!await storage.getAlarm())`: `[[true,"fails","runs"],null]`,
+		`storage.setAlarm(Date.now() + 5)`:                               `[["fails","runs"],null]`,
+		`storage.setAlarm(4e12)`:                                         `[[],4000000000000]`,
+		`storage.deleteAlarm()`:                                          `[[],null]`,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
+				export class Sleeper extends DurableObject {
+					constructor(ctx, env) {
+						super(ctx, env)
+						const { storage } = ctx
+						if (this.notes()) ctx.blockConcurrencyWhile(async () => { `+constructor+` })
+					}
+					notes() { return this.ctx.storage.kv.get("notes") }
+					note(n) { this.ctx.storage.kv.put("notes", [...this.notes(), n]) }
+					arm() { this.ctx.storage.kv.put("notes", []); this.ctx.storage.setAlarm(Date.now() + 5000) }
+					async alarm({ isRetry }) {
+						this.note(await this.ctx.storage.getAlarm() ?? (isRetry ? "runs" : "fails"))
+						if (!isRetry) throw new Error("once more")
+					}
+					async read() { return [this.notes(), await this.ctx.storage.getAlarm()] }
+				}`)
+			w.Call("Sleeper/a", "arm", nil)
+			w.Move()
+			w.Advance(20 * time.Second)
+			if got := w.Call("Sleeper/a", "read", nil); got != want {
+				t.Errorf("%s\n got %s\nwant %s", constructor, got, want)
+			}
+		})
+	}
+}
