@@ -2,11 +2,13 @@ package js_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 )
 
@@ -119,6 +121,28 @@ func TestACallWithAKeyStaysOneBatchUntilItWaits(t *testing.T) {
 				t.Errorf("%s has not failed", c.body)
 			}
 			p.want(listKeys, c.want)
+		}
+	})
+}
+
+func TestNoCodeRunsAfterAnAbort(t *testing.T) {
+	withNeighbours(t, func(p pad, _ func(key, body, want string)) {
+		p.Call("Pad/b", "run", `globalThis.ran = []`)
+		bodies := []string{`ctx.abort("end"); ran.push("after")`}
+		if !js.OnV8 { // it cannot stop a script, so there the exception can be caught
+			bodies = append(bodies,
+				`try { ctx.abort("end") } catch { ran.push("catch") } finally { ran.push("finally") }`,
+				`storage.put("k", 1).then(() => ran.push("job")); ctx.abort("end")`,
+				`try { await (async () => ctx.abort("end"))() } catch { ran.push("caller") }`,
+				`try { storage.transactionSync(() => ctx.abort("end")) } finally { ran.push("sync") }`,
+				`await new Promise(() => setTimeout(() => { try { ctx.abort("end") } finally { ran.push("timer") } }))`)
+		}
+		for _, body := range bodies {
+			p.want(body, "error end")
+		}
+		p.want(`try { await Promise.reject() } catch { ran.push("healthy") } return ran`, `["healthy"]`)
+		if strings.Contains(p.Log(), "Uncaught") {
+			p.t.Error("an abort is logged as an exception")
 		}
 	})
 }

@@ -214,7 +214,7 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	if spent >= place.LongStep {
 		t.in.noteLongStep(spent)
 	}
-	if e, ok := errors.AsType[*engine.Exception](err); ok {
+	if e, ok := errors.AsType[*engine.Exception](err); ok && t.abort == nil {
 		t.uncaught(e.Text, e.Stack)
 	}
 	return nil

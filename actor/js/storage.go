@@ -96,5 +96,6 @@ func (s *step) abortObject(a engine.Args) (any, error) {
 	if !a.Bool(1) {
 		s.abort = actor.NoAlarmRetry(s.abort)
 	}
+	s.in.iso.vm.Halt()
 	return nil, s.abort
 }

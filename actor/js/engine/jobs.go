@@ -57,7 +57,12 @@ type jobs struct {
 	parked   map[int][]job // by instance
 	running  uintptr       // the entry of the job that runs, or 0
 	orphans  int           // jobs that this step has run for nobody
+	isHalted bool          // see Halt
 }
+
+// Halt stops the code of the step's instance on QuickJS. For the rest of the step, no code can catch
+// the error of a Func, and the instance's jobs are dropped. Node.js cannot stop a script this way.
+func (vm *VM) Halt() { vm.isHalted = true }
 
 // SetOwner sets the owner of the following steps.
 func (vm *VM) SetOwner(o Owner) { vm.owner = o }
@@ -165,6 +170,10 @@ func (vm *VM) runJob() int32 {
 	}
 	runsFor := vm.owner
 	switch vm.route(j.Owner) {
+	case Adopt:
+		if vm.isHalted && j.Instance == vm.owner.Instance {
+			at[lib.TJSJobEntry](j.entry).Fjob_func = pointer(skipJob)
+		}
 	case Park:
 		j.wasParked = true
 		vm.parked[j.Instance] = append(vm.parked[j.Instance], j)

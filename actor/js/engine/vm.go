@@ -249,6 +249,7 @@ func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
 	defer vm.endStep()
 	return vm.guard(func() error {
 		vm.orphans = 0
+		defer func() { vm.isHalted = false }()
 		vm.resetContext()
 		var err error
 		if v := vm.call(export, args); v.Ftag == lib.EJS_TAG_EXCEPTION {
@@ -364,7 +365,11 @@ func callFunc(tls *libc.TLS, cx uintptr, _ value, argc int32, argv uintptr, inde
 	if e.Ftag == lib.EJS_TAG_EXCEPTION { // the stack is full
 		return e
 	}
-	return lib.XJS_Throw(tls, cx, e)
+	e = lib.XJS_Throw(tls, cx, e)
+	if vm.isHalted {
+		lib.XJS_SetUncatchableException(tls, cx, 1)
+	}
+	return e
 }
 
 // exception takes the engine's pending exception.
