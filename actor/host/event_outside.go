@@ -41,6 +41,9 @@ func (b *instance) inside(ctx context.Context) (*run, error) {
 // everything that the object has submitted is applied. outward says that r goes outside, where it
 // may have effects. Then waiter does not wait for unconfirmed writes.
 func (b *instance) push(ctx context.Context, r *run, waiter any, outward bool) error {
+	if r.class == b.s.h.family && r.inTransaction() {
+		return b.pushEarlier(ctx, r, waiter, outward)
+	}
 	if err := (spacing{r}).admitPending(); err != nil {
 		return err
 	}
@@ -320,12 +323,20 @@ func (a away) Value(key any) any {
 }
 
 // WaitUntil implements actor.Runtime.
-func (b *instance) WaitUntil(fn func(context.Context) error) { b.startTask(fn, false) }
+func (b *instance) WaitUntil(fn func(context.Context) error) { b.startTask(fn, ordinaryTask) }
 
-func (b *instance) startTask(fn func(context.Context) error, lingers bool) {
+type taskKind int
+
+const (
+	ordinaryTask  taskKind = iota
+	lingeringTask          // see Linger
+	nextTask               // see Continue
+)
+
+func (b *instance) startTask(fn func(context.Context) error, kind taskKind) {
 	r := &run{kind: task(fn), s: b.s, class: b.s.h.classOf(b),
 		call: &Call{Object: b.id(), Method: "WaitUntil"}}
-	r.Event = tenure.Event{Object: b.id(), Data: r, Lingers: lingers}
+	r.Event = tenure.Event{Object: b.id(), Data: r, Lingers: kind == lingeringTask}
 	r.watch()
 	// A script's task runs the callbacks of many events, each in its own trace. The event that is
 	// in progress now may have nothing to do with them.
@@ -339,7 +350,13 @@ func (b *instance) startTask(fn func(context.Context) error, lingers bool) {
 	var buf acts
 	b.s.mu.Lock()
 	gone := b.s.t.IsLost() || b.act.IsGone()
-	out, ok := b.s.t.Task(buf[:0], &b.act, &r.Event)
+	var out []tenure.Action
+	var ok bool
+	if kind == nextTask {
+		out, ok = b.s.t.NextTask(buf[:0], &b.act, &r.Event)
+	} else {
+		out, ok = b.s.t.Task(buf[:0], &b.act, &r.Event)
+	}
 	b.s.applyLocked(out)
 	b.s.do(out)
 	switch {
@@ -389,6 +406,11 @@ func (b *instance) section(r *run, constructs bool, fn func() error) error {
 	}
 	r.depth++
 	r.mu.Unlock()
+	if constructs {
+		b.flags.And(^hadSection)
+	} else {
+		b.flags.Or(hadSection)
+	}
 	b.s.mu.Lock()
 	b.s.t.Pin(&r.Event)
 	b.s.mu.Unlock()
@@ -496,7 +518,7 @@ func (t *sectionTimer) fire() {
 	case t.stopped.Load():
 	case now != t.untimed || now%2 == 1: // untimed work has run, or still runs
 		t.start()
-	case t.r.inOvertime():
+	case t.r.inOvertime(), t.constructs && t.r.takeSection():
 		t.start()
 	default:
 		b := t.r.b
@@ -505,12 +527,17 @@ func (t *sectionTimer) fire() {
 	}
 }
 
-// text returns the message of the timeout. It names blockConcurrencyWhile only if the object's own
-// code has a section open.
+// takeSection reports whether a script's constructor has begun a section since the last call, or is
+// in one. Each section has its own time, so a chain of them may take longer than one.
+func (r *run) takeSection() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.depth > 1 || r.b.flags.And(^hadSection)&hadSection != 0
+}
+
+// text returns the message of the timeout.
 func (t *sectionTimer) text() string {
-	t.r.mu.Lock()
-	defer t.r.mu.Unlock()
-	if t.constructs && t.r.depth == 1 {
+	if t.constructs {
 		return textConstructor
 	}
 	return textSection

@@ -325,7 +325,7 @@ func (h *Host) policy(o actor.ClassOptions) tenure.Policy {
 		HeldBytes: h.opts.HeldBytes, CacheBytes: h.opts.CacheBytes,
 		IdleTicks: h.ticks(idle), MaxAge: h.ticks(h.opts.MailboxAge), Window: h.opts.MailboxRate,
 		StorageLimit: o.StorageLimit, AllowStaleReplies: o.AllowStaleReplies,
-		Interleaved: o.Interleaved, Reentrant: o.Reentrant}
+		Interleaved: o.Interleaved, Reentrant: o.Reentrant, Gated: o.Family != nil}
 	if o.MailboxLimit > 0 {
 		p.Mailbox = o.MailboxLimit
 	}

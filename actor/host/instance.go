@@ -34,6 +34,7 @@ const (
 	readDenied    uint32 = 1 << iota // the lease ended in a read: no stale reply may leave
 	guardDeadline                    // see GuardDeadline
 	isDropped                        // see construction
+	hadSection                       // see takeSection
 )
 
 func (b *instance) has(flag uint32) bool { return b.flags.Load()&flag != 0 }

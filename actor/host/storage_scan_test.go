@@ -122,7 +122,8 @@ func jobKey(prefix string, i int) string { return fmt.Sprintf("%s%06d", prefix, 
 func eachKey(n int, del bool, prefixes ...string) func(context.Context, *actor.Storage) error {
 	return func(ctx context.Context, st *actor.Storage) (err error) {
 		for i := 0; i < n*len(prefixes) && err == nil; i++ {
-			if key := jobKey(prefixes[i/n], i%n); del {
+			key := jobKey(prefixes[i/n], i%n)
+			if del {
 				_, err = st.Delete(ctx, key)
 			} else {
 				err = st.Put(ctx, key, i)
@@ -337,7 +338,8 @@ func (m *gapModel) write(ctx context.Context, st *actor.Storage, n int, del bool
 func (m *gapModel) list(ctx context.Context, st *actor.Storage) error {
 	o := actor.ListOptions{Reverse: m.rnd.IntN(2) == 0, End: "z",
 		Limit: []int{0, 1, 1, 2, 5, 100}[m.rnd.IntN(6)]}
-	switch key := m.key(m.rnd.IntN(gapKeys)); m.rnd.IntN(5) {
+	key := m.key(m.rnd.IntN(gapKeys))
+	switch m.rnd.IntN(5) {
 	case 0:
 		o.Start = key
 	case 1:

@@ -11,6 +11,8 @@ const (
 	textDeleteAllInTx = "Cannot call deleteAll() within a transaction"
 	textDurableInTx   = "Sync, Await and calls to other objects must come before a transaction " +
 		"or after it, because their effects cannot be rolled back"
+	textLargeBeforeTx = "cannot call out within this transaction: too many earlier writes are " +
+		"uncommitted; await storage.sync() before it"
 )
 
 // savepoint is an actor.Savepoint: a mark in its event's writes.
@@ -55,6 +57,38 @@ func (r *run) within(text string) error {
 	}
 	return &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
 		Object: r.Object, Message: text}
+}
+
+func (r *run) inTransaction() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.pending.Top != nil
+}
+
+// pushEarlier is push within a script's transaction, which may call out as it does in workerd. Only
+// the writes from before the transaction are submitted, so the output gate holds for those, and the
+// transaction can still roll back. A script's event has one goroutine, so nothing else sees the
+// batch change meanwhile.
+func (b *instance) pushEarlier(ctx context.Context, r *run, waiter any, outward bool) (err error) {
+	r.lockBatch()
+	earlier, ok := r.pending.Earlier()
+	if !ok || r.large != nil && r.large.spoiled != nil {
+		defer r.mu.Unlock()
+		return r.within(textLargeBeforeTx)
+	}
+	whole := r.pending
+	r.pending = earlier
+	r.mu.Unlock()
+
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.pending = whole
+		if err == nil {
+			r.pending.NoteEarlier()
+		}
+	}()
+	return b.push(ctx, r, waiter, outward)
 }
 
 // Open implements actor.Savepoint.

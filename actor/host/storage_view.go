@@ -57,7 +57,8 @@ func (l *unappliedLayer) Fill(w *scan.Window) error {
 }
 
 func (l *unappliedLayer) Note(g scan.Gap) {
-	if s := l.b.s; l.hasGaps {
+	if l.hasGaps {
+		s := l.b.s
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.t.NoteGap(&l.b.act, g, l.pos)

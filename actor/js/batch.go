@@ -41,15 +41,20 @@ func (s *step) keepCleared() {
 // A message or a call with a key stays one batch with its receipt until it first waits. Otherwise a
 // failover between two batches would repeat the writes of the first.
 func (sc *scope) submit(ctx context.Context) error {
-	o, outward := sc.in.object, sc.event.outward
-	if o == nil || sc.inTx || len(outward) == 0 && !sc.event.split && o.host.HasReceipt(ctx) {
+	o, event := sc.in.object, sc.event
+	if o == nil || sc.inTx || len(event.outward) == 0 && !event.split && o.host.HasReceipt(ctx) {
 		return nil
 	}
+	return sc.push(ctx)
+}
+
+// push is submit without its exceptions. The writes of an open transaction stay behind.
+func (sc *scope) push(ctx context.Context) error {
 	var passed func(error)
-	if len(outward) > 0 {
+	if outward := sc.event.outward; len(outward) > 0 {
 		passed = func(err error) { sc.in.startAll(outward, err) }
 	}
-	if err := o.host.Submit(ctx, passed); err != nil {
+	if err := sc.in.object.host.Submit(ctx, passed); err != nil {
 		return err
 	}
 	sc.beginBatch()

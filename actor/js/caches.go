@@ -113,8 +113,6 @@ func (s cacheStep) AfterGate(f func(error)) {
 	}
 }
 
-func (s cacheStep) InTransaction() bool { return s.sc.inTx }
-
 func (s cacheStep) Decodes(coding string) bool { return s.in.iso.version.decodes(coding) }
 
 func (s cacheStep) OpenBody(r io.Reader, length int64, coding string, release func()) []any {

@@ -69,10 +69,10 @@ func TestAnObjectsPutWaitsUntilItsWritesAreDurable(t *testing.T) {
 	})
 }
 
-func TestAPutWithinATransactionTakesEffectAfterIt(t *testing.T) {
+func TestATransactionReadsWhatItHasCached(t *testing.T) {
 	withSite(t, func(s site) {
 		s.want("return inside(`return new Response(await this.ctx.storage.transaction(async () => {"+
-			"await (async () => {"+putEntry+"})();"+readEntry+"}))`)", "miss")
+			"await (async () => {"+putEntry+"})();"+readEntry+"}))`)", "kept")
 		synctest.Wait()
 		s.is(readEntry, `"kept"`)
 	})

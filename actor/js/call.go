@@ -63,9 +63,6 @@ func (s *step) call(a engine.Args) (_ any, err error) {
 			err = engine.Throw("RangeError", "cannot send the call of %s: %v", method, err)
 		}
 	}
-	if s.sc.inTx {
-		err = errInTransaction
-	}
 	if err == nil {
 		m.op, err = s.begin(a)
 	}
@@ -169,22 +166,27 @@ func (c *outCall) start(ctx context.Context) {
 	}()
 }
 
-func (s *step) startCalls() {
-	b := newBurst(len(s.calls))
-	for len(s.calls) > 0 {
-		s.calls[0].burst = b
-		s.calls[0].start(s.ctx)
-		s.calls = s.calls[1:]
+// callList has calls that were made, and have not started.
+type callList []*outCall
+
+func (l *callList) start(ctx context.Context) {
+	b := newBurst(len(*l))
+	for len(*l) > 0 {
+		c := (*l)[0]
+		c.burst = b
+		c.start(ctx)
+		*l = (*l)[1:]
 	}
+	*l = nil
 }
 
-// dropCalls ends the calls of a step that has failed. Their charges would stay forever.
-func (s *step) dropCalls() {
-	for _, c := range s.calls {
+// drop ends the calls of a step or transaction that has failed. Their charges would stay forever.
+func (l *callList) drop() {
+	for _, c := range *l {
 		c.finish(0)
 		go c.done(nil, c.endInSeries(errNeverLeft))
 	}
-	s.calls = nil
+	*l = nil
 }
 
 func encodeArgument(kind string, content any) (b []byte, err error) {

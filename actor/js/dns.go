@@ -17,9 +17,6 @@ const lookUpTime = 10 * time.Second
 // lookUpHost is the operation below node:dns. It passes the output gate as a socket does, because a
 // name can carry data.
 func (s *step) lookUpHost(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	op, err := s.begin(a)
 	if err != nil {
 		return nil, err

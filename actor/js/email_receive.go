@@ -118,7 +118,7 @@ func (s *step) forwardEmail(a engine.Args) (any, error) {
 	if err := json.Unmarshal([]byte(a.Text(2)), &headers); err != nil {
 		return nil, err
 	}
-	op, err := s.beginEmail(a)
+	op, err := s.begin(a)
 	if err != nil {
 		return nil, err
 	}

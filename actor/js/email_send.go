@@ -47,7 +47,7 @@ func (s *step) sendEmail(a engine.Args) (any, error) {
 // sendDraft sends the draft whose JSON is a[1], and whose raw text or attachments are a[2].
 func (s *step) sendDraft(a engine.Args,
 	build func(compose.Composer, compose.Draft) (*compose.Result, error)) (any, error) {
-	op, err := s.beginEmail(a)
+	op, err := s.begin(a)
 	if err != nil {
 		return nil, err
 	}
@@ -99,13 +99,6 @@ func decodeDraft(text string, contents engine.Args) (d compose.Draft, err error)
 		d.Attachments[i].Content = contents.Bytes(i)
 	}
 	return d, err
-}
-
-func (s *step) beginEmail(a engine.Args) (operation, error) {
-	if s.sc.inTx {
-		return operation{}, errInTransaction
-	}
-	return s.begin(a)
 }
 
 // relayEmail builds a message, and returns its ID once the relay has accepted it. It goes on when a

@@ -250,10 +250,12 @@ func TestEmailForASlowRelayLeavesRoomInTheBudget(t *testing.T) {
 	})
 }
 
-func TestEmailIsRefusedInATransaction(t *testing.T) {
-	withMailSite(t, func(s site, _ *mailRelay) {
-		s.is("await inside(`await ctx.storage.transaction(() => env.EMAIL.send(draft))`)",
-			"Error: calls and fetch() within storage.transaction()...")
+func TestATransactionCanSendEmail(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		s.get(runs("await inside(`await ctx.storage.transaction(() => env.EMAIL.send(draft))`)"))
+		if len(relay.sent) != 1 {
+			s.t.Errorf("%d messages have left", len(relay.sent))
+		}
 	})
 }
 

@@ -137,7 +137,6 @@ func failureOf(err error) []any {
 
 // namesOfJS replaces Go's names in the host's errors.
 var namesOfJS = strings.NewReplacer(
-	"Sync, Await and calls", "storage.sync(), fetch() and calls",
 	"call Storage.Sync", "await storage.sync()",
 	"call Sync", "await storage.sync()",
 	"calls of this Ref", "calls of this stub")

@@ -34,9 +34,6 @@ func (s *step) fetch(a engine.Args) (any, error) {
 }
 
 func (s *step) fetchOver(transport http.RoundTripper, a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	req, err := outgoing(a.Text(2), a.Text(3), a.Text(4), bodyOf(a.Any(5)), s.in.findRequest())
 	if errors.Is(err, errLoop) {
 		return nil, engine.Throw("Error", "%v", err)

@@ -126,7 +126,8 @@ func TestFetchOfTheNetwork(t *testing.T) {
 		s.is(`return fetch("http://down.test").catch(e => [e.message, e.retryable, e.cause])`,
 			`["Network connection lost.",true,"connection refused"]`)
 		s.is(`await (await fetch("http://a.test/cut")).text()`, "Error: Network connection lost.")
-		s.is(`await inside("await ctx.storage.transaction(() => fetch('http://a.test'))")`, "Error: calls and fetch() within...")
+		s.is(`return (await inside("return ctx.storage.transaction(() => fetch('http://a.test/gzip'))")).text()`,
+			`"abc"`)
 	})
 }
 

@@ -32,9 +32,6 @@ type stubFetch struct {
 }
 
 func (s *step) fetchObject(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	f, request, kind := &stubFetch{keepEncoded: a.Bool(5)}, a.List(3), string(callFetch)
 	from, err := s.in.inletToPush(request.Any(3))
 	if err != nil {

@@ -166,12 +166,26 @@ func (s *step) begin(a engine.Args) (operation, error) {
 // complete settles the operation's promise in a later step. Any goroutine may call it.
 func (op operation) complete(result any, err error) {
 	in := op.sc.in
-	c := callback{"settle", []any{in.number, op.number, true, result}, op.trace, nil, nil}
+	c := op.settlement(result, err)
+	in.mu.Lock()
+	c.lineage = op.endLocked()
+	in.wake(in.loop.Post(&op.sc.Scope, c))
+}
+
+// settlement returns the callback that settles the operation's promise.
+func (op operation) settlement(result any, err error) callback {
+	c := callback{"settle", []any{op.sc.in.number, op.number, true, result}, op.trace, nil, nil}
 	if err != nil {
 		c.args[2], c.args[3] = false, failureOf(err)
 	}
-	in.mu.Lock()
-	c.lineage = in.work.operations[op.number]
+	return c
+}
+
+// endLocked stops counting the operation, and returns its lineage. The instance's lock is held.
+func (op operation) endLocked() *lineage {
+	in := op.sc.in
+	from := in.work.operations[op.number]
 	delete(in.work.operations, op.number)
-	in.wake(in.loop.Complete(&op.sc.Scope, c))
+	in.loop.Complete()
+	return from
 }

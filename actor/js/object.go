@@ -47,7 +47,10 @@ type object struct {
 	deferred deferral.Transaction // of db
 	cursor   sqlcursor.Cursor     // of the last statement, if that has more than one batch
 
-	keySize keySize
+	keySize      keySize
+	leftSections []section // see scope.leaveSections
+	heldCalls    callList  // of the open transaction: see scope.transaction
+
 	dataKey string    // the value of program.OldIDKey; empty if there is none
 	aliasOf actor.Ref // set if that key names another object
 

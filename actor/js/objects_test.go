@@ -96,8 +96,6 @@ func TestTransactions(t *testing.T) {
 			try { storage.transactionSync(() => { storage.kv.put("d", 1); throw 6 }) } catch (e) { this.note(e) }
 			storage.transactionSync(() => storage.transactionSync(() => storage.kv.put("e", 1)))
 			return [result, this.notes, [...(await storage.list()).keys()]]`, `["r",[5,6],["c","e"]]`)
-		p.want(`await storage.transaction(() => env.Pad.getByName("b").version())`,
-			"error not supported by Ringfence")
 	})
 }
 

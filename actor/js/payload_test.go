@@ -150,7 +150,7 @@ func TestBodiesOfRPCInCriticalSections(t *testing.T) {
 		for _, to := range []string{"env.DESK", "env.Room.getByName('b')"} {
 			call := `(async () => read(await ` + to + `.run('return drip(1, 2)', drip(1, 1))))")`
 			s.is(roomStub+`return stub.run("return ctx.blockConcurrencyWhile`+call, `"aa"`)
-			s.is(roomStub+`return stub.run("return ctx.storage.transaction`+call, "Error: calls and...")
+			s.is(roomStub+`return stub.run("return ctx.storage.transaction`+call, `"aa"`)
 		}
 		s.is(roomStub+`await stub.run("await ctx.storage.put('k', arg)", new Response())`,
 			"DataCloneError...")

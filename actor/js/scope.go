@@ -15,6 +15,8 @@ type scope struct {
 	event *scope        // the outermost
 	depth int           // of critical sections
 	inTx  bool
+	// result is nil unless the scope is an event that can end before its chain of sections.
+	result *wait
 	// outward is what begins once the object's earlier writes are durable. Only event has it.
 	outward []func(error)
 	cleared bool // the batch has an awaited deleteAll. Only event has it
@@ -43,12 +45,16 @@ func (sc *scope) signal() {
 // next takes the scope's next callback. If there is none and waits is set, news says when there is.
 func (sc *scope) next(waits bool) (callback, bool) {
 	sc.in.mu.Lock()
-	defer sc.in.mu.Unlock()
 	c, ok := sc.Next()
 	if !ok && waits && sc.news == nil {
 		sc.news = make(chan struct{}, 1)
 	}
-	return c, ok
+	if !ok {
+		sc.in.mu.Unlock()
+		return c, false
+	}
+	sc.in.wake(sc.in.loop.PostDue())
+	return c, true
 }
 
 var errGaveUp = errors.New("the event has given up waiting")
@@ -70,6 +76,9 @@ func (sc *scope) loop(ctx context.Context, c callback, w *wait, until,
 	giveUp <-chan struct{}) error {
 	if sc.event == sc {
 		defer sc.startOutward(errNeverLeft)
+		if err := sc.resumeSections(ctx); err != nil {
+			return err
+		}
 	}
 	for more := true; ; {
 		for more {
@@ -130,9 +139,7 @@ func (in *instance) startAll(outward []func(error), err error) {
 func (sc *scope) pause(ctx context.Context, over bool, until, giveUp <-chan struct{}) error {
 	in := sc.in
 	block := func(ctx context.Context) error {
-		if !sc.inTx { // the writes before it are not durable
-			sc.startOutward(nil)
-		}
+		sc.startOutward(nil)
 		if over {
 			return nil
 		}
@@ -149,7 +156,9 @@ func (sc *scope) pause(ctx context.Context, over bool, until, giveUp <-chan stru
 	}
 	var err error
 	if o := in.object; o == nil || sc.inTx {
-		err = block(ctx)
+		if err = sc.release(ctx); err == nil { // this leaves nothing to startOutward
+			err = block(ctx)
+		}
 	} else {
 		sc.beginBatch() // Await submits the batch
 		err = o.state.Await(ctx, block)

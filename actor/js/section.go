@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -45,13 +46,87 @@ func sectionOf(kind int) stepFunc {
 	}
 }
 
-// section runs s, and settles its promise. The error says that the event cannot go on.
-func (sc *scope) section(ctx context.Context, s section) error {
-	state := sc.in.object.state
+// runSections runs a step's sections in order, each followed by the code that awaits it, and then
+// the sections that this code asks for.
+//
+// This is Cloudflare's input gate: no timer, reply or event comes between a section and its
+// continuation. Otherwise code that reads, awaits a transaction and writes would lose updates, and
+// a first call could overtake the `then` in its constructor. Only sync opens the gate, as it does
+// in workerd.
+func (sc *scope) runSections(ctx context.Context, queue []section) error {
 	// The caller's deadline must not end a section in the middle: that would reset the object. The
 	// host limits its time.
 	ctx = context.WithoutCancel(ctx)
-	var broken error
+	for asked := len(queue); len(queue) > 0; queue, asked = queue[1:], asked-1 {
+		if asked <= 0 && sc.result != nil && sc.result.settled() {
+			return sc.leaveSections(ctx, queue)
+		}
+
+		s := queue[0]
+		failure, broken := sc.section(ctx, s)
+		if broken == nil && s.kind != syncing {
+			broken = sc.submit(ctx)
+		}
+		if broken != nil {
+			s.complete(nil, cmp.Or(failure, broken))
+			return broken
+		}
+		if s.kind == syncing {
+			s.complete(nil, failure)
+			continue
+		}
+
+		c := s.settlement(nil, failure)
+		sc.in.mu.Lock()
+		c.lineage = s.endLocked()
+		sc.in.mu.Unlock()
+		next := &step{ctx: ctx, in: sc.in, sc: sc}
+		if err := next.run(c, nil); err != nil {
+			return err
+		}
+		queue = append(queue, next.sections...)
+	}
+	return nil
+}
+
+// leaveSections passes the rest of a chain of sections to a task, so that a loop in the background
+// does not delay its event's reply. No other event comes between.
+func (sc *scope) leaveSections(ctx context.Context, queue []section) error {
+	if err := sc.submit(ctx); err != nil { // otherwise the event would wait for its requests to leave
+		return err
+	}
+
+	in, o := sc.in, sc.in.object
+	o.leftSections = queue
+	o.host.Continue(func(ctx context.Context) error {
+		defer o.pin().unpin()
+		if in != o.alive() {
+			return nil
+		}
+		defer o.use(in)()
+		return in.newScope(nil).drive(ctx, callback{}, nil, nil, nil)
+	})
+	return nil
+}
+
+// resumeSections runs what leaveSections has left. Each event calls it first, because the one that
+// has left them may run more code before it ends, as to begin a stream.
+func (sc *scope) resumeSections(ctx context.Context) error {
+	o := sc.in.object
+	if o == nil || o.leftSections == nil {
+		return nil
+	}
+
+	queue := o.leftSections
+	o.leftSections = nil
+	if queue[0].sc.in != sc.in { // their instance has ended
+		return nil
+	}
+	return sc.runSections(ctx, queue)
+}
+
+// section runs s. failure rejects its promise, and broken says that the event cannot continue.
+func (sc *scope) section(ctx context.Context, s section) (failure, broken error) {
 	body := func(ctx context.Context) error {
 		inner := sc.in.newScope(sc)
 		inner.inTx = inner.inTx || s.kind == transaction
@@ -66,21 +141,53 @@ func (sc *scope) section(ctx context.Context, s section) error {
 		}
 		return err
 	}
-	var err error
+
 	switch s.kind {
 	case blocking:
-		err = state.BlockConcurrency(ctx, body)
+		failure = sc.in.object.state.BlockConcurrency(ctx, body)
 	case transaction:
-		if broken = sc.submit(ctx); broken != nil { // nothing can be submitted within it
-			return broken
+		if err := sc.submit(ctx); err != nil { // a rollback must not undo the earlier writes
+			return nil, err
 		}
-		err = sc.in.object.transact(ctx, !sc.inTx, body)
+		failure = sc.transaction(ctx, body)
 	case syncing:
-		err = sc.sync(ctx)
+		if failure = sc.release(ctx); failure == nil {
+			failure = sc.sync(ctx)
+		}
 	}
-	if _, ok := errors.AsType[*thrown](err); ok { // JavaScript still has the exception
-		err = nil
+	if _, ok := errors.AsType[*thrown](failure); ok { // JavaScript still has the exception
+		failure = nil
 	}
-	s.complete(nil, err)
-	return broken
+	return failure, broken
+}
+
+// transaction runs body in a transaction.
+//
+// As in workerd, its calls and requests leave even if it rolls back. But they are held until it
+// waits or ends. So a transaction that waits for nothing is durable before anyone hears of it.
+func (sc *scope) transaction(ctx context.Context, body func(context.Context) error) error {
+	o := sc.in.object
+	if sc.inTx {
+		return o.transact(ctx, false, body)
+	}
+
+	defer o.heldCalls.drop() // a reset ends the goroutine
+	err := o.transact(ctx, true, body)
+	if sc.in.life.Err() == nil {
+		o.heldCalls.start(ctx)
+	}
+	return err
+}
+
+// release comes before a transaction waits, perhaps for something that it holds. That leaves once
+// the writes before the transaction are durable.
+func (sc *scope) release(ctx context.Context) error {
+	if !sc.inTx {
+		return nil
+	}
+	sc.in.object.heldCalls.start(ctx)
+	if len(sc.event.outward) == 0 {
+		return nil
+	}
+	return sc.push(ctx)
 }

@@ -27,9 +27,6 @@ type serviceFetch struct {
 }
 
 func (s *step) fetchService(a engine.Args) (_ any, err error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	in, sent := s.in, a.List(3)
 	f := &serviceFetch{keepEncoded: a.Bool(4)}
 	if f.upload, err = in.iso.takeInlet(sent.Any(3)); err != nil {

@@ -139,13 +139,11 @@ func TestAServiceCallWaitsForTheWritesOfItsObject(t *testing.T) {
 		s.logged("msg=told", 2)
 		s.world.FailCommit()
 		call(`ctx.storage.put("k", 2);` + uses)
-		got := call(`await ctx.storage.transaction(async () => {` + uses + `})`)
-		if !strings.Contains(got, "cannot be rolled back") {
-			s.t.Errorf("in a transaction: %s", got)
-		}
 		s.logged("msg=told", 2)
-		call(`await ctx.blockConcurrencyWhile(async () => {` + uses + `})`)
+		call(`await ctx.storage.transaction(async () => {` + uses + `})`)
 		s.logged("msg=told", 4)
+		call(`await ctx.blockConcurrencyWhile(async () => {` + uses + `})`)
+		s.logged("msg=told", 6)
 	})
 }
 

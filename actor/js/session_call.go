@@ -36,8 +36,6 @@ func (s *step) useStub(a engine.Args) (any, error) {
 	case err != nil:
 	case st.receipt == nil || st.party != p:
 		err = errForeignStub
-	case s.sc.inTx:
-		err = errInTransaction
 	default:
 		op, err = s.begin(a)
 	}

@@ -223,8 +223,7 @@ func TestACallbackRunsWithinACriticalSection(t *testing.T) {
 			s.is(`return `+room+`.run("return ctx.blockConcurrencyWhile(() => `+peer+
 				`.run('return a()', () => ctx.id.name))")`, `"a"`)
 		}
-		s.is(`return `+room+`.run("return ctx.storage.transaction(() => a())", () => 1)`,
-			"Error: calls and fetch() within storage.transaction()...")
+		s.is(`return `+room+`.run("return ctx.storage.transaction(() => a())", () => 1)`, "1")
 	})
 }
 

@@ -74,9 +74,6 @@ func (s *step) findClientSocket(number int) *clientSocket {
 
 // dialServer is fetch for an upgrade, with the same gate, transport and mark.
 func (s *step) dialServer(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	req, err := outgoing(http.MethodGet, a.Text(2), a.Text(3), nil, s.in.findRequest())
 	if errors.Is(err, errLoop) {
 		return nil, engine.Throw("Error", "%v", err)

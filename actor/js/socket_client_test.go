@@ -127,10 +127,9 @@ func TestClientSockets(t *testing.T) {
 		s.is(`return (await fetch("http://a.test/gzip", { `+upgrade+` })).text()`, `"abc"`)
 		s.is(`await fetch("http://a.test/silent", { `+upgrade+`, signal: AbortSignal.timeout(9) })`,
 			"TimeoutError...")
-		s.is(feeds(`await ctx.storage.transaction(() => new WebSocket("ws://a.test"))`),
-			"Error: calls and fetch() within...")
-		s.is(feeds(connected+`await ctx.storage.transaction(() => ws.send("x")).finally(() => ws.close())`),
-			"Error: cannot send to a server's WebSocket within...")
+		s.want("return inside(`return ctx.storage.transaction(async () => {"+connected+
+			`return new Response(await ask("header `+workerMark+`").finally(() => ws.close())) })`+"`)",
+			"worker")
 		s.wantNoSocketMemory()
 	})
 }

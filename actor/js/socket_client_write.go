@@ -32,17 +32,10 @@ type parcel struct {
 	gate     chan error // has capacity 1, and gets the verdict of step.leave
 }
 
-var (
-	errSendInTransaction = engine.Throw("Error", "cannot send to a server's WebSocket within "+
-		"storage.transaction(): a message cannot be rolled back; send it before or after")
-	errServerBacklog = engine.Throw("RangeError", "cannot send a WebSocket message: %d MiB are "+
-		"waiting for the server; send more slowly", maxQueued>>20)
-)
+var errServerBacklog = engine.Throw("RangeError", "cannot send a WebSocket message: %d MiB are "+
+	"waiting for the server; send more slowly", maxQueued>>20)
 
 func (s *step) sendToServer(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errSendInTransaction
-	}
 	c, m := s.findClientSocket(a.Int(0)), messageOf(a.Any(1))
 	if err := m.check(); err != nil || c == nil {
 		return nil, err

@@ -36,9 +36,6 @@ type objectDial struct {
 
 // prepareDial reads the class, the key and the request, which follow the operation in a.
 func (s *step) prepareDial(a engine.Args) (*objectDial, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	d := &objectDial{ctx: context.WithoutCancel(s.findContext()), dial: s.in.iso.rt.cfg.Dial,
 		to: actor.ID{Class: a.Text(1), Key: a.Text(2)}}
 	if o := s.in.findCallingObject(); o != nil {

@@ -130,7 +130,7 @@ func TestUpgradesOfAnObjectThatFail(t *testing.T) {
 		p.gives(`return dial(peer("b"), 2e5)`, "[403,200000]")
 		p.gives(`return dial(peer("b"), "throw").catch(String)`, "RangeError: no")
 		p.gives(`return dial(peer("b"), "loop").catch(String)`, "64")
-		p.gives(`return ctx.storage.transaction(() => dial(peer("b")))`, "within storage.")
+		p.gives(`return ctx.storage.transaction(() => dial(peer("b"), 5))`, "[403,5]")
 		p.gives(`return dial(peer("b"), "slow", { signal: AbortSignal.timeout(9) }).catch(String)`,
 			"TimeoutError")
 		p.world.Advance(2 * time.Second)

@@ -204,7 +204,7 @@ func (s *step) flushSockets() error {
 // withRoom calls do. If the host holds too much for the event, that leaves first.
 func (s *step) withRoom(ctx context.Context, do func() error) error {
 	err := do()
-	if err != nil && errors.Is(err, actor.ErrOverloaded) && !s.sc.inTx {
+	if err != nil && errors.Is(err, actor.ErrOverloaded) {
 		if err = s.storage().Sync(ctx); err == nil {
 			err = do()
 		}

@@ -20,7 +20,7 @@ type step struct {
 
 	// calls begin after the step, in order. A call submits the event's writes, and those of one
 	// step must stay one batch.
-	calls    []*outCall
+	calls    callList
 	sections []section
 	sent     socketSends
 	abort    error // of ctx.abort()
@@ -29,10 +29,6 @@ type step struct {
 	largeStatements  uint8 // that were exempt from the CPU limit: see overtime.go
 	inLargeStatement bool  // one of them runs
 }
-
-var errInTransaction = engine.Throw("Error", "calls and fetch() within storage.transaction() "+
-	"are not "+
-	"supported by Ringfence, because they cannot be rolled back; make them before or after it")
 
 // leave runs start on a goroutine of its own, once the object's earlier writes are durable and its
 // lease is valid. If that never happens, start gets the error and must not let anything leave.
@@ -102,7 +98,11 @@ func (in *instance) event(ctx context.Context, giveUp <-chan struct{}, name stri
 	args ...any) (any, error) {
 	c, w := in.handler(name, args...)
 	c.trace = makeLabel(ctx)
-	return in.newScope(nil).await(ctx, c, w, giveUp)
+	sc := in.newScope(nil)
+	if name != "construct" { // the event that wakes the object must wait for all its sections
+		sc.result = w
+	}
+	return sc.await(ctx, c, w, giveUp)
 }
 
 // await is drive for a callback and its wait.
@@ -118,17 +118,16 @@ func (sc *scope) await(ctx context.Context, c callback, w *wait, giveUp <-chan s
 // run runs one step, and begins what it has noted.
 func (sc *scope) run(ctx context.Context, c callback, w *wait) error {
 	s := &step{ctx: ctx, in: sc.in, sc: sc}
-	err := s.run(c, w)
-	for i := 0; err == nil && i < len(s.sections); i++ {
-		err = sc.section(ctx, s.sections[i])
+	if err := s.run(c, w); err != nil || len(s.sections) == 0 {
+		return err
 	}
-	return err
+	return sc.runSections(ctx, s.sections)
 }
 
 // run is scope.run without the sections.
 func (s *step) run(c callback, w *wait) error {
 	in := s.in
-	defer s.dropCalls()
+	defer s.calls.drop()
 	defer s.sent.release()
 	c.decodeHeld()
 	s.lineage = c.lineage
@@ -154,7 +153,11 @@ func (s *step) run(c callback, w *wait) error {
 			return err
 		}
 	}
-	s.startCalls()
+	if s.sc.inTx {
+		in.object.heldCalls = append(in.object.heldCalls, s.calls...)
+		s.calls = nil
+	}
+	s.calls.start(s.ctx)
 	return nil
 }
 

@@ -7,8 +7,8 @@ import (
 )
 
 // A child gets hints with an object's step, so that it need not wait for Go: the values of the keys
-// that the object has read of late, and whether small writes or calls can fail. The event has the
-// turn from then until the step has ended, so they stay true. internal/v8/child/storage.js is the
+// that the object has read of late, and whether small writes can fail. The event has the turn
+// from then until the step has ended, so they stay true. internal/v8/child/storage.js is the
 // other end.
 
 const (
@@ -41,7 +41,7 @@ func (s *step) listHints(c callback) []any {
 		return nil
 	}
 
-	hints := []any{o.host.TakesSmallWrites(s.ctx), s.sc.inTx}
+	hints := []any{o.host.TakesSmallWrites(s.ctx)}
 	if c.export != "event" { // most steps that only continue an event read nothing
 		return hints
 	}

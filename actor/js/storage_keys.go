@@ -185,7 +185,8 @@ func (s *step) listEntries(o actor.ListOptions, maxBytes int) ([]actor.Entry, bo
 	}
 
 	raw, ok, err := host.Get(s.ctx, program.EmptyKey)
-	switch empty := (actor.Entry{Value: actor.NewValue(raw)}); {
+	empty := actor.Entry{Value: actor.NewValue(raw)}
+	switch {
 	case !ok:
 	case o.Reverse:
 		entries = append(entries, empty)

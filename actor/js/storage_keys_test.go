@@ -134,12 +134,6 @@ func TestNewEntriesWaitForTheUpgrade(t *testing.T) {
 	})
 }
 
-func TestErrorsOfStorageUseTheNamesOfJavaScript(t *testing.T) {
-	withPad(t, func(p pad) {
-		p.want(`return storage.transaction(() => storage.sync())`, "error storage.sync()")
-	})
-}
-
 func TestDatabaseSizeCountsKeys(t *testing.T) {
 	const begin = `const { kv } = storage, size = () => Math.floor(storage.sql.databaseSize / 1e5)
 		const put = (key, n) => kv.put(key, new Uint8Array(n * 1e5))

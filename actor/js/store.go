@@ -18,9 +18,6 @@ var storeModules = map[binding.Kind]string{
 
 // callStore makes a plain call to a store, with the retries of package stores.
 func (s *step) callStore(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errInTransaction
-	}
 	to, method, arg, err := readStoreCall(a, a.Any(5))
 	if err != nil {
 		return nil, err

@@ -34,11 +34,7 @@ type tcpSocket struct {
 	unpaused     int    // the reads since the last pause; only steps use it
 }
 
-var (
-	errTCPInTransaction = engine.Throw("Error", "cannot use a socket within "+
-		"storage.transaction(): what it sends cannot be rolled back; use it before or after")
-	errTCPClosed = engine.Throw("TypeError", "This socket has been closed.")
-)
+var errTCPClosed = engine.Throw("TypeError", "This socket has been closed.")
 
 // beginTCP begins an operation on a socket. It refuses the sockets of other instances, whose data
 // would pass the wrong output gate.
@@ -77,9 +73,6 @@ func (op operation) completeTCP(result any, err error) {
 }
 
 func (s *step) dialTCP(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errTCPInTransaction
-	}
 	op, err := s.begin(a)
 	if err != nil {
 		return nil, err
@@ -103,9 +96,6 @@ func (s *step) dialTCP(a engine.Args) (any, error) {
 }
 
 func (s *step) secureTCP(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errTCPInTransaction
-	}
 	l, op, err := s.beginTCP(a)
 	if err != nil {
 		return nil, err
@@ -132,9 +122,6 @@ func (s *step) secureTCP(a engine.Args) (any, error) {
 }
 
 func (s *step) writeTCP(a engine.Args) (any, error) {
-	if s.sc.inTx {
-		return nil, errTCPInTransaction
-	}
 	l, op, err := s.beginTCP(a)
 	if err != nil {
 		return nil, err
@@ -178,7 +165,7 @@ func (s *step) readTCP(a engine.Args) (any, error) {
 			op.completeTCP(nil, err)
 		}
 	}
-	if c.unpaused++; c.unpaused < pauseCost/tcpPiece || s.sc.inTx {
+	if c.unpaused++; c.unpaused < pauseCost/tcpPiece {
 		go read(nil)
 	} else { // see readServer
 		c.unpaused = 0

@@ -88,10 +88,10 @@ func TestASocketBelongsToItsInstance(t *testing.T) {
 	w := jstest.NewWith(t, js.Config{LocalSockets: true, Isolates: 1}, jstest.NewProgram(tcpCode))
 	open := fmt.Sprintf("const w = shared.w = connect(%q).writable.getWriter();", at)
 	wantRun(t, w, "Test/a", open+`await w.write("a\n")`, "undefined")
+	wantRun(t, w, "Test/a", `await ctx.storage.transaction(() => shared.w.write("c\n"))`, "undefined")
 	wantRun(t, w, "Test/b", `await shared.w.write("b\n")`, "on behalf of a different")
-	wantRun(t, w, "Test/a", `await ctx.storage.transaction(async () => {`+open+`})`, "rolled back")
 	w.Call("Test/a", "run", "ctx.abort()")
-	if got := []string{<-lines, <-lines}; !slices.Equal(got, []string{"a", "EOF"}) {
+	if got := []string{<-lines, <-lines, <-lines}; !slices.Equal(got, []string{"a", "c", "EOF"}) {
 		t.Errorf("the server has got %q", got)
 	}
 }

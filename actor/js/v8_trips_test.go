@@ -153,12 +153,3 @@ func TestV8GivesFewObjectsOneChild(t *testing.T) {
 		}
 	})
 }
-
-func TestV8RefusesACallWhileItsTransactionCanRollBack(t *testing.T) {
-	newV8Pad(t, js.Config{}).want(`await storage.transaction(async (tx) => {
-			await tx.put("n", 1)
-			env.Pad.getByName("b").add(1).catch(() => tx.rollback())
-			for (let i = 0; i < 5; i++) await null
-		})
-		return this.add(0)`, "0")
-}

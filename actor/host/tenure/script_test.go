@@ -99,6 +99,9 @@ func (s *player) command(f []string) []string {
 			queued = arg(2)
 		}
 		acts = s.t.Break(nil, s.ran[arg(1)], "broken", queued)
+	case "next-task":
+		s.events[arg(1)] = &Event{Object: s.ran[arg(2)].Object(), Data: arg(1)}
+		acts, _ = s.t.NextTask(nil, s.ran[arg(2)], s.events[arg(1)])
 	case "task":
 		ev := &Event{Object: s.ran[arg(2)].Object(), Data: arg(1)}
 		s.events[arg(1)] = ev
@@ -173,6 +176,8 @@ func (s *player) setPolicy(f []string) {
 			s.policy.Interleaved = true
 		case "reentrant":
 			s.policy.Reentrant = true
+		case "gated":
+			s.policy.Gated = true
 		case "age":
 			s.policy.MaxAge = uint64(n)
 		case "window":

@@ -82,6 +82,10 @@ type Policy struct {
 	// Reentrant: while an event waits for something outside, calls that it waits for may run.
 	// Interleaved implies it.
 	Reentrant bool
+	// Gated: a call that comes back keeps its place in the queue, and waits for critical sections
+	// like any other, as behind Cloudflare's input gate. Nobody may be waiting for it, and it would
+	// then break a section or the order of a stub's calls. It needs Interleaved.
+	Gated bool
 	// AllowStaleReplies: replies need no proof that the token is current. When the token is lost, a
 	// reply still leaves if its event wrote nothing and was refused no access to storage, and all
 	// earlier writes of the object are applied.

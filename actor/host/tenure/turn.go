@@ -15,7 +15,7 @@ import (
 //
 //   - in an interleaved class, unless some event is in a critical section (Pin);
 //   - in an interleaved or reentrant class, if the event outside waits for it: its call has come
-//     back to the object (Event.Inner).
+//     back to the object (Event.Inner). But see Policy.Gated.
 //
 // In all other classes the next event begins when none is in progress.
 type turns struct {
@@ -27,6 +27,7 @@ type turns struct {
 	pinned   int32      // events in progress that are in a critical section
 	queued   int32      // length of tasks
 	tasked   bool       // the last event to begin was a task, so the next is a call if one waits
+	hurried  bool       // the first task has the next turn: see NextTask
 	retiring bool       // no event begins until those in progress have ended: see Retire
 }
 
@@ -61,18 +62,18 @@ const maxTasks = 1024
 
 // isInner reports whether ev must begin while others are in progress, because they wait for it.
 func (t *Tenure) isInner(o *object, ev *Event) bool {
-	return ev.Inner && (o.policy.Reentrant || o.policy.Interleaved) && o.act != nil &&
-		o.act.busy > 0
+	return ev.Inner && (o.policy.Reentrant || o.policy.Interleaved) && !o.policy.Gated &&
+		o.act != nil && o.act.busy > 0
 }
 
 // start gives the turn of the object's activation to the next event, if the turn is free. Events
 // that are back from outside go before new ones, but see pickReturning.
 func (t *Tenure) start(out []Action, o *object) []Action {
 	a := o.act
-	if a != nil {
-		if a.turn != nil {
-			return out
-		}
+	if a != nil && a.turn != nil {
+		return out
+	}
+	if a != nil && !a.hurried {
 		if ev := t.pickReturning(a); ev != nil {
 			return t.grant(out, ev)
 		}
@@ -114,6 +115,13 @@ func (t *Tenure) pick(o *object) *Event {
 		return o.inner.pop()
 	}
 	if a != nil {
+		if a.hurried {
+			a.hurried = false
+			return t.popTask(a)
+		}
+		if a.busy > 0 && a.retiring && a.pinned == 0 && o.policy.Gated {
+			return o.queue.dequeue(func(ev *Event) bool { return ev.Inner })
+		}
 		if a.busy > 0 && (a.pinned > 0 || !o.policy.Interleaved || a.retiring) {
 			return nil
 		}
@@ -121,10 +129,7 @@ func (t *Tenure) pick(o *object) *Event {
 			a.retiring = false
 		}
 		if a.tasks.first != nil && !(a.tasked && q.first != nil && !t.draining) {
-			a.tasked = true
-			a.queued--
-			t.tasks--
-			return a.tasks.pop()
+			return t.popTask(a)
 		}
 		if a.tasked { // never set in noTurns, which must not be written
 			a.tasked = false
@@ -145,6 +150,13 @@ func (t *Tenure) pick(o *object) *Event {
 	return ev
 }
 
+func (t *Tenure) popTask(a *Activation) *Event {
+	a.tasked = true
+	a.queued--
+	t.tasks--
+	return a.tasks.pop()
+}
+
 // returning dequeues the next event that may have the turn back. During a critical section, only
 // the event in the section may, or an event that it waits for.
 func (a *Activation) returning() *Event {
@@ -152,7 +164,7 @@ func (a *Activation) returning() *Event {
 		return nil
 	}
 	return a.ready.dequeue(func(ev *Event) bool {
-		return a.pinned == 0 || a.gone || ev.pins > 0 || ev.Inner
+		return a.pinned == 0 || a.gone || ev.pins > 0 || ev.Inner && !a.o.policy.Gated
 	})
 }
 
@@ -253,6 +265,16 @@ func (t *Tenure) Task(out []Action, a *Activation, ev *Event) (_ []Action, ok bo
 	return t.start(out, a.o), true
 }
 
+// NextTask is Task for the event that has the turn of an interleaved class, outside of critical
+// sections. The task gets the next turn, so it continues that event's work without a gap.
+func (t *Tenure) NextTask(out []Action, a *Activation, ev *Event) (_ []Action, ok bool) {
+	if out, ok = t.Task(out, a, ev); ok && a.turn != ev {
+		a.tasks.pushFront(a.tasks.dequeue(func(e *Event) bool { return e == ev }))
+		a.hurried = true
+	}
+	return out, ok
+}
+
 // stop removes ev from the events in progress. The caller must call proceed afterwards, so that the
 // next event can begin.
 func (t *Tenure) stop(out []Action, ev *Event) []Action {
@@ -312,6 +334,7 @@ func (t *Tenure) drop(out []Action, a *Activation) []Action {
 
 func (t *Tenure) dropTasks(out []Action, a *Activation, why Why) []Action {
 	for a.tasks.first != nil {
+		a.hurried = false
 		t.tasks--
 		a.queued--
 		out = append(out, Action{Kind: ActRefuse, Event: a.tasks.pop(), Why: why,

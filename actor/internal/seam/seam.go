@@ -114,6 +114,7 @@ type Script interface {
 	Break(text string, blameless bool)
 	OnDrop(func())
 	Linger(func(context.Context) error)
+	Continue(func(context.Context) error)
 	GuardSockets(closes func(reset bool) bool)
 	DismissSockets()
 	NoteStatus(ctx context.Context, status int)

@@ -14,7 +14,7 @@ type listing struct {
 	changes int
 }
 
-// Version identifies what an event sees, if it has so many writes that a scan needs several windows.
+// Version identifies what an event sees, if its writes may take a scan several windows.
 type Version struct {
 	listing *listing
 	changes int

@@ -26,13 +26,14 @@ type Pending struct {
 	listing  *listing // nil until the event lists many writes
 }
 
-// Mark is a savepoint, to which writes can be undone. While one is open, nothing is submitted or
-// cleared.
+// Mark is a savepoint, to which writes can be undone. While one is open, nothing is cleared, and
+// only earlier writes are submitted.
 type Mark struct {
 	outer       *Mark
 	n           int   // len(Pending.Writes) when the mark was made
 	bytes, data int32 // those of Pending, likewise
 	gates       bool
+	isSubmitted bool      // see NoteEarlier
 	overflow    *contents // of Pending.Overflow; nil if there was none
 	// saved holds the old values of the first n writes, if they were overwritten since. A later
 	// Mark may have them instead.

@@ -19,8 +19,8 @@ const maxGapBytes, gapOverhead = 32 << 10, 64
 // A Gap is a range [Start, End) without keys.
 type Gap struct {
 	Start, End []byte
-	// Cost is what a scan has paid to cross the gap. Each seek that the gap causes is deducted, so a
-	// gap that has only seemed costly, or that Pebble has compacted since, is forgotten in the end.
+	// Cost is what a scan has paid to cross the gap. Each seek that the gap causes is deducted, so
+	// a gap that only seemed costly, or that Pebble has compacted since, is forgotten in the end.
 	Cost int
 
 	cutStart, cutEnd bool // the bound is that of a later write
@@ -50,7 +50,8 @@ func (s *Gaps) Add(g Gap) {
 	j, known := i, 0
 	for ; j < len(s.sorted) && bytes.Compare(s.sorted[j].Start, g.End) <= 0; j++ {
 		old := &s.sorted[j]
-		hasStart, hasEnd := bytes.Compare(old.Start, g.Start) <= 0, bytes.Compare(old.End, g.End) >= 0
+		hasStart := bytes.Compare(old.Start, g.Start) <= 0
+		hasEnd := bytes.Compare(old.End, g.End) >= 0
 		if hasStart && hasEnd {
 			return
 		}
@@ -82,7 +83,9 @@ func (s *Gaps) makeRoom(g Gap) {
 	}
 
 	for size > maxGapBytes && len(s.sorted) > 0 {
-		cheapest := slices.MinFunc(s.sorted, func(a, b Gap) int { return cmp.Compare(a.Cost, b.Cost) })
+		cheapest := slices.MinFunc(s.sorted, func(a, b Gap) int {
+			return cmp.Compare(a.Cost, b.Cost)
+		})
 		i := s.endingAfter(cheapest.Start)
 		s.sorted = slices.Delete(s.sorted, i, i+1)
 		size -= cheapest.size()

@@ -18,8 +18,8 @@ type Source interface {
 type Layer interface {
 	// Fill adds the layer's writes to an empty window, which it may narrow.
 	Fill(w *Window) error
-	// Note offers a gap of the view. The layer must ignore it if the view may have changed since the
-	// scan's first Fill.
+	// Note offers a gap of the view. The layer must ignore it if the view may have changed since
+	// the scan's first Fill.
 	Note(g Gap)
 }
 
@@ -116,7 +116,7 @@ func (m *merge) emit(key, value []byte, borrowed bool) {
 	m.more = m.yield(key, value, borrowed)
 }
 
-// isCostly ends the measurement of the current gap, and reports whether the layer should hear of it.
+// isCostly finishes measuring the current gap, and reports whether the layer should hear of it.
 func (m *merge) isCostly() bool {
 	if m.view.Clock != nil {
 		now := m.view.Clock()

@@ -188,16 +188,6 @@ func (c *Cache) beginDelete(k key) (commit func() bool) {
 	}
 }
 
-// has reports whether a deletion would find an entry now.
-func (c *Cache) has(k key) bool {
-	c.pool.mu.Lock()
-	defer c.pool.mu.Unlock()
-	now := time.Now()
-	return slices.ContainsFunc(c.entries[k], func(e *entry) bool {
-		return e.committed && now.Before(e.Expires)
-	})
-}
-
 // A hit is the answer to a match.
 type hit struct {
 	rules.Answer

@@ -15,8 +15,6 @@ type Step interface {
 	Begin(a engine.Args) (complete func(result any, err error), _ error)
 	// AfterGate calls f once the step's writes are durable, or with an error if they never are.
 	AfterGate(f func(error))
-	// InTransaction reports whether the gate stays shut until the code ends a transaction.
-	InTransaction() bool
 	// Decodes reports whether JavaScript reads a body with this Content-Encoding decoded.
 	Decodes(coding string) bool
 	// OpenBody returns the number and the length of a body that JavaScript can read or pass on.
@@ -86,7 +84,7 @@ func remove(s Step, a engine.Args) (any, error) {
 		return nil, nil
 	}
 	k, _ := readRequest(a.List(1))
-	publish(s, complete, c.beginDelete(k), func() {}, s.InTransaction() && c.has(k))
+	publish(s, complete, c.beginDelete(k), func() {})
 	return nil, nil
 }
 
@@ -132,7 +130,7 @@ func commitPut(s Step, a engine.Args) (any, error) {
 		w.commit()
 		return true
 	}
-	publish(s, complete, commit, w.abandon, false)
+	publish(s, complete, commit, w.abandon)
 	return nil, nil
 }
 
@@ -150,15 +148,7 @@ func readPiece(a engine.Args, i int) []byte {
 
 // publish makes a change once the object's earlier writes are durable. Otherwise another request
 // could read from the cache what a crash then loses.
-//
-// Within a transaction the operation completes at once, with early. Code that awaits it would
-// otherwise never end the transaction.
-func publish(s Step, complete func(any, error), commit func() bool, abandon func(), early bool) {
-	if s.InTransaction() {
-		complete(early, nil)
-		complete = func(any, error) {}
-	}
-
+func publish(s Step, complete func(any, error), commit func() bool, abandon func()) {
 	s.AfterGate(func(err error) {
 		if err != nil {
 			abandon()

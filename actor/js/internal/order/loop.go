@@ -1,9 +1,6 @@
 package order
 
-import (
-	"container/heap"
-	"slices"
-)
+import "slices"
 
 // MaxPending bounds the timers and other operations that have begun and not ended.
 const MaxPending = 10_000
@@ -11,15 +8,16 @@ const MaxPending = 10_000
 // Loop has the callbacks of one object or request. C is a callback. The zero value is ready. A Loop
 // is not safe for concurrent use.
 type Loop[C any] struct {
-	rest    []C   // those that wait for a task
-	task    bool  // one was asked for, and has not ended
-	exempt  int32 // operations that MaxPending does not bound
-	pending int   // operations that are no timers
-	weak    int   // timers: see WeakenTimer
+	rest    []entry[C] // those that wait for a task
+	task    bool       // one was asked for, and has not ended
+	exempt  int32      // operations that MaxPending does not bound
+	pending int        // operations that are no timers
+	weak    int        // timers: see WeakenTimer
 	timers  timers[C]
 	byID    map[int]*timer[C]
 	seq     uint64
-	newest  *Scope[C] // of the open scopes
+	due     *dueTimers[C] // nil until a timer fires
+	newest  *Scope[C]     // of the open scopes
 	opened  int
 }
 
@@ -27,35 +25,54 @@ type Loop[C any] struct {
 type Scope[C any] struct {
 	Parent *Scope[C] // nil for an event
 	Data   any       // belongs to the driver
-	queue  []C
+	queue  []entry[C]
 	ended  bool
 
 	number       int // see Open
 	older, newer *Scope[C]
 }
 
+// entry is a callback that was posted.
+type entry[C any] struct {
+	callback C
+	due      *dueTimers[C] // counts it, if it is a timer's
+}
+
 // HasNext reports whether the scope has a callback.
 func (s *Scope[C]) HasNext() bool { return len(s.queue) > 0 }
 
-// Next takes the scope's next callback.
+// Next takes the scope's next callback. If the Loop has several events, call PostDue afterwards.
 func (s *Scope[C]) Next() (c C, ok bool) {
-	if ok = len(s.queue) > 0; ok {
-		c, s.queue[0] = s.queue[0], c
-		s.queue = s.queue[1:]
+	if len(s.queue) == 0 {
+		return c, false
 	}
-	return c, ok
+
+	e := s.queue[0]
+	s.queue[0] = entry[C]{}
+	s.queue = s.queue[1:]
+	if e.due != nil {
+		e.due.posted--
+	}
+	return e.callback, true
+}
+
+// successor returns the scope that runs the callbacks of s, or nil for the task.
+func (s *Scope[C]) successor() *Scope[C] {
+	for s != nil && s.ended {
+		s = s.Parent
+	}
+	return s
 }
 
 // Post adds a callback of what was begun in s. It returns the scope that must run it, or nil for
 // the task.
-func (l *Loop[C]) Post(s *Scope[C], c C) *Scope[C] {
-	for s != nil && s.ended {
-		s = s.Parent
-	}
-	if s == nil {
-		l.rest = append(l.rest, c)
+func (l *Loop[C]) Post(s *Scope[C], c C) *Scope[C] { return l.post(s, entry[C]{callback: c}) }
+
+func (l *Loop[C]) post(s *Scope[C], e entry[C]) *Scope[C] {
+	if s = s.successor(); s == nil {
+		l.rest = append(l.rest, e)
 	} else {
-		s.queue = append(s.queue, c)
+		s.queue = append(s.queue, e)
 	}
 	return s
 }
@@ -64,8 +81,8 @@ func (l *Loop[C]) Post(s *Scope[C], c C) *Scope[C] {
 // again now, and finds them.
 func (l *Loop[C]) End(s *Scope[C]) {
 	l.close(s)
-	for _, c := range s.queue {
-		l.Post(s, c)
+	for _, e := range s.queue {
+		l.post(s, e)
 	}
 	s.queue = nil
 }
@@ -107,9 +124,16 @@ func (l *Loop[C]) Timers(yield func(at int64, c C) bool) {
 
 // Callbacks yields the callbacks that wait for a task or for an open scope.
 func (l *Loop[C]) Callbacks(yield func(C) bool) {
+	if l.due != nil {
+		for _, t := range l.due.waiting {
+			if !yield(t.callback) {
+				return
+			}
+		}
+	}
 	for queue, s := l.rest, l.newest; ; queue, s = s.queue, s.older {
-		for _, c := range queue {
-			if !yield(c) {
+		for _, e := range queue {
+			if !yield(e.callback) {
 				return
 			}
 		}
@@ -143,96 +167,5 @@ func (l *Loop[C]) Begin() bool {
 	return true
 }
 
-// Complete is Post for the end of an operation that Begin has counted.
-func (l *Loop[C]) Complete(s *Scope[C], c C) *Scope[C] {
-	l.pending--
-	return l.Post(s, c)
-}
-
-// SetTimer posts c at a time, unless too many operations are pending. Timers of one time keep their
-// order.
-func (l *Loop[C]) SetTimer(s *Scope[C], id int, at int64, c C) bool {
-	l.ClearTimer(id)
-	if l.isFull() {
-		return false
-	}
-	if l.byID == nil {
-		l.byID = map[int]*timer[C]{}
-	}
-	l.seq++
-	l.byID[id] = &timer[C]{id: id, at: at, seq: l.seq, scope: s, callback: c}
-	heap.Push(&l.timers, l.byID[id])
-	return true
-}
-
-// WeakenTimer leaves a timer out of Timers.
-func (l *Loop[C]) WeakenTimer(id int) {
-	if t := l.byID[id]; t != nil && !t.weak {
-		t.weak = true
-		l.weak++
-	}
-}
-
-// ClearTimer removes a timer that has not been posted.
-func (l *Loop[C]) ClearTimer(id int) {
-	if t := l.byID[id]; t != nil {
-		if t.weak {
-			l.weak--
-		}
-		delete(l.byID, id)
-		heap.Remove(&l.timers, t.index)
-	}
-}
-
-// NextTimer returns the time of the first timer.
-func (l *Loop[C]) NextTimer() (at int64, ok bool) {
-	if len(l.timers) == 0 {
-		return 0, false
-	}
-	return l.timers[0].at, true
-}
-
-// Fire posts the timers that are due, and returns what Post has for each.
-func (l *Loop[C]) Fire(now int64) (woken []*Scope[C]) {
-	for len(l.timers) > 0 && l.timers[0].at <= now {
-		t := l.timers[0]
-		l.ClearTimer(t.id)
-		woken = append(woken, l.Post(t.scope, t.callback))
-	}
-	return woken
-}
-
-type timer[C any] struct {
-	id, index int
-	at        int64
-	seq       uint64
-	scope     *Scope[C]
-	callback  C
-	weak      bool
-}
-
-// timers implements heap.Interface.
-type timers[C any] []*timer[C]
-
-func (h timers[C]) Len() int { return len(h) }
-
-func (h timers[C]) Less(i, j int) bool {
-	return h[i].at < h[j].at || h[i].at == h[j].at && h[i].seq < h[j].seq
-}
-
-func (h timers[C]) Swap(i, j int) {
-	h[i], h[j] = h[j], h[i]
-	h[i].index, h[j].index = i, j
-}
-
-func (h *timers[C]) Push(x any) {
-	t := x.(*timer[C])
-	t.index, *h = len(*h), append(*h, t)
-}
-
-func (h *timers[C]) Pop() any {
-	last := len(*h) - 1
-	t := (*h)[last]
-	(*h)[last], *h = nil, (*h)[:last]
-	return t
-}
+// Complete ends an operation that Begin has counted.
+func (l *Loop[C]) Complete() { l.pending-- }

@@ -62,6 +62,7 @@ func (p *player) do(t *testing.T, w []string) {
 	case "run":
 		for c, ok := s.Next(); ok; c, ok = s.Next() {
 			fmt.Fprintln(&p.out, "  runs", c)
+			p.woken(l.PostDue())
 		}
 	case "end":
 		l.End(s)
@@ -91,7 +92,7 @@ func TestPendingIsBounded(t *testing.T) {
 	if !l.Begin() || l.Begin() || l.SetTimer(nil, -1, 1, 0) {
 		t.Error("the limit is not at MaxPending")
 	}
-	l.Complete(nil, 0)
+	l.Complete()
 	l.Fire(1)
 	if l.Pending() != 0 {
 		t.Errorf("%d are pending", l.Pending())

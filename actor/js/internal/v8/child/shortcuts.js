@@ -2,7 +2,7 @@
 import { toBytes } from "./frames.js"
 import { step } from "./marks.js"
 import { compareBytes, fillRandom, makeUUID } from "./node.js"
-import { isInTransaction, makeStorage } from "./storage.js"
+import { makeStorage } from "./storage.js"
 
 /** Go refuses no messages of a step below these sizes: see socket.go and budget.Small. */
 const FREE_BYTES = 256 << 10, REPEATED_BYTES = 32 << 20, ACTION = 48
@@ -40,8 +40,7 @@ export function makeShortcuts(go, post, { isAllowed }) {
 
   /** Go may call back for a payload. @param {string} name */
   const beginning = (name) => (/** @type {any[]} */ ...args) => {
-    const waits = args.at(-1)?.[0] === PAYLOAD || isInTransaction || !isAllowed() ||
-      ++postedCalls > MAX_POSTED_CALLS
+    const waits = args.at(-1)?.[0] === PAYLOAD || !isAllowed() || ++postedCalls > MAX_POSTED_CALLS
     return (waits ? go : post)[name](...args)
   }
 

@@ -11,15 +11,11 @@ const known = new Map()
 /** How many more small writes nothing can refuse. */
 let postable = 0
 
-/** Go refuses calls within a transaction, and the code must learn that before it commits. */
-export let isInTransaction = false
-
-/** @param {any[]} hints whether small writes have room, isInTransaction, keys with their results */
+/** @param {any[]} hints whether small writes have room, and keys with their results */
 export function takeHints(hints) {
   if (known.size > 0) known.clear()
   postable = hints[0] ? MAX_POSTED : 0
-  isInTransaction = hints[1] === true
-  for (let i = 2; i < hints.length; i += 2) known.set(hints[i], hints[i + 1])
+  for (let i = 1; i < hints.length; i += 2) known.set(hints[i], hints[i + 1])
 }
 
 /** @param {unknown} tree */
