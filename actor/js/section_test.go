@@ -2,6 +2,7 @@ package js_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -170,22 +171,29 @@ func TestATransactionCanCallOut(t *testing.T) {
 
 // A call with a key has not submitted its earlier writes when its transaction begins.
 func TestACallInATransactionPassesTheOutputGate(t *testing.T) {
-	const before = `await storage.put("k", "before");`
+	const tell = `env.Pad.getByName("b").run("console.log('told')")`
 	for name, body := range map[string]string{
-		"awaited": before + `await storage.transaction(() => ` + tellPeer + `)`,
+		"awaited": `storage.put("k", "before"); await storage.transaction(() => ` + tell + `)`,
 		"after the commit": `await storage.transaction(() => {
-			storage.put("k", "within"); ctx.waitUntil(` + tellPeer + `) })`,
+			storage.put("k", "within"); ctx.waitUntil(` + tell + `) })`,
 	} {
 		for _, opts := range [][]actor.CallOption{nil, {actor.Idempotent("key")}} {
 			t.Run(name, func(t *testing.T) {
 				withPad(t, func(p pad) {
 					p.want(countTold, "0")
-					p.FailCommit()
-					if p.Ref("Pad/a").Call(p.t.Context(), "run", body, nil, opts...) == nil {
-						p.t.Error("the call has survived the loss of its writes")
+					p.Hold()
+					call := p.Ref("Pad/a").Start(p.t.Context(), "run", body, opts...)
+					synctest.Wait()
+					if strings.Contains(p.Log(), "told") {
+						p.t.Error("the call has left before the write is durable")
 					}
-					time.Sleep(time.Second)
-					p.want(countTold, "0")
+
+					p.Release()
+					err := call.Wait(p.t.Context(), nil)
+					synctest.Wait()
+					if err != nil || strings.Count(p.Log(), "told") != 1 {
+						p.t.Errorf("the call has not arrived once: %v", err)
+					}
 				})
 			})
 		}
