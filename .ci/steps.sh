@@ -402,8 +402,8 @@ step_v8() {
 step_js_v8() {
   need_node26
   # The tests of the step streams run no Worker, and need the Node.js of their record.
-  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/flow/workflow \
-    -skip "$(tests_of streams | match_tests)"
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/js/internal/generated \
+    ./actor/flow/workflow -skip "$(tests_of 'streams|generated' | match_tests)"
   run_own_tests
 }
 
@@ -553,6 +553,15 @@ step_workerd() {
 step_streams() {
   need_node22
   run_own_tests
+}
+
+# The seeds follow from the commit, so each run tries new programs.
+step_generated() {
+  local dir=$PWD/.cache/workers
+  need_packages libraries "$dir"
+  need_node26
+  run_own_tests -exec "$PWD/.ci/offline" -generated.npm "$dir" -generated.count 2000 \
+    -generated.first "$((16#$(git rev-parse HEAD | cut -c1-7)))"
 }
 
 step_transcripts() {
