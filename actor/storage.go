@@ -141,7 +141,7 @@ func putOptions(opts []PutOption) PutOptions {
 //
 // If the activation has read the key into a struct that had no place for some stored fields, and
 // value has a struct of that type in the same position, Put keeps those fields. If it cannot tell
-// which element of a list they belong to, it fails with [ErrBadArgument]. To drop them, Delete the
+// which nested struct they belong to, it fails with [ErrBadArgument]. To drop them, Delete the
 // key first.
 func (s *Storage) Put(ctx context.Context, key string, value any, opts ...PutOption) error {
 	e, err := s.newEntry(ctx, key, value)

@@ -13,7 +13,7 @@ import (
 
 var (
 	errForm   = errors.New("the new value has a form with no place for them")
-	errMoved  = errors.New("a struct that has them seems to have moved within the value")
+	errMoved  = errors.New("a struct that has them seems to have moved, and no ID field tells")
 	errShared = errors.New("they refer to a part of the value that has been moved or removed")
 )
 
@@ -33,13 +33,15 @@ func Rewrite(stored, encoded []byte, v any, partial []reflect.Type) (_ []byte, e
 		}
 	}()
 
-	m := merger{partial: partial, removed: map[identity]bool{}}
+	m := merger{partial: partial, removed: map[identity][]byte{}}
 	out, err := m.merge(reflect.ValueOf(v), stored, encoded)
+	if err == nil && len(m.removed) > 0 { // they may have entered the value elsewhere
+		m = merger{partial: partial, removed: map[identity][]byte{}, moved: m.removed}
+		out, err = m.merge(reflect.ValueOf(v), stored, encoded)
+	}
 	switch {
 	case err != nil:
 		return nil, err
-	case len(m.removed) > 0 && slices.ContainsFunc(m.added, m.wasRemoved):
-		return nil, errMoved
 	case m.kept && dangles(out, map[string]bool{}, 0):
 		return nil, errShared
 	}
@@ -51,56 +53,9 @@ type merger struct {
 	partial []reflect.Type
 	kept    bool
 
-	// A struct that leaves one list or map and enters another must not lose its fields silently.
-	removed map[identity]bool // with unread fields that are not empty
-	added   []typed
-}
-
-// typed is an encoded value with its type.
-type typed struct {
-	t reflect.Type
-	b []byte
-}
-
-// identity tells a value from others: by its ID field, or else by all that its type reads.
-type identity struct {
-	t    reflect.Type
-	text string
-}
-
-func (x typed) identity() identity {
-	for x.t.Kind() == reflect.Pointer {
-		x.t = x.t.Elem()
-	}
-	if id := idOf(x.b); id != "" {
-		return identity{x.t, id}
-	}
-	return identity{x.t, string(x.b)}
-}
-
-// add notes a value that replaces none.
-func (m *merger) add(t reflect.Type, b []byte) { m.added = append(m.added, typed{t, b}) }
-
-// wasRemoved reports whether x, or one of its elements, was removed elsewhere.
-func (m *merger) wasRemoved(x typed) bool {
-	id := x.identity()
-	var elements [][]byte
-	switch kind := id.t.Kind(); {
-	case kind == reflect.Map:
-		for _, e := range entriesOf(x.b) {
-			elements = append(elements, e.value)
-		}
-	case (kind == reflect.Slice || kind == reflect.Array) && isList(x.b[0]):
-		elements = itemsOf(x.b)
-	}
-	return m.removed[id] || slices.ContainsFunc(elements,
-		func(b []byte) bool { return m.wasRemoved(typed{id.t.Elem(), b}) })
-}
-
-func (m *merger) remove(t reflect.Type, v view) {
-	if v.filled && v.seen != nil {
-		m.removed[typed{t, v.seen}.identity()] = true
-	}
+	// removed has the structs with unread data that have left their places, as they were stored. It
+	// has nil for one that cannot be recognised for certain. moved is that of an earlier pass.
+	removed, moved map[identity][]byte
 }
 
 // view is a stored value as a type reads it.
@@ -146,10 +101,7 @@ func (m *merger) merge(v reflect.Value, old, next []byte) ([]byte, error) {
 		}
 		return mergeMessage(v, next)
 	case !isMap(old[0]) && !isList(old[0]):
-		if isMap(next[0]) || isList(next[0]) {
-			m.add(t, next)
-		}
-		return next, nil
+		return m.add(t, next)
 	case isCustom(t) && !m.view(t, old).unread:
 		return next, nil
 	}
@@ -172,7 +124,7 @@ func (m *merger) merge(v reflect.Value, old, next []byte) ([]byte, error) {
 	if was.filled && !isRemoved {
 		return nil, errForm
 	}
-	m.remove(t, was)
+	m.remove(t, old, was)
 	return next, nil
 }
 
@@ -212,6 +164,13 @@ var null = []byte{0xc0}
 func (m *merger) mergeStruct(v reflect.Value, old, next []byte) ([]byte, error) {
 	s := layoutOf(v.Type()).shape
 	was, now := entriesOf(old), entriesOf(next)
+	switch isOther, err := m.isReplaced(v.Type(), old, next); {
+	case err != nil:
+		return nil, err
+	case isOther:
+		return m.add(v.Type(), next)
+	}
+
 	find := func(all []entry, name string) int {
 		return slices.IndexFunc(all, func(e entry) bool { return e.name() == name })
 	}
@@ -259,7 +218,10 @@ func (m *merger) mergeStruct(v reflect.Value, old, next []byte) ([]byte, error) 
 
 	for i, e := range now {
 		if f := s.names[e.name()]; f != nil && !stored[i] {
-			m.add(f.orZero(v).Type(), e.value)
+			var err error
+			if now[i].value, err = m.add(f.orZero(v).Type(), e.value); err != nil {
+				return nil, at(e.name(), err)
+			}
 		}
 	}
 	m.kept = m.kept || len(kept) > 0

@@ -31,14 +31,17 @@ func (m *merger) mergeMap(t reflect.Type, old, next []byte) (_ []byte, err error
 	for i, e := range now {
 		key := keyOf(e)
 		if was[key] == nil {
-			m.add(t.Elem(), e.value)
-		} else if now[i].value, err = m.merge(elem, was[key], e.value); err != nil {
+			now[i].value, err = m.add(t.Elem(), e.value)
+		} else {
+			now[i].value, err = m.merge(elem, was[key], e.value)
+		}
+		if err != nil {
 			return nil, at(e.name(), err)
 		}
 		delete(was, key)
 	}
 	for _, value := range was {
-		m.remove(t.Elem(), m.view(t.Elem(), value))
+		m.remove(t.Elem(), value, m.view(t.Elem(), value))
 	}
 	if next[0] == 0xc0 {
 		return next, nil
@@ -63,13 +66,16 @@ func (m *merger) mergeList(elem reflect.Type, old, next []byte) ([]byte, error) 
 	}
 	for i, j := range p.to {
 		if j < 0 {
-			m.remove(elem, views[i])
+			m.remove(elem, was[i], views[i])
 		}
 	}
 	for j, i := range p.from {
 		if i < 0 {
-			m.add(elem, now[j])
-		} else if now[j], err = m.merge(reflect.Zero(elem), was[i], now[j]); err != nil {
+			now[j], err = m.add(elem, now[j])
+		} else {
+			now[j], err = m.merge(reflect.Zero(elem), was[i], now[j])
+		}
+		if err != nil {
 			return nil, at(fmt.Sprintf("[%d]", j), err)
 		}
 	}
@@ -87,7 +93,8 @@ type pairing struct {
 func (p *pairing) join(i, j int) { p.to[i], p.from[j] = j, i }
 
 // pairElements recognises the elements of a list. One with an ID field is known by it. Any other
-// must be unchanged, or keep both its label and its place among the unchanged ones.
+// must be unchanged, or keep both its label and its place among the unchanged ones, or keep its
+// index and change only one amount.
 //
 // Positions alone would give one customer's credit to another after a removal or a sort. So it
 // fails if an element with unread data could have been either changed or replaced.
@@ -110,11 +117,13 @@ func pairElements(stored [][]byte, was []view, now [][]byte) (*pairing, error) {
 	if !p.joinUnchanged(stored, was, now) {
 		return nil, errWhich
 	}
-	keys := distinctFields(seen)
-	if len(keys) > 0 {
-		p.joinEdited(keys[0], seen, now)
+	labels, others := distinctFields(seen)
+	if len(labels) > 0 {
+		p.joinEdited(labels[0], seen, now)
+	} else if len(seen) == len(now) {
+		p.joinRecounted(seen, now)
 	}
-	if p.isInDoubt(keys, was, now) {
+	if p.isInDoubt(len(labels) > 0, append(labels, others...), was, now) {
 		return nil, errWhich
 	}
 	return p, nil
@@ -181,11 +190,11 @@ func fieldIn(b []byte, name string) string {
 	return ""
 }
 
-// distinctFields returns the fields in which all elements differ. The first is their label. Text
-// comes first, because a number is usually an amount.
-func distinctFields(elements [][]byte) []string {
+// distinctFields returns the fields in which all elements differ. Only a text or a time can be
+// their label, because a number is usually an amount, which another element may reach.
+func distinctFields(elements [][]byte) (texts, others []string) {
 	if len(elements) == 0 {
-		return nil
+		return nil, nil
 	}
 	values := map[string]map[string]bool{}
 	for _, b := range elements {
@@ -197,17 +206,16 @@ func distinctFields(elements [][]byte) []string {
 		}
 	}
 
-	var texts, others []string
 	for _, e := range entriesOf(elements[0]) {
 		switch {
 		case len(values[e.name()]) < len(elements):
-		case isText(e.value[0]) && !isEmptyValue(e.value):
+		case (isText(e.value[0]) || isExt(e.value[0])) && !isEmptyValue(e.value):
 			texts = append(texts, e.name())
 		default:
 			others = append(others, e.name())
 		}
 	}
-	return append(texts, others...)
+	return texts, others
 }
 
 // places returns, for the elements of both lists, the new index of the last paired element before
@@ -251,9 +259,25 @@ func (p *pairing) joinEdited(label string, seen, now [][]byte) {
 	}
 }
 
+// joinRecounted pairs the remaining elements that have the same index, and differ in one field that
+// is no text.
+func (p *pairing) joinRecounted(seen, now [][]byte) {
+	for i, b := range seen {
+		if p.to[i] >= 0 || p.from[i] >= 0 {
+			continue
+		}
+		changed := slices.DeleteFunc(entriesOf(now[i]), func(e entry) bool {
+			return fieldIn(b, e.name()) == string(e.value)
+		})
+		if len(changed) == 1 && !isText(changed[0].value[0]) {
+			p.join(i, i)
+		}
+	}
+}
+
 // isInDoubt reports whether an element that seems removed has unread data, and may be one that
-// seems added: it has that element's place or one of its keys, or there are no keys.
-func (p *pairing) isInDoubt(keys []string, was []view, now [][]byte) bool {
+// seems added: it has that element's place or one of its keys, or there is no label.
+func (p *pairing) isInDoubt(hasLabel bool, keys []string, was []view, now [][]byte) bool {
 	before, after := p.places()
 	places, values := map[int]bool{}, map[[2]string]bool{}
 	for j, b := range now {
@@ -270,7 +294,7 @@ func (p *pairing) isInDoubt(keys []string, was []view, now [][]byte) bool {
 			continue
 		}
 		isShared := func(key string) bool { return values[[2]string{key, fieldIn(v.seen, key)}] }
-		if len(keys) == 0 || places[before[i]] || slices.ContainsFunc(keys, isShared) {
+		if !hasLabel || places[before[i]] || slices.ContainsFunc(keys, isShared) {
 			return true
 		}
 	}

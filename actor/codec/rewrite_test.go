@@ -131,7 +131,52 @@ func TestRewriteNeverGivesAFieldToAnotherElement(t *testing.T) {
 		`{"Open":[{"ID":2,"N":1},{"ID":1,"N":5,"X":8},{"ID":0,"N":2,"X":7}],"Done":null}`)
 	checkRewrite(t, "another list", stored, func(j *jobs) {
 		j.Open, j.Done = j.Open[:1], []*job{{1, 9}}
-	}, errMoved)
+	}, `{"Open":[{"ID":0,"N":1,"X":7}],"Done":[{"ID":1,"N":9,"X":8}]}`)
+
+	type item struct {
+		Name     string
+		N, Cents int
+	}
+	const items = `[{"Name":"a","N":1,"Cents":10,"X":7},{"Name":"a","N":2,"Cents":20,"X":8}]`
+	checkRewrite(t, "a number is no label", items, func(l *[]item) { (*l)[0].N++; (*l)[1].N++ },
+		`[{"Name":"a","N":2,"Cents":10,"X":7},{"Name":"a","N":3,"Cents":20,"X":8}]`)
+	checkRewrite(t, "counted up, or a window", `[{"N":1,"X":7},{"N":2,"X":8}]`,
+		func(l *[]struct{ N int }) { (*l)[0].N++; (*l)[1].N++ }, errWhich)
+	checkRewrite(t, "an equal number", items, func(l *[]item) { (*l)[1] = item{"b", 2, 5} }, errWhich)
+}
+
+func TestRewriteNeverGivesAFieldToTheNextInItsPlace(t *testing.T) {
+	type card struct {
+		ID   int `json:",omitempty"`
+		Name string
+	}
+	type wallet struct {
+		Now, Before *card  `json:",omitempty"`
+		All         []card `json:",omitempty"`
+	}
+	check := func(name, stored string, change func(*wallet), want any) {
+		t.Helper()
+		checkRewrite(t, name, stored, change, want)
+	}
+
+	const one, two = `{"ID":1,"Name":"a","X":7}`, `{"ID":2,"Name":"b","X":8}`
+	check("replaced", `{"Now":`+one+`}`, func(w *wallet) { w.Now = &card{3, "a"} },
+		`{"Now":{"ID":3,"Name":"a"}}`)
+	check("filed", `{"Now":`+one+`}`, func(w *wallet) { w.All, w.Now = []card{*w.Now}, &card{3, "c"} },
+		`{"Now":{"ID":3,"Name":"c"},"All":[`+one+`]}`)
+	check("swapped", `{"Now":`+one+`,"Before":`+two+`}`,
+		func(w *wallet) { w.Now, w.Before = w.Before, w.Now }, `{"Now":`+two+`,"Before":`+one+`}`)
+	check("given an ID", `{"Now":{"Name":"a","X":7}}`, func(w *wallet) { w.Now.ID = 1 },
+		`{"Now":`+one+`}`)
+
+	const plain = `{"Now":{"Name":"a","X":7}}`
+	check("renamed", plain, func(w *wallet) { w.Now.Name = "b" }, `{"Now":{"Name":"b","X":7}}`)
+	check("moved without an ID", plain, func(w *wallet) { w.Before, w.Now = w.Now, &card{Name: "b"} },
+		errMoved)
+	check("swapped without IDs", `{"Now":{"Name":"a","X":7},"Before":{"Name":"b","X":8}}`,
+		func(w *wallet) { w.Now, w.Before = w.Before, w.Now }, errMoved)
+	checkRewrite(t, "another record under the key", one, func(c *card) { *c = card{2, "b"} },
+		`{"ID":2,"Name":"b"}`)
 }
 
 func TestRewriteKeepsTheOffsetsOfTimes(t *testing.T) {
