@@ -3,8 +3,6 @@ package actortest
 import (
 	"bytes"
 	"context"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -21,7 +19,7 @@ type theShard struct {
 	done chan struct{}
 
 	mu     sync.Mutex
-	data   map[string][]byte
+	data   state
 	lease  *lease
 	token  shard.Token
 	held   bool // batches wait for release
@@ -38,7 +36,7 @@ type faults struct {
 }
 
 func newShard() *theShard {
-	s := &theShard{data: map[string][]byte{}, work: make(chan func(), 1<<16),
+	s := &theShard{data: newState(), work: make(chan func(), 1<<16),
 		done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
@@ -129,16 +127,7 @@ func (s *theShard) apply(l *lease) {
 	}
 	for ; l.applied < len(l.batches); l.applied++ {
 		for _, w := range l.batches[l.applied] {
-			switch {
-			case w.IsRange():
-				maps.DeleteFunc(s.data, func(k string, _ []byte) bool {
-					return w.Removes([]byte(k))
-				})
-			case w.Delete:
-				delete(s.data, string(w.Key))
-			default:
-				s.data[string(w.Key)] = bytes.Clone(w.Value)
-			}
+			s.data.apply(w)
 		}
 		l.batches[l.applied] = nil
 	}
@@ -256,26 +245,19 @@ func (l *lease) Get(key []byte) ([]byte, bool, error) {
 	if l.why != nil {
 		return nil, false, l.why
 	}
-	v, ok := l.s.data[string(key)]
+	v, ok := l.s.data.get(key)
 	return bytes.Clone(v), ok, nil
 }
 
 func (l *lease) Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error {
 	l.s.mu.Lock()
-	data, why := maps.Clone(l.s.data), l.why
+	data, why := l.s.data.snapshot(), l.why
 	l.s.mu.Unlock()
 	if why != nil {
 		return why
 	}
-	keys := slices.Sorted(maps.Keys(data))
-	if reverse {
-		slices.Reverse(keys)
-	}
-	for _, k := range keys {
-		if k < string(start) || end != nil && k >= string(end) {
-			continue
-		}
-		if !fn([]byte(k), data[k]) {
+	for key, value := range data.between(start, end, reverse) {
+		if !fn([]byte(key), value) {
 			break
 		}
 	}

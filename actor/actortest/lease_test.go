@@ -10,7 +10,8 @@ import (
 // TestEndedLeaseReadsNothing: an event that has passed its check may stand still while the object
 // moves. On a node it then gets an error, and never what the next owner has written.
 func TestEndedLeaseReadsNothing(t *testing.T) {
-	l := &lease{s: &theShard{data: map[string][]byte{"k": []byte("of the next owner")}}}
+	l := &lease{s: &theShard{data: newState()}}
+	l.s.data.apply(shard.Write{Key: []byte("k"), Value: []byte("of the next owner")})
 	l.end("the test moved it")
 	_, found, getErr := l.Get([]byte("k"))
 	scanErr := l.Scan(nil, nil, false, func(_, _ []byte) bool { found = true; return true })

@@ -152,12 +152,10 @@ func (o *Object[T]) Move() {
 // SetRestored sets what State.Restored returns for all objects of the test, as a restore of the
 // cluster at that time does. It also moves them. What they have stored stays.
 func (o *Object[T]) SetRestored(at time.Time) {
-	s, key := o.w.s, string(shard.RestoredKey())
+	s := o.w.s
 	s.mu.Lock()
-	delete(s.data, key)
-	if !at.IsZero() {
-		s.data[key] = shard.AppendRestored(nil, at)
-	}
+	s.data.apply(shard.Write{Key: shard.RestoredKey(), Value: shard.AppendRestored(nil, at),
+		Delete: at.IsZero()})
 	s.mu.Unlock()
 	o.Move()
 }
@@ -195,7 +193,7 @@ func (o *Object[T]) Stored() map[string]actor.Value {
 	o.w.s.mu.Lock()
 	defer o.w.s.mu.Unlock()
 	out := make(map[string]actor.Value)
-	for k, v := range o.w.s.data {
+	for k, v := range o.w.s.data.all() {
 		if key, ok := strings.CutPrefix(k, prefix); ok {
 			out[key] = actor.NewValue(v)
 		}
@@ -220,7 +218,7 @@ func (o *Object[T]) NextAlarm() (at time.Time, ok bool) {
 	o.waitIdle()
 	o.w.s.mu.Lock()
 	defer o.w.s.mu.Unlock()
-	for k := range o.w.s.data {
+	for k := range o.w.s.data.all() {
 		if ms, class, key, found := shard.ParseAlarmKey([]byte(k)); found && class == o.id.Class &&
 			key == o.id.Key {
 			return time.UnixMilli(ms), true

@@ -33,8 +33,8 @@ func TestRestoredIsTheLaterOfRestoreAndRewind(t *testing.T) {
 		want(time.Time{})
 		rewound := time.Now()
 		o.w.s.mu.Lock()
-		o.w.s.data[string(shard.MetaKey("C", "k", shard.MetaRestored))] =
-			shard.AppendRestored(nil, rewound)
+		o.w.s.data.apply(shard.Write{Key: shard.MetaKey("C", "k", shard.MetaRestored),
+			Value: shard.AppendRestored(nil, rewound)})
 		o.w.s.mu.Unlock()
 		o.SetRestored(rewound.Add(-time.Hour))
 		want(rewound)

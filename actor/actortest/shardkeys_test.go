@@ -12,7 +12,7 @@ func (o *Object[T]) ShardKeys() []string {
 	o.waitIdle()
 	o.w.s.mu.Lock()
 	defer o.w.s.mu.Unlock()
-	return slices.Sorted(maps.Keys(o.w.s.data))
+	return slices.Sorted(maps.Keys(maps.Collect(o.w.s.data.all())))
 }
 
 // UpdateToNoClass goes on with a build that has no class at all.
