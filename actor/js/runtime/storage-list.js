@@ -11,11 +11,17 @@ import { unpack } from "./values.js"
 /** Pages begin small, and grow while nothing is written. */
 const FIRST_PAGE = 8, LARGEST_PAGE = 256, BYTES_PER_ENTRY = 4 << 10
 
-/** Counts the writes and rollbacks in the isolate, after which a page may be stale. */
+/** Counts the writes, rollbacks and listings in the isolate, after which a page may be stale. */
 let changes = 0
 
 export function noteChange() {
   changes++
+}
+
+/** Ends the object's earlier listing, and returns the new one's number. @param {Keys} keys */
+function beginListing(keys) {
+  changes++
+  return ++keys.listings
 }
 
 /** @param {ListOptions | null} [options] */
@@ -43,7 +49,7 @@ export function listAll(keys, options) {
   const page = host.list(keys.context, start, end, prefix, reverse, limit, 0)
   if (page === null) return all
 
-  keys.listings++
+  beginListing(keys)
   for (let i = 1; i < page.length; i += 2) all.set(page[i], unpack(page[i + 1]))
   return all
 }
@@ -55,14 +61,13 @@ export function listAll(keys, options) {
 export class ListIterator {
   #keys
   #number
-  /** What is left to list. */
+  /** What was left to list when the page was read. */
   #range
-  /** @type {any[]} */
+  /** The result of host.list. @type {any[]} */
   #page = []
-  #at = 0
+  #at = 1
   #size = FIRST_PAGE
   #changes = 0
-  #isFirst = true
   #isLastPage = false
   #isDone = false
 
@@ -74,15 +79,23 @@ export class ListIterator {
     this.#keys = keys
     this.#range = readRange(options)
     this.#isDone = !this.#readPage()
-    this.#number = this.#isDone ? 0 : ++keys.listings
+    this.#number = this.#isDone ? 0 : beginListing(keys)
+    this.#changes = changes
   }
 
-  /** Returns false if no key can be in the range. */
+  /** Continues behind the entries that next has returned. Returns false if the range is empty. */
   #readPage() {
-    const { start, end, prefix, reverse, limit } = this.#range, size = Math.min(this.#size, limit)
-    const page = host.list(this.#keys.context, start, end, prefix, reverse, size,
-      this.#size * BYTES_PER_ENTRY)
+    const range = this.#range, taken = (this.#at - 1) / 2
+    if (taken > 0) {
+      const last = this.#page[this.#at - 2]
+      if (range.reverse) range.end = last
+      else range.start = `${last}\0`
+      range.limit -= taken
+    }
 
+    const size = Math.min(this.#size, range.limit)
+    const page = size === 0 ? null : host.list(this.#keys.context, range.start, range.end,
+      range.prefix, range.reverse, size, this.#size * BYTES_PER_ENTRY)
     this.#page = page ?? []
     this.#at = 1
     this.#changes = changes
@@ -91,32 +104,32 @@ export class ListIterator {
     return page !== null
   }
 
-  #hasEntry() {
+  /** Replaces a page that is used up or stale, and reports whether an entry follows. */
+  #refresh() {
+    if (this.#isDone) return false
     if (this.#number !== this.#keys.listings) {
       throw new Error("kv.list() iterator was invalidated because a new call to kv.list() was " +
         "started. Only one kv.list() iterator can exist at a time.")
     }
-    if (this.#range.limit === 0) return false
 
-    if (this.#changes !== changes && !this.#isFirst) {
+    const hasBegun = this.#at > 1
+    if (hasBegun && this.#changes !== changes) {
       this.#size = 1 // the loop probably writes every time
       this.#readPage()
-    } else if (this.#at >= this.#page.length && !this.#isLastPage) {
+    } else if (hasBegun && !this.#isLastPage) {
       this.#readPage()
     }
-    return this.#at < this.#page.length
+    this.#isDone = this.#at >= this.#page.length
+    return !this.#isDone
   }
 
   next() {
-    this.#isDone ||= !this.#hasEntry()
-    if (this.#isDone) return { done: true, value: undefined }
-
-    const range = this.#range, key = this.#page[this.#at++], tree = this.#page[this.#at++]
-    if (range.reverse) range.end = key
-    else range.start = `${key}\0`
-    range.limit--
-    this.#isFirst = false
-    return { done: false, value: [key, unpack(tree)] }
+    if ((this.#at >= this.#page.length || this.#changes !== changes) && !this.#refresh()) {
+      return { done: true, value: undefined }
+    }
+    const page = this.#page, at = this.#at
+    this.#at = at + 2
+    return { done: false, value: [page[at], unpack(page[at + 1])] }
   }
 }
 
