@@ -45,10 +45,9 @@ it.
 Every node loads the new version first; if one cannot, nothing changes. The
 command returns when all reachable nodes have switched.
 
-If durable_objects.code_update_strategy is deferred, a busy object stays on its
-old code until it is idle, for max_delay at most. Otherwise, and with a
-migration, its running calls get 5 s after the first event for the new code.
-Deferred is the default only in a cluster that setup has created.
+A busy object stays on its old code until it is idle, for max_delay at most.
+If durable_objects.code_update_strategy is immediate, and with a migration, its
+running calls get 5 s after the first event for the new code.
 
 The hibernating WebSockets of idle objects stay open. Those of an object that
 loses work close with 1012, unless the Worker has --sockets keep.
