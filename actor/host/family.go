@@ -84,6 +84,17 @@ func (b *instance) Submit(ctx context.Context, passed func(error)) error {
 	return b.push(context.WithoutCancel(ctx), r, make(chan tenure.Why, 1), false)
 }
 
+// BeginSync is Sync without the wait, which needs no event.
+func (b *instance) BeginSync(ctx context.Context) (wait func() error, _ error) {
+	_, done, err := b.pushAll(ctx)
+	return func() error {
+		if why := <-done; why != 0 {
+			return b.unsent(why)
+		}
+		return nil
+	}, err
+}
+
 // gateWaiter waits at the output gate in place of its event.
 type gateWaiter struct {
 	b      *instance

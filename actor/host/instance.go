@@ -181,18 +181,23 @@ func (b *instance) ended() error {
 
 // Sync implements actor.Backend.
 func (b *instance) Sync(ctx context.Context) error {
-	r, err := b.enter(ctx)
+	r, wait, err := b.pushAll(ctx)
 	if err != nil {
 		return err
+	}
+	return b.settled(ctx, r, wait)
+}
+
+// pushAll submits the writes of the event of ctx. wait says when all writes are durable.
+func (b *instance) pushAll(ctx context.Context) (r *run, wait chan tenure.Why, err error) {
+	if r, err = b.enter(ctx); err != nil {
+		return nil, nil, err
 	}
 	if r.isLarge() {
 		r.lockBatch()
 		r.forgive()
 		r.mu.Unlock()
 	}
-	wait := make(chan tenure.Why, 1)
-	if err := b.push(ctx, r, wait, false); err != nil {
-		return err
-	}
-	return b.settled(ctx, r, wait)
+	wait = make(chan tenure.Why, 1)
+	return r, wait, b.push(ctx, r, wait, false)
 }

@@ -15,6 +15,7 @@ type scope struct {
 	event *scope        // the outermost
 	depth int           // of critical sections
 	inTx  bool
+	tx    *openTransaction // nil unless the scope is that of a transaction
 	// result is nil unless the scope is an event that can end before its chain of sections.
 	result *wait
 	// outward is what begins once the object's earlier writes are durable. Only event has it.
@@ -33,6 +34,14 @@ func (in *instance) newScope(parent *scope) *scope {
 		sc.inTx = parent.inTx
 	}
 	return sc
+}
+
+// parent returns nil for an event.
+func (sc *scope) parent() *scope {
+	if sc.Parent == nil {
+		return nil
+	}
+	return sc.Parent.Data.(*scope)
 }
 
 func (sc *scope) signal() {

@@ -8,7 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
-// section is something that a step has asked for, and that no other event may come before.
+// section is something that a step has asked for, and that begins before any other event runs.
 type section struct {
 	operation
 	kind int
@@ -63,17 +63,18 @@ func (sc *scope) runSections(ctx context.Context, queue []section) error {
 		}
 
 		s := queue[0]
+		if s.kind == syncing {
+			sc.beginSync(ctx, s.operation)
+			continue
+		}
+
 		failure, broken := sc.section(ctx, s)
-		if broken == nil && s.kind != syncing {
+		if broken == nil {
 			broken = sc.submit(ctx)
 		}
 		if broken != nil {
 			s.complete(nil, cmp.Or(failure, broken))
 			return broken
-		}
-		if s.kind == syncing {
-			s.complete(nil, failure)
-			continue
 		}
 
 		c := s.settlement(nil, failure)
@@ -87,6 +88,18 @@ func (sc *scope) runSections(ctx context.Context, queue []section) error {
 		queue = append(queue, next.sections...)
 	}
 	return nil
+}
+
+// beginSync submits the event's batch. op completes once that is durable and the event has paused,
+// so a loop of syncs lets other events in.
+func (sc *scope) beginSync(ctx context.Context, op operation) {
+	sc.beginBatch()
+	wait, err := sc.in.object.host.BeginSync(ctx)
+	if err != nil {
+		op.complete(nil, err)
+		return
+	}
+	sc.event.outward = append(sc.event.outward, func(error) { op.complete(nil, wait()) })
 }
 
 // leaveSections passes the rest of a chain of sections to a task, so that a loop in the background
@@ -127,9 +140,12 @@ func (sc *scope) resumeSections(ctx context.Context) error {
 
 // section runs s. failure rejects its promise, and broken says that the event cannot continue.
 func (sc *scope) section(ctx context.Context, s section) (failure, broken error) {
-	body := func(ctx context.Context) error {
+	body := func(ctx context.Context, undo func() error) error {
 		inner := sc.in.newScope(sc)
-		inner.inTx = inner.inTx || s.kind == transaction
+		if undo != nil {
+			inner.inTx = true
+			inner.tx = &openTransaction{s.number, undo}
+		}
 		c, w := sc.in.handler("section", s.number)
 		c.trace = s.trace
 		_, err := inner.await(ctx, c, w, nil)
@@ -142,52 +158,16 @@ func (sc *scope) section(ctx context.Context, s section) (failure, broken error)
 		return err
 	}
 
-	switch s.kind {
-	case blocking:
-		failure = sc.in.object.state.BlockConcurrency(ctx, body)
-	case transaction:
-		if err := sc.submit(ctx); err != nil { // a rollback must not undo the earlier writes
-			return nil, err
-		}
+	if s.kind == blocking {
+		failure = sc.in.object.state.BlockConcurrency(ctx,
+			func(ctx context.Context) error { return body(ctx, nil) })
+	} else if err := sc.submit(ctx); err != nil { // a rollback must not undo the earlier writes
+		return nil, err
+	} else {
 		failure = sc.transaction(ctx, body)
-	case syncing:
-		if failure = sc.release(ctx); failure == nil {
-			failure = sc.sync(ctx)
-		}
 	}
 	if _, ok := errors.AsType[*thrown](failure); ok { // JavaScript still has the exception
 		failure = nil
 	}
 	return failure, broken
-}
-
-// transaction runs body in a transaction.
-//
-// As in workerd, its calls and requests leave even if it rolls back. But they are held until it
-// waits or ends. So a transaction that waits for nothing is durable before anyone hears of it.
-func (sc *scope) transaction(ctx context.Context, body func(context.Context) error) error {
-	o := sc.in.object
-	if sc.inTx {
-		return o.transact(ctx, false, body)
-	}
-
-	defer o.heldCalls.drop() // a reset ends the goroutine
-	err := o.transact(ctx, true, body)
-	if sc.in.life.Err() == nil {
-		o.heldCalls.start(ctx)
-	}
-	return err
-}
-
-// release comes before a transaction waits, perhaps for something that it holds. That leaves once
-// the writes before the transaction are durable.
-func (sc *scope) release(ctx context.Context) error {
-	if !sc.inTx {
-		return nil
-	}
-	sc.in.object.heldCalls.start(ctx)
-	if len(sc.event.outward) == 0 {
-		return nil
-	}
-	return sc.push(ctx)
 }

@@ -58,6 +58,53 @@ func TestATimerEndsALoopOfSyncs(t *testing.T) {
 	})
 }
 
+func TestALoopOfSyncsLetsOtherEventsIn(t *testing.T) {
+	withPad(t, func(p pad) {
+		p.want(`const other = env.Pad.getByName("b").run('return env.Pad.getByName("a").note(1)')
+			for (let i = 0; i < 100_000 && this.notes.length === 0; i++) await storage.sync()
+			return this.notes`, "[1]")
+	})
+}
+
+func TestSyncWaitsForUnconfirmedWrites(t *testing.T) {
+	withPad(t, func(p pad) {
+		p.want(`return 1`, "1")
+		p.Hold()
+		call := p.start(`storage.put("k", 1, { allowUnconfirmed: true })
+			await scheduler.wait(1); await storage.sync(); console.log("synced")`)
+		time.Sleep(time.Second)
+		early := strings.Contains(p.Log(), "synced")
+		p.Release()
+		if err := call.Wait(p.t.Context(), nil); early || err != nil {
+			p.t.Errorf("too early: %v; %v", early, err)
+		}
+	})
+}
+
+// The answers are workerd's.
+func TestARollbackTakesEffectAtOnce(t *testing.T) {
+	const begin = `await storage.deleteAll(); storage.put("k", "old")
+		const sql = (text) => storage.sql.exec(text).raw().toArray().flat()
+		const write = (v) => { storage.kv.put(v, 1); sql("INSERT INTO t VALUES ('" + v + "')") }
+		sql("CREATE TABLE t (c)")
+		`
+	const end = `; return [[...(await storage.list()).keys()].join(), sql("SELECT c FROM t").join()]`
+	withPad(t, func(p pad) {
+		p.want(begin+`return storage.transaction(async (txn) => {
+			storage.kv.put("k", "new"); write("a"); txn.rollback(); txn.rollback()
+			return [storage.kv.get("k"), sql("SELECT c FROM t")] })`, `["old",[]]`)
+		p.want(begin+`await storage.transaction(async (txn) => {
+			write("a"); txn.rollback(); write("b"); await scheduler.wait(1); write("c"); throw 1
+		}).catch(() => {})`+end, `["b,c,k","b,c"]`)
+		p.want(begin+`await storage.transaction(async () => {
+			await storage.transaction((txn) => { write("a"); txn.rollback(); write("b") }); throw 1
+		}).catch(() => {})`+end, `["k",""]`)
+		p.want(`await storage.transaction((txn) => storage.transaction(() => txn.rollback()))`,
+			"error while a nested transaction is still running")
+		p.want(`(await storage.transaction((txn) => [txn]))[0].rollback()`, "error already committed")
+	})
+}
+
 // Each section has 30 s, however many there are.
 func TestTheFirstCallWaitsForAConstructorsChain(t *testing.T) {
 	t.Parallel()

@@ -34,24 +34,41 @@ func (s *step) commitDeferred() error {
 const textRolledBack = "Durable Object was reset and rolled back to its last known good state"
 
 // transact runs body in a transaction of the storage, whose rollback also undoes the statements
-// that SQLite has not committed. If checksKeys is set, a violated foreign key rolls it back.
+// that SQLite has not committed. If checksKeys is set, a violated foreign key rolls it back. So does
+// an error of body, or its call of undo, after which its writes are outside the transaction.
 func (o *object) transact(ctx context.Context, checksKeys bool,
-	body func(context.Context) error) error {
+	body func(ctx context.Context, undo func() error) error) error {
 	saved := o.deferred != nil && o.deferred.Enter(ctx)
-	size := o.keySize
-	err := o.state.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
-		err := body(ctx)
-		if err == nil && checksKeys && o.deferred != nil {
+	size, isOpen := o.keySize, true
+	leave := func(keeps bool) {
+		if !keeps {
+			o.keySize.rollBack(size)
+		}
+		if o.deferred != nil {
+			o.deferred.Leave(ctx, saved, keeps)
+		}
+		isOpen = false
+	}
+
+	err := o.state.Storage().Transaction(ctx, func(ctx context.Context, tx *actor.Tx) error {
+		err := body(ctx, func() error {
+			o.keepRows(ctx)
+			err := tx.Rollback()
+			if err == nil {
+				leave(false)
+			}
+			return err
+		})
+		if err == nil && isOpen && checksKeys && o.deferred != nil {
 			err = inTermsOfJS(sqlFailure(o.deferred.Commit(ctx)))
 		}
 		if err != nil {
 			o.keepRows(ctx)
-			o.keySize.rollBack(size)
 		}
 		return err
 	})
-	if o.deferred != nil {
-		o.deferred.Leave(ctx, saved, err == nil)
+	if isOpen {
+		leave(err == nil)
 	}
 	return err
 }

@@ -25,6 +25,7 @@ var storageFuncs = map[string]stepFunc{
 	}),
 	"noteCleared":     own((*step).noteCleared),
 	"transactionSync": own(writing((*step).transactionSync)),
+	"rollback":        own((*step).rollback),
 	"sql":             own((*step).sql),
 	"takeRows":        own((*step).takeRows),
 	"readRows":        own((*step).readRows),
@@ -77,7 +78,7 @@ var errRollback = errors.New("the callback has thrown")
 
 // transactionSync calls back into the engine from within the transaction.
 func (s *step) transactionSync(engine.Args) (any, error) {
-	err := s.in.object.transact(s.ctx, false, func(context.Context) error {
+	err := s.in.object.transact(s.ctx, false, func(context.Context, func() error) error {
 		ok, err := s.in.iso.vm.Call("inTransaction")
 		if err == nil && (ok != true || s.abort != nil) {
 			return errRollback

@@ -105,6 +105,7 @@ type Script interface {
 	ByUser(context.Context) bool
 	Lease() Lease
 	Submit(ctx context.Context, passed func(error)) error
+	BeginSync(context.Context) (wait func() error, _ error)
 	HasReceipt(context.Context) bool
 	TakesSmallWrites(context.Context) bool
 	InOvertime(context.Context) bool

@@ -137,6 +137,7 @@ export interface Host {
   closeRows(context: number, rest: Native): void
   abort(context: number, reason: string, retryAlarm: boolean): never
   transactionSync(context: number): void
+  rollback(context: number, transaction: number): void
   transaction(op: Op<null>, context: number): void
   block(op: Op<null>, context: number): void
   sync(op: Op<null>, context: number): void

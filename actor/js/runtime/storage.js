@@ -6,35 +6,45 @@ import { noteChange } from "./storage-list.js"
 
 /** @typedef {import("./host.js").Context} Context */
 
+/** @typedef {{ number: number, rolledBack: boolean, ended: boolean }} TransactionState */
+
+/** @param {TransactionState} state @param {string} operation */
+function checkOpen(state, operation) {
+  if (state.rolledBack) throw new Error(`Cannot ${operation} on rolled back transaction`)
+  if (state.ended) {
+    throw new Error(`Cannot call ${operation} on transaction that has already committed: ` +
+      "did you move `txn` outside of the closure?")
+  }
+}
+
 class DurableObjectTransaction extends Operations {
+  #context
   #state
 
   /**
    * @param {Context} context
    * @param {SyncKvStorage} kv
-   * @param {{ rolledBack: boolean, ended: boolean }} state
+   * @param {TransactionState} state
    */
   constructor(context, kv, state) {
-    super(context, kv, (operation) => {
-      if (state.rolledBack) throw new Error(`Cannot ${operation} on rolled back transaction`)
-      if (state.ended) {
-        throw new Error(`Cannot call ${operation} on transaction that has already committed: ` +
-          "did you move `txn` outside of the closure?")
-      }
-    })
+    super(context, kv, (operation) => checkOpen(state, operation))
+    this.#context = context
     this.#state = state
   }
 
   rollback() {
-    this.#state.rolledBack = true
+    const state = this.#state
+    if (state.rolledBack) return
+    checkOpen(state, "rollback()")
+    host.rollback(this.#context.number, state.number)
+    noteChange()
+    state.rolledBack = true
   }
 
   async deleteAll() {
     throw new Error("Cannot call deleteAll() within a transaction")
   }
 }
-
-const rollback = Symbol("rollback")
 
 export class DurableObjectStorage extends Operations {
   #context
@@ -71,23 +81,17 @@ export class DurableObjectStorage extends Operations {
 
   /** @param {(txn: DurableObjectTransaction) => any} callback */
   async transaction(callback) {
-    const state = { rolledBack: false, ended: false }
+    const state = { number: nextNumber(), rolledBack: false, ended: false }
     const txn = new DurableObjectTransaction(this.#context, this.#kv, state)
-    const run = bound(callback)
-    let result
     try {
-      await section(host.transaction, this.#context, async () => {
-        result = await run(txn)
-        if (state.rolledBack) throw rollback
-      })
+      return await section(host.transaction, this.#context, () => callback(txn), state.number)
     } catch (e) {
       noteChange()
       state.rolledBack = true
-      if (e !== rollback) throw e
+      throw e
     } finally {
       state.ended = true
     }
-    return result
   }
 
   /** @param {() => any} callback */
@@ -137,8 +141,7 @@ export function inTransaction() {
  * @param {Context} context
  * @param {() => any} callback
  */
-export function section(start, context, callback) {
-  const number = nextNumber()
+export function section(start, context, callback, number = nextNumber()) {
   return new Promise((resolve, reject) => {
     if (typeof callback !== "function") throw new TypeError("The callback is not a function.")
     start(number, context.number)

@@ -25,13 +25,15 @@ type place struct {
 	isClosed   bool // it must keep the input gate closed
 	isRacing   bool // other lanes run whenever it waits
 	inSection  bool
-	inTx       bool // the variable txn exists
+	inTx       bool // the variable txn is an open transaction
 	isMirrored bool // two copies of it alternate, so neither may throw alone
 	inQueue    bool // it is a job of Base.serially
 	// In workerd, a constructor that moves the alarm races with the handler.
 	inConstructor bool
-	mayReset      bool // nothing else is in progress
-	mayLeave      bool // no reset will come, so it may leave work behind
+	// In workerd, deleteAll still throws for an unspecified time after a rollback.
+	isRolledBack bool
+	mayReset     bool // nothing else is in progress
+	mayLeave     bool // no reset will come, so it may leave work behind
 }
 
 func (p place) store() string {
@@ -89,6 +91,9 @@ func (g *generator) statement(p place) statement {
 		case n < 10 && !p.isRacing:
 			return g.write(p, g.pick(sharedReads...))
 		case n < 11 && !p.isRacing && !p.inConstructor:
+			if !p.isRolledBack && g.oneIn(4) {
+				return g.write(p, `await this.deleteAll()`)
+			}
 			return g.write(p, g.pick(alarmWrites...))
 		case n < 13 && !p.isClosed:
 			return g.wait(p)
@@ -148,7 +153,6 @@ var (
 		`await this.setAlarm($store, FAR + $new)`,
 		`this.setAlarm($store, FAR + $new)`,
 		`await this.setAlarm($store, null)`,
-		`await this.deleteAll()`,
 	}
 )
 
@@ -242,6 +246,12 @@ func (g *generator) nesting(p place) statement {
 func (g *generator) section(p place) (string, block) {
 	p.isClosed, p.inSection = false, true
 	switch {
+	case g.oneIn(6):
+		before, after := p, p
+		before.inTx = true
+		after.inTx, after.isRolledBack = false, true
+		return `this.storage.transaction(async (txn) => {%s})`, block{statements: []statement{
+			{`{%s} txn.rollback(); {%s}`, []block{g.block(before), g.block(after)}}}}
 	case g.oneIn(2):
 		p.inTx = true
 		return `this.storage.transaction(async (txn) => { {%s} ` +
@@ -284,5 +294,6 @@ func (g *generator) fork(p place) statement {
 		branches.statements = append(branches.statements,
 			g.write(p, begin+`.then(() => this.guard($lane, async () => {%s})),`, body))
 	}
-	return g.write(p, `await Promise.all([%s])`, branches)
+	// A reset discards the writes of its callback, which must not be that of a racing branch.
+	return g.write(p, `await Promise.all([%s]); await sleep(0)`, branches)
 }

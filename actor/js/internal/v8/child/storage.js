@@ -52,6 +52,7 @@ export function makeStorage(go, post, isOwn) {
     delete: forgetting(go.delete),
     deleteAll: forgetting(go.deleteAll),
     transactionSync: forgetting(go.transactionSync),
+    rollback: forgetting(go.rollback),
     sql: forgetting(go.sql),
     /** @param {number} instance @param {string} key */
     get(instance, key) {
