@@ -47,7 +47,8 @@ func (g *generator) write(p place, text string, blocks ...block) statement {
 
 // constructor finishes all its work before the first event, however much it leaves unawaited.
 func (g *generator) constructor() block {
-	p := place{depth: 1, isClosed: true, inConstructor: true}
+	// In workerd, a constructor that moves the alarm races with the handler.
+	p := place{depth: 1, isClosed: true, sparesAlarm: true}
 	var b block
 	add := func(text string, blocks ...block) {
 		b.statements = append(b.statements, g.write(p, text, blocks...))

@@ -21,19 +21,16 @@ type place struct {
 	lane  int
 	depth int
 
-	isSync     bool // it cannot await
-	isClosed   bool // it must keep the input gate closed
-	isRacing   bool // other lanes run whenever it waits
-	inSection  bool
-	inTx       bool // the variable txn is an open transaction
-	isMirrored bool // two copies of it alternate, so neither may throw alone
-	inQueue    bool // it is a job of Base.serially
-	// In workerd, a constructor that moves the alarm races with the handler.
-	inConstructor bool
-	// In workerd, deleteAll still throws for an unspecified time after a rollback.
-	isRolledBack bool
-	mayReset     bool // nothing else is in progress
-	mayLeave     bool // no reset will come, so it may leave work behind
+	isSync      bool // it cannot await
+	isClosed    bool // it must keep the input gate closed
+	isRacing    bool // other lanes run whenever it waits
+	isMirrored  bool // two copies of it alternate, so neither may throw alone
+	inSection   bool
+	inTx        bool // the variable txn is an open transaction
+	inQueue     bool // it is a job of Base.serially
+	mayReset    bool // nothing else is in progress
+	mayLeave    bool // no reset will come, so it may leave work behind
+	sparesAlarm bool // it must not change the alarm
 }
 
 func (p place) store() string {
@@ -83,17 +80,14 @@ func (g *generator) statement(p place) statement {
 			return g.syncNesting(p)
 		case n < 6 && !p.isRacing:
 			return g.write(p, g.pick(sharedOperations...))
-		case n == 6 && p.isSync && !p.isRacing && !p.inConstructor:
+		case n == 6 && p.isSync && !p.isRacing && !p.sparesAlarm:
 			return g.write(p, `this.setAlarm(this.storage, FAR + $new)`)
 		case p.isSync:
 		case n < 9:
 			return g.write(p, g.pick(asyncOperations...))
 		case n < 10 && !p.isRacing:
 			return g.write(p, g.pick(sharedReads...))
-		case n < 11 && !p.isRacing && !p.inConstructor:
-			if !p.isRolledBack && g.oneIn(4) {
-				return g.write(p, `await this.deleteAll()`)
-			}
+		case n < 11 && !p.isRacing && !p.sparesAlarm:
 			return g.write(p, g.pick(alarmWrites...))
 		case n < 13 && !p.isClosed:
 			return g.wait(p)
@@ -153,6 +147,7 @@ var (
 		`await this.setAlarm($store, FAR + $new)`,
 		`this.setAlarm($store, FAR + $new)`,
 		`await this.setAlarm($store, null)`,
+		`await this.deleteAll()`,
 	}
 )
 
@@ -247,9 +242,11 @@ func (g *generator) section(p place) (string, block) {
 	p.isClosed, p.inSection = false, true
 	switch {
 	case g.oneIn(6):
-		before, after := p, p
+		// For a while after a rollback, workerd loses new alarms, and keeps writes despite a reset.
+		before, after := p, p.beside()
 		before.inTx = true
-		after.inTx, after.isRolledBack = false, true
+		after.inTx = false
+		after.sparesAlarm = true
 		return `this.storage.transaction(async (txn) => {%s})`, block{statements: []statement{
 			{`{%s} txn.rollback(); {%s}`, []block{g.block(before), g.block(after)}}}}
 	case g.oneIn(2):
