@@ -60,6 +60,7 @@ func TestAResetByTheCodeKeepsAnAwaitedDeleteAll(t *testing.T) {
 		for _, body := range []string{
 			`await storage.deleteAll(); storage.put("lost", 1); ctx.abort("end")`,
 			`await ctx.blockConcurrencyWhile(async () => { await storage.deleteAll(); throw new Error("end") })`,
+			`await storage.deleteAll(); storage.transactionSync(() => ctx.abort("end"))`,
 			`await Promise.all([storage.deleteAll(), storage.deleteAll()]); ctx.abort("end")`,
 		} {
 			p.want(fill, `null`)

@@ -26,6 +26,7 @@ type step struct {
 	abort    error // of ctx.abort()
 	implicit implicitTransaction
 
+	asksForReset     bool  // the code has called ctx.abort()
 	largeStatements  uint8 // that were exempt from the CPU limit: see overtime.go
 	inLargeStatement bool  // one of them runs
 }
@@ -134,7 +135,9 @@ func (s *step) run(c callback, w *wait) error {
 	if err := in.iso.run(s, c, w); err != nil {
 		return in.failed(err)
 	}
-	if s.abort == nil {
+	if s.asksForReset { // not earlier, because a transactionSync may have been open
+		s.keepCleared()
+	} else if s.abort == nil {
 		s.abort = s.commitDeferred()
 	}
 	if s.abort != nil { // Abort ends the goroutine, so it must not run within the engine

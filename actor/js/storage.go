@@ -92,7 +92,7 @@ func (s *step) transactionSync(engine.Args) (any, error) {
 }
 
 func (s *step) abortObject(a engine.Args) (any, error) {
-	s.keepCleared()
+	s.asksForReset = true
 	s.abort = errors.New(s.in.iso.version.redactor.Replace(a.Text(0)))
 	if !a.Bool(1) {
 		s.abort = actor.NoAlarmRetry(s.abort)

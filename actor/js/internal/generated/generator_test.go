@@ -84,7 +84,7 @@ func (g *generator) constructor() block {
 // handler may fail in its first attempt. The retry must succeed, or the alarm would outlast its
 // round.
 func (g *generator) handler() block {
-	p := place{depth: 1}
+	p := place{depth: 1, inHandler: true}
 	var b block
 	if g.oneIn(2) {
 		b.statements = append(b.statements, g.write(p, `await this.guard($lane, async () => {%s})`,

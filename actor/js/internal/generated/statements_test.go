@@ -28,6 +28,7 @@ type place struct {
 	inSection   bool
 	inTx        bool // the variable txn is an open transaction
 	inQueue     bool // it is a job of Base.serially
+	inHandler   bool // workerd keeps a fired alarm if transactionSync rolls back a setAlarm
 	mayReset    bool // nothing else is in progress
 	mayLeave    bool // no reset will come, so it may leave work behind
 	sparesAlarm bool // it must not change the alarm
@@ -80,7 +81,7 @@ func (g *generator) statement(p place) statement {
 			return g.syncNesting(p)
 		case n < 6 && !p.isRacing:
 			return g.write(p, g.pick(sharedOperations...))
-		case n == 6 && p.isSync && !p.isRacing && !p.sparesAlarm:
+		case n == 6 && p.isSync && !p.isRacing && !p.sparesAlarm && !p.inHandler:
 			return g.write(p, `this.setAlarm(this.storage, FAR + $new)`)
 		case p.isSync:
 		case n < 9:
