@@ -104,7 +104,7 @@ func TestV8ReportsNoWriteThatHasFailed(t *testing.T) {
 	p.want(fmt.Sprintf(attempt, `"refused", 1`), "error no room")
 	p.want(`return this.add(0)`, "0")
 
-	for _, args := range []string{`"refused", [1]`, `"k".repeat(5000), 1`, `"k", () => {}`} {
+	for _, args := range []string{`"refused", [1]`, `"k".repeat(2e5), 1`, `"k", () => {}`} {
 		p.want(fmt.Sprintf(attempt, args), `"caught"`)
 	}
 }
