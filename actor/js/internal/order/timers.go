@@ -45,13 +45,17 @@ func (l *Loop[C]) NextTimer() (at int64, ok bool) {
 	return l.timers[0].at, true
 }
 
-// Fire posts the timers that are due, or keeps them for PostDue. It returns what Post has.
+// Fire posts the timers that are due, or keeps them for PostDue. It returns the scope of each, so
+// that its event asks for the turn now. Otherwise the host would not see it wait, and would admit
+// more calls than an overloaded object can finish.
 func (l *Loop[C]) Fire(now int64) (woken []*Scope[C]) {
 	for len(l.timers) > 0 && l.timers[0].at <= now {
 		t := l.timers[0]
 		l.ClearTimer(t.id)
-		if s := t.scope.successor(); s != nil && s.Parent != nil { // nothing else can run
-			woken = append(woken, l.Post(s, t.callback))
+		s := t.scope.successor()
+		woken = append(woken, s)
+		if s != nil && s.Parent != nil { // nothing else can run
+			l.Post(s, t.callback)
 			continue
 		}
 		if l.due == nil {
@@ -59,7 +63,8 @@ func (l *Loop[C]) Fire(now int64) (woken []*Scope[C]) {
 		}
 		l.due.waiting = append(l.due.waiting, t)
 	}
-	return append(woken, l.PostDue())
+	l.PostDue()
+	return woken
 }
 
 // dueTimers are those that have fired outside of critical sections.
