@@ -62,7 +62,11 @@ func (sc *scope) next(waits bool) (callback, bool) {
 		sc.in.mu.Unlock()
 		return c, false
 	}
-	sc.in.wake(sc.in.loop.PostDue())
+	if next := sc.in.loop.PostDue(); next != nil {
+		sc.in.wake(append(sc.in.loop.Behind(), next)...)
+	} else {
+		sc.in.wake()
+	}
 	return c, true
 }
 

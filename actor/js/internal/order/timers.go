@@ -93,6 +93,18 @@ func (l *Loop[C]) PostDue() (woken *Scope[C]) {
 	return woken
 }
 
+// maxBehind bounds the turns that Behind can waste for each timer.
+const maxBehind = 32
+
+// Behind returns the scopes of the first timers that wait for PostDue. Wake them after it has posted
+// one, for the reason that Fire gives: those that got the turn too early have stopped asking for it.
+func (l *Loop[C]) Behind() (scopes []*Scope[C]) {
+	for _, t := range l.due.waiting[:min(len(l.due.waiting), maxBehind)] {
+		scopes = append(scopes, t.scope.successor())
+	}
+	return scopes
+}
+
 type timer[C any] struct {
 	id, index int
 	at        int64
