@@ -193,7 +193,8 @@ export class Operations {
   deleteAlarm() {
     try {
       this.#check?.("deleteAlarm()")
-      return Promise.resolve(host.deleteAlarm(this.#context.number))
+      host.deleteAlarm(this.#context.number)
+      return Promise.resolve()
     } catch (e) {
       return refuseWrite(e)
     }
