@@ -22,9 +22,12 @@ import (
 //
 // The handler fails if it returns an error, panics, is reset, or takes longer than 15 minutes. It
 // then keeps the writes that a method would keep, and runs again after 2, 4, 8, 16, 32 and 64 s,
-// each up to a quarter longer. After that the alarm is dropped. If the alarm is set or deleted
-// meanwhile, that change wins, and the failed run is not retried. System failures are retried
-// without limit. So are alarms whose handler could not begin because the constructor failed.
+// each up to a quarter longer. If the alarm is set or deleted meanwhile, that change wins, and the
+// failed run is not retried. System failures are retried without limit. So are alarms whose handler
+// could not begin because the constructor failed.
+//
+// After its last retry the alarm is set aside, and the object sees no alarm. It is kept until the
+// object sets or deletes its alarm, or an operator runs or discards it.
 type AlarmInfo struct {
 	IsRetry    bool      // an earlier run for the same time has failed
 	RetryCount int       // failed runs so far, without those that the system caused: at most 6
@@ -77,8 +80,8 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 // an alarm it does nothing. It does not stop a running handler.
 func (s *Storage) DeleteAlarm(ctx context.Context) error { return s.b.DeleteAlarm(ctx) }
 
-// NoAlarmRetry wraps an error so that the running alarm is dropped instead of retried. Return the
-// result from the handler, or pass it to [State.Abort]. It returns nil for nil.
+// NoAlarmRetry wraps an error so that the running alarm is discarded, and neither retried nor set
+// aside. Return the result from the handler, or pass it to [State.Abort]. It returns nil for nil.
 func NoAlarmRetry(reason error) error {
 	if reason == nil {
 		return nil

@@ -47,7 +47,7 @@ const (
 	ActionImport        = "import"
 	ActionDelete        = "delete"
 	ActionRewind        = "rewind" // putting an object back, or filling another one from its past
-	ActionDrop          = "drop"   // giving up a message that the object has sent
+	ActionDrop          = "drop"   // discarding a message of the object, or its failed alarm
 	ActionResume        = "resume" // ending the hold of an object, a class or all classes
 	ActionEvict         = "evict"  // dropping an object from memory
 	ActionTail          = "tail"   // reading the records of events

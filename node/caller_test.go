@@ -104,6 +104,8 @@ func TestCaller(t *testing.T) {
 		{"delete", `{"object":"Witness/secret"}`},
 		{"resume", `{"scope":"Witness/secret"}`},
 		{"drop", `{"object":"Witness/secret","message":"0-1-1"}`},
+		{"failed-alarm-run", `{"object":"Witness/secret"}`},
+		{"failed-alarm-drop", `{"object":"Witness/secret"}`},
 		{"rewind", `{"object":"Witness/secret","at":"1s"}`},
 		{"rewind", `{"object":"Witness/secret","at":"1s","as":"a"}`},
 		{"rewind", `{"object":"Witness/a","at":"1s","as":"secret"}`},

@@ -128,6 +128,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Shards:         func() int { return n.known.engine.Identity().Shards },
 		ClockIsFar:     func() bool { return n.known.clockIsFar() },
 		ClockIsUnsafe:  n.known.clockIsUnsafe,
+		IsUpgraded:     func() bool { return n.known.floor() >= ring.Format080 },
 		WorkBegins:     n.workBegins,
 		WorkWaits:      func() bool { return n.backup.HoldsWork() },
 		Disk: func() (limit.Disk, bool) {
@@ -445,7 +446,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
 		CheckBackup:   n.backup.CheckChoice,
-		DroppedAlarms: n.host.DroppedAlarms,
+		FailedAlarms:  n.host.FailedAlarms,
+		CheckUpgraded: func() error { return n.CheckFormat(ring.Format080) },
 		SyncedMethods: n.host.SyncedMethods,
 		NoteExport:    n.host.NoteExport,
 		Web:           n.cfg.WebMetrics,

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -220,11 +221,26 @@ func (o *Object[T]) NextAlarm() (at time.Time, ok bool) {
 	defer o.w.s.mu.Unlock()
 	for k := range o.w.s.data.all() {
 		if ms, class, key, found := shard.ParseAlarmKey([]byte(k)); found && class == o.id.Class &&
-			key == o.id.Key {
+			key == o.id.Key && ms != shard.FailedDue {
 			return time.UnixMilli(ms), true
 		}
 	}
 	return time.Time{}, false
+}
+
+// FailedAlarm returns the text of the last error if the object's alarm has been set aside.
+func (o *Object[T]) FailedAlarm() (failure string, ok bool) {
+	o.waitIdle()
+	o.w.s.mu.Lock()
+	defer o.w.s.mu.Unlock()
+	key := string(alarm.RecordKey(o.id))
+	for k, v := range o.w.s.data.all() {
+		if k == key {
+			rec, _ := alarm.DecodeRecord(v)
+			return rec.Error, rec.IsFailed()
+		}
+	}
+	return "", false
 }
 
 // FireAlarm lets time pass until the object's alarm fires. It then waits until the handler ends, or

@@ -3,6 +3,7 @@ package host
 import (
 	"bytes"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -36,9 +37,18 @@ type alarmEvent struct {
 	noRetry  bool // the handler wants no retry
 	begun    bool // the handler has begun
 	replaced bool // a submitted batch has set or deleted the alarm since the handler began
-	again    bool // the alarm failed and will be retried
-	givenUp  bool // the alarm failed and will not be retried
+	fate     alarmFate
 }
+
+// alarmFate is what becomes of an alarm whose run has failed.
+type alarmFate uint8
+
+const (
+	alarmReplaced alarmFate = iota
+	alarmRetried
+	alarmSetAside
+	alarmDiscarded // as its handler has asked
+)
 
 // execute fires the alarm, unless it was deleted or moved since the index was read.
 func (al *alarmEvent) execute(r *run) ending {
@@ -46,7 +56,7 @@ func (al *alarmEvent) execute(r *run) ending {
 	switch {
 	case err != nil:
 		return r.fail(skipped, actor.Returned(err))
-	case !ok, r.s.work.holds.isHeld(r.Object):
+	case !ok, rec.IsFailed(), r.s.work.holds.isHeld(r.Object):
 		al.result = alarm.Settled
 		return skipped
 	case rec.Due > nowMilli():
@@ -61,7 +71,7 @@ func (al *alarmEvent) execute(r *run) ending {
 	al.begin(r)
 	if al.orphan {
 		r.s.h.log.Warn(textNoHandler, "object", r.Object)
-		return returned // lastBatch removes it
+		return returned // lastBatch sets it aside
 	}
 	if e := r.admitCode(rec.Due <= r.s.probation.orphan); e != notEnded {
 		al.end(r.s)
@@ -157,6 +167,10 @@ func (al *alarmEvent) fire(r *run) ending {
 	err = r.class.Fire(r, b.object, actor.AlarmInfo{IsRetry: al.rec.IsRetry(),
 		RetryCount: int(al.rec.Failures),
 		Scheduled:  time.UnixMilli(al.rec.Scheduled)})
+	if errors.Is(err, seam.ErrNoAlarmHandler) {
+		al.orphan = true
+		err = nil
+	}
 	r.settle(err, err != nil && al.willRetry(r, err))
 	if err != nil {
 		al.noRetry = actor.RefusesAlarmRetry(err)
@@ -205,6 +219,7 @@ func (b *instance) BeginAlarm(ctx, life context.Context) (isDue bool, _ error) {
 // set or deleted the alarm.
 func (al *alarmEvent) willRetry(r *run, err error) bool {
 	_, again := al.rec.AfterFailure(afterMilli(), byClass(actor.Returned(err), r.Object), 0)
+	again = again || !r.s.h.opts.isUpgraded()
 	return again && !actor.RefusesAlarmRetry(err) && r.b.alarmRuns(r)
 }
 
@@ -221,7 +236,8 @@ func (b *instance) limitTime(text string) *time.Timer {
 // lastBatch adds the alarm's removal or retry to the event's last batch. In a batch of its own it
 // could be lost, and a handler whose writes are durable would run again.
 func (al *alarmEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
-	al.again, al.givenUp, r.unconfirmed = false, false, false
+	al.fate = alarmReplaced
+	r.unconfirmed = false
 	if r.s.firing[r.Object] != al || !al.begun && !al.orphan || al.replaced {
 		return writes
 	}
@@ -230,7 +246,10 @@ func (al *alarmEvent) lastBatch(r *run, writes []shard.Write) []shard.Write {
 		return writes // this event has set or deleted the alarm, and that is kept
 	}
 	writes = slices.Clip(writes)
-	if r.res.Err == nil || al.orphan {
+	if al.orphan {
+		return append(writes, al.setAside(r.s, seam.ErrNoAlarmHandler.Error())...)
+	}
+	if r.res.Err == nil {
 		return append(writes, al.removal()...)
 	}
 	return append(writes, al.retry(r.s, r.res.Err)...)
@@ -245,7 +264,7 @@ func (al *alarmEvent) submitted(r *run) {
 		al.result = alarm.Settled
 	}
 	if al.orphan {
-		r.s.h.dropAlarm(r.Object)
+		al.noteFailure(r.s.h, seam.ErrNoAlarmHandler.Error())
 	} else if al.begun && r.res.Err != nil {
 		al.failed(r.s.h, r.res.Err)
 	}
@@ -279,20 +298,25 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 }
 
 // retry returns the writes after an alarm has failed with err. If the handler never began, the
-// failure does not count. Otherwise a release whose constructor fails would drop every alarm that
-// falls due.
+// failure does not count. Otherwise a release whose constructor fails would set aside every alarm
+// that falls due.
 func (al *alarmEvent) retry(s *ownedShard, err *actor.Error) []shard.Write {
 	if isReplaced(err, al.call.Object) {
-		al.again = true
+		al.fate = alarmRetried
 		next := al.rec.AfterInterruption(nowMilli())
 		return next.Set(al.call.Object, al.rec.Due)
 	}
 	next, again := al.rec.AfterFailure(afterMilli(), al.begun && byClass(err, al.call.Object),
 		rand.Float64())
-	al.again = again && !al.noRetry
-	if al.givenUp = !al.again; al.givenUp {
+	switch {
+	case al.noRetry:
+		al.fate = alarmDiscarded
 		return al.removal()
+	case !again:
+		return al.setAside(s, textOf(err))
 	}
+
+	al.fate = alarmRetried
 	switch {
 	case !seam.IsNoSpace(err.Message):
 	case s.gaugeSpace() == shard.SpaceShort:
@@ -301,6 +325,18 @@ func (al *alarmEvent) retry(s *ownedShard, err *actor.Error) []shard.Write {
 		next = next.PollForSpace(afterMilli())
 	}
 	return next.Set(al.call.Object, al.rec.Due)
+}
+
+// setAside returns the writes that keep an alarm for the operator. While a member could not read
+// them, the alarm is retried instead, with growing delays.
+func (al *alarmEvent) setAside(s *ownedShard, failure string) []shard.Write {
+	if !s.h.opts.isUpgraded() {
+		al.fate = alarmRetried
+		return al.rec.Postpone(afterMilli(), rand.Float64()).Set(al.call.Object, al.rec.Due)
+	}
+
+	al.fate = alarmSetAside
+	return al.rec.SetAside(nowMilli(), failure).Set(al.call.Object, al.rec.Due)
 }
 
 func (al *alarmEvent) removal() []shard.Write { return alarm.Remove(al.call.Object, al.rec.Due) }
@@ -319,18 +355,25 @@ func (al *alarmEvent) failed(h *Host, err *actor.Error) {
 		h.log.Info("new code has interrupted an alarm", "object", al.call.Object)
 		return
 	}
+	al.noteFailure(h, err.Message)
+}
+
+func (al *alarmEvent) noteFailure(h *Host, failure string) {
 	next := "the alarm was replaced or deleted meanwhile"
 	h.counts.alarmsFailed.Add(1)
-	switch {
-	case al.again:
+	switch al.fate {
+	case alarmRetried:
 		h.counts.alarmsRetried.Add(1)
 		next = "it is repeated"
-	case al.givenUp:
-		h.dropAlarm(al.call.Object)
-		next = "it is given up"
+	case alarmSetAside:
+		h.counts.alarmsDropped.Add(1)
+		next = "it is set aside until it is set again, or an operator runs or drops it"
+	case alarmDiscarded:
+		h.counts.alarmsDropped.Add(1)
+		next = "it is discarded, as its handler has asked"
 	}
 	h.log.Warn("an alarm failed", "effect", next, "object", al.call.Object,
-		"retries", al.rec.Failures, "error", err.Message)
+		"retries", al.rec.Failures, "error", failure)
 }
 
 // respond notes that the writes of the delivery are durable.

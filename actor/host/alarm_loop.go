@@ -276,7 +276,11 @@ func (s *ownedShard) noteShared(writes []shard.Write, pos uint64) {
 func (s *ownedShard) indexApplied(pos uint64) {
 	var changes []alarm.Change
 	for s.index.Len() > 0 && s.index.Front().Pos <= pos {
-		changes = append(changes, s.index.Pop())
+		if c := s.index.Pop(); c.At == shard.FailedDue {
+			s.work.failedAlarms.changes.Add(1)
+		} else {
+			changes = append(changes, c)
+		}
 	}
 	if changes != nil {
 		s.h.withAlarms(func(a *alarm.Schedule) {

@@ -10,6 +10,7 @@ import (
 )
 
 // alarm reads the object's alarm as r sees it. A record that cannot be read counts as no alarm.
+// A failed alarm is returned too, because a new one must replace it.
 func (b *instance) alarm(r *run) (rec alarm.Record, ok bool, _ error) {
 	raw, ok, err := b.read(r, alarm.RecordKey(b.id()))
 	if err != nil || !ok {
@@ -53,7 +54,7 @@ func (b *instance) Alarm(ctx context.Context) (int64, bool, error) {
 		return 0, false, err
 	}
 	rec, ok, err := b.alarm(r)
-	if err != nil || !ok || b.alarmRuns(r) {
+	if err != nil || !ok || rec.IsFailed() || b.alarmRuns(r) {
 		return 0, false, err
 	}
 	return rec.Scheduled, true, nil

@@ -304,7 +304,7 @@ func testAlarmWithoutHandler(w *alarmTest) {
 		w.t.Error(e.Message)
 	}
 	w.send("k", "Alarm", nil).fails(actor.ErrUnknownMethod, actor.DidNotRun)
-	// The code has changed since the alarm was set. The alarm is dropped without an activation.
+	// The code has changed since the alarm was set. The alarm is set aside, and no code runs.
 	id, gone := actor.ID{Class: "Plain", Key: "k"}, actor.ID{Class: "Gone", Key: "k"}
 	w.plant(id, time.Now())
 	w.plant(gone, time.Now())
@@ -313,12 +313,13 @@ func testAlarmWithoutHandler(w *alarmTest) {
 	if m := w.h.Metrics(); m.AlarmsDropped != 1 || m.AlarmsFired != 0 {
 		w.t.Errorf("%+v", m)
 	}
+	w.wantFailed("Plain/k: the class has no handler for alarms")
 	// An alarm of an unknown class is kept and tried again: the next version may have the class.
 	time.Sleep(5 * time.Minute)
 	w.wait()
 	w.l.mu.Lock()
 	defer w.l.mu.Unlock()
-	if w.l.data[string(alarm.RecordKey(gone))] == nil || len(w.l.data) != 2 {
+	if w.l.data[string(alarm.RecordKey(gone))] == nil || len(w.l.data) != 4 {
 		w.t.Errorf("%d keys are left", len(w.l.data))
 	}
 }
@@ -569,7 +570,7 @@ func testAlarmRetries(w *alarmTest) {
 	start := time.Now().Add(time.Second)
 	w.set("k", start)
 	time.Sleep(2 * time.Second) // after the first run; the second may come at 3 s exactly
-	w.wantAlarm("k", start)     // until the alarm is given up
+	w.wantAlarm("k", start)     // until the alarm is set aside
 	w.send("k", "Read", nil).want(1)
 	time.Sleep(time.Hour)
 	runs := w.wantRuns(7, time.Time{})
@@ -581,7 +582,7 @@ func testAlarmRetries(w *alarmTest) {
 	w.spaced(runs, 0, 1, 2, 3, 4, 5)
 	w.wantAlarm("k", time.Time{})
 	w.send("k", "Read", nil).want(7)
-	w.nothingStored()
+	w.wantFailed("Probe/k: fails")
 	if m := w.h.Metrics(); m.AlarmsFired != 7 || m.AlarmsFailed != 7 || m.AlarmsRetried != 6 ||
 		m.AlarmsDropped != 1 {
 		w.t.Errorf("%+v", m)
@@ -676,7 +677,7 @@ func testAlarmUncounted(w *alarmTest) {
 		w.t.Errorf("%+v", runs)
 	}
 	w.wantAlarm("k", time.Time{})
-	w.nothingStored()
+	w.wantFailed("Probe/k: fails")
 }
 
 func testAlarmBusy(w *alarmTest) {

@@ -35,6 +35,8 @@ const (
 	InUse    Outcome = "in-use"    // the object did not become idle during the ticket's life
 	Void     Outcome = "void"      // the ticket has ended
 	Unknown  Outcome = "unknown"   // the ticket has ended, and the owner cannot tell how
+
+	NoFailedAlarm Outcome = "no-failed-alarm" // the change is about one, and the object has none
 )
 
 // edit is the chore of a Change. If it changes more than the alarm, it is refused while the object
@@ -292,6 +294,10 @@ func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 	case e.plan.NotEmpty:
 		e.book.Cancel(r.Object, e.Ticket)
 		e.outcome = NotEmpty
+		return nil
+	case e.plan.NoFailedAlarm:
+		e.book.Cancel(r.Object, e.Ticket)
+		e.outcome = NoFailedAlarm
 		return nil
 	}
 	e.submits = true

@@ -62,6 +62,9 @@ type Options struct {
 	// WorkWaits reports whether due work must wait again for now. It is called only after
 	// WorkBegins, must not block, and may be nil.
 	WorkWaits func() bool
+	// IsUpgraded reports whether every member reads the records of this release. It must take no
+	// lock. If it is nil, they all do.
+	IsUpgraded func() bool
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
@@ -117,6 +120,8 @@ type Options struct {
 	SectionTimeout time.Duration // how long a critical section may take; default 30 s
 	AlarmTimeout   time.Duration // how long the handler of an alarm may take; default 15 min
 }
+
+func (o *Options) isUpgraded() bool { return o.IsUpgraded == nil || o.IsUpgraded() }
 
 func (o *Options) fill() {
 	if o.Logger == nil {

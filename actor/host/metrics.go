@@ -35,7 +35,7 @@ type Metrics struct {
 	AlarmsFired   uint64 // alarms whose handler has begun
 	AlarmsFailed  uint64 // alarms that failed, before or after their handler began
 	AlarmsRetried uint64 // failed alarms that are retried
-	AlarmsDropped uint64 // failed alarms that are given up, and alarms of classes without a handler
+	AlarmsDropped uint64 // alarms that were set aside, or discarded with actor.NoAlarmRetry
 
 	SchedulesRun      uint64 // scheduled methods that have begun
 	SchedulesFailed   uint64 // runs of schedules that failed and are retried

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/ringfence/ringfence/actor"
 )
@@ -12,14 +11,10 @@ import (
 // noticesMost bounds the notices that a host keeps.
 const noticesMost = 100
 
-// droppedMost bounds the dropped alarms that a host keeps of each class.
-const droppedMost = 10
-
-// notices are mistakes in the classes, each with one object, and the last dropped alarms.
+// notices are mistakes in the classes, each with one object.
 type notices struct {
 	mu      sync.Mutex
-	objects map[string]string         // by the text
-	dropped map[string][]DroppedAlarm // by class, the newest last
+	objects map[string]string // by the text
 }
 
 // add keeps a text, and reports whether it is new.
@@ -52,38 +47,4 @@ func (h *Host) Notices() (texts []string) {
 	}
 	slices.Sort(texts)
 	return texts
-}
-
-// DroppedAlarm is an alarm that failed its last retry, or whose class has no handler.
-type DroppedAlarm struct {
-	Object actor.ID
-	At     time.Time
-}
-
-// dropAlarm counts and remembers a dropped alarm. No caller gets an error, so operators must.
-func (h *Host) dropAlarm(id actor.ID) {
-	h.counts.alarmsDropped.Add(1)
-	n := &h.notices
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.dropped == nil {
-		n.dropped = map[string][]DroppedAlarm{}
-	}
-	last := slices.DeleteFunc(n.dropped[id.Class],
-		func(d DroppedAlarm) bool { return d.Object == id })
-	last = append(last, DroppedAlarm{id, time.Now()})
-	n.dropped[id.Class] = last[max(0, len(last)-droppedMost):]
-}
-
-// DroppedAlarms returns the last alarms of each class that were dropped since a time, the newest
-// first.
-func (h *Host) DroppedAlarms(since time.Time) (out []DroppedAlarm) {
-	h.notices.mu.Lock()
-	defer h.notices.mu.Unlock()
-	for _, last := range h.notices.dropped {
-		out = append(out, last...)
-	}
-	out = slices.DeleteFunc(out, func(d DroppedAlarm) bool { return d.At.Before(since) })
-	slices.SortFunc(out, func(a, b DroppedAlarm) int { return b.At.Compare(a.At) })
-	return out
 }

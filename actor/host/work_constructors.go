@@ -72,11 +72,11 @@ type constructorCounts struct {
 	inARow    atomic.Int32
 }
 
-// awaitsRetry reports whether an object may have an alarm that has failed.
+// awaitsRetry reports whether an object may have an alarm that is being retried.
 func awaitsRetry(o work.Object) bool {
 	raw, _, err := o.Get(alarm.RecordKey(o.ID))
 	rec, ok := alarm.DecodeRecord(raw)
-	return ok && rec.IsRetry() || err != nil
+	return ok && rec.IsRetry() && !rec.IsFailed() || err != nil
 }
 
 // NoteConstructor is for a family, whose objects run their own constructors later. thrown is the

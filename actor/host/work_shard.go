@@ -19,6 +19,8 @@ type shardWork struct {
 	using mirror[string, bool]
 	holds holdTable
 
+	failedAlarms failedAlarms
+
 	reviewed, reviewWaits atomic.Bool // the reviewer has got the shard; it will get it again
 	awaitsSpace           atomic.Bool // it will once the shard has room
 	sweepWaits            atomic.Bool // the indexer will sweep the shard

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/family"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
 // Alarm implements the alarm handler of package actor.
@@ -18,8 +19,12 @@ func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 		isDue, err = o.host.BeginAlarm(ctx, in.life)
 	}
 	if isDue {
-		_, err = o.eventOn(ctx, in, "alarm", info.RetryCount, info.IsRetry,
+		var handled any
+		handled, err = o.eventOn(ctx, in, "alarm", info.RetryCount, info.IsRetry,
 			info.Scheduled.UnixMilli())
+		if handled == false && err == nil {
+			return seam.ErrNoAlarmHandler
+		}
 		o.noteAlarm(ctx, in, err)
 	}
 	if t, ok := errors.AsType[*thrown](err); ok {

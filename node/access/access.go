@@ -110,6 +110,10 @@ var Requests = map[string]Right{
 	"errors":    Watch,
 	"tail.add":  Code, // whoever runs Workers reports their requests
 
+	"failed-alarms":     Watch,
+	"failed-alarm-run":  Change,
+	"failed-alarm-drop": Change,
+
 	"import":      Change,
 	"delete":      Change,
 	"drop":        Change,
@@ -244,7 +248,7 @@ var Commands = map[string]Right{
 	"bench":   Change, // it reads the status and calls objects, which only these roles may
 	"node":    Member,
 
-	"schedule": Change,
+	"schedule": Change, // failed needs Watch
 	"token":    Change,
 	"profile":  Change,
 	"login":    Connect,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
@@ -169,15 +170,18 @@ type Config struct {
 	Rebalancing  func() *ops.Rebalancing  // it or its result may be nil
 	DelayedMoves func() []ops.DelayedMove // may be nil
 
+	// CheckUpgraded returns an error unless all members run this release; nil: they do.
+	CheckUpgraded func() error
+
 	Zone  string            // --zone
 	Zones func() ring.Zones // of all members, as far as known; nil: none
 
 	// Certificates returns the states of all certificates and tokens of the process; nil: none.
 	Certificates  func() []secure.State
-	DroppedAlarms func(since time.Time) []host.DroppedAlarm // nil: none
-	SyncedMethods func() []host.SyncedMethod                // nil: none
-	Web           *WebMetrics                               // nil without a web port
-	CheckWeb      func(context.Context) *ops.WebStatus      // nil without a web port
+	FailedAlarms  func() ([]stored.FailedAlarms, error) // nil: none
+	SyncedMethods func() []host.SyncedMethod            // nil: none
+	Web           *WebMetrics                           // nil without a web port
+	CheckWeb      func(context.Context) *ops.WebStatus  // nil without a web port
 	// ReadMark reports whether the command setup has founded the cluster; nil: it has not.
 	ReadMark func(context.Context) (bool, error)
 	// OtherClusters and Restored fill those fields of a checkup; nil: none.

@@ -42,8 +42,13 @@ func ofChange(body []byte) (t target, err error) {
 		return t, err
 	}
 	t.object, err = actor.ParseID(q.Object)
-	if q.RunSchedule != "" || q.RunAlarm { // ChangeRequest.Change then ignores the other fields
+	// After each of these, ChangeRequest.Change ignores the other fields.
+	if q.RunSchedule != "" || q.RunAlarm || q.RunFailedAlarm {
 		t.access = []actor.Access{{Object: t.object, Action: actor.ActionRunSchedule}}
+		return t, err
+	}
+	if q.DropFailedAlarm {
+		t.access = []actor.Access{{Object: t.object, Action: actor.ActionDrop}}
 		return t, err
 	}
 	if q.Delete {
@@ -66,6 +71,12 @@ func (a *Admin) change(ctx context.Context, at place, body []byte) ([]byte, erro
 	change, err := q.Change()
 	if err != nil {
 		return nil, err
+	}
+	if c := change.Content; c != nil && c.Alarm != nil && c.Alarm.IsFailed() {
+		if err := a.checkUpgraded(); err != nil {
+			return nil, transport.Refuse(transport.CodeOther,
+				"cannot import a failed alarm: %v", err)
+		}
 	}
 	if outcome, is, err := a.importNames(ctx, at, change); is {
 		return []byte(outcome), err

@@ -23,8 +23,6 @@ const (
 	// reachLife is how long surveys trust a ping that was answered. Without it, a scrape of each of
 	// n nodes would cause n³ pings.
 	reachLife = 10 * time.Second
-	// droppedTime is how long a dropped alarm is a problem: it must outlast a night.
-	droppedTime = 24 * time.Hour
 )
 
 func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) {
@@ -76,12 +74,6 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	if a.cfg.Notices != nil {
 		out.Notices = a.cfg.Notices()
 	}
-	if a.cfg.DroppedAlarms != nil {
-		for _, d := range a.cfg.DroppedAlarms(time.Now().Add(-droppedTime)) {
-			out.DroppedAlarms = append(out.DroppedAlarms,
-				ops.DroppedAlarm{Object: d.Object.String(), At: d.At.UTC()})
-		}
-	}
 	if a.cfg.Queues != nil {
 		a.cfg.Queues().addTo(&out)
 	}
@@ -93,6 +85,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	}
 	a.checkWork(&out)
 	out.DueWork = a.dueWork(ctx)
+	a.checkFailedAlarms(&out)
 	out.Outcomes = a.outcomes()
 	a.checkReplicas(ctx, &out)
 	out.Synced = a.listSyncedMethods()

@@ -18,7 +18,10 @@ func alarmOf(r *alarm.Record) *ops.Alarm {
 		return nil
 	}
 	a := &ops.Alarm{At: time.UnixMilli(r.Scheduled).UTC(), Failures: int(r.Failures)}
-	if r.Due != r.Scheduled && !r.IsHeld() {
+	if r.IsFailed() {
+		a.FailedAt = time.UnixMilli(r.FailedAt).UTC()
+		a.Error = r.Error
+	} else if r.Due != r.Scheduled && !r.IsHeld() {
 		a.Due = time.UnixMilli(r.Due).UTC()
 	}
 	return a

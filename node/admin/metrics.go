@@ -180,7 +180,7 @@ var hostFigures = []figure[host.Metrics]{
 	counter("alarms_retried_total", "Failed alarm runs that are retried.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsRetried) }),
 	counter("alarms_dropped_total",
-		"Alarms abandoned after their last retry, or because they have no handler.",
+		"Alarms that were set aside, or whose handler refused a retry.",
 		func(m *host.Metrics) float64 { return float64(m.AlarmsDropped) }),
 	gauge("alarms_waiting", "Pending alarms in memory: the earliest of each shard.",
 		func(m *host.Metrics) float64 { return float64(m.Alarms) }),

@@ -35,10 +35,14 @@ var healthFigures = []figure[health.Facts]{
 		func(f *health.Facts) float64 { return float64(f.Status.ToleratesZones) }),
 	gauge("clock_offset_seconds", "Largest clock skew between members, including network delay.",
 		func(f *health.Facts) float64 { return f.ClockOffset().Seconds() }),
-	gauge("alarms_dropped_recently", "Objects that doctor reports for a dropped alarm.",
+	gauge("alarms_dropped_recently", "Failed alarms that are set aside, until they are run, set "+
+		"again or dropped.",
 		func(f *health.Facts) (n float64) {
 			for _, c := range f.Checkups {
 				n += float64(len(c.DroppedAlarms))
+				for _, class := range c.FailedAlarms {
+					n += float64(class.Count)
+				}
 			}
 			return n
 		}),

@@ -158,9 +158,13 @@ func (a *Admin) objectsHere(ctx context.Context, q *objectsHere) (out objectsPar
 	return out, nil
 }
 
-// answerObjects merges the lists of all nodes. The pages follow the order of the keys and not the
-// shards, so that a cursor stays valid when shards move and objects come and go.
 func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) {
+	return a.listObjects(ctx, body, false)
+}
+
+// listObjects merges the lists of all nodes. The pages follow the order of the keys and not the
+// shards, so that a cursor stays valid when shards move and objects come and go.
+func (a *Admin) listObjects(ctx context.Context, body []byte, failedAlarms bool) ([]byte, error) {
 	var q ops.ObjectsRequest
 	if err := decodeJSON(body, &q); err != nil {
 		return nil, err
@@ -169,6 +173,7 @@ func (a *Admin) answerObjects(ctx context.Context, body []byte) ([]byte, error) 
 	if err != nil {
 		return nil, err
 	}
+	query.FailedAlarms = failedAlarms
 	if err := a.cfg.Guard.CheckClass(ctx, q.Class); err != nil {
 		return nil, err
 	}

@@ -100,6 +100,9 @@ func (a *Admin) answerSummariesHere(ctx context.Context, body []byte) ([]byte, e
 		if err != nil {
 			return nil, err
 		}
+		if s := out.Summaries[id.String()]; s != nil {
+			s.Alarm = hideSecrets(a, s.Alarm)
+		}
 	}
 	for id, rec := range findLastErrors(a.cfg.Host.Tail(), slices.Collect(maps.Keys(ids))...) {
 		if s := out.Summaries[id.String()]; s != nil {

@@ -96,7 +96,8 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"rewind":  func(f facts) { f.Checkups[0].Closed = []ops.Closed{{Object: "Cart/a"}} },
 		"class":   func(f facts) { f.Checkups[0].Notices = []string{"a step differs"} },
 		"dropped-alarm": func(f facts) {
-			f.Checkups[0].DroppedAlarms = []ops.DroppedAlarm{{Object: "Job/x"}}
+			f.Checkups[0].FailedAlarms = []ops.FailedAlarms{{Class: "Job", Count: 1,
+				Some: []ops.FailedAlarm{{Object: "Job/x", Error: "down"}}}}
 		},
 		"failing-work":  func(f facts) { f.Checkups[0].FailingCount = 3 },
 		"unknown-class": func(f facts) { f.Checkups[0].Unserved = []string{"Job/x"} },

@@ -130,7 +130,7 @@ func (o *fileObject) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 		return o.storage.SetAlarm(ctx, h.Until)
 	}
 	switch needed, err := o.needed(ctx, o.hash); {
-	case err != nil: // an alarm that fails is dropped in the end, and the file would stay forever
+	case err != nil: // an alarm that keeps failing is set aside, and the file would stay
 		return o.storage.SetAlarm(ctx, now.Add(holdTime))
 	case needed:
 		return o.storage.SetAlarm(ctx, now.Add(min(max(now.Sub(h.Since), holdTime), lookMost)))

@@ -168,10 +168,8 @@ var checks = []check{
 	{cause: "class", find: notices,
 		meaning: "a class has a bug, such as a failing migration",
 		advice:  "fix the class and deploy it"},
-	{cause: "dropped-alarm", find: droppedAlarms,
-		meaning: "an alarm was dropped after its last retry, or because its class has no handler",
-		advice: "find the error in the node's log or with inspect, fix it, and set the alarm " +
-			"again: it does not fire by itself"},
+	{cause: "dropped-alarm", find: findFailedAlarms, // the advice names the object or its class
+		meaning: "an alarm is set aside: its last retry failed, or its class has no handler"},
 	{cause: "failing-work", find: failingWork,
 		meaning: "background work keeps failing, or a flow is stuck",
 		advice:  "find the error with inspect or tail, and remove its cause: the work is retried"},

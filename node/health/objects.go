@@ -68,30 +68,6 @@ func notices(f *Facts) []ops.Finding {
 	return all
 }
 
-// droppedAlarms has one finding for each class.
-func droppedAlarms(f *Facts) (all []ops.Finding) {
-	var by, in groups
-	last := map[string]time.Time{}
-	for _, c := range f.Checkups {
-		for _, d := range c.DroppedAlarms {
-			class, _, _ := strings.Cut(d.Object, "/")
-			by.add(class, c.Node)
-			in.add(class, d.Object)
-			if d.At.After(last[class]) {
-				last[class] = d.At
-			}
-		}
-	}
-	for _, class := range by.keys {
-		objects := in.values[class]
-		all = append(all, ops.Finding{Nodes: by.values[class], Objects: objects,
-			Problem: fmt.Sprintf(pick(objects, "the alarm of %s was dropped at %s: it kept failing",
-				"alarms of %s were dropped, the last at %s: they kept failing")+
-				", or the class has no handler", list(objects), stamp(last[class]))})
-	}
-	return all
-}
-
 // findSyncedMethods has one finding for each method.
 func findSyncedMethods(f *Facts) (all []ops.Finding) {
 	var in groups

@@ -93,7 +93,7 @@ func TestMonitorSeesWhatDoctorSees(t *testing.T) {
 				w.t.Fatal(err)
 			}
 			time.Sleep(4 * time.Minute)
-		}, "alarms_dropped_recently 1", "the alarm of Patient/x was dropped"},
+		}, "alarms_dropped_recently 1", "the alarm of Patient/x failed at"},
 		"node-down":   {harm: func(w *watched) { w.Cut(1) }, metric: "members_silent 1"},
 		"no-majority": {harm: func(w *watched) { w.Kill(1); w.Kill(2) }, metric: "tolerates 0"},
 		"one-way": {harm: func(w *watched) { w.Network().CutOneWay(w.Host(1), w.Host(2)) },

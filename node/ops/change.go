@@ -41,6 +41,9 @@ type ChangeRequest struct {
 	RunSchedule string `msgpack:"run_schedule,omitempty"` // see host.Change
 	RunAlarm    bool   `msgpack:"run_alarm,omitempty"`
 
+	RunFailedAlarm  bool `msgpack:"run_failed_alarm,omitempty"` // see host.Change
+	DropFailedAlarm bool `msgpack:"drop_failed_alarm,omitempty"`
+
 	// See host.Content. With Hold, Alarm is the object's alarm in JSON, if it has one.
 	Import    string `msgpack:"import,omitempty"`
 	Announced bool   `msgpack:"announced,omitempty"`
@@ -59,6 +62,12 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 	}
 	if q.RunAlarm {
 		return &host.Change{Ticket: q.Ticket, RunAlarm: true}, nil
+	}
+	if q.RunFailedAlarm {
+		return &host.Change{Ticket: q.Ticket, RunFailedAlarm: true}, nil
+	}
+	if q.DropFailedAlarm {
+		return &host.Change{Ticket: q.Ticket, DropFailedAlarm: true}, nil
 	}
 	if q.Pause || q.Resume {
 		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume}, nil
@@ -97,6 +106,8 @@ var (
 	ErrMayHaveRun = errors.New("the change may have run")
 	ErrNotEmpty   = errors.New("the object is not empty")
 	ErrInUse      = errors.New("the object is in use: it can be changed only when it is idle")
+
+	ErrNoFailedAlarm = errors.New("the object has no failed alarm; inspect shows its alarm")
 )
 
 // Delete deletes all data of an object.
@@ -170,6 +181,8 @@ func (ch *changer) attempt(ctx context.Context, server string) error {
 		return nil
 	case host.NotEmpty:
 		return transport.Final(ErrNotEmpty)
+	case host.NoFailedAlarm:
+		return transport.Final(ErrNoFailedAlarm)
 	case host.Void, host.InUse:
 		return transport.Refuse(transport.CodeBusy, "the owner could not make the change in time")
 	}

@@ -165,7 +165,9 @@ type Checkup struct {
 	Closed []Closed `json:"closed,omitempty"`
 	// Notices are mistakes in the classes, such as a schema step that fails.
 	Notices []string `json:"notices,omitempty"`
-	// DroppedAlarms are the last alarms that this node has dropped within a day, the newest first.
+	// FailedAlarms are those in this node's shards, by class.
+	FailedAlarms []FailedAlarms `json:"failed_alarms,omitempty"`
+	// DroppedAlarms come only from nodes of 0.7.0, which do not keep failed alarms.
 	DroppedAlarms []DroppedAlarm `json:"dropped_alarms,omitempty"`
 	Uptime        time.Duration  `json:"uptime_ns,omitempty"`
 	Certificates  []Certificate  `json:"certificates,omitempty"`
@@ -313,7 +315,22 @@ type Certificate struct {
 	Advice string `json:"advice,omitempty"`
 }
 
-// DroppedAlarm is an alarm that failed its last retry, or whose class has no handler.
+// FailedAlarms sums up the alarms of one class that were set aside.
+type FailedAlarms struct {
+	Class   string        `json:"class"`
+	Count   int           `json:"count"`
+	Partial bool          `json:"partial,omitempty"` // there are more than Count
+	Some    []FailedAlarm `json:"some"`
+}
+
+// FailedAlarm is an alarm that failed its last retry, or whose class has no handler.
+type FailedAlarm struct {
+	Object string    `json:"object"`
+	At     time.Time `json:"at"`
+	Error  string    `json:"error"` // truncated if it is long
+}
+
+// DroppedAlarm is a failed alarm that is lost.
 type DroppedAlarm struct {
 	Object string    `json:"object"`
 	At     time.Time `json:"at"`

@@ -22,7 +22,7 @@ func (l *Line) countOverdue(c *overdue.Count, now time.Time) {
 	hasPassed := func(t time.Time) bool { return !t.IsZero() && !t.After(now) }
 	c.Class, _, _ = strings.Cut(l.Object, "/")
 	c.Messages += l.messages
-	if hasPassed(e.Alarm.At) {
+	if hasPassed(e.Alarm.At) && !e.Alarm.IsFailed() {
 		c.Alarms = 1
 	}
 	if hasPassed(e.Expiry) {

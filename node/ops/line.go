@@ -118,6 +118,9 @@ func (a *Alarm) record() (*alarm.Record, error) {
 		rec = rec.Release()
 	}
 	rec.Failures = uint8(a.Failures)
+	if a.IsFailed() {
+		rec = rec.SetAside(a.FailedAt.UnixMilli(), a.Error)
+	}
 	if _, ok := alarm.DecodeRecord(rec.Encode()); !ok || int(rec.Failures) != a.Failures {
 		return nil, transport.Refuse(transport.CodeOther, "the alarm is invalid: %+v", *a)
 	}

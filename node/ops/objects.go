@@ -104,7 +104,13 @@ type Alarm struct {
 	At       time.Time `json:"at"`           // what SetAlarm was given
 	Due      time.Time `json:"due,omitzero"` // of the next try, after failures
 	Failures int       `json:"failures,omitempty"`
+	// Only a failed alarm has these. It was set aside, and does not fire by itself.
+	FailedAt time.Time `json:"failed_at,omitzero"`
+	Error    string    `json:"error,omitempty"`
 }
+
+// IsFailed reports whether the alarm was set aside.
+func (a *Alarm) IsFailed() bool { return !a.FailedAt.IsZero() }
 
 // StorageRequest asks for what an object has stored, in the order of its keys.
 type StorageRequest struct {

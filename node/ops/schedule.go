@@ -18,3 +18,18 @@ func (c *Client) RunSchedule(ctx context.Context, object, name string) error {
 func (c *Client) RunAlarm(ctx context.Context, object string) error {
 	return c.Change(ctx, ChangeRequest{Object: object, RunAlarm: true})
 }
+
+// FailedAlarms lists the objects that have a failed alarm. Summaries has their errors.
+func (c *Client) FailedAlarms(ctx context.Context, q ObjectsRequest) (*Objects, error) {
+	return askJSON[Objects](ctx, c, "failed-alarms", &q)
+}
+
+// RunFailedAlarm is like RunAlarm, but returns ErrNoFailedAlarm unless the alarm has failed.
+func (c *Client) RunFailedAlarm(ctx context.Context, object string) error {
+	return c.Change(ctx, ChangeRequest{Object: object, RunFailedAlarm: true})
+}
+
+// DropFailedAlarm discards the failed alarm of an object, or returns ErrNoFailedAlarm.
+func (c *Client) DropFailedAlarm(ctx context.Context, object string) error {
+	return c.Change(ctx, ChangeRequest{Object: object, DropFailedAlarm: true})
+}

@@ -39,7 +39,7 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 			Message: "cannot copy the object from the cluster: " + err.Error()}
 	}
 	for _, c := range parts {
-		if c.Alarm != nil && !o.cfg.Alarms {
+		if c.Alarm != nil && !c.Alarm.IsFailed() && !o.cfg.Alarms {
 			c.Alarm.Due = never
 		}
 		// Messages that never leave would hold up those that the session sends after them. No code

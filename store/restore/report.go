@@ -89,7 +89,7 @@ type Report struct {
 func (r *Report) count(key, value []byte) {
 	r.Keys++
 	r.Bytes += int64(len(key) + len(value))
-	if _, _, _, ok := shard.ParseAlarmKey(key); ok {
+	if at, _, _, ok := shard.ParseAlarmKey(key); ok && at != shard.FailedDue {
 		r.Alarms++
 	} else if _, _, ok := shard.ParseImportKey(key); ok && !shard.IsFold(value) {
 		r.Imports++

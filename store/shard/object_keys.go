@@ -39,8 +39,12 @@ func ParseAlarmKey(b []byte) (at int64, class, key string, ok bool) {
 	return int64(t), string(c), string(k), true
 }
 
-// AlarmRange returns the range of the index of alarms.
-func AlarmRange() (start, end []byte) { return []byte{kindAlarm}, []byte{kindAlarm + 1} }
+// FailedDue is the time of a failed alarm in the index. It is later than any time that can be set,
+// so failed alarms follow all other entries, in the order of their classes and keys.
+const FailedDue = 1 << 62
+
+// AlarmRange returns the range of the index of alarms, without the failed ones.
+func AlarmRange() (start, end []byte) { return []byte{kindAlarm}, AlarmKey(FailedDue, "", "") }
 
 // CrashKey returns the key of the record about an object that may have crashed its owner's process:
 // kind ‖ class ‖ 0 ‖ key. All these records are in one range, so a new owner finds them with one
@@ -127,7 +131,9 @@ func DecodeVersion(b []byte) (v int, ok bool) {
 
 // DescribeKey returns a human-readable description of a key of a shard's state.
 func DescribeKey(key []byte) string {
-	if at, class, k, ok := ParseAlarmKey(key); ok {
+	if at, class, k, ok := ParseAlarmKey(key); at == FailedDue {
+		return fmt.Sprintf("the index of failed alarms, of %s/%s", class, k)
+	} else if ok {
 		return fmt.Sprintf("the index of alarms, of %s/%s at %s",
 			class, k, time.UnixMilli(at).UTC().Format(time.RFC3339))
 	}

@@ -3,7 +3,6 @@ package shard
 import (
 	"bytes"
 	"cmp"
-	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -15,7 +14,7 @@ func TestAlarmKeysAreInTheOrderOfTheirTimes(t *testing.T) {
 		class, key string
 	}
 	var all []alarm
-	for _, at := range []int64{1, 255, 256, 1_700_000_000_000, math.MaxInt64} {
+	for _, at := range []int64{1, 255, 256, 1_700_000_000_000, FailedDue - 1} {
 		for _, class := range []string{"A", "AB", "B"} {
 			for _, key := range []string{"\x01", "k", "k\x01", "k/k", "ü"} {
 				all = append(all, alarm{at, class, key})

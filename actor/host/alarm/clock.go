@@ -6,7 +6,7 @@ const FarRetry = (firstDelay<<maxBackoff)*5/4 + 60_000
 // PullIn corrects a retry that only a wrong clock can have put so far ahead, and reports whether
 // there was one. The alarm still does not fire before the time for which it was set.
 func (r Record) PullIn(now int64) (_ Record, pulled bool) {
-	if !r.IsRetry() || r.IsHeld() || r.Due <= max(r.Scheduled, now+FarRetry) {
+	if !r.IsRetry() || r.IsHeld() || r.IsFailed() || r.Due <= max(r.Scheduled, now+FarRetry) {
 		return r, false
 	}
 	r.Due = max(r.Scheduled, now)

@@ -14,12 +14,16 @@ type Record struct {
 	Failures  uint8  // failed runs that count: the class's code failed
 	uncounted uint32 // failed runs since then that do not count: the system failed
 	backoff   uint8  // exponent of the next delay
+
+	// Only a failed alarm has these: see SetAside.
+	FailedAt int64
+	Error    string
 }
 
 const (
 	firstDelay    = 2000 // ms
 	maxBackoff    = 9    // exponent of the longest delay, 1,024 s
-	maxRetries    = 6    // after this many failures that count, the next one ends the alarm
+	maxRetries    = 6    // after this many failures that count, the alarm has no retry left
 	recordVersion = 1
 	recordSize    = 1 + 8 + 8 + 1 + 4 + 1
 )
@@ -30,9 +34,12 @@ func NewRecord(at int64) Record { return Record{Scheduled: at, Due: at} }
 const HeldDue = 253402128000000
 
 // Hold returns the record of an alarm that is set, but does not fire. The object sees the time for
-// which it was set, and may move or delete it.
+// which it was set, and may move or delete it. A failed alarm does not fire anyway, and stays as it
+// is: otherwise Release would run it.
 func (r Record) Hold() Record {
-	r.Due = HeldDue
+	if !r.IsFailed() {
+		r.Due = HeldDue
+	}
 	return r
 }
 
@@ -53,7 +60,7 @@ func (r *Record) IsHeld() bool { return r.Due == HeldDue && r.Scheduled != HeldD
 func (r *Record) IsRetry() bool { return r.Failures > 0 || r.uncounted > 0 }
 
 // AfterFailure returns the record after a run that failed at now. byClass says that the class's
-// code failed, which counts. jitter is in [0, 1). ok is false if the alarm is given up.
+// code failed, which counts. jitter is in [0, 1). ok is false if no retry is left.
 func (r Record) AfterFailure(now int64, byClass bool, jitter float64) (_ Record, ok bool) {
 	if byClass {
 		if r.Failures >= maxRetries {
@@ -66,9 +73,14 @@ func (r Record) AfterFailure(now int64, byClass bool, jitter float64) (_ Record,
 	} else if r.uncounted++; r.uncounted == 0 {
 		r.uncounted--
 	}
+	return r.Postpone(now, jitter), true
+}
+
+// Postpone makes the alarm due after its next delay, without counting a failure.
+func (r Record) Postpone(now int64, jitter float64) Record {
 	r.Due = now + delay(int(r.backoff), jitter)
 	r.backoff = min(r.backoff+1, maxBackoff)
-	return r, true
+	return r
 }
 
 // AfterInterruption returns the record after a run that new code has ended at now. The alarm is due
@@ -94,19 +106,31 @@ func (r *Record) Encode() []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(r.Due))
 	b = append(b, r.Failures)
 	b = binary.BigEndian.AppendUint32(b, r.uncounted)
-	return append(b, r.backoff)
+	b = append(b, r.backoff)
+	if r.IsFailed() {
+		b = binary.BigEndian.AppendUint64(b, uint64(r.FailedAt))
+		b = append(b, r.Error...)
+	}
+	return b
 }
 
 // DecodeRecord decodes what Encode made. ok is false for anything else.
 func DecodeRecord(b []byte) (r Record, ok bool) {
-	if len(b) != recordSize || b[0] != recordVersion {
+	if len(b) < recordSize || b[0] != recordVersion {
 		return r, false
 	}
 	r.Scheduled, r.Due = int64(binary.BigEndian.Uint64(b[1:])),
 		int64(binary.BigEndian.Uint64(b[9:]))
 	r.Failures, r.uncounted, r.backoff = b[17], binary.BigEndian.Uint32(b[18:]), b[22]
 	ok = r.Scheduled > 0 && r.Due > 0 && r.Failures <= maxRetries && r.backoff <= maxBackoff
-	return r, ok
+
+	rest := b[recordSize:]
+	if !r.IsFailed() || len(rest) < 8 {
+		return r, ok && !r.IsFailed() && len(rest) == 0
+	}
+	r.FailedAt = int64(binary.BigEndian.Uint64(rest))
+	r.Error = string(rest[8:])
+	return r, ok && r.FailedAt > 0
 }
 
 // RecordKey returns the key of an object's record.

@@ -426,6 +426,7 @@ func TestAlarmBackoff(t *testing.T) {
 
 func FuzzDecodeAlarm(f *testing.F) {
 	f.Add((&Record{Scheduled: 5, Due: 7, Failures: 3, uncounted: 2, backoff: 4}).Encode())
+	f.Add(new(NewRecord(5).SetAside(9, "down")).Encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, ok := DecodeRecord(b); ok && !bytes.Equal(r.Encode(), b) {
 			t.Fatalf("%x came back as %x", b, r.Encode())

@@ -15,6 +15,8 @@ type Query struct {
 	Prefix string   // key prefix; requires Class
 	After  actor.ID // the objects that come after this one; zero: from the first
 	Limit  int      // maximum number of objects
+	// FailedAlarms selects only the objects that have a failed alarm.
+	FailedAlarms bool `json:",omitempty"`
 	// Now, in milliseconds since 1970, leaves out the objects that have expired by then. The node
 	// that reads a shard sets it.
 	Now int64 `json:"-"`
@@ -44,6 +46,10 @@ func Objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 }
 
 func objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
+	if q.FailedAlarms {
+		return withFailedAlarms(r, q)
+	}
+
 	storage, records := shard.ObjectRanges(q.Class, q.Prefix, q.After.Class, q.After.Key)
 	a, moreA, err := distinct(r, storage, q.Limit)
 	if err != nil {

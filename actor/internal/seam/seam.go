@@ -138,6 +138,9 @@ const (
 	ResetReason = "Durable Object connection closed because the object was reset."
 )
 
+// ErrNoAlarmHandler is returned by a family's alarm handler if the object's own code has none.
+var ErrNoAlarmHandler = errors.New("the class has no handler for alarms")
+
 // Blameless is the cause of an error that the code of its object has not caused, such as a
 // neighbour's loop. It does not count against the retries of that object's alarm.
 type Blameless struct{}

@@ -359,7 +359,7 @@ export interface Handlers {
   stubCall: (c: Context, call: number) => void
   releaseTarget: (c: Context, sending: number, index: number) => void
   plain: (c: Context, name: string, arg?: Tree) => Tree | Pending
-  alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | Pending
+  alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | false | Pending
   section: (c: Context, op: number) => Promise<void>
   fetch: (c: Context, method: string, url: string, lines: string, body: Incoming,
     cf: string | null) => Answer | Pending

@@ -174,7 +174,7 @@ handlers.alarm = ({ self }, retryCount, isRetry, scheduledTime) => {
   if (typeof self.alarm !== "function") {
     host.log("warn", "Attempted to run a scheduled alarm without a handler, did you remember to " +
       "export an alarm() function?")
-    return null
+    return false // the host sets the alarm aside
   }
   return finish(self.alarm({ retryCount, isRetry, scheduledTime }), () => null)
 }

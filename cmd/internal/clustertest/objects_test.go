@@ -147,6 +147,11 @@ func TestDropRefusesMistakes(t *testing.T) {
 			server)...)
 	}
 	run("drop", "Counter/a").Want(t, 2, "missing --message")
+	run("drop", "Counter/a", "--alarm").Want(t, 1, "has no failed alarm")
+	run("drop", "Counter/a", "--alarm", "--to", "Countr/b").Want(t, 2, "only one of")
+	run("drop", "Counter/a", "--failed-alarms", "--yes").Want(t, 2, "--failed-alarms")
+	run("drop", "Counter", "--failed-alarms").Want(t, 2, "--yes")
+	run("drop", "Counter", "--failed-alarms", "--yes").Want(t, 0)
 	run("drop", "Counter/a", "--message", "3").Want(t, 2, "is not the ID of a message")
 	run("drop", "Counter/a", "--message", "0-1-1").Want(t, 1, "no such message waits")
 	run("drop", "Counter/a", "--to", "Countr/b").Want(t, 1, "to Countr/b: none waits")

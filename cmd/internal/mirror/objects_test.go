@@ -67,6 +67,10 @@ func TestRecordsCopyNoData(t *testing.T) {
 	if r := s.update(); r.Rows != 1 {
 		t.Errorf("one key: %+v", r)
 	}
+
+	s.commit("Board/a", alarm.NewRecord(1).SetAside(2, "down").Set(id, 4102444800123)...)
+	s.update()
+	s.want(`SELECT count(*) FROM _objects WHERE alarm IS NULL AND NOT deleted`, "1")
 	s.want(`SELECT count(*) FROM "Board.t"`, "2")
 }
 

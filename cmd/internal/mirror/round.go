@@ -263,7 +263,9 @@ func (r *round) readStateRow(id actor.ID) (row objectRow, _ error) {
 		if !ok {
 			return row, fmt.Errorf("cannot read the alarm of %v: %w", id, shard.ErrUnknownRecord)
 		}
-		row.alarm = formatTime(time.UnixMilli(record.Scheduled))
+		if !record.IsFailed() {
+			row.alarm = formatTime(time.UnixMilli(record.Scheduled))
+		}
 	}
 
 	if b, ok, err = r.state.Get(shard.MetaKey(id.Class, id.Key, shard.MetaState)); !ok {

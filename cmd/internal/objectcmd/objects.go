@@ -184,7 +184,12 @@ func writeInspection(w io.Writer, i *ops.Inspection) error {
 	if i.Sockets > 0 {
 		row("open sockets", "%d", i.Sockets)
 	}
-	if i.Alarm != nil {
+	if i.Alarm != nil && i.Alarm.IsFailed() {
+		row("failed alarm", "%s, set aside at %s: %s", i.Alarm.At.Format(time.RFC3339Nano),
+			i.Alarm.FailedAt.Format(time.RFC3339), i.Alarm.Error)
+		row("", "run it with schedule run %[1]s --alarm, or discard it with drop %[1]s --alarm",
+			ops.ShellWord(i.Object))
+	} else if i.Alarm != nil {
 		text := i.Alarm.At.Format(time.RFC3339Nano)
 		if i.Alarm.Failures > 0 {
 			text += fmt.Sprintf(", failed %d times, next attempt at %s", i.Alarm.Failures,

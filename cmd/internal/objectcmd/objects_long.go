@@ -71,6 +71,8 @@ func alarmCell(s *ops.Summary) string {
 	}
 	due := cmp.Or(s.Alarm.Due, s.Alarm.At).Format(time.RFC3339)
 	switch {
+	case s.Alarm.IsFailed():
+		return due + " (failed, set aside)"
 	case s.AlarmHeld:
 		return due + " (held by an import)"
 	case s.Alarm.Failures > 0:

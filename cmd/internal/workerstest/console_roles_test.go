@@ -89,6 +89,7 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	for operation, body := range map[string]string{
 		"objects":       `{"class": "%ss"}`,
 		"failing":       `{"class": "%ss"}`,
+		"failed-alarms": `{"class": "%ss"}`,
 		"runs":          `{"class": "Workflow_%sjob"}`,
 		"inspect":       `{"object": "Workflow_%sjob/one"}`,
 		"storage":       `{"object": "%ss/a"}`,
@@ -106,6 +107,8 @@ func TestNarrowRolesReadOnlyWhatIsTheirs(t *testing.T) {
 	want(deployer, "classes", "{}", 200, "Workflow_shopjob", "Counter")
 	want(deployer, "failing", "{}", 403, "", "blog")
 	want(deployer, "objects", `{"class": "RingfenceD1"}`, 403, "", "blog")
+	want(deployer, "failed-alarms", `{"all_classes": true}`, 403, "", "blog")
+	want(reader, "failed-alarm-drop", `{"object": "shops/a"}`, 403, "", "blog")
 	want(deployer, "evict", `{"object": "shops/a"}`, 403, "", "blog")
 	want(reader, "failing", "{}", 200, "shop/reset/[hidden]", resetToken)
 	want(reader, "errors", "{}", 200, "reset/[hidden]", resetToken)

@@ -1,3 +1,4 @@
+import {failedAlarmView} from './alarm.js'
 import {ask} from './api.js'
 import {flowView} from './flow.js'
 import {caller} from './form.js'
@@ -23,6 +24,7 @@ export function page([cls, key], _, signal) {
   const call = caller(cls, key, signal)
   let news = true
   const hold = holdView(object, () => { news = true }, signal)
+  const alarm = failedAlarmView(object, () => { news = true }, signal)
   const work = workView(object, () => { news = true }, signal)
 
   const refresh = async () => {
@@ -32,6 +34,7 @@ export function page([cls, key], _, signal) {
       facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
         [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
       if (i.run?.version === 0) call.remove() // a workflow's run has no methods to offer
+      alarm.show(i.alarm)
       work.show(i)
       hold.show(Boolean(i.held_since))
       if (unread) throw unread
@@ -73,8 +76,8 @@ export function page([cls, key], _, signal) {
       h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
     contents && h('a', {id: 'contents', href: contents}, 'Show the contents'), evict), said,
     h('div', {class: 'columns'},
-      h('div', {}, run.element, h('h2', {}, 'State'), facts, hold.element, work.element,
-        stored.element, sql.element, database.element),
+      h('div', {}, run.element, h('h2', {}, 'State'), facts, hold.element, alarm.element,
+        work.element, stored.element, sql.element, database.element),
       h('div', {}, call, rewindForm(cls, key, () => { news = true }, signal),
         h('h2', {}, 'Events'), events.element)))
 }
@@ -94,7 +97,7 @@ function factsOf(i) {
     ['Memory', running ? `running ${running}` : i.active ? 'in memory, idle' : 'not in memory'],
     ['Stored', `${i.partial ? 'at least ' : ''}${plural(i.keys, 'key')}, ${size(i.bytes)}`],
     i.database > 0 && ['Database', size(i.database)],
-    i.alarm && ['Alarm', date(i.alarm.at) + (i.alarm.failures ?
+    i.alarm && !i.alarm.failed_at && ['Alarm', date(i.alarm.at) + (i.alarm.failures ?
       `, failed ${plural(i.alarm.failures, 'time')}, again at ${date(i.alarm.due)}` : ''),
     i.alarm.failures > 0],
     ...workFacts(i.run ? {...i, indexes: []} : i), // a run's entry repeats the section Run

@@ -9,7 +9,7 @@ import {badge, brief} from './outcome.js'
  * @property {number} bytes
  * @property {boolean} [partial]
  * @property {number} [database]
- * @property {{at: string, due?: string, failures?: number}} [alarm]
+ * @property {import('./alarm.js').Alarm} [alarm]
  * @property {boolean} [alarm_held]
  * @property {boolean} [held_copy]
  * @property {import('./outcome.js').Failure} [last_error]
@@ -89,6 +89,7 @@ const none = () => h('span', {class: 'dim'}, '–')
 function alarm({alarm, alarm_held, held_copy}) {
   if (held_copy) return h('span', {class: 'system'}, 'held copy')
   if (!alarm) return none()
+  if (alarm.failed_at) return h('span', {class: 'system'}, 'failed, set aside')
   const trouble = alarm_held ? 'held by an import' :
     alarm.failures ? `failed ${alarm.failures}×` : alarm.due && 'retry'
   return [trouble && h('span', {class: 'system'}, trouble, ' · '), date(alarm.due ?? alarm.at)]

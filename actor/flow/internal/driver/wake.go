@@ -15,7 +15,7 @@ const (
 	WakeMethod   = "Wake"
 )
 
-// WakeAt sets the time of the next pass. A schedule does that and not the alarm, which is dropped
+// WakeAt sets the time of the next pass. A schedule does that and not the alarm, which is set aside
 // after six failures.
 func WakeAt(ctx context.Context, s *actor.State, ms int64) error {
 	at := time.UnixMilli(ms)

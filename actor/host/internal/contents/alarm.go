@@ -2,6 +2,7 @@ package contents
 
 import (
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -21,12 +22,29 @@ func (o *Object) runAlarm() ([]shard.Write, error) {
 		return nil, o.refuseAlarm("it is already running or due")
 	}
 
+	if o.Alarm.IsFailed() {
+		return o.Alarm.Revive(o.Now).Set(o.Work.ID, o.Alarm.Due), nil
+	}
 	next := *o.Alarm
 	next.Due = o.Now
 	if !next.IsRetry() {
 		next.Scheduled = o.Now
 	}
 	return next.Set(o.Work.ID, o.Alarm.Due), nil
+}
+
+// planFailedAlarm runs or drops a failed alarm. Since the operator saw it, the object may have set
+// a new alarm, which must neither run early nor be lost.
+func (o *Object) planFailedAlarm(ch *Change) (p Plan, err error) {
+	switch {
+	case o.Alarm == nil || !o.Alarm.IsFailed():
+		p.NoFailedAlarm = true
+	case ch.DropFailedAlarm:
+		p.Writes = alarm.Remove(o.Work.ID, o.Alarm.Due)
+	default:
+		p.Writes, err = o.runAlarm()
+	}
+	return p, err
 }
 
 func (o *Object) refuseAlarm(cause string) error {

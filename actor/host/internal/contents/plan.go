@@ -28,6 +28,8 @@ type Change struct {
 	RunSchedule string
 	// RunAlarm makes the alarm due now. It stands alone.
 	RunAlarm bool
+	// RunFailedAlarm and DropFailedAlarm leave any other alarm alone. Either stands alone.
+	RunFailedAlarm, DropFailedAlarm bool
 }
 
 // Content is the data that an operator imports into an empty object.
@@ -77,6 +79,7 @@ type Plan struct {
 	DropsMessages bool // the batch also removes the object's waiting messages
 	RemovesData   bool // the object's storage goes, so its WebSockets must close
 	NotEmpty      bool // the object has other data, so nothing is written
+	NoFailedAlarm bool // so nothing is written
 }
 
 // Plan decides what a change writes.
@@ -92,6 +95,9 @@ func (o *Object) Plan(ch *Change) (p Plan, err error) {
 	if ch.RunAlarm {
 		p.Writes, err = o.runAlarm()
 		return p, err
+	}
+	if ch.RunFailedAlarm || ch.DropFailedAlarm {
+		return o.planFailedAlarm(ch)
 	}
 	if o.Closed && !ch.Delete {
 		return p, o.refuseImport("cannot import %v: it is closed for a rewind; wait "+

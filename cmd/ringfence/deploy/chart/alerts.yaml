@@ -54,8 +54,8 @@ groups:
         expr: max by (job, namespace) (ringfence_problems{cause="dropped-alarm"}) > 0
         labels: {severity: warning}
         annotations:
-          summary: An object's alarm was dropped, and does not fire again.
-          description: ringfence doctor names the object. Fix the error, and set the alarm again.
+          summary: An object's alarm has failed and is set aside.
+          description: ringfence doctor names the object and the error. Run or drop the alarm.
       # The metric has waited for 10 minutes already. A new owner learns of a failing schedule at
       # its next try, so the alert must outlast that gap.
       - alert: RingfenceWorkFailing
