@@ -15,8 +15,7 @@ import (
 // DescribeTriggers returns the facts for doctor and the metrics. An object under a hold is neither
 // late nor failing: doctor reports the hold.
 func (p *process) DescribeTriggers() ops.WorkersTriggers {
-	t := ops.WorkersTriggers{Dropped: p.triggers.Dropped.Load(),
-		DeadLetters: p.triggers.DeadLetters.Load()}
+	t := ops.WorkersTriggers{DeadLetters: p.triggers.DeadLetters.Load()}
 	for class, c := range p.workflows.CountRuns() {
 		if t.Runs == nil {
 			t.Runs = map[string]ops.RunCounts{}
@@ -27,8 +26,8 @@ func (p *process) DescribeTriggers() ops.WorkersTriggers {
 		if q := s.Queue; q != nil {
 			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages,
 				Bytes: q.Bytes, LimitBytes: queue.MaxBacklogBytes, Paused: q.Paused,
-				SetAside: q.SetAside, FirstSetAside: q.FirstSetAside, Dropped: q.Dropped,
-				DroppedAt: q.DroppedAt, DropError: q.DropError}
+				SetAside: q.SetAside, FirstSetAside: q.FirstSetAside,
+				SetAsideCause: q.SetAsideCause}
 			if !s.Held && !q.Paused && !q.Due.IsZero() {
 				x.LateSeconds = max(time.Since(q.Due).Seconds(), 0)
 				x.LastError, x.DeadLetterError = q.LastError, q.DeadLetterError

@@ -184,7 +184,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 				Isolates: ops.WorkersIsolates{Holders: []string{"Room/a of chat"}}}
 		},
 		"workers-queue":           reportQueue(ops.QueueStatus{LateSeconds: 600}),
-		"workers-queue-dropped":   reportQueue(ops.QueueStatus{Dropped: 1}),
 		"workers-queue-set-aside": reportQueue(ops.QueueStatus{SetAside: 1}),
 		"workers-queue-paused":    reportQueue(ops.QueueStatus{Paused: true}),
 		"workers-cron": func(f facts) {

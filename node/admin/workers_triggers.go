@@ -37,8 +37,6 @@ func newQueueGauge(name, help string, read func(*ops.QueueStatus) float64) queue
 }
 
 var workersTriggerFigures = []figure[ops.WorkersTriggers]{
-	counter("workers_queue_dropped_total", "Messages that were deleted after their last retry.",
-		func(t *ops.WorkersTriggers) float64 { return float64(t.Dropped) }),
 	counter("workers_queue_dead_letters_total", "Messages that were moved to a dead-letter queue.",
 		func(t *ops.WorkersTriggers) float64 { return float64(t.DeadLetters) }),
 	gauge("workers_crons_failing", "Cron triggers whose last run failed.",

@@ -128,12 +128,8 @@ var checks = []check{
 		meaning: "a queue is stuck or nearly full, or cannot move its dead letters",
 		advice: "find the consumer's errors with tail --since 10m, and deploy a fix; if it is only " +
 			"slow, raise max_concurrency or max_batch_size"},
-	{cause: "workers-queue-dropped", find: checkQueues(judgeDrops),
-		meaning: "a queue deleted messages after their last retry",
-		advice: "fix the consumer, and set dead_letter_queue to keep such messages; this " +
-			"report ends with the consumer's next deployment, or after a day"},
 	{cause: "workers-queue-set-aside", find: checkQueues(judgeSetAside),
-		meaning: "a queue set messages aside because their delivery was always interrupted"},
+		meaning: "a queue set messages aside after their last retry, or after many interruptions"},
 	{cause: "workers-cron", find: findFailingCrons,
 		meaning: "a cron trigger's last run failed",
 		advice: "find the stack in the node's log, and deploy a fix; a failed run is not " +

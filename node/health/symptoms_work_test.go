@@ -216,7 +216,7 @@ func TestCauseExplainsOnlyItsOwnAlarmsOrBatches(t *testing.T) {
 		c.Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
 			{Worker: "shop", Class: "jobs", Periods: failuresOf(1, 2, 3)},
 			{Worker: "shop", Queue: "jobs", Periods: failuresOf(1, 2, 3)}}}}
-		c.Workers = withQueue(ops.QueueStatus{Name: name, Dropped: 1})
+		c.Workers = withQueue(ops.QueueStatus{Name: name, LateSeconds: 1e4})
 		c.FailingWork = []ops.FailingWork{
 			{Kind: "alarm", Count: 1, Oldest: []ops.FailingItem{{Object: name + "/a"}}}}
 		if got := Diagnose(f).Findings; len(got) != want {

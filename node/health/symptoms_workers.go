@@ -277,7 +277,7 @@ func explainsFailingWorker(cause, symptom ops.Finding) bool {
 		_, class, ok := strings.Cut(events, alarmsOf)
 		return ok && slices.ContainsFunc(cause.Objects,
 			func(object string) bool { return classOf(object) == class })
-	case "workers-queue", "workers-queue-dropped":
+	case "workers-queue": // not set-aside messages, which may be weeks older than the failures
 		_, queue, ok := strings.Cut(events, batchesOf)
 		return ok && slices.Contains(cause.Objects, binding.ClassQueue+"/"+queue)
 	}

@@ -36,9 +36,7 @@ func judgeBacklog(q ops.QueueStatus) (x ops.Finding) {
 		x.Advice = "if the dead-letter queue is full, deploy a consumer for it; the dead letters " +
 			"wait meanwhile"
 	case q.Bytes > q.LimitBytes/5*4:
-		x.Problem = fmt.Sprintf("the queue %s is %d %% full, and will soon refuse messages", q.Name,
-			100*q.Bytes/max(q.LimitBytes, 1))
-		x.Advice = "let a consumer catch up, or discard its messages with queues purge " + q.Name
+		return judgeFullness(q)
 	case q.LateSeconds < ops.FailingTime.Seconds():
 		return ops.Finding{}
 	case q.Consumer == "":
@@ -53,28 +51,42 @@ func judgeBacklog(q ops.QueueStatus) (x ops.Finding) {
 	return x
 }
 
-func judgeDrops(q ops.QueueStatus) (x ops.Finding) {
-	if q.Dropped > 0 {
-		x.Problem = fmt.Sprintf("the queue %s has dropped messages after their last retry (%d in "+
-			"all), most recently at %s", q.Name, q.Dropped, stamp(q.DroppedAt))
-		if q.DropError != "" {
-			x.Problem += ": " + q.DropError
-		}
+// judgeFullness is for a queue that is nearly full.
+func judgeFullness(q ops.QueueStatus) (x ops.Finding) {
+	x.Problem = fmt.Sprintf("the queue %s is %d %% full, and will soon refuse messages", q.Name,
+		100*q.Bytes/max(q.LimitBytes, 1))
+	if q.LimitBytes-q.Bytes < q.LimitBytes/100_000 { // about one large batch
+		x.Problem = fmt.Sprintf("the queue %s is full, and refuses messages", q.Name)
+	}
+
+	x.Advice = "let a consumer catch up, or discard its messages with queues purge " + q.Name
+	if q.SetAside > 0 {
+		x.Problem += fmt.Sprintf("; %d of its %d messages are set aside", q.SetAside, q.Messages)
+		x.Advice = adviseOnSetAside(q.Name) + "; a consumer removes only the other messages"
 	}
 	return x
 }
 
 func judgeSetAside(q ops.QueueStatus) (x ops.Finding) {
-	if q.SetAside > 0 {
-		x.Problem = fmt.Sprintf("the queue %s has set aside messages whose deliveries were "+
-			"interrupted again and again (%d in all)", q.Name, q.SetAside)
-		if q.FirstSetAside != "" {
-			x.Problem += "; the first has the ID " + q.FirstSetAside
-		}
-		x.Advice = fmt.Sprintf("see them with `queues set-aside list %[1]s`; deploy a fix and run "+
-			"`queues set-aside retry %[1]s`, or run `queues set-aside discard %[1]s`", q.Name)
+	if q.SetAside == 0 {
+		return x
 	}
+
+	x.Problem = fmt.Sprintf("the queue %s has set aside messages that its consumer could not "+
+		"process (%d in all)", q.Name, q.SetAside)
+	if q.FirstSetAside != "" {
+		x.Problem += "; the first has the ID " + q.FirstSetAside
+	}
+	if q.SetAsideCause != "" {
+		x.Problem += ": " + q.SetAsideCause
+	}
+	x.Advice = adviseOnSetAside(q.Name)
 	return x
+}
+
+func adviseOnSetAside(queue string) string {
+	return fmt.Sprintf("see them with `queues set-aside list %[1]s`; fix the cause and run "+
+		"`queues set-aside retry %[1]s`, or run `queues set-aside discard %[1]s`", queue)
 }
 
 func judgePause(q ops.QueueStatus) (x ops.Finding) {

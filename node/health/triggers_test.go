@@ -15,7 +15,10 @@ func TestQueuesAreJudgedByWhatTheyReport(t *testing.T) {
 	}{
 		{judgeBacklog, ops.QueueStatus{Bytes: 90, LimitBytes: 100}, "90 % full"},
 		{judgeBacklog, ops.QueueStatus{LateSeconds: 1e4}, "queues purge jobs"},
-		{judgeDrops, ops.QueueStatus{Dropped: 3, DropError: "refused"}, "(3 in all)"},
+		{judgeBacklog, ops.QueueStatus{Bytes: 25e9 - 150, LimitBytes: 25e9}, "full, and refuses"},
+		{judgeBacklog, ops.QueueStatus{Bytes: 90, LimitBytes: 100, SetAside: 3},
+			"queues set-aside discard jobs"},
+		{judgeSetAside, ops.QueueStatus{SetAside: 3, SetAsideCause: "no"}, "(3 in all): no"},
 		{judgeSetAside, ops.QueueStatus{SetAside: 1, FirstSetAside: "f00d"}, "ID f00d"},
 		{judgePause, ops.QueueStatus{Paused: true}, "queues resume-delivery jobs"},
 	} {

@@ -6,8 +6,7 @@ import "time"
 type WorkersTriggers struct {
 	Queues       []QueueStatus `json:"queues,omitempty"`
 	FailingCrons []FailingCron `json:"failing_crons,omitempty"`
-	// Dropped and DeadLetters count the messages that have used up their retries.
-	Dropped     uint64 `json:"dropped,omitempty"`
+	// DeadLetters counts the messages that were moved to a dead-letter queue.
 	DeadLetters uint64 `json:"dead_letters,omitempty"`
 	// Runs counts the runs of workflows, by class.
 	Runs map[string]RunCounts `json:"runs,omitempty"`
@@ -28,13 +27,9 @@ type QueueStatus struct {
 	LimitBytes int  `json:"limit_bytes,omitempty"`
 	Paused     bool `json:"paused,omitempty"`
 	SetAside   int  `json:"set_aside,omitempty"` // among Messages; they are not delivered
-	// FirstSetAside is the ID of the oldest of those.
+	// FirstSetAside is the ID of the oldest of those, and SetAsideCause says why it was given up.
 	FirstSetAside string `json:"first_set_aside,omitempty"`
-	// Dropped counts the messages that were deleted after their last retry, until a day after the
-	// last one, or until the consumer's next deployment.
-	Dropped   int       `json:"dropped,omitempty"`
-	DroppedAt time.Time `json:"dropped_at,omitzero"`
-	DropError string    `json:"drop_error,omitempty"`
+	SetAsideCause string `json:"set_aside_cause,omitempty"`
 }
 
 // FailingCron is a cron trigger whose last run has failed.

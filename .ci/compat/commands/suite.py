@@ -14,7 +14,10 @@ RECORDED = COMPAT / "commands" / "recorded.json"
 SMALL = "--disk-reserve=8MiB"
 
 # What was removed on purpose since the recording. The changelog names each.
-REMOVED = {"causes": {"downgrade"}}
+REMOVED = {
+    "causes": {"downgrade", "workers-queue-dropped"},
+    "metrics": {"ringfence_workers_queue_dropped_total"},
+}
 
 
 def list_paths(value: object, at: str = "") -> list[str]:

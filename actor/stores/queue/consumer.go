@@ -11,8 +11,8 @@ import (
 )
 
 // A message may cause its own interruptions: it ends its node or its isolate, or outlasts them. It
-// may also be innocent, so interruptions alone never delete it. These counts of them tell the two
-// apart, step by step.
+// may also be innocent, so interruptions use up none of its retries. These counts of them tell the
+// two apart, step by step.
 const (
 	// From suspectAfter on, a message waits after each interruption, so that the others go first.
 	// It then gets a batch of its own.
@@ -74,15 +74,18 @@ const (
 	stepDeliver  step = iota
 	stepRest          // wait after an interruption
 	stepSetAside      // until an operator decides
-	stepRetire        // become a dead letter, or be dropped
+	stepRetire        // become a dead letter
 )
 
 // chooseStep returns the step for one ticket. isolating says that an isolated message is running.
 func (c *consumer) chooseStep(t ticket, isolating bool) step {
-	switch n := t.countInterruptions(); {
-	case t.Failures > c.Retries, n >= maxInterruptions && c.DeadLetters != "":
+	n := t.countInterruptions()
+	isGivenUp := t.Failures > c.Retries || n >= maxInterruptions
+
+	switch {
+	case isGivenUp && c.DeadLetters != "":
 		return stepRetire
-	case n >= maxInterruptions:
+	case isGivenUp:
 		return stepSetAside
 	case n >= suspectAfter && t.Rested < n, n >= isolateAfter && isolating:
 		return stepRest

@@ -11,7 +11,7 @@ import (
 // A dead-letter queue is an ordinary queue. So operators read and resend the messages that wait in
 // any queue.
 
-// scanPage bounds the messages that one call reads in search of an ID.
+// scanPage bounds the records that one call of an operator reads or changes.
 const scanPage = 256
 
 // waitingSelection selects messages that are neither running nor set aside.
@@ -53,7 +53,8 @@ func (q *queue) ListWaiting(ctx context.Context, s waitingSelection) (page waiti
 		}
 		if s.ID == "" || s.ID == m.ID {
 			page.Tickets = append(page.Tickets, t)
-			page.Messages = append(page.Messages, AsideMessage{m, t.Number, t.Attempts})
+			page.Messages = append(page.Messages,
+				AsideMessage{Message: m, Number: t.Number, Attempts: t.Attempts})
 		}
 	}
 

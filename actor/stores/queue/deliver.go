@@ -12,8 +12,8 @@ import (
 )
 
 // planDelivery reports the status, and sets the schedule unless that is early enough. A queue with
-// messages, or with something for doctor to report, always has its schedule. It has only one, so
-// one round runs at a time.
+// messages or a pause always has its schedule, so that doctor sees it. It has only one, so one
+// round runs at a time.
 func (q *queue) planDelivery(ctx context.Context) error {
 	if err := q.reportStatus(ctx); err != nil {
 		return err
@@ -25,7 +25,7 @@ func (q *queue) planDelivery(ctx context.Context) error {
 		}
 		return nil
 	}
-	isQuiet := q.sumBacklog().Count == 0 && !q.notes.Paused && q.findRecentDrops().Count == 0
+	isQuiet := q.sumBacklog().Count == 0 && !q.notes.Paused
 	if isDue := q.planned != 0 && q.planned <= now; isQuiet || isDue {
 		return nil
 	}

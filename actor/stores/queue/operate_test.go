@@ -110,47 +110,6 @@ func TestAnOperatorCannotCreateAQueue(t *testing.T) {
 	})
 }
 
-func TestOnlyTheMessageThatCausesInterruptionsIsSetAside(t *testing.T) {
-	for _, settings := range []string{`"max_batch_size": 10`, `"max_concurrency": 10`} {
-		runRig(t, settings+`, "max_retries": 0`, func(r *rig) {
-			r.send("20s a", "1s crash", "20s b", "c")
-			r.Advance(10 * time.Minute)
-			r.Move()
-			r.Advance(time.Hour)
-			var all []AsideMessage
-			check(t, r.Call(r.t.Context(), "ListAside", Selection{}, &all))
-			if s := r.readStatus(); len(r.done) != 3 || len(all) != 1 || s.SetAside != 1 ||
-				all[0].Text != "1s crash" || s.FirstSetAside != all[0].ID || !s.Due.IsZero() {
-				t.Fatalf("%q are done, and %+v set aside; the status is %+v", r.done, all, s)
-			}
-			r.wantLeft(1)
-		})
-	}
-}
-
-func TestMessagesThatAreSetAsideCanBeRetriedDiscardedOrPurged(t *testing.T) {
-	runRig(t, "", func(r *rig) {
-		r.send(repeat("crash", asidePage+4)...)
-		r.Advance(time.Hour)
-		var first, second []AsideMessage
-		check(t, r.Call(r.t.Context(), "ListAside", Selection{}, &first))
-		check(t, r.Call(r.t.Context(), "ListAside", Selection{After: first[asidePage-1].Number},
-			&second))
-		r.change(func() { r.isFixed, r.begun = true, nil })
-		r.write("DiscardAside", Selection{ID: second[0].ID}, nil)
-		r.write("RetryAside", Selection{ID: second[1].ID}, nil)
-		r.expect(0, "crash")
-		r.write("RetryAside", Selection{}, nil)
-		r.expect(0, repeat("crash", asidePage)...)
-		r.wantLeft(2)
-		if r.readStatus().FirstSetAside != second[2].ID {
-			t.Errorf("the status is %+v", r.readStatus())
-		}
-		r.write("Purge", nil, nil)
-		r.wantLeft(0)
-	})
-}
-
 func TestNoBatchBeginsAfterAPauseOrPurgeThatComesWhileDeadLettersMove(t *testing.T) {
 	for method, arg := range map[string]any{"SetPaused": true, "Purge": nil} {
 		runRig(t, `"max_concurrency": 2, "dead_letter_queue": "dead"`, func(r *rig) {

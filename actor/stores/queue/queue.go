@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
@@ -112,11 +113,6 @@ func (q *queue) Reload(ctx context.Context) error {
 	q.lastError = ""
 	q.deadLetterError = ""
 	q.ramp = ramp{}
-	n := q.notes
-	n.Drops = drops{}
-	if err := q.saveNotes(ctx, n); err != nil {
-		return err
-	}
 	return q.replanDelivery(ctx)
 }
 
@@ -154,9 +150,7 @@ func (q *queue) storePostings(ctx context.Context, all []Posting) (program.Backl
 		weight += weighMessages(1, m.Size())
 	}
 	if weight > MaxBacklogBytes {
-		return before, refuse("full", "the queue %s has %d messages, and has reached its limit of "+
-			"%d GB; send again when its consumer has caught up", q.state.ID().Key, before.Count,
-			MaxBacklogBytes/1_000_000_000)
+		return before, refuseAsFull(q.state.ID().Key, before.Count, q.notes.Aside)
 	}
 	for i, m := range all {
 		// A restore repeats numbers, and a consumer would then take new messages for duplicates.
@@ -168,6 +162,19 @@ func (q *queue) storePostings(ctx context.Context, all []Posting) (program.Backl
 		return before, err
 	}
 	return before, q.planDelivery(ctx)
+}
+
+func refuseAsFull(name string, count, setAside int) error {
+	remedy := "send again when its consumer has caught up"
+	if setAside > 0 { // no consumer will remove these
+		remedy = fmt.Sprintf("clear those that are set aside (%d in all) with `queues set-aside "+
+			"retry %[2]s` or `queues set-aside discard %[2]s`", setAside, name)
+	}
+	if 0 < setAside && setAside < count {
+		remedy += ", or wait for its consumer"
+	}
+	return refuse("full", "the queue %s has %d messages, and has reached its limit of %d GB; %s",
+		name, count, MaxBacklogBytes/1_000_000_000, remedy)
 }
 
 func (q *queue) sumBacklog() program.Backlog {
@@ -192,10 +199,8 @@ func (q *queue) reportStatus(ctx context.Context) error {
 	}
 	s := &trigger.QueueStatus{Messages: q.sumBacklog().Count, Bytes: weighMessages(q.countAll()),
 		LastError: q.lastError, DeadLetterError: q.deadLetterError, Paused: q.notes.Paused,
-		SetAside: q.notes.Aside, FirstSetAside: q.notes.FirstAside}
-	if d := q.findRecentDrops(); d.Count > 0 {
-		s.Dropped, s.DroppedAt, s.DropError = d.Count, time.UnixMilli(d.Last), d.Error
-	}
+		SetAside: q.notes.Aside, FirstSetAside: q.notes.FirstAside,
+		SetAsideCause: q.notes.FirstCause}
 	if t, ok := q.round.findOldest(); ok && (len(first) == 0 || t.Due <= first[0].Due) {
 		first = []ticket{t}
 	}

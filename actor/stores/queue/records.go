@@ -19,6 +19,8 @@ type records struct {
 	// floor is a key before which all tickets are taken. Without it, each listing would step over
 	// the tombstones of all delivered messages.
 	floor string
+	// asideFloor does the same for messages that are set aside: all have higher numbers.
+	asideFloor uint64
 }
 
 // head counts the messages that have tickets.
@@ -32,19 +34,11 @@ type head struct {
 type notes struct {
 	Paused bool `json:"paused,omitempty"`
 
-	Aside      int    `json:"aside,omitempty"` // messages that are set aside
-	AsideBytes int    `json:"asideBytes,omitempty"`
-	FirstAside string `json:"firstAside,omitempty"` // the ID of the oldest, for doctor
-
-	Drops drops `json:"drops"`
-}
-
-// drops describes the messages that were deleted after their last retry, since the consumer's last
-// deployment.
-type drops struct {
-	Count int    `json:"count,omitempty"`
-	Last  int64  `json:"last,omitempty"`
-	Error string `json:"error,omitempty"`
+	Aside      int `json:"aside,omitempty"` // messages that are set aside
+	AsideBytes int `json:"asideBytes,omitempty"`
+	// The ID and the cause of the oldest, for doctor.
+	FirstAside string `json:"firstAside,omitempty"`
+	FirstCause string `json:"firstCause,omitempty"`
 }
 
 // ticket is a message's place in the order of delivery. A retry moves it, and not the body.
@@ -55,7 +49,7 @@ type ticket struct {
 	Size     int    `json:"size"`
 	Attempts int    `json:"attempts,omitempty"` // deliveries that have begun
 	// Failures counts the deliveries that the consumer has failed or retried. Only these use up
-	// max_retries. Otherwise a crash could drop a message that no handler has seen.
+	// max_retries. Otherwise a crash could give up a message that no handler has seen.
 	Failures int `json:"failures,omitempty"`
 	// Rested is the count of interruptions after which the message has last stepped back.
 	Rested int `json:"rested,omitempty"`

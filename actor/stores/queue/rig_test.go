@@ -180,6 +180,15 @@ func (r *rig) wantLeft(want int) {
 	}
 }
 
+// wantOnlyAside is wantLeft for a queue that has set all its messages aside.
+func (r *rig) wantOnlyAside(want int) {
+	r.t.Helper()
+	r.wantLeft(want)
+	if s := r.readStatus(); s.SetAside != want {
+		r.t.Fatalf("the status is %+v, want %d messages set aside", s, want)
+	}
+}
+
 func (r *rig) readStatus() trigger.QueueStatus {
 	r.t.Helper()
 	for _, s := range r.process.ListStatus() {

@@ -171,7 +171,7 @@ func (q *queue) fillPlaces(ctx context.Context, c *consumer) (time.Duration, err
 			}
 			return 0, q.retireMessages(ctx, c, tickets)
 		case stepSetAside:
-			err = q.setAside(ctx, tickets)
+			err = q.setAside(ctx, tickets, nil)
 		case stepRest:
 			err = q.restTickets(ctx, tickets)
 		case stepDeliver:

@@ -34,13 +34,13 @@ func TestASlowBatchHoldsUpOnlyItsOwnPlace(t *testing.T) {
 		r.expect(0, "a", "throw", "b")
 		r.expect(time.Second, "throw")
 		r.expect(11*time.Minute, "throw", "throw")
-		r.wantLeft(1)
+		r.wantLeft(2)
 		if time.Since(r.readStatus().Due) < 11*time.Minute {
 			t.Errorf("the status hides the running batch: %+v", r.readStatus())
 		}
 		r.send("14m") // the round outlasts the limit of one handler
 		r.expect(15*time.Minute, "14m")
-		r.wantLeft(0)
+		r.wantOnlyAside(1)
 	})
 }
 
@@ -51,7 +51,7 @@ func TestTheLargestConcurrentBatchesFitTheirLimits(t *testing.T) {
 		r.send(repeat("1s throw", 6000)...)
 		r.write("SetPaused", false, nil)
 		r.Advance(time.Minute)
-		r.wantLeft(0)
+		r.wantOnlyAside(6000)
 		if r.peak != 60 || len(r.begun) != 12_000 {
 			t.Errorf("%d batches ran at a time, with %d messages in all", r.peak, len(r.begun))
 		}
@@ -156,28 +156,6 @@ func TestRetriesBackOffOnlyAfterAnExceptionWithoutARetryDelay(t *testing.T) {
 	})
 }
 
-func TestDroppedMessagesAreReportedForADayOrUntilADeployment(t *testing.T) {
-	slowtest.Only(t)
-	runRig(t, `"max_retries": 0`, func(r *rig) {
-		r.send("throw", "throw", "a")
-		r.Advance(time.Minute)
-		r.Move()
-		r.Advance(time.Hour)
-		if s := r.readStatus(); s.Dropped != 2 || s.DropError != "Error: broken" {
-			t.Errorf("the status is %+v", s)
-		}
-		r.deploy(`"max_retries": 0`)
-		if s := r.readStatus(); s.Dropped != 0 {
-			t.Errorf("after a deployment, the status is %+v", s)
-		}
-		r.send("throw")
-		r.Advance(dropsReportTime + time.Hour)
-		if r.Active() {
-			t.Errorf("after a day, the queue still wakes: %+v", r.readStatus())
-		}
-	})
-}
-
 func TestTheBacklogIsBoundedByBytesAndNotByCount(t *testing.T) {
 	runRig(t, "", func(r *rig) {
 		r.write("SetPaused", true, nil)
@@ -244,7 +222,7 @@ func TestMessageThatAlwaysOverloadsTheSystemUsesUpItsRetries(t *testing.T) {
 	runRig(t, `"max_retries": 1`, func(r *rig) {
 		r.send("overloaded")
 		r.Advance(time.Hour)
-		r.wantLeft(0)
+		r.wantOnlyAside(1)
 		if want := isolateAfter + 1; len(r.begun) != want {
 			t.Errorf("it was delivered %d times, want %d", len(r.begun), want)
 		}

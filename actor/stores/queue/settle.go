@@ -17,7 +17,6 @@ const (
 	deadLetterPause = time.Minute      // of its messages, after that has failed
 	deadLetterRest  = 50 * time.Second // without another call, after that has failed
 	fullDiskPause   = 10 * time.Second // the least delay of a retry while the disks are full
-	dropsReportTime = 24 * time.Hour   // how long doctor reports dropped messages
 )
 
 // settleBatch stores the outcome of a batch. If that was interrupted, messages without a decision
@@ -58,8 +57,15 @@ func (q *queue) settleBatch(ctx context.Context, b *batch) (err error) {
 			return err
 		}
 	}
-	if err := q.removeMessages(ctx, acknowledged...); err != nil || b.err != nil {
+	if err := q.removeMessages(ctx, acknowledged...); err != nil || len(spent) == 0 {
 		return err
+	}
+
+	switch {
+	case c.DeadLetters == "":
+		return q.setAside(ctx, spent, b.out.Failure)
+	case b.err != nil: // the event may be ending, so a later turn calls the dead-letter queue
+		return nil
 	}
 	return q.retireMessages(ctx, c, spent)
 }
@@ -89,16 +95,10 @@ func (q *queue) restTickets(ctx context.Context, all []ticket) error {
 	return nil
 }
 
-// retireMessages removes messages that have used up their retries. The dead-letter queue gets them
-// first, so a crash may duplicate one but never loses it. If that queue refuses them, they step
-// back, and the other messages go on.
+// retireMessages moves messages to the dead-letter queue. That queue gets them first, so a crash
+// may duplicate one but never loses it. If it refuses them, they step back, and the other messages
+// continue.
 func (q *queue) retireMessages(ctx context.Context, c *consumer, spent []ticket) error {
-	if len(spent) == 0 {
-		return nil
-	}
-	if c.DeadLetters == "" {
-		return q.dropMessages(ctx, spent)
-	}
 	// No batch begins during the call. One for each batch would stop the queue for as long as its
 	// dead-letter queue does not answer.
 	if q.deadLetterError != "" && time.Since(q.deadLetterCalled) < deadLetterRest {
@@ -115,24 +115,6 @@ func (q *queue) retireMessages(ctx context.Context, c *consumer, spent []ticket)
 	}
 	q.process.DeadLetters.Add(uint64(len(spent)))
 	return q.removeMessages(ctx, spent...)
-}
-
-func (q *queue) dropMessages(ctx context.Context, spent []ticket) error {
-	q.process.Dropped.Add(uint64(len(spent)))
-	q.state.Logger().WarnContext(ctx, "a queue has dropped messages after their last retry",
-		"messages", len(spent), "remedy", "set dead_letter_queue to keep such messages")
-	n, before := q.notes, q.findRecentDrops()
-	n.Drops = drops{before.Count + len(spent), time.Now().UnixMilli(),
-		cmp.Or(q.lastError, before.Error)}
-	return cmp.Or(q.saveNotes(ctx, n), q.removeMessages(ctx, spent...))
-}
-
-// findRecentDrops returns the drops that doctor reports.
-func (q *queue) findRecentDrops() drops {
-	if d := q.notes.Drops; time.Since(time.UnixMilli(d.Last)).Abs() < dropsReportTime {
-		return d
-	}
-	return drops{}
 }
 
 func (q *queue) sendDeadLetters(ctx context.Context, to string, spent []ticket) (err error) {

@@ -98,6 +98,8 @@ func TestOnlyTheConsumersOwnFailuresUseUpRetries(t *testing.T) {
 
 		r.send(0, "ack", "leak")
 		r.expect(time.Minute, "ack1,leak1")
+		r.call("RingfenceQueue/jobs", "ListAside", queue.Selection{}, `"text":"leak"`)
+		r.call("RingfenceQueue/jobs", "DiscardAside", stores.Write[queue.Selection]{}, "1")
 		r.checkEmpty()
 
 		r.deploy("", jobs)
@@ -111,9 +113,7 @@ func TestOnlyTheConsumersOwnFailuresUseUpRetries(t *testing.T) {
 		}
 		r.deploy(consumerCode, jobs)
 		r.expect(0, "a1") // no handler has seen it before
-		if n := r.process.Dropped.Load(); n != 1 {
-			r.t.Errorf("%d messages were dropped, want 1", n)
-		}
+		r.checkEmpty()
 	})
 }
 
@@ -207,8 +207,5 @@ func TestBatchesThatOverfillTheirIsolateTogetherAreAllDelivered(t *testing.T) {
 		}
 		r.Advance(20 * time.Minute)
 		r.checkEmpty()
-		if r.process.Dropped.Load() > 0 {
-			t.Errorf("%d messages were dropped", r.process.Dropped.Load())
-		}
 	})
 }

@@ -26,12 +26,8 @@ type QueueStatus struct {
 	Bytes    int  // of the messages, as the queue's limit counts them
 	Paused   bool // by an operator
 	SetAside int  // those among Messages that are no longer delivered
-	// FirstSetAside is the ID of the oldest of those.
-	FirstSetAside string
-	// Dropped counts the messages that were deleted lately, after their last retry.
-	Dropped   int
-	DroppedAt time.Time // of the last one
-	DropError string    // of its batch
+	// FirstSetAside is the ID of the oldest of those, and SetAsideCause says why it was given up.
+	FirstSetAside, SetAsideCause string
 }
 
 // Failure describes the failed runs of a cron trigger since its last success. It is stored.

@@ -37,8 +37,8 @@ type Process struct {
 	// SkipCopied hides the messages that a queue had when it was copied from a cluster.
 	SkipCopied bool
 
-	// Dropped and DeadLetters count the messages that have used up their retries.
-	Dropped, DeadLetters atomic.Uint64
+	// DeadLetters counts the messages that were moved to a dead-letter queue.
+	DeadLetters atomic.Uint64
 
 	runners sync.Map // the newest *Runner of each actor.ID
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -20,18 +19,18 @@ var errNoSuchMessage = errors.New("no message with that ID is set aside; list th
 
 func newSetAsideCommand(a *shell.App) *cobra.Command {
 	return newCommandGroup("set-aside",
-		"Manage messages that were set aside after repeated interruptions",
+		"Manage messages that a consumer could not process",
 		newAsideListCommand(a), newAsideRetryCommand(a), newAsideDiscardCommand(a))
 }
 
-// selectAside returns the selection of the arguments NAME [ID]. An empty ID, as from an unset
-// variable, must not select all messages.
-func selectAside(c *cobra.Command, args []string) (queue.Selection, error) {
-	s := queue.Selection{ID: strings.Join(args[1:], "")}
-	if len(args) > 1 && s.ID == "" {
-		return s, shell.Usagef(c, "the ID is empty; leave it out to select all messages")
+// selectID returns the ID in the arguments NAME [ID], or "" for all messages. An empty argument, as
+// from an unset variable, must not select them all.
+func selectID(c *cobra.Command, args []string) (string, error) {
+	id := strings.Join(args[1:], "")
+	if len(args) > 1 && id == "" {
+		return "", shell.Usagef(c, "the ID is empty; leave it out to select all messages")
 	}
-	return s, nil
+	return id, nil
 }
 
 // listedMessage is a row of `queues set-aside list` or `queues dead-letters list`.
@@ -39,13 +38,15 @@ type listedMessage struct {
 	ID       string    `json:"id"`
 	Sent     time.Time `json:"sent"`
 	Attempts int       `json:"attempts"`
+	Cause    string    `json:"cause,omitempty"`
 	Type     string    `json:"content_type"`
 	Text     string    `json:"text,omitempty"`
 	Data     []byte    `json:"base64,omitempty"`
 }
 
 func describeMessage(m queue.AsideMessage) listedMessage {
-	return listedMessage{m.ID, time.UnixMilli(m.Sent).UTC(), m.Attempts, m.Type, m.Text, m.Data}
+	return listedMessage{m.ID, time.UnixMilli(m.Sent).UTC(), m.Attempts, m.Cause, m.Type,
+		m.Text, m.Data}
 }
 
 func (m listedMessage) formatLine() string {
@@ -57,8 +58,12 @@ func (m listedMessage) formatLine() string {
 	if m.Attempts > 0 {
 		attempts = shell.Plural(m.Attempts, "attempt") + "  "
 	}
-	return fmt.Sprintf("%s  sent %s  %s%s  %s\n", cli.Shown(m.ID), m.Sent.Format(time.RFC3339),
-		attempts, cli.Shown(m.Type), body)
+	cause := ""
+	if m.Cause != "" {
+		cause = "  (" + cli.Shown(m.Cause) + ")"
+	}
+	return fmt.Sprintf("%s  sent %s  %s%s  %s%s\n", cli.Shown(m.ID), m.Sent.Format(time.RFC3339),
+		attempts, cli.Shown(m.Type), body, cause)
 }
 
 func newAsideListCommand(a *shell.App) *cobra.Command {
@@ -66,48 +71,48 @@ func newAsideListCommand(a *shell.App) *cobra.Command {
 		Args: shell.Between(1, 2), Example: "  " + a.Name + " queues set-aside list jobs"}
 	t := addQueueTarget(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		s, err := selectAside(c, args)
+		id, err := selectID(c, args)
 		if err != nil {
 			return err
 		}
 		return t.useQueue("read", args[0], func(ctx context.Context, q actor.Ref) error {
-			all, err := readAside(ctx, q, s)
-			switch {
-			case err != nil:
-			case len(all) == 0 && s.ID != "":
-				err = errNoSuchMessage
-			case t.JSON:
-				err = shell.WriteJSON(a.Out, all)
-			default:
-				_, err = fmt.Fprint(a.Out, formatAside(all))
-			}
-			return err
+			return t.printMessages(ctx, q, id, listing{visit: queue.VisitAside,
+				unknownID: errNoSuchMessage, noun: "message", place: "set aside"})
 		})
 	}
 	return c
 }
 
-func readAside(ctx context.Context, q actor.Ref, s queue.Selection) ([]listedMessage, error) {
-	for all := []listedMessage{}; ; {
-		var page []queue.AsideMessage
-		if err := stores.Read(ctx, q, "ListAside", s, &page); err != nil || len(page) == 0 {
-			return all, err
-		}
-		for _, m := range page {
-			all = append(all, describeMessage(m))
-			s.After = m.Number
-		}
-	}
+// A listing describes one kind of message for printMessages.
+type listing struct {
+	visit       func(context.Context, actor.Ref, string, func(queue.AsideMessage) error) error
+	unknownID   error
+	noun, place string // for the last line
 }
 
-func formatAside(all []listedMessage) string {
-	var out strings.Builder
-	for _, m := range all {
-		out.WriteString(m.formatLine())
+// printMessages prints each page as it comes, because a queue may hold more than fits in memory.
+func (t *queueTarget) printMessages(ctx context.Context, q actor.Ref, id string, l listing) error {
+	list, count := newJSONList(t.a.Out, "[]"), 0
+	err := l.visit(ctx, q, id, func(m queue.AsideMessage) error {
+		count++
+		if t.JSON {
+			return list.addIndented(describeMessage(m))
+		}
+		_, err := fmt.Fprint(t.a.Out, describeMessage(m).formatLine())
+		return err
+	})
+
+	switch {
+	case err != nil:
+		return err
+	case count == 0 && id != "":
+		return l.unknownID
+	case t.JSON:
+		return list.finish(nil)
 	}
-	fmt.Fprintf(&out, "%s set aside. Add --json for whole bodies.\n",
-		shell.Plural(len(all), "message"))
-	return out.String()
+	_, err = fmt.Fprintf(t.a.Out, "%s %s. Add --json for whole bodies.\n",
+		shell.Plural(count, l.noun), l.place)
+	return err
 }
 
 func newAsideRetryCommand(a *shell.App) *cobra.Command {
@@ -115,12 +120,12 @@ func newAsideRetryCommand(a *shell.App) *cobra.Command {
 		Args: shell.Between(1, 2), Example: "  " + a.Name + " queues set-aside retry jobs"}
 	t := addQueueTarget(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		s, err := selectAside(c, args)
+		id, err := selectID(c, args)
 		if err != nil {
 			return err
 		}
 		return t.useQueue("change", args[0], func(ctx context.Context, q actor.Ref) error {
-			n, err := takeAside(ctx, q, "RetryAside", s)
+			n, err := takeAside(ctx, q, "RetryAside", id)
 			if err != nil {
 				return err
 			}
@@ -137,7 +142,7 @@ func newAsideDiscardCommand(a *shell.App) *cobra.Command {
 	t := addQueueTarget(a, c)
 	force := addForceFlag(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		s, err := selectAside(c, args)
+		id, err := selectID(c, args)
 		if err != nil {
 			return err
 		}
@@ -145,7 +150,7 @@ func newAsideDiscardCommand(a *shell.App) *cobra.Command {
 			if err := t.confirm(*force, "these messages of", args[0]); err != nil {
 				return err
 			}
-			n, err := takeAside(ctx, q, "DiscardAside", s)
+			n, err := takeAside(ctx, q, "DiscardAside", id)
 			if err != nil {
 				return err
 			}
@@ -156,16 +161,11 @@ func newAsideDiscardCommand(a *shell.App) *cobra.Command {
 	return c
 }
 
-// takeAside calls a method for each page of a selection, and counts the messages.
-func takeAside(ctx context.Context, q actor.Ref, method string, s queue.Selection) (int, error) {
-	for count := 0; ; {
-		var n int
-		switch err := stores.Change(ctx, q, method, s, &n); {
-		case err == nil && n+count == 0 && s.ID != "":
-			return 0, errNoSuchMessage
-		case err != nil || n == 0:
-			return count, err
-		}
-		count += n
+// takeAside is queue.TakeAside, but fails if no message has the ID.
+func takeAside(ctx context.Context, q actor.Ref, method, id string) (int, error) {
+	count, err := queue.TakeAside(ctx, q, method, id)
+	if err == nil && count == 0 && id != "" {
+		return 0, errNoSuchMessage
 	}
+	return count, err
 }

@@ -32,40 +32,17 @@ func newDeadListCommand(a *shell.App) *cobra.Command {
 		Args: shell.Between(1, 2), Example: "  " + a.Name + " queues dead-letters list jobs"}
 	t := addQueueTarget(a, c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		s, err := selectAside(c, args)
+		id, err := selectID(c, args)
 		if err != nil {
 			return err
 		}
 		return t.useDeadLetters("read", args[0], func(ctx context.Context, q actor.Ref) error {
-			return t.printDeadLetters(ctx, q, s.ID)
+			return t.printMessages(ctx, q, id, listing{visit: queue.VisitWaiting,
+				unknownID: errNoSuchLetter, noun: "dead letter",
+				place: "in the queue " + cli.Shown(q.ID().Key)})
 		})
 	}
 	return c
-}
-
-// printDeadLetters prints each page as it comes, because a queue may hold more than fits in memory.
-func (t *queueTarget) printDeadLetters(ctx context.Context, q actor.Ref, id string) error {
-	list, count := newJSONList(t.a.Out, "[]"), 0
-	err := queue.VisitWaiting(ctx, q, id, func(m queue.AsideMessage) error {
-		count++
-		if t.JSON {
-			return list.addIndented(describeMessage(m))
-		}
-		_, err := fmt.Fprint(t.a.Out, describeMessage(m).formatLine())
-		return err
-	})
-
-	switch {
-	case err != nil:
-		return err
-	case count == 0 && id != "":
-		return errNoSuchLetter
-	case t.JSON:
-		return list.finish(nil)
-	}
-	_, err = fmt.Fprintf(t.a.Out, "%s in the queue %s. Add --json for whole bodies.\n",
-		shell.Plural(count, "dead letter"), cli.Shown(q.ID().Key))
-	return err
 }
 
 func newDeadResendCommand(a *shell.App) *cobra.Command {
@@ -80,7 +57,7 @@ IDs, and get all retries again.
 	to := c.Flags().String("to", "",
 		"destination `queue`; required if several queues share this dead-letter queue")
 	c.RunE = func(_ *cobra.Command, args []string) error {
-		s, err := selectAside(c, args)
+		id, err := selectID(c, args)
 		if err != nil {
 			return err
 		}
@@ -89,10 +66,10 @@ IDs, and get all retries again.
 			if err != nil {
 				return err
 			}
-			n, err := queue.Resend(ctx, q, t.objects.Object(binding.ClassQueue, target), s.ID)
+			n, err := queue.Resend(ctx, q, t.objects.Object(binding.ClassQueue, target), id)
 			if err != nil {
 				return err
-			} else if n == 0 && s.ID != "" {
+			} else if n == 0 && id != "" {
 				return errNoSuchLetter
 			}
 			return t.reportChange(q, fmt.Sprintf("Resent %s to %s from", shell.Plural(n, "message"),
@@ -111,7 +88,8 @@ func (t *queueTarget) useDeadLetters(verb, name string,
 		case named.DeadLetters != "":
 			q = t.objects.Object(binding.ClassQueue, named.DeadLetters)
 		case named.Consumer != "":
-			return errors.New("its consumer has no dead_letter_queue, so it has no dead letters")
+			return fmt.Errorf("its consumer has no dead_letter_queue, so it has no dead letters; "+
+				"see its failed messages with `queues set-aside list %s`", cli.Shown(name))
 		}
 		return use(ctx, q)
 	})

@@ -121,6 +121,58 @@ func TestDoctorsAdviceClearsMessagesThatAreSetAside(t *testing.T) {
 	c.awaitOutput(false, "queue jobs", "doctor")
 }
 
+// The consumer fails until /repair. It acknowledges "junk" regardless.
+var failingJobs = files{"wrangler.json": `{"name": "jobs", "main": "w.js",
+	"kv_namespaces": [{"binding": "KV"}], "queues": {
+	"producers": [{"binding": "JOBS", "queue": "jobs"}], "consumers": [{"queue": "jobs",
+	"max_batch_size": 100, "max_batch_timeout": 0, "max_retries": 1, "retry_delay": 0}]}}`,
+	"w.js": `export default {
+  async fetch(request, env) {
+    const [, action, body, length = 1] = new URL(request.url).pathname.split("/")
+    if (action === "send") await env.JOBS.sendBatch(Array.from({ length }, () => ({ body })))
+    if (action === "repair") await env.KV.put("done", "")
+    return new Response(action === "done" ? await env.KV.get("done") : "ok")
+  },
+  async queue({ messages }, env) {
+    for (const m of messages) if (m.body === "junk") m.ack()
+    const done = await env.KV.get("done")
+    if (done === null) throw new Error("the <b>bank</b> is down")
+    await env.KV.put("done", done + messages.map(m => m.body + m.attempts + ";").join(""))
+  },
+}`}
+
+func TestMessagesOutlastAnOutageOfTheirConsumer(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, failingJobs)
+	c := startCluster(t, dir, 1, true, "slow")
+	web := c.visitPort(c.All[0].Web)
+	c.does("deploy")
+	web.answers("/send/junk", "ok")
+	web.answers("/send/invoice", "ok")
+	c.awaitOutput(true, "queues set-aside retry jobs", "doctor")
+	c.visitPort(c.All[0].HTTP).mentions("/metrics", `workers_queue_set_aside{queue="jobs"} 1`)
+	c.refuses("queues", "dead-letters", "list", "jobs").says("queues set-aside list jobs")
+
+	c.does("queues", "set-aside", "retry", "jobs").says("Put 1 message back")
+	c.awaitOutput(true, "1 message set aside", "queues", "set-aside", "list", "jobs")
+	save(t, dir, files{"jobs.jsonl": c.does("export", "RingfenceQueue/jobs").out})
+	c.does("queues", "purge", "jobs", "--force").says("Purged 1 message")
+	c.does("queues", "set-aside", "list", "jobs", "--json").says(`^\[\]`)
+	c.does("delete", "RingfenceQueue/jobs", "--yes")
+	c.does("import", "jobs.jsonl")
+	c.All[0].Kill()
+	check(t, c.Start(c.All[0]))
+	c.serving()
+
+	c.awaitOutput(true, "queues set-aside retry jobs", "doctor")
+	c.does("queues", "set-aside", "list", "jobs").says("2 attempts .*invoice.*bank.* is down")
+	web.comesTo("/repair", "ok")
+	c.does("queues", "set-aside", "retry", "jobs")
+	web.comesTo("/done", "invoice1;")
+	c.awaitOutput(false, "set aside", "doctor")
+}
+
 const jobsCode = `export default {
   async fetch(request, env) {
     const [, action, from] = new URL(request.url).pathname.split("/")
@@ -195,4 +247,44 @@ func TestConsoleOperatesAQueueInBrowser(t *testing.T) {
 	u.shows("h1", "jbos")
 	u.click("#pause")
 	u.shows(".queue .note", "no such queue")
+}
+
+func TestConsoleRetriesAndDiscardsFailedMessagesInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, failingJobs)
+	u := user{browser.Start(t)}
+	c := startCluster(t, dir, 1, false, "slow")
+	web := c.visitPort(c.All[0].Web)
+	awaitAside := func(count string) {
+		c.awaitOutput(true, count+" messages set aside", "queues", "set-aside", "list", "jobs")
+	}
+	c.does("deploy")
+	for _, path := range []string{"first", "second", "other/100", "other/100", "other/100"} {
+		web.answers("/send/"+path, "ok")
+	}
+	awaitAside("302")
+
+	u.Do(chromedp.Navigate("http://" + c.All[0].HTTP + "/ui/#/store/RingfenceQueue/jobs"))
+	u.click("#aside")
+	u.shows(".store tbody", "the <b>bank</b> is down")
+	u.click("#retry") // they fail again at once
+	u.shows("main", "Queued 302 messages again.")
+	awaitAside("302")
+	u.click(".store .bar > button:first-child") // Refresh
+	u.shows("main", "302 set aside")
+
+	web.answers("/repair", "ok")
+	u.click(`tr:first-child [aria-label^="Discard the message"]`)
+	u.click(".offer .main")
+	u.shows("main", "Discarded 1 message.")
+	u.shows("main", "301 set aside")
+	u.click(`tr:first-child [aria-label^="Retry the message"]`)
+	web.comesTo("/done", "second1;")
+	u.shows("main", "300 set aside")
+	u.click("#discard")
+	u.click(".offer .main")
+	u.shows("main", "Discarded 300 messages.")
+	awaitAside("0")
 }

@@ -89,19 +89,19 @@ groups:
         annotations:
           summary: Calls keep waiting for over a second in the queue "{{ $labels.queue }}".
           description: Run ringfence doctor, and ringfence tail --since 10m for the slow events.
-      - alert: RingfenceQueueDropsMessages
-        expr: sum by (job, namespace) (increase(ringfence_workers_queue_dropped_total[10m])) > 0
+      - alert: RingfenceQueueMessagesSetAside
+        expr: max by (job, namespace, queue) (ringfence_workers_queue_set_aside) > 0
         labels: {severity: warning}
         annotations:
-          summary: A Worker's queue has deleted messages after their last retry.
-          description: The log names the queue. Fix its consumer, and set dead_letter_queue.
+          summary: The queue {{ $labels.queue }} has messages that its consumer could not process.
+          description: See why with ringfence queues set-aside list, then retry or discard them.
       - alert: RingfenceQueueNearlyFull
         expr: max by (job, namespace, queue) (ringfence_workers_queue_bytes) > 20e9
         for: 3m
         labels: {severity: warning}
         annotations:
           summary: The queue {{ $labels.queue }} will soon refuse messages.
-          description: Raise max_concurrency, or spread the messages over several queues.
+          description: Clear its set-aside messages, raise max_concurrency, or use several queues.
       - alert: RingfenceUpdateUnfinished
         expr: max by (job, namespace) (ringfence_problems{cause="mixed-builds"}) > 0
         for: 1h
@@ -131,7 +131,7 @@ groups:
           max by (job, namespace, cause) (ringfence_problems{
             cause!~"no-majority|node-down|backup-age|dropped-alarm|failing-work",
             cause!~"no-commit|workers-failing|two-sites",
-            cause!~"mixed-builds|late-work|workers-queue-dropped|zones|unencrypted"
+            cause!~"mixed-builds|late-work|workers-queue-set-aside|zones|unencrypted"
           }) > 0
         for: 3m
         labels: {severity: warning}

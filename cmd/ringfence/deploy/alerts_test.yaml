@@ -225,11 +225,11 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingfenceGatewayBehind"}', value: 1}
           - {labels: '{alertname="RingfenceGatewayIsolatesBreak"}', value: 1}
-  - name: a queue of a Worker fills up, and then drops messages
+  - name: a queue of a Worker fills up, and then sets messages aside
     interval: 1m
     input_series:
       - {series: 'ringfence_workers_queue_bytes{job="shop",instance="a",queue="jobs"}', values: 500x14 22000000000x15}
-      - {series: 'ringfence_workers_queue_dropped_total{job="shop",instance="a"}', values: 3x19 9x10}
+      - {series: 'ringfence_workers_queue_set_aside{job="shop",instance="a",queue="jobs"}', values: 0x19 6x10}
     promql_expr_test:
       - expr: *firing
         eval_time: 16m
@@ -237,7 +237,7 @@ tests:
       - expr: *firing
         eval_time: 25m
         exp_samples:
-          - {labels: '{alertname="RingfenceQueueDropsMessages"}', value: 1}
+          - {labels: '{alertname="RingfenceQueueMessagesSetAside"}', value: 1}
           - {labels: '{alertname="RingfenceQueueNearlyFull"}', value: 1}
   - name: a gateway refuses its Workers memory once, and later all the time
     interval: 1m

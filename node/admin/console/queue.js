@@ -3,8 +3,13 @@ import {ask} from './api.js'
 import {h, note, plural, tell, text, visible} from './dom.js'
 import {linkToContents} from './stores.js'
 
+const takenPerCall = 256 // at most; see scanPage in the package queue
+
+/** @typedef {(method: string) => Promise<number>} Take retries or discards messages, and counts */
+
 /**
- * queueControls returns the buttons for the page in store.js. refresh returns the page's summary.
+ * queueControls returns the buttons for the page in store.js. refresh returns the page's summary,
+ * and drawActions the buttons for one set-aside message.
  * @param {string} name of the queue
  * @param {boolean} isAside the page shows the messages that are set aside
  * @param {() => void} changed
@@ -12,6 +17,7 @@ import {linkToContents} from './stores.js'
 export function queueControls(name, isAside, changed) {
   const said = note(), offer = h('div', {class: 'offer'}), buttons = h('span', {class: 'actions'})
   const address = linkToContents('RingfenceQueue', name)
+  const object = `RingfenceQueue/${name}`
 
   /**
    * call takes no signal: leaving the page must not leave the outcome in doubt.
@@ -19,18 +25,33 @@ export function queueControls(name, isAside, changed) {
    * @param {unknown} arg
    */
   async function call(method, arg) {
-    const answer = await ask('call', {object: `RingfenceQueue/${name}`, method, argument: {arg}})
+    const answer = await ask('call', {object, method, argument: {arg}})
     if (answer.error) {
       throw new Error(answer.error + (answer.outcome === 'may-have-run' ? '; it may have run' : ''))
     }
     return answer.result
   }
 
-  /** @param {string} method which takes one page of the messages that are set aside */
-  async function takeAside(method) {
+  /** @type {(range: object) => Promise<any[]>} */
+  const listRecords = async range => (await ask('storage', {object, ...range})).storage
+    .map((/** @type {{value: unknown}} */ entry) => entry.value)
+
+  /**
+   * takeAll goes through the set-aside messages once, up to the newest message at its start.
+   * Otherwise a retry would never end while the consumer fails.
+   * @type {Take}
+   */
+  async function takeAll(method) {
+    const [head] = await listRecords({prefix: 'head', limit: 1})
     let count = 0
-    for (let n; (n = await call(method, {}));) count += n
-    return plural(count, 'message')
+    for (let after = 0; ;) {
+      const from = 'aside/' + (after + 1).toString(16).padStart(16, '0')
+      const page = await listRecords({prefix: 'aside/', from, limit: takenPerCall})
+      const taken = page[0]?.number <= head?.last ? await call(method, {after}) : 0
+      if (!taken) return count
+      count += taken
+      after = page.slice(0, taken).at(-1).number
+    }
   }
 
   /** @param {() => Promise<string>} change returns what has happened */
@@ -65,12 +86,27 @@ export function queueControls(name, isAside, changed) {
   const resume = button('resume', 'Resume delivery', () => setPaused(false))
   const purge = button('purge', 'Purge…', () => propose('Purge', 'all messages of',
     async () => `Purged ${plural(await call('Purge', {}), 'message')}.`))
-  const retry = button('retry', 'Retry all',
-    () => apply(async () => `Queued ${await takeAside('RetryAside')} again.`))
-  const discard = button('discard', 'Discard all…', () => propose('Discard',
-    'the messages that are set aside in',
-    async () => `Discarded ${await takeAside('DiscardAside')}.`))
+  /** @param {Take} take */
+  const retryWith = take =>
+    apply(async () => `Queued ${plural(await take('RetryAside'), 'message')} again.`)
+  /** @type {(take: Take, what: string) => void} */
+  const discardWith = (take, what) => propose('Discard', what,
+    async () => `Discarded ${plural(await take('DiscardAside'), 'message')}.`)
+  const retry = button('retry', 'Retry all', () => retryWith(takeAll))
+  const discard = button('discard', 'Discard all…',
+    () => discardWith(takeAll, 'the messages that are set aside in'))
   const toAside = h('a', {id: 'aside', href: address + '?aside'}, 'Messages set aside')
+
+  /** @param {{id: string, number: number}} message */
+  function drawActions({id, number}) {
+    /** @type {Take} */
+    const take = method => call(method, {id, after: number - 1})
+    return h('td', {class: 'decide'},
+      h('button', {class: 'quiet', 'aria-label': `Retry the message ${id}`,
+        onclick: () => retryWith(take)}, 'Retry'),
+      h('button', {class: 'quiet', 'aria-label': `Discard the message ${id}`,
+        onclick: () => discardWith(take, `the message ${visible(id)} in`)}, 'Discard…'))
+  }
 
   /** @param {(key: string) => Promise<any>} read */
   async function refresh(read) {
@@ -83,5 +119,5 @@ export function queueControls(name, isAside, changed) {
       (notes?.paused ? ' Delivery is paused.' : '')
   }
 
-  return {buttons, dialog: h('div', {class: 'queue'}, offer, said), refresh}
+  return {buttons, dialog: h('div', {class: 'queue'}, offer, said), refresh, drawActions}
 }

@@ -63,8 +63,8 @@ const views = {
 
 /** @type {View} */
 const asideView = {...views.RingfenceQueue, title: 'Set aside in the queue', prefix: 'aside/',
-  columns: ['Sent', 'ID', 'Attempts', 'Size', 'Body'],
-  listCells: (_, r) => [date(r.sent), r.id, `${r.attempts}`, size(r.size)]}
+  columns: ['Sent', 'ID', 'Attempts', 'Cause', 'Size', 'Body'],
+  listCells: (_, r) => [date(r.sent), r.id, `${r.attempts}`, r.cause ?? '', size(r.size)]}
 
 /** @param {ReturnType<View['content']>} content */
 function drawContent(content) {
@@ -93,6 +93,7 @@ export function page([cls, key], query, signal) {
   if (!Object.hasOwn(views, cls) || !key) return h('p', {class: 'page'}, 'There is no such store.')
   const isAside = cls === 'RingfenceQueue' && query.has('aside')
   const view = isAside ? asideView : views[cls], said = note(), body = h('tbody')
+  const columns = isAside ? [...view.columns, 'Actions'] : view.columns
   const queue = cls === 'RingfenceQueue' && queueControls(key, isAside, () => load([undefined]))
   /** The first record of each page up to this one. @type {(string | undefined)[]} */
   let starts = [undefined]
@@ -111,11 +112,11 @@ export function page([cls, key], query, signal) {
     return first?.key === name ? first.value : undefined
   }
 
-  /** @param {{key: string, value: unknown}} entry */
+  /** @param {{key: string, value: any}} entry */
   function drawRow({key, value}) {
     const name = key.slice(view.prefix.length), cells = view.listCells(name, value)
     return cells && h('tr', {}, cells.map(c => h('td', {}, text(c))),
-      drawContent(view.content(name, value, read)))
+      drawContent(view.content(name, value, read)), isAside && queue && queue.drawActions(value))
   }
 
   /** @param {typeof starts} pages */
@@ -148,5 +149,5 @@ export function page([cls, key], query, signal) {
     queue && queue.dialog,
     said,
     h('div', {class: 'sheet', tabindex: 0}, h('table', {},
-      h('thead', {}, h('tr', {}, view.columns.map(c => h('th', {scope: 'col'}, c)))), body)))
+      h('thead', {}, h('tr', {}, columns.map(c => h('th', {scope: 'col'}, c)))), body)))
 }
