@@ -35,8 +35,8 @@ Use "import" to load the result.
 
 For backups, start the nodes with --backup instead. Each object is a consistent
 snapshot, but objects are read at different times, so an export can lose
-messages between them. The command warns if messages were in flight; if so, stop
-the callers and export again.
+messages between them. If any were delivered meanwhile, the export counts as
+incomplete: stop the callers and export again.
 
 Use --out for an export that you want to keep. The file has a header, counts and
 a checksum, so "import" can detect truncation. An export to standard output has
@@ -131,7 +131,7 @@ func runExport(ctx context.Context, a *shell.App, cl *shell.Asker, o ops.ExportO
 	err = x.sealed(ctx, cl, o, file)
 	switch {
 	case err != nil:
-	case x.Missing > 0 && x.objects > 0:
+	case x.incomplete() != nil && x.objects > 0:
 		var kept string
 		if kept, err = file.Keep(".incomplete"); err == nil {
 			err = fmt.Errorf("%w; the rest is in %s", x.incomplete(), kept)
@@ -172,6 +172,7 @@ type exportRun struct {
 	objects int
 	shards  int  // that are missing
 	noCode  bool // deployments were left out
+	wasBusy bool // messages may be missing
 
 	heldSince time.Time // zero unless the cluster is held
 }
@@ -226,9 +227,7 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 			x.objects++
 		}
 	}
-	if several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl)) {
-		x.Say(messagesWarning)
-	}
+	x.wasBusy = several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl))
 	if x.Copied > 0 {
 		x.Say("warning: %s had no owner: the latest writes may be missing",
 			shell.Plural(x.Copied, "shard"))
@@ -259,7 +258,9 @@ func (x *exportRun) incomplete() error {
 		lacks = append(lacks, shell.Plural(x.shards, "shard")+
 			" (--from-copies reads those that have no owner)")
 	}
-	if lacks == nil {
+	if lacks == nil && x.wasBusy {
+		return fmt.Errorf("%s exported, but %w", shell.Plural(x.objects, "object"), errBusy)
+	} else if lacks == nil {
 		return nil
 	}
 	return fmt.Errorf("%s exported, but the export lacks %s", shell.Plural(x.objects, "object"),

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"time"
 
@@ -10,9 +11,9 @@ import (
 
 // An export reads one object after another. If it reads a receiver before a message has run, and
 // the sender afterwards, neither has the message. Nothing in the file shows that.
-const messagesWarning = "warning: messages were waiting or were delivered during the export, so " +
-	"an import of it may lose some or run them twice; stop the callers and let the messages " +
-	"arrive before you export, or use the backup, whose restore points are consistent"
+var errBusy = errors.New("messages were delivered during the export, so an import of it may lose " +
+	"some or run them twice; stop the callers, let the messages arrive, and export again, or use " +
+	"the backup, whose restore points are consistent")
 
 // traffic is what the nodes say of their messages at one time.
 type traffic struct {
@@ -41,8 +42,9 @@ func readTraffic(ctx context.Context, cl *shell.Asker) *traffic {
 	return t
 }
 
-// messagesMoved reports whether messages are known to have waited or run between two times.
+// messagesMoved reports whether messages are known to have been sent or delivered between two
+// times. Those that only wait, as under a hold, are exported with their senders.
 func messagesMoved(before, after *traffic) bool {
-	return before != nil && before.waiting > 0 || after != nil && after.waiting > 0 ||
-		before != nil && after != nil && !maps.Equal(before.delivered, after.delivered)
+	return before != nil && after != nil &&
+		(before.waiting != after.waiting || !maps.Equal(before.delivered, after.delivered))
 }

@@ -4,6 +4,7 @@ package backupcmd
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -23,7 +24,7 @@ func (m *mailer) Send(ctx context.Context, class string) error {
 	return m.s.Send(ctx, actor.ID{Class: class, Key: "a"}, "Increment", 1)
 }
 
-func TestExportWarnsOfMessages(t *testing.T) {
+func TestExportFailsIfMessagesMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, stock.Counter(), actor.Define("Mailer",
 			func(_ context.Context, s *actor.State) (*mailer, error) { return &mailer{s}, nil }))
@@ -35,19 +36,20 @@ func TestExportWarnsOfMessages(t *testing.T) {
 			}
 			time.Sleep(time.Second)
 		}
-		export := func(what string, o ops.ExportOptions, warns bool, meanwhile func()) {
+		export := func(what string, o ops.ExportOptions, fails bool, meanwhile func()) {
 			var notes strings.Builder
 			x := exportRun{Progress: (&shell.App{Err: &notes}).NewProgress()}
 			err := x.run(t.Context(), cl, o, func(ops.Line) error { meanwhile(); return nil })
-			if err != nil || strings.Contains(notes.String(), "stop the callers") != warns {
-				t.Errorf("%s: %v, %q; want a warning: %t", what, err, &notes, warns)
+			if err != nil || errors.Is(x.incomplete(), errBusy) != fails {
+				t.Errorf("%s: %v, %v; want a failure: %t", what, err, x.incomplete(), fails)
 			}
 		}
 		send("Counter")
 		export("delivered before", ops.ExportOptions{}, false, func() {})
 		export("delivered meanwhile", ops.ExportOptions{}, true, func() { send("Counter") })
+		export("the callers have stopped", ops.ExportOptions{}, false, func() {})
 		send("Countr")
-		export("one waits", ops.ExportOptions{}, true, func() {})
+		export("one only waits", ops.ExportOptions{}, false, func() {})
 		export("one object", ops.ExportOptions{Class: "Counter", Key: "a"}, false, func() {})
 	})
 }

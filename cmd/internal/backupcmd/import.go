@@ -44,7 +44,8 @@ stored or skipped, or with --hold until you run "resume". --replace first holds
 those that the file's objects already have. Other objects are not held. An
 imported message takes effect at least once.
 
-Afterwards, a warning names each R2 file whose blobs the cluster lacks.
+If the cluster then lacks the blobs of R2 files, the command names those files,
+and exits with code 1.
 
 FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
 
@@ -112,14 +113,14 @@ With --replace, the object keeps its keys and its alarm.`,
 			if skip {
 				counts["skipped"] = n.Skipped
 			}
-			return shell.WriteJSON(a.Out, counts)
+			return cmp.Or(shell.WriteJSON(a.Out, counts), files.incomplete())
 		}
 		fmt.Fprint(a.Err, formatOverdue(late.List(), "now", hold))
 		if hold {
 			fmt.Fprint(a.Err, adviseResume(a.Name))
 		}
 		_, err = fmt.Fprintln(a.Out, importedText(&n))
-		return err
+		return cmp.Or(err, files.incomplete())
 	}
 	return c
 }

@@ -2,6 +2,7 @@ package backupcmd
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"maps"
 	"slices"
@@ -37,8 +38,7 @@ func (b *bucketCheck) noteBuckets(lines iter.Seq2[ops.Line, error]) iter.Seq2[op
 	}
 }
 
-// reportFiles names each file that lacks a blob. That is no failure of the import: a script may
-// import a bucket with one command, and its blobs with the next.
+// reportFiles names each file that lacks a blob.
 func (b *bucketCheck) reportFiles(ctx context.Context, cl *shell.Asker, p *shell.Progress) {
 	for _, bucket := range slices.Sorted(maps.Keys(b.buckets)) {
 		p.Show("checking the files of bucket %q", bucket)
@@ -49,11 +49,17 @@ func (b *bucketCheck) reportFiles(ctx context.Context, cl *shell.Asker, p *shell
 				break
 			}
 			b.broken++
-			p.Say("warning: %s lacks a blob", file)
+			p.Say("%s lacks a blob", file)
 		}
 	}
-	if b.broken > 0 {
-		p.Say("warning: %s cannot be read; export the bucket again with this version and import "+
-			"it with --replace, or put the files again", shell.Plural(b.broken, "R2 file"))
+}
+
+// incomplete returns an error if a file cannot be read.
+func (b *bucketCheck) incomplete() error {
+	if b.broken == 0 {
+		return nil
 	}
+	return fmt.Errorf("the objects are stored, but %s cannot be read; import the blobs if they are "+
+		"in another file, export the bucket again with this version and import it with --replace, "+
+		"or put the files again", shell.Plural(b.broken, "R2 file"))
 }

@@ -140,17 +140,17 @@ func TestFilesWithoutBlobsAreNamed(t *testing.T) {
 	good, err := os.ReadFile(filepath.Join(c.project, "good.jsonl"))
 	check(t, err)
 	bare := string(regexp.MustCompile(`.*"object":"RingfenceR2/a".*\n`).Find(good)) // as of 0.3.0
-	importBare := func() ran { return c.run(0, bare, "import", "-", "--json") }
+	importBare := func(code int) ran { return c.run(code, bare, "import", "-", "--json") }
 	expectNoWarning := func(r ran) {
 		t.Helper()
 		if strings.Contains(r.errors, "blob") {
 			t.Errorf("%s: %s", r.args, r.errors)
 		}
 	}
-	expectNoWarning(importBare()) // the cluster has the blobs
+	expectNoWarning(importBare(0)) // the cluster has the blobs
 
 	c.does("delete", "RingfenceR2/a", "--yes")
-	importBare().says(`file "f1" of bucket "a" lacks`, `file "f2"`, "multipart upload", "--replace",
+	importBare(1).says(`file "f1" of bucket "a" lacks`, `file "f2"`, "multipart upload", "--replace",
 		`"unreadable_files": ?3`)
 	for _, what := range [][]string{{"RingfenceR2/a"}, {"RingfenceR2"}, {}} {
 		c.refuses(append([]string{"export", "--out", "good.jsonl"}, what...)...).says(`file "f1"`,
@@ -161,7 +161,7 @@ func TestFilesWithoutBlobsAreNamed(t *testing.T) {
 	c.answers("", "/check/A", "broken: ")
 
 	c.does("delete", "RingfenceR2/a", "--yes")
-	importBare()
+	importBare(1)
 	c.answers("", "/write/A/1", "ok")
 	c.does("r2", "object", "delete", "a/f2")
 	c.answers("", "/abort/A", "ok")
