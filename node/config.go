@@ -166,6 +166,8 @@ type Config struct {
 
 	// Bundler, if not nil, bundles the changes of the console's editor. For package cmd.
 	Bundler deploy.Bundler
+	// RunGuard, if not nil, replays runs of workflows before deployments. For package cmd.
+	RunGuard deploy.RunGuard
 	// Workers, if not nil, makes the node store deployments and follow them. The node runs it, and
 	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
 	// class.

@@ -169,6 +169,7 @@ var Requests = map[string]Right{
 	"workers.put":      Deploy,
 	"workers.announce": Deploy,
 	"workers.progress": Deploy,
+	"workers.runs":     Deploy,
 	"workers.switch":   Deploy,
 	"workers.abort":    Deploy,
 	"workers.compat":   Deploy,

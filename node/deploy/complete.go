@@ -116,7 +116,10 @@ func (d *deployment) announce(ctx context.Context) error {
 		return plan.Await(r.Reports, d.change.ID)
 	})
 	d.result.Without = append(d.result.Without, without...)
-	return err
+	if err != nil {
+		return err
+	}
+	return d.checkRuns(ctx, r.Pending)
 }
 
 // checkUnchanged refuses a further attempt that would undo another deployment. It reads the table

@@ -21,7 +21,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Options are those of a deployment. All but the first five count only for Deploy.
+// Options are those of a deployment. All but the first six count only for Deploy.
 type Options struct {
 	By      string // who deploys; with certificates, the cluster takes the name in the sender's
 	Message string
@@ -32,6 +32,9 @@ type Options struct {
 	// Preview refuses a change of secrets, or a removal, unless the Worker is a preview or its name
 	// is unused.
 	Preview bool
+	// GuardsRuns refuses code that would repeat steps of unfinished runs, or break them. See
+	// ErrHarmsRuns.
+	GuardsRuns bool
 
 	Percent      *int     // nil: 100
 	Hosts        []string // routes; nil: the file's, or as before; only plan.NoHost: no address
@@ -201,7 +204,8 @@ type deployment struct {
 	members []member
 	result  Result
 
-	handlers []string // of the upload; nil if unknown
+	handlers   []string // of the upload; nil if unknown
+	guardsRuns bool
 
 	first       *plan.Worker // of the first announcement
 	orphaned    []string     // see plan.Pending
@@ -211,6 +215,7 @@ type deployment struct {
 
 func newDeployment(s Sender, kind plan.Kind, worker string, o *Options) *deployment {
 	return &deployment{asker: asker{sender: s}, result: Result{Worker: worker},
+		guardsRuns: o.GuardsRuns,
 		change: plan.Change{ID: rand.Text(), Kind: kind, Worker: worker, By: o.By,
 			Message: o.Message, Over: o.Over, After: o.After, Preview: o.Preview}}
 }

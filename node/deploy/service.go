@@ -55,6 +55,7 @@ type Service struct {
 	removals removalWatch
 
 	email emailWatch
+	runs  runChecks
 }
 
 // NewService returns the Service of a node. f is nil without --workers. classes are the names of
@@ -120,7 +121,7 @@ func (s *Service) Requests() map[string]func(context.Context, []byte) ([]byte, e
 	for _, name := range []string{requestTable, requestFile, requestList, requestMembers,
 		requestPut, requestCompat, day.RequestCount, day.RequestRead, day.RequestWeek,
 		day.RequestLatest, requestAnnounce, requestProgress, requestSwitch, requestAbort, requestHere,
-		requestReserve, requestRemove, requestPurge, purge.Request} {
+		requestReserve, requestRemove, requestPurge, requestRuns, purge.Request} {
 		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
 			return s.answer(ctx, name, body)
 		}
@@ -170,6 +171,9 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	}
 	if name == requestPurge {
 		return s.answerPurge(ctx, q, &r)
+	}
+	if name == requestRuns {
+		return s.answerRuns(ctx, q, &r)
 	}
 	if name == requestCompat {
 		return s.answerCompat(ctx, q, &r)

@@ -20,6 +20,7 @@ const (
 	requestPut      = "workers.put"      // Hash, Size, Part, Data, Long → Complete
 	requestAnnounce = "workers.announce" // Change → Pending without secrets
 	requestProgress = "workers.progress" // ID → Reports, Announced
+	requestRuns     = "workers.runs"     // ID → Runs, unless the replay continues
 	requestSwitch   = "workers.switch"   // ID → Number
 	requestAbort    = "workers.abort"    // ID → Number, if it is too late
 	requestCompat   = "workers.compat"   // Worker → Date, Flags of its stable version
@@ -110,6 +111,7 @@ type response struct {
 	Switched *switched `json:"switched,omitempty"` // unless the switch was repeated
 
 	Removal *plan.Removal `json:"removal,omitempty"`
+	Runs    *RunVerdict   `json:"runs,omitempty"`
 
 	previousResponse
 }

@@ -59,8 +59,9 @@ workflows, and without the project's routes, email addresses, cron triggers and
 secrets. Remove it with "undeploy NAME --delete-data --yes".
 
 If the project's workflows have unfinished runs, the command first replays copies
-of a sample, and warns of a step that would run again or a run that would break.
-No step begins, and no request leaves. "runs check" replays all of them.
+of a sample, and asks before a step would run again or a run would break. No
+step begins, and no request leaves. "runs check" replays all of them. It also
+asks before it overwrites edits that were deployed from the console.
 
 The engine is part of a version. Without --engine, a Worker keeps that of its
 newest deployment in force. A static import of WebAssembly selects V8. V8 needs
@@ -97,8 +98,8 @@ later one fails.`,
 		"deploy even if the project needs unsupported features, whose bindings are then "+
 			"undefined, or a script_name that is not deployed")
 	c.Flags().BoolVar(&f.yes, "yes", false,
-		"do not ask for confirmation if a binding abandons a store that contains data, or shares "+
-			"a database under another name")
+		"do not ask before abandoning or sharing a store, repeating a workflow's steps, breaking "+
+			"its runs, or overwriting the console's edits")
 	c.Flags().StringSliceVar(&f.options.Hosts, "host", nil,
 		"host `names` or routes, such as example.com/api/*; * for all other hosts, none for no "+
 			"address (default: the file's routes, or unchanged)")
@@ -139,7 +140,7 @@ later one fails.`,
 		if err := f.prepareParts(ctx, a, c, cl, parts); err != nil {
 			return err
 		}
-		return f.deployParts(ctx, a, cl, parts)
+		return f.deployParts(ctx, a, c, cl, parts)
 	}
 	return c
 }
@@ -170,9 +171,13 @@ func (f *deployFlags) prepareParts(ctx context.Context, a *shell.App, c *cobra.C
 		if err := confirmStores(ctx, a, c, cl, f, p.Upload); err != nil {
 			return err
 		}
+		if err := f.confirmEdits(ctx, c, cl, p.Upload); err != nil {
+			return err
+		}
 	}
 	for _, p := range parts[1:] { // the first is checked by its deployment
 		o := p.options
+		o.GuardsRuns = false           // its deployment can ask
 		o.Following = listNames(parts) // none of them is deployed yet
 		if err := deploy.Try(ctx, cl, p.Upload, o); err != nil {
 			return showStack(a, err)
@@ -181,11 +186,13 @@ func (f *deployFlags) prepareParts(ctx context.Context, a *shell.App, c *cobra.C
 	return nil
 }
 
-func (f *deployFlags) deployParts(ctx context.Context, a *shell.App, cl *client.Client,
-	parts []*part) error {
+func (f *deployFlags) deployParts(ctx context.Context, a *shell.App, c *cobra.Command,
+	cl *client.Client, parts []*part) error {
 	var reports []deployedReport
 	for i, p := range parts {
-		r, err := deploy.Deploy(ctx, cl, p.Upload, p.options)
+		r, err := guardRuns(c, p.options, func(o deploy.Options) (*deploy.Result, error) {
+			return deploy.Deploy(ctx, cl, p.Upload, o)
+		})
 		if err != nil {
 			return explainHalfWay(showStack(a, err), parts, i)
 		}
@@ -317,6 +324,7 @@ func checkBuilt(ctx context.Context, a *shell.App, p *part, err error, f *deploy
 // NewRollback returns the command rollback.
 func NewRollback(a *shell.App) *cobra.Command {
 	var f workerFlags
+	var yes bool
 	c := &cobra.Command{
 		Use:   "rollback [VERSION]",
 		Short: "Roll a Worker back to an earlier version",
@@ -326,12 +334,16 @@ newest one.
 
 Storage and secrets are not rolled back. A rollback is never deferred: busy
 objects may lose work, and their WebSockets then close, unless the Worker was
-deployed with --sockets keep.`,
+deployed with --sockets keep.
+
+Like "deploy", the command asks before a workflow's step would run again or a
+run would break. --yes skips that check.`,
 		Example: fmt.Sprintf("  %s rollback --name chat", a.Name),
 		Args:    shell.Between(0, 1),
 	}
 	f.addName(c)
 	f.addMessage(c)
+	c.Flags().BoolVar(&yes, "yes", false, "do not check the unfinished runs of workflows")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		version := strings.TrimSpace(strings.Join(args, ""))
 		if len(args) == 1 && version == "" { // an unset variable must not choose the default
@@ -342,7 +354,11 @@ deployed with --sockets keep.`,
 			return err
 		}
 		defer done()
-		result, err := deploy.Rollback(ctx, cl, f.name, version, f.deployment())
+		o := f.deployment()
+		o.GuardsRuns = !yes
+		result, err := guardRuns(c, o, func(o deploy.Options) (*deploy.Result, error) {
+			return deploy.Rollback(ctx, cl, f.name, version, o)
+		})
 		if err != nil {
 			return showStack(a, err)
 		}

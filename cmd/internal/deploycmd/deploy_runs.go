@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,8 +23,8 @@ import (
 // maxRisks is how many warnings a workflow gets. An exception may have another text for each run.
 const maxRisks = 3
 
-// checkRuns warns of what the new code would do to unfinished runs. It fails only where the
-// deployment would: without a cluster, or after Ctrl-C.
+// checkRuns warns of what the new code would do to unfinished runs, and asks before it harms them.
+// If this machine or its token cannot replay them, it leaves that to the cluster.
 //
 // It has its own connection and its own time. Otherwise a slow replay could use up --timeout, and
 // fail a deployment that is sound.
@@ -39,7 +39,7 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 
 	ctx, cl, done, err := f.Dial(c, client.Options{})
 	if err != nil && f.dryRun {
-		printWarnings(a, []string{"cannot check the unfinished runs: " + summarize(err.Error())})
+		printWarnings(a, []string{"cannot check the unfinished runs: " + runcheck.Summarize(err.Error())})
 		return nil
 	} else if err != nil {
 		return err
@@ -48,17 +48,52 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 	ctx, cancel := context.WithTimeout(ctx, runcheck.ForeseeTime)
 	defer cancel()
 
+	var all []runcheck.Risk
+	switches := !f.dryRun && *f.options.Percent == 100 // runs use the stable version
 	for _, p := range parts {
 		risks, err := f.foresee(ctx, cl, p)
 		if err := context.Cause(c.Context()); err != nil {
 			return err
 		}
-		if err != nil {
+		p.options.GuardsRuns = err != nil && switches && !f.yes
+		if err != nil && !p.options.GuardsRuns {
 			p.warn(a, []string{explainUnchecked(err, p.checkCommand(a))})
 		}
 		p.warn(a, f.describeRisks(a, p, risks))
+		all = append(all, risks...)
 	}
-	return nil
+
+	harm := runcheck.DescribeHarm(all)
+	if harm == "" || f.yes || !switches {
+		return nil
+	}
+	return confirm(c, "Deploy anyway?", "cannot deploy: "+harm+"; correct the code, or pass --yes")
+}
+
+// confirm asks a question, or returns the refusal if there is no terminal.
+func confirm(c *cobra.Command, question, refusal string) error {
+	if in, ok := c.InOrStdin().(*os.File); !ok || !shell.IsTerminal(in) {
+		return shell.Usagef(c, "%s", refusal)
+	}
+	return shell.Confirm(c, question, "nothing was deployed")
+}
+
+// guardRuns makes a change. If the cluster refuses it for the sake of runs, it asks, and makes the
+// change without that check.
+func guardRuns(c *cobra.Command, o deploy.Options,
+	change func(deploy.Options) (*deploy.Result, error)) (*deploy.Result, error) {
+	r, err := change(o)
+	if !errors.Is(err, deploy.ErrHarmsRuns) {
+		return r, err
+	}
+
+	harm := cli.OnLine(err.Error())
+	if err := confirm(c, harm+". Continue anyway?", harm+"; deploy corrected code, or pass "+
+		"--yes"); err != nil {
+		return nil, err
+	}
+	o.GuardsRuns = false
+	return change(o)
 }
 
 func (f *deployFlags) foresee(ctx context.Context, cl *client.Client,
@@ -81,7 +116,7 @@ func explainUnchecked(err error, check string) string {
 		return fmt.Sprintf("cannot check for unfinished runs: %v; before you change a workflow, "+
 			"let an admin run %s", err, check)
 	}
-	return fmt.Sprintf("cannot check the unfinished runs: %s; run %s", summarize(err.Error()),
+	return fmt.Sprintf("cannot check the unfinished runs: %s; run %s", runcheck.Summarize(err.Error()),
 		check)
 }
 
@@ -97,11 +132,11 @@ func (f *deployFlags) describeRisks(a *shell.App, p *part, all []runcheck.Risk) 
 			shell.Plural(r.Sampled, "sampled run"), cli.OnLine(r.Runs[0]))
 		if r.Verdict == runcheck.Unchecked {
 			texts = append(texts, fmt.Sprintf("cannot check the workflow %s (%s): %s; run %s",
-				r.Workflow.Name, which, summarize(r.Reason), p.checkCommand(a)))
+				r.Workflow.Name, which, runcheck.Summarize(r.Reason), p.checkCommand(a)))
 			continue
 		}
 		text := fmt.Sprintf("in the workflow %s (%s), %s; %s", r.Workflow.Name, which,
-			summarize(r.Reason), f.suggestRepair(a, r))
+			runcheck.Summarize(r.Reason), f.suggestRepair(a, r))
 		if r.Doubt != "" {
 			text += "; another cause may be that " + r.Doubt
 		}
@@ -121,6 +156,8 @@ func (f *deployFlags) suggestRepair(a *shell.App, r runcheck.Risk) string {
 		return repair + " before you deploy"
 	case *f.options.Percent < 100:
 		return repair + " before you deploy at 100 %"
+	case !f.yes || r.IsOld:
+		return repair
 	}
 
 	repair += fmt.Sprintf(" and deploy again before the runs wake, or run `%s rollback --name %s`",
@@ -147,10 +184,4 @@ func (p *part) checkCommand(a *shell.App) string {
 		command += " --engine " + string(p.project.Engine)
 	}
 	return "`" + command + "`" + where
-}
-
-// summarize returns the start of a text that may have a stack, or a run's data.
-func summarize(text string) string {
-	first, _, _ := strings.Cut(text, "\n")
-	return cli.OnLine(fmt.Sprintf("%.400s", strings.TrimSuffix(first, ":")))
 }

@@ -41,18 +41,15 @@ func confirmStores(ctx context.Context, a *shell.App, c *cobra.Command, cl *clie
 		fmt.Fprintf(a.Err, "Note: %s.\n", text)
 	}
 
-	in, isFile := c.InOrStdin().(*os.File)
 	switch {
 	case len(left)+len(joined) == 0 || f.yes:
 		return nil
-	case isFile && shell.IsTerminal(in):
-		return shell.Confirm(c, "Deploy anyway?", "nothing was deployed")
 	case len(left) > 0:
-		return shell.Usagef(c, "cannot deploy %s: a binding would leave its data behind; undo "+
-			"that change in the Wrangler file, or pass --yes", u.Worker)
+		return confirm(c, "Deploy anyway?", "cannot deploy "+u.Worker+": a binding would leave its "+
+			"data behind; undo that change in the Wrangler file, or pass --yes")
 	}
-	return shell.Usagef(c, "cannot deploy %s: it would share another Worker's database; remove "+
-		"database_id to get a database of its own, or pass --yes", u.Worker)
+	return confirm(c, "Deploy anyway?", "cannot deploy "+u.Worker+": it would share another "+
+		"Worker's database; remove database_id to get a database of its own, or pass --yes")
 }
 
 // ClassLine returns the line that tells the reader of w about a deployed class. Only a terminal

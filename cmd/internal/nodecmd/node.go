@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/demo"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
+	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/node"
@@ -192,9 +193,11 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	followAddress(c.Context(), &cfg)
 	classes, previews := a.Classes, preview.New()
+	guard := runcheck.NewGuard()
 	if a.Workers != nil {
 		classes = append(slices.Clip(classes), a.Workers.Classes()...)
 		cfg.Preview = previews
+		cfg.RunGuard = guard
 	}
 	var n *node.Node
 	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(a, c, f, n) }
@@ -214,6 +217,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		a.Workers.AvoidCluster(n.CopiedFrom())
 		a.Workers.SetClockCheck(n.ClockIsFar)
 		a.Workers.SetUpgradeCheck(func() error { return n.CheckFormat(ring.Format080) })
+		defer startGuard(ctx, a, guard, f, n)()
 		defer runPreviews(ctx, a, previews, f, n.LocalAddr())()
 	}
 	if port != nil {

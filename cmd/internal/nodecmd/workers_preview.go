@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/preview"
+	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 )
@@ -41,4 +42,16 @@ func runPreviews(ctx context.Context, a *shell.App, p *preview.Previewer, f *nod
 		cancel()
 		<-done
 	}
+}
+
+// startGuard lets g replay runs on the node n. Like a preview, it keeps its copies in --data,
+// because the rest of a container may be read-only.
+func startGuard(ctx context.Context, a *shell.App, g *runcheck.Guard, f *nodeFlags,
+	n *node.Node) (stop func()) {
+	return g.Start(ctx, runcheck.Project{
+		Project: hook.Project{NodeJS: f.workers.nodeJS.Path},
+		From:    node.From{Servers: []string{n.LocalAddr()}, TLS: f.cfg.TLS},
+		Parent:  a.Workers,
+		Copies:  filepath.Join(f.cfg.Data, previewDir+"-runs"),
+	}, n.Client())
 }

@@ -2,5 +2,6 @@
 // of a Workers project, and reports those that the new code would break. It reads the runs by
 // export, so it wakes and changes none.
 //
-// Check replays all runs, for `runs check`. Project.Foresee replays a sample, for `deploy`.
+// Check replays all runs, for `runs check`. Project.Foresee replays a sample, for `deploy`, and
+// Guard does so in a node, for all other deployments.
 package runcheck

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -54,6 +55,7 @@ type Risk struct {
 	Doubt    string   // why Repeats may be wrong; empty if it is certain
 	Runs     []string // as CLASS/KEY
 	Sampled  int      // runs of the workflow
+	IsOld    bool     // the stable version does the same, so the new code adds no harm
 }
 
 // Foresee replays a sample of the unfinished runs of the workflows that u declares, until ctx ends.
@@ -70,6 +72,51 @@ func (p *Project) Foresee(ctx context.Context, cl *client.Client, u *deploy.Uplo
 		return nil, err
 	}
 
+	risks, err := p.replay(ctx, cl, u, workflows, sample)
+	if slices.ContainsFunc(risks, Risk.IsHarm) {
+		p.markOld(ctx, cl, u.Worker, sample, risks)
+	}
+	return risks, err
+}
+
+// IsHarm reports whether deploying the code would repeat a step, or break a run.
+func (r Risk) IsHarm() bool { return r.Verdict != Unchecked && !r.IsOld }
+
+// markOld sets IsOld. A step that was removed on purpose stays stored in its runs, and would
+// otherwise stop each deployment until they have ended. After an error, all risks count as new.
+func (p *Project) markOld(ctx context.Context, cl *client.Client, worker string,
+	sample []listedRun, risks []Risk) {
+	w := p.Deployed.Workers[worker]
+	if w == nil || w.Split.Stable == "" {
+		return
+	}
+	u, err := downloadVersion(ctx, cl, worker, w.Version(w.Split.Stable))
+	if err != nil {
+		return
+	}
+
+	workflows := ListWorkflows(&hook.Outline{Worker: worker, External: u.External}, new(plan.Table))
+	old, _ := p.replay(ctx, cl, u, workflows, sample)
+	for i, r := range risks {
+		risks[i].IsOld = slices.ContainsFunc(old, func(o Risk) bool {
+			return o.Verdict == r.Verdict && o.Reason == r.Reason && slices.Equal(o.Runs, r.Runs)
+		})
+	}
+}
+
+// downloadVersion returns a stored version as Foresee needs it.
+func downloadVersion(ctx context.Context, s deploy.Sender, worker string,
+	v *plan.Version) (*deploy.Upload, error) {
+	u, err := deploy.DownloadCode(ctx, s, worker, v)
+	if err != nil {
+		return nil, err
+	}
+	u.Exports.Classes = slices.Sorted(maps.Values(v.Classes))
+	return u, nil
+}
+
+func (p *Project) replay(ctx context.Context, cl *client.Client, u *deploy.Upload,
+	workflows []ops.Workflow, sample []listedRun) ([]Risk, error) {
 	s := sampler{cluster: ops.New(cl, append(slices.Clone(p.From.Servers), ""), replayTime),
 		risks: map[string][]Risk{}, sampled: map[string]int{}, stalled: map[string]bool{}}
 	engine, stop, err := p.startOffline(ctx, u, &s.gaps)

@@ -69,6 +69,10 @@ type Project struct {
 	From         node.From     // the cluster
 	Classes      []actor.Class // of this build, which the project may bind
 	Warnings     io.Writer
+
+	IsStored bool         // the code comes from the cluster, so no local file has its secrets
+	Parent   hook.Process // in a node: the engine whose memory budget the replay shares
+	Copies   string       // their directory, which is removed with all in it; empty: a temporary one
 }
 
 // Start bundles the project, and runs it as a preview until stop is called. So code outside of
@@ -98,10 +102,12 @@ func (p *Project) Start(ctx context.Context) (engine hook.Process, stop func(), 
 // startPreview runs u until stop is called. offline may be nil.
 func (p *Project) startPreview(ctx context.Context, u *deploy.Upload,
 	secrets map[string]map[string]string,
-	offline hook.Offline) (engine hook.Process, stop func(), _ error) {
-	dir, err := os.MkdirTemp("", "ringfence-check-")
-	if err != nil {
-		return nil, nil, err
+	offline hook.Offline) (engine hook.Process, stop func(), err error) {
+	dir := p.Copies
+	if dir == "" {
+		if dir, err = os.MkdirTemp("", "ringfence-check-"); err != nil {
+			return nil, nil, err
+		}
 	}
 	previewer, done := preview.New(), make(chan struct{})
 	own, cancel := context.WithCancel(ctx)
@@ -112,7 +118,7 @@ func (p *Project) startPreview(ctx context.Context, u *deploy.Upload,
 			Logger:  slog.New(slog.NewTextHandler(p.Warnings, nil)), Lifetime: math.MaxInt64 / 2,
 			Engine: func(log *slog.Logger) hook.Process {
 				engine = hook.Workers.Start(hook.Config{Dev: true, SkipCopied: true,
-					NoTriggers: true, NodeJS: p.NodeJS, Logger: log, Offline: offline})
+					NoTriggers: true, NodeJS: p.NodeJS, Logger: log, Offline: offline, Parent: p.Parent})
 				return engine
 			}})
 	}()
@@ -131,8 +137,11 @@ func (p *Project) startPreview(ctx context.Context, u *deploy.Upload,
 // only a step would use it, so each secret that is not known here gets a stand-in. unknown names
 // those of u.
 func (p *Project) collectSecrets(u *deploy.Upload,
-	standIn string) (all map[string]map[string]string, unknown []string, _ error) {
-	local, err := hook.Workers.ReadSecrets(p.Project)
+	standIn string) (all map[string]map[string]string, unknown []string, err error) {
+	var local map[string]string
+	if !p.IsStored {
+		local, err = hook.Workers.ReadSecrets(p.Project)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

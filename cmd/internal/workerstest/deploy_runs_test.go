@@ -4,6 +4,9 @@ package workerstest
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -62,7 +65,7 @@ func onBothEngines(t *testing.T, test func(*testing.T, jobs)) {
 	}
 }
 
-func TestDeployWarnsOfAStepThatWouldRunAgain(t *testing.T) {
+func TestDeployAsksBeforeAStepWouldRunAgain(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, j jobs) {
 		j.createPaused("wait-1", "wait-2")
 		j.edit(`"ship"`, `"deliver"`) // no run has reached it
@@ -73,12 +76,19 @@ func TestDeployWarnsOfAStepThatWouldRunAgain(t *testing.T) {
 		offline.does("deploy", "--dry-run").lacks("Warning")
 		j.does("deploy", "--dry-run").says(repeatsCharge, "2 of 2 sampled runs", "you deploy\n")
 		j.does("deploy", "--percent", "10").says(repeatsCharge, "before you deploy at 100 %")
-		r := j.does("deploy", "--json").says(repeatsCharge, "rollback --name jobs`")
+		j.run(2, "", "deploy").says(repeatsCharge, "pass --yes").lacks("Deployed")
+		r := j.does("deploy", "--json", "--yes").says(repeatsCharge, "rollback --name jobs`")
 		if r.deployed().Split.Next != "" {
 			t.Errorf("the warning has held the deployment up: %s", r.out)
 		}
 
-		j.does("rollback", "--name", "jobs")
+		j.does("rollback", "--name", "jobs").lacks("Warning")
+		j.run(2, "", "rollback", "--name", "jobs").says(`stored steps "charge"`, "pass --yes")
+		j.does("rollback", "--name", "jobs", "--yes")
+		j.edit(`"charge", async`, `"bill", async`, `"ship"`, `"send"`)
+		j.does("deploy").says(repeatsCharge) // that was accepted before
+		j.edit()
+		j.does("deploy").lacks("Warning")
 		j.answers("", "/resume/wait-1", "ok")
 		j.answers("", "/send/wait-1", "ok")
 		j.awaitOutput("wait-1 +done", "runs", "my-job")
@@ -88,7 +98,7 @@ func TestDeployWarnsOfAStepThatWouldRunAgain(t *testing.T) {
 	})
 }
 
-func TestDeployWarnsOfARunThatWouldBreak(t *testing.T) {
+func TestDeployAsksBeforeARunWouldBreak(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, j jobs) {
 		j.createPaused("wait-1")
 		j.create("fail-1") // it is stuck already
@@ -96,7 +106,8 @@ func TestDeployWarnsOfARunThatWouldBreak(t *testing.T) {
 			says(blamesCode + ".*1 of 2 sampled runs, such as Workflow_my_job/wait-1.*no price")
 
 		j.edit("// outside", `if (id === "wait-1") await new Promise(() => {})`)
-		j.does("deploy").says(blamesCode+".*nothing will settle",
+		j.run(2, "", "deploy").says("would break", "pass --yes")
+		j.does("deploy", "--yes").says(blamesCode+".*nothing will settle",
 			"runs wake Workflow_my_job --state stuck`")
 		j.answers("", "/resume/wait-1", "ok")
 		j.answers("", "/send/wait-1", "ok")
@@ -205,7 +216,10 @@ func TestDeployNeedsNoNodeJSForItsRuns(t *testing.T) {
 	j.does("deploy", "--engine", "v8")
 	j.createPaused("wait-1")
 	t.Setenv("PATH", t.TempDir()) // of the commands
-	j.does("deploy").lacks(blamesCode).says("cannot check .*install Node.js.*runs check`")
+	j.does("deploy", "--dry-run").lacks(blamesCode).
+		says("cannot check .*install Node.js.*runs check`")
+	j.edit(`"charge", async`, `"bill", async`)
+	j.run(2, "", "deploy").says(`stored steps "charge"`) // the node has replayed them
 }
 
 func TestDeployerLearnsNothingOfRunsFromADeployment(t *testing.T) {
@@ -220,5 +234,50 @@ func TestDeployerLearnsNothingOfRunsFromADeployment(t *testing.T) {
 
 	save(t, ci.project, files{"w.js": strings.Replace(jobCode, `"first"`, `"second"`, 1)})
 	admin.does("deploy", ci.project, "--dry-run").says(`order-17.*stored steps "first"`)
-	ci.does(deploy...).lacks("order-17|first").says("may not read runs.*runs check` in ")
+	ci.run(2, "", deploy...).lacks("order-17|first").says("lacks a finished step", "pass --yes")
+	ci.does(append(deploy, "--yes")...).lacks("order-17|first").
+		says("may not read runs.*runs check` in ")
+}
+
+func TestWranglerRefusesToRepeatAStep(t *testing.T) {
+	t.Parallel()
+	c := startAPI(t, saveJob(t, t.TempDir(), "shop", "shop"), 1)
+	c.does("deploy", "--host", "shop.test")
+	_, _, err := fetch(c.All[0], "shop.test", "/create/order-17")
+	check(t, err)
+	c.awaitOutput(true, "waiting", "inspect", "Workflow_my_job/order-17")
+
+	// The uploaded workflow has no steps.
+	a := c.openReleaseAPI(c.createToken("ci", "--role", "deployer", "--worker", "shop"), "shop")
+	const job = `, "bindings": [{"type": "workflow", "name": "JOB", "workflow_name": "my-job",
+		"class_name": "Job"}]`
+	a.sendCode("PUT S", "one", job, "lacks a finished step")
+	a.roll("ringfence deploy --yes", a.sendCode("POST S/versions", "one", job, succeeds), 100)
+
+	save(t, c.project, files{"w.js": strings.Replace(jobCode, `"first"`, `"second"`, 1)})
+	c.does("deploy", "--yes")
+	a.sendCode("PUT S", "one", job, succeeds)
+}
+
+func TestConsoleRefusesToRepeatAStep(t *testing.T) {
+	t.Parallel()
+	j := deployJobs(t, false)
+	j.edit()
+	stable := j.does("deploy", "--json").deployed().Version
+	j.createPaused("wait-1")
+	source, err := os.ReadFile(filepath.Join(j.project, "w.js"))
+	check(t, err)
+
+	edit := map[string]any{"worker": "jobs", "version": stable,
+		"over":    map[string]any{"stable": stable},
+		"changes": files{"w.js": strings.Replace(string(source), `"charge", a`, `"bill", a`, 1)}}
+	j.postToEditor("worker-deploy", edit, "lacks a finished step")
+	edit["percent"] = 10
+	j.postToEditor("worker-deploy", edit, `"percent":10`)
+
+	next := j.does("deployments", "--json").out
+	next = regexp.MustCompile(`"next": ?"(\w+)"`).FindStringSubmatch(next)[1]
+	j.postToEditor("worker-rollback", map[string]any{"worker": "jobs", "version": next},
+		"rollback "+next+" --name jobs --yes")
+	j.does("rollback", next, "--name", "jobs", "--yes")
 }

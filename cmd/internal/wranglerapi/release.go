@@ -91,6 +91,9 @@ func (s *Server) putScript(q *request) (any, error) {
 		if err == nil {
 			err = checkLeaving(q, w, u)
 		}
+		if err == nil {
+			err = s.checkEdits(q, w)
+		}
 		if err != nil {
 			return err
 		}
@@ -184,6 +187,18 @@ func checkLeaving(q *request, w *workerState, u *deploy.Upload) error {
 	}
 	return fmt.Errorf("cannot deploy %s: %s; undo that change in the Wrangler file, or deploy it "+
 		"once with `ringfence deploy --yes`", w.Name, strings.Join(left, "; "))
+}
+
+// checkEdits refuses to overwrite what was deployed from the console. An upload is a bundle, which
+// does not show whether the project has those edits.
+func (s *Server) checkEdits(q *request, w *workerState) error {
+	lost, err := deploy.ListLostEdits(q.Context(), s.Node, w.Worker, new(deploy.Upload))
+	if err != nil || len(lost) == 0 {
+		return err
+	}
+	return fmt.Errorf("cannot deploy %s: that would overwrite the console's edits of %s; apply the "+
+		"console's patch and deploy once with `ringfence deploy`, or discard them with `ringfence "+
+		"deploy --yes`", w.Name, strings.Join(lost, ", "))
 }
 
 // readVersion returns the version or upload that the request has just made.

@@ -129,6 +129,11 @@ func (s *Server) roll(q *request, w *workerState, r *rollout) (*deploy.Result, e
 		}
 	}
 	o.Percent = new(int(want.Percentage))
+	if isFresh {
+		if err := s.checkEdits(q, w); err != nil {
+			return nil, err
+		}
+	}
 	isPromoted := v.ID == w.Split.Next
 	if !isFresh && !isPromoted && *o.Percent == 100 {
 		if w.Version(v.ID) != nil && isSameSet(u.External, v.upload.External) {

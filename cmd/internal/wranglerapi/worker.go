@@ -155,7 +155,8 @@ func (w *workerState) listApplied(v *openVersion) []plan.Migration {
 
 // newOptions returns those of a deployment that fails if another has changed w since its reading.
 func (w *workerState) newOptions(message string) deploy.Options {
-	return deploy.Options{Message: message, After: w.FindNumber(), KeepsAddress: true}
+	return deploy.Options{Message: message, After: w.FindNumber(), KeepsAddress: true,
+		GuardsRuns: true}
 }
 
 // changeWorker calls change again as long as it fails because another deployment came first. The
@@ -183,6 +184,9 @@ func (s *Server) changeWorker(q *request, change func(*workerState) error) error
 func (s *Server) conclude(r *deploy.Result, err error) (*deploy.Result, error) {
 	if errors.Is(err, deploy.ErrInDoubt) {
 		return nil, refuse(http.StatusConflict, codeInvalid, "%v", err)
+	} else if errors.Is(err, deploy.ErrHarmsRuns) {
+		return nil, fmt.Errorf("%w; correct the code, or if you intend that, use `ringfence deploy "+
+			"--yes` or `ringfence rollback --yes`", err)
 	} else if err != nil {
 		return nil, err
 	}
@@ -204,6 +208,7 @@ func (s *Server) logWarnings(worker string, warnings []string) {
 func (s *Server) redeploy(q *request, w *workerState, u *deploy.Upload,
 	o deploy.Options) (*deploy.Result, error) {
 	u.MaxDelay, u.HasStrategy = w.table.FindSettings(w.Name).Delay, true
+	o.GuardsRuns = false // the code stays
 	if w.Split.Next != "" {
 		o.Percent = &w.Split.Percent
 	}

@@ -259,9 +259,12 @@ func (e *Editor) Deploy(ctx context.Context, by string, d *Deployment) (*Deploye
 	err := e.build(ctx, &d.Draft, func(u *deploy.Upload) (err error) {
 		// Whoever deployed the version has accepted what it lacks, and an edit adds no binding.
 		r, err = deploy.Deploy(ctx, e.cluster, u, deploy.Options{By: by, Message: d.Message,
-			Percent: d.Percent, Over: d.Over, AllowMissing: true})
+			Percent: d.Percent, Over: d.Over, AllowMissing: true, GuardsRuns: true})
 		return err
 	})
+	if errors.Is(err, deploy.ErrHarmsRuns) {
+		err = fmt.Errorf("%w; correct the code, or apply the patch and run `deploy --yes`", err)
+	}
 	return deployed(r, err)
 }
 
@@ -270,8 +273,13 @@ func (e *Editor) Rollback(ctx context.Context, by string, d *Deployment) (*Deplo
 	if d.Version == "" {
 		return nil, errors.New(`cannot roll back: the request lacks "version"`)
 	}
-	return deployed(deploy.Rollback(ctx, e.cluster, d.Worker, d.Version,
-		deploy.Options{By: by, Message: d.Message, Over: d.Over}))
+	r, err := deploy.Rollback(ctx, e.cluster, d.Worker, d.Version,
+		deploy.Options{By: by, Message: d.Message, Over: d.Over, GuardsRuns: true})
+	if errors.Is(err, deploy.ErrHarmsRuns) {
+		err = fmt.Errorf("%w; if you intend that, run `rollback %s --name %s --yes`", err, d.Version,
+			d.Worker)
+	}
+	return deployed(r, err)
 }
 
 func deployed(r *deploy.Result, err error) (*Deployed, error) {

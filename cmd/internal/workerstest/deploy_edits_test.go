@@ -1,0 +1,32 @@
+//go:build slow
+
+package workerstest
+
+import "testing"
+
+func TestDeployAsksBeforeOverwritingTheConsolesEdits(t *testing.T) {
+	t.Parallel()
+	code := func(word string) files {
+		return files{"w.js": `export default { fetch: () => new Response("` + word + `") }`}
+	}
+	dir := t.TempDir()
+	save(t, dir, code("project"))
+	save(t, dir, files{"wrangler.json": `{"name": "shop", "main": "w.js",
+		"compatibility_date": "2026-06-01"}`})
+	c := startCluster(t, dir, 1, false, "slow")
+	deployAndEdit := func(word string, flags ...string) {
+		t.Helper()
+		v := c.does(append([]string{"deploy", "--json"}, flags...)...).deployed().Version
+		c.postToEditor("worker-deploy", map[string]any{"worker": "shop", "version": v,
+			"over": map[string]any{"stable": v}, "changes": code(word)}, `"version"`)
+	}
+
+	deployAndEdit("one")
+	c.run(2, "", "deploy").says("edits of w.js", "git apply", "pass --yes")
+	c.answers("", "/", "one")
+
+	save(t, dir, code("one")) // as the patch does
+	deployAndEdit("two")
+	c.does("deploy", "--yes")
+	c.answers("", "/", "one")
+}
