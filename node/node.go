@@ -264,6 +264,9 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	if err := n.cfg.check(id); err != nil {
 		return err
 	}
+	if err := n.checkClaim(); err != nil {
+		return err
+	}
 	n.self.ID = id.Node
 	n.log = n.log.With("node", n.self.ID)
 	n.security.log = component(n.log, "security")
@@ -316,6 +319,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	}
 	n.workers.SetObjects(n.admin)
 	n.workers.SetTail(n.Tail())
+	n.workers.SetRunGuard(n.cfg.RunGuard)
 	n.loadErrors()
 	var relay func(uint64, *host.Call) bool
 	if n.overlay != nil {

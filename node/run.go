@@ -108,7 +108,11 @@ func (n *Node) run(ctx context.Context) error {
 	if n.cfg.LeaveOnStop {
 		wg.Go(func() { n.leaveOnStop(ctx, draining.Done()) })
 	}
-	if err = n.join(ctx); err == nil && ctx.Err() == nil {
+	isNew := n.engine.Identity().Cluster.IsZero() // a restored directory has its ID already
+	if err = n.join(ctx); err == nil && ctx.Err() == nil && isNew {
+		n.guardFounding(ctx, &wg)
+	}
+	if err == nil && ctx.Err() == nil {
 		n.watchSuccessors(ctx, &wg)
 	}
 	if err == nil && ctx.Err() == nil {
@@ -119,6 +123,7 @@ func (n *Node) run(ctx context.Context) error {
 	stopServing()
 	n.stop(err)
 	wg.Wait()
+	n.completeClaim(caller)
 
 	refusal := n.failed()
 	returns := n.hasLeftBeforeStart() && caller.Err() == nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -37,6 +38,43 @@ func (c *Cluster) replaceDisk(i int, join ...string) {
 		m.disk, m.cfg.Join = vfs.NewCrashableMem(), join
 		c.run(m)
 	})
+}
+
+// foundBeside replaces the disk of node i, which then serves a cluster of its own, because that has
+// a name of its own.
+func (c *Cluster) foundBeside(i int) {
+	c.members[i].cfg.ClusterName = "other"
+	c.replaceDisk(i)
+	c.members[i].cfg.ClusterName = ""
+}
+
+// launch starts the killed node i without waiting for it. With isEmpty, it has lost its disk.
+func (c *Cluster) launch(i int, isEmpty bool) *member {
+	m := c.members[i]
+	c.waitEnded(i, m)
+	m.restore()
+	m.host.Plug()
+	if isEmpty {
+		m.disk = vfs.NewCrashableMem()
+	}
+	c.run(m)
+	return m
+}
+
+// awaitClaim waits until m stops for another cluster, and returns the advised --join.
+func (c *Cluster) awaitClaim(m *member) []string {
+	c.t.Helper()
+	select {
+	case <-m.done:
+	case <-time.After(2 * time.Minute):
+		c.t.Fatal("the node serves a second cluster")
+	}
+	match := regexp.MustCompile(`--join (10[\d.:,]+)`).FindStringSubmatch(fmt.Sprint(m.err))
+	if match == nil {
+		c.t.Fatalf("the node has ended with %v", m.err)
+	}
+	m.err = nil // the cleanup would report it
+	return strings.Split(match[1], ",")
 }
 
 // operate runs f with a client of whatever cluster node i belongs to.
@@ -90,6 +128,79 @@ func (c *Cluster) removeMember(via int, id string) {
 	c.operate(via, func(o *ops.Client) error { return o.Remove(c.t.Context(), id) })
 }
 
+func TestFounderStopsIfAnotherClusterCountsOnItsAddress(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := growFromOne(t, nil)
+		c.Kill(0)
+		m := c.launch(0, true)
+		n := m.n
+		join := c.awaitClaim(m)
+		select {
+		case <-n.Serving():
+			t.Error("the node has served")
+		default:
+		}
+
+		// A supervisor starts it again.
+		if _, err := node.New(m.cfg); !strings.Contains(fmt.Sprint(err), "--join "+join[0]) {
+			t.Fatalf("the second start: %v", err)
+		}
+		named := m.cfg
+		named.ClusterName = "other"
+		if n, err := node.New(named); err != nil {
+			t.Errorf("with another name: %v", err)
+		} else if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+
+		m.disk = vfs.NewCrashableMem()
+		m.cfg.Join = join
+		c.run(m)
+		c.await(0)
+		if c.Node(0).Ring().Cluster() != c.Node(1).Ring().Cluster() {
+			t.Error("the advice does not lead back")
+		}
+	})
+}
+
+func TestFounderStopsForAClusterThatHasRemovedItsMember(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := growFromOne(t, nil)
+		c.Add()
+		c.Settle()
+		c.Kill(0)
+		c.removeMember(1, c.awaitDiagnosis(1, `node-down: node (\w+) .* command remove`))
+		time.Sleep(time.Minute)
+		c.awaitClaim(c.launch(0, true))
+	})
+}
+
+func TestOnlyANewClusterStopsForAnother(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	for away, stops := range map[time.Duration]bool{time.Minute: true, 11 * time.Minute: false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := growFromOne(t, nil)
+			c.Kill(1)
+			c.Kill(2)
+			c.Kill(0)
+			m := c.launch(0, true)
+			time.Sleep(away)
+			c.launch(1, false)
+			c.launch(2, false)
+			if stops {
+				c.awaitClaim(m)
+			} else {
+				c.awaitDiagnosis(0, "other-cluster: .*expects a node")
+			}
+		})
+	}
+}
+
 func TestServerThatFoundsASecondClusterIsLedBack(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
@@ -98,7 +209,7 @@ func TestServerThatFoundsASecondClusterIsLedBack(t *testing.T) {
 		if _, err := c.bookmark(1, time.Minute); err != nil {
 			t.Fatal(err)
 		}
-		c.replaceDisk(0)
+		c.foundBeside(0)
 		old, second := c.Node(1).Ring().Cluster().String(), c.Node(0).Ring().Cluster().String()
 		join := c.awaitDiagnosis(0, `ok: false\nother-cluster: .*`+old+`.* --join (10[\d.:]+)`)
 		c.awaitDiagnosis(1, `ok: false\nother-cluster: .*`+second+`.* --join 10\.0\.0\.[23]:7421`)
@@ -126,7 +237,7 @@ func TestSecondClusterIsReportedWhileJoinLeadsToIt(t *testing.T) {
 		c.Add()
 		c.Settle()
 		lost := c.Node(0).ID().String()
-		c.replaceDisk(0)
+		c.foundBeside(0)
 		c.awaitDiagnosis(1, "other-cluster: .*remove node "+lost)
 		c.removeMember(1, lost)
 		time.Sleep(2 * time.Minute) // longer than a contact is remembered

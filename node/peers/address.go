@@ -58,6 +58,11 @@ func (p *Peers) FollowRing(old, r *ring.Ring) {
 	if old == nil {
 		return
 	}
+	for _, m := range old.Members() {
+		if _, stays := r.Member(m.ID); !stays {
+			p.noteRemoved(m.ID)
+		}
+	}
 	for _, m := range r.Members() {
 		if was, ok := old.Member(m.ID); !ok || was.Addr == m.Addr {
 			continue
@@ -67,6 +72,15 @@ func (p *Peers) FollowRing(old, r *ring.Ring) {
 		p.renew(m.ID, m.Addr)
 		p.mu.Unlock()
 	}
+}
+
+// noteRemoved lets dropIfRemoved disregard gossip, which shows a node for seconds after its end. A
+// new cluster at its address would take those dials for a claim, and stop.
+func (p *Peers) noteRemoved(node ring.NodeID) {
+	const most = 64
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.removed = append(p.removed[max(0, len(p.removed)-most):], node)
 }
 
 // How long Moved waits for an answer.

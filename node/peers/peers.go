@@ -68,6 +68,7 @@ type Peers struct {
 	links   map[linkKey]*tcp.Link
 	probing map[ring.NodeID]bool   // nodes that Moved is probing
 	found   map[ring.NodeID]string // where Moved found them, which the ring does not know yet
+	removed []ring.NodeID          // the latest that have left the ring
 }
 
 type linkKey struct {
@@ -151,12 +152,17 @@ func (p *Peers) dropIfRemoved(k linkKey) bool {
 		return false
 	}
 	_, member := r.Member(k.node)
-	if member || slices.ContainsFunc(p.cfg.ViewOf(k.node).Members,
-		func(m gossip.Member) bool { return m.ID == k.node }) {
+	if member {
 		return false
 	}
+	inView := slices.ContainsFunc(p.cfg.ViewOf(k.node).Members,
+		func(m gossip.Member) bool { return m.ID == k.node })
+
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if inView && !slices.Contains(p.removed, k.node) {
+		return false
+	}
 	if l := p.links[k]; l != nil {
 		delete(p.links, k)
 		delete(p.found, k.node)

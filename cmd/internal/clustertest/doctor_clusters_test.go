@@ -35,7 +35,7 @@ func TestDoctorLeadsAServerWithAnEmptyDiskBackToItsCluster(t *testing.T) {
 	lost, kept := nodes[0], nodes[1]
 	replaceDisk := func(flags ...string) {
 		lost.Kill(t)
-		for _, flag := range []string{"--join", "--bootstrap-expect", "--data"} {
+		for _, flag := range []string{"--join", "--bootstrap-expect", "--data", "--cluster-name"} {
 			if i := slices.Index(lost.Args, flag); i >= 0 {
 				lost.Args = slices.Delete(lost.Args, i, i+2)
 			}
@@ -49,7 +49,7 @@ func TestDoctorLeadsAServerWithAnEmptyDiskBackToItsCluster(t *testing.T) {
 			"status").Stdout)[1]
 	}
 
-	replaceDisk()
+	replaceDisk("--cluster-name", "other") // or it would not serve
 	awaitDoctor(lost, 1, "another cluster, "+findCluster(kept))
 	join := awaitDoctor(kept, 1, "another cluster, "+findCluster(lost)+`.*\n.*--join ([\d.:]+)`)
 	replaceDisk("--join", join)

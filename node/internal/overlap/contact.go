@@ -13,12 +13,14 @@ import (
 type contact struct {
 	cluster ring.ClusterID
 
-	gossiped time.Time
-	nodes    []gossip.Member // its live nodes
-	seeds    []string        // the addresses in this node's --join
+	firstGossiped time.Time // since then without a long pause
+	gossiped      time.Time
+	nodes         []gossip.Member // its live nodes
+	seeds         []string        // the addresses in this node's --join
 
-	dialed time.Time // when it last looked for a member at this node's address
-	dialer ring.NodeID
+	firstDialed time.Time // likewise
+	dialed      time.Time // when it last looked for a member at this node's address
+	dialer      ring.NodeID
 
 	warned time.Time
 }

@@ -5,4 +5,6 @@
 //
 // The nodes of a cluster keep dialing the addresses of their ring and of --join. So a node only has
 // to remember whom it has refused lately, and the other cluster may run any version.
+//
+// A node that has just founded its cluster stops for a [Claim]. All others only report the overlap.
 package overlap

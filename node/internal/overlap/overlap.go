@@ -47,7 +47,11 @@ func NewWatcher(self ring.NodeID, local Local, log *slog.Logger) *Watcher {
 // RecordGossip implements gossip.Config.Refused.
 func (w *Watcher) RecordGossip(nodes []gossip.Member, seeds []string) {
 	w.record(nodes[0].Meta.Cluster, func(c *contact) {
-		c.gossiped, c.nodes, c.seeds = time.Now(), nodes, seeds
+		now := time.Now()
+		if !isRecent(c.gossiped, now) {
+			c.firstGossiped = now
+		}
+		c.gossiped, c.nodes, c.seeds = now, nodes, seeds
 	})
 }
 
@@ -55,13 +59,19 @@ func (w *Watcher) RecordGossip(nodes []gossip.Member, seeds []string) {
 // Clients and gateways do not count: they may have any address by mistake.
 func (w *Watcher) RecordHello(h transport.Hello) {
 	if h.Node != 0 && h.WantNode != 0 && h.WantNode != w.self {
-		w.record(h.Cluster, func(c *contact) { c.dialed, c.dialer = time.Now(), h.Node })
+		w.record(h.Cluster, func(c *contact) {
+			now := time.Now()
+			if now.Sub(c.dialed) >= dialLife {
+				c.firstDialed = now
+			}
+			c.dialed, c.dialer = now, h.Node
+		})
 	}
 }
 
 func (w *Watcher) record(id ring.ClusterID, update func(*contact)) {
 	r := w.local.Ring()
-	if r == nil || id.IsZero() || id == r.Cluster() {
+	if id.IsZero() || r != nil && id == r.Cluster() {
 		return
 	}
 	if w.updateContact(id, r, update) {
@@ -89,6 +99,9 @@ func (w *Watcher) updateContact(id ring.ClusterID, r *ring.Ring, update func(*co
 		w.contacts[id] = c
 	}
 	update(c)
+	if r == nil { // only FindClaim needs no ring
+		return false
+	}
 	if _, overlaps := c.findOverlap(r, view, now); !overlaps || now.Sub(c.warned) < warnPause {
 		return false
 	}
@@ -106,7 +119,7 @@ func (w *Watcher) List() (all []ops.OtherCluster) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, c := range w.contacts {
-		if other, overlaps := c.findOverlap(r, view, now); overlaps {
+		if other, overlaps := c.findOverlap(r, view, now); overlaps && c.cluster != r.Cluster() {
 			all = append(all, other)
 		}
 	}
