@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// ErrReplaced means that another cluster was restored with --replace from this node's. The node
+// ErrReplaced means that another cluster was restored from this node's to replace it. The node
 // will not run again, so do not restart it.
 var ErrReplaced = errors.New("this cluster has been replaced")
 
@@ -80,7 +80,7 @@ func (n *Node) storeOverruled() ([]string, error) {
 }
 
 func (n *Node) explainReplaced(successor string) error {
-	return fmt.Errorf("cannot serve: %w by cluster %s, which was restored with --replace; use that "+
+	return fmt.Errorf("cannot serve: %w by cluster %s, which was restored from it; use that "+
 		"one. The data stays in %s. If that was a mistake, stop the successor, move its directory "+
 		"out of the backup, and start all nodes with --ignore-successor %[2]s", ErrReplaced,
 		successor, n.cfg.Data)

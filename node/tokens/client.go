@@ -1,7 +1,6 @@
 package tokens
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -9,8 +8,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -76,33 +73,4 @@ func ask[A any](ctx context.Context, s ops.Sender, servers []string, name string
 	}
 	answer := new(A)
 	return answer, server, json.Unmarshal(b, answer)
-}
-
-// Finder finds the list among the writes of a restore. The zero value is ready.
-type Finder struct{ key, value []byte }
-
-// See takes the next write.
-func (f *Finder) See(w shard.Write) {
-	if f.key == nil {
-		f.key = vault.FormatKey(vault.Cluster, listKey)
-	}
-	if bytes.Equal(w.Key, f.key) {
-		f.value = bytes.Clone(w.Value)
-	}
-}
-
-// Decode returns the last list that f has seen, without hashes and keys. It may be empty.
-func (f *Finder) Decode() (*List, error) {
-	if len(f.value) == 0 {
-		return new(List), nil
-	}
-	e, err := vault.DecodeEntry(f.value)
-	if err != nil {
-		return nil, err
-	}
-	l, err := decodeList(e.Value)
-	if err != nil {
-		return nil, err
-	}
-	return l.Redact(), nil
 }

@@ -138,6 +138,15 @@ func DecodeEntry(b []byte) (*Entry, error) {
 	return e, nil
 }
 
+// EncodeEntry is the inverse of [DecodeEntry].
+func EncodeEntry(e *Entry) ([]byte, error) {
+	packed, err := msgpack.Marshal(e)
+	if err != nil {
+		return nil, err
+	}
+	return actor.Marshal(packed)
+}
+
 // visit runs fn as an event of an object, and waits for the output gate.
 func (s *Service) visit(ctx context.Context, at ring.ShardID, id actor.ID,
 	fn func(context.Context, any) error) error {

@@ -96,10 +96,10 @@ func (w *Writer) CheckClaim(ctx context.Context, o Origin, now time.Time) (c Cla
 	c.IsStale = hasOutlived || wasRunning
 	switch keys := KeysOf(w.bucket).IDs(); {
 	case wasRunning:
-		c.Warning = "it was running when restore --replace found it silent, as in an old copy of " +
+		c.Warning = "it was running when the restore found it silent, as in an old copy of " +
 			"the bucket, so that does not count"
 	case hasOutlived:
-		c.Warning = fmt.Sprintf("it has gone on for more than %v since restore --replace, so that "+
+		c.Warning = fmt.Sprintf("it has gone on for more than %v since the restore, so that "+
 			"no longer counts", claimTime)
 	case len(keys) > 0 && keys[0] != k.head.key.String():
 		c.Warning = "it may lack the key " + keys[0] + ", with which this cluster encrypts"

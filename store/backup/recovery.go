@@ -80,3 +80,43 @@ func (b *Backup) wasDownAt(ctx context.Context, t time.Time) (bool, error) {
 	pause := written(next).Sub(written(next - 1))
 	return failure == nil && pause > current.SilentAfter+b.Activity().Every, failure
 }
+
+// FindRestoredAt returns the ID of a cluster that was restored from the restore point which cluster
+// and w select, or "". Restore tests do not count. It fails only if the bucket does, and leaves all
+// other errors to the restore.
+func FindRestoredAt(ctx context.Context, b bucket.Bucket, cluster string, w When) (string, error) {
+	id, err := findRestoredAt(ctx, b, cluster, w)
+	if IsBucketError(err) {
+		return "", err
+	}
+	return id, nil
+}
+
+func findRestoredAt(ctx context.Context, b bucket.Bucket, cluster string, w When) (string, error) {
+	source, err := ChooseAt(ctx, b, cluster, w)
+	if err != nil {
+		return "", err
+	}
+	p, err := source.Find(ctx, w)
+	if err != nil {
+		return "", err
+	}
+	st, err := FindStanding(ctx, b, source.cluster, p.Time, time.Time{})
+	if st.Newer == "" {
+		return "", err
+	}
+
+	ids, err := Clusters(ctx, b)
+	for _, id := range ids {
+		k, err := Open(ctx, b, id)
+		if IsBucketError(err) {
+			return "", err
+		} else if err != nil {
+			continue
+		}
+		if o := k.Origin(); o.Cluster == source.cluster.String() && o.Millis == p.Time.UnixMilli() {
+			return id.String(), nil
+		}
+	}
+	return "", err
+}

@@ -22,8 +22,9 @@ const batchBytes = 2 << 20
 type loader struct {
 	Settings
 	noAlarms bool
-	see      func(shard.Write) // may be nil
-	overdue  *overdueCounter   // nil while a standby follows
+	carry    *Carry          // may be nil
+	carried  []byte          // its value so far
+	overdue  *overdueCounter // nil while a standby follows
 	held     *oldHolds
 	e        *store.Engine // nil in a dry run, which only checks the writes
 	b        *store.Batch
@@ -71,9 +72,7 @@ func (l *loader) apply(ctx context.Context, old ring.ShardID, ws []shard.Write) 
 		if l.overdue != nil {
 			l.overdue.addWrite(class, w)
 		}
-		if l.see != nil {
-			l.see(w)
-		}
+		l.carry.see(w, &l.carried)
 		if l.e != nil {
 			if err := l.write(ring.ShardOf(class, key, l.Shards), w); err != nil {
 				return err

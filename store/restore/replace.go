@@ -37,7 +37,7 @@ func (r *run) declare(source ring.ClusterID, newest *backup.Activity, standsDown
 	}
 
 	if !standsDown {
-		r.note("warning: cluster %v has nodes of an earlier release, which ignore --replace; "+
+		r.note("warning: cluster %v has nodes of an earlier release, which do not stand down; "+
 			"stop them yourself, and keep them from starting", source)
 	}
 	r.report.Replaces = true

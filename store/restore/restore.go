@@ -40,10 +40,7 @@ type Config struct {
 
 	Store    store.Options
 	Progress progressFunc // may be nil
-	// See, if not nil, is shown the writes to objects, in their order for each key.
-	See func(shard.Write)
-	// SeeClass is the one class whose storage a standby shows to See when it is finished.
-	SeeClass string
+	Carry    *Carry       // may be nil
 }
 
 // run is one call of Run.
@@ -81,7 +78,7 @@ func Run(ctx context.Context, cfg Config) (*Report, error) {
 	if err := r.plan(ctx); err != nil {
 		return nil, err
 	}
-	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms, see: r.See,
+	l := &loader{Settings: r.report.Settings, noAlarms: r.NoAlarms, carry: r.Carry,
 		overdue: newOverdueCounter(time.Now()),
 		held:    &oldHolds{records: make([]map[string]shard.Hold, len(r.report.Shards))}}
 	if err := errors.Join(r.load(ctx, l), l.close()); err != nil {
@@ -247,6 +244,9 @@ func (r *run) load(ctx context.Context, l *loader) error {
 		if err != nil {
 			return err
 		}
+	}
+	if err := r.carry(ctx, l, l.carried); err != nil {
+		return err
 	}
 	if err := r.planHold(l.held); err != nil || r.DryRun {
 		return err

@@ -106,6 +106,15 @@ func (s *Standby) finish(ctx context.Context, r *run) error {
 
 	report.Keys, report.Bytes = 0, int64(l.e.EstimateState())
 	report.Overdue = l.overdue.tally.List()
+	if r.Carry != nil { // a standby that follows on gets the same changes from the backup
+		value, _, err := l.e.StateReader(r.Carry.shardIn(l.Shards).Group()).Get(r.Carry.Key)
+		if err == nil {
+			err = r.carry(ctx, l, value)
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if r.DryRun {
 		return nil
 	}
@@ -144,14 +153,6 @@ func (s *Standby) inspectShard(state shard.Reader, r *run) (holds []shard.Write,
 	for o := range working {
 		hold, failed := s.sink.held.planObject(state, o.class, o.key)
 		holds, err = append(holds, hold...), cmp.Or(err, failed)
-	}
-
-	if r.See != nil && r.SeeClass != "" {
-		in, _ := shard.ObjectRanges(r.SeeClass, "", "", "")
-		err = cmp.Or(err, state.Scan(in.Start, in.End, false, func(key, value []byte) bool {
-			r.See(shard.Write{Key: key, Value: value})
-			return true
-		}))
 	}
 	return holds, err
 }

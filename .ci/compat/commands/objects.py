@@ -103,7 +103,7 @@ def check_restore(s: Suite, cluster: str, moment: str) -> None:
     s.fields("restore --survivors", "node", "--data=new", "--dry-run", "--allow-missing",
              varying=r"^\.(overdue|notes)")
     s.fields("restore", "--data=new", "--from=backup", "--cluster", cluster[:6], "--at", moment,
-             "--no-alarms", "--shards=2", "--replicas=3", "--timing=lan")
+             "--yes", "--no-alarms", "--shards=2", "--replicas=3", "--timing=lan")
     s.run("restore", "--data=node", "--from=backup", code=1)
     with s.node("new", shards=2):
         s.equal("the restored counter", s.call("Counter/n", "Get"), 5)

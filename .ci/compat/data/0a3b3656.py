@@ -280,7 +280,7 @@ def check_addresses(cluster: str) -> None:
 
 def check_bare(cluster: str) -> None:
     """A stored Worker keeps its addresses until its next deployment."""
-    p.run("restore", "--data=restored", f"--from={cluster}/backup")
+    p.run("restore", "--data=restored", f"--from={cluster}/backup", "--yes")
     for data in f"{cluster}/node", "restored", "imported":
         with p.node(data, *SMALL, shards=1):
             if data == "imported":

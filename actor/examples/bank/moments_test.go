@@ -246,7 +246,7 @@ func (l *load) fault(t *testing.T, round int, nodes []*process) moment {
 
 func (l *load) restore(t *testing.T, url string, m moment, shards int) {
 	data := t.TempDir()
-	command(t, "restore", "--data", data, "--from", url, "--at", m.name, "--no-alarms",
+	command(t, "restore", "--data", data, "--from", url, "--at", m.name, "--no-alarms", "--yes",
 		"--shards", strconv.Itoa(shards), "--timing", "slow")
 	p := newProcess(t, data)
 	p.start(t)

@@ -35,7 +35,7 @@ func (f *Flags) Add(c *cobra.Command) {
 		"retention `time` for restore points, such as 36h or 30d; 0 keeps them forever")
 	if c.Name() == "node" {
 		c.Flags().StringSliceVar(&f.ignored, "ignore-successor", nil,
-			"keep running although the cluster with this `ID` was restored with --replace")
+			"keep running although the cluster with this `ID` was restored to replace this one")
 	}
 }
 

@@ -1,7 +1,6 @@
 package backupcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,10 +40,11 @@ func backupPruneCommand(a *shell.App) *cobra.Command {
 		Short: "Delete restore points that are older than --keep",
 		Long: `Delete restore points that are older than --keep.
 
-Age is measured from each cluster's newest file. The latest restore point is
+Age is measured from the cluster's newest file. The latest restore point is
 always kept, as are all files that the remaining ones depend on. The command
 needs no cluster, and is safe to run while one writes to the backup. It does not
-ask for confirmation, so try --dry-run first.`,
+ask for confirmation, so try --dry-run first. If the URL has several clusters,
+choose one with --cluster.`,
 		Example: fmt.Sprintf("  %s backup prune /mnt/backup --keep 30d --dry-run", a.Name),
 	}
 	r.add(c)
@@ -65,21 +65,20 @@ ask for confirmation, so try --dry-run first.`,
 			return err
 		} else if r.cluster != "" && len(ids) > 1 {
 			return shell.Usagef(c, "--cluster matches %v; give more of the ID", ids)
+		} else if len(ids) > 1 {
+			return shell.Usagef(c, "cannot prune %s: it has the backups of the clusters %v; choose "+
+				"one with --cluster", b, ids)
 		}
 		if o.Keep > 0 && o.Keep < time.Hour {
 			fmt.Fprintf(a.Err, "warning: --keep is only %v; m means minutes\n", o.Keep)
 		}
-		report := pruneReport{URL: b.String(), DryRun: o.DryRun}
-		var failure error
-		for _, id := range ids {
-			one, err := pruneBackup(c.Context(), a, b, id, o)
-			if err != nil {
-				one.Error = err.Error()
-				failure = cmp.Or(failure, fmt.Errorf("cannot prune cluster %v: %w", id, err))
-			}
-			report.Clusters = append(report.Clusters, one)
+		one, err := pruneBackup(c.Context(), a, b, ids[0], o)
+		if err != nil {
+			one.Error = err.Error()
+			err = fmt.Errorf("cannot prune cluster %v: %w", ids[0], err)
 		}
-		return errors.Join(r.print(a, report), failure)
+		report := pruneReport{URL: b.String(), DryRun: o.DryRun, Clusters: []prunedBackup{one}}
+		return errors.Join(r.print(a, report), err)
 	}
 	return c
 }

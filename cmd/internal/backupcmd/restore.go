@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup"
@@ -38,21 +37,23 @@ func NewRestore(a *shell.App) *cobra.Command {
 		Long: `Recover a cluster from a backup or surviving data directories.
 
 The command restores into an empty directory. Start a node on it, and join the
-other nodes with empty directories. The result is a new cluster with its own ID;
-the old one is neither stopped nor changed. For a restore test, pass --hold, and
-start the node without --backup.
+other nodes with empty directories. The result is a new cluster with its own ID.
 
-With --replace, the new cluster succeeds the old one: once it writes to the same
-backup, the old nodes exit, and refuse to start again.
+A cluster restored with --from replaces the old one: once it writes to the same
+backup, the old nodes exit, and refuse to start again. If the old cluster has
+written within about a minute, or the source is an archive, the command asks
+first, unless you pass --yes. For a copy or a restore test, pass --hold, which
+replaces nothing, and start the node without --backup.
 
 With --follow, the command is a standby, and applies each new restore point. To
-take over, stop it, and repeat it with --replace instead of --follow. That
-takes seconds. If the backup is lost too, add --offline.
+take over, stop it, and repeat it without --follow. That takes seconds. If the
+backup is lost too, add --offline.
 
 --from uses the backup's latest restore point, or the one selected by --at.
 --survivors reads the most complete replica of each shard from the directories
 of stopped nodes, without modifying them. With both, a shard comes from the
-backup if that is more recent. The command reports possible data loss.
+backup if that is more recent. The command reports possible data loss. Tokens
+and certificates that the latest restore point has revoked stay revoked.
 
 With --if-empty, it can run before every start of a node, for example as an init
 container. If several nodes do this, add --pod, --peers and --bootstrap-expect;
@@ -85,9 +86,10 @@ otherwise each forms a separate cluster.`,
 	fl.BoolVar(&f.cfg.AllowMissing, "allow-missing", false,
 		"continue even if no replica of a shard survives; its objects are then empty")
 	fl.BoolVar(&f.cfg.Replace, "replace", false,
-		"make the old cluster stand down once the new one writes to the same backup")
+		"make the old cluster stand down once the new one writes to the same backup "+
+			"(default: with --from or --offline, unless --hold or --if-empty)")
 	fl.BoolVar(&f.yes, "yes", false,
-		"with --replace: do not ask for confirmation, even if the old cluster may be running")
+		"replace the old cluster without asking, even if it may be running")
 	fl.BoolVar(&f.cfg.Offline, "offline", false,
 		"finish a standby at its current restore point, without reading the backup")
 	fl.BoolVar(&f.cfg.DryRun, "dry-run", false, "print the report without writing anything")
@@ -141,6 +143,12 @@ func (f *restoreFlags) check(c *cobra.Command) (err error) {
 	if cfg.At, err = backup.ParseWhen(f.at, time.Now()); err != nil {
 		return shell.Usagef(c, "--at: %v", err)
 	}
+
+	// Otherwise both clusters would fire the same alarms. A held copy fires none, a standby serves
+	// nothing yet, and a start script must not retire a cluster.
+	if !given("replace") && (f.from != "" || cfg.Offline) {
+		cfg.Replace = !cfg.Hold && !f.follow.on && !f.ifEmpty.on
+	}
 	return cmp.Or(f.follow.check(c), f.ifEmpty.check(c))
 }
 
@@ -184,12 +192,11 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 			return confirmReplace(c, doubt)
 		}
 	}
-	var list tokens.Finder
-	f.cfg.See, f.cfg.SeeClass = list.See, access.ClassVault
+	f.cfg.Carry = &restore.Carry{Key: tokens.StorageKey(), Merge: carryRevocations}
 	r, err := restore.Run(c.Context(), f.cfg)
 	step.Stop()
 	if err == nil {
-		r.Notes = slices.Concat(f.notes, r.Notes, describeTokens(&list))
+		r.Notes = slices.Concat(f.notes, r.Notes)
 	}
 	switch {
 	case err != nil && c.Context().Err() != nil:
@@ -204,10 +211,12 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 
 func confirmReplace(c *cobra.Command, doubt string) error {
 	err := shell.Confirm(c, fmt.Sprintf("%s. Its nodes will stop for good, and what they have "+
-		"written since the restore point is lost. Replace it?", doubt), "nothing was restored")
+		"written since the restore point is lost. Replace it?", doubt),
+		"nothing was restored; for a copy beside the old cluster, pass --hold")
 	if _, ok := errors.AsType[*shell.UsageError](err); ok {
-		return shell.Usagef(c, "%s, and --replace would stop it for good; there is no terminal to "+
-			"confirm that: pass --yes", doubt)
+		return shell.Usagef(c, "cannot restore: %s, and the new cluster would stop it for good; "+
+			"there is no terminal to confirm that: pass --yes to replace it, or --hold without "+
+			"--replace for a copy", doubt)
 	}
 	return err
 }

@@ -66,7 +66,7 @@ func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	}
 	if state == store.TargetStandby { // a reboot must not make the second site take over
 		return fmt.Errorf("cannot restore into %s: it is a standby; to take over, run the command "+
-			"with --replace, and without --if-empty", f.cfg.Data)
+			"without --if-empty", f.cfg.Data)
 	}
 	skip := func(code, reason string) error {
 		if state == store.TargetUnfinished { // no node would start on it
@@ -92,6 +92,9 @@ func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	if err := f.openSource(c); err != nil {
 		return err
 	}
+	if err := checkUnused(c.Context(), f); err != nil {
+		return err
+	}
 	// Only the latest cluster can be replaced. So once it has been, a forgotten --at fails here,
 	// instead of restoring the old state again.
 	if f.cfg.Cluster == "" && (f.at == "" || f.cfg.Replace) && len(f.cfg.Survivors) == 0 {
@@ -108,6 +111,22 @@ func restoreIfEmpty(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 		f.cfg.Cluster, f.notes = choice.Only(), choice.Notes()
 	}
 	return runRestore(a, c, f)
+}
+
+// checkUnused refuses an --at that a start script has kept from an earlier recovery. It would
+// silently discard all that was written since.
+func checkUnused(ctx context.Context, f *restoreFlags) error {
+	if f.at == "" || f.cfg.At.IsEnd() {
+		return nil
+	}
+	id, err := backup.FindRestoredAt(ctx, f.cfg.Bucket, f.cfg.Cluster, f.cfg.At)
+	if id == "" {
+		return err
+	}
+	return fmt.Errorf("cannot restore --at %s: an earlier recovery has used it for cluster %s, and "+
+		"the writes since would be lost; to restore the latest data, remove --at and the flags "+
+		"that came with it; to go back once more, first move the directories of that cluster and "+
+		"later ones out of the backup", f.at, id)
 }
 
 // checkMounted refuses a directory that does not exist, which a bucket lists as empty.

@@ -7,22 +7,30 @@ import (
 	"github.com/ringfence/ringfence/node/tokens"
 )
 
-// describeTokens returns the notes of a restore about its tokens. Revocations after the restore
-// point are lost with all other writes, and only the user knows of them.
-func describeTokens(found *tokens.Finder) (notes []string) {
-	l, err := found.Decode()
-	if err != nil {
-		return []string{fmt.Sprintf("cannot list the restored tokens: %v", err)}
+// carryRevocations is the restore.Carry.Merge of the list of tokens. If the sources may lack
+// revocations, only the user knows of those, so the notes list what is valid.
+func carryRevocations(restored []byte, later [][]byte,
+	isCurrent bool) (_ []byte, notes []string, _ error) {
+	r, err := tokens.ApplyRevocations(restored, later, time.Now())
+	if err != nil { // the data matters more, and its nodes accept no token of a damaged list
+		return nil, []string{fmt.Sprintf("cannot list the restored tokens: %v", err)}, nil
 	}
-	for _, t := range l.Tokens {
+	for _, what := range r.Ended {
+		notes = append(notes, what+" has ended after the restore point, and stays invalid")
+	}
+	if isCurrent {
+		return r.Stored, notes, nil
+	}
+
+	for _, t := range r.List.Tokens {
 		if t.FindState(time.Now()) == tokens.StateValid {
-			notes = append(notes, fmt.Sprintf("the token %s (%s) is valid again, even if it was "+
-				"revoked since; if so, run `token revoke %[1]s`", t.Name, t.Role))
+			notes = append(notes, fmt.Sprintf("the token %s (%s) is valid, but this source may lack "+
+				"its revocation; if so, run `token revoke %[1]s`", t.Name, t.Role))
 		}
 	}
-	if l.Revision > 0 {
-		notes = append(notes, "certificates that were revoked after the restore point are valid "+
-			"again; compare `token list`")
+	if r.List.Revision > 0 {
+		notes = append(notes, "this source may lack the latest revocations of certificates; "+
+			"compare `token list`")
 	}
-	return notes
+	return r.Stored, notes, nil
 }

@@ -31,7 +31,7 @@ func TestArchivePageWorksBesideAWriter(t *testing.T) {
 		wantAnswer(t, "backup prune archive", shell.ExitUsage, "--keep is required")
 		wantAnswer(t, "backup prune archive --keep 6M", shell.ExitUsage, "months")
 		wantAnswer(t, "backup prune archive --keep 1s", 0, "only --copies")
-		wantAnswer(t, "restore --data marked --from archive"+at, 0, "restored")
+		wantAnswer(t, "restore --data marked --hold --from archive"+at, 0, "restored")
 	})
 	n.Kill(t)
 	n.Args[2] = filepath.Join(dir, "marked")
@@ -66,7 +66,7 @@ func TestExistingCopyIsNotReportedAsEncrypted(t *testing.T) {
 		{"restore --data a --from first", 1, "no key"},
 		{"backup copy backups first" + both, 0, "warning: the copy keeps key"},
 		{"backup copy first second" + both, 0, "was copied"},
-		{"restore --data b --from second --backup-key-file new", 0, "restored"},
+		{"restore --data b --yes --from second --backup-key-file new", 0, "restored"},
 	} {
 		wantAnswer(t, c.line, c.code, c.text)
 	}

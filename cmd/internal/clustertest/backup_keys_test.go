@@ -48,7 +48,7 @@ func TestCommandsNeedTheBackupKey(t *testing.T) {
 		{"backup", "verify", dir},
 		{"backup", "copy", dir, t.TempDir()},
 		{"backup", "prune", dir, "--keep", "7d", "--dry-run"},
-		{"restore", "--from", dir, "--data", t.TempDir()},
+		{"restore", "--from", dir, "--data", t.TempDir(), "--yes"},
 	} {
 		for want, flags := range map[string][]string{"no key": nil, "wrong key": {wrong}} {
 			o := cmdtest.Run(t, append(args, flags...)...)

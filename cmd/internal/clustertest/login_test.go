@@ -133,25 +133,6 @@ func TestTokenNeedsTheKeyOfTheCA(t *testing.T) {
 	}
 }
 
-func TestRestoreListsTheTokensThatItRevives(t *testing.T) {
-	slowtest.Only(t)
-	t.Parallel()
-	backup, l := t.TempDir(), laptop{t, t.TempDir()}
-	node, root := startSigningNode(t, "--backup", backup)
-	l.run("", "", "token create gone --role admin"+root, 0)
-	l.run("", "", "token revoke gone"+root, 0)
-	l.run("", "", "token create ci --role deployer --worker shop"+root, 0)
-	l.run("", "", "backup now"+root, 0)
-	node.Terminate(t)
-	for _, flags := range []string{" --dry-run", " --json"} {
-		out, _ := l.run("", "", "restore --from "+backup+" --data restored"+flags, 0,
-			"the token ci (deployer) is valid again", "token revoke ci")
-		if strings.Contains(out, "token gone") {
-			t.Errorf("it lists a token that stays revoked:\n%s", out)
-		}
-	}
-}
-
 func TestConcurrentLoginsAreAllKept(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()

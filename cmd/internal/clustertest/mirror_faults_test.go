@@ -250,7 +250,7 @@ func tearGap(t *testing.T, url string, node *cmdtest.Node, writeMuch func()) {
 func compareMirror(t *testing.T, url, out string) {
 	t.Helper()
 	bookmark, dir := queryFile(t, out, `SELECT bookmark FROM _mirror`)[0][0], t.TempDir()
-	cmdtest.Run(t, "restore", "--data", dir, "--from", url, "--at", bookmark).Want(t, 0)
+	cmdtest.Run(t, "restore", "--data", dir, "--from", url, "--at", bookmark, "--yes").Want(t, 0)
 	node := cmdtest.StartNodes(t, 1, "--data", dir, "--shards", "4", "--timing", "slow")[0]
 	defer node.Kill(t)
 

@@ -102,7 +102,7 @@ func TestRestoreSize(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "new")
 	c := cmdtest.Command(t.Context(), "restore", "--json", "--from", url, "--shards", "48",
-		"--timing",
+		"--yes", "--timing",
 		"slow",
 		"--data", dir)
 	c.Stderr = t.Output()

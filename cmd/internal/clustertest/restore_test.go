@@ -166,7 +166,7 @@ func TestRestoreBesideTheOldCluster(t *testing.T) {
 	cmdtest.Run(t, "backup", "now", "--server", old.Listen).Want(t, 0)
 	var r restore.Report
 	cmdtest.Run(t, "restore", "--json", "--data", into, "--from", bucket, "--shards", "3", "--at",
-		moment.Stdout).Decode(t, &r)
+		moment.Stdout, "--replace=false").Decode(t, &r)
 	cmdtest.Run(t, "node", "--data", into, "--shards", "4", "--listen", "127.0.0.1:0", "--http",
 		"off").Want(t, 1, "restored with 3 shards")
 

@@ -189,7 +189,7 @@ func TestRestoreFinishesRewind(t *testing.T) {
 	var report struct {
 		Rewinds int `json:"unfinished_rewinds"`
 	}
-	cmdtest.Run(t, "restore", "--data", data, "--from", backup, "--shards", "3", "--json").
+	cmdtest.Run(t, "restore", "--data", data, "--from", backup, "--shards", "3", "--json", "--yes").
 		Decode(t, &report)
 	if report.Rewinds != 1 {
 		t.Fatalf("the newest moment has %d unfinished rewinds", report.Rewinds)

@@ -169,7 +169,7 @@ func TestSecondSiteTakesOver(t *testing.T) {
 	cmdtest.Host{}.Shell(t, "ip link set "+a.link+" down")
 	stopCounting()
 	stopPaying()
-	restoring = append(restoring, "--replace", "--json")
+	restoring = append(restoring, "--json")
 	b.start(restoring...).wantEnd(t, 1, fmt.Sprint("pid ", follower.Cmd.Process.Pid))
 	follower.Terminate(t)
 	b.start(restoring...).wantEnd(t, 2, "has written to its backup", "--yes")
@@ -263,9 +263,9 @@ func TestKilledStandbyFinishesOffline(t *testing.T) {
 		finished, plain := t.TempDir(), t.TempDir()
 		runShell(t, "cp -a "+dir+"/. "+finished)
 		var report restore.Report
-		cmdtest.Run(t, "restore", "--data", finished, "--offline", "--json").Decode(t, &report)
+		cmdtest.Run(t, "restore", "--data", finished, "--offline", "--yes", "--json").Decode(t, &report)
 		cmdtest.Run(t, "restore", "--data", plain, "--from", backup, "--at", report.Moment.Name,
-			"--shards", "3", "--timing", "slow").Want(t, 0)
+			"--shards", "3", "--timing", "slow", "--yes").Want(t, 0)
 		got, want := exportDirectory(t, finished), exportDirectory(t, plain)
 		if !slices.Equal(got, want) {
 			t.Fatalf("at %s the standby has %d objects, and a restore %d others", report.Moment.Name,

@@ -155,7 +155,7 @@ func (u *upgrade) createRestorePoint(binary string) restorePoint {
 func checkRestore(t *testing.T, binary string, done progress, source ...string) {
 	t.Helper()
 	data := filepath.Join(t.TempDir(), "restored")
-	runBinary(t, binary, "", append([]string{"restore", "--data", data}, source...)...)
+	runBinary(t, binary, "", append([]string{"restore", "--data", data, "--yes"}, source...)...)
 
 	nodes := cmdtest.StartNodesOf(t, binary, 1, append(upgradeFlags, "--data", data)...)
 	s := openShop(t, nodes)

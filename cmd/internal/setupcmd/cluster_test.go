@@ -92,7 +92,7 @@ func TestRestoreKeepsTheMark(t *testing.T) {
 		a.path("backup.key")}
 	fails(t, b.setup(args...), "has the backup of cluster", "restore --data "+b.path("node"))
 	succeeds(t, cmdtest.Run(t, "restore", "--data", b.path("node"), "--from", backup,
-		"--backup-key-file", a.path("backup.key")))
+		"--backup-key-file", a.path("backup.key"), "--yes"))
 	says(t, succeeds(t, b.setup(args...)).Stdout, "new CA", "token create")
 	b.start()
 	if !b.readStatus().Setup || a.read("backup.key") != b.read("backup.key") {

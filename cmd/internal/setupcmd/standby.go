@@ -225,7 +225,7 @@ func (s *setup) awaitClaim(ctx context.Context, cluster string) {
 		var newest backup.Activity
 		if newest, err = backup.FindActivity(ctx, b, id); err == nil && !newest.Replaces {
 			s.warn("the first site does not stand down, so stop it yourself: this directory was " +
-				"restored without --replace, or that was too long ago")
+				"restored as a copy, or too long ago")
 			return
 		} else if err == nil {
 			s.say("The backup names this cluster as the successor, so the first site stands down " +

@@ -273,7 +273,7 @@ func (w *secondDay) restore(key string) {
 		command := strings.ReplaceAll(line[1], "URL", "/mnt/backup/shop")
 		if strings.Contains(command, "setup ops") {
 			command += " --acme " + w.ca.URL
-		} else if strings.Contains(command, "--replace") { // there is no terminal
+		} else if strings.Contains(command, " restore ") { // there is no terminal
 			command += " --yes"
 		}
 		out = w.do("four", command)

@@ -96,7 +96,8 @@ func TestRestorePutsAllStoresAtOneInstant(t *testing.T) {
 		t.Run(fmt.Sprint("point", i), func(t *testing.T) {
 			dir := t.TempDir()
 			out, err := program(t, dir, "restore", "--data", "node1", "--shards", "3", "--timing",
-				"slow", "--from", filepath.Join(c.Dir, "backup"), "--at", p.bookmark).CombinedOutput()
+				"slow", "--from", filepath.Join(c.Dir, "backup"), "--at", p.bookmark,
+				"--yes").CombinedOutput()
 			if err != nil {
 				t.Fatalf("cannot restore %s: %v\n%s", p.bookmark, err, out)
 			}

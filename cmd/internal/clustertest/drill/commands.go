@@ -150,7 +150,7 @@ func (w *world) restore(flags ...string) {
 		m.kill()
 	}
 	first := w.newMachine(w.machines[0].host)
-	args := append([]string{"restore", "--data", first.data()}, flags...)
+	args := append([]string{"restore", "--data", first.data(), "--replace=false"}, flags...)
 	for {
 		_, err := w.run(args...)
 		useless := uselessSurvivor.FindStringSubmatch(fmt.Sprint(err))
