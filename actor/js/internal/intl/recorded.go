@@ -15,7 +15,7 @@ import (
 // recording has the patterns and names of workerd's locales, which come from Unicode's CLDR under
 // the LICENSE in this directory. Each line has the keys LOCALE/SECTION that share a value, a tab,
 // and that value in JSON.
-// To write it anew, run `go test -run RecordLocales -intl.workerd PATH`.
+// To write it anew, run `go test -intl.workerd PATH`.
 //
 //go:embed locales.zst
 var recording []byte

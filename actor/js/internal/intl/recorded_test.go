@@ -2,6 +2,7 @@ package intl
 
 import (
 	"flag"
+	"log"
 	"os"
 	"os/exec"
 	"strings"
@@ -12,13 +13,18 @@ import (
 
 var workerd = flag.String("intl.workerd", "", "the path of workerd, whose locales to record anew")
 
-func TestRecordLocales(t *testing.T) {
-	if *workerd == "" {
-		t.Skip("pass -intl.workerd")
+func TestMain(m *testing.M) {
+	if flag.Parse(); *workerd == "" {
+		m.Run()
+	} else if err := recordLocales(); err != nil {
+		log.Fatal(err)
 	}
-	out, err := exec.CommandContext(t.Context(), *workerd, "test", "testdata/workerd.capnp").Output()
+}
+
+func recordLocales() error {
+	out, err := exec.Command(*workerd, "test", "testdata/workerd.capnp").Output()
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
 
 	var values []string
@@ -39,9 +45,7 @@ func TestRecordLocales(t *testing.T) {
 	w, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedBestCompression),
 		zstd.WithWindowSize(1<<20))
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
-	if err := os.WriteFile("locales.zst", w.EncodeAll(text, nil), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	return os.WriteFile("locales.zst", w.EncodeAll(text, nil), 0o644)
 }
