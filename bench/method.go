@@ -2,6 +2,7 @@ package bench
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -13,6 +14,7 @@ import (
 type Method struct {
 	Class, Name string
 	Arg         []byte // in JSON; nil if the method takes none
+	Idempotent  bool   // each call has an idempotency key of its own
 	// Fault is Kill or Pause for the node with the most objects, or Stop for a rolling restart. If it
 	// is empty, nothing happens to the nodes.
 	Fault Fault
@@ -64,6 +66,9 @@ func (m Method) run(ctx context.Context, e *Env, o Options) (*Result, error) {
 		return r, err
 	}
 	r.Mode = m.Class + "." + m.Name
+	if m.Idempotent {
+		r.Mode += " with keys"
+	}
 	if m.Fault != "" {
 		r.Figures = append(r.Figures, Figure{"failed calls", float64(r.errorCount()), ""},
 			Figure{"longest wait of a call", ms(time.Duration(r.Max) * time.Microsecond), "ms"})
@@ -79,7 +84,11 @@ type methodCalls struct {
 }
 
 func (t *methodCalls) Do(ctx context.Context, op Op) error {
-	_, err := t.caller.CallJSON(ctx, t.Class, t.keys.of(op.Object), t.Name, t.Arg)
+	var opts []actor.CallOption
+	if t.Idempotent {
+		opts = append(opts, actor.Idempotent(rand.Text()))
+	}
+	_, err := t.caller.CallJSON(ctx, t.Class, t.keys.of(op.Object), t.Name, t.Arg, opts...)
 	return err
 }
 

@@ -27,6 +27,7 @@ whatever it does to other objects or systems happens.
 By default, the command starts a local cluster of this program. With --server, it
 deletes the objects with its prefix afterwards. Failed calls are counted by kind.`,
 		Example: fmt.Sprintf("  %s bench call Counter Increment 1\n"+
+			"  %[1]s bench call Counter Increment 1 --idempotent --objects 1\n"+
 			"  %[1]s bench call Counter Increment 1 --rate 500 --fault kill --plot kill.svg", a.Name),
 		Args: shell.Between(2, 3),
 	}
@@ -35,12 +36,14 @@ deletes the objects with its prefix afterwards. Failed calls are counted by kind
 	f.addOwn(c, usual)
 	fault := c.Flags().String("fault", "none",
 		"kill or pause the node with the most objects, or restart all (rolling)")
+	idempotent := c.Flags().Bool("idempotent", false, "give each call a random idempotency key")
 
 	c.RunE = func(c *cobra.Command, args []string) error {
 		m, err := readMethod(c, args, *fault)
 		if err != nil {
 			return err
 		}
+		m.Idempotent = *idempotent
 		w := bench.NewMethodWorkload(m)
 		if err := f.checkFor(c, w); err != nil {
 			return err

@@ -175,6 +175,12 @@ func TestBenchCallsAMethod(t *testing.T) {
 	}
 
 	server := sharedCluster.get(t).server()
+	r = measure(t, "bench", "call", "Counter", "Increment", "1", "--idempotent", "--objects", "1",
+		"--rate", "100", "--duration", "300ms", "--warmup", "0s", "--server", server, "--json")[0]
+	if r.Mode != "Counter.Increment with keys" || len(r.Errors) > 0 {
+		t.Errorf("got %+v", r)
+	}
+
 	for line, want := range map[string]string{
 		`Map List {"kye":"a"}`: "kye",
 		"Map Sett":             "Sett",
