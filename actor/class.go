@@ -37,6 +37,7 @@ type ClassOptions struct {
 	Reentrant         bool
 	Atomic            bool
 	IdleTimeout       time.Duration // 0: the host's default
+	IdempotencyTTL    time.Duration // 0: DefaultIdempotencyTTL
 	MailboxLimit      int           // 0: the host's default
 	StorageLimit      int64         // bytes; 0: none
 	Version           int
@@ -80,6 +81,12 @@ func Atomic() ClassOption { return func(o *ClassOptions) { o.Atomic = true } }
 
 // IdleTimeout sets how long an object without events stays in memory. It must be positive.
 func IdleTimeout(d time.Duration) ClassOption { return func(o *ClassOptions) { o.IdleTimeout = d } }
+
+// IdempotencyTTL sets how long an object remembers the key of an [Idempotent] call, instead of 24
+// hours. It must be positive. An object's newest 1,024 keys stay, however old they are.
+func IdempotencyTTL(d time.Duration) ClassOption {
+	return func(o *ClassOptions) { o.IdempotencyTTL = d }
+}
 
 // MailboxLimit sets how many events of an object may wait besides the running one. One more fails
 // with [ErrOverloaded]. An event whose reply waits for its writes to be durable counts, too. The
@@ -181,7 +188,8 @@ func define[T any](name string, newT func(context.Context, *State) (T, error), m
 
 func (d *definition) setOptions(opts []ClassOption) (errs []error) {
 	const unset = -1 << 40
-	o := ClassOptions{IdleTimeout: unset, MailboxLimit: unset, StorageLimit: unset, Version: unset}
+	o := ClassOptions{IdleTimeout: unset, MailboxLimit: unset, StorageLimit: unset, Version: unset,
+		IdempotencyTTL: unset}
 	for _, opt := range opts {
 		if opt == nil {
 			errs = append(errs, fmt.Errorf("class %s: an option is nil", d.name))
@@ -198,6 +206,9 @@ func (d *definition) setOptions(opts []ClassOption) (errs []error) {
 	}
 	if !check("IdleTimeout", o.IdleTimeout != unset, o.IdleTimeout <= 0, o.IdleTimeout) {
 		o.IdleTimeout = 0
+	}
+	if !check("IdempotencyTTL", o.IdempotencyTTL != unset, o.IdempotencyTTL <= 0, o.IdempotencyTTL) {
+		o.IdempotencyTTL = 0
 	}
 	if !check("MailboxLimit", o.MailboxLimit != unset, o.MailboxLimit <= 0, o.MailboxLimit) {
 		o.MailboxLimit = 0

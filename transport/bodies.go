@@ -86,6 +86,8 @@ func AppendCall(b []byte, c *Call) []byte {
 		anonymous = 1
 	}
 	switch {
+	case c.AgeSeconds > 0:
+		fields = 21
 	case c.InSeries:
 		fields = 20
 	case len(c.Trace) > 0:
@@ -149,6 +151,11 @@ func AppendCall(b []byte, c *Call) []byte {
 	}
 	if c.InSeries {
 		b = appendUint(b, 1)
+	} else if fields > 20 {
+		b = appendUint(b, 0)
+	}
+	if fields > 20 {
+		b = appendUint(b, uint64(c.AgeSeconds))
 	}
 	return b
 }
@@ -197,6 +204,7 @@ func DecodeCall(b []byte, c *Call) error {
 	c.NoRetry = r.uint("no retry", math.MaxUint8) != 0
 	c.Trace = r.bytes("trace context", MaxText)
 	c.InSeries = r.uint("in a series", math.MaxUint8) != 0
+	c.AgeSeconds = uint32(r.uint("age", math.MaxUint32))
 	return r.end()
 }
 

@@ -186,8 +186,8 @@ func TestBodies(t *testing.T) {
 		// Additional fields of a newer version are ignored.
 		longer := append(appendArray(nil, int(s.bytes[0]&0x0f)+1), s.bytes[1:]...)
 		if name == "call" { // the sample lacks the fields after SentMillis
-			longer = append(append(appendArray(nil, 21), s.bytes[1:]...), 0, 0, 0)
-			longer = append(appendBytes(longer, []byte{1}), 0)
+			longer = append(append(appendArray(nil, 22), s.bytes[1:]...), 0, 0, 0)
+			longer = append(appendBytes(longer, []byte{1}), 0, 0)
 			traced := s.in.(Call)
 			traced.Trace = []byte{1}
 			s.in = traced
@@ -443,6 +443,16 @@ func TestInSeriesTravels(t *testing.T) {
 		err := DecodeCall(AppendCall(nil, &Call{InSeries: want}), &c)
 		if err != nil || c.InSeries != want || c.Caller != nil || c.NoRetry || len(c.Trace) > 0 {
 			t.Errorf("InSeries %v arrives as %+v: %v", want, c, err)
+		}
+	}
+}
+
+func TestAgeTravels(t *testing.T) {
+	var c Call
+	for _, want := range []Call{{AgeSeconds: 90}, {AgeSeconds: 1, InSeries: true}, {}} {
+		err := DecodeCall(AppendCall(nil, &want), &c)
+		if err != nil || c.AgeSeconds != want.AgeSeconds || c.InSeries != want.InSeries {
+			t.Errorf("%+v arrives as %+v: %v", want, c, err)
 		}
 	}
 }

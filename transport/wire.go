@@ -141,6 +141,9 @@ type Call struct {
 	// InSeries says that the call belongs to a Series. If a reset or the end of the lease fails it,
 	// the server refuses the later calls of its generation that have not begun.
 	InSeries bool
+	// AgeSeconds is at least the time since the attempt that may have run, if the call is Repeated
+	// and has an idempotency key. An owner that may have forgotten the key since does not run it.
+	AgeSeconds uint32
 }
 
 // Principal is the identity on whose behalf a call or a request is made.

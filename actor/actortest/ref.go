@@ -71,7 +71,7 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 		errors.As(err, &c.bad)
 	}
 	c.Call = host.Call{Object: r.id, Method: method, Chain: host.Chain(ctx),
-		Waiting: host.Waiting(ctx), Cause: host.Cause(ctx), Idempotent: o.Idempotent,
+		Waiting: int32(host.Waiting(ctx)), Cause: host.Cause(ctx), Idempotent: o.Idempotent,
 		Caller: actor.CallerOf(ctx), Trace: tracing.From(ctx), Respond: c.finish}
 	c.Deadline, _ = ctx.Deadline()
 	return c

@@ -132,6 +132,8 @@ func (h *Host) deliverAlarm(step *alarm.Step, warned map[string]bool) {
 	case isRetry:
 		sh.retryMessage(ref, step.At)
 		due.done(alarm.Settled, 0)
+	case part == shard.PartHashes: // it runs no code, so no hold concerns it
+		go due.sweepHashes(id, step.At)
 	// Receipts wait for the whole shard, because their senders may be of any class.
 	case sh.work.holds.isHeld(id), part == shard.PartReceipts && sh.work.holds.isHeld(actor.ID{}):
 		due.done(alarm.Settled, 0) // the end of the hold brings the entry back

@@ -37,22 +37,29 @@ type reviewer struct {
 	// lead is the most that the wall clock has been ahead of the monotonic one since its last step
 	// back, in milliseconds.
 	lead atomic.Int64
+	// leapEnd is sweepAfter past the wall clock's last step forward, by Host.clock.
+	leapEnd atomic.Int64
 
 	mu    sync.Mutex // no other lock is taken under it
 	queue []*ownedShard
 }
 
 func newReviewer(h *Host) *reviewer {
-	return &reviewer{h: h, kick: make(chan struct{}, 1), done: make(chan struct{}),
+	v := &reviewer{h: h, kick: make(chan struct{}, 1), done: make(chan struct{}),
 		chores: make(chan struct{}, reviewChores), sweep: make(chan struct{}, 1)}
+	v.lead.Store(h.began.UnixMilli())
+	return v
 }
 
-// watchClock notices a step back. The alarm loop calls it: that wakes whenever a time is stored,
+// watchClock notices a step. The alarm loop calls it: that wakes whenever a time is stored,
 // and each minute while one waits.
 func (v *reviewer) watchClock(now time.Time) {
 	lead := now.UnixMilli() - now.Sub(v.h.began).Milliseconds()
 	switch most := v.lead.Load(); {
 	case lead > most:
+		if lead > most+stepBack.Milliseconds() {
+			v.leapEnd.Store(int64(v.h.clock() + sweepAfter))
+		}
 		v.lead.Store(lead)
 	case lead < most-stepBack.Milliseconds():
 		v.lead.Store(lead)

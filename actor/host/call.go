@@ -34,7 +34,10 @@ type Call struct {
 	Chain    []string  // objects that wait for this call, outermost first
 	// Waiting is how many objects at the end of Chain are certain to wait until this call is
 	// answered. The others may have started a call without waiting for it.
-	Waiting int
+	Waiting int32
+	// FirstSent is when the client sent the attempt that may have run, in Unix seconds by this
+	// node's clock. It is 0 unless the call is Repeated and has an idempotency key.
+	FirstSent uint32
 	// Idempotent is the idempotency key, see actor.Idempotent. It is empty if there is none.
 	Idempotent string
 	// Caller began the call chain. It is nil if nobody is named, and points to the zero Principal
@@ -92,7 +95,9 @@ func (c *Call) cycle() *actor.Error {
 }
 
 // callers returns the part of the chain that is certain to wait.
-func (c *Call) callers() []string { return c.Chain[len(c.Chain)-min(c.Waiting, len(c.Chain)):] }
+func (c *Call) callers() []string {
+	return c.Chain[len(c.Chain)-min(int(c.Waiting), len(c.Chain)):]
+}
 
 func (c *Call) crossed(w *tenure.Outgoing) *actor.Error {
 	return refused(actor.CodeCallCycle, c.Object,

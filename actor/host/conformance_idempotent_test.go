@@ -393,8 +393,7 @@ func testRetention(t *testing.T) {
 				t.Fatalf("%d keys", len(keys))
 			}
 			w.send("k", "Add", int64(1), withKey("1")).want(int64(2))
-			// The key 0 was the oldest, and is forgotten.
-			w.send("k", "Add", int64(1), withKey("0")).want(int64(actor.IdempotentKeys + 2))
+			w.send("k", "Add", int64(1), withKey("0")).want(int64(1)) // by its hash
 		})
 	})
 	t.Run("bytes", func(t *testing.T) {
@@ -408,15 +407,14 @@ func testRetention(t *testing.T) {
 			for i := range 12 {
 				w.send("k", "Do", "large", withKey(fmt.Sprint(i))).answered()
 			}
-			if keys, size := w.stored("k"); len(keys) != 5 || size > actor.IdempotentBytes {
+			if keys, size := w.stored("k"); len(keys) != 12 ||
+				size > actor.IdempotentBytes+actor.IdempotentReplyBytes {
 				t.Fatalf("%d keys, %d bytes", len(keys), size)
 			}
-			w.send("k", "Do", "large", withKey("7")).answered()
+			w.takeOver(true)
+			w.send("k", "Do", "large", withKey("7")).want(strings.Repeat("x", 200<<10))
+			w.send("k", "Do", "large", withKey("5")).fails(actor.ErrNotStored, actor.Ran)
 			if runs != 12 {
-				t.Fatal(runs)
-			}
-			w.send("k", "Do", "large", withKey("6")).answered()
-			if runs != 13 {
 				t.Fatal(runs)
 			}
 		})

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
-	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/store/shard"
@@ -27,7 +26,7 @@ func (r *run) planContents(
 	}
 	f := contents.Facts{Closed: s.knownClosed(id), Waiting: b.waiting(), Uses: r.usesWork(),
 		ClassVersion: versions[id.Class], Origin: s.work.office.Origin(), Now: nowMilli(),
-		Nonce: rand.Uint64, CheckReply: new(ledger.Record).Decode}
+		Nonce: rand.Uint64, Keys: r.keyTerms()}
 	f.Import, f.Importing = unfinished[id]
 	if index := s.h.findDerivedIndex(id.Class); index != nil {
 		f.DerivedIndex = index.Name

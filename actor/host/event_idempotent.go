@@ -2,8 +2,10 @@ package host
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -35,11 +37,40 @@ func (r *run) recall() (e ending, ok bool) {
 	if found {
 		return r.replay(&rec), true
 	}
+	if err := r.checkRetry(); err != nil {
+		return r.fail(returned, err), true
+	}
+
+	room, err := b.ledger().PlanRoom(r.work(), ledger.KindOf(key), r.keyTerms())
+	if err != nil {
+		return r.fail(returned, notRun(b.workFailed(err))), true
+	}
 	r.mu.Lock()
-	r.attempt = &ledger.Attempt{Key: key, Arg: hashArg(r.call), Ended: make(chan struct{})}
+	r.attempt = &ledger.Attempt{Key: key, Arg: hashArg(r.call), Room: room,
+		Ended: make(chan struct{})}
 	r.mu.Unlock()
 	b.ledger().Begin(r.attempt)
 	return 0, false
+}
+
+// checkRetry refuses a client's own retry that has outlived the keys. That the object does not
+// know its key then proves nothing.
+func (r *run) checkRetry() *actor.Error {
+	key, since := r.call.Idempotent, int64(r.call.FirstSent)*1000
+	if since == 0 {
+		return nil
+	}
+
+	unsure, err := r.b.ledger().MayHaveForgotten(r.work(), ledger.KindOf(key), since, r.keyTerms())
+	if err != nil {
+		return notRun(r.b.workFailed(err))
+	} else if !unsure {
+		return nil
+	}
+	return &actor.Error{Code: actor.CodeInterrupted, Outcome: actor.MayHaveRun,
+		Message: fmt.Sprintf("cannot tell whether the call with the idempotency key %.40q has "+
+			"run: its reply was lost, and the object no longer has all keys of that time; check "+
+			"the object's state", key)}
 }
 
 // awaitAttempt waits outside until the other event with r's key has ended. r has written nothing
@@ -88,21 +119,13 @@ func (b *instance) remembered(r *run, key string) (rec ledger.Record, ok bool, e
 	if err := b.loadLedger(ledger.KindOf(key)); err != nil {
 		return rec, false, err
 	}
-	value, ok, err := b.read(r, b.recordKey(key))
-	if err != nil || !ok {
-		return rec, false, err
-	}
-	if err := rec.Decode(value); err != nil {
-		return rec, false, b.Fail("reading a stored reply", err)
-	}
-	return rec, true, nil
+	rec, ok, err = ledger.Find(r.work(), key)
+	return rec, ok, b.workFailed(err)
 }
 
-func (b *instance) recordKey(key string) []byte {
-	return append(shard.MetaKey(b.id().Class, b.id().Key, shard.MetaReply), key...)
-}
+func (b *instance) recordKey(key string) []byte { return ledger.RecordKey(b.id(), key) }
 
-// loadLedger reads which keys of a kind the object remembers. It does so once per activation.
+// loadLedger reads the object's newest keys of a kind. It does so once per activation.
 func (b *instance) loadLedger(kind ledger.Kind) error {
 	if b.ledger().IsLoaded(kind) {
 		return nil
@@ -118,12 +141,10 @@ func (b *instance) loadLedger(kind ledger.Kind) error {
 			continue
 		}
 		var rec ledger.Record
-		value := actor.SharedBytes(e.Value)
-		if err := rec.Decode(value); err != nil {
+		if err := rec.Decode(actor.SharedBytes(e.Value)); err != nil {
 			return b.Fail("reading a stored reply", err)
 		}
-		keys = append(keys, ledger.Stored{Key: e.Key, Seq: rec.Seq,
-			Bytes: len(e.Key) + len(value)})
+		keys = append(keys, rec.Describe(e.Key))
 	}
 	b.ledger().Load(kind, keys)
 	return nil
@@ -132,19 +153,21 @@ func (b *instance) loadLedger(kind ledger.Kind) error {
 // replay answers r with the stored record of its key.
 func (r *run) replay(rec *ledger.Record) ending {
 	key := r.call.Idempotent
+	sameUser, sameCall := rec.Compare(
+		ledger.Record{Method: r.call.Method, Arg: hashArg(r.call), Caller: r.call.user()})
 	switch {
 	// Users choose their keys. One must not get the reply of another, or be told that a call has
 	// run which has not. So this comes first, and its error says nothing about the record.
-	case rec.Caller != "" && r.call.byUser() && rec.Caller != r.call.user():
+	case rec.Caller != "" && r.call.byUser() && !sameUser:
 		e := refused(actor.CodeBadArgument, r.Object, "another user has used the idempotency key "+
 			"%.40q for this object: make each key unique, for example a random UUID", key)
 		e.Conflict = true
 		return r.fail(returned, e)
-	case rec.Method != r.call.Method || !bytes.Equal(rec.Arg, hashArg(r.call)):
+	case !sameCall:
 		e := refused(actor.CodeBadArgument, r.Object,
 			"the idempotency key %.40q belongs to an earlier call of %s with a different "+
 				"argument or method; use each key for one call only, and retry with the same "+
-				"argument in the same encoding", key, rec.Method)
+				"argument in the same encoding", key, cmp.Or(rec.Method, "this object"))
 		e.Conflict = true
 		return r.fail(returned, e)
 	case rec.State == ledger.Begun:
@@ -157,7 +180,7 @@ func (r *run) replay(rec *ledger.Record) ending {
 	case rec.State == ledger.NotStored:
 		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,
 			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q ran, but its "+
-				"reply was not stored, because it was too large", key)})
+				"reply was not stored, because it was too large or its data has expired", key)})
 	case rec.Code != 0:
 		return r.fail(returned, rec.Err())
 	}
@@ -201,9 +224,7 @@ func (r *run) remember(ws []shard.Write, size int) []shard.Write {
 	if size > actor.IdempotentBatchBytes {
 		most = fullBatchReply
 	}
-	if len(rec.Value)+len(rec.App)+len(rec.Message) > most {
-		rec = r.record(ledger.NotStored)
-	}
+	rec.LimitReply(most)
 	for _, w := range r.recordWrites(rec, size) {
 		if i := findWrite(ws, w.Key); i >= 0 {
 			ws[i] = w
@@ -225,29 +246,24 @@ func findWrite(ws []shard.Write, key []byte) int {
 
 func (r *run) record(state uint8) *ledger.Record {
 	return &ledger.Record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
-		Arg: r.attempt.Arg, Caller: r.call.user()}
+		Arg: r.attempt.Arg, Caller: r.call.user(), Life: r.chosenLife().Milliseconds()}
 }
 
 // An automatic key leaves the batch its full limits, and the log has only some KiB beyond those. So
-// a batch that is nearly full carries a short reply, and leaves most evictions to the next one.
+// a batch that is nearly full carries a short reply, and makes only a little room in the ledger.
 const (
-	fullBatchReply     = 1 << 10
-	fullBatchEvictions = 2
+	fullBatchReply = 1 << 10
+	fullBatchRoom  = 16 << 10
 )
 
-// recordWrites returns the writes that store rec under r's key and delete the records that no
-// longer fit. They join a batch of size bytes.
+// recordWrites returns the writes that store rec under r's key and make room for it. They join a
+// batch of size bytes.
 func (r *run) recordWrites(rec *ledger.Record, size int) []shard.Write {
-	b, key, most := r.b, r.attempt.Key, actor.IdempotentKeys
+	room := math.MaxInt
 	if size > actor.IdempotentBatchBytes {
-		most = fullBatchEvictions
+		room = fullBatchRoom
 	}
-	value, forgotten := b.ledger().Add(rec, key, most)
-	ws := make([]shard.Write, 0, 1+len(forgotten))
-	for _, old := range forgotten {
-		ws = append(ws, shard.Write{Key: b.recordKey(old), Delete: true})
-	}
-	return append(ws, shard.Write{Key: b.recordKey(key), Value: value})
+	return r.b.ledger().Add(r.Object, r.attempt, rec, room)
 }
 
 // room returns how many keys and bytes the class's code may write in one batch of r.

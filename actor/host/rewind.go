@@ -185,7 +185,11 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 		if err != nil {
 			return nil, err
 		}
-		ws = append(ws, work...)
+		sweep, err := o.Work.ResumeSweeps(o.Now)
+		if err != nil {
+			return nil, err
+		}
+		ws = slices.Concat(ws, work, sweep)
 		if len(work) > 0 && !o.Uses {
 			ws = append(ws, shard.Write{Key: shard.UsesKey(w.id.Class), Value: []byte{}})
 		}

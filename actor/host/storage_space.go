@@ -1,6 +1,7 @@
 package host
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 
@@ -191,7 +192,10 @@ func (m *growthMeter) add(w *shard.Write) error {
 	case isPage && m.database && string(page) != seam.HeadPage:
 		m.Written += len(w.Value)
 		return nil
-	// Idempotency keys and receipts are bounded, and a deletion needs them too.
+	case bytes.HasPrefix(w.Key, shard.MetaKey(m.b.id().Class, m.b.id().Key, shard.MetaHashes)):
+		m.Work += len(w.Key) + len(w.Value)
+		return nil
+	// The newest idempotency keys and receipts are bounded, and a deletion needs them too.
 	case !isData && (w.IsRange() ||
 		!shard.IsRecord(w.Key, shard.Exported) || shard.IsRecord(w.Key, shard.CopiedAs)):
 		return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -31,7 +32,10 @@ func (rt *Runtime) Class() actor.Class {
 		actor.Interleaved(), func(o *actor.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
 				ServeDirect: rt.servePush, DirectMethod: pushMethod,
-				Work: &rt.work, NoteStop: rt.work.noteStop, DelayAlarm: delayAlarm}
+				Work: &rt.work, NoteStop: rt.work.noteStop, DelayAlarm: delayAlarm,
+				IdempotencyTTL: func(v any) time.Duration {
+					return time.Duration(v.(*object).keyTTL.Load())
+				}}
 		})
 }
 
@@ -63,6 +67,8 @@ type object struct {
 	pace         place.Pace
 	refusedAt    time.Time // see awaitRoom
 	socketEvents int       // those within enter
+
+	keyTTL atomic.Int64 // the class's idempotencyTtl, as a time.Duration
 
 	upgrades upgrades
 	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
@@ -213,7 +219,7 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 			if text, named := ids.Name(o.id.Key); named {
 				name = text
 			}
-			_, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class,
+			ttl, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class,
 				o.id.Key, name)
 			span.ok = err == nil
 			if t, ok := errors.AsType[*thrown](err); ok {
@@ -222,6 +228,9 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 			}
 			if err == nil {
 				o.host.NoteConstructor(ctx, "")
+				text, _ := ttl.(string)
+				d, _ := time.ParseDuration(text) // 0 if the class chooses none
+				o.keyTTL.Store(int64(d))
 			}
 			return err
 		})

@@ -79,8 +79,8 @@ func (r *record) nameSlot() string {
 // Ledger remembers the last writes of a store, and the times of all keys that it has forgotten.
 //
 // A retry whose key may have been forgotten is refused, because it could apply the write twice.
-// actor.Idempotent cannot do that: it runs such a call again. Times are only compared with those
-// of other keys, so a wrong clock can cause a refusal but never a duplicate.
+// Times are only compared with those of other keys, so a wrong clock can cause a refusal but never
+// a duplicate.
 //
 // Its memory is ahead of the disk only by submitted batches. If one is lost, the activation ends.
 type Ledger struct {

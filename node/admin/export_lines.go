@@ -147,6 +147,9 @@ func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Reco
 	}
 	for first := true; first || len(entries) > 0; first = false {
 		n, size := 0, 0
+		for _, e := range line.Idempotent {
+			size += len(line.Object) + len(e.Key) + len(e.Value)
+		}
 		for n < len(entries) && n < partKeys && size < partBytes {
 			size += len(line.Object) + entries[n].size // a batch has the name with each key
 			n++

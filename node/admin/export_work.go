@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"bytes"
 	"encoding/json"
 	"time"
 
@@ -50,11 +51,18 @@ func readCopySince(r shard.Reader, id actor.ID) (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// readWork reads schedules and then messages, until an import would write about room bytes for
-// them. next is nil if none are left.
+// hashMark begins the ops.WorkCursor.From of a hash, and no ID of a message.
+const hashMark = "#"
+
+// readWork reads schedules, messages and hashed idempotency keys in turn, until an import would
+// write about room bytes for them. next is nil if none are left.
 func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 	room int) (w ops.ExportedWork, next *ops.WorkCursor, err error) {
 	each := 3 * (len(id.Class) + len(id.Key) + 64) // a batch has the name with each key
+	if hash, ok := bytes.CutPrefix(from.From, []byte(hashMark)); ok && from.Messages {
+		w.Hashes, next, err = readHashes(r, id, hash, room)
+		return w, next, err
+	}
 	if !from.Messages {
 		err = work.Stored(r, id).EachSchedule(string(from.From), func(p work.Planned) bool {
 			if room <= 0 {
@@ -83,13 +91,32 @@ func readWork(r shard.Reader, id actor.ID, from ops.WorkCursor,
 		w.AddMessage(&m.Message)
 		return true
 	})
+	if err == nil && next == nil {
+		w.Hashes, next, err = readHashes(r, id, nil, room)
+	}
 	return w, next, err
 }
 
-// workLineBytes bounds a line of schedules and messages. JSON may be six times as long.
+// readHashes is readWork for the hashes, from one on.
+func readHashes(r shard.Reader, id actor.ID, from []byte,
+	room int) (hashes [][]byte, next *ops.WorkCursor, err error) {
+	each := len(id.Class) + len(id.Key) + workLineBytes/partKeys
+	err = work.EachHashed(r, id, from, func(h work.Hashed) bool {
+		if room <= 0 {
+			next = &ops.WorkCursor{Messages: true, From: append([]byte(hashMark), h.Hash[:]...)}
+			return false
+		}
+		room -= each + len(h.Record)
+		hashes = append(hashes, h.Encode())
+		return true
+	})
+	return hashes, next, err
+}
+
+// workLineBytes bounds a line of work. JSON may be six times as long.
 const workLineBytes = 1 << 20
 
-// workLines returns lines with schedules and messages, of about room bytes.
+// workLines returns lines with schedules, messages and hashes, of about room bytes.
 func workLines(r shard.Reader, id actor.ID, from *ops.WorkCursor,
 	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
 	for from != nil && room > 0 {

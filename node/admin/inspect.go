@@ -7,6 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/ops"
@@ -85,6 +86,15 @@ func (a *Admin) inspect(_ context.Context, at place, body []byte) ([]byte, error
 		out.Bytes += int64(len(key) + len(v))
 		out.Partial = out.Keys%256 == 0 && time.Since(began) > countTime
 		return !out.Partial
+	})
+	if err != nil {
+		return nil, err
+	}
+	began = time.Now()
+	err = work.EachHashed(at, id, nil, func(work.Hashed) bool {
+		out.Idempotent++
+		out.MoreIdempotent = out.Idempotent%256 == 0 && time.Since(began) > countTime
+		return !out.MoreIdempotent
 	})
 	if err != nil {
 		return nil, err

@@ -102,12 +102,15 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 		Chain:       c.Chain,
 		Cause:       c.Cause,
 		Trace:       tracing.Decode(c.Trace),
-		Waiting:     int(c.Waiting),
+		Waiting:     int32(c.Waiting),
 		Idempotent:  c.Idempotent,
 		Repeated:    c.Repeated,
 		Certified:   d.certified,
 		FromGateway: d.gateway,
 		Caller:      (*actor.Principal)(c.Caller),
+	}
+	if c.AgeSeconds > 0 {
+		d.event.FirstSent = uint32(max(time.Now().Unix()-int64(c.AgeSeconds), 1))
 	}
 	d.place, d.noRetry = b.calls.Add(1), c.NoRetry
 	if d.stream != 0 && c.InSeries {

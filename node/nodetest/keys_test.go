@@ -160,7 +160,7 @@ func TestAutomaticKeysPushOutOnlyTheirOwnKind(t *testing.T) {
 	}
 	gives(t, ctx, x, "Buy", nil, "chosen", "1")
 	gives(t, ctx, x, "Buy", nil, scriptKey+"0", "3")
-	gives(t, ctx, x, "Buy", nil, scriptKey+"first", fmt.Sprint(actor.IdempotentKeys+3))
+	gives(t, ctx, x, "Buy", nil, scriptKey+"first", "2") // by its hash
 }
 
 func TestScriptKeyIsStoredOnlyAfterAnEffect(t *testing.T) {

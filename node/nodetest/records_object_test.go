@@ -119,6 +119,8 @@ const (
 var rowsByNumber = map[byte]string{
 	shard.MetaAlarm:     "alarm",
 	shard.MetaReply:     "idempotency keys",
+	shard.MetaHashes:    "idempotency keys",
+	shard.MetaSweep:     "idempotency keys",
 	shard.MetaSize:      "measured size",
 	shard.MetaState:     "state version",
 	shard.MetaSockets:   "list of WebSockets",
@@ -153,7 +155,7 @@ func findRow(k []byte, id actor.ID) (row, name string) {
 	if at, _, key, part, ok := shard.ParseDueKey(k); ok && key == id.Key {
 		number, ok := map[string]byte{"": shard.MetaAlarm, work.PartExpiry: shard.MetaExpiry,
 			work.PartSchedules: shard.MetaSchedules, work.PartHold: shard.MetaHold,
-			shard.PartReceipts: shard.MetaReceipts}[part]
+			shard.PartReceipts: shard.MetaReceipts, shard.PartHashes: shard.MetaSweep}[part]
 		if !ok {
 			return rowsByNumber[shard.MetaMessages], "retry " + part
 		}

@@ -18,7 +18,10 @@ import (
 func TestManualHasEveryRecordWithItsTraits(t *testing.T) {
 	matrix := readMatrix(t)
 	for number := range 256 {
-		if byte(number) == shard.MetaFolding { // no tool meets it: see whole_test.go
+		switch byte(number) {
+		case shard.MetaFolding: // no tool meets it: see whole_test.go
+			continue
+		case shard.MetaHashes, shard.MetaSweep: // see keys_older_test.go
 			continue
 		}
 		rec, err := shard.RecordOf(shard.MetaKey("C", "k", byte(number)))

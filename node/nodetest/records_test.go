@@ -191,6 +191,9 @@ func describeChange(past, before, after string) string {
 	if strings.Contains(after, before) && strings.Contains(after, "due 2000-01-08") {
 		return "kept for 7 days"
 	}
+	if strings.Contains(after, "due 2000-01-02") {
+		return "kept for 24 hours"
+	}
 	return "set"
 }
 

@@ -33,7 +33,7 @@ type ExportCursor struct {
 	From  value.Text `json:"from,omitempty"` // storage key at which the object resumes
 	// Database is set if the object's storage is complete and its database is not.
 	Database *DatabaseCursor `json:"database,omitempty"`
-	// Work is set if only schedules or messages of the object are left.
+	// Work is set if only schedules, messages or hashed keys of the object are left.
 	Work *WorkCursor `json:"work,omitempty"`
 	// View names the state from which the object's first part was read. If it has ended or is
 	// missing, the request fails with transport.CodeGone.
@@ -45,10 +45,12 @@ func (c *ExportCursor) WithinObject() bool {
 	return c != nil && (c.From != "" || c.Database != nil || c.Work != nil)
 }
 
-// WorkCursor is the position of an export in the schedules and messages of an object.
+// WorkCursor is the position of an export in the schedules, messages and hashed idempotency keys of
+// an object.
 type WorkCursor struct {
-	Messages bool   `json:"messages,omitempty"` // the schedules are complete
-	From     []byte `json:"from,omitempty"`     // the name of a schedule, or the ID of a message
+	Messages bool `json:"messages,omitempty"` // the schedules are complete
+	// From is the name of a schedule, the ID of a message, or "#" and a hash.
+	From []byte `json:"from,omitempty"`
 }
 
 // DatabaseCursor is the position of an export in the database of an object.

@@ -16,14 +16,15 @@ import (
 	"github.com/ringfence/ringfence/node/admin/value"
 )
 
-// ExportedWork is what a line of an export has of an object's schedules, messages, expiry and index
-// entries.
+// ExportedWork is what a line of an export has of an object's schedules, messages, expiry, index
+// entries and older idempotency keys.
 type ExportedWork struct {
 	Expiry    *time.Time         `json:"expiry,omitempty"`
 	Indexes   []ExportedEntry    `json:"indexes,omitempty"`
 	Schedules []ExportedSchedule `json:"schedules,omitempty"`
 	Messages  []ExportedMessage  `json:"messages,omitempty"`
-	MoreWork  bool               `json:"more_work,omitempty"` // a later line has the last two
+	Hashes    [][]byte           `json:"hashed_keys,omitempty"` // see work.Hashed
+	MoreWork  bool               `json:"more_work,omitempty"`   // a later line has the last three
 	// CopySince marks a held copy from rewind --as, and is the time at which it was made.
 	CopySince time.Time `json:"copy_since,omitzero"`
 }
@@ -158,6 +159,13 @@ func (w *ExportedWork) contents(part bool) (c work.Contents, err error) {
 			return c, fmt.Errorf("message %d is invalid: %w", i+1, err)
 		}
 		c.Messages = append(c.Messages, m)
+	}
+	for i, b := range w.Hashes {
+		h, err := work.DecodeHashed(b)
+		if err != nil {
+			return c, fmt.Errorf("hashed key %d is invalid: %w", i+1, err)
+		}
+		c.Hashes = append(c.Hashes, h)
 	}
 	// The limits and the cron lines are checked where the host checks them.
 	trial := work.Contents{Schedules: c.Schedules, Indexes: c.Indexes}

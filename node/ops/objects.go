@@ -79,7 +79,9 @@ type Inspection struct {
 	Unfinished   bool   `json:"unfinished,omitempty"` // an import has stored only a part
 	StateVersion int    `json:"state_version"`
 	Idempotent   int    `json:"idempotent"` // idempotency keys that it remembers
-	Sockets      int    `json:"sockets"`
+	// MoreIdempotent says that there were too many of those to count them all.
+	MoreIdempotent bool `json:"more_idempotent,omitempty"`
+	Sockets        int  `json:"sockets"`
 	// LastError is the newest event that failed, if its owner remembers one.
 	LastError *tail.Record `json:"last_error"`
 

@@ -105,7 +105,7 @@ func (j *job) checkErased() {
 		id, part := work.Split(e.ID)
 		_, isRetry := post.RefOf(id, part)
 		if strings.Contains(string(w.Key), j.ev.Object.Key) && !shard.IsRecord(w.Key, shard.Post) &&
-			!shard.IsPostKey(w.Key) && !isRetry && part != shard.PartReceipts {
+			!shard.IsPostKey(w.Key) && !isRetry && !shard.IsSweep(part) {
 			j.s.r.n.w.fail("I27 expiry", "%v has expired, and leaves %s", j.ev.Object,
 				shard.DescribeKey(w.Key))
 		}

@@ -33,8 +33,8 @@ func Route(w shard.Write, noAlarms bool) (_ shard.Write, class, key string, _ er
 	if w.IsRange() {
 		return w, "", "", errRange(&w)
 	}
-	// It runs no code, so it stays with noAlarms too. Otherwise the receipts would stay forever.
-	if _, class, key, part, _ := shard.ParseDueKey(w.Key); part == shard.PartReceipts {
+	// It runs no code, so it stays with noAlarms too. Otherwise the records would stay forever.
+	if _, class, key, part, _ := shard.ParseDueKey(w.Key); shard.IsSweep(part) {
 		return w, class, key, nil
 	}
 	if class, key, ok := parseFiring(w.Key); ok {

@@ -160,5 +160,5 @@ func (s *Standby) inspectShard(state shard.Reader, r *run) (holds []shard.Write,
 // isWork reports whether a key of parseFiring stands for a schedule, a message or an expiry.
 func isWork(key []byte) bool {
 	_, _, _, part, isDue := shard.ParseDueKey(key)
-	return !isDue || part != "" && part != shard.PartReceipts
+	return !isDue || part != "" && !shard.IsSweep(part)
 }

@@ -52,6 +52,9 @@ var records = []Record{
 	{MetaMessages, "waiting messages", Work | Post | Listed | Exported | Restored | Fires},
 	{MetaReceipts, "receipts", Work | Post | Expires | Restored}, // a week after the rest
 	{MetaFolding, "unfolded event", Small | Listed | Expires | Restored},
+	// They outlive an expiry, so they are not Listed. A sweep removes them.
+	{MetaHashes, "older idempotency keys", Work | Exported | Rewound | CopiedAs | Restored},
+	{MetaSweep, "sweep of older keys", Work | Restored},
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 

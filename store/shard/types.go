@@ -197,6 +197,9 @@ const (
 	MetaReceipts  byte = 13 // begins the keys that say which messages it has received
 	// MetaFolding says that a large event is committed, and not yet folded.
 	MetaFolding byte = 14
+	// Package actor/host/work defines the next two.
+	MetaHashes byte = 15 // begins the keys of its older idempotency keys, by their hashes
+	MetaSweep  byte = 16 // when the next of those are removed
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128

@@ -17,8 +17,14 @@ func DueKey(at int64, class, key, part string) []byte {
 	return AlarmKey(at, class, key+"\x00"+part)
 }
 
-// PartReceipts is the part of a DueKey for the removal of an expired object's receipts.
-const PartReceipts = "r"
+// The parts of a DueKey that remove records of the host, and run no code.
+const (
+	PartReceipts = "r" // those of an expired object
+	PartHashes   = "k" // see MetaHashes
+)
+
+// IsSweep reports whether part is one of those.
+func IsSweep(part string) bool { return part == PartReceipts || part == PartHashes }
 
 // ParseDueKey returns the parts of a key that DueKey or AlarmKey made. part is empty for an alarm.
 func ParseDueKey(b []byte) (at int64, class, key, part string, ok bool) {

@@ -35,6 +35,7 @@ type call struct {
 	unwatch    func() bool // stops watching the caller's context; nil if await does that
 	giveUpCode actor.Code  // why the caller gave up: deadline, canceled, stopping
 	backlogged bool        // it has been in the backlog of a link
+	began      uint32      // in Unix seconds, if it has an idempotency key
 
 	finished chan struct{} // signals completion: closed if shared, else sent one token
 	shared   bool          // Wait may be called, from any number of goroutines

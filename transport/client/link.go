@@ -278,7 +278,17 @@ func (c *call) wire(left time.Duration) transport.Call {
 		Caller:        c.caller,
 		Trace:         c.trace.Encode(),
 		InSeries:      c.series != nil,
+		AgeSeconds:    c.age(),
 	}
+}
+
+// age returns transport.Call.AgeSeconds. It reads the time of day, which also passes while the
+// machine sleeps.
+func (c *call) age() uint32 {
+	if !c.mayHaveRun || c.idempotent == "" {
+		return 0
+	}
+	return uint32(max(time.Now().Unix()-int64(c.began), 0)) + 1
 }
 
 // withdraw implements sender.

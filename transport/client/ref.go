@@ -153,7 +153,9 @@ func (r *ref) enter(
 	c.arg = arg
 	c.size = len(arg)
 	c.chain = chain
-	c.idempotent = options.Idempotent
+	if c.idempotent = options.Idempotent; c.idempotent != "" {
+		c.began = uint32(time.Now().Unix())
+	}
 	c.repeatable, c.caller = c.idempotent != "", (*transport.Principal)(caller)
 	c.trace, c.series = tracing.From(ctx), transport.SeriesOf(ctx)
 	if len(chain) > 0 && cl.opts.Waiting != nil {

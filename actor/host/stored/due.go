@@ -107,7 +107,7 @@ func findDue(r shard.Reader, scope actor.ID) (map[actor.ID]dueObject, error) {
 
 // parseDue returns what one key says. The ID has no key if that is nothing.
 func parseDue(k, v []byte) (id actor.ID, o dueObject) {
-	if at, class, key, part, ok := shard.ParseDueKey(k); ok && part != shard.PartReceipts {
+	if at, class, key, part, ok := shard.ParseDueKey(k); ok && !shard.IsSweep(part) {
 		id, o.paused = actor.ID{Class: class, Key: key}, at == alarm.HeldDue
 		switch part {
 		case "":

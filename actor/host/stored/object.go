@@ -30,9 +30,9 @@ func Items(r shard.Reader, id actor.ID, prefix, from string,
 type Records struct {
 	Alarm   *alarm.Record // nil without one
 	Version int           // state version, or 0
-	Replies []Item        // of calls with an idempotency key, by that key
-	// Work: it has schedules, waiting messages, an expiry or index entries. They may be many, so
-	// packages work and post read them.
+	Replies []Item        // of the newest calls with an idempotency key, by that key
+	// Work: it has schedules, waiting messages, an expiry, index entries or older idempotency keys.
+	// They may be many, so packages work and post read them.
 	Work bool
 	raw  []Item
 }
@@ -42,7 +42,8 @@ var ErrRecord = shard.ErrUnknownRecord
 
 // ReadRecords reads the listed records about an object, without its automatic idempotency keys.
 func ReadRecords(r shard.Reader, id actor.ID) (out Records, err error) {
-	if out.Work, err = shard.HasRecords(r, id.Class, id.Key, shard.Work|shard.Listed); err != nil {
+	out.Work, err = shard.HasRecords(r, id.Class, id.Key, shard.Work|shard.Exported)
+	if err != nil {
 		return out, err
 	}
 	for _, in := range shard.RecordRanges(id.Class, id.Key, shard.Small|shard.Listed) {

@@ -77,6 +77,10 @@ func distinct(r shard.Reader, in shard.ObjectRange,
 		same := 0
 		err = scanKeys(r, in.Start, in.End, func(k []byte) bool {
 			class, key, rest, ok := shard.ParseObject(k)
+			if ok && len(rest) > 0 && rest[0] == shard.MetaHashes && !shard.IsObjectKey(k) {
+				in.Start, jump = shard.PrefixEnd(k[:len(k)-len(rest)+1]), true // there may be millions
+				return false
+			}
 			if !ok || shard.IsRecord(k, 0) &&
 				(!shard.IsRecord(k, shard.Listed) || shard.IsAutomaticRecord(rest)) {
 				return true

@@ -33,7 +33,8 @@ func Rewound(r shard.Reader, id actor.ID) (time.Time, error) {
 func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
 	records, err := ReadRecords(r, id)
 	empty := records.Alarm == nil && len(records.Replies) == 0
-	for _, in := range append(shard.RecordRanges(id.Class, id.Key, shard.Work|shard.Rewound),
+	work := shard.RecordRanges(id.Class, id.Key, shard.Work|shard.Rewound|shard.Listed)
+	for _, in := range append(work,
 		shard.PrefixRange(shard.ObjectPrefix(id.Class, id.Key)),
 		shard.PrefixRange(shard.PagePrefix(id.Class, id.Key))) {
 		if err == nil && empty {

@@ -14,10 +14,11 @@ import (
 type Contents struct {
 	Schedules []Planned
 	Messages  []post.Message // in order; their Origin does not count
-	Expiry    int64          // only in the first part
-	Indexes   []IndexEntry   // likewise
+	Hashes    []Hashed
+	Expiry    int64        // only in the first part
+	Indexes   []IndexEntry // likewise
 
-	More bool // a later part has schedules or messages
+	More bool // a later part has schedules, messages or hashes
 	// SchedulesBefore and MessagesBefore count those of the earlier parts.
 	SchedulesBefore, MessagesBefore int
 
@@ -50,7 +51,7 @@ func (c *Contents) Fires() bool {
 }
 
 // Any reports whether c has or announces anything.
-func (c *Contents) Any() bool { return c.Fires() || len(c.Indexes) > 0 }
+func (c *Contents) Any() bool { return c.Fires() || len(c.Indexes)+len(c.Hashes) > 0 }
 
 // NeedsUses reports whether the shard needs a shard.UsesKey for c.
 func (c *Contents) NeedsUses() bool { return len(c.Schedules)+len(c.Indexes) > 0 || c.Expiry != 0 }
@@ -126,6 +127,9 @@ func (o Object) Import(c *Contents, hold Hold, origin post.Origin,
 			return nil, err
 		}
 	}
+	if err := d.add(o.PutHashes(nil, c.Hashes, 0, now)); err != nil {
+		return nil, err
+	}
 	var err error
 	if c.Expiry != 0 && c.Dormant {
 		err = d.add(o.dormantExpiry(c.Expiry), nil)
@@ -145,8 +149,9 @@ func (o Object) Import(c *Contents, hold Hold, origin post.Origin,
 	return ws, err
 }
 
-// Matches reports whether the object has what c says, apart from messages. first says that c is the
-// first part. How far a schedule has got does not count: a cron is the same after it has run.
+// Matches reports whether the object has what c says, apart from messages and hashes. first says
+// that c is the first part. How far a schedule has got does not count: a cron is the same after it
+// has run.
 func (o Object) Matches(c *Contents, first bool) (bool, error) {
 	for _, p := range c.Schedules {
 		if len(p.Ran) > 0 {
@@ -191,7 +196,7 @@ func (o Object) Matches(c *Contents, first bool) (bool, error) {
 }
 
 // Ends reports whether c is the part that completes the object's schedules and messages.
-func (c *Contents) Ends(first bool) bool { return !c.More && (first || c.Fires()) }
+func (c *Contents) Ends(first bool) bool { return !c.More && (first || c.Any()) }
 
 // Fires reports whether the object has schedules or an expiry.
 func (o Object) Fires() (bool, error) {

@@ -40,7 +40,7 @@ func (s stored) List(start, end []byte, limit int) (ws []shard.Write, _ error) {
 	return ws, err
 }
 
-// The parts of an object in the due index, beside its alarm, post.PartRetry and shard.PartReceipts.
+// The parts of an object in the due index, beside its alarm, post.PartRetry and the sweeps.
 const (
 	PartSchedules = "s"
 	PartExpiry    = "e"

@@ -33,6 +33,9 @@ type Family struct {
 	// DelayAlarm returns how much longer an alarm that is due must wait. It gets what the
 	// constructor has returned, and has that object's turn. It may be nil.
 	DelayAlarm func(object any, due time.Time) time.Duration
+	// IdempotencyTTL returns that option for what the constructor has returned, or 0. It must take
+	// no lock, and may be nil.
+	IdempotencyTTL func(object any) time.Duration
 }
 
 // Work is the work of a family's objects that outlasts their events, such as a stream.

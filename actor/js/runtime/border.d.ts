@@ -352,7 +352,9 @@ export interface Exports {
 
 /** What Go starts through the export event. */
 export interface Handlers {
-  construct: (c: Context, exported: string, cls: string, key: string, name: string | null) => void
+  /** Returns the class's idempotencyTtl as a duration of Go, if it has one. */
+  construct: (c: Context, exported: string, cls: string, key: string,
+    name: string | null) => string | null
   method: (c: Context, name: string | null, args: Tree) => Tree | Pending
   methodWithStubs: (c: Context, name: string | null, args: Tree) => Promise<Tree>
   stubEvent: (c: Context, sending: number, index: number, pathAndArguments: Tree) => Promise<Tree>

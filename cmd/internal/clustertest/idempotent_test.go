@@ -19,8 +19,7 @@ import (
 )
 
 // onceCounters is the number of counters that the callers share. It is small enough that each has a
-// call in flight when its owner dies, and large enough that none sees 1,024 other keys while a call
-// is repeated.
+// call in flight when its owner dies.
 const onceCounters = 16
 
 // TestConformanceIdempotent kills owners while callers increment counters. Each call has its own

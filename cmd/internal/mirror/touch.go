@@ -56,6 +56,8 @@ func (c classes) selectWrite(w shard.Write) (_ shard.Write, wanted bool, _ error
 		return w, false, nil
 	case shard.IsObjectKey(w.Key):
 		return w, !isLedger(class, name), nil
+	case ofObject && len(name) > 0 && name[0] == shard.MetaHashes:
+		return w, false, nil
 	case ofObject && len(name) > 0 && name[0] == shard.MetaReply:
 		w.Value = nil // only its existence matters
 		return w, !shard.IsAutomaticRecord(name), nil

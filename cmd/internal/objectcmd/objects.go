@@ -178,7 +178,9 @@ func writeInspection(w io.Writer, i *ops.Inspection) error {
 	if i.StateVersion > 0 {
 		row("state version", "%d", i.StateVersion)
 	}
-	if i.Idempotent > 0 {
+	if i.MoreIdempotent {
+		row("idempotency keys", "at least %d", i.Idempotent)
+	} else if i.Idempotent > 0 {
 		row("idempotency keys", "%d", i.Idempotent)
 	}
 	if i.Sockets > 0 {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/store/shard"
@@ -18,18 +19,18 @@ type Object struct {
 
 // Facts is what the owner knows about an object and its shard.
 type Facts struct {
-	Alarm        *alarm.Record      // nil: none
-	Closed       bool               // for a rewind
-	Importing    bool               // an import has stored only a part of the object
-	Import       string             // the name of that import
-	Waiting      int                // how many of its messages wait
-	Uses         bool               // the class has a shard.UsesKey
-	DerivedIndex string             // the index whose entry the host corrects, if any
-	ClassVersion int                // the highest state version of the class in the shard
-	Origin       post.Origin        // of the shard's messages
-	Now          int64              // in milliseconds since 1970
-	Nonce        func() uint64      // for each imported schedule
-	CheckReply   func([]byte) error // refuses a stored reply that the host cannot read
+	Alarm        *alarm.Record // nil: none
+	Closed       bool          // for a rewind
+	Importing    bool          // an import has stored only a part of the object
+	Import       string        // the name of that import
+	Waiting      int           // how many of its messages wait
+	Uses         bool          // the class has a shard.UsesKey
+	DerivedIndex string        // the index whose entry the host corrects, if any
+	ClassVersion int           // the highest state version of the class in the shard
+	Origin       post.Origin   // of the shard's messages
+	Now          int64         // in milliseconds since 1970
+	Nonce        func() uint64 // for each imported schedule
+	Keys         ledger.Terms
 }
 
 func (o *Object) itemKey(name string) []byte {
@@ -79,21 +80,32 @@ func (b *batch) add(ws []shard.Write, err error) {
 func (b *batch) writes() ([]shard.Write, error) { return append(b.ranges, b.keys...), b.err }
 
 // Deletion returns the writes that remove the storage and the records that a rewind replaces.
-func (o *Object) Deletion() ([]shard.Write, error) { return o.removeData(shard.Rewound).writes() }
+func (o *Object) Deletion() ([]shard.Write, error) {
+	b := o.removeData(shard.Rewound)
+	o.removeHashes(b)
+	return b.writes()
+}
 
 // Erasure returns the writes that remove the storage and the records that expire.
 func (o *Object) Erasure() ([]shard.Write, error) {
 	b := o.removeData(shard.Expires)
+	o.removeHashes(b)
 	b.add(o.Work.RemovalOfReceipts())
 	b.add(o.Work.DropHold())
 	return b.writes()
 }
 
-// Expiration is Erasure for an object that has expired. Its receipts go later.
+// Expiration is Erasure for an object that has expired. Its receipts and idempotency keys go later.
 func (o *Object) Expiration() ([]shard.Write, error) {
 	b := o.removeData(shard.Expires)
 	b.add(o.Work.ExpireReceipts(o.Now))
+	b.add(ledger.Expire(o.Work, o.Keys))
 	return b.writes()
+}
+
+func (o *Object) removeHashes(b *batch) {
+	b.add(o.removePrefix(o.Work.HashesPrefix(), fewKeys))
+	b.add(o.Work.DropSweep())
 }
 
 // removeData removes what the object's code has stored, and the small records with the traits.

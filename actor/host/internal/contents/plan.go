@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/work"
@@ -365,7 +366,7 @@ func (o *Object) importPart(c *Content, old *alarm.Record, erased bool) ([]shard
 // StateWrites returns the writes that store c, except for its work. old is the object's alarm.
 func (o *Object) StateWrites(c *Content, old *alarm.Record) ([]shard.Write, error) {
 	for _, e := range c.Replies {
-		if err := o.CheckReply(actor.SharedBytes(e.Value)); err != nil {
+		if err := new(ledger.Record).Decode(actor.SharedBytes(e.Value)); err != nil {
 			return nil, actor.Returned(
 				fmt.Errorf("the reply of the idempotency key %.40q: %w", e.Key, err))
 		}
@@ -390,6 +391,10 @@ func (o *Object) StateWrites(c *Content, old *alarm.Record) ([]shard.Write, erro
 // Work is held from the object's first part to its last, and with c.Hold beyond that. Otherwise its
 // messages would leave, and its expiry would delete it, while it is half stored.
 func (o *Object) workWrites(c *Content, erased bool) ([]shard.Write, error) {
+	if err := o.checkHashes(c.Work.Hashes); err != nil {
+		return nil, err
+	}
+
 	into, hold := o.Work, work.EndHold
 	if erased {
 		into.Reader = nil
@@ -409,6 +414,20 @@ func (o *Object) workWrites(c *Content, erased bool) ([]shard.Write, error) {
 		ws = append(ws, shard.Write{Key: shard.UsesKey(o.Work.ID.Class), Value: []byte{}})
 	}
 	return ws, err
+}
+
+func (o *Object) checkHashes(hashes []work.Hashed) error {
+	if len(hashes) > 0 && o.Keys.Life == 0 {
+		return o.refuseImport("cannot import %v: a member runs the previous version, which keeps "+
+			"fewer idempotency keys than the object has; finish the upgrade first", o.Work.ID)
+	}
+	for _, h := range hashes {
+		if err := new(ledger.Record).Decode(h.Record); err != nil {
+			return o.refuseImport("the reply of the hashed idempotency key %x is invalid: %v",
+				h.Hash, err)
+		}
+	}
+	return nil
 }
 
 // pauseWork returns the writes that hold the object's work back, if it has any.

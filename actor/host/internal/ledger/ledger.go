@@ -12,7 +12,7 @@ import (
 )
 
 // Kind is the origin of an idempotency key. A key pushes out only keys of its own kind.
-// Otherwise an audience that leaves, or a page that polls, would make a buyer's retry run twice.
+// Otherwise an audience that leaves, or a page that polls, would cost a buyer's retry its reply.
 type Kind uint8
 
 const (
@@ -39,9 +39,9 @@ func KindOf(key string) Kind {
 // automaticBytes is actor.IdempotentBytes for the other kinds.
 const automaticBytes = 512 << 10
 
-// Ledger tracks the idempotency keys of an activation's object: those that are stored, and those
-// whose calls are in progress. It includes records whose batches are not yet applied. If such a
-// batch is lost, the activation ends, and the ledger with it. Its lock is taken last.
+// Ledger tracks the idempotency keys of an activation's object: the newest that are stored, and
+// those whose calls are in progress. It includes records whose batches are not yet applied. If such
+// a batch is lost, the activation ends, and the ledger with it. Its lock is taken last.
 type Ledger struct {
 	mu     sync.Mutex
 	begun  map[string]*Attempt
@@ -50,7 +50,7 @@ type Ledger struct {
 
 type keptKeys struct {
 	keys  []Stored // oldest first
-	bytes int      // size of all their records
+	large int      // size of their large replies
 	seq   uint64   // number of the newest record
 }
 
@@ -58,13 +58,15 @@ type keptKeys struct {
 type Stored struct {
 	Key   string
 	Seq   uint64
-	Bytes int // of key and record
+	Large int // bytes of its reply, or 0 if that is small
 }
 
 // Attempt is a running call with an idempotency key.
 type Attempt struct {
-	Key string
-	Arg []byte // hash of the argument
+	Key  string
+	Arg  []byte // hash of the argument
+	Room Room
+	seq  uint64 // of its record, once it has one
 	// Noted: a submitted batch says that the method has begun. The event's lock guards it.
 	Noted bool
 	Task  atomic.Bool   // the method may have called WaitUntil
@@ -114,7 +116,7 @@ func (l *Ledger) Load(kind Kind, keys []Stored) {
 	slices.SortFunc(keys, func(a, b Stored) int { return cmp.Compare(a.Seq, b.Seq) })
 	kept := &keptKeys{keys: keys}
 	for _, k := range keys {
-		kept.bytes += k.Bytes
+		kept.large += k.Large
 		kept.seq = k.Seq
 	}
 	l.mu.Lock()
@@ -122,37 +124,99 @@ func (l *Ledger) Load(kind Kind, keys []Stored) {
 	l.stored[kind] = kept
 }
 
-// Add gives rec its number and replaces an earlier record of its key. It returns the encoded
-// record, and the keys to forget so that there is room for it, but not more than most.
-//
-// Age does not count: an owner whose clock is a day ahead would forget every key, and calls would
-// run twice.
-func (l *Ledger) Add(rec *Record, key string, most int) (value []byte, forgotten []string) {
+// Bounds of what one call moves. Both are more than one record can displace.
+const (
+	maxLeaving   = 16
+	maxShrinking = actor.IdempotentReplyBytes/actor.IdempotentSmallBytes + 1
+)
+
+// excess names the records that are in the way of one more.
+type excess struct {
+	seq       uint64   // of the newest record at that time
+	leaving   []Stored // the oldest ones, which become hashes
+	shrinking []Stored // they stay, but lose their large replies
+}
+
+func (l *Ledger) findExcess(kind Kind) excess {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	kind := KindOf(key)
 	kept, room := l.stored[kind], automaticBytes
 	if kind == Chosen {
 		room = actor.IdempotentBytes
 	}
-	kept.seq++
-	rec.Seq = kept.seq
-	value = rec.Encode()
-	if i := slices.IndexFunc(kept.keys, func(k Stored) bool { return k.Key == key }); i >= 0 {
-		kept.forget(i)
+
+	n := min(max(len(kept.keys)+1-actor.IdempotentKeys, 0), maxLeaving)
+	e := excess{seq: kept.seq, leaving: slices.Clone(kept.keys[:n])}
+	over := kept.large - room
+	for i := 0; over > 0 && i < len(kept.keys) && len(e.shrinking) < maxShrinking; i++ {
+		over -= kept.keys[i].Large
+		if i >= n && kept.keys[i].Large > 0 {
+			e.shrinking = append(e.shrinking, kept.keys[i])
+		}
 	}
-	size := len(key) + len(value)
-	for len(kept.keys) > 0 && len(forgotten) < most &&
-		(len(kept.keys) >= actor.IdempotentKeys || kept.bytes+size > room) {
-		forgotten = append(forgotten, kept.keys[0].Key)
-		kept.forget(0)
-	}
-	kept.keys = append(kept.keys, Stored{key, rec.Seq, size})
-	kept.bytes += size
-	return value, forgotten
+	return e
 }
 
-func (k *keptKeys) forget(i int) {
-	k.bytes -= k.keys[i].Bytes
-	k.keys = slices.Delete(k.keys, i, i+1)
+func (l *Ledger) oldest(kind Kind) (_ Stored, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if keys := l.stored[kind].keys; len(keys) > 0 {
+		return keys[0], true
+	}
+	return Stored{}, false
+}
+
+// isFull reports whether keys of a kind may have left. The previous release also forgot them for
+// the size of their replies, so the count says nothing.
+func (l *Ledger) isFull(kind Kind) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept := l.stored[kind]
+	return uint64(len(kept.keys)) < kept.seq
+}
+
+// Add gives rec its number, and returns the writes that store it in place of an earlier record of
+// the attempt. They also make its room, if that takes at most so many bytes. Otherwise the next
+// call does.
+func (l *Ledger) Add(id actor.ID, a *Attempt, rec *Record, bytes int) (ws []shard.Write) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	kept := l.stored[KindOf(a.Key)]
+
+	for i := range a.Room.writes {
+		bytes -= shard.WriteSize(&a.Room.writes[i])
+	}
+	if bytes >= 0 && a.Room.seq == kept.seq {
+		ws = a.Room.writes
+		kept.drop(&a.Room.excess)
+	}
+	if i, ok := kept.find(a.seq); ok {
+		kept.large -= kept.keys[i].Large
+		kept.keys = slices.Delete(kept.keys, i, i+1)
+	}
+
+	kept.seq++
+	rec.Seq, a.seq, a.Room = kept.seq, kept.seq, Room{}
+	stored := rec.Describe(a.Key)
+	kept.keys, kept.large = append(kept.keys, stored), kept.large+stored.Large
+	return append(ws, shard.Write{Key: RecordKey(id, a.Key), Value: rec.Encode()})
+}
+
+func (k *keptKeys) find(seq uint64) (int, bool) {
+	return slices.BinarySearchFunc(k.keys, seq,
+		func(s Stored, seq uint64) int { return cmp.Compare(s.Seq, seq) })
+}
+
+func (k *keptKeys) drop(e *excess) {
+	for _, s := range e.shrinking {
+		if i, ok := k.find(s.Seq); ok {
+			k.large -= k.keys[i].Large
+			k.keys[i].Large = 0
+		}
+	}
+	for _, s := range e.leaving {
+		k.large -= s.Large
+	}
+	clear(k.keys[:len(e.leaving)])
+	k.keys = k.keys[len(e.leaving):]
 }

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"io"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -14,7 +15,7 @@ import (
 type Record struct {
 	State    uint8
 	Seq      uint64 // numbers the object's records in the order in which they were made
-	At       int64  // time of the call in ms since the epoch; informational only
+	At       int64  // time of the call in ms since the epoch
 	Method   string
 	Arg      []byte // hash of the argument and its encoding
 	Encoding uint8
@@ -24,6 +25,7 @@ type Record struct {
 	App      string
 	Message  string
 	Caller   string // the user; empty: anybody may get the reply
+	Life     int64  // how many ms the class has chosen to keep the key, or 0
 }
 
 // The states of a record are stored. Never give a number another meaning.
@@ -32,7 +34,7 @@ const (
 	// elsewhere.
 	Begun     uint8 = 1
 	Answered  uint8 = 2
-	NotStored uint8 = 3 // the call ran, but its answer was too large to store
+	NotStored uint8 = 3 // the call ran, but its answer is not kept
 )
 
 const (
@@ -50,7 +52,9 @@ const (
 // library would first allocate up to some MiB.
 func (r *Record) Decode(b []byte) error {
 	in := bytes.NewReader(b)
-	dec := msgpack.NewDecoder(in)
+	dec := msgpack.GetDecoder()
+	defer msgpack.PutDecoder(dec)
+	dec.Reset(in)
 	fields, err := dec.DecodeArrayLen()
 	if err != nil {
 		return err
@@ -79,7 +83,7 @@ func (r *Record) Decode(b []byte) error {
 	}
 	*r = Record{}
 	for _, into := range []any{&r.State, &r.Seq, &r.At, &r.Method, &r.Arg, &r.Encoding, &r.Value,
-		&r.Code, &r.Flags, &r.App, &r.Message, &r.Caller} {
+		&r.Code, &r.Flags, &r.App, &r.Message, &r.Caller, &r.Life} {
 		take(into)
 	}
 	return err
@@ -99,8 +103,10 @@ func decodeBytes(dec *msgpack.Decoder, in *bytes.Reader) ([]byte, error) {
 }
 
 func (r *Record) Encode() []byte {
-	var buf bytes.Buffer
-	enc := msgpack.NewEncoder(&buf)
+	buf := bytes.NewBuffer(make([]byte, 0, 48+len(r.Method)+len(r.Arg)+len(r.Caller)+r.replySize()))
+	enc := msgpack.GetEncoder()
+	defer msgpack.PutEncoder(enc)
+	enc.Reset(buf)
 	enc.UseArrayEncodedStructs(true)
 	enc.UseCompactInts(true)
 	if err := enc.Encode(r); err != nil {
@@ -108,6 +114,57 @@ func (r *Record) Encode() []byte {
 		panic("ledger: a record cannot be encoded: " + err.Error())
 	}
 	return buf.Bytes()
+}
+
+func (r *Record) replySize() int { return len(r.Value) + len(r.App) + len(r.Message) }
+
+// LimitReply drops a reply of more than so many bytes.
+func (r *Record) LimitReply(bytes int) {
+	if r.replySize() > bytes {
+		r.DropReply()
+	}
+}
+
+// DropReply leaves only the fact that the call has run, unless the reply is empty anyway.
+func (r *Record) DropReply() {
+	if r.replySize() > 0 {
+		r.State, r.Encoding, r.Value = NotStored, 0, nil
+		r.Code, r.Flags, r.App, r.Message = 0, 0, "", ""
+	}
+}
+
+// Describe returns what a Ledger knows of the record of a key.
+func (r *Record) Describe(key string) Stored {
+	s := Stored{Key: key, Seq: r.Seq}
+	if r.replySize() > actor.IdempotentSmallBytes {
+		s.Large = r.replySize()
+	}
+	return s
+}
+
+// shortBytes is the size of the hashes in a short record. They only detect a key that is reused by
+// mistake.
+const shortBytes = 8
+
+// Shorten returns the record for a hashed key. It has no number, time, method or large reply.
+func (r Record) Shorten() Record {
+	call := sha256.Sum256(append([]byte(r.Method), r.Arg...))
+	r.Seq, r.At, r.Life, r.Method, r.Arg = 0, 0, 0, "", call[:shortBytes]
+	if r.Caller != "" {
+		user := sha256.Sum256([]byte(r.Caller))
+		r.Caller = string(user[:shortBytes])
+	}
+	r.LimitReply(actor.IdempotentSmallBytes)
+	return r
+}
+
+// Compare reports whether a call, given as its full record, has the user and the method and
+// argument of the call that r records.
+func (r *Record) Compare(call Record) (sameUser, sameCall bool) {
+	if len(r.Arg) == shortBytes {
+		call = call.Shorten()
+	}
+	return r.Caller == call.Caller, r.Method == call.Method && bytes.Equal(r.Arg, call.Arg)
 }
 
 func (r *Record) SetError(e *actor.Error) {

@@ -20,20 +20,21 @@ const (
 )
 
 // Copy turns the writes that a backup has of one object into batches for that or another object.
-// Storage, pages and schedules pass through, so its memory does not grow with them. Other records
-// wait for the end: the host bounds their number, and only their last values count.
+// Storage, pages, schedules and hashed idempotency keys pass through, so its memory does not grow
+// with them. Other records wait for the end: the host bounds their number, and only their last
+// values count.
 type Copy struct {
 	from, to actor.ID
 	emit     func([]shard.Write) error
 	// spaces are the prefixes of the source that the host removes as a whole: storage, pages,
-	// scratch pages and schedules.
-	spaces  [4][]byte
+	// scratch pages, schedules and hashes.
+	spaces  [5][]byte
 	head    []byte            // the key of the schedules' head, which waits with the records
 	posted  bool              // the source had messages or receipts
 	records map[string][]byte // by their keys in the source
 	parts   map[string]bool   // the keys of the parts of large events that are stored
 
-	removed [4]bool                // the batch begins by removing these spaces
+	removed [5]bool                // the batch begins by removing these spaces
 	writes  map[string]shard.Write // of the batch, by their keys in the source
 	size    int
 }
@@ -44,10 +45,11 @@ func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 	return &Copy{from: from, to: to, emit: emit, records: map[string][]byte{},
 		writes: map[string]shard.Write{}, parts: map[string]bool{},
 		head: work.Object{ID: from}.SchedulesKey(),
-		spaces: [4][]byte{shard.ObjectPrefix(from.Class, from.Key),
+		spaces: [5][]byte{shard.ObjectPrefix(from.Class, from.Key),
 			shard.PagePrefix(from.Class, from.Key),
 			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
-			shard.MetaKey(from.Class, from.Key, shard.MetaSchedules)}}
+			shard.MetaKey(from.Class, from.Key, shard.MetaSchedules),
+			shard.MetaKey(from.Class, from.Key, shard.MetaHashes)}}
 }
 
 // Keys returns the ranges of the keys whose writes Add needs, in order.
@@ -77,7 +79,8 @@ func (c *Copy) Add(ws []shard.Write) error {
 		switch w := &ws[i]; {
 		case w.IsRange():
 			err = c.remove(w)
-		case bytes.HasPrefix(w.Key, c.spaces[0]), bytes.HasPrefix(w.Key, c.spaces[1]):
+		case bytes.HasPrefix(w.Key, c.spaces[0]), bytes.HasPrefix(w.Key, c.spaces[1]),
+			bytes.HasPrefix(w.Key, c.spaces[4]):
 			err = c.put(w)
 		case bytes.HasPrefix(w.Key, c.spaces[3]) && !bytes.Equal(w.Key, c.head):
 			if c.takesRecord(w.Key) {
@@ -164,7 +167,7 @@ func (c *Copy) flush() error {
 		batch = append(batch, c.writes[key])
 	}
 	clear(c.writes)
-	c.removed, c.size = [4]bool{}, 0
+	c.removed, c.size = [5]bool{}, 0
 	if len(batch) == 0 {
 		return nil
 	}
