@@ -18,10 +18,5 @@ func (rt *Runtime) NoteBounce(ctx context.Context, p *program.Program, b email.B
 	}
 
 	status := "status " + cmp.Or(b.Status, "unknown") // doctor shows no addresses
-	if b.Loss != "" {
-		rt.traffic.NoteEmail(p, traffic.EmailLost, b.ID+b.Recipient,
-			"a forward has bounced with "+status)
-	} else {
-		rt.traffic.NoteEmail(p, traffic.EmailBounced, b.ID+b.Recipient, status)
-	}
+	rt.traffic.NoteEmail(p, traffic.EmailBounced, b.ID+b.Recipient, status)
 }

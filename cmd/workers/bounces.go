@@ -37,6 +37,9 @@ func (p *process) LoadBounceKey(ctx context.Context, fresh []byte) ([]byte, erro
 	return e.Value, nil
 }
 
+// IsUpgraded is always true in a gateway, which is upgraded after the nodes.
+func (p *process) IsUpgraded() bool { return p.checkUpgraded() == nil }
+
 func (p *process) ListWorkers(ctx context.Context) (names []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)
 	defer cancel()

@@ -205,10 +205,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Email: []ops.EmailOutcomes{{Worker: "desk",
 				Event: ops.EmailBounced, Periods: []ops.OutcomePeriod{{Failed: 3}}}}}}
 		},
-		"workers-email-lost": func(f facts) {
-			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Email: []ops.EmailOutcomes{
-				{Worker: "desk", Event: ops.EmailLost, Periods: []ops.OutcomePeriod{{Failed: 1}}}}}}
-		},
 		"workers-email-flags": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{Domains: "a.test"}}
 			f.Checkups[1].Workers = &ops.WorkersStatus{Email: ops.WorkersEmail{Domains: "b.test"}}
@@ -265,7 +261,6 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems rebuilt")
 		delete(want, "problems scrub-late")
 		delete(want, "problems workers-maintenance")
-		delete(want, "problems workers-email-lost")
 		delete(want, "problems workers-email-bouncing")
 		if cause != "" {
 			if harms[cause] == nil {
@@ -286,7 +281,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
 				"workers-v8", "held-objects", "backup-beside", "step-limit", "workers-maintenance",
 				"workers-unsupported", "rebuilt", "scrub-late",
-				"workers-email-lost", "workers-email-bouncing"}, cause) ||
+				"workers-email-bouncing"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

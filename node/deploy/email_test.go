@@ -62,11 +62,9 @@ func TestOnlyTheNewestTableBouncesEmail(t *testing.T) {
 }
 
 func TestDoctorKnowsTheEventsOfEmailByTheMetersNames(t *testing.T) {
-	noted := [...]string{traffic.EmailReceived, traffic.EmailSent, traffic.EmailLost,
-		traffic.EmailBounced,
+	noted := [...]string{traffic.EmailReceived, traffic.EmailSent, traffic.EmailBounced,
 		traffic.EmailTaken}
-	known := [...]string{ops.EmailReceived, ops.EmailSent, ops.EmailLost, ops.EmailBounced,
-		ops.EmailTaken}
+	known := [...]string{ops.EmailReceived, ops.EmailSent, ops.EmailBounced, ops.EmailTaken}
 	if noted != known {
 		t.Errorf("the meter notes %q, and doctor knows %q", noted, known)
 	}

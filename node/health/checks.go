@@ -214,15 +214,9 @@ var checks = []check{
 		meaning: "a Worker's code keeps answering most requests with 503 and Retry-After",
 		advice: "if the site should be open, end its maintenance mode, or check the service " +
 			"whose responses it passes on"},
-	// A note: one full mailbox or a forged bounce must not page anybody.
-	{cause: "workers-email-lost", note: true, find: findLostForwards,
-		meaning: "a forwarded email has bounced, and its sender was not told",
-		advice: "find the bounces with tail --since 1d, and repair the destination; with " +
-			"--email-bounces, such a message returns to its sender; this note ends with the " +
-			"Worker's next deployment, or after a day"},
-	// A note too: forwarded spam bounces in the same way.
+	// A note: forwarded spam bounces in the same way.
 	{cause: "workers-email-bouncing", note: true, find: findBouncingEmail,
-		meaning: "with --email-bounces, half of a Worker's email of the last hour has bounced",
+		meaning: "half of a Worker's email of the last hour has bounced",
 		advice: "find the bounces with tail --since 1h, and their reasons in the relay's log; for " +
 			"a status of 5.7, check the domain's SPF, DKIM and DMARC records"},
 	// A note: the class has asked for this wait.

@@ -35,17 +35,6 @@ func findFailingRelays(f *Facts) []ops.Finding {
 
 func findDeferredEmail(f *Facts) []ops.Finding { return receiving.findOutages(f) }
 
-func findLostForwards(f *Facts) (found []ops.Finding) {
-	subjects := emailOutcomes(processOutcomes(f), map[string]string{ops.EmailLost: ""})
-	for _, worker := range slices.Sorted(maps.Keys(subjects)) {
-		if lost, _ := subjects[worker].pooled().sum(); lost > 0 {
-			found = append(found, ops.Finding{Problem: fmt.Sprintf("bounces say that the Worker "+
-				"%s has lost forwarded email: at least %d in the last day", worker, lost)})
-		}
-	}
-	return found
-}
-
 // findBouncingEmail reports a Worker whose mail the relay accepts, and then cannot deliver. A local
 // Postfix accepts everything, so a wrong SPF record or a blocklist shows in no other way.
 func findBouncingEmail(f *Facts) (found []ops.Finding) {

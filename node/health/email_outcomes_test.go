@@ -101,15 +101,6 @@ func TestTheEmailOfGatewaysIsJudged(t *testing.T) {
 	}
 }
 
-func TestALostForwardIsOnlyANote(t *testing.T) {
-	f := emailFacts(ops.EmailLost, periods(0, 46, 2, 0, 1))
-	found := slices.DeleteFunc(Diagnose(f).Findings,
-		func(x ops.Finding) bool { return !strings.Contains(x.Problem, "Worker desk") })
-	if len(found) != 1 || !found[0].Note || found[0].Cause != "workers-email-lost" {
-		t.Errorf("got %v", found)
-	}
-}
-
 func TestMostlyBouncingEmailIsANote(t *testing.T) {
 	const hours = 2 * 3600
 	for _, c := range []struct {

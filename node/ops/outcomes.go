@@ -17,7 +17,6 @@ type ProcessOutcomes struct {
 const (
 	EmailReceived = "received"
 	EmailSent     = "sent"
-	EmailLost     = "lost"
 	EmailBounced  = "bounced"
 	EmailTaken    = "taken"
 )

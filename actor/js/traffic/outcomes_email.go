@@ -11,8 +11,7 @@ import (
 const (
 	EmailReceived = "received" // a run of the handler
 	EmailSent     = "sent"     // a message for the relay
-	EmailLost     = "lost"     // a bounce has reported a forward that cannot be returned
-	EmailBounced  = "bounced"  // any other bounce has reached a signed address
+	EmailBounced  = "bounced"  // a bounce of a forward, or one for a signed address
 	EmailTaken    = "taken"    // a recipient at the LMTP port, unless its handler has failed
 )
 

@@ -22,6 +22,8 @@ const keyTime = 10 * time.Second
 type Cluster interface {
 	// LoadBounceKey returns the cluster's key. If there is none, it stores fresh, which may be nil.
 	LoadBounceKey(ctx context.Context, fresh []byte) ([]byte, error)
+	// IsUpgraded reports whether all members run this release.
+	IsUpgraded() bool
 	// ListWorkers returns the names of the deployed Workers.
 	ListWorkers(ctx context.Context) ([]string, error)
 	// FindWorker returns the Worker that gets an address's mail, or else an *email.Rejection.
@@ -34,9 +36,9 @@ type Cluster interface {
 	ReportBounce(ctx context.Context, b email.Bounce)
 }
 
-// Bounces stands between Workers and the mail servers. As an email.Relay, it gives messages a
-// signed envelope sender. As Workers, it takes the mail for such addresses, even without an
-// Address: another process may have one, or this one may have had one.
+// Bounces stands between Workers and the mail servers. As an email.Relay, it signs the envelope
+// sender of each forward, and with an Address that of every message. As Workers, it takes the mail
+// for all signed addresses, whichever process has made them, and before any Worker's address.
 type Bounces struct {
 	Address string      // of --email-bounces, or ""
 	Relay   email.Relay // nil: none
@@ -48,18 +50,20 @@ type Bounces struct {
 
 // Send implements email.Relay.
 func (b *Bounces) Send(ctx context.Context, m email.Message) error {
-	if b.Address == "" || m.From == "" {
+	isSigned := b.Address != "" || m.ReturnTo != "" && b.Cluster.IsUpgraded()
+	if !isSigned || m.From == "" {
 		return b.Relay.Send(ctx, m)
 	}
 
 	key, err := b.loadKey(ctx, true)
 	if err != nil {
-		return fmt.Errorf("cannot sign the sender for --email-bounces: %w", err)
+		return fmt.Errorf("cannot sign the envelope sender: %w", err)
 	}
 	if bounce.LooksSigned(m.ReturnTo) && b.Domains.Has(m.ReturnTo) { // addresses never nest
 		m.ReturnTo = ""
 	}
-	m.From = key.Sign(b.Address, m.Worker, m.ReturnTo, time.Now())
+	base := cmp.Or(b.Address, bounce.Base(m.From, m.ReturnTo))
+	m.From = key.Sign(base, m.Worker, m.ReturnTo, time.Now())
 	return b.Relay.Send(ctx, m)
 }
 
@@ -156,8 +160,9 @@ func (b *Bounces) ReceiveEmail(ctx context.Context, m email.Incoming) error {
 	return b.Cluster.RunHandler(ctx, m)
 }
 
-// reportLostForward reports m if it is the bounce of a forward whose sender was not signed. Such a
-// bounce proves nothing, so nothing is sent because of it.
+// reportLostForward reports m if it is the bounce of a forward without a valid signature: that left
+// before the upgrade had finished, or a restore has lost the key. Such a bounce proves nothing, so
+// nothing is sent because of it.
 func (b *Bounces) reportLostForward(ctx context.Context, m email.Incoming) {
 	r := bounce.Read(m.From, open(m))
 	if r.Kind != bounce.Failure {
@@ -165,13 +170,14 @@ func (b *Bounces) reportLostForward(ctx context.Context, m email.Incoming) {
 	}
 
 	for _, hop := range r.Hops() {
-		if !strings.EqualFold(hop.Receiver, m.To) {
+		if !strings.EqualFold(hop.Receiver, m.To) &&
+			!bounce.IsUnder(m.To, bounce.Base(hop.Receiver, "")) {
 			continue
 		}
 		if worker, err := b.Cluster.FindWorker(ctx, m.To); err == nil { // else RunHandler fails too
 			b.Cluster.ReportBounce(ctx, email.Bounce{Worker: worker, ID: r.ID, Status: r.Status,
 				MessageID: r.MessageID(), Recipient: cmp.Or(r.Recipient, hop.Destination),
-				Loss: "only --email-bounces can return it to its sender"})
+				Loss: "its envelope sender has no valid signature"})
 		}
 		return
 	}
@@ -216,10 +222,11 @@ func (b *Bounces) takeBounce(ctx context.Context, m email.Incoming, to *signed) 
 
 // sendNotice returns why the notice can never be sent, or else a temporary error, or neither.
 func (b *Bounces) sendNotice(ctx context.Context, to string, notice []byte) (loss string, _ error) {
-	if b.Relay == nil {
-		return "this process has no --email-relay to return it through", nil
+	if b.Relay == nil { // the mail server tries again, perhaps at another process
+		return "", errors.New("cannot return a bounce: this process has no relay; start it with " +
+			"--email-relay")
 	}
-	if b.Domains.Has(to) { // a handler that got the notice could send its message again, forever
+	if b.Address != "" && b.Domains.Has(to) { // the flag keeps all bounces from handlers
 		if _, err := b.Cluster.FindWorker(ctx, to); err == nil {
 			return "its sender is the address of a Worker", nil
 		} else if !isRejection(err) {

@@ -15,6 +15,7 @@ type bounceCluster struct {
 	key              []byte
 	listed           string // an address that desk has besides its catch-all
 	keyErr, relayErr error
+	isMixed          bool // a member runs the previous release
 
 	sent    []email.Message
 	handled []email.Incoming
@@ -27,6 +28,8 @@ func (c *bounceCluster) LoadBounceKey(_ context.Context, fresh []byte) ([]byte, 
 	}
 	return c.key, c.keyErr
 }
+
+func (c *bounceCluster) IsUpgraded() bool { return !c.isMixed }
 
 func (c *bounceCluster) ListWorkers(context.Context) ([]string, error) {
 	return []string{"blog", "desk", "shop"}, nil
@@ -87,7 +90,7 @@ const (
 		"X-Loop: help@example.com team@example.org\n"
 )
 
-func TestOnlyTheFlagChangesAnEnvelope(t *testing.T) {
+func TestOnlyTheFlagChangesTheEnvelopeOfAWorkersOwnMessage(t *testing.T) {
 	c := &bounceCluster{keyErr: errors.New("no owner")}
 	for _, e := range []struct{ flag, from string }{{"", "help@example.com"}, {bounceBase, ""}} {
 		c.sent = nil
@@ -103,6 +106,96 @@ func TestOnlyTheFlagChangesAnEnvelope(t *testing.T) {
 	}
 }
 
+// forward returns the envelope sender of a forward by a process without the flag.
+func (c *bounceCluster) forward(t *testing.T, sender, receiver string) string {
+	t.Helper()
+	m := email.Message{From: receiver, Worker: "desk", ReturnTo: sender}
+	if err := c.process("").Send(t.Context(), m); err != nil {
+		t.Fatal(err)
+	}
+	from := c.sent[0].From
+	c.sent = nil
+	return from
+}
+
+func TestAForwardReturnsToItsSenderWithoutTheFlag(t *testing.T) {
+	long := strings.Repeat("a", 64)
+	for _, e := range []struct{ sender, receiver, start string }{
+		{"ann@example.org", "help@example.com", "help+b="},
+		{"ann+x=y@example.org", "Help+42+b=7@Example.com", "Help+b="},
+		{"ann@example.org", "o'neil.x@example.com", "o'neil.x+b="},
+		{"ann@example.org", `"help+a b"@example.com`, "help+b="},
+		{"ann@example.org", long + "@example.com", long + "+b="},
+		{long + long + long + "@example.org", long + "@example.com", "bounces+b="},
+		{"ann@example.org", "+15551234@example.com", "bounces+b="},
+		{"ann@example.org", `"a b@c"@example.com`, "bounces+b="},
+		{"ann@example.org", "a.+b@example.com", "bounces+b="},
+	} {
+		for _, fold := range []func(string) string{strings.Clone, strings.ToLower, strings.ToUpper} {
+			c := new(bounceCluster)
+			from := c.forward(t, e.sender, e.receiver)
+			if !strings.HasPrefix(from, e.start) {
+				t.Errorf("%+v: the envelope sender is %s", e, from)
+			}
+
+			err := receive(t, c.process(""), "", fold(from), lostForward)
+			if err != nil || c.handled != nil || len(c.sent) != 1 || c.sent[0].From != "" ||
+				!strings.EqualFold(c.sent[0].To[0], e.sender) || !c.reports[0].IsReturned {
+				t.Errorf("%+v: got %v, %+v", e, err, c)
+			}
+		}
+	}
+
+	from := new(bounceCluster).forward(t, "ann@example.org", "help@bücher.test")
+	if !strings.HasSuffix(from, "@xn--bcher-kva.test") {
+		t.Errorf("a relay may convert the domain of %s", from)
+	}
+}
+
+func TestAForwardKeepsItsEnvelopeUntilAllMembersAreUpgraded(t *testing.T) {
+	c := &bounceCluster{isMixed: true}
+	if from := c.forward(t, "ann@example.org", "help@example.com"); from != "help@example.com" {
+		t.Errorf("the envelope sender is %s", from)
+	}
+	if from := c.sign(t, "ann@example.org"); !bounce.LooksSigned(from) {
+		t.Errorf("with the flag, the envelope sender is %s", from)
+	}
+}
+
+func TestAForgedBounceOfAForwardSendsNothing(t *testing.T) {
+	c := new(bounceCluster)
+	forged := strings.Replace(c.forward(t, "ann@example.org", "help@example.com"), "=ann=", "=bob=", 1)
+	err := receive(t, c.process(""), "", forged, lostForward)
+	if err != nil || c.sent != nil || len(c.handled) != 1 || len(c.reports) != 1 ||
+		c.reports[0].IsReturned {
+		t.Errorf("got %v, %+v", err, c)
+	}
+}
+
+func TestOnlyTheFlagKeepsANoticeFromAWorker(t *testing.T) {
+	for flag, want := range map[string]string{"": "was returned", bounceBase: "address of a Worker"} {
+		c := new(bounceCluster)
+		err := receive(t, c.process(flag), "", c.sign(t, "shop@example.com"), lostForward)
+		if err != nil || !strings.Contains(c.reports[0].Error(), want) ||
+			(c.sent == nil) != (flag != "") {
+			t.Errorf("flag %q: got %v, %+v", flag, err, c)
+		}
+	}
+}
+
+func TestAProcessWithoutARelayLeavesABounceToAnother(t *testing.T) {
+	c := new(bounceCluster)
+	address := c.forward(t, "ann@example.org", "help@example.com")
+	b := c.process("")
+	b.Relay = nil
+	if err := receive(t, b, "", address, lostForward); err == nil || isRejection(err) {
+		t.Errorf("got %v, want a temporary failure", err)
+	}
+	if err := receive(t, c.process(""), "", address, lostForward); err != nil || len(c.sent) != 1 {
+		t.Errorf("got %v, %+v", err, c)
+	}
+}
+
 func TestABounceIsReturnedOrReportedAsLost(t *testing.T) {
 	refusal := &email.Error{Code: "E_DELIVERY_FAILED"}
 	for _, e := range []struct {
@@ -113,7 +206,6 @@ func TestABounceIsReturnedOrReportedAsLost(t *testing.T) {
 		{"", plainBounce, nil, "an email to team@example.org has bounced with status 5.2.2"},
 		{"ann@example.org", lostForward, nil, "was returned"},
 		{"ann@example.org", lostForward, refusal, "lost: the relay"},
-		{"shop@example.com", lostForward, nil, "lost: its sender is the address of a Worker"},
 		{strings.Repeat("a", 240) + "@example.org", lostForward, nil, "lost: the bounce address"},
 	} {
 		for _, flag := range []string{bounceBase, "", "other@example.com"} {
@@ -212,7 +304,7 @@ func TestAHandlerSeesNoSignedSender(t *testing.T) {
 	}
 }
 
-func TestWithoutTheFlagALostForwardIsReportedAndHandled(t *testing.T) {
+func TestTheBounceOfAnUnsignedForwardIsReportedAndHandled(t *testing.T) {
 	for _, e := range []struct {
 		from, to, text string
 		reports        int

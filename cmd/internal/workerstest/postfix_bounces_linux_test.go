@@ -52,7 +52,14 @@ func (s *mailSite) forwardThroughKills() (refused []int) {
 }
 
 func TestPostfixReturnsRefusedForwards(t *testing.T) {
-	s := startMailSite(t, bounceAddress)
+	testForwardsReturn(t, startMailSite(t, bounceAddress), "bounces+b=")
+}
+
+func TestPostfixReturnsRefusedForwardsWithoutTheFlag(t *testing.T) {
+	testForwardsReturn(t, startMailSite(t, ""), "help+b=")
+}
+
+func testForwardsReturn(t *testing.T, s *mailSite, senderStart string) {
 	if s == nil {
 		return
 	}
@@ -69,25 +76,7 @@ func TestPostfixReturnsRefusedForwards(t *testing.T) {
 	}
 	s.keptErrors("desk").says(`a forward to full195@example.org has bounced with status 5\.2\.2, ` +
 		`and was returned`)
-}
-
-func TestPostfixReportsRefusedForwardsWithoutTheFlag(t *testing.T) {
-	s := startMailSite(t, "")
-	if s == nil {
-		return
-	}
-
-	refused := s.forwardThroughKills()
-	kept := s.keptErrors("desk")
-	for _, i := range refused {
-		if !strings.Contains(kept.out, fmt.Sprintf("full%d@example.org has bounced", i)) {
-			t.Errorf("the loss of forward %d is not reported", i)
-		}
-	}
-	if got := len(s.mailbox("log@example.org")); got < len(refused) {
-		t.Errorf("the handler has got %d of %d bounces", got, len(refused))
-	}
-	if from := s.mailbox("team1@example.org")[0].from; from != "help@example.com" {
+	if from := s.mailbox("team1@example.org")[0].from; !strings.HasPrefix(from, senderStart) {
 		t.Errorf("a forward has the sender %s", from)
 	}
 	s.does("doctor")

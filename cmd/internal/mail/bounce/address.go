@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/ringfence/ringfence/actor/js/email/idn"
 )
 
 // A signed address is LOCAL+b=TAG@DOMAIN, in the manner of the Sender Rewriting Scheme. TAG has
@@ -29,6 +31,8 @@ const (
 	workerLength    = 5
 
 	maxAddress = 254 // RFC 5321
+	// spareLocal replaces a LOCAL that cannot begin a signed address.
+	spareLocal = "bounces"
 	// validDays covers five days of retries for the message, and as many for its bounce.
 	validDays = 14
 )
@@ -37,6 +41,7 @@ var (
 	signedAddress = regexp.MustCompile(`(?i)^([^+@]+)\+b=([a-z2-7]{10})` +
 		`(([a-z0-9]{3})([a-z2-7]{5})([=-][^@]+)?@[^@]+)$`)
 	plainSender = regexp.MustCompile(`^[\w+=-]+(\.[\w+=-]+)*@[\w-]+(\.[\w-]+)*$`)
+	plainLocal  = regexp.MustCompile(`^[^\s"(),.:;<>@[\\\]]+(\.[^\s"(),.:;<>@[\\\]]+)*$`)
 	encoding    = base32.NewEncoding("abcdefghijklmnopqrstuvwxyz234567").
 			WithPadding(base32.NoPadding)
 )
@@ -56,8 +61,24 @@ type Origin struct {
 	worker   string // a hash
 }
 
-// Sign returns the envelope sender for a Worker's message. base is the address of
-// --email-bounces. returnTo is left out if no address can hold it.
+// Base returns the address from which to derive the envelope sender of a forward, given the one
+// that has received the message. Mail for that one is known to reach the cluster, and mail servers
+// route it alike with any +detail.
+func Base(receiver, returnTo string) string {
+	at := strings.LastIndexByte(receiver, '@')
+	local, _, _ := strings.Cut(strings.Trim(receiver[:max(at, 0)], `"`), "+")
+	domain := "@" + idn.ToASCII(receiver[at+1:]) // a relay might convert it, and break the signature
+
+	size := len(local+marker+encodeSender(returnTo)+domain) + signatureLength + dayLength +
+		workerLength
+	if !plainLocal.MatchString(local) || size > maxAddress {
+		local = spareLocal
+	}
+	return local + domain
+}
+
+// Sign returns the envelope sender for a Worker's message. base is the address of --email-bounces,
+// or a result of Base. returnTo is left out if no address can hold it.
 func (k Key) Sign(base, worker, returnTo string, now time.Time) string {
 	local, domain, _ := strings.Cut(base, "@")
 	day := fmt.Sprintf("%0*s", dayLength, strconv.FormatInt(dayOf(now), 36))
