@@ -14,10 +14,10 @@ const emailPrefix = "Email:"
 // It is no part of a loop, so work for it may be combined with work that has no chain.
 const UnpromptedEmail = "AUTO"
 
-// WithEmailChain returns c with a chain instead of its State, or c itself if chain is empty. If c
-// is nil, it begins a trace that is not sampled.
+// WithEmailChain returns a copy of c with a chain instead of its State. If c is nil, it begins a
+// trace that is not sampled. An empty chain only removes that of c, and otherwise returns c itself.
 func (c *Context) WithEmailChain(chain string) *Context {
-	if chain == "" {
+	if chain == "" && c.EmailChain() == "" {
 		return c
 	}
 
@@ -25,7 +25,10 @@ func (c *Context) WithEmailChain(chain string) *Context {
 	if c != nil {
 		next = *c
 	}
-	next.State = emailPrefix + chain
+	next.State = ""
+	if chain != "" {
+		next.State = emailPrefix + chain
+	}
 	return &next
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stores"
 	"github.com/ringfence/ringfence/actor/stores/trigger"
+	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // Table is the process's table of deployments. *deploy.Follower describes the methods.
@@ -224,7 +225,7 @@ func (o *object) Send(ctx context.Context, w stores.Write[Event]) (bool, error) 
 		return false, errNotFound
 	}
 	return stores.Apply(ctx, o.ledger, w, func(ctx context.Context, e Event) (bool, error) {
-		isAwaited, err := o.run.AddEvent(e.Type, e.Payload, now())
+		isAwaited, err := o.run.AddEvent(e.Type, e.Payload, tracing.From(ctx).EmailChain(), now())
 		o.save(ctx)
 		if isAwaited || o.news != nil {
 			o.notify(ctx)

@@ -280,6 +280,9 @@ func (p *pass) readOrders(ctx context.Context, all []scheduler.Order) ([]program
 		}
 		traced, span := driver.BeginSpan(ctx, p.state.ID().Class, o.Step)
 		orders[i].Trace = tracing.From(traced)
+		if chain := p.run.Head.EmailChain; chain != nil {
+			orders[i].Trace = orders[i].Trace.WithEmailChain(*chain)
+		}
 		if span != nil {
 			p.spans[o.Attempt] = span
 		}

@@ -13,7 +13,8 @@ func Refuse(code, format string, args ...any) error {
 
 // AddEvent queues an event, and reports whether a wait may take it now. A run that has ended
 // ignores events.
-func (r *Run) AddEvent(kind string, payload actor.Raw, now int64) (isAwaited bool, _ error) {
+func (r *Run) AddEvent(kind string, payload actor.Raw, emailChain string,
+	now int64) (isAwaited bool, _ error) {
 	h := &r.Head
 	isAwaited = h.Awaits == kind || h.Awaits == anyType
 	switch {
@@ -28,7 +29,8 @@ func (r *Run) AddEvent(kind string, payload actor.Raw, now int64) (isAwaited boo
 			h.Events, h.Bytes>>20)
 	}
 	h.LastEvent, h.Events, h.Bytes = h.LastEvent+1, h.Events+1, h.Bytes+len(payload)
-	e := Event{Number: h.LastEvent, Type: kind, Sent: now, Size: len(payload)}
+	e := Event{Number: h.LastEvent, Type: kind, Sent: now, Size: len(payload),
+		EmailChain: emailChain}
 	r.changes = append(r.changes, Change{Put: map[string]any{e.Key(): e,
 		formatKey(PayloadKey, e.Number): program.Result{Value: payload}}})
 	if r.IsLoaded() {

@@ -59,6 +59,10 @@ type Head struct {
 	LastEvent int `json:"last_event,omitempty"` // the newest Event.Number
 	Bytes     int `json:"bytes,omitempty"`      // as MaxBytes counts them
 	Unreached int `json:"unreached,omitempty"`  // how many steps were last reported as such
+
+	// EmailChain is that of the last event that a wait has taken, and replaces that of the start.
+	// Otherwise a run that sends email for each event would answer its own bounces.
+	EmailChain *string `json:"email_chain,omitempty"`
 }
 
 // anyType is Head.Awaits for waits of several types. If an event has this type, it costs a pass.
@@ -109,6 +113,8 @@ type Event struct {
 	Type   string `json:"type"`
 	Sent   int64  `json:"sent"`
 	Size   int    `json:"size"`
+
+	EmailChain string `json:"email_chain,omitempty"` // of its sender: see package tracing
 }
 
 func formatKey(prefix string, number int) string { return fmt.Sprintf("%s%06d", prefix, number) }

@@ -57,7 +57,7 @@ func TestWaitThatTwoAttemptsAskForTakesOneEvent(t *testing.T) {
 	p.Apply(program.Report{Obeyed: 2, Asks: nestedWait(2, 1e6)}, later)
 
 	for range 2 {
-		if _, err := p.run.AddEvent("go", nil, later); err != nil {
+		if _, err := p.run.AddEvent("go", nil, "", later); err != nil {
 			t.Fatal(err)
 		}
 	}

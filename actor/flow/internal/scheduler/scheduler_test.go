@@ -137,7 +137,7 @@ func TestRandomProgramsSurviveCrashesBetweenAnyWrites(t *testing.T) {
 				m.branches[i] = append(m.branches[i], kinds[m.random.IntN(len(kinds))])
 			}
 			for range 2 {
-				_, _ = r.AddEvent("go", actor.Raw{1}, m.now)
+				_, _ = r.AddEvent("go", actor.Raw{1}, "", m.now)
 			}
 			m.save(r, false)
 			for passes := 0; passes < 1000 && r.Head.Active(); passes++ {
@@ -164,7 +164,7 @@ func TestRunHoldsAGibibyteAtMost(t *testing.T) {
 	}
 	large := make(actor.Raw, MaxValue)
 	for i := range MaxBytes/MaxValue + 1 {
-		if _, err := r.AddEvent("go", large, 1); (err != nil) != (i == MaxBytes/MaxValue) {
+		if _, err := r.AddEvent("go", large, "", 1); (err != nil) != (i == MaxBytes/MaxValue) {
 			t.Fatalf("event %d: %v", i, err)
 		}
 	}

@@ -45,6 +45,7 @@ func (p *Pass) endWaits(now int64) {
 			s.Event, s.Sent, s.Size = e.event.Number, e.event.Sent, e.event.Size
 			c.Delete = []string{e.event.Key()}
 			p.run.Head.Events--
+			p.run.Head.EmailChain = new(e.event.EmailChain)
 		case s.Kind == journal.Wait:
 			timeout := makeTimeout(s.Timeout)
 			s.Fail(now, timeout.Name, timeout.Message)
