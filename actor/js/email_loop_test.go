@@ -200,24 +200,26 @@ func TestManyUnrelatedBouncesAreAllReported(t *testing.T) {
 
 func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 	withMailSite(t, func(s site, relay *mailRelay) {
-		const forward, reply = `request.forward("bob@b.test")`, `request.reply(draft)`
+		const forward, send = `request.forward("bob@b.test")`, `env.EMAIL.send(draft)`
+		const back = `request.forward("back@b.test")`
 		for _, c := range []struct {
 			handler, want string
 			sent          int
 		}{
-			{`await ` + forward + `; await ` + reply, "accepted", 1},
-			{forward + `; ` + reply, "accepted", 1},
-			{`await ` + reply, "rejected: cannot handle the message: Original email is not", 0},
-			{reply, "rejected: cannot handle", 0},
-			{`await env.Room.getByName("a").use(request.reply, draft)`, "rejected", 0},
-			{`request.setReject("own"); await ` + reply, "rejected: own", 0},
-			{`await ` + reply + `.catch(() => {})`, "accepted", 0},
-			{`await ` + reply + `.catch(() => {}); null.x`, "deferred: TypeError", 0},
+			{`await ` + forward + `; await ` + send, "accepted", 1},
+			{forward + `; ` + back, "accepted", 1},
+			{`await ` + send, "rejected: cannot handle the message: it would continue a mail loop", 0},
+			{back, "rejected: cannot handle", 0},
+			{`await env.Room.getByName("a").use(request.forward, "back@b.test")`, "rejected", 0},
+			{`request.setReject("own"); await ` + send, "rejected: own", 0},
+			{`await ` + send + `.catch(() => {})`, "accepted", 0},
+			{`await ` + send + `.catch(() => {}); null.x`, "deferred: TypeError", 0},
 			{`throw new Error("the database is down; retry when it has come back")`, "deferred", 0},
-			{`ctx.waitUntil(scheduler.wait(9).then(() => null.x)); await ` + reply, "deferred", 0},
-			{`await Promise.all([` + reply + `, request.forward("refused@b.test")])`, "deferred", 0},
+			{`ctx.waitUntil(scheduler.wait(9).then(() => null.x)); await ` + send, "deferred", 0},
+			{`await Promise.all([` + send + `, request.forward("refused@b.test")])`, "deferred", 0},
 		} {
-			raw := "Auto-Submitted: auto-generated\r\n" + mailThatRuns(c.handler)
+			raw := "Auto-Submitted: auto-generated\r\nX-Loop: app@a.test back@b.test\r\n" +
+				"In-Reply-To: <12345678LOOPAAAAABBBBBCCCCCX@a.test>\r\n" + mailThatRuns(c.handler)
 			s.deliver("ann@b.test", raw, c.want)
 			if n := len(relay.takeAll()); n != c.sent {
 				s.t.Errorf("%s\n%d messages have left, want %d", c.handler, n, c.sent)

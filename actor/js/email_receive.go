@@ -74,8 +74,8 @@ func (in *instance) received() *compose.Received {
 	return nil
 }
 
-// findChain returns the chain of the email for which the code runs. Objects, services, queues and
-// workflows get it with their trace context.
+// findChain returns the chain of the email for which the code runs. Objects, services, queues,
+// workflows and alarms get it with their trace context.
 func (s *step) findChain() compose.Chain {
 	if m := s.in.received(); m != nil {
 		return m.Chain()
@@ -102,6 +102,14 @@ func (s *step) replyEmail(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if omission := m.CheckReply(); omission != nil { // neither a relay nor memory is needed for that
+		op, err := s.begin(a)
+		if err == nil {
+			op.finishEmail("", omission)
+		}
+		return nil, err
+	}
+
 	return s.sendDraft(a, func(c compose.Composer, d compose.Draft) (*compose.Result, error) {
 		r, err := c.Reply(d)
 		m.NoteAnswer(r, true, nil)

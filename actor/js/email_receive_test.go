@@ -94,8 +94,8 @@ func TestReplyToEmailGoesOnlyToItsSender(t *testing.T) {
 		for _, reply := range []string{`{ ...draft, to: "eve@b.test", bcc: "eve@b.test" }`,
 			`new EmailMessage(request.to, request.from, ` + raw + `)`} {
 			text := mailThatRuns(`await env.Room.getByName("a").use(request.reply, ` + reply + `)`)
-			s.deliver("", text, "not replyable")
-			s.deliver("ann@b.test", "Auto-Submitted: auto-replied\r\n"+text, "not replyable")
+			s.deliver("", text, "accepted")
+			s.deliver("ann@b.test", "Auto-Submitted: auto-replied\r\n"+text, "accepted")
 			s.deliver("ann@b.test", "In-Reply-To: <0@a>\r\nReferences: <0@a>\r\n"+text, "accepted")
 
 			const thread = "In-Reply-To: <1@b.test>\r\nReferences: <0@a> <1@b.test>\r\n"
@@ -106,6 +106,46 @@ func TestReplyToEmailGoesOnlyToItsSender(t *testing.T) {
 		}
 		s.wantMail(`await request.reply(new EmailMessage(request.to, "eve@b.test", `+raw+`))`,
 			"email to eve@b.test not allowed")
+	})
+}
+
+func TestAnAnswerThatMustNotLeaveLetsItsHandlerContinue(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		const reply, forward = `request.reply(draft)`, `request.forward("ann@b.test")`
+		for _, c := range []struct{ from, fields, answer, warning string }{
+			{"", "", reply, "is automatic"},
+			{"ann@b.test", "Auto-Submitted: auto-generated\r\n", reply, "is automatic"},
+			{"ann@b.test", "Precedence: bulk\r\n", reply, "is automatic"},
+			{"ann@b.test", "X-Auto-Response-Suppress: All\r\n", reply, "has X-Auto-Response"},
+			{"ann", "", reply, "has no valid sender"},
+			{"ann@b.test", "Message-ID:\r\n", reply, "has no Message-ID"},
+			{"ann@b.test", "References:" + strings.Repeat(" <0@a>", 100) + "\r\n", reply, "has 100"},
+			{"ann@b.test", "Message-ID: <12345678HOPHX@a.test>\r\n", reply, "is the eighth"},
+			{"ann@b.test", "Auto-Submitted: auto-replied\r\n", forward, "is an automatic reply"},
+
+			{"ann@b.test", "Auto-Submitted: no (a person)\r\n", reply, ""},
+			{"ann@b.test", "In-Reply-To: <0@a>\r\n", reply, ""},
+			{"ann@b.test", "Precedence: bulk\r\nList-Id: <a.b.test>\r\n", reply, ""},
+			{"ann@b.test", "Auto-Submitted: auto-generated\r\n", forward, ""},
+		} {
+			before := len(s.world.Log())
+			raw := mailThatRuns(`const { messageId } = await ` + c.answer + `
+				request.setReject("continued with " + (messageId ? "an ID" : "none"))`)
+			if strings.HasPrefix(c.fields, "Message-ID") {
+				_, raw, _ = strings.Cut(raw, "\r\n")
+			}
+
+			if c.warning == "" {
+				s.deliver(c.from, c.fields+raw, "continued with an ID")
+				relay.takeOne(s.t)
+				continue
+			}
+			s.deliver(c.from, c.fields+raw, "continued with none")
+			if log := s.world.Log()[before:]; relay.takeAll() != nil ||
+				!strings.Contains(log, ": the message "+c.warning) {
+				s.t.Errorf("%+v: a message has left, or the log lacks the warning: %s", c, log)
+			}
+		}
 	})
 }
 

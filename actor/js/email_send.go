@@ -167,10 +167,14 @@ func (in *instance) noteSent(id string, err error) {
 }
 
 // finishEmail completes an operation with an error's code and text, or with "" and a message's ID.
+// After an omission the ID is empty, and a warning follows.
 func (op operation) finishEmail(id string, err error) {
+	omission, isOmitted := errors.AsType[compose.Omission](err)
 	switch refusal, hasCode := errors.AsType[*email.Error](err); {
 	case err == nil:
 		op.complete([]any{"", id}, nil)
+	case isOmitted:
+		op.complete([]any{"", "", omission.Error()}, nil)
 	case hasCode && refusal.Code != "":
 		op.complete([]any{refusal.Code, refusal.Text}, nil)
 	case errors.Is(err, budget.ErrFull):

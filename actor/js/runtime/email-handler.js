@@ -86,7 +86,7 @@ export async function runEmail(context, ctx, from, to, lines, [inlet, rawSize]) 
     /** @param {unknown} recipient @param {unknown} [headers] */
     forward: (recipient, headers) => track(forward(context.number, recipient, headers)
       .then((result) => {
-        isForwarded = true
+        isForwarded ||= result.messageId !== ""
         return result
       })),
     /** @param {unknown} message */

@@ -39,8 +39,9 @@ const describeAttachment = ({ filename, type, disposition, contentId, content })
 })
 
 /** @param {import("./border.js").EmailResult} result */
-export function readResult([code, text]) {
+export function readResult([code, text, omission]) {
   if (code !== "") throw makeError(code, text)
+  if (omission) host.log("warn", omission)
   return { messageId: text }
 }
 

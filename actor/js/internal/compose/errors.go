@@ -12,7 +12,6 @@ import (
 const (
 	textLoop     = "it would continue a mail loop"
 	textReturned = "it has come back from there; forward it to an address"
-	textNoReply  = "Original email is not replyable"
 )
 
 // ExplainFinal returns the reason to reject a message whose handler has failed with an exception,
@@ -20,7 +19,7 @@ const (
 //
 // It goes by the text, which survives calls, and code that wraps one exception in another.
 func ExplainFinal(exception string) string {
-	for _, text := range []string{textLoop, textReturned, textNoReply} {
+	for _, text := range []string{textLoop, textReturned} {
 		if strings.Contains(exception, text) {
 			cause, _, _ := strings.Cut(text, ";") // the remedy is not for the sender
 			return "cannot handle the message: " + cause
@@ -28,6 +27,12 @@ func ExplainFinal(exception string) string {
 	}
 	return ""
 }
+
+// An Omission says why a reply or a forward sends nothing. The handler does not fail, because the
+// cause is in the incoming message, which it may have yet to store.
+type Omission string
+
+func (o Omission) Error() string { return string(o) }
 
 func refuse(code, format string, args ...any) error {
 	return &email.Error{Code: code, Text: fmt.Sprintf(format, args...)}

@@ -98,8 +98,8 @@ func (c Composer) Forward(to string, headers []Custom) (*Result, error) {
 			to, textReturned, m.to)
 	}
 	if m.isEchoOf(to) {
-		return nil, refuse("E_RECIPIENT_SUPPRESSED", "cannot forward the message to %s: %s, "+
-			"because it is an automatic reply from there; do not forward it", to, textLoop)
+		return nil, Omission("forward() has sent nothing to " + to + ": the message is an " +
+			"automatic reply from there")
 	}
 
 	var added header
@@ -125,11 +125,9 @@ func (c Composer) Forward(to string, headers []Custom) (*Result, error) {
 }
 
 // Reply returns an answer to c.Cause. It goes only to the sender, because it needs no binding.
+// Call CheckReply first.
 func (c Composer) Reply(d Draft) (*Result, error) {
 	m := c.Cause
-	if !m.isReplyable() {
-		return nil, invalid(textNoReply)
-	}
 	if !d.IsRaw {
 		if err := d.makeReply(m.from); err != nil {
 			return nil, err
@@ -154,13 +152,29 @@ func (c Composer) Reply(d Draft) (*Result, error) {
 	return c.finish(r, p, maxSize)
 }
 
-func (m *Received) isReplyable() bool {
+// CheckReply returns an Omission if m must get no reply.
+func (m *Received) CheckReply() error {
 	h := m.header
-	return m.from != "" && h.value("message-id") != "" &&
-		strings.EqualFold(cmp.Or(h.value("auto-submitted"), "no"), "no") &&
-		strings.EqualFold(cmp.Or(h.value("x-auto-response-suppress"), "none"), "none") &&
-		h.has("in-reply-to") == h.has("references") &&
-		strings.Count(h.value("references"), "@") < maxReferences
+	_, senderErr := Address{Email: withQuotes(m.from)}.mailbox()
+
+	var why string
+	switch {
+	case m.from == "" || h.isAutomatic():
+		why = "is automatic"
+	case cmp.Or(h.keyword("x-auto-response-suppress"), "none") != "none":
+		why = "has X-Auto-Response-Suppress"
+	case senderErr != nil:
+		why = "has no valid sender"
+	case h.value("message-id") == "":
+		why = "has no Message-ID"
+	case strings.Count(h.value("references"), "@") >= maxReferences:
+		why = fmt.Sprintf("has %d or more References", maxReferences)
+	case m.chain == lastHop:
+		why = "is the eighth in a row from Workers"
+	default:
+		return nil
+	}
+	return Omission("reply() has sent nothing: the message " + why)
 }
 
 // generatedFields are dropped from the headers of a reply, as apiFields are.
