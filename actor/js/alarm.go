@@ -13,18 +13,26 @@ import (
 // Alarm implements the alarm handler of package actor.
 func (o *object) Alarm(ctx context.Context, info actor.AlarmInfo) error {
 	defer o.pin().unpin()
+	chain, err := o.chainAt(ctx, info.Scheduled)
+	if err != nil {
+		return err
+	}
+	ctx = withAlarmChain(ctx, chain)
+
 	in, err := o.enter(ctx)
 	isDue := false
 	if err == nil {
 		isDue, err = o.host.BeginAlarm(ctx, in.life)
 	}
 	if isDue {
+		o.chain.fired = chain
 		var handled any
 		handled, err = o.eventOn(ctx, in, "alarm", info.RetryCount, info.IsRetry,
 			info.Scheduled.UnixMilli())
 		if handled == false && err == nil {
 			return seam.ErrNoAlarmHandler
 		}
+		err = o.endAlarmChain(ctx, err)
 		o.noteAlarm(ctx, in, err)
 	}
 	if t, ok := errors.AsType[*thrown](err); ok {

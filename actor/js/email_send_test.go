@@ -82,9 +82,13 @@ func newMailProgram() *program.Program {
 }
 
 func withMailSite(t *testing.T, test func(site, *mailRelay)) {
+	withMailProgram(t, newMailProgram(), test)
+}
+
+func withMailProgram(t *testing.T, p *program.Program, test func(site, *mailRelay)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		relay, p := new(mailRelay), newMailProgram()
+		relay := new(mailRelay)
 		w := jstest.NewWith(t, js.Config{Isolates: 1, Budget: 256 << 20, EmailRelay: relay,
 			EmailDomains: email.Domains{"a.test"}}, p)
 		test(site{t, w.Runtime, p, w}, relay)

@@ -52,6 +52,7 @@ type object struct {
 	cursor   sqlcursor.Cursor     // of the last statement, if that has more than one batch
 
 	keySize      keySize
+	chain        alarmChain
 	leftSections []section // see scope.leaveSections
 	heldCalls    callList  // of the open transaction: see scope.transaction
 
@@ -94,6 +95,9 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 		return nil, o.unknown()
 	}
 	if err := o.loadOldID(ctx, p); err != nil {
+		return nil, err
+	}
+	if err := o.loadAlarmChain(ctx); err != nil {
 		return nil, err
 	}
 	var end context.CancelFunc
@@ -208,6 +212,8 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 	stop := context.AfterFunc(o.life, func() { in.end(errDropped) })
 	context.AfterFunc(in.life, func() { stop(); in.end(nil) }) // also if the isolate ends it
 	o.in, o.busy = in, 0
+	o.chain.isConstructing = true
+	defer func() { o.chain.isConstructing = false }()
 
 	ctx = context.WithoutCancel(ctx)
 	return in, o.state.BlockConcurrency(context.WithValue(ctx, seam.ConstructorKey{}, true),

@@ -62,6 +62,11 @@ func (s *step) sql(a engine.Args) (any, error) {
 		columns[i] = name
 	}
 	o.cursor = r.Rest
+	if s.implicit.Open {
+		if err := s.joinAlarm(); err != nil {
+			return nil, err
+		}
+	}
 	s.in.iso.vm.NoteGrowth(measureRows(r.First))
 	return []any{columns, listRows(r.First), r.Written, r.Rest != nil}, nil
 }
@@ -90,6 +95,9 @@ func (t *implicitTransaction) advance(turn int, inTx bool) {
 func writing(f func(*step, engine.Args) (any, error)) func(*step, engine.Args) (any, error) {
 	return func(s *step, a engine.Args) (any, error) {
 		s.implicit.Open = true
+		if err := s.joinAlarm(); err != nil {
+			return nil, err
+		}
 		return f(s, a)
 	}
 }

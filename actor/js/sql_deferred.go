@@ -76,7 +76,9 @@ func (o *object) transact(ctx context.Context, checksKeys bool,
 func (s *step) deleteAll(engine.Args) (any, error) {
 	s.in.object.keepRows(s.ctx)
 	remove := func() error {
-		if err := s.storage().DeleteAll(s.deleteAllContext()); err != nil {
+		err := s.in.object.keepChain(s.ctx,
+			func() error { return s.storage().DeleteAll(s.deleteAllContext()) })
+		if err != nil {
 			return err
 		}
 		s.in.object.keySize.isMeasured = false

@@ -99,6 +99,9 @@ func (in *instance) event(ctx context.Context, giveUp <-chan struct{}, name stri
 	args ...any) (any, error) {
 	c, w := in.handler(name, args...)
 	c.trace = makeLabel(ctx)
+	if name == "alarm" && in.iso.rt.HasEmailRelay() {
+		c.trace = c.trace.withAttempt(alarmAttempt)
+	}
 	sc := in.newScope(nil)
 	if name != "construct" { // the event that wakes the object must wait for all its sections
 		sc.result = w

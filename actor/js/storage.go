@@ -7,22 +7,20 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/internal/compose"
 )
 
 var storageFuncs = map[string]stepFunc{
-	"get":       own((*step).get),
-	"put":       resetIfUnanswered(own(writing((*step).put))),
-	"getMany":   own((*step).getMany),
-	"delete":    own(writing((*step).delete)),
-	"list":      own((*step).list),
-	"keyBytes":  own((*step).keyBytes),
-	"deleteAll": own((*step).deleteAll),
-	"getAlarm":  own((*step).alarm),
-	"setAlarm":  own(writing((*step).setAlarm)),
-	"deleteAlarm": own(func(s *step, _ engine.Args) (any, error) {
-		return nil,
-			s.storage().DeleteAlarm(s.ctx)
-	}),
+	"get":             own((*step).get),
+	"put":             resetIfUnanswered(own(writing((*step).put))),
+	"getMany":         own((*step).getMany),
+	"delete":          own(writing((*step).delete)),
+	"list":            own((*step).list),
+	"keyBytes":        own((*step).keyBytes),
+	"deleteAll":       own((*step).deleteAll),
+	"getAlarm":        own((*step).alarm),
+	"setAlarm":        own(writing((*step).setAlarm)),
+	"deleteAlarm":     own((*step).deleteAlarm),
 	"noteCleared":     own((*step).noteCleared),
 	"transactionSync": own(writing((*step).transactionSync)),
 	"rollback":        own((*step).rollback),
@@ -71,7 +69,17 @@ func (s *step) alarm(engine.Args) (any, error) {
 func (s *step) setAlarm(a engine.Args) (any, error) {
 	// As in workerd, a time in the past is stored as now.
 	at := max(int64(a.Int(0)), time.Now().UnixMilli())
+	if err := s.chainAlarm(at); err != nil {
+		return nil, err
+	}
 	return nil, s.storage().SetAlarm(s.ctx, time.UnixMilli(at))
+}
+
+func (s *step) deleteAlarm(engine.Args) (any, error) {
+	if err := s.storage().DeleteAlarm(s.ctx); err != nil {
+		return nil, err
+	}
+	return nil, s.in.object.saveChain(s.ctx, compose.Alarm{})
 }
 
 var errRollback = errors.New("the callback has thrown")

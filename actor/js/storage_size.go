@@ -3,6 +3,7 @@ package js
 import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/js/program"
 )
 
 // keySize is the bytes of an object's keys and values, for sql.databaseSize. The first read in an
@@ -64,7 +65,9 @@ func (s *step) measureKeys() (size int, err error) {
 		var entries []actor.Entry
 		entries, more, err = s.in.object.host.List(s.ctx, o, pageBytes)
 		for _, e := range entries {
-			size += entrySize(e)
+			if e.Key != program.AlarmChainKey { // its writes are not tracked
+				size += entrySize(e)
+			}
 		}
 		if more {
 			o.Start = entries[len(entries)-1].Key + "\x00"

@@ -13,7 +13,8 @@ import (
 
 // traceLabel is a trace context as the engine carries it along continuations: its expiry, its
 // Deferrals, its traceparent and its tracestate, with spaces between them. It is empty if there is
-// no trace. Within a step of a workflow, a second line has the number of the attempt.
+// no trace. Within a step of a workflow, a second line has the number of the attempt; see also
+// alarmAttempt.
 //
 // Code has the trace of its label, and never that of its step. One event's step may release a lock
 // that another event awaits, and one task runs the timers of many events. With the step's trace,

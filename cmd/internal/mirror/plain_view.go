@@ -25,7 +25,7 @@ const createView = `CREATE VIEW %s AS
 	LEFT JOIN (SELECT * FROM _mirror_plain
 		WHERE (SELECT round FROM _mirror) = (SELECT round FROM _mirror_derived)) AS p
 	ON p._object = '%s/' || s._object AND p.key = s.key
-	WHERE substr(s._object, 1, 1) <> '#' OR hex(s.key) <> '%X'`
+	WHERE hex(s.key) <> '%X' AND (substr(s._object, 1, 1) <> '#' OR hex(s.key) <> '%X')`
 
 // addPlainView creates the view of a class's storage, unless it has one.
 func (r *round) addPlainView(class, storage string) error {
@@ -42,7 +42,7 @@ func (r *round) addPlainView(class, storage string) error {
 		return err
 	}
 	return r.file.exec(fmt.Sprintf(createView, quote(name), quote(storage),
-		strings.ReplaceAll(class, "'", "''"), program.OldIDKey))
+		strings.ReplaceAll(class, "'", "''"), program.AlarmChainKey, program.OldIDKey))
 }
 
 func (r *round) plainJSON(id actor.ID, stored []byte) string {

@@ -75,7 +75,7 @@ func (u *upload) readStored(ctx context.Context, id actor.ID) (*content, error) 
 	return c, u.withDatabase(ctx, c, func(path string) error { return c.AddDatabase(ctx, path) })
 }
 
-// storedKeys yields the keys of an object, without the record of its old ID.
+// storedKeys yields the keys of an object, without the records that JavaScript cannot see.
 func (u *upload) storedKeys(ctx context.Context, id actor.ID) iter.Seq2[ops.Entry, error] {
 	return func(yield func(ops.Entry, error) bool) {
 		for q := (ops.StorageRequest{Object: id.String()}); ; {
@@ -85,7 +85,7 @@ func (u *upload) storedKeys(ctx context.Context, id actor.ID) iter.Seq2[ops.Entr
 				return
 			}
 			for _, e := range page.Storage {
-				if e.Key != program.OldIDKey && !yield(e, nil) {
+				if e.Key != program.OldIDKey && e.Key != program.AlarmChainKey && !yield(e, nil) {
 					return
 				}
 			}

@@ -44,8 +44,8 @@ func (f *emailFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.tls, "email-tls", "",
 		"STARTTLS to the relay: required or off (default: required, except on loopback)")
 	c.Flags().StringVar(&f.bounces, "email-bounces", "",
-		"unused `address` in --email-domains that takes the bounces of outgoing email, and "+
-			"returns those of forwards (default: they reach the sender's handler)")
+		"unused `address` in --email-domains that takes the bounces of all outgoing email "+
+			"(default: those of send and reply reach the sender's handler)")
 	c.Flags().StringVar(&f.lmtp, "lmtp", "",
 		"`address` at which your mail server delivers email for Workers (default: off)")
 	c.Flags().StringArrayVar(&f.peerList, "lmtp-allow", nil,
