@@ -1,6 +1,7 @@
 package js_test
 
 import (
+	"bytes"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,6 +25,8 @@ const mailboxWords = `const { storage } = ctx, hour = 3600e3
 
 func withMailbox(t *testing.T, onMail, onAlarm string, test func(*mailbox)) {
 	p := newMailProgram()
+	p.Code = bytes.Replace(p.Code, []byte("async use("),
+		[]byte(`woken = this.ctx.storage.kv.put("woken", 1); async use(`), 1)
 	p.Code = append(p.Code, `
 		Room.prototype.alarm = async function () {
 			const { env, ctx } = this
@@ -42,8 +45,8 @@ func withMailbox(t *testing.T, onMail, onAlarm string, test func(*mailbox)) {
 
 // letter returns a message for which the object runs some code.
 func letter(code string) string {
-	return mailThatRuns(`await inside(` + strconv.Quote(mailboxWords+code+`; return new Response()`) +
-		`)`)
+	body := mailboxWords + code + `; return new Response()`
+	return mailThatRuns(`await inside(` + strconv.Quote(body) + `)`)
 }
 
 // pass lets time pass in rounds. After each, it delivers the bounces.
@@ -120,7 +123,7 @@ func TestAnAlarmKeepsItsChainThroughDaysAndHandovers(t *testing.T) {
 		for range 6 {
 			m.world.Move()
 			m.is(`return (await inside("return Response.json([...ctx.storage.kv.list()])")).json()`,
-				"[]")
+				`[["woken",1]]`)
 			m.pass(1, 24*time.Hour)
 		}
 		m.want("dead", 2, 2)
@@ -132,8 +135,8 @@ func TestAnAlarmKeepsItsChainThroughDaysAndHandovers(t *testing.T) {
 func TestADigestThatAMessageHasStartedNeverEnds(t *testing.T) {
 	t.Parallel()
 	const start = `if (!await storage.getAlarm()) later(1000)`
-	for _, first := range []string{letter(start), "Auto-Submitted: auto-generated\r\n" + letter(start),
-		"Auto-Submitted: auto-replied\r\n" + letter(start)} {
+	for _, kind := range []string{"no", "auto-generated", "auto-replied"} {
+		first := "Auto-Submitted: " + kind + "\r\n" + letter(start)
 		for _, period := range []time.Duration{time.Second, 24 * time.Hour} {
 			next := `later(` + strconv.Itoa(int(period.Milliseconds())) + `)`
 			for _, onMail := range []string{start, next} {

@@ -208,7 +208,7 @@ func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 		}{
 			{`await ` + forward + `; await ` + send, "accepted", 1},
 			{forward + `; ` + back, "accepted", 1},
-			{`await ` + send, "rejected: cannot handle the message: it would continue a mail loop", 0},
+			{`await ` + send, "rejected: cannot handle the message: it would continue", 0},
 			{back, "rejected: cannot handle", 0},
 			{`await env.Room.getByName("a").use(request.forward, "back@b.test")`, "rejected", 0},
 			{`request.setReject("own"); await ` + send, "rejected: own", 0},

@@ -64,8 +64,8 @@ type Class struct {
 // JavaScript cannot use it, and it sorts after all keys of JavaScript.
 const OldIDKey = "\xffid"
 
-// AlarmChainKey is the storage key of the record with which an alarm ends mail loops. Like OldIDKey,
-// it is out of JavaScript's reach.
+// AlarmChainKey is the storage key of the record with which an alarm ends mail loops. Like
+// OldIDKey, it is out of JavaScript's reach.
 const AlarmChainKey = "\xffmail"
 
 // EmptyKey is the storage key that stands for JavaScript's empty one, which storage cannot have.

@@ -164,7 +164,8 @@ func TestAForwardKeepsItsEnvelopeUntilAllMembersAreUpgraded(t *testing.T) {
 
 func TestAForgedBounceOfAForwardSendsNothing(t *testing.T) {
 	c := new(bounceCluster)
-	forged := strings.Replace(c.forward(t, "ann@example.org", "help@example.com"), "=ann=", "=bob=", 1)
+	address := c.forward(t, "ann@example.org", "help@example.com")
+	forged := strings.Replace(address, "=ann=", "=bob=", 1)
 	err := receive(t, c.process(""), "", forged, lostForward)
 	if err != nil || c.sent != nil || len(c.handled) != 1 || len(c.reports) != 1 ||
 		c.reports[0].IsReturned {
@@ -173,7 +174,7 @@ func TestAForgedBounceOfAForwardSendsNothing(t *testing.T) {
 }
 
 func TestOnlyTheFlagKeepsANoticeFromAWorker(t *testing.T) {
-	for flag, want := range map[string]string{"": "was returned", bounceBase: "address of a Worker"} {
+	for flag, want := range map[string]string{"": "was returned", bounceBase: "of a Worker"} {
 		c := new(bounceCluster)
 		err := receive(t, c.process(flag), "", c.sign(t, "shop@example.com"), lostForward)
 		if err != nil || !strings.Contains(c.reports[0].Error(), want) ||

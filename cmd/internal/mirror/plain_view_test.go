@@ -46,6 +46,7 @@ func TestMovedObjectCountsOnce(t *testing.T) {
 	s.remove("Cart/#1")
 	s.remove("Cart/#2")
 	s.put("Cart/#2", program.OldIDKey, "a")
+	s.put("Cart/#2", program.AlarmChainKey, "a")
 	s.update()
 	s.want(changes, "#2|2|1; a|1|0; b|1|0")
 	s.want(records, "#2; #3")

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
 
 func TestPostfixEndsLoops(t *testing.T) { testLoopsEnd(t, startMailSite(t, bounceAddress)) }
@@ -52,5 +54,43 @@ func testLoopsEnd(t *testing.T, s *mailSite) {
 		}
 		thread = append(thread, fmt.Sprintf("<letter%d@example.org>", i),
 			got[i].header.Get("Message-ID"))
+	}
+}
+
+func TestPostfixEndsALoopThroughAnAlarmAndACrash(t *testing.T) {
+	s := startMailSite(t, "")
+	if s == nil {
+		return
+	}
+	save(t, s.project, files{
+		"wrangler.json": `{"name": "desk", "main": "index.js", "addresses": ["help@example.com"],
+			"compatibility_date": "2025-09-01", "send_email": [{"name": "EMAIL"}],
+			"durable_objects": {"bindings": [{"name": "BOX", "class_name": "Box"}]},
+			"migrations": [{"tag": "v1", "new_sqlite_classes": ["Box"]}]}`,
+		"index.js": `import { DurableObject } from "cloudflare:workers"
+			export class Box extends DurableObject {
+				later() { return this.ctx.storage.setAlarm(Date.now() + 3000) }
+				alarm() { return this.env.EMAIL.send({ from: "help@example.com",
+					to: "full@example.org", subject: "New mail", text: "-" }) }
+			}
+			export default { async email(m, env) {
+				await m.reply({ from: m.to, subject: "Thanks", text: "-" })
+				await env.BOX.getByName("a").later()
+			} }`})
+	s.does("deploy", "--host", "none")
+
+	s.write("ann@example.org", "help@example.com", "help")
+	s.postfix.await("relay=127.0.0.1[127.0.0.1]:7424", 3) // the message, and two bounces
+	s.All[0].Kill()
+	check(t, s.Start(s.All[0]))
+	s.serving()
+
+	cmdtest.EventuallyWithin(t, patience, "an object without an alarm or its chain", func() bool {
+		out := s.does("inspect", "Box/a").out
+		return strings.Contains(out, " 0 keys") && !strings.Contains(out, "alarm")
+	})
+	s.settle()
+	if n := s.postfix.count("non-delivery notification"); n != 2 {
+		t.Errorf("%d messages have bounced, want 2", n)
 	}
 }
