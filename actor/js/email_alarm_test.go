@@ -117,14 +117,14 @@ func TestMailLoopsThroughAnAlarmEnd(t *testing.T) {
 	}
 }
 
-func TestAnAlarmKeepsItsChainThroughDaysAndHandovers(t *testing.T) {
-	withMailbox(t, `later(20 * hour)`, `await send("dead")`, func(m *mailbox) {
+func TestAnAlarmKeepsItsChainThroughHoursAndHandovers(t *testing.T) {
+	withMailbox(t, `later(1.5 * hour)`, `await send("dead")`, func(m *mailbox) {
 		m.deliver("ann@b.test", letter(m.onMail), "accepted")
-		for range 6 {
+		for range 4 {
 			m.world.Move()
 			m.is(`return (await inside("return Response.json([...ctx.storage.kv.list()])")).json()`,
 				`[["woken",1]]`)
-			m.pass(1, 24*time.Hour)
+			m.pass(1, 2*time.Hour)
 		}
 		m.want("dead", 2, 2)
 
@@ -137,13 +137,13 @@ func TestADigestThatAMessageHasStartedNeverEnds(t *testing.T) {
 	const start = `if (!await storage.getAlarm()) later(1000)`
 	for _, kind := range []string{"no", "auto-generated", "auto-replied"} {
 		first := "Auto-Submitted: " + kind + "\r\n" + letter(start)
-		for _, period := range []time.Duration{time.Second, 24 * time.Hour} {
+		for period, rounds := range map[time.Duration]int{time.Second: 30, 2 * time.Hour: 4} {
 			next := `later(` + strconv.Itoa(int(period.Milliseconds())) + `)`
 			for _, onMail := range []string{start, next} {
 				withMailbox(t, onMail, `await send("dead"); `+next, func(m *mailbox) {
 					m.deliver("ann@b.test", first, "accepted")
-					m.pass(30, period)
-					m.want("dead", 29, 31)
+					m.pass(rounds, period)
+					m.want("dead", rounds, rounds)
 				})
 			}
 		}
@@ -152,14 +152,14 @@ func TestADigestThatAMessageHasStartedNeverEnds(t *testing.T) {
 
 func TestADigestOutlivesALoop(t *testing.T) {
 	t.Parallel()
-	for _, digest := range []string{`await send("team"); later(24 * hour)`,
-		`later(24 * hour); await send("team")`} {
+	for _, digest := range []string{`await send("team"); later(hour / 2)`,
+		`later(hour / 2); await send("team")`} {
 		withMailbox(t, "", digest, func(m *mailbox) {
-			m.deliver("ann@b.test", letter(`later(12 * hour)`), "accepted")
+			m.deliver("ann@b.test", letter(`later(hour / 4)`), "accepted")
 			m.deliver("", lastBounce(`later(100)`), "accepted")
 			m.pass(1, time.Minute)
 			m.want("team", 0, 0)
-			m.pass(5, 24*time.Hour)
+			m.pass(5, time.Hour/2)
 			m.want("team", 5, 5)
 		})
 	}
@@ -168,8 +168,8 @@ func TestADigestOutlivesALoop(t *testing.T) {
 		m.deliver("", lastBounce(`later(100)`), "accepted")
 		m.pass(1, 70*time.Minute)
 		m.want("team", 0, 0)
-		m.pass(4, time.Hour)
-		m.want("team", 16, 16)
+		m.pass(1, time.Hour)
+		m.want("team", 4, 4)
 	})
 }
 

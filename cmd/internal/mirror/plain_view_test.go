@@ -46,7 +46,6 @@ func TestMovedObjectCountsOnce(t *testing.T) {
 	s.remove("Cart/#1")
 	s.remove("Cart/#2")
 	s.put("Cart/#2", program.OldIDKey, "a")
-	s.put("Cart/#2", program.AlarmChainKey, "a")
 	s.update()
 	s.want(changes, "#2|2|1; a|1|0; b|1|0")
 	s.want(records, "#2; #3")
@@ -56,6 +55,14 @@ func TestMovedObjectCountsOnce(t *testing.T) {
 	s.remove("Cart/#3")
 	s.update()
 	s.want(records, "#2")
+}
+
+func TestThePlainViewHidesTheChainOfAnAlarm(t *testing.T) {
+	s := newSite(t)
+	s.put("Cart/a", "k", 1)
+	s.put("Cart/a", program.AlarmChainKey, 1)
+	s.update()
+	s.want(`SELECT key FROM "Cart._plain"`, "k")
 }
 
 func TestMigrationsOfClassesAreShown(t *testing.T) {
