@@ -56,7 +56,7 @@ func (b *instance) recall(k []byte) ([]byte, bool, error) {
 	if err != nil {
 		return nil, false, b.Fail("read", err)
 	}
-	if !shard.IsLargePage(k) {
+	if !shard.IsUncached(k) {
 		b.s.mu.Lock()
 		b.s.t.Fill(&b.act, k, value, present, pos)
 		b.s.mu.Unlock()

@@ -35,11 +35,17 @@ func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 	return 0, rest, false
 }
 
-// IsLargePage reports whether key is that of a page with a name of more than one byte. The host
-// does not cache those, because readers of pages have a cache of their own.
+// IsLargePage reports whether key is that of a page with a name of more than one byte.
 func IsLargePage[T string | []byte](key T) bool {
 	name, ok := PageName(key)
 	return ok && len(name) > 1
+}
+
+// IsUncached reports whether the host keeps a key out of an object's cache. Readers of large pages
+// have a cache of their own, and an idempotency key is rarely asked for twice.
+func IsUncached[T string | []byte](key T) bool {
+	record, name, ok := splitRecord(key)
+	return ok && (record == MetaPages && len(name) > 1 || record == MetaReply || record == MetaHashes)
 }
 
 // Scratch begins the names of scratch pages. Nothing writes them any more, but a stored database

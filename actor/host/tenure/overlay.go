@@ -168,7 +168,7 @@ func (v *overlay) applied(pos uint64, room int) {
 		e.tag = 0
 		// Such an entry is not worth keeping: the state now says the same, and no object reads it
 		// from here again.
-		if v.isRemoval(e) || shard.IsShared(e.key) || shard.IsLargePage(e.key) ||
+		if v.isRemoval(e) || shard.IsShared(e.key) || shard.IsUncached(e.key) ||
 			shard.IsMessage(e.key) {
 			v.cleared = slices.DeleteFunc(v.cleared, func(r removal) bool { return r.entry == e })
 			v.drop(e)

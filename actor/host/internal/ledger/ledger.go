@@ -59,6 +59,8 @@ type Stored struct {
 	Key   string
 	Seq   uint64
 	Large int // bytes of its reply, or 0 if that is small
+
+	short *shortened // nil: read the record
 }
 
 // Attempt is a running call with an idempotency key.
@@ -130,6 +132,10 @@ const (
 	maxShrinking = actor.IdempotentReplyBytes/actor.IdempotentSmallBytes + 1
 )
 
+// heldReplyBytes bounds the replies whose short records wait in memory, once the ledger is full. To
+// read each record back when it leaves would cost a busy object a quarter of its CPU time.
+const heldReplyBytes = 256
+
 // excess names the records that are in the way of one more.
 type excess struct {
 	seq       uint64   // of the newest record at that time
@@ -198,6 +204,9 @@ func (l *Ledger) Add(id actor.ID, a *Attempt, rec *Record, bytes int) (ws []shar
 	kept.seq++
 	rec.Seq, a.seq, a.Room = kept.seq, kept.seq, Room{}
 	stored := rec.Describe(a.Key)
+	if len(kept.keys)+1 >= actor.IdempotentKeys && rec.replySize() <= heldReplyBytes {
+		stored.short = rec.shorten()
+	}
 	kept.keys, kept.large = append(kept.keys, stored), kept.large+stored.Large
 	return append(ws, shard.Write{Key: RecordKey(id, a.Key), Value: rec.Encode()})
 }

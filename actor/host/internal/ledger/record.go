@@ -3,6 +3,7 @@ package ledger
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"io"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -103,13 +104,17 @@ func decodeBytes(dec *msgpack.Decoder, in *bytes.Reader) ([]byte, error) {
 }
 
 func (r *Record) Encode() []byte {
-	buf := bytes.NewBuffer(make([]byte, 0, 48+len(r.Method)+len(r.Arg)+len(r.Caller)+r.replySize()))
+	buf := bytes.NewBuffer(make([]byte, 0, 40+len(r.Method)+len(r.Arg)+len(r.Caller)+r.replySize()))
 	enc := msgpack.GetEncoder()
 	defer msgpack.PutEncoder(enc)
 	enc.Reset(buf)
-	enc.UseArrayEncodedStructs(true)
-	enc.UseCompactInts(true)
-	if err := enc.Encode(r); err != nil {
+
+	err := errors.Join(enc.EncodeArrayLen(13), enc.EncodeUint(uint64(r.State)),
+		enc.EncodeUint(r.Seq), enc.EncodeInt(r.At), enc.EncodeString(r.Method),
+		enc.EncodeBytes(r.Arg), enc.EncodeUint(uint64(r.Encoding)), enc.EncodeBytes(r.Value),
+		enc.EncodeUint(uint64(r.Code)), enc.EncodeUint(uint64(r.Flags)), enc.EncodeString(r.App),
+		enc.EncodeString(r.Message), enc.EncodeString(r.Caller), enc.EncodeInt(r.Life))
+	if err != nil {
 		// Every field of a record can be encoded.
 		panic("ledger: a record cannot be encoded: " + err.Error())
 	}
@@ -146,8 +151,8 @@ func (r *Record) Describe(key string) Stored {
 // mistake.
 const shortBytes = 8
 
-// Shorten returns the record for a hashed key. It has no number, time, method or large reply.
-func (r Record) Shorten() Record {
+// shortRecord returns the record for a hashed key. It has no number, time, method or large reply.
+func (r Record) shortRecord() Record {
 	call := sha256.Sum256(append([]byte(r.Method), r.Arg...))
 	r.Seq, r.At, r.Life, r.Method, r.Arg = 0, 0, 0, "", call[:shortBytes]
 	if r.Caller != "" {
@@ -162,7 +167,7 @@ func (r Record) Shorten() Record {
 // argument of the call that r records.
 func (r *Record) Compare(call Record) (sameUser, sameCall bool) {
 	if len(r.Arg) == shortBytes {
-		call = call.Shorten()
+		call = call.shortRecord()
 	}
 	return r.Caller == call.Caller, r.Method == call.Method && bytes.Equal(r.Arg, call.Arg)
 }

@@ -44,6 +44,17 @@ func read(o work.Object, key string) (rec Record, ok bool, err error) {
 	return rec, true, rec.Decode(value)
 }
 
+// shortened is what the hash of a key needs of its record.
+type shortened struct {
+	at, life int64
+	record   []byte
+}
+
+func (r *Record) shorten() *shortened {
+	short := r.shortRecord()
+	return &shortened{max(r.At, 0), r.Life, short.Encode()}
+}
+
 // hashing collects the hashes of one batch.
 type hashing struct {
 	Terms
@@ -51,18 +62,12 @@ type hashing struct {
 	life   int64 // of the last one
 }
 
-// add keeps the key of rec as a hash, unless its time has passed.
-func (h *hashing) add(key string, rec *Record) {
-	if h.Life == 0 {
-		return
-	}
-
-	life := cmp.Or(rec.Life, h.Life)
-	until := max(rec.At, 0) + life
-	if until > h.Now || !h.TrustsClock() {
-		short := rec.Shorten()
+// add keeps a key as a hash, unless its time has passed.
+func (h *hashing) add(key string, s *shortened) {
+	life := cmp.Or(s.life, h.Life)
+	if h.Life != 0 && (s.at+life > h.Now || !h.TrustsClock()) {
 		h.hashes = append(h.hashes,
-			work.Hashed{Hash: work.HashKey(key), Until: until, Record: short.Encode()})
+			work.Hashed{Hash: work.HashKey(key), Until: s.at + life, Record: s.record})
 		h.life = life
 	}
 }
@@ -81,16 +86,20 @@ func (l *Ledger) PlanRoom(o work.Object, kind Kind, t Terms) (room Room, err err
 		return room, nil
 	}
 
-	room.writes = make([]shard.Write, 0, 2*len(room.leaving)+len(room.shrinking))
+	room.writes = make([]shard.Write, 0, 2*len(room.leaving)+len(room.shrinking)+1)
 	h := hashing{Terms: t}
 	for _, s := range room.leaving {
-		rec, ok, err := read(o, s.Key)
-		if err != nil {
-			return room, err
-		} else if ok {
-			h.add(s.Key, &rec)
-			room.writes = append(room.writes, shard.Write{Key: RecordKey(o.ID, s.Key), Delete: true})
+		if s.short == nil {
+			rec, ok, err := read(o, s.Key)
+			if err != nil {
+				return room, err
+			} else if !ok {
+				continue
+			}
+			s.short = rec.shorten()
 		}
+		h.add(s.Key, s.short)
+		room.writes = append(room.writes, shard.Write{Key: RecordKey(o.ID, s.Key), Delete: true})
 	}
 
 	for _, s := range room.shrinking {
@@ -122,7 +131,7 @@ func Expire(o work.Object, t Terms) ([]shard.Write, error) {
 		var rec Record
 		if key := string(w.Key[len(prefix):]); KindOf(key) != Close && rec.Decode(w.Value) == nil {
 			rec.DropReply()
-			h.add(key, &rec)
+			h.add(key, rec.shorten())
 		}
 	}
 	return o.PutHashes(nil, h.hashes, h.life, t.Now)
