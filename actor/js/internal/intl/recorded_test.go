@@ -14,7 +14,8 @@ import (
 var workerd = flag.String("intl.workerd", "", "the path of workerd, whose locales to record anew")
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); *workerd == "" {
+	flag.Parse()
+	if *workerd == "" {
 		m.Run()
 	} else if err := recordLocales(); err != nil {
 		log.Fatal(err)
