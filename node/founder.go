@@ -124,6 +124,9 @@ func (n *Node) awaitClaim(ctx context.Context, f overlap.Founder, mayServe func(
 // its disks, so a start for development is not delayed. But only gossip, seconds later, would tell
 // a founder with a name to stop.
 func (n *Node) listensFirst() bool {
+	if m := n.cfg.Machine; m != nil && !m.IsReused {
+		return false
+	}
 	at, err := netip.ParseAddrPort(n.self.Addr)
 	isLocal := err == nil && at.Addr().IsLoopback()
 	return len(n.cfg.Join) == 0 && (!isLocal || n.cfg.ClusterName != "")

@@ -29,6 +29,8 @@ type Machine struct {
 	TimeOfDay func() time.Time
 	// Bucket, if not nil, turns the backup on, in place of Config.Backup.
 	Bucket bucket.Bucket
+	// IsReused says that another node has had its address, so a founder must listen before it serves.
+	IsReused bool
 	// Off is closed when the machine loses its power. The node ends without notifying other nodes,
 	// and Run returns ErrPowerLoss. Cut the network first.
 	Off <-chan struct{}

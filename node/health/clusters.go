@@ -100,7 +100,7 @@ func adviseJoining(addr string) string {
 // data, or could not work. Otherwise it returns "".
 func (f *Facts) adviseAfterLoss(o overlap) string {
 	if slices.ContainsFunc(f.Checkups, func(c Checkup) bool { return c.Restored }) {
-		return "this cluster began with a restore, which stops no other: to keep it, stop the " +
+		return "this cluster began with a restore: to keep it, stop the " +
 			"nodes of that cluster, and start them with a new, empty --data and --join " +
 			cmp.Or(o.Join, "set to a member's --gossip address") +
 			"; if this is a test, run it at other addresses, and without --join"

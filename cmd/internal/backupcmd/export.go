@@ -134,7 +134,7 @@ func runExport(ctx context.Context, a *shell.App, cl *shell.Asker, o ops.ExportO
 	case x.incomplete() != nil && x.objects > 0:
 		var kept string
 		if kept, err = file.Keep(".incomplete"); err == nil {
-			err = fmt.Errorf("%w; the rest is in %s", x.incomplete(), kept)
+			err = fmt.Errorf("%w; what was read is in %s", x.incomplete(), kept)
 		}
 	case x.Missing > 0:
 		err = x.incomplete()

@@ -111,6 +111,7 @@ func TestRecoveryRefusesALeftoverRestorePoint(t *testing.T) {
 	wantAnswer(t, "restore --if-empty --from backups --data third"+at, 1, "remove --at")
 	wantAnswer(t, "backup prune backups --keep 1d", shell.ExitUsage, "choose one with --cluster")
 	wantAnswer(t, "backup prune backups --keep 1d --cluster "+second, 0, second)
+	wantAnswer(t, "restore --if-empty --from backups --data third", 1, "choose one with --cluster")
 	recoverInto("third", " --cluster "+second)
 	count("4")
 }

@@ -187,7 +187,7 @@ func testSagas(t *testing.T, engine string) {
 	}
 
 	replace(t, j.project, "w.js", "// new line", "payload.address.country")
-	j.does("deploy", "--engine", engine)
+	j.does("deploy", "--engine", engine, "--yes")
 	cmdtest.EventuallyWithin(t, patience, "a fifth of the runs is stuck", func() bool {
 		return strings.Count(j.does("runs", "job", "--state", "stuck").out, "stuck") >= runs/5
 	})
