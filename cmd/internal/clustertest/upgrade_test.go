@@ -33,6 +33,7 @@ func TestUpgrade(t *testing.T) {
 	u.startGateway(older)
 	u.startGateway(newer)
 	u.history = newHistory(t, nodes)
+	keyed := newOnce(t, nodes)
 	u.openSockets()
 
 	u.round("before the upgrade", func() {})
@@ -66,6 +67,7 @@ func TestUpgrade(t *testing.T) {
 	})
 	after := u.createRestorePoint(newer)
 
+	keyed.finish(t)
 	u.history.finish(t)
 	if n := u.history.failed.Load(); n > 0 {
 		t.Errorf("%d calls failed, the last one: %v", n, *u.history.lastErr.Load())
