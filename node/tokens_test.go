@@ -209,7 +209,7 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 		workers.members workers.put workers.announce workers.progress workers.switch workers.abort
 		worker-list worker-traffic worker-day worker-files worker-patch worker-diff worker-deploy
 		worker-rollback workers.compat ports classes objects inspect tables sql summaries failing
-		find runs workers.purge workers.remove workers.runs`)
+		find runs workers.purge workers.remove workers.runs failed-alarms`)
 	ofReader := strings.Fields("runs worker-list worker-traffic worker-day")
 	for _, role := range []string{tcp.RoleAdmin, tcp.RoleDeployer, tcp.RoleReader, tcp.RoleClient} {
 		spec := tokens.Spec{Name: role, Role: role}
