@@ -22,8 +22,7 @@ func TestClassChoosesHowLongItKeepsIdempotencyKeys(t *testing.T) {
 					return n
 				}
 			}
-			export class Brief extends Usual { static idempotencyTtl = 60 }
-			export class Wrong extends Usual { static idempotencyTtl = "1h" }`)
+			export class Brief extends Usual { static idempotencyTtl = 60 }`)
 		count := func(class string, key int) int {
 			n, err := actor.Call[int](t.Context(), w.Ref(class+"/a"), "count", nil,
 				actor.Idempotent(fmt.Sprint(key)))
@@ -46,8 +45,20 @@ func TestClassChoosesHowLongItKeepsIdempotencyKeys(t *testing.T) {
 				t.Errorf("%s: a repeat after a minute gives %d, want %d", class, n, want)
 			}
 		}
-		if got := w.Call("Wrong/a", "count", nil); !strings.Contains(got, "number of seconds") {
-			t.Error(got)
-		}
 	})
+}
+
+// A deployment loads its code, so it is refused.
+func TestCodeWithAnInvalidTimeForKeysDoesNotLoad(t *testing.T) {
+	t.Parallel()
+	for _, ttl := range []string{`"7d"`, "0", "0.5", "1e12"} {
+		synctest.Test(t, func(t *testing.T) {
+			w := jstest.New(t, `import { DurableObject } from "cloudflare:workers"
+				export class Sound extends DurableObject { one() { return 1 } }
+				export class Wrong extends DurableObject { static idempotencyTtl = `+ttl+` }`)
+			if got := w.Call("Sound/a", "one", nil); !strings.Contains(got, "Wrong.idempotencyTtl must") {
+				t.Errorf("%s: %s", ttl, got)
+			}
+		})
+	}
 }

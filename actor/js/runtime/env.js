@@ -100,14 +100,24 @@ export const findExports = () => flags.enable_ctx_exports ? findLoopbacks() : un
 
 const handlerNames = ["email", "fetch", "queue", "scheduled", "tail"]
 
+const maxIdempotencyTtl = 10 * 365 * 24 * 60 * 60
+
 /** @type {import("./border.js").Exports["loaded"]} */
 export function loaded(namespace) {
   exported = namespace
   hasRun = true
   const main = namespace.default
   const holder = typeof main === "function" && !main.fetch ? main.prototype : main
+  const classes = Object.keys(namespace).filter((name) => typeof namespace[name] === "function")
+  for (const name of classes) {
+    const ttl = "idempotencyTtl" in namespace[name] ? namespace[name].idempotencyTtl : undefined
+    if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0 && ttl <= maxIdempotencyTtl)) {
+      throw new TypeError(`${name}.idempotencyTtl must be a whole number of seconds, from 1 to ` +
+        `${maxIdempotencyTtl}.`)
+    }
+  }
   return [
-    Object.keys(namespace).filter((name) => typeof namespace[name] === "function").sort(),
+    classes.sort(),
     // A router may be a proxy that has a function for every name, as that of itty-router is.
     handlerNames.filter((name) => typeof holder?.[name] === "function" &&
       (name === "fetch" || name in holder)),

@@ -86,11 +86,8 @@ handlers.construct = (context, name, cls, key, idName) => {
   const Class = exported[name]
   if (typeof Class !== "function") throw new TypeError(`The Worker exports no class ${name}.`)
   const id = new DurableObjectId({ cls, key, plain: false }, idName ?? undefined)
-  const ttl = /** @type {any} */ (Class).idempotencyTtl
-  if (ttl !== undefined && !(Number.isInteger(ttl) && ttl > 0 && ttl < 2 ** 32)) {
-    throw new TypeError(`${name}.idempotencyTtl must be a positive whole number of seconds.`)
-  }
   context.self = new Class(new DurableObjectState(context, id), env)
+  const ttl = /** @type {any} */ (Class).idempotencyTtl
   return ttl === undefined ? null : `${ttl}s`
 }
 
