@@ -109,9 +109,6 @@ func TestOlderKeysSurviveEveryToolAndAreStillRemoved(t *testing.T) {
 			mustRewind(t, c, usageID.Class, usageID.Key, mustMoment(t, c), "copy")
 			return c, "copy"
 		},
-		"dev": func(t *testing.T, c *nodetest.Cluster, _ bucket.Bucket) (*nodetest.Cluster, string) {
-			return c.StartSession(node.From{}, class), usageID.Key
-		},
 	} {
 		runInBubble(t, name, func(t *testing.T) {
 			b := bucket.NewMemory()
@@ -131,6 +128,18 @@ func TestOlderKeysSurviveEveryToolAndAreStillRemoved(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestSessionCopiesOnlyTheNewestKeys(t *testing.T) {
+	slowtest.Only(t)
+	runInBubble(t, "dev", func(t *testing.T) {
+		const keys = 7000
+		c := nodetest.StartSmall(t, nil, defineUsage())
+		countUsage(t, c, usageID.Key, 0, keys)
+		session := c.StartSession(node.From{}, defineUsage())
+		countUsage(t, session, usageID.Key, keys-actor.IdempotentKeys, keys)
+		wantUsageKeys(t, session, usageID.Key, actor.IdempotentKeys)
+	})
 }
 
 func TestClientsRetryDoesNotOutliveItsKey(t *testing.T) {

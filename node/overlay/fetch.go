@@ -79,11 +79,16 @@ func (o *Overlay) read(ctx context.Context, id actor.ID) ([]*host.Content, error
 			if err != nil {
 				return nil, err
 			}
+			// Older idempotency keys come last. A session needs none, and there may be millions.
+			isLast := len(c.Work.Hashes) > 0
+			c.Work.Hashes, c.Work.More = nil, c.Work.More && !isLast
 			object.add(c)
 			if object.size > o.limit {
 				return nil, fmt.Errorf("it stores more than the limit of %d MiB; run `dev "+
 					"--from` with a higher --copy-limit, or let --live %s send its calls to the "+
 					"cluster", o.limit>>20, nameLive(id))
+			} else if isLast {
+				return object.parts, nil
 			}
 		}
 	}
