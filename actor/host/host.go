@@ -223,6 +223,7 @@ type class struct {
 	steps        stepLimiter
 	runs         runCounters
 	constructors constructorCounts
+	ownMessages  atomic.Uint64 // delivered from its objects here to others of the class
 
 	movesAlarm sync.Once // logs once that a constructor moves its alarm
 	tooOld     sync.Once // logs once that alarms wait because their objects have newer state

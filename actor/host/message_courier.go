@@ -51,6 +51,9 @@ func (p *courier) carry(d *post.Delivery) {
 		} else if err == nil {
 			done, tries = office.Settle(d, report, afterMilli(), rand.Float64())
 			h.counts.messagesDelivered.Add(uint64(done))
+			if cl := h.classes[from.Class]; cl != nil && from.Class == to.Class {
+				cl.ownMessages.Add(uint64(done))
+			}
 		} else {
 			report.Error = textOf(err)
 			tries = office.Failed(d, afterMilli(), report.Error, rand.Float64())

@@ -124,6 +124,17 @@ func (h *Host) Messages() (waiting int, delivered uint64) {
 	return waiting, h.counts.messagesDelivered.Load()
 }
 
+// MessagesWithin returns how many of the latter have stayed within their class, by class.
+func (h *Host) MessagesWithin() map[string]uint64 {
+	counts := map[string]uint64{}
+	for name, cl := range h.classes {
+		if n := cl.ownMessages.Load(); n > 0 {
+			counts[name] = n
+		}
+	}
+	return counts
+}
+
 // DropMessages removes messages of one sender in one batch, and returns how many were waiting. If
 // the sender has asked for a reply, it gets the error "dropped". A delivery that is under way may
 // still run.

@@ -65,6 +65,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	}
 	if a.cfg.Work != nil {
 		s.MessagesWaiting, s.MessagesDelivered = a.cfg.Work.Messages()
+		s.MessagesWithin = a.cfg.Work.MessagesWithin()
 	}
 	if a.cfg.Rebalancing != nil {
 		s.Rebalancing = a.cfg.Rebalancing()

@@ -17,6 +17,7 @@ type Work interface {
 	Failing(time.Duration) []host.Failing
 	Unserved() []actor.ID
 	Messages() (waiting int, delivered uint64)
+	MessagesWithin() map[string]uint64
 	DropMessages(ring.ShardID, []post.Ref) (dropped int, _ *actor.Error)
 }
 

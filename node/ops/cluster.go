@@ -81,6 +81,8 @@ type NodeStatus struct {
 	// tell an export whether any were under way.
 	MessagesWaiting   int    `json:"-" msgpack:"messages_waiting,omitempty"`
 	MessagesDelivered uint64 `json:"-" msgpack:"messages_delivered,omitempty"`
+	// MessagesWithin counts those that were delivered within one class, by class.
+	MessagesWithin map[string]uint64 `json:"-" msgpack:"messages_within,omitempty"`
 }
 
 // NodeInfo names a node by its ID and its --listen address as others reach it.

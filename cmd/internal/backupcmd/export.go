@@ -203,7 +203,7 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 	several := o.Key == "" // one object is of one moment
 	var before *traffic
 	if several {
-		before = readTraffic(ctx, cl)
+		before = readTraffic(ctx, cl, o.Class)
 	}
 	for l, err := range cl.Export(ctx, o) {
 		if m, ok := errors.AsType[*ops.Missing](err); ok {
@@ -227,7 +227,7 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 			x.objects++
 		}
 	}
-	x.wasBusy = several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl))
+	x.wasBusy = several && x.objects > 0 && messagesMoved(before, readTraffic(ctx, cl, o.Class))
 	if x.Copied > 0 {
 		x.Say("warning: %s had no owner: the latest writes may be missing",
 			shell.Plural(x.Copied, "shard"))

@@ -24,8 +24,9 @@ type traffic struct {
 // trafficTime bounds the wait for a status. An export must also work while the cluster is unwell.
 const trafficTime = 5 * time.Second
 
-// readTraffic returns nil if the status is refused or late.
-func readTraffic(ctx context.Context, cl *shell.Asker) *traffic {
+// readTraffic returns nil if the status is refused or late. The export of one class can lose only
+// the messages between its own objects.
+func readTraffic(ctx context.Context, cl *shell.Asker, class string) *traffic {
 	ctx, cancel := context.WithTimeout(ctx, trafficTime)
 	defer cancel()
 	s, err := cl.Status(ctx)
@@ -34,6 +35,9 @@ func readTraffic(ctx context.Context, cl *shell.Asker) *traffic {
 	}
 	t := &traffic{delivered: map[string]uint64{}}
 	for _, n := range s.Nodes {
+		if class != "" {
+			n.MessagesWaiting, n.MessagesDelivered = 0, n.MessagesWithin[class]
+		}
 		t.waiting += n.MessagesWaiting
 		if n.MessagesDelivered > 0 {
 			t.delivered[n.ID] = n.MessagesDelivered

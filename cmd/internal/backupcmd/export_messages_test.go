@@ -21,8 +21,11 @@ import (
 type mailer struct{ s *actor.State }
 
 func (m *mailer) Send(ctx context.Context, class string) error {
-	return m.s.Send(ctx, actor.ID{Class: class, Key: "a"}, "Increment", 1)
+	return errors.Join(m.s.Storage().Put(ctx, "last", class),
+		m.s.Send(ctx, actor.ID{Class: class, Key: "a"}, "Increment", 1))
 }
+
+func (*mailer) Increment(context.Context, int) error { return nil }
 
 func TestExportFailsIfMessagesMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -48,6 +51,9 @@ func TestExportFailsIfMessagesMove(t *testing.T) {
 		export("delivered before", ops.ExportOptions{}, false, func() {})
 		export("delivered meanwhile", ops.ExportOptions{}, true, func() { send("Counter") })
 		export("the callers have stopped", ops.ExportOptions{}, false, func() {})
+		one := ops.ExportOptions{Class: "Mailer"}
+		export("to another class", one, false, func() { send("Counter") })
+		export("within the class", one, true, func() { send("Mailer") })
 		send("Countr")
 		export("one only waits", ops.ExportOptions{}, false, func() {})
 		export("one object", ops.ExportOptions{Class: "Counter", Key: "a"}, false, func() {})
