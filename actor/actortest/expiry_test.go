@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -110,16 +111,17 @@ func (b boothTest) connect() *actortest.Socket {
 }
 
 // expires lets d pass, in which the object must vanish without a run of its code. Only its
-// receipts go later.
+// receipts and the hashes of its idempotency keys go later.
 func (b boothTest) expires(d time.Duration) {
 	b.t.Helper()
 	constructed, closed := b.runs.constructed.Load(), b.runs.closed.Load()
 	b.Advance(d)
 	for _, key := range b.ShardKeys() {
 		_, _, _, part, _ := shard.ParseDueKey([]byte(key))
-		isReceipt := part == shard.PartReceipts ||
-			shard.IsRecord([]byte(key), shard.Post|shard.Expires)
-		if strings.Contains(key, boothKey) && !isReceipt {
+		rec, _ := shard.RecordOf([]byte(key))
+		goesLater := shard.IsSweep(part) || slices.Contains(
+			[]byte{shard.MetaReceipts, shard.MetaHashes, shard.MetaSweep}, rec.Number)
+		if strings.Contains(key, boothKey) && !goesLater {
 			b.t.Errorf("%s is left", shard.DescribeKey([]byte(key)))
 		}
 	}
@@ -135,6 +137,11 @@ func TestExpiryLeavesNothing(t *testing.T) {
 			b.Advance(time.Hour - time.Second)
 			b.count(2, actor.Idempotent("once"))
 			b.expires(2 * time.Second)
+			err := b.Call(b.t.Context(), "Count", 0, nil, actor.Idempotent("once"))
+			if !errors.Is(err, actor.ErrNotStored) {
+				b.t.Errorf("a retry after the expiry got %v", err)
+			}
+			b.expires(actor.DefaultIdempotencyTTL)
 			b.count(1, actor.Idempotent("once"))
 		},
 		"moved": func(b boothTest) {

@@ -113,7 +113,7 @@ func receiptsPassTheGate(t *testing.T) (err error) {
 	return err
 }
 
-// A repeated call waits in the mailbox when the object expires, so it comes before the scheduler.
+// A call waits in the mailbox when the object expires, so it comes before the scheduler.
 func expiredBeforeTheScheduler(t *testing.T) (err error) {
 	withClerk(t, func(c clerkTest) {
 		c.do(func(ctx context.Context, s *actor.State) error {
@@ -123,7 +123,7 @@ func expiredBeforeTheScheduler(t *testing.T) (err error) {
 		var first, again int
 		err = c.Call(c.t.Context(), "Note", "x", &first, actor.Idempotent("x"))
 		c.Start(c.t.Context(), "Pass", 2*time.Second)
-		err = errors.Join(err, c.Call(c.t.Context(), "Note", "x", &again, actor.Idempotent("x")))
+		err = errors.Join(err, c.Call(c.t.Context(), "Note", "x", &again, actor.Idempotent("y")))
 		if first != 2 || again != 1 {
 			err = fmt.Errorf("the call has counted %d notes, and %d after the expiry", first, again)
 		}

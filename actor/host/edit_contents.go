@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
+	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/store/shard"
@@ -26,7 +27,8 @@ func (r *run) planContents(
 	}
 	f := contents.Facts{Closed: s.knownClosed(id), Waiting: b.waiting(), Uses: r.usesWork(),
 		ClassVersion: versions[id.Class], Origin: s.work.office.Origin(), Now: nowMilli(),
-		Nonce: rand.Uint64, Keys: r.keyTerms()}
+		Nonce: rand.Uint64, CheckReply: new(ledger.Record).Decode, IsUpgraded: s.h.opts.isUpgraded(),
+		ExpireKeys: r.keyTerms().Expire}
 	f.Import, f.Importing = unfinished[id]
 	if index := s.h.findDerivedIndex(id.Class); index != nil {
 		f.DerivedIndex = index.Name

@@ -104,7 +104,8 @@ func TestOlderKeysKeepSmallRepliesAndErrors(t *testing.T) {
 		runs := 0
 		for name, reply := range map[string]string{"small": small, "large": small + "x", "fails": ""} {
 			w.hooks.do[name] = func(context.Context, *probe) (string, error) {
-				if runs++; reply == "" {
+				runs++
+				if reply == "" {
 					return "", actor.Fail("sold-out", "none left")
 				}
 				return reply, nil

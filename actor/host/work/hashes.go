@@ -2,6 +2,7 @@ package work
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 
@@ -210,8 +211,8 @@ func (s *Sweeping) ReadPage(r shard.Reader, id actor.ID, now int64) (ws []shard.
 		reads++
 		if h.Until <= now {
 			ws = append(ws, remove(append(o.HashesPrefix(), h.Hash[:]...)))
-		} else if s.last = max(s.last, h.Until); s.first == 0 || h.Until < s.first {
-			s.first = h.Until
+		} else {
+			s.first, s.last = min(cmp.Or(s.first, h.Until), h.Until), max(s.last, h.Until)
 		}
 		return true
 	})

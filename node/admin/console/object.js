@@ -103,7 +103,8 @@ function factsOf(i) {
     ...workFacts(i.run ? {...i, indexes: []} : i), // a run's entry repeats the section Run
     sockets > 0 && ['Sockets', plural(sockets, 'open socket')],
     i.state_version > 0 && ['State version', i.state_version],
-    i.idempotent > 0 && ['Remembers', plural(i.idempotent, 'idempotency key')],
+    i.idempotent > 0 && ['Remembers',
+      `${i.more_idempotent ? 'at least ' : ''}${plural(i.idempotent, 'idempotency key')}`],
     i.rewound && ['Rewound', date(i.rewound)],
     i.closed && ['Closed', visible(`for a rewind to ${i.closed.moment}` +
       (i.closed.undo ? `; the undo is ${i.closed.undo}` : '') +

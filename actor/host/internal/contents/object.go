@@ -4,7 +4,6 @@ import (
 	"cmp"
 
 	"github.com/ringfence/ringfence/actor/host/alarm"
-	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/store/shard"
@@ -19,18 +18,21 @@ type Object struct {
 
 // Facts is what the owner knows about an object and its shard.
 type Facts struct {
-	Alarm        *alarm.Record // nil: none
-	Closed       bool          // for a rewind
-	Importing    bool          // an import has stored only a part of the object
-	Import       string        // the name of that import
-	Waiting      int           // how many of its messages wait
-	Uses         bool          // the class has a shard.UsesKey
-	DerivedIndex string        // the index whose entry the host corrects, if any
-	ClassVersion int           // the highest state version of the class in the shard
-	Origin       post.Origin   // of the shard's messages
-	Now          int64         // in milliseconds since 1970
-	Nonce        func() uint64 // for each imported schedule
-	Keys         ledger.Terms
+	Alarm        *alarm.Record      // nil: none
+	Closed       bool               // for a rewind
+	Importing    bool               // an import has stored only a part of the object
+	Import       string             // the name of that import
+	Waiting      int                // how many of its messages wait
+	Uses         bool               // the class has a shard.UsesKey
+	DerivedIndex string             // the index whose entry the host corrects, if any
+	ClassVersion int                // the highest state version of the class in the shard
+	Origin       post.Origin        // of the shard's messages
+	Now          int64              // in milliseconds since 1970
+	Nonce        func() uint64      // for each imported schedule
+	CheckReply   func([]byte) error // refuses a stored reply that the host cannot read
+	IsUpgraded   bool               // every member reads hashed idempotency keys
+	// ExpireKeys returns the writes that keep the idempotency keys of an expired object.
+	ExpireKeys func(work.Object) ([]shard.Write, error)
 }
 
 func (o *Object) itemKey(name string) []byte {
@@ -99,7 +101,7 @@ func (o *Object) Erasure() ([]shard.Write, error) {
 func (o *Object) Expiration() ([]shard.Write, error) {
 	b := o.removeData(shard.Expires)
 	b.add(o.Work.ExpireReceipts(o.Now))
-	b.add(ledger.Expire(o.Work, o.Keys))
+	b.add(o.ExpireKeys(o.Work))
 	return b.writes()
 }
 

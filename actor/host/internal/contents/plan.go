@@ -8,7 +8,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
-	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/work"
@@ -366,7 +365,7 @@ func (o *Object) importPart(c *Content, old *alarm.Record, erased bool) ([]shard
 // StateWrites returns the writes that store c, except for its work. old is the object's alarm.
 func (o *Object) StateWrites(c *Content, old *alarm.Record) ([]shard.Write, error) {
 	for _, e := range c.Replies {
-		if err := new(ledger.Record).Decode(actor.SharedBytes(e.Value)); err != nil {
+		if err := o.CheckReply(actor.SharedBytes(e.Value)); err != nil {
 			return nil, actor.Returned(
 				fmt.Errorf("the reply of the idempotency key %.40q: %w", e.Key, err))
 		}
@@ -417,12 +416,12 @@ func (o *Object) workWrites(c *Content, erased bool) ([]shard.Write, error) {
 }
 
 func (o *Object) checkHashes(hashes []work.Hashed) error {
-	if len(hashes) > 0 && o.Keys.Life == 0 {
+	if len(hashes) > 0 && !o.IsUpgraded {
 		return o.refuseImport("cannot import %v: a member runs the previous version, which keeps "+
 			"fewer idempotency keys than the object has; finish the upgrade first", o.Work.ID)
 	}
 	for _, h := range hashes {
-		if err := new(ledger.Record).Decode(h.Record); err != nil {
+		if err := o.CheckReply(h.Record); err != nil {
 			return o.refuseImport("the reply of the hashed idempotency key %x is invalid: %v",
 				h.Hash, err)
 		}

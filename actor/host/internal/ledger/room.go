@@ -119,7 +119,7 @@ func (l *Ledger) PlanRoom(o work.Object, kind Kind, t Terms) (room Room, err err
 
 // Expire returns the writes that keep the newest keys of an expired object for the rest of their
 // time. Otherwise a retry would run again on the empty object. Their replies go with its data.
-func Expire(o work.Object, t Terms) ([]shard.Write, error) {
+func (t Terms) Expire(o work.Object) ([]shard.Write, error) {
 	prefix := RecordKey(o.ID, "")
 	all, err := o.List(prefix, shard.PrefixEnd(prefix), 0)
 	if err != nil {

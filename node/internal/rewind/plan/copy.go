@@ -49,7 +49,7 @@ func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
 			shard.PagePrefix(from.Class, from.Key),
 			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
 			shard.MetaKey(from.Class, from.Key, shard.MetaSchedules),
-			shard.MetaKey(from.Class, from.Key, shard.MetaHashes)}}
+			work.Object{ID: from}.HashesPrefix()}}
 }
 
 // Keys returns the ranges of the keys whose writes Add needs, in order.
