@@ -6,19 +6,24 @@ import (
 	"maps"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // An export reads one object after another. If it reads a receiver before a message has run, and
-// the sender afterwards, neither has the message. Nothing in the file shows that.
+// the sender afterwards, neither has the message. Nothing in the file shows that. A queue is such a
+// sender too.
 var errBusy = errors.New("messages were delivered during the export, so an import of it may lose " +
-	"some or run them twice; stop the callers, let the messages arrive, and export again, or use " +
-	"the backup, whose restore points are consistent")
+	"some or run them twice; stop the callers, let messages and queues drain, and export again, " +
+	"or use the backup, whose restore points are consistent")
 
 // traffic is what the nodes say of their messages at one time.
 type traffic struct {
 	waiting   int
 	delivered map[string]uint64 // by node, if it has delivered any
+	queues    map[string]uint64 // see readQueues; nil if they cannot be read
 }
 
 // trafficTime bounds the wait for a status. An export must also work while the cluster is unwell.
@@ -43,12 +48,48 @@ func readTraffic(ctx context.Context, cl *shell.Asker, class string) *traffic {
 			t.delivered[n.ID] = n.MessagesDelivered
 		}
 	}
+	if class == "" {
+		t.queues, _ = readQueues(ctx, cl)
+	}
 	return t
+}
+
+// readQueues returns how many messages each queue has settled, if it has settled any.
+func readQueues(ctx context.Context, cl *shell.Asker) (map[string]uint64, error) {
+	settled := map[string]uint64{}
+	for q := (ops.ObjectsRequest{Class: binding.ClassQueue}); ; {
+		page, err := cl.Objects(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, o := range page.Objects {
+			found, err := cl.Storage(ctx,
+				ops.StorageRequest{Object: o.Object, Prefix: queue.HeadKey, Limit: 1})
+			if err != nil {
+				return nil, err
+			} else if len(found.Storage) == 0 || found.Storage[0].Key != queue.HeadKey {
+				continue
+			}
+
+			if n, err := queue.CountSettled(found.Storage[0].Value); err != nil {
+				return nil, err
+			} else if n > 0 {
+				settled[o.Object] = n
+			}
+		}
+		if q.Cursor = page.Cursor; q.Cursor == "" {
+			return settled, nil
+		}
+	}
 }
 
 // messagesMoved reports whether messages are known to have been sent or delivered between two
 // times. Those that only wait, as under a hold, are exported with their senders.
 func messagesMoved(before, after *traffic) bool {
-	return before != nil && after != nil &&
-		(before.waiting != after.waiting || !maps.Equal(before.delivered, after.delivered))
+	if before == nil || after == nil {
+		return false
+	}
+	return before.waiting != after.waiting || !maps.Equal(before.delivered, after.delivered) ||
+		before.queues != nil && after.queues != nil && !maps.Equal(before.queues, after.queues)
 }

@@ -5,6 +5,7 @@ package backupcmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -54,6 +55,19 @@ func TestExportFailsIfMessagesMove(t *testing.T) {
 		one := ops.ExportOptions{Class: "Mailer"}
 		export("to another class", one, false, func() { send("Counter") })
 		export("within the class", one, true, func() { send("Mailer") })
+
+		setQueue := func(last, count int) {
+			line := fmt.Appendf(nil, `{"object":"RingfenceQueue/jobs","storage":`+
+				`[{"key":"head","value":{"last":%d,"count":%d}}]}`, last, count)
+			q := ops.ChangeRequest{Object: "RingfenceQueue/jobs", Delete: true, Line: line}
+			if err := cl.Change(t.Context(), q); err != nil {
+				t.Fatal(err)
+			}
+		}
+		setQueue(5, 4)
+		export("a queue only grows", ops.ExportOptions{}, false, func() { setQueue(6, 5) })
+		export("a queue delivers", ops.ExportOptions{}, true, func() { setQueue(6, 3) })
+
 		send("Countr")
 		export("one only waits", ops.ExportOptions{}, false, func() {})
 		export("one object", ops.ExportOptions{Class: "Counter", Key: "a"}, false, func() {})
