@@ -18,6 +18,9 @@ import (
 // keyTime bounds the wait for the key of the bounce addresses.
 const keyTime = 10 * time.Second
 
+// noWorkers is the cause of a deferral.
+const noWorkers = "the cluster cannot look up its Workers"
+
 // Cluster is what Bounces needs of its process.
 type Cluster interface {
 	// LoadBounceKey returns the cluster's key. If there is none, it stores fresh, which may be nil.
@@ -96,7 +99,7 @@ type signed struct {
 func (b *Bounces) verify(ctx context.Context, address string) (*signed, error) {
 	isReserved, err := b.isReserved(ctx, address)
 	if err != nil {
-		return nil, err
+		return nil, &deferral{noWorkers, err}
 	}
 	if !bounce.LooksSigned(address) || !b.Domains.Has(address) {
 		if isReserved {
@@ -107,7 +110,8 @@ func (b *Bounces) verify(ctx context.Context, address string) (*signed, error) {
 
 	key, err := b.loadKey(ctx, false)
 	if err != nil {
-		return nil, fmt.Errorf("cannot verify a bounce address: %w", err)
+		return nil, &deferral{"the cluster cannot verify a bounce address",
+			fmt.Errorf("cannot verify a bounce address: %w", err)}
 	}
 	switch origin, err := key.Verify(address, time.Now()); {
 	case err == nil:
@@ -197,7 +201,7 @@ func (b *Bounces) takeBounce(ctx context.Context, m email.Incoming, to *signed) 
 
 	workers, err := b.Cluster.ListWorkers(ctx)
 	if err != nil {
-		return err
+		return &deferral{noWorkers, err}
 	}
 	report := email.Bounce{ID: r.ID, MessageID: r.MessageID(), Recipient: r.Recipient,
 		Status: r.Status}
@@ -223,14 +227,14 @@ func (b *Bounces) takeBounce(ctx context.Context, m email.Incoming, to *signed) 
 // sendNotice returns why the notice can never be sent, or else a temporary error, or neither.
 func (b *Bounces) sendNotice(ctx context.Context, to string, notice []byte) (loss string, _ error) {
 	if b.Relay == nil { // the mail server tries again, perhaps at another process
-		return "", errors.New("cannot return a bounce: this process has no relay; start it with " +
-			"--email-relay")
+		return "", &deferral{"the server has no relay to return the bounce", errors.New(
+			"cannot return a bounce: this process has no relay; start it with --email-relay")}
 	}
 	if b.Address != "" && b.Domains.Has(to) { // the flag keeps all bounces from handlers
 		if _, err := b.Cluster.FindWorker(ctx, to); err == nil {
 			return "its sender is the address of a Worker", nil
 		} else if !isRejection(err) {
-			return "", err
+			return "", &deferral{noWorkers, err}
 		}
 	}
 
@@ -238,7 +242,8 @@ func (b *Bounces) sendNotice(ctx context.Context, to string, notice []byte) (los
 	if e, ok := errors.AsType[*email.Error](err); ok && e.Code != "E_INTERNAL_SERVER_ERROR" {
 		return "the relay has not accepted the notice to its sender", nil
 	} else if err != nil {
-		return "", fmt.Errorf("cannot return a bounce: %w", err)
+		return "", &deferral{"the relay has not taken the notice of the bounce",
+			fmt.Errorf("cannot return a bounce: %w", err)}
 	}
 	return "", nil
 }

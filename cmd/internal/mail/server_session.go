@@ -123,7 +123,9 @@ func (s *session) deliver(from, to string, text *spool) error {
 	err := s.workers.ReceiveEmail(ctx,
 		email.Incoming{From: from, To: to, Raw: text.reader(), Size: text.size})
 	rejection, isRejected := errors.AsType[*email.Rejection](err)
-	if err != nil && !isRejected {
+	if d, ok := errors.AsType[*deferral](err); ok {
+		return s.postpone(d.cause, err)
+	} else if err != nil && !isRejected {
 		return s.postpone("the Worker's email handler has failed", err)
 	}
 
@@ -148,6 +150,15 @@ func (s *session) reject(code smtp.EnhancedCode, reason string) error {
 	}, fmt.Sprintf("%.200s", reason))
 	return &smtp.SMTPError{Code: 550, EnhancedCode: code, Message: cmp.Or(line, "rejected")}
 }
+
+// A deferral is a temporary failure of a message that has reached no handler.
+type deferral struct {
+	cause string // for the mail server, so it has no details
+	err   error
+}
+
+func (d *deferral) Error() string { return d.err.Error() }
+func (d *deferral) Unwrap() error { return d.err }
 
 // postpone returns a temporary failure. Only the log gets err, because the mail server shows the
 // reply to the sender in the end.

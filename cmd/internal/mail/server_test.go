@@ -27,6 +27,9 @@ type rig struct {
 	stop   context.CancelFunc
 	mu     sync.Mutex
 	copies []string
+
+	bounces *Bounces // takes the mail for bounce@, as if it were for signed
+	signed  string
 }
 
 func startRig(t *testing.T, peer string) *rig {
@@ -65,6 +68,11 @@ func (r *rig) ReceiveEmail(ctx context.Context, m email.Incoming) error {
 	switch m.To {
 	case "throw@a.test":
 		return &email.HandlerError{Err: errors.New("secret")}
+	case "bounce@a.test":
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		m.To = r.signed
+		return r.bounces.ReceiveEmail(ctx, m)
 	case "busy@a.test":
 		return errors.New("secret")
 	case "reject@a.test":
@@ -195,6 +203,33 @@ func TestThePortAnswersForAllDeferralsButThoseOfHandlersAndHolds(t *testing.T) {
 	r.wantOutcomes(t, 0, 0)
 	r.want(t, envelope("down", "busy")+data(hi), "451 250 354 451")
 	r.wantOutcomes(t, 0, 2)
+}
+
+func TestADeferredBounceNamesItsCause(t *testing.T) {
+	down := errors.New("secret")
+	for want, fail := range map[string]func(*bounceCluster, *Bounces){
+		"451 4.3.0 <bounce@a.test> the relay has not": func(c *bounceCluster, _ *Bounces) {
+			c.relayErr = down
+		},
+		"cannot verify":             func(c *bounceCluster, _ *Bounces) { c.keyErr = down },
+		"has no relay":              func(_ *bounceCluster, b *Bounces) { b.Relay = nil },
+		"250 2.0.0 <bounce@a.test>": func(*bounceCluster, *Bounces) {},
+	} {
+		r, c := startRig(t, "::1"), new(bounceCluster)
+		r.mu.Lock()
+		r.signed, r.bounces = c.sign(t, "ann@example.org"), c.process(bounceBase)
+		fail(c, r.bounces)
+		r.mu.Unlock()
+
+		got := r.talk(t, envelope("bounce")+bdat(lostForward))
+		if !strings.Contains(got, want) || strings.Contains(got, "handler") ||
+			strings.Contains(got, "secret") {
+			t.Errorf("want %q in\n%s", want, got)
+		}
+		if got := r.talk(t, envelope("throw")+data(hi)); !strings.Contains(got, "handler has") {
+			t.Errorf("a handler that throws causes\n%s", got)
+		}
+	}
 }
 
 func TestOnlyTheMailServerDelivers(t *testing.T) {
