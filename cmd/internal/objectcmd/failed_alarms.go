@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"sync"
 	"text/tabwriter"
 	"time"
@@ -14,8 +16,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/bound"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -71,7 +75,7 @@ If there are more results, the last line on stderr shows how to continue.`,
 
 func listFailedAlarms(ctx context.Context, a *shell.App, cl *shell.Asker, q ops.ObjectsRequest,
 	asJSON bool) error {
-	found, err := cl.FailedAlarms(ctx, q)
+	found, err := findFailedAlarms(ctx, cl, q)
 	if err != nil {
 		return err
 	}
@@ -94,6 +98,40 @@ func listFailedAlarms(ctx context.Context, a *shell.App, cl *shell.Asker, q ops.
 		fmt.Fprintf(a.Err, "there are more: --cursor %s\n", found.Cursor)
 	}
 	return nil
+}
+
+// findFailedAlarms returns a page of failed alarms. It fails for a class that does not exist, or a
+// wrong name would pass for a class without failures.
+func findFailedAlarms(ctx context.Context, cl *shell.Asker,
+	q ops.ObjectsRequest) (*ops.Objects, error) {
+	page, err := cl.FailedAlarms(ctx, q)
+	if err != nil || q.AllClasses || q.Cursor != "" || len(page.Objects)+len(page.Serving) > 0 {
+		return page, err
+	}
+
+	stored, err := cl.Objects(ctx, ops.ObjectsRequest{Class: q.Class, Limit: 1})
+	if err != nil || len(stored.Objects)+len(stored.Serving) > 0 {
+		return page, err
+	}
+	return nil, fmt.Errorf("cannot find class %s: no node serves it, and none of its objects is "+
+		"stored; %s", q.Class, adviseOnClassName(ctx, cl, q.Class))
+}
+
+// adviseOnClassName knows that a Worker's class keeps its name in the cluster when it is renamed.
+func adviseOnClassName(ctx context.Context, cl *shell.Asker, export string) string {
+	var names []string
+	if table, err := deploy.ListBrief(ctx, cl.Conn, ""); err == nil {
+		for worker := range table.Workers {
+			if name := bound.FindClass(table, worker, export); name != "" && name != export {
+				names = append(names, name)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return "run `schedule failed` to list the failed alarms of all classes"
+	}
+	slices.Sort(names)
+	return "use its name in the cluster, " + strings.Join(names, " or ")
 }
 
 func writeFailedAlarms(w io.Writer, objects []ops.Object) error {
@@ -171,6 +209,8 @@ func (s *alarmSweep) run(a *shell.App, c *cobra.Command, f *shell.ClientFlags, a
 	err = s.changeAll(c.Context(), a, cl)
 	summary := shell.Plural(s.changed, "failed alarm") + " " + s.outcome
 	switch {
+	case err != nil && s.changed+s.refused == 0:
+		return err
 	case err != nil:
 		return fmt.Errorf("%w; %s before this error", err, summary)
 	case s.refused > 0:
@@ -186,12 +226,9 @@ func (s *alarmSweep) changeAll(ctx context.Context, a *shell.App, cl *shell.Aske
 	p := a.NewProgress()
 	defer p.Clear()
 	for q := (ops.ObjectsRequest{Class: s.class}); ; {
-		page, err := cl.FailedAlarms(ctx, q)
+		page, err := findFailedAlarms(ctx, cl, q)
 		if err != nil {
 			return err
-		}
-		if q.Cursor == "" && len(page.Objects)+len(page.Serving) == 0 {
-			fmt.Fprintf(a.Err, "no node serves class %s\n", s.class)
 		}
 
 		g, failed := errgroup.WithContext(ctx)
