@@ -6,15 +6,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // DescribeTriggers returns the facts for doctor and the metrics. An object under a hold is neither
 // late nor failing: doctor reports the hold.
-func (p *process) DescribeTriggers() ops.WorkersTriggers {
+func (p *process) DescribeTriggers(owned []shard.Reader) ops.WorkersTriggers {
 	t := ops.WorkersTriggers{DeadLetters: p.triggers.DeadLetters.Load()}
 	for class, c := range p.workflows.CountRuns() {
 		if t.Runs == nil {
@@ -22,17 +24,16 @@ func (p *process) DescribeTriggers() ops.WorkersTriggers {
 		}
 		t.Runs[class] = ops.RunCounts(c)
 	}
+	queues := p.readQueues(owned)
 	for _, s := range p.triggers.ListStatus() {
 		if q := s.Queue; q != nil {
-			x := ops.QueueStatus{Name: s.Key, Consumer: q.Consumer, Messages: q.Messages,
-				Bytes: q.Bytes, LimitBytes: queue.MaxBacklogBytes, Paused: q.Paused,
-				SetAside: q.SetAside, FirstSetAside: q.FirstSetAside,
-				SetAsideCause: q.SetAsideCause}
-			if !s.Held && !q.Paused && !q.Due.IsZero() {
+			x := queues[s.Key]
+			x.Consumer = q.Consumer
+			if !s.Held && !x.Paused && !q.Due.IsZero() {
 				x.LateSeconds = max(time.Since(q.Due).Seconds(), 0)
 				x.LastError, x.DeadLetterError = q.LastError, q.DeadLetterError
 			}
-			t.Queues = append(t.Queues, x)
+			queues[s.Key] = x
 		} else if !s.Held {
 			for _, cron := range slices.Sorted(maps.Keys(s.Failures)) {
 				f := s.Failures[cron]
@@ -41,7 +42,35 @@ func (p *process) DescribeTriggers() ops.WorkersTriggers {
 			}
 		}
 	}
+
+	for _, name := range slices.Sorted(maps.Keys(queues)) {
+		x := queues[name]
+		x.Name, x.LimitBytes = name, queue.MaxBacklogBytes
+		t.Queues = append(t.Queues, x)
+	}
 	return t
+}
+
+// readQueues returns what the queues have stored, by name. It wakes none: after a restart or a
+// restore, a queue may not run for a long time. What cannot be read is left out, because its shard
+// has moved, or doctor has worse to report.
+func (p *process) readQueues(owned []shard.Reader) map[string]ops.QueueStatus {
+	all := map[string]ops.QueueStatus{}
+	for _, r := range owned {
+		names, _ := stored.KeysWithStorage(r, binding.ClassQueue)
+		for _, name := range names {
+			b, err := queue.ReadBacklog(p.triggers, func(key string) ([]byte, error) {
+				value, _, err := r.Get(append(shard.ObjectPrefix(binding.ClassQueue, name), key...))
+				return value, err
+			})
+			if err == nil {
+				all[name] = ops.QueueStatus{Messages: b.Messages, Bytes: b.Bytes, Paused: b.Paused,
+					SetAside: b.SetAside, FirstSetAside: b.FirstSetAside,
+					SetAsideCause: b.SetAsideCause}
+			}
+		}
+	}
+	return all
 }
 
 // ForgetClass drops the metrics of a class whose objects are deleted.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -24,7 +25,10 @@ type cutCounter interface {
 type loadJudge interface{ IsHeavy(*program.Program) bool }
 
 // Status returns the facts for doctor and the metrics, or nil if f is nil.
-func (f *Follower) Status() *ops.WorkersStatus {
+func (f *Follower) Status() *ops.WorkersStatus { return f.describe(nil) }
+
+// describe is Status for a process that owns shards.
+func (f *Follower) describe(owned []shard.Reader) *ops.WorkersStatus {
 	if f == nil {
 		return nil
 	}
@@ -45,7 +49,7 @@ func (f *Follower) Status() *ops.WorkersStatus {
 		s.WaitUntilCut, s.StreamsCut = e.CutOff()
 	}
 	if e, ok := f.engine.(triggerReporter); ok {
-		s.Triggers = e.DescribeTriggers()
+		s.Triggers = e.DescribeTriggers(owned)
 	}
 	s.Email = f.describeEmail()
 	if v == nil || f.engine == nil {
@@ -78,8 +82,11 @@ func (f *Follower) Status() *ops.WorkersStatus {
 
 // Status is that of the node's Follower, with what only the table's owner knows.
 func (s *Service) Status() *ops.WorkersStatus {
-	status := s.follower.Status()
-	if status == nil || status.Behind {
+	if s.follower == nil {
+		return nil
+	}
+	status := s.follower.describe(s.listOwned())
+	if status.Behind {
 		return status
 	}
 
@@ -88,6 +95,17 @@ func (s *Service) Status() *ops.WorkersStatus {
 		status.UnservedEmail = s.email.unserved(v.recipients)
 	}
 	return status
+}
+
+func (s *Service) listOwned() (owned []shard.Reader) {
+	if r := s.node.Ring(); r != nil {
+		for at := range ring.ShardID(r.Shards()) {
+			if reader, _, ok := s.node.Stored(at); ok {
+				owned = append(owned, reader)
+			}
+		}
+	}
+	return owned
 }
 
 // Unserved reports whether the node runs without --workers, and owns a table with a deployment. If

@@ -10,10 +10,13 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // triggerReporter is an Engine that runs queues and cron triggers.
-type triggerReporter interface{ DescribeTriggers() ops.WorkersTriggers }
+type triggerReporter interface {
+	DescribeTriggers(owned []shard.Reader) ops.WorkersTriggers
+}
 
 // emailReporter is an Engine that knows the mail servers.
 type emailReporter interface{ DescribeEmail() ops.WorkersEmail }

@@ -12,7 +12,7 @@ type WorkersTriggers struct {
 	Runs map[string]RunCounts `json:"runs,omitempty"`
 }
 
-// QueueStatus describes a queue that has messages, or was used recently.
+// QueueStatus describes a queue that has stored data, or was used recently.
 type QueueStatus struct {
 	Name     string `json:"name"`
 	Consumer string `json:"consumer,omitempty"` // a Worker

@@ -67,6 +67,29 @@ func objects(r shard.Reader, q Query) (ids []actor.ID, more bool, err error) {
 	return ids, more, nil
 }
 
+// KeysWithStorage returns the keys of all objects of a class that have storage, in no given order.
+// It is for classes with few objects. It reads only the last entry of each, so it does not step
+// over what an object has deleted before that.
+func KeysWithStorage(r shard.Reader, class string) (keys []string, _ error) {
+	in, _ := shard.ObjectRanges(class, "", "", "")
+	for {
+		var last []byte
+		err := r.Scan(in.Start, in.End, true, func(k, _ []byte) bool {
+			last = bytes.Clone(k)
+			return false
+		})
+		if bad, ok := errors.AsType[*shard.ValueError](err); ok {
+			last, err = bad.Key, nil
+		}
+		_, key, _, ok := shard.ParseObject(last)
+		if err != nil || !ok {
+			return keys, err
+		}
+		keys = append(keys, string(key))
+		in.End = shard.ObjectPrefix(class, string(key))
+	}
+}
+
 // distinct returns the objects that have keys in a range, each once. Unlisted records and
 // automatic idempotency keys do not count. Unknown records do, so that an export meets them.
 func distinct(r shard.Reader, in shard.ObjectRange,

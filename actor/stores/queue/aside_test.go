@@ -50,6 +50,9 @@ func TestAMessageIsSetAsideAfterItsLastRetry(t *testing.T) {
 		r.Move()
 		r.deploy("")
 		r.expect(time.Hour)
+		if r.Active() {
+			t.Error("the queue wakes although it has nothing to deliver")
+		}
 		r.wantOnlyAside(2)
 
 		all, s := r.listAside(r, ""), r.readStatus()

@@ -12,8 +12,8 @@ import (
 )
 
 // planDelivery reports the status, and sets the schedule unless that is early enough. A queue with
-// messages or a pause always has its schedule, so that doctor sees it. It has only one, so one
-// round runs at a time.
+// messages to deliver always has its schedule, so that doctor sees how late they are. It has only
+// one, so one round runs at a time.
 func (q *queue) planDelivery(ctx context.Context) error {
 	if err := q.reportStatus(ctx); err != nil {
 		return err
@@ -25,13 +25,12 @@ func (q *queue) planDelivery(ctx context.Context) error {
 		}
 		return nil
 	}
-	isQuiet := q.sumBacklog().Count == 0 && !q.notes.Paused
-	if isDue := q.planned != 0 && q.planned <= now; isQuiet || isDue {
+	if isDue := q.planned != 0 && q.planned <= now; q.head.Count == 0 || isDue {
 		return nil
 	}
 	at := now + trigger.WatchEvery.Milliseconds()
 	switch {
-	case q.notes.Paused || q.head.Count == 0:
+	case q.notes.Paused:
 	case c != nil:
 		start, err := q.findNextStart(ctx, c)
 		if err != nil {

@@ -3,7 +3,8 @@
 //
 // One schedule (deliver.go) runs a round of overlapping batches (round.go), and stores what has
 // become of their messages (settle.go). consumer.go has the decisions, and aside.go keeps the
-// messages that are given up. operate.go, aside_operate.go and dead.go serve operators.
+// messages that are given up. operate.go, aside_operate.go and dead.go serve operators, and
+// backlog.go serves doctor.
 //
 // Not for applications.
 package queue

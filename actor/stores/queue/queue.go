@@ -38,10 +38,7 @@ const idleTime = 10 * time.Minute
 func NewClass(p *trigger.Process) actor.Class {
 	construct := func(ctx context.Context, s *actor.State) (q *queue, err error) {
 		q = &queue{process: p, state: s, ledger: stores.NewLedger(s.Storage()),
-			records: records{storage: s.Storage()}}
-		if p.SkipCopied {
-			q.prefix = copyPrefix
-		}
+			records: records{storage: s.Storage(), prefix: choosePrefix(p)}}
 		if q.runner, err = p.NewRunner(s); err != nil {
 			return nil, err
 		}
@@ -52,6 +49,13 @@ func NewClass(p *trigger.Process) actor.Class {
 	}
 	return actor.Define(binding.ClassQueue, construct, actor.Interleaved(), actor.Internal(),
 		actor.IdleTimeout(idleTime))
+}
+
+func choosePrefix(p *trigger.Process) string {
+	if p.SkipCopied {
+		return copyPrefix
+	}
+	return ""
 }
 
 type queue struct {
@@ -197,10 +201,7 @@ func (q *queue) reportStatus(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s := &trigger.QueueStatus{Messages: q.sumBacklog().Count, Bytes: weighMessages(q.countAll()),
-		LastError: q.lastError, DeadLetterError: q.deadLetterError, Paused: q.notes.Paused,
-		SetAside: q.notes.Aside, FirstSetAside: q.notes.FirstAside,
-		SetAsideCause: q.notes.FirstCause}
+	s := &trigger.QueueStatus{LastError: q.lastError, DeadLetterError: q.deadLetterError}
 	if t, ok := q.round.findOldest(); ok && (len(first) == 0 || t.Due <= first[0].Due) {
 		first = []ticket{t}
 	}

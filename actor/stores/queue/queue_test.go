@@ -63,14 +63,20 @@ func TestAFullDeadLetterQueueHoldsUpNoOtherMessage(t *testing.T) {
 		setBytes(MaxBacklogBytes)
 		check(t, stores.Change(t.Context(), dead.Object(binding.ClassQueue, "jobs"), "Send",
 			slices.Concat(post("bad"), post("good")), nil))
+		count := func(name string) int {
+			var b program.Backlog
+			check(t, dead.Object(binding.ClassQueue, name).Call(t.Context(), "Measure", nil, &b))
+			return b.Count
+		}
 		dead.Advance(5 * time.Minute)
 		s := p.ListStatus()[1].Queue
-		if len(seen) != 2 || s.Messages != 1 || !strings.Contains(s.DeadLetterError, "limit") {
+		if len(seen) != 2 || count("jobs") != 1 || !strings.Contains(s.DeadLetterError, "limit") {
 			t.Errorf("after %d deliveries, the status is %+v", len(seen), s)
 		}
 		setBytes(0)
 		dead.Advance(2 * time.Minute)
-		if all := p.ListStatus(); all[0].Queue.Messages != 1 || *all[1].Queue != (trigger.QueueStatus{}) {
+		if all := p.ListStatus(); count("dead") != 1 || count("jobs") != 0 ||
+			*all[1].Queue != (trigger.QueueStatus{}) {
 			t.Errorf("got %+v and %+v", all[0].Queue, all[1].Queue)
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/js/program"
@@ -189,15 +190,28 @@ func (r *rig) wantOnlyAside(want int) {
 	}
 }
 
-func (r *rig) readStatus() trigger.QueueStatus {
+// status is all that doctor learns of a queue.
+type status struct {
+	trigger.QueueStatus
+	Backlog
+}
+
+func (r *rig) readStatus() status {
 	r.t.Helper()
+	stored := r.Stored()
+	b, err := ReadBacklog(r.process, func(key string) ([]byte, error) {
+		if value, ok := stored[key]; ok {
+			return actor.SharedBytes(value), nil
+		}
+		return nil, nil
+	})
+	check(r.t, err)
 	for _, s := range r.process.ListStatus() {
 		if s.Key == "jobs" {
-			return *s.Queue
+			return status{*s.Queue, b}
 		}
 	}
-	r.t.Fatal("the queue does not report")
-	return trigger.QueueStatus{}
+	return status{Backlog: b}
 }
 
 func repeat(body string, n int) []string { return slices.Repeat([]string{body}, n) }

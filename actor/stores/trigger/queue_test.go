@@ -46,6 +46,10 @@ func (r *rig) send(delay int, bodies ...string) {
 	r.call("RingfenceQueue/jobs", "Send", post(delay, bodies...), "count")
 }
 
+func (r *rig) isEmpty(name string) bool {
+	return strings.Contains(r.Call("RingfenceQueue/"+name, "Measure", nil), `"count":0,`)
+}
+
 func (r *rig) checkEmpty() {
 	r.t.Helper()
 	r.call("RingfenceQueue/jobs", "Measure", nil, `{"bytes":0,"count":0,"oldest":0}`)
@@ -122,9 +126,10 @@ func TestAQueueWithoutAConsumerKeepsAndReportsItsMessages(t *testing.T) {
 		r.send(0, "a")
 		r.Move()
 		r.expect(10*time.Minute, "")
-		if s := r.findStatus("jobs").Queue; s.Messages != 1 || time.Since(s.Due) < 10*time.Minute {
+		if s := r.findStatus("jobs").Queue; s.Due.IsZero() || time.Since(s.Due) < 10*time.Minute {
 			r.t.Errorf("the status is %+v", s)
 		}
+		r.call("RingfenceQueue/jobs", "Measure", nil, `"count":1,`)
 		r.deploy(consumerCode, consume("jobs", ""))
 		r.expect(0, "a1")
 	})
@@ -138,7 +143,7 @@ func TestAMoveAtAnyWriteLosesNoDeadLetter(t *testing.T) {
 			r.send(0, "throw")
 			r.MoveAt(n)
 			r.Advance(5 * time.Minute)
-			if r.findStatus("dead").Queue.Messages == 0 || r.findStatus("jobs").Queue.Messages > 0 {
+			if r.isEmpty("dead") || !r.isEmpty("jobs") {
 				r.t.Errorf("after a move at %d, the message is not a dead letter", n)
 			}
 		})
@@ -187,8 +192,9 @@ func TestAMessageThatIsAlwaysInterruptedStepsAsideButIsNotDeleted(t *testing.T) 
 			r.send(0, "slow")
 			r.Advance(25 * time.Minute)
 			r.call("RingfenceQueue/"+keeper, "Measure", nil, `"count":1,`)
-			if s := r.findStatus("jobs").Queue; (s.SetAside == 1) != (keeper == "jobs") {
-				t.Errorf("the status is %+v", s)
+			aside := r.Call("RingfenceQueue/jobs", "ListAside", queue.Selection{})
+			if strings.Contains(aside, `"text":"slow"`) != (keeper == "jobs") {
+				t.Errorf("the queue has set aside %s", aside)
 			}
 		})
 	}

@@ -15,19 +15,12 @@ type Status struct {
 	Held     bool
 }
 
-// QueueStatus describes a queue.
+// QueueStatus describes the delivery of a queue. queue.ReadBacklog has what it stores.
 type QueueStatus struct {
-	Consumer        string // a Worker; empty: none
-	Messages        int
+	Consumer        string    // a Worker; empty: none
 	Due             time.Time // of the next message; zero: none
 	LastError       string    // of the last batch
 	DeadLetterError string    // why the last dead letters could not be moved
-
-	Bytes    int  // of the messages, as the queue's limit counts them
-	Paused   bool // by an operator
-	SetAside int  // those among Messages that are no longer delivered
-	// FirstSetAside is the ID of the oldest of those, and SetAsideCause says why it was given up.
-	FirstSetAside, SetAsideCause string
 }
 
 // Failure describes the failed runs of a cron trigger since its last success. It is stored.

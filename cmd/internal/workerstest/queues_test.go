@@ -121,6 +121,34 @@ func TestDoctorsAdviceClearsMessagesThatAreSetAside(t *testing.T) {
 	c.awaitOutput(false, "queue jobs", "doctor")
 }
 
+// As after restore --no-alarms, the queues have no schedule, so nothing ever wakes them.
+func TestDoctorReportsWhatSleepingQueuesHaveStored(t *testing.T) {
+	t.Parallel()
+	dir := savePost(t, t.TempDir(), "post", postConsumer, "")
+	line := func(name, notes string) string {
+		return `{"object":"RingfenceQueue/` + name + `","storage":[{"key":"head","value":` +
+			`{"last":7}},{"key":"head/notes","value":{` + notes + "}}]}\n"
+	}
+	save(t, dir, files{"healthy.jsonl": line("job", ""),
+		"aside.jsonl": line("jobs", `"aside":7,"firstAside":"id1"`) +
+			line("unnamed", `"aside":2,"paused":true`)})
+	c := startCluster(t, dir, 1, true, "slow")
+	c.does("deploy")
+	c.does("import", "healthy.jsonl")
+	if out := c.does("doctor").out; strings.Contains(out, "queue job") {
+		t.Errorf("doctor says %s", out)
+	}
+
+	c.does("import", "aside.jsonl")
+	c.run(1, "", "doctor").says(`queue jobs has set aside .*7 in all.*ID id1`,
+		"queue unnamed has set aside", "queue unnamed is paused")
+	for name, count := range map[string]int{"job": 0, "jobs": 7, "unnamed": 2} {
+		c.visitPort(c.All[0].HTTP).mentions("/metrics",
+			fmt.Sprintf(`workers_queue_set_aside{queue=%q} %d`, name, count))
+	}
+	c.does("inspect", "RingfenceQueue/unnamed").says("not in memory")
+}
+
 // The consumer fails until /repair. It acknowledges "junk" regardless.
 var failingJobs = files{"wrangler.json": `{"name": "jobs", "main": "w.js",
 	"kv_namespaces": [{"binding": "KV"}], "queues": {
