@@ -42,9 +42,10 @@ type claimedError struct {
 func (e *claimedError) Error() string {
 	join := cmp.Or(strings.Join(e.Join, ","), "set to a member's --gossip address")
 	return fmt.Sprintf("cannot serve: this node has founded a new cluster, but cluster %s counts on "+
-		"its address, as after a lost disk; to return to that cluster, move %s aside, and start the "+
-		"node with --join %s (restore --survivors can read anything that was written here); to keep "+
-		"a separate cluster, give it another --cluster-name", e.Cluster, e.data, join)
+		"its address, as after a lost disk; to return to that cluster, move %s aside, start the "+
+		"node with --join %s (restore --survivors can read anything that was written here), and run "+
+		"remove with the lost member's ID, which status shows; to keep a separate cluster, give it "+
+		"another --cluster-name", e.Cluster, e.data, join)
 }
 
 // checkClaim refuses a directory whose node has stopped for a claim, unless it has another name.

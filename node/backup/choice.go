@@ -12,8 +12,8 @@ import (
 // choiceWait is how long CheckChoice waits. A checkup has only a few seconds.
 const choiceWait = time.Second
 
-// CheckChoice brings ops.BackupStatus.Ambiguous and Rivals up to date, if this node is the writer.
-// With a slow bucket it returns before that, and a later Status has the result.
+// CheckChoice brings ops.BackupStatus.Ambiguous, Rivals and Unreplaced up to date, if this node is
+// the writer. With a slow bucket it returns before that, and a later Status has the result.
 func (b *Service) CheckChoice(ctx context.Context) {
 	b.mu.Lock()
 	w := b.writer
@@ -58,6 +58,11 @@ func (w *writer) watchChoice(ctx context.Context) {
 		}
 
 		checkRivals()
+		if rivalsDue != nil {
+			w.checkSource(ctx)
+		} else {
+			w.service.update(func(st *ops.BackupStatus) { st.Unreplaced = "" })
+		}
 		// The writer's own requests report a failing bucket.
 		if why, err := w.describeChoice(ctx); err == nil {
 			w.service.update(func(st *ops.BackupStatus) { st.Ambiguous = why })

@@ -35,3 +35,18 @@ func (w *writer) checkRivals(ctx context.Context) (isAlone bool) {
 	})
 	return err == nil && len(all) == 1 && all[0] == w.Settings.Cluster
 }
+
+// checkSource brings ops.BackupStatus.Unreplaced up to date.
+func (w *writer) checkSource(ctx context.Context) {
+	source, written, err := backup.FindUnreplaced(ctx, w.service.cfg.Bucket, w.Settings.Cluster)
+	if err != nil {
+		return // the writer's own requests report a failing bucket
+	}
+
+	text := ""
+	if !written.IsZero() {
+		text = fmt.Sprintf("cluster %v, from which this one was restored, last wrote to the same "+
+			"backup at %s", source, written.UTC().Format(time.RFC3339))
+	}
+	w.service.update(func(st *ops.BackupStatus) { st.Unreplaced = text })
+}

@@ -183,6 +183,7 @@ func (b *Service) startWriter(ctx context.Context, c *Cluster, l shard.Lease) (s
 			st.Untidy = ""
 			st.Rivals = ""
 			st.RivalsChecked = false
+			st.Unreplaced = ""
 		})
 	}
 }

@@ -75,6 +75,21 @@ func TestDoctorReportsTwoSitesUntilOneStops(t *testing.T) {
 			a.wantProblems("")
 			b.wantProblems("held")
 		},
+		"a resumed recovery whose source returns": func(t *testing.T, a *site) {
+			a.Kill(0)
+			b := a.restore(t, restore.Config{Hold: true})
+			operator := ops.At(b.Client(), b.Node(0).Addr())
+			if _, err := operator.Resume(t.Context(), ops.ResumeRequest{}, nil); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(2 * time.Minute)
+			b.wantProblems("")
+
+			a.launchAll()
+			a.wantRunning(time.Minute)
+			a.wantProblems("two-sites")
+			b.wantProblems("two-sites")
+		},
 		"a restore test that runs its alarms": func(t *testing.T, a *site) {
 			b := a.restore(t, restore.Config{})
 			time.Sleep(time.Minute)

@@ -209,6 +209,44 @@ func TestReplacedClusterStandsDown(t *testing.T) {
 	})
 }
 
+func TestRestoreOfAReplacedClusterReplacesItsLastSuccessor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := startSite(t, bucket.NewMemory(), 1)
+		first := a.findID().String()
+		a.Kill(0)
+		running := a.restore(t, restore.Config{Replace: true})
+		time.Sleep(2 * time.Minute)
+
+		for range 2 {
+			doubt, id := "", running.findID().String()
+			next := a.restore(t, restore.Config{Cluster: first, Replace: true,
+				Confirm: func(why string) error { doubt = why; return nil }})
+			if !strings.Contains(doubt, id+" has written") {
+				t.Errorf("the question is %q, want one about %s", doubt, id)
+			}
+			running.wantReplaced(next.findID(), 20*time.Second)
+			running = next
+		}
+
+		a.launchAll()
+		select {
+		case <-a.members[0].done:
+		case <-time.After(20 * time.Second):
+			t.Fatal("the first cluster runs again")
+		}
+		if m := a.members[0]; errors.Is(m.err, node.ErrReplaced) {
+			m.err = nil
+		}
+		running.wantRunning(30 * time.Second)
+		if got, err := backup.FindLatest(t.Context(), a.line.Bucket); got != running.findID().String() {
+			t.Errorf("the next restore would take %q: %v", got, err)
+		}
+
+		a.restore(t, restore.Config{Cluster: first, Hold: true}) // a copy replaces nothing
+		running.wantRunning(30 * time.Second)
+	})
+}
+
 // TestReturningSiteRunsNoWork has a site that was off during the takeover, and a slow bucket.
 func TestReturningSiteRunsNoWork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -48,6 +48,9 @@ type BackupStatus struct {
 	// says that the last look for them has succeeded. Only the writer reports these.
 	Rivals        string `json:"rivals,omitempty" msgpack:"rivals,omitempty"`
 	RivalsChecked bool   `json:"rivals_checked,omitempty" msgpack:"rivals_checked,omitempty"`
+	// Unreplaced describes the cluster from which this one was restored, if that has the same backup
+	// and does not stand down. Only the writer reports it.
+	Unreplaced string `json:"unreplaced,omitempty" msgpack:"unreplaced,omitempty"`
 }
 
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.

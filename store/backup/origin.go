@@ -17,6 +17,9 @@ type Origin struct {
 	Cluster  string `msgpack:"cluster,omitempty"`  // the source; a restore by 0.2.0 kept none
 	Bookmark string `msgpack:"bookmark,omitempty"` // empty if the source was no restore point
 	Millis   int64  `msgpack:"time,omitempty"`     // of that restore point
+	// DataOf is the cluster that was restored, if that had been replaced already. Its last successor
+	// then counts as the source, because that is the one which must stand down.
+	DataOf string `msgpack:"data_of,omitempty"`
 	// Replaces says that the source must stand down. Declared is when an operator has said so.
 	Replaces bool  `msgpack:"replaces,omitempty"`
 	Declared int64 `msgpack:"declared,omitempty"`
@@ -36,11 +39,13 @@ func (o Origin) String() string {
 		return ""
 	}
 
-	text := "restored from " + cmp.Or(o.Cluster, "another cluster")
+	text := "restored from " + cmp.Or(o.DataOf, o.Cluster, "another cluster")
 	if o.Bookmark != "" {
 		text += fmt.Sprintf(" at %s (%s)", o.Bookmark, time.UnixMilli(o.Millis).UTC().Format(timeShown))
 	}
-	if o.Replaces {
+	if o.Replaces && o.DataOf != "" {
+		text += ", and replaces " + o.Cluster
+	} else if o.Replaces {
 		text += ", which it replaces"
 	}
 	return text

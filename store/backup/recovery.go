@@ -114,7 +114,8 @@ func findRestoredAt(ctx context.Context, b bucket.Bucket, cluster string, w When
 		} else if err != nil {
 			continue
 		}
-		if o := k.Origin(); o.Cluster == source.cluster.String() && o.Millis == p.Time.UnixMilli() {
+		o := k.Origin()
+		if cmp.Or(o.DataOf, o.Cluster) == source.cluster.String() && o.Millis == p.Time.UnixMilli() {
 			return id.String(), nil
 		}
 	}

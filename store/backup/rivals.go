@@ -46,17 +46,39 @@ func FindRivals(ctx context.Context, b bucket.Bucket, own ring.ClusterID,
 	}
 	for _, c := range all {
 		relation := family.relation(own.String(), c.String())
-		if relation == "" {
+		other := family[c.String()]
+		if relation == "" && (other.origin.Cluster != own.String() || other.isCopy) {
 			continue
 		}
 
-		isRival, err := self.runsBeside(ctx, family[c.String()])
+		isRival, err := self.runsBeside(ctx, other)
+		if isRival && relation == "" {
+			relation = "which was restored while this one was down"
+			isRival, err = self.wasDownAtStartOf(ctx, other)
+		}
 		failure = cmp.Or(failure, err)
 		if isRival {
 			rivals = append(rivals, Rival{c, relation})
 		}
 	}
 	return rivals, failure
+}
+
+// FindUnreplaced returns the cluster from which own was restored, and the time of its newest file,
+// if the bucket has that cluster and own does not replace it. Otherwise the time is zero.
+func FindUnreplaced(ctx context.Context, b bucket.Bucket,
+	own ring.ClusterID) (ring.ClusterID, time.Time, error) {
+	self, err := readRelative(ctx, files{b, own})
+	source, invalid := ring.ParseClusterID(self.origin.Cluster)
+	if err != nil || invalid != nil || self.origin.Replaces {
+		return source, time.Time{}, err
+	}
+
+	newest, err := files{b, source}.findNewest(ctx)
+	if newest.Number == 0 {
+		return source, time.Time{}, err
+	}
+	return source, newest.time(), err
 }
 
 // relative is what the bucket tells of a cluster.
@@ -107,7 +129,8 @@ func (l lineage) ancestry(id string) (ids []string) {
 // relation says why other must not run beside own, or returns "".
 //
 // A restore without --replace is no rival of its source: somebody's experiment must not fail the
-// checks of production. The restored cluster itself does report its source.
+// checks of production. The restored cluster itself does report its source, and FindRivals
+// adds one that began while its source was down.
 func (l lineage) relation(own, other string) string {
 	ours, theirs := l.ancestry(own), l.ancestry(other)
 	// A claim that has lapsed keeps its Declared.
@@ -143,6 +166,20 @@ func (r relative) runsBeside(ctx context.Context, other relative) (bool, error) 
 		}
 	}
 	return true, nil
+}
+
+// wasDownAtStartOf tells a recovery without --replace from an experiment beside its running source.
+func (r relative) wasDownAtStartOf(ctx context.Context, other relative) (bool, error) {
+	oldest, err := other.findOldest(ctx)
+	if err != nil {
+		return false, bucketFailure(ctx, err)
+	}
+	k, err := Open(ctx, r.bucket, r.cluster)
+	if err != nil {
+		return false, bucketFailure(ctx, err)
+	}
+	wasDown, err := k.wasDownAt(ctx, oldest.time())
+	return wasDown, bucketFailure(ctx, err)
 }
 
 // overlaps reports whether other has been writing for rivalOverlap since r began. One file proves

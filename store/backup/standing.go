@@ -30,6 +30,8 @@ type Standing struct {
 	RanBeside bool   // both have run at the same time without a takeover
 
 	Branch string // the ID of the latest cluster that was restored from it, and has stopped before it
+	// Successor is the ID of the last cluster in the line of those that have replaced it, or "".
+	Successor string
 }
 
 // FindStanding judges a cluster of which the caller has the restore point of a time. alive, if not
@@ -57,6 +59,7 @@ func FindStanding(ctx context.Context, b bucket.Bucket, id ring.ClusterID,
 		IsClaimed: v.Certainty == current.Claimed, IsBehind: v.Certainty >= current.Likely,
 		HasEnded: v.Certainty == current.Declared || v.Certainty == current.Lasting && unread == nil}
 	st.Branch = current.LastBranch(s.others, s.own).ID
+	st.Successor = current.LastSuccessor(s.others, s.own.ID)
 
 	switch {
 	case v.Certainty == current.Declared:

@@ -17,6 +17,9 @@ func storeOrigin(e *store.Engine, r *Report) error {
 		o.Replaces, o.Declared = true, r.Restored.UnixMilli()
 		o.QuietFrom, o.QuietTo = r.quietFrom, r.quietTo
 	}
+	if r.Successor != "" {
+		o.Cluster, o.DataOf = r.Successor, r.Cluster
+	}
 	if r.Moment != nil {
 		o.Bookmark, o.Millis = r.Moment.Name, r.Moment.Time.UnixMilli()
 	}

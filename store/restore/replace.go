@@ -44,6 +44,23 @@ func (r *run) declare(source ring.ClusterID, newest *backup.Activity, standsDown
 	return nil
 }
 
+// declareInBucket is declare for a source in the bucket. If that has been replaced, its successor
+// is the one that would run beside the new cluster.
+func (r *run) declareInBucket(ctx context.Context, source ring.ClusterID,
+	newest backup.Activity) error {
+	successor, err := ring.ParseClusterID(r.report.Successor)
+	if err != nil {
+		return r.declare(source, &newest, newest.StandsDown)
+	}
+
+	if newest, err = backup.FindActivity(ctx, r.Bucket, successor); err != nil {
+		r.note("warning: cannot read the backup of cluster %v, so it may not stand down: %v; stop "+
+			"it yourself", successor, err)
+		return r.declare(successor, nil, true)
+	}
+	return r.declare(successor, &newest, newest.StandsDown)
+}
+
 // declareOfRestore is declare for a restore that is not a standby.
 func (r *run) declareOfRestore(ctx context.Context, source ring.ClusterID) error {
 	if r.backup == nil {
@@ -56,7 +73,7 @@ func (r *run) declareOfRestore(ctx context.Context, source ring.ClusterID) error
 			return err
 		}
 	}
-	return r.declare(source, &newest, newest.StandsDown)
+	return r.declareInBucket(ctx, source, newest)
 }
 
 // warningTime bounds a search for newer data that can only end in a warning. Callers are waiting,
@@ -64,7 +81,8 @@ func (r *run) declareOfRestore(ctx context.Context, source ring.ClusterID) error
 const warningTime = 15 * time.Second
 
 // checkCurrent refuses to leave newer data behind, unless the operator has chosen the source. The
-// new cluster would serve old data, and perhaps beside the cluster that has the newer data.
+// new cluster would serve old data, and perhaps beside the cluster that has the newer data. It
+// also sets Report.Successor.
 func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point time.Time,
 	isChosen bool) error {
 	search := ctx
@@ -84,13 +102,20 @@ func (r *run) checkCurrent(ctx context.Context, source ring.ClusterID, point tim
 		}
 	}
 
+	if r.Replace {
+		r.report.Successor = st.Successor
+	}
+
 	switch {
 	case st.Newer != "" && !isChosen:
 		return fmt.Errorf("cannot finish the standby in %s: %s; give --cluster %s for the newer data, "+
 			"or --cluster %v to leave it behind", r.Data, st.Reason, st.Newer, source)
+	case st.Newer != "" && st.Newer == r.report.Successor:
+		r.note("warning: cluster %v has been replaced, so the new cluster replaces its successor %s, "+
+			"whose newer data is left behind", source, st.Newer)
 	case st.Newer != "":
-		r.note("warning: %s; the newer data is left behind, and that cluster does not stand down",
-			st.Reason)
+		r.note("warning: %s; the newer data is left behind, and cluster %s does not stand down, so "+
+			"stop it yourself", st.Reason, st.Newer)
 	case err != nil: // another cluster's files must not prevent a takeover
 		r.note("warning: cannot tell whether another cluster has newer data: %v", err)
 	case st.Branch != "":

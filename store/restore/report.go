@@ -71,6 +71,8 @@ type Report struct {
 	HeldSince time.Time `json:"held_since,omitzero"`
 	// Replaces says that the old cluster stands down once the new one writes to its backup.
 	Replaces bool `json:"replaces,omitempty"`
+	// Successor is the cluster that stands down instead, because it has replaced the old one.
+	Successor string `json:"replaced_successor,omitempty"`
 	// Estimated says that a standby was finished: Bytes is its size on disk, and Keys is unknown.
 	Estimated bool `json:"estimated,omitempty"`
 

@@ -86,7 +86,7 @@ func (s *Standby) catchUp(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	return r.declare(source, &newest, newest.StandsDown)
+	return r.declareInBucket(ctx, source, newest)
 }
 
 // finish completes the directory. It reads only the indexes of waiting work, and no object's data.

@@ -42,8 +42,10 @@ other nodes with empty directories. The result is a new cluster with its own ID.
 A cluster restored with --from replaces the old one: once it writes to the same
 backup, the old nodes exit, and refuse to start again. If the old cluster has
 written within about a minute, or the source is an archive, the command asks
-first, unless you pass --yes. For a copy or a restore test, pass --hold, which
-replaces nothing, and start the node without --backup.
+first, unless you pass --yes. Stop the old nodes before you start the new one:
+they need up to 20 seconds to notice, and meanwhile both fire the same alarms.
+To check a recovery before its work runs, pass --hold --replace. For a copy or a
+restore test, pass --hold alone, and start the node without --backup.
 
 With --follow, the command is a standby, and applies each new restore point. To
 take over, stop it, and repeat it without --follow. That takes seconds. If the
@@ -209,14 +211,17 @@ func runRestore(a *shell.App, c *cobra.Command, f *restoreFlags) error {
 	return writeRestored(a, r, &f.cfg)
 }
 
+const stopFirst = "stop the old nodes, or both clusters fire the same alarms for up to 20 seconds"
+
 func confirmReplace(c *cobra.Command, doubt string) error {
 	err := shell.Confirm(c, fmt.Sprintf("%s. Its nodes will stop for good, and what they have "+
-		"written since the restore point is lost. Replace it?", doubt),
+		"written since the restore point is lost. "+
+		"Before you start the new cluster, %s. Replace it?", doubt, stopFirst),
 		"nothing was restored; for a copy beside the old cluster, pass --hold")
 	if _, ok := errors.AsType[*shell.UsageError](err); ok {
 		return shell.Usagef(c, "cannot restore: %s, and the new cluster would stop it for good; "+
-			"there is no terminal to confirm that: pass --yes to replace it, or --hold without "+
-			"--replace for a copy", doubt)
+			"there is no terminal to confirm that: %s, and pass --yes to replace it; for a copy, "+
+			"pass --hold without --replace", doubt, stopFirst)
 	}
 	return err
 }

@@ -125,8 +125,9 @@ func checkUnused(ctx context.Context, f *restoreFlags) error {
 	}
 	return fmt.Errorf("cannot restore --at %s: an earlier recovery has used it for cluster %s, and "+
 		"the writes since would be lost; to restore the latest data, remove --at and the flags "+
-		"that came with it; to go back once more, first move the directories of that cluster and "+
-		"later ones out of the backup", f.at, id)
+		"that came with it; to go back once more, restore without --if-empty, or choose another "+
+		"restore point with --cluster and --at, such as that cluster's first in `backup list`",
+		f.at, id)
 }
 
 // checkMounted refuses a directory that does not exist, which a bucket lists as empty.

@@ -142,14 +142,21 @@ func writeRestoredNext(a *shell.App, b *strings.Builder, r *restore.Report, noAl
 		fmt.Fprintln(b, "  2. Restart the clients.")
 	}
 	if r.Replaces {
-		fmt.Fprintln(b, "\nThe old cluster stands down once the new one has written to the same "+
-			"--backup, and it can\nread that. Until then it may serve, so move DNS and clients first.")
+		old := "The old cluster"
+		if r.Successor != "" {
+			old = "Cluster " + r.Successor
+		}
+		fmt.Fprintf(b, "\n%s stands down once the new one has written to the same --backup, and it "+
+			"can\nread that. Until then both serve and fire the same alarms, so stop the old nodes "+
+			"before step 1,\nand move DNS and clients.\n", old)
 		return
 	}
 	fmt.Fprintln(b, "\nFor a test, omit --backup and its key, or the test writes beside the real "+
 		"backup.")
 	if held {
 		fmt.Fprintln(b, "Leave the clients alone, and do not resume, or work runs twice.")
+		fmt.Fprintln(b, "For a recovery, restore with --hold --replace instead, or the old cluster "+
+			"never stands down.")
 	} else {
 		fmt.Fprintln(b, "Leave the clients alone, and restore with --hold, or work runs twice.")
 	}

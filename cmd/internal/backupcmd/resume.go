@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -92,6 +93,9 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 	if f.request.Scope != "" && r.Waits > 0 {
 		text += "Objects that stay held send no messages, so a Wait for one may still time out.\n"
 	}
+	if r.Held {
+		warnOfSource(c.Context(), a, cl)
+	}
 	switch {
 	case !r.Held && r.CopyCount > 0:
 		text = "nothing was resumed: only copies are held"
@@ -123,6 +127,40 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 	}
 	_, err = fmt.Fprint(a.Out, text, "\n", formatHeldCopies(a, &r))
 	return err
+}
+
+// sourceTime bounds warnOfSource, because a silent node must not prevent a recovery.
+const sourceTime = 10 * time.Second
+
+// warnOfSource warns before the question if the hold is that of a restore whose source would run
+// the same work.
+func warnOfSource(ctx context.Context, a *shell.App, cl *shell.Asker) {
+	ctx, cancel := context.WithTimeout(ctx, sourceTime)
+	defer cancel()
+	s, err := cl.Status(ctx)
+	if err != nil || s.Backup == nil || s.Held == nil || s.Held.Shards == 0 {
+		return
+	}
+
+	source := ""
+	var wg sync.WaitGroup
+	var once sync.Once
+	for _, n := range s.Nodes {
+		wg.Go(func() {
+			c, err := ops.At(cl.Conn, n.Addr).Checkup(ctx)
+			if err == nil && c.Backup != nil && c.Backup.Writer { // only that one knows
+				once.Do(func() { source = c.Backup.Unreplaced })
+				cancel()
+			}
+		})
+	}
+	wg.Wait()
+
+	if source != "" {
+		fmt.Fprintf(a.Err, "warning: %s, and does not stand down. While it runs, or if it returns, "+
+			"every alarm fires twice. Stop its nodes for good before you resume, or stop this cluster, "+
+			"and restore again with --hold --replace and that ID as --cluster.\n", cli.OnLine(source))
+	}
 }
 
 // formatHeldCopies names the copies that stay held, each with the command that releases it.

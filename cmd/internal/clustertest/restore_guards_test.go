@@ -3,6 +3,7 @@ package clustertest
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +20,7 @@ func TestRestoreBesideARunningClusterAsks(t *testing.T) {
 	wantAnswer(t, "backup now --server "+n.Listen, 0, "-")
 
 	wantAnswer(t, "restore --data new --from backups", shell.ExitUsage, "pass --yes")
+	wantAnswer(t, "restore --data new --from backups", shell.ExitUsage, "stop the old nodes")
 	if _, err := os.Stat("new"); err == nil {
 		t.Error("the refusal has left a directory")
 	}
@@ -31,6 +33,46 @@ func TestRestoreBesideARunningClusterAsks(t *testing.T) {
 			t.Errorf("with %s, replaces is %v", flag, r.Replaces)
 		}
 	}
+}
+
+func TestResumeWarnsOfASourceThatDoesNotStandDown(t *testing.T) {
+	slowtest.Only(t)
+	t.Chdir(t.TempDir())
+	flags := []string{"--shards", "2", "--timing", "slow", "--backup", "backups"}
+	n := cmdtest.StartNodes(t, 1, flags...)[0]
+	server := " --server " + n.Listen
+	source, _, _ := strings.Cut(cmdtest.Run(t, "backup", "now", "--server", n.Listen).Stdout, "-")
+	start := func(data, url string) {
+		t.Helper()
+		n.Kill(t)
+		n.Args[2] = data
+		n.Args[slices.Index(n.Args, "--backup")+1] = url
+		n.Start(t)
+		n.WaitServing(t)
+		wantAnswer(t, "backup now"+server, 0, "-")
+	}
+	wantNoWarning := func() {
+		t.Helper()
+		if o := cmdtest.Run(t, "resume", "--yes", "--server", n.Listen); o.Code != 0 || o.Stderr != "" {
+			t.Errorf("%+v", o)
+		}
+	}
+	wantAnswer(t, "restore --from backups --hold --data held", 0, "--hold --replace")
+	wantAnswer(t, "restore --from backups --hold --data rehearsal", 0, "restored")
+
+	start("held", "backups")
+	cmdtest.Eventually(t, "resume warns", func() bool {
+		o := cmdtest.Run(t, "resume", "--server", n.Listen)
+		return o.Code == shell.ExitUsage && strings.Contains(o.Stderr, "warning: cluster "+source)
+	})
+	wantAnswer(t, "resume --yes"+server, 0, "resumed everything")
+
+	start("rehearsal", t.TempDir())
+	wantNoWarning()
+	wantAnswer(t, "restore --from backups --hold --replace --yes --data careful --cluster "+source, 0,
+		"The old cluster stands down")
+	start("careful", "backups")
+	wantNoWarning()
 }
 
 func TestRestoreKeepsLaterRevocations(t *testing.T) {
@@ -72,9 +114,18 @@ func TestRestoreKeepsLaterRevocations(t *testing.T) {
 	l.run("", kept, "login", 0)
 
 	// Now only the successor has the revocation.
+	again := run("backup now" + root)
 	run("token revoke ann" + root)
 	run("backup now" + root)
-	switchTo(" --at "+point, "the token ann")
+	l.run("", "", "restore --if-empty --from "+backup+" --data "+t.TempDir()+" --at "+point,
+		shell.ExitError, "restore without --if-empty", "with --cluster and --at")
+	switchTo(" --at "+point, "the token ann", "replaces its successor")
+	l.run("", kept, "login", shell.ExitError, "was revoked")
+
+	// The refusal's other remedy, which a pod can follow.
+	run("backup now" + root)
+	successor, _, _ := strings.Cut(again, "-")
+	switchTo(" --if-empty --cluster "+successor+" --at "+again, "the token ann")
 	l.run("", kept, "login", shell.ExitError, "was revoked")
 
 	switchTo(" --at " + bare) // it has no list yet

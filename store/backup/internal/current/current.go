@@ -134,6 +134,26 @@ func LastBranch(others []Cluster, own Cluster) (last Cluster) {
 	return last
 }
 
+// LastSuccessor follows the takeovers that began at a cluster, and returns the ID at which they
+// end, or "" if it has not been replaced. Of several ends, it takes the one that has written last.
+func LastSuccessor(all []Cluster, id string) string {
+	var last Cluster
+	for line, i := []string{id}, 0; i < len(line); i++ {
+		for _, c := range all {
+			if c.Source != line[i] || !c.Replaces || slices.Contains(line, c.ID) {
+				continue
+			}
+			line = append(line, c.ID)
+			isReplaced := slices.ContainsFunc(all,
+				func(next Cluster) bool { return next.Source == c.ID && next.Replaces })
+			if !isReplaced && !c.Written.Before(last.Written) {
+				last = c
+			}
+		}
+	}
+	return last.ID
+}
+
 // isRehearsal reports whether c has nothing that its source's backup lacks and users need.
 func (c Cluster) isRehearsal() bool {
 	return !c.Replaces && (c.IsTest || c.IsHeld && c.IsUnchanged && !c.FromRemains)
