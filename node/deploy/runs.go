@@ -45,7 +45,7 @@ func (e harmError) Is(target error) bool { return target == ErrHarmsRuns }
 // deployment, which may be an urgent repair.
 func (d *deployment) checkRuns(ctx context.Context, p *plan.Pending) error {
 	v := p.Worker.Version(p.Worker.Split.Stable) // runs use no other
-	if !d.guardsRuns || v == nil ||
+	if !d.guardsRuns || v == nil || len(p.Orphaned) == 0 &&
 		!slices.ContainsFunc(v.External, binding.Binding.DeclaresWorkflow) {
 		return nil
 	}

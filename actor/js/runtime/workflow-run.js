@@ -30,11 +30,24 @@ const OWN_ERRORS =
 
 const DELAY_TIME = 5000, DEFAULT_DELAY = 10_000
 
+/** Returns a value that has every property and method: see standIns in package workflow. */
+function makeStandIn() {
+  /** @type {Map<string | symbol, unknown>} */
+  const special = new Map()
+  special.set("then", undefined).set(Symbol.toPrimitive, () => 0)
+    .set(Symbol.iterator, () => [].values())
+  /** @type {any} */
+  const standIn = new Proxy(() => {},
+    { get: (_, key) => special.has(key) ? special.get(key) : standIn, apply: () => standIn })
+  return standIn
+}
+
 /**
  * The first pass decodes a result as a replay does, so that code cannot tell them apart.
  * @param {StoredResult} result
  */
 function decodeResult([encoded, json, name, message]) {
+  if (json === "?") return makeStandIn()
   if (!encoded) return name ? makeError(name, message) : json ? JSON.parse(json) : undefined
   const value = unpack(host.decodeMessage(encoded))
   return name ? deliverThrown(value) : value

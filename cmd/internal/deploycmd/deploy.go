@@ -59,9 +59,10 @@ workflows, and without the project's routes, email addresses, cron triggers and
 secrets. Remove it with "undeploy NAME --delete-data --yes".
 
 If the project's workflows have unfinished runs, the command first replays copies
-of a sample, and asks before a step would run again or a run would break. No
-step begins, and no request leaves. "runs check" replays all of them. It also
-asks before it overwrites edits that were deployed from the console.
+for a few seconds, and asks before a step would run again, or a run would break
+or lose its workflow. No step begins, and no request leaves. "runs check" replays
+all of them. It also asks before it overwrites edits that were deployed from the
+console.
 
 The engine is part of a version. Without --engine, a Worker keeps that of its
 newest deployment in force. A static import of WebAssembly selects V8. V8 needs

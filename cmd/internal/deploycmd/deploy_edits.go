@@ -27,5 +27,6 @@ func (f *deployFlags) confirmEdits(ctx context.Context, c *cobra.Command, cl *cl
 
 	harm := "that would overwrite the console's edits of " + cli.OnLine(strings.Join(lost, ", "))
 	return confirm(c, "Deploy "+u.Worker+", although "+harm+"?", "cannot deploy "+u.Worker+": "+harm+
-		"; click Download patch there and apply it with `git apply`, or pass --yes")
+		"; click Download patch there and apply it with `git apply`; pass --yes if your files have "+
+		"those edits beside other changes, or to discard them")
 }

@@ -24,13 +24,15 @@ import (
 const maxRisks = 3
 
 // checkRuns warns of what the new code would do to unfinished runs, and asks before it harms them.
-// If this machine or its token cannot replay them, it leaves that to the cluster.
+// If this machine lacks a secret, or it or its token cannot replay them, a node does so.
 //
 // It has its own connection and its own time. Otherwise a slow replay could use up --timeout, and
 // fail a deployment that is sound.
 func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p *part) bool {
-		return !slices.ContainsFunc(p.Upload.External, binding.Binding.DeclaresWorkflow)
+		table := f.project.Deployed
+		return !slices.ContainsFunc(p.Upload.External, binding.Binding.DeclaresWorkflow) &&
+			(table == nil || !runcheck.HasWorkflows(table.Workers[p.Upload.Worker]))
 	})
 	namesCluster := c.Flags().Changed("server") || c.Flags().Changed("context")
 	if len(parts) == 0 || f.project.Preview != "" || f.dryRun && !namesCluster {
@@ -55,8 +57,12 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 		if err := context.Cause(c.Context()); err != nil {
 			return err
 		}
-		p.options.GuardsRuns = err != nil && switches && !f.yes
-		if err != nil && !p.options.GuardsRuns {
+		needsSecrets := func(r runcheck.Risk) bool { return r.NeedsSecrets }
+		p.options.GuardsRuns = switches && !f.yes &&
+			(err != nil || slices.ContainsFunc(risks, needsSecrets))
+		if p.options.GuardsRuns {
+			risks = slices.DeleteFunc(risks, needsSecrets)
+		} else if err != nil {
 			p.warn(a, []string{explainUnchecked(err, p.checkCommand(a))})
 		}
 		p.warn(a, f.describeRisks(a, p, risks))
@@ -123,6 +129,17 @@ func explainUnchecked(err error, check string) string {
 func (f *deployFlags) describeRisks(a *shell.App, p *part, all []runcheck.Risk) (texts []string) {
 	shown := map[string]int{}
 	for _, r := range all {
+		switch r.Verdict {
+		case runcheck.Skipped:
+			texts = append(texts, fmt.Sprintf("cannot check %s unfinished runs of the workflow %s: %s; "+
+				"run %s to check all", r.CountRuns(), r.Workflow.Name, r.Reason, p.checkCommand(a)))
+			continue
+		case runcheck.Strands:
+			texts = append(texts, fmt.Sprintf("the project lacks the workflow %s, so %s unfinished "+
+				"runs would be stuck, such as %s; keep its name until they have ended", r.Workflow.Name,
+				r.CountRuns(), cli.OnLine(r.Runs[0])))
+			continue
+		}
 		shown[r.Workflow.Name]++
 		if shown[r.Workflow.Name] > maxRisks {
 			continue

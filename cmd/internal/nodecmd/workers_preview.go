@@ -52,6 +52,7 @@ func startGuard(ctx context.Context, a *shell.App, g *runcheck.Guard, f *nodeFla
 		Project: hook.Project{NodeJS: f.workers.nodeJS.Path},
 		From:    node.From{Servers: []string{n.LocalAddr()}, TLS: f.cfg.TLS},
 		Parent:  a.Workers,
+		Secrets: a.Workers.Follower().Secrets,
 		Copies:  filepath.Join(f.cfg.Data, previewDir+"-runs"),
 	}, n.Client())
 }

@@ -42,45 +42,78 @@ type Verdict int
 
 // The verdicts, the most urgent first.
 const (
-	Repeats   Verdict = iota // it does not reach a stored step
+	Repeats   Verdict = iota // a finished step may run again
 	Breaks                   // the run would fail, or get stuck
+	Strands                  // the code lacks the workflow
 	Unchecked                // the replay proves nothing
+	Skipped                  // the limits have left no room for a replay
 )
 
 // Risk is a verdict on the sampled runs of one workflow that have the same Reason.
 type Risk struct {
-	Workflow ops.Workflow
-	Verdict  Verdict
-	Reason   string
-	Doubt    string   // why Repeats may be wrong; empty if it is certain
-	Runs     []string // as CLASS/KEY
-	Sampled  int      // runs of the workflow
-	IsOld    bool     // the stable version does the same, so the new code adds no harm
+	Workflow     ops.Workflow
+	Verdict      Verdict
+	Reason       string
+	Doubt        string   // why Repeats may be wrong; empty if it is certain
+	Runs         []string // as CLASS/KEY
+	Sampled      int      // runs of the workflow
+	Listed       int      // unfinished runs of the workflow, as far as a deployment lists them
+	NeedsSecrets bool     // it is Unchecked here, but a node may have what the code reads
+	IsOld        bool     // the stable version does the same, so the new code adds no harm
 }
 
-// Foresee replays a sample of the unfinished runs of the workflows that u declares, until ctx ends.
+// Foresee replays the unfinished runs of the Worker's workflows with u, as many as ctx allows.
 // Unlike Start, it lets no request out. All that it reads, it reads with the rights of cl and
 // p.From. An error means that there may be runs, and none was checked.
 func (p *Project) Foresee(ctx context.Context, cl *client.Client, u *deploy.Upload) ([]Risk,
 	error) {
 	workflows := ListWorkflows(&hook.Outline{Worker: u.Worker, External: u.External},
-		new(plan.Table)) // the deployment itself warns of one that it removes
+		p.Deployed)
 	sample, err := askForSample(ctx, cl, workflows)
-	if err != nil && !hasWorkflows(p.Deployed.Workers[u.Worker]) {
+	if err != nil && !HasWorkflows(p.Deployed.Workers[u.Worker]) {
 		return nil, nil // the deployed Worker can have no runs
 	} else if err != nil || len(sample) == 0 {
 		return nil, err
 	}
 
-	risks, err := p.replay(ctx, cl, u, workflows, sample)
+	stranded, sample := splitStranded(u, workflows, sample)
+	if len(sample) == 0 {
+		return stranded, nil
+	}
+
+	// The rest of the time is for markOld, and for other Workers.
+	extra := ForeseeTime
+	if deadline, ok := ctx.Deadline(); ok {
+		extra = time.Until(deadline)
+	}
+	risks, err := p.replay(ctx, cl, u, workflows, sample, extra/3)
 	if slices.ContainsFunc(risks, Risk.IsHarm) {
 		p.markOld(ctx, cl, u.Worker, sample, risks)
 	}
-	return risks, err
+	return append(stranded, risks...), err
+}
+
+// splitStranded returns the risks of the workflows that u lacks, and the runs of the others.
+func splitStranded(u *deploy.Upload, workflows []ops.Workflow,
+	all []listedRun) (risks []Risk, rest []listedRun) {
+	kept := ListWorkflows(&hook.Outline{Worker: u.Worker, External: u.External}, new(plan.Table))
+	for _, w := range workflows[len(kept):] {
+		r := Risk{Workflow: w, Verdict: Strands, Reason: "the project lacks its workflow"}
+		all = slices.DeleteFunc(all, func(run listedRun) bool {
+			if run.id.Class == w.Class {
+				r.Runs = append(r.Runs, run.id.String())
+			}
+			return run.id.Class == w.Class
+		})
+		if r.Listed = len(r.Runs); r.Listed > 0 {
+			risks = append(risks, r)
+		}
+	}
+	return risks, all
 }
 
 // IsHarm reports whether deploying the code would repeat a step, or break a run.
-func (r Risk) IsHarm() bool { return r.Verdict != Unchecked && !r.IsOld }
+func (r Risk) IsHarm() bool { return r.Verdict < Unchecked && !r.IsOld }
 
 // markOld sets IsOld. A step that was removed on purpose stays stored in its runs, and would
 // otherwise stop each deployment until they have ended. After an error, all risks count as new.
@@ -96,7 +129,14 @@ func (p *Project) markOld(ctx context.Context, cl *client.Client, worker string,
 	}
 
 	workflows := ListWorkflows(&hook.Outline{Worker: worker, External: u.External}, new(plan.Table))
-	old, _ := p.replay(ctx, cl, u, workflows, sample)
+	isHarmed := map[string]bool{}
+	for _, r := range risks {
+		for _, run := range r.Runs {
+			isHarmed[run] = r.IsHarm()
+		}
+	}
+	sample = slices.DeleteFunc(sample, func(r listedRun) bool { return !isHarmed[r.id.String()] })
+	old, _ := p.replay(ctx, cl, u, workflows, sample, ForeseeTime)
 	for i, r := range risks {
 		risks[i].IsOld = slices.ContainsFunc(old, func(o Risk) bool {
 			return o.Verdict == r.Verdict && o.Reason == r.Reason && slices.Equal(o.Runs, r.Runs)
@@ -115,18 +155,27 @@ func downloadVersion(ctx context.Context, s deploy.Sender, worker string,
 	return u, nil
 }
 
+// replay begins no more than minSample runs once the time extra has passed.
 func (p *Project) replay(ctx context.Context, cl *client.Client, u *deploy.Upload,
-	workflows []ops.Workflow, sample []listedRun) ([]Risk, error) {
+	workflows []ops.Workflow, sample []listedRun, extra time.Duration) ([]Risk, error) {
 	s := sampler{cluster: ops.New(cl, append(slices.Clone(p.From.Servers), ""), replayTime),
-		risks: map[string][]Risk{}, sampled: map[string]int{}, stalled: map[string]bool{}}
+		risks: map[string][]Risk{}, sampled: map[string]int{}, listed: map[string]int{},
+		stalled: map[string]bool{}}
 	engine, stop, err := p.startOffline(ctx, u, &s.gaps)
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
 
-	for _, run := range sample {
-		s.check(ctx, engine, run.id)
+	began := time.Now()
+	for i, run := range sample {
+		s.listed[run.id.Class]++
+		if ctx.Err() != nil || s.bytes >= maxSampleBytes || s.stalled[run.id.Class] ||
+			i >= minSample && time.Since(began) > extra {
+			s.add(run.id, Risk{Verdict: Skipped, Reason: "a deployment has no time for more"})
+		} else {
+			s.check(ctx, engine, run.id)
+		}
 	}
 	return s.listRisks(workflows), nil
 }
@@ -140,7 +189,8 @@ func askForSample(ctx context.Context, cl *client.Client, all []ops.Workflow) ([
 	return chooseSample(ctx, cl, all)
 }
 
-func hasWorkflows(w *plan.Worker) bool {
+// HasWorkflows reports whether a running version declares a workflow. w may be nil.
+func HasWorkflows(w *plan.Worker) bool {
 	return w != nil && slices.ContainsFunc(w.Running(), func(v *plan.Version) bool {
 		return slices.ContainsFunc(v.External, binding.Binding.DeclaresWorkflow)
 	})
@@ -161,6 +211,10 @@ func (p Project) startOffline(ctx context.Context, u *deploy.Upload,
 	if err != nil {
 		return nil, nil, err
 	}
+	if p.Secrets != nil {
+		g.known = maps.Clone(p.Secrets(u.Worker))
+		maps.Copy(secrets[u.Worker], g.known)
+	}
 	for _, name := range withheld { // as secrets, they report that the code reads them
 		secrets[u.Worker][name] = offlineStandIn
 	}
@@ -179,21 +233,12 @@ type sampler struct {
 
 	risks   map[string][]Risk
 	sampled map[string]int
+	listed  map[string]int
 	stalled map[string]bool // a replay has timed out; more would take the time of other workflows
 }
 
-// check skips a run once a limit is reached, unless its workflow would then pass without any check.
 func (s *sampler) check(ctx context.Context, engine hook.Process, id actor.ID) {
-	isSpent := ctx.Err() != nil || s.bytes >= maxSampleBytes
-	if s.stalled[id.Class] || isSpent && s.sampled[id.Class] > 0 {
-		return
-	}
 	s.sampled[id.Class]++
-	if isSpent {
-		s.add(id, Risk{Verdict: Unchecked, Reason: "the sample has reached its limits"})
-		return
-	}
-
 	ctx, cancel := context.WithTimeout(ctx, replayTime)
 	defer cancel()
 	var got hook.Replay
@@ -251,14 +296,16 @@ func judge(got hook.Replay, g *gaps) (_ Risk, found bool) {
 	breaks := got.Problem != "" && !got.WasStuck
 	refusal, standIn := g.refusal.Load(), g.standIn.Load()
 	switch {
-	case !breaks && got.Renamed == "":
+	case !breaks && len(got.Warnings) == 0:
 		return Risk{}, false
 	case refusal != nil:
 		return Risk{Verdict: Unchecked, Reason: *refusal}, true
-	case breaks && standIn != nil:
-		return Risk{Verdict: Unchecked, Reason: *standIn}, true
+	case (breaks || got.Renamed == "") && standIn != nil:
+		return Risk{Verdict: Unchecked, Reason: *standIn, NeedsSecrets: true}, true
 	case breaks:
-		return Risk{Verdict: Breaks, Reason: got.Problem}, true
+		return Risk{Verdict: Breaks, Reason: g.hide(got.Problem)}, true
+	case got.Renamed == "":
+		return Risk{Verdict: Unchecked, Reason: g.hide(got.Warnings[0])}, true
 	case standIn != nil:
 		return Risk{Verdict: Repeats, Reason: got.Renamed, Doubt: *standIn}, true
 	}
@@ -283,7 +330,7 @@ func (s *sampler) listRisks(workflows []ops.Workflow) (all []Risk) {
 		slices.SortStableFunc(own, func(a, b Risk) int { return cmp.Compare(a.Verdict, b.Verdict) })
 		for _, r := range own {
 			r.Workflow = w
-			r.Sampled = s.sampled[w.Class]
+			r.Sampled, r.Listed = s.sampled[w.Class], s.listed[w.Class]
 			all = append(all, r)
 		}
 	}

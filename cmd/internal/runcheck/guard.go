@@ -63,10 +63,16 @@ func (g *Guard) CheckRuns(ctx context.Context, worker string, v *plan.Version) d
 	if i := slices.IndexFunc(risks, Risk.IsHarm); i >= 0 {
 		return deploy.RunVerdict{Harm: DescribeHarm(risks), Detail: describe(risks[i])}
 	}
-	if i := slices.IndexFunc(risks, func(r Risk) bool { return r.Verdict == Unchecked }); i >= 0 {
-		return deploy.RunVerdict{Unchecked: true, Detail: describe(risks[i])}
+	risks = slices.DeleteFunc(risks, func(r Risk) bool { return r.Verdict < Unchecked })
+	if len(risks) == 0 {
+		return deploy.RunVerdict{}
 	}
-	return deploy.RunVerdict{}
+	count := 0
+	for _, r := range risks {
+		count += len(r.Runs)
+	}
+	return deploy.RunVerdict{Unchecked: true,
+		Detail: fmt.Sprintf("%d unchecked, such as %s", count, describe(risks[0]))}
 }
 
 func (g *Guard) foresee(ctx context.Context, worker string, v *plan.Version) ([]Risk, error) {
@@ -89,12 +95,23 @@ func DescribeHarm(risks []Risk) string {
 		if r.Verdict == Repeats {
 			text = fmt.Sprintf("the code lacks a finished step of the workflow %s, which runs again "+
 				"if it was renamed", r.Workflow.Name)
+		} else if r.Verdict == Strands {
+			text = fmt.Sprintf("the code lacks the workflow %s, whose unfinished runs would be stuck",
+				r.Workflow.Name)
 		}
 		if r.IsHarm() && !slices.Contains(all, text) {
 			all = append(all, text)
 		}
 	}
 	return strings.Join(all, ", and ")
+}
+
+// CountRuns returns the number of runs in words. A long index is not listed to its end.
+func (r Risk) CountRuns() string {
+	if r.Listed >= 2*maxListed {
+		return fmt.Sprintf("%d or more", len(r.Runs))
+	}
+	return fmt.Sprintf("%d of %d", len(r.Runs), r.Listed)
 }
 
 // Summarize returns the start of a text that may have a stack, or a run's data.

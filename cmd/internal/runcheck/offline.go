@@ -22,6 +22,9 @@ const offlineStandIn = "postgres://unknown:unknown@unknown.invalid/unknown"
 type gaps struct {
 	refusal atomic.Pointer[string] // the first operation that has failed only here
 	standIn atomic.Pointer[string] // the first name in env whose value may differ
+
+	known  map[string]string      // the cluster's secrets, in a node; constant during the replays
+	secret atomic.Pointer[string] // the name of the first of them that the code has read
 }
 
 func (g *gaps) NoteRequest() {
@@ -36,8 +39,21 @@ func (g *gaps) noteCopy(id actor.ID) {
 
 // NoteSecret also counts a secret from .dev.vars, because the cluster may have another value.
 func (g *gaps) NoteSecret(name string) {
+	if _, ok := g.known[name]; ok {
+		g.secret.CompareAndSwap(nil, &name)
+		return
+	}
 	g.standIn.CompareAndSwap(nil, new("code outside of steps reads env."+name+
 		", which only the cluster has"))
+}
+
+// hide replaces the text of an exception that may quote a secret of the cluster.
+func (g *gaps) hide(text string) string {
+	if name := g.secret.Load(); name != nil {
+		return "the replay fails, and its error may quote env." + *name + "; to see it, put that " +
+			"into .dev.vars and use `runs check`"
+	}
+	return text
 }
 
 // withhold returns u without its assets and its bindings to Go classes and other Workers, and the

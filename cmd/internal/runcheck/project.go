@@ -73,6 +73,8 @@ type Project struct {
 	IsStored bool         // the code comes from the cluster, so no local file has its secrets
 	Parent   hook.Process // in a node: the engine whose memory budget the replay shares
 	Copies   string       // their directory, which is removed with all in it; empty: a temporary one
+
+	Secrets func(worker string) map[string]string // in a node: the real ones, for Foresee
 }
 
 // Start bundles the project, and runs it as a preview until stop is called. So code outside of

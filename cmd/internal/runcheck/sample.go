@@ -15,7 +15,7 @@ import (
 
 // Limits of a sample.
 const (
-	maxSample = 32
+	minSample = 32   // runs that may take all of the time
 	maxListed = 5000 // runs in one state, from each end of a workflow's index
 
 	pageSize    = 1000
@@ -27,8 +27,8 @@ type listedRun struct {
 	runs.Entry
 }
 
-// chooseSample returns unfinished runs of as many workflows, states and steps as it can. Each
-// prefix is such a sample too, because the time may not suffice for all. No run wakes.
+// chooseSample returns unfinished runs in such an order that each prefix has as many workflows,
+// states and steps as it can, because the time may not suffice for all. No run wakes.
 func chooseSample(ctx context.Context, from actor.Finder, all []ops.Workflow) ([]listedRun, error) {
 	states := []string{"running", "undoing", "paused", "stuck"}
 	lists := make([][]listedRun, len(all)*len(states))
@@ -107,13 +107,13 @@ func orderBySteps(all []listedRun) []listedRun {
 	return interleave(groups)
 }
 
-// interleave takes one element of each list in turn, and at most maxSample in all.
+// interleave takes one element of each list in turn.
 func interleave[T any](lists [][]T) (all []T) {
-	for i := range maxSample {
+	lists = slices.Clone(lists)
+	for i := 0; len(lists) > 0; i++ {
+		lists = slices.DeleteFunc(lists, func(list []T) bool { return i == len(list) })
 		for _, list := range lists {
-			if i < len(list) && len(all) < maxSample {
-				all = append(all, list[i])
-			}
+			all = append(all, list[i])
 		}
 	}
 	return all

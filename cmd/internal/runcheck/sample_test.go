@@ -61,8 +61,9 @@ func TestASampleCoversWorkflowsStatesAndSteps(t *testing.T) {
 	}
 	want := []string{"Big/running0", "Small/paused0", "Big/undoing0", "Big/running2500",
 		"Big/running999999", "Big/running1"}
-	if len(got) != maxSample || !slices.Equal(got[:len(want)], want) {
-		t.Errorf("got %q, want %d runs that begin with %q", got, maxSample, want)
+	if len(got) != 2*maxListed+2 || !slices.Equal(got[:len(want)], want) {
+		t.Errorf("got %d runs that begin with %q, want all listed ones, and %q", len(got),
+			got[:len(want)], want)
 	}
 	if read := x.read.Load(); read > 2*maxListed+2 {
 		t.Errorf("it has read %d entries", read)

@@ -27,6 +27,9 @@ func TestDeployAsksBeforeOverwritingTheConsolesEdits(t *testing.T) {
 
 	save(t, dir, code("one")) // as the patch does
 	deployAndEdit("two")
+	save(t, dir, files{"w.js": code("two")["w.js"] + "\n// more"})
+	c.run(2, "", "deploy").says("pass --yes if your files have those edits")
+	save(t, dir, code("one"))
 	c.does("deploy", "--yes")
 	c.answers("", "/", "one")
 }

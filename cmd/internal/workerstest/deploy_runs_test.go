@@ -98,6 +98,77 @@ func TestDeployAsksBeforeAStepWouldRunAgain(t *testing.T) {
 	})
 }
 
+func TestDeployAcceptsAddedSteps(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.createPaused("wait-1")
+		const (
+			wait  = "const e = await"
+			mail  = `await step.do("mail", () => ask("mail")); `
+			fraud = `const r = await step.do("fraud", async () => ({ ok: true, a: { b: "c" } })); `
+			uses  = fraud + `if (!r.ok) throw new Error(); r.a.b.trim()`
+		)
+		j.rehearse(fraud + `if (r.error) return; await step.sleep("cool", 1)`).lacks("Warning")
+		j.rehearse("", `"packed"`, `"boxed"`).lacks("Warning") // it is not finished
+		j.rehearse(uses, `"charge", async`, `"bill", async`).says(repeatsCharge + ", so")
+		j.rehearse(`await step.do("charge", () => 1)`).says(`name of the finished step "charge"`)
+		j.rehearse("", wait, fraud+`if (r.ok !== true) throw new Error("no"); `+wait).
+			lacks(blamesCode).says(isUnchecked + `result of the new step "fraud"`)
+
+		j.edit("// outside", uses, wait, mail+wait)
+		j.does("runs", "check").says("0 would break").lacks("warning")
+		j.does("deploy").lacks("Warning")
+		j.answers("", "/resume/wait-1", "ok")
+		j.answers("", "/send/wait-1", "ok")
+		j.awaitOutput("wait-1 +done", "runs", "my-job")
+		if j.bank.count("/charge/wait-1") != 1 || j.bank.count("/mail/wait-1") != 1 {
+			t.Errorf("want one charge and one mail, got %s", j.bank.describe())
+		}
+	})
+}
+
+func TestANodeReplaysCodeThatNeedsASecret(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		j.run(0, `{"user": "sesame"}`, "secret", "put", "KEY")
+		j.createPaused("wait-1")
+		const parse = "JSON.parse(this.env.KEY)"
+		j.edit("// outside", parse, `"charge", async`, `"bill", async`)
+		j.run(2, "", "deploy").says(`stored steps "charge"`, "pass --yes")
+		j.edit("// outside", "throw new Error("+parse+".user)")
+		j.run(2, "", "deploy").says("would break").lacks("sesame")
+		j.edit("// outside", parse)
+		j.does("deploy").lacks("Warning")
+	})
+}
+
+func TestDeployAsksBeforeItStrandsRuns(t *testing.T) {
+	t.Parallel()
+	j := deployJobs(t, false)
+	j.edit()
+	original := fmt.Sprintf(jobsConfig, j.url)
+	save(t, j.project, files{"wrangler.json": strings.Replace(original, "my-job", "other", 1)})
+	j.does("deploy") // there are no runs
+	save(t, j.project, files{"wrangler.json": original})
+	j.does("deploy")
+	j.createPaused("wait-1")
+
+	j.run(2, "", "rollback", "--name", "jobs").says("lacks the workflow my-job", "pass --yes")
+	save(t, j.project, files{"wrangler.json": `{"name": "jobs", "main": "w.js"}`})
+	j.run(2, "", "deploy").says("lacks the workflow my-job", "pass --yes")
+	j.does("deploy", "--yes")
+}
+
+func TestDeployChecksEachRunOrCountsIt(t *testing.T) {
+	t.Parallel()
+	j := deployJobs(t, false)
+	for i := range 40 {
+		j.answers("", fmt.Sprint("/create/wait-", i), "ok")
+	}
+	j.awaitOutput(`(?s)(wait-\d+ +\w+ +packed.*){40}`, "runs", "my-job")
+	const counts = `cannot check \d+ of 40 unfinished runs .*runs check`
+	j.rehearse(`throw new Error("no price")`).says("40 of 40 sampled runs|" + counts)
+	j.rehearse(`await scheduler.wait(200)`).says(counts).lacks(blamesCode)
+}
+
 func TestDeployAsksBeforeARunWouldBreak(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, j jobs) {
 		j.createPaused("wait-1")

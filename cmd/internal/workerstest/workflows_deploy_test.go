@@ -97,7 +97,8 @@ func TestAWorkflowMovesWithItsRuns(t *testing.T) {
 	c.refuses("deploy", back, "--host", "none").says("first deploy front without it")
 	c.does("deploy", back, "--host", "none", "--allow-missing").says("undefined in env: JOB .workflows.")
 	saveJob(t, c.project, "front", "back")
-	c.does("deploy").says("my-job is removed", "unfinished runs of Workflow_my_job: 2;",
+	c.run(2, "", "deploy").says("lacks the workflow my-job", "2 of 2 unfinished", "pass --yes")
+	c.does("deploy", "--yes").says("my-job is removed", "unfinished runs of Workflow_my_job: 2;",
 		"which the Worker back does not have")
 	web.mentions("/create/c", "No Worker has the workflow")
 	web.answers("/send/a", "ok")
@@ -182,7 +183,8 @@ func TestDeployerStaysWithItsOwnRuns(t *testing.T) {
 	tail.find("Workflow_my_job/b Create")
 	tail.find("job with")
 	ci.refuses("call", "Workflow_my_job/b", "Status", "true").says("may not|needs an admin")
-	ci.does("deploy", saveJob(t, ci.project, "shop", "")).says("my-job is removed")
+	ci.run(2, "", "deploy", saveJob(t, ci.project, "shop", "")).says("lacks the workflow my-job")
+	ci.does("deploy", ci.project, "--yes").says("my-job is removed")
 	ci.does("rollback")
 }
 

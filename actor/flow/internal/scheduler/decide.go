@@ -315,36 +315,3 @@ func (r *Run) Stick(why string, now int64) (d Decision) {
 	d.Stops, d.Until = true, d.Failing.Retry
 	return d
 }
-
-// Probe is Decide for a copy of a run. It settles the stored results, and begins nothing. When the
-// code has got as far as it can, Probe stops, and returns the outcome of run() if there is one.
-func (p *Pass) Probe(now int64) (d Decision, outcome *program.End) {
-	if p.code.Obeyed < p.ordered || p.outcome == nil && p.holdResult(now) != 0 {
-		return d, nil
-	}
-	if d.Orders = p.settleNext(now); d.Orders != nil {
-		p.ordered++
-		return d, nil
-	}
-	_, unreached := p.ListUnreached()
-	waits := len(p.open) > 0 || p.run.Head.Undo != ""     // then no new step becomes open
-	hasEnded := p.outcome != nil && p.run.Head.Undo == "" // else a branch may yet reach a rollback
-	d.Stops = hasEnded || p.code.Hung || waits && (p.code.Idle || unreached == 0)
-	return d, p.outcome
-}
-
-// FindObstacle says why a run whose Probe has stopped would be stuck, or returns "".
-func (p *Pass) FindObstacle() string {
-	if p.run.Head.Undo == "" {
-		if p.outcome == nil && len(p.open) == 0 && !p.isMisled {
-			return "run() awaits a promise that nothing will settle, and no step is open"
-		}
-		return p.setback()
-	}
-	for s, _ := p.findRollback(); s != nil; s, _ = p.run.findRollback(s.Number - 1) {
-		if a := p.asked[s]; s.Parent == 0 && (a == nil || !a.hasRollback) {
-			return fmt.Sprintf("the code does not reach the rollback of step %q", s.Label)
-		}
-	}
-	return ""
-}

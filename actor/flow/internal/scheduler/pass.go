@@ -47,6 +47,8 @@ type Pass struct {
 
 	outage   string // see program.Report.Outage
 	isMisled bool   // the code has asked for a new step while isAstray
+
+	Skips Skips // only of Probe
 }
 
 // ask is a step that the code has asked for.
@@ -55,6 +57,7 @@ type ask struct {
 	step        *Step
 	parent      *attempt // may be nil
 	hasRollback bool
+	isNew       bool // the ask has added the step
 }
 
 // refusal is what refusals are counted by.
@@ -170,7 +173,8 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 	counts[id]++
 	id.count = counts[id]
 	s := p.run.records.byIdentity[id]
-	if s == nil {
+	isNew := s == nil
+	if isNew {
 		if p.run.Head.Undo != "" && parent == nil {
 			return // the code waits here, and the rollbacks run beside it
 		}
@@ -188,7 +192,7 @@ func (p *Pass) applyAsk(a program.Ask, now int64) {
 		s.IsDetour = parent == nil && s.Kind == journal.Work && p.isBehind()
 		p.run.addStep(s, now)
 	}
-	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil}
+	known := &ask{id: a.ID, step: s, parent: parent, hasRollback: a.Rollback != nil, isNew: isNew}
 	p.asked[s] = known
 	if s.Finished() {
 		p.queueResult(known)
@@ -274,11 +278,15 @@ func (p *Pass) isSuperseded(a *ask) bool { return p.asked[a.step] != a }
 
 // ListUnreached returns the stored steps that the code has not asked for, apart from nested ones.
 func (p *Pass) ListUnreached() (names string, count int) {
-	var steps []*Step
+	steps := p.findUnreached()
+	return listSteps(steps), len(steps)
+}
+
+func (p *Pass) findUnreached() (steps []*Step) {
 	for s := range p.run.eachStep {
 		if s.Parent == 0 && p.asked[s] == nil {
 			steps = append(steps, s)
 		}
 	}
-	return listSteps(steps), len(steps)
+	return steps
 }
