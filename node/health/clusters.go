@@ -92,8 +92,7 @@ func findOtherClusters(f *Facts) (all []ops.Finding) {
 }
 
 func adviseJoining(addr string) string {
-	return "export what was written to it (if it has exited, restore --survivors reads its " +
-		"directory), and restart it with a new, empty --data and --join " +
+	return "export what was written to it, and restart it with a new, empty --data and --join " +
 		cmp.Or(addr, "set to a member's --gossip address")
 }
 
