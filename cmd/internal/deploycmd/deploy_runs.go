@@ -41,7 +41,8 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 
 	ctx, cl, done, err := f.Dial(c, client.Options{})
 	if err != nil && f.dryRun {
-		printWarnings(a, []string{"cannot check the unfinished runs: " + runcheck.Summarize(err.Error())})
+		cause := runcheck.Summarize(err.Error())
+		printWarnings(a, []string{"cannot check the unfinished runs: " + cause})
 		return nil
 	} else if err != nil {
 		return err
@@ -122,8 +123,8 @@ func explainUnchecked(err error, check string) string {
 		return fmt.Sprintf("cannot check for unfinished runs: %v; before you change a workflow, "+
 			"let an admin run %s", err, check)
 	}
-	return fmt.Sprintf("cannot check the unfinished runs: %s; run %s", runcheck.Summarize(err.Error()),
-		check)
+	return fmt.Sprintf("cannot check the unfinished runs: %s; run %s",
+		runcheck.Summarize(err.Error()), check)
 }
 
 func (f *deployFlags) describeRisks(a *shell.App, p *part, all []runcheck.Risk) (texts []string) {

@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// insistTime is how long a cluster must keep coming before a patient founder believes it. For a few
-	// seconds, it may still try the address of a member that has left.
+	// insistTime is how long a cluster must keep coming before a patient founder believes it. For a
+	// few seconds, it may still try the address of a member that has left.
 	insistTime = 15 * time.Second
 	// dialLife is how long a dial counts. A cluster that misses a member redials once a second.
 	dialLife = 3 * time.Second
