@@ -229,7 +229,9 @@ func TestBenchLeavesAClusterAsItWas(t *testing.T) {
 		said := cmdtest.NewOutput()
 		p := cmdtest.Start(t, cmdtest.Command(t.Context(), "bench", "messages", "--objects=50",
 			"--duration=10m", server), said)
-		cmdtest.Eventually(t, "objects", func() bool { return len(readObjects()) > 20 })
+		cmdtest.Eventually(t, "objects", func() bool { // the export fails, because messages move
+			return strings.Count(cmdtest.Run(t, "export", server).Stdout, `"object"`) > 20
+		})
 		_ = p.End(end) // the run has failed
 		if end == os.Kill {
 			cmdtest.Run(t, "bench", "clean", "bench-", server).Want(t, 2)

@@ -359,7 +359,7 @@ func TestRemedyForDamageWithoutAMajorityRestoresTheData(t *testing.T) {
 					t.Errorf("a damaged file was discarded: %v", err)
 				}
 			}
-			y.restore(dirs, "--from", backup)
+			y.restore(dirs, "--from", backup, "--yes")
 			y.wantValue()
 		})
 	}
