@@ -78,16 +78,6 @@ func (q *queue) isNamed() bool {
 // first one that has keys counts.
 func ListSummaryPrefixes() []string { return []string{copyPrefix + headKey, headKey} }
 
-// HeadKey is the storage key of the record that CountSettled reads.
-const HeadKey = headKey
-
-// CountSettled returns how many messages of a queue no longer wait for their delivery.
-func CountSettled(record []byte) (uint64, error) {
-	var h head
-	err := actor.Unmarshal(record, &h)
-	return h.Last - uint64(h.Count), err
-}
-
 // Summary is what the records of a queue say. Reading them neither wakes nor creates the queue.
 type Summary struct {
 	Messages int  `json:"messages"` // including those that are set aside

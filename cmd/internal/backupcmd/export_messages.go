@@ -6,8 +6,8 @@ import (
 	"maps"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores/queue"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -54,6 +54,10 @@ func readTraffic(ctx context.Context, cl *shell.Asker, class string) *traffic {
 	return t
 }
 
+// queueHead is the key of a queue's counts. Package queue has the record, but programs without
+// Workers must not link it.
+const queueHead = "head"
+
 // readQueues returns how many messages each queue has settled, if it has settled any.
 func readQueues(ctx context.Context, cl *shell.Asker) (map[string]uint64, error) {
 	settled := map[string]uint64{}
@@ -65,17 +69,22 @@ func readQueues(ctx context.Context, cl *shell.Asker) (map[string]uint64, error)
 
 		for _, o := range page.Objects {
 			found, err := cl.Storage(ctx,
-				ops.StorageRequest{Object: o.Object, Prefix: queue.HeadKey, Limit: 1})
+				ops.StorageRequest{Object: o.Object, Prefix: queueHead, Limit: 1})
 			if err != nil {
 				return nil, err
-			} else if len(found.Storage) == 0 || found.Storage[0].Key != queue.HeadKey {
+			} else if len(found.Storage) == 0 || found.Storage[0].Key != queueHead {
 				continue
 			}
 
-			if n, err := queue.CountSettled(found.Storage[0].Value); err != nil {
+			var head struct {
+				Last  uint64 `json:"last"`
+				Count uint64 `json:"count"`
+			}
+			if err := actor.Unmarshal(found.Storage[0].Value, &head); err != nil {
 				return nil, err
-			} else if n > 0 {
-				settled[o.Object] = n
+			}
+			if head.Last != head.Count {
+				settled[o.Object] = head.Last - head.Count
 			}
 		}
 		if q.Cursor = page.Cursor; q.Cursor == "" {
