@@ -34,6 +34,7 @@ var phrases = []struct {
 	{`replace the disk, start the node with an empty --data and --join`, joinAsNew},
 	{`if that server belongs to this cluster, .* empty --data and --join`, joinStrangers},
 	{`stop the nodes of that cluster, and start them with a new, empty --data`, joinStrangers},
+	{`to return to that cluster, move .* aside, start the node with --join`, joinStrangers},
 	{`list only nodes of one cluster`, dropStrangeSeeds},
 	{`either way, remove node`, removeNamed},
 	{`otherwise stop that one, and start the members that still have their data`, evictStrangers},
