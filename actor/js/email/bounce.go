@@ -8,6 +8,7 @@ type Bounce struct {
 	ID                string // tells bounces apart
 	MessageID         string // of the message that has bounced; empty if unknown
 	Recipient, Status string // empty if unknown
+	IsWithheld        bool   // from the handler, to end a loop
 
 	// A forward has one of these.
 	IsReturned bool   // its first sender has been told
@@ -29,6 +30,9 @@ func (b Bounce) outcome() string {
 		return "a forward" + what + ", and was returned to its sender"
 	case b.Loss != "":
 		return "a forward" + what + ", and is lost: " + b.Loss
+	case b.IsWithheld:
+		return "an email" + what + ", too often for the handler email to get the bounce; stop " +
+			"sending to that recipient"
 	}
 	return "an email" + what
 }

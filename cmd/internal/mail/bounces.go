@@ -48,7 +48,8 @@ type Bounces struct {
 	Domains email.Domains
 	Cluster Cluster
 
-	key atomic.Pointer[bounce.Key] // it never changes once it exists
+	key     atomic.Pointer[bounce.Key] // it never changes once it exists
+	repeats repeats
 }
 
 // Send implements email.Relay.
@@ -158,33 +159,48 @@ func (b *Bounces) ReceiveEmail(ctx context.Context, m email.Incoming) error {
 		return err
 	}
 
-	if bounce.IsDaemon(m.From) {
-		b.reportLostForward(ctx, m)
+	if bounce.IsDaemon(m.From) && b.screenBounce(ctx, m) {
+		return nil
 	}
 	return b.Cluster.RunHandler(ctx, m)
 }
 
-// reportLostForward reports m if it is the bounce of a forward without a valid signature: that left
-// before the upgrade had finished, or a restore has lost the key. Such a bounce proves nothing, so
-// nothing is sent because of it.
-func (b *Bounces) reportLostForward(ctx context.Context, m email.Incoming) {
+// screenBounce looks at a daemon's message on its way to a handler. If that is the bounce of a
+// forward, it keeps an error. It reports whether a kept error replaces the handler, to end a loop.
+func (b *Bounces) screenBounce(ctx context.Context, m email.Incoming) (isTaken bool) {
 	r := bounce.Read(m.From, open(m))
 	if r.Kind != bounce.Failure {
-		return
+		return false
+	}
+	worker, err := b.Cluster.FindWorker(ctx, m.To)
+	if err != nil { // RunHandler fails too
+		return false
 	}
 
-	for _, hop := range r.Hops() {
-		if !strings.EqualFold(hop.Receiver, m.To) &&
-			!bounce.IsUnder(m.To, bounce.Base(hop.Receiver, "")) {
-			continue
-		}
-		if worker, err := b.Cluster.FindWorker(ctx, m.To); err == nil { // else RunHandler fails too
-			b.Cluster.ReportBounce(ctx, email.Bounce{Worker: worker, ID: r.ID, Status: r.Status,
-				MessageID: r.MessageID(), Recipient: cmp.Or(r.Recipient, hop.Destination),
-				Loss: "its envelope sender has no valid signature"})
-		}
-		return
+	report := email.Bounce{Worker: worker, ID: r.ID, MessageID: r.MessageID(),
+		Recipient: r.Recipient, Status: r.Status,
+		IsWithheld: b.repeats.add(worker, r.Recipient, time.Now())}
+	destination, isForward := findForward(r, m.To)
+	if isForward {
+		report.Recipient = cmp.Or(r.Recipient, destination)
+		report.Loss = "its envelope sender has no valid signature"
 	}
+	if isForward || report.IsWithheld {
+		b.Cluster.ReportBounce(ctx, report)
+	}
+	return report.IsWithheld
+}
+
+// findForward recognizes the bounce of a forward without a valid signature: the forward left before
+// the upgrade had finished, or from a cluster with another key, as before an import. Such a bounce
+// proves nothing, so nothing is sent because of it.
+func findForward(r bounce.Report, to string) (destination string, isForward bool) {
+	for _, hop := range r.Hops() {
+		if strings.EqualFold(hop.Receiver, to) || bounce.IsUnder(to, bounce.Base(hop.Receiver, "")) {
+			return hop.Destination, true
+		}
+	}
+	return "", bounce.NamesSender(to) // some servers return no header
 }
 
 // takeBounce handles a message for a signed address. It fails while a notice may still be sent, so

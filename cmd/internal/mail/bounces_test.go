@@ -3,8 +3,10 @@ package mail
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/cmd/internal/mail/bounce"
@@ -320,6 +322,70 @@ func TestTheBounceOfAnUnsignedForwardIsReportedAndHandled(t *testing.T) {
 		err := receive(t, c.process(""), e.from, e.to, e.text)
 		if err != nil || len(c.handled) != 1 || c.sent != nil || len(c.reports) != e.reports {
 			t.Errorf("%+v: got %v, %+v", e, err, c)
+		}
+	}
+}
+
+func TestAnotherClusterReportsAndHandlesTheBounceOfAForward(t *testing.T) {
+	address := new(bounceCluster).forward(t, "ann@example.org", "help@example.com")
+	for _, key := range [][]byte{nil, []byte("its own")} {
+		for text, reports := range map[string]int{lostForward: 1, plainBounce: 1, delayedEmail: 0} {
+			c := &bounceCluster{key: key}
+			err := receive(t, c.process(""), "", address, text)
+			if err != nil || len(c.handled) != 1 || c.sent != nil || len(c.reports) != reports {
+				t.Errorf("%q: got %v, %+v", text, err, c)
+			}
+		}
+	}
+}
+
+func TestALoopOfBouncesEndsWhateverItsPath(t *testing.T) {
+	c := new(bounceCluster)
+	b := c.process("")
+	for sent := 0; sent == len(c.handled); sent++ { // each run of the handler causes a message
+		err := receive(t, b, "", "help@example.com", plainBounce)
+		if err != nil || sent > maxRepeats {
+			t.Fatalf("after %d messages: %v", sent, err)
+		}
+	}
+	if len(c.reports) != 1 || !strings.Contains(c.reports[0].Error(), "stop sending") {
+		t.Errorf("got the reports %v", c.reports)
+	}
+
+	err := b.Send(t.Context(), email.Message{From: "help@example.com",
+		To: []string{"team@example.org"}})
+	if err != nil || len(c.sent) != 1 {
+		t.Errorf("other mail for the recipient has not left: %v", err)
+	}
+	if b.repeats.add("shop", "team@example.org", time.Now()) {
+		t.Error("another Worker gets no bounces")
+	}
+	if b.repeats.add("desk", "team@example.org", time.Now().Add(time.Hour)) {
+		t.Error("the limit outlasts an hour")
+	}
+}
+
+func TestHealthyMailReachesTheHandlerInAnyNumber(t *testing.T) {
+	for _, e := range []struct {
+		from, format string
+		count        int
+	}{
+		{"", "X-Failed-Recipients: reader%d@example.org\n\n", 10000},
+		{"", "Subject: failure notice %d\n\n", 2 * maxRepeats},
+		{"", plainBounce + "Alert %d\n", 500},
+		{"shop@example.org", "Auto-Submitted: auto-replied\n\nInvoice %d\n", 2 * maxRepeats},
+		{"ann@example.org", "Subject: Re: ticket %d\n\n", 2 * maxRepeats},
+	} {
+		c := new(bounceCluster)
+		b := c.process("")
+		for i := range e.count {
+			err := receive(t, b, e.from, "help@example.com", fmt.Sprintf(e.format, i))
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if len(c.handled) != e.count || c.reports != nil {
+			t.Errorf("%+v: %d handled, %d reported", e, len(c.handled), len(c.reports))
 		}
 	}
 }

@@ -96,6 +96,12 @@ func (k Key) Sign(base, worker, returnTo string, now time.Time) string {
 // LooksSigned reports whether an address has the form that Sign gives it.
 func LooksSigned(address string) bool { return signedAddress.MatchString(address) }
 
+// NamesSender reports whether an address has the form that Sign gives it for a forward.
+func NamesSender(address string) bool {
+	parts := signedAddress.FindStringSubmatch(address)
+	return parts != nil && parts[6] != ""
+}
+
 // Verify reads an address that Sign has made. Without the signature and the expiry, anybody could
 // have the cluster send mail to any address.
 func (k Key) Verify(address string, now time.Time) (Origin, error) {
