@@ -220,7 +220,7 @@ func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 		} {
 			raw := "Auto-Submitted: auto-generated\r\nX-Loop: app@a.test back@b.test\r\n" +
 				"In-Reply-To: <12345678LOOPAAAAABBBBBCCCCCX@a.test>\r\n" + mailThatRuns(c.handler)
-			s.deliver("ann@b.test", raw, c.want)
+			s.deliver("", raw, c.want)
 			if n := len(relay.takeAll()); n != c.sent {
 				s.t.Errorf("%s\n%d messages have left, want %d", c.handler, n, c.sent)
 			}
@@ -228,6 +228,34 @@ func TestOnlyAFinalRefusalEndsTheDeliveriesOfAMessage(t *testing.T) {
 
 		s.deliver("ann@b.test", "X-Loop: app@a.test bob@b.test\r\n"+mailThatRuns(`await `+forward),
 			"rejected: cannot handle the message: it has come back")
+	})
+}
+
+func TestAMessageInALoopIsStillStored(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		const send = `const { messageId } = await env.EMAIL.send(draft); if (messageId) null.x;`
+		const invoice = "From: billing@b.test\r\nAuto-Submitted: auto-replied\r\n" +
+			"In-Reply-To: <12345678LOOPAAAAABBBBBCCCCCX@a.test>\r\n"
+		n := 0
+		for _, handler := range []string{
+			send + `console.log("stored")`,
+			`await inside('` + send + `console.log("stored"); return new Response()')`,
+		} {
+			for _, m := range [][2]string{
+				{"billing@b.test", invoice},
+				{"", invoice},
+				{"shop@a.test", "Message-ID: <12345678HOPHX@a.test>\r\n"},
+			} {
+				s.deliver(m[0], m[1]+mailThatRuns(handler), "accepted")
+				n++
+			}
+		}
+
+		s.logged(`msg=stored`, n)
+		s.logged(`ERROR msg="cannot send to`, n)
+		if sent := relay.takeAll(); len(sent) != 0 {
+			t.Errorf("%d messages have left", len(sent))
+		}
 	})
 }
 

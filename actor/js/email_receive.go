@@ -52,7 +52,12 @@ func (r *request) callEmail(ctx context.Context, m *email.Incoming) error {
 	r.trigger.received = received
 	r.trigger.turn, _ = ctx.Value(emailTurnKey{}).(*emailTurn)
 	if chain := string(received.Chain()); chain != "" {
-		r.trace = makeLabel(tracing.With(ctx, tracing.From(ctx).WithEmailChain(chain)))
+		c := tracing.From(ctx).WithEmailChain(chain)
+		check := in.iso.rt.cfg.CheckUpgraded // the previous release would misread the mark
+		if !received.IsBounce() && (check == nil || check() == nil) {
+			c = c.WithWaitingEmail()
+		}
+		r.trace = makeLabel(tracing.With(ctx, c))
 	}
 
 	l := in.newInlet(in.newNumber())
@@ -81,6 +86,15 @@ func (s *step) findChain() compose.Chain {
 		return m.Chain()
 	}
 	return compose.Chain(s.findLabel().readTrace().EmailChain())
+}
+
+// hasWaitingEmail reports whether an exception may keep the running code from storing an incoming
+// message. A bounce does not count: code may need the exception to try another recipient.
+func (s *step) hasWaitingEmail() bool {
+	if m := s.in.received(); m != nil {
+		return !m.IsBounce()
+	}
+	return s.findLabel().readTrace().HasWaitingEmail()
 }
 
 // findReceived returns the message of the instance with a number. Code may keep a message in a

@@ -63,6 +63,7 @@ func (s *step) sendDraft(a engine.Args,
 	}
 
 	in, chain := s.in, s.findChain()
+	isAwaited := s.hasWaitingEmail()
 	outbox, charge := &in.iso.rt.outbox, draftCopies*size+draftOverhead
 	d, err := decodeDraft(text, contents)
 	if err == nil {
@@ -85,6 +86,13 @@ func (s *step) sendDraft(a engine.Args,
 			return build(c, d)
 		})
 		outbox.Release(charge)
+
+		// A message in a loop may be an invoice, so the handler must go on and store it.
+		refusal, isRefused := errors.AsType[*email.Error](err)
+		if isAwaited && isRefused && refusal.Code == compose.CodeLoop {
+			op.complete([]any{"", "", refusal.Text, "error"}, nil)
+			return
+		}
 		op.finishEmail(id, err)
 	})
 	return nil, nil

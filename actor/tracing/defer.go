@@ -13,7 +13,7 @@ func (c *Context) Defer() *Context {
 		return nil
 	}
 	if c.Deferrals < maxDeferrals {
-		next := *c
+		next := *c.WithEmailChain(c.EmailChain()) // without waitingMark
 		next.Deferrals++
 		return &next
 	}

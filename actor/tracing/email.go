@@ -10,6 +10,9 @@ import "strings"
 // sends. It is no valid tracestate, so OpenTelemetry's parser drops it too.
 const emailPrefix = "Email:"
 
+// waitingMark may follow the chain in such a State.
+const waitingMark = "!"
+
 // UnpromptedEmail is the chain of an automatic email that answers no other, such as a newsletter.
 // It is no part of a loop, so work for it may be combined with work that has no chain.
 const UnpromptedEmail = "AUTO"
@@ -37,5 +40,16 @@ func (c *Context) EmailChain() string {
 	if c == nil || !strings.HasPrefix(c.State, emailPrefix) {
 		return ""
 	}
-	return c.State[len(emailPrefix):]
+	return strings.TrimSuffix(c.State[len(emailPrefix):], waitingMark)
+}
+
+// WithWaitingEmail returns a copy of c, which must have a chain, for code whose failure would lose
+// an incoming message. Defer removes the mark, because no message waits for later work.
+func (c *Context) WithWaitingEmail() *Context {
+	return c.WithEmailChain(c.EmailChain() + waitingMark)
+}
+
+// HasWaitingEmail reports whether c has the mark of WithWaitingEmail.
+func (c *Context) HasWaitingEmail() bool {
+	return c.EmailChain() != "" && strings.HasSuffix(c.State, waitingMark)
 }

@@ -5,6 +5,16 @@ import (
 	"testing"
 )
 
+func TestAnEmailWaitsForCallsButNotForLaterWork(t *testing.T) {
+	called := Decode((*Context)(nil).WithEmailChain("chain").WithWaitingEmail().Encode())
+	if !called.HasWaitingEmail() || called.EmailChain() != "chain" {
+		t.Errorf("a call has the context %+v", called)
+	}
+	if later := called.Defer(); later.HasWaitingEmail() || later.EmailChain() != "chain" {
+		t.Errorf("later work has the context %+v", later)
+	}
+}
+
 func TestAnEmailChainTravelsInRecordsButNotInHeaders(t *testing.T) {
 	c := (*Context)(nil).WithEmailChain("chain")
 	if got := Decode(c.Defer().Encode()).EmailChain(); got != "chain" {

@@ -21,7 +21,7 @@ type Frame = Data | [code: number, reason: string]
 type Sent = [method: string, url: string, lines: string, body: string | Bytes | number | null]
 type Incoming = Data | [inlet: number, length: number] | null
 /** The code and the text of an error, or "" and the ID of a message, or why none was sent. */
-export type EmailResult = [code: string, text: string, omission?: string]
+export type EmailResult = [code: string, text: string, omission?: string, level?: "warn" | "error"]
 type Answer = [status: number, statusText: string, lines: string, body: Data | null, rest: unknown,
   encoded: boolean, socket: unknown, context?: number, length?: number]
 /** props is JSON, or "=" and a structured clone in base64. */

@@ -39,9 +39,9 @@ const describeAttachment = ({ filename, type, disposition, contentId, content })
 })
 
 /** @param {import("./border.js").EmailResult} result */
-export function readResult([code, text, omission]) {
+export function readResult([code, text, omission, level = "warn"]) {
   if (code !== "") throw makeError(code, text)
-  if (omission) host.log("warn", omission)
+  if (omission) host.log(level, omission)
   return { messageId: text }
 }
 

@@ -34,6 +34,9 @@ type Omission string
 
 func (o Omission) Error() string { return string(o) }
 
+// CodeLoop is the code of the refusal to continue a mail loop.
+const CodeLoop = "E_RECIPIENT_SUPPRESSED"
+
 func refuse(code, format string, args ...any) error {
 	return &email.Error{Code: code, Text: fmt.Sprintf(format, args...)}
 }

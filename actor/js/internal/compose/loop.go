@@ -78,7 +78,7 @@ func (c Chain) extend(to []string) (Chain, error) {
 		isKnown = isKnown || strings.HasPrefix(string(c[i:]), hash)
 	}
 	if isKnown || len(c) >= maxChain {
-		return "", refuse("E_RECIPIENT_SUPPRESSED", "cannot send to %.300s: %s, because the "+
+		return "", refuse(CodeLoop, "cannot send to %.300s: %s, because the "+
 			"messages before it have bounced or were answered automatically; send nothing for a "+
 			"message with an empty from, or with Auto-Submitted", strings.Join(to, ", "), textLoop)
 	}
@@ -87,7 +87,7 @@ func (c Chain) extend(to []string) (Chain, error) {
 
 func (c Chain) nextHop(to []string) (Chain, error) {
 	if c >= lastHop {
-		return "", refuse("E_RECIPIENT_SUPPRESSED", "cannot send to %.300s: %s, because Workers "+
+		return "", refuse(CodeLoop, "cannot send to %.300s: %s, because Workers "+
 			"have sent the eight messages before it; do not answer the addresses of Workers",
 			strings.Join(to, ", "), textLoop)
 	}

@@ -40,6 +40,14 @@ func Receive(m email.Incoming) (*Received, error) {
 // Chain returns the chain for what the handler of m sends.
 func (m *Received) Chain() Chain { return m.chain }
 
+// IsBounce reports whether a mail server has written m. An empty sender does not prove that,
+// because RFC 3834 allows it for any automatic reply.
+func (m *Received) IsBounce() bool {
+	author := strings.ToLower(m.header.value("from"))
+	return m.from == "" && (m.header.keyword("content-type") == "multipart/report" || author == "" ||
+		strings.Contains(author, "mailer-daemon") || strings.Contains(author, "postmaster"))
+}
+
 // restoreQuotes changes only the addresses in the envelope of m, which may be nil. Any other text
 // that needs quotes is more likely a visitor's typing error.
 func (m *Received) restoreQuotes(address string) string {
