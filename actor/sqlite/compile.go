@@ -27,7 +27,7 @@ func (e *engine) compile(text string) (_ *statement, tail string, err error) {
 	st := &statement{Stmt: prepared, columns: nameColumns(prepared)}
 	st.parameters, st.inOrder = parseParameters(prepared.BindCount(),
 		func(i int) string { return prepared.BindName(i + 1) })
-	return st, tail, e.adapt(st, text[:len(text)-len(tail)])
+	return st, tail, nil
 }
 
 // compileLimited prepares a DELETE or UPDATE with LIMIT. Its columns and parameters keep the names
@@ -52,7 +52,7 @@ func (e *engine) compileLimited(s *rewrite.Limited) (*statement, error) {
 	}
 	st.parameters, st.inOrder = parseParameters(len(s.Parameters),
 		func(i int) string { return s.Parameters[i] })
-	return st, e.adapt(st, text)
+	return st, nil
 }
 
 // keysQuery lists the primary key of a table without rowid, or else a name of the rowid that no

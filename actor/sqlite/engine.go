@@ -11,6 +11,7 @@ import (
 	"github.com/ncruces/go-sqlite3/vfs"
 
 	"github.com/ringfence/ringfence/actor/internal/sqlcursor"
+	"github.com/ringfence/ringfence/actor/sqlite/internal/patch"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -64,9 +65,13 @@ type engine struct {
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
 	plain       bool   // see DB.ActAsConnection
-	adapts      bool   // see adapt
 	shortTimes  bool   // the form in which times are bound
 	schema      uint32 // number of the schema that SQLite knows
+
+	patched      *patch.Conn              // nil unless the engine acts as workerd's
+	probes       map[string]*sqlite3.Stmt // see hasRow
+	avoidsRanges bool                     // see planLike
+
 	// running is set while SQLite runs. If it is still set after that, SQLite has panicked, and the
 	// engine can only be closed.
 	running bool

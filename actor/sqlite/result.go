@@ -72,7 +72,7 @@ func (r *result) start(e *engine, text string, args []any) error {
 		return err
 	}
 	r.st, r.columns, r.event = st, st.columns, e.session.event
-	if err := st.bind(args, e.shortTimes); err != nil {
+	if err := e.bind(st, args); err != nil {
 		r.end(nil)
 		return err
 	}

@@ -19,16 +19,18 @@ type rules struct {
 	mayDefer      bool     // see package deferral
 	settings      settings // nil: their pragmas are refused
 	denied        error    // what was refused last, and what to do instead
+	notesReads    bool     // in traits.reads
 	traits
 }
 
 // traits is what the statement that is being prepared does.
 type traits struct {
 	usesSetting, readsRowID, triggerCounts bool
-	callsJSON, callsLike                   bool
+	callsLike, callsGlob                   bool
 	deletes, dropsTable                    bool
 	setsDeferral, defersKeys               bool   // PRAGMA defer_foreign_keys has a value; it is ON
 	keysValue                              string // of PRAGMA foreign_keys
+	reads                                  []column
 }
 
 // pragmas that objects may use. They read, but for foreign_keys and optimize.
@@ -78,6 +80,10 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 		if deny == "" && r.mayDefer && name == "foreign_keys" && value != "" {
 			return sqlite3.AUTH_IGNORE // keySettings decides
 		}
+	case sqlite3.AUTH_READ:
+		if r.notesReads {
+			r.reads = append(r.reads, column{name, value})
+		}
 	case sqlite3.AUTH_FUNCTION:
 		r.noteFunction(strings.ToLower(value), trigger != "")
 	}
@@ -95,8 +101,8 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 func (t *traits) noteFunction(name string, inTrigger bool) {
 	t.readsRowID = t.readsRowID || name == "last_insert_rowid"
 	t.triggerCounts = t.triggerCounts || inTrigger && name == "changes"
-	t.callsJSON = t.callsJSON || strings.HasPrefix(name, "json")
-	t.callsLike = t.callsLike || name == "like" || name == "glob"
+	t.callsLike = t.callsLike || name == "like"
+	t.callsGlob = t.callsGlob || name == "glob"
 }
 
 const noTemp = "temporary tables, views, indexes and triggers would be lost with the object's " +

@@ -57,14 +57,19 @@ func (db *DB) BeginScript(ctx context.Context) (*Script, error) {
 	}
 	db.script = &Script{db: db, draft: d, engine: e, base: bytes.Clone(head)}
 	e.rules.purpose = forObject // unlike a step, a statement must not end the transaction
-	e.adapts = db.plain
 	if db.settings != nil {
 		e.rules.settings = settings{}
 	}
 	if db.quotedText {
 		e.allowQuotedText()
 	}
-	if err := e.use(ctx, e.beginTransaction); err != nil {
+	if db.plain {
+		err = e.actAsWorkerd()
+	}
+	if err == nil {
+		err = e.use(ctx, e.beginTransaction)
+	}
+	if err != nil {
 		db.closeScript()
 		return nil, err
 	}
@@ -127,7 +132,7 @@ func (s *Script) Table(ctx context.Context, maxBytes int, query string) (Table, 
 			if err != nil {
 				return err
 			}
-			if err := st.bind(nil, false); err != nil {
+			if err := e.bind(st, nil); err != nil {
 				return err
 			}
 			r := &result{st: st, columns: st.columns, most: max(maxBytes, 0)}

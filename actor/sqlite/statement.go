@@ -25,7 +25,8 @@ type statement struct {
 	inOrder     bool     // no parameter has a number other than its place
 	columns     []string // shared by all its results
 
-	triggerCounts bool // one of its triggers calls changes
+	triggerCounts bool        // one of its triggers calls changes
+	probes        []blobProbe // see planLike
 }
 
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
@@ -50,6 +51,10 @@ func (e *engine) forgetPrepared() {
 		_ = st.Close() // it does not run
 	}
 	clear(e.prepared)
+	for _, st := range e.probes {
+		_ = st.Close() // it was reset
+	}
+	clear(e.probes)
 }
 
 // exec runs all statements of a text, and returns what the last one has changed.
@@ -59,10 +64,18 @@ func (e *engine) exec(text string, args []any) (Result, error) {
 		return Result{}, err
 	}
 	defer e.release(st)
-	if err := st.bind(args, e.shortTimes); err != nil {
+	if err := e.bind(st, args); err != nil {
 		return Result{}, err
 	}
 	return e.run(st)
+}
+
+// bind readies a statement for one run.
+func (e *engine) bind(st *statement, args []any) error {
+	if err := st.bind(args, e.shortTimes); err != nil {
+		return err
+	}
+	return e.planLike(st)
 }
 
 // last runs all statements of a text but the last one, and returns that.
@@ -104,6 +117,9 @@ func (e *engine) last(text string) (*statement, error) {
 		}
 		err = errEarlyParameters
 		if len(st.parameters) == 0 {
+			err = e.planLike(st)
+		}
+		if err == nil {
 			_, err = e.run(st)
 		}
 		_ = st.Close() // it has the error of run
@@ -120,7 +136,13 @@ func (e *engine) prepare(text string) (st *statement, tail string, err error) {
 	e.setKeysOff(e.session.keysOffFor(text))
 	e.rules.traits = traits{}
 	e.rules.inTransaction = e.tx.open || e.purpose == forSteps && !e.conn.GetAutocommit()
+	e.rules.notesReads = e.patched != nil
+	matchedCase := e.rules.settings["case_sensitive_like"]
 	st, tail, err = e.compile(text)
+	e.rules.notesReads = false
+	if e.rules.settings["case_sensitive_like"] != matchedCase {
+		e.forgetPrepared() // their probes are for other indexes
+	}
 	e.noteKeyPragmas()
 	if err == nil && e.rules.defersKeys && !e.tx.open {
 		if err = e.beginTransaction(); err != nil {
@@ -137,6 +159,11 @@ func (e *engine) prepare(text string) (st *statement, tail string, err error) {
 	st.changesRows = st.writes && slices.ContainsFunc(rowWords,
 		func(word string) bool { return beginsWith(text, word) })
 	st.inOrder = st.inOrder || e.plain
+
+	if st.probes, err = e.findProbes(text); err != nil {
+		_ = st.Close() // it has not run
+		return nil, "", err
+	}
 	return st, tail, nil
 }
 

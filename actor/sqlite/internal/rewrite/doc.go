@@ -1,3 +1,3 @@
-// Package rewrite changes SQL so that the driver's build of SQLite gives the results of workerd's
-// build. It is pure.
+// Package rewrite changes SQL that workerd's build of SQLite accepts, and the driver's build does
+// not. It is pure.
 package rewrite

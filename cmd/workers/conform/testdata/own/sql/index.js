@@ -17,6 +17,14 @@ const SCHEMA = [
   "CREATE TABLE like (like)",
   "INSERT INTO like VALUES (x'61')",
   "CREATE VIRTUAL TABLE search USING fts5(body, tokenize = trigram)",
+  `CREATE TABLE tags (user, tag BLOB, name TEXT COLLATE NOCASE CHECK (name LIKE 'a%'), path TEXT,
+    PRIMARY KEY (user, tag))`,
+  "CREATE INDEX by_name ON tags (name)",
+  "CREATE INDEX by_path ON tags (path)",
+  "CREATE VIEW named AS SELECT name AS label, name LIKE '%b' AS ends FROM tags",
+  "CREATE TABLE hits (n)",
+  `CREATE TRIGGER count_hits AFTER INSERT ON hits WHEN x'61' LIKE 'a' BEGIN
+    UPDATE hits SET n = (SELECT count(*) FROM tags WHERE name LIKE 'a%'); END`,
 ]
 
 const rows = (text, ...values) => query => query(text, ...values)
@@ -56,6 +64,17 @@ const cases = {
   "names and parameters": rows("SELECT json_array(?, (SELECT json_array(?)))", "a", "b"),
   "with LIMIT": rows(`UPDATE log SET entry = json_array((SELECT json_array(?)))
     RETURNING entry LIMIT 1`, "a"),
+  compounds: perUser(`json_array((SELECT json_array(1) WHERE id = 1 UNION ALL SELECT json_array(2)),
+    (SELECT json_array(title) ${OWN} UNION SELECT json_array(id) FROM posts),
+    (SELECT json_array(1) EXCEPT SELECT json_array(id)), (VALUES (json_array(id))),
+    (SELECT json_array(1) INTERSECT SELECT json_array(id)),
+    (SELECT json_array(title) ${OWN} UNION ALL SELECT '[]' ORDER BY 1))`),
+  "by its name": perUser(`json_array((SELECT json_array(title) j ${OWN} AND j = '["b"]'),
+    (SELECT json_group_array(title) j ${OWN} HAVING j != '[]'))`),
+  "through operators": perUser(`json_array(nullif((SELECT json_group_array(title) ${OWN}), '[]'),
+    CAST((SELECT json('[]')) AS TEXT), +(SELECT json('[]')), (SELECT json('[]')) COLLATE NOCASE)`),
+  "from a table": perUser(`json_array((SELECT j FROM (SELECT json_array(id) j)),
+    (SELECT value FROM json_each('[[1]]')), (SELECT j FROM titles))`),
 
   "LIKE on blobs": file(`key LIKE 'a%', key GLOB 'a*', files.text LIKE 'A_', any NOT LIKE 'a%',
     NOT any LIKE 'a%', any LIKE 'a\\%' ESCAPE '\\', 'ab' LIKE key`),
@@ -65,6 +84,22 @@ const cases = {
   "an index serves LIKE": plan("files WHERE name LIKE 'a%'"),
   "an index serves GLOB": plan("files WHERE files.path GLOB 'a*'"),
   "a search index serves LIKE": plan("search WHERE body LIKE '%abc%'"),
+  async "an index gains a blob"(query) {
+    const counts = [], count = async (...args) => counts.push((await query(...args)).length - 1)
+    for (const name of ["'ab'", "x'6162'"]) {
+      await query(`INSERT INTO tags VALUES (1, hex(random()), ${name}, ${name})`)
+      await count("SELECT 1 FROM tags WHERE name LIKE ?", "A%")
+      await count("SELECT 1 FROM tags WHERE path GLOB 'a*'")
+      await count("SELECT 1 FROM named WHERE label LIKE 'a%' ESCAPE '!' AND ends")
+    }
+    return counts
+  },
+  "LIKE in a trigger": async query =>
+    (await query("INSERT INTO hits VALUES (0)"), query("SELECT n FROM hits")),
+  "blobs later in an index": async query => (
+    await query("INSERT INTO tags VALUES (2, x'6162', 'a', 'b')"),
+    query("SELECT path FROM tags WHERE user = 2 AND tag GLOB 'a*'")),
+  "an index still serves LIKE": plan("files WHERE name LIKE 'b%'"),
 }
 
 async function runCases(query) {
@@ -72,8 +107,22 @@ async function runCases(query) {
   return run(cases, query)
 }
 
+// Programs ask whether a statement has written, and how many rows it has updated or deleted.
+function countWrites(sql) {
+  const written = text => sql.exec(text).rowsWritten
+  sql.exec("CREATE TABLE jobs (id TEXT PRIMARY KEY, due, state); CREATE INDEX by_due ON jobs (due)")
+  const insert = "INSERT OR IGNORE INTO jobs VALUES ('a', 1, 0), ('b', 1, 0), ('c', 2, 0)"
+  const claim = "UPDATE jobs SET state = 1 WHERE id = 'a' AND state = 0"
+  const upsert = `INSERT INTO jobs VALUES ('b', 1, 1)
+    ON CONFLICT DO UPDATE SET state = 1 WHERE NOT state`
+  const remove = "DELETE FROM jobs WHERE due = 1"
+  const later = [insert, claim, claim, upsert, upsert, remove, remove]
+  return [written(insert) > 0, ...later.map(written)]
+}
+
 export class Room extends DurableObject {
-  fetch() {
+  fetch(request) {
+    if (request.url.endsWith("/written")) return run({ countWrites }, this.ctx.storage.sql)
     return runCases((text, ...values) => {
       const cursor = this.ctx.storage.sql.exec(text, ...values)
       return [cursor.columnNames, ...cursor.raw()]
@@ -85,6 +134,7 @@ export default {
   async fetch(request, { DB, ROOM }) {
     const query = (text, ...values) => DB.prepare(text).bind(...values).raw({ columnNames: true })
     switch (new URL(request.url).pathname) {
+      case "/written":
       case "/object": return ROOM.getByName("a").fetch(request)
       case "/d1": return runCases(query)
       default: return run({ "an imported view": rows("SELECT * FROM imported") }, query)
