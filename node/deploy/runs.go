@@ -19,9 +19,9 @@ import (
 // shows that a deployer may bind all that the code could read.
 
 // RunGuard replays unfinished runs of workflows with a version. It must be safe for concurrent use,
-// and bound its own time.
+// and bound its own time. Without mayReplay, it may read the runs, but must run none of the code.
 type RunGuard interface {
-	CheckRuns(ctx context.Context, worker string, v *plan.Version) RunVerdict
+	CheckRuns(ctx context.Context, worker string, v *plan.Version, mayReplay bool) RunVerdict
 }
 
 // RunVerdict is the result of a RunGuard.
@@ -41,8 +41,8 @@ type harmError string
 func (e harmError) Error() string        { return string(e) }
 func (e harmError) Is(target error) bool { return target == ErrHarmsRuns }
 
-// checkRuns asks a node for its verdict on an announcement. A replay that proves nothing stops no
-// deployment, which may be an urgent repair.
+// checkRuns asks a node for its verdict on an announcement. A replay that proves nothing is no
+// reason in itself to stop a deployment, which may be an urgent repair.
 func (d *deployment) checkRuns(ctx context.Context, p *plan.Pending) error {
 	v := p.Worker.Version(p.Worker.Split.Stable) // runs use no other
 	if !d.guardsRuns || v == nil || len(p.Orphaned) == 0 &&
@@ -135,11 +135,7 @@ func (c *runChecks) begin(t *plan.Table, q *request) *runCheck {
 		return check
 	}
 	// A replay has no Go classes, so a new class could take the name of one, and read its objects.
-	if q.Scope != nil && !maps.Equal(old.Classes, next.Classes) {
-		check.verdict.Unchecked = true
-		close(check.done)
-		return check
-	}
+	mayReplay := q.Scope == nil || maps.Equal(old.Classes, next.Classes)
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -155,7 +151,8 @@ func (c *runChecks) begin(t *plan.Table, q *request) *runCheck {
 
 	go func() {
 		defer close(check.done)
-		check.verdict = c.guard.CheckRuns(context.Background(), t.Announced(q.ID).Worker.Name, next)
+		worker := t.Announced(q.ID).Worker.Name
+		check.verdict = c.guard.CheckRuns(context.Background(), worker, next, mayReplay)
 	}()
 	return check
 }

@@ -135,6 +135,10 @@ func (f *deployFlags) describeRisks(a *shell.App, p *part, all []runcheck.Risk) 
 			texts = append(texts, fmt.Sprintf("cannot check %s unfinished runs of the workflow %s: %s; "+
 				"run %s to check all", r.CountRuns(), r.Workflow.Name, r.Reason, p.checkCommand(a)))
 			continue
+		case runcheck.MayRepeat:
+			texts = append(texts, fmt.Sprintf("in the workflow %s, %s; %s; %s checks all runs",
+				r.Workflow.Name, r.Reason, f.suggestRepair(a, r), p.checkCommand(a)))
+			continue
 		case runcheck.Strands:
 			texts = append(texts, fmt.Sprintf("the project lacks the workflow %s, so %s unfinished "+
 				"runs would be stuck, such as %s; keep its name until they have ended", r.Workflow.Name,
@@ -166,7 +170,7 @@ func (f *deployFlags) describeRisks(a *shell.App, p *part, all []runcheck.Risk) 
 // suggestRepair follows the rule that runs continue on the stable version, and only when they wake.
 func (f *deployFlags) suggestRepair(a *shell.App, r runcheck.Risk) string {
 	repair := "correct the code"
-	if r.Verdict == runcheck.Repeats {
+	if r.Verdict == runcheck.Repeats || r.Verdict == runcheck.MayRepeat {
 		repair = "if you have renamed a step, restore its name"
 	}
 	switch {

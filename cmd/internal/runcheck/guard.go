@@ -2,6 +2,7 @@ package runcheck
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -18,14 +19,13 @@ type Guard struct {
 	project Project
 	client  *client.Client
 	life    context.Context
-	turn    chan struct{} // holds a value during a replay, which starts an engine, and before Start
+	started chan struct{} // closed by Start, which sets the fields above
+	turn    chan struct{} // holds a value during a replay, which starts an engine
 }
 
 // NewGuard returns a Guard, whose checks wait for Start.
 func NewGuard() *Guard {
-	g := &Guard{turn: make(chan struct{}, 1)}
-	g.turn <- struct{}{}
-	return g
+	return &Guard{started: make(chan struct{}), turn: make(chan struct{}, 1)}
 }
 
 // Start allows replays until stop is called. p needs no Deployed.
@@ -36,7 +36,7 @@ func (g *Guard) Start(ctx context.Context, p Project, cl *client.Client) (stop f
 	g.project = p
 	g.client = cl
 	g.life = ctx
-	<-g.turn
+	close(g.started)
 	return func() {
 		cancel()
 		g.turn <- struct{}{}
@@ -44,20 +44,20 @@ func (g *Guard) Start(ctx context.Context, p Project, cl *client.Client) (stop f
 }
 
 // CheckRuns implements deploy.RunGuard.
-func (g *Guard) CheckRuns(ctx context.Context, worker string, v *plan.Version) deploy.RunVerdict {
+func (g *Guard) CheckRuns(ctx context.Context, worker string, v *plan.Version,
+	mayReplay bool) deploy.RunVerdict {
 	ctx, cancel := context.WithTimeout(ctx, ForeseeTime)
 	defer cancel()
 	select {
-	case g.turn <- struct{}{}:
-		defer func() { <-g.turn }()
+	case <-g.started:
 	case <-ctx.Done():
-		return deploy.RunVerdict{Unchecked: true, Detail: "the node is replaying other runs"}
+		return deploy.RunVerdict{Unchecked: true, Detail: "the node is starting"}
 	}
 	defer context.AfterFunc(g.life, cancel)()
 
-	risks, err := g.foresee(ctx, worker, v)
-	if err != nil {
-		return deploy.RunVerdict{Unchecked: true, Detail: Summarize(err.Error())}
+	risks, err := g.foresee(ctx, worker, v, mayReplay)
+	if err != nil && !slices.ContainsFunc(risks, Risk.IsHarm) {
+		return g.judgeUnchecked(worker, v, err)
 	}
 	describe := func(r Risk) string { return Summarize(r.Runs[0] + ": " + r.Reason) }
 	if i := slices.IndexFunc(risks, Risk.IsHarm); i >= 0 {
@@ -75,16 +75,49 @@ func (g *Guard) CheckRuns(ctx context.Context, worker string, v *plan.Version) d
 		Detail: fmt.Sprintf("%d unchecked, such as %s", count, describe(risks[0]))}
 }
 
-func (g *Guard) foresee(ctx context.Context, worker string, v *plan.Version) ([]Risk, error) {
-	u, err := downloadVersion(ctx, g.client, worker, v)
+func (g *Guard) foresee(ctx context.Context, worker string, v *plan.Version,
+	mayReplay bool) ([]Risk, error) {
+	select {
+	case g.turn <- struct{}{}:
+		defer func() { <-g.turn }()
+	case <-ctx.Done():
+		return nil, errors.New("the node is replaying other runs")
+	}
+
+	p, u, err := g.load(ctx, worker, v)
 	if err != nil {
 		return nil, err
 	}
-	p := g.project
-	if p.Deployed, err = deploy.ListBrief(ctx, g.client, ""); err != nil {
-		return nil, err
-	}
+	p.mayNotReplay = !mayReplay
 	return p.Foresee(ctx, g.client, u)
+}
+
+// judgeUnchecked compares only the code, after cause has prevented the check of any run.
+func (g *Guard) judgeUnchecked(worker string, v *plan.Version, cause error) deploy.RunVerdict {
+	ctx, cancel := context.WithTimeout(g.life, replayTime)
+	defer cancel()
+	verdict := deploy.RunVerdict{Unchecked: true, Detail: Summarize(cause.Error())}
+	p, u, err := g.load(ctx, worker, v)
+	if err != nil {
+		return verdict
+	}
+
+	stable, err := p.downloadStable(ctx, g.client, worker)
+	if err == nil && compareNames(string(stable.Code), string(u.Code)).hasLost() {
+		verdict.Harm = reasonUnread
+	}
+	return verdict
+}
+
+func (g *Guard) load(ctx context.Context, worker string,
+	v *plan.Version) (*Project, *deploy.Upload, error) {
+	u, err := downloadVersion(ctx, g.client, worker, v)
+	if err != nil {
+		return nil, nil, err
+	}
+	p := g.project
+	p.Deployed, err = deploy.ListBrief(ctx, g.client, "")
+	return &p, u, err
 }
 
 // DescribeHarm says what new code would do to which workflows, or returns "". It names no run.
@@ -95,6 +128,9 @@ func DescribeHarm(risks []Risk) string {
 		if r.Verdict == Repeats {
 			text = fmt.Sprintf("the code lacks a finished step of the workflow %s, which runs again "+
 				"if it was renamed", r.Workflow.Name)
+		} else if r.Verdict == MayRepeat {
+			text = fmt.Sprintf("the code changes the name of a step, which may run again in "+
+				"unchecked runs of the workflow %s", r.Workflow.Name)
 		} else if r.Verdict == Strands {
 			text = fmt.Sprintf("the code lacks the workflow %s, whose unfinished runs would be stuck",
 				r.Workflow.Name)

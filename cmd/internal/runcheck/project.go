@@ -75,6 +75,8 @@ type Project struct {
 	Copies   string       // their directory, which is removed with all in it; empty: a temporary one
 
 	Secrets func(worker string) map[string]string // in a node: the real ones, for Foresee
+
+	mayNotReplay bool // Foresee runs no code, and judges all runs by the names of their steps
 }
 
 // Start bundles the project, and runs it as a preview until stop is called. So code outside of

@@ -25,6 +25,7 @@ const (
 type listedRun struct {
 	id actor.ID
 	runs.Entry
+	hidesOthers bool // it stands for the middle of a long index, which is not listed
 }
 
 // chooseSample returns unfinished runs in such an order that each prefix has as many workflows,
@@ -58,6 +59,7 @@ func chooseSample(ctx context.Context, from actor.Finder, all []ops.Workflow) ([
 // at different steps.
 func listState(ctx context.Context, from actor.Finder, class, state string) ([]listedRun, error) {
 	byKey := map[string]listedRun{}
+	haveMet := false // the listings from both ends
 	q := actor.Query{Class: class, Index: runs.Index, From: state, To: state, Limit: pageSize}
 	for listed := 0; listed < 2*maxListed; listed += pageSize {
 		if listed == maxListed {
@@ -72,16 +74,24 @@ func listState(ctx context.Context, from actor.Finder, class, state string) ([]l
 			if err := f.Decode(&e); err != nil {
 				return nil, err
 			}
+			if _, ok := byKey[f.Key]; ok {
+				haveMet = true
+			}
 			if !e.Copy {
-				byKey[f.Key] = listedRun{actor.ID{Class: class, Key: f.Key}, e}
+				byKey[f.Key] = listedRun{id: actor.ID{Class: class, Key: f.Key}, Entry: e}
 			}
 			q.After = f.Cursor
 		}
 		if len(found) < pageSize {
-			break
+			return slices.Collect(maps.Values(byKey)), nil
 		}
 	}
-	return slices.Collect(maps.Values(byKey)), nil
+
+	all := slices.Collect(maps.Values(byKey))
+	if len(all) > 0 && !haveMet {
+		all[0].hidesOthers = true
+	}
+	return all, nil
 }
 
 // orderBySteps returns runs in such an order that a short prefix has many steps, because runs at

@@ -65,6 +65,9 @@ func TestASampleCoversWorkflowsStatesAndSteps(t *testing.T) {
 		t.Errorf("got %d runs that begin with %q, want all listed ones, and %q", len(got),
 			got[:len(want)], want)
 	}
+	if !slices.ContainsFunc(sample, func(r listedRun) bool { return r.hidesOthers }) {
+		t.Error("the sample does not show that it lacks runs")
+	}
 	if read := x.read.Load(); read > 2*maxListed+2 {
 		t.Errorf("it has read %d entries", read)
 	}

@@ -169,6 +169,46 @@ func TestDeployChecksEachRunOrCountsIt(t *testing.T) {
 	j.rehearse(`await scheduler.wait(200)`).says(counts).lacks(blamesCode)
 }
 
+func TestDeployAsksForARareStepBeyondItsTime(t *testing.T) {
+	t.Parallel()
+	j := deployJobs(t, false)
+	const gift = `if (id === "wait-20") await step.do("gift", () => ask("gift")); `
+	j.edit("// outside", gift)
+	j.does("deploy")
+	for i := range 40 { // the run in the middle is the last of the sample
+		j.answers("", fmt.Sprint("/create/wait-", i), "ok")
+	}
+	j.awaitOutput(`(?s)(wait-\d+ +\w+ +packed.*){40}`, "runs", "my-job")
+
+	const slow = "await scheduler.wait(160); "
+	j.edit("// outside", slow+strings.Replace(gift, `"gift"`, `"voucher"`, 1))
+	j.run(2, "", "deploy").says("restore its name", "pass --yes")
+	j.edit("// outside", slow+gift+`await step.do("new", () => 1)`, "sold out", "none left")
+	j.does("deploy").lacks(blamesCode).says(`cannot check \d+ of 40`)
+}
+
+func TestDeployAsksForARenamedStepThatItCannotReplay(t *testing.T) {
+	onBothEngines(t, func(t *testing.T, j jobs) {
+		const audit, mayRepeat = `await ask("audit")`, "may run again in unchecked runs"
+		j.createPaused("wait-1")
+		j.edit("// outside", audit, `"charge", async`, `"bill", async`)
+		j.run(2, "", "deploy").says(mayRepeat, "restore its name", "pass --yes")
+		split := j.does("deploy", "--percent", "10", "--json").deployed().Split
+		j.run(2, "", "rollback", split.Next, "--name", "jobs").says(mayRepeat, "pass --yes")
+		j.does("rollback", split.Stable, "--name", "jobs")
+
+		// No run has reached "ship".
+		j.edit("// outside", audit+`; await step.do("new", () => 1)`, `"ship"`, `"deliver"`)
+		j.does("deploy").lacks(blamesCode)
+		j.answers("", "/resume/wait-1", "ok")
+		j.answers("", "/send/wait-1", "ok")
+		j.awaitOutput("wait-1 +done", "runs", "my-job")
+		if n := j.bank.count("/charge/wait-1"); n != 1 {
+			t.Errorf("after the remedy, the run has charged %d times", n)
+		}
+	})
+}
+
 func TestDeployAsksBeforeARunWouldBreak(t *testing.T) {
 	onBothEngines(t, func(t *testing.T, j jobs) {
 		j.createPaused("wait-1")
@@ -269,16 +309,18 @@ func TestAnEndlessReplayDoesNotStopADeployment(t *testing.T) {
 func TestDeployCopiesNothingLarge(t *testing.T) {
 	t.Parallel()
 	j := deployJobs(t, false)
-	j.edit("// outside", `if (id === "wait-large") for (let i = 0; i < 10; i++) {
+	const fill = `if (id === "wait-large") for (let i = 0; i < 10; i++) {
 		await step.do("fill", async () => {
 			await this.env.KV.put("large" + i, "x".repeat(1e6))
 			return "x".repeat(1e6)
 		})
-	}`)
+	}`
+	j.edit("// outside", fill)
 	j.does("deploy")
 	j.createPaused("wait-large", "wait-small")
-	j.rehearse(`await this.env.KV.get("large0")`).lacks(blamesCode).
+	j.rehearse(fill+`; await this.env.KV.get("large0")`).lacks(blamesCode).
 		says(isUnchecked+"wait-large.*stores too much", isUnchecked+"wait-small.*too large to copy")
+	j.rehearse("").says(blamesCode + ".*lacks a step of the deployed version")
 }
 
 func TestDeployNeedsNoNodeJSForItsRuns(t *testing.T) {
@@ -308,6 +350,26 @@ func TestDeployerLearnsNothingOfRunsFromADeployment(t *testing.T) {
 	ci.run(2, "", deploy...).lacks("order-17|first").says("lacks a finished step", "pass --yes")
 	ci.does(append(deploy, "--yes")...).lacks("order-17|first").
 		says("may not read runs.*runs check` in ")
+}
+
+func TestADeployerWhoAddsAClassIsAskedForARenamedStep(t *testing.T) {
+	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
+	admin, ci, token := startTenants(t)
+	ci.run(0, token, "login")
+	deploy := []string{"deploy", saveJob(t, ci.project, "shop", "shop"), "--host", "shop.test"}
+	ci.does(deploy...)
+	_, _, err := fetch(admin.All[0], "shop.test", "/create/order-17")
+	check(t, err)
+	admin.awaitOutput(true, "waiting", "inspect", "Workflow_my_job/order-17")
+
+	const code = jobCode + "\nexport class Cart {}"
+	save(t, ci.project, files{"w.js": strings.Replace(code, `"first"`, `"second"`, 1),
+		"wrangler.json": `{"name": "shop", "main": "w.js", "compatibility_date": "2026-06-01",
+			"workflows": [{"binding": "JOB", "name": "my-job", "class_name": "Job"}],
+			"migrations": [{"tag": "v1", "new_sqlite_classes": ["Cart"]}]}`})
+	ci.run(2, "", deploy...).lacks("order-17|first").says("may run again", "pass --yes")
+	save(t, ci.project, files{"w.js": strings.Replace(code, `do("count"`, `do("sum"`, 1)})
+	ci.does(deploy...).lacks("order-17")
 }
 
 func TestWranglerRefusesToRepeatAStep(t *testing.T) {
