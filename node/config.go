@@ -179,6 +179,8 @@ type Config struct {
 	// Preview, if not nil, runs the previews of the console's editor. For package cmd.
 	Preview deploy.Previewer
 
+	// IsDevelopment says that dev or up runs the node. For package cmd.
+	IsDevelopment bool
 	// From, if not nil, makes this a session on another cluster's objects: see package overlay.
 	From *From
 

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/netip"
 	"strings"
 	"sync"
 	"time"
@@ -121,16 +120,12 @@ func (n *Node) awaitClaim(ctx context.Context, f overlap.Founder, mayServe func(
 }
 
 // listensFirst reports whether a founder waits for listenTime, so that it acknowledges no call that
-// is lost. One with --join has asked its seeds instead. Members on loopback share one machine and
-// its disks, so a start for development is not delayed. But only gossip, seconds later, would tell
-// a founder with a name to stop.
+// is lost. One with --join has asked its seeds instead, and nobody counts on a port that was drawn.
 func (n *Node) listensFirst() bool {
 	if m := n.cfg.Machine; m != nil && !m.IsReused {
 		return false
 	}
-	at, err := netip.ParseAddrPort(n.self.Addr)
-	isLocal := err == nil && at.Addr().IsLoopback()
-	return len(n.cfg.Join) == 0 && (!isLocal || n.cfg.ClusterName != "")
+	return len(n.cfg.Join) == 0 && !n.cfg.IsDevelopment && !strings.HasSuffix(n.cfg.Listen, ":0")
 }
 
 // completeClaim waits for the addresses of the cluster for which the node has stopped, if it has

@@ -92,7 +92,8 @@ func findOtherClusters(f *Facts) (all []ops.Finding) {
 }
 
 func adviseJoining(addr string) string {
-	return "export what was written to it, and restart it with a new, empty --data and --join " +
+	return "export what it has, unless it has stopped by itself, and restart it with a new, empty " +
+		"--data and --join " +
 		cmp.Or(addr, "set to a member's --gossip address")
 }
 

@@ -179,7 +179,7 @@ func (c *Cluster) runWith(m *member, classes []actor.Class) {
 	c.t.Helper()
 	m.cfg.Machine, m.classes = m.nodeMachine(), classes
 	m.cfg.Machine.Bucket = c.bucket
-	m.cfg.Machine.IsReused = m.n != nil
+	m.cfg.Machine.IsReused = m.done != nil
 	if c.prepare != nil {
 		classes = append(c.prepare(m), classes...)
 	}

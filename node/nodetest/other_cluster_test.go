@@ -175,7 +175,23 @@ func TestFounderStopsForAClusterThatHasRemovedItsMember(t *testing.T) {
 		c.Kill(0)
 		c.removeMember(1, c.awaitDiagnosis(1, `node-down: node (\w+) .* command remove`))
 		time.Sleep(time.Minute)
-		c.awaitClaim(c.launch(0, true))
+
+		// The first start finds connections waiting. Before the others, the port has refused them.
+		m := c.launch(0, true)
+		for range 5 {
+			n := m.n
+			c.awaitClaim(m)
+			select {
+			case <-n.Serving():
+				t.Fatal("the node has served")
+			default:
+			}
+
+			time.Sleep(17 * time.Second)
+			m.disk = vfs.NewCrashableMem()
+			c.run(m)
+		}
+		c.awaitClaim(m)
 	})
 }
 

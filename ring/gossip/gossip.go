@@ -130,6 +130,7 @@ func begin(cfg Config) (*Gossip, error) {
 			tried:    make(map[string]bool),
 			resolved: make(map[string][]string),
 			answers:  make(map[string]Seed),
+			vacant:   make(map[string]int),
 			allTried: make(chan struct{}),
 		},
 	}
@@ -149,6 +150,7 @@ func begin(cfg Config) (*Gossip, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	g.cancel = cancel
 	g.wg.Go(func() { g.rejoin(ctx) })
+	g.wg.Go(func() { g.watchVacantSeeds(ctx) })
 	g.wg.Go(func() { g.spread(ctx) })
 	return g, nil
 }

@@ -26,6 +26,9 @@ const (
 	silentFirst = time.Second     // delay of an isolated node's first warning; then doubles
 	silentMost  = 15 * time.Minute
 	movedTime   = 30 * time.Second // until every member knows a new address
+	// vacantTries is how often a seed is tried quickly after nothing has listened there. The first
+	// answer may come from a node that has not founded its cluster yet.
+	vacantTries = 3
 )
 
 // joiner tracks which addresses are being tried. The mutex of Gossip guards its fields.
@@ -41,6 +44,7 @@ type joiner struct {
 
 	resolved map[string][]string // the numeric addresses of each seed
 	answers  map[string]Seed     // by numeric address; see Seeds
+	vacant   map[string]int      // the quick tries that are left for each seed
 }
 
 // SeedsTried returns a channel that is closed when every seed has answered or failed to answer
@@ -69,6 +73,23 @@ func (g *Gossip) rejoin(ctx context.Context) {
 		if err := g.JoinError(); err != nil && warn.due(time.Now()) {
 			g.warnAlone(err)
 		}
+	}
+}
+
+// watchVacantSeeds tries more often than rejoin the seeds at which nothing listens. A node that
+// starts there without its disk and without --join must hear of this cluster before it serves one
+// of its own, and it waits only for about a second.
+func (g *Gossip) watchVacantSeeds(ctx context.Context) {
+	for sleep.For(ctx, joinAlone) == nil {
+		g.mu.Lock()
+		for a, left := range g.join.vacant {
+			if left > 0 && !g.join.trying[a] && !g.inView(a) && len(g.join.trying) < joinAtOnce {
+				g.join.vacant[a]--
+				g.join.trying[a] = true
+				go g.try(ctx, a)
+			}
+		}
+		g.mu.Unlock()
 	}
 }
 
@@ -204,6 +225,9 @@ func (g *Gossip) try(ctx context.Context, target string) {
 	delete(g.join.trying, target)
 	if err = errors.Join(append(errs, err)...); err != nil {
 		g.join.err = err
+		if isSeed && strings.Contains(err.Error(), "dial tcp") { // memberlist keeps only the text
+			g.join.vacant[target] = vacantTries
+		}
 	}
 	if isSeed && !g.join.tried[target] {
 		g.join.tried[target] = true

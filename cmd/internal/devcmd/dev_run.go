@@ -172,9 +172,9 @@ func goRunPackage() string {
 }
 
 func (d *developer) start(ctx context.Context, exe string) error {
-	args := d.args
+	args := slices.Concat(d.args, nodecmd.UnderArgs("dev"))
 	if d.workers {
-		args = slices.Concat(args, nodecmd.WorkersArgs("dev"), d.o.fetch.Args(), d.o.ai.Args(),
+		args = slices.Concat(args, []string{"--workers"}, d.o.fetch.Args(), d.o.ai.Args(),
 			d.o.engine.Args())
 		if d.o.replays {
 			args = append(args, "--replay")

@@ -92,6 +92,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
+	f.cfg.IsDevelopment = f.workers.under != ""
 	f.cfg.ReplicasSet, f.cfg.ShardsSet = c.Flags().Changed("replicas"), c.Flags().Changed("shards")
 	if len(f.from.Servers) > 0 {
 		f.cfg.From = &f.from

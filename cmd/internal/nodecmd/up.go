@@ -75,11 +75,11 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		default:
 			return shell.Usagef(c, "--timing %s: want lan or slow", timing)
 		}
-		o.Flags = append(o.Flags, backup.Args()...)
+		o.Flags = slices.Concat(o.Flags, UnderArgs("up"), backup.Args())
 		if hook.Workers != nil {
 			forAll, forFirst := email.args()
 			o.FirstFlags = forFirst
-			o.Flags = slices.Concat(o.Flags, WorkersArgs("up"), fetch.Args(), ai.Args(),
+			o.Flags = slices.Concat(o.Flags, []string{"--workers"}, fetch.Args(), ai.Args(),
 				nodeJS.Args(), forAll)
 		} else if email.domains != nil {
 			return fmt.Errorf("--email-domains: %w", hook.ErrNotLinked)

@@ -141,5 +141,5 @@ func (f *workersFlags) warnWithoutToken(log *slog.Logger, cfg *node.Config) {
 	}
 }
 
-// WorkersArgs returns the flags with which up or dev turn Workers on in a node.
-func WorkersArgs(under string) []string { return []string{"--workers", "--workers-under", under} }
+// UnderArgs returns the flag that tells a node that up or dev runs it.
+func UnderArgs(command string) []string { return []string{"--workers-under", command} }

@@ -14,6 +14,8 @@ const (
 	insistTime = 15 * time.Second
 	// dialLife is how long a dial counts. A cluster that misses a member redials once a second.
 	dialLife = 3 * time.Second
+	// gossipLife is the same for a cluster that comes through its --join, every ten seconds.
+	gossipLife = 12 * time.Second
 )
 
 // Founder describes a node that has just founded a cluster.
@@ -59,13 +61,15 @@ func (c *contact) findClaim(f Founder, now time.Time) *Claim {
 	}
 
 	claim := &Claim{Cluster: c.cluster.String(), Name: f.Name, Join: c.listSeeds(f, now)}
+	// A cluster that has removed the lost member comes only through its --join.
+	seeks := len(claim.Join) > f.Size
 	switch {
-	case len(claim.Join) > f.Size && c.gossiped.Sub(c.firstGossiped) >= insistTime:
-		claim.IsSure = true // it has removed the lost member, and comes only through its --join
+	case seeks && c.gossiped.Sub(c.firstGossiped) >= insistTime:
+		claim.IsSure = true
 	case now.Sub(c.dialed) < dialLife:
 		insists := f.IsServing || c.dialed.Sub(c.firstDialed) >= insistTime
 		claim.IsSure = insists && (f.Name == "" || knowsName)
-	default:
+	case !seeks || now.Sub(c.gossiped) >= gossipLife:
 		return nil
 	}
 	return claim
