@@ -56,7 +56,7 @@ func strays(c *cobra.Command, environ []string) []cli.Stray {
 	add(c.Root())
 	return cli.Strays(environ,
 		[]string{shell.ServerEnv, shell.TLSEnv, shell.TokenEnv, shell.LoginEnv,
-			shell.StopDelayEnv},
+			shell.StopDelayEnv, shell.InsecureEnv},
 		[]string{local.ParentEnv, shell.NameEnv, shell.EmailPasswordEnv, "RINGFENCE_FAULT",
 			"RINGFENCE_NODE"}, flags)
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,11 +35,17 @@ type Config struct {
 	Data   string // data directory; required
 	Listen string // address for calls, Raft and requests. Default 127.0.0.1:7420.
 	Gossip string // address for gossip, TCP and UDP. Default: Listen's host, port + 1.
-	// TLS is a directory with ca.crt, tls.crt and tls.key, as "ringfence cert issue node NAME"
-	// writes it. All connections of the node are then encrypted, and both ends need a certificate
-	// of the same cluster. The files are read again when they change. Default: nothing is
-	// encrypted.
+	// TLS is the directory that "ringfence cert init" or "ringfence cert issue node NAME" writes.
+	// All connections of the node are then encrypted, and both ends need a certificate of the same
+	// cluster. The files are read again when they change. If the directory has ca.key, the node
+	// issues and renews its own certificate. Default: none, which only loopback addresses allow.
 	TLS string
+	// TLSLifetime is how long a certificate that the node issues itself is valid. Default 365 days.
+	TLSLifetime time.Duration
+	// Insecure lets Listen and Gossip be open to other machines without TLS, and to other users of
+	// this machine. Anyone who reaches them can then read and change all data. RINGFENCE_INSECURE=1
+	// in the environment does the same.
+	Insecure bool
 	// Certificates, if not nil, returns the states of other certificates that the process holds,
 	// which the node reports with its own: for package cmd, which serves the web port.
 	Certificates func() []secure.State
@@ -257,7 +264,7 @@ func (c *Config) fill() error {
 	if err := gossip.CheckClusterName(c.ClusterName); err != nil {
 		return fmt.Errorf("--cluster-name %q: %w", c.ClusterName, err)
 	}
-	if err := c.checkBackup(); err != nil {
+	if err := cmp.Or(c.fillInsecure(), c.checkBackup()); err != nil {
 		return err
 	}
 	return c.fillFormation()

@@ -41,7 +41,7 @@ func openSecurity(c *Config) (s security, err error) {
 		}
 	}
 	if c.TLS == "" {
-		return s, nil
+		return s, c.checkClosed()
 	}
 	f, err := secure.Open(c.TLS, s.log)
 	if err != nil {

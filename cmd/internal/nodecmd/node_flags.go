@@ -126,6 +126,9 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	c.Flag("tls").Usage = "`directory` with ca.crt, tls.crt and tls.key, to encrypt connections " +
 		"between nodes and from clients, but not --http or --web; " + shell.TLSEnv +
 		" sets the default"
+	fl.BoolVar(&f.cfg.Insecure, "insecure", false,
+		"serve other machines without --tls, and other users of this one without a token; "+
+			shell.InsecureEnv+"=1 does the same")
 	fl.BoolVar(&f.renews, "tls-renew", false,
 		"renew the certificate in --tls halfway through its lifetime, using ca.key in that "+
 			"directory")

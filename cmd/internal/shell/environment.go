@@ -17,6 +17,7 @@ const (
 
 	EmailPasswordEnv = "RINGFENCE_EMAIL_PASSWORD" // that of the relay, if no file is given
 	StopDelayEnv     = local.StopDelayEnv         // the default of --stop-delay
+	InsecureEnv      = "RINGFENCE_INSECURE"       // acts as --insecure; package node reads it
 )
 
 // Setting returns a variable without the spaces around it, such as the CR of a file from Windows.

@@ -9,6 +9,7 @@ var Variables = []struct{ Name, Purpose string }{
 	{TLSEnv, "the default for `--tls`; must not be empty"},
 	{LoginEnv, "a [token](tokens.md) for commands, instead of `login`; must not be empty"},
 	{TokenEnv, "the node's own admin token, unless `--admin-token-file` is set; must not be empty"},
+	{InsecureEnv, "if `1`, acts as [`--insecure`](security.md#without-tls)"},
 	{StopDelayEnv, "the default for `--stop-delay`"},
 	{EmailPasswordEnv, "the relay's password, unless `--email-password-file` is set"},
 	{NameEnv, "the DNS name of a [container](containers.md) started with `--setup`"},
