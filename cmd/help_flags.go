@@ -22,7 +22,7 @@ var flagGroups = []struct{ title, flags string }{
 	{"Flags", "data server listen gossip http advertise-listen advertise-gossip setup help"},
 	{"Cluster Flags", "join bootstrap-expect no-bootstrap cluster-name zone replicas shards " +
 		"timing lease"},
-	{"Security Flags", "tls insecure tls-renew tls-lifetime http-tls admin-token-file"},
+	{"Security Flags", "tls insecure tls-lifetime http-tls admin-token-file"},
 	{"Web Flags", "web web-open web-origin web-bench web-tls web-redirect acme acme-host " +
 		"acme-email console-host"},
 	{"Workers Flags", "workers workers-memory workers-budget nodejs fetch-allow trusted-proxies " +

@@ -38,8 +38,6 @@ func (n *Node) Run(ctx context.Context) error {
 
 func (n *Node) run(ctx context.Context) error {
 	caller := ctx
-	n.security.warnUnencrypted(n.self.Addr)
-	n.warnOfWorkers()
 	if n.cfg.LeaveOnStop {
 		ctx = context.WithoutCancel(ctx) // leaveOnStop ends it
 	}

@@ -1,11 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -43,7 +43,7 @@ func openSecurity(c *Config) (s security, err error) {
 	if c.TLS == "" {
 		return s, c.checkClosed()
 	}
-	f, err := secure.Open(c.TLS, s.log)
+	f, err := secure.OpenForNode(c.TLS, cmp.Or(c.TLSLifetime, secure.DefaultLifetime), s.log)
 	if err != nil {
 		return s, fmt.Errorf("--tls %s: %w", c.TLS, err)
 	}
@@ -160,19 +160,4 @@ func (s *security) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	_ = raw.SetDeadline(time.Time{})
 	return nc, nil
-}
-
-// warnUnencrypted warns if others can read what the node sends to other machines.
-func (s *security) warnUnencrypted(addr string) {
-	if s.files == nil && !onLoopback(addr) {
-		s.log.Warn("traffic with other machines is not encrypted",
-			"advice", "anyone who reaches this node's ports may use them: "+
-				"start all nodes with --tls", "addr", addr)
-	}
-}
-
-func onLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	ip, notNumeric := netip.ParseAddr(host)
-	return err == nil && (host == "localhost" || notNumeric == nil && ip.IsLoopback())
 }

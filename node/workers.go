@@ -79,14 +79,6 @@ func codeOf(classes []actor.Class, workers *deploy.Follower) func(actor.ID) host
 	}
 }
 
-func (n *Node) warnOfWorkers() {
-	if n.cfg.Workers != nil && n.cfg.TLS == "" && !onLoopback(n.ln.Addr().String()) {
-		n.security.log.Warn("anyone who reaches this node can run code on it, and read the "+
-			"secrets of Workers", "advice", "start all nodes with --tls, or without --workers",
-			"addr", n.self.Addr)
-	}
-}
-
 // forWorkers implements deploy.Node.
 type forWorkers struct{ *Node }
 

@@ -66,7 +66,8 @@ func (p *process) start(t *testing.T) {
 		name, args = p.disk.mounted(name, args)
 	}
 	cmd, ended := in(net.node(p.number), name, args...), make(chan struct{})
-	cmd.Env = append(os.Environ(), p.c.env...)
+	// The last release knows no --insecure, and only warns of the variable.
+	cmd.Env = append(append(os.Environ(), "RINGFENCE_INSECURE=1"), p.c.env...)
 	p.out = newWatched()
 	cmd.Stdout, cmd.Stderr = p.out, log
 	if err := startBound(cmd); err != nil {

@@ -257,8 +257,9 @@ var checks = []check{
 		advice: "install the security updates of Node.js; new isolates use them without a " +
 			"restart"},
 	{cause: "unencrypted", note: true, find: unencrypted,
-		meaning: "other machines can reach a node without TLS",
-		advice:  "start all nodes with --tls; until then, keep these ports private"},
+		meaning: "the cluster is open to other machines, because of --insecure",
+		advice: "keep these ports private; to close the cluster, run cert init, stop all nodes, and " +
+			"start them with --tls and a copy of its directory"},
 	{cause: "backup-ambiguous", note: true, find: findAmbiguousBackup,
 		meaning: "the backup's URL contains other clusters, so restore --if-empty and backup " +
 			"copy would fail or choose another cluster",

@@ -306,5 +306,6 @@ func unencrypted(f *Facts) []ops.Finding {
 	if len(ids) == 0 {
 		return nil
 	}
-	return []ops.Finding{{Problem: "traffic to " + list(addrs) + " is not encrypted", Nodes: ids}}
+	return []ops.Finding{{Nodes: ids, Problem: "the cluster is open: traffic to " + list(addrs) +
+		" is not encrypted, and anyone who can connect can read and change all data"}}
 }

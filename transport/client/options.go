@@ -40,7 +40,7 @@ type Options struct {
 	// Cluster, if not zero, is the only cluster whose seeds are accepted. A client never mixes
 	// clusters in any case.
 	Cluster ring.ClusterID
-	// TLS is a directory with ca.crt, tls.crt and tls.key, as "ringfence cert issue" writes it. The
+	// TLS is a directory as "ringfence cert issue" or "ringfence cert init" writes it. The
 	// client then connects only to nodes of the same cluster that have such certificates, and
 	// encrypts all connections. It reads the files again when they change. By default nothing is
 	// encrypted, which nodes with --tls refuse.

@@ -27,15 +27,38 @@ const (
 type Files struct{ *watched[*credentials] }
 
 // Open reads a directory. The error says which file is wrong, and what to do.
+//
+// If the directory has ca.key, the process issues itself a certificate in memory: one with the role
+// node if there is none, and a successor once half of a certificate's time has passed.
 func Open(dir string, log *slog.Logger) (*Files, error) {
-	w, err := watch(source[*credentials]{
-		paths:    in(dir, authorityFile, certificateFile, keyFile, rolesFile),
-		optional: filepath.Join(dir, rolesFile),
+	return open(&renewer{dir: dir, valid: DefaultLifetime, log: log})
+}
+
+// OpenForNode is like Open, but also stores a renewed certificate if it can, for other programs
+// that read the directory. That certificate is valid for the given time.
+func OpenForNode(dir string, valid time.Duration, log *slog.Logger) (*Files, error) {
+	return open(&renewer{dir: dir, valid: valid, stores: true, log: log})
+}
+
+func open(r *renewer) (*Files, error) {
+	if r.log == nil {
+		r.log = slog.New(slog.DiscardHandler)
+	}
+	s := source[*credentials]{
+		paths:    in(r.dir, authorityFile, certificateFile, keyFile, rolesFile),
+		optional: in(r.dir, rolesFile),
+		complete: r.complete,
 		parse:    parse,
-	}, log)
+	}
+	if hasOnlyAuthority(r.dir) { // only now: files that vanish later must not give more rights
+		s.optional = s.paths[1:]
+		r.mayIssue = true
+	}
+
+	w, err := watch(s, r.log)
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("%w (`cert issue` writes a directory with %s, %s and %s)", err,
-			authorityFile, certificateFile, keyFile)
+		err = fmt.Errorf("%w (`cert issue` writes a directory with %s, %s and %s, and `cert init` "+
+			"one with %[2]s and %[5]s)", err, authorityFile, certificateFile, keyFile, authorityKeyFile)
 	}
 	if err != nil {
 		return nil, err

@@ -79,32 +79,47 @@ func clusterOf(authorities []byte) string {
 // Issue writes a ready directory for id to out: ca.crt, tls.crt and tls.key. The authority in dir
 // signs the certificate.
 func Issue(dir, out string, id Identity, valid time.Duration) error {
-	ca, authorities, err := openAuthority(dir)
+	c, err := issue(dir, id, nil, valid)
 	if err != nil {
 		return err
+	}
+	return write(out, c.key, keyFile, map[string][]byte{
+		authorityFile: c.authorities, certificateFile: encode(c.der),
+	})
+}
+
+// issued is a new certificate.
+type issued struct {
+	der         []byte
+	key         *ecdsa.PrivateKey
+	authorities []byte // the text of ca.crt
+}
+
+// issue signs with the authority in dir. If key is nil, it makes one.
+func issue(dir string, id Identity, key *ecdsa.PrivateKey, valid time.Duration) (*issued, error) {
+	ca, authorities, err := openAuthority(dir)
+	if err != nil {
+		return nil, err
 	}
 	issuer := ca.Leaf
 	if id.Cluster == "" {
 		if len(issuer.URIs) != 1 || issuer.URIs[0].Scheme != scheme {
-			return fmt.Errorf("cannot issue a certificate: the authority in %s names no cluster; "+
-				"pass --cluster NAME, the same for all certificates", dir)
+			return nil, fmt.Errorf("the authority in %s names no cluster; give `cert issue` "+
+				"--cluster NAME, the same for all certificates", dir)
 		}
 		id.Cluster = issuer.URIs[0].Host
 	}
 	if err := id.Check(); err != nil {
-		return err
+		return nil, err
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
+
+	if key == nil {
+		if key, err = ecdsa.GenerateKey(elliptic.P256(), rand.Reader); err != nil {
+			return nil, err
+		}
 	}
 	der, err := sign(newTemplate(id), issuer, key.Public(), ca.PrivateKey, valid)
-	if err != nil {
-		return err
-	}
-	return write(out, key, keyFile, map[string][]byte{
-		authorityFile: authorities, certificateFile: encode(der),
-	})
+	return &issued{der, key, authorities}, err
 }
 
 func newTemplate(id Identity) *x509.Certificate {
@@ -161,4 +176,9 @@ func sign(c, issuer *x509.Certificate, key crypto.PublicKey, with crypto.Private
 
 func encode(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: certificateBlock, Bytes: der})
+}
+
+func encodeKey(key *ecdsa.PrivateKey) ([]byte, error) {
+	der, err := x509.MarshalPKCS8PrivateKey(key)
+	return pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der}), err
 }

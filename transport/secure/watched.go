@@ -29,7 +29,9 @@ type contents[T any] interface {
 // source says where contents come from.
 type source[T any] struct {
 	paths    []string
-	optional string // one of paths, which is empty if it is missing
+	optional []string // those of paths that are empty if they are missing
+	// complete, if not nil, may replace some of the files that were read.
+	complete func([]file) ([]file, error)
 	parse    func([]file) (T, error)
 	// settle takes new contents only when two checks in a row have found them. It is for files that
 	// look valid while they are half written.
@@ -46,10 +48,13 @@ func in(dir string, names ...string) (paths []string) {
 func (s *source[T]) read() (files []file, err error) {
 	for _, path := range s.paths {
 		b, failed := os.ReadFile(path)
-		if path == s.optional && errors.Is(failed, fs.ErrNotExist) {
+		if slices.Contains(s.optional, path) && errors.Is(failed, fs.ErrNotExist) {
 			failed = nil
 		}
 		files, err = append(files, file{path, b}), errors.Join(err, failed)
+	}
+	if err == nil && s.complete != nil {
+		return s.complete(files)
 	}
 	return files, err
 }

@@ -2,8 +2,6 @@ package secure
 
 import (
 	"crypto/ecdsa"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -12,12 +10,10 @@ import (
 
 // write writes a key and certificates. A reader sees either the old or the new contents of each
 // file. All are written before the first is replaced, so a full disk leaves the old ones together.
-func write(dir string, key *ecdsa.PrivateKey, keyFile string, files map[string][]byte) error {
-	der, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
+func write(dir string, key *ecdsa.PrivateKey, keyFile string, files map[string][]byte) (err error) {
+	if files[keyFile], err = encodeKey(key); err != nil {
 		return err
 	}
-	files[keyFile] = pem.EncodeToMemory(&pem.Block{Type: keyBlock, Bytes: der})
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}

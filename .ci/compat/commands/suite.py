@@ -15,6 +15,7 @@ SMALL = "--disk-reserve=8MiB"
 
 # What was removed on purpose since the recording. The changelog names each.
 REMOVED = {
+    "ringfence node": {"tls-renew"},
     "causes": {"downgrade", "workers-queue-dropped"},
     "metrics": {"ringfence_workers_queue_dropped_total"},
 }

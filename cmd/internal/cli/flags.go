@@ -145,6 +145,10 @@ func cleanList(s string) (string, error) {
 
 // FlagError names the mistake in a flag, and the remedy.
 func FlagError(err error) error {
+	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && e.GetSpecifiedName() == "tls-renew" {
+		return errors.New("--tls-renew is gone, because a node with ca.key in --tls always renews " +
+			"its certificate: leave the flag out; if setup has written it, run setup again")
+	}
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		why := e.Unwrap()
 		if kind := e.GetFlag().Value.Type(); kind == "bool" { // lenient does not wrap these

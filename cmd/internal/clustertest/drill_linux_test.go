@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/clustertest/drill"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
 
@@ -43,6 +44,7 @@ func TestDoctorAndItsAdviceHoldInADrill(t *testing.T) {
 	if !cmdtest.Isolate(t, flags...) {
 		return
 	}
+	t.Setenv(shell.InsecureEnv, "1") // the last release knows no flag
 
 	for _, seed := range parseSeeds(t, *drillSeeds) {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {

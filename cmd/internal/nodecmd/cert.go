@@ -45,8 +45,9 @@ func certInitCommand(a *shell.App) *cobra.Command {
 		Long: `Create a cluster's certificate authority (CA): ca.crt and ca.key in the --ca
 directory.
 
-Anyone with ca.key can join the cluster. Nodes need it only to issue
-certificates for tokens.
+That directory is enough for --tls: nodes, gateways and commands then issue and
+renew their own certificates. Anyone with ca.key has full access, so give other
+people and programs a token, or a certificate from cert issue.
 
 --renew rotates the CA: ca.crt then contains both CAs, and the new one signs new
 certificates.`,

@@ -43,8 +43,8 @@ Without --join, a node with an empty directory forms a single-node cluster. With
 form a new cluster of several nodes, start all of them with --join and
 --bootstrap-expect.
 
-Without --tls, anyone who can reach the node can read and change all data. Read
-the security guide before you expose its ports.`,
+Beyond loopback, a node needs --tls. Run cert init once, copy its directory to
+each machine, and pass that. The node then issues and renews its own certificate.`,
 		Args: shell.Exactly(0),
 	}
 	f.add(c)
@@ -168,9 +168,6 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	defer close(stopped)
 	liftLimit := limitStop(ctx.Done(), &f.cfg)
 	defer liftLimit()
-	if f.renews {
-		keepCertificate(ctx, &cfg, f.lifetime)
-	}
 	closeLMTP, err := f.workers.mail.listen(a, cfg.Data)
 	if err != nil {
 		return err

@@ -27,8 +27,7 @@ type nodeFlags struct {
 	tokenFile  string
 	controlled bool
 
-	noBootstrap, renews bool
-	lifetime            time.Duration // of a renewed certificate
+	noBootstrap bool
 }
 
 func (f *nodeFlags) add(c *cobra.Command) {
@@ -123,18 +122,15 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	f.backup.Add(c)
 	shell.AddTLS(c, &f.cfg.TLS)
-	c.Flag("tls").Usage = "`directory` with ca.crt, tls.crt and tls.key, to encrypt connections " +
-		"between nodes and from clients, but not --http or --web; " + shell.TLSEnv +
+	c.Flag("tls").Usage = "`directory` from cert init or cert issue, to encrypt and restrict " +
+		"--listen and --gossip, which is required beyond loopback; " + shell.TLSEnv +
 		" sets the default"
 	fl.BoolVar(&f.cfg.Insecure, "insecure", false,
 		"serve other machines without --tls, and other users of this one without a token; "+
 			shell.InsecureEnv+"=1 does the same")
-	fl.BoolVar(&f.renews, "tls-renew", false,
-		"renew the certificate in --tls halfway through its lifetime, using ca.key in that "+
-			"directory")
-	f.lifetime = certDays * day
-	fl.Var((*period)(&f.lifetime), "tls-lifetime",
-		"with --tls-renew: `time` for which a renewed certificate is valid")
+	f.cfg.TLSLifetime = secure.DefaultLifetime
+	fl.Var((*period)(&f.cfg.TLSLifetime), "tls-lifetime",
+		"with ca.key in --tls: `time` for which the node's own certificate is valid")
 	fl.BoolVar(&f.cfg.ReturnAfterLeave, "return-after-leave", false,
 		"join as a new node if the directory has left, for `pod node`")
 	f.web.add(c, "")
@@ -172,11 +168,9 @@ func (f *nodeFlags) check(c *cobra.Command) (err error) {
 	switch {
 	case f.cfg.Data == "":
 		return shell.Usagef(c, "--data is missing: a node needs a directory of its own")
-	case f.renews && f.cfg.TLS == "":
-		return shell.Usagef(c, "--tls-renew needs --tls")
-	case c.Flags().Changed("tls-lifetime") && !f.renews:
-		return shell.Usagef(c, "--tls-lifetime needs --tls-renew")
-	case f.lifetime < time.Minute:
+	case c.Flags().Changed("tls-lifetime") && f.cfg.TLS == "":
+		return shell.Usagef(c, "--tls-lifetime needs --tls")
+	case f.cfg.TLSLifetime < time.Minute:
 		return shell.Usagef(c, "--tls-lifetime must be at least 1m")
 	case f.cfg.MovePause == 0: // Config would take it for the default
 		return shell.Usagef(c, "--move-pause 0: a hand-over needs a pause; try 250ms")

@@ -42,8 +42,7 @@ type workersFlags struct {
 
 func (f *workersFlags) add(c *cobra.Command) {
 	c.Flags().BoolVar(&f.on, "workers", false,
-		"run the Workers that are deployed to the cluster; without --tls, anyone who can reach a "+
-			"node can run code on it")
+		"run the Workers that are deployed to the cluster")
 	c.Flags().IntVar(&f.memory, "workers-memory", isolateMemory,
 		"with --workers: `bytes` that one JavaScript isolate may use, at least 16MiB")
 	c.Flags().IntVar(&f.budget, "workers-budget", 0,

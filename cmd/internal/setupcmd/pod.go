@@ -85,7 +85,7 @@ func newPodNode(a *shell.App) *cobra.Command {
 			return p.stayOut(c.Context())
 		}
 
-		defaults := map[string]string{"tls-renew": "true", "return-after-leave": "true"}
+		defaults := map[string]string{"return-after-leave": "true"}
 		if err := setDefaults(p.flags, defaults); err != nil {
 			return err
 		}

@@ -252,8 +252,7 @@ func (s selfSetup) create(ctx context.Context) error {
 // completeFlags gives setup's values to the flags that the command line lacks.
 func (s selfSetup) completeFlags() error {
 	flags := map[string]string{"data": s.data, "no-bootstrap": "true", "listen": s.Listen,
-		"http": s.formatHTTP(), "web": selfWeb, "console-host": s.host, "tls": s.tlsDir(),
-		"tls-renew": "true"}
+		"http": s.formatHTTP(), "web": selfWeb, "console-host": s.host, "tls": s.tlsDir()}
 	if host, _ := splitAddr(s.Listen); isWildcard(host) {
 		flags["advertise-listen"] = cmp.Or(address.Choose(nil), "127.0.0.1")
 	}

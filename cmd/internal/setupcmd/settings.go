@@ -154,7 +154,7 @@ func (s *settings) formatCommand(l layout) []string {
 	if !s.namesFlag("http") {
 		args = append(args, "--http", s.formatHTTP())
 	}
-	args = append(args, "--tls", l.tlsDir(), "--tls-renew", "--admin-token-file", l.tokenFile(),
+	args = append(args, "--tls", l.tlsDir(), "--admin-token-file", l.tokenFile(),
 		"--log-level", "info", "--web", s.Web)
 	if s.Redirect != "" {
 		args = append(args, "--web-redirect", s.Redirect)

@@ -82,7 +82,7 @@ func (f *ClientFlags) AddAddresses(c *cobra.Command) {
 func AddTLS(c *cobra.Command, dir *string) {
 	c.Flags().StringVar(
 		dir, "tls", Setting(TLSEnv),
-		"`directory` with ca.crt, tls.crt and tls.key, to encrypt all connections; "+TLSEnv+
+		"`directory` from cert issue or cert init, to encrypt all connections; "+TLSEnv+
 			" sets the default",
 	)
 }

@@ -53,7 +53,7 @@ func TestStatusWarnsOfCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"node a: its certificate expires in 13 days\n",
-		"traffic to 10.0.0.2:7420 is not encrypted\n"} {
+		"the cluster is open: traffic to 10.0.0.2:7420 is not encrypted"} {
 		if !strings.Contains(b.String(), want) {
 			t.Errorf("the status lacks %q:\n%s", want, b.String())
 		}
