@@ -56,9 +56,9 @@ ingress:
 # The address ranges of your ingress controller, which may tell Workers the visitor's address.
 trustedProxies: []
 
-# With "required", no machine gets two pods. With "preferred", a machine gets several if there are
-# too few, and its failure can then stop shards until it returns.
-antiAffinity: preferred
+# With "required", each pod waits for a machine of its own. With "preferred", a machine gets several
+# if there are too few, and its failure can then stop shards or lose data.
+antiAffinity: required
 nodeSelector: {}
 tolerations: []
 podAnnotations: {}
@@ -68,7 +68,7 @@ zones:
   enabled: false
 
 backup:
-  url: "" # s3://BUCKET/PREFIX?region=REGION, or /backup
+  url: "" # s3://BUCKET/PREFIX?region=REGION, or /backup; none turns a backup off
   credentialsSecret: "" # a Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
   claim: "" # a ReadWriteMany claim, which is mounted at /backup
   restore: true # restores the backup whenever all volumes are empty

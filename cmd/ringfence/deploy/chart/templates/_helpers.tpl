@@ -13,6 +13,11 @@ app.kubernetes.io/component: node
 {{ .Values.existingSecret | default (printf "%s-keys" .Release.Name) }}
 {{- end }}
 
+{{/* The backup's URL, or nothing if there is none. */}}
+{{- define "ringfence.backup" -}}
+{{ if ne .Values.backup.url "none" }}{{ .Values.backup.url }}{{ end }}
+{{- end }}
+
 {{/* What all pods share. It meets the restricted Pod Security level. */}}
 {{- define "ringfence.pod" -}}
 automountServiceAccountToken: false

@@ -54,7 +54,7 @@ spec:
           args: [pod, certificate, node, $(POD_NAME), /keys, /tls, --lifetime={{ .Values.certificateLifetime }}]
           env: {{- include "ringfence.env" . | nindent 12 }}
           volumeMounts: {{- include "ringfence.mounts" . | nindent 12 }}
-        {{- if and $backup.url $backup.restore }}
+        {{- if and (include "ringfence.backup" .) $backup.restore }}
         - name: restore
           {{- include "ringfence.dataContainer" . | nindent 10 }}
           args:
@@ -98,6 +98,8 @@ spec:
             {{- end }}
             {{- with $backup.url }}
             - {{ printf "--backup=%s" . | quote }}
+            {{- end }}
+            {{- if include "ringfence.backup" . }}
             - --backup-key-file=/keys/backup.key
             {{- end }}
             {{- range compact .Values.extraArgs }}
