@@ -46,7 +46,8 @@ func (s *setup) createKeys(context.Context) error {
 	return s.writeSecrets("", s.givenKeys)
 }
 
-// found makes the data directory of a new cluster, with the first token.
+// found makes the data directory of a new cluster, with the first token unless only a log
+// could show it.
 func (s *setup) found(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()
@@ -56,6 +57,10 @@ func (s *setup) found(ctx context.Context) error {
 }
 
 func (s *setup) createLogin(ctx context.Context, n *node.Node) error {
+	if s.Self {
+		return nil
+	}
+
 	t, _, err := tokens.Create(ctx, n.Client(), []string{n.Addr()},
 		tokens.Spec{Name: nameOperator(), Role: tcp.RoleAdmin, Life: loginDays * day})
 	if err != nil {

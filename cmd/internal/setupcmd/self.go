@@ -286,8 +286,8 @@ func setDefaults(node *pflag.FlagSet, defaults map[string]string) (err error) {
 	return err
 }
 
-// printLogin runs once the node serves, so the line works at once, and a start that fails does not
-// use it up.
+// printLogin runs once the node serves, so its command works at once. It prints no token, because
+// logs are shipped and kept.
 func (s selfSetup) printLogin() {
 	if s.restored {
 		s.say("\nThe cluster has a new CA, so everybody needs a new token from `token create`.")
@@ -295,17 +295,10 @@ func (s selfSetup) printLogin() {
 	if s.restored && s.givenKeys == "" {
 		s.say("Future backups use the key %s: keep a copy of it.", s.keyFile())
 	}
-	if s.Login == "" {
-		return
-	}
 
 	_, port := splitAddr(s.Listen)
-	s.say("\nRun this in your project. It makes you an admin for %d days, and is shown only once:"+
-		"\n  %s login %s\nIf you reach the node at another address than %s, add --server HOST:PORT.",
-		loginDays, s.app.Name, s.Login, joinAddr(s.host, port))
-
-	s.Login = ""
-	if err := s.save(); err != nil {
-		s.warn("the next start shows the token again: %v", err)
-	}
+	s.say("\nRun this in your project to log in, with your own name and the container's:\n"+
+		"  %s login $(docker exec ringfence /ringfence token create ann --role admin)\n"+
+		"If you reach the node at another address than %s, add --server HOST:PORT.",
+		s.app.Name, joinAddr(s.host, port))
 }

@@ -42,7 +42,7 @@ func TestSelfSetupRefusesWrongSettingsBeforeItWrites(t *testing.T) {
 	fails(t, s.setUpItself(), "not a DNS name")
 }
 
-func TestSelfSetupKeepsItsLoginUntilTheNodeServes(t *testing.T) {
+func TestSelfSetupKeepsItsAuthorityAfterAKill(t *testing.T) {
 	s := newServer(t)
 	fails(t, s.setUpItself("--move-pause=0"), "--move-pause")
 	authority := s.read("tls/ca.crt")
@@ -56,6 +56,26 @@ func TestSelfSetupKeepsItsLoginUntilTheNodeServes(t *testing.T) {
 	if s.read("tls/ca.crt") != authority {
 		t.Error("the second start has replaced the CA")
 	}
+}
+
+func TestSelfSetupLogsNoToken(t *testing.T) {
+	s := newServer(t)
+	s.node = cmdtest.Start(t, cmdtest.Command(t.Context(), "node", "--setup", s.dir,
+		"--listen", s.Listen, "--web", s.Web, "--shards=2", "--timing=slow"), nil)
+	s.node.AwaitLine(t, "If you reach the node")
+	log := s.node.Out.String()
+	if strings.Contains(log+s.read("setup.json"), "rf1_") {
+		t.Errorf("the log or setup.json has a token:\n%s", log)
+	}
+
+	// Within the image, commands find these flags by themselves.
+	_, command, _ := strings.Cut(log, " /ringfence ")
+	command, _, _ = strings.Cut(command, ")")
+	created := cmdtest.Run(t, append(strings.Fields(command), "--server", s.Listen,
+		"--tls", s.path("tls"))...)
+	created.Want(t, 0)
+	t.Setenv(shell.LoginEnv, strings.TrimSpace(created.Stdout))
+	cmdtest.Run(t, "token", "list", "--server", s.Listen).Want(t, 0)
 }
 
 func TestSelfSetupFoundsNoSecondCluster(t *testing.T) {
