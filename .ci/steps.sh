@@ -346,6 +346,7 @@ step_systemd() {
   old=$(binary_of "$last_release")
   go build -o "$programs/new" ./cmd/ringfence
   cp -f "$old" "$programs/old"
+  git show "$last_release:cmd/ringfence/deploy/ringfence.service" >"$programs/old.service"
   RINGFENCE_TEST_DEBIAN=$root RINGFENCE_TEST_PROGRAMS=$programs run_own_tests
 }
 

@@ -20,6 +20,8 @@ func TestComposeStartsThreePrivateNodes(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(read(t, files+"compose.yaml")), &file); err != nil {
 		t.Fatal(err)
 	}
+	checkArgs(t, file.Services["certs"].Command)
+	delete(file.Services, "certs")
 	if len(file.Services) != 3 {
 		t.Fatalf("%d services, want 3", len(file.Services))
 	}
@@ -39,8 +41,8 @@ func TestComposeStartsThreePrivateNodes(t *testing.T) {
 		if !slices.Contains(s.Volumes, name+":/var/lib/ringfence") {
 			t.Errorf("%s has no volume of its own: %q", name, s.Volumes)
 		}
-		if !strings.HasPrefix(s.Environment["RINGFENCE_TOKEN"], "${RINGFENCE_TOKEN:?") {
-			t.Errorf("%s starts without a token", name)
+		if !slices.Contains(s.Volumes, "certs:"+s.Environment["RINGFENCE_TLS"]+":ro") {
+			t.Errorf("%s starts without the CA", name)
 		}
 		for _, port := range s.Ports {
 			if !strings.HasPrefix(port, "127.0.0.1:") {

@@ -164,15 +164,20 @@ func TestPodsUseAnImageThatIsOnTheirMachine(t *testing.T) {
 	}
 }
 
-// podWith runs the command in the comment of kubernetes.yaml that turns on the lines with a mark.
-func podWith(t *testing.T, mark string) corev1.PodSpec {
+// podWith runs the commands in the comment of kubernetes.yaml that turn on the lines with marks.
+func podWith(t *testing.T, marks ...string) corev1.PodSpec {
 	t.Helper()
-	script := regexp.MustCompile("sed -i ('/# " + mark + "[^']+') kubernetes.yaml").
-		FindStringSubmatch(read(t, files+"kubernetes.yaml"))
-	if script == nil {
-		t.Fatalf("kubernetes.yaml has no command for %s", mark)
+	args := []string{"-e", ""}
+	for _, mark := range marks {
+		script := regexp.MustCompile("sed -i '(/# " + mark + "[^']+)' kubernetes.yaml").
+			FindStringSubmatch(read(t, files+"kubernetes.yaml"))
+		if script == nil {
+			t.Fatalf("kubernetes.yaml has no command for %s", mark)
+		}
+		args = append(args, "-e", script[1])
 	}
-	out, err := exec.Command("sed", strings.Trim(script[1], "'"), files+"kubernetes.yaml").Output()
+
+	out, err := exec.Command("sed", append(args, files+"kubernetes.yaml")...).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -180,9 +185,26 @@ func podWith(t *testing.T, mark string) corev1.PodSpec {
 	return set.Spec.Template.Spec
 }
 
+// checkSecret fails unless the node has a Secret at dir, which only its group may read.
+func checkSecret(t *testing.T, pod corev1.PodSpec, dir, secret string) {
+	t.Helper()
+	for _, m := range pod.Containers[0].VolumeMounts {
+		for _, v := range pod.Volumes {
+			if m.MountPath == dir && v.Name == m.Name && v.Secret.SecretName == secret &&
+				*v.Secret.DefaultMode == 0o440 {
+				return
+			}
+		}
+	}
+	t.Errorf("the node lacks the Secret %s at %s", secret, dir)
+}
+
 func TestKubernetesWithBackup(t *testing.T) {
-	node := podWith(t, "BACKUP").Containers[0]
+	pod := podWith(t, "BACKUP")
+	checkSecret(t, pod, "/backup-key", "ringfence-backup-key")
+	node := pod.Containers[0]
 	if !slices.Contains(node.Args, "--backup=$(BACKUP_URL)") || len(node.EnvFrom) != 1 ||
+		!slices.Contains(node.Args, "--backup-key-file=/backup-key/backup.key") ||
 		node.EnvFrom[0].SecretRef.Name != "ringfence-backup" {
 		t.Errorf("the node has %q and %v", node.Args, node.EnvFrom)
 	}
@@ -190,11 +212,11 @@ func TestKubernetesWithBackup(t *testing.T) {
 }
 
 func TestKubernetesWithRestore(t *testing.T) {
-	pod := podWith(t, "RESTORE")
+	pod := podWith(t, "BACKUP", "RESTORE")
 	first, node := pod.InitContainers[0], pod.Containers[0]
 	checkArgs(t, first.Args)
 	for _, arg := range node.Args {
-		shared := strings.HasPrefix(arg, "--data=") || strings.HasPrefix(arg, "--bootstrap-expect=")
+		shared := regexp.MustCompile("^--(data|bootstrap-expect|backup-key-file)=").MatchString(arg)
 		if shared && !slices.Contains(first.Args, arg) {
 			t.Errorf("the init container lacks %s", arg)
 		}
@@ -217,14 +239,13 @@ func TestKubernetesWithZones(t *testing.T) {
 	}
 }
 
-func TestKubernetesWithTLS(t *testing.T) {
-	pod := podWith(t, "TLS")
-	node := pod.Containers[0]
-	mount := node.VolumeMounts[len(node.VolumeMounts)-1]
-	if !slices.Contains(node.Env, corev1.EnvVar{Name: "RINGFENCE_TLS", Value: mount.MountPath}) ||
-		len(pod.Volumes) != 2 || pod.Volumes[1].Name != mount.Name ||
-		pod.Volumes[1].Secret.SecretName != "ringfence-tls" {
-		t.Errorf("the node has %v, %v and %v", node.Env, node.VolumeMounts, pod.Volumes)
+func TestPodsHaveTLS(t *testing.T) {
+	checkSecret(t, podWith(t), "/tls", "ringfence-tls")
+	pod := podWith(t, "BACKUP", "RESTORE")
+	for _, c := range slices.Concat(pod.InitContainers, pod.Containers) {
+		if !slices.Contains(c.Env, corev1.EnvVar{Name: "RINGFENCE_TLS", Value: "/tls"}) {
+			t.Errorf("container %s has %v", c.Name, c.Env)
+		}
 	}
 }
 

@@ -18,13 +18,16 @@ func TestSystemdUnit(t *testing.T) {
 		}
 	}
 	command := strings.Fields(strings.NewReplacer("${JOIN}", "10.0.0.5:7421,10.0.0.6:7421",
-		"${EXPECT}", strings.TrimPrefix(unit["Environment"], "EXPECT="),
+		"${EXPECT}", "3",
 		"$FLAGS", "--http=127.0.0.1:7422", "$ZONE", "--zone=a", "$BACKUP",
 		"--backup=/mnt/ringfence-backup").Replace(unit["ExecStart"]))
 	if len(command) == 0 {
 		t.Fatal("ExecStart is missing")
 	}
 	checkArgs(t, command[1:])
+	if !strings.Contains(text, "\nEnvironment=RINGFENCE_TLS=") {
+		t.Error("the unit starts a node without TLS")
+	}
 	grace, err := time.ParseDuration(unit["TimeoutStopSec"] + "s")
 	if err != nil {
 		t.Fatal(err)

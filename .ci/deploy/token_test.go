@@ -1,12 +1,14 @@
 package deploy
 
 import (
+	"io/fs"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-// Without a token, a node trusts a proxy on its machine.
+// Without a token, a node trusts a local proxy that runs as root or as its own user.
 func TestEveryDeploymentHasAToken(t *testing.T) {
 	withToken := regexp.MustCompile(`node\W+--data=.*--admin-token-file=` + tokenFile)
 	for _, name := range []string{"Dockerfile", "ringfence.service", page} {
@@ -27,4 +29,17 @@ func TestEveryDeploymentHasAToken(t *testing.T) {
 		}
 	}
 	t.Error("kubernetes.yaml has no RINGFENCE_TOKEN")
+}
+
+func TestNoDeploymentIsOpen(t *testing.T) {
+	err := fs.WalkDir(os.DirFS(files), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && !d.IsDir() &&
+			strings.Contains(strings.ToLower(read(t, files+name)), "insecure") {
+			t.Errorf("%s starts a node without TLS", name)
+		}
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -84,18 +84,12 @@ func startNode(t *testing.T, args []string) *cmdtest.Output {
 
 // commandsOf returns the command lines of a page that match a pattern, without their comments.
 // If the page has the marker "run", only that part counts.
-func commandsOf(t *testing.T, name, pattern string) []string {
-	t.Helper()
-	return commandsOfPart(t, name, "run", pattern)
-}
-
-// commandsOfPart is commandsOf with another marker.
-func commandsOfPart(t *testing.T, name, part, pattern string) (lines []string) {
+func commandsOf(t *testing.T, name, pattern string) (lines []string) {
 	t.Helper()
 	command := regexp.MustCompile(`(?m)^    (` + pattern + `)[^#\n]*`)
 	text := page(t, name)
-	if strings.Contains(text, "<!-- test: "+part+" -->") {
-		text = pagetest.FindPart(t, text, part)
+	if strings.Contains(text, "<!-- test: run -->") {
+		text = pagetest.FindPart(t, text, "run")
 	}
 	for _, line := range command.FindAllString(text, -1) {
 		lines = append(lines, strings.TrimSpace(line))
@@ -134,7 +128,6 @@ func TestManualOfOneNode(t *testing.T) {
 		[]string{"ringfence call Sheet/berlin Fill 0"},
 		commandsOf(t, "docs/export.md", "ringfence"),
 		commandsOf(t, "docs/reference.md", "ringfence"),
-		commandsOfPart(t, "docs/containers.md", "pods", "ringfence cert issue"),
 		commandsOf(t, "../transport/web/README.md", "curl"),
 		[]string{"ringfence call Sheet/ada Fill 0"},
 		commandsOf(t, "../actor/sqlite/README.md", "ringfence"))

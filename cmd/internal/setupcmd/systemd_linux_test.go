@@ -24,7 +24,7 @@ import (
 // The step systemd of .ci/run sets these. Flags would not reach the run in its own namespace.
 var (
 	debianRoot = os.Getenv("RINGFENCE_TEST_DEBIAN")   // from debootstrap
-	programs   = os.Getenv("RINGFENCE_TEST_PROGRAMS") // a directory with new and old
+	programs   = os.Getenv("RINGFENCE_TEST_PROGRAMS") // a directory with new, old and old.service
 )
 
 // secondDay is an internet whose servers run systemd.
@@ -40,7 +40,7 @@ func newSecondDay(t *testing.T) *secondDay {
 	check(t, os.Chmod(w.nas, 0o755))
 	check(t, os.Mkdir(filepath.Join(w.nas, "export"), 0o755))
 	check(t, os.WriteFile(filepath.Join(w.nas, "up"), nil, 0o644))
-	for _, name := range []string{"new", "old"} {
+	for _, name := range []string{"new", "old", "old.service"} {
 		cmdtest.Host{}.Shell(t, "cp "+filepath.Join(programs, name)+" "+w.nas)
 	}
 	return w
@@ -134,6 +134,39 @@ func TestUpgradeAndRemovalUnderSystemd(t *testing.T) {
 		"! pidof ringfence"); left != "/etc/ringfence/backup.key\n" {
 		t.Errorf("the removal has left:\n%s", left)
 	}
+}
+
+// readCommands returns a marked part of the page Containers, for a cluster of one host.
+func readCommands(t *testing.T, part string) string {
+	text := pagetest.FindPart(t, pagetest.Read(t, "../../docs/containers.md"), part)
+	return regexp.MustCompile(`echo JOIN=\S+`).ReplaceAllLiteralString(text,
+		`printf '%s\n' JOIN=127.0.0.1:7421 EXPECT=1 FLAGS=--timing=slow`)
+}
+
+func TestSuppliedUnitUpgradesAndTurnsTLSOn(t *testing.T) {
+	if !isolateWithSystemd(t) {
+		return
+	}
+	w := newSecondDay(t)
+	w.addServer("one", "old")
+	cmdtest.Host{}.Shell(t, "cp ../../ringfence/deploy/ringfence.service "+w.nas)
+	const call = "ringfence call Counter/a Increment 100"
+	unit := readCommands(t, "unit")
+
+	// The last release's unit has no TLS.
+	w.do("one", readCommands(t, "keys")+"cp /nas/old.service ringfence.service")
+	w.do("one", regexp.MustCompile(`.*/tls.*`).ReplaceAllString(unit, "mkdir -p /etc/ringfence"))
+	says(t, w.do("one", call), "100")
+
+	w.do("one", "install ringfence /usr/local/bin; systemctl restart --no-block ringfence")
+	w.await("one", "journalctl -u ringfence", "RINGFENCE_INSECURE=1")
+	w.do("one", "echo RINGFENCE_INSECURE=1 >> /etc/default/ringfence; systemctl restart ringfence")
+	says(t, w.do("one", call), "200")
+
+	w.do("one", "systemctl stop ringfence; cp /nas/ringfence.service .")
+	w.do("one", strings.Replace(unit, "useradd", "# useradd", 1))
+	says(t, w.do("one", call+" --tls /etc/ringfence/tls"), "300")
+	says(t, w.do("one", "! "+call), "--tls")
 }
 
 var workerURL = regexp.MustCompile(`Its URL is (\S+)`)

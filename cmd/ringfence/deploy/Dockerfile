@@ -21,6 +21,7 @@ ENV RINGFENCE_SERVER=127.0.0.1:7420
 # Swarm kills an unhealthy container, and a new node may be unready for longer than --replace-after.
 HEALTHCHECK --start-period=15m --timeout=10s CMD ["/ringfence", "probe", "http://127.0.0.1:7422/readyz"]
 ENTRYPOINT ["/ringfence"]
-# The node sets itself up, unless that token file is mounted or the volume has other data.
+# The node sets itself up. If that token file is mounted or the volume has other data, it needs
+# RINGFENCE_TLS instead.
 CMD ["node", "--data=/var/lib/ringfence/node", "--listen=0.0.0.0:7420", \
     "--admin-token-file=/etc/ringfence/token", "--setup=/var/lib/ringfence"]

@@ -11,7 +11,6 @@ services:
       - --cluster-name=${COMPOSE_PROJECT_NAME}
       # Not the whole network, or any container there could choose a visitor's address.
       - --trusted-proxies=${PROXY_ADDRESS:-172.30.0.2}
-      - --proxy-headers=none
     environment:
       RINGFENCE_NAME: ${RINGFENCE_NAME:-localhost}
     ports: ["${PORT:-7420}:7420"] # for login and deploy; it needs a token

@@ -1,8 +1,14 @@
 # Three nodes, each on its own machine. For a new cluster, prefer the Helm chart beside this file.
-# Put in your image and the size of your disks, and create a token as cmd/docs/containers.md shows:
+# Put in your image and the size of your disks, and create a CA and an admin token:
 #
+#   ringfence cert init shop
+#   (umask 077; head -c 24 /dev/urandom | base64 > token)
+#   kubectl create secret generic ringfence-tls --from-file=certs
 #   kubectl create secret generic ringfence-token --from-file=token
 #   kubectl apply -f kubernetes.yaml
+#
+# A running cluster without TLS cannot change to this file pod by pod: the rollout stops at the
+# first one. Follow "A cluster without TLS" in cmd/docs/containers.md.
 #
 # A second cluster in the namespace needs another --cluster-name. With kustomization.yaml, point an
 # Ingress at ringfence-web and set --console-host and --trusted-proxies; a second Worker needs routes.
@@ -17,27 +23,23 @@
 # Upgrade with `kubectl set image statefulset/ringfence '*=shop:2'`. For a canary, first set the
 # partition below to 2, and to 0 once ringfence-2 works.
 #
-# TLS, from the start. The certificate from `ringfence cert issue node all` EXPIRES AFTER A YEAR:
-#
-#   kubectl create secret generic ringfence-tls --from-file=certs/node/all
-#   sed -i '/# TLS$/s/# //' kubernetes.yaml
-#
 # Zones. Existing pods stay with their volumes. Pods need the label topology.kubernetes.io/zone, which
 # Kubernetes sets since 1.35; before that, use one StatefulSet per zone, with a fixed --zone:
 #
 #   sed -i '/# ZONES$/s/# //' kubernetes.yaml
 #
-# A backup, with BACKUP_URL and the AWS variables in backup.env:
+# A backup, with BACKUP_URL and the AWS variables in backup.env. KEEP A COPY OF THE KEY ELSEWHERE:
 #
+#   ringfence backup keygen > backup.key
+#   kubectl create secret generic ringfence-backup-key --from-file=backup.key
 #   kubectl create secret generic ringfence-backup --from-env-file=backup.env
 #   sed -i '/# BACKUP$/s/# //' kubernetes.yaml
 #
-# A restore whenever all volumes are empty. Keep the init container's image, --bootstrap-expect, backup
-# key and mounts like the node's, and run the command for TLS afterwards if you use that. To go back
-# in time, scale to 0, delete the volumes, add --at=BOOKMARK, and scale up. REMOVE --at AND --cluster
-# AFTERWARDS, or the next recovery restores that old state again.
+# A restore of that backup whenever all volumes are empty. Keep the init container's image,
+# --bootstrap-expect and mounts like the node's. To go back in time, scale to 0, delete the volumes,
+# add --at=BOOKMARK, --replace and --yes, and scale up. Then remove them, or the next recovery fails.
 #
-#   sed -i '/# RESTORE/s/^\( \+\)# /\1/' kubernetes.yaml
+#   sed -i '/# RESTORE$/s/# //' kubernetes.yaml
 apiVersion: v1
 kind: Service
 metadata:
@@ -53,7 +55,7 @@ spec:
   ports:
     - {name: gossip, port: 7421}
 ---
-# For programs and commands: --server ringfence:7420
+# For programs and commands, with a token or a certificate: --server ringfence:7420
 apiVersion: v1
 kind: Service
 metadata:
@@ -132,13 +134,14 @@ spec:
       #       - --if-empty # RESTORE
       #       - --data=/var/lib/ringfence/node # RESTORE
       #       - --from=$(BACKUP_URL) # RESTORE
+      #       - --backup-key-file=/backup-key/backup.key # RESTORE
       #       - --pod=$(POD_NAME) # RESTORE
       #       - --peers=ringfence-nodes:7420 # RESTORE
       #       - --bootstrap-expect=3 # RESTORE
       #     envFrom: [{secretRef: {name: ringfence-backup}}] # RESTORE
       #     env: # RESTORE
       #       - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}} # RESTORE
-      #       # - {name: RINGFENCE_TLS, value: /tls} # RESTORE # TLS
+      #       - {name: RINGFENCE_TLS, value: /tls} # RESTORE
       #     resources: {requests: {cpu: "1", memory: 2Gi}, limits: {memory: 2Gi}} # RESTORE
       #     securityContext: # RESTORE
       #       allowPrivilegeEscalation: false # RESTORE
@@ -147,7 +150,8 @@ spec:
       #     volumeMounts: # RESTORE
       #       - {name: data, mountPath: /var/lib/ringfence} # RESTORE
       #       - {name: tmp, mountPath: /tmp} # RESTORE
-      #       # - {name: tls, mountPath: /tls, readOnly: true} # RESTORE # TLS
+      #       - {name: tls, mountPath: /tls, readOnly: true} # RESTORE
+      #       - {name: backup-key, mountPath: /backup-key, readOnly: true} # RESTORE
       containers:
         - name: ringfence
           image: ringfence:latest
@@ -163,6 +167,7 @@ spec:
             - --cluster-name=$(POD_NAMESPACE) # a new pod may get another cluster's old address
             # - --zone=$(ZONE) # ZONES
             # - --backup=$(BACKUP_URL) # BACKUP
+            # - --backup-key-file=/backup-key/backup.key # BACKUP
           # envFrom: [{secretRef: {name: ringfence-backup}}] # BACKUP
           env:
             - name: POD_IP
@@ -174,14 +179,14 @@ spec:
             # - name: ZONE # ZONES
             #   valueFrom: # ZONES
             #     fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"} # ZONES
-            - name: RINGFENCE_TOKEN # for the console and /v1/admin/
+            - name: RINGFENCE_TOKEN # so that /v1/admin/ trusts no sidecar or forwarded port
               valueFrom:
                 secretKeyRef: {name: ringfence-token, key: token}
             - name: RINGFENCE_STOP_DELAY # Services learn late that a pod stops
               value: 10s
             - name: GOMEMLIMIT
               value: 1800MiB # a tenth below the limit
-            # - {name: RINGFENCE_TLS, value: /tls} # TLS
+            - {name: RINGFENCE_TLS, value: /tls}
           ports:
             - {name: calls, containerPort: 7420}
             - {name: gossip, containerPort: 7421}
@@ -211,10 +216,12 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/ringfence}
             - {name: tmp, mountPath: /tmp}
-            # - {name: tls, mountPath: /tls, readOnly: true} # TLS
+            - {name: tls, mountPath: /tls, readOnly: true}
+            # - {name: backup-key, mountPath: /backup-key, readOnly: true} # BACKUP
       volumes:
         - {name: tmp, emptyDir: {}} # for imports, and for copying and verifying backups
-        # - {name: tls, secret: {secretName: ringfence-tls}} # TLS
+        - {name: tls, secret: {secretName: ringfence-tls, defaultMode: 0440}}
+        # - {name: backup-key, secret: {secretName: ringfence-backup-key, defaultMode: 0440}} # BACKUP
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -1,5 +1,4 @@
-# kubernetes.yaml with Workers, TLS, tokens and a web port, for a new cluster.
-# cmd/docs/containers.md has the commands.
+# kubernetes.yaml with Workers and a web port. cmd/docs/containers.md has the commands.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources: [kubernetes.yaml, kubernetes.web.yaml]
@@ -7,25 +6,9 @@ patches:
   - target: {kind: StatefulSet, name: ringfence}
     patch: |
       - {op: add, path: &args /spec/template/spec/containers/0/args/-, value: --workers}
-      - {op: add, path: *args, value: --fetch-allow=public}
       - {op: add, path: *args, value: "--web=:7423"}
       - {op: add, path: *args, value: --console-host=localhost} # your DNS name
-      - {op: add, path: *args, value: --proxy-headers=none}
       # - {op: add, path: *args, value: --trusted-proxies=10.0.5.0/24} # your ingress
-  - patch: |
-      apiVersion: apps/v1
-      kind: StatefulSet
-      metadata: {name: ringfence}
-      spec:
-        template:
-          spec:
-            containers:
-              - name: ringfence
-                env: [{name: RINGFENCE_TLS, value: /tls}]
-                volumeMounts: [{name: tls, mountPath: /tls, readOnly: true}]
-            volumes: [{name: tls, secret: {secretName: ringfence-tls}}]
-  - target: {kind: StatefulSet, name: ringfence}
-    patch: |
       - op: add
         path: /spec/template/spec/containers/0/ports/-
         value: {name: web, containerPort: 7423}
