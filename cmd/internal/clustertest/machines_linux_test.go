@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -85,9 +86,15 @@ func (s *server) status(at string) int {
 	return r.StatusCode
 }
 
+// readMachineCommands returns the manual's lines: for the keys, for a node, and to try it.
+func readMachineCommands(t *testing.T) []string {
+	part := pagetest.FindPart(t, page(t, "README.md"), "machines")
+	return pagetest.FindAll(`(?m)^    (ringfence [^#\n]*)`, part)
+}
+
 // startClosed follows the manual, and returns its command line for a node.
 func startClosed(t *testing.T, servers []*server, flags string) string {
-	lines := commandsOfPart(t, "README.md", "machines", "ringfence ")
+	lines := readMachineCommands(t)
 	servers[0].run(lines[0])
 	for _, s := range servers[1:] {
 		s.Shell(t, "cp -a "+filepath.Join(servers[0].dir, "certs")+" "+s.dir)
@@ -168,7 +175,7 @@ func TestUpgradeOfAnOpenCluster(t *testing.T) {
 		return
 	}
 	servers := newServers(t)
-	line := withoutTLS(commandsOfPart(t, "README.md", "machines", "ringfence node")[0])
+	line := withoutTLS(readMachineCommands(t)[1])
 	for _, s := range servers {
 		s.binary = os.Getenv(releaseEnv)
 		s.start(line)
