@@ -121,7 +121,7 @@ func TestNodesOnSeveralMachinesAreClosedToAStranger(t *testing.T) {
 		return
 	}
 	servers := newServers(t)
-	line := startClosed(t, servers, " --workers --web 0.0.0.0:7423")
+	line := startClosed(t, servers, " --web 0.0.0.0:7423")
 
 	for _, s := range servers {
 		for at, isOpen := range map[string]bool{
