@@ -53,8 +53,8 @@ type Config struct {
 	CheckWeb func(context.Context) *ops.WebStatus
 	// WebMetrics, if not nil, are served with the node's own: for package cmd, too.
 	WebMetrics *admin.WebMetrics
-	// AdminToken is the bearer token that /v1/admin/ requires. Without one, only requests from this
-	// machine are served.
+	// AdminToken is the bearer token that /v1/admin/ requires. Without one, it serves only this
+	// machine, and on Linux only the node's user and root.
 	AdminToken string
 	// AdminTokenFile is a regular file with the token, in place of AdminToken. It is read again
 	// when it changes. While it is empty or missing, the last token stays in use.

@@ -38,7 +38,7 @@ func (n *Node) openEngine() (err error) {
 // connectSalvaged is a heal.ConnectFunc.
 func (n *Node) connectSalvaged(self ring.NodeID, r *ring.Ring) (heal.AskFunc, func()) {
 	p := peers.New(peers.Config{Node: self, Boot: n.self.Boot, Members: salvaged{r},
-		Dial: n.cfg.dial(), Security: n.security.connections(), Heard: func(ring.Epoch) {},
+		Dial: n.cfg.dialMember(), Security: n.security.connections(), Heard: func(ring.Epoch) {},
 		Unreachable: func(ring.NodeID) {}, Logger: component(n.log, "peers")})
 	ask := func(ctx context.Context, to ring.Member, body []byte) ([]byte, error) {
 		return p.AskAt(ctx, to.Addr, to.ID, heal.Request, body)

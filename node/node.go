@@ -344,7 +344,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		Waiting: host.Waiting,
 		Cause:   host.Cause,
 		Logger:  component(n.log, "client"),
-		Net:     n.cfg.dial(),
+		Net:     n.cfg.dialMember(),
 		TLS:     n.cfg.TLS,
 	})
 	return err
@@ -367,6 +367,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 	if err != nil {
 		return nil, err
 	}
+	pages.AnyUser = n.cfg.admitsOtherUsers()
 	described := n.cfg.Described
 	if described == nil {
 		described = classes

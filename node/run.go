@@ -66,7 +66,7 @@ func (n *Node) run(ctx context.Context) error {
 		Boot:         n.self.Boot,
 		Members:      n.known,
 		ViewOf:       n.known.viewOf,
-		Dial:         n.cfg.dial(),
+		Dial:         n.cfg.dialMember(),
 		Security:     n.security.connections(),
 		Check:        n.known.checkDialed,
 		SnapshotRate: n.cfg.SnapshotRate,
@@ -168,6 +168,9 @@ func (n *Node) openGossip(c gossip.Config) (_ *gossip.Gossip, err error) {
 	c.Logger = component(n.log, "gossip")
 	if n.cfg.Switch != nil {
 		c.Gate = n.cfg.Switch
+	}
+	if n.cfg.checksUsers() {
+		c.Guard = ownUser{}
 	}
 	if c.Transport, err = n.security.gossip(); err != nil {
 		return nil, err

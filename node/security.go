@@ -41,6 +41,7 @@ func openSecurity(c *Config) (s security, err error) {
 		}
 	}
 	if c.TLS == "" {
+		c.warnOfUnknownUsers(s.log)
 		return s, c.checkClosed()
 	}
 	f, err := secure.OpenForNode(c.TLS, cmp.Or(c.TLSLifetime, secure.DefaultLifetime), s.log)
@@ -66,6 +67,9 @@ func (s *security) connections() tcp.Security {
 
 // listener is connections for the --listen address, which also accepts tokens.
 func (s *security) listener(enrol secure.Enroller) tcp.Security {
+	if s.cfg.checksUsers() {
+		return ownUser{}
+	}
 	if s.files == nil {
 		return nil
 	}

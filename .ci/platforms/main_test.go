@@ -141,7 +141,7 @@ func (p platform) waitUntil(what string, holds func() bool) {
 func (p platform) startNode(flags ...string) *process {
 	p.Helper()
 	node := p.start(append([]string{"node", "--data", "data", "--shards", "4", "--replicas", "1",
-		"--workers", "--web", webAddr}, flags...)...)
+		"--insecure", "--workers", "--web", webAddr}, flags...)...)
 	p.waitUntil("the node is ready", func() bool {
 		status, _ := sendRequest("GET", "127.0.0.1:7422/readyz")
 		return status == http.StatusOK

@@ -3,14 +3,21 @@ package workers
 import (
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/cmd/internal/mail/inbox"
+	"github.com/ringfence/ringfence/transport/peercred"
 )
 
 // serveInbox implements worker.Config.DevPaths.
 func (p *process) serveInbox(w http.ResponseWriter, r *http.Request, to *program.Program) bool {
+	if err := p.checkDeveloper(r); err != nil {
+		http.Error(w, err.Error(), http.StatusForbidden)
+		return true
+	}
+
 	switch {
 	case inbox.IsDeliveryPath(r.URL.Path):
 		p.deliverPosted(w, r, to)
@@ -21,6 +28,23 @@ func (p *process) serveInbox(w http.ResponseWriter, r *http.Request, to *program
 		return false
 	}
 	return true
+}
+
+// checkDeveloper keeps other users of the machine from the paths that dev adds to the Workers' own.
+// They show sent mail and fire triggers, with --from on production's data.
+func (p *process) checkDeveloper(r *http.Request) error {
+	path := r.URL.Path
+	isAdded := path == inbox.ListPath || strings.HasPrefix(path, "/cdn-cgi/handler/") ||
+		strings.HasPrefix(path, "/cdn-cgi/local/")
+	if !isAdded || !p.cfg.ShowErrors || peercred.IsWaived() {
+		return nil
+	}
+
+	if err := peercred.CheckRequest(r); err != nil {
+		return fmt.Errorf("cannot serve this path: %w; request it as the user of dev or root, or "+
+			"start dev with RINGFENCE_INSECURE=1", err)
+	}
+	return nil
 }
 
 func (p *process) deliverPosted(w http.ResponseWriter, r *http.Request, to *program.Program) {

@@ -101,7 +101,7 @@ type Config struct {
 	Node     ring.NodeID
 	Addr     string // where the node listens, as others reach it
 	HTTPAddr string // "" if it serves no HTTP
-	// AdminToken is the bearer token for /v1/admin/. If it is "", only this machine has access.
+	// AdminToken is the bearer token for /v1/admin/. If it is "", only local requests are served.
 	AdminToken  string
 	NewestToken func() string // if not nil, it replaces AdminToken
 	HTTPTLS     *tls.Config   // nil: the port speaks HTTP

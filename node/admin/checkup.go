@@ -66,7 +66,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	if w := out.Workers; w != nil {
 		w.FetchUnrestricted = a.cfg.FetchUnrestricted
 		w.ProxiesUnrestricted = a.cfg.ProxiesUnrestricted
-		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == ""
+		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == "" && a.cfg.Origins.AnyUser
 	}
 	if a.cfg.Files != nil {
 		out.Files = a.cfg.Files()

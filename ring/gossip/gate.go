@@ -23,6 +23,20 @@ type open struct{}
 func (open) Open() bool                { return true }
 func (open) Conn(nc net.Conn) net.Conn { return nc }
 
+// Guard decides with whom a node gossips in plain text. Its methods are called from many goroutines.
+type Guard interface {
+	CheckAccepted(net.Conn) error
+	CheckDialed(net.Conn) error
+	CheckPacket(from, to net.Addr) error
+}
+
+// unguarded is the Guard that refuses nobody.
+type unguarded struct{}
+
+func (unguarded) CheckAccepted(net.Conn) error    { return nil }
+func (unguarded) CheckDialed(net.Conn) error      { return nil }
+func (unguarded) CheckPacket(_, _ net.Addr) error { return nil }
+
 // streamsMost is how many incoming streams are served at a time. memberlist has no limit, and each
 // stream may make it unpack 40 MiB before it checks the contents.
 const streamsMost = 16
@@ -31,10 +45,13 @@ const streamsMost = 16
 type gated struct {
 	*memberlist.NetTransport
 	gate    Gate
+	guard   Guard
+	addr    net.Addr // of the UDP port
 	packets chan *memberlist.Packet
 	streams chan net.Conn
 	serving chan struct{} // semaphore: one slot per stream being served
 	unknown *strangers
+	barred  *strangers      // refused by guard; counted apart, so that they keep no node out
 	ctx     context.Context // ends with Shutdown
 	stop    context.CancelFunc
 	wg      sync.WaitGroup // of pass and serve
@@ -52,7 +69,10 @@ func (s served) Close() error {
 }
 
 // newGated binds the addresses as memberlist would, and writes the chosen port to mc.
-func newGated(mc *memberlist.Config, gate Gate, log *slog.Logger) (*gated, error) {
+func newGated(mc *memberlist.Config, gate Gate, guard Guard, log *slog.Logger) (*gated, error) {
+	if guard == nil {
+		guard = unguarded{}
+	}
 	if gate == nil {
 		gate = open{}
 	}
@@ -80,6 +100,9 @@ func newGated(mc *memberlist.Config, gate Gate, log *slog.Logger) (*gated, error
 	t := &gated{
 		NetTransport: nt,
 		gate:         gate,
+		guard:        guard,
+		addr:         &net.UDPAddr{IP: net.ParseIP(mc.BindAddr), Port: mc.BindPort},
+		barred:       newStrangers(log),
 		packets:      make(chan *memberlist.Packet),
 		streams:      make(chan net.Conn),
 		serving:      make(chan struct{}, streamsMost),
@@ -98,6 +121,11 @@ func (t *gated) pass() {
 			if !t.gate.Open() {
 				continue
 			}
+			if err := t.guard.CheckPacket(p.From, t.addr); err != nil {
+				// No warning: the last packets of a node that has stopped end here too.
+				t.barred.log.Debug("a gossip packet was refused", "from", p.From, "error", err)
+				continue
+			}
 			select {
 			case t.packets <- p:
 			case <-t.ctx.Done():
@@ -114,6 +142,11 @@ func (t *gated) pass() {
 // serve passes a stream to memberlist when its first byte has arrived and a slot is free.
 // memberlist closes each stream within its own timeout.
 func (t *gated) serve(raw net.Conn) {
+	if err := t.guard.CheckAccepted(raw); err != nil {
+		t.bar(raw, err)
+		return
+	}
+
 	leave := t.unknown.enter(raw)
 	if leave == nil {
 		return
@@ -142,6 +175,26 @@ func (t *gated) serve(raw net.Conn) {
 	}
 }
 
+// bar tells the peer of a stream why the guard has refused it, and closes the stream.
+func (t *gated) bar(raw net.Conn, why error) {
+	leave := t.barred.enter(raw)
+	if leave == nil {
+		return
+	}
+	defer leave()
+	defer raw.Close()
+	defer context.AfterFunc(t.ctx, func() { _ = raw.Close() })()
+
+	nc, err := begun(raw)
+	if err != nil { // such as a probe, which closes at once
+		t.barred.refused(raw, err)
+		return
+	}
+	t.barred.refused(raw, why)
+	_ = nc.SetDeadline(time.Now().Add(acceptTime))
+	refuse(nc, why)
+}
+
 func (t *gated) PacketCh() <-chan *memberlist.Packet { return t.packets }
 func (t *gated) StreamCh() <-chan net.Conn           { return t.streams }
 
@@ -165,6 +218,10 @@ func (t *gated) DialTimeout(addr string, timeout time.Duration) (net.Conn, error
 func (t *gated) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
 	nc, err := t.NetTransport.DialAddressTimeout(a, timeout)
 	if err != nil {
+		return nil, err
+	}
+	if err := t.guard.CheckDialed(nc); err != nil {
+		_ = nc.Close()
 		return nil, err
 	}
 	return t.gate.Conn(nc), nil

@@ -21,7 +21,7 @@ func newPlain(t *testing.T, log slog.Handler) (g *gated, connect func() net.Conn
 	t.Helper()
 	mc := memberlist.DefaultLocalConfig()
 	mc.BindAddr, mc.BindPort = "127.0.0.1", 0
-	g, err := newGated(mc, nil, slog.New(log))
+	g, err := newGated(mc, nil, nil, slog.New(log))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,9 +30,10 @@ type Config struct {
 	Seeds     []string        // addresses to join; retried indefinitely
 	Known     func() []string // returns more addresses to try; may be nil
 	Logger    *slog.Logger
-	Fast      bool // timing for a single machine: deaths are noticed in about a second
-	Gate      Gate // nil lets everything pass
-	// Transport carries gossip in place of sockets, if it is not nil. Gate is ignored then. Gossip
+	Fast      bool  // timing for a single machine: deaths are noticed in about a second
+	Gate      Gate  // nil lets everything pass
+	Guard     Guard // nil refuses nobody
+	// Transport carries gossip in place of sockets, Gate and Guard, if it is not nil. Gossip
 	// shuts it down, even if Start fails, and maybe twice.
 	Transport memberlist.NodeAwareTransport
 	Rejoin    time.Duration // pause between attempts while other members are in view. Default 10 s.

@@ -71,7 +71,7 @@ func (g *Gossip) memberlistConfig() (*memberlist.Config, error) {
 		mc.Transport = screen(g.cfg.Transport, g.checkMember)
 		return mc, nil
 	}
-	t, err := newGated(mc, g.cfg.Gate, g.log)
+	t, err := newGated(mc, g.cfg.Gate, g.cfg.Guard, g.log)
 	if err != nil {
 		return nil, err
 	}

@@ -40,7 +40,7 @@ func TestShutdownClosesSilentConnections(t *testing.T) {
 	t.Run("plain", func(t *testing.T) {
 		mc := memberlist.DefaultLocalConfig()
 		mc.BindAddr, mc.BindPort = "127.0.0.1", 0
-		g, err := newGated(mc, accepted, slog.New(slog.DiscardHandler))
+		g, err := newGated(mc, accepted, nil, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -1,11 +1,13 @@
 package web
 
 import (
+	"errors"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/transport/peercred"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -21,7 +23,12 @@ type gate struct {
 
 func newGate(c Config) (*gate, error) {
 	pages, err := origin.New(c.Origins)
-	return &gate{Config: c, pages: pages}, err
+	if err != nil {
+		return nil, err
+	}
+
+	pages.AnyUser = c.Insecure || peercred.IsWaived()
+	return &gate{Config: c, pages: pages}, nil
 }
 
 // admit checks access, and returns the request with its caller set. If done is true, admit has
@@ -49,7 +56,7 @@ func (g *gate) admit(w http.ResponseWriter, r *http.Request) (_ *http.Request, d
 		// and give out the stored replies of other users. A middleware may have set the caller.
 		return WithCaller(r, Caller(r)), false
 	}
-	writeError(w, g.noWay())
+	writeError(w, g.noWay(r))
 	return r, true
 }
 
@@ -69,8 +76,12 @@ func (g *gate) checkOrigin(r *http.Request) *actor.Error {
 }
 
 // noWay returns the refusal of a port without Authenticate, where no login could help.
-func (g *gate) noWay() *actor.Error {
+func (g *gate) noWay(r *http.Request) *actor.Error {
 	if g.Loopback {
+		if err := g.pages.CheckLocal(r); err != nil && !errors.Is(err, origin.ErrRemote) {
+			return g.logRefusal(refusal(actor.CodeForbidden, "cannot serve this call: %v; "+
+				"call as the node's user or root, or start it with RINGFENCE_INSECURE=1", err))
+		}
 		return g.logRefusal(refusal(actor.CodeForbidden,
 			"this port serves only calls from its own machine that use neither a proxy nor "+
 				"HTTP/1.0, and none from Workers; "+

@@ -36,8 +36,11 @@ type Config struct {
 	// Authenticate identifies the sender of a request to /v1/. Its error text is sent to the
 	// caller.
 	Authenticate func(*http.Request) (actor.Principal, error)
-	// Open allows all requests to /v1/. Loopback allows requests from this machine.
+	// Open allows all requests to /v1/. Loopback allows requests from this machine, and on Linux
+	// only those of this process's user and root.
 	Open, Loopback bool
+	// Insecure extends Loopback to all users. RINGFENCE_INSECURE=1 in the environment does the same.
+	Insecure bool
 	// Origins lists other origins whose pages may call, such as https://shop.example.com.
 	Origins []string
 	// TrustedProxies are the peers that may set the headers of Cloudflare's edge for a WebSocket to

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringfence/ringfence/transport/peercred"
 	"github.com/ringfence/ringfence/transport/web/drain"
 )
 
@@ -50,7 +51,7 @@ func serve(ctx context.Context, ln net.Listener, secure *tls.Config, h http.Hand
 		HTTP2: &http.HTTP2Config{MaxConcurrentStreams: maxStreams, MaxReadFrameSize: maxFrame,
 			MaxReceiveBufferPerStream: streamWindow, MaxReceiveBufferPerConnection: connWindow},
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
-			return context.WithValue(ctx, connKey{}, below(c))
+			return context.WithValue(peercred.ConnContext(ctx, c), connKey{}, below(c))
 		},
 	}
 	from := &listener{Listener: ln, limits: lim, secure: secure != nil, open: map[*conn]struct{}{},

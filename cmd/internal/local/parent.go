@@ -30,10 +30,16 @@ func ExitWithParent() {
 	if err != nil {
 		return
 	}
+	hasParent = true
 	// A child of this process has another parent. With the variable it would end at once.
 	os.Unsetenv(ParentEnv)
 	go WatchParent(context.Background(), parent, func() { os.Exit(1) })
 }
+
+var hasParent bool
+
+// HasParent reports whether a command such as up or dev has started this process.
+func HasParent() bool { return hasParent }
 
 // WatchParent calls end when this process is no longer a child of parent, unless ctx ends first.
 func WatchParent(ctx context.Context, parent int, end func()) {

@@ -24,6 +24,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/transport/peercred"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -91,6 +92,11 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		f.cfg.AdminTokenFile = f.tokenFile // a pipe can be read only once
 	}
 	f.cfg.HTTP = HTTPAddr(f.cfg.HTTP, f.cfg.Listen)
+	if !local.HasParent() && !peercred.IsWaived() {
+		if err := checkLocalUsers(&f.cfg, peercred.Supported()); err != nil {
+			return err
+		}
+	}
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
 	f.cfg.IsDevelopment = f.workers.under != ""
 	f.cfg.ReplicasSet, f.cfg.ShardsSet = c.Flags().Changed("replicas"), c.Flags().Changed("shards")
@@ -109,6 +115,7 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	f.cfg.Origins, f.cfg.Described = f.web.Origins, describeClasses(a)
 	f.cfg.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
+	f.web.insecure = f.cfg.Insecure
 	f.web.https.consoleHost, f.web.https.data = f.cfg.ConsoleHost, f.cfg.Data
 	if f.web.https.directory != "" && (f.workers.under == "dev" || f.cfg.From != nil) {
 		return shell.Usagef(c, "dev orders no certificates: leave --acme out")
@@ -119,8 +126,6 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	f.cfg.Workers = a.Workers.Follower()
 	f.cfg.FetchUnrestricted = f.workers.fetch.Rules == nil
 	f.cfg.ProxiesUnrestricted = f.workers.proxies.isUnrestricted()
-	f.workers.warnOnLoopback(log, &f.cfg)
-	f.workers.warnWithoutToken(log, &f.cfg)
 	f.cfg.Bundler = a.Workers
 	return nil
 }

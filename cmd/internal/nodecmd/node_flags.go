@@ -81,7 +81,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.StringVar(
 		&f.tokenFile, "admin-token-file", "",
 		"`file` with the bearer token for /v1/admin/, read again when it changes (default: "+
-			shell.TokenEnv+"); without a token, only this machine has access",
+			shell.TokenEnv+"); without a token, only the node's user and root have access",
 	)
 	fl.IntVar(
 		&f.cfg.SnapshotRate, "snapshot-rate", node.DefaultSnapshotRate,

@@ -39,6 +39,7 @@ type WebFlags struct {
 	Open     bool
 	Bench    bool
 	loopback bool // also set by `up`, not only by a flag
+	insecure bool // the node's --insecure
 	Origins  []string
 	secure   string // directory of --web-tls
 	tls      string // directory of --tls, for connections to nodes
@@ -324,7 +325,7 @@ func (p *WebPort) Handler(cl *client.Client) (http.Handler, error) {
 	c := web.Config{Client: cl, Classes: describeClasses(p.a),
 		Authenticate: p.a.Program.Authenticate,
 		Open:         p.flags.Open, Loopback: p.flags.loopback, Origins: p.flags.Origins,
-		Logger: p.log}
+		Insecure: p.flags.insecure, Logger: p.log}
 	if p.metrics != nil { // a nil pointer would not be a nil Meter
 		c.Meter = p.metrics
 	}

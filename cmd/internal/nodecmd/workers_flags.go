@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"net"
 
 	"github.com/spf13/cobra"
 
@@ -119,25 +118,6 @@ func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 		Locate: f.geoip.locator(log.With("component", "workers")),
 		Logger: log.With("component", "workers"), Secrets: f.secrets,
 		ProxyHeaders: f.proxies.headers, EmailBounces: f.email.bounces})
-}
-
-// warnOnLoopback warns of --workers without --tls. At other addresses, the node itself does.
-func (f *workersFlags) warnOnLoopback(log *slog.Logger, cfg *node.Config) {
-	host, _, _ := net.SplitHostPort(cfg.Listen) // node.New reports a mistake
-	if cfg.TLS == "" && f.under == "" && (host == "localhost" || net.ParseIP(host).IsLoopback()) {
-		log.Warn("anyone on this machine can run code on this node, and read the secrets of "+
-			"Workers", "component", "node",
-			"advice", "start all nodes with --tls, or without --workers")
-	}
-}
-
-// warnWithoutToken warns of --workers beside an admin API that trusts its machine.
-func (f *workersFlags) warnWithoutToken(log *slog.Logger, cfg *node.Config) {
-	if cfg.AdminToken == "" && cfg.HTTP != "" && f.under == "" {
-		log.Warn("the admin API has no token, so any program on this machine can deploy Workers "+
-			"and read their secrets", "component", "node",
-			"advice", "start all nodes with --admin-token-file")
-	}
 }
 
 // UnderArgs returns the flag that tells a node that up or dev runs it.

@@ -182,6 +182,9 @@ func DialServers(ctx context.Context, servers []string,
 	cl, err := client.Dial(ctx, servers, &opts)
 	if refusal, ok := errors.AsType[*transport.Refused](err); ok && opts.Token != "" {
 		return nil, fmt.Errorf("cannot log in at %s: %w", strings.Join(servers, ","), refusal)
+	} else if ok && refusal.Code == transport.CodeUntrusted && opts.TLS == "" {
+		return nil, fmt.Errorf("cannot connect to the cluster at %s: %w",
+			strings.Join(servers, ","), refusal)
 	} else if err != nil && opts.Token != "" {
 		return nil, fmt.Errorf("cannot connect to the cluster; check that its node runs, and that "+
 			"the firewall lets this machine reach it:\n%w", err)

@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -8,10 +9,15 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/transport/peercred"
 )
 
 // Rules say which pages may use a port. Its own pages always may.
 type Rules struct {
+	// AnyUser makes the requests of all users of this machine local.
+	AnyUser bool
+
 	others []string
 	cross  *http.CrossOriginProtection
 }
@@ -66,11 +72,29 @@ func showsProxy(r *http.Request) bool {
 	return !r.ProtoAtLeast(1, 1)
 }
 
-// FromHere reports whether a request counts as local. One that shows a proxy does not, because a
-// local proxy may relay it from anywhere. The Origin, if any, must be allowed or have a local host
-// name. Otherwise a foreign page could point its own name at this machine (DNS rebinding), and the
-// browser would treat the port as same-origin.
-func (p *Rules) FromHere(r *http.Request) bool {
+// ErrRemote is the error for a request that may come from another machine.
+var ErrRemote = errors.New("the request may come from another machine")
+
+// FromHere reports whether a request counts as local.
+func (p *Rules) FromHere(r *http.Request) bool { return p.CheckLocal(r) == nil }
+
+// CheckLocal returns why a request does not count as local: ErrRemote, or an error of package
+// peercred if its sender is neither the user of this process nor root.
+func (p *Rules) CheckLocal(r *http.Request) error {
+	if !p.fromThisMachine(r) {
+		return ErrRemote
+	}
+	if p.AnyUser {
+		return nil
+	}
+	return peercred.CheckRequest(r)
+}
+
+// fromThisMachine is false for a request that shows a proxy, because a local proxy may relay it
+// from anywhere. The Origin, if any, must be allowed or have a local host name. Otherwise a foreign
+// page could point its own name at this machine (DNS rebinding), and the browser would treat the
+// port as same-origin.
+func (p *Rules) fromThisMachine(r *http.Request) bool {
 	if showsProxy(r) {
 		return false
 	}

@@ -93,11 +93,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if parent := tracing.FromHeader(r.Header); parent != nil && tracing.From(r.Context()) == nil {
 		r = r.WithContext(tracing.With(r.Context(), parent))
 	}
-	if h.DevWorkers != nil && isScheduledPath(r.URL.Path) {
-		h.serveScheduled(w, r, p)
+	if h.DevPaths != nil && h.DevPaths(w, r, p) { // first, because it may refuse a trigger
 		return
 	}
-	if h.DevPaths != nil && h.DevPaths(w, r, p) {
+	if h.DevWorkers != nil && isScheduledPath(r.URL.Path) {
+		h.serveScheduled(w, r, p)
 		return
 	}
 	req := h.newRequest(r)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"strings"
@@ -17,7 +18,7 @@ import (
 )
 
 // guard decides who may use /v1/admin/: callers with the token of the node or one of the cluster,
-// or, while the node has none, this machine.
+// or, while the node has none, its own user and root on this machine.
 type guard struct {
 	token    string
 	pages    *origin.Rules
@@ -143,16 +144,24 @@ func (g *guard) isToken(given string) bool {
 	return subtle.ConstantTimeCompare([]byte(given), []byte(g.token)) == 1
 }
 
-// admitLocal admits requests from this machine. It also checks the Host header, against DNS
-// rebinding: a foreign site can point its name at this machine. The browser then treats the port as
-// the site's own, and sends no Origin header with a GET.
+// admitLocal admits local requests. It also checks the Host header, against DNS rebinding: a
+// foreign site can point its name at this machine. The browser then treats the port as the site's
+// own, and sends no Origin header with a GET.
 func (g *guard) admitLocal(r *http.Request) error {
 	host := r.Host
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
-	if g.isPublic || !g.pages.FromHere(r) || !origin.IsLocal(strings.Trim(host, "[]")) {
+	if g.isPublic || !origin.IsLocal(strings.Trim(host, "[]")) {
 		return errRemote
+	}
+
+	if err := g.pages.CheckLocal(r); errors.Is(err, origin.ErrRemote) {
+		return errRemote
+	} else if err != nil {
+		return fmt.Errorf("cannot serve this request without a token: %w; send it as the node's "+
+			"user or root, or start the node with --admin-token-file and send that token, or open "+
+			"it to other users with --insecure or RINGFENCE_INSECURE=1", err)
 	}
 	return nil
 }

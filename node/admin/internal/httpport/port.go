@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringfence/ringfence/node/admin/console"
+	"github.com/ringfence/ringfence/transport/peercred"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
@@ -35,7 +36,7 @@ const (
 
 // Config is the node behind the port.
 type Config struct {
-	// Token returns the newest token. With "", only this machine has access to API and console.
+	// Token returns the newest token. With "", only local requests reach API and console.
 	Token  func() string
 	Tokens Tokens // of the cluster; may be nil
 	// IsPublic says that the routes are served to the internet, and not on --http.
@@ -107,6 +108,7 @@ func (c *Config) Serve(ctx context.Context, ln net.Listener) error {
 		ErrorLog:                     c.quietLog(),
 		ConnState:                    (&connLimit{most: httpConns}).watch,
 		BaseContext:                  func(net.Listener) context.Context { return ctx },
+		ConnContext:                  peercred.ConnContext,
 		ReadHeaderTimeout:            httpHeaderTime,
 		ReadTimeout:                  httpHeaderTime,
 		WriteTimeout:                 httpAnswerTime,
