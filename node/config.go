@@ -179,10 +179,6 @@ type Config struct {
 	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
 	// class.
 	Workers *deploy.Follower
-	// FetchUnrestricted tells doctor that Workers run without --fetch-allow. Package cmd sets it.
-	FetchUnrestricted bool
-	// ProxiesUnrestricted tells doctor of --trusted-proxies without --proxy-headers. For package cmd.
-	ProxiesUnrestricted bool
 	// Preview, if not nil, runs the previews of the console's editor. For package cmd.
 	Preview deploy.Previewer
 

@@ -459,8 +459,6 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		OtherClusters: n.overlaps.List,
 		Restored:      restored || n.engine.Restored(), // the latter until Run has founded it
 
-		FetchUnrestricted:   n.cfg.FetchUnrestricted,
-		ProxiesUnrestricted: n.cfg.ProxiesUnrestricted,
 		Queues: func() admin.Queues {
 			return admin.Queues{Mailboxes: n.host.Mailboxes(), CPU: n.host.CPU(),
 				Backlogs: n.host.Backlogs()}

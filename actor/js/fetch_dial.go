@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
-	"sync/atomic"
+	"sync"
 	"syscall"
 	"time"
 
@@ -24,7 +24,7 @@ type fetchDialer struct {
 func (d fetchDialer) dialAllowed(ctx context.Context, network, address string) (net.Conn, error) {
 	return d.dialChecked(ctx, network, address, func(to netip.AddrPort) error {
 		if !d.rules.AllowsFetch(to) {
-			return refusedAddress{address, d.rules.SuggestRemedy(to.Addr())}
+			return refusedAddress{address, d.rules.SuggestRemedy(to)}
 		}
 		return nil
 	})
@@ -36,7 +36,10 @@ func (d fetchDialer) dialChecked(ctx context.Context, network, address string,
 	if d.rules.AllowsNothing() { // even a lookup would carry data out
 		return nil, refusedAddress{address, "replace none in --fetch-allow"}
 	}
-	var tried atomic.Bool // IPv4 and IPv6 are dialed concurrently
+
+	var mu sync.Mutex // IPv4 and IPv6 are dialed concurrently
+	var refused []netip.AddrPort
+	tried := false
 	// Control sees each address after the lookup, so no name or redirect gets past the rules.
 	dialer := net.Dialer{Timeout: 30 * time.Second, Resolver: d.resolver,
 		Control: func(_, resolved string, _ syscall.RawConn) error {
@@ -44,20 +47,31 @@ func (d fetchDialer) dialChecked(ctx context.Context, network, address string,
 			if err != nil {
 				return err
 			}
-			if err := check(to); err != nil {
-				return err
+			err = check(to)
+
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				tried = true
+			} else {
+				refused = append(refused, to)
 			}
-			tried.Store(true)
-			return nil
+			return err
 		}}
 	c, err := dialer.DialContext(ctx, network, address)
+	if _, isRefused := errors.AsType[refusedAddress](err); !isRefused {
+		return c, err
+	}
+
 	// Package net reports only the error of the first address. A server that is down would look
 	// forbidden, and the Worker would not retry.
-	if _, refused := errors.AsType[refusedAddress](err); refused && tried.Load() {
+	mu.Lock()
+	defer mu.Unlock()
+	if tried {
 		return nil, fmt.Errorf("cannot connect to %s: none of its allowed addresses answers",
 			address)
 	}
-	return c, err
+	return nil, refusedAddress{address, d.rules.SuggestRemedy(refused...)}
 }
 
 // refusedAddress is the error for an address that Config.FetchAllow does not allow.

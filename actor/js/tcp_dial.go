@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/egress"
@@ -44,27 +43,13 @@ func (rt *Runtime) checkSocket(ctx context.Context, address string, to netip.Add
 	if rules.AllowsSocket(to) || rules == nil && rt.cfg.LocalSockets && rules.AllowsFetch(to) {
 		return nil
 	}
-	return refusedAddress{address, rules.SuggestSocketRemedy(to)}
+	return refusedAddress{address, rules.SuggestRemedy(to)}
 }
 
 // dialAllowedSocket connects to one of a host's addresses that checkSocket allows.
 func (rt *Runtime) dialAllowedSocket(ctx context.Context, address string) (net.Conn, error) {
-	var mu sync.Mutex // IPv4 and IPv6 are dialed concurrently
-	var seen []netip.AddrPort
-	rules := rt.cfg.FetchAllow
-	c, err := fetchDialer{rules: rules}.dialChecked(ctx, "tcp", address,
-		func(to netip.AddrPort) error {
-			mu.Lock()
-			seen = append(seen, to)
-			mu.Unlock()
-			return rt.checkSocket(ctx, address, to)
-		})
-	mu.Lock()
-	defer mu.Unlock()
-	if _, refused := errors.AsType[refusedAddress](err); refused && len(seen) > 1 {
-		err = refusedAddress{address, rules.SuggestSocketRemedy(seen...)}
-	}
-	return c, err
+	return fetchDialer{rules: rt.cfg.FetchAllow}.dialChecked(ctx, "tcp", address,
+		func(to netip.AddrPort) error { return rt.checkSocket(ctx, address, to) })
 }
 
 // dialSocket opens a connection that ends with ctx. The database of a Hyperdrive binding is

@@ -18,7 +18,8 @@ const webPort = ":7423"
 
 // withWorkers returns the flags of nodes that run Workers, followed by more.
 func withWorkers(more ...string) []string {
-	return append([]string{"--workers", "--web", "0.0.0.0" + webPort}, more...)
+	return append([]string{"--workers", "--web", "0.0.0.0" + webPort,
+		"--fetch-allow=0.0.0.0/0,::/0"}, more...)
 }
 
 // deploy deploys a project in testdata.

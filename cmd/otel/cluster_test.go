@@ -124,7 +124,8 @@ func startWorker(t *testing.T, nodes int, config, code string) (s shop) {
 	exe, err := os.Executable()
 	check(t, err)
 	s.Cluster, err = local.Start(local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "error",
-		Log: t.Output(), Flags: []string{"--workers", "--timing", "slow", "--shards", "6"}})
+		Log: t.Output(), Flags: []string{"--workers", "--timing", "slow", "--shards", "6",
+			"--fetch-allow=127.0.0.1"}})
 	check(t, err)
 	t.Cleanup(func() { check(t, s.Kill()) })
 	_, err = s.WaitServing(t.Context())
@@ -139,7 +140,7 @@ func startWorker(t *testing.T, nodes int, config, code string) (s shop) {
 	free, err := local.FreeAddrs(1)
 	check(t, err)
 	s.gateway = free[0]
-	s.stopGateway = startProcess(t, local.Command(exe, "gateway", "--workers",
+	s.stopGateway = startProcess(t, local.Command(exe, "gateway", "--workers", "--fetch-allow=127.0.0.1",
 		"--server", s.Servers()[0], "--web", s.gateway.Listen, "--http", s.gateway.HTTP))
 	waitFor(t, "the gateway", func() bool { return hasMetric(s.gateway, "gateway_ready 1") })
 	return s

@@ -155,10 +155,6 @@ type Config struct {
 	Queues     func() Queues // may be nil
 
 	Bundler deploy.Bundler // nil without --workers
-	// FetchUnrestricted says that Workers run without --fetch-allow.
-	FetchUnrestricted bool
-	// ProxiesUnrestricted says that a node has --trusted-proxies without --proxy-headers.
-	ProxiesUnrestricted bool
 	// Holds is host.Host.OpenHolds.
 	Holds func(ring.ShardID) (*host.Holds, *actor.Error)
 	// NoteExport is host.Host.NoteExport. It may be nil.

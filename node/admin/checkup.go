@@ -64,8 +64,6 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	}
 	out.WorkersUnserved = a.cfg.Workers != nil && a.cfg.Workers.Unserved()
 	if w := out.Workers; w != nil {
-		w.FetchUnrestricted = a.cfg.FetchUnrestricted
-		w.ProxiesUnrestricted = a.cfg.ProxiesUnrestricted
 		w.NoToken = a.cfg.HTTPAddr != "" && a.token() == "" && a.cfg.Origins.AnyUser
 	}
 	if a.cfg.Files != nil {

@@ -32,35 +32,16 @@ func workersFlag(f *Facts) []ops.Finding {
 }
 
 func findExposedWorkers(f *Facts) (all []ops.Finding) {
-	var unrestricted, noToken, trusting []string
+	var noToken []string
 	for _, c := range f.Checkups {
-		if c.Workers != nil && c.Workers.FetchUnrestricted {
-			unrestricted = append(unrestricted, c.Node)
-		}
-		if c.Workers != nil && c.Workers.ProxiesUnrestricted {
-			trusting = append(trusting, c.Node)
-		}
 		if c.Workers != nil && c.Workers.NoToken {
 			noToken = append(noToken, c.Node)
 		}
-	}
-	if len(unrestricted) > 0 {
-		all = append(all, ops.Finding{Nodes: unrestricted,
-			Problem: nodes(unrestricted) + ": Workers can connect to private addresses",
-			Advice: "start nodes and gateways with --fetch-allow public, and add the ranges " +
-				"that Workers need"})
 	}
 	if len(noToken) > 0 {
 		all = append(all, ops.Finding{Nodes: noToken,
 			Problem: nodes(noToken) + ": any local program can deploy Workers and read their secrets",
 			Advice:  "give all nodes a token, with --admin-token-file or RINGFENCE_TOKEN"})
-	}
-	if len(trusting) > 0 {
-		all = append(all, ops.Finding{Nodes: trusting,
-			Problem: nodes(trusting) + ": visitors can choose the CF-* headers that Workers see, " +
-				"unless the trusted proxy clears them",
-			Advice: "start nodes and gateways with --proxy-headers none, or with the names of " +
-				"the headers that the proxy sets itself"})
 	}
 	return append(all, findPublicServices(f)...)
 }

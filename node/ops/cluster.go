@@ -243,12 +243,8 @@ type WorkersStatus struct {
 	Memory   WorkersMemory   `json:"memory,omitzero"`
 	Isolates WorkersIsolates `json:"isolates,omitzero"`
 	Triggers WorkersTriggers `json:"triggers,omitzero"`
-	// FetchUnrestricted says that a node lacks --fetch-allow, and NoToken that it serves the admin
-	// API without a token.
-	FetchUnrestricted bool `json:"fetch_unrestricted,omitempty"`
-	NoToken           bool `json:"no_token,omitempty"`
-	// ProxiesUnrestricted says that a node has --trusted-proxies without --proxy-headers.
-	ProxiesUnrestricted bool `json:"proxies_unrestricted,omitempty"`
+	// NoToken says that a node serves the admin API without a token.
+	NoToken bool `json:"no_token,omitempty"`
 	// Exposed is the Worker that answers visitors despite workers_dev = false, if one is known to.
 	Exposed string `json:"exposed,omitempty"`
 	// Progress has an entry for each Worker.

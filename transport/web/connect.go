@@ -81,7 +81,7 @@ func (h *handler) connect(w http.ResponseWriter, r *http.Request, id actor.ID) {
 // be a Worker's, which trusts the edge's headers here as it does in a request from its Worker.
 func (h *handler) chooseHeader(r *http.Request, class string) http.Header {
 	isNamed := func(c actor.Class) bool { return c.Name() == class }
-	if !h.edge.Applies(r) || slices.ContainsFunc(h.Classes, isNamed) {
+	if slices.ContainsFunc(h.Classes, isNamed) {
 		return r.Header
 	}
 	return h.edge.CleanHeader(r)

@@ -29,13 +29,11 @@ func TestVisitorsCannotSendTheEdgesHeadersToAWorkersObject(t *testing.T) {
 				t.Errorf("%s with the proxies %v: got %q", class, w.h.edge.Proxies, got)
 			}
 		}
-		wantGreeting("Room", "hello DE")
+		wantGreeting("Room", "hello ")
 		w.h.edge.Proxies = []netip.Prefix{netip.MustParsePrefix("10.9.0.0/16")}
 		wantGreeting("Room", "hello ")
 		wantGreeting("Desk", "hello DE") // a class in Go
 		w.h.edge.Proxies = []netip.Prefix{netip.MustParsePrefix("10.1.0.2/32")}
-		wantGreeting("Room", "hello DE")
-		w.h.edge.ProxyHeaders = []string{}
 		wantGreeting("Room", "hello ")
 		w.h.edge.ProxyHeaders = []string{"cf-ipcountry"}
 		wantGreeting("Room", "hello DE")

@@ -43,11 +43,10 @@ type Config struct {
 	Insecure bool
 	// Origins lists other origins whose pages may call, such as https://shop.example.com.
 	Origins []string
-	// TrustedProxies are the peers that may set the headers of Cloudflare's edge for a WebSocket to
-	// a Worker's object. If there are any, or a request comes over TLS, no other peer can.
+	// TrustedProxies are the peers that may name the visitor's address and scheme for a WebSocket
+	// to a Worker's object.
 	TrustedProxies []netip.Prefix
-	// ProxyHeaders, if not nil, limits TrustedProxies to the visitor's address and scheme, and these
-	// headers of the edge. An empty list lets no peer set any.
+	// ProxyHeaders are the other headers of Cloudflare's edge that TrustedProxies may set.
 	ProxyHeaders []string
 	// Logger gets failed calls at info level. Default: nothing is logged.
 	Logger *slog.Logger

@@ -8,12 +8,18 @@ import (
 	"strings"
 )
 
-// Rules are the value of --fetch-allow. A nil *Rules allows all addresses but link-local ones.
+// Rules are the value of --fetch-allow. A nil *Rules is for development on one machine: it allows
+// all addresses but link-local ones.
 type Rules struct {
-	public bool
-	ranges []netip.Prefix // on all ports
-	ports  []portRange
+	public    bool
+	ranges    []netip.Prefix // on all ports
+	ports     []portRange
+	isDefault bool // the flag was not given
 }
+
+// Default returns the rules of a node or gateway without the flag: only public addresses. A Worker
+// may fetch a URL that a visitor has chosen, and many services trust their machine or network.
+func Default() *Rules { return &Rules{public: true, isDefault: true} }
 
 // Parse reads a list of "public", ranges and addresses, or the single word "none". A range or an
 // address may have a port.
@@ -94,14 +100,25 @@ func (r *Rules) Allows(a netip.Addr) bool {
 	})
 }
 
-// SuggestRemedy says how to allow a refused address, and keep those that r allows. It names no
-// range: Podman's host is link-local, and its range would include a cloud's credentials.
-func (r *Rules) SuggestRemedy(a netip.Addr) string {
-	if r == nil {
-		return fmt.Sprintf("start with --fetch-allow public,%s and the private ranges that "+
-			"Workers need", findDestination(a))
+// SuggestRemedy says how to allow a refused connection, and keep those that r allows. It names all
+// addresses of the host, since the server may listen at only one of them, as with localhost. It
+// names no range: Podman's host is link-local, and its range would include a cloud's credentials.
+func (r *Rules) SuggestRemedy(refused ...netip.AddrPort) string {
+	var entries []string
+	for _, a := range refused {
+		entries = append(entries, Normalize(a).String())
 	}
-	return fmt.Sprintf("add %s to --fetch-allow", findDestination(a))
+	slices.Sort(entries)
+	to := strings.Join(slices.Compact(entries), ",")
+
+	switch {
+	case r == nil:
+		return fmt.Sprintf("start with --fetch-allow public,%s and the private ranges that "+
+			"fetch needs", to)
+	case r.isDefault:
+		return fmt.Sprintf("start nodes and gateways with --fetch-allow public,%s", to)
+	}
+	return fmt.Sprintf("add %s to --fetch-allow", to)
 }
 
 // findDestination returns the address that a connection to a reaches, in its plainest form.

@@ -62,18 +62,29 @@ func TestParseRefusesMistakes(t *testing.T) {
 
 func TestRemedyAllowsOneMoreAddress(t *testing.T) {
 	for rules, pattern := range map[*Rules]string{nil: `--fetch-allow (public,\S+)`,
-		{public: true}: `add (\S+) to`} {
+		Default(): `--fetch-allow (public,\S+)$`, {public: true}: `add (\S+) to`} {
 		for _, text := range []string{"169.254.1.2", "fe80::2%eth0", "64:ff9b::169.254.1.2"} {
-			a := netip.MustParseAddr(text)
+			a := netip.AddrPortFrom(netip.MustParseAddr(text), 80)
+			next := netip.AddrPortFrom(a.Addr().Next(), 80)
 			remedy := rules.SuggestRemedy(a)
 			flag := regexp.MustCompile(pattern).FindStringSubmatch(remedy)
 			if flag == nil {
 				t.Fatalf("%q does not match %q", remedy, pattern)
 			}
 			r, err := Parse(strings.Split(flag[1], ","))
-			if err != nil || !r.Allows(a) || r.Allows(a.Next()) {
+			if err != nil || !r.AllowsFetch(a) || r.AllowsFetch(next) {
 				t.Errorf("%s: %q leads to %v, %v", a, remedy, r, err)
 			}
+		}
+	}
+}
+
+func TestDefaultAllowsOnlyPublicAddresses(t *testing.T) {
+	for text, want := range map[string]bool{"1.1.1.1": true, "2606:4700::1": true,
+		"127.0.0.1": false, "::1": false, "0.0.0.0": false, "10.0.5.7": false, "fd00::1": false,
+		"::ffff:192.168.0.1": false, "100.64.0.1": false} {
+		if got := Default().Allows(netip.MustParseAddr(text)); got != want {
+			t.Errorf("%s: got %v", text, got)
 		}
 	}
 }

@@ -1,7 +1,6 @@
 package egress
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -70,22 +69,6 @@ func (r *Rules) AllowsSocket(to netip.AddrPort) bool {
 			func(p netip.Prefix) bool { return p.Bits() == 0 })
 	}
 	return here.Allows(to.Addr())
-}
-
-// SuggestSocketRemedy says how to allow a socket that was refused. It names all addresses of the
-// host, since the server may listen at only one of them, as with localhost.
-func (r *Rules) SuggestSocketRemedy(refused ...netip.AddrPort) string {
-	var entries []string
-	for _, a := range refused {
-		entries = append(entries, Normalize(a).String())
-	}
-	slices.Sort(entries)
-	to := strings.Join(slices.Compact(entries), ",")
-	if r == nil {
-		return fmt.Sprintf("start with --fetch-allow public,%s and the private ranges that "+
-			"fetch needs", to)
-	}
-	return fmt.Sprintf("add %s to --fetch-allow", to)
 }
 
 // Normalize returns what a connection to an address reaches, in its plainest form.

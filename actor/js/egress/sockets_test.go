@@ -45,7 +45,7 @@ func TestSocketsNeedAnEntryForAllButPublicAddresses(t *testing.T) {
 			entry := Normalize(to).String()
 			cured, err := Parse([]string{entry})
 			if err != nil || !cured.AllowsSocket(to) || cured.AllowsNothing() ||
-				!strings.Contains(r.SuggestSocketRemedy(to), entry) {
+				!strings.Contains(r.SuggestRemedy(to), entry) {
 				t.Errorf("the remedy for %s does not help: %v", to, err)
 			}
 		}

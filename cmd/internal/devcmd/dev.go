@@ -36,6 +36,7 @@ type devOptions struct {
 	asJSON   bool
 	web      nodecmd.WebFlags
 	fetch    nodecmd.FetchFlag
+	proxies  nodecmd.ProxiesFlag
 	ai       nodecmd.AIFlags
 	engine   shell.EngineFlags
 	from     node.From
@@ -81,13 +82,14 @@ copied too, without its secrets.`,
 		"print events as JSON lines, and the rest on stderr")
 	o.web.AddOrigins(c)
 	o.fetch.Add(c)
+	o.proxies.Add(c)
 	o.ai.Add(c)
 	o.engine.Add(c)
 	o.addFrom(c)
 	o.addProject(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(nodecmd.CheckLocal(c, 1, o.basePort), o.web.CheckOrigins(c),
-			o.fetch.Check(c), o.ai.Check(c), o.engine.Check(c)); err != nil {
+			o.fetch.Check(c), o.proxies.Check(c), o.ai.Check(c), o.engine.Check(c)); err != nil {
 			return err
 		}
 		if _, err := a.Logger(c); err != nil {

@@ -175,7 +175,7 @@ func (d *developer) start(ctx context.Context, exe string) error {
 	args := slices.Concat(d.args, nodecmd.UnderArgs("dev"))
 	if d.workers {
 		args = slices.Concat(args, []string{"--workers"}, d.o.fetch.Args(), d.o.ai.Args(),
-			d.o.engine.Args())
+			d.o.proxies.Args(), d.o.engine.Args())
 		if d.o.replays {
 			args = append(args, "--replay")
 		}

@@ -143,7 +143,7 @@ type Config struct {
 	LocalSockets bool
 	AI           *program.AIServer                  // nil: none
 	Proxies      []netip.Prefix                     // --trusted-proxies
-	ProxyHeaders []string                           // --proxy-headers; nil without the flag
+	ProxyHeaders []string                           // --proxy-headers
 	Locate       func(netip.Addr) location.Location // --geoip; nil: none
 	NodeJS       string                             // empty: node on the PATH
 	Logger       *slog.Logger

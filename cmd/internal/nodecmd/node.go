@@ -124,8 +124,6 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		return nil
 	}
 	f.cfg.Workers = a.Workers.Follower()
-	f.cfg.FetchUnrestricted = f.workers.fetch.Rules == nil
-	f.cfg.ProxiesUnrestricted = f.workers.proxies.isUnrestricted()
 	f.cfg.Bundler = a.Workers
 	return nil
 }

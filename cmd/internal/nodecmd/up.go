@@ -28,6 +28,7 @@ func NewUp(a *shell.App) *cobra.Command {
 	var web WebFlags
 	var backup backupcmd.Flags
 	var fetch FetchFlag
+	var proxies ProxiesFlag
 	var nodeJS shell.NodeJSFlag
 	var ai AIFlags
 	var email emailFlags
@@ -56,12 +57,13 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 	web.AddOrigins(c)
 	backup.Add(c)
 	fetch.Add(c)
+	proxies.Add(c)
 	ai.Add(c)
 	email.add(c)
 	nodeJS.Add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := errors.Join(CheckLocal(c, o.Nodes, o.BasePort),
-			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), ai.Check(c),
+			web.CheckOrigins(c), backup.Check(c), fetch.Check(c), proxies.Check(c), ai.Check(c),
 			nodeJS.Check(c), email.check(c), email.loadPassword(c)); err != nil {
 			return err
 		}
@@ -80,7 +82,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 			forAll, forFirst := email.args()
 			o.FirstFlags = forFirst
 			o.Flags = slices.Concat(o.Flags, []string{"--workers"}, fetch.Args(), ai.Args(),
-				nodeJS.Args(), forAll)
+				proxies.Args(), nodeJS.Args(), forAll)
 		} else if email.domains != nil {
 			return fmt.Errorf("--email-domains: %w", hook.ErrNotLinked)
 		} else if ai.Server != nil {

@@ -1,7 +1,6 @@
 package nodecmd
 
 import (
-	"log/slog"
 	"regexp"
 	"strings"
 
@@ -23,7 +22,7 @@ func (f *FetchFlag) Add(c *cobra.Command) {
 	// A StringSlice would silently drop all but the first line of "$(cat ranges)".
 	c.Flags().StringArrayVar(&f.list, "fetch-allow", nil,
 		"`ranges` that Workers may connect to, such as public,10.0.5.0/24,127.0.0.1:5432, or "+
-			"none (default: public for TCP sockets, and all but link-local addresses for fetch)")
+			"none (default: public; under dev and up, fetch also reaches private addresses)")
 }
 
 func (f *FetchFlag) Check(c *cobra.Command) (err error) {
@@ -43,12 +42,4 @@ func (f *FetchFlag) Args() []string {
 		return nil
 	}
 	return []string{"--fetch-allow", strings.Join(f.list, ",")}
-}
-
-func (f *FetchFlag) warnIfAbsent(log *slog.Logger) {
-	if f.Rules == nil {
-		log.Warn("Workers can connect to this machine and its private networks",
-			"component", "workers",
-			"advice", "start with --fetch-allow public, and add the ranges that they need")
-	}
 }

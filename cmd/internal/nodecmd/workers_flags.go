@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/js/egress"
 	"github.com/ringfence/ringfence/actor/redact"
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -27,7 +28,7 @@ type workersFlags struct {
 	fetch   FetchFlag
 	ai      AIFlags
 	email   emailFlags
-	proxies proxiesFlag
+	proxies ProxiesFlag
 	geoip   geoipFlag
 	nodeJS  shell.NodeJSFlag
 	// under names the command that has started this node: up or dev. Both use only loopback.
@@ -50,13 +51,13 @@ func (f *workersFlags) add(c *cobra.Command) {
 	f.fetch.Add(c)
 	f.ai.Add(c)
 	f.email.add(c)
-	f.proxies.add(c)
+	f.proxies.Add(c)
 	f.geoip.add(c)
 	f.nodeJS.Add(c)
 }
 
 func (f *workersFlags) check(c *cobra.Command) error {
-	err := cmp.Or(f.fetch.Check(c), f.ai.Check(c), f.proxies.check(c), f.email.check(c))
+	err := cmp.Or(f.fetch.Check(c), f.ai.Check(c), f.proxies.Check(c), f.email.check(c))
 	if err != nil {
 		return err
 	}
@@ -100,20 +101,25 @@ func (f *workersFlags) redactLog(log *slog.Logger) *slog.Logger {
 	return f.secrets.Logger(log)
 }
 
+// fetchRules returns what Workers and their previews may reach.
+func (f *workersFlags) fetchRules() *egress.Rules {
+	if f.fetch.Rules == nil && f.under == "" {
+		return egress.Default()
+	}
+	return f.fetch.Rules
+}
+
 // start returns the engine, or nil without --workers.
 func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
 	if !f.on {
 		return nil
-	}
-	if f.under == "" {
-		f.fetch.warnIfAbsent(log)
 	}
 	f.mail = newEmailService(&f.email, log.With("component", "email"))
 	copies := len(from.Servers) > 0
 	return hook.Workers.Start(hook.Config{Memory: f.memory, ShowErrors: f.under == "dev",
 		Dev: f.under == "dev" || copies, SkipCopied: copies && !from.Alarms,
 		LocalSockets: f.under == "dev", NodeJS: f.nodeJS.Path, Replays: f.replays,
-		Budget: f.budget, FetchAllow: f.fetch.Rules, Proxies: f.proxies.ranges, AI: f.ai.Server,
+		Budget: f.budget, FetchAllow: f.fetchRules(), Proxies: f.proxies.ranges, AI: f.ai.Server,
 		EmailRelay: f.mail.sender(), EmailDomains: f.email.domains, EmailStatus: f.mail.status,
 		Locate: f.geoip.locator(log.With("component", "workers")),
 		Logger: log.With("component", "workers"), Secrets: f.secrets,

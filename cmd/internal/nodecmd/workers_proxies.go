@@ -10,27 +10,34 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 
-// proxiesFlag is --trusted-proxies and --proxy-headers.
-type proxiesFlag struct {
+// ProxiesFlag is --trusted-proxies and --proxy-headers.
+type ProxiesFlag struct {
 	list   []string
-	ranges []netip.Prefix // set by check
+	ranges []netip.Prefix // set by Check
 
 	headerList []string
-	headers    []string // set by check; nil without the flag, and empty for none
+	headers    []string // set by Check
 }
 
-func (f *proxiesFlag) add(c *cobra.Command) {
+func (f *ProxiesFlag) Add(c *cobra.Command) {
 	c.Flags().StringArrayVar(&f.list, "trusted-proxies", nil,
-		"with --workers: `ranges` of the proxies that may set X-Forwarded-For and CF-* headers")
+		"`ranges` of the proxies that may tell Workers a visitor's address and scheme")
 	c.Flags().StringArrayVar(&f.headerList, "proxy-headers", nil,
-		"with --workers: `names` of the CF-* headers that trusted proxies may set, or none "+
-			"(default: all)")
+		"`names` of the CF-* headers that trusted proxies may set for Workers (default: none)")
 }
 
-// isUnrestricted reports whether some proxy may set all of Cloudflare's headers.
-func (f *proxiesFlag) isUnrestricted() bool { return len(f.ranges) > 0 && f.headers == nil }
+// Args returns the flags for a node of up or dev.
+func (f *ProxiesFlag) Args() (args []string) {
+	for _, entry := range f.list {
+		args = append(args, "--trusted-proxies", entry)
+	}
+	for _, entry := range f.headerList {
+		args = append(args, "--proxy-headers", entry)
+	}
+	return args
+}
 
-func (f *proxiesFlag) check(c *cobra.Command) error {
+func (f *ProxiesFlag) Check(c *cobra.Command) error {
 	if err := f.checkHeaders(c); err != nil {
 		return err
 	}
@@ -69,12 +76,11 @@ func parseRange(entry string) netip.Prefix {
 
 var headerName = regexp.MustCompile(`^[A-Za-z0-9][\w-]*$`)
 
-func (f *proxiesFlag) checkHeaders(c *cobra.Command) error {
+func (f *ProxiesFlag) checkHeaders(c *cobra.Command) error {
 	if !c.Flags().Changed("proxy-headers") {
 		return nil
 	}
 
-	f.headers = []string{}
 	names := entrySeparator.Split(strings.TrimSpace(strings.Join(f.headerList, ",")), -1)
 	for _, name := range names {
 		if !headerName.MatchString(name) {

@@ -37,8 +37,12 @@ func (s *setup) warnOfDropped() {
 	}
 }
 
-// replaceableArgs returns the node's arguments that flags after -- can replace.
+// replaceableArgs returns the node's arguments that flags after -- can replace, including the
+// default of --fetch-allow.
 func (s *settings) replaceableArgs() (args []string) {
+	if s.hasFlag("workers") && s.findFlag("fetch-allow") == "" {
+		args = formatFlag("fetch-allow", "public")
+	}
 	for name, value := range s.Flags {
 		if !s.namesFlag(name) && !slices.Contains(ownFlags, name) {
 			args = append(args, formatFlag(name, value)...)

@@ -50,3 +50,11 @@ func TestDroppedValuesAreNamedWithTheFlagsThatKeepThem(t *testing.T) {
 		}
 	}
 }
+
+func TestSettingsOfTheLastReleaseKeepTheirLimitForARollback(t *testing.T) {
+	s := settings{Flags: map[string]string{"workers": "", "fetch-allow": "public"}}
+	s.replaceArgs([]string{"--zone", "a"})
+	if got := s.findFlag("fetch-allow"); got != "public" {
+		t.Errorf("got %q", got)
+	}
+}

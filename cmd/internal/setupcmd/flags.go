@@ -14,8 +14,8 @@ import (
 // A flag of the node has one place. One that is among NodeArgs replaces that of Flags: many flags
 // add up if they are given twice, and a permission could then never be taken back.
 
-// ownFlags are the entries of Flags that setup has its own flags for. The others are the default of
-// --fetch-allow, and what a join has copied from the arguments of another server.
+// ownFlags are the entries of Flags that setup has its own flags for. The others are what a join
+// has copied from the arguments of another server, and the --fetch-allow that 0.7.0 wrote.
 var ownFlags = []string{"console-host", "acme", "workers", "backup"}
 
 // namesFlag reports whether NodeArgs has a flag.
@@ -40,12 +40,9 @@ func formatFlag(name, value string) []string {
 // copied.
 func (s *settings) replaceArgs(args []string) {
 	s.NodeArgs, s.Flags = append([]string(nil), args...), maps.Clone(s.Flags)
+	_, hadLimit := s.Flags["fetch-allow"]
 	maps.DeleteFunc(s.Flags, func(name, _ string) bool { return !slices.Contains(ownFlags, name) })
-	s.addDefaults()
-}
-
-func (s *settings) addDefaults() {
-	if s.hasFlag("workers") {
+	if hadLimit { // after a rollback to 0.7.0, Workers would reach every address without it
 		s.Flags["fetch-allow"] = "public"
 	}
 }

@@ -268,14 +268,12 @@ func (s selfSetup) completeFlags() error {
 	return s.node.Set("admin-token-file", s.tokenFile())
 }
 
-// setDefaults sets the flags of a node that its command line lacks. It adds those for Workers, if
-// the program can run them and the user has not turned them off.
+// setDefaults sets the flags of a node that its command line lacks. It adds --workers, if the
+// program can run them and the user has not turned them off.
 func setDefaults(node *pflag.FlagSet, defaults map[string]string) (err error) {
 	workers := node.Lookup("workers")
 	if hook.Workers != nil && (!workers.Changed || workers.Value.String() == "true") {
 		defaults["workers"] = "true"
-		defaults["fetch-allow"] = "public"
-		defaults["proxy-headers"] = "none"
 	}
 
 	for name, value := range defaults {

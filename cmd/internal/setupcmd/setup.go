@@ -179,7 +179,6 @@ func (s *setup) decide(ctx context.Context) (err error) {
 		if hook.Workers != nil {
 			s.Flags["workers"] = ""
 		}
-		s.addDefaults()
 	}
 	if err := s.decideRole(); err != nil {
 		return err

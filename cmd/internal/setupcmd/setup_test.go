@@ -29,7 +29,7 @@ func TestSetupFoundsAClusterWithTheMarkAndAToken(t *testing.T) {
 	_, gossip, _ := net.SplitHostPort(s.Gossip)
 	says(t, out, "Setup writes", s.path("ringfence.service"), "firewall", gossip, "24 shards",
 		"rotate the CA", " "+strings.Join(s.readArgs(), " ")+"\n", "--tls "+s.path("tls"))
-	says(t, s.read("ringfence.service"), " --workers", " --fetch-allow public", "--http "+s.HTTP)
+	says(t, s.read("ringfence.service"), " --workers", "--http "+s.HTTP)
 	says(t, s.read("server.json"), s.Listen, s.path("tls"))
 	for _, name := range []string{"tls/ca.key", "tls/tls.key", "token", "backup.key", "node.env",
 		"setup.json", "server.json"} {
@@ -153,7 +153,7 @@ func TestTheLineOfAnOlderServerSaysHowToKeepTheInternet(t *testing.T) {
 
 	for s, line := range map[*server][]string{a: {"localhost"}, b: join} {
 		of040 := strings.NewReplacer(`"format": 1,`, "",
-			`"fetch-allow": "10.0.5.7:5432"`, `"fetch-allow": "public"`).
+			`"fetch-allow": "10.0.5.7:5432",`, "", `"workers":`, `"fetch-allow": "public", "workers":`).
 			Replace(s.read("setup.json"))
 		check(t, os.WriteFile(s.path("setup.json"), []byte(of040), 0o600))
 

@@ -48,6 +48,9 @@ func startCluster(t *testing.T, project string, nodes int, tls bool, timing stri
 	for _, change := range changes {
 		change(&o)
 	}
+	if !strings.Contains(strings.Join(o.Flags, " "), "--fetch-allow") { // mocks are on loopback
+		o.Flags = append(o.Flags, "--fetch-allow=0.0.0.0/0,::/0")
+	}
 	var err error
 	c.Cluster, err = local.Start(o)
 	check(t, err)

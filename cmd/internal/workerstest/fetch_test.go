@@ -38,7 +38,12 @@ func (p *process) fetches(link, want string) {
 // fetchesInPreview is like fetches, in the editor's preview of a dev.
 func (p *process) fetchesInPreview(link, want string) {
 	p.t.Helper()
-	api := p.find(`Console: (\S+)/ui/\n`) + "/v1/admin/"
+	p.fetchesInPreviewAt(p.find(`Console: (\S+)/ui/\n`), link, want)
+}
+
+func (p *process) fetchesInPreviewAt(console, link, want string) {
+	p.t.Helper()
+	api := console + "/v1/admin/"
 	post := func(operation, request string) []byte {
 		r, err := http.Post(api+operation, "application/json", strings.NewReader(request))
 		check(p.t, err)
@@ -109,13 +114,83 @@ func TestEveryCommandAppliesFetchAllow(t *testing.T) {
 	up.stop()
 }
 
-func TestNodeAndDoctorAskForFetchAllowAndAToken(t *testing.T) {
+func TestWorkersReachOnlyPublicAddressesUntilTheAdviceIsFollowed(t *testing.T) {
+	t.Parallel()
+	neighbor := httptest.NewServer(http.NotFoundHandler())
+	defer neighbor.Close()
+	link := strings.Replace(neighbor.URL, "127.0.0.1", "localhost", 1)
+	const refused = "Workers may not reach this address"
+
+	dir := saveLinks(t)
+	at, err := local.FreeAddrs(1)
+	check(t, err)
+	n := start(t, dir, "node", "--data", t.TempDir(), "--listen", at[0].Listen, "--gossip",
+		at[0].Gossip, "--http", at[0].HTTP, "--shards", "2", "--timing", "slow", "--workers",
+		"--web", "127.0.0.1:0")
+	n.url = "http://" + n.find(`web port at (\S+)\n`)
+	n.wait("serving at")
+	check(t, program(t, dir, "deploy", "--server", at[0].Listen).Run())
+	n.fetches(link, refused)
+	n.fetchesInPreviewAt("http://"+at[0].HTTP, link, refused)
+
+	fetchAtGateway := func(flags ...string) string {
+		g := start(t, "", append([]string{"gateway", "--workers", "--server", at[0].Listen,
+			"--web", "127.0.0.1:0", "--log-level", "debug"}, flags...)...)
+		defer g.stop()
+		g.url = "http://" + g.find(`web port at (\S+)\n`)
+		g.find("switched to a table")
+		return g.get("/?" + link)
+	}
+	_, advice, _ := strings.Cut(fetchAtGateway(), "start nodes and gateways with ")
+	if !strings.HasPrefix(advice, "--fetch-allow public,") {
+		t.Fatalf("the advice is %q", advice)
+	}
+	for _, flags := range []string{advice, "--fetch-allow 0.0.0.0/0,::/0"} {
+		if got := fetchAtGateway(strings.Fields(flags)...); !strings.HasPrefix(got, "404 ") {
+			t.Errorf("with %s: got %q", flags, got)
+		}
+	}
+	n.stop()
+}
+
+func TestDevAndUpReachLoopbackAndBelieveOnlyNamedProxies(t *testing.T) {
+	t.Parallel()
+	neighbor := httptest.NewServer(http.NotFoundHandler())
+	defer neighbor.Close()
+	dir := saveLinks(t)
+	wantVisitor := func(p *process, want string) {
+		t.Helper()
+		q, err := http.NewRequest("GET", p.url, nil)
+		check(t, err)
+		q.Header.Set("X-Forwarded-For", "192.0.2.1")
+		r, err := http.DefaultClient.Do(q)
+		check(t, err)
+		defer r.Body.Close()
+		if got, _ := io.ReadAll(r.Body); string(got) != want {
+			t.Errorf("the visitor is %q, want %q", got, want)
+		}
+	}
+
+	d := startDev(t, dir, "--trusted-proxies", "127.0.0.1")
+	d.fetches(neighbor.URL, "404 ")
+	d.fetchesInPreview(neighbor.URL, "404 ")
+	wantVisitor(d, "192.0.2.1")
+	d.stop()
+
+	up := start(t, dir, "up", "--nodes", "1", "--base-port", "0", "--timing", "slow")
+	up.url = "http://" + up.find(`curl -d 1 (\S+)/v1/`)
+	check(t, program(t, dir, "deploy", "--server", up.find(`--server (\S+)\n`)).Run())
+	up.fetches(neighbor.URL, "404 ")
+	wantVisitor(up, "127.0.0.1")
+	up.stop()
+}
+
+func TestNodeAndDoctorAskForAToken(t *testing.T) {
 	t.Parallel()
 	for flags, missing := range map[string]string{
-		"--admin-token-file token":                      "--fetch-allow",
-		"--fetch-allow public":                          "--admin-token-file",
-		"--fetch-allow public --admin-token-file token": "",
-		"--fetch-allow public --http off":               "",
+		"":                         "--admin-token-file",
+		"--admin-token-file token": "",
+		"--http off":               "",
 	} {
 		dir := t.TempDir()
 		save(t, dir, files{"token": "0123456789abcdef"})

@@ -97,7 +97,7 @@ func TestSocketsReachNoPortOfTheCluster(t *testing.T) {
 	gateway.url = "http://" + at.Web
 	gateway.comesTo("/?"+at.Web, "Error: cannot connect to "+at.Web+": "+ownPort+", which no "+
 		"socket may reach, whatever --fetch-allow says; use fetch or a binding")
-	gateway.fetches("db", "start with --fetch-allow public,"+greeter)
+	gateway.fetches("db", "gateways with --fetch-allow public,"+greeter)
 	session := startDev(t, c.project, "--from", c.Servers()[0])
 	session.fetches(greeter, "hello")
 	for _, p := range []*process{node, gateway, session} {

@@ -48,7 +48,7 @@ func startCluster(t *testing.T, p project) target {
 	issue := func(role string) string { return filepath.Join(r.dir, run("cert", "issue", role, "a")) }
 	c, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), TLS: issue("node"),
 		Level: "warn", Log: newLog(t), Env: append(r.env, "TZ=UTC"),
-		Flags: addNodeJS("--workers", "--timing", "slow", "--shards", "6")})
+		Flags: addNodeJS("--workers", "--timing", "slow", "--shards", "6", allowMocks)})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())
@@ -63,6 +63,9 @@ func startCluster(t *testing.T, p project) target {
 	run(append([]string{"deploy", server, admin}, configs[:first]...)...)
 	const ready = `web port at (\S+)\n`
 	r.start(ready, "gateway", "--workers", server, "--tls="+issue("gateway"), "--web=127.0.0.1:0",
-		"--web-open")
+		"--web-open", allowMocks)
 	return target{url: "http://" + r.find(ready), run: r.makeRunner(server, admin)}
 }
+
+// allowMocks lets fetch reach the servers that tests start, as under dev.
+const allowMocks = "--fetch-allow=0.0.0.0/0,::/0"

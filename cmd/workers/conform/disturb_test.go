@@ -50,7 +50,7 @@ func startStage(t *testing.T, root string) *stage {
 	r := newRingfence(t, root)
 	c, err := local.Start(local.Options{Nodes: 3, Dir: t.TempDir(), Level: "warn", Log: newLog(t),
 		Env: r.env, Flags: addNodeJS("--workers", "--timing=slow", "--drain-timeout=15s",
-			"--shards", strconv.Itoa(stageShards))})
+			"--shards", strconv.Itoa(stageShards), allowMocks)})
 	must(t, err)
 	t.Cleanup(func() { must(t, c.Kill()) })
 	_, err = c.WaitServing(t.Context())
@@ -64,7 +64,7 @@ func startStage(t *testing.T, root string) *stage {
 	for _, app := range disturbed {
 		s.deploy(app)
 	}
-	r.start("web port at ", "gateway", "--workers", "--web=0.0.0.0:7423")
+	r.start("web port at ", "gateway", "--workers", "--web=0.0.0.0:7423", allowMocks)
 	s.heal()
 	return s
 }

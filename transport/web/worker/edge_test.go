@@ -13,6 +13,7 @@ func TestOnlyTrustedProxiesSetTheSchemeAndTheCountry(t *testing.T) {
 		t.Run(proxy, func(t *testing.T) {
 			p := newPort(t, func(c *Config) {
 				c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix(proxy)}
+				c.ProxyHeaders = []string{"CF-IPCountry"}
 			})
 			p.want(p.send("GET /visitor", nil, "X-Forwarded-Proto", "https", "cf-ipcountry", "DE",
 				"X-Forwarded-For", "192.0.2.1", "X-Real-IP", "192.0.2.9"), want)

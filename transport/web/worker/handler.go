@@ -42,11 +42,9 @@ type Config struct {
 	Watched func() bool
 	// Secrets are hidden in a text before it is cut. Logger and Record must hide them in the rest.
 	Secrets *redact.Secrets
-	// TrustedProxies are the peers that may name the visitor, and set the headers of Cloudflare's
-	// edge. If there are any, or a request comes over TLS, no other peer can set those headers.
+	// TrustedProxies are the peers that may name the visitor's address and scheme.
 	TrustedProxies []netip.Prefix
-	// ProxyHeaders, if not nil, limits TrustedProxies to the visitor's address and scheme, and these
-	// headers of the edge. An empty list lets no peer set any.
+	// ProxyHeaders are the other headers of Cloudflare's edge that TrustedProxies may set.
 	ProxyHeaders []string
 	// Locate finds the location of a visitor. Default: a trusted proxy names it.
 	Locate func(netip.Addr) location.Location
@@ -202,9 +200,7 @@ func (h *handler) newRequest(r *http.Request) *js.Request {
 		CF: where.AddTo(h.edge.DescribeConnection(r))}
 }
 
-// urlOf returns the URL that the client has asked for. A proxy that ends TLS says so in a header,
-// and the edge's filter does for the port's own TLS. Where that filter does not apply, a client
-// that lies changes only its own request.
+// urlOf returns the URL that the client has asked for, with the scheme that the edge's filter found.
 func urlOf(r *http.Request, cleaned http.Header) string {
 	scheme, target := "http://", r.RequestURI
 	if cleaned.Get("X-Forwarded-Proto") == "https" {

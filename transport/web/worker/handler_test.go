@@ -157,7 +157,7 @@ func TestWhatTheWorkerSeesOfARequest(t *testing.T) {
 	p.want(p.send("GET /echo?a=%zz", nil, "CF-Connecting-IP", "192.0.2.1"),
 		`200 ["GET","http://site.test/echo?a=%zz",`+direct+`,null]`)
 	p.want(p.send("GET /echo", strings.NewReader("x"), "X-Forwarded-Proto", "https"),
-		`200 ["GET","https://site.test/echo","127.0.0.1","site.test",{},null]`)
+		`200 ["GET","http://site.test/echo",`+direct+`,null]`)
 	p.want(p.send("GET /other", nil), "404 404 page not found")
 	for _, size := range []int{0, 1, smallBody - 1, smallBody, 1 << 20} {
 		want := fmt.Sprintf(`200 ["PUT","http://site.test/echo",%s,%d]`, direct, size)

@@ -7,17 +7,12 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/transport/web/location"
-	"github.com/ringfence/ringfence/transport/web/origin"
 )
 
 // DescribeConnection returns request.cf as JSON, or "" for an empty one. It has only what the port
 // has seen for itself. Behind a proxy that is nothing, because the connection is not the visitor's.
 func (f *Filter) DescribeConnection(r *http.Request) string {
-	forwarded := r.Header["X-Forwarded-For"] != nil || r.Header["X-Forwarded-Proto"] != nil
-	if f.Applies(r) {
-		forwarded = len(f.Proxies) > 0 && isProxy(parseHop(findPeer(r)), f.Proxies)
-	}
-	if forwarded {
+	if len(f.Proxies) > 0 && isProxy(parseHop(findPeer(r)), f.Proxies) {
 		return ""
 	}
 	// net/http has checked the protocol's name, and the others are ours. None needs escapes.
@@ -62,14 +57,14 @@ var ciphers = map[uint16]string{
 // Locate returns the visitor's location. cleaned is the result of CleanHeader.
 //
 // A database comes first, and then replaces the headers of a location. Those count only from a
-// trusted proxy. A port that does not know its proxies passes them on from anybody.
+// trusted proxy.
 func (f *Filter) Locate(r *http.Request, cleaned http.Header) location.Location {
 	if f.Database != nil {
 		l := f.Database(parseHop(cleaned.Get("Cf-Connecting-Ip")))
 		l.SetHeader(cleaned)
 		return l
 	}
-	if len(f.Proxies) == 0 || origin.FromWorker(r) || !isProxy(parseHop(findPeer(r)), f.Proxies) {
+	if !f.isFromProxy(r) {
 		return location.Location{}
 	}
 	return location.FromHeader(cleaned)

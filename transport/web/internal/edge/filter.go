@@ -16,7 +16,7 @@ import (
 // Filter does for a web port what the edge does. It is safe for concurrent use.
 type Filter struct {
 	Proxies []netip.Prefix // the trusted ones
-	// ProxyHeaders are the edge's headers that a trusted proxy may set. Nil means all.
+	// ProxyHeaders are the edge's headers that a trusted proxy may set.
 	ProxyHeaders []string
 	Logger       *slog.Logger
 	// Database finds the location of an address. It may be nil.
@@ -25,36 +25,33 @@ type Filter struct {
 	logged, loggedUnnamed atomic.Bool
 }
 
-// Applies reports whether the port can tell visitors from proxies: it ends TLS itself, or knows its
-// proxies or their headers. Otherwise any peer may be a proxy, whose headers a program needs.
-func (f *Filter) Applies(r *http.Request) bool {
-	return r.TLS != nil || len(f.Proxies) > 0 || f.ProxyHeaders != nil
+// CleanHeader returns a copy of the request's headers, as a Worker may see them. It sets those with
+// the visitor's address and scheme, and drops the rest of the edge's unless the sender may set them.
+func (f *Filter) CleanHeader(r *http.Request) http.Header {
+	h := make(http.Header, len(r.Header)+len(ownHeaders)+1) // the caller may add Host
+	maps.Copy(h, r.Header)
+	if f.isFromProxy(r) {
+		f.dropUnnamed(h, r)
+	} else {
+		f.dropControlled(h, r)
+	}
+
+	visitor, scheme := findVisitor(r, f.Proxies), findScheme(r, f.Proxies)
+	h["Cf-Connecting-Ip"] = []string{visitor}
+	h["X-Real-Ip"] = []string{visitor}
+	h["X-Forwarded-For"] = []string{visitor}
+	h["X-Forwarded-Proto"] = []string{scheme}
+	h["Cf-Visitor"] = []string{`{"scheme":"` + scheme + `"}`}
+	if h["True-Client-Ip"] != nil { // most proxies pass the visitor's on
+		h["True-Client-Ip"] = []string{visitor}
+	}
+	return h
 }
 
-// CleanHeader returns a copy of the request's headers, as a Worker may see them. It always sets
-// CF-Connecting-IP. If the filter applies, it also sets the other headers with the visitor's
-// address and scheme, and drops the rest of the edge's unless the sender may set them.
-func (f *Filter) CleanHeader(r *http.Request) http.Header {
-	h := make(http.Header, len(r.Header)+2)
-	maps.Copy(h, r.Header)
-	visitor := findVisitor(r, f.Proxies)
-	if f.Applies(r) {
-		// A Worker may share a proxy's address, and pass on a visitor's headers.
-		if origin.FromWorker(r) || !isProxy(parseHop(findPeer(r)), f.Proxies) {
-			f.dropControlled(h, r)
-		} else if f.ProxyHeaders != nil {
-			f.dropUnnamed(h, r)
-		}
-		scheme := findScheme(r, f.Proxies)
-		h["X-Real-Ip"], h["X-Forwarded-For"] = []string{visitor}, []string{visitor}
-		h["X-Forwarded-Proto"] = []string{scheme}
-		h["Cf-Visitor"] = []string{`{"scheme":"` + scheme + `"}`}
-		if h["True-Client-Ip"] != nil { // most proxies pass the visitor's on
-			h["True-Client-Ip"] = []string{visitor}
-		}
-	}
-	h["Cf-Connecting-Ip"] = []string{visitor}
-	return h
+// isFromProxy reports whether a trusted proxy vouches for a request. A Worker may share a proxy's
+// address, and pass on a visitor's headers.
+func (f *Filter) isFromProxy(r *http.Request) bool {
+	return len(f.Proxies) > 0 && !origin.FromWorker(r) && isProxy(parseHop(findPeer(r)), f.Proxies)
 }
 
 // dropControlled removes the edge's headers. It logs only once, or visitors could fill the log.

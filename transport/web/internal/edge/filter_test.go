@@ -44,8 +44,8 @@ func TestVisitorsCannotChooseTheEdgesHeaders(t *testing.T) {
 		"True-Client-Ip", "Cf-Connecting-Ip", "CF-IPCOUNTRY", "cf-ray", "Cf-Visitor", "Cf-Worker",
 		"Cf-Access-Authenticated-User-Email", "Cf-Access-Client-Id", "Cf-Cert-Verified",
 		"Cdn-Loop", "Exposed-Credential-Check", "Malicious-Uploads-Detection"} {
-		for scheme, f := range map[string]*Filter{"https": {Logger: discard},
-			"http": {Proxies: proxies, Logger: discard}} {
+		for f, scheme := range map[*Filter]string{{Logger: discard}: "https",
+			{Logger: discard}: "http", {Proxies: proxies, Logger: discard}: "http"} {
 			r := newRequest(stranger, scheme == "https", name, "192.0.2.9", name, "https")
 			if got := f.CleanHeader(r); !reflect.DeepEqual(got, buildOwnHeaders(stranger, scheme)) {
 				t.Errorf("%s over %s: got %v", name, scheme, got)
@@ -69,7 +69,7 @@ func TestTokensAndOrdinaryHeadersPass(t *testing.T) {
 }
 
 func TestTrustedProxiesSetTheEdgesHeaders(t *testing.T) {
-	f := Filter{Proxies: proxies}
+	f := Filter{Proxies: proxies, ProxyHeaders: []string{"CF-IPCountry", "True-Client-IP"}}
 	r := newRequest(proxy, false, "Cf-Ipcountry", "DE", "X-Real-Ip", "192.0.2.9",
 		"True-Client-Ip", "192.0.2.9", "X-Forwarded-For", "192.0.2.9, 192.0.2.1",
 		"X-Forwarded-Proto", "http", "X-Forwarded-Proto", "HTTPS")
@@ -90,16 +90,6 @@ func TestTrustedProxiesSetTheEdgesHeaders(t *testing.T) {
 	}
 }
 
-func TestPlainPortWithoutProxiesSetsOnlyTheConnectingAddress(t *testing.T) {
-	var f Filter
-	got := f.CleanHeader(newRequest(stranger, false, "X-Real-Ip", "a", "Cf-Ray", "b",
-		"Cf-Connecting-Ip", "c"))
-	want := http.Header{"X-Real-Ip": {"a"}, "Cf-Ray": {"b"}, "Cf-Connecting-Ip": {stranger}}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v", got)
-	}
-}
-
 func TestOnlyTheFirstDroppedHeaderIsLogged(t *testing.T) {
 	var log strings.Builder
 	f := Filter{Logger: slog.New(slog.NewTextHandler(&log, nil))}
@@ -112,7 +102,7 @@ func TestOnlyTheFirstDroppedHeaderIsLogged(t *testing.T) {
 }
 
 func TestProxiesSetOnlyTheNamedHeaders(t *testing.T) {
-	for country, names := range map[string][]string{"": {}, "DE": {"CF-IPCountry"}} {
+	for country, names := range map[string][]string{"": nil, "DE": {"CF-IPCountry"}} {
 		f := Filter{Proxies: proxies, ProxyHeaders: names}
 		own := []string{"X-Forwarded-For", "192.0.2.1", "X-Forwarded-Proto", "https"}
 		f.CleanHeader(newRequest(proxy, false, own...)) // a line in the log would panic
@@ -142,12 +132,11 @@ func TestRequestCFHasOnlyWhatThePortHasSeen(t *testing.T) {
 	secure.TLS.CipherSuite = tls.TLS_AES_128_GCM_SHA256
 	const want = `{"httpProtocol":"HTTP/2","tlsVersion":"TLSv1.3",` +
 		`"tlsCipher":"AEAD-AES128-GCM-SHA256","clientAcceptEncoding":"\"br"}`
-	known, plain := Filter{Proxies: proxies}, Filter{}
+	known := Filter{Proxies: proxies}
 	if got := known.DescribeConnection(secure); got != want {
 		t.Errorf("got %s", got)
 	}
-	if got := known.DescribeConnection(newRequest(proxy, true)) +
-		plain.DescribeConnection(newRequest(stranger, false, "X-Forwarded-For", "a")); got != "" {
+	if got := known.DescribeConnection(newRequest(proxy, true)); got != "" {
 		t.Errorf("behind a proxy: %s", got)
 	}
 }
@@ -157,6 +146,7 @@ func TestVisitorsCannotChooseTheirLocation(t *testing.T) {
 		return location.Location{Country: map[string]string{stranger: "NZ"}[a.String()]}
 	}
 	claim := []string{"Cf-Ipcountry", "DE", "Cf-Ipcity", `"x`, "Cf-Connecting-Ip", "192.0.2.1"}
+	named := []string{"CF-IPCountry", "CF-IPCity"}
 	fromWorker := newRequest(proxy, false, claim...)
 	origin.MarkWorker(fromWorker.Header)
 
@@ -167,13 +157,17 @@ func TestVisitorsCannotChooseTheirLocation(t *testing.T) {
 		want   string
 	}{
 		{"a plain port", &Filter{}, newRequest(stranger, false, claim...), ""},
-		{"a stranger", &Filter{Proxies: proxies}, newRequest(stranger, false, claim...), ""},
-		{"a Worker", &Filter{Proxies: proxies}, fromWorker, ""},
-		{"a proxy", &Filter{Proxies: proxies}, newRequest(proxy, false, claim...),
+		{"a stranger", &Filter{Proxies: proxies, ProxyHeaders: named},
+			newRequest(stranger, false, claim...), ""},
+		{"a Worker", &Filter{Proxies: proxies, ProxyHeaders: named}, fromWorker, ""},
+		{"a proxy without --proxy-headers", &Filter{Proxies: proxies},
+			newRequest(proxy, false, claim...), ""},
+		{"a proxy", &Filter{Proxies: proxies, ProxyHeaders: named},
+			newRequest(proxy, false, claim...),
 			`{"country":"DE","city":"\"x","isEUCountry":"1"}`},
-		{"a proxy that appends", &Filter{Proxies: proxies},
+		{"a proxy that appends", &Filter{Proxies: proxies, ProxyHeaders: named},
 			newRequest(proxy, false, append(claim, "Cf-Ipcountry", "NZ")...), ""},
-		{"a proxy that joins", &Filter{Proxies: proxies},
+		{"a proxy that joins", &Filter{Proxies: proxies, ProxyHeaders: named},
 			newRequest(proxy, false, "Cf-Ipcountry", "DE, NZ"), ""},
 		{"a database", &Filter{Database: database},
 			newRequest(stranger, false, append(claim, "X-Forwarded-For", "192.0.2.1")...),
