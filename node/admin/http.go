@@ -99,9 +99,11 @@ func (a *Admin) overHTTP(o *operation) httpport.Operation {
 		}
 		b, err := a.answer(ctx, o, body)
 		if errors.Is(err, errForming) {
-			err = transport.Refuse(transport.CodeBusy, "%v", err)
+			return nil, transport.Refuse(transport.CodeBusy, "%v", err)
+		} else if err != nil {
+			return nil, err
 		}
-		return b, err
+		return hideInResponse(a.cfg.Host.Tail().Secrets, o.name, body, b)
 	}
 	return httpport.Operation{Changes: o.changes, Answer: answer}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -120,6 +121,9 @@ func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error
 	a.keepBlobs(at) // the role reader downloads files this way
 	entries, next, err := readEntries(at, id, string(q.Prefix), string(q.From), q.Limit,
 		storageBytes)
+	if err == nil && id == deploy.TableID {
+		err = hideInTable(entries)
+	}
 	if err != nil {
 		return nil, err
 	}
