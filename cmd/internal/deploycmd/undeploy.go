@@ -29,7 +29,7 @@ made for it, but no store that another Worker has bound or that had data before.
 Without --yes it lists what would go. If it is interrupted, repeat it. It also
 deletes the stores that an earlier undeploy of NAME has left.
 
-In scripts that remove previews, pass --preview, which refuses other Workers.`,
+A deployer may delete the data only of previews. --preview limits an admin too.`,
 		Example: fmt.Sprintf("  %s undeploy chat", a.Name),
 		Args:    shell.Exactly(1),
 	}

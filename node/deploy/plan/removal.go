@@ -167,6 +167,10 @@ func (t *Table) planRemoval(worker string, s *Scope, isPreview bool) (*Removal, 
 	if r.Number != 0 {
 		return r, nil
 	}
+	if s != nil && !isPreview && t.hasOrdinaryData(worker) {
+		return nil, fmt.Errorf("it is not a preview, and a deployer may delete the data only of "+
+			"previews; %w", ErrScope)
+	}
 
 	parts := t.parts(worker)
 	for _, name := range parts {
@@ -194,6 +198,13 @@ func (t *Table) planRemoval(worker string, s *Scope, isPreview bool) (*Removal, 
 	}
 	t.addStores(r, own)
 	return r, nil
+}
+
+// hasOrdinaryData reports whether a name that is no preview's has code, objects or stores. A preview
+// whose first deployment is incomplete has only auxiliary Workers, and the stores made for them.
+func (t *Table) hasOrdinaryData(worker string) bool {
+	hasMade := len(t.Names.noted(worker+infixMade)) > 0 && len(t.parts(worker)) == 1
+	return t.isTaken(worker) || hasMade || len(t.Names.noted(worker+infixLeft)) > 0
 }
 
 // emailWithout says what becomes of the mail for each of a Worker's addresses once it is gone.

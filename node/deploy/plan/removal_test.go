@@ -239,3 +239,18 @@ func TestAnAdminAllowsV8OnceForAllPreviewsOfAPrefix(t *testing.T) {
 	s.remove("pr-1")
 	s.refuses(onV8("pr-1", "pr-1", "pr-*"), refusal)
 }
+
+func TestDeployerDeletesTheDataOnlyOfPreviews(t *testing.T) {
+	byDeployer := func(c *Change) *Change {
+		c.Scope = &Scope{Workers: []string{"shop*"}}
+		return c
+	}
+	s := shopTable{t: t}
+	s.takes(shopChange("shop", ""), shopChange("shop-pr", "shop-pr"))
+	s.refuses(byDeployer(removalOf("shop")), "needs an admin")
+	s.takes(byDeployer(removalOf("shop-pr")), byDeployer(removalOf("shop-unused")))
+
+	s.Names.Tags["shop-old"+infixLeft+"RingfenceKV/old"] = "1" // as after a plain undeploy
+	s.refuses(byDeployer(removalOf("shop-old")), "needs an admin")
+	s.takes(removalOf("shop"), removalOf("shop-old"))
+}
