@@ -74,7 +74,8 @@ func (iso *isolate) dialSocket(ctx context.Context, host string, port int) (*raw
 	c := rawtcp.New(raw)
 	if database != nil {
 		defer time.AfterFunc(hyperdriveTime, hangUp).Stop()
-		if err := database.Secure(ctx, c); err != nil {
+		isPublic := egress.Default().Allows(raw.RemoteAddr().(*net.TCPAddr).AddrPort().Addr())
+		if err := database.Secure(ctx, c, isPublic); err != nil {
 			return nil, nil, fmt.Errorf("cannot secure the connection to %s: %v", address, err)
 		}
 	}

@@ -21,7 +21,8 @@ func saveDialer(t *testing.T, database string) (dir string) {
 	save(t, dir, files{"wrangler.json": `{"name": "links", "main": "index.js",
 		"compatibility_date": "2026-06-01", "compatibility_flags": ["nodejs_compat"],
 		"hyperdrive": [{"binding": "DB", "id": "1",
-			"localConnectionString": "postgres://app:only-local@` + database + `/shop"}]}`,
+			"localConnectionString":
+				"postgres://app:only-local@` + database + `/shop?sslmode=disable"}]}`,
 		"index.js": `import { connect } from "cloudflare:sockets"
 import net from "node:net"
 async function read(to, env) {
@@ -87,7 +88,7 @@ func TestSocketsReachNoPortOfTheCluster(t *testing.T) {
 	c.does("deploy").says("DB .* has no connection string")
 	node := &process{t: t, url: "http://" + c.All[0].Web}
 	node.fetches("db", "it has no connection string") // localConnectionString has stayed at home
-	c.run(0, "postgres://app:pw@"+greeter+"/shop", "secret", "put", "DB")
+	c.run(0, "postgres://app:pw@"+greeter+"/shop?sslmode=disable", "secret", "put", "DB")
 	node.fetches("db", "hello")
 	if r := c.does("deploy"); strings.Contains(r.errors+r.out, "no connection string") {
 		t.Errorf("deploy still warns: %s", r.errors)

@@ -111,7 +111,8 @@ func TestAppsReachPostgresFromACluster(t *testing.T) {
 	expect("/rows?"+byName+"?sslmode=verify-full", "20000")
 
 	for text, want := range map[string]string{
-		byName: "false", byAddress + "?sslmode=require": "true",
+		byName: "true", byName + "?sslmode=disable": "false",
+		byAddress + "?sslmode=require":   "true",
 		byAddress + "?sslmode=verify-ca": "true", byName + "?sslmode=verify-full": "true",
 	} {
 		run(text, "secret", "put", secret)

@@ -25,6 +25,8 @@ type Database struct {
 	url      url.URL
 	verify   rawtcp.Verify // empty: no TLS
 	optional bool          // the server may decline TLS
+	// byAddress says that the string names no mode, so the server's address decides: see Secure.
+	byAddress bool
 }
 
 var defaultPorts = map[string]string{"postgres": "5432", "postgresql": "5432", "mysql": "3306"}
@@ -70,14 +72,16 @@ func Parse(text string) (*Database, error) {
 	return d, nil
 }
 
-// readTLS gives the modes the meanings that they have in libpq.
+// readTLS gives the modes the meanings that they have in libpq, but has a safer default.
 func (d *Database) readTLS(s map[string]string) error {
 	mode := cmp.Or(s["sslmode"], s["ssl-mode"], s["ssl_mode"], s["ssl"], s["tls"], s["sslaccept"])
 	if mode == "" && len(s) > 0 {
 		mode = "verify-full"
 	}
 	switch mode {
-	case "", "disable", "disabled", "false", "0":
+	case "":
+		d.verify, d.optional, d.byAddress = rawtcp.VerifyNone, true, true
+	case "disable", "disabled", "false", "0":
 		return nil
 	case "allow", "prefer", "preferred":
 		d.verify, d.optional = rawtcp.VerifyNone, true
@@ -90,7 +94,7 @@ func (d *Database) readTLS(s map[string]string) error {
 	}
 	switch {
 	case d.Scheme == "mysql" && d.optional:
-		d.verify = ""
+		d.verify, d.byAddress = "", false
 	case d.Scheme == "mysql":
 		return errors.New("it asks for TLS, which Hyperdrive has only for PostgreSQL; remove that " +
 			"parameter, and give the driver its option ssl")
