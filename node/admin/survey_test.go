@@ -116,6 +116,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
 				{Worker: "shop", Periods: []ops.OutcomePeriod{{Age: time.Minute, Failed: 9}}}}}}
 		},
+		"workers-new-failures": func(f facts) {
+			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
+				{Worker: "shop", Periods: []ops.OutcomePeriod{{Age: time.Second, Failed: 9}}}}}}
+		},
 		"workers-maintenance": func(f facts) {
 			closed := []ops.OutcomePeriod{{Age: time.Minute, Succeeded: 9, Maintenance: 9}}
 			f.Checkups[0].Outcomes = []ops.ProcessOutcomes{{Workers: []ops.WorkerOutcomes{
@@ -261,6 +265,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		delete(want, "problems rebuilt")
 		delete(want, "problems scrub-late")
 		delete(want, "problems workers-maintenance")
+		delete(want, "problems workers-new-failures")
 		delete(want, "problems workers-email-bouncing")
 		if cause != "" {
 			if harms[cause] == nil {
@@ -281,7 +286,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
 				"workers-v8", "held-objects", "backup-beside", "step-limit", "workers-maintenance",
 				"workers-unsupported", "rebuilt", "scrub-late",
-				"workers-email-bouncing"}, cause) ||
+				"workers-new-failures", "workers-email-bouncing"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)
 		}

@@ -209,6 +209,11 @@ var checks = []check{
 	// A note: an operator has asked for this wait.
 	{cause: "workers-queue-paused", note: true, find: checkQueues(judgePause),
 		meaning: "a queue is paused"},
+	// A note: a failover looks the same, and ends by itself.
+	{cause: "workers-new-failures", note: true, find: findNewFailures,
+		meaning: "most of a Worker's latest events failed, but only in the last 30 s",
+		advice: "find the error with tail --since 1m; if the failures continue, doctor fails " +
+			"with workers-failing"},
 	// A note: the Worker's code has chosen this response.
 	{cause: "workers-maintenance", note: true, find: findMaintenancePages,
 		meaning: "a Worker's code keeps answering most requests with 503 and Retry-After",

@@ -55,6 +55,27 @@ func TestWorkerFailsOnlyIfMostFailForLong(t *testing.T) {
 	}
 }
 
+func TestFailuresAreANoteUntilTheyHaveLasted(t *testing.T) {
+	for name, c := range map[string]struct {
+		seen            outcomes
+		notes, problems int
+	}{
+		"just begun":      {periods(0, 0, 2, 0, 3), 1, 0},
+		"after successes": {append(periods(0, 28, 2, 0, 9), periods(30, 46, 2, 9, 0)...), 1, 0},
+		"lasting":         {periods(0, 30, 2, 0, 9), 0, 1},
+		"one failure":     {periods(0, 0, 2, 0, 1), 0, 0},
+		"a minority":      {periods(0, 20, 2, 9, 1), 0, 0},
+		"repaired":        {append(periods(0, 0, 2, 1, 0), periods(2, 20, 2, 0, 9)...), 0, 0},
+	} {
+		f := cluster("a")
+		f.Checkups[0].Outcomes = shopOutcomes("", c.seen)
+		notes, problems := findNewFailures(f), findFailingWorkers(f)
+		if len(notes) != c.notes || len(problems) != c.problems {
+			t.Errorf("%s: got the notes %+v and the problems %+v", name, notes, problems)
+		}
+	}
+}
+
 func TestMaintenanceIsANoteThatHidesNoFailures(t *testing.T) {
 	closed := func(o outcomes) outcomes {
 		for i := range o {

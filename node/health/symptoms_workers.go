@@ -195,6 +195,25 @@ func findFailingWorkers(f *Facts) (found []ops.Finding) {
 	return found
 }
 
+// findNewFailures reports the outages that are still too short for findFailingWorkers, because a
+// failover could explain them.
+func findNewFailures(f *Facts) (found []ops.Finding) {
+	subjects, _ := workerOutcomes(f)
+	for _, subject := range slices.Sorted(maps.Keys(subjects)) {
+		if o := subjects[subject].pooled().outage(); o.isNew() && !o.isIsolated() {
+			places, ids := subjects[subject].blame(o[len(o)-1].Age)
+			found = append(found, ops.Finding{Problem: o.describe(subject, places), Nodes: ids})
+		}
+	}
+	return found
+}
+
+// isNew reports whether an outage has begun within failingFor, and is not known to be over.
+func (o outcomes) isNew() bool {
+	failed, all := o.sum()
+	return 2*failed > all && o[len(o)-1].Age < failingFor && !o[0].EndsWell
+}
+
 // unserved returns o with the maintenance pages among its failures, so that the rules of an outage
 // also tell when a site is closed.
 func (o outcomes) unserved() outcomes {
