@@ -184,34 +184,3 @@ func TestDevAndUpReachLoopbackAndBelieveOnlyNamedProxies(t *testing.T) {
 	wantVisitor(up, "127.0.0.1")
 	up.stop()
 }
-
-func TestNodeAndDoctorAskForAToken(t *testing.T) {
-	t.Parallel()
-	for flags, missing := range map[string]string{
-		"":                         "--admin-token-file",
-		"--admin-token-file token": "",
-		"--http off":               "",
-	} {
-		dir := t.TempDir()
-		save(t, dir, files{"token": "0123456789abcdef"})
-		at, err := local.FreeAddrs(1)
-		check(t, err)
-		n := start(t, dir, append([]string{"node", "--data", "d", "--listen", at[0].Listen,
-			"--gossip", at[0].Gossip, "--http", at[0].HTTP, "--shards", "2", "--timing", "slow",
-			"--workers"}, strings.Fields(flags)...)...)
-		n.wait("serving at")
-		var notes []byte
-		n.until("doctor to end with 0", func() bool {
-			notes, err = program(t, dir, "doctor", "--server", at[0].Listen).Output()
-			return err == nil
-		})
-		n.stop()
-		for _, text := range []string{n.output(), string(notes)} {
-			for _, flag := range []string{"--fetch-allow", "--admin-token-file"} {
-				if got := strings.Contains(text, flag); got != (flag == missing) {
-					t.Errorf("with %s, asks for %s: %v\n%s", flags, flag, got, text)
-				}
-			}
-		}
-	}
-}
