@@ -46,8 +46,7 @@ type ClientFlags struct {
 	command *cobra.Command
 	login   *Login // of the first connection
 
-	place       *Place // nil without AddPlace
-	isBesideDev bool   // see checkAmbiguous
+	place *Place // nil without AddPlace
 }
 
 func (f *ClientFlags) Add(c *cobra.Command) {
@@ -160,7 +159,7 @@ func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client
 	case err != nil:
 		return nil, fmt.Errorf("%w%s", err, adviseContext(c))
 	case f.login == nil:
-		l.announce(c, cl, f.isBesideDev)
+		l.announce(c, cl)
 	}
 	f.login = &l
 	return cl, nil

@@ -151,16 +151,15 @@ func ReachesByDefault(addr string) bool {
 // expiryWarning is how long before a token expires its commands warn.
 const expiryWarning = 7 * 24 * time.Hour
 
-// announce says which cluster a command is about to change, if no flag has its address. Beside
-// dev, it also says which one a command reads.
-func (l Login) announce(c *cobra.Command, cl *client.Client, isBesideDev bool) {
+// announce says which cluster a command is about to change, if no flag has its address.
+func (l Login) announce(c *cobra.Command, cl *client.Client) {
 	info, ok := cl.DescribeToken()
 	if !ok {
 		return
 	}
 	switch right := access.Commands[c.Name()]; {
 	case c.Parent() == c.Root() && slices.Contains([]access.Right{access.See, access.Watch,
-		access.Find}, right) && !isBesideDev:
+		access.Find}, right):
 	default:
 		fmt.Fprintf(c.ErrOrStderr(), "Using %s: %s, as %s/%s.\n", cli.OnLine(l.source),
 			cli.OnLine(strings.Join(l.Servers, ",")), info.Role, info.Name)

@@ -2,14 +2,12 @@ package shell
 
 import (
 	"cmp"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/contexts"
-	"github.com/ringfence/ringfence/cmd/internal/system"
 )
 
 // Place has the flags with which a command on data chooses between `dev` and a cluster.
@@ -68,16 +66,15 @@ func (f *ClientFlags) ApplyPlace(c *cobra.Command, p Place) error {
 	return nil
 }
 
-// checkAmbiguous makes a person choose if the directory has both a running dev and a login.
-// Otherwise a call that is meant for dev would change production. A script keeps its cluster.
+// checkAmbiguous demands a choice if the directory has both a running dev and a login. Otherwise a
+// call that is meant for dev, typed or in a script, would change production.
 func (f *ClientFlags) checkAmbiguous(c *cobra.Command, p Place) error {
 	l, _ := FindLogin(c, Login{TLS: f.TLS}, AllSaved) // Connect reports an error that matters
 	if !l.isOfDirectory {
 		return nil
 	}
 	dev := contexts.FindDev()
-	f.isBesideDev = dev != ""
-	if !f.isBesideDev || !isInteractive() {
+	if dev == "" {
 		return nil
 	}
 
@@ -87,10 +84,4 @@ func (f *ClientFlags) checkAmbiguous(c *cobra.Command, p Place) error {
 	}
 	return Usagef(c, "cannot choose a cluster: this directory has a running dev and a login; pass "+
 		"%s for dev, or --remote for %s", local, cli.OnLine(l.source))
-}
-
-// isInteractive also holds for a command at either end of a typed pipeline.
-func isInteractive() bool {
-	return IsTerminal(os.Stderr) && (IsTerminal(os.Stdin) || IsTerminal(os.Stdout)) &&
-		!system.IsInScript()
 }

@@ -35,8 +35,6 @@ var Variables = []struct{ Name, Purpose string }{
 	{"CLOUDFLARE_API_BASE_URL", "for `move`, the address of Cloudflare's API"},
 	{"PATH", "searched by `build.command`, after `node_modules/.bin`"},
 	{"ComSpec", "on Windows, the shell that runs `build.command` and `--fault-cmd`"},
-	{"MAKELEVEL", "set by `make`; the command then counts as [a script](tokens.md)"},
-	{"npm_lifecycle_event", "set by `npm run`; the command then counts as [a script](tokens.md)"},
 	{"SUDO_USER", "the name of the token that `setup` prints"},
 	{"JOURNAL_STREAM", "set by systemd; warnings and errors are then logged with their priority"},
 	{"NOTIFY_SOCKET", "set by systemd, for the readiness notification"},
