@@ -120,3 +120,50 @@ func TestTLSIsNamed(t *testing.T) {
 		t.Errorf("%d warnings: %s", n, log.String())
 	}
 }
+
+// barsPort is a Guard that refuses the packets from one address.
+type barsPort struct {
+	unguarded
+	addr string
+}
+
+func (b barsPort) CheckPacket(from, _ net.Addr) error {
+	if from.String() == b.addr {
+		return errors.New("barred")
+	}
+	return nil
+}
+
+func TestGuardDropsPackets(t *testing.T) {
+	var senders [2]net.PacketConn
+	for i := range senders {
+		c, err := net.ListenPacket("udp", "127.0.0.1:0")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		senders[i] = c
+	}
+	mc := memberlist.DefaultLocalConfig()
+	mc.BindAddr, mc.BindPort = "127.0.0.1", 0
+	g, err := newGated(mc, nil, barsPort{addr: senders[0].LocalAddr().String()},
+		slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer g.Shutdown()
+
+	for i, c := range senders {
+		if _, err := c.WriteTo([]byte{byte(i)}, g.addr); err != nil {
+			t.Fatal(err)
+		}
+	}
+	select {
+	case p := <-g.PacketCh():
+		if p.Buf[0] != 1 {
+			t.Error("the barred packet has passed")
+		}
+	case <-time.After(time.Minute):
+		t.Error("no packet has passed")
+	}
+}

@@ -136,6 +136,14 @@ func untrusted(failures map[string]error) (yes bool) {
 }
 
 func (c *Client) noRingError(failures map[string]error) error {
+	if c.security == nil && untrusted(failures) { // no time was lacking, and all seeds say the same
+		for _, s := range c.seeds {
+			if !errors.Is(failures[s], errNoListener) && failures[s] != nil {
+				return fmt.Errorf("client: %w", failures[s])
+			}
+		}
+	}
+
 	var b strings.Builder
 	b.WriteString("client: no seed returned the cluster's ring in time:")
 	for _, s := range c.seeds {
