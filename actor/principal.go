@@ -19,8 +19,8 @@ func Caller(ctx context.Context) Principal {
 
 // WithCaller returns a context whose calls are made on behalf of p. A custom gateway calls it after
 // it has identified its user; for HTTP requests, use WithCaller of package web. A cluster with
-// certificates trusts p only if it comes from a gateway or a node. The zero Principal stands for a
-// user who has not logged in.
+// certificates accepts p only from a gateway or a node, and refuses others with [ErrForbidden]. The
+// zero Principal stands for a user who has not logged in.
 func WithCaller(ctx context.Context, p Principal) context.Context {
 	return context.WithValue(ctx, CallerKey{}, &p)
 }

@@ -25,6 +25,7 @@ type App struct {
 	Web func(*client.Client) http.Handler
 	// Authenticate returns the sender of a request to /v1/, or an error, whose text the caller
 	// sees. If it is nil, all calls there are refused, unless the port was started with --web-open.
+	// With it, /v1/ serves a class of package actor/stock only if Classes lists it.
 	Authenticate func(*http.Request) (actor.Principal, error)
 	// Authorize may refuse any request that is about objects, with an error whose text the caller
 	// sees: calls, reading storage, export, deletion and so on. It runs on the node that owns the
@@ -34,8 +35,8 @@ type App struct {
 	// NoStock leaves out the classes of package actor/stock and those of the benchmarks. The
 	// commands bench and demo need them.
 	NoStock bool
-	// InternalStock gives the classes of package actor/stock the option actor.Internal. Without it,
-	// each user whom Authenticate accepts can call them.
+	// InternalStock gives the classes of package actor/stock the option actor.Internal, so that
+	// not even the application's pages or a custom gateway can call them for a user.
 	InternalStock bool
 }
 

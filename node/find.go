@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/frontend"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -15,6 +16,12 @@ func (n *Node) answerFind(ctx context.Context, body []byte) ([]byte, error) {
 	var q index.Request
 	if err := transport.DecodeBody(body, &q); err != nil {
 		return nil, err
+	}
+	if q.Anonymous { // only the body can name this user
+		err := access.CheckClaim(access.FindPeer(ctx).Principal, new(transport.Principal))
+		if err != nil {
+			return nil, transport.Refuse(transport.CodeForbidden, "%v", err)
+		}
 	}
 	err := n.operators.CheckClass(ctx, q.Class)
 	if transport.CodeOf(err) == transport.CodeForbidden {

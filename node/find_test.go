@@ -62,6 +62,8 @@ func TestWhoMayFind(t *testing.T) {
 		{tcp.RoleAdmin, nil, nil},
 		{tcp.RoleReader, nil, nil},
 		{tcp.RoleClient, nil, actor.ErrForbidden},
+		{tcp.RoleAdmin, &actor.Principal{Role: "user", Name: "ann"}, actor.ErrForbidden},
+		{tcp.RoleReader, &actor.Principal{}, actor.ErrForbidden},
 		{tcp.RoleGateway, &actor.Principal{}, actor.ErrUnknownClass},
 		{tcp.RoleGateway, &actor.Principal{Role: "admin", Name: "ann"}, actor.ErrUnknownClass},
 		{tcp.RoleGateway, &actor.Principal{Name: "eve"}, actor.ErrForbidden},

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -97,6 +98,9 @@ func askNodeToCall(ctx context.Context, t *testing.T, cl *client.Client,
 	body, err := json.Marshal(q)
 	if err == nil {
 		body, err = cl.Request(ctx, "", "call", body)
+	}
+	if transport.CodeOf(err) == transport.CodeForbidden {
+		return ops.CallAnswer{Outcome: "did-not-run"}
 	}
 	if err == nil {
 		err = json.Unmarshal(body, &a)

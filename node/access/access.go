@@ -1,6 +1,7 @@
 package access
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -225,7 +226,7 @@ func Method(name string) Right {
 // Commands maps each command to the right that it needs on a cluster.
 var Commands = map[string]Right{
 	"call":    Call,
-	"gateway": Call,
+	"gateway": Hold,
 	"find":    Find,
 	"status":  See,
 	"where":   See,
@@ -281,11 +282,11 @@ type Guest uint8
 
 const (
 	Everybody Guest = iota
-	// Operator is a caller that has the token of --admin-token-file or, without one, is on this
-	// machine. So is the holder of a token from `token create`, with the rights of its role.
+	// Operator is a caller that has the token of --admin-token-file or, without one, is the node's
+	// user or root. So is the holder of a token from `token create`, with the rights of its role.
 	Operator
 	// User is a caller that the application's Authenticate accepts. With `up` and `dev` it is also
-	// this machine, and with --web-open everybody.
+	// their user or root, and with --web-open everybody.
 	User
 	// Application: the application's own handler decides.
 	Application
@@ -325,11 +326,30 @@ func Route(path string) (row string, g Guest, ok bool) {
 
 // Caller returns the principal on whose behalf a peer makes a call or request. It trusts the claim
 // of a node, which forwards it, and of a gateway, which names its user if there is one. Any other
-// peer is identified by its certificate, whatever it claims. Without TLS there is only the claim.
+// peer is identified by its certificate: see CheckClaim. Without TLS there is only the claim.
 func Caller(p tcp.Principal, claimed *transport.Principal) *transport.Principal {
-	switch p.Role {
-	case "", tcp.RoleNode, tcp.RoleGateway:
+	if ActsForUsers(p.Role) {
 		return claimed
 	}
 	return &transport.Principal{Role: p.Role, Name: p.Name}
+}
+
+// ActsForUsers reports whether nodes trust the users that a peer with this role names.
+func ActsForUsers(role string) bool { return Hold.Allows(role) }
+
+// CheckClaim refuses a peer that names a user, even an anonymous one, but may not act for users.
+// Otherwise the user would get the peer's rights, which Authorize grants to programs. Neither the
+// peer itself nor the console is a user.
+func CheckClaim(p tcp.Principal, claimed *transport.Principal) error {
+	if claimed == nil || ActsForUsers(p.Role) || *claimed == *Caller(p, claimed) ||
+		*claimed == (transport.Principal{Role: tcp.RoleAdmin}) {
+		return nil
+	}
+
+	what := "certificate"
+	if p.Token != "" {
+		what = "token"
+	}
+	return fmt.Errorf("cannot call as a user: a %s with the role %s may not act for users; connect "+
+		"with a gateway's certificate, from `ringfence cert issue gateway NAME`", what, p.Role)
 }

@@ -41,3 +41,23 @@ func TestUnknownDoorsAreMembers(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyGatewaysAndNodesMayNameUsers(t *testing.T) {
+	for _, role := range append([]string{""}, everyRole...) {
+		peer := tcp.Principal{Role: role, Name: "shop"}
+		for _, noUser := range []*transport.Principal{nil, {Role: role, Name: "shop"},
+			{Role: tcp.RoleAdmin}} {
+			if err := CheckClaim(peer, noUser); err != nil {
+				t.Errorf("%q claims %v: %v", role, noUser, err)
+			}
+		}
+
+		may := role == "" || role == tcp.RoleNode || role == tcp.RoleGateway
+		for _, user := range []transport.Principal{{}, {Role: "user", Name: "anna"},
+			{Role: role, Name: "anna"}} {
+			if err := CheckClaim(peer, &user); (err == nil) != may {
+				t.Errorf("%q claims %v: %v", role, user, err)
+			}
+		}
+	}
+}

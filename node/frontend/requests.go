@@ -24,6 +24,11 @@ func (s *session) request(id uint64, body []byte) {
 		s.respond(id, nil, transport.Refuse(transport.CodeForbidden, "%s", forbidden(s.who, takes)))
 		return
 	}
+	if err := access.CheckClaim(s.who, q.Caller); err != nil &&
+		access.Request(q.Name) != access.Connect { // those answer every caller alike
+		s.respond(id, nil, transport.Refuse(transport.CodeForbidden, "%v", err))
+		return
+	}
 	if q.Name == transport.RequestWithdraw {
 		withdrawn, _ := binary.Uvarint(q.Body)
 		s.running.withdraw(withdrawn)

@@ -121,6 +121,11 @@ func (s *session) call(h transport.Header, body []byte) {
 		s.forbid(h, takes)
 		return
 	}
+	if err := access.CheckClaim(s.who, c.Caller); err != nil {
+		s.reply(h.ID, &transport.Reply{Code: uint16(actor.CodeForbidden),
+			Outcome: uint8(actor.DidNotRun), Message: err.Error()})
+		return
+	}
 	if (s.who.Role == tcp.RoleAdmin || s.who.Role == tcp.RoleDeployer) &&
 		!s.admitOperator(h.ID, &c) {
 		return

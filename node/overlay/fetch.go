@@ -30,7 +30,7 @@ func (o *Overlay) Fetch(ctx context.Context, id actor.ID, store func(*host.Conte
 	if id.Class == access.ClassFile || id.Class == access.ClassVault { // a session has its own
 		return nil
 	}
-	parts, err := o.read(ctx, id)
+	parts, err := o.read(o.forCluster(ctx), id)
 	if err != nil {
 		if o.cfg.CopyFailed != nil {
 			o.cfg.CopyFailed(id)

@@ -15,7 +15,7 @@ func (o *Overlay) Find(ctx context.Context, q *index.Request, shards int) (a ind
 	if o == nil || !o.live(q.Class) {
 		return a, false
 	}
-	found, err := o.client.Find(ctx, q.Query())
+	found, err := o.client.Find(o.forCluster(ctx), q.Query())
 	if e, failed := errors.AsType[*actor.Error](err); failed {
 		if ctx.Err() != nil { // only this attempt is over: the next one gets more time
 			return a, true

@@ -12,8 +12,10 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // Config names the cluster, and says what a session may do with it.
@@ -40,6 +42,8 @@ type Overlay struct {
 	ops    *ops.Client
 	limit  int // size limit of a copied object, in bytes
 
+	isOperator bool // the cluster does not let this client act for users
+
 	mu    sync.Mutex
 	lines map[lineKey]*line
 }
@@ -54,7 +58,31 @@ func New(cfg Config, has func(class string) bool, opts *client.Options) (*Overla
 			"set --from to the --listen address of a running node:\n%w",
 			strings.Join(cfg.Servers, ","), err)
 	}
-	return newOverlay(cfg, has, cl), nil
+	o := newOverlay(cfg, has, cl)
+	o.isOperator = !access.ActsForUsers(findRole(cl, cfg.TLS))
+	return o, nil
+}
+
+// findRole returns the role with which cl has connected, or "" without TLS.
+func findRole(cl *client.Client, dir string) string {
+	if info, ok := cl.DescribeToken(); ok || dir == "" {
+		return info.Role
+	}
+	files, err := secure.Open(dir, nil)
+	if err != nil { // the client has just read the files
+		return ""
+	}
+	return files.Identity().Role
+}
+
+// forCluster returns the context for a call or request to the cluster. A session's users are its
+// developer's tests, so with an operator's certificate or token it acts as that operator. The
+// cluster would refuse it for naming them.
+func (o *Overlay) forCluster(ctx context.Context) context.Context {
+	if !o.isOperator {
+		return ctx
+	}
+	return context.WithValue(ctx, actor.CallerKey{}, (*actor.Principal)(nil))
 }
 
 func newOverlay(cfg Config, has func(class string) bool, cl *client.Client) *Overlay {

@@ -55,7 +55,7 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 		ctx, cancel = context.WithDeadline(ctx, c.Deadline)
 	}
 	if c.Caller != nil {
-		ctx = actor.WithCaller(ctx, *c.Caller)
+		ctx = o.forCluster(actor.WithCaller(ctx, *c.Caller))
 	}
 	var opts []actor.CallOption
 	if c.Idempotent != "" {

@@ -172,7 +172,7 @@ func (f *finder) hear(a findAnswer) *actor.Error {
 		f.page.Add(a.Answer)
 	case transport.Transient(a.err):
 		f.failure = a.err
-	case e.Handshake:
+	case e.Handshake, e.Code == transport.CodeForbidden:
 		f.lasting = index.Refusal(actor.CodeForbidden, "%v", a.err)
 	default:
 		f.lasting = index.Refusal(actor.CodeBadArgument, "%s: %v", f.c.nodeText(a.node),

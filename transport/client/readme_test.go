@@ -90,8 +90,10 @@ func TestREADME(t *testing.T) {
 	got += fmt.Sprintln(inOrder(ctx, c))
 	got += fmt.Sprintln(once(ctx, c.Object("Counter", "visits")))
 	got += fmt.Sprintln(forAnn(ctx, dial("gateway")))
-	got += fmt.Sprintln(forAnn(ctx, c)) // a client's certificate replaces the user
-	if want := "1 <nil>\n12 <nil>\n13 <nil>\nann <nil>\nshop <nil>\n"; got != want {
+	if _, err := forAnn(ctx, c); !errors.Is(err, actor.ErrForbidden) {
+		t.Errorf("a client acts for a user: %v", err)
+	}
+	if want := "1 <nil>\n12 <nil>\n13 <nil>\nann <nil>\n"; got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
 }

@@ -12,8 +12,10 @@ import (
 //
 // The owner also refuses internal methods, unless it runs an older program.
 func (c *Config) refuseHidden(id actor.ID, method string) *actor.Error {
-	code := actor.CodeUnknownClass
-	if !slices.Contains(c.Hidden, id.Class) {
+	code, text := actor.CodeUnknownClass, "it is not served at the web port"
+	if slices.Contains(c.Hidden, id.Class) {
+		text += "; to serve a built-in class, list it in the program's Classes"
+	} else {
 		i := slices.IndexFunc(c.Classes, func(c actor.Class) bool { return c.Name() == id.Class })
 		if i < 0 || !c.Classes[i].Internal(method) {
 			return nil
@@ -22,8 +24,7 @@ func (c *Config) refuseHidden(id actor.ID, method string) *actor.Error {
 			code = actor.CodeUnknownMethod
 		}
 	}
-	return &actor.Error{Code: code, Outcome: actor.DidNotRun, Object: id,
-		Message: "it is not served at the web port"}
+	return &actor.Error{Code: code, Outcome: actor.DidNotRun, Object: id, Message: text}
 }
 
 // visibleClasses returns the classes that callers may know of.

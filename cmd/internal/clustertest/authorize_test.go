@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
@@ -114,7 +115,7 @@ func TestAuthorizeOfTheManual(t *testing.T) {
 		}{
 			{"ann", "Cart/ann/Pay", 204}, {"ann", "Cart/ann/Later", 204}, {"ben", "Cart/ann/Pay",
 				403},
-			{"", "Cart/ann/Pay", 403}, {"ann", "Counter/ann/Get", 403},
+			{"", "Cart/ann/Pay", 403}, {"ann", "Counter/ann/Get", 404},
 			{"ann", "Cart/ann/Refund", 404}, {"ann", "BenchCounter/ann/Get", 404},
 		} {
 			if got := post(c.user, c.path); got != c.want {
@@ -152,7 +153,9 @@ func TestWhichClassesTheWebPortServes(t *testing.T) {
 		stock, bench int
 	}{
 		{cmd.App{Classes: classes, Authenticate: byName}, nodecmd.WebFlags{Open: true, Bench: true},
-			200, 200},
+			404, 200},
+		{cmd.App{Classes: append(stock.Classes(), classes...), Authenticate: byName},
+			nodecmd.WebFlags{Open: true}, 200, 404},
 		{cmd.App{Classes: classes, Authenticate: byName, NoStock: true},
 			nodecmd.WebFlags{Open: true},
 			404,

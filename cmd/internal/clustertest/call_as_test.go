@@ -112,7 +112,6 @@ func TestOperatorsActAsAUser(t *testing.T) {
 	wantAdminCall(t, at, "call", `,"as":{"name":"ann"}`, 400, "call-as")
 }
 
-// A node ignores the user that an admin or a client names. Such a call must not be sent.
 func TestOnlyGatewaysAndNodesNameUsersUnderTLS(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
@@ -122,6 +121,8 @@ func TestOnlyGatewaysAndNodesNameUsersUnderTLS(t *testing.T) {
 		askMirror(t, at, "--as", "ann", "--tls", certs.issue(role, "ben")).
 			Want(t, shell.ExitError, "role "+role, "gateway")
 	}
+	cmdtest.Run(t, "gateway", "--server", at.Listen, "--web", "127.0.0.1:0", "--tls",
+		certs.issue("client", "ben")).Want(t, shell.ExitError, "role client", "cert issue gateway")
 	wantAdminCall(t, at, "call-as", `,"as":{"name":"ann"}`, 403, "gateway")
 	if n := calls.Load(); n != 0 {
 		t.Errorf("%d refused calls reached the object's owner", n)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 )
@@ -22,7 +23,7 @@ func TestMain(m *testing.M) {
 				actor.Define("Diary", newDiary), actor.Define("Sheet", newSheet),
 				actor.Define("Several", newSeveral), actor.Define("Books", newBooks),
 				actor.Define("Crate", newCrate), actor.Define("Till", newTill),
-				actor.Define("Shelf", newShelf)),
+				actor.Define("Shelf", newShelf), stock.Counter(), stock.Map()),
 			Web:          newFront,
 			Authenticate: knowUser,
 		}.Main()

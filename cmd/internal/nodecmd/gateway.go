@@ -1,6 +1,7 @@
 package nodecmd
 
 import (
+	"fmt"
 	"os"
 	"time"
 
@@ -9,6 +10,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // NewGateway returns the command gateway.
@@ -63,6 +66,9 @@ health probes and metrics.`,
 		if err := workers.email.loadPassword(c); err != nil {
 			return err
 		}
+		if err := checkGatewayRole(f.TLS); err != nil {
+			return err
+		}
 		tuneCollector(c.Context(), workers.on)
 		defer exportSpans(log, workers.secrets)()
 		web.tls = f.TLS
@@ -88,4 +94,18 @@ health probes and metrics.`,
 		return port.serveWithProbes(ctx, probes, f.Servers, drain, log)
 	}
 	return c
+}
+
+// checkGatewayRole refuses a certificate with which the nodes would refuse every visitor's call.
+func checkGatewayRole(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	// The client reports unreadable files, and waits for them.
+	if files, err := secure.Open(dir, nil); err == nil && !access.ActsForUsers(files.Identity().Role) {
+		return fmt.Errorf("cannot serve visitors: a certificate with the role %s may not act for "+
+			"users; pass one from `ringfence cert issue gateway NAME` with --tls",
+			files.Identity().Role)
+	}
+	return nil
 }

@@ -180,7 +180,9 @@ func writeLocal(a *shell.App, l *local.Cluster, s *ops.Status) error {
 	}
 	curl, pages := "", ""
 	if web := webAddr(l); web != "" {
-		curl = "  curl -d 1 " + web + "/v1/objects/Counter/hello/Increment\n"
+		if !slices.Contains(a.Program.HiddenStock(), "Counter") {
+			curl = "  curl -d 1 " + web + "/v1/objects/Counter/hello/Increment\n"
+		}
 		if a.Program.Web != nil {
 			pages = "\nThe application's pages: http://" + web + "/"
 		}

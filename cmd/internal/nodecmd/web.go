@@ -329,8 +329,9 @@ func (p *WebPort) Handler(cl *client.Client) (http.Handler, error) {
 	if p.metrics != nil { // a nil pointer would not be a nil Meter
 		c.Meter = p.metrics
 	}
+	c.Hidden = p.a.Program.HiddenStock()
 	if !p.flags.Bench {
-		c.Hidden = p.a.BenchNames()
+		c.Hidden = append(c.Hidden, p.a.BenchNames()...)
 	}
 	if p.a.Program.Web != nil {
 		c.Pages = p.a.Program.Web(cl)

@@ -13,10 +13,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
-	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
-	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 // NewCall returns the command call.
@@ -94,7 +92,7 @@ certificate.`,
 		defer done()
 		role := f.FindRole(cl)
 		if user != (actor.Principal{}) {
-			if err := checkClaim(tcp.Principal{Role: role}, user); err != nil { // that of a token
+			if err := checkClaim(role); err != nil { // that of a token
 				return err
 			}
 		}
@@ -153,13 +151,13 @@ func checkUser(c *cobra.Command, user actor.Principal, tls string) error {
 	if err != nil {
 		return err
 	}
-	return checkClaim(files.Identity().Principal, user)
+	return checkClaim(files.Identity().Role)
 }
 
-func checkClaim(holder tcp.Principal, user actor.Principal) error {
-	if claim := (*transport.Principal)(&user); access.Caller(holder, claim) != claim {
+func checkClaim(role string) error {
+	if !access.ActsForUsers(role) {
 		return fmt.Errorf("cannot call as a user: a certificate with the role %s may not act for "+
-			"users; pass a gateway's certificate with --tls", holder.Role)
+			"users; pass a gateway's certificate with --tls", role)
 	}
 	return nil
 }

@@ -76,6 +76,15 @@ func (a *App) BenchNames() (names []string) {
 	return names
 }
 
+// HiddenStock returns the names of the stock classes that the web port does not serve. A program
+// with users offers them only the classes that it lists.
+func (p Program) HiddenStock() []string {
+	if p.Authenticate == nil || p.NoStock {
+		return nil
+	}
+	return StockNames(p.Classes)
+}
+
 // StockNames returns the names of the stock classes that withStock has added to these.
 func StockNames(own []actor.Class) (names []string) {
 	for _, c := range stock.Classes() {
