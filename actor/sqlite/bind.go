@@ -71,13 +71,13 @@ func isNamed(arg any) bool {
 	return ok
 }
 
-// bind gives each parameter its argument.
-func (st *statement) bind(args []any, shortTimes bool) error {
-	var from []int // nil: in order
+// bind gives each parameter its argument. It returns the index of each one's argument, or nil if
+// they are in order.
+func (st *statement) bind(args []any, shortTimes bool) (from []int, _ error) {
 	if !st.inOrder || len(args) != len(st.parameters) || slices.ContainsFunc(args, isNamed) {
 		var err error
 		if from, err = match(st.parameters, args); err != nil {
-			return fmt.Errorf("sqlite: %w; %w", err,
+			return nil, fmt.Errorf("sqlite: %w; %w", err,
 				misuse.ArgumentsError{Arguments: len(args), Parameters: len(st.parameters)})
 		}
 	}
@@ -87,10 +87,10 @@ func (st *statement) bind(args []any, shortTimes bool) error {
 			n = from[i]
 		}
 		if err := st.bindOne(i+1, args[n], shortTimes); err != nil {
-			return fmt.Errorf("sqlite: argument %d: %w", n+1, err)
+			return nil, fmt.Errorf("sqlite: argument %d: %w", n+1, err)
 		}
 	}
-	return nil
+	return from, nil
 }
 
 // match returns the index of the argument for each parameter. A parameter takes the argument with

@@ -71,6 +71,9 @@ type engine struct {
 	patched      *patch.Conn              // nil unless the engine acts as workerd's
 	probes       map[string]*sqlite3.Stmt // see hasRow
 	avoidsRanges bool                     // see planLike
+	cascades     []cascade                // of the steps so far; see checkDrop
+	stepIndex    int                      // of the step that runs
+	stepText     string
 
 	// running is set while SQLite runs. If it is still set after that, SQLite has panicked, and the
 	// engine can only be closed.

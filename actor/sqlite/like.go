@@ -16,7 +16,6 @@ func (e *engine) actAsWorkerd() (err error) {
 	if e.patched, err = patch.Apply(e.conn); err != nil {
 		return err
 	}
-	e.probes = map[string]*sqlite3.Stmt{}
 	_, err = e.conn.Config(sqlite3.DBCONFIG_TRIGGER_EQP, true) // for rangesOver
 	return err
 }
@@ -116,6 +115,9 @@ func (e *engine) hasRow(query string) (bool, error) {
 		var err error
 		if st, _, err = e.conn.Prepare(query); err != nil {
 			return false, err
+		}
+		if e.probes == nil {
+			e.probes = map[string]*sqlite3.Stmt{}
 		}
 		e.probes[query] = st
 	}

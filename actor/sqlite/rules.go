@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ type traits struct {
 	deletes, dropsTable                    bool
 	setsDeferral, defersKeys               bool   // PRAGMA defer_foreign_keys has a value; it is ON
 	keysValue                              string // of PRAGMA foreign_keys
+	table                                  string // that is created or dropped
 	reads                                  []column
 }
 
@@ -73,7 +75,9 @@ func (r *rules) authorize(action sqlite3.AuthorizerActionCode, name, value, sche
 	case sqlite3.AUTH_DELETE: // DROP deletes from the schema's table
 		r.deletes = true
 	case sqlite3.AUTH_DROP_TABLE:
-		r.dropsTable = true
+		r.dropsTable, r.table = true, cmp.Or(r.table, name)
+	case sqlite3.AUTH_CREATE_TABLE:
+		r.table = cmp.Or(r.table, name) // sqlite_sequence may follow
 	case sqlite3.AUTH_PRAGMA:
 		name = strings.ToLower(name)
 		deny = r.pragma(name, value)

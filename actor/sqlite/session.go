@@ -16,6 +16,7 @@ type session struct {
 	event          uint32
 	lastRowID      int64
 	changes, total int64
+	newTable       string // of the last CREATE TABLE; see checkDrop
 	keySettings
 }
 

@@ -27,6 +27,11 @@ type statement struct {
 
 	triggerCounts bool        // one of its triggers calls changes
 	probes        []blobProbe // see planLike
+
+	timeChecks    []timeCheck
+	hasTimeChecks bool   // they were looked for
+	drops         string // the table of a DROP TABLE
+	creates       string // the table of a CREATE TABLE
 }
 
 // refresh has SQLite read the schema anew if that was rolled back with the storage. SQLite only
@@ -72,7 +77,11 @@ func (e *engine) exec(text string, args []any) (Result, error) {
 
 // bind readies a statement for one run.
 func (e *engine) bind(st *statement, args []any) error {
-	if err := st.bind(args, e.shortTimes); err != nil {
+	from, err := st.bind(args, e.shortTimes)
+	if err == nil {
+		err = e.checkTimes(st, args, from)
+	}
+	if err != nil {
 		return err
 	}
 	return e.planLike(st)
@@ -155,6 +164,11 @@ func (e *engine) prepare(text string) (st *statement, tail string, err error) {
 	st.vacuum, st.selects = beginsWith(text, "VACUUM"), beginsWith(text, "SELECT")
 	st.readsRowID, st.deletes = e.rules.readsRowID, e.rules.deletes
 	st.pragma, st.triggerCounts = beginsWith(text, "PRAGMA"), e.rules.triggerCounts
+	if e.rules.table != "" && beginsWith(text, "DROP") {
+		st.drops = e.rules.table
+	} else if e.rules.table != "" && beginsWith(text, "CREATE") {
+		st.creates = e.rules.table
+	}
 	st.writes = !st.ReadOnly()
 	st.changesRows = st.writes && slices.ContainsFunc(rowWords,
 		func(word string) bool { return beginsWith(text, word) })
@@ -186,6 +200,14 @@ func (e *engine) run(st *statement) (Result, error) {
 
 // runWrite runs a statement that may write, by calling run once or more.
 func (e *engine) runWrite(st *statement, run func() error) (Result, error) {
+	if st.drops != "" {
+		if err := e.checkDrop(st.drops); err != nil {
+			return Result{}, err
+		}
+	} else if st.creates != "" {
+		e.session.newTable = st.creates
+	}
+
 	hasEarlierWrites := e.implicit != nil && e.implicit.Open
 	e.begin(st)
 	err := e.retryDeferred(st, run(), run)

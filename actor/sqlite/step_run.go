@@ -10,7 +10,9 @@ import (
 // step runs step i on a draft.
 func (e *engine) step(ctx context.Context, steps []string, i int) error {
 	text := upOf(steps[i])
-	e.session = &session{keySettings: keySettings{keysOff: keysOffBefore(steps, i)}}
+	e.stepIndex, e.stepText = i, text
+	e.session = &session{newTable: e.session.newTable,
+		keySettings: keySettings{keysOff: keysOffBefore(steps, i)}}
 	return e.use(ctx, func() error {
 		check, before := e.session.keysOff || namesForeignKeys(text), int64(0)
 		if check {

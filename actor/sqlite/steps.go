@@ -105,13 +105,17 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 		if err == nil {
 			err = e.step(ctx, db.steps, i)
 		}
+		failed := i
+		if err == nil && i == len(db.steps)-1 {
+			failed, err = e.checkRebuilds(ctx)
+		}
 		if err != nil {
 			// The caller may have gone, and then nobody would see the error.
 			if _, ofStorage := errors.AsType[*actor.Error](err); !ofStorage {
 				db.host.Notice(fmt.Sprintf("schema step %d of class %s fails, so objects do not "+
-					"run: %v", i+1, db.state.ID().Class, err))
+					"run: %v", failed+1, db.state.ID().Class, err))
 			}
-			return fmt.Errorf("sqlite: schema step %d: %w", i+1, err)
+			return fmt.Errorf("sqlite: schema step %d: %w", failed+1, err)
 		}
 		harmless++
 		if !old.isHarmless(upOf(db.steps[i])) {

@@ -152,6 +152,9 @@ func TestGORM(t *testing.T) {
 					"tom").Error
 			})
 		})
+		if err := db.AutoMigrate(&strictOwner{}); !errors.Is(err, sqlite.ConstraintForeignKey) {
+			t.Errorf("a rebuild that would delete the pets: %v", err)
+		}
 		return cmp.Or(err, db.Exec(`PRAGMA foreign_keys = OFF`).Error,
 			db.AutoMigrate(&strictOwner{}),
 			db.Exec(`PRAGMA foreign_keys = ON`).Error)

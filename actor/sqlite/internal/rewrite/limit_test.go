@@ -13,10 +13,12 @@ func FuzzRewrite(f *testing.F) {
 		"WITH a AS (SELECT 1) UPDATE OR FAIL main.[t] AS x NOT INDEXED SET a = ? LIMIT :n --",
 		"DELETE FROM 'a''b' WHERE (a) RETURNING ?3, $x ORDER BY 1 LIMIT ? /*",
 		"DELETE FROM", "UPDATE OR", "UPDATE a.", "DELETE FROM t AS LIMIT", "DELETE ) LIMIT (",
+		"(a) + max(b.c) * () <= ? AND ? BETWEEN d.", "< ?", "? >", "NOT BETWEEN ? AND ?", ". a < ?",
 	} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
+		FindComparisons(text) // it must not panic
 		s := ParseLimited(text)
 		if s == nil {
 			return
