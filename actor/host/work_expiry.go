@@ -63,9 +63,10 @@ func (s *ownedShard) retire(r *run) (*tenure.Activation, *run) {
 	return s.perform(out)
 }
 
-// expire delivers an event to an object whose expiry has fallen due.
+// expire delivers an event to an object whose expiry has fallen due. After the clock has leapt
+// ahead it waits, so that a mistake that is soon corrected spares the idle objects.
 func (s *ownedShard) expire(id actor.ID, due dueEvent) {
-	if s.h.opts.doubtsClock() {
+	if !s.h.trustsClock() {
 		due.done(alarm.Quarantined, nowMilli()+clockPause.Milliseconds())
 		return
 	}
@@ -88,7 +89,7 @@ func (s *ownedShard) expire(id actor.ID, due dueEvent) {
 // sweepReceipts removes the receipts that have outlived an object's expiry.
 func (d dueEvent) sweepReceipts(id actor.ID, entry int64) {
 	began := max(d.s.opened, time.Duration(d.s.work.holds.resumed.Load()))
-	if wait := began + sweepAfter - d.s.h.clock(); wait > 0 || d.s.h.opts.doubtsClock() {
+	if wait := began + sweepAfter - d.s.h.clock(); wait > 0 || !d.s.h.trustsClock() {
 		d.done(alarm.Quarantined, nowMilli()+max(wait, clockPause).Milliseconds())
 		return
 	}

@@ -93,6 +93,23 @@ func checkExpiryWithAFarClock(t *testing.T) (err error) {
 	return err
 }
 
+func TestIdleObjectsOutliveALeapOfTheClockForAWhile(t *testing.T) {
+	inAlarms(t, Options{}, func(w *alarmTest) {
+		w.send("k", "Add", int64(5)).want(int64(5))
+		w.h.reviewer.lead.Add(-time.Hour.Milliseconds())
+		w.expireSoon()
+
+		time.Sleep(sweepAfter - time.Minute)
+		if w.h.counts.expired.Load() != 0 {
+			t.Error("the object was deleted before anybody could correct the clock")
+		}
+		time.Sleep(2 * time.Minute)
+		if w.h.counts.expired.Load() != 1 {
+			t.Error("the clock has stayed, and so has the object")
+		}
+	})
+}
+
 func TestUnsafeClockHoldsCallsForAWhileAndDueWorkForGood(t *testing.T) {
 	var unsafe atomic.Bool
 	inWorld(t, Options{ClockIsUnsafe: unsafe.Load}, func(t *testing.T, w *world) {

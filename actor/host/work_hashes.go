@@ -40,8 +40,8 @@ func (r *run) keyTerms() ledger.Terms {
 	return t
 }
 
-// trustsClock reports whether keys may be forgotten for their age. A node that is alone cannot
-// compare its clock with others, so it waits for a while after that has leapt ahead.
+// trustsClock reports whether background work may delete things for their age. A node that is alone
+// cannot compare its clock with others, so it waits for a while after that has leapt ahead.
 func (h *Host) trustsClock() bool {
 	h.reviewer.watchClock(time.Now())
 	return !h.opts.doubtsClock() && h.clock() >= time.Duration(h.reviewer.leapEnd.Load())
