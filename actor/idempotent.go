@@ -34,7 +34,8 @@ const DefaultIdempotencyTTL = 24 * time.Hour
 // key is 1 to 256 bytes of UTF-8 without NUL. Otherwise the call fails with [ErrBadArgument]. The
 // same happens if an earlier call with the key had another method or argument. Arguments are
 // compared as they were sent: JSON differs from msgpack. It also happens if a user of a gateway
-// (see [WithCaller]) sends a key that another user has used for this object.
+// (see [WithCaller]) sends a key that another user has used for this object. If the holder of a
+// certificate or token has used it, such a user gets [ErrNotStored] instead of that caller's reply.
 //
 // An object remembers a key for 24 hours, or for its class's [IdempotencyTTL], and its newest 1,024
 // keys for any time. DeleteAll forgets none. If the client's own retry outlives that, it does not

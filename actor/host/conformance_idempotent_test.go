@@ -478,3 +478,26 @@ func testAttemptsMeet(t *testing.T) {
 		w.send("k", "Do", "wait", withKey("2")).fails(actor.ErrInterrupted, actor.MayHaveRun)
 	}, actor.Interleaved())
 }
+
+func TestUserDoesNotGetTheReplyOfAProgram(t *testing.T) {
+	as := func(role, name string, certified bool) func(*Call) {
+		return func(c *Call) {
+			c.Caller, c.Certified = &actor.Principal{Role: role, Name: name}, certified
+		}
+	}
+	inWorld(t, Options{}, func(t *testing.T, w *world) {
+		w.l.auto = true
+		for i, first := range []func(*Call){as("client", "shop", true), as("admin", "", false)} {
+			key, sum := withKey(string(rune('a'+i))), int64(i+1)
+			w.send("k", "Add", int64(1), key, first).want(sum)
+			for _, user := range []func(*Call){as("user", "ann", false), as("", "", false)} {
+				w.send("k", "Add", int64(1), key, user).fails(actor.ErrNotStored, actor.Ran)
+			}
+			w.send("k", "Add", int64(1), key, as("client", "billing", true)).want(sum)
+		}
+
+		// A visitor may log in between two attempts.
+		w.send("k", "Add", int64(1), withKey("c"), as("", "", false)).want(int64(3))
+		w.send("k", "Add", int64(1), withKey("c"), as("user", "ann", false)).want(int64(3))
+	})
+}

@@ -181,6 +181,12 @@ func (r *run) replay(rec *ledger.Record) ending {
 		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,
 			Message: fmt.Sprintf("an earlier call with the idempotency key %.40q ran, but its "+
 				"reply was not stored, because it was too large or its data has expired", key)})
+	// The method may have refused this user, or told them less. That it ran is no secret from one
+	// who knows its key and argument, and a conflict would invite a second run under a new key.
+	case rec.HasProgramsReply() && r.call.byUser():
+		return r.fail(returned, &actor.Error{Code: actor.CodeNotStored, Outcome: actor.Ran,
+			Message: fmt.Sprintf("cannot give a user the reply for the idempotency key %.40q: a "+
+				"program made that call, and it ran; read the object's state instead", key)})
 	case rec.Code != 0:
 		return r.fail(returned, rec.Err())
 	}
@@ -245,8 +251,12 @@ func findWrite(ws []shard.Write, key []byte) int {
 }
 
 func (r *run) record(state uint8) *ledger.Record {
-	return &ledger.Record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
+	rec := &ledger.Record{State: state, At: time.Now().UnixMilli(), Method: r.call.Method,
 		Arg: r.attempt.Arg, Caller: r.call.user(), Life: r.chosenLife().Milliseconds()}
+	if r.call.Caller != nil && !r.call.forUser() {
+		rec.MarkForProgram()
+	}
+	return rec
 }
 
 // An automatic key leaves the batch its full limits, and the log has only some KiB beyond those. So

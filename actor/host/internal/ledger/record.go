@@ -44,6 +44,7 @@ const (
 	flagRemote
 	flagReset
 	flagRelayed
+	flagForProgram // see MarkForProgram
 )
 
 // Decode decodes what Encode wrote. Fields that b lacks become zero, and fields of later versions
@@ -136,6 +137,14 @@ func (r *Record) DropReply() {
 		r.State, r.Encoding, r.Value = NotStored, 0, nil
 		r.Code, r.Flags, r.App, r.Message = 0, 0, "", ""
 	}
+}
+
+// MarkForProgram notes that the method ran for a program or an operator, with their rights.
+func (r *Record) MarkForProgram() { r.Flags |= flagForProgram }
+
+// HasProgramsReply reports whether r was marked, and its reply is not empty.
+func (r *Record) HasProgramsReply() bool {
+	return r.Flags&flagForProgram != 0 && r.replySize() > 0
 }
 
 // Describe returns what a Ledger knows of the record of a key.
