@@ -78,11 +78,24 @@ func (h *handler) negotiate(header http.Header, r *http.Request, resp *js.Respon
 	// Whoever asks with HEAD wants to know the length of the file.
 	addVary(header)
 	if r.Method == http.MethodHead || h.swapAsset(header, r, resp) ||
-		coding.Choose(accepted, coding.Gzip) == "" {
+		coding.Choose(accepted, coding.Gzip) == "" || isProvoked(r) {
 		return unchanged
 	}
 	markChanged(header, coding.Gzip)
 	return zipped
+}
+
+// isProvoked reports whether another site has made a browser send r with the visitor's credentials.
+// The response is then not compressed. Otherwise that site could put guesses into the URL, and tell
+// from the response's length which of them matches a secret in the page (BREACH).
+func isProvoked(r *http.Request) bool {
+	if r.Header.Get("Sec-Fetch-Site") != "cross-site" {
+		return false
+	}
+
+	// A browser never adds a bearer token by itself.
+	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return r.Header["Cookie"] != nil || scheme != "" && !strings.EqualFold(scheme, "Bearer")
 }
 
 // swapAsset reports whether the body is an asset. If so, it replaces it by the compressed copy that

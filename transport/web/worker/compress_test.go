@@ -119,6 +119,30 @@ func TestWhichResponsesAreCompressed(t *testing.T) {
 		"Content-Encoding")
 }
 
+// Another site could guess a secret from the lengths of the responses that it provokes.
+func TestResponsesThatAnotherSiteProvokesAreNotCompressed(t *testing.T) {
+	p, _ := newCompressingPort(t)
+	const plain, compressed = "200  2000", "200 gzip 2000"
+	for _, c := range []struct{ path, site, header, value, want string }{
+		{"/text", "cross-site", "Cookie", "session=1", plain},
+		{"/text", "cross-site", "Authorization", "basic YTpi", plain},
+		{"/text?content-encoding=br", "cross-site", "Cookie", "session=1", plain},
+		{"/text", "cross-site", "Authorization", "Bearer a", compressed},
+		{"/text", "cross-site", "Accept", "*/*", compressed},
+		{"/text", "same-site", "Cookie", "session=1", compressed},
+		{"/text", "same-origin", "Cookie", "session=1", compressed},
+		{"/text", "none", "Cookie", "session=1", compressed},
+		{"/text?content-encoding=gzip", "cross-site", "Cookie", "session=1", compressed},
+		{"/small.css", "cross-site", "Cookie", "session=1", compressed},
+	} {
+		resp := p.send("GET "+c.path, nil, "Accept-Encoding", "gzip", "Sec-Fetch-Site", c.site,
+			c.header, c.value)
+		if got := describeCoding(t, resp); got != c.want {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
 // Beyond maxCompressors, a stream is compressed without one.
 func TestCompressedPiecesArriveAtOnce(t *testing.T) {
 	p, h := newCompressingPort(t)
