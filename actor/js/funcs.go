@@ -76,7 +76,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["addressService"] = iso.version.addressService
 	all["nameVersion"] = iso.version.nameVersion
 	all["listClasses"] = iso.version.listClasses
-	all["describeHyperdrive"] = iso.version.describeHyperdrive
+	all["describeHyperdrive"] = iso.describeHyperdrive
 	all["listFlags"] = iso.version.listFlags
 	for _, funcs := range pureFuncs {
 		maps.Copy(all, funcs)

@@ -70,6 +70,9 @@ type Config struct {
 	NodeJS string
 	// Offline, if not nil, overrides FetchAllow, AI and EmailRelay: nothing leaves the process.
 	Offline Offline
+	// PreviewDatabases makes Hyperdrive bindings use only the secrets with
+	// binding.HyperdrivePreviewPrefix. It is for code that runs on copies of a cluster's data.
+	PreviewDatabases bool
 	// OnCacheDelete, if not nil, gets each deletion of the Cache API, for DeleteCached in other
 	// processes. It must not wait.
 	OnCacheDelete func(worker, key string)

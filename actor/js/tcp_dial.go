@@ -56,7 +56,7 @@ func (rt *Runtime) dialAllowedSocket(ctx context.Context, address string) (net.C
 // checked like any other address: whoever may set a secret must not open the network with it.
 func (iso *isolate) dialSocket(ctx context.Context, host string, port int) (*rawtcp.Conn, net.Conn,
 	error) {
-	database, err := iso.version.findHyperdrive(host)
+	database, err := iso.findHyperdrive(host)
 	if err != nil {
 		return nil, nil, err
 	} else if database != nil {

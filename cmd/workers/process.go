@@ -69,7 +69,7 @@ func (linked) Start(c hook.Config) hook.Process {
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
 		EmailDomains: c.EmailDomains, Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion,
-		CheckUpgraded: p.checkUpgraded}
+		CheckUpgraded: p.checkUpgraded, PreviewDatabases: c.PreviewDatabases}
 	p.bounces = &mail.Bounces{Address: c.EmailBounces, Domains: c.EmailDomains, Cluster: p}
 	if c.Dev { // even with a relay: copied objects have the addresses of real people
 		p.inbox = inbox.New(cmp.Or(c.Logger, slog.Default()))

@@ -18,6 +18,9 @@ const Images Kind = "images"
 // connection string. Wrangler has an environment variable of that name.
 const HyperdrivePrefix = "CLOUDFLARE_HYPERDRIVE_LOCAL_CONNECTION_STRING_"
 
+// HyperdrivePreviewPrefix is like HyperdrivePrefix, for the database of the editor's preview.
+const HyperdrivePreviewPrefix = "PREVIEW_"
+
 // FindHyperdriveSecret returns the name of the secret that has a binding's connection string, or
 // "". The secret may also have the binding's own name.
 func FindHyperdriveSecret(name string, secrets map[string]string) string {

@@ -150,6 +150,8 @@ type Config struct {
 	Secrets      *redact.Secrets // the engine adds those of its Workers; nil hides nothing
 	// Offline, if not nil, lets no request out. It is for the check before a deployment.
 	Offline Offline
+	// PreviewDatabases keeps Hyperdrive bindings from their real databases; for the editor.
+	PreviewDatabases bool
 
 	EmailRelay   email.Relay // nil: none
 	EmailDomains email.Domains

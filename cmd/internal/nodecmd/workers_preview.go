@@ -34,7 +34,8 @@ func runPreviews(ctx context.Context, a *shell.App, p *preview.Previewer, f *nod
 				return hook.Workers.Start(hook.Config{Memory: f.workers.memory, ShowErrors: true,
 					Dev: true, SkipCopied: true, AI: f.workers.ai.Server,
 					LocalSockets: f.workers.under == "dev", NodeJS: f.workers.nodeJS.Path,
-					Parent: a.Workers, FetchAllow: f.workers.fetchRules(), Logger: log})
+					Parent: a.Workers, FetchAllow: f.workers.fetchRules(), Logger: log,
+					PreviewDatabases: f.workers.under != "dev"})
 			},
 		})
 	}()

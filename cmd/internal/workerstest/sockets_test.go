@@ -70,6 +70,7 @@ func TestSocketsUnderDevReachAllButItsOwnPorts(t *testing.T) {
 	d.avoids(d.server, d.url, d.find(`Console: (\S+)/ui/\n`))
 	d.fetchesInPreview(d.server, ownPort)
 	d.fetchesInPreview(greeter, "hello")
+	d.fetchesInPreview("db", "hello")
 	d.stop()
 
 	page, err := os.ReadFile(manual + "sockets.md")
@@ -77,6 +78,33 @@ func TestSocketsUnderDevReachAllButItsOwnPorts(t *testing.T) {
 	save(t, dir, files{"index.js": strings.NewReplacer("example.com:13", greeter, "```js", "",
 		"```", "").Replace(pagetest.FindPart(t, string(page), "connect"))})
 	startDev(t, dir).answers("/", "hello")
+}
+
+func TestTheEditorsPreviewNeverGetsTheRealDatabase(t *testing.T) {
+	t.Parallel()
+	production, test := startGreeter(t), startGreeter(t)
+	dir := saveDialer(t, production)
+	save(t, dir, files{"index.js": `export default { async fetch(request, env) {
+  try { await env.DB.connect().opened } catch (error) { return new Response(error.message) }
+  return new Response("reached " + env.DB.database)
+} }`})
+	c := startCluster(t, dir, 1, true, "slow", func(o *local.Options) {
+		o.Flags = append(o.Flags, "--fetch-allow", production+","+test)
+	})
+	version := c.does("deploy", "--host", "*", "--json").deployed().Version
+	wantInPreview := func(want string) {
+		t.Helper()
+		api := "http://" + c.All[0].HTTP + "/v1/admin/worker-preview"
+		wantPostReply(t, api, `{"do":"start","worker":"links","version":"`+version+`"}`, 200, "")
+		wantPostReply(t, api, `{"do":"fetch","path":"/"}`, 200, want)
+	}
+
+	c.run(0, "postgres://app:pw@"+production+"/shop?sslmode=disable", "secret", "put", "DB")
+	wantInPreview("ringfence secret put PREVIEW_DB")
+
+	c.run(0, "postgres://app:pw@"+test+"/trial?sslmode=disable", "secret", "put", "PREVIEW_DB")
+	wantInPreview("reached trial")
+	c.answers("", "/", "reached shop")
 }
 
 func TestSocketsReachNoPortOfTheCluster(t *testing.T) {
