@@ -127,6 +127,9 @@ func (a *Admin) storage(_ context.Context, at place, body []byte) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
+	if err := hideSensitive(at, id, entries); err != nil {
+		return nil, err
+	}
 	out := struct {
 		Object  string      `json:"object"`
 		Storage []entryJSON `json:"storage"`

@@ -14,8 +14,9 @@ import (
 
 // Keys of a run's storage. Package actor/flow/internal/journal describes the records.
 const (
-	runKey  = "flow"
-	stepKey = "step/"
+	runKey    = "flow"
+	stepKey   = "step/"
+	resultKey = "result/"
 )
 
 // newestSteps bounds the steps of a workflow's run that inspect shows besides the open ones.
