@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
@@ -18,8 +19,8 @@ func NewUndeploy(a *shell.App) *cobra.Command {
 		Use:   "undeploy NAME",
 		Short: "Remove a Worker with its versions and secrets",
 		Long: `Remove the Worker NAME with its versions, secrets and history. This cannot be
-rolled back. Its D1, KV, R2 and queue data stays. So do the runs of its
-workflows, but unfinished ones get stuck.
+rolled back, so on a terminal it asks first. Its D1, KV, R2 and queue data stays.
+So do the runs of its workflows, but unfinished ones get stuck.
 
 The command fails while another Worker binds NAME, or while NAME has classes.
 Delete those with a migration first, or use --delete-data.
@@ -38,12 +39,21 @@ A deployer may delete the data only of previews. --preview limits an admin too.`
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
 	c.Flags().BoolVar(&deleteData, "delete-data", false,
 		"also delete its objects, its runs and the stores that were made for it")
-	c.Flags().BoolVar(&yes, "yes", false, "confirm --delete-data, which otherwise only lists")
+	c.Flags().BoolVar(&yes, "yes", false,
+		"do not ask; confirm --delete-data, which otherwise only lists")
 	f.addPreview(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if args[0] == "" {
 			return shell.Usagef(c, "NAME is empty")
 		}
+		if !yes && !deleteData && shell.CanAsk(c) {
+			question := "This deletes its versions, secrets and history forever, and mail for " +
+				"its addresses may bounce.\nRemove " + cli.OnLine(args[0]) + "?"
+			if err := shell.Confirm(c, question, "nothing was removed"); err != nil {
+				return err
+			}
+		}
+
 		ctx, cl, done, err := f.Dial(c, client.Options{})
 		if err != nil {
 			return err

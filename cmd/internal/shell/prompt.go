@@ -26,6 +26,13 @@ func Confirm(c *cobra.Command, question, declined string) error {
 	return errors.New(declined)
 }
 
+// CanAsk reports whether a person is there to answer. Some CI systems give their jobs a terminal,
+// but they set the variable CI.
+func CanAsk(c *cobra.Command) bool {
+	in, ok := c.InOrStdin().(*os.File)
+	return ok && IsTerminal(in) && IsTerminal(os.Stderr) && os.Getenv("CI") == ""
+}
+
 // ReadAnswer returns the next line of the input without its outer spaces. It returns "" when the
 // command is interrupted: that catches Ctrl-C, so a plain read would go on waiting.
 func ReadAnswer(c *cobra.Command) string {

@@ -33,6 +33,7 @@ var Variables = []struct{ Name, Purpose string }{
 	{"CLOUDFLARE_API_TOKEN", "for `move`, the token for listing objects through Cloudflare's API"},
 	{"CLOUDFLARE_ACCOUNT_ID", "for `move`, the account that owns the objects"},
 	{"CLOUDFLARE_API_BASE_URL", "for `move`, the address of Cloudflare's API"},
+	{"CI", "if set, `undeploy` does not ask, even on a terminal"},
 	{"PATH", "searched by `build.command`, after `node_modules/.bin`"},
 	{"ComSpec", "on Windows, the shell that runs `build.command` and `--fault-cmd`"},
 	{"SUDO_USER", "the name of the token that `setup` prints"},
