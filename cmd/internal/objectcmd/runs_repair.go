@@ -44,7 +44,8 @@ type repairFlags struct {
 func repairCommands(a *shell.App) []*cobra.Command {
 	return []*cobra.Command{
 		repairCommand(a, runs.Retry, "Retry the failed step of runs now",
-			`Run a failed compensation step again, or end the backoff of a failing step.`),
+			`Run a failed compensation step again, or end the backoff of a failing step.
+In a workflow, an interrupted step without retries also runs again.`),
 		repairCommand(a, runs.Resolve, "Give a step its result without running it",
 			`Finish the step at which a run is stuck or waiting, without running it. The step
 succeeds with --value, or fails with --fail. All runs must be at the same step.
@@ -246,6 +247,10 @@ func formatRepairQuestion(f *repairFlags, chosen []ops.Run) string {
 		b.WriteString("The step will not run, and counts as done.\n")
 	case r.Action == runs.Restart:
 		b.WriteString(f.describeRestart())
+	case r.Action == runs.Retry && f.isWorkflow &&
+		slices.ContainsFunc(chosen, func(run ops.Run) bool { return run.State == "stuck" }):
+		b.WriteString("An interrupted step without retries runs again, although it may have had " +
+			"its effect.\nCheck that first, and use runs resolve if it has.\n")
 	}
 	fmt.Fprintf(&b, "%s%s %s?", strings.ToUpper(r.Action[:1]), r.Action[1:], countRuns(chosen))
 	return b.String()

@@ -3,6 +3,7 @@
 package objectcmd
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor/flow/runs"
@@ -33,5 +34,26 @@ func TestResolveAppliesOnlyToTheConfirmedOccurrence(t *testing.T) {
 	why := f.chooseStep(run)
 	if got := f.buildRepair(run.Run); why != "" || got.Step != "poll#2" || got.IfStep != "" {
 		t.Errorf("got %+v, %q; want the step poll#2", got, why)
+	}
+}
+
+func TestRetrySaysThatItMayRepeatAnEffect(t *testing.T) {
+	for _, c := range []struct {
+		action, state    string
+		isWorkflow, says bool
+	}{
+		{runs.Retry, "stuck", true, true},
+		{runs.Retry, "running", true, false},
+		{runs.Retry, "stuck", false, false},
+		{runs.Wake, "stuck", true, false},
+	} {
+		f := repairFlags{repair: runs.Repair{Action: c.action}}
+		f.isWorkflow = c.isWorkflow
+		chosen := append(make([]ops.Run, repairsShown), ops.Run{State: c.state})
+
+		question := formatRepairQuestion(&f, chosen)
+		if strings.Contains(question, "may have had its effect") != c.says {
+			t.Errorf("%+v: the question is:\n%s", c, question)
+		}
 	}
 }

@@ -25,7 +25,8 @@ const effects = {
 
 /** @type {Record<string, string>} */
 const workflowEffects = {...effects,
-  Retry: 'A failed rollback runs again, and a failing step skips its backoff.',
+  Retry: 'A failed rollback runs again, and a failing step skips its backoff. An interrupted ' +
+    'step without retries runs again, although it may have had its effect.',
   Cancel: 'The run is terminated, and its rollbacks begin. This cannot be undone.',
 }
 
