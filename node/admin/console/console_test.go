@@ -208,6 +208,24 @@ func TestTokenInBrowser(t *testing.T) {
 	b.await(".login", "Who are you?")
 }
 
+// The browser takes a name other than localhost for another machine.
+func TestLoginAsksBeforeItSendsATokenUnencrypted(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	b := startBrowser(t)
+	url := strings.Replace(start(t, 1, "secret")[0].url, "127.0.0.1", "ops.test", 1)
+	b.do(chromedp.Navigate(url))
+	b.await(".login", "Send it unencrypted")
+	b.eval(`String(addEventListener("submit", () => window.submitted = true, true))`)
+	b.do(chromedp.SendKeys("#token", "secret\r"))
+	if b.eval("String(window.submitted)") != "undefined" {
+		t.Error("the page has sent the token unasked")
+	}
+
+	b.do(chromedp.Click("#plain"), chromedp.Click(".login button"))
+	b.await(".nodes", "up")
+}
+
 func encode(t testing.TB, v any) []byte {
 	t.Helper()
 	b, err := json.Marshal(v)
@@ -277,7 +295,8 @@ func startBrowser(t testing.TB) browser {
 	opts := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path),
 		chromedp.WindowSize(1100, 1000),
 		chromedp.WSURLReadTimeout(5*time.Minute), chromedp.Flag("disable-quic", true),
-		chromedp.Flag("disable-component-update", true))
+		chromedp.Flag("disable-component-update", true),
+		chromedp.Flag("host-resolver-rules", "MAP *.test 127.0.0.1"))
 	if os.Geteuid() == 0 { // as root, Chromium does not start without it
 		opts = append(opts, chromedp.NoSandbox)
 	}

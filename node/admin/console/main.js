@@ -51,6 +51,11 @@ function login() {
   const said = note()
   const token = h('input', {id: 'token', type: 'password', required: true,
     autocomplete: 'current-password'})
+  // Only the page can keep a token from the network: the node would refuse it too late.
+  const consent = isSecureContext ? null : h('label', {class: 'check'},
+    h('input', {id: 'plain', type: 'checkbox', required: true}),
+    'Send it unencrypted, because I trust this network. Otherwise use an SSH tunnel, or start ' +
+    'the node with --http-tls.')
   main.replaceChildren(h('form', {class: 'login', onsubmit: async e => {
     e.preventDefault()
     const answer = await fetch('../v1/admin/login',
@@ -64,7 +69,7 @@ function login() {
     } else {
       tell(said, answer ? 'Wrong token.' : 'The node does not answer.', true)
     }
-  }}, h('h1', {}, 'Who are you?'), h('label', {}, 'Token', token),
+  }}, h('h1', {}, 'Who are you?'), h('label', {}, 'Token', token), consent,
   h('button', {class: 'main'}, 'Log in'), said))
   token.focus()
 }
