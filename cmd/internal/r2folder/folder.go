@@ -9,6 +9,7 @@ import (
 	"iter"
 	"os"
 	"path"
+	"path/filepath"
 	"sync"
 	"syscall"
 
@@ -22,6 +23,11 @@ type Folder struct {
 	// placing is held from choosing a name until the file has it. Two keys that the file system
 	// takes for one name would otherwise both find it free.
 	placing sync.Mutex
+
+	// download is nil unless the folder is a part of one, which then has the metadata. part is the
+	// folder's name there.
+	download *Folder
+	part     string
 }
 
 // ErrNotAFile says that a name is that of a device, a pipe, or a link to anything but a file within
@@ -30,6 +36,47 @@ var ErrNotAFile = errors.New("it is neither a regular file nor a link to one wit
 
 // Open opens a folder for reading.
 func Open(dir string) (*Folder, error) {
+	f, err := openRoot(dir)
+	if err != nil {
+		return nil, err
+	}
+
+	if download, part := findDownload(dir); download != "" {
+		f.part = filepath.ToSlash(part)
+		if f.download, err = openRoot(download); err != nil {
+			return nil, errors.Join(err, f.root.Close())
+		}
+	}
+	return f, nil
+}
+
+// findDownload returns the nearest folder above dir that has metadata for it, and the path from
+// there to dir. It returns "" if dir has its own metadata, or none.
+func findDownload(dir string) (download, part string) {
+	download, err := filepath.Abs(dir)
+	if err != nil {
+		return "", ""
+	}
+
+	for {
+		if _, err := os.Stat(filepath.Join(download, describedDir, part)); err == nil && part == "" {
+			return "", ""
+		} else if err == nil {
+			return download, part
+		}
+
+		// In a shared directory such as /tmp, anybody could choose the files' content types.
+		parent := filepath.Dir(download)
+		info, err := os.Stat(parent)
+		if err != nil || parent == download || info.Mode()&fs.ModeSticky != 0 {
+			return "", ""
+		}
+		part = filepath.Join(filepath.Base(download), part)
+		download = parent
+	}
+}
+
+func openRoot(dir string) (*Folder, error) {
 	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a folder; `r2 object` copies single files", dir)
 	}
@@ -38,7 +85,12 @@ func Open(dir string) (*Folder, error) {
 }
 
 // Close releases the folder.
-func (f *Folder) Close() error { return f.root.Close() }
+func (f *Folder) Close() error {
+	if f.download != nil {
+		return errors.Join(f.download.Close(), f.root.Close())
+	}
+	return f.root.Close()
+}
 
 // Walk yields the name of everything but directories and metadata, in no order. A directory that
 // cannot be read is yielded with its error, and the walk continues.
@@ -118,6 +170,10 @@ var errDamaged = errors.New("correct it, or download the file again")
 
 // readMetadata returns nil if a file has none.
 func (f *Folder) readMetadata(name string) (*Metadata, error) {
+	if f.download != nil {
+		return f.download.readMetadata(path.Join(f.part, name))
+	}
+
 	file, _, err := f.OpenFile(nameMetadata(name))
 	if isAbsent(err) || errors.Is(err, ErrNotAFile) { // such as the directory of NAME.json/x
 		return nil, nil

@@ -248,3 +248,30 @@ func TestTypesDoNotDependOnTheMachine(t *testing.T) {
 		}
 	}
 }
+
+func TestASubfolderOfADownloadKeepsItsMetadata(t *testing.T) {
+	dir := t.TempDir()
+	saveKeys(t, createFolder(t, dir), "2026/may/a", "b")
+	check(t, os.WriteFile(filepath.Join(dir, "2026", "may", "b"), nil, 0o600))
+	t.Chdir(filepath.Join(dir, "2026"))
+
+	for _, c := range []struct{ dir, name, described string }{
+		{".", "may/a", "2026/may/a"},
+		{"may", "a", "2026/may/a"},
+		{"may", "b", ""},
+		{dir, "b", "b"},
+	} {
+		f, err := Open(c.dir)
+		check(t, err)
+		key, m, err := f.ReadKey(c.name)
+		check(t, errors.Join(err, f.Close()))
+
+		described := ""
+		if m != nil {
+			described = m.Key
+		}
+		if key != c.name || described != c.described {
+			t.Errorf("%+v: got the key %q, and the metadata of %q", c, key, described)
+		}
+	}
+}

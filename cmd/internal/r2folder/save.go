@@ -24,7 +24,7 @@ func Create(dir string) (*Folder, error) {
 			return nil, err
 		}
 	}
-	f, err := Open(dir)
+	f, err := openRoot(dir)
 	if err != nil {
 		return nil, err
 	}
