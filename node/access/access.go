@@ -350,6 +350,7 @@ func CheckClaim(p tcp.Principal, claimed *transport.Principal) error {
 	if p.Token != "" {
 		what = "token"
 	}
-	return fmt.Errorf("cannot call as a user: a %s with the role %s may not act for users; connect "+
-		"with a gateway's certificate, from `ringfence cert issue gateway NAME`", what, p.Role)
+	return fmt.Errorf("cannot call as a user: a %s with the role %s may not act for users; "+
+		"connect with a gateway's certificate, from `ringfence cert issue gateway NAME`",
+		what, p.Role)
 }

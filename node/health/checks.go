@@ -246,8 +246,8 @@ var checks = []check{
 	{cause: "zones", note: true, find: zones, // each finding has its own advice
 		meaning: "zones are too few, unequal, or missing on some nodes"},
 	{cause: "workers-exposed", note: true, find: findExposedWorkers,
-		meaning: "a node with --workers lacks an admin token, or a Worker is public despite " +
-			"workers_dev = false"},
+		meaning: "a node with --workers admits every local user without a token, or a Worker is " +
+			"public despite workers_dev = false"},
 	// A note: the code may have a fallback.
 	{cause: "workers-unsupported", note: true, find: findUnsupportedUses,
 		meaning: "a running version used an unsupported API or option on a node, even if it " +

@@ -23,7 +23,7 @@ type open struct{}
 func (open) Open() bool                { return true }
 func (open) Conn(nc net.Conn) net.Conn { return nc }
 
-// Guard decides with whom a node gossips in plain text. Its methods are called from many goroutines.
+// Guard decides with whom a node gossips in plain text. It is called from many goroutines.
 type Guard interface {
 	CheckAccepted(net.Conn) error
 	CheckDialed(net.Conn) error

@@ -111,8 +111,8 @@ func (s socket) check() error {
 	case isUnmapped(s.uid):
 		return stranger("the other end belongs to a user outside this user namespace")
 	case s.uid != own && s.uid != 0:
-		return stranger(fmt.Sprintf("the other end belongs to user %d, but the node runs as user %d",
-			s.uid, own))
+		return stranger(fmt.Sprintf(
+			"the other end belongs to user %d, but the node runs as user %d", s.uid, own))
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ type Config struct {
 	// Open allows all requests to /v1/. Loopback allows requests from this machine, and on Linux
 	// only those of this process's user and root.
 	Open, Loopback bool
-	// Insecure extends Loopback to all users. RINGFENCE_INSECURE=1 in the environment does the same.
+	// Insecure extends Loopback to all users. So does RINGFENCE_INSECURE=1 in the environment.
 	Insecure bool
 	// Origins lists other origins whose pages may call, such as https://shop.example.com.
 	Origins []string

@@ -75,7 +75,8 @@ func (a account) wantHTTP(method, url string, status int, text string) {
 		return c.Control(func(fd uintptr) { _ = syscall.Fchown(int(fd), a.id, a.id) })
 	}}
 	r, _ := http.NewRequestWithContext(context.Background(), method, "http://"+url, nil)
-	res, err := (&http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}).RoundTrip(r)
+	transport := http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}
+	res, err := transport.RoundTrip(r)
 	if err != nil {
 		a.t.Fatal(err)
 	}

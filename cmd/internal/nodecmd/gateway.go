@@ -102,7 +102,8 @@ func checkGatewayRole(dir string) error {
 		return nil
 	}
 	// The client reports unreadable files, and waits for them.
-	if files, err := secure.Open(dir, nil); err == nil && !access.ActsForUsers(files.Identity().Role) {
+	files, err := secure.Open(dir, nil)
+	if err == nil && !access.ActsForUsers(files.Identity().Role) {
 		return fmt.Errorf("cannot serve visitors: a certificate with the role %s may not act for "+
 			"users; pass one from `ringfence cert issue gateway NAME` with --tls",
 			files.Identity().Role)

@@ -22,7 +22,8 @@ func TestNodeAsksForATokenWhereUsersAreUnknown(t *testing.T) {
 		"insecure":      {node.Config{HTTP: ":1", Insecure: true}, ""},
 	} {
 		err := checkLocalUsers(&c.cfg, unsupported)
-		if (err == nil) != (c.remedy == "") || err != nil && !strings.Contains(err.Error(), c.remedy) {
+		if (err == nil) != (c.remedy == "") ||
+			err != nil && !strings.Contains(err.Error(), c.remedy) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if err := checkLocalUsers(&c.cfg, nil); err != nil {
