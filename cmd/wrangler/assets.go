@@ -23,14 +23,20 @@ const (
 
 const ignoreFile = ".assetsignore"
 
+// privateFiles precede the lines of ignoreFile. They lie in a project's own directory, which small
+// sites name as their assets.
+const privateFiles = ".git\n.env\n.env.*\n.wrangler/\nca.key\ntls.key\nbackup.key"
+
 // assetReader reads the directory of assets.
 type assetReader struct {
 	p      *Project
 	root   string
-	ignore ignoreList // nil without the file
+	ignore ignoreList
 	files  map[string][]byte
 	size   int64
 	dirs   int
+
+	hasList bool // the project has said what to ignore
 }
 
 // readAssetFiles returns the assets by their paths from "/" on.
@@ -48,13 +54,14 @@ func (p *Project) readAssetFiles() (map[string][]byte, error) {
 			"run the project's build", v.place(), shown(dir))
 	}
 	p.Trees = append(p.Trees, root)
-	r := assetReader{p: p, root: root, files: map[string][]byte{}}
+	r := assetReader{p: p, root: root, files: map[string][]byte{}, ignore: parseIgnore(privateFiles),
+		hasList: p.pages != nil}
 	if file := filepath.Join(root, ignoreFile); p.looksFor(file) {
 		text, err := readText(file)
 		if err != nil {
 			return nil, err
 		}
-		r.ignore = parseIgnore(string(text))
+		r.ignore, r.hasList = append(r.ignore, parseIgnore(string(text))...), true
 	}
 	if p.pages != nil {
 		r.ignore = append(r.ignore, parseIgnore(pagesIgnored)...)
@@ -95,7 +102,7 @@ func (r *assetReader) readDir(way []string, path string) error {
 			}
 		}
 		switch {
-		case path == "/_worker.js" && r.ignore == nil:
+		case path == "/_worker.js" && !r.hasList:
 			return fmt.Errorf("_worker.js would be public, but may be the server's code; "+
 				"list it in %s, or make that file empty to serve it", ignoreFile)
 		case info.IsDir() && !slices.Contains(way, file):
@@ -142,7 +149,7 @@ type ignoreLine struct {
 }
 
 func parseIgnore(text string) ignoreList {
-	all := ignoreList{}
+	var all ignoreList
 	for line := range strings.Lines(strings.ToLower(text)) {
 		if line = strings.TrimRight(line, " \t\r\n"); line == "" || line[0] == '#' {
 			continue

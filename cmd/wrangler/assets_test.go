@@ -25,6 +25,21 @@ func TestAssetsAndWhatIsIgnored(t *testing.T) {
 	same(t, u.Assets.RunWorkerFirst, []string{"/*"})
 }
 
+func TestPrivateFilesAreNoAssetsUnlessListed(t *testing.T) {
+	own := files{"wrangler.jsonc": withAssets, "public/.git/config": "", "public/.env": "",
+		"public/.env.example": "", "public/certs/ca.key": "", "public/certs/ca.crt": "",
+		"public/.environment": "", "public/talk.key": ""}
+	want := []string{"/.environment", "/certs/ca.crt", "/talk.key"}
+	enter(t, own)
+	_, u := build(t, Options{})
+	same(t, slices.Sorted(maps.Keys(u.Assets.Files)), want)
+
+	own["public/.assetsignore"] = "!.env.example"
+	enter(t, own)
+	_, u = build(t, Options{})
+	same(t, slices.Sorted(maps.Keys(u.Assets.Files)), append([]string{"/.env.example"}, want...))
+}
+
 func TestAssetsThatAreRefused(t *testing.T) {
 	for want, own := range map[string]files{
 		"the link a/b leads out of the directory": {"public/a/b": "-> ../../wrangler.jsonc"},
