@@ -140,8 +140,9 @@ func startWorker(t *testing.T, nodes int, config, code string) (s shop) {
 	free, err := local.FreeAddrs(1)
 	check(t, err)
 	s.gateway = free[0]
-	s.stopGateway = startProcess(t, local.Command(exe, "gateway", "--workers", "--fetch-allow=127.0.0.1",
-		"--server", s.Servers()[0], "--web", s.gateway.Listen, "--http", s.gateway.HTTP))
+	s.stopGateway = startProcess(t, local.Command(exe, "gateway", "--workers",
+		"--fetch-allow=127.0.0.1", "--server", s.Servers()[0],
+		"--web", s.gateway.Listen, "--http", s.gateway.HTTP))
 	waitFor(t, "the gateway", func() bool { return hasMetric(s.gateway, "gateway_ready 1") })
 	return s
 }

@@ -31,8 +31,8 @@ var dataFields = map[string][]string{
 	"tables":     {"columns", "rows"},
 }
 
-// noWorker is the owner of a text in which only long secrets are hidden. A short one may be a common
-// word, such as the name of a field or an object.
+// noWorker is the owner of a text in which only long secrets are hidden. A short one may be a
+// common word, such as the name of a field or an object.
 const noWorker = "/"
 
 // hideInResponse returns the response to an operation without secrets in its dataFields.
@@ -70,7 +70,7 @@ func hideInResponse(s *redact.Secrets, operation string, request, response []byt
 // with the colon after it if it names a field.
 var jsonString = regexp.MustCompile(`("\$(?:bytes|raw)":)?("(?:[^"\\]|\\.)*")(:?)`)
 
-// hideInJSON replaces only strings. Decoding all of the text would round numbers and reorder fields.
+// hideInJSON replaces only strings. Decoding the whole text would round numbers and reorder fields.
 func hideInJSON(s *redact.Secrets, owner string, text []byte) []byte {
 	return jsonString.ReplaceAllFunc(text, func(match []byte) []byte {
 		parts := jsonString.FindSubmatch(match)

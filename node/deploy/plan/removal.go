@@ -200,8 +200,8 @@ func (t *Table) planRemoval(worker string, s *Scope, isPreview bool) (*Removal, 
 	return r, nil
 }
 
-// hasOrdinaryData reports whether a name that is no preview's has code, objects or stores. A preview
-// whose first deployment is incomplete has only auxiliary Workers, and the stores made for them.
+// hasOrdinaryData reports whether a name that is no preview's has code, objects or stores. A
+// preview whose first deployment is incomplete has only auxiliary Workers and their stores.
 func (t *Table) hasOrdinaryData(worker string) bool {
 	hasMade := len(t.Names.noted(worker+infixMade)) > 0 && len(t.parts(worker)) == 1
 	return t.isTaken(worker) || hasMade || len(t.Names.noted(worker+infixLeft)) > 0

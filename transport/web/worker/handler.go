@@ -200,7 +200,7 @@ func (h *handler) newRequest(r *http.Request) *js.Request {
 		CF: where.AddTo(h.edge.DescribeConnection(r))}
 }
 
-// urlOf returns the URL that the client has asked for, with the scheme that the edge's filter found.
+// urlOf returns the URL that the client has asked for, with the scheme from the edge's filter.
 func urlOf(r *http.Request, cleaned http.Header) string {
 	scheme, target := "http://", r.RequestURI
 	if cleaned.Get("X-Forwarded-Proto") == "https" {

@@ -26,7 +26,7 @@ type Filter struct {
 }
 
 // CleanHeader returns a copy of the request's headers, as a Worker may see them. It sets those with
-// the visitor's address and scheme, and drops the rest of the edge's unless the sender may set them.
+// the visitor's address and scheme, and drops the edge's others unless the sender may set them.
 func (f *Filter) CleanHeader(r *http.Request) http.Header {
 	h := make(http.Header, len(r.Header)+len(ownHeaders)+1) // the caller may add Host
 	maps.Copy(h, r.Header)
