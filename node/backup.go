@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/node/backup"
@@ -25,28 +26,35 @@ func (c *Config) checkBackup() error {
 	switch {
 	case c.BackupEvery != 0 && c.BackupEvery < minBackupEvery:
 		return fmt.Errorf("--backup-every %v: want at least %v", c.BackupEvery, minBackupEvery)
-	case len(c.BackupKeyFiles) > 0 && !hasBucket:
+	case len(c.BackupKeyFiles) > 0 && !c.wantsPlainBackup() && !hasBucket:
 		return errors.New("--backup-key-file needs --backup")
 	}
 	return c.checkSuccessors()
 }
+
+func (c *Config) wantsPlainBackup() bool { return slices.Contains(c.BackupKeyFiles, files.None) }
 
 // backup returns the settings of the backup. It does not ask the bucket: a node must start while
 // that is down.
 func (c *Config) backup() (b backup.Config, err error) {
 	b.Every = cmp.Or(c.BackupEvery, DefaultBackupEvery)
 	b.Keep = max(cmp.Or(c.BackupKeep, DefaultBackupKeep), 0)
+	b.Plain = c.wantsPlainBackup()
 	switch {
+	case c.Backup == files.None:
+		b.Off = true
+		return b, nil
 	case c.Machine != nil && c.Machine.Bucket != nil:
 		b.Bucket = c.Machine.Bucket
 	case c.Backup != "":
 		if b.Bucket, err = bucket.Open(c.Backup); err != nil {
-			err = fmt.Errorf("--backup: %w", err)
+			return b, fmt.Errorf("--backup: %w", err)
+		}
+		if err := files.RequireKey(b.Bucket, c.BackupKeyFiles); err != nil {
+			return b, err
 		}
 	}
-	if err != nil || len(c.BackupKeyFiles) == 0 {
-		return b, err
-	}
+
 	keys, err := files.ReadKeys(c.BackupKeyFiles...)
 	if err != nil {
 		return b, fmt.Errorf("--backup-key-file: %w", err)
@@ -62,7 +70,15 @@ func (n *Node) runBackup(ctx context.Context, d *replica.Driver) {
 	if err != nil {
 		n.log.Warn("cannot read how the cluster began", "error", err)
 	}
+	encrypted, err := restore.WasEncrypted(n.engine)
+	if err != nil {
+		n.log.Warn("cannot read whether the backup was encrypted; assuming that it was", "error", err)
+		encrypted = true
+	}
+
 	n.backup.Run(ctx, backup.Cluster{Origin: origin, Groups: d, Peers: n.inbound.peers.Load(),
+		WasEncrypted:  encrypted,
+		NoteEncrypted: func(is bool) error { return restore.NoteEncrypted(n.engine, is) },
 		Settings: files.Settings{Cluster: id.Cluster, Shards: id.Shards, Replicas: id.Replicas,
 			Timing: id.Timing}})
 }

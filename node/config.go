@@ -150,7 +150,8 @@ type Config struct {
 	// sqlite.SetMaxMemory. 0 leaves it as it is.
 	SQLMemory int
 	// Backup is where the cluster keeps its continuous backup: a directory that all nodes share, or
-	// s3://BUCKET/PREFIX?endpoint=…&region=…. Give all nodes the same. Default: none.
+	// s3://BUCKET/PREFIX?endpoint=…&region=…. Give all nodes the same. Default: no backup. A cluster
+	// that has had one reports its absence as a problem, unless this is "none".
 	Backup string
 	// BackupEvery is the time between two moments of the backup. Default 2 seconds.
 	BackupEvery time.Duration
@@ -158,7 +159,8 @@ type Config struct {
 	// 7 days.
 	BackupKeep time.Duration
 	// BackupKeyFiles are files with keys from `backup keygen`. The first key encrypts the backup
-	// once all members have it; the others only decrypt. Default: no encryption.
+	// once all members have it; the others only decrypt. "none" asks for no encryption. A backup in
+	// S3 needs one or the other, and so does a cluster whose backup was encrypted.
 	BackupKeyFiles []string
 	// IgnoreSuccessors are the IDs of clusters that do not end this node, although they were restored
 	// with --replace from its cluster. The data directory remembers them. See [ErrReplaced].

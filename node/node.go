@@ -451,6 +451,8 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
 		CheckBackup:   n.backup.CheckChoice,
+		BackupEnded:   n.backup.Ended,
+		BackupUnset:   n.cfg.Backup == "" && n.cfg.Machine == nil,
 		FailedAlarms:  n.host.FailedAlarms,
 		CheckUpgraded: func() error { return n.CheckFormat(ring.Format080) },
 		SyncedMethods: n.host.SyncedMethods,

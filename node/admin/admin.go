@@ -187,6 +187,9 @@ type Config struct {
 	Backup func() *ops.BackupStatus
 	// CheckBackup refreshes the parts of Backup that need a look at the bucket. It may be nil.
 	CheckBackup func(context.Context)
+	// BackupEnded and BackupUnset are for ops.Checkup. The function may be nil.
+	BackupEnded func() *ops.EndedBackup
+	BackupUnset bool
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.

@@ -10,6 +10,13 @@ func (a *Admin) backup() *ops.BackupStatus {
 	return a.cfg.Backup()
 }
 
+func (a *Admin) endedBackup() *ops.EndedBackup {
+	if a.cfg.BackupEnded == nil {
+		return nil
+	}
+	return a.cfg.BackupEnded()
+}
+
 // backupOf returns the members' report with the lowest age, or the writer's: the others hear of
 // each moment a round later. A writer that was replaced and does not know it yet has a higher age.
 func backupOf(answers []selfStatus) (best *ops.BackupStatus) {

@@ -55,6 +55,8 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 		Closed:       a.closedObjects(),
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
+		BackupEnded:  a.endedBackup(),
+		BackupUnset:  a.cfg.BackupUnset,
 		Workers:      a.workersStatus(),
 		Slow:         listSlowNodes(a.cfg.Groups()),
 		ClockIsFar:   a.clockIsFar(),

@@ -339,6 +339,8 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	if b := a.backup(); b != nil {
 		collect(to, backupFigures, *b)
+	} else if b := a.endedBackup(); b != nil {
+		collect(to, backupFigures, ops.BackupStatus{AgeSeconds: b.AgeSeconds})
 	}
 	if groups := a.cfg.Groups(); groups != nil {
 		collect(to, driverFigures, groups.Stats())

@@ -23,7 +23,7 @@ var unmeteredNotes = map[string]bool{"workers-exposed": true, "held-objects": tr
 	"backup-beside": true, "step-limit": true, "workers-unsupported": true,
 	"workers-queue-paused": true, "workers-heavy": true, "workers-v8": true,
 	"rebuilt": true, "scrub-late": true, "workers-maintenance": true,
-	"workers-new-failures": true, "workers-email-bouncing": true}
+	"workers-new-failures": true, "workers-email-bouncing": true, "no-backup": true}
 
 var healthFigures = []figure[health.Facts]{
 	gauge("members_silent", "Members that do not respond to this node.",

@@ -128,6 +128,11 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"backup-ambiguous": func(f facts) {
 			backUp(f, ops.BackupStatus{Ambiguous: "x"})
 		},
+		"backup-ended": func(f facts) { f.Checkups[0].BackupEnded = &ops.EndedBackup{URL: "x"} },
+		"no-backup": func(f facts) {
+			f.Status.Replicas = 1
+			f.Checkups[0].BackupUnset = true
+		},
 		"backup-key":    func(f facts) { backUp(f, ops.BackupStatus{Locked: "x"}) },
 		"backup-tidy":   func(f facts) { backUp(f, ops.BackupStatus{Untidy: "x"}) },
 		"backup-unseen": func(f facts) { backUp(f, ops.BackupStatus{Unseen: "x"}) },

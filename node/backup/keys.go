@@ -11,6 +11,10 @@ import (
 var errKeyNotShared = errors.New("cannot begin the backup: not all members have its key yet; " +
 	"start all nodes with the same --backup-key-file")
 
+var errWasEncrypted = errors.New("cannot write an unencrypted backup: this cluster's data had an " +
+	"encrypted one; start all nodes with the same --backup-key-file FILE, or with " +
+	"--backup-key-file none for no encryption")
+
 // chooseKey returns the ID of the key for the next files, or "" for none. members has the key IDs
 // of each member, and current is the key of the newest file.
 //
@@ -55,6 +59,11 @@ func (w *writer) updateKey() error {
 		return fmt.Errorf("cannot begin the encrypted backup: %w", unheard)
 	} else if err != nil {
 		return err
+	}
+
+	// Otherwise one forgotten flag and a new URL would show all data to the readers of the backup.
+	if was := w.encrypted.Load(); id == "" && was != nil && *was && !w.service.cfg.Plain {
+		return errWasEncrypted
 	}
 	return w.files.UseKey(id)
 }

@@ -43,8 +43,12 @@ func (b *Service) answerLook(ctx context.Context, g Groups, n notice) (owned, er
 	current, cluster := n.Token >= b.token, b.cluster
 	if current {
 		b.token, b.file = n.Token, n.File
+		b.ended = n.Ended
 	}
 	b.mu.Unlock()
+	if current && n.Encrypted != nil && cluster.NoteEncrypted != nil {
+		_ = cluster.NoteEncrypted(*n.Encrypted) // the next look tries again
+	}
 	// The files of a writer that was replaced are no part of the chain, so they free no log.
 	if current && n.Stored != nil {
 		g.KeepLogs(n.Stored)

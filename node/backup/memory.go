@@ -2,10 +2,14 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -23,10 +27,11 @@ type facts struct {
 	Keep   time.Duration `msgpack:"keep"`
 	Keys   []string      `msgpack:"keys,omitempty"` // their IDs
 	Origin backup.Origin `msgpack:"origin"`
+	Off    bool          `msgpack:"off,omitempty"` // it has --backup none
 }
 
 func (b *Service) ownFacts() facts {
-	return facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep,
+	return facts{Backup: b.cfg.Bucket != nil, Keep: b.cfg.Keep, Off: b.cfg.Off,
 		Keys: backup.KeysOf(b.cfg.Bucket).IDs()}
 }
 
@@ -39,6 +44,35 @@ type memory struct {
 	Landmarks map[string]backup.Name `msgpack:"landmarks,omitempty"`
 	// Members has what each member said last, so that it counts while the member is down.
 	Members map[ring.NodeID]facts `msgpack:"members,omitempty"`
+
+	// Last is the URL that was written last, and Off says that --backup none has ended that backup.
+	Last string `msgpack:"last,omitempty"`
+	Off  bool   `msgpack:"off,omitempty"`
+	// Encrypted says whether the newest file is. See wasEncrypted for nil.
+	Encrypted *bool `msgpack:"encrypted,omitempty"`
+}
+
+// findEnded returns the URL of the backup that the cluster should still have, or "".
+func (m *memory) findEnded() string {
+	if m.Off {
+		return ""
+	}
+	return cmp.Or(m.Last, strings.Join(slices.Sorted(maps.Keys(m.Used)), " or "))
+}
+
+// wasEncrypted reports whether the last backup of the cluster's data was encrypted. If no writer has
+// recorded that, as after a restore or under 0.7.0, the directory and the members' keys tell.
+func (m *memory) wasEncrypted(byDirectory bool) bool {
+	if m.Encrypted != nil {
+		return *m.Encrypted
+	}
+
+	var keys [][]string
+	for _, f := range m.Members {
+		keys = append(keys, f.Keys)
+	}
+	id, _ := chooseKey(keys, "", true) // a backup that has begun gives no error
+	return byDirectory || id != ""
 }
 
 var memoryKey = shard.SystemKey("backup")
@@ -128,7 +162,21 @@ func (w *writer) updateMemory(ctx context.Context) error {
 			w.sawFiles.Store(true)
 			m.Used[w.service.cfg.Bucket.String()] = true
 			m.Landmarks[w.service.cfg.Bucket.String()] = w.files.State().Landmark
+			m.Last = w.service.cfg.Bucket.String()
+			m.Off = false
+			m.Encrypted = new(w.files.State().Key != "")
+			w.encrypted.Store(m.Encrypted)
 		}
+	})
+}
+
+// recallEncryption sets w.encrypted. It first stores what only this node may know.
+func (w *writer) recallEncryption(ctx context.Context) error {
+	return w.remember(ctx, func(m *memory) {
+		if m.wasEncrypted(w.WasEncrypted) {
+			m.Encrypted = new(true)
+		}
+		w.encrypted.Store(m.Encrypted)
 	})
 }
 

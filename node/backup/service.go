@@ -48,6 +48,9 @@ type Config struct {
 	Ring   func() *ring.Ring
 	Logger *slog.Logger
 
+	Off   bool // --backup none
+	Plain bool // --backup-key-file none
+
 	Succession Succession
 }
 
@@ -57,6 +60,11 @@ type Cluster struct {
 	Groups   Groups
 	Peers    Peers
 	Origin   backup.Origin // zero unless this node is a founder
+
+	// WasEncrypted is the data directory's copy of memory.Encrypted, and NoteEncrypted updates it.
+	// A restore passes it on, whereas the system shard begins anew.
+	WasEncrypted  bool
+	NoteEncrypted func(bool) error
 }
 
 // Service is the backup's part of one node. Its methods are safe for concurrent use.
@@ -76,6 +84,7 @@ type Service struct {
 	token   shard.Token // of the newest writer that was heard
 	taken   time.Time   // of the newest moment that can be restored; at first, the node's start
 	file    string      // the newest log file
+	ended   string      // see memory.findEnded
 	phase   phase
 	status  ops.BackupStatus
 }
@@ -136,6 +145,7 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 	b.cluster = &c
 	b.mu.Unlock()
 	if b.cfg.Bucket == nil {
+		b.followLeases(ctx, &c, b.startReminder)
 		return
 	}
 	ctx = backup.WithoutRetries(ctx) // doctor must hear of trouble at once
@@ -150,6 +160,12 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 		b.cfg.Logger.Warn("--backup-keep is below an hour; m means minutes, and a month is 30d",
 			"keep", keep, "effect", "older restore points are deleted")
 	}
+	b.followLeases(ctx, &c, b.startWriter)
+}
+
+// followLeases runs a task for each tenure of the system shard, until ctx ends.
+func (b *Service) followLeases(ctx context.Context, c *Cluster,
+	start func(context.Context, *Cluster, shard.Lease) (stop func())) {
 	stop := func() {}
 	defer func() { stop() }()
 	for {
@@ -159,7 +175,7 @@ func (b *Service) Run(ctx context.Context, c Cluster) {
 		case l := <-b.leases:
 			stop()
 			if l != nil {
-				stop = b.startWriter(ctx, &c, l)
+				stop = start(ctx, c, l)
 			}
 		}
 	}

@@ -80,9 +80,16 @@ func (w *writer) tell(ctx context.Context) (answers <-chan answer[owned], n int)
 	if w.files != nil {
 		st = w.files.State()
 	}
-	status := w.service.Status()
-	return askAll[owned](ctx, w, members, requestLook, notice{w.lease.Token(), st.Stored, st.File,
-		status.Newest, int64(status.AgeSeconds * 1000)}), len(members)
+
+	q := notice{Token: w.lease.Token(), Stored: st.Stored, File: st.File,
+		Encrypted: w.encrypted.Load()}
+	if status := w.service.Status(); status != nil {
+		q.Newest = status.Newest
+		q.Age = int64(status.AgeSeconds * 1000)
+	} else {
+		q.Ended = w.lastURL
+	}
+	return askAll[owned](ctx, w, members, requestLook, q), len(members)
 }
 
 // look finds the owners. A dead node that owns nothing must not delay it.

@@ -35,6 +35,9 @@ type notice struct {
 	File   string      `msgpack:"file"`
 	Newest string      `msgpack:"newest"` // the newest moment that can be restored; may be empty
 	Age    int64       `msgpack:"age"`    // of that moment, in milliseconds
+
+	Encrypted *bool  `msgpack:"encrypted,omitempty"` // see memory
+	Ended     string `msgpack:"ended,omitempty"`     // see memory.findEnded
 }
 
 type round struct {

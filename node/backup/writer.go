@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/sleep"
 	"github.com/ringfence/ringfence/store/backup"
+	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -43,13 +44,15 @@ type writer struct {
 	remembering chan struct{} // the lock of remember
 	troubled    chan struct{} // an error has occurred since the last tidy
 	sawFiles    atomic.Bool
-	staleClaim  atomic.Bool  // see backup.Claim
-	fullWishes  atomic.Int32 // requests for a full backup that wait now
+	encrypted   atomic.Pointer[bool] // see memory.Encrypted
+	staleClaim  atomic.Bool          // see backup.Claim
+	fullWishes  atomic.Int32         // requests for a full backup that wait now
 
 	choiceWishes chan chan struct{} // each is closed when watchChoice has looked
 
 	// Only the goroutine of run changes these.
 	files   *backup.Writer
+	lastURL string        // see memory.findEnded; only for remind
 	hold    time.Duration // see nextHold
 	fulls   []string      // the IDs of the last full backups that were begun
 	tries   uint64
@@ -94,6 +97,9 @@ func (w *writer) run(ctx context.Context) {
 // openFiles finds the end of the backup. Without the landmark, it would continue an older backup
 // that lies below a missing mount, and then store that one's landmark.
 func (w *writer) openFiles(ctx context.Context) (*backup.Writer, error) {
+	if err := w.recallEncryption(ctx); err != nil {
+		return nil, err
+	}
 	m, err := w.recall()
 	if err != nil {
 		return nil, err
@@ -106,13 +112,30 @@ func (w *writer) openFiles(ctx context.Context) (*backup.Writer, error) {
 		Failed: w.failed, Gap: w.gap, Origin: w.findOrigin, Every: cfg.Every})
 }
 
+// checkBeginning refuses a backup that would leak the data, or land on the wrong disk.
+func (w *writer) checkBeginning(ctx context.Context, files *backup.Writer) error {
+	cfg := &w.service.cfg
+	if files.State().File == "" && bucket.IsDirectory(cfg.Bucket) {
+		if at := bucket.FindLostMount(cfg.Bucket.String()); at != "" {
+			return fmt.Errorf("cannot write to %v: %s is %w; mount it, or remove it from /etc/fstab",
+				cfg.Bucket, at, errNotMounted)
+		}
+	}
+	if cfg.Plain {
+		return nil
+	}
+	return files.CheckSource(ctx, *w.findOrigin())
+}
+
+var errNotMounted = errors.New("not mounted")
+
 // open reads the bucket, and reports whether it could before ctx ended.
 func (w *writer) open(ctx context.Context) bool {
 	for {
 		w.survey.Store(w.look(ctx))
 		files, err := w.openFiles(ctx)
 		if err == nil {
-			err = files.CheckSource(ctx, *w.findOrigin())
+			err = w.checkBeginning(ctx, files)
 		}
 		if err == nil {
 			err = w.checkClaim(ctx, files)
@@ -154,6 +177,10 @@ func (w *writer) round(ctx context.Context) (pause time.Duration, ok bool) {
 	w.survey.Store(s)
 	if err := w.updateKey(); err != nil {
 		w.stuck(err.Error())
+		if errors.Is(err, errWasEncrypted) {
+			w.service.update(func(st *ops.BackupStatus) { st.Locked = err.Error() })
+			w.warn(err)
+		}
 		return 0, false
 	}
 	w.beginFulls()
@@ -298,7 +325,7 @@ func (w *writer) failed(err error) {
 		st.Errors, st.Stuck = st.Errors+1, err.Error()
 		if errors.Is(err, backup.ErrTaken) {
 			st.Foreign = err.Error()
-		} else if errors.Is(err, backup.ErrGone) {
+		} else if errors.Is(err, backup.ErrGone) || errors.Is(err, errNotMounted) {
 			st.Gone = err.Error()
 		}
 	})

@@ -68,10 +68,14 @@ var checks = []check{
 		meaning: "the backup is paused because its files vanished",
 		advice: "bring the mount or the files back, and the backup continues by itself; if they " +
 			"are gone for good, begin a new one with backup now --full"},
+	{cause: "backup-ended", find: findEndedBackup,
+		meaning: "the cluster has had a backup, but no node has --backup any more",
+		advice: "restart the nodes with that --backup and its --backup-key-file; or, to turn the " +
+			"backup off, with --backup none"},
 	{cause: "backup-key", find: backupKeys,
 		meaning: "nodes have different backup keys, or a missing key has stopped the writer",
 		advice: "restart the nodes with the same --backup-key-file, with the newest key first; " +
-			"if a key is lost, give --backup another prefix"},
+			"if a key is lost, give them a new one, and give --backup another prefix"},
 	{cause: "backup-tidy", find: backupUntidy,
 		meaning: "pruning fails, so the backup keeps growing",
 		advice: "remove that cause, and the writer deletes them within ten minutes; if nodes " +
@@ -265,6 +269,10 @@ var checks = []check{
 		meaning: "the cluster is open to other machines, because of --insecure",
 		advice: "keep these ports private; to close the cluster, run cert init, stop all nodes, and " +
 			"start them with --tls and a copy of its directory"},
+	{cause: "no-backup", note: true, find: findSingleDisk,
+		meaning: "there is no backup, and each object is on only one disk",
+		advice: "restart with --backup URL; or, if you can afford to lose the data, with " +
+			"--backup none"},
 	{cause: "backup-ambiguous", note: true, find: findAmbiguousBackup,
 		meaning: "the backup's URL contains other clusters, so restore --if-empty and backup " +
 			"copy would fail or choose another cluster",

@@ -53,6 +53,12 @@ type BackupStatus struct {
 	Unreplaced string `json:"unreplaced,omitempty" msgpack:"unreplaced,omitempty"`
 }
 
+// EndedBackup describes a backup that has ended without --backup none.
+type EndedBackup struct {
+	URL        string  `json:"url"`
+	AgeSeconds float64 `json:"age_seconds"` // see BackupStatus
+}
+
 // Moment takes a moment of the backup, waits until it can be restored, and returns its name.
 func (c *Client) Moment(ctx context.Context) (string, error) {
 	return c.askMoment(ctx, "moment", momentBody)

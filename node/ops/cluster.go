@@ -161,6 +161,10 @@ type Checkup struct {
 	OtherClusters []OtherCluster `json:"other_clusters,omitempty"`
 	// Restored says that this node founded its cluster from a restored directory.
 	Restored bool `json:"restored,omitempty"`
+	// BackupEnded is set if this node lacks --backup, although its cluster has had a backup.
+	BackupEnded *EndedBackup `json:"backup_ended,omitempty"`
+	// BackupUnset says that this node has neither a backup nor --backup none.
+	BackupUnset bool `json:"backup_unset,omitempty"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
 	// Closed are objects of this node whose rewind has not ended.

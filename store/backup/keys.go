@@ -86,8 +86,30 @@ const noKeyID = "raw"
 
 var keyText = regexp.MustCompile(keyPrefix + `-([0-9a-f]{16}|` + noKeyID + `)-([0-9a-f]{64})`)
 
-// ReadKeys reads key files. Its errors quote nothing of their content.
+// None is the value of --backup that turns the backup off, and of --backup-key-file that asks for
+// no encryption.
+const None = "none"
+
+// RequireKey refuses to write to a bucket unless the user has named key files, or None. A directory
+// needs neither, because it is as private as a data directory.
+func RequireKey(b bucket.Bucket, paths []string) error {
+	if len(paths) > 0 || bucket.IsDirectory(b) {
+		return nil
+	}
+	return fmt.Errorf("cannot write to %v without a key: whoever reads the bucket would have all "+
+		"data and secrets; save the output of `backup keygen` and give it with --backup-key-file "+
+		"FILE, or give --backup-key-file none for no encryption", b)
+}
+
+// ReadKeys reads key files. None has no keys. Its errors quote nothing of the files' content.
 func ReadKeys(paths ...string) (ks Keys, _ error) {
+	if slices.Contains(paths, None) {
+		if len(slices.Compact(slices.Clone(paths))) > 1 {
+			return ks, errors.New("got both none and a file; give only one of them")
+		}
+		return ks, nil
+	}
+
 	for _, path := range paths {
 		if keyText.MatchString(strings.ToLower(path)) {
 			return Keys{}, errors.New("got a key in place of a file; save it, and give the path")

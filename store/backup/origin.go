@@ -82,7 +82,8 @@ func (w *Writer) CheckSource(ctx context.Context, o Origin) error {
 	}
 	if _, err = open(ctx, files{w.bucket, source}); errors.Is(err, ErrKey) {
 		return fmt.Errorf("cannot write beside the encrypted backup from which this cluster was "+
-			"restored: %w; give --backup-key-file, or give --backup another prefix", ErrKey)
+			"restored: %w; give it with --backup-key-file, or give --backup-key-file none for no "+
+			"encryption", ErrKey)
 	} else if IsBucketError(err) {
 		return err
 	}

@@ -39,3 +39,37 @@ func ReadOrigin(e *store.Engine) (backup.Origin, error) {
 	}
 	return o, err
 }
+
+// recordEncrypted says that the backup of this directory's cluster is encrypted, or that of the
+// cluster from which it was restored. The record is empty once that has ended.
+const recordEncrypted = "backup-encrypted"
+
+// WasEncrypted returns what NoteEncrypted has recorded last.
+func WasEncrypted(e *store.Engine) (bool, error) {
+	b, _, err := e.Record(recordEncrypted)
+	return len(b) > 0, err
+}
+
+// NoteEncrypted records whether the backup of a directory's data is encrypted. A restore passes
+// that on, so that the new cluster does not write the same data in plain text.
+func NoteEncrypted(e *store.Engine, is bool) error {
+	if was, err := WasEncrypted(e); err != nil || was == is {
+		return err
+	} else if is {
+		return e.PutRecord(recordEncrypted, []byte{1})
+	}
+	return e.PutRecord(recordEncrypted, nil)
+}
+
+// inheritEncryption tells the new directory whether the backup of its source was encrypted.
+func (r *run) inheritEncryption(to *store.Engine) error {
+	is := r.backup != nil && r.backup.Activity().Sealed
+	for _, e := range r.engines {
+		was, err := WasEncrypted(e)
+		if err != nil {
+			return err
+		}
+		is = is || was
+	}
+	return NoteEncrypted(to, is)
+}

@@ -251,5 +251,8 @@ func (r *run) load(ctx context.Context, l *loader) error {
 	if err := r.planHold(l.held); err != nil || r.DryRun {
 		return err
 	}
+	if err := r.inheritEncryption(l.e); err != nil {
+		return err
+	}
 	return l.finish(ctx, &r.report, r.Progress)
 }

@@ -49,6 +49,9 @@ func OpenStandby(ctx context.Context, cfg Config) (*Standby, error) {
 		open = s.resume
 	}
 	position, err := open(ctx)
+	if err == nil && len(backup.KeysOf(cfg.Bucket).IDs()) > 0 { // a takeover may lack the bucket
+		err = NoteEncrypted(s.sink.e, true)
+	}
 	if err == nil {
 		s.follower, err = follow.Open(ctx, cmp.Or(cfg.Store.FS, vfs.Default), cfg.Data, s.sink,
 			position)

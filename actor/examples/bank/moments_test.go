@@ -145,7 +145,8 @@ func TestMomentsAddUp(t *testing.T) {
 	nodes := []*process{newProcess(t, t.TempDir()), newProcess(t, t.TempDir()),
 		newProcess(t, t.TempDir())}
 	for i, p := range nodes {
-		p.args = append(p.args, "--backup", url, "--shards", "16", "--bootstrap-expect", "3",
+		p.args = append(p.args, "--backup", url, "--backup-key-file", "none")
+		p.args = append(p.args, "--shards", "16", "--bootstrap-expect", "3",
 			"--join", nodes[(i+1)%3].gossip+","+nodes[(i+2)%3].gossip)
 		p.start(t)
 	}

@@ -37,8 +37,9 @@ func backupCopyCommand(a *shell.App) *cobra.Command {
 FROM is the URL of a backup. TO is a directory or S3 prefix, which can hold many
 archived restore points. Each keeps its name, contains no history, and works
 with "backup list", "backup verify" and "restore". The first key in
---backup-key-file encrypts it. An existing copy is never encrypted again: the
-command fails if that has no key, and warns if it has another one.
+--backup-key-file encrypts it; S3 needs that flag, where none means no
+encryption. An existing copy is never encrypted again: the command fails if that
+has no key, and warns if it has another one.
 
 The command needs no cluster, but TMPDIR must have space for the data. If it is
 interrupted, run it again.`,
@@ -84,6 +85,9 @@ func copyBackup(a *shell.App, c *cobra.Command, fromURL, toURL, cluster string,
 	}
 	if from.String() == to.String() {
 		return nil, shell.Usagef(c, "FROM and TO are the same; give copies a place of their own")
+	}
+	if err := backup.RequireKey(to, listKeyFiles(c)); err != nil {
+		return nil, shell.Usagef(c, "%v", err)
 	}
 	ctx, step := c.Context(), a.ShowSteps("finding the restore point")
 	defer step.Stop()

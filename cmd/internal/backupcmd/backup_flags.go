@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
@@ -28,7 +29,8 @@ type Flags struct {
 func (f *Flags) Add(c *cobra.Command) {
 	f.keep, f.keys = days(node.DefaultBackupKeep), addKeyFlag(c)
 	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
-		"nodes: a shared directory, or s3://BUCKET/PREFIX?endpoint=HOST&region=REGION")
+		"nodes: a shared directory, s3://BUCKET/PREFIX?endpoint=HOST&region=REGION, or none")
+	c.Flag(keyFlag).Usage += "; required for S3, where none means no encryption"
 	c.Flags().DurationVar(&f.every, "backup-every", node.DefaultBackupEvery,
 		"interval between restore points")
 	c.Flags().Var(&f.keep, "backup-keep",
@@ -40,9 +42,11 @@ func (f *Flags) Add(c *cobra.Command) {
 }
 
 func (f *Flags) Check(c *cobra.Command) error {
-	if f.url == "" {
+	if f.url == backup.None {
+		return nil
+	} else if f.url == "" {
 		for _, name := range []string{"backup-every", "backup-keep", keyFlag} {
-			if c.Flags().Changed(name) {
+			if c.Flags().Changed(name) && c.Flag(name).Value.String() != backup.None {
 				return shell.Usagef(c, "--%s needs --backup", name)
 			}
 		}
@@ -51,8 +55,12 @@ func (f *Flags) Check(c *cobra.Command) error {
 	if f.every <= 0 {
 		return shell.Usagef(c, "--backup-every %v: want a duration above 0, such as 2s", f.every)
 	}
-	if _, err := bucket.Open(f.url); err != nil {
+	b, err := bucket.Open(f.url)
+	if err != nil {
 		return shell.Usagef(c, "--backup: %v", err)
+	}
+	if err := backup.RequireKey(b, f.keys.paths); err != nil {
+		return shell.Usagef(c, "%v", err)
 	}
 	return nil
 }

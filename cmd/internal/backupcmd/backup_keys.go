@@ -39,6 +39,11 @@ func addKeyFlag(c *cobra.Command) *keyFiles {
 	return k
 }
 
+// listKeyFiles returns the values of a command's --backup-key-file.
+func listKeyFiles(c *cobra.Command) []string {
+	return cli.UnwrapValue(c.Flag(keyFlag)).(*keyFiles).paths
+}
+
 // readKeyFlag returns the keys that a command was given.
 func readKeyFlag(c *cobra.Command) (backup.Keys, error) {
 	if !c.Flags().Changed(keyFlag) {

@@ -136,7 +136,7 @@ func TestSecondSiteTakesOver(t *testing.T) {
 			servers = append(servers, listen)
 			nodes = append(nodes, a.start("node", "--data", filepath.Join(dir, strconv.Itoa(i)),
 				"--listen", listen, "--join", a.ip+":7421", "--bootstrap-expect", "3", "--shards", "8",
-				"--timing", "slow", "--insecure", "--backup", a.backup))
+				"--timing", "slow", "--insecure", "--backup", a.backup, "--backup-key-file", "none"))
 		}
 		return nodes
 	}
@@ -178,7 +178,7 @@ func TestSecondSiteTakesOver(t *testing.T) {
 	var r restore.Report
 	mustDo(t, json.Unmarshal([]byte(finished.Out.String()), &r))
 	b.start("node", "--data", r.Data, "--listen", b.ip+":7420", "--insecure",
-		"--backup", b.backup).
+		"--backup", b.backup, "--backup-key-file", "none").
 		AwaitLine(t, "serving at")
 
 	var n int

@@ -1,12 +1,14 @@
 package nodecmd
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/saved"
 )
@@ -85,9 +88,11 @@ func encodeJoinSettings(a *shell.App, c *cobra.Command, flags *nodeFlags,
 	}
 	flags.workers.email.share(&s)
 	s.UsesV8 = a.Workers != nil && a.Workers.Follower().UsesV8()
-	if b, err := bucket.Open(cfg.Backup); err == nil && filepath.IsAbs(b.String()) {
+	switch b, err := bucket.Open(cfg.Backup); {
+	case err != nil || cfg.Backup == backup.None:
+	case bucket.IsDirectory(b):
 		s.Flags["backup"] = b.String()
-	} else if err == nil {
+	default:
 		s.Env = ReadBucketEnv()
 	}
 	if cfg.AdminTokenFile != "" {
@@ -104,8 +109,13 @@ func encodeJoinSettings(a *shell.App, c *cobra.Command, flags *nodeFlags,
 // readBackupKeys also finds the key that setup has made for a later backup. Servers that join
 // before then must get the same one.
 func readBackupKeys(cfg *node.Config) (keys string, _ error) {
-	paths, optional := cfg.BackupKeyFiles, cfg.Backup == "" && cfg.AdminTokenFile != ""
-	if optional {
+	paths := cfg.BackupKeyFiles
+	optional := false
+	if slices.Contains(paths, backup.None) {
+		return "", nil
+	}
+	if len(paths) == 0 && cmp.Or(cfg.Backup, backup.None) == backup.None && cfg.AdminTokenFile != "" {
+		optional = true
 		paths = []string{filepath.Join(filepath.Dir(cfg.AdminTokenFile), BackupKeyFile)}
 	}
 	for _, path := range paths {

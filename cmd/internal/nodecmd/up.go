@@ -102,7 +102,7 @@ Each node is a separate process. Without --data, all data is deleted on exit.`,
 		ctx, cancel := context.WithCancel(c.Context())
 		defer cancel()
 		EndWithGoRun(ctx, cancel)
-		err = runLocal(ctx, a, l)
+		err = runLocal(ctx, a, l, o.Dir == "")
 		hurry, ignore := shell.UntilStopped() // a second signal kills the nodes
 		defer ignore()
 		return errors.Join(err, l.Stop(hurry))
@@ -127,7 +127,7 @@ func CheckLocal(c *cobra.Command, nodes, port int) error {
 
 // runLocal prints the cluster's table once it serves, and returns when ctx ends or the last node
 // has ended.
-func runLocal(ctx context.Context, a *shell.App, l *local.Cluster) error {
+func runLocal(ctx context.Context, a *shell.App, l *local.Cluster, isTemporary bool) error {
 	status, err := l.WaitServing(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
@@ -137,6 +137,9 @@ func runLocal(ctx context.Context, a *shell.App, l *local.Cluster) error {
 	}
 	if err := writeLocal(a, l, status); err != nil {
 		return err
+	}
+	if isTemporary {
+		fmt.Fprintln(a.Out, "\nAll data is deleted at exit. To keep it, pass --data DIR.")
 	}
 	for left := l.Nodes; left > 0; {
 		select {

@@ -22,7 +22,11 @@ var clusterID = regexp.MustCompile(`^[0-9a-f]{32}$`)
 
 // readGivenKeys takes --backup-key-file.
 func (s *setup) readGivenKeys() error {
-	if s.keyFrom == "" {
+	switch s.keyFrom {
+	case "":
+		return nil
+	case backup.None:
+		s.PlainBackup, s.AskedPlain = true, true
 		return nil
 	}
 
@@ -38,8 +42,9 @@ func (s *setup) readGivenKeys() error {
 	}
 	old, _ := os.ReadFile(s.keyFile())
 	if keys := strings.TrimSpace(string(given)); !strings.HasPrefix(string(old), keys) {
-		s.givenKeys, s.PlainBackup = keys, false
+		s.givenKeys = keys
 	}
+	s.PlainBackup, s.AskedPlain = false, false
 	return nil
 }
 
@@ -51,14 +56,14 @@ func (s *setup) decideBackup(ctx context.Context) error {
 	switch s.backupURL {
 	case "":
 		return nil
-	case "off":
+	case backup.None:
 		if s.namesFlag("backup") {
 			return errors.New("--backup is among the flags after --; give those again without it")
 		}
 		s.Env = nil
-		for _, name := range []string{"backup", "backup-every", "backup-keep"} {
-			delete(s.Flags, name)
-		}
+		s.Flags["backup"] = backup.None
+		delete(s.Flags, "backup-every")
+		delete(s.Flags, "backup-keep")
 		return nil
 	}
 
@@ -81,11 +86,25 @@ func (s *setup) decideBackup(ctx context.Context) error {
 		return errors.New("the service needs credentials for the backup; set " +
 			"AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and pass them on with `sudo -E`")
 	}
+	if s.backupURL != s.backup() {
+		if err := s.checkPlain(s.backupURL); err != nil {
+			return err
+		}
+	}
 	s.Flags["backup"] = s.backupURL
 	if s.offline {
 		return nil
 	}
 	return s.checkBucket(ctx)
+}
+
+// checkPlain refuses to begin an unencrypted backup in a bucket, unless the user has asked for that.
+func (s *setup) checkPlain(url string) error {
+	b, err := bucket.Open(url)
+	if err != nil || !s.PlainBackup || s.AskedPlain || s.namesFlag("backup-key-file") {
+		return err
+	}
+	return backup.RequireKey(b, nil)
 }
 
 // checkBucket also keeps a new cluster from the backup of another one. That backup's owner

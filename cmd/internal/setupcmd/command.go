@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -82,9 +83,10 @@ CA.`,
 		"with --join: a node's `address`, if the token's does not reach one")
 	fl.StringVar(&o.dir, "dir", "",
 		"only write the files to this `directory`, and print the command that starts the node")
-	fl.StringVar(&o.backupURL, "backup", "", "`URL` of the continuous backup, as for node, or off")
+	fl.StringVar(&o.backupURL, "backup", "", "`URL` of the continuous backup, as for node, or none")
 	fl.StringVar(&o.keyFrom, "backup-key-file", "",
-		"`file` containing the backup's key, after a restore or for a standby (default: a new key)")
+		"`file` containing the backup's key, after a restore or for a standby, or none for no "+
+			"encryption (default: a new key)")
 	fl.IntVar(&o.shards, "shards", defaultShards, "number of shards of a new cluster")
 	fl.StringVar(&o.timing, "timing", "", "lan or slow, for a new cluster (default lan)")
 	fl.StringVar(&o.acme, "acme", "",
@@ -237,10 +239,13 @@ func (o *options) check() error {
 		return fmt.Errorf("--acme %s: want a URL with https://, or off", cli.Shown(o.acme))
 	case o.timeout <= 0:
 		return fmt.Errorf("--timeout %v: want a duration above 0, such as 5m", o.timeout)
-	case o.backupURL == "" || o.backupURL == "off":
+	case o.backupURL == "off":
+		o.backupURL = backup.None
 		return nil
-	case o.backupURL == "none" || o.backupURL == "no" || o.backupURL == "false":
-		return fmt.Errorf("--backup %s: want off, a URL, or a directory such as ./%[1]s", o.backupURL)
+	case o.backupURL == "" || o.backupURL == backup.None:
+		return nil
+	case o.backupURL == "no" || o.backupURL == "false":
+		return fmt.Errorf("--backup %s: want none, a URL, or a directory such as ./%[1]s", o.backupURL)
 	}
 	b, err := bucket.Open(o.backupURL)
 	if err != nil {

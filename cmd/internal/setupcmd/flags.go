@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/acme"
 	"github.com/ringfence/ringfence/cmd/internal/address"
+	"github.com/ringfence/ringfence/store/backup"
 )
 
 // A flag of the node has one place. One that is among NodeArgs replaces that of Flags: many flags
@@ -32,6 +33,8 @@ func formatFlag(name, value string) []string {
 		return []string{"--" + name}
 	case name == "acme" || value == "false": // an optional value needs the =
 		return []string{"--" + name + "=" + value}
+	case name == "backup" && value == backup.None: // scripts take "--backup " for a backup
+		return []string{"--backup=" + value}
 	}
 	return []string{"--" + name, value}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -46,7 +47,7 @@ func (s *setup) checkShared(flags map[string]string) error {
 	switch {
 	case s.acme != "" && s.acme != cmp.Or(flags["acme"], "off"):
 		return fmt.Errorf(differs, "acme")
-	case s.backupURL != "" && s.backupURL != cmp.Or(flags["backup"], "off"):
+	case s.backupURL != "" && s.backupURL != cmp.Or(flags["backup"], backup.None):
 		return fmt.Errorf(differs, "backup")
 	}
 	return nil

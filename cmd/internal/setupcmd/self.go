@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store"
+	"github.com/ringfence/ringfence/store/backup"
 )
 
 const (
@@ -201,7 +202,9 @@ func (s selfSetup) readFlags() (err error) {
 	}
 	s.timeout = selfTime
 	s.timing = s.given("timing")
-	s.backupURL = s.given("backup")
+	if url := s.given("backup"); url != backup.None {
+		s.backupURL = url
+	}
 	s.shards, err = s.node.GetInt("shards")
 	s.shards = cmp.Or(s.shards, defaultShards)
 	return err

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
 const (
@@ -135,30 +137,7 @@ func (server) canUse(ctx context.Context, dir string) bool {
 	return err == nil && !isHidden(dir) && c.Run() == nil
 }
 
-func (server) findLostMount(dir string) string {
-	mounted := listMountPoints("/proc/self/mounts")
-	for _, at := range listMountPoints("/etc/fstab") {
-		if strings.HasPrefix(dir+"/", at+"/") && !slices.Contains(mounted, at) {
-			return at
-		}
-	}
-	return ""
-}
-
-// listMountPoints reads a file in the format of fstab. One that is missing has none.
-func listMountPoints(path string) (all []string) {
-	text, _ := os.ReadFile(path)
-	for line := range strings.Lines(string(text)) {
-		if fields := strings.Fields(line); len(fields) > 1 && fields[0][0] != '#' {
-			at := filepath.Clean(strings.ReplaceAll(fields[1], `\040`, " "))
-			if real, err := filepath.EvalSymlinks(at); path == "/etc/fstab" && err == nil && real != at {
-				continue // the kernel lists another name
-			}
-			all = append(all, at)
-		}
-	}
-	return all
-}
+func (server) findLostMount(dir string) string { return bucket.FindLostMount(dir) }
 
 func (server) start(ctx context.Context, own []string, changed bool) (bool, error) {
 	u, err := findUser()

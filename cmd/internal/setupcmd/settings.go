@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/store/backup"
 )
 
 const (
@@ -51,8 +52,10 @@ type settings struct {
 	AdvertiseChosen bool `json:"advertise_chosen,omitempty"`
 	// NodeJS is no entry of Flags, because each server has its own.
 	NodeJS string `json:"nodejs,omitempty"`
-	// PlainBackup says that the cluster, which setup has not founded, does not encrypt its backup.
+	// PlainBackup says that the cluster does not encrypt its backup, and AskedPlain that the user
+	// has told setup so.
 	PlainBackup bool `json:"plain_backup,omitempty"`
+	AskedPlain  bool `json:"asked_plain,omitempty"`
 
 	// Self says that `node --setup` has made the files. Package shell reads it too.
 	Self bool `json:"self,omitempty"`
@@ -76,15 +79,22 @@ type settings struct {
 	Login string `json:"login,omitempty"`
 }
 
-func (s *settings) name() string   { return s.Flags["console-host"] }
-func (s *settings) backup() string { return s.Flags["backup"] }
+func (s *settings) name() string { return s.Flags["console-host"] }
+
+// backup returns the backup's URL, or "" if there is no backup.
+func (s *settings) backup() string {
+	if url := s.Flags["backup"]; url != backup.None {
+		return url
+	}
+	return ""
+}
 
 func (s *settings) hasFlag(name string) bool {
 	_, ok := s.Flags[name]
 	return ok
 }
 
-func isDirectory(backup string) bool { return filepath.IsAbs(backup) }
+func isDirectory(url string) bool { return filepath.IsAbs(url) }
 
 func (s *settings) formatGossip(host string) string {
 	_, port := splitAddr(s.Listen)
@@ -170,8 +180,12 @@ func (s *settings) formatCommand(l layout) []string {
 			args = append(args, formatFlag(name, s.Flags[name])...)
 		}
 	}
-	if s.backup() != "" && !s.PlainBackup {
+	switch {
+	case s.backup() == "":
+	case !s.PlainBackup:
 		args = append(args, "--backup-key-file", l.keyFile())
+	case (s.AskedPlain || !isDirectory(s.backup())) && !s.namesFlag("backup-key-file"):
+		args = append(args, "--backup-key-file", backup.None)
 	}
 	return append(args, s.NodeArgs...)
 }

@@ -198,7 +198,8 @@ func TestSetupRefreshesOnlyWhatNobodyHasEdited(t *testing.T) {
 
 	succeeds(t, s.setup("localhost", "--backup", "off"))
 	if unit := s.read("ringfence.service"); strings.Contains(unit, "another release") ||
-		strings.Contains(unit, "--backup") || s.read("node.env") != "GOGC=50\n" {
+		!strings.Contains(unit, "--backup=none") || strings.Contains(unit, "--backup-key-file") ||
+		s.read("node.env") != "GOGC=50\n" {
 		t.Errorf("got %q and\n%s", s.read("node.env"), unit)
 	}
 
@@ -391,4 +392,15 @@ func TestAuthorityIsRotatedAsThePageSays(t *testing.T) {
 	check(t, os.WriteFile(s.path("tls/ca.crt"), []byte(onlyNew), 0o600))
 	s.start()
 	succeeds(t, newServer(t).setup("--join", s.createNodeToken("next")))
+}
+
+func TestSetupWritesAPlainBackupOnlyWhenAsked(t *testing.T) {
+	t.Parallel()
+	s := newServer(t)
+	s.found("--backup", t.TempDir(), "--backup-key-file", "none")
+	succeeds(t, s.setup("localhost"))
+	says(t, s.read("ringfence.service"), "--backup-key-file none")
+
+	succeeds(t, s.setup("localhost", "--backup-key-file", s.path("backup.key")))
+	says(t, s.read("ringfence.service"), "--backup-key-file "+s.path("backup.key"))
 }

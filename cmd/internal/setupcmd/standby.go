@@ -94,7 +94,7 @@ func (s *setup) openBucket() (bucket.Bucket, error) {
 	}
 
 	paths := slices.DeleteFunc([]string{s.keyFrom, s.keyFile()},
-		func(path string) bool { return !exists(path) })
+		func(path string) bool { return path == backup.None || !exists(path) })
 	if len(paths) == 0 {
 		return b, nil
 	}
@@ -122,9 +122,12 @@ func (s *setup) checkSource(ctx context.Context) error {
 	}
 
 	// With a key that the first site lacks, that could not read that it is replaced.
-	s.PlainBackup = !source.Activity().Sealed && s.keyFrom == ""
+	s.PlainBackup = !source.Activity().Sealed && (s.keyFrom == "" || s.AskedPlain)
 	s.Follows = source.Cluster().String()
-	return nil
+	if s.isFollowing {
+		return nil
+	}
+	return s.checkPlain(s.backup()) // a takeover writes there
 }
 
 // formatRestore returns the command that follows the backup, or finishes the directory.
