@@ -107,8 +107,12 @@ func (v *version) configuration(cfg *Config) []any {
 	if v.Assets != nil {
 		assets = v.Assets.Binding
 	}
-	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets,
-		append(v.listExternal(), v.listLocal(cfg.EmailRelay != nil)...), cfg.Offline != nil}
+	external := append(v.listExternal(), v.listLocal(cfg.EmailRelay != nil)...)
+	for _, name := range v.Omitted {
+		external = append(external, []any{name, "omitted", v.Worker})
+	}
+	return []any{vars, secrets, bindings, missing, timeIsVirtual(), assets, external,
+		cfg.Offline != nil}
 }
 
 // timeIsVirtual reports whether Go's clock is not the engine's, as in a test with package synctest.

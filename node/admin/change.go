@@ -78,6 +78,9 @@ func (a *Admin) change(ctx context.Context, at place, body []byte) ([]byte, erro
 				"cannot import a failed alarm: %v", err)
 		}
 	}
+	if err := a.keepSecrets(at, change); err != nil {
+		return nil, err
+	}
 	if outcome, is, err := a.importNames(ctx, at, change); is {
 		return []byte(outcome), err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
@@ -126,6 +127,9 @@ func (x *exporter) add(from *ops.ExportCursor) error {
 	x.a.keepBlobs(at)
 
 	lines, next, err := exportLines(at, from, x.a.readExpiryClock(), exportBytes)
+	if err == nil && at.object == deploy.TableID && !x.q.Secrets {
+		err = omitSecrets(lines)
+	}
 	if err != nil {
 		if !x.q.KeepGoing || errors.Is(err, store.ErrClosed) {
 			return err

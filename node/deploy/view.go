@@ -76,6 +76,9 @@ func keyOf(w *plan.Worker, v *plan.Version, n plan.Names) programKey {
 	for name, value := range w.Secrets {
 		add([6]string{"secret", name, value})
 	}
+	for _, name := range w.Omitted {
+		add([6]string{"omitted", name})
+	}
 	for name, class := range v.Bindings {
 		add([6]string{"binding", name, class})
 	}
@@ -154,11 +157,12 @@ func (f *Follower) fetch(ctx context.Context, w *plan.Worker, v *plan.Version,
 	}
 
 	p.Worker, p.Version, p.Secrets = w.Name, v.ID, w.Secrets
+	p.Omitted = w.Omitted
 	p.Created = time.UnixMilli(v.At)
 	p.Bindings, p.Classes = v.Bindings, classesOf(v, n)
 	maps.DeleteFunc(p.Vars, func(name string, _ json.RawMessage) bool {
 		_, hidden := w.Secrets[name]
-		return hidden
+		return hidden || slices.Contains(w.Omitted, name)
 	})
 	return p, nil
 }

@@ -16,6 +16,7 @@ type ExportOptions struct {
 	Class      string // empty: all
 	Key        string // empty: all of the class
 	FromCopies bool   // a shard without an owner is read from any copy
+	Secrets    bool   // see ExportRequest
 	Dir        string // for a temporary file; empty: the system's
 
 	Progress func(ExportProgress) // may be nil
@@ -134,6 +135,7 @@ func (x *exporter) read(ctx context.Context, q ExportRequest, more bool) error {
 	if !unowned || x.o.FromCopies {
 		q.Copy = x.o.FromCopies
 		q.Unowned = unowned
+		q.Secrets = x.o.Secrets
 		err = x.shard(ctx, q)
 	}
 	if err != nil && !errors.Is(err, errUnowned) && (!answered(err) || ctx.Err() != nil ||

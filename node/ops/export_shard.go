@@ -24,6 +24,8 @@ type ExportRequest struct {
 	Unowned bool `json:"unowned,omitempty"`
 	// NoCode asks for what a reader gets: see Export.NoCode.
 	NoCode bool `json:"no_code,omitempty"`
+	// Secrets asks for the values of the Workers' secrets. Without it, only their names are exported.
+	Secrets bool `json:"secrets,omitempty"`
 }
 
 // ExportCursor is the position of an export in a shard.

@@ -21,6 +21,7 @@ type Program struct {
 
 	Vars     map[string]json.RawMessage
 	Secrets  map[string]string
+	Omitted  []string          // secrets without a value, which throw when they are read
 	Bindings map[string]string // the name of a class in the cluster, by its name in env
 	Classes  map[string]Class  // those that are bound or served, by their names in the cluster
 	Missing  map[string]string // the kind of each binding that is not supported, by its name in env

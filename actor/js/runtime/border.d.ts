@@ -28,7 +28,7 @@ type Answer = [status: number, statusText: string, lines: string, body: Data | n
 type Entrypoint = [exported: string, props: string]
 type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
   [name: string, kind: "local", local: [module: string, props: string]] |
-  [name: string, kind: "missing", what: string] |
+  [name: string, kind: "missing", what: string] | [name: string, kind: "omitted", worker: string] |
   [name: string, kind: "store" | "export",
     store: [module: string, cls: string, key: string, props: string]]
 /** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */

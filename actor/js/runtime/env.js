@@ -45,11 +45,29 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
     if (kind === "local") env[name] = load(detail[0]).bind(name, JSON.parse(detail[1]))
     if (kind === "missing") bindMissing(name, detail)
     if (kind === "store") env[name] = bindStore(detail)
+    if (kind === "omitted" && !(name in env)) bindOmitted(name, detail)
     if (kind === "export") exportedStores.set(name, detail)
   }
   if (assets) env[assets] = new Fetcher()
   if (undefinedBindings.size > 0) env = new Proxy(env, { get: readBinding })
   if (virtualTime) useHostClock()
+}
+
+/**
+ * Makes a secret that an import has left without a value throw. If it were undefined, a check of a
+ * token would accept "Bearer undefined".
+ * @param {string} name
+ * @param {string} worker
+ */
+function bindOmitted(name, worker) {
+  const get = () => {
+    throw new Error(`cannot read the secret ${name}: it was imported without its value; set it ` +
+      `with "secret put ${name} --name ${worker}", or all at once with "secret bulk"`)
+  }
+  Object.defineProperty(env, name, { get, enumerable: true, configurable: true })
+  if (flags.nodejs_compat_populate_process_env) {
+    Object.defineProperty(processEnv, name, { get, enumerable: true, configurable: true })
+  }
 }
 
 /**

@@ -48,7 +48,8 @@ complete export replaces FILE.
 
 An export includes each object's storage, database, state version, idempotency
 keys, alarm, schedules, pending messages, expiry and index entries. A large
-object spans several lines.
+object spans several lines. Without --secrets, it has only the names of the
+Workers' secrets.
 
 An R2 bucket is exported with the blobs of its files, and may be written to
 meanwhile. A file whose blob is gone counts as an object that cannot be read.
@@ -70,6 +71,8 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 		"write the export and a checksum to this `file`; compressed if the name ends in .gz")
 	c.Flags().BoolVar(&o.FromCopies, "from-copies", false,
 		"read shards that have no owner from any replica, which may lack the latest writes")
+	c.Flags().BoolVar(&o.Secrets, "secrets", false,
+		"include the values of the Workers' secrets, unencrypted")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			o.Class, o.Key, _ = strings.Cut(args[0], "/")
@@ -201,6 +204,7 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 			shell.MiB(p.Bytes))
 	}
 	several := o.Key == "" // one object is of one moment
+	omitted := omittedSecrets{}
 	var before *traffic
 	if several {
 		before = readTraffic(ctx, cl, o.Class)
@@ -213,6 +217,9 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 			}
 			x.Say("%s", shell.OneLine(m.Error()))
 			continue
+		}
+		if err == nil && !o.Secrets { // a node of 0.7.0 sends them unasked
+			l.JSON, err = omitted.note(l)
 		}
 		if err == nil {
 			if !cli.Plain(l.JSON) {
@@ -231,6 +238,9 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 	if x.Copied > 0 {
 		x.Say("warning: %s had no owner: the latest writes may be missing",
 			shell.Plural(x.Copied, "shard"))
+	}
+	if len(omitted) > 0 {
+		x.Say("the values of the Workers' secrets are omitted; to include them, pass --secrets")
 	}
 	if x.noCode {
 		x.Say("the code and secrets of Workers are left out, because reading them takes the role " +

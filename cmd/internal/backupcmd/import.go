@@ -47,6 +47,9 @@ imported message takes effect at least once.
 If the cluster then lacks the blobs of R2 files, the command names those files,
 and exits with code 1.
 
+If the export was made without --secrets, the command names the secrets that you
+must set. It never erases one.
+
 FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
 
 "import --db FILE CLASS/KEY" makes a SQLite file the database of one object.
@@ -98,10 +101,13 @@ With --replace, the object keeps its keys and its alarm.`,
 		defer cl.Close()
 		late := overdue.Tally{}
 		var files bucketCheck
-		n, err := importFrom(c.Context(), a, cl, in, existing, hold, late, &files)
+		omitted := omittedSecrets{}
+		n, err := importFrom(c.Context(), a, cl, in, existing, hold, late, &files, omitted)
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
+		omitted.dropPresent(c.Context(), cl)
+		fmt.Fprint(a.Err, omitted.advise(a.Name))
 		if asJSON {
 			counts := map[string]any{"objects": n.Objects}
 			if len(late) > 0 {
@@ -109,6 +115,9 @@ With --replace, the object keeps its keys and its alarm.`,
 			}
 			if files.broken > 0 {
 				counts["unreadable_files"] = files.broken
+			}
+			if len(omitted) > 0 {
+				counts["missing_secrets"] = omitted
 			}
 			if skip {
 				counts["skipped"] = n.Skipped
@@ -127,7 +136,7 @@ With --replace, the object keeps its keys and its alarm.`,
 
 func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSource,
 	existing ops.Existing, hold bool, late overdue.Tally,
-	files *bucketCheck) (n ops.Imported, _ error) {
+	files *bucketCheck, omitted omittedSecrets) (n ops.Imported, _ error) {
 	p := a.NewProgress()
 	defer p.Clear()
 	checked, err := prepareImport(ctx, a, cl, in, p, existing)
@@ -155,7 +164,7 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 	if checked.Objects > 0 {
 		total = fmt.Sprint(" of ", checked.Objects)
 	}
-	n, err = cl.Import(ctx, files.noteBuckets(in.readLines()), ops.ImportOptions{
+	n, err = cl.Import(ctx, files.noteBuckets(omitted.noteLines(in.readLines())), ops.ImportOptions{
 		Existing:  existing,
 		HoldSince: since,
 		Overdue:   late.Add,

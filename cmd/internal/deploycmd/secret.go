@@ -22,8 +22,8 @@ func NewSecret(a *shell.App) *cobra.Command {
 		Use:   "secret",
 		Short: "Manage a Worker's secrets",
 		Long: `Manage a Worker's secrets. Each change creates a deployment. These commands
-never print a value, but secrets are not encrypted on disk, in an admin's
-export, or in a backup without --backup-key-file.
+never print a value, but secrets are not encrypted on disk, in an export with
+--secrets, or in a backup without a key.
 
 As after any deployment, a busy object keeps the old values until it is idle, by
 default for at most 300 s. To end that at once, run rollback with the version
@@ -149,6 +149,10 @@ func secretListCommand(a *shell.App) *cobra.Command {
 		w, err := workerOf(table, f.name)
 		if err != nil {
 			return err
+		}
+		for _, name := range w.Omitted {
+			fmt.Fprintf(a.Err, "%s was imported without its value; set or delete it\n",
+				cli.OnLine(name))
 		}
 		names := orEmpty(slices.Sorted(maps.Keys(w.Secrets)))
 		if f.asJSON {

@@ -159,7 +159,8 @@ func TestOperating(t *testing.T) {
 		shown["reader"] += fmt.Sprint(string(out), err, session.output())
 	}
 
-	run("admin", "export --out all.jsonl", 0, "")
+	run("reader", "export --secrets", 0, "are left out")
+	run("admin", "export --secrets --out all.jsonl", 0, "")
 	all, err := os.ReadFile(filepath.Join(dir, "all.jsonl"))
 	check(t, err)
 	if !strings.Contains(string(all), secretValue) {

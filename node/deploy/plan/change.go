@@ -178,12 +178,12 @@ func (t *Table) draft(c *Change) (*Pending, error) {
 	case KindUndeploy:
 		err = d.undeploy()
 	case KindPutSecret:
-		w.Secrets[c.Secret] = c.Value
+		w.changeSecrets(map[string]*string{c.Secret: &c.Value})
 	case KindDeleteSecret:
-		if _, ok := w.Secrets[c.Secret]; !ok {
+		if _, ok := w.Secrets[c.Secret]; !ok && !slices.Contains(w.Omitted, c.Secret) {
 			err = errors.New("it is not set; list the secrets to see their names")
 		}
-		delete(w.Secrets, c.Secret)
+		w.changeSecrets(map[string]*string{c.Secret: nil})
 	case KindBulkSecrets:
 		w.changeSecrets(c.Secrets)
 	default:
@@ -293,6 +293,7 @@ func (d *draft) deploy(code *Code) error {
 	}
 	if code.Secrets != nil {
 		w.Secrets = clone(*code.Secrets)
+		w.Omitted = nil
 	}
 	w.changeSecrets(d.c.Secrets)
 	if err := d.setAddress(code); err != nil {

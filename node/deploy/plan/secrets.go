@@ -15,7 +15,22 @@ func (w *Worker) changeSecrets(changes map[string]*string) {
 		} else {
 			w.Secrets[name] = *value
 		}
+		if i := slices.Index(w.Omitted, name); i >= 0 {
+			w.Omitted = slices.Concat(w.Omitted[:i], w.Omitted[i+1:]) // clones share the slice
+		}
 	}
+}
+
+// OmitSecrets forgets the values of the secrets, and reports whether there were any.
+func (w *Worker) OmitSecrets() bool {
+	if len(w.Secrets) == 0 {
+		return false
+	}
+
+	w.Omitted = slices.Concat(w.Omitted, keys(w.Secrets))
+	slices.Sort(w.Omitted)
+	w.Secrets = map[string]string{}
+	return true
 }
 
 // checkSecrets holds the secrets against each version that is to run. No error shows a value.
@@ -29,6 +44,10 @@ func (d *draft) checkSecrets() error {
 		var errs []error
 		for _, name := range v.Required {
 			if _, set := w.Secrets[name]; set {
+				continue
+			}
+			// Otherwise two omitted secrets could not be set one after the other.
+			if slices.Contains(w.Omitted, name) && d.c.Kind != KindDeploy {
 				continue
 			}
 			if d.c.offline {

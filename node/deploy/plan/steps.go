@@ -78,7 +78,7 @@ func (t *Table) apply(p *Pending) {
 		p.Worker.Uploads = old.Uploads // one may have come since the announcement
 	}
 	t.Workers[p.Worker.Name], t.Names = p.Worker, p.Names
-	if len(p.Worker.Versions) == 0 && len(p.Worker.Secrets) == 0 {
+	if len(p.Worker.Versions) == 0 && len(p.Worker.Secrets)+len(p.Worker.Omitted) == 0 {
 		delete(t.Workers, p.Worker.Name)
 	}
 	t.resolveBindings()

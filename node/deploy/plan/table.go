@@ -83,6 +83,9 @@ type Worker struct {
 	Previous string            `json:"previous"` // the version that had 100 % before Split.Stable
 	Era      int               `json:"era"`      // counts the deployments that had a migration
 	History  []Deployment      `json:"history"`  // the newest is last
+	// Omitted are the names of secrets whose values an export has left out, sorted. Code cannot read
+	// them until they are set again.
+	Omitted []string `json:"omitted_secrets,omitempty"`
 	// Uploads are the last versions of KindUpload, the newest last.
 	Uploads []Version `json:"uploads,omitempty"`
 	// ForPreview says that the Worker has only secrets, all set with --preview.

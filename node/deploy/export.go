@@ -1,0 +1,92 @@
+package deploy
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
+)
+
+// OmitSecrets returns a line of the table's export without the values of secrets. It also returns
+// their names, by Worker, including those that the line lacked already.
+func OmitSecrets(line []byte) (_ []byte, omitted map[string][]string, _ error) {
+	var e ops.Exported
+	if err := json.Unmarshal(line, &e); err != nil {
+		return nil, nil, fmt.Errorf("cannot read the table of deployments: %w", err)
+	}
+
+	omitted = map[string][]string{}
+	isChanged := false
+	for i, entry := range e.Storage {
+		b, names, err := OmitStoredSecrets(string(entry.Key), entry.Value)
+		if err != nil {
+			return nil, nil, err
+		}
+		if worker, ok := strings.CutPrefix(string(entry.Key), prefixWorker); ok && len(names) > 0 {
+			omitted[worker] = names
+		}
+		isChanged = isChanged || !bytes.Equal(b, entry.Value)
+		e.Storage[i].Value = b
+	}
+	if !isChanged {
+		return line, omitted, nil
+	}
+
+	var out bytes.Buffer
+	encoder := json.NewEncoder(&out)
+	encoder.SetEscapeHTML(false)
+	err := encoder.Encode(&e)
+	return bytes.TrimSpace(out.Bytes()), omitted, err
+}
+
+// ListOmitted returns the secrets that a line of the table's export has no values for, by Worker.
+func ListOmitted(line []byte) (map[string][]string, error) {
+	var e ops.Exported
+	if err := json.Unmarshal(line, &e); err != nil {
+		return nil, err
+	}
+
+	omitted := map[string][]string{}
+	for _, entry := range e.Storage {
+		if name, ok := strings.CutPrefix(string(entry.Key), prefixWorker); ok {
+			w, err := decode[plan.Worker](entry.Value)
+			if err != nil {
+				return nil, err
+			} else if len(w.Omitted) > 0 {
+				omitted[name] = w.Omitted
+			}
+		}
+	}
+	return omitted, nil
+}
+
+// OmitStoredSecrets is OmitSecrets for the value under one key of the table. Only Workers and
+// announcements have secrets: versions, the history and files have just their names.
+func OmitStoredSecrets(key string, value []byte) (_ []byte, omitted []string, err error) {
+	var record any
+	var w *plan.Worker
+	switch {
+	case strings.HasPrefix(key, prefixWorker):
+		w, err = decode[plan.Worker](value)
+		record = w
+	case strings.HasPrefix(key, prefixPending):
+		var p *plan.Pending
+		if p, err = decodePending(value); p != nil {
+			record, w = p, p.Worker
+		}
+	}
+
+	switch {
+	case err != nil: // its text could quote a secret
+		return nil, nil, fmt.Errorf("the key %q of the table of deployments is damaged", key)
+	case w == nil:
+		return value, nil, nil
+	case w.OmitSecrets():
+		value, err = actor.Marshal(record)
+	}
+	return value, w.Omitted, err
+}
