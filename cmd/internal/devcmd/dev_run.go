@@ -172,7 +172,7 @@ func goRunPackage() string {
 }
 
 func (d *developer) start(ctx context.Context, exe string) error {
-	args := slices.Concat(d.args, nodecmd.UnderArgs("dev"))
+	args := slices.Concat(d.args, nodecmd.UnderArgs("dev"), []string{"--backup=none"})
 	if d.workers {
 		args = slices.Concat(args, []string{"--workers"}, d.o.fetch.Args(), d.o.ai.Args(),
 			d.o.proxies.Args(), d.o.engine.Args())
