@@ -24,8 +24,8 @@ func (c *backedUp) restartAll(b bucket.Bucket, url string, keyFiles ...string) {
 	for i := range c.members {
 		c.Stop(i)
 	}
-	for i := range c.members {
-		c.Restart(i)
+	for _, m := range c.members { // Restart would wait for a majority
+		c.run(m)
 	}
 	c.Settle()
 }

@@ -9,6 +9,15 @@ import (
 	"testing"
 )
 
+// awaitAnswer waits until the first node has noticed an imported deployment.
+func (c *cluster) awaitAnswer(path, want string) {
+	c.t.Helper()
+	(&process{t: c.t}).until(path+" "+want, func() bool {
+		_, got, _ := fetch(c.All[0], "", path)
+		return got == want
+	})
+}
+
 func TestExportHasSecretsOnlyOnRequest(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -41,7 +50,7 @@ func TestExportHasSecretsOnlyOnRequest(t *testing.T) {
 	for range 2 {
 		to.does("import", "bare.jsonl").says("secret put A --name shop", "secret put C --name shop")
 	}
-	to.answers("", "/OPEN", "is open")
+	to.awaitAnswer("/OPEN", "is open")
 	to.answers("", "/A", "cannot read the secret A")
 	to.run(0, "new", "secret", "put", "A", "--name", "shop")
 	to.answers("", "/A", "is new")
@@ -52,5 +61,5 @@ func TestExportHasSecretsOnlyOnRequest(t *testing.T) {
 
 	full := startCluster(t, dir, 1, false, "slow")
 	full.does("import", "full.jsonl")
-	full.answers("", "/B", "is hush-B")
+	full.awaitAnswer("/B", "is hush-B")
 }
