@@ -72,7 +72,7 @@ func (n *Node) runBackup(ctx context.Context, d *replica.Driver) {
 	}
 	encrypted, err := restore.WasEncrypted(n.engine)
 	if err != nil {
-		n.log.Warn("cannot read whether the backup was encrypted; assuming that it was", "error", err)
+		n.log.Warn("cannot read whether the backup was encrypted; assuming so", "error", err)
 		encrypted = true
 	}
 

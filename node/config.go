@@ -150,8 +150,8 @@ type Config struct {
 	// sqlite.SetMaxMemory. 0 leaves it as it is.
 	SQLMemory int
 	// Backup is where the cluster keeps its continuous backup: a directory that all nodes share, or
-	// s3://BUCKET/PREFIX?endpoint=…&region=…. Give all nodes the same. Default: no backup. A cluster
-	// that has had one reports its absence as a problem, unless this is "none".
+	// s3://BUCKET/PREFIX?endpoint=…&region=…. Give all nodes the same. Default: no backup. A
+	// cluster that has had one reports its absence as a problem, unless this is "none".
 	Backup string
 	// BackupEvery is the time between two moments of the backup. Default 2 seconds.
 	BackupEvery time.Duration

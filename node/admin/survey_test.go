@@ -259,6 +259,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		}
 		delete(want, "problems backup-ambiguous")
 		delete(want, "problems backup-beside")
+		delete(want, "problems no-backup")
 		delete(want, "problems step-limit")
 		delete(want, "problems workers-queue-paused")
 		delete(want, "problems automatic-sync")
@@ -290,7 +291,7 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 			h.OK != slices.Contains([]string{"", "zones", "workers-exposed", "unencrypted",
 				"backup-ambiguous", "automatic-sync", "workers-queue-paused", "workers-heavy",
 				"workers-v8", "held-objects", "backup-beside", "step-limit", "workers-maintenance",
-				"workers-unsupported", "rebuilt", "scrub-late",
+				"workers-unsupported", "rebuilt", "scrub-late", "no-backup",
 				"workers-new-failures", "workers-email-bouncing"}, cause) ||
 			slices.ContainsFunc(h.Findings, func(x ops.Finding) bool { return x.Advice == "" }) {
 			t.Errorf("%q: %+v", cause, h)

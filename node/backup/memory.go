@@ -60,8 +60,8 @@ func (m *memory) findEnded() string {
 	return cmp.Or(m.Last, strings.Join(slices.Sorted(maps.Keys(m.Used)), " or "))
 }
 
-// wasEncrypted reports whether the last backup of the cluster's data was encrypted. If no writer has
-// recorded that, as after a restore or under 0.7.0, the directory and the members' keys tell.
+// wasEncrypted reports whether the last backup of the cluster's data was encrypted. If no writer
+// has recorded that, as after a restore or under 0.7.0, the directory and the members' keys tell.
 func (m *memory) wasEncrypted(byDirectory bool) bool {
 	if m.Encrypted != nil {
 		return *m.Encrypted

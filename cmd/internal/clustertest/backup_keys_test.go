@@ -81,7 +81,8 @@ func TestRestoredClusterWritesNoPlainBackupUnasked(t *testing.T) {
 	n.Kill(t)
 
 	args := slices.Clip(n.Args[:slices.Index(n.Args, "--backup")])
-	for i, source := range []string{"--from first --backup-key-file key --yes", "--survivors " + old} {
+	sources := []string{"--from first --backup-key-file key --yes", "--survivors " + old}
+	for i, source := range sources {
 		data, url := fmt.Sprint("data", i), fmt.Sprint("next", i)
 		wantAnswer(t, "restore --data "+data+" "+source, 0, "")
 		args[2] = data

@@ -1,7 +1,6 @@
 package nodecmd
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -114,7 +113,8 @@ func readBackupKeys(cfg *node.Config) (keys string, _ error) {
 	if slices.Contains(paths, backup.None) {
 		return "", nil
 	}
-	if len(paths) == 0 && cmp.Or(cfg.Backup, backup.None) == backup.None && cfg.AdminTokenFile != "" {
+	hasBackup := cfg.Backup != "" && cfg.Backup != backup.None
+	if len(paths) == 0 && !hasBackup && cfg.AdminTokenFile != "" {
 		optional = true
 		paths = []string{filepath.Join(filepath.Dir(cfg.AdminTokenFile), BackupKeyFile)}
 	}

@@ -98,7 +98,7 @@ func (s *setup) decideBackup(ctx context.Context) error {
 	return s.checkBucket(ctx)
 }
 
-// checkPlain refuses to begin an unencrypted backup in a bucket, unless the user has asked for that.
+// checkPlain refuses to begin an unencrypted backup in a bucket, unless the user has asked.
 func (s *setup) checkPlain(url string) error {
 	b, err := bucket.Open(url)
 	if err != nil || !s.PlainBackup || s.AskedPlain || s.namesFlag("backup-key-file") {

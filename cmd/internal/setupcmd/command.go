@@ -245,7 +245,8 @@ func (o *options) check() error {
 	case o.backupURL == "" || o.backupURL == backup.None:
 		return nil
 	case o.backupURL == "no" || o.backupURL == "false":
-		return fmt.Errorf("--backup %s: want none, a URL, or a directory such as ./%[1]s", o.backupURL)
+		return fmt.Errorf("--backup %s: want none, a URL, or a directory such as ./%[1]s",
+			o.backupURL)
 	}
 	b, err := bucket.Open(o.backupURL)
 	if err != nil {
