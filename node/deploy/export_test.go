@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/admin/value"
+	adminvalue "github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -22,7 +22,7 @@ func TestExportedTableHasOnlyTheNamesOfSecrets(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e.Storage = append(e.Storage, ops.Entry{Key: value.Text(key), Value: b})
+		e.Storage = append(e.Storage, ops.Entry{Key: adminvalue.Text(key), Value: b})
 	}
 	line, err := json.Marshal(&e)
 	if err != nil || !bytes.Contains(line, []byte("hush")) {
