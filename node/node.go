@@ -453,6 +453,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		CheckBackup:   n.backup.CheckChoice,
 		BackupEnded:   n.backup.Ended,
 		BackupUnset:   n.cfg.Backup == "" && n.cfg.Machine == nil,
+		Insecure:      n.cfg.Insecure,
 		FailedAlarms:  n.host.FailedAlarms,
 		CheckUpgraded: func() error { return n.CheckFormat(ring.Format080) },
 		SyncedMethods: n.host.SyncedMethods,

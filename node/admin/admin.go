@@ -190,6 +190,8 @@ type Config struct {
 	// BackupEnded and BackupUnset are for ops.Checkup. The function may be nil.
 	BackupEnded func() *ops.EndedBackup
 	BackupUnset bool
+	// Insecure says that the node runs with --insecure.
+	Insecure bool
 }
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.

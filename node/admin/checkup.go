@@ -57,6 +57,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 		Backup:       a.backup(),
 		BackupEnded:  a.endedBackup(),
 		BackupUnset:  a.cfg.BackupUnset,
+		Insecure:     a.cfg.Insecure,
 		Workers:      a.workersStatus(),
 		Slow:         listSlowNodes(a.cfg.Groups()),
 		ClockIsFar:   a.clockIsFar(),

@@ -19,3 +19,16 @@ func TestPublicServiceIsOneNote(t *testing.T) {
 		t.Errorf("got %+v", found)
 	}
 }
+
+func TestInsecureNodeIsOpenWhateverItAdvertises(t *testing.T) {
+	for _, c := range []struct{ isInsecure, isEncrypted, want bool }{
+		{false, false, false}, {true, false, true}, {true, true, false},
+	} {
+		node := ops.NodeStatus{ID: "a", Addr: "127.0.0.1:7420", State: "up", Encrypted: c.isEncrypted}
+		f := &Facts{Status: ops.Status{Nodes: []ops.NodeStatus{node}},
+			Checkups: []Checkup{{Node: "a", Checkup: ops.Checkup{Insecure: c.isInsecure}}}}
+		if got := unencrypted(f); len(got) > 0 != c.want {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

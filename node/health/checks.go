@@ -266,9 +266,9 @@ var checks = []check{
 		advice: "install the security updates of Node.js; new isolates use them without a " +
 			"restart"},
 	{cause: "unencrypted", note: true, find: unencrypted,
-		meaning: "the cluster is open to other machines, because of --insecure",
+		meaning: "the cluster is open to other machines or users, because of --insecure",
 		advice: "keep these ports private; to close the cluster, run cert init, stop all nodes, and " +
-			"start them with --tls and a copy of its directory"},
+			"start them with --tls and a copy of its directory, and without --insecure"},
 	{cause: "no-backup", note: true, find: findSingleDisk,
 		meaning: "there is no backup, and each object is on only one disk",
 		advice: "restart with --backup URL; or, if you can afford to lose the data, with " +

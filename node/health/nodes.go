@@ -291,15 +291,19 @@ func findDrift(f *Facts) []ops.Finding {
 			fast.Node, offset.Round(100*time.Millisecond), slow.Node)}}
 }
 
-// unencrypted finds the nodes that other machines can reach without TLS.
+// unencrypted finds the nodes without TLS that strangers can reach. The address alone does not tell,
+// because a node may listen on more than it advertises.
 func unencrypted(f *Facts) []ops.Finding {
 	var ids, addrs []string
 	for _, n := range f.Status.Nodes {
 		// Encrypted is unknown for a silent node.
-		if n.Encrypted || silent(n) || n.Addr == "" || strings.HasPrefix(n.Addr, "localhost:") {
+		if n.Encrypted || silent(n) || n.Addr == "" {
 			continue
 		}
-		if at, err := netip.ParseAddrPort(n.Addr); err != nil || !at.Addr().IsLoopback() {
+		at, _ := netip.ParseAddrPort(n.Addr) // it may be a name
+		isLocal := at.Addr().IsLoopback() || strings.HasPrefix(n.Addr, "localhost:")
+		isInsecure := func(c Checkup) bool { return c.Node == n.ID && c.Insecure }
+		if !isLocal || slices.ContainsFunc(f.Checkups, isInsecure) {
 			ids, addrs = append(ids, n.ID), append(addrs, n.Addr)
 		}
 	}

@@ -165,6 +165,8 @@ type Checkup struct {
 	BackupEnded *EndedBackup `json:"backup_ended,omitempty"`
 	// BackupUnset says that this node has neither a backup nor --backup none.
 	BackupUnset bool `json:"backup_unset,omitempty"`
+	// Insecure says that this node runs with --insecure.
+	Insecure bool `json:"insecure,omitempty"`
 	// AwaitsImport names one object of this node that is half imported, or whose alarm is held.
 	AwaitsImport string `json:"awaits_import,omitempty"`
 	// Closed are objects of this node whose rewind has not ended.
