@@ -96,6 +96,25 @@ func (rt *Runtime) viewVersion(p *program.Program) *version {
 // originKey is ORIGIN of runtime/host.js.
 const originKey = "ringfence:origin"
 
+// redactThrown returns an encoded exception without secrets, for storage, or nil if it is
+// unreadable. Its name keeps short secrets, as in thrown.
+func (v *version) redactThrown(encoded []byte, name string) []byte {
+	if len(encoded) == 0 || v.redactor.secrets.Version() == 0 {
+		return encoded
+	}
+
+	b, err := value.ReplaceTexts(encoded, originKey, func(text string) string {
+		if text == name || text == "Error" {
+			return v.redactor.replaceLong(text)
+		}
+		return v.redactor.Replace(text)
+	})
+	if err != nil {
+		return nil
+	}
+	return b
+}
+
 // screenReply returns a reply as the instance may see it. An exception of another Worker loses that
 // Worker's secrets, which libraries put into their messages unasked. Its stack is mapped here,
 // since the caller has the wrong source map. from may be nil.

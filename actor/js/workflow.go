@@ -251,6 +251,7 @@ func (s *step) endAttempt(a engine.Args) (any, error) {
 	}
 	if end.Verdict != program.Returned {
 		t := s.in.iso.version.thrown(a, 4)
+		end.Result.Value = s.in.iso.version.redactThrown(end.Result.Value, a.Text(5))
 		end.Result.Name = cmp.Or(cutErrorText(t.name), "Error")
 		end.Result.Message = cutErrorText(t.message)
 		end.Stack = s.in.iso.version.stacks.firstFrames(t.stack)
