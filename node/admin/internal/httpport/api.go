@@ -179,7 +179,7 @@ func requestOf(query url.Values) ([]byte, error) {
 			if n, err := strconv.Atoi(values[0]); err == nil {
 				q[name] = n
 			}
-		case "copy", "hold", "keep_going":
+		case "all_classes", "copy", "hold", "keep_going", "no_code", "secrets", "unowned":
 			if yes, err := strconv.ParseBool(values[0]); err == nil {
 				q[name] = yes
 			}
