@@ -22,7 +22,8 @@ func omitSecrets(lines []json.RawMessage) (err error) {
 }
 
 // keepSecrets completes the imported records of the table that differ from the stored ones only in
-// their omitted secrets. So a cluster agrees with its own export, and loses no secret to it.
+// their omitted secrets. So a cluster agrees with its own export, and loses no secret to it. It
+// also agrees with an export that has the values which it lacks: the command sets those afterwards.
 func (a *Admin) keepSecrets(at place, c *host.Change) error {
 	if at.object != deploy.TableID || c.Content == nil {
 		return nil
@@ -37,14 +38,20 @@ func (a *Admin) keepSecrets(at place, c *host.Change) error {
 	for i, item := range c.Content.Items {
 		imported := actor.SharedBytes(item.Value)
 		bare, omitted, _ := deploy.OmitStoredSecrets(item.Key, imported)
-		if len(omitted) == 0 || !bytes.Equal(bare, imported) {
-			continue // it has no secrets, or has their values
+		if len(omitted) == 0 {
+			continue // it has no secrets
 		}
 
 		key := append(shard.ObjectPrefix(deploy.TableID.Class, deploy.TableID.Key), item.Key...)
 		stored, _, err := at.Get(key)
 		if err != nil {
 			return err
+		}
+		if !bytes.Equal(bare, imported) { // it has their values
+			if bytes.Equal(bare, stored) {
+				c.Content.Items[i].Value = actor.NewValue(bare)
+			}
+			continue
 		}
 		if bare, _, _ := deploy.OmitStoredSecrets(item.Key, stored); bytes.Equal(bare, imported) {
 			c.Content.Items[i].Value = actor.NewValue(bytes.Clone(stored))

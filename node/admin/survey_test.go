@@ -164,6 +164,10 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"step-limit": func(f facts) {
 			f.Checkups[0].Backlogs = []ops.Backlog{{Kind: host.KindStep, Late: time.Minute}}
 		},
+		"workers-secrets": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{Unloadable: []string{"version 1 of shop"},
+				MissingSecrets: map[string][]string{"shop": {"A"}}}
+		},
 		"workers-removal": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{InterruptedRemovals: []string{"pr"}}
 		},

@@ -93,6 +93,8 @@ func (f *Follower) loadProgram(ctx context.Context, p *plan.Pending, code *progr
 	exports, err := f.engine.Load(ctx, code)
 	if err == nil {
 		f.trials.noteAttempt(code)
+	} else if p.ChangesSecrets() && f.awaitsSecrets(ctx, code) {
+		return nil // otherwise two secrets that it reads at the top level could not be set in turn
 	}
 	if err != nil || code.Engine != program.V8 {
 		return err
@@ -110,4 +112,19 @@ func (f *Follower) loadProgram(ctx context.Context, p *plan.Pending, code *progr
 			strings.Join(others, ", "))
 	}
 	return nil
+}
+
+// awaitsSecrets reports whether code still lacks secrets, and its running version does not load
+// either.
+func (f *Follower) awaitsSecrets(ctx context.Context, code *program.Program) bool {
+	if len(code.Omitted) == 0 {
+		return false
+	}
+	for _, p := range f.view.Load().programs {
+		if p.Worker == code.Worker && p.Version == code.Version {
+			_, err := f.engine.Load(ctx, p)
+			return err != nil
+		}
+	}
+	return false
 }

@@ -43,25 +43,25 @@ func OmitSecrets(line []byte) (_ []byte, omitted map[string][]string, _ error) {
 	return bytes.TrimSpace(out.Bytes()), omitted, err
 }
 
-// ListOmitted returns the secrets that a line of the table's export has no values for, by Worker.
-func ListOmitted(line []byte) (map[string][]string, error) {
+// ReadWorkers returns the Workers in a line of the table's export, by name.
+func ReadWorkers(line []byte) (map[string]*plan.Worker, error) {
 	var e ops.Exported
 	if err := json.Unmarshal(line, &e); err != nil {
 		return nil, err
 	}
 
-	omitted := map[string][]string{}
+	workers := map[string]*plan.Worker{}
 	for _, entry := range e.Storage {
 		if name, ok := strings.CutPrefix(string(entry.Key), prefixWorker); ok {
 			w, err := decode[plan.Worker](entry.Value)
 			if err != nil {
 				return nil, err
-			} else if len(w.Omitted) > 0 {
-				omitted[name] = w.Omitted
+			} else if w != nil {
+				workers[name] = w
 			}
 		}
 	}
-	return omitted, nil
+	return workers, nil
 }
 
 // OmitStoredSecrets is OmitSecrets for the value under one key of the table. Only Workers and

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -38,6 +39,7 @@ func (f *Follower) describe(owned []shard.Reader) *ops.WorkersStatus {
 		s.Deployment, s.Exposed = v.table.Head.Number, findExposed(v.table)
 		s.Uploaded = uploadedClasses(v.table.Names)
 		s.Progress = f.readProgress()
+		s.MissingSecrets = findMissingSecrets(v.table)
 	}
 	if e, ok := f.engine.(budgeted); ok {
 		s.Memory = ops.WorkersMemory(e.Memory())
@@ -78,6 +80,19 @@ func (f *Follower) describe(owned []shard.Reader) *ops.WorkersStatus {
 	slices.Sort(s.Breaking)
 	s.Heavy = slices.Compact(slices.Sorted(slices.Values(s.Heavy)))
 	return s
+}
+
+func findMissingSecrets(t *plan.Table) (missing map[string][]string) {
+	for name, w := range t.Workers {
+		if len(w.Omitted) == 0 {
+			continue
+		}
+		if missing == nil {
+			missing = map[string][]string{}
+		}
+		missing[name] = w.Omitted
+	}
+	return missing
 }
 
 // Status is that of the node's Follower, with what only the table's owner knows.

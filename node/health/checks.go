@@ -117,6 +117,8 @@ var checks = []check{
 		meaning: "a Worker runs on V8, and a node lacks Node.js",
 		advice: "once the node has Node.js, its shards return by themselves; or deploy with " +
 			"--engine quickjs"},
+	{cause: "workers-secrets", find: findMissingSecrets, // the advice names the Worker
+		meaning: "an import has left secrets of a Worker without their values"},
 	{cause: "workers-broken", find: workersBroken,
 		meaning: "a running version does not load, or keeps losing isolates, for example at a " +
 			"limit; replacing the version clears this",

@@ -65,7 +65,7 @@ func byFaultOr(others ...string) func(cause, symptom ops.Finding) bool {
 
 // explainsUnreadyMember also counts a Worker that does not load there: the member waits for it.
 func explainsUnreadyMember(cause, symptom ops.Finding) bool {
-	if cause.Cause == "workers-broken" || cause.Cause == "workers-nodejs" {
+	if slices.Contains([]string{"workers-broken", "workers-nodejs", "workers-secrets"}, cause.Cause) {
 		isElsewhere := func(id string) bool { return !slices.Contains(cause.Nodes, id) }
 		return !slices.ContainsFunc(symptom.Nodes, isElsewhere)
 	}

@@ -290,6 +290,9 @@ func explainsFailingWorker(cause, symptom ops.Finding) bool {
 	switch cause.Cause {
 	case "no-majority":
 		return true
+	case "workers-secrets":
+		return strings.Contains(cause.Problem, " of "+worker+" ") &&
+			strings.Contains(failure, "secret")
 	case "workers-broken":
 		return strings.Contains(cause.Problem, " of "+worker+" ")
 	case "dropped-alarm", "failing-work":

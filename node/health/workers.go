@@ -2,7 +2,9 @@ package health
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -64,7 +66,10 @@ func workersBroken(f *Facts) []ops.Finding {
 			continue
 		}
 		for _, version := range c.Workers.Unloadable {
-			g.add(version+" does not load", c.Node)
+			// No rollback helps a Worker that lacks secrets: see findMissingSecrets.
+			if _, worker, _ := strings.Cut(version, " of "); c.Workers.MissingSecrets[worker] == nil {
+				g.add(version+" does not load", c.Node)
+			}
 		}
 		for _, version := range c.Workers.Breaking {
 			g.add("isolates of "+version+" keep breaking", c.Node)
@@ -74,6 +79,28 @@ func workersBroken(f *Facts) []ops.Finding {
 		}
 	}
 	return g.byNodes()
+}
+
+func findMissingSecrets(f *Facts) (all []ops.Finding) {
+	missing, ids := map[string][]string{}, map[string][]string{}
+	for _, c := range f.Checkups {
+		if c.Workers == nil {
+			continue
+		}
+		for worker, names := range c.Workers.MissingSecrets {
+			missing[worker], ids[worker] = names, append(ids[worker], c.Node)
+		}
+	}
+
+	for _, worker := range slices.Sorted(maps.Keys(missing)) {
+		all = append(all, ops.Finding{Nodes: ids[worker],
+			Problem: "secrets of " + worker + " were imported without their values, so reading " +
+				"them throws: " + strings.Join(missing[worker], ", "),
+			Advice: fmt.Sprintf("set each with secret put NAME --name %s, or all with secret bulk "+
+				"FILE --name %[1]s; remove unused ones with secret delete; then run resume, if "+
+				"the import has held work", worker)})
+	}
+	return all
 }
 
 func findFullBudgets(f *Facts) []ops.Finding {

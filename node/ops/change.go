@@ -70,7 +70,8 @@ func (q *ChangeRequest) Change() (*host.Change, error) {
 		return &host.Change{Ticket: q.Ticket, DropFailedAlarm: true}, nil
 	}
 	if q.Pause || q.Resume {
-		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume}, nil
+		return &host.Change{Ticket: q.Ticket, Pause: q.Pause, Resume: q.Resume,
+			HoldSince: q.HoldSince}, nil
 	}
 	change := &host.Change{Ticket: q.Ticket, Delete: q.Delete}
 	if q.Delete && q.Line == nil {

@@ -263,6 +263,8 @@ type WorkersStatus struct {
 	Uploaded []string `json:"uploaded,omitempty"`
 	// InterruptedRemovals names the Workers whose undeploy --delete-data must be repeated.
 	InterruptedRemovals []string `json:"interrupted_removals,omitempty"`
+	// MissingSecrets has the secrets that an import has left without a value, by Worker.
+	MissingSecrets map[string][]string `json:"missing_secrets,omitempty"`
 	// UnservedEmail comes only from the owner of the table of deployments.
 	UnservedEmail []UnservedEmail `json:"unserved_email,omitempty"`
 	// Heavy names the Workers on QuickJS that have recently spent seconds in long steps.

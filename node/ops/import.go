@@ -35,6 +35,9 @@ type ImportOptions struct {
 	Overdue  func(overdue.Count) // gets the overdue work of each stored object that has any
 	// HoldSince is the time of the export. If set, stored objects are held until they are resumed.
 	HoldSince time.Time
+	// BeforeRelease is called once all objects are stored. If it returns a time, that is the
+	// HoldSince of the objects that have work.
+	BeforeRelease func() time.Time
 }
 
 // Imported counts what an import has done.
@@ -45,6 +48,7 @@ type Imported struct {
 	Bytes     int64 // of the lines
 	Held      int   // objects whose alarm, schedules, messages or expiry may not fire yet
 	Releasing bool  // all objects are stored, and the alarms are being released
+	KeptHeld  int   // objects that are held because of BeforeRelease
 }
 
 // Limits on the lines in flight. A large line takes several slots, which bounds the memory of the
@@ -67,6 +71,9 @@ func (c *Client) Import(ctx context.Context, lines iter.Seq2[Line, error],
 	err := im.store(ctx, lines)
 	if err == nil && im.count.Failed == im.kept {
 		im.count.Releasing = true
+		if o.BeforeRelease != nil {
+			im.lateHold = o.BeforeRelease()
+		}
 		err = im.release(ctx)
 	}
 	return im.count, err
@@ -109,6 +116,8 @@ type importer struct {
 	name    string
 	slots   chan struct{}
 	running sync.WaitGroup
+
+	lateHold time.Time // from BeforeRelease
 
 	mu     sync.Mutex
 	busy   map[string]chan struct{} // by object: closed when its line is stored
@@ -299,14 +308,22 @@ func (im *importer) release(ctx context.Context) error {
 
 func (im *importer) releaseAlarm(ctx context.Context, a *heldAlarm) {
 	line, err := json.Marshal(map[string]any{"object": a.Object, "part": true, "alarm": a.Alarm})
+	holds := !im.lateHold.IsZero() && !isReserved(a.Object)
+	if err == nil && holds { // one batch replaces the import's pause with the hold
+		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Resume: true,
+			HoldSince: max(im.lateHold.UnixMilli(), 1)})
+	}
 	if err == nil && a.Alarm != nil && !a.Skipped {
 		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Line: line, OnlyHeld: true})
 	}
-	if err == nil && (a.Work || a.Skipped) {
+	if err == nil && !holds && (a.Work || a.Skipped) {
 		err = im.c.Change(ctx, ChangeRequest{Object: a.Object, Resume: true})
 	}
 	im.mu.Lock()
 	defer im.mu.Unlock()
+	if err == nil && holds {
+		im.count.KeptHeld++
+	}
 	switch {
 	case err != nil:
 		im.fail(a.Line, a.Object, fmt.Errorf("cannot release its alarm or its work: %w", err))

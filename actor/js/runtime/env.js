@@ -1,7 +1,7 @@
 // The bindings of a version, and what its bundle exports.
 import { Fetcher } from "./fetch.js"
 import { flags } from "./flags.js"
-import { current, host, markRefused, report, unsupported, warnOnce } from "./host.js"
+import { current, host, markOrigin, markRefused, report, unsupported, warnOnce } from "./host.js"
 import { load } from "./lazy.js"
 import { DurableObjectNamespace } from "./namespace.js"
 import { env as processEnv } from "./process.js"
@@ -53,16 +53,21 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
   if (virtualTime) useHostClock()
 }
 
+/** An errorOrigin of errors.go, with CodeInternal. */
+const MISSING_SECRET = `{"code":16,"retryable":true}`
+
 /**
  * Makes a secret that an import has left without a value throw. If it were undefined, a check of a
- * token would accept "Bearer undefined".
+ * token would accept "Bearer undefined". It is an error of the system, so that it fails no run.
  * @param {string} name
  * @param {string} worker
  */
 function bindOmitted(name, worker) {
   const get = () => {
-    throw new Error(`cannot read the secret ${name}: it was imported without its value; set it ` +
-      `with "secret put ${name} --name ${worker}", or all at once with "secret bulk"`)
+    const error = new Error(`cannot read the secret ${name}: it was imported without its value; ` +
+      `set it with "secret put ${name} --name ${worker}", or all at once with "secret bulk"`)
+    markOrigin(Object.assign(error, { retryable: true }), MISSING_SECRET)
+    throw error
   }
   Object.defineProperty(env, name, { get, enumerable: true, configurable: true })
   if (flags.nodejs_compat_populate_process_env) {

@@ -48,7 +48,9 @@ If the cluster then lacks the blobs of R2 files, the command names those files,
 and exits with code 1.
 
 If the export was made without --secrets, the command names the secrets that you
-must set. It never erases one.
+must set, and holds the imported work until you have set them and run "resume".
+An export with --secrets fills in missing values. No import changes a secret
+that is set.
 
 FILE may also be a dump of objects from Cloudflare, with their SQL and old IDs.
 
@@ -101,13 +103,12 @@ With --replace, the object keeps its keys and its alarm.`,
 		defer cl.Close()
 		late := overdue.Tally{}
 		var files bucketCheck
-		omitted := omittedSecrets{}
-		n, err := importFrom(c.Context(), a, cl, in, existing, hold, late, &files, omitted)
+		secrets := newSecretCheck()
+		n, err := importFrom(c.Context(), a, cl, in, existing, hold, late, &files, secrets)
+		fmt.Fprint(a.Err, secrets.describe(a.Name, &n))
 		if err != nil {
 			return fmt.Errorf("%w; %s", err, importedText(&n))
 		}
-		omitted.dropPresent(c.Context(), cl)
-		fmt.Fprint(a.Err, omitted.advise(a.Name))
 		if asJSON {
 			counts := map[string]any{"objects": n.Objects}
 			if len(late) > 0 {
@@ -116,15 +117,18 @@ With --replace, the object keeps its keys and its alarm.`,
 			if files.broken > 0 {
 				counts["unreadable_files"] = files.broken
 			}
-			if len(omitted) > 0 {
-				counts["missing_secrets"] = omitted
+			if len(secrets.missing) > 0 {
+				counts["missing_secrets"] = secrets.missing
+			}
+			if n.KeptHeld > 0 {
+				counts["held"] = n.KeptHeld
 			}
 			if skip {
 				counts["skipped"] = n.Skipped
 			}
 			return cmp.Or(shell.WriteJSON(a.Out, counts), files.incomplete())
 		}
-		fmt.Fprint(a.Err, formatOverdue(late.List(), "now", hold))
+		fmt.Fprint(a.Err, formatOverdue(late.List(), "now", hold || n.KeptHeld > 0))
 		if hold {
 			fmt.Fprint(a.Err, adviseResume(a.Name))
 		}
@@ -136,7 +140,7 @@ With --replace, the object keeps its keys and its alarm.`,
 
 func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSource,
 	existing ops.Existing, hold bool, late overdue.Tally,
-	files *bucketCheck, omitted omittedSecrets) (n ops.Imported, _ error) {
+	files *bucketCheck, secrets *secretCheck) (n ops.Imported, _ error) {
 	p := a.NewProgress()
 	defer p.Clear()
 	checked, err := prepareImport(ctx, a, cl, in, p, existing)
@@ -164,10 +168,17 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 	if checked.Objects > 0 {
 		total = fmt.Sprint(" of ", checked.Objects)
 	}
-	n, err = cl.Import(ctx, files.noteBuckets(omitted.noteLines(in.readLines())), ops.ImportOptions{
+	n, err = cl.Import(ctx, files.noteBuckets(secrets.noteLines(in.readLines())), ops.ImportOptions{
 		Existing:  existing,
 		HoldSince: since,
 		Overdue:   late.Add,
+		BeforeRelease: func() time.Time {
+			secrets.settle(ctx, cl, p)
+			if hold || len(secrets.missing) == 0 {
+				return time.Time{}
+			}
+			return cmp.Or(checked.Time, in.modified, time.Now())
+		},
 		Progress: func(n ops.Imported) {
 			if n.Releasing {
 				p.Show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)

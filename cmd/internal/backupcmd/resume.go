@@ -3,6 +3,7 @@ package backupcmd
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -38,7 +40,8 @@ alarms, schedules or Sleep.
 
 The command shows what is overdue, and asks for confirmation unless you pass
 --yes, which is required without a terminal. If it is interrupted, run it again:
-nothing is shifted twice.`,
+nothing is shifted twice. It refuses while the work may need secrets that were
+imported without their values.`,
 		Example: fmt.Sprintf("  %[1]s resume --dry-run\n  %[1]s resume Cart/ann-before\n"+
 			"  %[1]s resume --shift --yes", a.Name),
 		Args: func(c *cobra.Command, args []string) error {
@@ -95,6 +98,9 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 	}
 	if r.Held {
 		warnOfSource(c.Context(), a, cl)
+		if err := checkSecrets(c.Context(), a, cl, f.request); err != nil {
+			return err
+		}
 	}
 	switch {
 	case !r.Held && r.CopyCount > 0:
@@ -129,7 +135,31 @@ func runResume(a *shell.App, c *cobra.Command, f *resumeFlags) error {
 	return err
 }
 
-// sourceTime bounds warnOfSource, because a silent node must not prevent a recovery.
+// checkSecrets refuses to resume work that could use up its retries for lack of a secret. A dry run
+// only names them.
+func checkSecrets(ctx context.Context, a *shell.App, cl *shell.Asker, q ops.ResumeRequest) error {
+	ctx, cancel := context.WithTimeout(ctx, sourceTime)
+	defer cancel()
+	table, _, err := deploy.List(ctx, cl.Conn)
+	if err != nil || table == nil { // that must not prevent a recovery
+		return nil
+	}
+	class, _, _ := strings.Cut(q.Scope, "/")
+	missing := findMissing(table, class)
+	if len(missing) == 0 {
+		return nil
+	}
+
+	fmt.Fprint(a.Err, "These secrets were imported without their values:\n",
+		missing.listCommands(a.Name))
+	if q.DryRun {
+		return nil
+	}
+	return errors.New("cannot resume: the work could fail without the secrets above; set them, " +
+		"or remove unused ones with secret delete")
+}
+
+// sourceTime bounds each check, because a silent node must not prevent a recovery.
 const sourceTime = 10 * time.Second
 
 // warnOfSource warns before the question if the hold is that of a restore whose source would run

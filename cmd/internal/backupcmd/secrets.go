@@ -1,16 +1,14 @@
 package backupcmd
 
 import (
-	"context"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -27,55 +25,33 @@ func (o omittedSecrets) note(l ops.Line) ([]byte, error) {
 	return line, err
 }
 
-// noteLines passes the lines of an import on, and remembers the secrets that they lack.
-func (o omittedSecrets) noteLines(lines iter.Seq2[ops.Line, error]) iter.Seq2[ops.Line, error] {
-	return func(yield func(ops.Line, error) bool) {
-		for l, err := range lines {
-			if err == nil && l.Object == deploy.TableID.String() {
-				names, _ := deploy.ListOmitted(l.JSON) // the node reports a bad line
-				maps.Copy(o, names)
-			}
-			if !yield(l, err) {
-				return
-			}
+// findMissing returns the secrets without a value that the work of a class may need. An empty class
+// stands for all. Stores, queues and workflows may serve any Worker, and a class in Go needs none.
+func findMissing(t *plan.Table, class string) omittedSecrets {
+	missing := omittedSecrets{}
+	isShared := class == "" || strings.HasPrefix(class, "Ringfence")
+	for name, w := range t.Workers {
+		if len(w.Omitted) > 0 && (isShared || t.Names.Classes[class].Worker == name) {
+			missing[name] = w.Omitted
 		}
 	}
+	return missing
 }
 
-// dropPresent forgets the secrets that the cluster has. If it cannot tell, all stay.
-func (o omittedSecrets) dropPresent(ctx context.Context, cl *shell.Asker) {
-	if len(o) == 0 {
-		return
-	}
-	table, _, err := deploy.List(ctx, cl.Conn)
-	if err != nil {
-		return
-	}
+// maxPuts is how many secrets of a Worker get a command each.
+const maxPuts = 5
 
-	for name := range o {
-		if w := table.Workers[name]; w != nil {
-			o[name] = slices.DeleteFunc(o[name], func(secret string) bool {
-				_, has := w.Secrets[secret]
-				return has
-			})
-		}
-		if len(o[name]) == 0 {
-			delete(o, name)
-		}
-	}
-}
-
-// advise tells the user of a program how to set the secrets.
-func (o omittedSecrets) advise(program string) string {
-	if len(o) == 0 {
-		return ""
-	}
-
+// listCommands returns the lines with which the user of a program sets the secrets.
+func (o omittedSecrets) listCommands(program string) string {
 	var b strings.Builder
-	b.WriteString("the export lacks the values of these secrets, so reading them throws until " +
-		"you set them:\n")
 	for _, worker := range slices.Sorted(maps.Keys(o)) {
-		for _, name := range o[worker] {
+		names := o[worker]
+		if len(names) > maxPuts {
+			fmt.Fprintf(&b, "  %s secret bulk FILE --name %s  # NAME=value lines for %s\n", program,
+				cli.OnLine(worker), cli.OnLine(strings.Join(names, ", ")))
+			continue
+		}
+		for _, name := range names {
 			fmt.Fprintf(&b, "  %s secret put %s --name %s\n", program, cli.OnLine(name),
 				cli.OnLine(worker))
 		}

@@ -21,6 +21,12 @@ func (w *Worker) changeSecrets(changes map[string]*string) {
 	}
 }
 
+// ChangesSecrets reports whether the announcement changes nothing but secrets.
+func (p *Pending) ChangesSecrets() bool {
+	h := p.Worker.History
+	return len(h) > 0 && h[len(h)-1].isSecret()
+}
+
 // OmitSecrets forgets the values of the secrets, and reports whether there were any.
 func (w *Worker) OmitSecrets() bool {
 	if len(w.Secrets) == 0 {
