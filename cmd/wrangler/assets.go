@@ -1,10 +1,12 @@
 package wrangler
 
 import (
+	"bytes"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -25,7 +27,10 @@ const ignoreFile = ".assetsignore"
 
 // privateFiles precede the lines of ignoreFile. They lie in a project's own directory, which small
 // sites name as their assets.
-const privateFiles = ".git\n.env\n.env.*\n.wrangler/\nca.key\ntls.key\nbackup.key"
+const privateFiles = ".git\n.env\n.env.*\n.envrc\n.npmrc\n.wrangler/\nca.key\ntls.key"
+
+// privateStarts begin a backup's key, a token and an export, whose names the user chooses.
+var privateStarts = regexp.MustCompile(`\A(rfkey1-|rf1_|\{"object":"\w+/[^\n]*"storage":)`)
 
 // assetReader reads the directory of assets.
 type assetReader struct {
@@ -122,10 +127,17 @@ func (r *assetReader) leavesOut(path, file string, isDir bool) bool {
 		return true
 	}
 	return path == "/"+ignoreFile || r.ignore.matches(path[1:], isDir) ||
-		strings.HasPrefix(filepath.Base(path), ".dev.vars") || isDir && r.p.isData(file)
+		strings.HasPrefix(filepath.Base(path), ".dev.vars") ||
+		isDir && (r.p.isData(file) || isNodeData(file))
 }
 
-func (r *assetReader) readFile(file, path string, size int64) (err error) {
+// isNodeData reports whether a node keeps its data in dir.
+func isNodeData(dir string) bool {
+	format, _ := os.ReadFile(filepath.Join(dir, "FORMAT"))
+	return bytes.HasPrefix(format, []byte("ringfence-data "))
+}
+
+func (r *assetReader) readFile(file, path string, size int64) error {
 	const remedy = "; list what is not needed in " + ignoreFile
 	switch r.size += size; {
 	case size > maxAssetSize:
@@ -135,7 +147,10 @@ func (r *assetReader) readFile(file, path string, size int64) (err error) {
 	case len(r.files) == maxAssets:
 		return fmt.Errorf("they are more than %d files"+remedy, maxAssets)
 	}
-	r.files[path], err = os.ReadFile(file)
+	b, err := os.ReadFile(file)
+	if !privateStarts.Match(b) {
+		r.files[path] = b
+	}
 	return err
 }
 

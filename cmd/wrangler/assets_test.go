@@ -28,8 +28,11 @@ func TestAssetsAndWhatIsIgnored(t *testing.T) {
 func TestPrivateFilesAreNoAssetsUnlessListed(t *testing.T) {
 	own := files{"wrangler.jsonc": withAssets, "public/.git/config": "", "public/.env": "",
 		"public/.env.example": "", "public/certs/ca.key": "", "public/certs/ca.crt": "",
-		"public/.environment": "", "public/talk.key": ""}
-	want := []string{"/.environment", "/certs/ca.crt", "/talk.key"}
+		"public/.environment": "", "public/talk.key": "", "public/saved.key": "rfkey1-5d17",
+		"public/token": "rf1_AAAA", "public/all.jsonl": `{"object":"Cart/a","storage":[]}`,
+		"public/data/1/FORMAT": "ringfence-data 2 node 1", "public/data/1/db/000001.log": "",
+		"public/data/FORMAT": "csv", "public/shop.json": `{"object":"list"}`}
+	want := []string{"/.environment", "/certs/ca.crt", "/data/FORMAT", "/shop.json", "/talk.key"}
 	enter(t, own)
 	_, u := build(t, Options{})
 	same(t, slices.Sorted(maps.Keys(u.Assets.Files)), want)
