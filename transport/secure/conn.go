@@ -96,7 +96,7 @@ func (f *Files) accept(nc net.Conn, enrol Enroller) (net.Conn, tcp.Principal, er
 	begun := &begunConn{nc, first[:]}
 	if !isTLS(first) {
 		return begun, tcp.Principal{}, refuse("this node accepts only encrypted connections: " +
-			"pass --tls DIR or RINGFENCE_TLS, and in Go client.Options.TLS")
+			"pass --tls DIR or RINGFENCE_TLS, or --context for a login, and in Go client.Options.TLS")
 	}
 	with := f.current()
 	below := tcp.NewRecords(begun)

@@ -56,7 +56,10 @@ func open(r *renewer) (*Files, error) {
 	}
 
 	w, err := watch(s, r.log)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("cannot read %s: %w; give it to this user with chown -R, and keep it closed "+
+			"to all others", r.dir, fs.ErrPermission)
+	} else if errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w (`cert issue` writes a directory with %s, %s and %s, and `cert init` "+
 			"one with %[2]s and %[5]s)", err, authorityFile, certificateFile, keyFile, authorityKeyFile)
 	}

@@ -47,10 +47,7 @@ func hasOnlyAuthority(dir string) bool {
 // isDue reports whether half of a certificate's time has passed. One that begins in the future was
 // issued while the clock was wrong.
 func isDue(c *x509.Certificate, now time.Time) bool {
-	life := c.NotAfter.Sub(c.NotBefore)
-	if life > earlier {
-		life -= earlier
-	}
+	life := withoutBackdating(c.NotAfter.Sub(c.NotBefore))
 	return now.Before(c.NotBefore) || c.NotAfter.Sub(now) <= life/2
 }
 

@@ -103,6 +103,9 @@ func TestShortCertificateIsRenewedOnlyAtHalfTime(t *testing.T) {
 			if got := f.Expires(); !got.Equal(want) {
 				t.Errorf("the certificate ends at %v, want %v", got, want)
 			}
+			if s := f.States()[0]; s.Expiring(time.Now()) {
+				t.Errorf("doctor would say that it %s", s.Expiry(time.Now()))
+			}
 		}
 	})
 }

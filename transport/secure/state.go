@@ -39,7 +39,20 @@ const (
 
 // WarnFrom returns the time from which the certificate is expiring. It is zero without dates.
 func (s State) WarnFrom() time.Time {
-	return s.NotAfter.Add(-min(s.NotAfter.Sub(s.NotBefore)/expiringShare, expiringMost))
+	life := s.NotAfter.Sub(s.NotBefore)
+	if s.Kind == KindOwn {
+		life = withoutBackdating(life)
+	}
+	return s.NotAfter.Add(-min(life/expiringShare, expiringMost))
+}
+
+// withoutBackdating returns the time for which sign was asked, given that between a certificate's
+// dates. Otherwise a short certificate would be near its end from the start.
+func withoutBackdating(life time.Duration) time.Duration {
+	if life > earlier {
+		return life - earlier
+	}
+	return life
 }
 
 // Expiring reports whether the certificate is about to expire, has expired, or is not valid yet.
