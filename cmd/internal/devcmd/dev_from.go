@@ -74,7 +74,7 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 		if len(o.from.Live) > 0 || o.from.Alarms {
 			return shell.Usagef(c, "--live and --alarms need --from")
 		}
-		for _, name := range []string{"copy-limit", "context"} {
+		for _, name := range []string{"copy-limit", "context", "tls"} {
 			if c.Flags().Changed(name) {
 				return shell.Usagef(c, "--%s needs --from", name)
 			}

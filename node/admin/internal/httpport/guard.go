@@ -160,8 +160,9 @@ func (g *guard) admitLocal(r *http.Request) error {
 		return errRemote
 	} else if err != nil {
 		return fmt.Errorf("cannot serve this request without a token: %w; send it as the node's "+
-			"user or root, or start the node with --admin-token-file and send that token, or open "+
-			"it to other users with --insecure or RINGFENCE_INSECURE=1", err)
+			"user or root, or start it with RINGFENCE_INSECURE=1, which admits all users; the "+
+			"command node also takes --insecure, or --admin-token-file, whose token others can send",
+			err)
 	}
 	return nil
 }
