@@ -21,12 +21,16 @@ func findEndedBackup(f *Facts) []ops.Finding {
 		" has ended: no node has --backup"}}
 }
 
-// findSingleDisk finds a cluster that one lost disk would end.
-func findSingleDisk(f *Facts) []ops.Finding {
+// findMissingBackup finds a cluster without a backup that one lost disk would end, or whose source
+// had one.
+func findMissingBackup(f *Facts) []ops.Finding {
 	isUnset := slices.ContainsFunc(f.Checkups, func(c Checkup) bool { return c.BackupUnset })
-	isSingle := len(f.Status.Nodes) == 1 || f.Status.Replicas == 1
-	if !isUnset || !isSingle || f.hasBackupFlag() || findEndedBackup(f) != nil {
-		return nil
+	switch {
+	case !isUnset || f.hasBackupFlag() || findEndedBackup(f) != nil:
+	case len(f.Status.Nodes) == 1 || f.Status.Replicas == 1:
+		return []ops.Finding{{Problem: "there is no backup, and each object is on only one disk"}}
+	case slices.ContainsFunc(f.Checkups, func(c Checkup) bool { return c.Restored }):
+		return []ops.Finding{{Problem: "this cluster was restored, and has no backup of its own"}}
 	}
-	return []ops.Finding{{Problem: "there is no backup, and each object is on only one disk"}}
+	return nil
 }

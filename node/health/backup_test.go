@@ -63,3 +63,13 @@ func TestBackupChecks(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoredClusterIsRemindedOfItsBackup(t *testing.T) {
+	for _, isRestored := range []bool{false, true} {
+		f := &Facts{Status: ops.Status{Replicas: 3, Nodes: make([]ops.NodeStatus, 3)},
+			Checkups: []Checkup{{Checkup: ops.Checkup{BackupUnset: true, Restored: isRestored}}}}
+		if got := findMissingBackup(f); len(got) > 0 != isRestored {
+			t.Errorf("restored is %v: %v", isRestored, got)
+		}
+	}
+}

@@ -271,8 +271,8 @@ var checks = []check{
 		meaning: "the cluster is open to other machines or users, because of --insecure",
 		advice: "keep these ports private; to close the cluster, run cert init, stop all nodes, and " +
 			"start them with --tls and a copy of its directory, and without --insecure"},
-	{cause: "no-backup", note: true, find: findSingleDisk,
-		meaning: "there is no backup, and each object is on only one disk",
+	{cause: "no-backup", note: true, find: findMissingBackup,
+		meaning: "there is no backup, and the cluster was restored or keeps each object on one disk",
 		advice: "restart with --backup URL; or, if you can afford to lose the data, with " +
 			"--backup none"},
 	{cause: "backup-ambiguous", note: true, find: findAmbiguousBackup,
