@@ -70,7 +70,8 @@ func explainUser(err error) error {
 	}
 	return transport.Refuse(transport.CodeUntrusted, "cannot serve this connection without TLS: "+
 		"%v; connect as the node's user or root, or start it with %s=1, which admits all users; "+
-		"the command node also takes --insecure, or --tls, with which others can get tokens", err, InsecureEnv)
+		"the command node also takes --insecure, or --tls, with which others can get tokens",
+		err, InsecureEnv)
 }
 
 // dialMember is dial for the nodes of this cluster.

@@ -43,7 +43,7 @@ func findExposedWorkers(f *Facts) (all []ops.Finding) {
 	if len(noToken) > 0 {
 		all = append(all, ops.Finding{Nodes: noToken,
 			Problem: nodes(noToken) + ": any local program can deploy Workers and read their secrets",
-			Advice:  "give all nodes a token, with --admin-token-file or RINGFENCE_TOKEN; or start " +
+			Advice: "give all nodes a token, with --admin-token-file or RINGFENCE_TOKEN; or start " +
 				"them without --insecure and RINGFENCE_INSECURE"})
 	}
 	return append(all, findPublicServices(f)...)
