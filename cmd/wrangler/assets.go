@@ -30,7 +30,7 @@ const ignoreFile = ".assetsignore"
 const privateFiles = ".git\n.env\n.env.*\n.envrc\n.npmrc\n.wrangler/\nca.key\ntls.key"
 
 // privateStarts begin a backup's key, a token and an export, whose names the user chooses.
-var privateStarts = regexp.MustCompile(`\A(rfkey1-|rf1_|\{"object":"\w+/[^\n]*"storage":)`)
+var privateStarts = regexp.MustCompile(`\A(rfkey1-|rf1_|\{"export":"begin")`)
 
 // assetReader reads the directory of assets.
 type assetReader struct {

@@ -29,9 +29,9 @@ func TestPrivateFilesAreNoAssetsUnlessListed(t *testing.T) {
 	own := files{"wrangler.jsonc": withAssets, "public/.git/config": "", "public/.env": "",
 		"public/.env.example": "", "public/certs/ca.key": "", "public/certs/ca.crt": "",
 		"public/.environment": "", "public/talk.key": "", "public/saved.key": "rfkey1-5d17",
-		"public/token": "rf1_AAAA", "public/all.jsonl": `{"object":"Cart/a","storage":[]}`,
+		"public/token": "rf1_AAAA", "public/all.jsonl": `{"export":"begin","format":1}`,
 		"public/data/1/FORMAT": "ringfence-data 2 node 1", "public/data/1/db/000001.log": "",
-		"public/data/FORMAT": "csv", "public/shop.json": `{"object":"list"}`}
+		"public/data/FORMAT": "csv", "public/shop.json": `{"export":true}`}
 	want := []string{"/.environment", "/certs/ca.crt", "/data/FORMAT", "/shop.json", "/talk.key"}
 	enter(t, own)
 	_, u := build(t, Options{})
