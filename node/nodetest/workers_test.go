@@ -275,7 +275,11 @@ func TestIDsOfWorkersTravel(t *testing.T) {
 		check("a reader's export", other, 3, "")
 
 		other = new(nodetest.Workers).Start(t, 1)
-		importText(t, other, exportText(t, c), ops.Refuse, false)
+		var forAdmin strings.Builder
+		for _, l := range exportAll(t, operator(c), ops.ExportOptions{Secrets: true}) {
+			fmt.Fprintf(&forAdmin, "%s\n", l.JSON)
+		}
+		importText(t, other, forAdmin.String(), ops.Refuse, false)
 		time.Sleep(2 * time.Second) // until it has asked for the table
 		check("an admin's export", other, 1, "hush")
 
