@@ -14,8 +14,8 @@ const InsecureEnv = "RINGFENCE_INSECURE"
 
 const adviceOnOpenPort = "without TLS, anyone who reaches it could read and change all data; " +
 	"run `ringfence cert init NAME` once, copy its folder certs to each machine, and start all " +
-	"nodes with --tls certs; on a network that you trust, or to upgrade a cluster without TLS node " +
-	"by node, pass --insecure or set " + InsecureEnv + "=1"
+	"nodes with --tls certs or RINGFENCE_TLS=certs; on a network that you trust, or to upgrade a " +
+	"cluster without TLS node by node, pass --insecure or set " + InsecureEnv + "=1"
 
 // fillInsecure reads InsecureEnv.
 func (c *Config) fillInsecure() error {

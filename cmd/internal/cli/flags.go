@@ -143,9 +143,12 @@ func cleanList(s string) (string, error) {
 	return strings.Join(all, ","), nil
 }
 
+// removedFlag stands in the units that setup has written up to 0.7.0.
+const removedFlag = "tls-renew"
+
 // FlagError names the mistake in a flag, and the remedy.
 func FlagError(err error) error {
-	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && e.GetSpecifiedName() == "tls-renew" {
+	if e, ok := errors.AsType[*pflag.NotExistError](err); ok && e.GetSpecifiedName() == removedFlag {
 		return errors.New("--tls-renew is gone, because a node with ca.key in --tls always renews " +
 			"its certificate: leave the flag out; if setup has written it, run setup again")
 	}

@@ -28,7 +28,7 @@ func SuggestCommand(c *cobra.Command, typed string) string {
 // SuggestFlag is like SuggestCommand, for an error of the flag parser.
 func SuggestFlag(c *cobra.Command, err error) string {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
-	if !ok {
+	if !ok || unknown.GetSpecifiedName() == removedFlag {
 		return ""
 	}
 	typed := unknown.GetSpecifiedName()

@@ -239,3 +239,17 @@ func TestCertInitKeepsGitignore(t *testing.T) {
 		t.Errorf(".gitignore has %q, %v", b, err)
 	}
 }
+
+func TestFlagForRenewalIsRefusedWithItsStep(t *testing.T) {
+	t.Parallel()
+	certs, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
+	cmdtest.Run(t, "cert", "init", "shop", "--ca", certs).Want(t, 0)
+	args := []string{"node", "--data", data, "--listen", "127.0.0.1:0", "--shards", "1",
+		"--tls", certs}
+
+	cmdtest.Run(t, append(args, "--tls-renew")...).Want(t, 2, "leave the flag out")
+	if _, err := os.Stat(data); err == nil {
+		t.Error("the node has opened its data")
+	}
+	cmdtest.Start(t, cmdtest.Command(t.Context(), args...), nil).AwaitLine(t, "serving at")
+}
