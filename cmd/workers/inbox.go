@@ -36,7 +36,8 @@ func (p *process) checkDeveloper(r *http.Request) error {
 	path := r.URL.Path
 	isAdded := path == inbox.ListPath || strings.HasPrefix(path, "/cdn-cgi/handler/") ||
 		strings.HasPrefix(path, "/cdn-cgi/local/")
-	if !isAdded || !p.cfg.ShowErrors || peercred.IsWaived() {
+	isPreview := p.cfg.Parent != nil // the admin API has checked its caller
+	if !isAdded || !p.cfg.ShowErrors || isPreview || peercred.IsWaived() {
 		return nil
 	}
 

@@ -6,10 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 )
 
@@ -41,7 +43,14 @@ var faulty = files{
 }
 
 func (c *cluster) startGateway() (*process, *local.Node) {
-	g := start(c.t, "", append(strings.Fields("gateway --workers --web 127.0.0.1:0"), c.flags...)...)
+	args := append(strings.Fields("gateway --workers --web 127.0.0.1:0"), c.flags...)
+	if i := slices.Index(args, "--tls"); i >= 0 { // an admin may not act for visitors
+		ca := filepath.Dir(filepath.Dir(args[i+1]))
+		args[i+1] = filepath.Join(c.t.TempDir(), "gateway")
+		cmdtest.Run(c.t, "cert", "issue", "gateway", "web", "--ca", ca, "--out", args[i+1]).Want(c.t, 0)
+	}
+
+	g := start(c.t, "", args...)
 	return g, &local.Node{Addrs: local.Addrs{Web: g.find(`web port at (\S+)\n`)}}
 }
 
