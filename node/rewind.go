@@ -1,6 +1,10 @@
 package node
 
-import "github.com/ringfence/ringfence/node/internal/rewind"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/node/internal/rewind"
+)
 
 // newRewinds returns the service that rewinds this node's objects.
 func (n *Node) newRewinds() *rewind.Service {
@@ -10,9 +14,19 @@ func (n *Node) newRewinds() *rewind.Service {
 		Cluster: n.known.Cluster,
 		DiskLow: func() bool { return n.engine.Disk().Low() },
 		Logger:  component(n.log, "rewind"),
+
+		ResolveVersion: n.resolveVersion,
 	}
 	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk
 		cfg.TempDir = n.cfg.Data
 	}
 	return rewind.New(cfg)
+}
+
+func (n *Node) resolveVersion(ctx context.Context, class, version string) (string, error) {
+	t, err := n.workers.ReadTable(ctx, true)
+	if err != nil {
+		return "", err
+	}
+	return t.ResolveVersion(class, version)
 }

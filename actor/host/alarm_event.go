@@ -288,7 +288,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 	al.result = 0
 	al.noRetry = al.noRetry || actor.RefusesAlarmRetry(err)
 	ws := al.retry(s, err)
-	out, busy := s.commit(out, ws, nil)
+	out, busy := s.commitFor(instanceOf(a), false, out, ws, nil)
 	if busy == nil && !s.t.IsLost() {
 		out = s.t.Submit(out, a, ws)
 		al.result = alarm.Settled

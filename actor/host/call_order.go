@@ -114,6 +114,7 @@ func (b *instance) EnterScript(ctx context.Context) error {
 func (b *instance) ReplaceScript() {
 	b.s.mu.Lock()
 	defer b.s.mu.Unlock()
+	b.stamper = 0 // the next script may be of another version
 	b.act.EachInProgress(func(ev *tenure.Event) {
 		if o := ev.Data.(*run).findSeries(); o != nil && o.HasEntered() {
 			o.NoteReset()

@@ -44,7 +44,7 @@ func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
 		e, ws, commits = s.beforeCommit(r, e, writes)
 		out, err := buf[:0], error(nil)
 		if commits && len(ws) > 0 {
-			out, err = s.commit(out, ws, small)
+			out, err = r.commit(out, ws, small)
 		}
 		if err == nil && staged != nil && commits && !s.t.IsLost() {
 			return s.endLarge(slices.Clone(out), staged, ws)

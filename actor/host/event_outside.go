@@ -113,7 +113,7 @@ func (b *instance) submit(r *run, staged *staging, small *smallRanges, waiter an
 	out := buf[:0]
 	if ws := r.pending.Writes; len(ws) > 0 && s.t.Broken(&r.Event) == 0 {
 		var err error
-		if out, err = s.commit(out, ws, small); err != nil {
+		if out, err = r.commit(out, ws, small); err != nil {
 			space = s.awaitSpace()
 			s.mu.Unlock()
 			r.mu.Unlock()

@@ -25,8 +25,9 @@ type instance struct {
 	stage  atomic.Uint32 // isNew, isBegun or isConstructed
 	flags  atomic.Uint32
 
-	deadKeys  atomic.Int32 // see deadKeysMost
-	occasions *occasions   // nil until a schedule needs it
+	deadKeys  atomic.Int32  // see deadKeysMost
+	stamper   shard.Stamper // guarded by the shard's lock
+	occasions *occasions    // nil until a schedule needs it
 }
 
 // Flags of an instance.

@@ -217,7 +217,15 @@ func (w *Rewinding) Finish(al *alarm.Record, version int, work []shard.Write, re
 			}
 		}
 		return append(ws, shard.Write{Key: own, Value: shard.AppendRestored(nil, at)}), nil
-	}, func() []shard.Write { return w.opening(result) })
+	}, func() []shard.Write { return append(w.opening(result), w.stamps()...) })
+}
+
+// stamps returns the writes that tell readers of the backup which state the object has now.
+func (w *Rewinding) stamps() []shard.Write {
+	if w.rec.From != "" || !w.s.h.opts.isUpgraded() {
+		return nil
+	}
+	return []shard.Write{shard.StampRewind(w.id.Class, w.id.Key, w.rec.Moment)}
 }
 
 // IsRun reports whether the object's class is a flow.

@@ -247,11 +247,15 @@ func (s *ownedShard) serve(a *tenure.Activation, r *run) {
 // commit gives writes to the lease just before the Tenure numbers them. Call it with the lock held,
 // and only if the Tenure is not lost. The only errors are ErrBusy and ErrTooLarge. If the token has
 // ended, the Tenure is lost when commit returns. small may be nil.
-func (s *ownedShard) commit(out []tenure.Action, writes []shard.Write,
+func (s *ownedShard) commit(out []tenure.Action, stamps, writes []shard.Write,
 	small *smallRanges) ([]tenure.Action, error) {
 	s.keepHighestVersions(writes)
 	stored, posts := s.stamp(writes)
-	pos, err := s.lease.Commit(small.replaceIn(stored))
+	stored = small.replaceIn(stored)
+	if len(stamps) > 0 { // no event reads them, so they bypass the object's cache
+		stored = append(stamps, stored...)
+	}
+	pos, err := s.lease.Commit(stored)
 	switch {
 	case err == nil && pos == s.t.Submitted()+1:
 		s.noteShared(writes, pos)

@@ -15,7 +15,7 @@ func (s *ownedShard) note(out []tenure.Action, waiter any,
 	writes ...shard.Write) ([]tenure.Action, error) {
 	if !s.t.IsLost() {
 		var err error
-		if out, err = s.commit(out, writes, nil); err != nil {
+		if out, err = s.commit(out, nil, writes, nil); err != nil {
 			return out, err
 		}
 	}

@@ -61,7 +61,7 @@ func (r *run) store(ws []shard.Write) error {
 		if s.t.IsLost() || s.t.Broken(&r.Event) != 0 {
 			return nil, s.h.elsewhere(r.Object, moving)
 		}
-		out, err := s.commit(nil, ws, small)
+		out, err := s.commitFor(instanceOf(r.a), false, nil, ws, small)
 		if err != nil {
 			return nil, err
 		}

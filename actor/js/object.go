@@ -33,6 +33,7 @@ func (rt *Runtime) Class() actor.Class {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
 				ServeDirect: rt.servePush, DirectMethod: pushMethod,
 				Work: &rt.work, NoteStop: rt.work.noteStop, DelayAlarm: delayAlarm,
+				Version: func(v any) string { return v.(*object).lastVersion() },
 				IdempotencyTTL: func(v any) time.Duration {
 					return time.Duration(v.(*object).keyTTL.Load())
 				}}
@@ -70,6 +71,8 @@ type object struct {
 	socketEvents int       // those within enter
 
 	keyTTL atomic.Int64 // the class's idempotencyTtl, as a time.Duration
+	// version is that of the last instance. It is a copy, so that it keeps no Program in memory.
+	version atomic.Pointer[string]
 
 	upgrades upgrades
 	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
@@ -138,6 +141,13 @@ func (o *object) unknown() error {
 		Message: fmt.Sprintf("no class %q: no Worker has it any more", o.id.Class)}
 }
 
+func (o *object) lastVersion() string {
+	if v := o.version.Load(); v != nil {
+		return *v
+	}
+	return ""
+}
+
 // alive returns the instance, or nil if there is none or it has ended.
 func (o *object) alive() *instance {
 	if o.in == nil || o.in.life.Err() != nil {
@@ -202,6 +212,7 @@ func (o *object) awaitClosed(ctx context.Context, c <-chan struct{}) error {
 // construct runs the JavaScript constructor, in a critical section. If it throws, the activation is
 // reset.
 func (o *object) construct(ctx context.Context, p *program.Program) (*instance, error) {
+	o.version.Store(new(p.Version))
 	o.host.ReplaceScript()
 	span := o.rt.beginSpan(p, "construct")
 	defer span.count()

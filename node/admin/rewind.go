@@ -86,8 +86,12 @@ func (a *Admin) closedObjects() (all []ops.Closed) {
 	return all[:min(len(all), closedMost)]
 }
 
-// inspectRewind adds an object's last rewind, and one that has not ended, to its inspection.
+// inspectRewind adds an object's last writer, its last rewind, and one that has not ended, to its
+// inspection.
 func (a *Admin) inspectRewind(at place, out *ops.Inspection) (err error) {
+	if out.WrittenBy, err = stored.LastWriter(at, at.object); err != nil {
+		return err
+	}
 	if out.Rewound, err = stored.Rewound(at, at.object); err != nil {
 		return err
 	}

@@ -23,6 +23,8 @@ func TestManualHasEveryRecordWithItsTraits(t *testing.T) {
 			continue
 		case shard.MetaHashes, shard.MetaSweep: // see keys_older_test.go
 			continue
+		case shard.MetaWriter: // only a Worker's objects have it: see workerstest/recovery_test.go
+			continue
 		}
 		rec, err := shard.RecordOf(shard.MetaKey("C", "k", byte(number)))
 		row := matrix[rowsByNumber[byte(number)]]

@@ -85,6 +85,9 @@ type Inspection struct {
 	// LastError is the newest event that failed, if its owner remembers one.
 	LastError *tail.Record `json:"last_error"`
 
+	// WrittenBy is the version of its Worker that last wrote it, if that is known.
+	WrittenBy string `json:"written_by_version,omitempty"`
+
 	Rewound time.Time `json:"rewound,omitzero"` // when its last rewind has ended
 	Closed  *Closed   `json:"closed,omitempty"`
 

@@ -46,6 +46,7 @@ type replay struct {
 
 	unpacker
 	done, total int64
+	file        uint64 // the number of the log file whose writes are yielded
 }
 
 func (r *replay) wants(s ring.ShardID) bool {
@@ -217,6 +218,7 @@ func (r *replay) log(ctx context.Context, shards []ring.ShardID) error {
 				err = link(hashes, o.header)
 			}
 			if err == nil {
+				r.file = e.Number
 				err = use()
 			}
 			if isFault(err) {

@@ -93,11 +93,24 @@ func Effects(from shard.Position, entries []*raftpb.Entry) ([]shard.Write, shard
 
 // lastWrites collects the last write of each key, and all removals of ranges. Its memory grows with
 // the keys and not with the writes, because a busy object writes the same few again and again.
+//
+// It also keeps a key's last write before each stamp of its object. Otherwise a version whose
+// writes were overwritten would seem never to have written.
 type lastWrites struct {
 	writes   []shard.Write
 	place    map[string]int // of each key in writes; the keys alias the writes
 	ranges   int            // writes[ranges:] has no removal of a range
 	replaced []int          // places of writes whose key was written again after such a removal
+	stamps   map[string]int // the place of each object's last stamp, by nameObject
+}
+
+// nameObject returns the part of a key that names its object, or nil.
+func nameObject(key []byte) []byte {
+	_, _, rest, ok := shard.ParseObject(key)
+	if !ok {
+		return nil
+	}
+	return key[1 : len(key)-len(rest)]
 }
 
 func (l *lastWrites) add(w *shard.Write) {
@@ -106,8 +119,16 @@ func (l *lastWrites) add(w *shard.Write) {
 		l.ranges = len(l.writes)
 		return
 	}
+	if _, ok := shard.ParseStamp(w); ok {
+		if l.stamps == nil {
+			l.stamps = make(map[string]int)
+		}
+		l.stamps[string(nameObject(w.Key))] = len(l.writes)
+	}
+
 	key := unsafe.String(unsafe.SliceData(w.Key), len(w.Key))
 	switch i, ok := l.place[key]; {
+	case ok && l.isBeforeStamp(i):
 	case ok && i >= l.ranges:
 		l.writes[i] = *w
 		return
@@ -118,6 +139,15 @@ func (l *lastWrites) add(w *shard.Write) {
 	}
 	l.place[key] = len(l.writes)
 	l.writes = append(l.writes, *w)
+}
+
+// isBeforeStamp reports whether the write at a place is the last stamp of its object, or precedes it.
+func (l *lastWrites) isBeforeStamp(place int) bool {
+	if l.stamps == nil {
+		return false
+	}
+	last, ok := l.stamps[string(nameObject(l.writes[place].Key))]
+	return ok && place <= last
 }
 
 func (l *lastWrites) all() []shard.Write {

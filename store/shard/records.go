@@ -55,6 +55,8 @@ var records = []Record{
 	// They outlive an expiry, so they are not Listed. A sweep removes them.
 	{MetaHashes, "older idempotency keys", Work | Exported | Rewound | CopiedAs | Restored},
 	{MetaSweep, "sweep of older keys", Work | Restored},
+	// Not Exported or CopiedAs: the version has not written the copy.
+	{MetaWriter, "last writer", Small | Expires | Rewound | Restored},
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 

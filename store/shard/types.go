@@ -200,6 +200,8 @@ const (
 	// Package actor/host/work defines the next two.
 	MetaHashes byte = 15 // begins the keys of its older idempotency keys, by their hashes
 	MetaSweep  byte = 16 // when the next of those are removed
+	// MetaWriter has the version of the Worker that last wrote the object: see Stamp.
+	MetaWriter byte = 17
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128

@@ -28,6 +28,12 @@ func Rewound(r shard.Reader, id actor.ID) (time.Time, error) {
 	return time.Time{}, err
 }
 
+// LastWriter returns the version of the Worker that last wrote an object, or "".
+func LastWriter(r shard.Reader, id actor.ID) (string, error) {
+	version, _, err := r.Get(shard.WriterKey(id.Class, id.Key))
+	return string(version), err
+}
+
 // IsEmpty reports whether an object has no storage, pages, alarm, idempotency keys, schedules,
 // expiry or index entries. Waiting messages do not count: a rewind leaves them alone.
 func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {

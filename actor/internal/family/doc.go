@@ -36,6 +36,9 @@ type Family struct {
 	// IdempotencyTTL returns that option for what the constructor has returned, or 0. It must take
 	// no lock, and may be nil.
 	IdempotencyTTL func(object any) time.Duration
+	// Version returns the version of the code that last ran in what the constructor has returned, or
+	// "". It must take no lock, and may be nil.
+	Version func(object any) string
 }
 
 // Work is the work of a family's objects that outlasts their events, such as a stream.

@@ -205,6 +205,9 @@ func writeInspection(w io.Writer, i *ops.Inspection) error {
 	if i.Unfinished {
 		row("import", "unfinished: the object does not run until it is imported again or deleted")
 	}
+	if i.WrittenBy != "" {
+		row("written by", "version %s", i.WrittenBy)
+	}
 	if !i.Rewound.IsZero() {
 		row("rewound", "%s", i.Rewound.Format(time.RFC3339))
 	}

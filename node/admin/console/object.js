@@ -105,6 +105,7 @@ function factsOf(i) {
     i.state_version > 0 && ['State version', i.state_version],
     i.idempotent > 0 && ['Remembers',
       `${i.more_idempotent ? 'at least ' : ''}${plural(i.idempotent, 'idempotency key')}`],
+    i.written_by_version && ['Written by', visible(`version ${i.written_by_version}`)],
     i.rewound && ['Rewound', date(i.rewound)],
     i.closed && ['Closed', visible(`for a rewind to ${i.closed.moment}` +
       (i.closed.undo ? `; the undo is ${i.closed.undo}` : '') +

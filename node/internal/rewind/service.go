@@ -33,6 +33,8 @@ type Config struct {
 	TempDir string      // "": the system's
 	DiskLow func() bool // the disk of TempDir will soon be full
 	Logger  *slog.Logger
+	// ResolveVersion returns the full ID of a version of the Worker that has a class.
+	ResolveVersion func(ctx context.Context, class, version string) (string, error)
 }
 
 // Service runs the rewinds of one node. Its methods are safe for concurrent use.

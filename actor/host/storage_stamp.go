@@ -1,0 +1,46 @@
+package host
+
+import (
+	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/store/shard"
+)
+
+// commitFor is commit for a batch of an activation. byCode says that the object's code has run in
+// the batch's event. Call it with the lock held.
+//
+// Each change to the data of a Worker's object must follow a stamp that names its author, in the
+// same batch or an earlier one. Otherwise a rewind would miss objects that a bad version wrote.
+func (s *ownedShard) commitFor(b *instance, byCode bool, out []tenure.Action, ws []shard.Write,
+	small *smallRanges) ([]tenure.Action, error) {
+	if byCode && b.stamper.Covers(ws) || !s.needsStamps(b) {
+		return s.commit(out, nil, ws, small)
+	}
+
+	id, version := b.id(), ""
+	if running := s.h.family.Options().Family.Version; byCode && running != nil && b.constructed() {
+		version = running(b.object.Value())
+	}
+	stamps, next := b.stamper.Stamp(id.Class, id.Key, version, ws)
+	out, err := s.commit(out, stamps, ws, small)
+	if err == nil {
+		b.stamper = next
+	}
+	return out, err
+}
+
+// needsStamps is false during a fold, which belongs to the version that committed the large event.
+func (s *ownedShard) needsStamps(b *instance) bool {
+	h := s.h
+	if h.family == nil || h.classOf(b) != h.family || !h.opts.isUpgraded() {
+		return false
+	}
+
+	_, isFolding := s.findFold(b.id())
+	return !isFolding
+}
+
+// commit is commitFor for the batch of an event.
+func (r *run) commit(out []tenure.Action, ws []shard.Write,
+	small *smallRanges) ([]tenure.Action, error) {
+	return r.s.commitFor(instanceOf(r.a), r.deeds.Load()&runsCode != 0, out, ws, small)
+}
