@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/node/internal/rewind"
+	"github.com/ringfence/ringfence/node/vault"
 )
 
 // newRewinds returns the service that rewinds this node's objects.
@@ -16,6 +17,11 @@ func (n *Node) newRewinds() *rewind.Service {
 		Logger:  component(n.log, "rewind"),
 
 		ResolveVersion: n.resolveVersion,
+		Jobs:           vault.NewClient(n.vault, vault.Rewinds),
+		Shards:         func() int { return n.known.Ring().Shards() },
+		AtOwner: func(ctx context.Context, q *rewind.ShardRequest) (rewind.ShardResponse, error) {
+			return n.admin.AtRewindOwner(ctx, q)
+		},
 	}
 	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk
 		cfg.TempDir = n.cfg.Data

@@ -27,7 +27,7 @@ func (f *findings) readAtStart(r *run) {
 	if f.err != nil || s.closed.empty() && s.work.using.empty() && s.unfinished.empty() {
 		return
 	}
-	_, err := s.closedObjects()
+	err := s.loadClosed()
 	if err == nil {
 		err = s.loadWork()
 	}

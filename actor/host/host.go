@@ -463,7 +463,7 @@ func (h *Host) Opened(l shard.Lease) {
 	sh := &ownedShard{h: h, lease: l, opened: h.clock(), firing: map[actor.ID]*alarmEvent{},
 		changed: make(chan struct{}, 1)}
 	sh.versions.recordRange, sh.work.using.recordRange = &versionRecords, &usesRecords
-	sh.unfinished.recordRange, sh.closed.recordRange = &importRecords, &rewindRecords
+	sh.unfinished.recordRange = &importRecords
 	sh.work.courier = courier{s: sh, overdue: map[messageID]*bundle{}}
 	sh.t = tenure.New(l.Token(), func() *tenure.Activation {
 		h.wakeJanitor()

@@ -37,13 +37,16 @@ func (h *Host) Rewinding(s ring.ShardID, id actor.ID, rec shard.Rewind) (*Rewind
 	if failed != nil {
 		return nil, failed
 	}
-	if _, err := sh.closedObjects(); leaseEnded(err) {
+	if err := sh.loadClosed(); leaseEnded(err) {
 		return nil, h.elsewhere(id, moving)
 	} else if err != nil {
 		return nil, refused(actor.CodeInternal, id, "cannot read the closed objects: %v", err)
 	}
 	return &Rewinding{sh, book, id, rec}, nil
 }
+
+// Object returns the object that the rewind changes.
+func (w *Rewinding) Object() actor.ID { return w.id }
 
 // Token returns the owner's token.
 func (w *Rewinding) Token() shard.Token { return w.s.lease.Token() }
@@ -58,7 +61,7 @@ func (w *Rewinding) ticket() Ticket { return Ticket{Token: w.rec.Token, Number: 
 
 // Record returns the object's record, and whether it is that of this rewind.
 func (w *Rewinding) Record() (rec shard.Rewind, mine bool) {
-	rec, ok := w.s.closed.known()[w.id]
+	rec, ok := w.s.closed.get(w.id)
 	return rec, ok && rec.Same(w.rec)
 }
 
@@ -103,7 +106,7 @@ func (w *Rewinding) Close(record func(old *shard.Rewind) (shard.Rewind, error)) 
 			return nil, ErrVoid
 		}
 		var old *shard.Rewind
-		if rec, ok := w.s.closed.known()[w.id]; ok {
+		if rec, ok := w.s.closed.get(w.id); ok {
 			old = &rec
 		}
 		rec, err := record(old)
@@ -114,26 +117,37 @@ func (w *Rewinding) Close(record func(old *shard.Rewind) (shard.Rewind, error)) 
 // Settle waits until the events of the closed object have ended, or resets it after limit. It drops
 // the activation. When it returns, all that the object has ever submitted is applied.
 func (w *Rewinding) Settle(ctx context.Context, limit time.Duration) error {
-	s := w.s
-	for began := time.Now(); ; {
+	if err := w.drain(ctx, time.Now(), limit); err != nil {
+		return err
+	}
+	return w.flush()
+}
+
+// drain is the first half of Settle. The limit counts from began.
+func (w *Rewinding) drain(ctx context.Context, began time.Time, limit time.Duration) error {
+	for s := w.s; ; {
 		s.evictObject(w.id)
 		s.mu.Lock()
 		a := s.t.Find(w.id)
 		s.mu.Unlock()
 		if _, mine := w.Record(); a == nil || !mine {
-			break
+			return nil
 		}
 		if time.Since(began) >= limit {
 			instanceOf(a).reset(&actor.Error{Code: actor.CodeAborted, Outcome: actor.Ran,
 				Remote: true, Reset: true, Object: w.id, Message: "the object was reset for a " +
 					"rewind: its event did not end within " + limit.String()})
-			break
+			return nil
 		}
 		if sleep.For(ctx, evictPause) != nil {
 			return context.Cause(ctx)
 		}
 	}
-	// After a reset, replies of earlier events still wait for their batches. This one follows them.
+}
+
+// flush waits until all that the shard has submitted is applied. After a reset, replies of earlier
+// events still wait for their batches. This one follows them.
+func (w *Rewinding) flush() error {
 	return w.s.noteDurably(w.id, func() ([]shard.Write, error) {
 		rec, mine := w.Record()
 		if !mine {

@@ -2,6 +2,9 @@ package host
 
 import (
 	"errors"
+	"maps"
+	"sync"
+	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
@@ -15,15 +18,89 @@ import (
 // errClosed is the cause of the error of an event whose object is closed.
 var errClosed = errors.New("the object is closed for a rewind")
 
-// closedObjects returns the records. Rewinds that an earlier owner has left must go on, so the
-// first read that finds some says so.
-func (s *ownedShard) closedObjects() (map[actor.ID]shard.Rewind, error) {
-	first := !s.closed.loaded()
-	closed, err := s.closed.load(s.lease)
-	if first && len(closed) > 0 {
+// closedSet is a [mirror] of the records. It changes in place, because the rewind of a class closes
+// thousands of objects, and a copy for each write would take quadratic time.
+type closedSet struct {
+	isEmpty atomic.Bool // the records are loaded, and there are none
+
+	mu      sync.RWMutex              // no other lock is taken under it
+	records map[actor.ID]shard.Rewind // nil until loaded
+}
+
+func (c *closedSet) empty() bool { return c.isEmpty.Load() }
+
+func (c *closedSet) loaded() bool {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.records != nil
+}
+
+func (c *closedSet) get(id actor.ID) (shard.Rewind, bool) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	rec, ok := c.records[id]
+	return rec, ok
+}
+
+func (c *closedSet) all() map[actor.ID]shard.Rewind {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return maps.Clone(c.records)
+}
+
+// note follows a write that has just been submitted. Call it with the shard's lock held.
+func (c *closedSet) note(w *shard.Write) {
+	class, key, ok := shard.ParseRewindKey(w.Key)
+	if !ok {
+		return
+	}
+
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch id := (actor.ID{Class: class, Key: key}); {
+	case c.records == nil:
+		return
+	case w.Delete:
+		delete(c.records, id)
+	default:
+		c.records[id] = decodeRewind(w.Value)
+	}
+	if len(c.records) == 0 {
+		c.records = map[actor.ID]shard.Rewind{} // a map never shrinks
+	}
+	c.isEmpty.Store(len(c.records) == 0)
+}
+
+// loadClosed reads the records once. Rewinds that an earlier owner has left must go on, so a read
+// that finds some says so.
+func (s *ownedShard) loadClosed() error {
+	c := &s.closed
+	if c.empty() || c.loaded() {
+		return nil
+	}
+
+	found := map[actor.ID]shard.Rewind{}
+	start, end := shard.RewindRange()
+	err := s.lease.Scan(start, end, false, func(k, value []byte) bool {
+		if class, key, ok := shard.ParseRewindKey(k); ok {
+			found[actor.ID{Class: class, Key: key}] = decodeRewind(value)
+		}
+		return true
+	})
+	if err != nil {
+		return err
+	}
+
+	c.mu.Lock()
+	if c.records == nil {
+		c.records = found
+		c.isEmpty.Store(len(found) == 0)
+	}
+	c.mu.Unlock()
+	if !c.empty() {
 		s.h.signalClosed()
 	}
-	return closed, err
+	return nil
 }
 
 // decodeRewind takes a record that this build cannot read for one of a half-written object.
@@ -40,7 +117,7 @@ func (s *ownedShard) knownClosed(id actor.ID) bool {
 	if s.closed.empty() {
 		return false
 	}
-	_, closed := s.closed.known()[id]
+	_, closed := s.closed.get(id)
 	return closed
 }
 
@@ -63,12 +140,11 @@ type Closed struct {
 // when a new tenure may have brought more.
 func (h *Host) ClosedObjects() (all []Closed, more <-chan struct{}) {
 	h.each(func(s *ownedShard) {
-		set, err := s.closedObjects()
-		if err != nil && !leaseEnded(err) {
+		if err := s.loadClosed(); err != nil && !leaseEnded(err) {
 			h.log.Error("cannot read the closed objects of a shard", "shard", s.lease.Shard(),
 				"error", err)
 		}
-		for id, rec := range set {
+		for id, rec := range s.closed.all() {
 			all = append(all, Closed{s.lease.Shard(), id, rec})
 		}
 	})

@@ -41,14 +41,14 @@ type ownedShard struct {
 	inquiry     inquiry
 	synced      syncMarks
 	work        shardWork
-	versions    mirror[string, int]            // the highest state version of each class
-	book        atomic.Pointer[ticket.Book]    // nil until loaded; its methods need the lock
-	unfinished  mirror[actor.ID, string]       // the name of each unfinished import
-	closed      mirror[actor.ID, shard.Rewind] // see rewind_closed.go
-	sockets     map[actor.ID]*sockets          // WebSockets by object; nil until used
-	revocations uint64                         // see needSockets
-	opened      time.Duration                  // by Host.clock
-	clockEnd    time.Duration                  // of the pause for an unsafe clock; 0 while the clock is right
+	versions    mirror[string, int]         // the highest state version of each class
+	book        atomic.Pointer[ticket.Book] // nil until loaded; its methods need the lock
+	unfinished  mirror[actor.ID, string]    // the name of each unfinished import
+	closed      closedSet                   // see rewind_closed.go
+	sockets     map[actor.ID]*sockets       // WebSockets by object; nil until used
+	revocations uint64                      // see needSockets
+	opened      time.Duration               // by Host.clock
+	clockEnd    time.Duration               // of the pause for an unsafe clock; 0 while the clock is right
 	drained     Drained
 	moving      chan struct{}          // closed when a drain begins; nil if not needed
 	leaving     atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was

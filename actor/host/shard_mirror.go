@@ -32,8 +32,6 @@ var (
 		func([]byte) bool { return true }}
 	importRecords = recordRange[actor.ID, string]{shard.ImportRange,
 		parseIDWith(shard.ParseImportKey), func(name []byte) string { return string(name) }}
-	rewindRecords = recordRange[actor.ID, shard.Rewind]{shard.RewindRange,
-		parseIDWith(shard.ParseRewindKey), decodeRewind}
 )
 
 func parseIDWith(parse func([]byte) (class, key string, ok bool)) func([]byte) (actor.ID, bool) {

@@ -188,6 +188,9 @@ var Requests = map[string]Right{
 
 	"vault":       Hold, // whoever serves a web port needs the keys of its certificates
 	"vault.owner": Member,
+
+	"rewind-class": Change,
+	"rewind.owner": Member,
 }
 
 // The classes that store deployments of Workers. Nobody may call, rewind, delete or replace their

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -19,7 +21,12 @@ import (
 type Rewinds interface {
 	Answer(context.Context, ring.ShardID, actor.ID,
 		*transport.RewindRequest) (transport.RewindResponse, error)
-	Closed() []transport.RewindResponse // one for each closed object
+	AnswerClass(context.Context, *transport.ClassRewindRequest) (transport.ClassRewindResponse,
+		error)
+	AnswerShard(ctx context.Context, q *rewind.ShardRequest,
+		authorize rewind.Authorize) (rewind.ShardResponse, error)
+	Closed(limit int) []transport.RewindResponse // one for each closed object
+	Progress(host.Closed) transport.RewindResponse
 }
 
 // findTime is how long an owner may need to find a moment in the bucket.
@@ -35,10 +42,8 @@ func ofRewind(body []byte) (t target, err error) {
 	if t.object, err = actor.ParseID(q.Object); err != nil {
 		return t, err
 	}
-	if class := t.object.Class; class == binding.ClassR2 || class == binding.ClassBlob {
-		// An old bucket would name blobs that are gone, and forget those of newer files.
-		return t, fmt.Errorf("cannot rewind %v: an R2 bucket and its files are several objects; "+
-			"restore the backup to a new cluster, and fetch the files with r2 object get", t.object)
+	if err := checkRewindable(t.object.Class, t.object.String()); err != nil {
+		return t, err
 	}
 	t.access = []actor.Access{{Object: t.object, Action: actor.ActionRewind}}
 	if q.Ticket == "" {
@@ -53,6 +58,16 @@ func ofRewind(body []byte) (t target, err error) {
 	t.object, err = actor.ParseID(t.object.Class + "/" + q.As)
 	t.access = append(t.access, actor.Access{Object: t.object, Action: actor.ActionRewind})
 	return t, err
+}
+
+// checkRewindable refuses the classes of R2. An old bucket would name blobs that are gone, and
+// forget those of newer files.
+func checkRewindable(class, what string) error {
+	if class != binding.ClassR2 && class != binding.ClassBlob {
+		return nil
+	}
+	return fmt.Errorf("cannot rewind %s: an R2 bucket and its files are several objects; "+
+		"restore the backup to a new cluster, and fetch the files with r2 object get", what)
 }
 
 func (a *Admin) rewind(ctx context.Context, at place, body []byte) ([]byte, error) {
@@ -79,11 +94,11 @@ func (a *Admin) closedObjects() (all []ops.Closed) {
 	if a.cfg.Rewinds == nil {
 		return nil
 	}
-	for _, r := range a.cfg.Rewinds.Closed() {
+	for _, r := range a.cfg.Rewinds.Closed(closedMost) {
 		all = append(all,
 			ops.Closed{Object: r.Object, Moment: r.Moment, Undo: r.Undo, Error: r.Error})
 	}
-	return all[:min(len(all), closedMost)]
+	return all
 }
 
 // inspectRewind adds an object's last writer, its last rewind, and one that has not ended, to its
@@ -100,15 +115,9 @@ func (a *Admin) inspectRewind(at place, out *ops.Inspection) (err error) {
 		return err
 	}
 	out.Closed = &ops.Closed{Object: out.Object, Moment: rec.Moment, Undo: rec.Undo}
-	for _, c := range a.closedObjects() {
-		if c.Object != out.Object {
-			continue
-		}
-		// The owner's memory is ahead of the view: its undo may not be durable yet.
-		out.Closed.Error = c.Error
-		if rec.Undo != "" && c.Moment == rec.Moment {
-			out.Closed.Undo = c.Undo
-		}
+	if a.cfg.Rewinds != nil {
+		r := a.cfg.Rewinds.Progress(host.Closed{Shard: at.shard, Object: at.object, Record: *rec})
+		out.Closed.Undo, out.Closed.Error = r.Undo, r.Error
 	}
 	return nil
 }

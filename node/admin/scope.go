@@ -90,9 +90,9 @@ func (a *Admin) noteChange(ctx context.Context, o *operation, t *target, body []
 	if !t.object.IsZero() {
 		subject = t.object.String()
 	} else {
-		var q struct{ Object, Method string }
+		var q struct{ Class, Object, Method string }
 		_ = json.Unmarshal(body, &q) // the operation reports what is wrong
-		subject = strings.TrimSpace(q.Object + " " + q.Method)
+		subject = strings.TrimSpace(q.Class + q.Object + " " + q.Method)
 	}
 	if o.msgpack && len(t.access) > 0 { // one request serves import, delete and schedule
 		action = t.access[len(t.access)-1].Action

@@ -17,6 +17,7 @@ const (
 	ACME    = "acme"    // gateways reach it too
 	Email   = "email"   // has the key of bounce addresses; like ACME
 	Uploads = "uploads" // has what Wrangler's requests leave for each other; like Cluster
+	Rewinds = "rewinds" // has the records of the rewinds of classes; like Cluster
 )
 
 // HeldSecrets returns the prefix of the keys in Uploads whose secrets wait for a Worker's uploads.

@@ -60,7 +60,12 @@ func (b *Backup) Find(ctx context.Context, w When) (*Point, error) { return b.fi
 
 // FindObject is Find for the shard of one object. It marks all other shards as missing.
 func (b *Backup) FindObject(ctx context.Context, w When, class, key string) (*Point, error) {
-	w.only = new(ring.ShardOf(class, key, b.head.Settings.Shards))
+	return b.FindShard(ctx, w, ring.ShardOf(class, key, b.head.Settings.Shards))
+}
+
+// FindShard is Find for a reader of one shard.
+func (b *Backup) FindShard(ctx context.Context, w When, s ring.ShardID) (*Point, error) {
+	w.only = &s
 	return b.find(ctx, w, false)
 }
 

@@ -19,15 +19,27 @@ type Rewind struct {
 	// Undo is the name of a moment with all that the object had when it was closed. While it is
 	// empty, the object's data is untouched. Once it is set, the data may be half written.
 	Undo string
+
+	// Job names the rewind of a class that has closed the object, if any. That has no ticket: Token
+	// is the one under which the object was closed, and Number is 0.
+	Job string
 }
 
-const rewindFormat = 1
+const (
+	rewindFormat      = 1
+	classRewindFormat = 2 // adds Job; needs ring.Format080
+)
 
 // AppendRewind appends the stored form of a record.
 func AppendRewind(b []byte, r Rewind) []byte {
-	b = append(append(b, rewindFormat), r.Cluster[:]...)
+	format, texts := byte(rewindFormat), []string{r.Moment, r.From, r.Undo}
+	if r.Job != "" {
+		format, texts = classRewindFormat, append(texts, r.Job)
+	}
+
+	b = append(append(b, format), r.Cluster[:]...)
 	b = appendUvarints(b, uint64(r.Token), r.Number)
-	for _, s := range []string{r.Moment, r.From, r.Undo} {
+	for _, s := range texts {
 		b = appendBytes(b, []byte(s))
 	}
 	return b
@@ -37,10 +49,17 @@ func AppendRewind(b []byte, r Rewind) []byte {
 func DecodeRewind(b []byte) (Rewind, error) {
 	var r Rewind
 	d := decode.Reader{Rest: b}
-	d.Format(rewindFormat)
+	format := byte(rewindFormat)
+	if len(b) > 0 && b[0] == classRewindFormat {
+		format = classRewindFormat
+	}
+	d.Format(format)
 	copy(r.Cluster[:], d.Take(uint64(len(r.Cluster))))
 	r.Token, r.Number = Token(d.Uvarint()), d.Uvarint()
 	r.Moment, r.From, r.Undo = string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
+	if format == classRewindFormat {
+		r.Job = string(d.Bytes())
+	}
 	if err := d.End("the record of a rewind"); err != nil {
 		return Rewind{}, err
 	}
@@ -50,5 +69,5 @@ func DecodeRewind(b []byte) (Rewind, error) {
 // Same reports whether two records are of the same rewind. A restored cluster gives out the tickets
 // of the old one again.
 func (r Rewind) Same(o Rewind) bool {
-	return r.Cluster == o.Cluster && r.Token == o.Token && r.Number == o.Number
+	return r.Cluster == o.Cluster && r.Token == o.Token && r.Number == o.Number && r.Job == o.Job
 }

@@ -10,13 +10,15 @@ var someRewind = Rewind{Cluster: ring.ClusterID{1, 15: 2}, Moment: "7-12", From:
 	Number: 4, Undo: "7-90"}
 
 func TestRewindRecord(t *testing.T) {
-	b := AppendRewind(nil, someRewind)
-	if got, err := DecodeRewind(b); err != nil || got != someRewind {
-		t.Errorf("got %+v, %v", got, err)
-	}
-	for n := range b {
-		if got, err := DecodeRewind(b[:n]); err == nil {
-			t.Errorf("the first %d bytes give %+v", n, got)
+	for _, want := range []Rewind{someRewind, {Moment: "7-12", Token: 300, Job: "a-b"}} {
+		b := AppendRewind(nil, want)
+		if got, err := DecodeRewind(b); err != nil || got != want {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		for n := range b {
+			if got, err := DecodeRewind(b[:n]); err == nil {
+				t.Errorf("the first %d bytes give %+v", n, got)
+			}
 		}
 	}
 }

@@ -1,7 +1,7 @@
 package stored
 
 import (
-	"strings"
+	"bytes"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -57,14 +57,24 @@ func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
 // an object's keys. If lists left it out then, an export would silently lack it.
 func closedIn(r shard.Reader, q Query) (p Part, err error) {
 	start, end := shard.RewindRange()
+	if q.Class != "" {
+		start = shard.RewindKey(q.Class, q.Prefix)
+		end = shard.PrefixEnd(start)
+	}
+	if after := shard.RewindKey(q.After.Class, q.After.Key); bytes.Compare(after, end) >= 0 {
+		return p, nil
+	} else if bytes.Compare(after, start) > 0 {
+		start = after
+	}
+
 	err = r.Scan(start, end, false, func(k, _ []byte) bool {
 		class, key, ok := shard.ParseRewindKey(k)
-		id := actor.ID{Class: class, Key: key}
-		if ok && less(q.After, id) &&
-			(q.Class == "" || class == q.Class && strings.HasPrefix(key, q.Prefix)) {
-			p.IDs = append(p.IDs, id)
+		if id := (actor.ID{Class: class, Key: key}); ok && less(q.After, id) {
+			if p.More = len(p.IDs) == q.Limit; !p.More {
+				p.IDs = append(p.IDs, id)
+			}
 		}
-		return true
+		return !p.More
 	})
 	return p, err
 }

@@ -21,8 +21,8 @@ func NewRewind(a *shell.App) *cobra.Command {
 	var at, as string
 	var yes, asJSON bool
 	c := &cobra.Command{
-		Use:   "rewind CLASS/KEY --at WHEN",
-		Short: "Roll one object back to a restore point",
+		Use:   "rewind CLASS/KEY --at WHEN | --class CLASS --at WHEN",
+		Short: "Roll one object, or many, back to a restore point",
 		Long: `Roll one object back to a restore point: its storage, database, alarm,
 schedules, expiry, index entries and idempotency keys. The nodes must run with
 --backup. During the rewind, calls to this object fail without running; other
@@ -43,11 +43,17 @@ A rewind takes effect at most once. Once the object is closed to calls, its
 owner finishes the rewind even if the command is interrupted. Exit code 3 means
 that the outcome is unknown.
 
-The command asks for confirmation unless you pass --as or --yes, one of which is
-required without a terminal.`,
+--class rewinds every object of a class that has changed since WHEN, with one
+undo point. --prefix narrows this to some keys, and --version to the objects
+that a version of their Worker has written. --dry-run prints their IDs. If the
+command is interrupted, repeat it: it finishes, and rewinds nothing twice. It
+names objects that cannot be rewound, rewinds the others, and exits with 1.
+
+The command asks for confirmation unless you pass --as, --dry-run or --yes, one
+of which is required without a terminal.`,
 		Example: fmt.Sprintf("  %s rewind Cart/ann --at 10m --as ann-before\n"+
-			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes", a.Name),
-		Args: shell.Exactly(1),
+			"  %[1]s rewind Cart/ann --at 2026-03-01T09:30:00Z --yes\n"+
+			"  %[1]s rewind --class Cart --version 3f2a9c1e --at 2h --dry-run", a.Name),
 	}
 	f.AddForEach(c)
 	f.AddPlace(c)
@@ -57,7 +63,12 @@ required without a terminal.`,
 		"restore into the empty object with this `key` instead, without confirmation")
 	c.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	many := addClassRewind(a, c)
+	c.Args = many.checkArgs
 	c.RunE = func(c *cobra.Command, args []string) error {
+		if many.isChosen() {
+			return many.run(&f, at, yes, asJSON)
+		}
 		id, err := checkRewind(c, args, at)
 		if err != nil {
 			return err
@@ -106,11 +117,15 @@ func checkRewind(c *cobra.Command, args []string, at string) (actor.ID, error) {
 		return actor.ID{}, err
 	}
 	id, err := actor.ParseID(args[0])
-	if err == nil && strings.TrimSpace(at) == "" {
-		err = shell.Usagef(c,
-			"missing --at: want the name of a restore point, a time, or a duration such as 10m")
+	return id, cmp.Or(err, checkAt(c, at))
+}
+
+func checkAt(c *cobra.Command, at string) error {
+	if strings.TrimSpace(at) != "" {
+		return nil
 	}
-	return id, err
+	return shell.Usagef(c,
+		"missing --at: want the name of a restore point, a time, or a duration such as 10m")
 }
 
 func checkAs(c *cobra.Command, id actor.ID, as string) error {

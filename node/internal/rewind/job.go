@@ -27,13 +27,6 @@ const (
 
 	firstPause = time.Second // between the attempts to finish a half-written object
 	lastPause  = 30 * time.Second
-
-	// Replicas keep 64 MiB of a shard's log for the backup. So a rewind lets the backup catch up
-	// after catchUpBytes. Otherwise a large object would tear a gap into it.
-	catchUpBytes = 24 << 20
-	// After catchUpTime the rewind takes the bucket for dead and stops waiting. A minute is enough
-	// to upload catchUpBytes at 3.4 Mbit/s. With less time, a slow link would cause that gap.
-	catchUpTime = time.Minute
 )
 
 // job is one rewind on this node, under one token.
@@ -190,24 +183,38 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	if err := j.write(ctx, file); err != nil {
 		return result, err
 	}
-	if result.Empty, err = stored.IsEmpty(j.w.Stored(), j.id); err != nil {
-		return result, err
-	}
-	ws, passed, err := work.Object{ID: j.id}.Reinstate(last.Work, time.Now().UnixMilli())
+	ws, err := planOpening(j.w, &last, j.rec.From != "", &result)
 	if err != nil {
 		return result, err
-	}
-	posts, err := stored.UsesMessages(j.w.Stored(), j.id)
-	if err != nil {
-		return result, err
-	}
-	result.Empty = result.Empty && last.Alarm == nil && last.Work == work.Roots{}
-	result.Notes = last.Notes(passed, posts, j.rec.From != "", j.w.IsRun())
-	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
-	if j.rec.From != "" {
-		result.Notes = append(result.Notes, plan.NoteHold(j.id))
 	}
 	return result, j.w.Finish(last.Alarm, last.Version, ws, j.encode(result))
+}
+
+// planOpening returns the work that an object gets back when it opens, after all its batches. It
+// sets Empty and Notes in result.
+func planOpening(w *host.Rewinding, last *plan.Last, isCopy bool,
+	result *transport.RewindResponse) ([]shard.Write, error) {
+	id := w.Object()
+	empty, err := stored.IsEmpty(w.Stored(), id)
+	if err != nil {
+		return nil, err
+	}
+	ws, passed, err := work.Object{ID: id}.Reinstate(last.Work, time.Now().UnixMilli())
+	if err != nil {
+		return nil, err
+	}
+	posts, err := stored.UsesMessages(w.Stored(), id)
+	if err != nil {
+		return nil, err
+	}
+
+	result.Empty = empty && last.Alarm == nil && last.Work == work.Roots{}
+	result.Notes = last.Notes(passed, posts, isCopy, w.IsRun())
+	result.Notes = append(result.Notes, last.NoteOverdue(ws, time.Now().UnixMilli())...)
+	if isCopy {
+		result.Notes = append(result.Notes, plan.NoteHold(id))
+	}
+	return ws, nil
 }
 
 // checkTarget refuses an object with an unknown record, and a copy into one that has data.
@@ -263,17 +270,12 @@ func (s *Service) undoOf(rec shard.Rewind) string {
 // write replays the file into the object.
 func (j *job) write(ctx context.Context, file *spool) error {
 	j.progress(transport.RewindWriting, 0, file.size)
-	caughtUp, waits := int64(0), true
+	pace := newPacer(j.s.cfg.Backup)
 	return file.each(func(ws []shard.Write, done int64) error {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		if waits && done-caughtUp > catchUpBytes {
-			ctx, cancel := context.WithTimeout(ctx, catchUpTime)
-			_, err := j.s.cfg.Backup.Now(ctx)
-			cancel()
-			caughtUp, waits = done, err == nil // a dead bucket must not keep the object closed
-		}
+		pace.wait(ctx, ws)
 		j.progress(transport.RewindWriting, done, file.size)
 		return j.w.Write(ws)
 	})

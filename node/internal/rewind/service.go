@@ -1,6 +1,7 @@
 package rewind
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/node/vault"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/shard"
@@ -35,19 +37,32 @@ type Config struct {
 	Logger  *slog.Logger
 	// ResolveVersion returns the full ID of a version of the Worker that has a class.
 	ResolveVersion func(ctx context.Context, class, version string) (string, error)
+
+	Jobs   *vault.Client // has the records of the rewinds of classes
+	Shards func() int    // of the cluster
+	// AtOwner has the owner of a shard run Service.AnswerShard.
+	AtOwner func(context.Context, *ShardRequest) (ShardResponse, error)
 }
 
 // Service runs the rewinds of one node. Its methods are safe for concurrent use.
 type Service struct {
 	cfg  Config
-	slot chan struct{} // semaphore: one rewind at a time
+	slot chan struct{} // semaphore: one rewind of an object at a time
+	// readers is a semaphore for the shards that read the backup for the rewind of a class.
+	readers chan struct{}
+	// writers is a semaphore for the objects that such rewinds write.
+	writers chan struct{}
+	// largeWriters is a semaphore for their large batches.
+	largeWriters chan struct{}
 
 	ctx  context.Context // of the jobs; ends with Run
 	stop context.CancelFunc
 	wg   sync.WaitGroup
 
-	mu   sync.Mutex // also guards what a job reports; no other lock is taken under it
-	jobs map[jobKey]*job
+	mu         sync.Mutex // also guards what a job reports; no other lock is taken under it
+	jobs       map[jobKey]*job
+	parts      map[partKey]*part
+	selections map[selectionKey]*selection
 }
 
 // jobKey names one rewind under one token of its shard.
@@ -64,7 +79,10 @@ func keyOf(id actor.ID, w *host.Rewinding, rec shard.Rewind) jobKey {
 
 // New returns the service of a node.
 func New(cfg Config) *Service {
-	s := &Service{cfg: cfg, slot: make(chan struct{}, 1), jobs: map[jobKey]*job{}}
+	s := &Service{cfg: cfg, slot: make(chan struct{}, 1), jobs: map[jobKey]*job{},
+		readers: make(chan struct{}, maxReaders), writers: make(chan struct{}, maxWriters),
+		largeWriters: make(chan struct{}, maxLargeWriters), parts: map[partKey]*part{},
+		selections: map[selectionKey]*selection{}}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
 }
@@ -77,9 +95,7 @@ func (s *Service) Run(ctx context.Context) {
 		var again <-chan time.Time
 		for _, c := range closed {
 			// After a failed read nothing announces the object again, so it would stay closed.
-			if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
-				s.start(c.Object, w, c.Record, "")
-			} else {
+			if err := s.resume(c); err != nil {
 				again = time.After(firstPause)
 			}
 		}
@@ -93,6 +109,19 @@ func (s *Service) Run(ctx context.Context) {
 	s.stop()
 	s.mu.Unlock()
 	s.wg.Wait()
+}
+
+// resume continues the rewind of a closed object, unless that is in progress.
+func (s *Service) resume(c host.Closed) *actor.Error {
+	if c.Record.Job != "" {
+		_, err := s.startPart(c.Shard, c.Record.Job)
+		return err
+	}
+	w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record)
+	if err == nil {
+		s.start(c.Object, w, c.Record, "")
+	}
+	return err
 }
 
 // keptTime is how long the result of a job stays in memory. It outlasts the job's ticket.
@@ -134,21 +163,31 @@ func (s *Service) preparing(id actor.ID) bool {
 		func(j *job) bool { return j.id == id && !j.w.Lost() && j.valid() })
 }
 
-// Closed returns how far the rewinds of this node's closed objects are, by the objects' names.
-func (s *Service) Closed() (all []transport.RewindResponse) {
+// Closed returns how far the rewinds of this node's first closed objects are, by the objects' names.
+func (s *Service) Closed(limit int) (all []transport.RewindResponse) {
 	closed, _ := s.cfg.Host.ClosedObjects()
-	for _, c := range closed {
-		out := transport.RewindResponse{State: transport.RewindWaiting, Object: c.Object.String()}
-		if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
-			if j := s.find(keyOf(c.Object, w, c.Record)); j != nil {
-				out = j.status()
-			}
-		}
-		out.Moment, out.Undo = c.Record.Moment, s.undoOf(c.Record)
-		all = append(all, out)
-	}
-	slices.SortFunc(all, func(a, b transport.RewindResponse) int {
-		return strings.Compare(a.Object, b.Object)
+	// The thousands that belong to the rewind of a class must not hide a single one that is stuck.
+	slices.SortFunc(closed, func(a, b host.Closed) int {
+		return cmp.Or(strings.Compare(a.Record.Job, b.Record.Job),
+			strings.Compare(a.Object.Class, b.Object.Class),
+			strings.Compare(a.Object.Key, b.Object.Key))
 	})
+	for _, c := range closed[:min(len(closed), limit)] {
+		all = append(all, s.Progress(c))
+	}
 	return all
+}
+
+// Progress returns how far the rewind of a closed object is.
+func (s *Service) Progress(c host.Closed) transport.RewindResponse {
+	out := transport.RewindResponse{State: transport.RewindWaiting, Object: c.Object.String()}
+	if w, err := s.cfg.Host.Rewinding(c.Shard, c.Object, c.Record); err == nil {
+		if j := s.find(keyOf(c.Object, w, c.Record)); j != nil {
+			out = j.status()
+		} else if p := s.findPart(partKey{c.Shard, w.Token(), c.Record.Job}); p != nil {
+			out.Error = p.status().Error
+		}
+	}
+	out.Moment, out.Undo = c.Record.Moment, s.undoOf(c.Record)
+	return out
 }

@@ -26,6 +26,16 @@ var (
 // point returns a moment of an object in a cluster's backup. A relative time counts from now.
 func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, id actor.ID, at string,
 	now time.Time) (*backup.Point, error) {
+	return findPoint(ctx, b, cluster, at, now,
+		func(b *backup.Backup, ctx context.Context, w backup.When) (*backup.Point, error) {
+			return b.FindObject(ctx, w, id.Class, id.Key)
+		})
+}
+
+// findPoint is point with one of the backup's Find methods.
+func findPoint(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, at string,
+	now time.Time, find func(*backup.Backup, context.Context, backup.When) (*backup.Point, error),
+) (*backup.Point, error) {
 	if at = strings.TrimSpace(at); at == "" || at == "end" {
 		return nil, errNoMoment
 	}
@@ -37,7 +47,7 @@ func point(ctx context.Context, b bucket.Bucket, cluster ring.ClusterID, id acto
 	if err != nil {
 		return nil, err
 	}
-	p, err := opened.FindObject(ctx, when, id.Class, id.Key)
+	p, err := find(opened, ctx, when)
 	if err == nil && !p.IsMoment {
 		err = errNoMoment
 	}

@@ -21,8 +21,9 @@ type spool struct {
 }
 
 type spooled struct {
-	size int
-	sum  uint32
+	offset int64
+	size   int
+	sum    uint32
 }
 
 // spareBytes is how much a spool stores even on a disk that is low.
@@ -45,29 +46,37 @@ func (s *spool) add(ws []shard.Write) (err error) {
 	if _, err := s.file.Write(s.buf); err != nil {
 		return spoolError(err)
 	}
-	s.entries = append(s.entries, spooled{len(s.buf), crc32.ChecksumIEEE(s.buf)})
+	s.entries = append(s.entries, spooled{s.size, len(s.buf), crc32.ChecksumIEEE(s.buf)})
 	s.size += int64(len(s.buf))
 	return nil
 }
 
 // each calls fn with the batches in order, and with the bytes before each. fn owns the writes.
 func (s *spool) each(fn func(ws []shard.Write, offset int64) error) error {
-	offset := int64(0)
-	for _, e := range s.entries {
-		b := make([]byte, e.size)
-		if _, err := s.file.ReadAt(b, offset); err != nil {
-			return spoolError(err)
+	for i, e := range s.entries {
+		ws, err := s.read(i)
+		if err == nil {
+			err = fn(ws, e.offset)
 		}
-		var c shard.Command
-		if crc32.ChecksumIEEE(b) != e.sum || shard.DecodeCommand(b, &c) != nil {
-			return spoolError(errors.New("it has changed on the disk"))
-		}
-		if err := fn(c.Writes, offset); err != nil {
+		if err != nil {
 			return err
 		}
-		offset += int64(e.size)
 	}
 	return nil
+}
+
+// read returns a batch by its number. It is safe for concurrent use after the last add.
+func (s *spool) read(i int) ([]shard.Write, error) {
+	e := s.entries[i]
+	b := make([]byte, e.size)
+	if _, err := s.file.ReadAt(b, e.offset); err != nil {
+		return nil, spoolError(err)
+	}
+	var c shard.Command
+	if crc32.ChecksumIEEE(b) != e.sum || shard.DecodeCommand(b, &c) != nil {
+		return nil, spoolError(errors.New("it has changed on the disk"))
+	}
+	return c.Writes, nil
 }
 
 func (s *spool) close() {

@@ -1,0 +1,111 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
+	"github.com/ringfence/ringfence/transport"
+)
+
+// Job is the stored record of the rewind of a class: the one place that decides whether it happens.
+// It begins open, and is then either decided or failed.
+type Job struct {
+	Cluster   ring.ClusterID            `json:"cluster"`
+	Selection transport.RewindSelection `json:"selection"`
+	Plan      transport.RewindPlan      `json:"plan"`
+
+	// Of a decided job.
+	Undo   string                 `json:"undo,omitempty"`
+	Tokens []shard.Token          `json:"tokens,omitempty"` // under which each shard has settled
+	Counts transport.RewindCounts `json:"counts"`
+
+	Error string `json:"error,omitempty"` // of a failed job
+	// IsReported says that a command has shown the result. Until then, the same selection means this
+	// job, and not a new one.
+	IsReported bool `json:"reported,omitempty"`
+}
+
+// JobKey returns the key of the record for a selection.
+func JobKey(q transport.RewindSelection) string {
+	text := fmt.Sprintf("%q %q %q %t %q", q.Class, q.Prefix, q.Version, q.Undo,
+		strings.TrimSpace(q.At))
+	sum := sha256.Sum256([]byte(text))
+	return fmt.Sprintf("%x", sum[:12])
+}
+
+// JobName returns the name of a job. It leads from a closed object to the record.
+func JobName(q transport.RewindSelection, nonce uint64) string {
+	return fmt.Sprintf("%s-%016x", JobKey(q), nonce)
+}
+
+// KeyOfJob returns the key of the record for the name of a job.
+func KeyOfJob(name string) string {
+	key, _, _ := strings.Cut(name, "-")
+	return key
+}
+
+// Is reports whether j, which may be nil, is the job with the name.
+func (j *Job) Is(name string) bool { return j != nil && j.Plan.Job == name }
+
+// IsOpen reports whether j, which may be nil, is the job with the name, and can still go either way.
+func (j *Job) IsOpen(name string) bool { return j.Is(name) && j.Undo == "" && j.Error == "" }
+
+// IsPending reports whether j, which may be nil, is decided and not yet reported.
+func (j *Job) IsPending() bool { return j != nil && j.Undo != "" && !j.IsReported }
+
+// repeatTime is how long a command that has changed nothing keeps its restore point for a repetition.
+const repeatTime = time.Hour
+
+// KeepsMoment reports whether a new command continues with the restore point of j, which may be nil
+// and has been stored age ago. Otherwise "10m" would mean a later one, perhaps after the damage.
+func (j *Job) KeepsMoment(age time.Duration) bool {
+	return j != nil && !j.IsReported && age < repeatTime
+}
+
+// UndoFor returns the undo with which a closed object of a shard is written, or "" if it must open
+// as it is. j is the job's record, which must not be open, or nil.
+//
+// An object that a later owner has closed, after a late request, may have acknowledged writes that
+// the undo lacks, and may even be rewound already.
+func (j *Job) UndoFor(in ring.ShardID, rec shard.Rewind) string {
+	if rec.Undo == "" && j.Is(rec.Job) && int(in) < len(j.Tokens) && rec.Token <= j.Tokens[in] {
+		return j.Undo
+	}
+	return rec.Undo
+}
+
+// Bounds of what a response names.
+const (
+	maxReasons = 100
+	maxNotes   = 10
+)
+
+// AddCounts adds more to sum.
+func AddCounts(sum *transport.RewindCounts, more transport.RewindCounts) {
+	sum.Objects += more.Objects
+	sum.LaterWrites += more.LaterWrites
+	sum.Skipped += more.Skipped
+	room := maxReasons - len(sum.Reasons)
+	sum.Reasons = append(sum.Reasons, more.Reasons[:min(len(more.Reasons), room)]...)
+}
+
+// Skip counts an object that cannot be rewound.
+func Skip(sum *transport.RewindCounts, object string, why error) {
+	AddCounts(sum, transport.RewindCounts{Skipped: 1,
+		Reasons: []transport.RewindSkipped{{Object: object, Error: fmt.Sprintf("%.500s", why)}}})
+}
+
+// AddNotes returns notes with the first few of more that it lacks.
+func AddNotes(notes, more []string) []string {
+	for _, note := range more {
+		if len(notes) < maxNotes && !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
