@@ -183,13 +183,18 @@ func (r *classRewind) undoCommand(undo string) string {
 		words = append(words, "--prefix", system.QuoteWord(r.opts.Prefix))
 	}
 	words = append(words, "--at", undo, "--undo")
-	for _, name := range []string{"server", "tls", "context", "env"} { // it must reach this cluster
+	for _, name := range []string{"server", "tls", "context"} { // it must reach this cluster
 		if f := r.c.Flag(name); f != nil && f.Changed {
 			value := f.Value.String()
 			if list, err := r.c.Flags().GetStringSlice(name); err == nil {
 				value = strings.Join(list, ",")
 			}
 			words = append(words, "--"+name, system.QuoteWord(value))
+		}
+	}
+	for _, name := range []string{"local", "remote"} {
+		if isSet, _ := r.c.Flags().GetBool(name); isSet {
+			words = append(words, "--"+name)
 		}
 	}
 	return strings.Join(words, " ")

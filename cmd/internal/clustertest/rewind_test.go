@@ -26,6 +26,15 @@ func TestRewindUsage(t *testing.T) {
 		"Map/a --at 1m --as a":    "another key",
 		"Map/a --at 1m --as= ":    "--as",
 		"Map/a --at 1m --as \xff": "--as",
+
+		"Map/a --at 1m --dry-run":              "needs --class",
+		"Map/a --class Map --at 1m --yes":      "not both",
+		"--class Map --yes":                    "missing --at",
+		"--class Map --at 1m":                  "pass --yes",
+		"--class= --at 1m --yes":               "--class",
+		"--class Map --at 1m --yes --version=": "--version is empty",
+		"--class Map --at 1m --yes --prefix=":  "--prefix is empty",
+		"--class Map --at 1m --as b":           "--dry-run",
 	} {
 		cmdtest.Run(t, strings.Fields("rewind "+args)...).Want(t, 2, text)
 	}
