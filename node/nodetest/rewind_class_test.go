@@ -142,17 +142,22 @@ func TestClassRewindPutsBackWhatHasChanged(t *testing.T) {
 // command is the rewind of a class with a client of its own.
 type command struct {
 	client.RewoundClass
-	client *client.Client
-	err    error
-	done   chan struct{}
+	kill func()
+	err  error
+	done chan struct{}
 }
 
 func startCommand(ctx context.Context, c *nodetest.Cluster, at, prefix string) *command {
-	p := &command{client: nodetest.DialCommand(c), done: make(chan struct{})}
+	cl, kill := nodetest.DialCommand(c)
+	ctx, cancel := context.WithCancel(ctx)
+	p := &command{done: make(chan struct{}), kill: func() {
+		kill()
+		cancel()
+	}}
 	go func() {
 		defer close(p.done)
-		defer p.client.Close()
-		p.RewoundClass, p.err = p.client.RewindClass(ctx, "Memo", at,
+		defer cl.Close()
+		p.RewoundClass, p.err = cl.RewindClass(ctx, "Memo", at,
 			&client.RewindClassOptions{Prefix: prefix})
 	}()
 	return p
@@ -163,17 +168,17 @@ func (p *command) wait() error {
 	return p.err
 }
 
-// awaitOpen waits until no object is closed.
+// awaitOpen waits until all objects answer.
 func awaitOpen(t *testing.T, c *nodetest.Cluster, keys []string) {
 	t.Helper()
 	began := time.Now()
 	for _, key := range keys {
 		for {
-			i, err := operator(c).Inspect(t.Context(), "Memo/"+key)
-			if err == nil && i.Closed == nil {
+			err := c.Client().Object("Memo", key).Call(t.Context(), "Get", nil, nil)
+			if err == nil {
 				break
 			} else if time.Since(began) > time.Minute {
-				t.Fatalf("Memo/%s is still closed: %+v, %v", key, i, err)
+				t.Fatalf("Memo/%s is still closed: %v", key, err)
 			}
 			time.Sleep(200 * time.Millisecond)
 		}
@@ -213,7 +218,7 @@ func rewindClassWithFault(t *testing.T, isWriting bool, fault string) {
 	}
 	first, _ := operatorAt(c, owner).Inspect(t.Context(), "Memo/"+keys[0])
 	if strings.HasPrefix(fault, "command") {
-		go p.client.Close()
+		p.kill()
 	}
 	switch strings.TrimPrefix(fault, "command and ") {
 	case "owner":
@@ -231,11 +236,13 @@ func rewindClassWithFault(t *testing.T, isWriting bool, fault string) {
 	}
 
 	r, want := p, "a"
-	if err := p.wait(); err != nil {
-		if fault == "owner" || fault == "move" {
-			t.Fatal(err)
-		}
-		awaitOpen(t, c, keys)
+	err := p.wait()
+	if isDead := fault != "owner" && fault != "move"; err != nil && !isDead ||
+		err == nil && strings.HasPrefix(fault, "command") {
+		t.Fatalf("the command ends with %v", err)
+	}
+	awaitOpen(t, c, keys)
+	if err != nil {
 		// The objects have gone one way together.
 		now := mustCall[string](t, c.Client().Object("Memo", keys[0]), "Get", nil)
 		if e, _ := errors.AsType[*actor.Error](err); now != "a" && isWriting ||

@@ -2,6 +2,7 @@ package nodetest
 
 import (
 	"context"
+	"fmt"
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
@@ -25,8 +26,13 @@ func StartWithLease(t *testing.T, n int, lease string, classes ...actor.Class) *
 	return c
 }
 
-// DialCommand returns a client of its own. Closing it is like killing a command.
-func DialCommand(c *Cluster) *client.Client { return c.dial() }
+// DialCommand returns a client on a machine of its own. After kill, nothing of it reaches a node.
+func DialCommand(c *Cluster) (_ *client.Client, kill func()) {
+	shared := c.outside
+	defer func() { c.outside = shared }()
+	c.outside = c.newHost(fmt.Sprint("10.9.0.", len(c.hosts)))
+	return c.dial(), c.outside.PowerOff
+}
 
 // RestartWithAuthorize restarts all nodes with an Authorize.
 func RestartWithAuthorize(c *Cluster, authorize func(context.Context, actor.Access) error) {
