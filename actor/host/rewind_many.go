@@ -53,7 +53,8 @@ func (m *ShardRewinding) Closed() (all []*Rewinding) {
 
 // Close closes the open ones among the objects with rec. It returns those that other rewinds have
 // closed, with their records.
-func (m *ShardRewinding) Close(ids []actor.ID, rec shard.Rewind) (map[actor.ID]shard.Rewind, error) {
+func (m *ShardRewinding) Close(ids []actor.ID,
+	rec shard.Rewind) (map[actor.ID]shard.Rewind, error) {
 	rec.Job, rec.Token = m.job, m.Token()
 	value := shard.AppendRewind(nil, rec)
 	taken := map[actor.ID]shard.Rewind{}

@@ -24,7 +24,8 @@ const (
 	batchSize = 16 // objects in a request
 )
 
-var web = http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
+var web = http.Client{Timeout: time.Minute,
+	Transport: &http.Transport{MaxIdleConnsPerHost: callers}}
 
 // cluster is three nodes with a backup, and a project.
 type cluster struct {
@@ -47,10 +48,11 @@ func startCluster(binary, dir string) (c *cluster, err error) {
 		return c, err
 	}
 	for i := range 3 {
-		n := exec.Command(c.binary, "node", "--data", filepath.Join(dir, fmt.Sprint(i)), "--workers",
-			"--listen", address(i, 0), "--gossip", address(i, 1), "--web", address(i, 5),
-			"--http", "off", "--join", address(0, 1), "--bootstrap-expect", "3", "--backup", backup,
-			"--shards", fmt.Sprint(*shards), "--timing", "slow", "--log-level", "error")
+		n := exec.Command(c.binary, "node", "--data", filepath.Join(dir, fmt.Sprint(i)),
+			"--workers", "--listen", address(i, 0), "--gossip", address(i, 1),
+			"--web", address(i, 5), "--http", "off", "--join", address(0, 1),
+			"--bootstrap-expect", "3", "--backup", backup, "--shards", fmt.Sprint(*shards),
+			"--timing", "slow", "--log-level", "error")
 		n.Stderr = os.Stderr
 		if err := n.Start(); err != nil {
 			return c, err
@@ -135,15 +137,15 @@ func (c *cluster) call(node int, method string, first, end int) (all []cart, _ e
 	return all, err
 }
 
-// callAll calls a method of all objects, through the nodes that are never killed. All methods may be
-// repeated.
+// callAll calls a method of all objects, through the nodes that are never killed. All methods may
+// be repeated.
 func (c *cluster) callAll(method string) ([]cart, error) {
-	const attempts = 10
+	const attempts, stride = 10, callers * batchSize
 	all, errs := make([]cart, *objects), make([]error, callers)
 	var wg sync.WaitGroup
 	for i := range callers {
 		wg.Go(func() {
-			for first := i * batchSize; first < len(all) && errs[i] == nil; first += callers * batchSize {
+			for first := i * batchSize; first < len(all) && errs[i] == nil; first += stride {
 				for range attempts {
 					var some []cart
 					some, errs[i] = c.call(i%2, method, first, min(first+batchSize, len(all)))

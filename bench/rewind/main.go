@@ -31,7 +31,7 @@ const config = `{"name": "shop", "main": "w.js", "compatibility_date": "2026-06-
 	"durable_objects": {"bindings": [{"name": "CARTS", "class_name": "Cart"}]},
 	"migrations": [{"tag": "v1", "new_sqlite_classes": ["Cart"]}]}`
 
-// code serves /METHOD/FIRST/END with the ID and the result of each of those objects. In the good
+// code serves /METHOD/FIRST/END with the key and the result of each of those objects. In the good
 // version, visit writes nothing.
 const code = `import { DurableObject } from "cloudflare:workers"
 const IS_BAD = %t
@@ -52,7 +52,7 @@ export default { async fetch(request, env) {
   const calls = []
   for (let n = Number(first); n < Number(end); n++) {
     const id = env.CARTS.idFromName("cart-" + n)
-    calls.push(env.CARTS.get(id)[method](n).then(total => ({ id: id.toString(), total })))
+    calls.push(env.CARTS.get(id)[method](n).then(total => ({ id: "cart-" + n, total })))
   }
   return Response.json(await Promise.all(calls))
 } }`

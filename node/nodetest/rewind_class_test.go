@@ -33,7 +33,8 @@ func callMemos(t *testing.T, c *nodetest.Cluster, keys []string, method string, 
 		var wg sync.WaitGroup
 		for i, key := range keys {
 			wg.Go(func() {
-				got, err := actor.Call[string](t.Context(), c.Client().Object("Memo", key), method, arg)
+				ref := c.Client().Object("Memo", key)
+				got, err := actor.Call[string](t.Context(), ref, method, arg)
 				if errs[i] = err; err == nil && want != nil && got != want {
 					errs[i] = fmt.Errorf("Memo/%s has %.40q, want %.40q", key, got, want)
 				}
@@ -194,7 +195,9 @@ func TestClassRewindSurvivesFaults(t *testing.T) {
 			"move", "interrupt"} {
 			t.Run(phase+"/"+fault, func(t *testing.T) {
 				t.Parallel()
-				virtual(t, func(t *testing.T) { rewindClassWithFault(t, phase == "writing", fault) })
+				virtual(t, func(t *testing.T) {
+					rewindClassWithFault(t, phase == "writing", fault)
+				})
 			})
 		}
 	}
@@ -400,7 +403,8 @@ func TestClassRewindAsksAuthorizeAboutEachObject(t *testing.T) {
 	virtual(t, func(t *testing.T) {
 		c, _ := startRewindable(t, 3, memos(nil))
 		nodetest.RestartWithAuthorize(c, func(_ context.Context, a actor.Access) error {
-			if a.Action == actor.ActionRewind && a.Object.Key == "secret" && a.Caller.Name != "anna" {
+			if a.Action == actor.ActionRewind && a.Object.Key == "secret" &&
+				a.Caller.Name != "anna" {
 				return errors.New("not for you")
 			}
 			return nil

@@ -38,7 +38,7 @@ type RewoundClass struct {
 	Moment  string    // the name of the restore point that the data is from
 	Time    time.Time // of that restore point
 	Version string    // in full
-	// Undo is a restore point with all that the objects had before. It is empty if none is selected.
+	// Undo is a restore point with all that the objects had before, unless none is selected.
 	Undo string
 	// IsRepeated says that an earlier call had begun the rewind, and this one has only finished it.
 	IsRepeated bool
@@ -55,9 +55,9 @@ type RewoundClass struct {
 // RewindClass is [Client.Rewind] for all objects of a class that have changed since a restore
 // point, with one undo point. opts may be nil.
 //
-// The error is an *actor.Error, unless it is that of Confirm or Report. If its outcome is DidNotRun,
-// all objects are unchanged. Otherwise repeat the call with the same arguments: it finishes the
-// rewind, and rewinds nothing twice.
+// The error is an *actor.Error, unless it is that of Confirm or Report. If its outcome is
+// DidNotRun, all objects are unchanged. Otherwise repeat the call with the same arguments: it
+// finishes the rewind, and rewinds nothing twice.
 func (c *Client) RewindClass(ctx context.Context, class, at string,
 	opts *RewindClassOptions) (RewoundClass, error) {
 	r := classRewinder{c: c, began: time.Now()}

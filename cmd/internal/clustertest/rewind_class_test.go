@@ -63,7 +63,8 @@ func TestRewindOfClass(t *testing.T) {
 
 	o := run(rewind...)
 	o.Want(t, 0)
-	undo := regexp.MustCompile(`(?m)^undo: \S+\nto undo it, run: \S+ (.*)$`).FindStringSubmatch(o.Stdout)
+	undo := regexp.MustCompile(`(?m)^undo: \S+\nto undo it, run: \S+ (.*)$`).
+		FindStringSubmatch(o.Stdout)
 	if undo == nil || !strings.Contains(o.Stdout, "put 50 objects") {
 		t.Fatalf("it prints %q", o.Stdout)
 	}

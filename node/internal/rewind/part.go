@@ -38,7 +38,8 @@ type part struct {
 	asked    chan struct{}                    // capacity 1; the job may no longer be open
 	prepares chan func(context.Context) error // capacity 1
 	mayClose chan struct{}                    // closed once all shards have read their data
-	sources  *sources                         // of the goroutine that prepares, and then of the one that writes
+
+	sources *sources // of the goroutine that prepares, and then of the one that writes
 
 	// Under the service's lock.
 	report     ShardResponse // of the preparation

@@ -163,7 +163,7 @@ func (s *Service) preparing(id actor.ID) bool {
 		func(j *job) bool { return j.id == id && !j.w.Lost() && j.valid() })
 }
 
-// Closed returns how far the rewinds of this node's first closed objects are, by the objects' names.
+// Closed returns how far the rewinds of this node's first closed objects are.
 func (s *Service) Closed(limit int) (all []transport.RewindResponse) {
 	closed, _ := s.cfg.Host.ClosedObjects()
 	// The thousands that belong to the rewind of a class must not hide a single one that is stuck.

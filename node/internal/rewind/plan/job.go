@@ -25,8 +25,8 @@ type Job struct {
 	Counts transport.RewindCounts `json:"counts"`
 
 	Error string `json:"error,omitempty"` // of a failed job
-	// IsReported says that a command has shown the result. Until then, the same selection means this
-	// job, and not a new one.
+	// IsReported says that a command has shown the result. Until then, the same selection means
+	// this job, and not a new one.
 	IsReported bool `json:"reported,omitempty"`
 }
 
@@ -52,13 +52,13 @@ func KeyOfJob(name string) string {
 // Is reports whether j, which may be nil, is the job with the name.
 func (j *Job) Is(name string) bool { return j != nil && j.Plan.Job == name }
 
-// IsOpen reports whether j, which may be nil, is the job with the name, and can still go either way.
+// IsOpen reports whether j, which may be nil, is the job with the name, and is undecided.
 func (j *Job) IsOpen(name string) bool { return j.Is(name) && j.Undo == "" && j.Error == "" }
 
 // IsPending reports whether j, which may be nil, is decided and not yet reported.
 func (j *Job) IsPending() bool { return j != nil && j.Undo != "" && !j.IsReported }
 
-// repeatTime is how long a command that has changed nothing keeps its restore point for a repetition.
+// repeatTime is how long the repetition of a failed command keeps its restore point.
 const repeatTime = time.Hour
 
 // KeepsMoment reports whether a new command continues with the restore point of j, which may be nil
