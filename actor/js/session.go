@@ -1,7 +1,6 @@
 package js
 
 import (
-	"context"
 	"crypto/rand"
 	"sync"
 	"sync/atomic"
@@ -312,47 +311,4 @@ func (p *party) endCall() {
 			}
 		})
 	}
-}
-
-func (p *party) reviewKeep() {
-	if p.unkept != nil && p.kept+p.running == 0 {
-		close(p.unkept)
-		p.unkept = nil
-	}
-}
-
-// finishCall is request.finish for an entrypoint, which lives on while it or its caller has stubs
-// of the other. Meanwhile it is not work: the calls of those stubs are work of the caller.
-func (r *request) finishCall(caller *instance) {
-	all := &r.in.iso.rt.sessions
-	var unkept chan struct{}
-	all.mu.Lock()
-	if p := all.parties[r.in]; p != nil && p.kept > 0 {
-		unkept = make(chan struct{})
-		p.unkept = unkept
-	}
-	all.mu.Unlock()
-	if unkept == nil {
-		r.finish()
-		return
-	}
-	r.leaveOwner()
-	account := r.from.service.account
-	account.Add(serviceOverhead)
-	go func() {
-		defer account.Release(serviceOverhead)
-		r.in.countRequest(-1)
-		ctx, cancel := context.WithCancel(r.ctx)
-		// The caller's end releases its stubs. This ends the rest, after the calls that return
-		// soon.
-		stop := context.AfterFunc(caller.life, func() {
-			late := time.AfterFunc(restTime, cancel)
-			context.AfterFunc(ctx, func() { late.Stop() })
-		})
-		_ = r.drive(ctx, unkept) // after an error, finish ends the request
-		stop()
-		cancel()
-		r.in.countRequest(1)
-		r.finish()
-	}()
 }

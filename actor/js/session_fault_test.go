@@ -219,6 +219,54 @@ func TestAnEntrypointLivesWhileItHoldsStubsOfItsCaller(t *testing.T) {
 	})
 }
 
+func TestACallbackThatAnEntrypointKeepsEndsWithTheResponse(t *testing.T) {
+	const keep = "this.kept = a.dup()"
+	for name, body := range map[string]string{
+		"alone":                 keep,
+		"after waitUntil":       keep + "; ctx.waitUntil(scheduler.wait(1))",
+		"with a target":         keep + "; return new Counter()",
+		"in a chain":            keep + "; await ctx.exports.Back.run('" + keep + "', a)",
+		"after a shared result": keep + "; await shared.ready",
+	} {
+		t.Run(name, func(t *testing.T) {
+			withPeers(t, func(s site) {
+				var requests sync.WaitGroup
+				for range 20 {
+					s.goIs(&requests, `shared.ready = scheduler.wait(5)
+						await ctx.exports.Back.run("`+body+`", () => {})
+						await scheduler.wait(20)
+						setInterval(() => shared.ticks = (shared.ticks ?? 0) + 1, 100)
+						return 1`, "1")
+				}
+				requests.Wait()
+				synctest.Wait()
+				if left := s.rt.CountSessions(); left != [3]int{} || s.rt.Requests() != 0 {
+					s.t.Errorf("%v is left, with %d requests", left, s.rt.Requests())
+				}
+
+				time.Sleep(time.Minute) // virtual
+				s.is(`return shared.ticks ?? 0`, "0")
+			})
+		})
+	}
+}
+
+func TestAKeptEntrypointMayAwaitItsCallerInWaitUntil(t *testing.T) {
+	withPeers(t, func(s site) {
+		s.is(`shared.ready = scheduler.wait(2000)
+			await ctx.exports.Back.run("a = a.dup(); ctx.waitUntil(shared.ready.then(a).then(" +
+			  "(n) => shared.log.push(n)))", () => 7)
+			await scheduler.wait(20)
+			return 1`, "1")
+		time.Sleep(3 * time.Second) // virtual
+		synctest.Wait()
+		if left := s.rt.CountSessions(); left != [3]int{} {
+			s.t.Errorf("%v is left", left)
+		}
+		s.is(`return settle()`, "[7]")
+	})
+}
+
 func TestExportsAndKeptEntrypointsAreCharged(t *testing.T) {
 	withPeers(t, func(s site) {
 		for peer, least := range map[string]int{room: 100 * 512,

@@ -27,6 +27,8 @@ type request struct {
 	watched atomic.Bool // see tellWatchers
 	holds   atomic.Int32
 	stalled bool // see hangs
+	// rest is the wait for its promises of waitUntil, while stubs keep it: see isOnlyKept.
+	rest atomic.Pointer[wait]
 
 	trigger *triggered // only for Runtime.Event
 

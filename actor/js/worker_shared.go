@@ -54,6 +54,14 @@ func (r *request) hasOperations() bool {
 	return r.in.loop.Pending() > 0 || r.sc.HasNext()
 }
 
+// isOnlyKept reports whether an entrypoint has returned, has no open promise of waitUntil, and
+// lives only for its stubs. It is nobody's waiter: it ends with its caller, so if that waited for
+// it, both would stay for lingerTime.
+func (r *request) isOnlyKept() bool {
+	w := r.rest.Load()
+	return w != nil && w.settled()
+}
+
 // listWaiters returns the requests that may await an operation of r: they have stalled since it
 // began.
 func (r *request) listWaiters() (waiters []*instance) {
@@ -64,7 +72,7 @@ func (r *request) listWaiters() (waiters []*instance) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for other, since := range o.stalled {
-		if r.in.number < since {
+		if r.in.number < since && !other.request.isOnlyKept() {
 			waiters = append(waiters, other)
 		}
 	}
@@ -77,8 +85,8 @@ func (r *request) listWaiters() (waiters []*instance) {
 // A waiter counts until it ends, even if it is woken: its next promise may belong to r as well.
 func (r *request) serveStalled() {
 	waiters, end := r.listWaiters(), time.Now().Add(lingerTime)
-	isAlive := func(in *instance) bool { return in.life.Err() == nil }
-	for slices.ContainsFunc(waiters, isAlive) && isAlive(r.in) && r.hasOperations() &&
+	mayWait := func(in *instance) bool { return in.life.Err() == nil && !in.request.isOnlyKept() }
+	for slices.ContainsFunc(waiters, mayWait) && r.in.life.Err() == nil && r.hasOperations() &&
 		time.Now().Before(end) {
 		if c, ok := r.sc.next(true); !ok {
 			select {
