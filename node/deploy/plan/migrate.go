@@ -30,8 +30,11 @@ type migrator struct {
 	// live has the names in the cluster by those in the code. A new class has none until all
 	// migrations are applied. So a new cluster gets no names for classes that are long gone.
 	live    map[string]string
-	deleted []string // names in the code
-	listed  []string // classes that a migration creates
+	before  map[string]string // live, before the change
+	deleted []string          // names in the code
+	listed  []string          // classes that a migration creates
+	pending []Migration       // the one that is being applied, and those after it
+	history history
 }
 
 // migrate sets the classes and bindings of v, and reports whether the Worker's classes change.
@@ -39,7 +42,8 @@ func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
 	d.takeOver(code)
 	name := d.Worker.Name
 	before, tag := d.Names.live(name), d.Names.Tags[name]
-	m := migrator{draft: d, code: code, live: clone(before)}
+	m := migrator{draft: d, code: code, live: clone(before), before: before,
+		history: d.Names.history(name)}
 	if len(code.Migrations) > 0 && len(code.Declared) > 0 {
 		return false, errors.New("it has both migrations and exports; keep one of the two")
 	}
@@ -58,6 +62,7 @@ func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
 		return false, errClasses
 	}
 	m.warnOfUnusedReservations()
+	d.Names.storeHistory(name, m.history)
 	return tag != d.Names.Tags[name] || !maps.Equal(before, d.Names.live(name)), nil
 }
 
@@ -74,15 +79,23 @@ func (m *migrator) applyList() error {
 				e.Tag)
 		}
 	}
-	if len(list) > 0 && tag != "" && tagged(tag) < 0 {
-		m.warn("the last migration that was applied, %q, is not in the project; applying all", tag)
+
+	applied := tagged(tag) + 1
+	m.history.add(list[:applied])
+	pending, err := m.skipReplay(list[applied:], applied > 0)
+	if err != nil {
+		return err
 	}
-	for _, e := range list[tagged(tag)+1:] {
+
+	for i, e := range pending {
+		m.pending = pending[i:]
 		if err := m.apply(&e); err != nil {
 			return fmt.Errorf("migration %q: %w", e.Tag, err)
 		}
 		m.Names.Tags[m.Worker.Name] = e.Tag
 	}
+	m.pending = nil
+	m.history.add(pending)
 	if m.dev {
 		m.replaceTaken()
 	}
@@ -92,19 +105,24 @@ func (m *migrator) applyList() error {
 // replaceTaken creates anew the classes that takeOver has given to another Worker. Their migrations
 // count as applied, so nothing else would.
 func (m *migrator) replaceTaken() {
-	var classes []string
-	for _, e := range m.code.Migrations {
-		classes = slices.DeleteFunc(classes, func(class string) bool {
-			return slices.Contains(e.Deleted, class) || e.Renamed[class] != ""
-		})
-		classes = slices.AppendSeq(append(classes, e.New...), maps.Values(e.Renamed))
-	}
+	classes := classesAfter(m.code.Migrations)
 	for _, c := range m.Names.Classes {
 		taken := c.Worker != m.Worker.Name && slices.Contains(classes, c.Export)
 		if _, exists := m.live[c.Export]; taken && !exists && m.exports(c.Export) {
 			m.live[c.Export], m.listed = "", append(m.listed, c.Export)
 		}
 	}
+}
+
+// classesAfter returns the names that migrations give to a class, and do not vacate again.
+func classesAfter(list []Migration) (classes []string) {
+	for _, e := range list {
+		classes = slices.DeleteFunc(classes, func(class string) bool {
+			return slices.Contains(e.Deleted, class) || e.Renamed[class] != ""
+		})
+		classes = append(classes, e.filled()...)
+	}
+	return classes
 }
 
 func (m *migrator) apply(e *Migration) error {
@@ -116,7 +134,7 @@ func (m *migrator) apply(e *Migration) error {
 		m.assumeClass(class, "deletes")
 		if !m.delete(class) {
 			errs = append(errs, m.refuse("there is no class %s to delete; %s", class,
-				m.remedy("take it out")))
+				m.misfit("take it out")))
 		}
 	}
 	for _, class := range keys(e.Renamed) {
@@ -128,7 +146,7 @@ func (m *migrator) apply(e *Migration) error {
 			m.live[class] = ""
 		} else if !m.Names.Classes[name].Implicit && !m.dev {
 			errs = append(errs, fmt.Errorf("class %s exists already; %s", class,
-				m.remedy("take it out")))
+				m.misfit("take it out")))
 		}
 		m.listed = append(m.listed, class)
 	}
@@ -147,8 +165,9 @@ func (m *migrator) remedy(edit string) string {
 }
 
 func (m *migrator) transfer(class string) error {
-	return m.refuse("the transfer of class %s is not supported by Ringfence; declare it as a new "+
-		"class", class)
+	return m.refuse("the transfer of class %s is not supported by Ringfence; to keep its objects, "+
+		"leave the class in its Worker, and bind it with script_name; a new class would be empty",
+		class)
 }
 
 func (m *migrator) delete(class string) bool {
@@ -174,10 +193,11 @@ func (m *migrator) rename(renamed map[string]string) error {
 		case to == "":
 			return fmt.Errorf("class %s is renamed, but gets no name; give it one", from)
 		case !exists:
-			return m.refuse("there is no class %s to rename; %s", from, m.remedy("take it out"))
+			return m.refuse("there is no class %s to rename; %s", from, m.misfit("take it out"))
 		case taken:
 			return m.refuse("class %s cannot become %s, which exists; %s", from, to,
-				m.remedy("first delete that one"))
+				m.remedy("if this rename is new, choose another name, or first rename "+to+
+					"; otherwise "+adviceOnOld))
 		}
 		next[to] = name
 	}
@@ -199,7 +219,9 @@ func (m *migrator) applyDeclared() error {
 		case "renamed":
 			if _, exists := m.live[class]; exists {
 				renamed[class] = e.RenamedTo
+				errs = append(errs, m.checkDeclaredRename(class, e.RenamedTo))
 			}
+			m.history.addMove(move{From: class, To: e.RenamedTo})
 		case "transferred", "expecting-transfer":
 			errs = append(errs, m.transfer(class))
 		default:
@@ -210,6 +232,7 @@ func (m *migrator) applyDeclared() error {
 	errs = append(errs, m.rename(renamed))
 	for _, class := range created {
 		if _, exists := m.live[class]; !exists {
+			errs = append(errs, m.checkDeclaredClass(class))
 			m.live[class] = ""
 		}
 	}
@@ -230,8 +253,13 @@ func (m *migrator) addBound() error {
 			m.warn("class %s is deleted, but the binding %s names it; the deployment fails unless "+
 				"the cluster has applied that migration", class, binding)
 		} else if isDeleted {
-			if err := m.refuse("class %s is deleted, but the binding %s names it; remove the "+
-				"binding too", class, binding); err != nil {
+			if err := m.refuse("class %s is deleted, but the binding %s names it; to keep its "+
+				"objects, take the deletion out, or else remove the binding too", class,
+				binding); err != nil {
+				return err
+			}
+		} else if !toGo {
+			if err := m.checkImplicit(binding, class); err != nil {
 				return err
 			}
 		}
@@ -309,7 +337,7 @@ func (m *migrator) gone(class, name string) error {
 func (m *migrator) freeTag() string {
 	for n := len(m.code.Migrations) + 1; ; n++ {
 		tag := fmt.Sprint("v", n)
-		if !slices.ContainsFunc(m.code.Migrations, func(e Migration) bool { return e.Tag == tag }) {
+		if !slices.Contains(m.history.Tags, tag) && tag != m.Names.Tags[m.Worker.Name] {
 			return tag
 		}
 	}

@@ -16,6 +16,7 @@ func TestScriptsSeeMutants(t *testing.T) {
 		"plan.KeepsPending", "plan.AnnouncesTwice", "plan.ForgetsPending",
 		"plan.SplitsMigrations", "plan.RollsOverMigrations", "plan.DropsOldest",
 		"plan.RenamesAnew", "plan.ReusesNames", "plan.AbandonsObjects",
+		"plan.ReplaysMigrations", "plan.RefillsVacatedNames",
 	} {
 		disable := mutants.Enable(t, name)
 		seen := false

@@ -27,7 +27,7 @@ func TestScripts(t *testing.T) {
 //	settings WORKER                   forget WORKER, send-all WORKER VERSION
 //	get URL…                          again ID: may that announcement be repeated?
 //	mail RECIPIENT…                   old-undeploy WORKER
-//	upload WORKER VERSION [OPTION…]
+//	upload WORKER VERSION [OPTION…]   no-history WORKER
 //	name NAME: of the cluster         old-class WORKER CLASS
 //	stored WORKER alone|before|default: it is public, as only a stored table can say
 //	as WORKER COMMAND…: a deployer of that Worker sends it
@@ -73,6 +73,8 @@ func (p *player) do(w []string) {
 		} else {
 			stored.Exposed = Exposure(w[2])
 		}
+	case "no-history":
+		delete(p.t.Names.Tags, w[1]+suffixHistory)
 	case "as":
 		p.scope = &Scope{Workers: w[1:2]}
 		p.do(w[2:])
@@ -324,8 +326,9 @@ func parseCode(version string, options []string) *Code {
 
 func parseMigration(s string) Migration {
 	tag, steps, _ := strings.Cut(s, ":")
+	tag = strings.Replace(tag, "<", " before ", 1) // as for a step that Wrangler sends without a tag
 	m := Migration{Tag: tag, Renamed: map[string]string{}}
-	for step := range strings.SplitSeq(steps, ",") {
+	for step := range strings.FieldsFuncSeq(steps, func(r rune) bool { return r == ',' }) {
 		switch step[0] {
 		case '+':
 			m.New = append(m.New, step[1:])

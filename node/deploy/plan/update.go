@@ -108,6 +108,7 @@ func (n Names) deleteSettings(worker string) {
 	delete(n.Tags, worker+suffixV8)
 	delete(n.Tags, worker+suffixOwnHost)
 	delete(n.Tags, worker+suffixEmail)
+	delete(n.Tags, worker+suffixHistory)
 }
 
 // FindDelay returns the shortest delay of the Worker's deployments after the table with a number.
