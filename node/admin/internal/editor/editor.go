@@ -255,8 +255,18 @@ func (e *Editor) Deploy(ctx context.Context, by string, d *Deployment) (*Deploye
 		return nil, errors.New(`cannot deploy: the request lacks "over"; send the "split" that ` +
 			"came with the files")
 	}
+
+	// An older version brings its own migrations or exports, which would change today's classes.
+	w, v, err := e.find(ctx, &d.Draft)
+	if err != nil {
+		return nil, err
+	} else if v.Era != w.Era {
+		return nil, fmt.Errorf("cannot deploy: a migration has changed the classes since version "+
+			"%s; edit the version that runs now", v.ID)
+	}
+
 	var r *deploy.Result
-	err := e.build(ctx, &d.Draft, func(u *deploy.Upload) (err error) {
+	err = e.build(ctx, &d.Draft, func(u *deploy.Upload) (err error) {
 		// Whoever deployed the version has accepted what it lacks, and an edit adds no binding.
 		r, err = deploy.Deploy(ctx, e.cluster, u, deploy.Options{By: by, Message: d.Message,
 			Percent: d.Percent, Over: d.Over, AllowMissing: true, GuardsRuns: true})
