@@ -89,6 +89,8 @@ type Result struct {
 	ACME bool
 	// Delay is how long busy objects may stay on older code.
 	Delay time.Duration
+	// Withdrawn are the versions with classes that no longer run.
+	Withdrawn []plan.Withdrawn
 
 	// Workflows has the classes of those that it declares or binds, by their names.
 	Workflows map[string]string
@@ -410,6 +412,7 @@ func (d *deployment) describe(p *plan.Pending) {
 			r.Classes[export] = name
 		}
 	}
+	r.Withdrawn = w.ListWithdrawn()
 	d.describeUpdate(p)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -333,7 +334,8 @@ func NewRollback(a *shell.App) *cobra.Command {
 abbreviated. The default is the last version that was fully deployed before the
 newest one.
 
-Storage and secrets are not rolled back. A rollback is never deferred: busy
+Storage and secrets are not rolled back, but the command prints the "rewind"
+that would undo the stopped version's writes. A rollback is never deferred: busy
 objects may lose work, and their WebSockets then close, unless the Worker was
 deployed with --sockets keep.
 
@@ -363,7 +365,7 @@ run would break. --yes skips that check.`,
 		if err != nil {
 			return showStack(a, err)
 		}
-		return writeDeployed(a, "Rolled back "+f.name, result, &f)
+		return writeRolledBack(ctx, a, ops.New(cl, f.Servers, f.Timeout), result, &f)
 	}
 	return c
 }

@@ -63,7 +63,8 @@ func TestDeployCommands(t *testing.T) {
 	text(`export const text = "b"`)
 	c.does("deploy").says(b.Version + " at 100 %")
 	c.answers("", "/", "b,one,sesame")
-	c.does("rollback").says("Rolled back shop: " + a.Version + " at 100 %")
+	c.does("rollback").says("Rolled back shop: "+a.Version+" at 100 %", "has no backup",
+		"rewind --class shop_Counter --version "+b.Version)
 	c.answers("", "/", "a,one,sesame")
 	if r := c.does("rollback", b.Version[:6], "--json").deployed(); r.Version != b.Version {
 		t.Errorf("got %+v, want version %s", r, b.Version)
