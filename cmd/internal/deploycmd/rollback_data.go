@@ -30,9 +30,9 @@ func writeRolledBack(ctx context.Context, a *shell.App, cluster *ops.Client, r *
 	for _, v := range r.Withdrawn {
 		versions = append(versions, v.Version)
 		for _, class := range v.Classes {
-			report.Rewinds = append(report.Rewinds, fmt.Sprintf(
-				"%s rewind --class %s --version %s --at %s", a.Name, ops.ShellWord(class), v.Version,
-				time.UnixMilli(v.Since).UTC().Format(rewindTime)))
+			command := fmt.Sprintf("%s rewind --class %s --version %s --at %s", a.Name,
+				ops.ShellWord(class), v.Version, time.UnixMilli(v.Since).UTC().Format(rewindTime))
+			report.Rewinds = append(report.Rewinds, command)
 		}
 	}
 	if len(versions) > 0 {

@@ -3,6 +3,9 @@
 package workerstest
 
 import (
+	"fmt"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,4 +105,115 @@ func TestInspectShowsTheVersionThatLastWrote(t *testing.T) {
 	c.does("inspect", "Cart/copy").lacks("written by")
 	c.does("rewind", "Cart/written", "--at", point, "--yes")
 	c.does("inspect", "Cart/written").says("written by +version " + good)
+}
+
+func TestRewindSelectsExactlyWhatAVersionWrote(t *testing.T) {
+	t.Parallel()
+	// All writes between two restore points share a section of the log.
+	c, _ := startCarts(t, func(o *local.Options) { o.Flags = append(o.Flags, "--backup-every=1h") })
+	for _, key := range strings.Fields("read reverted cleared large armed alarm deleted rewound " +
+		"overwritten constructed good") {
+		c.visit(key + "/write")
+	}
+	c.visit("alarm/arm")
+	bad := c.release("bad")
+	c.visit("before/write", "both/write", "replaced/put", "stale/write")
+	point := c.takePoint()
+
+	c.visit("both/write", "replaced/put", "created/write", "cleared/clear", "large/large",
+		"armed/arm", "overwritten/put", "rewound/write", "reverted/revert")
+	c.answers("", "/read/read", "good")
+	c.does("schedule", "run", "Cart/alarm", "--alarm")
+	c.awaitOutput(true, "version "+bad, "inspect", "Cart/alarm")
+	c.does("delete", "Cart/deleted", "--yes")
+
+	c.release("fixed")
+	c.visit("replaced/put", "overwritten/put", "stale/write", "good/write")
+	c.does("rewind", "Cart/rewound", "--at", point, "--yes")
+	c.does("rollback", bad)
+	c.answers("", "/constructed/read", "bad")
+
+	rewind := []string{"rewind", "--class", "Cart", "--at", point}
+	ofBad := slices.Concat(rewind, []string{"--version", bad[:6]})
+	written := strings.Fields("both replaced created cleared large armed overwritten alarm " +
+		"constructed")
+	c.does(append(ofBad, "--dry-run")...).lists(written...)
+	c.does(append(ofBad, "--dry-run", "--prefix", "c")...).
+		lists("created", "cleared", "constructed")
+	c.does(append(rewind, "--dry-run")...).lists(append(written, "deleted", "stale", "good")...)
+	c.refuses(append(rewind, "--dry-run", "--version", "0000000")...).says("has no version")
+
+	c.does(append(ofBad, "--yes")...).says(`\b9 objects`, `\b2\b.*later`)
+	c.does(append(ofBad, "--dry-run")...).lists()
+	c.answers("", "/cleared/read", "good")
+	c.visit("both/write")
+	c.does(append(ofBad, "--dry-run")...).lists("both")
+}
+
+func TestPageOnABadRelease(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/bad-release.md")
+	check(t, err)
+	var steps []string
+	for _, m := range regexp.MustCompile(`(?m)^    ringfence (.*)`).FindAllSubmatch(page, -1) {
+		steps = append(steps, string(m[1]))
+	}
+	if len(steps) != 6 {
+		t.Fatalf("the page has %d commands, want 6", len(steps))
+	}
+
+	c, _ := startCarts(t)
+	var keys, damaged []string
+	for i := range 100 {
+		keys = append(keys, fmt.Sprint("cart", i))
+		c.visit(keys[i] + "/write")
+	}
+	c.takePoint()
+	holds := func(total string, keys []string) {
+		t.Helper()
+		for _, key := range keys {
+			c.answers("", "/"+key+"/read", total)
+		}
+	}
+
+	// The page's examples give way to what earlier commands have printed.
+	var printed []string
+	follow := func(step int, more ...string) ran {
+		t.Helper()
+		line := strings.NewReplacer(printed...).Replace(steps[step])
+		return c.does(append(strings.Fields(line), more...)...)
+	}
+	adopt := func(r ran, pattern string) {
+		t.Helper()
+		re := regexp.MustCompile(pattern)
+		example, real := re.FindString(string(page)), re.FindString(r.says(pattern).errors+r.out)
+		printed = append(printed, example, real)
+	}
+
+	c.edit("bad")
+	canary := follow(0, "--json").deployed().Split.Next
+	for _, key := range keys {
+		c.visit(key + "/write")
+		if _, total, _ := fetch(c.All[0], "", "/"+key+"/read"); total == "bad" {
+			damaged = append(damaged, key)
+		}
+	}
+	if len(damaged) == 0 {
+		t.Fatal("the canary has written nothing")
+	}
+	printed = append(printed, "/ann", "/"+damaged[0])
+	follow(1).says("written by +version " + canary)
+
+	rolledBack := follow(2).says("The writes of version " + canary + " remain.\nTo undo them")
+	adopt(rolledBack, `--class Cart --version \w+ --at \S+`)
+	follow(3).lists(damaged...)
+	holds("bad", damaged)
+
+	adopt(follow(4, "--yes"), `--class Cart --at \S+ --undo`)
+	holds("good", keys)
+	follow(3).lists()
+
+	follow(5, "--yes")
+	holds("bad", damaged)
+	follow(3).lists(damaged...)
 }

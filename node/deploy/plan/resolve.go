@@ -21,7 +21,8 @@ func (t *Table) ResolveVersion(class, want string) (string, error) {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return "", fmt.Errorf("several versions of %s begin with %s; give more digits", w.Name, want)
+		return "", fmt.Errorf("several versions of %s begin with %s; give more digits",
+			w.Name, want)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {

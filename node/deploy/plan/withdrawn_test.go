@@ -38,7 +38,8 @@ func TestVersionMustBelongToTheClass(t *testing.T) {
 		Names: Names{Classes: map[string]Class{"shop_Cart": {Worker: "shop"}, "Counter": {}}},
 		Workers: map[string]*Worker{
 			"shop": {Versions: []Version{{ID: "ab12"}, {ID: "ab34"}},
-				History: []Deployment{{Split: Split{Stable: "ef56"}}, {Split: Split{Stable: "ab12"}}}},
+				History: []Deployment{{Split: Split{Stable: "ef56"}},
+					{Split: Split{Stable: "ab12"}}}},
 			"blog": {Versions: []Version{{ID: "cd78"}}},
 		}}
 	for _, c := range []struct{ class, version, want string }{
