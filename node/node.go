@@ -144,6 +144,9 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
 		return n.client.Find(ctx, q)
 	}
+	if cfg.From == nil { // copies have no history, and that of their sources is not theirs
+		opts.Bookmarks = func() host.Bookmarks { return n.rewinds.Bookmarks() }
+	}
 	if cfg.SQLMemory > 0 {
 		resources.SetBudget(int64(cfg.SQLMemory))
 	}

@@ -25,7 +25,8 @@ func (r *run) planContents(
 	if err != nil {
 		return nil, b.workFailed(err)
 	}
-	f := contents.Facts{Closed: s.knownClosed(id), Waiting: b.waiting(), Uses: r.usesWork(),
+	_, closed := s.closed.get(id) // a deletion also cancels a restore that is pending
+	f := contents.Facts{Closed: closed, Waiting: b.waiting(), Uses: r.usesWork(),
 		ClassVersion: versions[id.Class], Origin: s.work.office.Origin(), Now: nowMilli(),
 		Nonce: rand.Uint64, CheckReply: new(ledger.Record).Decode, IsUpgraded: s.h.opts.isUpgraded(),
 		ExpireKeys: r.keyTerms().Expire}

@@ -1,6 +1,8 @@
 package host
 
 import (
+	"errors"
+
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/admission"
 	"github.com/ringfence/ringfence/actor/host/quarantine"
@@ -36,7 +38,7 @@ func (f *findings) readAtStart(r *run) {
 	}
 	_, isTask := r.kind.(task)
 	_, byOperator := r.kind.(*chore)
-	closed, expired := s.knownClosed(r.Object), false
+	closed, expired := b.isClosed(), false
 	if !closed && s.work.using.known()[r.Object.Class] && err == nil {
 		expired, err = r.work().Expired(nowMilli())
 		expired = expired && !s.h.opts.doubtsClock()
@@ -77,6 +79,9 @@ func (f *findings) readForConstructor(r *run) {
 	if f.err = r.fetch(); f.err != nil {
 		return
 	}
+	if f.err = r.takeRestoreFailure(); f.err != nil {
+		return
+	}
 	unfinished, err := r.s.unfinished.load(r.s.lease)
 	if err == nil {
 		f.version, err = r.readVersion()
@@ -110,7 +115,9 @@ func (r *run) admit(f *findings) ending {
 		if due, ok := r.kind.(dueKind); ok {
 			due.await(closedPause)
 		}
-		err = closedError(r.Object)
+		if err = r.s.refuseClosed(r.Object); errors.Is(err, errRestoring) {
+			r.noteRefusal() // its caller sends it again
+		}
 	case admission.RefuseQuarantined:
 		// As a failure, the schedule of a workflow would wait for its retry after a deployment.
 		_, isAlarm := r.kind.(*alarmEvent)

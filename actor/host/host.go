@@ -33,6 +33,8 @@ type Options struct {
 	// Fetch, if set, supplies an object's data before its first event here. The event waits for it,
 	// and fails if Fetch does.
 	Fetch Fetch
+	// Bookmarks finds restore points for the code of objects. If it is nil, there is no backup.
+	Bookmarks func() Bookmarks
 	// NoAutostart makes the host ignore actor.Autostart.
 	NoAutostart bool
 	// Skim checks the bytes of an argument before they are decoded into a value of the type, and
@@ -416,7 +418,7 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 		return nil, c.cycle()
 	}
 	if !inner && sh.knownClosed(c.Object) { // it must not wait behind an event that does not end
-		return nil, closedError(c.Object)
+		return nil, sh.refuseClosed(c.Object)
 	}
 	r := &run{call: c, kind: k, class: cl, method: m, s: sh}
 	quiet := cl == h.family && cl.isQuiet(c.Method)

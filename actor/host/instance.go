@@ -36,6 +36,7 @@ const (
 	guardDeadline                    // see GuardDeadline
 	isDropped                        // see construction
 	hadSection                       // see takeSection
+	restoresNext                     // see RestoreNextSession
 )
 
 func (b *instance) has(flag uint32) bool { return b.flags.Load()&flag != 0 }

@@ -177,6 +177,9 @@ func (w *Rewinding) Clear(undo string) error {
 		if o.Importing {
 			ws = append(ws, shard.Write{Key: shard.ImportKey(w.id.Class, w.id.Key), Delete: true})
 		}
+		if err == nil {
+			ws, err = w.keepPromise(ws, undo)
+		}
 		rec := w.rec
 		rec.Undo = undo
 		return append(ws, w.recordWrite(&rec)), err

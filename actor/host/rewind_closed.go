@@ -117,8 +117,8 @@ func (s *ownedShard) knownClosed(id actor.ID) bool {
 	if s.closed.empty() {
 		return false
 	}
-	_, closed := s.closed.get(id)
-	return closed
+	rec, closed := s.closed.get(id)
+	return closed && s.findSession(id, rec) == nil
 }
 
 // closedPause is how many milliseconds what is due of a closed object waits between two attempts.
@@ -145,7 +145,9 @@ func (h *Host) ClosedObjects() (all []Closed, more <-chan struct{}) {
 				"error", err)
 		}
 		for id, rec := range s.closed.all() {
-			all = append(all, Closed{s.lease.Shard(), id, rec})
+			if s.findSession(id, rec) == nil {
+				all = append(all, Closed{s.lease.Shard(), id, rec})
+			}
 		}
 	})
 	return all, h.maybeClosed

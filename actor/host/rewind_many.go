@@ -64,7 +64,7 @@ func (m *ShardRewinding) Close(ids []actor.ID,
 		}
 		err := m.note(ids[0], func() (ws []shard.Write) {
 			for _, id := range ids {
-				if old, closed := m.s.closed.get(id); !closed {
+				if old, closed := m.s.closed.get(id); !closed || old.IsPending() {
 					ws = append(ws, shard.Write{Key: shard.RewindKey(id.Class, id.Key), Value: value})
 				} else if old.Job != m.job {
 					taken[id] = old

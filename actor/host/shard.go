@@ -45,6 +45,7 @@ type ownedShard struct {
 	book        atomic.Pointer[ticket.Book] // nil until loaded; its methods need the lock
 	unfinished  mirror[actor.ID, string]    // the name of each unfinished import
 	closed      closedSet                   // see rewind_closed.go
+	restores    restores                    // see bookmark.go
 	sockets     map[actor.ID]*sockets       // WebSockets by object; nil until used
 	revocations uint64                      // see needSockets
 	opened      time.Duration               // by Host.clock
@@ -320,6 +321,7 @@ func (s *ownedShard) dropped(a *tenure.Activation) {
 		s.h.live.Add(-1)
 	}
 	s.endLifetime(instanceOf(a))
+	instanceOf(a).endSession()
 	if len(s.onDrop) > 0 {
 		s.callOnDrop(instanceOf(a))
 	}

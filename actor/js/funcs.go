@@ -38,6 +38,7 @@ func stepFuncs() []map[string]stepFunc {
 		continuationFuncs,
 		sectionFuncs,
 		storageFuncs,
+		bookmarkFuncs,
 		callFuncs(),
 		sessionFuncs(),
 		fetchFuncs(),

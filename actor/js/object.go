@@ -188,6 +188,9 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 	if o.in != nil { // it must have closed its sockets before the next one has any
 		o.in.end(nil)
 	}
+	if err := o.host.BeginSession(ctx); err != nil {
+		return nil, err
+	}
 	if err := o.awaitRoom(ctx); err != nil {
 		return nil, err
 	}

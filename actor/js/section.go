@@ -12,12 +12,14 @@ import (
 type section struct {
 	operation
 	kind int
+	find findBookmark // nil unless kind is bookmarking
 }
 
 const (
 	blocking    = iota // blockConcurrencyWhile
 	transaction        // storage.transaction
 	syncing            // storage.sync
+	bookmarking        // see bookmarkFuncs
 )
 
 // maxDepth is how deep sections nest. The host allows one more, for that of the constructor.
@@ -40,7 +42,7 @@ func sectionOf(kind int) stepFunc {
 		}
 		op, err := s.begin(a)
 		if err == nil {
-			s.sections = append(s.sections, section{op, kind})
+			s.sections = append(s.sections, section{operation: op, kind: kind})
 		}
 		return nil, err
 	}
@@ -68,7 +70,13 @@ func (sc *scope) runSections(ctx context.Context, queue []section) error {
 			continue
 		}
 
-		failure, broken := sc.section(ctx, s)
+		var result any
+		var failure, broken error
+		if s.kind == bookmarking {
+			result, failure = sc.bookmark(ctx, s.find)
+		} else {
+			failure, broken = sc.section(ctx, s)
+		}
 		if broken == nil {
 			broken = sc.submit(ctx)
 		}
@@ -77,7 +85,7 @@ func (sc *scope) runSections(ctx context.Context, queue []section) error {
 			return broken
 		}
 
-		c := s.settlement(nil, failure)
+		c := s.settlement(result, failure)
 		sc.in.mu.Lock()
 		c.lineage = s.endLocked()
 		sc.in.mu.Unlock()

@@ -21,6 +21,8 @@ func TestManualHasEveryRecordWithItsTraits(t *testing.T) {
 		switch byte(number) {
 		case shard.MetaFolding: // no tool meets it: see whole_test.go
 			continue
+		case shard.MetaUndos: // see bookmarks_test.go
+			continue
 		case shard.MetaHashes, shard.MetaSweep: // see keys_older_test.go
 			continue
 		case shard.MetaWriter: // only a Worker's objects have it: see workerstest/recovery_test.go

@@ -37,6 +37,12 @@ func parseBookmark(s string) (w When, ok bool) {
 	return w, ok
 }
 
+// IsBookmark reports whether s has the form of a bookmark.
+func IsBookmark(s string) bool {
+	_, ok := parseBookmark(s)
+	return ok
+}
+
 // checkCluster refuses another cluster's bookmark, whose name means an unrelated state here.
 func (w When) checkCluster(c ring.ClusterID) error {
 	if strings.HasPrefix(c.String(), w.cluster) {

@@ -57,6 +57,7 @@ var records = []Record{
 	{MetaSweep, "sweep of older keys", Work | Restored},
 	// Not Exported or CopiedAs: the version has not written the copy.
 	{MetaWriter, "last writer", Small | Expires | Rewound | Restored},
+	{MetaUndos, "undo points", Small}, // of this cluster's backup
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 

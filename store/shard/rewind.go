@@ -23,11 +23,19 @@ type Rewind struct {
 	// Job names the rewind of a class that has closed the object, if any. That has no ticket: Token
 	// is the one under which the object was closed, and Number is 0.
 	Job string
+
+	// Promise is empty unless the object's own code has asked for the rewind. Then it is the
+	// bookmark that the code was given for Undo, and the object closes only when its session ends.
+	Promise string
 }
+
+// IsPending reports whether the object's code has asked for the rewind, and its data is untouched.
+func (r Rewind) IsPending() bool { return r.Promise != "" && r.Undo == "" }
 
 const (
 	rewindFormat      = 1
 	classRewindFormat = 2 // adds Job; needs ring.Format080
+	promiseFormat     = 3 // adds Promise instead; needs ring.Format080
 )
 
 // AppendRewind appends the stored form of a record.
@@ -35,6 +43,8 @@ func AppendRewind(b []byte, r Rewind) []byte {
 	format, texts := byte(rewindFormat), []string{r.Moment, r.From, r.Undo}
 	if r.Job != "" {
 		format, texts = classRewindFormat, append(texts, r.Job)
+	} else if r.Promise != "" {
+		format, texts = promiseFormat, append(texts, r.Promise)
 	}
 
 	b = append(append(b, format), r.Cluster[:]...)
@@ -50,15 +60,18 @@ func DecodeRewind(b []byte) (Rewind, error) {
 	var r Rewind
 	d := decode.Reader{Rest: b}
 	format := byte(rewindFormat)
-	if len(b) > 0 && b[0] == classRewindFormat {
-		format = classRewindFormat
+	if len(b) > 0 && (b[0] == classRewindFormat || b[0] == promiseFormat) {
+		format = b[0]
 	}
 	d.Format(format)
 	copy(r.Cluster[:], d.Take(uint64(len(r.Cluster))))
 	r.Token, r.Number = Token(d.Uvarint()), d.Uvarint()
 	r.Moment, r.From, r.Undo = string(d.Bytes()), string(d.Bytes()), string(d.Bytes())
-	if format == classRewindFormat {
+	switch format {
+	case classRewindFormat:
 		r.Job = string(d.Bytes())
+	case promiseFormat:
+		r.Promise = string(d.Bytes())
 	}
 	if err := d.End("the record of a rewind"); err != nil {
 		return Rewind{}, err

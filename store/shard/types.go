@@ -202,6 +202,8 @@ const (
 	MetaSweep  byte = 16 // when the next of those are removed
 	// MetaWriter has the version of the Worker that last wrote the object: see Stamp.
 	MetaWriter byte = 17
+	// MetaUndos has the undo points of the rewinds that its code has asked for: see AddUndo.
+	MetaUndos byte = 18
 	// MetaPages begins the keys of the object's pages, which are not records of the host: see
 	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
 	MetaPages byte = 128

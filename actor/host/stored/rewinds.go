@@ -16,6 +16,9 @@ func Closed(r shard.Reader, id actor.ID) (*shard.Rewind, error) {
 		return nil, err
 	}
 	rec, _ := shard.DecodeRewind(b)
+	if rec.IsPending() { // its session may last for days, and its data is whole
+		return nil, nil
+	}
 	return &rec, nil
 }
 

@@ -121,6 +121,10 @@ type Script interface {
 	NoteStatus(ctx context.Context, status int)
 	NoteMember(ctx context.Context, path string)
 	NoteConstructor(ctx context.Context, thrown string)
+	CurrentBookmark(context.Context) (string, error)
+	BookmarkForTime(context.Context, time.Time) (string, error)
+	RestoreNextSession(ctx context.Context, bookmark string) (undo string, _ error)
+	BeginSession(context.Context) error
 }
 
 // Lease is the lease under which an activation runs. Any goroutine may use it, without an event.

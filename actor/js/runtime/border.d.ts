@@ -141,6 +141,9 @@ export interface Host {
   transaction(op: Op<null>, context: number): void
   block(op: Op<null>, context: number): void
   sync(op: Op<null>, context: number): void
+  currentBookmark(op: Op<string>, context: number): void
+  bookmarkForTime(op: Op<string>, context: number, millis: number): void
+  restoreNextSession(op: Op<string>, context: number, bookmark: string): void
 
   // The Cache API: see internal/cache/funcs.go.
   matchCache(op: Op<[status: number, statusText: string, lines: string, encoded: boolean,

@@ -1,5 +1,5 @@
 // The storage of an object, its transactions and its critical sections.
-import { begin, bound, expect, handlers, host, nextNumber, unsupported } from "./host.js"
+import { begin, bound, expect, handlers, host, nextNumber } from "./host.js"
 import { SqlStorage } from "./sql.js"
 import { Operations, SyncKvStorage } from "./storage-keys.js"
 import { noteChange } from "./storage-list.js"
@@ -103,16 +103,26 @@ export class DurableObjectStorage extends Operations {
     return work.value
   }
 
-  getCurrentBookmark() {
-    return Promise.reject(unsupported("getCurrentBookmark"))
+  async getCurrentBookmark() {
+    return begin(host.currentBookmark, this.#context.number)
   }
 
-  getBookmarkForTime() {
-    return Promise.reject(unsupported("getBookmarkForTime"))
+  /** @param {Date | number} timestamp */
+  async getBookmarkForTime(timestamp) {
+    const isTime = timestamp instanceof Date || typeof timestamp === "number"
+    const millis = isTime ? new Date(timestamp).getTime() : NaN
+    if (Number.isNaN(millis)) {
+      throw new TypeError("getBookmarkForTime() needs a valid Date, or milliseconds since 1970.")
+    }
+    return begin(host.bookmarkForTime, this.#context.number, millis)
   }
 
-  onNextSessionRestoreBookmark() {
-    return Promise.reject(unsupported("onNextSessionRestoreBookmark"))
+  /** @param {string} bookmark */
+  async onNextSessionRestoreBookmark(bookmark) {
+    if (typeof bookmark !== "string") {
+      throw new TypeError("onNextSessionRestoreBookmark() needs a bookmark, which is a string.")
+    }
+    return begin(host.restoreNextSession, this.#context.number, bookmark)
   }
 }
 

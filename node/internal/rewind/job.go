@@ -39,6 +39,8 @@ type job struct {
 	began  time.Time
 	done   chan struct{}
 
+	hasFailed bool // see abandon
+
 	// Under the service's lock.
 	report transport.RewindResponse
 	ended  time.Time
@@ -133,7 +135,7 @@ func (j *job) work(ctx context.Context) (result transport.RewindResponse, known 
 		switch rec, mine := j.w.Record(); {
 		case !mine:
 			return result, j.valid()
-		case rec.Undo == "" && j.w.Abandon(j.encode(result)) == nil:
+		case rec.Undo == "" && j.abandon(ctx, result, err):
 			return result, true
 		case j.status().Error != result.Error:
 			j.s.cfg.Logger.Error("cannot finish a rewind", "effect", "the object stays closed",

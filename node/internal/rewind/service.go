@@ -55,6 +55,8 @@ type Service struct {
 	// largeWriters is a semaphore for their large batches.
 	largeWriters chan struct{}
 
+	bookmarks *bookmarks
+
 	ctx  context.Context // of the jobs; ends with Run
 	stop context.CancelFunc
 	wg   sync.WaitGroup
@@ -83,6 +85,7 @@ func New(cfg Config) *Service {
 		readers: make(chan struct{}, maxReaders), writers: make(chan struct{}, maxWriters),
 		largeWriters: make(chan struct{}, maxLargeWriters), parts: map[partKey]*part{},
 		selections: map[selectionKey]*selection{}}
+	s.bookmarks = newBookmarks(s)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
 }

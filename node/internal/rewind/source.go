@@ -64,7 +64,7 @@ func (s *Service) findMoment(ctx context.Context, object, at string,
 	}
 	var from actor.ID
 	from.Class, from.Key, _ = strings.Cut(object, "/")
-	p, err := point(ctx, s.cfg.Backup.Bucket(), s.cfg.Cluster(), from, at, now)
+	p, err := s.findOwnPoint(ctx, from, at, now)
 	switch {
 	case err == nil:
 		return p, nil
