@@ -31,7 +31,7 @@ type RewindStep string
 
 // The steps. Only StepRun changes objects.
 const (
-	StepPlan   RewindStep = "plan"   // returns the plan, which all other steps need
+	StepPlan   RewindStep = "plan"   // until the state is RewindFound; all steps need its plan
 	StepCount  RewindStep = "count"  // until the state is RewindFound
 	StepList   RewindStep = "list"   // returns the selected keys, from Next on
 	StepRun    RewindStep = "run"    // until the state is RewindDone, RewindFailed or RewindUnknown

@@ -318,6 +318,20 @@ func TestClassRewindWithoutAnUndoChangesNothing(t *testing.T) {
 	})
 }
 
+func TestClassRewindWaitsForSlowRestorePoints(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		c, delay := startWithSlowBucket(t, memos(nil))
+		keys := memoKeys("m", 8)
+		good := corruptMemos(t, c, keys)
+		delay(8 * time.Second)
+		mustRewindMemos(t, c, good, client.RewindClassOptions{})
+		wantMemos(t, c, keys, "a")
+		delay(0)
+	})
+}
+
 func TestRewindsOfAClassAtOnce(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()

@@ -132,7 +132,7 @@ func (r *classRewinder) report() error {
 }
 
 func (r *classRewinder) count(ctx context.Context) error {
-	a, err := r.ask(ctx, transport.StepPlan)
+	a, err := r.poll(ctx, transport.StepPlan)
 	if err != nil {
 		return err
 	}

@@ -134,6 +134,7 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 
 func showClassRewind(p *shell.Progress, step string, done, total int64) {
 	text := cmp.Or(map[string]string{
+		"waiting": "waiting for a new restore point",
 		"reading": "reading the backup",
 		"closing": "waiting for the objects' events to end, and for a restore point as the undo",
 		"writing": "writing the objects",

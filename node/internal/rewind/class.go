@@ -20,7 +20,7 @@ import (
 // others still hear of the command while one shard has no owner.
 const roundTime = 2500 * time.Millisecond
 
-// classStep is one step of the rewind of a class. It runs on any node, and keeps no state.
+// classStep is one step of the rewind of a class. It runs on any node.
 type classStep struct {
 	s *Service
 	*transport.ClassRewindRequest
@@ -48,8 +48,10 @@ func (c *classStep) take(ctx context.Context) error {
 		return errors.New("the node has no backup; start all nodes with --backup")
 	case c.Undo && c.Version != "":
 		return errors.New("an undo selects its objects itself; leave out the version")
-	case c.Step == transport.StepPlan:
+	case c.Step == transport.StepPlan && p.Job == "":
 		return c.plan(ctx)
+	case c.Step == transport.StepPlan && len(p.Job) <= maxName:
+		return c.completePlan(ctx)
 	case plan.KeyOfJob(p.Job) != plan.JobKey(c.RewindSelection) || !isName(p.Moment) ||
 		!isName(p.Until) || max(len(p.Job), len(p.Moment), len(p.Until)) > maxName ||
 		(p.Version == "") != (c.Version == ""):
@@ -84,7 +86,7 @@ func (c *classStep) plan(ctx context.Context) (err error) {
 		return err
 	}
 	if old.job.IsPending() && !c.DryRun {
-		c.describe(transport.RewindWriting, old.job)
+		c.describe(transport.RewindFound, old.job)
 		return nil
 	}
 
@@ -104,11 +106,20 @@ func (c *classStep) plan(ctx context.Context) (err error) {
 		return err
 	}
 	p.Moment, p.Time = from.Bookmark, from.Time.UTC()
-	if p.Until, err = c.s.cfg.Backup.Now(ctx); err != nil { // so that the newest writes count
-		return transport.Refuse(cmp.Or(transport.CodeOf(err), transport.CodeBusy),
-			"the backup has no new restore point (%v); run doctor", err)
+	c.Plan, c.out.Notes = p, from.Notes
+	return c.completePlan(ctx)
+}
+
+// completePlan adds a new restore point, so that the newest writes count.
+func (c *classStep) completePlan(ctx context.Context) error {
+	until, err := c.s.pollMoment(ctx, c.Plan.Job)
+	if err != nil {
+		return fmt.Errorf("the backup has no new restore point (%v); run doctor", err)
 	}
-	c.out.State, c.out.Plan, c.out.Notes = transport.RewindFound, p, from.Notes
+	c.out.State, c.out.Plan = transport.RewindFound, c.Plan
+	if c.out.Plan.Until = until; until == "" {
+		c.out.State = transport.RewindWaiting
+	}
 	return nil
 }
 
@@ -246,17 +257,22 @@ func (c *classStep) decide(ctx context.Context, open jobRecord) (jobRecord, erro
 	}
 
 	// The undo must begin after all shards have settled. An earlier one would lack what the last
-	// events have acknowledged, and that would be lost forever.
-	undo, err := c.s.takeMoment(ctx)
-	if err != nil {
-		c.out.State, c.out.Error = transport.RewindStuck, err.Error()
-		return open, nil
-	}
+	// events have acknowledged, and that would be lost forever. So a new owner means a new undo.
 	next := *open.job
-	next.Undo, next.Counts = undo, r.sum.Counts
 	for _, one := range r.responses {
 		next.Tokens = append(next.Tokens, one.Token)
 	}
+	undo, err := c.s.pollMoment(ctx, fmt.Sprint(c.Plan.Job, next.Tokens))
+	if err != nil {
+		next.Error = fmt.Sprintf("the backup has no restore point for the undo (%.2000v); "+
+			"run doctor", err)
+		return c.s.swapJob(ctx, open, next)
+	} else if undo == "" {
+		c.out.State = transport.RewindClosing
+		return open, nil
+	}
+
+	next.Undo, next.Counts = undo, r.sum.Counts
 	now, err := c.s.swapJob(ctx, open, next)
 	if err == nil && now.job.Is(c.Plan.Job) && now.job.Undo == undo {
 		caller := actor.Caller(ctx)

@@ -65,6 +65,7 @@ type Service struct {
 	jobs       map[jobKey]*job
 	parts      map[partKey]*part
 	selections map[selectionKey]*selection
+	moments    map[string]*newMoment
 }
 
 // jobKey names one rewind under one token of its shard.
@@ -84,7 +85,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, slot: make(chan struct{}, 1), jobs: map[jobKey]*job{},
 		readers: make(chan struct{}, maxReaders), writers: make(chan struct{}, maxWriters),
 		largeWriters: make(chan struct{}, maxLargeWriters), parts: map[partKey]*part{},
-		selections: map[selectionKey]*selection{}}
+		selections: map[selectionKey]*selection{}, moments: map[string]*newMoment{}}
 	s.bookmarks = newBookmarks(s)
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	return s
