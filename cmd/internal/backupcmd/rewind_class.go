@@ -63,12 +63,6 @@ func (r *classRewind) checkArgs(c *cobra.Command, args []string) error {
 	case r.opts.Undo && c.Flags().Changed("version"):
 		return shell.Usagef(c, "--undo selects its objects itself; leave out --version")
 	}
-	// An empty variable must not select the whole class.
-	for _, name := range []string{"prefix", "version"} {
-		if f := c.Flag(name); f.Changed && f.Value.String() == "" {
-			return shell.Usagef(c, "--%s is empty; to select all objects, leave it out", name)
-		}
-	}
 	return nil
 }
 

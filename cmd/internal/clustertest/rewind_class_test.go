@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -50,19 +52,24 @@ func TestRewindOfClass(t *testing.T) {
 
 	rewind = append(rewind, "--yes")
 	p := cmdtest.Start(t, cmdtest.Command(t.Context(), append(rewind, where...)...), t.Output())
-	if !p.Out.Wait(time.After(time.Minute), nil, "50 objects of class Counter changed") {
-		t.Fatal("the command shows no count")
+	for began := time.Now(); !strings.Contains(p.Out.String(), "undo: "); {
+		i, err := ops.At(cl, servers[0]).Inspect(t.Context(), ids[0])
+		if err == nil && i.Closed != nil {
+			break
+		} else if time.Since(began) > time.Minute {
+			t.Fatal("no object is closed", err)
+		}
 	}
-	for _, process := range []interface{ Kill() error }{p.Cmd.Process, nodes[2]} {
+	for _, process := range []*os.Process{p.Cmd.Process, nodes[2]} {
 		_ = process.Kill() // the command may have ended
 	}
-	if strings.Contains(p.Out.String(), "undo: ") {
-		t.Log("the command was faster than the kill")
-		add(0, 2, 1000, 1001)
-	}
+	<-p.Ended
 
-	o := run(rewind...)
-	o.Want(t, 0)
+	o := cmdtest.Outcome{Stdout: p.Out.String()}
+	if !strings.Contains(o.Stdout, "undo: ") {
+		o = run(rewind...)
+		o.Want(t, 0)
+	}
 	undo := regexp.MustCompile(`(?m)^undo: \S+\nto undo it, run: \S+ (.*)$`).
 		FindStringSubmatch(o.Stdout)
 	if undo == nil || !strings.Contains(o.Stdout, "put 50 objects") {

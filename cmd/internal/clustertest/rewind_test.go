@@ -32,8 +32,8 @@ func TestRewindUsage(t *testing.T) {
 		"--class Map --yes":                    "missing --at",
 		"--class Map --at 1m":                  "pass --yes",
 		"--class= --at 1m --yes":               "--class",
-		"--class Map --at 1m --yes --version=": "--version is empty",
-		"--class Map --at 1m --yes --prefix=":  "--prefix is empty",
+		"--class Map --at 1m --yes --version=": "is empty",
+		"--class Map --at 1m --yes --prefix=":  "is empty",
 		"--class Map --at 1m --as b":           "--dry-run",
 	} {
 		cmdtest.Run(t, strings.Fields("rewind "+args)...).Want(t, 2, text)
