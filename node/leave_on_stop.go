@@ -5,17 +5,24 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // Stopping is closed when the node begins to hand its shards over and stop, which takes
 // Config.DrainTimeout and a few seconds at most. With Config.LeaveOnStop, that follows the leave.
 func (n *Node) Stopping() <-chan struct{} { return n.stopping }
 
-// leaveOnStop waits until the node is told to stop, has it leave the cluster, and then stops it.
-// ctx ends when the node stops for another reason.
-func (n *Node) leaveOnStop(ctx context.Context, told <-chan struct{}) {
+// announceStop is for every node that is told to stop, because another one may be leaving.
+func (n *Node) announceStop(ctx context.Context) {
+	if c := n.inbound.control.Load(); c != nil && n.CheckFormat(ring.Format080) == nil {
+		c.AnnounceStop(ctx)
+	}
+}
+
+// leaveOnStop has a node that was told to stop leave the cluster, and then stops it. ctx ends when
+// the node stops for another reason.
+func (n *Node) leaveOnStop(ctx context.Context) {
 	defer n.stop(nil)
-	<-told
 	if ctx.Err() != nil || n.engine.Identity().Cluster.IsZero() {
 		return
 	}

@@ -103,9 +103,15 @@ func (n *Node) run(ctx context.Context) error {
 	wg.Go(func() { n.security.watch(serving) })
 	wg.Go(func() { n.tokens.Follow(serving) })
 	wg.Go(func() { n.saveErrors(serving) })
-	if n.cfg.LeaveOnStop {
-		wg.Go(func() { n.leaveOnStop(ctx, draining.Done()) })
-	}
+	wg.Go(func() {
+		<-draining.Done()
+		if caller.Err() != nil {
+			n.announceStop(serving)
+		}
+		if n.cfg.LeaveOnStop {
+			n.leaveOnStop(ctx)
+		}
+	})
 	isNew := n.engine.Identity().Cluster.IsZero() // a restored directory has its ID already
 	if err = n.join(ctx); err == nil && ctx.Err() == nil && isNew {
 		n.guardFounding(ctx, &wg)

@@ -139,6 +139,7 @@ var Requests = map[string]Right{
 	"admit":         Member,
 	"report":        Member,
 	"stopping":      Member,
+	"stops":         Member,
 	"delivered":     Member,
 	"form.promise":  Member,
 	"form.abort":    Member,

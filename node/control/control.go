@@ -97,6 +97,7 @@ type Control struct {
 	leader    *leader
 	reporter  *reporter
 	replicas  *replicas
+	stops     stops
 	news      chan ring.Epoch // epochs of newer rings on other nodes
 	own       chan *ring.Ring // from this node's sequencer
 }
@@ -109,6 +110,7 @@ func New(cfg Config) (*Control, error) {
 		news: make(chan ring.Epoch, 1),
 		own:  make(chan *ring.Ring),
 	}
+	c.stops.boots = map[ring.NodeID]ring.BootID{}
 	c.sequencer = newSequencer(&cfg, c.Publish)
 	c.leader = &leader{cfg: &c.cfg, sequencer: c.sequencer}
 	c.reporter = &reporter{cfg: &c.cfg, leader: c.leader}

@@ -24,7 +24,7 @@ const (
 
 // Leave has the replicas of a stopping node moved to other members. It returns nil when ctx ends,
 // which Config.End causes once the node has left. An error says why the node should just stop: the
-// cluster cannot spare it, or nothing has moved for the time patience.
+// cluster cannot spare it, is stopping as a whole, or nothing has moved for the time patience.
 //
 // A refusal of the sequencer is not final, because a busy member may have missed a report.
 func (c *Control) Leave(ctx context.Context, patience time.Duration) error {
@@ -39,11 +39,17 @@ func (c *Control) Leave(ctx context.Context, patience time.Duration) error {
 			return errors.New("it has no ring yet")
 		}
 
-		var refusal error
-		if me, _ := r.Member(self); me.State == ring.Leaving {
-			c.observe(ctx, r, &progress)
-		} else if err := r.CheckRest(self); err != nil {
+		me, _ := r.Member(self)
+		if err := r.CheckRest(self); err != nil && me.State != ring.Leaving {
 			return err
+		}
+		if c.isRestStopping(r) {
+			return errors.New("the members that would take its replicas are stopping too")
+		}
+
+		var refusal error
+		if me.State == ring.Leaving {
+			c.observe(ctx, r, &progress)
 		} else {
 			refusal = c.askToLeave(ctx)
 		}

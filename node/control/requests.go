@@ -12,6 +12,7 @@ func listRequestHandlers() map[string]requestHandler {
 		requestRing:      (*Control).answerRing,
 		RequestRings:     (*Control).answerRings,
 		requestDelivered: (*Control).answerDelivered,
+		requestStops:     (*Control).answerStops,
 		requestConfiguration: func(c *Control, ctx context.Context, body []byte) ([]byte, error) {
 			return c.replicas.answerConfiguration(ctx, body)
 		},

@@ -114,12 +114,12 @@ func TestDoublingAndDeletingLosesNothing(t *testing.T) {
 
 func TestNodesThatStopTogetherStartAgain(t *testing.T) {
 	slowtest.Only(t)
-	for _, nodes := range []int{3, 4, 6} {
+	for _, nodes := range []int{3, 4, 5, 6} {
 		t.Run(fmt.Sprint(nodes), func(t *testing.T) {
 			runLeaving(t, nodes, func(p platform) {
 				all := []int{0, 1, 2, 3, 4, 5}[:nodes]
 				took := p.stopTogether(all...)
-				if nodes == 3 && took > 2*time.Second || took > 4*shortDrain {
+				if took > 2*time.Second {
 					p.t.Errorf("the stop has taken %v", took)
 				}
 
@@ -130,6 +130,47 @@ func TestNodesThatStopTogetherStartAgain(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestLeaveEndsWhenTheRestStops(t *testing.T) {
+	slowtest.Only(t)
+	runLeaving(t, 4, func(p platform) {
+		p.prepare = func(m *member) []actor.Class { m.cfg.LeaveOnStop = false; return nil }
+		for _, i := range []int{1, 2, 3} {
+			p.Kill(i)
+			p.Restart(i)
+		}
+		p.wantMembers(4)
+
+		if took := p.stopTogether(0, 1, 2, 3); took > 2*time.Second {
+			p.t.Errorf("the stop has taken %v", took)
+		}
+		p.wantLogged("are stopping too", 0)
+	})
+}
+
+func TestLeaveContinuesWhileAnotherNodeRestarts(t *testing.T) {
+	slowtest.Only(t)
+	runLeaving(t, 6, func(p platform) {
+		for key := range 4 {
+			fillGranary(p.Cluster, key)
+		}
+		for old := range 3 {
+			p.members[old].cancel()
+		}
+		p.waitFor(time.Minute, "the old nodes are not leaving", func() string {
+			if p.Node(5).Ring().CheckRest(p.Node(5).ID()) == nil {
+				return "more than three members stay"
+			}
+			return ""
+		})
+
+		p.stopTogether(5)
+		p.Restart(5)
+		p.stopTogether(0, 1, 2)
+		p.wantLogged(hasLeft, 0, 1, 2)
+		p.incrementCounters(2)
+	})
 }
 
 func TestNodeThatCannotBeSparedJustStops(t *testing.T) {
