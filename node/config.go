@@ -125,7 +125,8 @@ type Config struct {
 	// It is for a platform that reuses the disk when it scales out again.
 	ReturnAfterLeave bool
 	// MovePause is how long this node may pause a busy shard to hand it over while it keeps
-	// running. Longer events can hold up the move, but are not canceled. Default 4 seconds.
+	// running. Longer events are not canceled: if they keep beginning, only the calls that begin
+	// them wait, for about DrainTimeout at most. Default 4 seconds.
 	MovePause time.Duration
 	// Quarantine is how long the data of a replica is kept after its group has removed it, and the
 	// files of a damaged database after it was rebuilt. Default 1 hour.

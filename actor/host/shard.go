@@ -51,6 +51,7 @@ type ownedShard struct {
 	opened      time.Duration               // by Host.clock
 	clockEnd    time.Duration               // of the pause for an unsafe clock; 0 while the clock is right
 	drained     Drained
+	slow        *slowCalls             // nil unless a hand-over watches them
 	moving      chan struct{}          // closed when a drain begins; nil if not needed
 	leaving     atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
 	onDrop      map[*instance][]func() // see actor.PageBackend; nil until one is needed
@@ -171,6 +172,10 @@ func (s *ownedShard) evictObject(id actor.ID) bool {
 func (s *ownedShard) applyLocked(out []tenure.Action) {
 	for i := range out {
 		switch out[i].Kind {
+		case tenure.ActStart:
+			if s.slow != nil {
+				s.slow.noteStart(out[i].Event)
+			}
 		case tenure.ActConfirm:
 			s.lease.Confirm(out[i].Round)
 			s.h.counts.confirms.Add(1)

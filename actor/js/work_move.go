@@ -106,6 +106,9 @@ func (in *instance) findDelay(d *departure, since time.Time) (until time.Time) {
 	now := time.Now()
 	in.eachWork(pending.Lossy|pending.Mark, func(w pending.Work) bool {
 		deadline := d.deadline(w.Began)
+		if w.Kind == pending.Mark { // it is cleared in a moment, however old its instance is
+			deadline = d.deadline(now)
+		}
 		if w.DelaysMove(now, deadline) && (!w.Began.After(since) || w.IsDistant()) {
 			until = deadline
 		}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
 )
@@ -123,6 +124,57 @@ func TestAMovePausesForOverlappingWork(t *testing.T) {
 			}
 		}
 		s.wantCutOff(0, 0)
+	})
+}
+
+// The shard is never without a stream, and each outlasts the longest pause of a whole shard.
+func TestAMoveCutsNoYoungWork(t *testing.T) {
+	slowtest.Only(t)
+	for _, seconds := range []int{12, 24} {
+		t.Run(fmt.Sprint(seconds, " s"), func(t *testing.T) {
+			withNodes(t, 3, func(s site, c *nodetest.Cluster) {
+				var streams []<-chan string
+				begin := func() {
+					s.want(savesAfter(seconds), "")
+					streams = append(streams, s.readInBackground(dotsFor(seconds)))
+				}
+				begin()
+				repeatDuring(func() { c.Move("Room", "a") }, begin)
+				for _, stream := range streams {
+					if text := <-stream; text != strings.Repeat(".", seconds) {
+						s.t.Error(text)
+					}
+				}
+				s.wantCutOff(0, 0)
+			})
+		})
+	}
+}
+
+func TestAMoveEndsAmongEndlessStreams(t *testing.T) {
+	slowtest.Only(t)
+	withNodes(t, 3, func(s site, c *nodetest.Cluster) {
+		var readers sync.WaitGroup
+		begin := func() {
+			began, stream := time.Now(), s.readInBackground(dotsFor(70))
+			readers.Go(func() {
+				if text := <-stream; time.Since(began) < node.DefaultDrainTimeout {
+					s.t.Errorf("after %v: %s", time.Since(began), text)
+				}
+			})
+		}
+		begin()
+		owner := c.Node(c.Owner("Room", "a"))
+		shard := owner.Ring().ShardOf("Room", "a")
+		took := repeatDuring(func() {
+			if _, err := owner.Move(s.t.Context(), shard, 0); err != nil {
+				s.t.Error(err)
+			}
+		}, begin)
+		if took > 62*time.Second {
+			s.t.Errorf("the move has taken %v", took)
+		}
+		readers.Wait()
 	})
 }
 

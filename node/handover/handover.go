@@ -95,8 +95,10 @@ func New(cfg Config) *Handover {
 
 func (h *Handover) now() time.Duration { return time.Since(h.began) }
 
-// newMove returns a move that cancels nothing.
-func (h *Handover) newMove() move.Move { return move.Begin(h.now()).UpTo(h.cfg.MovePause) }
+// newMove returns a move that cancels no event, and cuts no work younger than DrainTimeout.
+func (h *Handover) newMove() move.Move {
+	return move.Begin(h.now()).UpTo(h.cfg.MovePause).Spare(h.cfg.DrainTimeout)
+}
 
 // begin claims a shard for one move. It returns false if the shard is already moving.
 func (h *Handover) begin(s ring.ShardID) bool {
@@ -159,6 +161,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 	defer h.end(s)
 	defer h.endGrace(s)
 	defer h.forgetDelay(s)
+	defer h.forgetSlowCalls(s)
 	objects := h.cfg.Host
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -173,7 +176,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 		if m.Flees() {
 			h.addHarm(s, &f)
 		}
-		do, again := m.Step(h.now(), f)
+		do, again := h.step(s, &m, f)
 		if do == move.Drain && h.mustPauseForWork(s, &m) {
 			do = move.DrainNow
 		}

@@ -64,7 +64,7 @@ func (h *Handover) awaitWork(ctx context.Context, r *ring.Ring, limit time.Durat
 		}
 		return false
 	}
-	for h.now() < time.Duration(grace) && isNeeded() {
+	for h.now() < grace.End() && isNeeded() {
 		if sleep.For(ctx, stopPause) != nil {
 			return
 		}

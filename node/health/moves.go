@@ -7,7 +7,8 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 )
 
-// stalledMoveTime is how long events may hold up a hand-over. It exceeds the grace of streams.
+// stalledMoveTime is how long events may hold up a hand-over. By then, a move has tried a partial
+// pause: see move.Spare.
 const stalledMoveTime = time.Minute
 
 func findStalledMoves(f *Facts) []ops.Finding {

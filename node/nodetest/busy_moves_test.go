@@ -32,23 +32,36 @@ func (d *dawdler) Wait(ctx context.Context, takes time.Duration) error {
 
 const busyShards = 6
 
-// busyCluster has two nodes, and calls that keep all shards busy while a third one joins.
+// busyCluster has calls that keep its shards busy while a node joins.
 type busyCluster struct {
 	*Cluster
 	callers sync.WaitGroup
 	stop    atomic.Bool
+
+	isPatient atomic.Bool // ends callImpatiently
 }
 
+func newBusyCluster(t *testing.T, nodes, shards int, pause time.Duration) *busyCluster {
+	class := actor.Define("Dawdler",
+		func(_ context.Context, s *actor.State) (*dawdler, error) { return &dawdler{s}, nil })
+	c := &busyCluster{Cluster: &Cluster{t: t, classes: []actor.Class{class}}}
+	c.prepare = func(m *member) []actor.Class { m.cfg.MovePause = pause; return nil }
+	c.form(nodes, shards)
+	c.Settle()
+	return c
+}
+
+// end waits for the callers to finish.
+func (c *busyCluster) end() {
+	c.stop.Store(true)
+	c.callers.Wait()
+}
+
+// runBusyCluster runs a test on two nodes.
 func runBusyCluster(t *testing.T, pause time.Duration, test func(*testing.T, *busyCluster)) {
 	synctest.Test(t, func(t *testing.T) {
-		class := actor.Define("Dawdler",
-			func(_ context.Context, s *actor.State) (*dawdler, error) { return &dawdler{s}, nil })
-		c := &busyCluster{Cluster: &Cluster{t: t, classes: []actor.Class{class}}}
-		c.prepare = func(m *member) []actor.Class { m.cfg.MovePause = pause; return nil }
-		c.form(2, busyShards)
-		c.Settle()
-		defer c.callers.Wait()
-		defer c.stop.Store(true)
+		c := newBusyCluster(t, 2, busyShards, pause)
+		defer c.end()
 		test(t, c)
 	})
 }
@@ -124,16 +137,33 @@ func TestShardsMoveUnderEventsShorterThanThePause(t *testing.T) {
 	}
 }
 
+// callImpatiently makes short calls that have no time to wait for a partial pause, although they
+// look like the long ones.
+func (c *busyCluster) callImpatiently() {
+	c.callers.Go(func() {
+		for tick := time.Tick(100 * time.Millisecond); !c.stop.Load() && !c.isPatient.Load(); <-tick {
+			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
+			ref := c.client.Object("Dawdler", fmt.Sprint("new", rand.Int()))
+			if err := ref.Call(ctx, "Wait", time.Duration(0), nil); err != nil && !c.isPatient.Load() {
+				c.t.Errorf("an impatient call has failed: %v", err)
+			}
+			cancel()
+		}
+	})
+}
+
 func TestDoctorNamesTheObjectThatStallsAMove(t *testing.T) {
 	slowtest.Only(t)
 	for name, remedy := range map[string]func(c *busyCluster, node int){
 		"end the events": func(c *busyCluster, _ int) { c.stop.Store(true) },
+		"allow time":     func(*busyCluster, int) {},
 		"restart":        func(c *busyCluster, i int) { c.Stop(i); c.Restart(i) },
 		"leave":          func(c *busyCluster, i int) { c.Leave(i) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			runBusyCluster(t, 0, func(t *testing.T, c *busyCluster) {
 				c.keepBusy(24, 6*time.Second, 9*time.Second, node.DefaultDrainTimeout/2)
+				c.callImpatiently()
 				c.Add()
 				began := time.Now()
 				f := c.awaitStall(true)
@@ -143,8 +173,9 @@ func TestDoctorNamesTheObjectThatStallsAMove(t *testing.T) {
 					t.Errorf("after %v: %+v", time.Since(began), f)
 				}
 				owner := c.Owner("Dawdler", key)
+				c.isPatient.Store(true)
 				remedy(c, owner)
-				c.waitFor(30*time.Second, "the remedy has not helped", func() string {
+				c.waitFor(45*time.Second, "the remedy has not helped", func() string {
 					if c.Owner("Dawdler", key) == owner {
 						return "the shard has not moved"
 					}

@@ -81,6 +81,52 @@ func (t *Tenure) Draining() bool { return t.draining }
 // Resume ends a drain, or cancels DrainSoon. Queued events begin.
 func (t *Tenure) Resume(out []Action) []Action {
 	t.drainSoon, t.draining = false, false
+	return t.startAll(out)
+}
+
+// PauseSome keeps the events for which waits is true in their mailboxes, like a drain. Later events
+// of the same queue wait behind them, except awaited ones. Resume does not end that: nil does.
+func (t *Tenure) PauseSome(out []Action, waits func(*Event) bool) []Action {
+	t.waits = waits
+	if waits != nil || t.lost {
+		return out
+	}
+	return t.startAll(out)
+}
+
+// isBlocked reports whether PauseSome keeps the first event of q waiting.
+func (t *Tenure) isBlocked(q *eventQueue) bool {
+	return t.waits != nil && q.first != nil && !q.first.Awaited && t.waits(q.first)
+}
+
+// unblockedQueue returns next, or else the other queue of o, unless PauseSome blocks all events.
+func (t *Tenure) unblockedQueue(o *object, next *eventQueue) (q *eventQueue, paused bool) {
+	for _, q := range [...]*eventQueue{next, &o.queue, &o.messages} {
+		if q.first != nil && !t.isBlocked(q) {
+			return q, false
+		}
+	}
+	return next, next.first != nil
+}
+
+// EachPaused calls fn for the calls that wait because of PauseSome.
+func (t *Tenure) EachPaused(fn func(*Event)) {
+	for n := t.busy.First; n != nil && t.waits != nil; n = n.Next {
+		if q := &n.Value.queue; t.isBlocked(q) {
+			for ev := q.first; ev != nil; ev = ev.next {
+				fn(ev)
+			}
+		}
+	}
+}
+
+// Seen returns how many calls of DrainSoon have found ev in progress, 255 at most.
+func (ev *Event) Seen() int { return int(ev.seen) }
+
+// IsTask reports whether ev was queued by its own activation.
+func (ev *Event) IsTask() bool { return ev.task }
+
+func (t *Tenure) startAll(out []Action) []Action {
 	for n := t.busy.First; n != nil; {
 		o := n.Value.o
 		n = n.Next

@@ -68,7 +68,7 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 		out = t.makeRoom(out, o, ev)
 	}
 	if why := t.refuses(o, ev, p); why != 0 {
-		if t.draining && !t.lost { // the next owner may have room
+		if !t.lost && (t.draining || t.isBlocked(&o.queue)) { // the next owner may have room
 			why = WhyDraining
 		} else if !t.lost {
 			t.noteFull(o, ev)

@@ -48,8 +48,10 @@ func (t *Tenure) EndLeaseWait(ev *Event) {
 	}
 }
 
-// isPaused reports whether calls wait for the shard rather than for their objects.
-func (t *Tenure) isPaused() bool { return t.draining || t.leaseWaits > 0 }
+// isPaused reports whether the calls of o wait for the shard rather than for their object.
+func (t *Tenure) isPaused(o *object) bool {
+	return t.draining || t.leaseWaits > 0 || t.isBlocked(&o.queue)
+}
 
 // maxResting bounds timing.resting.
 const maxResting = 256

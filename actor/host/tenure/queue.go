@@ -36,7 +36,7 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 	if o.meter != nil {
 		now := t.clock.Now()
 		k := t.needTicket(o, ev, now)
-		if o.queue.first != nil && !t.isPaused() {
+		if o.queue.first != nil && !t.isPaused(o) {
 			if v := o.meter.JudgeArrival(k, now); v != load.Keep {
 				return t.turnAway(out, o, ev, v)
 			}
@@ -205,11 +205,11 @@ func (t *Tenure) Review(out []Action) []Action {
 }
 
 func (t *Tenure) reviewQueue(out []Action, o *object, q *eventQueue, now time.Duration) []Action {
-	m, rest := o.meter, *q
+	m, rest, paused := o.meter, *q, t.isPaused(o)
 	for *q = (eventQueue{}); rest.first != nil; {
 		ev := rest.pop()
 		var v load.Verdict
-		if t.isPaused() && !ev.Message {
+		if paused && !ev.Message {
 			v = ev.ticket.JudgePaused(now)
 		} else {
 			v = m.JudgeQueued(ev.ticket, now)

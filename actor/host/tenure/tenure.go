@@ -35,6 +35,8 @@ type Tenure struct {
 	draining  bool // an event begins only if a running event waits for it
 	drainSoon bool // start draining when long is 0
 
+	waits func(*Event) bool // see PauseSome
+
 	next    uint64 // newest batch submitted
 	applied uint64
 	batches list.Queue[batch] // not yet applied

@@ -114,6 +114,10 @@ func (t *Tenure) pick(o *object) *Event {
 	if o.inner.first != nil {
 		return o.inner.pop()
 	}
+	paused := t.draining
+	if t.waits != nil && !paused {
+		q, paused = t.unblockedQueue(o, q)
+	}
 	if a != nil {
 		if a.hurried {
 			a.hurried = false
@@ -128,7 +132,7 @@ func (t *Tenure) pick(o *object) *Event {
 		if a.retiring { // never set in noTurns, which must not be written
 			a.retiring = false
 		}
-		if a.tasks.first != nil && !(a.tasked && q.first != nil && !t.draining) {
+		if a.tasks.first != nil && !(a.tasked && q.first != nil && !paused) {
 			return t.popTask(a)
 		}
 		if a.tasked { // never set in noTurns, which must not be written
@@ -139,7 +143,7 @@ func (t *Tenure) pick(o *object) *Event {
 		return nil
 	}
 	var ev *Event
-	if t.draining {
+	if paused {
 		ev = t.pickAwaited(o)
 	} else {
 		ev = q.pop()

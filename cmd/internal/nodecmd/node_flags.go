@@ -109,7 +109,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 		"leave the cluster before stopping, for a machine whose disk is deleted with it")
 	fl.DurationVar(
 		&f.cfg.MovePause, "move-pause", node.DefaultMovePause,
-		"how long a rebalancing may delay a busy shard's calls, so that running events can finish",
+		"how long a rebalancing may delay all calls of a shard, so that running events can finish",
 	)
 	fl.DurationVar(
 		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,

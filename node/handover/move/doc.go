@@ -20,6 +20,8 @@
 //  7. Any other move cancels nothing. Instead Long, Pause and Rest grow: see UpTo. It is dropped
 //     after Patience, but see Insist.
 //  8. Work that outlasts its event counts as an event, but only for a Grace.
+//  9. A move for balance cuts no young work. If long work keeps beginning, it pauses the calls that
+//     begin it, and serves the others: see Spare.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change
 // in between:

@@ -11,34 +11,53 @@ const (
 	stopMargin = time.Second
 )
 
-// Grace is the time until which work that outlasts its event counts as an event. It is bounded,
-// because a stream may never end.
-type Grace time.Duration
+// Grace says until when work that outlasts its event counts as an event. It is bounded, because a
+// stream may never end.
+type Grace struct {
+	end   time.Duration
+	young time.Duration // see Move.Spare
+}
 
 // StopGrace returns the Grace on a node that stops at limit.
-func StopGrace(limit time.Duration) Grace { return Grace(limit - stopMargin) }
+func StopGrace(limit time.Duration) Grace { return Grace{end: limit - stopMargin} }
+
+// End returns until when work counts that has begun long before.
+func (g Grace) End() time.Duration { return g.end }
+
+// period returns the time between two cuts of a move that spares young work. It leaves a client
+// lateGrace to reopen its stream, so that the next cut finds that old.
+func period(young time.Duration) time.Duration { return max(graceTime, young+lateGrace) }
 
 // Deadline returns until when work counts that has begun at a time.
 func (g Grace) Deadline(began time.Duration) time.Duration {
-	end := time.Duration(g)
-	return min(max(end, began+lateGrace), end+lateGrace)
+	if g.young == 0 {
+		return min(max(g.end, began+lateGrace), g.end+lateGrace)
+	}
+
+	// The rule: young work is never cut. Otherwise a move that nobody needs now would destroy
+	// answers that even a stop of the node lets finish.
+	p := period(g.young)
+	missing := max(0, max(began, 0)+g.young-g.end)
+	return g.end + (missing+p-1)/p*p
 }
 
-// lastDeadline returns the time from which no work counts.
-func (g Grace) lastDeadline() time.Duration { return time.Duration(g) + lateGrace }
+// lastDeadline returns the time from which no work counts, unless young work is spared.
+func (g Grace) lastDeadline() time.Duration { return g.end + lateGrace }
 
 // NextGrace reports whether a Grace begins now. Call it before each Drain, DrainNow and Resume.
 //
-// If other events keep the shard beyond a Grace, another one begins. Otherwise every new stream
-// would be cut off at once, for as long as the move waits.
+// If other events keep a sick node's shard beyond a Grace, another one begins. Otherwise every new
+// stream would be cut off at once, for as long as the move waits.
 func (m *Move) NextGrace(now time.Duration) (g Grace, begins bool) {
 	switch {
-	case m.graced && (m.stop || now < m.grace.Deadline(now)+2*Rest):
+	case m.graced && (m.stop || m.Spares() || now < m.grace.Deadline(now)+2*Rest):
 		return m.grace, false
 	case m.stop:
 		m.grace = StopGrace(m.limit)
+	case m.Spares():
+		m.grace = Grace{end: now + period(m.young), young: m.young}
 	default:
-		m.grace = Grace(now + graceTime)
+		m.grace = Grace{end: now + graceTime}
 	}
 	m.graced = true
 	return m.grace, true

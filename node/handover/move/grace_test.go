@@ -8,7 +8,7 @@ import (
 
 func TestLateWorkExtendsAGraceOnlyOnce(t *testing.T) {
 	for began, want := range map[time.Duration]time.Duration{-100: 30, 25: 30, 28: 33, 34: 35, 99: 35} {
-		if got := Grace(graceTime).Deadline(began * time.Second); got != want*time.Second {
+		if got := (Grace{end: graceTime}).Deadline(began * time.Second); got != want*time.Second {
 			t.Errorf("work from second %d counts until %v", began, got)
 		}
 	}
@@ -19,7 +19,7 @@ func TestAGraceIsRenewedUnlessTheNodeStops(t *testing.T) {
 		var ends []int
 		for now := range time.Duration(100) {
 			if g, begins := m.NextGrace(now * time.Second); begins {
-				ends = append(ends, int(time.Duration(g).Seconds()))
+				ends = append(ends, int(g.End().Seconds()))
 			}
 		}
 		if !slices.Equal(ends, want) {

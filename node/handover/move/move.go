@@ -27,12 +27,15 @@ type Facts struct {
 	Quiet  bool // no event runs, and all its writes and replies are safe
 	// Lingers says that a stream or promise has been open for longer than the longest pause.
 	Lingers bool
+	// Oldest is the age of the oldest event, without such work. It matters only to Spare.
+	Oldest time.Duration
+	// Deadline is the first one of the calls that a partial pause, or Flee, keeps queued; 0: none.
+	Deadline time.Duration
 
 	// The rest matters only to Flee.
-	Idle     bool          // no event runs, but writes and replies may still wait
-	Deadline time.Duration // the first one of the queued calls; 0: none
-	Harms    bool          // calls fail because this node owns the shard
-	Unfit    bool          // no event should begin on this node
+	Idle  bool // no event runs, but writes and replies may still wait
+	Harms bool // calls fail because this node owns the shard
+	Unfit bool // no event should begin on this node
 }
 
 // Action is a step that the caller performs for a Move.
@@ -69,6 +72,7 @@ type Move struct {
 
 	growth
 	flight
+	sparing
 	insists bool // see Insist
 }
 
@@ -89,6 +93,7 @@ func (m *Move) Calls() int { return m.calls }
 // Step returns what to do now, and when to call Step again if the facts do not change before.
 func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration) {
 	m.noteFacts(now, f)
+	m.stepPartial(now, f)
 	if f.Paused && !m.paused {
 		m.since, m.until = now, now+m.growTime(Pause)
 	}
@@ -96,7 +101,11 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	if m.flees && f.Able {
 		return m.stepFlight(now, f)
 	}
-	return m.stepPlanned(now, f)
+	do, again = m.stepPlanned(now, f)
+	if m.isPartial { // a call with little time may arrive
+		again = min(again, now+Long)
+	}
+	return do, again
 }
 
 func (m *Move) stepPlanned(now time.Duration, f Facts) (do Action, again time.Duration) {

@@ -48,38 +48,43 @@ func (m *Move) noteFacts(now time.Duration, f Facts) {
 	}
 	// A long pause for a stream would be in vain, and the rest after it would miss the end of the
 	// Grace. The margin covers a client that reopens its stream as soon as it is cut off.
-	if f.Lingers {
-		m.shortUntil = min(now+lateGrace+2*Rest, m.grace.lastDeadline())
+	switch memory := lateGrace + 2*Rest; {
+	case m.Spares() && (f.Lingers || f.Oldest > m.maxPause):
+		m.shortUntil = now + memory
+	case f.Lingers:
+		m.shortUntil = min(now+memory, m.grace.lastDeadline())
 	}
 }
 
 // growTime returns the present value of Long or Pause.
-func (g *growth) growTime(first time.Duration) time.Duration {
+func (m *Move) growTime(first time.Duration) time.Duration {
 	switch {
-	case g.maxPause == 0:
+	case m.maxPause == 0:
 		return first
-	case g.stepped < g.shortUntil:
-		return min(first, g.maxPause)
+	case m.isPartial:
+		return min(slowTime, m.maxPause)
+	case m.stepped < m.shortUntil:
+		return min(first, m.maxPause)
 	}
-	return min(first<<min(g.waited/growEvery, doublings), g.maxPause)
+	return min(first<<min(m.waited/growEvery, doublings), m.maxPause)
 }
 
 // growCalls returns Calls for the next Drain. Only Drain actions measure the age of events, so an
 // event from before the series stays long. Otherwise an endless event would look young after each
 // rest, and cause one pause after another.
-func (g *growth) growCalls() int {
-	return max(1, min(int(g.growTime(Long)/Long), g.drains, most))
+func (m *Move) growCalls() int {
+	return max(1, min(int(m.growTime(Long)/Long), m.drains, most))
 }
 
 // restAfterPause schedules the next Drain after a pause that was in vain.
 func (m *Move) restAfterPause(now time.Duration) {
 	rest := Rest
-	if !m.stop {
+	if !m.stop && !m.isPartial {
 		rest = max(Rest, restFactor*(min(now, m.until)-m.since))
 	}
 	m.paused, m.next = false, now+rest
 	// Without a new Grace, each stream that begins during a long rest would be cut off at once.
-	if rest > Rest && m.next > m.grace.lastDeadline() {
+	if !m.Spares() && rest > Rest && m.next > m.grace.lastDeadline() {
 		m.graced = false
 	}
 }
