@@ -158,7 +158,8 @@ func TestAMoveEndsAmongEndlessStreams(t *testing.T) {
 		begin := func() {
 			began, stream := time.Now(), s.readInBackground(dotsFor(70))
 			readers.Go(func() {
-				if text := <-stream; time.Since(began) < node.DefaultDrainTimeout {
+				text := <-stream
+				if time.Since(began) < node.DefaultDrainTimeout {
 					s.t.Errorf("after %v: %s", time.Since(began), text)
 				}
 			})

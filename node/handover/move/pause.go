@@ -48,7 +48,8 @@ func (m *Move) noteFacts(now time.Duration, f Facts) {
 	}
 	// A long pause for a stream would be in vain, and the rest after it would miss the end of the
 	// Grace. The margin covers a client that reopens its stream as soon as it is cut off.
-	switch memory := lateGrace + 2*Rest; {
+	const memory = lateGrace + 2*Rest
+	switch {
 	case m.Spares() && (f.Lingers || f.Oldest > m.maxPause):
 		m.shortUntil = now + memory
 	case f.Lingers:
