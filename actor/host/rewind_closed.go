@@ -57,7 +57,8 @@ func (c *closedSet) note(w *shard.Write) {
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch id := (actor.ID{Class: class, Key: key}); {
+	id := actor.ID{Class: class, Key: key}
+	switch {
 	case c.records == nil:
 		return
 	case w.Delete:

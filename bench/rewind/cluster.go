@@ -149,7 +149,8 @@ func (c *cluster) callAll(method string) ([]cart, error) {
 				for range attempts {
 					var some []cart
 					some, errs[i] = c.call(i%2, method, first, min(first+batchSize, len(all)))
-					if copy(all[first:], some); errs[i] == nil {
+					copy(all[first:], some)
+					if errs[i] == nil {
 						break
 					}
 					time.Sleep(time.Second)

@@ -35,7 +35,8 @@ func callMemos(t *testing.T, c *nodetest.Cluster, keys []string, method string, 
 			wg.Go(func() {
 				ref := c.Client().Object("Memo", key)
 				got, err := actor.Call[string](t.Context(), ref, method, arg)
-				if errs[i] = err; err == nil && want != nil && got != want {
+				errs[i] = err
+				if err == nil && want != nil && got != want {
 					errs[i] = fmt.Errorf("Memo/%s has %.40q, want %.40q", key, got, want)
 				}
 			})

@@ -148,7 +148,8 @@ func (r *classRewinder) list(ctx context.Context) error {
 		if err != nil {
 			return r.failed(err)
 		}
-		if r.result.Keys = append(r.result.Keys, a.Keys...); a.Next == nil {
+		r.result.Keys = append(r.result.Keys, a.Keys...)
+		if a.Next == nil {
 			break
 		}
 		r.q.Next = *a.Next

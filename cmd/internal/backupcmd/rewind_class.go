@@ -107,7 +107,7 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 		}
 		if done.IsRepeated {
 			p.Say("this is the result of an interrupted command with the same arguments; to " +
-				"rewind anew, run it once more")
+				"start a new rewind, run it once more")
 		}
 		return r.writeResult(r.a.Out, &done, asJSON)
 	}

@@ -117,7 +117,8 @@ func (c *classStep) completePlan(ctx context.Context) error {
 		return fmt.Errorf("the backup has no new restore point (%v); run doctor", err)
 	}
 	c.out.State, c.out.Plan = transport.RewindFound, c.Plan
-	if c.out.Plan.Until = until; until == "" {
+	c.out.Plan.Until = until
+	if until == "" {
 		c.out.State = transport.RewindWaiting
 	}
 	return nil
@@ -175,7 +176,8 @@ func (c *classStep) askAll(ctx context.Context, step shardStep) round {
 func (c *classStep) await(r *round, state transport.RewindState) bool {
 	if !r.sum.IsReady {
 		c.out.State = state
-		if c.out.Error = r.sum.Error; r.sum.Error != "" {
+		c.out.Error = r.sum.Error
+		if r.sum.Error != "" {
 			c.out.State = transport.RewindStuck
 		}
 	}
@@ -329,7 +331,8 @@ func (c *classStep) report(ctx context.Context) error {
 		return err
 	}
 	if r.job.Is(c.Plan.Job) && r.job.IsPending() {
-		if c.conclude(ctx, r.job); c.out.State != transport.RewindDone {
+		c.conclude(ctx, r.job)
+		if c.out.State != transport.RewindDone {
 			return nil // owners still need the record, so no new job may replace it
 		}
 		next := *r.job

@@ -40,7 +40,8 @@ func (s *Service) startMoment(key string) *newMoment {
 	s.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(s.ctx, undoTime)
 		defer cancel()
-		if m.name, m.err = s.cfg.Backup.Now(ctx); s.ctx.Err() == nil { // or another node takes one
+		m.name, m.err = s.cfg.Backup.Now(ctx)
+		if s.ctx.Err() == nil { // or another node takes one
 			close(m.done)
 		}
 		s.forget(keptTime, func() { delete(s.moments, key) })

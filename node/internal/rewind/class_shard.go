@@ -267,7 +267,8 @@ func (s *Service) readSources(ctx context.Context, in ring.ShardID, rec shard.Re
 		return nil, err
 	}
 	defer func() {
-		if <-s.readers; err != nil {
+		<-s.readers
+		if err != nil {
 			all.file.close()
 		}
 	}()
@@ -303,7 +304,8 @@ func (s *Service) readSources(ctx context.Context, in ring.ShardID, rec shard.Re
 
 	for _, key := range keys {
 		o := all.objects[key]
-		if o.last, o.err = c.End(key); fileErr != nil {
+		o.last, o.err = c.End(key)
+		if fileErr != nil {
 			return nil, fileErr
 		}
 	}

@@ -134,7 +134,8 @@ func (p *part) poll(ctx context.Context, step shardStep) (out ShardResponse) {
 	case <-ctx.Done():
 	}
 	p.update(func() {
-		if out = p.report; step == stepFinish {
+		out = p.report
+		if step == stepFinish {
 			out = p.result
 		}
 	})
@@ -156,7 +157,8 @@ func (p *part) run() {
 
 	left := len(p.w.Closed())
 	p.update(func() {
-		if p.result.Left = left; left > 0 {
+		p.result.Left = left
+		if left > 0 {
 			p.closedAt = time.Now()
 		}
 	})
@@ -202,7 +204,8 @@ func (p *part) awaitDecision(ctx context.Context) *plan.Job {
 	var failure error
 	for ctx.Err() == nil {
 		job, err := p.consult(ctx, failure)
-		if p.noteError(ctx, err); err == nil && !job.IsOpen(p.key.job) {
+		p.noteError(ctx, err)
+		if err == nil && !job.IsOpen(p.key.job) {
 			return job
 		} else if err == nil {
 			prepares = p.prepares

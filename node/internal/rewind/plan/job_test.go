@@ -38,7 +38,8 @@ func TestCopiesHoldBoundedBytes(t *testing.T) {
 	}
 	value, emitted := make([]byte, 512<<10), 0
 	c := NewCopies("C", keys, func(key string, ws []shard.Write) error {
-		if emitted++; len(ws) != 1 || !bytes.HasPrefix(ws[0].Key, shard.ObjectPrefix("C", key)) {
+		emitted++
+		if len(ws) != 1 || !bytes.HasPrefix(ws[0].Key, shard.ObjectPrefix("C", key)) {
 			t.Errorf("%s gets %d writes, from %q", key, len(ws), ws[0].Key)
 		}
 		return nil
