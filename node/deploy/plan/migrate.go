@@ -35,6 +35,7 @@ type migrator struct {
 	listed  []string          // classes that a migration creates
 	pending []Migration       // the one that is being applied, and those after it
 	history history
+	isFirst bool // the Worker has had no code, class or migration, so it has no objects to lose
 }
 
 // migrate sets the classes and bindings of v, and reports whether the Worker's classes change.
@@ -44,6 +45,8 @@ func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
 	before, tag := d.Names.live(name), d.Names.Tags[name]
 	m := migrator{draft: d, code: code, live: clone(before), before: before,
 		history: d.Names.history(name)}
+	w := d.table.Workers[name]
+	m.isFirst = tag == "" && len(before) == 0 && (w == nil || w.stable() == nil)
 	if len(code.Migrations) > 0 && len(code.Declared) > 0 {
 		return false, errors.New("it has both migrations and exports; keep one of the two")
 	}
@@ -69,19 +72,12 @@ func (d *draft) migrate(code *Code, v *Version) (changed bool, err error) {
 // applyList applies the migrations after the last one that the cluster has seen.
 func (m *migrator) applyList() error {
 	list, tag := m.code.Migrations, m.Names.Tags[m.Worker.Name]
-	tagged := func(tag string) int {
-		return slices.IndexFunc(list, func(e Migration) bool { return e.Tag == tag })
-	}
-	for i, e := range list {
-		if e.Tag == "" || len(e.Tag) > 255 || tagged(e.Tag) != i {
-			return fmt.Errorf("migration %d has the tag %.40q; give each a short tag of its own",
-				i+1,
-				e.Tag)
-		}
+	applied := slices.IndexFunc(list, func(e Migration) bool { return e.Tag == tag }) + 1
+	m.history.fill(list[:applied])
+	if err := m.checkTags(); err != nil {
+		return err
 	}
 
-	applied := tagged(tag) + 1
-	m.history.add(list[:applied])
 	pending, err := m.skipReplay(list[applied:], applied > 0)
 	if err != nil {
 		return err
@@ -156,8 +152,7 @@ func (m *migrator) apply(e *Migration) error {
 // remedy returns the advice for a migration that does not fit the Worker's classes. A preview with
 // a past is not told to edit its migrations, because production needs them as they are.
 func (m *migrator) remedy(edit string) string {
-	name, before := m.Worker.Name, m.table.Names
-	if m.preview() == "" || before.Tags[name] == "" && len(before.live(name)) == 0 {
+	if m.preview() == "" || m.isFirst {
 		return edit
 	}
 	return "the preview's classes come from other migrations, as after a rebase, so remove it " +
@@ -220,8 +215,10 @@ func (m *migrator) applyDeclared() error {
 			if _, exists := m.live[class]; exists {
 				renamed[class] = e.RenamedTo
 				errs = append(errs, m.checkDeclaredRename(class, e.RenamedTo))
+				m.history.addMove(move{From: class, To: e.RenamedTo})
+			} else {
+				m.history.fillMove(move{From: class, To: e.RenamedTo}, len(m.history.Moves))
 			}
-			m.history.addMove(move{From: class, To: e.RenamedTo})
 		case "transferred", "expecting-transfer":
 			errs = append(errs, m.transfer(class))
 		default:
@@ -337,7 +334,7 @@ func (m *migrator) gone(class, name string) error {
 func (m *migrator) freeTag() string {
 	for n := len(m.code.Migrations) + 1; ; n++ {
 		tag := fmt.Sprint("v", n)
-		if !slices.Contains(m.history.Tags, tag) && tag != m.Names.Tags[m.Worker.Name] {
+		if !m.history.has(tag) {
 			return tag
 		}
 	}

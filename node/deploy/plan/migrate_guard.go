@@ -15,12 +15,34 @@ func (m *migrator) isLive(class string) bool {
 	return exists
 }
 
+// checkTags refuses a list whose tags do not tell its migrations apart. A new tag would run a copy
+// again, if not on this Worker then on another with the same list, such as production.
+func (m *migrator) checkTags() error {
+	const remedy = "remove the copy, which would run again under a new tag, and give a tag of " +
+		"its own only to a migration that is meant to run now"
+	seen := map[string]bool{}
+	for i, e := range m.code.Migrations {
+		switch {
+		case e.Tag == "" || len(e.Tag) > 255:
+			return fmt.Errorf("migration %d has the tag %.40q; give each a short tag of its own",
+				i+1, e.Tag)
+		case seen[e.Tag] && m.history.has(e.Tag):
+			return fmt.Errorf("migration %d repeats the tag %q, which was applied already; %s",
+				i+1, e.Tag, remedy)
+		case seen[e.Tag]:
+			return fmt.Errorf("migration %d repeats the tag %q; %s", i+1, e.Tag, remedy)
+		}
+		seen[e.Tag] = true
+	}
+	return nil
+}
+
 // skipReplay returns the pending migrations that may run. Where a cluster refuses, dev skips some.
 func (m *migrator) skipReplay(pending []Migration, isTagListed bool) ([]Migration, error) {
 	tag := m.Names.Tags[m.Worker.Name]
 	count, cause := 0, ""
 	for i, e := range pending {
-		if slices.Contains(m.history.Tags, e.Tag) {
+		if m.history.has(e.Tag) {
 			count = i + 1
 			cause = fmt.Sprintf("migration %q was applied before the last one, %q", e.Tag, tag)
 		}
@@ -45,8 +67,8 @@ func (m *migrator) skipReplay(pending []Migration, isTagListed bool) ([]Migratio
 				tag)))
 	default:
 		return nil, fmt.Errorf("%s, and repeating it would %s; %s", cause, harm, m.remedy(
-			fmt.Sprintf(`move %q to the end of migrations, or add {"tag": %[1]q} there, and put `+
-				`only new ones with new tags after it`, tag)))
+			fmt.Sprintf(`move %q to the end of migrations, or add {"tag": %[1]q} there if it is `+
+				`missing, and put only new ones with new tags after it`, tag)))
 	}
 	return pending, m.checkRepeats(pending)
 }
@@ -61,7 +83,8 @@ func (m *migrator) harmOf(list []Migration) string {
 		for _, class := range e.filled() {
 			name, exists := m.live[class]
 			if now, _ := m.successor(class); now != "" {
-				return fmt.Sprintf("create an empty class %s, whose objects are now in %s", class, now)
+				return fmt.Sprintf("create an empty class %s, whose objects are now in %s",
+					class, now)
 			} else if exists && !m.Names.Classes[name].Implicit && !m.dev {
 				return fmt.Sprintf("create class %s, which exists", class)
 			}
@@ -94,16 +117,23 @@ func (m *migrator) skip(list []Migration) {
 			m.live[class], m.listed = "", append(m.listed, class)
 		}
 	}
-	m.history.add(list)
+	m.history.fill(list)
 	m.Names.Tags[m.Worker.Name] = list[len(list)-1].Tag
 }
 
 // checkRepeats refuses to replace a live class by a move that may be an old one under a new tag.
-// The code and its bindings fit both classes, so nothing else would notice.
+// The code and its bindings fit both classes, so nothing else would notice. With a partial history,
+// any move may be an old one, unless the code has given up the class too.
 func (m *migrator) checkRepeats(pending []Migration) error {
 	after := classesAfter(pending)
 	for i, e := range pending {
 		for _, a := range e.moves() {
+			if m.before[a.From] != "" && m.history.IsPartial && m.exports(a.From) {
+				return m.refuse("migration %q would %s, and the Worker has had too many "+
+					"migrations to tell whether it is an old one; %s", e.Tag, a,
+					m.remedy(adviceOnOld+"; if it is new, stop exporting "+a.From+" in the same "+
+						"deployment, and reuse the name only in a later one"))
+			}
 			if m.before[a.From] == "" || !slices.Contains(after, a.From) {
 				continue
 			}
@@ -126,17 +156,20 @@ func (m *migrator) mayRepeat(a move) bool {
 	isUntagged := standInTag.MatchString(a.Tag)
 	for _, old := range m.history.Moves {
 		isRetagged := func(e Migration) bool {
-			return e.Tag == old.Tag && len(e.filled())+len(e.Deleted) > 0 &&
-				!slices.Contains(e.moves(), old)
+			return digestTag(e.Tag) == old.Tag && len(e.filled())+len(e.Deleted) > 0 &&
+				!slices.ContainsFunc(e.moves(), old.isLike)
 		}
-		if a.isLike(old) && (isUntagged || standInTag.MatchString(old.Tag) ||
+		if a.isLike(old) && (isUntagged || isStandIn(old.Tag) ||
 			slices.ContainsFunc(m.code.Migrations, isRetagged)) {
 			return true
 		}
 	}
+	if a.To != "" || slices.ContainsFunc(m.history.Moves, a.isLike) {
+		return false
+	}
 
 	for _, c := range m.table.Names.Classes { // for a deletion that the history lacks
-		if isUntagged && a.To == "" && c.Deleted && c.Worker == m.Worker.Name && c.Export == a.From {
+		if c.Deleted && c.Worker == m.Worker.Name && c.Export == a.From {
 			return true
 		}
 	}

@@ -22,12 +22,16 @@ func (t *Table) Rehearse(c Change) ([]string, error) {
 }
 
 // assumeClass lets a migration delete or rename a class that no earlier one has created. A binding
-// may have done that, or a migration that is no longer listed.
+// may have done that, or a migration that is no longer listed. Only a Worker with a past can tell
+// that from a mistyped name.
 func (m *migrator) assumeClass(class, verb string) {
-	if _, exists := m.live[class]; m.c.offline && !exists {
-		m.live[class] = ""
+	if m.isLive(class) || !m.isFirst && !m.c.offline {
+		return
+	}
+	m.live[class] = ""
+	if m.c.offline {
 		m.warn("a migration %s class %s, which none creates; the deployment fails unless the "+
-			"cluster has that class, or has applied the migration", verb, class)
+			"Worker is new, has that class, or has applied the migration", verb, class)
 	}
 }
 

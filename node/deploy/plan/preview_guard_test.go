@@ -127,3 +127,18 @@ func TestRebasedPreviewIsToldToStartAgain(t *testing.T) {
 	s.refuses(wrong, "take it out")
 	s.takes(rebased("pr-api", "pr"))
 }
+
+func TestNewPreviewTakesAShortenedList(t *testing.T) {
+	shortened := func(worker, preview, from string) *Change {
+		c := shopChange(worker, preview)
+		c.Code.Migrations = []Migration{{Tag: "v2", Renamed: map[string]string{from: "Cart"}}}
+		return c
+	}
+	s := shopTable{t: t}
+	s.takes(shortened("pr-api", "pr", "Bag"), classless("shop", ""), classless("old-api", "old"))
+	s.refuses(shortened("shop", "", "Bga"), "there is no class Bga to rename")
+	s.refuses(shortened("old-api", "old", "Bag"), "`ringfence undeploy old --delete-data --yes`")
+
+	s.remove("old")
+	s.takes(shortened("old-api", "old", "Bag"))
+}
