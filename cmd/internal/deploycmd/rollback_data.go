@@ -50,7 +50,8 @@ func writeRolledBack(ctx context.Context, a *shell.App, cluster *ops.Client, r *
 
 	advice := "To undo them (add --dry-run to list the objects):"
 	if report.LacksBackup {
-		advice = "The cluster has no backup; with --backup, this would undo them:"
+		advice = "They cannot be undone, because the cluster has no backup.\n" +
+			"Had it run with --backup before the release, this would undo them:"
 	}
 	_, err := fmt.Fprintf(a.Out, "The writes of version %s remain.\n%s\n  %s\n",
 		strings.Join(versions, " and "), advice, strings.Join(report.Rewinds, "\n  "))

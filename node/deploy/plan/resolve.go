@@ -12,6 +12,10 @@ import (
 func (t *Table) ResolveVersion(class, want string) (string, error) {
 	w := t.Workers[t.Names.Classes[class].Worker]
 	if w == nil {
+		if stored := t.Names.listStoredAs(class); len(stored) > 0 {
+			return "", fmt.Errorf("that is its name in the Worker's code; pass its name in the "+
+				"cluster, --class %s", strings.Join(stored, " or --class "))
+		}
 		return "", fmt.Errorf("no Worker has the class %.64q, and only Workers have versions; "+
 			"check its name with `objects`, or leave out --version", class)
 	}
@@ -33,6 +37,22 @@ func (t *Table) ResolveVersion(class, want string) (string, error) {
 	}
 	return "", fmt.Errorf("the Worker %s has no version %.64q; `deployments` lists its versions",
 		w.Name, want)
+}
+
+// listStoredAs returns the cluster's names of the classes that Workers export under a name.
+func (n Names) listStoredAs(export string) (names []string) {
+	for _, name := range keys(n.Classes) {
+		if c := n.Classes[name]; c.Export == export && c.Worker != "" && !c.Deleted {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// IsDeployed reports whether a version of the Worker that has a class gets new events.
+func (t *Table) IsDeployed(class, version string) bool {
+	w := t.Workers[t.Names.Classes[class].Worker]
+	return w != nil && w.Split.has(version)
 }
 
 // matchVersions returns the IDs that begin with prefix, among the kept versions and the history.

@@ -16,7 +16,13 @@ func TestRollbackNamesTheReleaseThatItEnds(t *testing.T) {
 		"a ab b":          "[{a [C] 0}]",
 		"a ab a a ab b a": "[{b [C] 4}]",
 		"a b bc a":        "[{c [C] 2} {b [C] 1}]",
-		"a n a":           "[]", // n has no classes
+		"a b c a":         "[{c [C] 2} {b [C] 1}]",
+		"a ab ac a":       "[{c [C] 2} {b [C] 1}]",
+		"a b c b a":       "[{c [C] 2} {b [C] 1}]",
+		"a b c b":         "[{c [C] 2}]",
+		"a b a c a":       "[{c [C] 3}]",
+		"b c a":           "[{c [C] 1} {b [C] 0}]", // the history has lost a
+		"a n a":           "[]",                    // n has no classes
 	} {
 		w := &Worker{Versions: []Version{{ID: "n"}}}
 		for _, id := range []string{"a", "b", "c"} {
@@ -35,7 +41,8 @@ func TestRollbackNamesTheReleaseThatItEnds(t *testing.T) {
 
 func TestVersionMustBelongToTheClass(t *testing.T) {
 	table := &Table{
-		Names: Names{Classes: map[string]Class{"shop_Cart": {Worker: "shop"}, "Counter": {}}},
+		Names: Names{Classes: map[string]Class{"shop_Cart": {Worker: "shop", Export: "Basket"},
+			"Counter": {}}},
 		Workers: map[string]*Worker{
 			"shop": {Versions: []Version{{ID: "ab12"}, {ID: "ab34"}},
 				History: []Deployment{{Split: Split{Stable: "ef56"}},
@@ -50,6 +57,7 @@ func TestVersionMustBelongToTheClass(t *testing.T) {
 		{"shop_Cart", "99", "has no version"},
 		{"shop_Cart", " ", "has no version"},
 		{"Counter", "ab12", "only Workers have versions"},
+		{"Basket", "ab12", "--class shop_Cart"},
 		{"Cart", "ab12", "no Worker has the class"},
 	} {
 		id, err := table.ResolveVersion(c.class, c.version)
