@@ -17,6 +17,8 @@ func (n *Node) newRewinds() *rewind.Service {
 		Logger:  component(n.log, "rewind"),
 
 		ResolveVersion: n.resolveVersion,
+		IsDeployed:     n.isDeployed,
+		IsWorking:      n.isWorking,
 		Jobs:           vault.NewClient(n.vault, vault.Rewinds),
 		Shards:         func() int { return n.known.Ring().Shards() },
 		AtOwner: func(ctx context.Context, q *rewind.ShardRequest) (rewind.ShardResponse, error) {
@@ -36,3 +38,13 @@ func (n *Node) resolveVersion(ctx context.Context, class, version string) (strin
 	}
 	return t.ResolveVersion(class, version)
 }
+
+func (n *Node) isDeployed(ctx context.Context, class, version string) (bool, error) {
+	t, err := n.workers.ReadTable(ctx, true)
+	if err != nil {
+		return false, err
+	}
+	return t.IsDeployed(class, version), nil
+}
+
+func (n *Node) isWorking(class, version string) bool { return n.workers.IsWorking(class, version) }

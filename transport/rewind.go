@@ -26,12 +26,13 @@ type RewindState string
 
 // The states. The sender asks again until it gets one of the last four.
 const (
-	RewindFound   RewindState = "found"   // the moment is found; without DryRun there is a ticket
-	RewindWaiting RewindState = "waiting" // for another rewind on the node
-	RewindReading RewindState = "reading" // the backup
-	RewindClosing RewindState = "closing" // until events have ended, and a moment is the undo
-	RewindWriting RewindState = "writing"
-	RewindStuck   RewindState = "stuck" // the object is closed; the owner keeps trying
+	RewindFound    RewindState = "found"    // the moment is found; without DryRun there is a ticket
+	RewindWaiting  RewindState = "waiting"  // for another rewind on the node
+	RewindDraining RewindState = "draining" // until the selected version has finished its work
+	RewindReading  RewindState = "reading"  // the backup
+	RewindClosing  RewindState = "closing"  // until events have ended, and a moment is the undo
+	RewindWriting  RewindState = "writing"
+	RewindStuck    RewindState = "stuck" // the object is closed; the owner keeps trying
 
 	RewindDone    RewindState = "done"
 	RewindVoid    RewindState = "void"    // the ticket has ended unused: ask without it

@@ -24,6 +24,8 @@ type RewindPlan struct {
 	Until   string    `json:"until"`             // the restore point up to which writes count
 	Version string    `json:"version,omitempty"` // in full
 	Job     string    `json:"job"`               // names the rewind
+	// IsDeployed says that Version still gets events, so it may write after Until.
+	IsDeployed bool `json:"deployed,omitempty"`
 }
 
 // RewindStep is a step of the rewind of a class. The texts never change.
@@ -61,8 +63,15 @@ type ClassRewindRequest struct {
 // RewindCounts describes the objects of a selection.
 type RewindCounts struct {
 	Objects int `json:"objects"`
-	// LaterWrites counts those that other versions have written after the selected one.
+	// LaterWrites counts those that other versions have written after the selected one. For an
+	// undo, it counts those that anyone has written since the rewind.
 	LaterWrites int `json:"later_writes"`
+	// EarlierWrites counts those that other versions have written between the restore point and the
+	// selected version's first write.
+	EarlierWrites int `json:"earlier_writes"`
+	// OperatorWrites counts those that were imported, deleted or rewound, or have expired, since the
+	// restore point. Like EarlierWrites, it needs a selected version.
+	OperatorWrites int `json:"operator_writes"`
 	// Skipped counts those that cannot be rewound, and Reasons names the first ones.
 	Skipped int             `json:"skipped"`
 	Reasons []RewindSkipped `json:"reasons,omitempty"`

@@ -109,6 +109,7 @@ func (b *instance) RestoreNextSession(ctx context.Context, bookmark string) (str
 			if err != nil {
 				return "", err
 			}
+			rec.Version = b.workerVersion()
 			return b.storeRestore(rec)
 		})
 }

@@ -305,7 +305,11 @@ func (e *edit) reviseBatch(r *run, writes []shard.Write) []shard.Write {
 	if e.plan.DropsMessages { // they change outside of the mailbox, so the plan cannot name them
 		messages = r.s.work.office.RemovalOfAll(r.Object)
 	}
-	return slices.Concat(writes, messages, e.book.Receipt(e.Ticket))
+	var stamps []shard.Write
+	if e.Delete && e.Content == nil && r.s.needsStamps(instanceOf(r.a)) {
+		stamps = append(stamps, shard.StampDeletion(r.Object.Class, r.Object.Key))
+	}
+	return slices.Concat(writes, messages, stamps, e.book.Receipt(e.Ticket))
 }
 
 func (e *edit) noteSubmitted(r *run) {

@@ -242,7 +242,7 @@ func (w *Rewinding) stamps() []shard.Write {
 	if w.rec.From != "" || !w.s.h.opts.isUpgraded() {
 		return nil
 	}
-	return []shard.Write{shard.StampRewind(w.id.Class, w.id.Key, w.rec.Moment)}
+	return shard.StampRewind(w.id.Class, w.id.Key, w.rec.Moment, w.rec.Version)
 }
 
 // IsRun reports whether the object's class is a flow.

@@ -95,6 +95,13 @@ func (m *ShardRewinding) Settle(ctx context.Context, limit time.Duration) error 
 	return nil
 }
 
+// Flush waits until all that the shard has submitted is applied.
+func (m *ShardRewinding) Flush() error {
+	// The key never exists, and readers of the backup ignore its kind.
+	none := shard.Write{Key: shard.CrashKey("", ""), Delete: true}
+	return m.note(actor.ID{}, func() []shard.Write { return []shard.Write{none} })
+}
+
 // Abandon opens those of the objects whose data is untouched.
 func (m *ShardRewinding) Abandon(objects []*Rewinding) error {
 	for objects := range slices.Chunk(objects, recordsAtOnce) {

@@ -17,8 +17,8 @@ func (s *ownedShard) commitFor(b *instance, byCode bool, out []tenure.Action, ws
 	}
 
 	id, version := b.id(), ""
-	if running := s.h.family.Options().Family.Version; byCode && running != nil && b.constructed() {
-		version = running(b.object.Value())
+	if byCode {
+		version = b.workerVersion()
 	}
 	stamps, next := b.stamper.Stamp(id.Class, id.Key, version, ws)
 	out, err := s.commit(out, stamps, ws, small)
@@ -26,6 +26,18 @@ func (s *ownedShard) commitFor(b *instance, byCode bool, out []tenure.Action, ws
 		b.stamper = next
 	}
 	return out, err
+}
+
+// workerVersion returns the version of the Worker whose code the object runs, or "".
+func (b *instance) workerVersion() string {
+	h := b.s.h
+	if h.family == nil || h.classOf(b) != h.family || !b.constructed() {
+		return ""
+	}
+	if running := h.family.Options().Family.Version; running != nil {
+		return running(b.object.Value())
+	}
+	return ""
 }
 
 // needsStamps is false during a fold, which belongs to the version that committed the large event.

@@ -159,6 +159,21 @@ func (rt *Runtime) Progress() map[string]program.Progress {
 	return all
 }
 
+// IsWorking reports whether an object of a class has unfinished work on a version of its Worker.
+func (rt *Runtime) IsWorking(class, version string) bool {
+	for _, iso := range rt.listIsolates() {
+		if iso.version.Program.Version != version {
+			continue
+		}
+		for _, in := range iso.listInstances() {
+			if in.object != nil && in.object.id.Class == class && in.isWorking() {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // isWorking is hasWork for all kinds, without the turn.
 func (in *instance) isWorking() bool {
 	o := in.object

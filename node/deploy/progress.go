@@ -16,6 +16,20 @@ type progressReporter interface {
 	Progress() map[string]program.Progress
 }
 
+// workReporter is an Engine that knows which versions still have work.
+type workReporter interface {
+	IsWorking(class, version string) bool
+}
+
+// IsWorking reports whether an object of a class has unfinished work on a version, on this node.
+func (s *Service) IsWorking(class, version string) bool {
+	if s.follower == nil {
+		return false
+	}
+	e, ok := s.follower.engine.(workReporter)
+	return ok && e.IsWorking(class, version)
+}
+
 // maxRemedies bounds what the table's owner keeps for one Worker of one process.
 const maxRemedies = 16
 

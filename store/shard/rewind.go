@@ -27,6 +27,8 @@ type Rewind struct {
 	// Promise is empty unless the object's own code has asked for the rewind. Then it is the
 	// bookmark that the code was given for Undo, and the object closes only when its session ends.
 	Promise string
+	// Version is that of the Worker whose code has asked. The rewind counts as its write.
+	Version string
 }
 
 // IsPending reports whether the object's code has asked for the rewind, and its data is untouched.
@@ -35,7 +37,7 @@ func (r Rewind) IsPending() bool { return r.Promise != "" && r.Undo == "" }
 const (
 	rewindFormat      = 1
 	classRewindFormat = 2 // adds Job; needs ring.Format080
-	promiseFormat     = 3 // adds Promise instead; needs ring.Format080
+	promiseFormat     = 3 // adds Promise and Version instead; needs ring.Format080
 )
 
 // AppendRewind appends the stored form of a record.
@@ -44,7 +46,7 @@ func AppendRewind(b []byte, r Rewind) []byte {
 	if r.Job != "" {
 		format, texts = classRewindFormat, append(texts, r.Job)
 	} else if r.Promise != "" {
-		format, texts = promiseFormat, append(texts, r.Promise)
+		format, texts = promiseFormat, append(texts, r.Promise, r.Version)
 	}
 
 	b = append(append(b, format), r.Cluster[:]...)
@@ -72,6 +74,7 @@ func DecodeRewind(b []byte) (Rewind, error) {
 		r.Job = string(d.Bytes())
 	case promiseFormat:
 		r.Promise = string(d.Bytes())
+		r.Version = string(d.Bytes())
 	}
 	if err := d.End("the record of a rewind"); err != nil {
 		return Rewind{}, err

@@ -11,7 +11,7 @@ var someRewind = Rewind{Cluster: ring.ClusterID{1, 15: 2}, Moment: "7-12", From:
 
 func TestRewindRecord(t *testing.T) {
 	for _, want := range []Rewind{someRewind, {Moment: "7-12", Token: 300, Job: "a-b"},
-		{Moment: "7-12", Token: 300, Promise: "7-20-undo"}} {
+		{Moment: "7-12", Token: 300, Promise: "7-20-undo", Version: "ab12"}} {
 		b := AppendRewind(nil, want)
 		if got, err := DecodeRewind(b); err != nil || got != want {
 			t.Errorf("got %+v, %v", got, err)

@@ -1,5 +1,7 @@
 package shard
 
+import "strings"
+
 // A stamp says who makes the following writes to the data of a Worker's object. A backup's log
 // keeps stamps in order with those writes, so a rewind can select the objects that a version wrote.
 //
@@ -11,14 +13,18 @@ package shard
 type Stamp struct {
 	Version string // of the Worker
 	// Rewound is the restore point to which the preceding writes have put the object back.
+	// Version is then the one that has asked for the rewind, or empty if an operator has.
 	Rewound string
+	// IsDeletion says that an operator has deleted the object with the preceding writes.
+	IsDeletion bool
 }
 
 // The bytes that follow the record's key in a stamp that is only in the log.
 const (
-	byHost    = "h"
-	byVersion = "v"
-	byRewind  = "r"
+	byHost     = "h"
+	byVersion  = "v"
+	byRewind   = "r" // then the bookmark, a space and the version
+	byDeletion = "d"
 )
 
 // WriterKey returns the key of the record with the version that last wrote an object.
@@ -28,11 +34,20 @@ func removeWriter(class, key, suffix string) Write {
 	return Write{Key: append(WriterKey(class, key), suffix...), Delete: true}
 }
 
-// StampRewind returns the stamp that must follow all other writes of a rewind, in its last batch.
-// Objects of Go classes get it too. A copy into another object does not.
-func StampRewind(class, key, bookmark string) Write {
-	return removeWriter(class, key, byRewind+bookmark)
+// StampRewind returns the stamps that must follow all other writes of a rewind, in its last batch.
+// Objects of Go classes get them too. A copy into another object does not. version has asked for
+// the rewind, and is empty for an operator.
+func StampRewind(class, key, bookmark, version string) []Write {
+	rewound := removeWriter(class, key, byRewind+bookmark+" "+version)
+	if version == "" {
+		return []Write{rewound}
+	}
+	return []Write{{Key: WriterKey(class, key), Value: []byte(version)}, rewound}
 }
+
+// StampDeletion returns the stamp that follows an operator's deletion. The deletion's own writes do
+// not show it: they resemble an expiry, and there are none if the object was empty.
+func StampDeletion(class, key string) Write { return removeWriter(class, key, byDeletion) }
 
 // ParseStamp returns the stamp that a write is, if any.
 func ParseStamp(w *Write) (_ Stamp, ok bool) {
@@ -45,9 +60,10 @@ func ParseStamp(w *Write) (_ Stamp, ok bool) {
 	case string(rest[:1]) == byVersion:
 		return Stamp{Version: string(rest[1:])}, true
 	case string(rest[:1]) == byRewind:
-		return Stamp{Rewound: string(rest[1:])}, true
+		bookmark, version, _ := strings.Cut(string(rest[1:]), " ")
+		return Stamp{Version: version, Rewound: bookmark}, true
 	}
-	return Stamp{}, true
+	return Stamp{IsDeletion: string(rest) == byDeletion}, true
 }
 
 // ChangesData reports whether w changes what an object's code can store: its storage, pages, alarm,

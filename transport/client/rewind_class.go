@@ -42,10 +42,14 @@ type RewoundClass struct {
 	Undo string
 	// IsRepeated says that an earlier call had begun the rewind, and this one has only finished it.
 	IsRepeated bool
+	// IsDeployed says that Version has not been rolled back, so it may write again.
+	IsDeployed bool
 
-	Objects     int // how many are selected
-	LaterWrites int // how many of them other versions have written since
-	Skipped     int // how many of them could not be rewound
+	Objects        int // how many are selected
+	LaterWrites    int // how many of them other versions have written since; for Undo, anyone
+	EarlierWrites  int // how many other versions had written before Version did
+	OperatorWrites int // how many have lost or got data otherwise, as by an import
+	Skipped        int // how many of them could not be rewound
 	// Reasons says why, for up to 100 skipped objects, by their names.
 	Reasons map[string]string
 	Keys    []string // of a dry run, sorted
@@ -247,9 +251,11 @@ func (r *classRewinder) note(a *transport.ClassRewindResponse) {
 	if p := a.Plan; p.Job != "" {
 		r.q.Plan = p
 		out.Moment, out.Time, out.Version, out.Undo = p.Moment, p.Time, p.Version, a.Undo
+		out.IsDeployed = p.IsDeployed
 	}
 	if a.Objects > 0 {
 		out.Objects, out.LaterWrites, out.Skipped = a.Objects, a.LaterWrites, a.Skipped
+		out.EarlierWrites, out.OperatorWrites = a.EarlierWrites, a.OperatorWrites
 		out.Reasons = map[string]string{}
 		for _, one := range a.Reasons {
 			out.Reasons[one.Object] = one.Error

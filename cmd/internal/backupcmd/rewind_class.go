@@ -91,6 +91,7 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 	r.opts.Confirm = func(found client.RewoundClass) error {
 		p.Clear()
 		p.Say("%s", r.describeSelection(&found))
+		warnIfDeployed(p, &found)
 		if !asks {
 			return nil
 		}
@@ -99,6 +100,9 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 	}
 	r.opts.Report = func(done client.RewoundClass) error {
 		p.Clear()
+		if done.Undo == "" { // there was no question
+			warnIfDeployed(p, &done)
+		}
 		for _, note := range done.Notes {
 			p.Say("%s", note)
 		}
@@ -128,11 +132,12 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 
 func showClassRewind(p *shell.Progress, step string, done, total int64) {
 	text := cmp.Or(map[string]string{
-		"waiting": "waiting for a new restore point",
-		"reading": "reading the backup",
-		"closing": "waiting for the objects' events to end, and for a restore point as the undo",
-		"writing": "writing the objects",
-		"stuck":   "waiting for an owner or the backup",
+		"waiting":  "waiting for a new restore point",
+		"draining": "waiting for the version's unfinished work to end",
+		"reading":  "reading the backup",
+		"closing":  "waiting for the objects' events to end, and for a restore point as the undo",
+		"writing":  "writing the objects",
+		"stuck":    "waiting for an owner or the backup",
 	}[step], cli.OnLine(step))
 	if total > 0 {
 		text += fmt.Sprintf(": %d of %d", done, total)
@@ -154,8 +159,12 @@ func (r *classRewind) describeSelection(found *client.RewoundClass) string {
 	}
 
 	switch {
+	case r.opts.Undo && found.Objects == 0:
+		return fmt.Sprintf("%s remains rewound by the command with the undo point %s", objects,
+			found.Moment)
 	case r.opts.Undo:
-		return fmt.Sprintf("%s had %s as the undo point", objects, describePoint(found))
+		return fmt.Sprintf("%s had %s as the undo point; %d of them have later writes%s", objects,
+			describePoint(found), found.LaterWrites, describeLoss(found))
 	case found.Version == "":
 		return fmt.Sprintf("%s changed after %s", objects, describePoint(found))
 	}
@@ -165,10 +174,30 @@ func (r *classRewind) describeSelection(found *client.RewoundClass) string {
 		text += fmt.Sprintf("; %d of them also have later writes of other versions",
 			found.LaterWrites)
 	}
-	if found.LaterWrites > 0 {
-		text += ", which the rewind discards too"
+	if found.EarlierWrites > 0 {
+		text += fmt.Sprintf(", and %d have earlier writes of other versions since that point",
+			found.EarlierWrites)
 	}
-	return text
+	if found.OperatorWrites > 0 {
+		text += fmt.Sprintf(", and %d have an import, deletion, expiry or rewind since that point",
+			found.OperatorWrites)
+	}
+	return text + describeLoss(found)
+}
+
+func describeLoss(found *client.RewoundClass) string {
+	if found.LaterWrites+found.EarlierWrites+found.OperatorWrites == 0 {
+		return ""
+	}
+	return ", which the rewind discards too"
+}
+
+// warnIfDeployed says that the selection may be outdated already.
+func warnIfDeployed(p *shell.Progress, found *client.RewoundClass) {
+	if found.IsDeployed {
+		p.Say("version %s is still deployed and keeps writing; run rollback first, or rewind "+
+			"again after it", found.Version)
+	}
 }
 
 // undoCommand returns the command that brings back the rewound objects, and touches no others.
@@ -197,7 +226,9 @@ func (r *classRewind) undoCommand(undo string) string {
 
 func (r *classRewind) fields(done *client.RewoundClass) map[string]any {
 	return map[string]any{"class": r.class, "moment": done.Moment, "time": done.Time,
-		"version": done.Version, "selected": done.Objects, "later_writes": done.LaterWrites}
+		"version": done.Version, "selected": done.Objects, "later_writes": done.LaterWrites,
+		"earlier_writes": done.EarlierWrites, "operator_writes": done.OperatorWrites,
+		"deployed": done.IsDeployed}
 }
 
 func (r *classRewind) writeList(w io.Writer, found *client.RewoundClass, asJSON bool) error {

@@ -35,6 +35,12 @@ export class Cart extends DurableObject {
 	}
 	arm() { return this.ctx.storage.setAlarm(Date.now() + 3600_000) }
 	alarm() { this.write() }
+	linger() { this.ctx.waitUntil(scheduler.wait(4000).then(() => this.write())) }
+	async mark() { this.ctx.storage.kv.put("mark", await this.ctx.storage.getCurrentBookmark()) }
+	async restore() {
+		await this.ctx.storage.onNextSessionRestoreBookmark(this.ctx.storage.kv.get("mark"))
+	}
+	abort() { this.ctx.abort() }
 }
 export default {
 	async fetch(request, env) {
@@ -143,11 +149,78 @@ func TestRewindSelectsExactlyWhatAVersionWrote(t *testing.T) {
 	c.does(append(rewind, "--dry-run")...).lists(append(written, "deleted", "stale", "good")...)
 	c.refuses(append(rewind, "--dry-run", "--version", "0000000")...).says("has no version")
 
-	c.does(append(ofBad, "--yes")...).says(`\b9 objects`, `\b2\b.*later`)
+	c.does(append(ofBad, "--yes")...).says(`\b9 objects`, `\b2\b.*later`).
+		lacks("earlier writes|an import")
 	c.does(append(ofBad, "--dry-run")...).lists()
 	c.answers("", "/cleared/read", "good")
 	c.visit("both/write")
 	c.does(append(ofBad, "--dry-run")...).lists("both")
+}
+
+func TestRewindCountsEveryObjectThatLosesOtherWrites(t *testing.T) {
+	t.Parallel()
+	c, _ := startCarts(t)
+	c.visit("erased/write", "emptied/write", "imported/write", "alone/write")
+	point := c.takePoint()
+	c.visit("earlier/write", "erased/write")
+	bad := c.release("bad")
+	c.visit("earlier/write", "erased/write", "emptied/clear", "imported/write", "alone/write")
+	rewind := []string{"rewind", "--class", "Cart", "--at", point, "--version", bad}
+	c.does(append(rewind, "--dry-run", "--json")...).says(`"deployed": *true`)
+	c.does(append(rewind, "--yes", "--prefix", "none")...).says("is still deployed")
+
+	c.does("rollback")
+	c.does("delete", "Cart/erased", "--yes")
+	c.does("delete", "Cart/emptied", "--yes")
+	exported := c.does("export", "Cart/imported").out
+	c.run(0, exported, "import", "-", "--replace")
+	c.does(append(rewind, "--dry-run")...).lists("earlier", "imported", "alone")
+	c.does(append(rewind, "--dry-run", "--json")...).says(`"later_writes": *0`,
+		`"earlier_writes": *1`, `"operator_writes": *1`, `"deployed": *false`)
+	done := c.does(append(rewind, "--yes")...).says("0 of them also have later",
+		"1 have earlier writes", "1 have an import.*discards")
+	done.lacks("still deployed")
+	c.answers("", "/erased/read", "")
+
+	undo := strings.Fields(regexp.MustCompile(`rewind --class .* --undo`).FindString(done.out))
+	c.visit("alone/write")
+	c.does("delete", "Cart/imported", "--yes")
+	c.does(append(undo, "--yes")...).says("2 objects", "1 of them have later writes.*discards")
+	c.answers("", "/alone/read", "bad")
+	c.visit("alone/write")
+	c.does(append(undo, "--yes")...).says("nothing to rewind")
+	c.answers("", "/alone/read", "good")
+}
+
+func TestRewindWaitsForTheLastWriteOfAVersion(t *testing.T) {
+	t.Parallel()
+	c, _ := startCarts(t)
+	c.visit("slow/write")
+	point := c.takePoint()
+	bad := c.release("bad")
+	c.visit("slow/linger")
+	c.does("rollback")
+
+	c.does("rewind", "--class", "Cart", "--at", point, "--version", bad, "--yes").
+		says("put 1 object")
+	c.answers("", "/slow/read", "good")
+}
+
+func TestRestoreOfABookmarkIsAWriteOfItsVersion(t *testing.T) {
+	t.Parallel()
+	c, _ := startCarts(t)
+	c.answers("", "/a/read", "")
+	c.visit("a/mark", "a/write")
+	point := c.takePoint()
+	bad := c.release("bad")
+	c.visit("a/restore")
+	_, _, _ = fetch(c.All[0], "", "/a/abort") // it fails
+	c.answers("", "/a/read", "")
+	c.does("inspect", "Cart/a").says("written by +version " + bad)
+
+	c.does("rollback")
+	c.does("rewind", "--class", "Cart", "--at", point, "--version", bad, "--yes")
+	c.answers("", "/a/read", "good")
 }
 
 func TestPageOnABadRelease(t *testing.T) {

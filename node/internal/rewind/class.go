@@ -45,7 +45,7 @@ func (c *classStep) take(ctx context.Context) error {
 	p := &c.Plan
 	switch {
 	case c.s.cfg.Backup.Bucket() == nil:
-		return errors.New("the node has no backup; start all nodes with --backup")
+		return errors.New("the node has no backup, " + withoutBackup)
 	case c.Undo && c.Version != "":
 		return errors.New("an undo selects its objects itself; leave out the version")
 	case c.Step == transport.StepPlan && p.Job == "":
@@ -112,6 +112,10 @@ func (c *classStep) plan(ctx context.Context) (err error) {
 
 // completePlan adds a new restore point, so that the newest writes count.
 func (c *classStep) completePlan(ctx context.Context) error {
+	if isReady, err := c.awaitVersion(ctx); !isReady {
+		return err
+	}
+
 	until, err := c.s.pollMoment(ctx, c.Plan.Job)
 	if err != nil {
 		return fmt.Errorf("the backup has no new restore point (%v); run doctor", err)

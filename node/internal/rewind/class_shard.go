@@ -24,6 +24,7 @@ const (
 	stepRead                        // their data is in a temporary file
 	stepClose                       // they are closed and settled
 	stepFinish                      // they are open again
+	stepDrain                       // before all others: the selected version can no longer write
 )
 
 // ShardRequest asks the owner of a shard for its part in the rewind of a class.
@@ -45,6 +46,8 @@ type ShardResponse struct {
 	Left     int                    `msgpack:"left"` // objects that are still to be written
 	Notes    []string               `msgpack:"notes"`
 	Error    string                 `msgpack:"error"` // the owner keeps trying
+
+	IsDeployed bool `msgpack:"deployed"` // of the selected version, for stepDrain
 }
 
 // query gives the same objects on any owner, at any time.
@@ -69,6 +72,9 @@ const (
 // AnswerShard answers a request at the owner of its shard. Errors of the host are an *actor.Error.
 func (s *Service) AnswerShard(ctx context.Context, q *ShardRequest,
 	authorize Authorize) (ShardResponse, error) {
+	if q.Step == stepDrain {
+		return s.pollDrained(ctx, q)
+	}
 	if q.Step >= stepRead {
 		p, err := s.startPart(q.Shard, q.Job)
 		if err != nil {
@@ -164,11 +170,8 @@ func (s *Service) fill(ctx context.Context, sel *selection, in ring.ShardID, q q
 
 	for _, c := range changed {
 		sel.keys = append(sel.keys, c.Key)
-		if c.HasLaterWrites {
-			sel.counts.LaterWrites++
-		}
 	}
-	sel.counts.Objects = len(changed)
+	sel.counts = plan.Count(changed)
 	return nil
 }
 
@@ -182,38 +185,14 @@ func (s *Service) selectObjects(ctx context.Context, in ring.ShardID, q query) (
 	if err != nil {
 		return nil, err
 	}
-	if q.Undo {
-		return selectRewound(ctx, in, from, q.Selection)
-	}
 	to, err := s.findShard(ctx, s.cfg.Cluster(), q.Until, in)
 	if err != nil {
 		return nil, err
 	}
-	return s.selectChanged(ctx, in, from, to, q.Selection)
-}
-
-// selectRewound returns the objects that were closed for the rewind of their class at a restore
-// point. At an undo point, they are those that the rewind has changed.
-func selectRewound(ctx context.Context, in ring.ShardID, at *backup.Point,
-	q Selection) (all []Changed, _ error) {
-	closed := map[string]bool{}
-	keys := []shard.ObjectRange{shard.PrefixRange(shard.RewindKey(q.Class, q.Prefix))}
-	err := at.Replay(ctx, backup.Selection{Shards: []ring.ShardID{in}, Keys: keys},
-		func(_ ring.ShardID, ws []shard.Write) error {
-			for _, w := range ws {
-				_, key, _ := shard.ParseRewindKey(w.Key)
-				if rec, _ := shard.DecodeRewind(w.Value); rec.Job != "" && rec.Undo == "" {
-					closed[key] = true
-				} else {
-					delete(closed, key)
-				}
-			}
-			return nil
-		})
-	for _, key := range slices.Sorted(maps.Keys(closed)) {
-		all = append(all, Changed{Key: key})
+	if q.Undo {
+		return selectRewound(ctx, in, from, to, q.Selection)
 	}
-	return all, err
+	return s.selectChanged(ctx, in, from, to, q.Selection)
 }
 
 // findShard returns a restore point of one shard in a cluster's backup.

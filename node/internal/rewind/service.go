@@ -37,6 +37,10 @@ type Config struct {
 	Logger  *slog.Logger
 	// ResolveVersion returns the full ID of a version of the Worker that has a class.
 	ResolveVersion func(ctx context.Context, class, version string) (string, error)
+	// IsDeployed brings the node to the newest deployment, and reports whether that has a version.
+	IsDeployed func(ctx context.Context, class, version string) (bool, error)
+	// IsWorking reports whether an object on this node has unfinished work on a version.
+	IsWorking func(class, version string) bool
 
 	Jobs   *vault.Client // has the records of the rewinds of classes
 	Shards func() int    // of the cluster

@@ -18,7 +18,7 @@ import (
 )
 
 var (
-	errNoBackup = errors.New("the object's owner has no backup; start all nodes with --backup")
+	errNoBackup = errors.New("the object's owner has no backup, " + withoutBackup)
 	errNoMoment = errors.New("a rewind needs a restore point; give its name, a time, or a " +
 		"duration such as 10m")
 )
@@ -117,3 +117,7 @@ func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
 	}
 	return file, last, nil
 }
+
+// withoutBackup must not suggest that a new backup could undo what has happened.
+const withoutBackup = "and only writes made during one can be undone; start all nodes with " +
+	"--backup to protect future writes"

@@ -89,6 +89,8 @@ const (
 func AddCounts(sum *transport.RewindCounts, more transport.RewindCounts) {
 	sum.Objects += more.Objects
 	sum.LaterWrites += more.LaterWrites
+	sum.EarlierWrites += more.EarlierWrites
+	sum.OperatorWrites += more.OperatorWrites
 	sum.Skipped += more.Skipped
 	room := maxReasons - len(sum.Reasons)
 	sum.Reasons = append(sum.Reasons, more.Reasons[:min(len(more.Reasons), room)]...)
