@@ -19,6 +19,7 @@ func TestLongDataURLsMatchAndResetNoObject(t *testing.T) {
 		export class Photo extends DurableObject {
 			calls = 0
 			count() { return ++this.calls }
+			touch() {}
 			match(n) {
 				const url = "data:image/jpeg;base64," + "A".repeat(n)
 				try {
@@ -43,6 +44,10 @@ func TestLongDataURLsMatchAndResetNoObject(t *testing.T) {
 		var got any
 		if err := c.Wait(t.Context(), &got); err != nil || fmt.Sprint(got) != "8000000" {
 			t.Errorf("got %v, %v", got, err)
+		}
+		// On a busy machine the matches outlast the minute after which idle objects are evicted.
+		for i := range 40 {
+			w.Ref(photo(i)).Start(t.Context(), "touch", nil)
 		}
 	}
 	if p.Engine != program.V8 {
