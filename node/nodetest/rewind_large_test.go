@@ -2,6 +2,7 @@ package nodetest_test
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -23,6 +24,17 @@ func (p *pile) Grow(ctx context.Context, n int) error {
 	values := map[string]any{}
 	for i := range 16 {
 		values[fmt.Sprint(n, "/", i)] = make([]byte, 64<<10)
+	}
+	return p.s.Storage().PutMany(ctx, values)
+}
+
+// Scramble is Grow with values that cannot be compressed.
+func (p *pile) Scramble(ctx context.Context, n int) error {
+	values := map[string]any{}
+	for i := range 16 {
+		value := make([]byte, 64<<10)
+		rand.Read(value)
+		values[fmt.Sprint(n, "/", i)] = value
 	}
 	return p.s.Storage().PutMany(ctx, values)
 }
@@ -95,6 +107,56 @@ func TestLargeRewindWaitsOnceForADeadBucket(t *testing.T) {
 		}
 		if d := time.Since(died); d < 50*time.Second || d > 70*time.Second {
 			t.Errorf("the object was closed for %v, want about a minute", d)
+		}
+	})
+}
+
+// logMeter counts the bytes of the log files that are stored in a bucket.
+type logMeter struct {
+	bucket.Bucket
+	bytes atomic.Int64
+}
+
+func (m *logMeter) Put(ctx context.Context, name string, data []byte) error {
+	if strings.Contains(name, "/log/") {
+		m.bytes.Add(int64(len(data)))
+	}
+	return m.Bucket.Put(ctx, name, data)
+}
+
+func TestRewindWritesTheStateAndNotItsHistory(t *testing.T) {
+	slowtest.Only(t)
+	t.Parallel()
+	virtual(t, func(t *testing.T) {
+		b := &logMeter{Bucket: bucket.NewMemory()}
+		c := nodetest.StartWithBucket(t, 1, b, actor.Define("Pile",
+			func(_ context.Context, s *actor.State) (*pile, error) { return &pile{s}, nil }))
+		const size = 2 << 20
+		grow := func(n int) {
+			err := c.Client().Object("Pile", "p").Call(t.Context(), "Scramble", n, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		for i := range 8 { // overwrites each key
+			grow(i % 2)
+			mustMoment(t, c)
+		}
+
+		for round := range 4 {
+			good := mustMoment(t, c)
+			grow(2)
+			mustMoment(t, c)
+			b.bytes.Store(0)
+			if round%2 == 0 {
+				mustRewind(t, c, "Pile", "p", good, "")
+			} else if _, err := c.Client().RewindClass(t.Context(), "Pile", good, nil); err != nil {
+				t.Fatal(err)
+			}
+			mustMoment(t, c)
+			if n := b.bytes.Load(); n < size*9/10 || n > size*11/10 {
+				t.Errorf("rewind %d writes %d bytes for an object of %d", round, n, size)
+			}
 		}
 	})
 }

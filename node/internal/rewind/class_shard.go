@@ -229,7 +229,8 @@ type sources struct {
 
 // source is what one object had at the restore point.
 type source struct {
-	batches []int // in the file
+	entries []int   // its history, in the file
+	batches []batch // what remains of the entries
 	last    plan.Last
 	err     error // why the object cannot be rewound
 }
@@ -266,9 +267,7 @@ func (s *Service) readSources(ctx context.Context, in ring.ShardID, rec shard.Re
 
 	var fileErr error
 	c := plan.NewCopies(class, keys, func(key string, ws []shard.Write) error {
-		o := all.objects[key]
-		o.batches = append(o.batches, len(all.file.entries))
-		fileErr = all.file.add(ws)
+		fileErr = all.file.add(all.objects[key], ws)
 		return fileErr
 	})
 	sel := backup.Selection{Shards: slices.Sorted(maps.Keys(shards)), Keys: c.Keys()}
@@ -286,6 +285,9 @@ func (s *Service) readSources(ctx context.Context, in ring.ShardID, rec shard.Re
 		o.last, o.err = c.End(key)
 		if fileErr != nil {
 			return nil, fileErr
+		}
+		if o.batches, err = all.file.compact(ctx, o.entries); err != nil {
+			return nil, err
 		}
 	}
 	all.notes = p.Notes

@@ -159,11 +159,12 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	if err := j.checkTarget(); err != nil { // here too, so that a mistake closes no busy object
 		return result, err
 	}
-	file, last, err := j.read(ctx)
+	file, from, err := j.read(ctx)
 	if err != nil {
 		return result, err
 	}
 	defer file.close()
+	last := from.last
 	// A class that the code no longer has may still get its data back. With neither, the name is
 	// probably mistyped, and success would tell the operator that the real object is back.
 	if _, closed := j.w.Record(); !closed && file.size == 0 && last == (plan.Last{}) &&
@@ -182,7 +183,7 @@ func (j *job) attempt(ctx context.Context) (result transport.RewindResponse, err
 	rec, _ := j.w.Record()
 	result = transport.RewindResponse{State: transport.RewindDone, Undo: j.s.undoOf(rec)}
 	j.update(func(r *transport.RewindResponse) { r.Undo = result.Undo })
-	if err := j.write(ctx, file); err != nil {
+	if err := j.write(ctx, file, from.batches); err != nil {
 		return result, err
 	}
 	ws, err := planOpening(j.w, &last, j.rec.From != "", &result)
@@ -269,18 +270,31 @@ func (s *Service) undoOf(rec shard.Rewind) string {
 	return plan.UndoIn(shard.Rewind{Cluster: s.cfg.Cluster()}, rec)
 }
 
-// write replays the file into the object.
-func (j *job) write(ctx context.Context, file *spool) error {
-	j.progress(transport.RewindWriting, 0, file.size)
+// write stores the batches in the object.
+func (j *job) write(ctx context.Context, file *spool, batches []batch) error {
+	var done, total int64
+	for _, b := range batches {
+		total += int64(b.Size)
+	}
+	j.progress(transport.RewindWriting, 0, total)
+
 	pace := newPacer(j.s.cfg.Backup)
-	return file.each(func(ws []shard.Write, done int64) error {
+	for _, b := range batches {
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		pace.wait(ctx, ws)
-		j.progress(transport.RewindWriting, done, file.size)
-		return j.w.Write(ws)
-	})
+		pace.waitBytes(ctx, b.Size)
+		j.progress(transport.RewindWriting, done, total)
+		ws, err := file.read(b)
+		if err == nil {
+			err = j.w.Write(ws)
+		}
+		if err != nil {
+			return err
+		}
+		done += int64(b.Size)
+	}
+	return nil
 }
 
 // encode returns a result for the receipt of the job's ticket, or nil if there is no receipt.

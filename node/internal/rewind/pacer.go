@@ -3,8 +3,6 @@ package rewind
 import (
 	"context"
 	"time"
-
-	"github.com/ringfence/ringfence/store/shard"
 )
 
 const (
@@ -26,15 +24,7 @@ type pacer struct {
 
 func newPacer(b Backup) *pacer { return &pacer{backup: b, turn: make(chan struct{}, 1)} }
 
-// wait returns when a batch may be written.
-func (p *pacer) wait(ctx context.Context, ws []shard.Write) {
-	size := 0
-	for i := range ws {
-		size += shard.WriteSize(&ws[i])
-	}
-	p.waitBytes(ctx, size)
-}
-
+// waitBytes returns when a batch of the size may be written.
 func (p *pacer) waitBytes(ctx context.Context, size int) {
 	p.turn <- struct{}{}
 	defer func() { <-p.turn }()

@@ -128,8 +128,8 @@ func (p *part) write(ctx context.Context, w *host.Rewinding, undo string,
 	if err := w.Clear(undo); err != nil {
 		return nil, err
 	}
-	for _, i := range from.batches {
-		if err := p.writeBatch(ctx, w, i, pace); err != nil {
+	for _, b := range from.batches {
+		if err := p.writeBatch(ctx, w, b, pace); err != nil {
 			return nil, err
 		}
 	}
@@ -142,16 +142,15 @@ func (p *part) write(ctx context.Context, w *host.Rewinding, undo string,
 	return result.Notes, w.Finish(from.last.Alarm, from.last.Version, ws, nil)
 }
 
-func (p *part) writeBatch(ctx context.Context, w *host.Rewinding, i int, pace *pacer) error {
-	size := p.sources.file.entries[i].size
-	pace.waitBytes(ctx, size)
-	if size > largeBatch {
+func (p *part) writeBatch(ctx context.Context, w *host.Rewinding, b batch, pace *pacer) error {
+	pace.waitBytes(ctx, b.Size)
+	if p.sources.file.entries[b.entry].size > largeBatch { // all of the entry is read
 		if err := acquire(ctx, p.s.largeWriters); err != nil {
 			return err
 		}
 		defer func() { <-p.s.largeWriters }()
 	}
-	ws, err := p.sources.file.read(i)
+	ws, err := p.sources.file.read(b)
 	if err != nil {
 		return err
 	}

@@ -75,14 +75,14 @@ func (s *Service) findMoment(ctx context.Context, object, at string,
 }
 
 // read copies the source into a temporary file, which the caller must close.
-func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
+func (j *job) read(ctx context.Context) (_ *spool, _ *source, err error) {
 	j.progress(transport.RewindReading, 0, 0)
 	b := j.s.cfg.Backup.Bucket()
 	switch {
 	case j.rec.Moment == "":
-		return nil, last, errors.New("its record cannot be read: it may come from a newer version")
+		return nil, nil, errors.New("its record cannot be read: it may come from a newer version")
 	case b == nil:
-		return nil, last, errNoBackup
+		return nil, nil, errNoBackup
 	}
 	file := &spool{dir: j.s.cfg.TempDir, diskLow: j.s.cfg.DiskLow}
 	defer func() {
@@ -96,9 +96,10 @@ func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
 		if j.rec.Cluster != j.s.cfg.Cluster() {
 			err = fmt.Errorf("its source is in the backup of cluster %v: %w", j.rec.Cluster, err)
 		}
-		return nil, last, err
+		return nil, nil, err
 	}
-	c := plan.NewCopy(from, j.id, file.add)
+	o := new(source)
+	c := plan.NewCopy(from, j.id, func(ws []shard.Write) error { return file.add(o, ws) })
 	// A cluster that was restored meanwhile may have another number of shards.
 	in := ring.ShardOf(from.Class, from.Key, p.Settings.Shards)
 	err = p.Replay(ctx, backup.Selection{Shards: []ring.ShardID{in}, Keys: c.Keys(),
@@ -109,13 +110,16 @@ func (j *job) read(ctx context.Context) (_ *spool, last plan.Last, err error) {
 			func(_ ring.ShardID, ws []shard.Write) error { return c.AddParts(ws) })
 	}
 	if err != nil {
-		return nil, last, err
+		return nil, nil, err
 	}
 	j.update(func(r *transport.RewindResponse) { r.Notes = p.Notes })
-	if last, err = c.End(); err != nil {
-		return nil, last, err
+	if o.last, err = c.End(); err != nil {
+		return nil, nil, err
 	}
-	return file, last, nil
+	if o.batches, err = file.compact(ctx, o.entries); err != nil {
+		return nil, nil, err
+	}
+	return file, o, nil
 }
 
 // withoutBackup must not suggest that a new backup could undo what has happened.

@@ -1,11 +1,13 @@
 package rewind
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
 
+	"github.com/ringfence/ringfence/node/internal/rewind/plan"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -29,7 +31,8 @@ type spooled struct {
 // spareBytes is how much a spool stores even on a disk that is low.
 const spareBytes = 16 << 20
 
-func (s *spool) add(ws []shard.Write) (err error) {
+// add appends an entry to the history of an object.
+func (s *spool) add(to *source, ws []shard.Write) (err error) {
 	if s.size > spareBytes && s.diskLow() { // a node exits when its disk is full
 		return spoolError(errors.New("the disk is nearly full"))
 	}
@@ -46,27 +49,41 @@ func (s *spool) add(ws []shard.Write) (err error) {
 	if _, err := s.file.Write(s.buf); err != nil {
 		return spoolError(err)
 	}
+	to.entries = append(to.entries, len(s.entries))
 	s.entries = append(s.entries, spooled{s.size, len(s.buf), crc32.ChecksumIEEE(s.buf)})
 	s.size += int64(len(s.buf))
 	return nil
 }
 
-// each calls fn with the batches in order, and with the bytes before each. fn owns the writes.
-func (s *spool) each(fn func(ws []shard.Write, offset int64) error) error {
-	for i, e := range s.entries {
-		ws, err := s.read(i)
-		if err == nil {
-			err = fn(ws, e.offset)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// batch is what a rewind writes of one entry.
+type batch struct {
+	entry int
+	plan.Remainder
 }
 
-// read returns a batch by its number. It is safe for concurrent use after the last add.
-func (s *spool) read(i int) ([]shard.Write, error) {
+// compact returns the batches that give an empty object the state after its entries.
+func (s *spool) compact(ctx context.Context, entries []int) (batches []batch, _ error) {
+	remainders, err := plan.Compact(len(entries), func(i int) ([]shard.Write, error) {
+		if err := context.Cause(ctx); err != nil {
+			return nil, err
+		}
+		return s.readEntry(entries[i])
+	})
+	for i, r := range remainders {
+		if r.Size > 0 {
+			batches = append(batches, batch{entries[i], r})
+		}
+	}
+	return batches, err
+}
+
+// read returns the writes of a batch. It is safe for concurrent use after the last add.
+func (s *spool) read(b batch) ([]shard.Write, error) {
+	ws, err := s.readEntry(b.entry)
+	return b.Filter(ws), err
+}
+
+func (s *spool) readEntry(i int) ([]shard.Write, error) {
 	e := s.entries[i]
 	b := make([]byte, e.size)
 	if _, err := s.file.ReadAt(b, e.offset); err != nil {
