@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"github.com/ringfence/ringfence/node/internal/rewind"
 	"github.com/ringfence/ringfence/node/vault"
@@ -19,6 +21,7 @@ func (n *Node) newRewinds() *rewind.Service {
 		ResolveVersion: n.resolveVersion,
 		IsDeployed:     n.isDeployed,
 		IsWorking:      n.isWorking,
+		Classes:        n.listedClasses,
 		Jobs:           vault.NewClient(n.vault, vault.Rewinds),
 		Shards:         func() int { return n.known.Ring().Shards() },
 		AtOwner: func(ctx context.Context, q *rewind.ShardRequest) (rewind.ShardResponse, error) {
@@ -29,6 +32,23 @@ func (n *Node) newRewinds() *rewind.Service {
 		cfg.TempDir = n.cfg.Data
 	}
 	return rewind.New(cfg)
+}
+
+// listedClasses returns the application's classes, or none if Authorize may hide some of them.
+func (n *Node) listedClasses(ctx context.Context) []string {
+	t, err := n.workers.ReadTable(ctx, false)
+	if err != nil || n.cfg.Authorize != nil {
+		return nil
+	}
+
+	names := slices.Clone(n.workers.ListGoClasses())
+	for name, class := range t.Names.Classes {
+		if !class.Deleted {
+			names = append(names, name)
+		}
+	}
+	return slices.DeleteFunc(names,
+		func(name string) bool { return strings.HasPrefix(name, "Ringfence") })
 }
 
 func (n *Node) resolveVersion(ctx context.Context, class, version string) (string, error) {

@@ -7,7 +7,7 @@ import "time"
 const RequestClassRewind = "rewind-class"
 
 // RewindSelection says which objects go back, and to which restore point. Two commands with the
-// same selection are the same rewind, until one of them has reported its end.
+// same selection are the same rewind, until all of them have reported its end.
 type RewindSelection struct {
 	Class   string `json:"class"`
 	Prefix  string `json:"prefix,omitempty"`  // of the keys
@@ -26,6 +26,8 @@ type RewindPlan struct {
 	Job     string    `json:"job"`               // names the rewind
 	// IsDeployed says that Version still gets events, so it may write after Until.
 	IsDeployed bool `json:"deployed,omitempty"`
+	// Follows names the last rewind of the selection, if it was reported before this plan.
+	Follows string `json:"follows,omitempty"`
 }
 
 // RewindStep is a step of the rewind of a class. The texts never change.
@@ -58,6 +60,10 @@ type ClassRewindRequest struct {
 	Next         RewindCursor `json:"next,omitzero"`
 	// Begin lets StepRun begin the rewind. It is set until the first response to that step.
 	Begin bool `json:"begin,omitempty"`
+	// Command names the sender. A rewind keeps its result for each sender that has run it.
+	Command string `json:"command,omitempty"`
+	// Repeats has the Commands of the response to StepPlan. StepReport speaks for them too.
+	Repeats []string `json:"repeats,omitempty"`
 }
 
 // RewindCounts describes the objects of a selection.
@@ -96,4 +102,6 @@ type ClassRewindResponse struct {
 	Undo  string   `json:"undo,omitempty"`
 	Notes []string `json:"notes,omitempty"`
 	Error string   `json:"error,omitempty"`
+	// Commands names the senders that have not reported the rewind that StepPlan has found.
+	Commands []string `json:"commands,omitempty"`
 }

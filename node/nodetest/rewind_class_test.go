@@ -129,7 +129,7 @@ func TestClassRewindPutsBackWhatHasChanged(t *testing.T) {
 		if r := mustRewindMemos(t, c, good, client.RewindClassOptions{Prefix: "x"}); r.Undo != "" {
 			t.Errorf("an empty selection gives %+v", r)
 		}
-		for class, text := range map[string]string{"Memmo": `no class "Memmo"`, "": "class",
+		for class, text := range map[string]string{"Memmo": "choose one of Memo", "": "class",
 			"RingfenceVault": "cannot use", "RingfenceWorkers": "cannot rewind"} {
 			_, err := c.Client().RewindClass(t.Context(), class, good, nil)
 			wantFailure(t, err, actor.DidNotRun, text)
@@ -277,25 +277,31 @@ func TestUndoOfAClassHasEveryAcknowledgedWrite(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
-		c, _ := startRewindable(t, 3, memos(nil))
-		keys := memoKeys("m", 8)
-		good := corruptMemos(t, c, keys)
-		var wg sync.WaitGroup
-		for i, key := range keys {
-			wg.Go(func() {
-				err := c.Client().Object("Memo", key).Call(t.Context(), "Linger",
-					time.Duration(2+i)*time.Second, nil)
-				if err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		r := mustRewindMemos(t, c, good, client.RewindClassOptions{})
-		wg.Wait()
-		wantMemos(t, c, keys, "a")
-		mustRewindMemos(t, c, r.Undo, client.RewindClassOptions{Undo: true})
+		c, keys := undoRewindOfBusyMemos(t)
 		wantMemos(t, c, keys, "ablate")
 	})
+}
+
+// undoRewindOfBusyMemos rewinds objects whose running events append "late", and undoes that.
+func undoRewindOfBusyMemos(t *testing.T) (*nodetest.Cluster, []string) {
+	c, _ := startRewindable(t, 3, memos(nil))
+	keys := memoKeys("m", 8)
+	good := corruptMemos(t, c, keys)
+	var wg sync.WaitGroup
+	for i, key := range keys {
+		wg.Go(func() {
+			err := c.Client().Object("Memo", key).Call(t.Context(), "Linger",
+				time.Duration(2+i)*time.Second, nil)
+			if err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	r := mustRewindMemos(t, c, good, client.RewindClassOptions{})
+	wg.Wait()
+	wantMemos(t, c, keys, "a")
+	mustRewindMemos(t, c, r.Undo, client.RewindClassOptions{Undo: true})
+	return c, keys
 }
 
 func TestClassRewindWithoutAnUndoChangesNothing(t *testing.T) {

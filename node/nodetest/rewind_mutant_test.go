@@ -27,3 +27,14 @@ func TestRewindsSeeMutants(t *testing.T) {
 		})
 	}
 }
+
+func TestUndoOfAClassSeesMutants(t *testing.T) {
+	mutants.Enable(t, "rewind.UndoBeforeSettling")
+	virtual(t, func(t *testing.T) {
+		c, keys := undoRewindOfBusyMemos(t)
+		slowest := c.Client().Object("Memo", keys[len(keys)-1])
+		if got := mustCall[string](t, slowest, "Get", nil); got != "ab" {
+			t.Errorf("not noticed: the undo has %q", got)
+		}
+	})
+}

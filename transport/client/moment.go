@@ -60,11 +60,20 @@ func (c *Client) askPatiently(ctx context.Context, addr *string, name string,
 		}
 		return err
 	})
+	if err != nil && ctx.Err() == context.Canceled {
+		return nil, interruptedError{context.Cause(ctx)}
+	}
 	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
 		return nil, errors.Join(cause, err)
 	}
 	return b, explainOldNode(err)
 }
+
+// interruptedError means that the caller has cancelled a request, so no node is to blame.
+type interruptedError struct{ cause error }
+
+func (interruptedError) Error() string     { return "interrupted" }
+func (e interruptedError) Unwrap() []error { return []error{context.Canceled, e.cause} }
 
 // explainOldNode adds the remedy if a node does not know a request.
 func explainOldNode(err error) error {

@@ -131,7 +131,9 @@ func (r *rewinder) ended(a *transport.RewindResponse) (bool, *actor.Error) {
 
 // giveUp tries to end the ticket, so that nothing begins after Rewind has returned.
 func (r *rewinder) giveUp(ctx context.Context, cause error) *actor.Error {
-	if r.q.Ticket == "" {
+	if errors.As(cause, new(interruptedError)) && r.q.Ticket == "" {
+		return r.failed(cause)
+	} else if r.q.Ticket == "" {
 		return failure(operatorCode(cause), actor.DidNotRun, cause)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), transport.MinAttemptTimeout)
@@ -153,7 +155,15 @@ func (r *rewinder) giveUp(ctx context.Context, cause error) *actor.Error {
 
 func (r *rewinder) failed(cause error) *actor.Error {
 	return failure(operatorCode(cause), actor.DidNotRun,
-		fmt.Errorf("cannot rewind %v: %w", r.id, cause))
+		fmt.Errorf("cannot rewind %v: %w", r.id, adviseUnchanged(cause)))
+}
+
+// adviseUnchanged completes the error of a rewind that was interrupted before it had any effect.
+func adviseUnchanged(cause error) error {
+	if !errors.As(cause, new(interruptedError)) {
+		return cause
+	}
+	return fmt.Errorf("%w; nothing was changed, so repeat the command if you still need it", cause)
 }
 
 func (r *rewinder) inDoubt(cause error) *actor.Error {

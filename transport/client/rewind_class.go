@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ type RewoundClass struct {
 	Version string    // in full
 	// Undo is a restore point with all that the objects had before, unless none is selected.
 	Undo string
-	// IsRepeated says that an earlier call had begun the rewind, and this one has only finished it.
+	// IsRepeated says that another call with the same arguments has begun the rewind.
 	IsRepeated bool
 	// IsDeployed says that Version has not been rolled back, so it may write again.
 	IsDeployed bool
@@ -61,7 +62,8 @@ type RewoundClass struct {
 //
 // The error is an *actor.Error, unless it is that of Confirm or Report. If its outcome is
 // DidNotRun, all objects are unchanged. Otherwise repeat the call with the same arguments: it
-// finishes the rewind, and rewinds nothing twice.
+// finishes the rewind, and rewinds nothing twice. Concurrent calls with the same arguments share
+// one rewind.
 func (c *Client) RewindClass(ctx context.Context, class, at string,
 	opts *RewindClassOptions) (RewoundClass, error) {
 	r := classRewinder{c: c, began: time.Now()}
@@ -71,6 +73,7 @@ func (c *Client) RewindClass(ctx context.Context, class, at string,
 	r.q.RewindSelection = transport.RewindSelection{Class: class, Prefix: r.opts.Prefix,
 		Version: r.opts.Version, Undo: r.opts.Undo, At: at}
 	r.q.DryRun = r.opts.DryRun
+	r.q.Command = rand.Text()
 	if !utf8.ValidString(r.opts.Prefix) { // JSON would alter it
 		return RewoundClass{}, failure(actor.CodeBadArgument, actor.DidNotRun,
 			errors.New("the prefix is not valid UTF-8"))
@@ -140,6 +143,7 @@ func (r *classRewinder) count(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.q.Repeats = a.Commands
 	if r.result.IsRepeated = a.Undo != ""; !r.result.IsRepeated {
 		_, err = r.poll(ctx, transport.StepCount)
 	}
@@ -210,7 +214,7 @@ func (r *classRewinder) giveUp(ctx context.Context,
 
 func (r *classRewinder) failed(cause error) *actor.Error {
 	return failure(operatorCode(cause), actor.DidNotRun,
-		fmt.Errorf("cannot rewind class %s: %w", r.q.Class, cause))
+		fmt.Errorf("cannot rewind class %s: %w", r.q.Class, adviseUnchanged(cause)))
 }
 
 func (r *classRewinder) inDoubt(cause error) *actor.Error {
@@ -249,6 +253,7 @@ func (r *classRewinder) ask(ctx context.Context,
 func (r *classRewinder) note(a *transport.ClassRewindResponse) {
 	out := &r.result
 	if p := a.Plan; p.Job != "" {
+		out.IsRepeated = out.IsRepeated || r.q.Plan.Job != "" && p.Job != r.q.Plan.Job
 		r.q.Plan = p
 		out.Moment, out.Time, out.Version, out.Undo = p.Moment, p.Time, p.Version, a.Undo
 		out.IsDeployed = p.IsDeployed

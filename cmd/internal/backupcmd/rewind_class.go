@@ -110,7 +110,7 @@ func (r *classRewind) run(f *shell.ClientFlags, at string, yes, asJSON bool) err
 			p.Say("cannot rewind %s", cli.OnLine(object+": "+done.Reasons[object]))
 		}
 		if done.IsRepeated {
-			p.Say("this is the result of an interrupted command with the same arguments; to " +
+			p.Say("this is the result of another command with the same arguments; to " +
 				"start a new rewind, run it once more")
 		}
 		return r.writeResult(r.a.Out, &done, asJSON)

@@ -53,8 +53,8 @@ func (c *classStep) take(ctx context.Context) error {
 	case c.Step == transport.StepPlan && len(p.Job) <= maxName:
 		return c.completePlan(ctx)
 	case plan.KeyOfJob(p.Job) != plan.JobKey(c.RewindSelection) || !isName(p.Moment) ||
-		!isName(p.Until) || max(len(p.Job), len(p.Moment), len(p.Until)) > maxName ||
-		(p.Version == "") != (c.Version == ""):
+		!isName(p.Until) || (p.Version == "") != (c.Version == "") ||
+		max(len(p.Job), len(p.Moment), len(p.Until), len(p.Follows), len(c.Command)) > maxName:
 		return errors.New(`invalid plan: pass that of the step "plan", with the same selection`)
 	case c.Step == transport.StepCount:
 		return c.count(ctx)
@@ -87,10 +87,14 @@ func (c *classStep) plan(ctx context.Context) (err error) {
 	}
 	if old.job.IsPending() && !c.DryRun {
 		c.describe(transport.RewindFound, old.job)
+		c.out.Commands = old.job.Commands
 		return nil
 	}
 
 	p := transport.RewindPlan{Job: plan.JobName(c.RewindSelection, rand.Uint64())}
+	if old.job != nil && old.job.IsReported {
+		p.Follows = old.job.Plan.Job
+	}
 	if c.Version != "" {
 		if p.Version, err = c.s.cfg.ResolveVersion(ctx, c.Class, c.Version); err != nil {
 			return err
@@ -196,8 +200,8 @@ func (c *classStep) count(ctx context.Context) error {
 	// A class that the code no longer has may still get its data back. With neither, the name is
 	// probably mistyped, and success would tell the operator that the real objects are back.
 	if !r.sum.HasClass && r.sum.Counts.Objects == 0 {
-		return fmt.Errorf("the nodes have no class %q, and no such object has changed; run classes",
-			c.Class)
+		return fmt.Errorf("the nodes have no class %q, and no such object has changed; %s",
+			c.Class, plan.AdviseClass(c.s.cfg.Classes(ctx)))
 	}
 	c.out.State, c.out.RewindCounts = transport.RewindFound, r.sum.Counts
 	return nil
@@ -230,17 +234,12 @@ func (c *classStep) list(ctx context.Context) error {
 
 // run takes the job as far as it can go now.
 func (c *classStep) run(ctx context.Context) error {
-	r, err := c.s.loadJob(ctx, plan.KeyOfJob(c.Plan.Job))
-	if err != nil {
-		return err
-	}
-	// An open job of another command is replaced, which fails it. Its selection may be old.
-	if !r.job.Is(c.Plan.Job) && !r.job.IsPending() && c.Begin {
-		r, err = c.s.swapJob(ctx, r, plan.Job{Cluster: c.s.cfg.Cluster(),
-			Selection: c.RewindSelection, Plan: c.Plan})
-	}
+	r, err := c.join(ctx, c.Command)
 	if err == nil && r.job.IsOpen(c.Plan.Job) {
-		if r, err = c.decide(ctx, r); err == nil && r.job.IsOpen(c.Plan.Job) {
+		r, err = c.decide(ctx, r)
+		// If another job has replaced this one, the next request joins that.
+		if err == nil && (r.job.IsOpen(c.Plan.Job) || !r.job.Is(c.Plan.Job)) {
+			c.out.State = cmp.Or(c.out.State, transport.RewindWaiting)
 			return nil
 		}
 	}
@@ -248,6 +247,23 @@ func (c *classStep) run(ctx context.Context) error {
 		c.conclude(ctx, r.job)
 	}
 	return err
+}
+
+// join begins the request's job, or adopts that of another command with the same selection. The job
+// then keeps its result for the named command.
+func (c *classStep) join(ctx context.Context, command string) (jobRecord, error) {
+	r, err := c.s.loadJob(ctx, plan.KeyOfJob(c.Plan.Job))
+	for err == nil && c.Begin && r.job.YieldsTo(c.Plan) {
+		r, err = c.s.swapJob(ctx, r, plan.Job{Cluster: c.s.cfg.Cluster(),
+			Selection: c.RewindSelection, Plan: c.Plan, Commands: []string{c.Command}})
+	}
+	if err != nil || r.job == nil || r.job.Is(c.Plan.Follows) {
+		return r, err
+	}
+
+	c.Plan = r.job.Plan
+	return c.s.updateJob(ctx, r, c.Plan.Job,
+		func(j *plan.Job) bool { return j.AddCommand(command) })
 }
 
 // decide has the owners of an open job close its objects, and then takes the undo point.
@@ -291,14 +307,11 @@ func (c *classStep) decide(ctx context.Context, open jobRecord) (jobRecord, erro
 
 // conclude tells the owners that the job is no longer open, and describes how far they are.
 func (c *classStep) conclude(ctx context.Context, job *plan.Job) {
-	if job.IsPending() { // that of another command with the same selection will do
-		c.Plan = job.Plan
-	}
 	r := c.askAll(ctx, stepFinish)
 	switch {
 	case !job.Is(c.Plan.Job):
 		c.out.State = transport.RewindUnknown
-		c.out.Error = "another command with the same arguments has taken over"
+		c.out.Error = "the cluster no longer has its record"
 	case job.Undo == "":
 		c.describe(transport.RewindFailed, job)
 	default:
@@ -312,16 +325,20 @@ func (c *classStep) conclude(ctx context.Context, job *plan.Job) {
 	}
 }
 
+// cancel fails an open job, unless other commands run it too. With Begin it first stores the job,
+// so that a late request cannot begin it.
 func (c *classStep) cancel(ctx context.Context) error {
-	r, err := c.s.loadJob(ctx, plan.KeyOfJob(c.Plan.Job))
-	if err == nil && c.Begin && !r.job.Is(c.Plan.Job) && !r.job.IsPending() {
-		// With a record, a late request cannot begin the job.
-		_, err = c.s.swapJob(ctx, r, plan.Job{Cluster: c.s.cfg.Cluster(),
-			Selection: c.RewindSelection, Plan: c.Plan})
-	}
+	// The sender will advise a repetition. Under the new name, the result waits for that even if a
+	// running command has taken the sender for dead, and reports for it.
+	r, err := c.join(ctx, plan.Cancelled(c.Command))
 	if err != nil {
 		return err
 	}
+	if r.job.IsOpen(c.Plan.Job) && r.job.IsShared(c.Command) {
+		c.out.State = transport.RewindWaiting
+		return nil
+	}
+
 	job, err := c.s.failJob(ctx, c.Plan.Job, errInterrupted)
 	if err == nil {
 		c.conclude(ctx, job)
@@ -339,9 +356,10 @@ func (c *classStep) report(ctx context.Context) error {
 		if c.out.State != transport.RewindDone {
 			return nil // owners still need the record, so no new job may replace it
 		}
-		next := *r.job
-		next.IsReported = true
-		if _, err := c.s.swapJob(ctx, r, next); err != nil {
+		shown := append([]string{c.Command, plan.Cancelled(c.Command)}, c.Repeats...)
+		_, err := c.s.updateJob(ctx, r, c.Plan.Job,
+			func(j *plan.Job) bool { return j.Report(shown) })
+		if err != nil {
 			return err
 		}
 	}

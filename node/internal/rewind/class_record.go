@@ -60,14 +60,31 @@ func (s *Service) swapJob(ctx context.Context, old jobRecord, next plan.Job) (jo
 	return s.decodeJob(old.key, e)
 }
 
+// updateJob applies change to the named job until it returns false, or the record has another job.
+// It returns the record that the key has then.
+func (s *Service) updateJob(ctx context.Context, r jobRecord, name string,
+	change func(*plan.Job) bool) (_ jobRecord, err error) {
+	for err == nil && r.job.Is(name) {
+		next := *r.job
+		if !change(&next) {
+			break
+		}
+		r, err = s.swapJob(ctx, r, next)
+	}
+	return r, err
+}
+
 // failJob fails a job if it is open. It returns the record, which is not that of the open job.
 func (s *Service) failJob(ctx context.Context, name string, why error) (*plan.Job, error) {
 	r, err := s.loadJob(ctx, plan.KeyOfJob(name))
-	for err == nil && r.job.IsOpen(name) {
-		next := *r.job
-		next.Error = fmt.Sprintf("%.2000s", why)
-		r, err = s.swapJob(ctx, r, next)
+	if err != nil {
+		return nil, err
 	}
+	r, err = s.updateJob(ctx, r, name, func(j *plan.Job) bool {
+		isOpen := j.IsOpen(name)
+		j.Error = fmt.Sprintf("%.2000s", why)
+		return isOpen
+	})
 	return r.job, err
 }
 

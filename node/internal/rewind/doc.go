@@ -6,7 +6,8 @@
 //  2. It closes the object with a record, and waits until its events have ended.
 //  3. It waits for a moment, the undo. No event runs any more, so the undo has every write that the
 //     object has acknowledged.
-//  4. It adds the undo to the record, deletes the object, replays the file, and opens the object.
+//  4. It adds the undo to the record, deletes the object, writes the last value of each key in
+//     the file, and opens the object.
 //
 // Until step 4, a failure opens the object as it was. After that there is only the way forward: the
 // owner keeps trying, and a new owner finishes what the record says.
@@ -26,6 +27,7 @@
 //  4. The owners write and open their objects. A new owner finds the job in their records.
 //
 // Until the decision, an owner that fails or no longer hears of the sender swaps an error into the
-// job instead, and all open their objects as they were. A decided job stays until a sender has
-// reported its end, so a repeated command finds it, and begins no second one.
+// job instead, and all open their objects as they were. Commands with the same selection share
+// a job. Once decided, it stays until each of them or a repetition has reported its end, so a
+// repeated command finds it, and begins no second one.
 package rewind

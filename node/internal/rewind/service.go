@@ -41,6 +41,8 @@ type Config struct {
 	IsDeployed func(ctx context.Context, class, version string) (bool, error)
 	// IsWorking reports whether an object on this node has unfinished work on a version.
 	IsWorking func(class, version string) bool
+	// Classes returns the names of the application's classes that an error may list.
+	Classes func(context.Context) []string
 
 	Jobs   *vault.Client // has the records of the rewinds of classes
 	Shards func() int    // of the cluster

@@ -25,9 +25,54 @@ type Job struct {
 	Counts transport.RewindCounts `json:"counts"`
 
 	Error string `json:"error,omitempty"` // of a failed job
-	// IsReported says that a command has shown the result. Until then, the same selection means
-	// this job, and not a new one.
+
+	// Commands names the commands that have run the job, and have not shown its result. Whoever has
+	// started one of them may still repeat it, and must get this job instead of a new one.
+	Commands []string `json:"commands,omitempty"`
+	// IsReported says that all commands, or their repetitions, have shown the result.
 	IsReported bool `json:"reported,omitempty"`
+}
+
+// maxCommands bounds Job.Commands.
+const maxCommands = 64
+
+// AddCommand keeps the job's result for a command, and reports whether that has changed j.
+func (j *Job) AddCommand(command string) bool {
+	if j.IsReported || j.Error != "" || len(j.Commands) >= maxCommands ||
+		slices.Contains(j.Commands, command) {
+		return false
+	}
+	j.Commands = append(slices.Clone(j.Commands), command)
+	return true
+}
+
+// Cancelled returns the name that a command has in Job.Commands once it has given up.
+func Cancelled(command string) string { return command + " cancelled" }
+
+// IsShared reports whether j, which may be nil, has another command than the named one.
+func (j *Job) IsShared(command string) bool {
+	return j != nil && slices.ContainsFunc(j.Commands,
+		func(c string) bool { return c != command && c != Cancelled(command) })
+}
+
+// Report notes that commands have shown the result, and reports whether that has changed j.
+func (j *Job) Report(commands []string) bool {
+	if !j.IsPending() {
+		return false
+	}
+	before := len(j.Commands)
+	j.Commands = slices.DeleteFunc(slices.Clone(j.Commands),
+		func(c string) bool { return slices.Contains(commands, c) })
+	j.IsReported = len(j.Commands) == 0
+	return j.IsReported || len(j.Commands) < before
+}
+
+// YieldsTo reports whether a command with the plan may begin its job in the record of j, which may
+// be nil. An open job yields, because its command may be dead and its selection old. One that was
+// decided after the plan was made does not: it has done the command's work, and a second rewind
+// would discard what was written since.
+func (j *Job) YieldsTo(p transport.RewindPlan) bool {
+	return j == nil || !j.Is(p.Job) && (j.Undo == "" || j.Is(p.Follows) && j.IsReported)
 }
 
 // JobKey returns the key of the record for a selection.
@@ -83,7 +128,20 @@ func (j *Job) UndoFor(in ring.ShardID, rec shard.Rewind) string {
 const (
 	maxReasons = 100
 	maxNotes   = 10
+	maxClasses = 30
 )
+
+// AdviseClass returns the remedy for a mistyped class. classes are those that may be named.
+func AdviseClass(classes []string) string {
+	if len(classes) == 0 {
+		return "check its name"
+	}
+	classes = slices.Compact(slices.Sorted(slices.Values(classes)))
+	if len(classes) > maxClasses {
+		classes = append(classes[:maxClasses], "…")
+	}
+	return "choose one of " + strings.Join(classes, ", ")
+}
 
 // AddCounts adds more to sum.
 func AddCounts(sum *transport.RewindCounts, more transport.RewindCounts) {
