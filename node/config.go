@@ -113,8 +113,9 @@ type Config struct {
 	// The value of the node that runs the sequencer counts, so give all nodes the same. Default 5
 	// minutes.
 	ReplaceAfter time.Duration
-	// DrainTimeout is how long this node takes at most to hand its shards over when it stops or
-	// leaves. Then it cancels the events that still run. Default 25 seconds.
+	// DrainTimeout is how long this node takes at most to hand its shards over when it stops.
+	// Then it cancels the events that still run. Other moves cut no work that is younger than this.
+	// Default 25 seconds.
 	DrainTimeout time.Duration
 	// LeaveOnStop is for a machine whose disk goes with it. When Run's context ends, the node first
 	// leaves the cluster, which takes as long as its replicas need to move. It just stops if the

@@ -225,6 +225,7 @@ func (n *Node) serve(ctx context.Context) error {
 		Redirect:     n.frontend.Redirect,
 		DrainTimeout: n.cfg.DrainTimeout,
 		Heartbeat:    time.Duration(t.HeartbeatTicks) * t.Tick,
+		LeavesOnStop: n.cfg.LeaveOnStop,
 		MovePause:    n.cfg.MovePause,
 		OldestEvent:  n.findOldestEvent,
 		ClockIsWrong: n.known.clockIsWrong,

@@ -35,7 +35,7 @@ type dueKind interface {
 
 var (
 	_ kind = (*Call)(nil)
-	_ kind = task(nil)
+	_ kind = task{}
 	_ kind = (*chore)(nil)
 	_ kind = (*messageEvent)(nil)
 
@@ -45,7 +45,10 @@ var (
 )
 
 // task is the function given to State.WaitUntil. It has no caller.
-type task func(context.Context) error
+type task struct {
+	fn     func(context.Context) error
+	origin string // the method of the call that has led to the task; empty if unknown
+}
 
 func (t task) execute(r *run) ending {
 	if e := r.joinInquiry(); e != notEnded {
@@ -54,7 +57,7 @@ func (t task) execute(r *run) ending {
 	if e := r.activate(); e != notEnded {
 		return e
 	}
-	if err := t(r); err != nil {
+	if err := t.fn(r); err != nil {
 		r.settle(err, false)
 		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object, "error", err)
 		r.res.Err = actor.Returned(err) // for the tail record

@@ -323,7 +323,9 @@ func (a away) Value(key any) any {
 }
 
 // WaitUntil implements actor.Runtime.
-func (b *instance) WaitUntil(fn func(context.Context) error) { b.startTask(fn, ordinaryTask) }
+func (b *instance) WaitUntil(fn func(context.Context) error) {
+	b.startTask(task{fn, b.Origin()}, ordinaryTask)
+}
 
 type taskKind int
 
@@ -333,8 +335,8 @@ const (
 	nextTask               // see Continue
 )
 
-func (b *instance) startTask(fn func(context.Context) error, kind taskKind) {
-	r := &run{kind: task(fn), s: b.s, class: b.s.h.classOf(b),
+func (b *instance) startTask(t task, kind taskKind) {
+	r := &run{kind: t, s: b.s, class: b.s.h.classOf(b),
 		call: &Call{Object: b.id(), Method: "WaitUntil"}}
 	r.Event = tenure.Event{Object: b.id(), Data: r, Lingers: kind == lingeringTask}
 	r.watch()

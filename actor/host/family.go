@@ -121,12 +121,14 @@ func (b *instance) HasReceipt(ctx context.Context) bool {
 }
 
 // Linger is WaitUntil for a task that only stands for other work during a hand-over: see
-// tenure.Event.Lingers.
-func (b *instance) Linger(fn func(context.Context) error) { b.startTask(fn, lingeringTask) }
+// tenure.Event.Lingers. origin is what Origin has returned when that work began.
+func (b *instance) Linger(origin string, fn func(context.Context) error) {
+	b.startTask(task{fn, origin}, lingeringTask)
+}
 
 // Continue is WaitUntil for a task that begins before any other event runs. Only the event that has
 // the turn may call it, outside of critical sections.
-func (b *instance) Continue(fn func(context.Context) error) { b.startTask(fn, nextTask) }
+func (b *instance) Continue(fn func(context.Context) error) { b.startTask(task{fn: fn}, nextTask) }
 
 // Moving returns a channel that is closed once the shard is to be handed over. An event that may
 // wait forever must end then, or it would keep the shard here.

@@ -205,6 +205,7 @@ type Host struct {
 
 	stopping     chan struct{} // see NoteStop
 	stoppingOnce sync.Once
+	quick        quickMethods
 
 	mu     sync.Mutex // orders Opened and Close
 	closed atomic.Bool

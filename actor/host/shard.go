@@ -192,6 +192,9 @@ func (s *ownedShard) applyLocked(out []tenure.Action) {
 			if s.sockets != nil {
 				s.passed(&out[i])
 			}
+			if s.slow != nil && out[i].Kind == tenure.ActRespond {
+				s.slow.noteReply(out[i].Event)
+			}
 		}
 	}
 	if s.t.Draining() {

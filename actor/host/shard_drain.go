@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -47,7 +48,8 @@ func (h *Host) OldestEvent(s ring.ShardID) (id actor.ID, method string) {
 		sh.mu.Lock()
 		defer sh.mu.Unlock()
 		if ev := sh.t.Oldest(); ev != nil {
-			return ev.Object, ev.Data.(*run).calledName()
+			r := ev.Data.(*run)
+			return ev.Object, cmp.Or(r.origin(), r.calledName())
 		}
 	}
 	return id, ""

@@ -206,6 +206,7 @@ type work struct {
 	kind   pending.Kind
 	number int
 	began  time.Time
+	origin string // the method whose call has begun it; empty if unknown
 }
 
 const (
@@ -247,7 +248,10 @@ func (in *instance) hasWaitUntil() bool {
 // beginWork counts work until its end is called. An object must call it within an event. Otherwise
 // its shard could be quiet, and move, before guardWork has begun.
 func (in *instance) beginWork(kind pending.Kind) *work {
-	w := &work{in, kind, int(in.iso.numbers.Add(1)), time.Now()}
+	w := &work{in: in, kind: kind, number: int(in.iso.numbers.Add(1)), began: time.Now()}
+	if in.object != nil {
+		w.origin = in.object.host.Origin()
+	}
 	in.mu.Lock()
 	first := len(in.work.open) == 0
 	if first {

@@ -2,6 +2,7 @@ package js
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/js/internal/pending"
@@ -139,11 +140,15 @@ func (in *instance) startGuard(d *departure) {
 	since := time.Now()
 	needed := !in.findDelay(d, since).IsZero()
 	in.work.guarded = needed
+	origin := ""
+	if needed {
+		origin = in.oldestOrigin()
+	}
 	in.mu.Unlock()
 	if !needed {
 		return
 	}
-	in.object.host.Linger(func(ctx context.Context) error {
+	in.object.host.Linger(origin, func(ctx context.Context) error {
 		// Without the turn, a step may be between two operations. So check again with it.
 		var err error
 		for err == nil && in.isDelaying(d, since) {
@@ -158,6 +163,19 @@ func (in *instance) startGuard(d *departure) {
 		in.startGuard(d)
 		return nil
 	})
+}
+
+// oldestOrigin returns the method that has begun the oldest open work, as far as that is known.
+// Call it with the instance's lock held.
+func (in *instance) oldestOrigin() (method string) {
+	first := math.MaxInt
+	for number, w := range in.work.open {
+		if w.origin != "" && number < first {
+			first = number
+			method = w.origin
+		}
+	}
+	return method
 }
 
 func (in *instance) isDelaying(d *departure, since time.Time) bool {

@@ -59,6 +59,8 @@ type Config struct {
 
 	// Heartbeat is the interval at which leaders learn whether this node declines leadership.
 	Heartbeat time.Duration
+	// LeavesOnStop says that a leave is part of a stop, so DrainTimeout bounds its moves.
+	LeavesOnStop bool
 	// MovePause is the longest pause of a shard on a node that keeps running; 0 means move.Pause.
 	MovePause time.Duration
 	// OldestEvent is host.OldestEvent. It may be nil.
@@ -163,6 +165,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 	defer h.forgetDelay(s)
 	defer h.forgetSlowCalls(s)
 	objects := h.cfg.Host
+	began := h.now()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -176,7 +179,7 @@ func (h *Handover) move(ctx context.Context, s ring.ShardID, m move.Move,
 		if m.Flees() {
 			h.addHarm(s, &f)
 		}
-		do, again := h.step(s, &m, f)
+		do, again := h.step(s, &m, began, f)
 		if do == move.Drain && h.mustPauseForWork(s, &m) {
 			do = move.DrainNow
 		}

@@ -87,13 +87,16 @@ func (h *Handover) Run(ctx context.Context) {
 
 func (h *Handover) giveBack(ctx context.Context, s ring.ShardID) {
 	m, leaves := h.newMove().Insist(), h.leaves(h.cfg.Ring())
-	if leaves {
+	if leaves && h.cfg.LeavesOnStop {
 		m = move.Stop(h.now(), h.now()+h.cfg.DrainTimeout)
+	}
+	if leaves {
+		m = m.Depart()
 	}
 	err := h.move(ctx, s, m, func() (ring.NodeID, bool) {
 		r := h.cfg.Ring()
 		if h.leaves(r) != leaves {
-			return 0, false // Run begins another move, which DrainTimeout bounds
+			return 0, false // Run begins a move of the other kind
 		}
 		return h.preferred(ctx, r, s)
 	})

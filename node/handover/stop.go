@@ -112,7 +112,7 @@ func (h *Handover) leave(ctx context.Context, g ring.GroupID, limit time.Duratio
 		return to, to != 0 || h.cfg.Groups.MayFindSuccessor(ctx)
 	}
 	if s, ok := g.Shard(); ok {
-		return h.move(ctx, s, move.Stop(h.now(), limit), successor)
+		return h.move(ctx, s, move.Stop(h.now(), limit).Depart(), successor)
 	}
 	to, _ := successor()
 	if to == 0 {

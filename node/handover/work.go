@@ -32,11 +32,16 @@ func (h *Handover) depart(shard int, g move.Grace) {
 
 func (h *Handover) mustPauseForWork(s ring.ShardID, m *move.Move) bool {
 	least, most, ok := m.PausesFor(h.now())
-	return ok && h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), least, most)
+	return ok && h.hasWork(s, least, most)
 }
 
 func (h *Handover) hasLingeringWork(s ring.ShardID) bool {
-	return h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), h.cfg.MovePause, math.MaxInt64)
+	return h.hasWork(s, h.cfg.MovePause, math.MaxInt64)
+}
+
+// hasWork reports whether a shard has Work whose age is between two bounds.
+func (h *Handover) hasWork(s ring.ShardID, least, most time.Duration) bool {
+	return h.cfg.Work != nil && h.cfg.Work.HasAged(int(s), least, most)
 }
 
 func (h *Handover) endGrace(s ring.ShardID) {

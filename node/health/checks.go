@@ -191,8 +191,9 @@ var checks = []check{
 		meaning: "a class's background work has been queued for 10 s"},
 	{cause: "stalled-move", find: findStalledMoves,
 		meaning: "an object's events have delayed a handover for a minute",
-		advice: "end or shorten those events, or give their callers more than twice their length; " +
-			"or restart the node, which cancels events that outlast --drain-timeout"},
+		advice: "end or shorten those events and the streams that they begin, or give their " +
+			"callers more than twice their length; the shard is served meanwhile, and a restart " +
+			"could cut that work"},
 	{cause: "clocks", find: clocks,
 		meaning: "clocks differ by over 2 s, or one is so wrong that its node gives up its shards",
 		advice: "synchronize the clocks with NTP: alarms, schedules and expiry go by their " +

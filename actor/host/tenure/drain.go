@@ -86,9 +86,10 @@ func (t *Tenure) Resume(out []Action) []Action {
 
 // PauseSome keeps the events for which waits is true in their mailboxes, like a drain. Later events
 // of the same queue wait behind them, except awaited ones. Resume does not end that: nil does.
+// Call it again when waits has become false for some event.
 func (t *Tenure) PauseSome(out []Action, waits func(*Event) bool) []Action {
 	t.waits = waits
-	if waits != nil || t.lost {
+	if t.lost {
 		return out
 	}
 	return t.startAll(out)
@@ -122,6 +123,9 @@ func (t *Tenure) EachPaused(fn func(*Event)) {
 
 // Seen returns how many calls of DrainSoon have found ev in progress, 255 at most.
 func (ev *Event) Seen() int { return int(ev.seen) }
+
+// Age returns the number of ticks since ev was delivered.
+func (t *Tenure) Age(ev *Event) uint64 { return t.tick - ev.since }
 
 // IsTask reports whether ev was queued by its own activation.
 func (ev *Event) IsTask() bool { return ev.task }

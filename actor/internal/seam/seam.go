@@ -114,7 +114,8 @@ type Script interface {
 	Moving() <-chan struct{}
 	Break(text string, blameless bool)
 	OnDrop(func())
-	Linger(func(context.Context) error)
+	Origin() (method string)
+	Linger(origin string, fn func(context.Context) error)
 	Continue(func(context.Context) error)
 	GuardSockets(closes func(reset bool) bool)
 	DismissSockets()

@@ -102,7 +102,7 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	)
 	fl.DurationVar(
 		&f.cfg.DrainTimeout, "drain-timeout", node.DefaultDrainTimeout,
-		"time limit for the handover when stopping or leaving",
+		"time limit for the handover when stopping; other handovers cut no younger work",
 	)
 	f.delay.add(c)
 	fl.BoolVar(&f.cfg.LeaveOnStop, "leave-on-stop", false,

@@ -15,6 +15,10 @@ import (
 	"github.com/ringfence/ringfence/transport/client"
 )
 
+// leaveTime is the default --timeout of leave. Even a healthy node needs minutes if its shards are
+// large or have long work.
+const leaveTime = 10 * time.Minute
+
 // NewLeave returns the command leave.
 func NewLeave(a *shell.App) *cobra.Command {
 	var f changeFlags
@@ -25,11 +29,13 @@ func NewLeave(a *shell.App) *cobra.Command {
 exits.
 
 NODE is an ID from "status". If you omit it, --server must name exactly one
-node, which then leaves. The command waits for up to --timeout; the node
-continues to leave even after that.`,
+node, which then leaves. Its shards move once their running work has ended. The
+command waits for up to --timeout; the node continues to leave even after that.`,
 		Args: shell.Between(0, 1),
 	}
 	f.add(c)
+	f.Timeout = leaveTime
+	c.Flag("timeout").DefValue = leaveTime.String()
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 && len(f.Servers) != 1 {
 			return shell.Usagef(c,
@@ -208,6 +214,10 @@ func underWay(s *ops.Status, id string) string {
 	for _, n := range s.Nodes {
 		if n.ID != id && (n.State == "suspect" || n.State == "dead") {
 			text += fmt.Sprintf("; node %s does not answer", n.ID)
+		}
+		if n.ID == id && n.State == "leaving" && n.Owned > 0 {
+			text += "; it keeps " + shell.Plural(n.Owned, "shard") +
+				" until running work has ended and another node is ready"
 		}
 	}
 	return text

@@ -22,6 +22,7 @@
 //  8. Work that outlasts its event counts as an event, but only for a Grace.
 //  9. A move for balance cuts no young work. If long work keeps beginning, it pauses the calls that
 //     begin it, and serves the others: see Spare.
+//  10. A node that stops or leaves pauses those calls from the start: see Depart.
 //
 // To drive a Move, call Step at once, again at the time that it returned, and whenever Facts change
 // in between:

@@ -50,12 +50,16 @@ func (g Grace) lastDeadline() time.Duration { return g.end + lateGrace }
 // stream would be cut off at once, for as long as the move waits.
 func (m *Move) NextGrace(now time.Duration) (g Grace, begins bool) {
 	switch {
+	case m.isCutMoved:
+		m.isCutMoved = false
 	case m.graced && (m.stop || m.Spares() || now < m.grace.Deadline(now)+2*Rest):
 		return m.grace, false
 	case m.stop:
 		m.grace = StopGrace(m.limit)
 	case m.Spares():
-		m.grace = Grace{end: now + period(m.young), young: m.young}
+		m.grace = Grace{end: now + m.firstPeriod(), young: m.young}
+		m.firstCut = m.grace.end
+		m.cut = m.grace.end
 	default:
 		m.grace = Grace{end: now + graceTime}
 	}

@@ -27,7 +27,9 @@ type Facts struct {
 	Quiet  bool // no event runs, and all its writes and replies are safe
 	// Lingers says that a stream or promise has been open for longer than the longest pause.
 	Lingers bool
-	// Oldest is the age of the oldest event, without such work. It matters only to Spare.
+	// Young and Old say that there is long work of that kind which Spare keeps, or may cut.
+	Young, Old bool
+	// Oldest is the age of the oldest event, without such work. It matters only if Watches is true.
 	Oldest time.Duration
 	// Deadline is the first one of the calls that a partial pause, or Flee, keeps queued; 0: none.
 	Deadline time.Duration
@@ -73,6 +75,8 @@ type Move struct {
 	growth
 	flight
 	sparing
+	departure
+	cutting
 	insists bool // see Insist
 }
 
@@ -93,7 +97,9 @@ func (m *Move) Calls() int { return m.calls }
 // Step returns what to do now, and when to call Step again if the facts do not change before.
 func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration) {
 	m.noteFacts(now, f)
+	m.stepLeave(now, f)
 	m.stepPartial(now, f)
+	m.stepCut(now, f)
 	if f.Paused && !m.paused {
 		m.since, m.until = now, now+m.growTime(Pause)
 	}
@@ -104,6 +110,9 @@ func (m *Move) Step(now time.Duration, f Facts) (do Action, again time.Duration)
 	do, again = m.stepPlanned(now, f)
 	if m.isPartial { // a call with little time may arrive
 		again = min(again, now+Long)
+	}
+	if m.cut != 0 {
+		again = min(again, m.cut-cutLead)
 	}
 	return do, again
 }

@@ -20,8 +20,8 @@ type sparing struct {
 	from, till time.Duration // of the present or next partial pause; 0 before the first is planned
 }
 
-// Spare returns a move of Begin that cuts no work younger than young. Older work is cut only at the
-// end of a period, so endless streams whose clients reopen them soon end together.
+// Spare returns a move of Begin that cuts no work younger than young. Older work is cut only when
+// nothing else keeps the shard: see stepCut.
 //
 // Under steady long work, such a shard would never be quiet. So if the first period has not been
 // enough, a partial pause begins: only slow calls wait, and quiet objects are served. It begins so
@@ -40,15 +40,20 @@ func (m *Move) PausesSlowCalls() bool { return m.isPartial }
 
 // stepPartial begins and ends partial pauses.
 func (m *Move) stepPartial(now time.Duration, f Facts) {
+	m.longest = max(m.longest, f.Oldest)
+	if m.stop {
+		m.isPartial = m.departs && f.Able && m.waited >= m.trial
+	}
 	if !m.Spares() || !m.graced {
 		return
 	}
-	m.longest = max(m.longest, f.Oldest)
 	isUrgent := f.Deadline != 0 && now+m.longest+deadlineMargin >= f.Deadline
 	// Events are never cut, so a pause for one that may not end in time would be in vain.
 	isVain := !f.Able || m.longest >= min(m.young, most*Long)
 
 	switch {
+	case m.till == 0 && m.departs:
+		m.planPartialUntil(m.grace.end)
 	case m.till == 0:
 		m.planPartial(m.grace.end)
 	case now < m.from:
@@ -61,8 +66,12 @@ func (m *Move) stepPartial(now time.Duration, f Facts) {
 
 // planPartial ends a partial pause, and plans the next one for no sooner than earliest.
 func (m *Move) planPartial(earliest time.Duration) {
-	// An event may open its stream a moment after it has begun, and must not miss the period.
-	end := m.grace.Deadline(earliest + stopMargin)
+	m.planPartialUntil(m.grace.Deadline(earliest + stopMargin))
+}
+
+// planPartialUntil plans a partial pause for the period that ends at end. An event may open its
+// stream a moment after it has begun, and must not miss the period.
+func (m *Move) planPartialUntil(end time.Duration) {
 	m.from = end - m.young - stopMargin
 	m.till = end + stopMargin
 	m.isPartial = false
