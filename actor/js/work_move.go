@@ -79,6 +79,17 @@ func (t *workTable) HasAged(shard int, least, most time.Duration) bool {
 	})
 }
 
+// HasOnlyTimers implements family.Work.
+func (t *workTable) HasOnlyTimers(shard int) bool {
+	d, now := t.findDeparture(shard), time.Now()
+	has := func(isTimer bool) bool {
+		return t.findInShard(shard, pending.Lossy, func(w pending.Work) bool {
+			return w.IsDistant() == isTimer && w.DelaysMove(now, d.deadline(w.Began))
+		})
+	}
+	return d != nil && has(true) && !has(false)
+}
+
 // Needs implements family.Work. Handlers that began after the departure do not count. Nothing
 // pauses a shard that stays, so they could overlap forever.
 func (t *workTable) Needs(shard int) bool {

@@ -46,7 +46,11 @@ func (h *Handover) step(s ring.ShardID, m *move.Move, began time.Duration,
 	if m.MovesCut() {
 		h.grantGrace(s, m)
 	}
-	calls.PauseSlowCalls(s, m.PausesSlowCalls(), h.began.Add(m.Due(h.now())))
+
+	// Callers should not wait for timers. A stop's second half pauses in time for brief events.
+	isBrief := m.Brief() > 0 && f.Oldest <= m.Brief()
+	onlyTimers := isBrief && h.cfg.Work != nil && h.cfg.Work.HasOnlyTimers(int(s))
+	calls.PauseSlowCalls(s, m.PausesSlowCalls() && !onlyTimers, h.began.Add(m.Due(h.now())))
 	return do, again
 }
 
