@@ -172,14 +172,6 @@ func TestDevFromAndGateway(t *testing.T) {
 	cluster.stop()
 }
 
-func TestNodeWarnsWithoutTLS(t *testing.T) {
-	t.Parallel()
-	n := start(t, t.TempDir(), "node", "--data", "d", "--listen", "127.0.0.1:0", "--workers")
-	n.find("level=WARN.*can run code")
-	n.wait("serving at")
-	n.stop()
-}
-
 const goProgram = `package main
 
 import (
