@@ -42,7 +42,7 @@ func TestUpgrade(t *testing.T) {
 	u.replace(nodes[0], newer)
 	u.replace(nodes[1], newer)
 	cmdtest.Run(t, "rewind", "--class", "Ledger", "--at", before.name, "--yes", "--server",
-		nodes[0].Listen).Want(t, 1, "previous version")
+		nodes[0].Listen).Want(t, 1, "cannot rewind class Ledger", "version")
 	u.round("with the last old node down", func() {
 		nodes[2].Terminate(t)
 		awaitStatus(t, ops.At(u.cl, nodes[0].Listen), func(s *ops.Status) bool {
