@@ -66,7 +66,7 @@ func checkGrace(t *testing.T, where string, grace time.Duration) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m := regexp.MustCompile(`--drain-timeout .*\(default (\w+)\)`).FindSubmatch(out)
+	m := regexp.MustCompile(`--drain-timeout duration[^(]*\(default\s+(\w+)\)`).FindSubmatch(out)
 	if m == nil {
 		t.Fatalf("--drain-timeout is not in the help of node:\n%s", out)
 	}
