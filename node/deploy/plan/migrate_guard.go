@@ -134,7 +134,15 @@ func (m *migrator) checkRepeats(pending []Migration) error {
 					m.remedy(adviceOnOld+"; if it is new, stop exporting "+a.From+" in the same "+
 						"deployment, and reuse the name only in a later one"))
 			}
-			if m.before[a.From] == "" || !slices.Contains(after, a.From) {
+			if m.before[a.From] == "" {
+				continue
+			}
+			if !slices.Contains(after, a.From) {
+				if a.To == "" && m.exports(a.From) && m.mayRepeat(a) {
+					return m.refuse("migration %q would %s, which the code still exports, and may "+
+						"be an old one; %s", e.Tag, a,
+						m.remedy(adviceOnOld+"; if it is new, stop exporting "+a.From))
+				}
 				continue
 			}
 			isOlderClass := a.To == "" && m.Names.Classes[m.before[a.From]].Implicit &&
