@@ -80,11 +80,12 @@ func (t *workTable) HasAged(shard int, least, most time.Duration) bool {
 }
 
 // HasOnlyTimers implements family.Work.
-func (t *workTable) HasOnlyTimers(shard int) bool {
+func (t *workTable) HasOnlyTimers(shard int, least time.Duration) bool {
 	d, now := t.findDeparture(shard), time.Now()
 	has := func(isTimer bool) bool {
 		return t.findInShard(shard, pending.Lossy, func(w pending.Work) bool {
-			return w.IsDistant() == isTimer && w.DelaysMove(now, d.deadline(w.Began))
+			return w.IsDistant() == isTimer && (isTimer || now.Sub(w.Began) >= least) &&
+				w.DelaysMove(now, d.deadline(w.Began))
 		})
 	}
 	return d != nil && has(true) && !has(false)

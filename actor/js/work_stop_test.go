@@ -140,3 +140,22 @@ func TestOldWorkIsCutOnlyForAMove(t *testing.T) {
 		}
 	})
 }
+
+// Once the first answer has ended, only a timer keeps the shard. The waiting answers must not begin
+// then, because they could no longer end.
+func TestATimerLetsNoLongWorkBeginLateInAStop(t *testing.T) {
+	slowtest.Only(t)
+	withNodes(t, 4, func(s site, c *nodetest.Cluster) {
+		keys, seconds := listNeighbours(c, 2), 0
+		s.want(inRoom(keys[0], "setTimeout(() => {}, 22_000); return new Response()"), "")
+		var callers sync.WaitGroup
+		callers.Go(func() { s.chat("a", 10) })
+		repeatDuring(func() { c.Stop(c.Owner("Room", "a")) }, func() {
+			seconds++
+			if seconds == 5 {
+				callers.Go(func() { s.chat(keys[1], 20) })
+			}
+		})
+		callers.Wait()
+	})
+}

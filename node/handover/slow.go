@@ -29,6 +29,7 @@ func (h *Handover) step(s ring.ShardID, m *move.Move, began time.Duration,
 	const slowTime = time.Duration(move.SlowCalls) * move.Long
 	f.Young = h.hasWork(s, slowTime, h.cfg.DrainTimeout)
 	f.Old = h.hasWork(s, h.cfg.DrainTimeout, math.MaxInt64)
+	f.OnlyTimers = h.cfg.Work != nil && h.cfg.Work.HasOnlyTimers(int(s), slowTime)
 	w := host.Watch{Calls: move.SlowCalls, Brief: m.Brief()}
 	if h.hasWork(s, slowTime, h.now()-began-1) {
 		w.Lingering = host.NewWork
@@ -46,11 +47,7 @@ func (h *Handover) step(s ring.ShardID, m *move.Move, began time.Duration,
 	if m.MovesCut() {
 		h.grantGrace(s, m)
 	}
-
-	// Callers should not wait for timers. A stop's second half pauses in time for brief events.
-	isBrief := m.Brief() > 0 && f.Oldest <= m.Brief()
-	onlyTimers := isBrief && h.cfg.Work != nil && h.cfg.Work.HasOnlyTimers(int(s))
-	calls.PauseSlowCalls(s, m.PausesSlowCalls() && !onlyTimers, h.began.Add(m.Due(h.now())))
+	calls.PauseSlowCalls(s, m.PausesSlowCalls(), h.began.Add(m.Due(h.now())))
 	return do, again
 }
 

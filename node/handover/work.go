@@ -14,7 +14,7 @@ import (
 type Work interface {
 	Depart(shard int, deadline func(began time.Time) time.Time)
 	HasAged(shard int, least, most time.Duration) bool
-	HasOnlyTimers(shard int) bool
+	HasOnlyTimers(shard int, least time.Duration) bool
 	Needs(shard int) bool
 }
 

@@ -48,8 +48,9 @@ type Work interface {
 	Depart(shard int, deadline func(began time.Time) time.Time)
 	// HasAged reports whether a shard has work whose age is between two bounds.
 	HasAged(shard int, least, most time.Duration) bool
-	// HasOnlyTimers reports whether distant timers delay a shard's hand-over, and no other work.
-	HasOnlyTimers(shard int) bool
+	// HasOnlyTimers reports whether distant timers delay a shard's hand-over, and no other work that
+	// is at least as old as least.
+	HasOnlyTimers(shard int, least time.Duration) bool
 	// Needs reports whether work in this process runs in a shard, or may call it.
 	Needs(shard int) bool
 }

@@ -10,6 +10,7 @@ const trialTime = 1500 * time.Millisecond
 type departure struct {
 	departs bool
 	trial   time.Duration // see trialTime
+	hadWork bool          // the shard has had long work other than timers
 }
 
 // Depart returns a move whose partial pause begins almost at once, for a node that stops or leaves.
@@ -50,6 +51,14 @@ func (m *Move) Brief() time.Duration {
 		return 0
 	}
 	return max(0, m.limit-m.half-2*stopMargin)
+}
+
+// waitsOnlyForTimers reports whether a stop may do without its partial pause. Callers should not
+// wait for timers, and the second half pauses in time for brief events. But after other long work,
+// the waiting calls would begin more of it, too late to finish.
+func (m *Move) waitsOnlyForTimers(f Facts) bool {
+	m.hadWork = m.hadWork || (f.Young || f.Old) && !f.OnlyTimers
+	return f.OnlyTimers && !m.hadWork && m.longest <= m.Brief()
 }
 
 // firstPeriod returns the time until a move of Spare first cuts old work.

@@ -29,6 +29,8 @@ type Facts struct {
 	Lingers bool
 	// Young and Old say that there is long work of that kind which Spare keeps, or may cut.
 	Young, Old bool
+	// OnlyTimers says that distant timers are the only such work.
+	OnlyTimers bool
 	// Oldest is the age of the oldest event, without such work. It matters only if Watches is true.
 	Oldest time.Duration
 	// Deadline is the first one of the calls that a partial pause, or Flee, keeps queued; 0: none.

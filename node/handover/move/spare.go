@@ -42,7 +42,7 @@ func (m *Move) PausesSlowCalls() bool { return m.isPartial }
 func (m *Move) stepPartial(now time.Duration, f Facts) {
 	m.longest = max(m.longest, f.Oldest)
 	if m.stop {
-		m.isPartial = m.departs && f.Able && m.waited >= m.trial
+		m.isPartial = !m.waitsOnlyForTimers(f) && m.departs && f.Able && m.waited >= m.trial
 	}
 	if !m.Spares() || !m.graced {
 		return
