@@ -74,7 +74,7 @@ func (d *deferred) Leave(ctx context.Context, saved, keep bool) {
 	case saved:
 		d.savepoints--
 		if !keep {
-			d.exec(ctx, "ROLLBACK TO s")
+			d.exec(ctx, rollBackSavepoint)
 		}
 		d.exec(ctx, "RELEASE s")
 	case !keep && d.pending.Load(): // it has begun since Enter
@@ -82,9 +82,14 @@ func (d *deferred) Leave(ctx context.Context, saved, keep bool) {
 	}
 }
 
+const rollBackSavepoint = "ROLLBACK TO s"
+
 func (d *deferred) exec(ctx context.Context, text string) {
 	err := d.db.run(context.WithoutCancel(ctx), func(e *engine) error {
 		d.db.finishReading()
+		if text == rollBackSavepoint {
+			e.forgetBlobs()
+		}
 		return e.internal(text)
 	})
 	if err != nil {

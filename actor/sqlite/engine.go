@@ -71,6 +71,7 @@ type engine struct {
 	patched      *patch.Conn              // nil unless the engine acts as workerd's
 	probes       map[string]*sqlite3.Stmt // see hasRow
 	avoidsRanges bool                     // see planLike
+	blobs        blobScans                // likewise
 	cascades     []cascade                // of the steps so far; see checkDrop
 	stepIndex    int                      // of the step that runs
 	stepText     string

@@ -23,19 +23,22 @@ func (e *engine) actAsWorkerd() (err error) {
 // column names a column of a table.
 type column struct{ table, name string }
 
-// blobProbe is a query that has a row if an indexed column may contain blobs.
-type blobProbe struct{ column, query string }
+// blobProbe finds out whether an indexed column contains blobs.
+type blobProbe struct {
+	column
+	place int    // of the column in its table
+	scans bool   // the query reads the whole table
+	query string // has a row if there is a blob
+}
 
 // probesQuery lists the probes for the columns of table ?1 that an index has with collation ?2 or
-// ?3. Only an index that begins with the column and has all rows finds a blob at once. Otherwise
-// the declared type decides, because a scan would cost more than the index saves.
+// ?3. Only an index that begins with the column and has all rows finds a blob without a scan.
 const probesQuery = `
-	SELECT x.name, iif(x.seqno = 0 AND NOT l.partial,
-		format('SELECT 1 FROM main."%w" WHERE "%w" COLLATE %s >= x'''' LIMIT 1', ?1, x.name, x.coll),
-		'SELECT 1')
-	FROM pragma_index_list(?1) l, pragma_index_xinfo(l.name) x, pragma_table_xinfo(?1) c
-	WHERE x.key AND c.cid = x.cid AND upper(x.coll) IN (?2, ?3)
-		AND (x.seqno = 0 AND NOT l.partial OR instr(upper(c.type), 'BLOB'))`
+	SELECT name, cid, scans, format('SELECT 1 FROM main."%w" WHERE %s LIMIT 1', ?1, iif(scans,
+		format('typeof("%w") = ''blob''', name), format('"%w" COLLATE %s >= x''''', name, coll)))
+	FROM (SELECT x.name, x.cid, x.coll, min(x.seqno > 0 OR l.partial) scans
+		FROM pragma_index_list(?1) l, pragma_index_xinfo(l.name) x
+		WHERE x.key AND x.cid >= 0 AND upper(x.coll) IN (?2, ?3) GROUP BY x.cid)`
 
 // findProbes returns the probes for the statement that was just compiled from text.
 func (e *engine) findProbes(text string) (probes []blobProbe, _ error) {
@@ -64,8 +67,9 @@ func (e *engine) findProbes(text string) (probes []blobProbe, _ error) {
 		seen[read.table] = true
 		err = cmp.Or(st.BindText(1, read.table), st.BindText(2, forLike), st.BindText(3, forGlob))
 		for err == nil && st.Step() {
-			if slices.Contains(t.reads, column{read.table, st.ColumnText(0)}) {
-				probes = append(probes, blobProbe{st.ColumnText(0), st.ColumnText(1)})
+			c := column{read.table, st.ColumnText(0)}
+			if slices.Contains(t.reads, c) {
+				probes = append(probes, blobProbe{c, st.ColumnInt(1), st.ColumnBool(2), st.ColumnText(3)})
 			}
 		}
 		if err := cmp.Or(err, st.Err(), st.Reset()); err != nil {
@@ -84,10 +88,7 @@ func (e *engine) planLike(st *statement) error {
 		}
 	}
 	for _, p := range st.probes {
-		misses, err := e.hasRow(p.query)
-		if misses {
-			misses, err = e.rangesOver(st, p.column)
-		}
+		misses, err := e.missesBlobs(st, p)
 		if err != nil {
 			return err
 		}
@@ -96,6 +97,20 @@ func (e *engine) planLike(st *statement) error {
 		}
 	}
 	return nil
+}
+
+// missesBlobs reports whether a statement searches a range of a column that contains blobs.
+func (e *engine) missesBlobs(st *statement, p blobProbe) (bool, error) {
+	hasBlobs, known, err := e.knownBlobs(p)
+	if err != nil || known && !hasBlobs {
+		return false, err
+	}
+
+	ranges, err := e.rangesOver(st, p.name)
+	if !ranges || known {
+		return ranges, err
+	}
+	return e.scanForBlobs(p)
 }
 
 func (e *engine) setLikeRanges(on bool) error {

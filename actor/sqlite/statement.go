@@ -60,6 +60,7 @@ func (e *engine) forgetPrepared() {
 		_ = st.Close() // it was reset
 	}
 	clear(e.probes)
+	e.forgetBlobs()
 }
 
 // exec runs all statements of a text, and returns what the last one has changed.

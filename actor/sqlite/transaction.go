@@ -39,6 +39,9 @@ func (e *engine) endTransaction(err error) error {
 	if !e.conn.GetAutocommit() {
 		_ = e.internal("ROLLBACK") // checked below
 	}
+	if err != nil {
+		e.forgetBlobs()
+	}
 	e.tx = (transaction{})
 	if !e.conn.GetAutocommit() {
 		panic("SQLite cannot roll back") // closes the engine, or later statements would not commit

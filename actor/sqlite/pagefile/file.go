@@ -39,7 +39,8 @@ type File struct {
 	// bases has the stored bases of some pages of the last Flush, because the next one mostly
 	// writes the same pages. They hold only for that Flush's head: a rollback may bring older ones
 	// back.
-	bases map[uint32][]byte
+	bases   map[uint32][]byte
+	reloads uint64
 }
 
 const maxBases = 4
@@ -71,10 +72,15 @@ func (f *File) BeginAt(head []byte) error {
 	}
 	if !bytes.Equal(head, f.head.raw) {
 		f.bases = nil
+		f.reloads++
 	}
 	f.head, f.pages, f.dirty = h, h.pages, nil
 	return nil
 }
+
+// Reloads counts how often Begin has found another file than the one that was last seen or flushed,
+// for example after a rollback.
+func (f *File) Reloads() uint64 { return f.reloads }
 
 // Discard drops what was not flushed.
 func (f *File) Discard() { f.pages, f.dirty = f.head.pages, nil }
