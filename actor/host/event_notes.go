@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/transport/subscription"
 )
 
 // An event that no tail watches has no trace. This file gives it one at its first line or sign of an
@@ -19,6 +20,8 @@ type notes struct {
 	failed atomic.Bool // it has logged an error, or its status is one
 	status atomic.Int32
 	member atomic.Pointer[string] // see NoteMember
+
+	uncaught atomic.Pointer[string] // the first such line of a socket's handler
 }
 
 // reported stands in run.notes after the event's report.
@@ -52,6 +55,9 @@ func (n *notes) hasFailed() bool { return n != nil && n.failed.Load() }
 func (n *notes) addTo(rec *tail.Record, isRecorded bool) {
 	if n == nil {
 		return
+	}
+	if line := n.uncaught.Load(); line != nil && rec.Outcome == tail.OK {
+		rec.SetUncaught(*line)
 	}
 	n.moveLines(rec, isRecorded)
 	rec.SetStatus(int(n.status.Load()))
@@ -113,14 +119,62 @@ func (t *traceHandler) recordError(ctx context.Context, r *run, line *slog.Recor
 	}
 	switch {
 	case n == nil:
-		id := t.b.id()
-		t.recordApart(ctx, &tail.Record{Class: id.Class, Key: id.Key,
-			Token: uint64(t.b.s.lease.Token())}, line)
+		t.b.s.h.tail.Add(t.recordApart(ctx, line), false)
 	case r.isRecorded():
 		n.failed.Store(true)
 		t.recordLine(ctx, r, line)
 	default:
 		n.failed.Store(true)
-		n.log(t, line)
+		n.add(t.convertLine(ctx, line))
 	}
+}
+
+// recordUncaught makes the record of a failure that no caller gets: see tail.WithUncaught. r is
+// the event in progress, or nil. Its lines so far may explain the failure.
+func (t *traceHandler) recordUncaught(ctx context.Context, r *run, line *slog.Record) {
+	// A socket's handler may fail its event too, which would then be a second error.
+	if r != nil && r.isSocketHandler() && t.findContext(ctx).ID() == r.findContext().ID() {
+		if n := r.openNotes(); n != nil {
+			n.uncaught.CompareAndSwap(nil, new(line.Message))
+			t.recordError(ctx, r, line)
+			return
+		}
+	}
+
+	rec := t.recordApart(ctx, line)
+	rec.SetUncaught(line.Message)
+
+	switch lines := r.findLines(); {
+	case lines == nil:
+	case r.isTask(): // or a second record would show the failed callback as a success
+		rec.Logs = append(lines.takeLines(), rec.Logs...)
+	default:
+		rec.Earlier = lines.copyLines()
+	}
+	t.b.s.h.tail.Add(rec, true)
+}
+
+// findLines returns what gathers the lines of r, or nil if r is nil or has ended.
+func (r *run) findLines() *trace {
+	if r == nil {
+		return nil
+	}
+	switch n := r.openNotes(); {
+	case n == nil:
+		return nil
+	case r.isRecorded():
+		return r.trace
+	default:
+		return &n.trace
+	}
+}
+
+func (r *run) isTask() bool {
+	_, ok := r.kind.(task)
+	return ok
+}
+
+func (r *run) isSocketHandler() bool {
+	_, ok := r.kind.(*socketEvent)
+	return ok && r.call.Method != subscription.MethodOpen
 }

@@ -152,7 +152,7 @@ func (r *run) report(err *actor.Error) {
 	case keep || failed:
 		rec = r.described()
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
-	case r.interest == tail.Counted:
+	case r.interest == tail.Counted && !r.isScriptTask():
 		_, method := r.names()
 		r.s.h.tail.Skip(r.Object.Class, r.Object.Key, method)
 		return
@@ -164,8 +164,15 @@ func (r *run) report(err *actor.Error) {
 	setOutcome(rec, err)
 	notes.addTo(rec, r.isRecorded())
 	part.addEvidence(rec)
-	r.s.h.tail.Add(rec, keep)
+	keep = keep || notes != nil && notes.uncaught.Load() != nil
+	if keep || len(rec.Logs) > 0 || !r.isScriptTask() {
+		r.s.h.tail.Add(rec, keep)
+	}
 }
+
+// isScriptTask reports whether r runs a script's callbacks outside of its events. Each timer and
+// each chunk of a stream causes such a task, so it is shown only if it logs, fails or is slow.
+func (r *run) isScriptTask() bool { return r.isTask() && r.class == r.s.h.family }
 
 // silent reports whether an event that has ended with err leaves no record, because it was not
 // meant to run code of the class.

@@ -50,6 +50,8 @@ func (t *traceHandler) WithGroup(name string) slog.Handler {
 
 func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 	switch r := t.event(ctx, rec.Level); {
+	case tail.IsUncaught(ctx):
+		t.recordUncaught(ctx, r, &rec)
 	case rec.Level >= slog.LevelError:
 		t.recordError(ctx, r, &rec)
 	case r == nil:
@@ -57,7 +59,7 @@ func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 		t.recordLine(ctx, r, &rec)
 	default:
 		if n := r.openNotes(); n != nil {
-			n.log(t, &rec)
+			n.add(t.convertLine(ctx, &rec))
 		}
 	}
 
@@ -75,23 +77,21 @@ func (t *traceHandler) Handle(ctx context.Context, rec slog.Record) error {
 // line gets a record of its own. Otherwise a tail would show it in the wrong trace.
 func (t *traceHandler) recordLine(ctx context.Context, r *run, line *slog.Record) {
 	if r.class != r.s.h.family || t.findContext(ctx).ID() == r.findContext().ID() {
-		r.trace.log(t, line)
+		r.trace.add(t.convertLine(ctx, line))
 		return
 	}
-	t.recordApart(ctx, r.trace.head, line)
+	t.b.s.h.tail.Add(t.recordApart(ctx, line), false)
 }
 
-// recordApart gives a line a record of its own.
-func (t *traceHandler) recordApart(ctx context.Context, head *tail.Record, line *slog.Record) {
-	own := &trace{head: head, came: line.Time}
-	own.log(t, line)
-	rec := own.record(line.Time)
-	rec.Kind = "task"
-	rec.Method = "WaitUntil"
-	rec.Chain = []string{}
-	rec.Caller = ""
-	rec.Outcome, rec.Trace = tail.OK, t.findContext(ctx).ID()
-	t.b.s.h.tail.Add(rec, false)
+// recordApart returns a record that has only a line.
+func (t *traceHandler) recordApart(ctx context.Context, line *slog.Record) *tail.Record {
+	var lines tail.Lines
+	lines.Add(t.convertLine(ctx, line), tail.EventBytes)
+
+	id := t.b.id()
+	return &tail.Record{At: line.Time.UTC(), Class: id.Class, Key: id.Key, Kind: "task",
+		Method: "WaitUntil", Outcome: tail.OK, Token: uint64(t.b.s.lease.Token()),
+		Chain: []string{}, Logs: lines.Logs(), Trace: t.findContext(ctx).ID()}
 }
 
 // findContext returns the trace of a line. If ctx says that there is none, that counts.
@@ -145,16 +145,20 @@ func (t *traceHandler) event(ctx context.Context, level slog.Level) *run {
 	return inside
 }
 
-func (t *trace) log(h *traceHandler, rec *slog.Record) {
+func (t *traceHandler) convertLine(ctx context.Context, rec *slog.Record) tail.Log {
 	l := tail.Log{At: rec.Time.UTC(), Level: tail.Level(rec.Level), Msg: rec.Message}
-	if len(h.attrs)+rec.NumAttrs() > 0 {
+	if tail.IsThrown(ctx) {
+		l.Level, l.Thrown = tail.Level(slog.LevelError), true
+	}
+
+	if len(t.attrs)+rec.NumAttrs() > 0 {
 		l.Attrs = map[string]any{}
 	}
-	for _, a := range h.attrs {
+	for _, a := range t.attrs {
 		addAttr(l.Attrs, "", a)
 	}
-	rec.Attrs(func(a slog.Attr) bool { addAttr(l.Attrs, h.prefix, a); return true })
-	t.add(l)
+	rec.Attrs(func(a slog.Attr) bool { addAttr(l.Attrs, t.prefix, a); return true })
+	return l
 }
 
 func (t *trace) add(lines ...tail.Log) {
@@ -163,6 +167,12 @@ func (t *trace) add(lines ...tail.Log) {
 	for _, l := range lines {
 		t.lines.Add(l, tail.EventBytes)
 	}
+}
+
+func (t *trace) copyLines() []tail.Log {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.lines.Logs()
 }
 
 // takeLines removes the lines, and returns them.

@@ -14,9 +14,9 @@ import (
 func TestLogsLeftOut(t *testing.T) {
 	const traceLogs = 100
 	var tr trace
-	tr.log(&traceHandler{}, &slog.Record{Message: strings.Repeat("x", tail.EventBytes)})
+	tr.add(tail.Log{Msg: strings.Repeat("x", tail.EventBytes)})
 	for range traceLogs + 2 {
-		tr.log(&traceHandler{}, &slog.Record{Message: "short"})
+		tr.add(tail.Log{Msg: "short"})
 	}
 	logs := tr.takeLines()
 	last := logs[len(logs)-1]

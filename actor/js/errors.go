@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
@@ -75,9 +76,12 @@ func (t *thrown) isTransient() bool {
 		e.Code == actor.CodeStorageFull && e.Reset
 }
 
-// logThrown logs t with its stack. Use level info if a caller gets it, too.
+// logThrown logs t with its stack. Use level info if a caller gets it: see tail.WithThrown.
 func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) {
 	text := in.iso.version.stacks.after("Uncaught "+t.Error(), t.stack)
+	if level == slog.LevelInfo {
+		ctx = tail.WithThrown(ctx)
+	}
 	in.log().Log(ctx, level, text)
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-sourcemap/sourcemap"
 
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
@@ -37,17 +38,21 @@ func (iso *isolate) log(a engine.Args) (any, error) {
 }
 
 func (iso *isolate) write(level slog.Level, text string) {
-	text = strings.ToValidUTF8(iso.version.redactor.Replace(text), "\uFFFD")
 	if s := iso.step; s != nil {
-		s.write(level, text)
+		s.write(s.findContext(), level, text)
 	} else {
-		iso.rt.cfg.Logger.Log(context.Background(), level, text, "worker", iso.version.Worker)
+		iso.rt.cfg.Logger.Log(context.Background(), level, iso.version.cleanLine(text),
+			"worker", iso.version.Worker)
 	}
 }
 
+func (v *version) cleanLine(text string) string {
+	return strings.ToValidUTF8(v.redactor.Replace(text), "\uFFFD")
+}
+
 // write logs a line of the code. It bypasses Logger.Log, which would walk Go's stack for each one.
-func (s *step) write(level slog.Level, text string) {
-	ctx := s.findContext()
+func (s *step) write(ctx context.Context, level slog.Level, text string) {
+	text = s.in.iso.version.cleanLine(text)
 	if h := s.in.log().Handler(); h.Enabled(ctx, level) {
 		_ = h.Handle(ctx, slog.NewRecord(time.Now(), level, text, 0)) // as Logger.Log does
 	}
@@ -60,16 +65,18 @@ func (s *step) write(level slog.Level, text string) {
 }
 
 func (iso *isolate) uncaught(a engine.Args) (any, error) {
-	if s := iso.step; s == nil || s.abort == nil { // after ctx.abort() everything throws
+	if s := iso.step; s == nil {
 		iso.write(slog.LevelError, iso.version.stacks.after(a.Text(0), a.Text(1)))
+	} else if s.abort == nil { // after ctx.abort() everything throws
+		s.uncaught(a.Text(0), a.Text(1))
 	}
 	return nil, nil
 }
 
+// uncaught logs an exception that no caller gets.
 func (s *step) uncaught(text, stack string) {
-	v := s.in.iso.version
-	s.in.log().ErrorContext(s.findContext(),
-		v.redactor.Replace(v.stacks.after("Uncaught "+text, stack)))
+	s.write(tail.WithUncaught(s.findContext()), slog.LevelError,
+		s.in.iso.version.stacks.after(text, stack))
 }
 
 // stacks maps the stacks of a bundle to its source.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/body"
 	"github.com/ringfence/ringfence/actor/js/traffic"
@@ -151,7 +152,7 @@ func (u *serviceUse) passStream(l *inlet, stream *Stream) io.Reader {
 // reportBrokenStream logs and counts the failure of r's stream, and returns the reader's error.
 func (u *serviceUse) reportBrokenStream(r *request, why error) error {
 	iso := r.in.iso
-	r.in.log().ErrorContext(r.ctx,
+	r.in.log().ErrorContext(tail.WithUncaught(r.ctx),
 		"the response has ended early: "+iso.version.describeError(why).Error())
 	if !u.counted.Swap(true) {
 		iso.rt.traffic.CountLateError(u.target, traffic.Request)

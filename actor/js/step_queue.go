@@ -215,7 +215,7 @@ func (iso *isolate) runStep(t *queuedStep) error {
 		t.in.noteLongStep(spent)
 	}
 	if e, ok := errors.AsType[*engine.Exception](err); ok && t.abort == nil {
-		t.uncaught(e.Text, e.Stack)
+		t.uncaught("Uncaught "+e.Text, e.Stack)
 	}
 	return nil
 }

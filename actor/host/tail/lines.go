@@ -72,6 +72,8 @@ func (b *Lines) omit(l *Log) {
 	b.lastOmitted = l.At
 }
 
+const textOmitted = "some log lines are omitted: the event logged too much"
+
 // Logs returns a copy of the lines, which is never nil. A last line counts the omitted ones.
 func (b *Lines) Logs() []Log {
 	logs := append([]Log{}, b.kept...)
@@ -82,8 +84,7 @@ func (b *Lines) Logs() []Log {
 	}
 
 	if b.omitted > 0 {
-		logs = append(logs, Log{At: b.lastOmitted, Level: "warn",
-			Msg:   "some log lines are omitted: the event logged too much",
+		logs = append(logs, Log{At: b.lastOmitted, Level: "warn", Msg: textOmitted,
 			Attrs: map[string]any{"lines": b.omitted}})
 	}
 	return logs
@@ -100,4 +101,14 @@ func Level(l slog.Level) string {
 		return "warn"
 	}
 	return "error"
+}
+
+// ProcessLevel returns the level of l in the log of its process. ok is false if only records
+// have l.
+func (l Log) ProcessLevel() (level slog.Level, ok bool) {
+	if l.Thrown {
+		return slog.LevelInfo, true
+	}
+	err := level.UnmarshalText([]byte(l.Level))
+	return level, err == nil && l.Msg != textOmitted
 }

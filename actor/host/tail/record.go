@@ -76,6 +76,9 @@ type Log struct {
 	Level string         `json:"level"`
 	Msg   string         `json:"msg"`
 	Attrs map[string]any `json:"attrs"`
+	// Thrown says that the line has an exception that the event's caller got. Its level is error,
+	// but info in the process's log.
+	Thrown bool `json:"thrown,omitempty"`
 }
 
 // UnmarshalJSON decodes numbers as json.Number. A float64 would round large integers.

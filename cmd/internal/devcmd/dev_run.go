@@ -265,16 +265,10 @@ func dropLogged(records []*tail.Record, level string) {
 		return
 	}
 	for _, r := range records {
-		kept := r.Logs[:0]
-		for _, line := range r.Logs {
-			var l slog.Level
-			// The line that counts those left out of a record is in no log.
-			if l.UnmarshalText([]byte(line.Level)) != nil || l < least ||
-				strings.HasPrefix(line.Msg, "log lines are left out") {
-				kept = append(kept, line)
-			}
-		}
-		r.Logs = kept
+		r.Logs = slices.DeleteFunc(r.Logs, func(line tail.Log) bool {
+			l, ok := line.ProcessLevel()
+			return ok && l >= least
+		})
 	}
 }
 

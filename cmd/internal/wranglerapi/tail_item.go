@@ -78,9 +78,10 @@ func convertRecord(worker string, r *tail.Record) *traceItem {
 		item.Logs = append(item.Logs, line)
 	}
 	if r.Error != nil && item.Outcome == "exception" {
-		name, message, ok := strings.Cut(*r.Error, ": ")
+		text := strings.TrimPrefix(strings.TrimPrefix(*r.Error, "Uncaught "), "(in promise) ")
+		name, message, ok := strings.Cut(text, ": ")
 		if !ok || !strings.HasSuffix(name, "Error") || strings.Contains(name, " ") {
-			name, message = "Error", *r.Error
+			name, message = "Error", text
 		}
 		item.Exceptions = append(item.Exceptions,
 			traceException{name, message, item.At + item.WallTime})

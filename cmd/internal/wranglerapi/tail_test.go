@@ -140,6 +140,8 @@ func TestRecordsGetCloudflaresForms(t *testing.T) {
 		`"outcome":"canceled"`:         {Outcome: tail.Deadline, Error: new("the client has left")},
 		`{"name":"Error","message":"no room: wait"`: {Outcome: tail.Overloaded,
 			Error: new("no room: wait")},
+		`{"name":"TypeError","message":"late"`: {Outcome: tail.Failed,
+			Error: new("Uncaught (in promise) TypeError: late")},
 		`null`: {Outcome: tail.Running},
 	} {
 		r.At = time.Unix(1, 0)

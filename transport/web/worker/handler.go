@@ -141,7 +141,8 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := h.respond(w, r, resp, u); err != nil {
 		if r.Context().Err() == nil {
-			slog.New(t).ErrorContext(r.Context(), "the response has ended early: "+err.Error())
+			slog.New(t).ErrorContext(tail.WithUncaught(r.Context()),
+				"the response has ended early: "+err.Error())
 			t.countBrokenStream(resp.Status, err)
 		}
 		panic(http.ErrAbortHandler) // the client must not take a part for the whole

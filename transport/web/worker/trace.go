@@ -110,8 +110,9 @@ func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 		l.Msg = t.cutText(l.Msg, traceText)
 	}
 	isError := line.Level >= slog.LevelError
-	isLate, earlier := t.add(l, isError)
-	if !isLate || !isError && !t.watched() {
+	isUncaught := tail.IsUncaught(ctx)
+	isApart, earlier := t.add(l, isError, isUncaught)
+	if !isApart || !isError && !t.watched() {
 		return nil
 	}
 
@@ -120,17 +121,20 @@ func (t *trace) Handle(ctx context.Context, line slog.Record) error {
 	r.At = l.At
 	r.Logs = t.redact([]tail.Log{l})
 	r.Earlier = t.redact(earlier)
+	if isUncaught {
+		r.SetUncaught(r.Logs[0].Msg)
+	}
 	t.h.Record(r, isError)
 	return nil
 }
 
-// add gathers a line, and reports whether the first record has been made. For an error after that,
-// it returns the lines before it.
-func (t *trace) add(l tail.Log, isError bool) (isLate bool, earlier []tail.Log) {
+// add gathers a line, and reports whether it needs a record of its own, as each does after the
+// first record. For such an error, it returns the lines before it.
+func (t *trace) add(l tail.Log, isError, isUncaught bool) (isApart bool, earlier []tail.Log) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	switch {
-	case !t.ended:
+	case !t.ended && !isUncaught:
 		t.erred = t.erred || isError
 		t.openLines().Add(l, tail.EventBytes)
 	case isError:
@@ -138,7 +142,7 @@ func (t *trace) add(l tail.Log, isError bool) (isLate bool, earlier []tail.Log) 
 	default:
 		t.openLines().Add(l, tail.LastingBytes)
 	}
-	return t.ended, earlier
+	return t.ended || isUncaught, earlier
 }
 
 // openLines needs mu.
@@ -268,8 +272,8 @@ func (t *trace) report(ctx context.Context, status int, err error) {
 		first, _, more := strings.Cut(text, "\n")
 		r.Outcome, r.Error = tail.Failed, &first
 		if more {
-			r.Logs = append(r.Logs,
-				tail.Log{At: time.Now().UTC(), Level: "error", Msg: text, Attrs: map[string]any{}})
+			r.Logs = append(r.Logs, tail.Log{At: time.Now().UTC(), Level: "error", Msg: text,
+				Attrs: map[string]any{}, Thrown: t.rpc})
 		}
 	}
 	r.SetStatus(status)
