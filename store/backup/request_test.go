@@ -163,9 +163,9 @@ func TestRestoreWhileATenthOfRequestsFail(t *testing.T) {
 	m.must(err)
 	random := rand.New(rand.NewPCG(1, 1))
 	faults := []s3test.Fault{s3test.SlowDown, s3test.NoRoute, s3test.Drop, s3test.Cut,
-		s3test.LoseAnswer}
+		s3test.LoseAnswer, s3test.LateError, s3test.WebPage, s3test.Blank}
 	s.SetFaults(func(s3test.Request) s3test.Fault {
-		if n := random.IntN(10 * len(faults)); n < len(faults) {
+		if n := random.IntN(8 * len(faults)); n < len(faults) {
 			return faults[n]
 		}
 		return s3test.None

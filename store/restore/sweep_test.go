@@ -145,13 +145,15 @@ func TestRestoreFailsOrIsExact(t *testing.T) {
 	})
 }
 
-// The real client of S3 meets a body that breaks off, a refusal, and the 404 of a proxy.
+// The real client of S3 meets a body that breaks off, a refusal, an error with status 200, and
+// the answers of a proxy.
 func TestRestoreFromS3FailsOrIsExact(t *testing.T) {
 	slowtest.Only(t)
 	s := newSites(t, 1, 2)
 	want := s.storeHistory()
 	server := s3test.Serve(t, s.cfg.Bucket)
-	for _, fault := range []s3test.Fault{s3test.Cut, s3test.Deny, s3test.NoRoute} {
+	for _, fault := range []s3test.Fault{s3test.Cut, s3test.Deny, s3test.NoRoute,
+		s3test.LateError, s3test.WebPage, s3test.Blank} {
 		sweep(3, 20).Run(t, func(f *sweeptest.Fault) {
 			server.SetFaults(func(r s3test.Request) s3test.Fault {
 				if f.Check(r.Op, r.Name) != nil {

@@ -74,6 +74,7 @@ func TestConformance(t *testing.T) {
 		}
 		query := "?region=us-east-1&endpoint=" + endpoint
 		conform(t, mustOpen(t, "s3://test/"+rand.Text()+"/a b+ü"+query), 1100) // two pages
+		conformOnContent(t, mustOpen(t, "s3://test/"+rand.Text()+"?endpoint="+endpoint))
 		_, err := mustOpen(t, "s3://absent"+query).List(t.Context(), "")
 		wantError(t, err, "create the bucket")
 		t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")

@@ -9,7 +9,6 @@ import (
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"time"
@@ -17,8 +16,6 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
-
-	"github.com/ringfence/ringfence/store/backup/internal/transfer"
 )
 
 const (
@@ -58,7 +55,7 @@ func newS3(u s3URL, network http.RoundTripper) (Bucket, error) {
 	core, err := minio.NewCore(host, &minio.Options{
 		Creds: creds, Secure: scheme == "https", MaxRetries: s3Attempts,
 		Region:       cmp.Or(u.region, setting("AWS_REGION"), setting("AWS_DEFAULT_REGION")),
-		Transport:    regionTransport{progressTransport{network}, creds},
+		Transport:    regionTransport{answerTransport{progressTransport{network}}, creds},
 		BucketLookup: styles[u.style],
 	})
 	if err != nil {
@@ -83,93 +80,27 @@ func (s *s3) Put(ctx context.Context, name string, data []byte) error {
 	// With these sums the server refuses bytes that were damaged on the way, or that a caller
 	// changes after it has given up.
 	weak, strong := md5.Sum(data), sha256.Sum256(data)
-	_, err := call(ctx, s.calls, func() (minio.UploadInfo, error) {
-		return s.core.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data),
+	_, err := call(ctx, s.calls, func() (struct{}, error) {
+		info, err := s.core.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data),
 			int64(len(data)), base64.StdEncoding.EncodeToString(weak[:]),
 			hex.EncodeToString(strong[:]),
 			// The option only turns off signing in chunks, which not all servers know.
 			minio.PutObjectOptions{DisableContentSha256: true, ServerSideEncryption: s.encryption})
+		if err == nil && info.ETag == "" {
+			err = s.confirmStored(ctx, name, strong)
+		}
+		return struct{}{}, err
 	})
 	return failed("store", s, name, err)
 }
 
-func (s *s3) Get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	if err := checkRange(name, offset, length); err != nil {
-		return nil, failed("read", s, name, err)
+// confirmStored reads a file back after an empty answer without an ETag, which a proxy sends too.
+func (s *s3) confirmStored(ctx context.Context, name string, sum [sha256.Size]byte) error {
+	there, err := s.get(ctx, name, 0, s3MaxFile)
+	if err == ErrNotFound || err == nil && sha256.Sum256(there) != sum {
+		return errContradicted
 	}
-	data, err := call(ctx, s.calls, func() ([]byte, error) {
-		return s.get(ctx, name, min(offset, s3MaxFile), min(length, s3MaxFile))
-	})
-	return data, failed("read", s, name, err)
-}
-
-// get continues a download that breaks off, as long as each attempt brings bytes. A name never has
-// other bytes, so the pieces fit.
-func (s *s3) get(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	data, err := s.getRange(ctx, name, offset, length)
-	for more := data; len(more) > 0 && transfer.IsTemporary(err); {
-		have := int64(len(data))
-		more, err = s.getRange(ctx, name, offset+have, length-have)
-		data = append(data, more...)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return data, nil
-}
-
-// confirmMissing checks a 404 that is not in the words of S3. A proxy that has lost its server
-// sends that too, and a restore that believed it would go back to an older restore point.
-func (s *s3) confirmMissing(ctx context.Context, name string) error {
-	options := minio.ListObjectsOptions{Prefix: s.prefix + name, FetchOwner: new(false)}
-	for o := range s.core.ListObjectsIter(ctx, s.bucket, options) {
-		if o.Err != nil {
-			return o.Err
-		} else if o.Key == options.Prefix {
-			return minio.ErrorResponse{StatusCode: http.StatusNotFound, Code: "404 Not Found"}
-		}
-	}
-	return cmp.Or(ctx.Err(), ErrNotFound)
-}
-
-// getRange returns the bytes that have arrived, also with an error.
-func (s *s3) getRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
-	var o minio.GetObjectOptions
-	if err := o.SetRange(offset, offset+max(length, 1)-1); err != nil { // no range is empty
-		return nil, err
-	}
-	body, _, header, err := s.core.GetObject(ctx, s.bucket, s.prefix+name, o)
-	switch e := minio.ToErrorResponse(err); {
-	case e.StatusCode == http.StatusRequestedRangeNotSatisfiable: // the file ends before offset
-		return nil, nil
-	case e.Code == minio.NoSuchKey && !isFromS3(e):
-		return nil, s.confirmMissing(ctx, name)
-	case e.Code == minio.NoSuchKey:
-		return nil, ErrNotFound
-	case err != nil:
-		return nil, err
-	}
-	defer body.Close()
-	if header.Get("Content-Range") == "" { // a proxy may answer with the whole file
-		if _, err := io.CopyN(io.Discard, body, offset); err != nil && err != io.EOF {
-			return nil, err
-		}
-	}
-	data, err := io.ReadAll(io.LimitReader(body, length))
-	if err == nil && int64(len(data)) < min(length, rangeSize(header)) {
-		// A body with neither a length nor chunks ends without an error when it breaks off.
-		err = transfer.MarkTemporary(io.ErrUnexpectedEOF)
-	}
-	return data, err
-}
-
-// rangeSize returns how many bytes the Content-Range of an answer announces, or 0.
-func rangeSize(header http.Header) int64 {
-	var first, last int64
-	if _, err := fmt.Sscanf(header.Get("Content-Range"), "bytes %d-%d/", &first, &last); err != nil {
-		return 0
-	}
-	return last - first + 1
+	return err
 }
 
 func (s *s3) List(ctx context.Context, dir string) ([]Entry, error) {
@@ -211,13 +142,21 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return failed("delete", s, name, err)
 	}
-	_, err := call(ctx, s.calls, func() (struct{}, error) {
-		err := s.core.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
-		if e := minio.ToErrorResponse(err); e.Code == minio.NoSuchKey ||
-			e.StatusCode == http.StatusOK {
-			err = nil // AWS answers 204 in both cases, and other servers do not
-		}
-		return struct{}{}, err
-	})
+	_, err := call(ctx, s.calls, func() (struct{}, error) { return struct{}{}, s.delete(ctx, name) })
 	return failed("delete", s, name, err)
+}
+
+// delete accepts more than the 204 that AWS always answers, because other servers differ.
+func (s *s3) delete(ctx context.Context, name string) error {
+	err := s.core.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	switch e := minio.ToErrorResponse(err); {
+	case isNoSuchKey(e):
+		return nil
+	case e.StatusCode == http.StatusOK, e.StatusCode == http.StatusNotFound && !isFromS3(e):
+		err = s.confirmMissing(ctx, name) // a proxy sends these too
+	}
+	if err == ErrNotFound {
+		return nil
+	}
+	return err
 }

@@ -16,6 +16,10 @@ import (
 // isFromS3 tells an answer of S3 from one for which the library has made up a code.
 func isFromS3(e minio.ErrorResponse) bool { return e.XMLName.Local != "" }
 
+func isNoSuchKey(e minio.ErrorResponse) bool {
+	return e.StatusCode == http.StatusNotFound && e.Code == minio.NoSuchKey && isFromS3(e)
+}
+
 // s3ErrorMayPass reports whether a request is worth repeating. What a wrong endpoint would cause as
 // well counts only if the server has answered before.
 func s3ErrorMayPass(err error, answered bool) bool {
@@ -49,6 +53,9 @@ func explainS3Error(err error) error {
 		return err
 	}
 	if e, ok := errors.AsType[minio.ErrorResponse](err); ok {
+		if e.StatusCode == http.StatusNotFound && !isFromS3(e) {
+			e.Code = "404 Not Found" // the library says that the bucket or the file is missing
+		}
 		said := fmt.Sprintf("%d %s", e.StatusCode, http.StatusText(e.StatusCode))
 		if !strings.Contains(e.Code, " ") { // else it is no answer of S3, and may be a whole page
 			said = fmt.Sprintf("%s (%.200s)", e.Code, strings.TrimSuffix(e.Message, "."))

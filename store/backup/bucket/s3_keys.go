@@ -37,6 +37,9 @@ func (k *keys) Retrieve() (credentials.Value, error) { return k.RetrieveWithCred
 func (k *keys) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	if k.role != nil {
 		v, err := k.role.RetrieveWithCredContext(c)
+		if err == nil && (v.AccessKeyID == "" || v.SecretAccessKey == "") {
+			err = errors.New("the answer has no keys") // the library takes any JSON for keys
+		}
 		if err != nil {
 			return v, keyError{fmt.Errorf("the machine's role gave no credentials: %w; attach a "+
 				"role, or leave credentials=role out", err)}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
+	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,6 +26,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 )
+
+const s3Namespace = "http://s3.amazonaws.com/doc/2006-03-01/"
 
 // mockS3 serves the bucket "test" on loopback. Its listings have short pages, in reverse order.
 type mockS3 struct {
@@ -64,6 +68,10 @@ func (m *mockS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		(*f)(w, r)
 		return
 	}
+	m.serve(w, r)
+}
+
+func (m *mockS3) serve(w http.ResponseWriter, r *http.Request) {
 	ctx, name := r.Context(), strings.TrimPrefix(r.URL.Path, "/test/")
 	switch {
 	case r.Method == http.MethodPut:
@@ -73,9 +81,13 @@ func (m *mockS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			m.files.Put(ctx, name, data) != nil {
 			refuse(w, 400, "BadDigest")
 		}
+		w.Header().Set("ETag", fmt.Sprintf(`"%x"`, sum))
 	case r.Method == http.MethodDelete:
 		m.files.Delete(ctx, name)
 		w.WriteHeader(http.StatusNoContent)
+	case r.URL.Query().Has("location"):
+		fmt.Fprint(w, xml.Header+`<LocationConstraint xmlns="`+s3Namespace+`">here`+
+			"</LocationConstraint>")
 	case name == "":
 		m.list(w, r)
 	default:
@@ -88,8 +100,11 @@ func (m *mockS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (m *mockS3) list(w http.ResponseWriter, r *http.Request) {
-	prefix := r.FormValue("prefix")
+	prefix, start := path.Split(r.FormValue("prefix"))
 	entries, _ := m.files.List(r.Context(), prefix)
+	entries = slices.DeleteFunc(entries, func(e Entry) bool {
+		return !strings.HasPrefix(e.Name, start)
+	})
 	slices.Reverse(entries)
 	from, _ := strconv.Atoi(r.FormValue("continuation-token"))
 	to := min(from+3, len(entries))
@@ -155,24 +170,9 @@ func TestS3ErrorsNameTheRemedy(t *testing.T) {
 	wantError(t, b.Put(t.Context(), "a", nil), "running S3 server")
 }
 
-func TestS3OddAnswers(t *testing.T) {
+func TestS3RequestsEndWithTheirContext(t *testing.T) {
 	m := newMockS3(t)
 	b := mustOpen(t, m.url(""))
-	var length atomic.Int32
-	m.answer(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
-		w.Header().Set("Content-Length", fmt.Sprint(length.Load()))
-		fmt.Fprint(w, "0123456789")
-	})
-	length.Store(10)
-	if got, err := b.Get(t.Context(), "a", 3, 2); string(got) != "34" {
-		t.Errorf("from a server without ranges: %q, %v", got, err)
-	}
-	length.Store(20)
-	if got, err := b.Get(t.Context(), "a", 0, 20); err == nil {
-		t.Errorf("a broken connection looks like the short file %q", got)
-	}
-
 	ctx, cancel := context.WithCancel(t.Context())
 	m.answer(func(_ http.ResponseWriter, r *http.Request) { cancel(); <-r.Context().Done() })
 	if _, err := b.Get(ctx, "a", 0, 1); !errors.Is(err, context.Canceled) {

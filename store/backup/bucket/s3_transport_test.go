@@ -38,6 +38,7 @@ func openFake(t *testing.T, url string, network fakeNetwork) Bucket {
 func makeAnswer(status int, code string) *http.Response {
 	w := httptest.NewRecorder()
 	w.Header().Set("Last-Modified", time.Now().UTC().Format(http.TimeFormat))
+	w.Header().Set("ETag", `"1"`)
 	w.WriteHeader(status)
 	if code != "" {
 		refuse(w, status, code)
@@ -178,6 +179,7 @@ func TestS3TransfersLastWhileBytesMove(t *testing.T) {
 			if r.Method == http.MethodPut {
 				_, err = io.Copy(&file, trickle{r.Body})
 			} else {
+				answer.Header.Set("Content-Range", "bytes 0-99/100")
 				answer.Body = io.NopCloser(trickle{strings.NewReader(file.String())})
 			}
 			return answer, err

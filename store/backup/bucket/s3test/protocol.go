@@ -2,6 +2,7 @@ package s3test
 
 import (
 	"bytes"
+	"crypto/md5"
 	"errors"
 	"fmt"
 	"html"
@@ -40,6 +41,9 @@ func (p protocol) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "put":
 		if data, err = io.ReadAll(r.Body); err == nil {
 			err = p.files.Put(ctx, q.Name, data)
+		}
+		if err == nil {
+			w.Header().Set("ETag", fmt.Sprintf(`"%x"`, md5.Sum(data)))
 		}
 	case "delete":
 		if err = p.files.Delete(ctx, q.Name); err == nil {

@@ -29,6 +29,9 @@ const (
 	Cut              // the connection closes in the middle of the answer
 	LoseAnswer       // the connection closes in place of the answer
 	Stall            // no answer comes
+	LateError        // 200, and then an InternalError, as AWS sends it
+	WebPage          // 200 with a proxy's static page
+	Blank            // 200 without a body
 )
 
 // Request describes a request to the function that chooses its fault.
@@ -167,6 +170,10 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 		refuse(answer, http.StatusForbidden, "AccessDenied")
 	case NoRoute:
 		http.NotFound(answer, r)
+	case LateError:
+		refuse(answer, http.StatusOK, "InternalError")
+	case WebPage:
+		http.ServeContent(answer, r, "", time.Now(), strings.NewReader("<html>Back soon</html>"))
 	case Stall:
 		<-r.Context().Done()
 	case None, Cut, LoseAnswer:
