@@ -292,9 +292,34 @@ func (u *upload) printCheck(asJSON bool) error {
 	text := choose(u.refusesOldIDs(), "Copied: ", "Equal: ") + u.describeKinds() + ".\n" +
 		u.objects.describe("") + u.oldIDs.describe() + u.describeHold()
 	if u.failed == 0 {
-		text += adviceRemove + "\n"
+		text += u.adviceAfterCheck() + "\n"
 	}
 	return u.printTotals(asJSON, text, u.fields(), u.checkRemedy())
+}
+
+// adviceAfterCheck advises deleting the old Worker only if the check has covered its objects.
+// Both sides of the comparison come from one list, so it cannot notice what that list lacks.
+func (u *upload) adviceAfterCheck() string {
+	var empty []string
+	for _, s := range u.project.stores {
+		if s.Kind == movedir.Class && !u.hasData(s) {
+			empty = append(empty, s.Name)
+		}
+	}
+
+	switch {
+	case len(empty) > 0:
+		return fmt.Sprintf("Warning: no data of %s was found, so none was compared. Keep the old "+
+			"Worker unless you expect that, and check the URL, --env and CLOUDFLARE_ACCOUNT_ID.",
+			joinWords(empty))
+	case u.isEmpty:
+		return "Warning: no data was found, so none was compared. Keep the old Worker unless you " +
+			"expect that, and check the URL and --env."
+	case len(u.project.names(movedir.Class)) > 0 && shell.Setting("CLOUDFLARE_API_TOKEN") == "":
+		return "Warning: only the objects that you have listed were compared. Keep the old Worker " +
+			"until a check with CLOUDFLARE_API_TOKEN has passed."
+	}
+	return adviceRemove
 }
 
 // fields returns what both commands print with --json.

@@ -240,6 +240,7 @@ func (a *objectsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		result = append(result, object{"id": "023e"})
 	case r.URL.Path == namespaces:
 		all := []object{{"id": "other", "script": "other", "class": "Box"},
+			{"id": "preview", "script": "depot", "class": "Box", "preview": object{"id": "7"}},
 			{"id": "Box", "script": "depot", "class": "Box"},
 			{"id": "Counter", "script": "depot", "class": "Counter"}}
 		page, _ := strconv.Atoi(r.FormValue("page"))

@@ -306,3 +306,24 @@ func TestAlarmsWaitForTheDeployment(t *testing.T) {
 		return m.new.do("name", "BOX", "a", "get", "rings") == "1"
 	})
 }
+
+func TestCheckAdvisesRemovalOnlyAfterComparingObjects(t *testing.T) {
+	t.Parallel()
+	m := startMove(t, startOnDev, 1)
+	moveAndCheck := func(want string) {
+		t.Helper()
+		m.download(0, "--again")
+		m.upload(0)
+		m.check(0).says(want)
+	}
+
+	moveAndCheck("no data of Box and Counter was found")
+	m.create("BOX", "a", "put", "v", "1")
+	moveAndCheck("no data of Counter was found")
+	m.create("TIN", "a", "put", "v", "1")
+	moveAndCheck("delete the old Worker")
+
+	save(t, m.project, files{"names.txt": "a"})
+	m.env = append(m.env, "CLOUDFLARE_API_TOKEN=")
+	m.check(0).says("only the objects that you have listed")
+}
