@@ -20,6 +20,9 @@ const day = 24 * time.Hour
 
 var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
+var failedChallenge = protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized,
+	Resource: protocol.Authorization{}}
+
 func issueAt(at time.Time) *record {
 	return &record{version: uint64(at.UnixNano()), pair: &tls.Certificate{
 		Leaf: &x509.Certificate{Raw: []byte(at.String()), NotBefore: at,
@@ -46,7 +49,7 @@ func TestFailedOrdersBackOff(t *testing.T) {
 	}{
 		{errors.New("connection refused"), 140, 160},
 		{protocol.Problem{Status: 503}, 140, 160},
-		{protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized}, 12, 16},
+		{failedChallenge, 12, 16},
 		{protocol.Problem{Status: 429, Type: protocol.ProblemTypeRateLimited}, 24, 24},
 	} {
 		h, orders, now := host{record: new(record)}, 0, epoch
@@ -67,7 +70,7 @@ func TestFailedOrdersBackOff(t *testing.T) {
 // The bucket is Let's Encrypt's: it holds five failures, and gains one every 12 minutes.
 func TestVisitorsLeaveAFailureForTheMoveOfDNS(t *testing.T) {
 	const refill = 12 * time.Minute
-	refused := protocol.Problem{Status: 403, Type: protocol.ProblemTypeUnauthorized}
+	refused := failedChallenge
 	h, credit := host{record: new(record)}, 5*refill
 	for now := epoch; now.Before(epoch.Add(day)); now = now.Add(time.Second) {
 		credit = min(credit+time.Second, 5*refill)

@@ -83,10 +83,28 @@ func (i *issuer) configure(c *Config, log *zap.Logger,
 	return magic, issuer
 }
 
-// order returns a new chain and its key.
-func (i *issuer) order(ctx context.Context, name string) ([]byte, error) {
+// order returns a new chain and its key. replaced is the text of the old ones, or nil.
+func (i *issuer) order(ctx context.Context, name string, replaced []byte) (text []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, orderTime)
 	defer cancel()
+
+	if replaced != nil {
+		text, err = i.renew(ctx, name, replaced)
+	}
+	if replaced == nil || mayConcernReplaced(err) {
+		text, err = i.obtain(ctx, name)
+	}
+
+	switch {
+	case err != nil:
+		return nil, i.addWait(err)
+	case parsePair(text) == nil:
+		return nil, errors.New("it has sent no certificate for our key")
+	}
+	return text, nil
+}
+
+func (i *issuer) obtain(ctx context.Context, name string) ([]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, err
@@ -107,14 +125,10 @@ func (i *issuer) order(ctx context.Context, name string) ([]byte, error) {
 	}
 	issued, err := i.ordering.Issue(ctx, request)
 	if err != nil {
-		return nil, i.addWait(err)
+		return nil, err
 	}
 	private, err := certmagic.PEMEncodePrivateKey(key)
-	text := slices.Concat(issued.Certificate, []byte("\n"), private)
-	if err == nil && parsePair(text) == nil {
-		err = errors.New("it has sent no certificate for our key")
-	}
-	return text, err
+	return slices.Concat(issued.Certificate, []byte("\n"), private), err
 }
 
 func (i *issuer) noteResponse(status int64, h http.Header) {

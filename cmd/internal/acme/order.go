@@ -79,12 +79,16 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	m.adopt(h, old)
 	m.mu.Lock()
 	due, sign, generation := h.isDue(time.Now()), h.sign, h.generation
+	var replaced []byte // only a CA that gives advice knows the field, and only for one account
+	if !h.advice.end.IsZero() && old.pair != nil && old.Generation == generation {
+		replaced = old.PEM
+	}
 	m.mu.Unlock()
 	if !due {
 		return nil
 	}
 	m.cfg.Logger.Info("ordering a certificate", "name", h.name)
-	text, err := m.issuer.Load().order(locked, h.name)
+	text, err := m.issuer.Load().order(locked, h.name, replaced)
 	if err == nil {
 		r := &record{PEM: text, Generation: generation, Retired: old.Retired, pair: parsePair(text)}
 		if old.pair != nil && old.Generation != generation {
@@ -94,7 +98,7 @@ func (m *Manager) tryOrder(ctx context.Context, h *host) error {
 	} else if locked.Err() != nil { // the lock's new holder goes on
 		return nil
 	}
-	if isAccountGone(err) && !m.rekeyed.Swap(true) {
+	if m.isAccountGone(locked, generation, err) && !m.rekeyed.Swap(true) {
 		return m.beginGeneration(locked, generation)
 	}
 

@@ -52,6 +52,7 @@ const (
 	causeDown      cause = "down"
 	causeChallenge cause = "challenge"
 	causeLimit     cause = "limit"
+	causeBinding   cause = "binding"
 	causeRefused   cause = "refused"
 )
 
@@ -90,7 +91,7 @@ func (r *record) addFailure(err error, s sign) *record {
 	}
 	p, answered := errors.AsType[protocol.Problem](err)
 	if answered && p.Status < http.StatusInternalServerError {
-		f.Cause, f.Detail = findCause(p.Type), p.Detail
+		f.Cause, f.Detail = findCause(p), p.Detail
 	}
 	// It may end with a long link, at which Let's Encrypt ends the pause of a name.
 	f.Detail = fmt.Sprintf("%.1500s", strings.Join(strings.Fields(f.Detail), " "))
@@ -103,22 +104,19 @@ func (r *record) addFailure(err error, s sign) *record {
 	return &record{PEM: r.PEM, Generation: r.Generation, Retired: r.Retired, Failure: f}
 }
 
-// isAccountGone reports whether the CA has refused a request because the account is deactivated.
-// RFC 8555 has no type of its own for that.
-func isAccountGone(err error) bool {
-	p, _ := errors.AsType[protocol.Problem](err)
-	return p.Type == protocol.ProblemTypeUnauthorized && strings.HasPrefix(p.Detail, "Account ") &&
-		strings.Contains(p.Detail, "deactivated")
-}
-
-func findCause(problem string) cause {
-	switch problem {
+func findCause(p protocol.Problem) cause {
+	switch p.Type {
 	case protocol.ProblemTypeRateLimited:
 		return causeLimit
 	case protocol.ProblemTypeConnection, protocol.ProblemTypeDNS, protocol.ProblemTypeTLS,
-		protocol.ProblemTypeUnauthorized, protocol.ProblemTypeIncorrectResponse,
-		protocol.ProblemTypeMalformed:
+		protocol.ProblemTypeIncorrectResponse:
 		return causeChallenge
+	case protocol.ProblemTypeUnauthorized, protocol.ProblemTypeMalformed:
+		if p.Resource != nil { // else the CA has refused a request, and DNS is not to blame
+			return causeChallenge
+		}
+	case protocol.ProblemTypeExternalAccountRequired:
+		return causeBinding
 	}
 	return causeRefused
 }
@@ -137,6 +135,9 @@ func (f *failure) explain() (reason, advice string) {
 	case causeLimit:
 		return "the CA's rate limit is reached: " + f.Detail,
 			"do what the CA says, or wait: the order is repeated when the CA allows it"
+	case causeBinding:
+		return "the CA requires an external account binding, which is not supported: " + f.Detail,
+			"give --acme another CA, or use --web-tls"
 	}
 	return "the CA refuses: " + f.Detail, "correct that, or use --web-tls for the name" + retry
 }

@@ -6,14 +6,11 @@ import (
 	"crypto"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"net/http"
 	"path"
-	"strings"
 	"time"
 
-	"github.com/caddyserver/certmagic"
 	protocol "github.com/mholt/acmez/v3/acme"
 
 	"github.com/ringfence/ringfence/node/ops"
@@ -114,11 +111,27 @@ func (m *Manager) getGeneration() string {
 	return m.generation
 }
 
-// newClient is for the two requests that certmagic does not offer.
+// newClient is for the requests that certmagic does not offer.
 func (m *Manager) newClient() *protocol.Client {
-	return &protocol.Client{Directory: m.cfg.Directory, HTTPClient: &http.Client{
-		Timeout: adviceTime, Transport: &http.Transport{Proxy: http.ProxyFromEnvironment,
-			DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: m.cfg.roots}}}}
+	network := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+		TLSClientConfig: &tls.Config{RootCAs: m.cfg.roots}}
+	return &protocol.Client{Directory: m.cfg.Directory,
+		HTTPClient: &http.Client{Timeout: adviceTime, Transport: caTransport{network}}}
+}
+
+// caTransport refuses a success that is not the CA's. The library goes by the status of a
+// revocation alone, so a proxy's page would leave a stolen certificate valid.
+type caTransport struct{ next http.RoundTripper }
+
+func (t caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.next.RoundTrip(r)
+	// RFC 8555, section 6.5, demands a nonce in each successful response to a POST.
+	if err == nil && r.Method == http.MethodPost && response.StatusCode < http.StatusBadRequest &&
+		response.Header.Get("Replay-Nonce") == "" {
+		response.Body.Close()
+		return nil, errors.New("the response is not from an ACME server")
+	}
+	return response, err
 }
 
 // beginGeneration is for an account that the CA has deactivated. A restore has then brought back
@@ -181,60 +194,8 @@ func (m *Manager) revoke(ctx context.Context, old *tls.Certificate) error {
 	key, _ := old.PrivateKey.(crypto.Signer) // as all keys of package tls are
 	err := m.newClient().RevokeCertificate(ctx, protocol.Account{}, old.Leaf, key,
 		protocol.ReasonKeyCompromise)
-	if p, _ := errors.AsType[protocol.Problem](err); p.Type == protocol.ProblemTypeAlreadyRevoked {
+	if hasProblem(err, protocol.ProblemTypeAlreadyRevoked) {
 		return nil
 	}
 	return err
-}
-
-// retireAccounts deactivates and deletes the accounts of earlier generations. The CA remembers
-// their validations, so whoever has such a key could get certificates for weeks.
-func (m *Manager) retireAccounts(ctx context.Context) {
-	ca := certmagic.StorageKeys.Safe(m.issuer.Load().ordering.IssuerKey())
-	keys, err := m.vault.List(ctx, storagePrefix+"acme/"+ca+accountsPart)
-	for _, key := range keys {
-		base, generation, _ := strings.Cut(key, ".json")
-		if base != key && generation != formatGeneration(m.getGeneration()) && err == nil {
-			err = m.retireAccount(ctx, key, base+".key"+generation)
-		}
-	}
-	if err != nil && ctx.Err() == nil {
-		m.cfg.Logger.Warn("cannot deactivate the account with the old key", "error", err,
-			"advice", "restart a node to try again")
-	}
-}
-
-func (m *Manager) retireAccount(ctx context.Context, accountKey, secretKey string) error {
-	locked, unlock, err := m.locks.tryLock(ctx, accountKey)
-	if unlock == nil {
-		return err
-	}
-	defer unlock()
-
-	var texts [2][]byte
-	for i, key := range []string{accountKey, secretKey} {
-		e, err := m.vault.GetLatest(locked, key)
-		if e == nil {
-			return err // if there is none, another process has been first
-		}
-		texts[i] = e.Value
-	}
-
-	var a protocol.Account
-	if err := json.Unmarshal(texts[0], &a); err != nil {
-		return err
-	}
-	if a.PrivateKey, err = certmagic.PEMDecodePrivateKey(texts[1]); err != nil {
-		return err
-	}
-	a = protocol.Account{Location: a.Location, PrivateKey: a.PrivateKey,
-		Status: protocol.StatusDeactivated}
-	if _, err := m.newClient().UpdateAccount(locked, a); err != nil && !isAccountGone(err) {
-		return err
-	}
-
-	if err := m.vault.Put(locked, secretKey, nil); err != nil {
-		return err
-	}
-	return m.vault.Put(locked, accountKey, nil)
 }

@@ -1,9 +1,11 @@
 package acmetest
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"io"
 	"log"
 	"net"
@@ -87,14 +89,26 @@ func (c *CA) serve(w http.ResponseWriter, r *http.Request) {
 	if intercept == nil || !intercept(w, r) {
 		c.turn.Lock()
 		defer c.turn.Unlock()
-		c.pebble.ServeHTTP(w, r)
+		c.pebble.ServeHTTP(boulderWords{w}, r)
 	}
+}
+
+// boulderWords refuses a deactivated account as Let's Encrypt does. The text is that of lookupJWK
+// in Boulder's wfe2, with the prefix that its handlers add.
+type boulderWords struct{ http.ResponseWriter }
+
+func (w boulderWords) Write(b []byte) (int, error) {
+	_, err := w.ResponseWriter.Write(bytes.ReplaceAll(b, []byte("Account has been deactivated"),
+		[]byte(`Unable to validate JWS :: Account is not valid, has status \"deactivated\"`)))
+	return len(b), err
 }
 
 // The kinds of requests, which are the first segments of their paths.
 const (
 	Directory  = "dir"
 	NewAccount = "sign-me-up"
+	Account    = "my-account"
+	Revoke     = "revoke-cert"
 	NewOrder   = "order-plz"
 	Finalize   = "finalize-order" // it asks for the certificate of an order that has passed
 )
@@ -121,11 +135,15 @@ func LimitRate(w http.ResponseWriter, r *http.Request) bool {
 	if r.URL.Path != "/"+NewOrder {
 		return false
 	}
-	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(http.StatusTooManyRequests)
-	_, _ = io.WriteString(w, // the client may be gone
-		`{"type": "urn:ietf:params:acme:error:rateLimited", "detail": "too many new orders"}`)
+	Refuse(w, http.StatusTooManyRequests, "rateLimited", "too many new orders")
 	return true
+}
+
+// Refuse answers with a problem document.
+func Refuse(w http.ResponseWriter, status int, problemType, detail string) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.WriteHeader(status)
+	fmt.Fprintf(w, `{"type": "urn:ietf:params:acme:error:%s", "detail": %q}`, problemType, detail)
 }
 
 func check(t testing.TB, err error) {
