@@ -476,6 +476,7 @@ step_kubernetes() {
 step_deploy() {
   need_promtool
   need 'command -v systemd-analyze' systemd
+  need_conda helm kubernetes-helm
   test_module .ci/deploy
 }
 

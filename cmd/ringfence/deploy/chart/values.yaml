@@ -12,21 +12,27 @@ replicas: 3
 # The cluster's DNS name, for the console and for tokens. The Worker shop answers at shop.HOST.
 host: localhost
 
-# Further flags of `node`, for example [--shards=64]. A new cluster has 24 shards.
+# Further flags of `node`, for example [--shards=64]. A new cluster has 24 shards. The pods'
+# grace period grows with --drain-timeout.
 extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
 # A Secret with the cluster's keys. By default, the chart creates NAME-keys once. Set this to restore
-# from your copy of that Secret, or if your tool only renders the chart, as Argo CD does. The Secret
-# must exist before the installation. To create one with new keys:
+# from your copy of that Secret. Argo CD only renders the chart, and would draw new keys each time:
+# give it your own Secret, or set this to NAME-keys after the first sync. Your own must exist before
+# the installation. To create one with new keys:
 #
 #   ringfence cert init shop
 #   ringfence backup keygen > backup.key
 #   head -c 24 /dev/urandom | base64 > token
 #   kubectl create secret generic keys --from-file=certs/ca.crt,certs/ca.key,token,backup.key
 existingSecret: ""
+
+# An existing ServiceAccount for the nodes, such as one whose role a backup uses with
+# credentials=role. The nodes need no rights in Kubernetes.
+serviceAccountName: ""
 
 # Each pod issues its own certificate when it starts, and renews it halfway through this time.
 certificateLifetime: 8760h
@@ -44,7 +50,9 @@ resources:
 
 service:
   type: ClusterIP # of NAME, for commands and programs: port 7420, with TLS
-  webType: ClusterIP # of NAME-web, for visitors: port 7423, plain HTTP
+  # Of NAME-web, for visitors: port 7423, plain HTTP. A LoadBalancer sends only to machines with a
+  # pod, which keeps visitors' addresses. Its health check must react within stopDelaySeconds.
+  webType: ClusterIP
 
 ingress:
   enabled: false

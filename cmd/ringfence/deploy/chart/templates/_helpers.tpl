@@ -18,6 +18,14 @@ app.kubernetes.io/component: node
 {{ if ne .Values.backup.url "none" }}{{ .Values.backup.url }}{{ end }}
 {{- end }}
 
+{{/* The seconds of a duration flag in extraArgs, or 0. It takes the context and the flag's name. */}}
+{{- define "ringfence.flagSeconds" -}}
+{{- $args := printf " %s" (join " " (first .).Values.extraArgs) }}
+{{- $flag := regexFindAll (printf " --%s[= ][^ ]+" (last .)) $args -1 | last | default "" }}
+{{- $start := toDate "2006" "2000" }}
+{{- sub (dateModify (regexFind "[^= ]*$" $flag) $start | unixEpoch) (unixEpoch $start) }}
+{{- end }}
+
 {{/* What all pods share. It meets the restricted Pod Security level. */}}
 {{- define "ringfence.pod" -}}
 automountServiceAccountToken: false

@@ -4,7 +4,7 @@
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ quote .Release.Name }}
   labels: {{- include "ringfence.labels" . | nindent 4 }}
   annotations: {{ toJson $ingress.annotations }}
 spec:

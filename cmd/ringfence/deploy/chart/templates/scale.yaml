@@ -9,6 +9,11 @@ metadata:
     helm.sh/hook: pre-upgrade,pre-rollback
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
+    # Argo CD would run a Helm hook before everything else, even at the installation. Its own
+    # annotations put the job after the Secret that it needs, and before the StatefulSet.
+    argocd.argoproj.io/hook: Sync
+    argocd.argoproj.io/hook-delete-policy: BeforeHookCreation,HookSucceeded
+    argocd.argoproj.io/sync-wave: "-1"
 spec:
   backoffLimit: 0
   ttlSecondsAfterFinished: 86400

@@ -8,10 +8,12 @@
 apiVersion: v1
 kind: Secret
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "ringfence.labels" . | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep # like the volumes; the backup cannot be read without it
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    argocd.argoproj.io/sync-wave: "-2" # before the job for scaling
 # A tool that only renders the chart draws new keys each time. Kubernetes then refuses them.
 immutable: true
 {{- if $old }}

@@ -16,7 +16,7 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ .Release.Name }}
+  name: {{ quote .Release.Name }}
   labels: {{- include "ringfence.labels" . | nindent 4 }}
 spec:
   type: {{ .Values.service.type }}
@@ -32,6 +32,9 @@ metadata:
   labels: {{- include "ringfence.labels" . | nindent 4 }}
 spec:
   type: {{ .Values.service.webType }}
+  {{- if eq .Values.service.webType "LoadBalancer" }}
+  externalTrafficPolicy: Local # or Workers would see machines' addresses instead of visitors'
+  {{- end }}
   selector: {{- include "ringfence.selector" . | nindent 4 }}
   ports:
     - {name: web, port: 7423, targetPort: web}

@@ -3,7 +3,7 @@
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "ringfence.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
@@ -13,7 +13,7 @@ spec:
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
-  name: {{ $name }}
+  name: {{ quote $name }}
   labels: {{- include "ringfence.labels" . | nindent 4 }}
 spec:
   serviceName: {{ $name }}-nodes
@@ -28,8 +28,13 @@ spec:
       annotations: {{ toJson (merge (dict "kubectl.kubernetes.io/default-container" "ringfence") .Values.podAnnotations) }}
     spec:
       {{- include "ringfence.pod" . | nindent 6 }}
-      # The delay, --drain-timeout (25 s), and the 8 s that a node may take after it.
-      terminationGracePeriodSeconds: {{ add .Values.stopDelaySeconds 40 }}
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
+      {{- $delay := max .Values.stopDelaySeconds (include "ringfence.flagSeconds" (list . "stop-delay")) }}
+      {{- $drain := max 25 (include "ringfence.flagSeconds" (list . "drain-timeout")) }}
+      # The delay, --drain-timeout, and more than the 8 s that a node may take after it.
+      terminationGracePeriodSeconds: {{ add $delay $drain 15 }}
       affinity:
         podAntiAffinity:
           {{- $term := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" (dict "matchLabels" (include "ringfence.selector" . | fromYaml)) }}
@@ -127,6 +132,9 @@ spec:
             timeoutSeconds: 3
             periodSeconds: 2
             failureThreshold: 2
+            {{- if semverCompare "<1.34.0-0" .Capabilities.KubeVersion.Version }}
+            successThreshold: 6 # takes 10 s; this Kubernetes ignores minReadySeconds with Parallel
+            {{- end }}
       volumes:
         {{- include "ringfence.volumes" . | nindent 8 }}
         - {name: state, emptyDir: {}}
