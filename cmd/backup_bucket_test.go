@@ -17,7 +17,7 @@ func TestVerifyTellsOfTheBucketAndBlamesNoFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := s3test.Serve(t, files)
-	faults := []s3test.Fault{s3test.Cut, s3test.None}
+	faults := []s3test.Fault{s3test.None, s3test.NoRoute}
 	s.SetFaults(func(s3test.Request) (f s3test.Fault) {
 		if len(faults) == 0 {
 			return s3test.Deny
