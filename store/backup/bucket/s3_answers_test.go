@@ -246,7 +246,8 @@ func TestS3AcceptsTheAnswersOfHealthyServers(t *testing.T) {
 	type recorder = httptest.ResponseRecorder
 	for server, change := range map[string]func(*recorder, *http.Request){
 		"AWS and MinIO": func(w *recorder, r *http.Request) {
-			switch w.Header().Set("Content-Type", "application/octet-stream"); {
+			w.Header().Set("Content-Type", "application/octet-stream")
+			switch {
 			case w.Code == http.StatusRequestedRangeNotSatisfiable:
 				*w = *httptest.NewRecorder()
 				refuse(w, http.StatusRequestedRangeNotSatisfiable, "InvalidRange")
