@@ -56,7 +56,8 @@ func as[T any](t *testing.T, text []byte) (object T) {
 
 func renderPod(t *testing.T, flags ...string) corev1.PodSpec {
 	t.Helper()
-	return as[appsv1.StatefulSet](t, render(t, "shop", flags...)["StatefulSet/shop"]).Spec.Template.Spec
+	set := as[appsv1.StatefulSet](t, render(t, "shop", flags...)["StatefulSet/shop"])
+	return set.Spec.Template.Spec
 }
 
 func TestChartKeepsNamesAsStrings(t *testing.T) {

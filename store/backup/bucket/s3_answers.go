@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strings"
 
 	"github.com/ringfence/ringfence/store/backup/internal/transfer"
 )
@@ -46,7 +47,7 @@ func (t answerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer.StatusCode = http.StatusInternalServerError
 		answer.Status = "500 Internal Server Error"
 	case r.Method != http.MethodGet && len(bytes.TrimSpace(text)) == 0:
-	case root == "" || root != expectedRoot(r) || answer.StatusCode != http.StatusOK:
+	case !isExpectedRoot(r, root) || answer.StatusCode != http.StatusOK:
 		return nil, errNotS3
 	case err != nil:
 		return nil, errCut
@@ -54,20 +55,18 @@ func (t answerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// expectedRoot returns the root element of the XML that answers a request, or "" if none does.
-func expectedRoot(r *http.Request) string {
-	switch query := r.URL.Query(); {
-	case query.Has("list-type"):
-		return "ListBucketResult"
-	case query.Has("location"):
-		return "LocationConstraint"
+// isExpectedRoot reports whether XML with a root element can answer a request.
+func isExpectedRoot(r *http.Request, root string) bool {
+	query := r.URL.Query()
+	if query.Has("location") { // servers differ: SeaweedFS sends a CreateBucketConfiguration
+		return root != "" && !strings.EqualFold(root, "html")
 	}
-	return ""
+	return query.Has("list-type") && root == "ListBucketResult"
 }
 
 // isFile goes by the headers, because a file may have any content. getRange checks it further.
 func isFile(r *http.Request, answer *http.Response) bool {
-	return r.Method == http.MethodGet && expectedRoot(r) == "" &&
+	return r.Method == http.MethodGet && r.URL.RawQuery == "" &&
 		answer.Header.Get("Last-Modified") != "" &&
 		(answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusPartialContent)
 }

@@ -257,6 +257,13 @@ func TestS3AcceptsTheAnswersOfHealthyServers(t *testing.T) {
 				fmt.Fprintf(w.Body, "%s \n<ListBucketResult xmlns=%q>%s", xml.Header, s3Namespace, rest)
 			}
 		},
+		"SeaweedFS": func(w *recorder, r *http.Request) {
+			if r.URL.Query().Has("location") {
+				w.Body.Reset()
+				fmt.Fprint(w.Body, xml.Header+"<CreateBucketConfiguration><LocationConstraint>"+
+					"</LocationConstraint></CreateBucketConfiguration>")
+			}
+		},
 		"types guessed from the content": func(*recorder, *http.Request) {},
 		"ETags of KMS, which are no sums": func(w *recorder, _ *http.Request) {
 			w.Header().Set("ETag", `"0123456789abcdef0123456789abcdef"`)

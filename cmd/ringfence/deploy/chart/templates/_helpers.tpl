@@ -18,7 +18,7 @@ app.kubernetes.io/component: node
 {{ if ne .Values.backup.url "none" }}{{ .Values.backup.url }}{{ end }}
 {{- end }}
 
-{{/* The seconds of a duration flag in extraArgs, or 0. It takes the context and the flag's name. */}}
+{{/* The seconds of a duration flag in extraArgs, or 0. It takes the context and its name. */}}
 {{- define "ringfence.flagSeconds" -}}
 {{- $args := printf " %s" (join " " (first .).Values.extraArgs) }}
 {{- $flag := regexFindAll (printf " --%s[= ][^ ]+" (last .)) $args -1 | last | default "" }}
