@@ -75,7 +75,37 @@ const growStep = 64 << 10
 // grows as bytes arrive, because the length in the header cannot be trusted. ReadFrame returns
 // io.EOF only between frames.
 func ReadFrame(br *bufio.Reader, limit func(Kind) int, buf []byte) (Header, []byte, error) {
-	var h Header
+	return ReadPacedFrame(br, limit, buf, func() {})
+}
+
+// FramePiece is how many bytes of a frame are read or written under one time limit.
+const FramePiece = 256 << 10
+
+// ReadPacedFrame is ReadFrame, and calls progress after each FramePiece bytes of the body.
+func ReadPacedFrame(br *bufio.Reader, limit func(Kind) int, buf []byte,
+	progress func()) (Header, []byte, error) {
+	h, b, err := peekHeader(br, limit)
+	if err != nil {
+		return h, nil, err
+	}
+	length, sum := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:])
+	crc := crc32.Checksum(b[8:HeaderSize], castagnoli)
+	if _, err := br.Discard(HeaderSize); err != nil {
+		return h, nil, err
+	}
+
+	body, err := readBody(br, int(length), buf, progress)
+	if err != nil {
+		return h, nil, err
+	}
+	if crc32.Update(crc, castagnoli, body) != sum {
+		return h, nil, ErrChecksum
+	}
+	return h, body, nil
+}
+
+// peekHeader checks the next header, and returns it with its bytes.
+func peekHeader(br *bufio.Reader, limit func(Kind) int) (h Header, _ []byte, _ error) {
 	b, err := br.Peek(HeaderSize)
 	if err != nil {
 		if len(b) > 0 && errors.Is(err, io.EOF) {
@@ -87,50 +117,36 @@ func ReadFrame(br *bufio.Reader, limit func(Kind) int, buf []byte) (Header, []by
 		return h, nil, fmt.Errorf("%w %d; this side speaks version %d", ErrFrameVersion, b[8],
 			FrameVersion)
 	}
+
 	h = Header{
 		Kind:  Kind(b[9]),
 		Flags: binary.LittleEndian.Uint16(b[10:]),
 		ID:    binary.LittleEndian.Uint64(b[12:]),
 		Epoch: ring.Epoch(binary.LittleEndian.Uint64(b[20:])),
 	}
-	length, sum := binary.LittleEndian.Uint32(b), binary.LittleEndian.Uint32(b[4:])
+	length := binary.LittleEndian.Uint32(b)
 	if l := limit(h.Kind); int64(length) > int64(l) {
 		return h, nil, fmt.Errorf("%w: kind %d with %d bytes, at most %d are allowed here",
 			ErrFrameTooLong, h.Kind, length, l)
 	}
-	crc := crc32.Checksum(b[8:HeaderSize], castagnoli)
-	if _, err := br.Discard(HeaderSize); err != nil {
-		return h, nil, err
-	}
-	body, err := readBody(br, int(length), buf)
-	if err != nil {
-		return h, nil, err
-	}
-	if crc32.Update(crc, castagnoli, body) != sum {
-		return h, nil, ErrChecksum
-	}
-	return h, body, nil
+	return h, b, nil
 }
 
-func readBody(br *bufio.Reader, n int, buf []byte) ([]byte, error) {
-	if cap(buf) >= n {
-		buf = buf[:n]
-		_, err := io.ReadFull(br, buf)
-		return buf, unexpected(err)
-	}
-	buf = make([]byte, min(n, growStep))
-	if _, err := io.ReadFull(br, buf); err != nil {
-		return nil, unexpected(err)
-	}
-	for len(buf) < n {
+func readBody(br *bufio.Reader, n int, buf []byte, progress func()) ([]byte, error) {
+	for buf = buf[:0]; len(buf) < n; {
 		have := len(buf)
-		step := min(n-have, have) // at most doubles what has arrived
-		grown := make([]byte, have+step)
-		copy(grown, buf)
-		if _, err := io.ReadFull(br, grown[have:]); err != nil {
+		if cap(buf) == have || have == 0 && cap(buf) < n {
+			size := min(n, max(2*have, growStep)) // at most doubles what has arrived
+			buf = append(make([]byte, 0, size), buf...)
+		}
+
+		buf = buf[:min(n, cap(buf), have+FramePiece)]
+		if _, err := io.ReadFull(br, buf[have:]); err != nil {
 			return nil, unexpected(err)
 		}
-		buf = grown
+		if len(buf)%FramePiece == 0 {
+			progress()
+		}
 	}
 	return buf, nil
 }

@@ -18,7 +18,7 @@ const handshakeTime = 5 * time.Second
 
 // times are the time limits of a connection after its handshake.
 type times struct {
-	frame time.Duration // for the rest of a frame after its first byte
+	frame time.Duration // for reading a frame after its first byte, or one piece of a long frame
 	write time.Duration // for writing one piece of at most writePiece bytes
 	idle  time.Duration // for the next frame to begin; 0 means no limit
 }
@@ -35,7 +35,7 @@ const sendBuffer = 4 << 20
 
 // writePiece is how many bytes are written under one deadline. So a slow peer that keeps reading
 // stays connected, and one that reads nothing is cut off.
-const writePiece = 256 << 10
+const writePiece = transport.FramePiece
 
 // keepBuffer is the largest buffer that is kept for reuse.
 const keepBuffer = 512 << 10
@@ -105,6 +105,8 @@ type Conn struct {
 	turn     atomic.Uint64 // which goroutine may read: see Yield
 	readOver chan struct{} // closed when no goroutine reads any more
 	reading                // for the goroutine that may read
+
+	paused atomic.Pointer[chan struct{}] // nil unless reading is paused
 
 	closing atomic.Bool // CloseAfterFlush was called: accept nothing more in either direction
 	lastID  atomic.Uint64

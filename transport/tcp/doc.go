@@ -15,9 +15,9 @@
 // waits until they have closed their connections.
 //
 // Whatever a peer sends or fails to send, the worst result is the end of its own connection. The
-// time limits are 5 s for the handshake, 10 s for a frame that has begun, and 10 s for each 256 KiB
-// written, or 30 s for bulk data. On Linux, bytes may stay unacknowledged for 30 s, or for 3 s on a
-// connection for Raft.
+// time limits are 5 s for the handshake, 10 s for each 256 KiB of a frame that has begun, and 10 s
+// for each 256 KiB written, or 30 s for bulk data. On Linux, bytes may stay unacknowledged for 30 s,
+// or for 3 s on a connection for Raft.
 //
 // Not for applications.
 package tcp

@@ -16,6 +16,9 @@ const flushTime = 200 * time.Millisecond
 // even if the buffer is full.
 func (c *Conn) GoAway() { c.goAway(0) }
 
+// Retire is GoAway for a node that keeps running, so the peer connects again at once.
+func (c *Conn) Retire() { c.goAway(transport.FlagIdle) }
+
 func (c *Conn) goAway(flags uint16) {
 	h := transport.Header{Kind: transport.KindGoAway, Flags: flags}
 	if c.epoch != nil {

@@ -67,6 +67,7 @@ func (c *Conn) read(turn uint64) {
 func (c *Conn) readFrames(turn uint64) (err error, mine bool) {
 	limit := func(k transport.Kind) int { return transport.BodyLimit(c.purpose, k) }
 	for {
+		c.awaitResume()
 		if err := c.awaitFrame(); err != nil {
 			return err, true
 		}
@@ -93,6 +94,27 @@ func (c *Conn) readFrames(turn uint64) (err error, mine bool) {
 	}
 }
 
+// PauseReading reads no further frame until resume is called, which slows the peer down. One pause
+// must end before the next begins.
+func (c *Conn) PauseReading() (resume func()) {
+	resumed := make(chan struct{})
+	c.paused.Store(&resumed)
+	return func() {
+		c.paused.Store(nil)
+		close(resumed)
+	}
+}
+
+func (c *Conn) awaitResume() {
+	if resumed := c.paused.Load(); resumed != nil {
+		c.flushBatch() // the pause ends only when frames are written
+		select {
+		case <-*resumed:
+		case <-c.closed:
+		}
+	}
+}
+
 // readFrame reads a frame. Before a large body that has not arrived yet, it waits for a share of
 // the server's budget.
 func (c *Conn) readFrame(limit func(transport.Kind) int) (transport.Header, []byte, error) {
@@ -103,17 +125,39 @@ func (c *Conn) readFrame(limit func(transport.Kind) int) (transport.Header, []by
 		}
 		if size := transport.FrameSize(b); size > c.br.Size() &&
 			size <= transport.MaxSocketsBody+transport.HeaderSize { // else ReadFrame refuses it
-			// Wait for two frame timeouts: a connection that holds a share is cut off after one.
-			giveBack, err := c.large.reserve(size, 2*c.times.frame)
-			if err != nil {
-				return transport.Header{}, nil, err
-			}
-			defer giveBack()
-			// The wait for the budget must not count against the peer.
-			_ = c.nc.SetReadDeadline(time.Now().Add(c.times.frame))
+			return c.readLarge(size, limit)
 		}
 	}
-	return transport.ReadFrame(c.br, limit, c.memory())
+	return transport.ReadPacedFrame(c.br, limit, c.memory(), c.extendRead)
+}
+
+// readLarge reads a frame within the server's budget. If others keep that full, it skips the
+// frame's payload before the peer's write times out, so that only this call fails.
+func (c *Conn) readLarge(size int, limit func(transport.Kind) int) (transport.Header, []byte, error) {
+	patience := 2 * c.times.frame // a connection that holds a share and stalls is cut off earlier
+	payload, maySkip := transport.FindPayload(c.br)
+	if maySkip {
+		patience = c.times.write / 2
+	}
+
+	giveBack, err := c.large.reserve(size, patience)
+	c.extendRead() // the wait must not count against the peer
+	switch {
+	case err == nil:
+		defer giveBack()
+	case !maySkip:
+		return transport.Header{}, nil, err
+	case size > budgetPiece:
+		return transport.SkipPayload(c.br, limit, payload, c.extendRead)
+	}
+	return transport.ReadPacedFrame(c.br, limit, c.memory(), c.extendRead)
+}
+
+// extendRead gives the peer time for the next piece of a frame. With one limit for the whole frame,
+// a large one would end every connection on a slow network.
+func (c *Conn) extendRead() {
+	c.timed = true
+	_ = c.nc.SetReadDeadline(time.Now().Add(c.times.frame))
 }
 
 // memory returns memory for the next body. If it is too small, ReadFrame allocates more.
@@ -212,7 +256,7 @@ func (c *Conn) awaitByte() error {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		return err
 	}
-	c.goAway(transport.FlagIdle)
+	c.Retire()
 	_ = c.nc.SetReadDeadline(time.Now().Add(goTime))
 	if _, err = c.br.Peek(1); errors.Is(err, os.ErrDeadlineExceeded) {
 		return fmt.Errorf("%w of %v", ErrIdle, c.times.idle)
