@@ -64,6 +64,11 @@ func chooseGoLimit(l Limits, f footprint) int64 {
 		tenths, slack = 7, f.live/16+16<<20
 	}
 
-	n := min(l.Go-f.isolates, l.Unthrottled()/10*tenths-max(f.outside, f.isolates))
+	allowed := l.Go
+	if allowed < ample { // for the same reason
+		allowed -= allowed / 5
+	}
+
+	n := min(allowed-f.isolates, l.Unthrottled()/10*tenths-max(f.outside, f.isolates))
 	return min(max(n, f.live+slack), l.Go)
 }

@@ -36,7 +36,8 @@ func TestGarbageLeavesRoomForIsolates(t *testing.T) {
 	for want, l := range map[int64]Limits{
 		2100: limitsOf(0, 3000, 9000),
 		750:  limitsOf(0, 1500, 9000),
-		500:  limitsOf(700, 0, 9000),
+		2800: limitsOf(3000, 0, 9000),
+		360:  limitsOf(700, 0, 9000),
 		122:  limitsOf(0, 400, 9000), // never so low that the collector runs all the time
 		120:  limitsOf(120, 0, 0),    // never above GOMEMLIMIT
 	} {
