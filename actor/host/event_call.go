@@ -49,6 +49,9 @@ func (c *Call) execute(r *run) ending {
 		}
 		return r.fail(returned, e)
 	}
+	if err := r.keepResult(len(value), true); err != nil {
+		return r.fail(returned, err)
+	}
 	r.res = Result{Encoding: uint8(enc), Value: value}
 	return returned
 }
@@ -118,4 +121,5 @@ func (c *Call) reply(r *run, res *Result) {
 		e.Epoch, e.Token = res.Epoch, res.Token
 	}
 	c.Respond(res)
+	r.closeShare()
 }

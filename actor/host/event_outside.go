@@ -203,6 +203,7 @@ func (b *instance) resetError() error {
 // leave releases the turn, unless another goroutine of the event has done so.
 func (b *instance) leave(r *run) {
 	r.waits()
+	r.cancelResultRoom()
 	var buf acts
 	r.lockBatch()
 	if r.isOutside() || r.over {
@@ -253,6 +254,9 @@ func (b *instance) comeBackSince(r *run, admitted time.Duration) error {
 	r.mu.Unlock()
 	b.s.do(out)
 	why := <-wait
+	if why == 0 {
+		_ = r.awaitResultRoom(true) // which refuses nothing
+	}
 	if admitted == 0 || b.s.h.clock()-admitted > briefAbsence {
 		r.regainCPU()
 	}

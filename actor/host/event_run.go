@@ -12,9 +12,11 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
+	"github.com/ringfence/ringfence/actor/host/internal/results"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cause"
+	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
@@ -32,8 +34,9 @@ type run struct {
 	lane   atomic.Pointer[Lane] // the lane whose goroutine runs the event; nil if another one does
 	trace  *trace               // nil unless the event is traced
 	notes  atomic.Pointer[notes]
-	start  time.Duration // when its code began, by Host.clock
-	took   atomic.Int64  // run time of its code; 0 until that has ended
+	share  atomic.Pointer[results.Share] // nil unless its result is large, or expected to be
+	start  time.Duration                 // when its code began, by Host.clock
+	took   atomic.Int64                  // run time of its code; 0 until that has ended
 	a      *tenure.Activation
 	b      *instance // nil until the activation has one
 	res    Result
@@ -105,7 +108,11 @@ func (r *run) fail(e ending, err *actor.Error) ending {
 // exec runs the code of the event. If the code ends its goroutine, as Abort does, exec does not
 // return, and another goroutine continues with the activation.
 func (r *run) exec() (e ending) {
-	pass, refusal := r.awaitCPU()
+	var pass *cpu.Pass
+	refusal := r.awaitResultRoom(false)
+	if refusal == nil {
+		pass, refusal = r.awaitCPU()
+	}
 	defer pass.End()
 	r.codeBegins()
 	if refusal != nil {
@@ -321,6 +328,8 @@ func (r *run) Value(key any) any {
 		return r.findCause()
 	case seam.DiskKey{}:
 		return spacing{r}
+	case seam.ResultKey{}:
+		return resultRoom{r}
 	case seam.ExportKey{}:
 		return r.s.exported.Load()
 	case tracing.Key{}:

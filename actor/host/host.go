@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/host/internal/results"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/tenure"
@@ -115,6 +116,8 @@ type Options struct {
 	MaxBytes   int64 // bytes of all unanswered calls of the node; default 512 MiB
 	// Memory, if not zero, lowers MaxBytes on a small node: see admitsCall.
 	Memory memory.Limits
+	// ResultBytes is the room for results that are not sent yet. Its default follows from Memory.
+	ResultBytes int64
 	// With more activations than MaxActivations, idle ones are dropped early. Default 200,000.
 	MaxActivations int
 	Tick           time.Duration // time between two searches for idle activations; default 1 s
@@ -137,6 +140,7 @@ func (o *Options) fill() {
 	def(&o.HeldBytes, 16<<20)
 	def(&o.CacheBytes, 64<<10)
 	def(&o.MaxBytes, 512<<20)
+	def(&o.ResultBytes, results.DefaultSize(o.Memory))
 	def(&o.MaxEventBytes, limit.MaxEvent)
 	def(&o.MaxActivations, 200_000)
 	def(&o.Tick, time.Second)
@@ -187,6 +191,7 @@ type Host struct {
 	limiter limiter // limits events on probation
 	trials  trials
 	cpu     *cpu.Gate
+	results *results.Room
 
 	gateways gateways // tracks the gateways that hold WebSockets
 
@@ -276,6 +281,7 @@ func New(classes []actor.Class, opts Options) (*Host, error) {
 		maybeClosed: make(chan struct{}, 1), stopping: make(chan struct{})}
 	h.watch.init()
 	h.cpu = cpu.NewGate()
+	h.results = results.New(opts.ResultBytes)
 	var errs []error
 	for _, c := range classes {
 		if err := c.Err(); err != nil {

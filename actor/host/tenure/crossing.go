@@ -69,7 +69,7 @@ func (o *object) crosses(ev *Event) bool {
 	for n := o.act.progress.First; n != nil; n = n.Next {
 		for w := n.Value.calls; w != nil; w = w.next {
 			if crossed(o, ev, n.Value, w) {
-				ev.met = w
+				ev.waiter = w
 				return true
 			}
 		}
@@ -104,7 +104,10 @@ func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 }
 
 // Met returns the call that ev would have formed a cycle with, after a refusal with WhyCrossed.
-func (ev *Event) Met() *Outgoing { return ev.met }
+func (ev *Event) Met() *Outgoing {
+	w, _ := ev.waiter.(*Outgoing)
+	return w
+}
 
 // Called notes that ev no longer waits for the call w.
 func (t *Tenure) Called(ev *Event, w *Outgoing) {

@@ -44,9 +44,10 @@ type Event struct {
 	held   held
 	ticket *load.Ticket // nil unless its object has a meter
 
-	waiter   any       // to be woken when the event has the turn again
+	// waiter is woken when the event has the turn again. Before the event begins, it is the
+	// *Outgoing that Met returns.
+	waiter   any
 	calls    *Outgoing // calls that the event waits for
-	met      *Outgoing // call that would have formed a cycle with this event
 	progress list.Node[Event]
 }
 
