@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
 )
 
@@ -46,6 +47,9 @@ type wait struct {
 
 	settledAt time.Time
 	lineage   *lineage // while it is among the handlers of its instance
+
+	room    seam.ResultRoom // nil unless value is the result of an object's call
+	isFetch bool
 }
 
 func (w *wait) settled() bool {
@@ -67,6 +71,8 @@ func (iso *isolate) done(a engine.Args) (any, error) {
 	w.value = a.Any(2)
 	if !a.Bool(1) {
 		w.value, w.err = nil, iso.version.thrown(a, 2)
+	} else if w.room != nil {
+		w.keepResult()
 	}
 	w.settledAt = time.Now()
 	close(w.done)
@@ -91,6 +97,7 @@ func (in *instance) abandon(w *wait) {
 		defer in.iso.mu.Unlock()
 		delete(in.iso.waits, w.number)
 	}
+	w.value, w.room = nil, nil // an idle instance may keep its last scope, and so w
 }
 
 // event runs a handler until its promise is settled. If that is rejected, the error is a *thrown.
@@ -101,6 +108,9 @@ func (in *instance) event(ctx context.Context, giveUp <-chan struct{}, name stri
 	c.trace = makeLabel(ctx)
 	if name == "alarm" && in.iso.rt.HasEmailRelay() {
 		c.trace = c.trace.withAttempt(alarmAttempt)
+	}
+	if in.object != nil && answersCall(name) {
+		w.room, w.isFetch = seam.FindResultRoom(ctx), name == "fetch"
 	}
 	sc := in.newScope(nil)
 	if name != "construct" { // the event that wakes the object must wait for all its sections
@@ -135,7 +145,7 @@ func (s *step) run(c callback, w *wait) error {
 	defer s.sent.release()
 	c.decodeHeld()
 	s.lineage = c.lineage
-	if err := in.iso.run(s, c, w); err != nil {
+	if err := s.runPaced(c, w); err != nil {
 		return in.failed(err)
 	}
 	if s.asksForReset { // not earlier, because a transactionSync may have been open

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/js/engine"
 	"github.com/ringfence/ringfence/actor/js/internal/place"
 )
@@ -33,6 +34,7 @@ type queuedStep struct {
 	wait     *wait // that the callback begins; may be nil
 	hints    []any // see step.listHints
 	asked    time.Duration
+	room     seam.ResultRoom // nil if the step must not return to wait for room
 
 	err  error
 	done sync.WaitGroup
@@ -43,9 +45,10 @@ func (t *queuedStep) Lock()   { t.done.Wait() }
 func (t *queuedStep) Unlock() {}
 
 // run runs one step. w, if not nil, is a wait that the callback begins. The error says that the
-// isolate or the instance has ended.
-func (iso *isolate) run(s *step, c callback, w *wait) error {
-	t := &queuedStep{step: s, callback: c, wait: w, hints: s.listHints(c), asked: iso.rt.readClock()}
+// isolate or the instance has ended. If room is not nil, it may also be errNeedsRoom.
+func (iso *isolate) run(s *step, c callback, w *wait, room seam.ResultRoom) error {
+	t := &queuedStep{step: s, callback: c, wait: w, room: room, hints: s.listHints(c),
+		asked: iso.rt.readClock()}
 	t.done.Add(1)
 
 	q := &iso.queue
@@ -90,7 +93,6 @@ func (iso *isolate) serveSteps(wake <-chan struct{}) {
 		q.mu.Unlock()
 
 		wasDeep := iso.runRound(steps)
-		clear(steps)
 
 		// Deep recursion grows the stack to megabytes, and Go takes many collections to shrink it.
 		if wasDeep && !hasEnded {
@@ -100,11 +102,12 @@ func (iso *isolate) serveSteps(wake <-chan struct{}) {
 	}
 }
 
-// runRound runs some steps, and reports whether one has nested its calls deeply.
+// runRound runs and clears some steps, and reports whether one has nested its calls deeply.
 func (iso *isolate) runRound(steps []*queuedStep) (wasDeep bool) {
 	began := iso.rt.readClock()
 	for len(steps) > 0 {
 		count, isDeep := iso.runFirst(steps)
+		clear(steps[:count]) // a long round would keep all its results in memory
 		steps, wasDeep = steps[count:], wasDeep || isDeep
 	}
 
@@ -123,6 +126,11 @@ func (iso *isolate) runFirst(steps []*queuedStep) (count int, wasDeep bool) {
 	iso.mu.Lock()
 	defer iso.mu.Unlock()
 	t := steps[0]
+	if t.needsRoom() {
+		t.err = errNeedsRoom
+		t.done.Done()
+		return 1, false
+	}
 	if t.isWanted() {
 		iso.prepareMemory()
 	}
@@ -146,6 +154,8 @@ func (t *queuedStep) isWanted() bool {
 	return t.in.life.Err() == nil && (t.callback.wanted == nil || t.callback.wanted.Err() == nil)
 }
 
+func (t *queuedStep) needsRoom() bool { return t.room != nil && t.room.IsNeeded() }
+
 // announce sends a child the first steps together, and returns how many. They can then no longer be
 // called off, and the child collects no garbage between them.
 func (iso *isolate) announce(steps []*queuedStep) (count int) {
@@ -154,7 +164,7 @@ func (iso *isolate) announce(steps []*queuedStep) (count int) {
 	}
 
 	for _, t := range steps {
-		if t.callback.wanted != nil || !t.isWanted() {
+		if t.callback.wanted != nil || !t.isWanted() || t.needsRoom() {
 			break
 		}
 		t.address(iso.vm)
