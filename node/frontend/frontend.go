@@ -22,6 +22,7 @@ type Host interface {
 	Owns(ring.ShardID) bool
 	Deliver(ring.ShardID, *host.Call)
 	NewLane(yield func()) *host.Lane
+	NoteUnsent(connection context.Context, bytes int)
 	Sockets
 }
 
@@ -69,7 +70,6 @@ type Frontend struct {
 	next     [ring.MaxShards]atomic.Uint64 // the node that a shard is handed to, 0 if it is not
 	stopping atomic.Bool
 	requests chan struct{} // semaphore for concurrent requests
-	late     atomic.Int64  // bytes of replies that wait for room on their connections
 
 	ctx  context.Context // until Close
 	stop context.CancelFunc

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,6 +17,13 @@ type noMembers struct{ Members }
 
 func (noMembers) Heard(ring.Epoch) {}
 
+type countingHost struct {
+	Host
+	unsent atomic.Int64
+}
+
+func (h *countingHost) NoteUnsent(_ context.Context, bytes int) { h.unsent.Add(int64(bytes)) }
+
 type ignore struct{}
 
 func (ignore) Frame(*tcp.Conn, transport.Header, []byte) {}
@@ -24,7 +32,8 @@ func (ignore) Closed(*tcp.Conn, error)                   {}
 // connect returns a connection to a front end that answers requests with a function.
 func connect(t *testing.T,
 	answer func(context.Context, transport.Request) ([]byte, error)) *tcp.Conn {
-	f := New(Config{Members: noMembers{}, Logger: slog.New(slog.DiscardHandler), Request: answer})
+	f := New(Config{Members: noMembers{}, Host: new(countingHost),
+		Logger: slog.New(slog.DiscardHandler), Request: answer})
 	t.Cleanup(f.Close)
 	ln, err := tcp.Listen(t.Context(), "--listen", "127.0.0.1:0")
 	if err != nil {
@@ -104,23 +113,4 @@ func TestRequestsAreBounded(t *testing.T) {
 	}
 	close(goOn)
 	first.Wait()
-}
-
-// TestLateRepliesAreBounded: a caller that reads no replies loses its connection, and all such
-// callers together have a limit, too.
-func TestLateRepliesAreBounded(t *testing.T) {
-	f := New(Config{})
-	large := lateReply{reply: transport.Reply{Result: make([]byte, lateMax/4)}}
-	for n, s := 0, (&session{f: f}); ; n++ {
-		if _, ok := s.keep(large); !ok {
-			if n != 3 {
-				t.Errorf("a connection keeps %d replies of %d bytes", n, lateMax/4)
-			}
-			break
-		}
-	}
-	f.late.Store(lateMaxNode)
-	if _, ok := (&session{f: f}).keep(large); ok {
-		t.Error("a full node keeps another reply")
-	}
 }

@@ -2,29 +2,38 @@ package frontend
 
 import (
 	"context"
+	"math/bits"
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/turns"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Bounds of the replies that wait for room: on one connection, and on all of a node.
-const (
-	lateMax     = 256 << 20
-	lateMaxNode = 1 << 30
-)
+// A gateway's visitors share one connection, and so do the objects of another node. So a connection
+// never ends because its replies pile up: all its calls would fail as "may have run". Back-pressure
+// bounds the replies instead. The host starts no calls with large results while those wait, and
+// for the other replies the connection stops reading. Only a peer that reads nothing is cut off,
+// by package tcp.
+
+// smallReply is the size of a result up to which the host does not pace it.
+const smallReply = 4 << 10
+
+// unpacedMax is how many bytes of small replies and responses may wait before reading pauses.
+const unpacedMax = 8 << 20
 
 // catchUpTime is how long a peer may take to read what was sent to it.
 const catchUpTime = 10 * time.Second
 
-// lateReplies are replies for which a connection's send buffer has no room yet. If the peer reads
-// nothing for 10 s, package tcp ends the connection, and they end with it.
+// lateReplies are replies for which a connection's send buffer has no room yet.
 type lateReplies struct {
-	mu    sync.Mutex
-	list  []lateReply // the first is being sent
-	bytes int64
+	mu sync.Mutex
+	// queue has a line for each power of two in size, so small replies pass large ones.
+	queue   turns.Queue[int, lateReply]
+	sending bool
+	unpaced int    // their bytes, including the reply that is being sent
+	resume  func() // nil unless reading is paused
 }
 
 // lateReply is the reply to a call, or the response to a request.
@@ -34,11 +43,20 @@ type lateReply struct {
 	response *transport.Response // nil for a call
 }
 
-func (r *lateReply) size() int64 {
+func (r *lateReply) size() int {
+	const overhead = 256
 	if r.response != nil {
-		return int64(len(r.response.Body)) + 1024
+		return overhead + len(r.response.Body) + len(r.response.Error)
 	}
-	return int64(len(r.reply.Result)) + 1024
+	return overhead + len(r.reply.Result) + len(r.reply.Message)
+}
+
+// unpacedSize returns the size of a reply that the host does not hold back, or else 0.
+func (r *lateReply) unpacedSize() int {
+	if len(r.reply.Result) > smallReply {
+		return 0
+	}
+	return r.size()
 }
 
 func (r *lateReply) send(c *tcp.Conn) error {
@@ -78,53 +96,56 @@ func (s *session) reply(id uint64, p *transport.Reply) {
 }
 
 func (s *session) sendLater(r lateReply) {
-	switch first, ok := s.keep(r); {
-	case !ok:
-		s.f.log.Warn("connection closed: the client does not read its replies",
-			"from", s.c.RemoteAddr().String())
-		s.c.Close()
-	case first:
+	s.f.cfg.Host.NoteUnsent(s.life, r.size())
+
+	l := &s.late
+	l.mu.Lock()
+	l.queue.Push(bits.Len(uint(r.size())), r, int64(r.size()))
+	l.unpaced += r.unpacedSize()
+	if l.unpaced > unpacedMax && l.resume == nil {
+		l.resume = s.c.PauseReading()
+	}
+	isFirst := !l.sending
+	l.sending = true
+	l.mu.Unlock()
+
+	if isFirst {
 		s.f.background(s.sendLate)
 	}
-}
-
-// keep adds a late reply. ok is false if there are too many.
-func (s *session) keep(r lateReply) (first, ok bool) {
-	s.late.mu.Lock()
-	defer s.late.mu.Unlock()
-	if s.late.bytes+r.size() > lateMax ||
-		s.f.late.Load()+r.size() > memory.Pool(lateMaxNode, 4*transport.MaxCallBody) {
-		return false, false
-	}
-	s.late.bytes += r.size()
-	s.f.late.Add(r.size())
-	s.late.list = append(s.late.list, r)
-	return len(s.late.list) == 1, true
 }
 
 func replyHeader(id uint64) transport.Header {
 	return transport.Header{Kind: transport.KindReply, ID: id}
 }
 
-// sendLate sends the late replies until none is left or the connection has ended.
+// sendLate sends the late replies until none is left. After the connection's end it drops them.
 func (s *session) sendLate() {
-	for more := true; more; {
-		s.late.mu.Lock()
-		r := s.late.list[0]
-		s.late.mu.Unlock()
-		size := r.size()
-		if err := r.send(s.c); err != nil && s.c.Err() == nil {
+	for r, ok := s.late.next(); ok; r, ok = s.late.next() {
+		sent := r // send may change it
+		if err := sent.send(s.c); err != nil && s.c.Err() == nil {
 			s.f.log.Warn("connection closed: cannot send a reply", "to", s.c.RemoteAddr().String(),
 				"error", err)
 			s.c.Close()
 		}
-		s.late.mu.Lock()
-		s.late.list[0] = lateReply{}
-		s.late.list = s.late.list[1:]
-		s.late.bytes -= size
-		s.f.late.Add(-size)
-		more = len(s.late.list) > 0
-		s.late.mu.Unlock()
+		s.late.noteSent(&r)
+		s.f.cfg.Host.NoteUnsent(s.life, -r.size())
+	}
+}
+
+func (l *lateReplies) next() (r lateReply, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, r, l.sending = l.queue.Pop()
+	return r, l.sending
+}
+
+func (l *lateReplies) noteSent(r *lateReply) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unpaced -= r.unpacedSize()
+	if l.unpaced <= unpacedMax && l.resume != nil {
+		l.resume()
+		l.resume = nil
 	}
 }
 
@@ -132,7 +153,7 @@ func (s *session) sendLate() {
 // refusal shows that it has read everything before the ping.
 func (s *session) caughtUp() bool {
 	s.late.mu.Lock()
-	late := len(s.late.list) > 0
+	late := s.late.sending
 	s.late.mu.Unlock()
 	if late {
 		return false
@@ -143,8 +164,13 @@ func (s *session) caughtUp() bool {
 	return ctx.Err() == nil && s.c.Err() == nil
 }
 
-// full implements peer.
-func (s *session) full() {
+// full implements peer. The client continues on a new connection, and closes this one when its
+// calls are answered.
+func (s *session) full(isOverdue bool) {
+	if !isOverdue {
+		s.c.Retire()
+		return
+	}
 	s.f.log.Warn("connection closed: too many of its streams have refused calls",
 		"from", s.c.RemoteAddr().String())
 	s.c.Close()

@@ -66,6 +66,10 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	case transport.KindChunk:
 		s.respond(h.ID, nil, members.ReceiveChunk(c.Peer().Node, body))
 	case transport.KindRequest:
+		if isSkipped(h) {
+			s.respond(h.ID, nil, transport.Refuse(transport.CodeBusy, textSkipped))
+			return
+		}
 		s.request(h.ID, body)
 	case transport.KindGoAway, transport.KindError:
 	default:
@@ -74,6 +78,8 @@ func (s *session) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 			h.Kind, s.f.cfg.Version))
 	}
 }
+
+func isSkipped(h transport.Header) bool { return h.Flags&transport.FlagSkipped != 0 }
 
 // neededRight returns the right to name in the refusal of a frame. Not all who may send calls may
 // repair runs, and advice to get one of their roles would not help.
@@ -136,5 +142,5 @@ func (s *session) call(h transport.Header, body []byte) {
 		c.Chain, c.Waiting, c.Cause = nil, 0, 0 // no object makes the call, whatever its sender says
 	}
 	s.streams.call(&c, &delivery{from: s, id: h.ID, certified: c.Caller != claimed,
-		gateway: s.who.Role == tcp.RoleGateway}, s.lane)
+		gateway: s.who.Role == tcp.RoleGateway, skipped: isSkipped(h)}, s.lane)
 }

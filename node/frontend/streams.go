@@ -20,9 +20,11 @@ const (
 	// refusedAsk is how many refusals are remembered before the peer is asked whether it has read
 	// them.
 	refusedAsk = 4096
-	// refusedMax bounds what one connection makes a node remember. A connection beyond it is
-	// closed, and its client sends the calls again.
-	refusedMax = 1 << 16
+	// refusedMax bounds what one connection makes a node remember. Beyond it the client is told
+	// to replace the connection, which fails no call. One that ignores this is cut off at
+	// refusedOverdue.
+	refusedMax     = 1 << 16
+	refusedOverdue = 4 * refusedMax
 	// refusedTime is how long refusals of local calls are kept at least. The calls of one
 	// generation arrive together, so none arrives this long after a refusal.
 	refusedTime = time.Minute
@@ -53,7 +55,7 @@ type peer interface {
 	// have arrived. It reports whether that succeeded.
 	caughtUp() bool
 	// full is called when the peer has more than refusedMax streams with refused calls.
-	full()
+	full(isOverdue bool)
 }
 
 type refusal struct {
@@ -84,10 +86,13 @@ type delivery struct {
 	gateway    bool      // see host.Call.FromGateway
 	noRetry    bool      // see transport.Call
 	late       bool      // it arrived after its deadline
+	skipped    bool      // see transport.FlagSkipped
 	entered    bool      // see host.SeriesOrder
 	moved      bool      // see host.MoveOrder
 	until      time.Time // while it waits for an owner: when it is refused
 }
+
+const textSkipped = "too much data is being sent to this node at once; try again later"
 
 // call delivers one call to its object, or refuses it. It does not block, but may run the object's
 // code if there is a lane. The reply is given once, on any goroutine, perhaps before call returns.
@@ -128,6 +133,11 @@ func (b *streams) call(c *transport.Call, d *delivery, lane *host.Lane) {
 	}
 	if b.isRefused(d) {
 		d.fail(notOwner(object, "an earlier call of the same reference did not run"), 0)
+		return
+	}
+	if d.skipped {
+		d.fail(&actor.Error{Code: actor.CodeOverloaded, Outcome: actor.DidNotRun, Overloaded: true,
+			RetryAfter: time.Second, Object: object, Message: textSkipped}, 0)
 		return
 	}
 	r := b.f.cfg.Owners.Ring()
@@ -176,7 +186,7 @@ func (b *streams) isRefused(d *delivery) bool {
 // refuse notes that a call did not run.
 func (b *streams) refuse(d *delivery) {
 	if full := b.recordRefusal(d, d.mayComeAgain()); full && b.peer != nil {
-		b.peer.full()
+		b.peer.full(b.count.Load() > refusedOverdue)
 	}
 }
 
@@ -230,7 +240,7 @@ func (b *streams) replied(d *delivery) {
 
 // forget drops the refusals numbered up to sent, if the peer has read them. The peer then sends no
 // more calls of their generations, and its earlier calls have arrived. Most refusals belong to
-// references that are used only once. Without forget they would reach refusedMax and close the
+// references that are used only once. Without forget they would reach refusedMax and end the
 // connection.
 func (b *streams) forget(sent uint64) {
 	caughtUp := b.peer.caughtUp()

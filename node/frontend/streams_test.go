@@ -23,7 +23,7 @@ type fakePeer struct {
 }
 
 func (p *fakePeer) caughtUp() bool { return p.reads }
-func (p *fakePeer) full()          { p.filled.Store(true) }
+func (p *fakePeer) full(bool)      { p.filled.Store(true) }
 
 // A gateway makes a reference for each request. Those that are refused must leave nothing behind,
 // or the connection ends one day.
@@ -45,7 +45,7 @@ func TestRefusalsThatWereReadAreForgotten(t *testing.T) {
 				b.refuse(&delivery{stream: stream, generation: 1})
 			}
 			if p.filled.Load() == reads {
-				t.Errorf("the peer reads: %v; its connection was closed: %v", reads,
+				t.Errorf("the peer reads: %v; its connection was ended: %v", reads,
 					p.filled.Load())
 			}
 		})

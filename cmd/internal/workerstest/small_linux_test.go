@@ -154,9 +154,14 @@ func startSmall(t *testing.T, flags ...string) *smallCluster {
 		check(t, err)
 		s.cgroups = append(s.cgroups, cmdtest.NewCgroup(t, mib<<20))
 	}
+	s.start(3, flags...)
+	return s
+}
 
+func (s *smallCluster) start(nodes int, flags ...string) {
+	t := s.t
 	var err error
-	s.Cluster, err = local.New(local.Options{Nodes: 3, Dir: t.TempDir(), Level: "warn", Web: true,
+	s.Cluster, err = local.New(local.Options{Nodes: nodes, Dir: t.TempDir(), Level: "warn", Web: true,
 		Log: s.log, Flags: append(flags, "--timing", "slow"),
 		Env: []string{cmdtest.ProgramEnv + "=1"}})
 	check(t, err)
@@ -176,7 +181,6 @@ func startSmall(t *testing.T, flags ...string) *smallCluster {
 	check(t, err)
 	t.Cleanup(s.caller.Close)
 	s.watchMemory()
-	return s
 }
 
 func (s *smallCluster) startNode(n *local.Node) {
