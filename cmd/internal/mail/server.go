@@ -21,8 +21,12 @@ const (
 	maxConnections = 100
 	maxRecipients  = 100 // the least that RFC 5321 allows
 	idleTime       = 5 * time.Minute
-	// handlerTime is below the ten minutes after which a mail server gives up, and repeats.
-	handlerTime = 5 * time.Minute
+
+	// replyTime is just below the ten minutes after which a mail server gives up, and repeats.
+	replyTime = 9*time.Minute + 50*time.Second
+	// handlerTime takes most of that. A relay may need as long to confirm a forward, which would be
+	// sent again if its handler were cut off.
+	handlerTime = 9 * time.Minute
 )
 
 // Workers take the messages. Only an *email.Rejection is a permanent failure.
@@ -59,10 +63,8 @@ func (s *Server) Serve(ctx context.Context, ln net.Listener, w Workers, grace ti
 	server.MaxRecipients = maxRecipients
 	server.WriteTimeout = idleTime
 	server.ErrorLog = slog.NewLogLogger(s.Logger.Handler(), slog.LevelWarn)
-	// go-smtp refuses a message of exactly its limit.
-	server.MaxMessageBytes = email.MaxIncoming + 1
-	// Its limit on lines also applies to messages, and real ones have lines of any length.
-	server.MaxLineLength = 2 * email.MaxIncoming
+	// Its limit on lines also applies to the start of a chunk, whose lines may have any length.
+	server.MaxLineLength = maxCommandBytes
 
 	ln = netutil.LimitListener(ln, maxConnections)
 	var accepting sync.WaitGroup

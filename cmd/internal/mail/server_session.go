@@ -8,6 +8,7 @@ import (
 	"io"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/emersion/go-smtp"
 
@@ -58,10 +59,11 @@ func (s *session) Mail(from string, options *smtp.MailOptions) error {
 }
 
 func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
-	if !s.server.Domains.Has(to) {
+	address := s.qualify(to)
+	if !s.server.Domains.Has(address) {
 		return s.reject(smtp.EnhancedCode{5, 1, 2}, "the domain is not in --email-domains")
 	}
-	err := s.workers.CheckRecipient(s.serving, to)
+	err := s.workers.CheckRecipient(s.serving, address)
 	if rejection, ok := errors.AsType[*email.Rejection](err); ok {
 		return s.reject(smtp.EnhancedCode{5, 1, 1}, rejection.Reason)
 	} else if errors.Is(err, ErrHeld) {
@@ -78,6 +80,15 @@ func (s *session) Rcpt(to string, _ *smtp.RcptOptions) error {
 	return nil
 }
 
+// qualify gives the first domain to "postmaster", which needs none (RFC 5321, section 4.5.1).
+func (s *session) qualify(to string) string {
+	domains := s.server.Domains
+	if strings.EqualFold(to, "postmaster") && len(domains) > 0 && domains[0] != "*" {
+		return to + "@" + domains[0]
+	}
+	return to
+}
+
 // Data is never called: go-smtp prefers LMTPData.
 func (s *session) Data(io.Reader) error { return temporary("this port speaks LMTP") }
 
@@ -86,7 +97,14 @@ func (s *session) Data(io.Reader) error { return temporary("this port speaks LMT
 func (s *session) LMTPData(r io.Reader, status smtp.StatusCollector) error {
 	text := spool{dir: s.server.Dir}
 	defer text.close()
-	_, err := io.Copy(&text, r)
+	_, isChunked := r.(*io.PipeReader)
+	var err error
+	if !isChunked {
+		err = s.conn.copyData(&text)
+	}
+	if err == nil {
+		_, err = io.Copy(&text, r)
+	}
 
 	s.mu.Lock()
 	from, recipients := s.from, s.to
@@ -100,10 +118,17 @@ func (s *session) LMTPData(r io.Reader, status smtp.StatusCollector) error {
 		return temporary("the message is incomplete")
 	}
 
+	began := time.Now()
 	replies := map[string]error{} // a recipient that is named twice gets the message once
 	for _, to := range recipients {
-		if _, done := replies[to]; !done {
-			replies[to] = s.deliver(from, to, &text)
+		switch _, done := replies[to]; {
+		case done:
+		case isChunked && time.Since(began)+handlerTime > replyTime:
+			// After BDAT, go-smtp holds each reply back until the last handler has ended.
+			s.server.deferred.Add(1)
+			replies[to] = temporary("the handlers of other recipients have used up the time")
+		default:
+			replies[to] = s.deliver(from, s.qualify(to), &text)
 		}
 		status.SetStatus(to, replies[to])
 	}

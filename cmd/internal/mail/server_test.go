@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
 // rig is a Server whose Workers do what the recipient's name says.
@@ -35,6 +36,10 @@ type rig struct {
 func startRig(t *testing.T, peer string) *rig {
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
+	return startRigAt(t, ln, peer)
+}
+
+func startRigAt(t *testing.T, ln net.Listener, peer string) *rig {
 	ctx, stop := context.WithCancel(t.Context())
 	r := &rig{Listener: ln, peer: peer, stop: stop, Server: Server{
 		Domains: email.Domains{"a.test", "xn--bcher-kva.test"}, Dir: t.TempDir(),
@@ -79,6 +84,11 @@ func (r *rig) ReceiveEmail(ctx context.Context, m email.Incoming) error {
 		return &email.Rejection{Reason: "no\r\n250 yes"}
 	case "stop@a.test":
 		r.stop()
+	}
+	if work, err := time.ParseDuration(strings.TrimSuffix(m.To, "@a.test")); err == nil {
+		if err := sleep.For(ctx, work); err != nil {
+			return err
+		}
 	}
 
 	text, err := io.ReadAll(io.NewSectionReader(m.Raw, 0, m.Size))
@@ -154,7 +164,12 @@ func TestTheLargestMessageArrives(t *testing.T) {
 	largest := strings.Repeat("x", email.MaxIncoming-2) + "\r\n"
 	for _, form := range []func(string) string{data, bdat} {
 		r.want(t, envelope("a")+form(largest), "250", largest)
-		r.want(t, envelope("a", "b")+form("x"+largest)+"NOOP\r\n", "552 552 250")
+	}
+	for _, text := range []string{data("x" + largest), bdat("xx" + largest)} {
+		r.want(t, envelope("a", "b")+text+"NOOP\r\n", "552 552 250")
+	}
+	if got := r.talk(t, envelope()); !strings.Contains(got, fmt.Sprint("SIZE ", email.MaxIncoming)) {
+		t.Errorf("the limit is missing from\n%s", got)
 	}
 	r.want(t, fmt.Sprintf("LHLO mx\r\nMAIL FROM:<> SIZE=%d\r\n", email.MaxIncoming+1), "552")
 

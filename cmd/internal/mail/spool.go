@@ -7,6 +7,8 @@ import (
 	"os"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/ringfence/ringfence/actor/js/email"
 )
 
 const (
@@ -31,7 +33,7 @@ func (s *spool) Write(p []byte) (int, error) {
 	s.size += int64(len(p))
 	if s.size <= maxInMemory {
 		s.memory = append(s.memory, p...)
-	} else if s.err == nil {
+	} else if s.err == nil && s.size <= email.MaxIncoming {
 		s.err = s.writeFile(p)
 	}
 	return len(p), nil
