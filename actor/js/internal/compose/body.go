@@ -24,8 +24,7 @@ type Attachment struct {
 	Filename, Type, Disposition, ContentID string
 
 	Content []byte `json:"-"`
-	// IsString says that Content is Base64. If it is not valid as that, it is sent as it is:
-	// programs that were written with Wrangler attach plain text.
+	// IsString says that Content is Base64 or text: see decode.
 	IsString bool
 }
 
@@ -115,8 +114,8 @@ func (a Attachment) part() (p part, _ error) {
 		return p, invalid("the name of an attachment has more than %d bytes", maxFilename)
 	}
 
-	content, isText := a.decode()
-	if isText && strings.HasPrefix(mediaType, "text/") {
+	content, isLiteral := a.decode()
+	if isLiteral && strings.HasPrefix(mediaType, "text/") {
 		params["charset"] = "utf-8"
 	}
 
@@ -155,16 +154,6 @@ func formatDisposition(disposition, filename string) string {
 		charset = ""
 	}
 	return strings.Join(sections, "; ")
-}
-
-// decode returns the file's bytes, and whether they were a string that is not Base64.
-func (a Attachment) decode() (content []byte, isText bool) {
-	if a.IsString {
-		if decoded, err := base64.StdEncoding.AppendDecode(nil, a.Content); err == nil {
-			return decoded, false
-		}
-	}
-	return a.Content, a.IsString
 }
 
 func writeBase64(b *bytes.Buffer, content []byte) {

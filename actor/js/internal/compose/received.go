@@ -198,12 +198,12 @@ func (d *Draft) makeReply(to string) error {
 	}
 
 	for _, a := range d.Attachments {
-		switch _, isText := a.decode(); {
+		switch {
 		case hasControls(a.Filename + a.ContentID):
 			return errHeaders
 		case a.Disposition == "inline" && a.ContentID == "":
 			return errAttachment
-		case isText:
+		case a.IsString && !isBase64(a.Content):
 			return invalid("invalid attachment content")
 		}
 	}
