@@ -9,14 +9,18 @@ import (
 	"github.com/ringfence/ringfence/actor/js/traffic"
 )
 
-// NoteBounce keeps a bounce as an error of a Worker, and counts it for doctor.
+// NoteBounce keeps an error of a Worker for each recipient of a bounce. It counts the bounce once,
+// because doctor compares that number with the messages sent.
 func (rt *Runtime) NoteBounce(ctx context.Context, p *program.Program, b email.Bounce) {
 	if rt.cfg.Trace != nil {
-		_, end := rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: "<>", Method: program.Email,
-			Path: "bounce"})
-		end(context.WithoutCancel(ctx), 0, b) // or an ended context would replace the error
+		for _, err := range b.Errors() {
+			_, end := rt.cfg.Trace(ServiceEvent{Worker: p.Worker, Caller: "<>",
+				Method: program.Email, Path: "bounce"})
+			end(context.WithoutCancel(ctx), 0, err) // or an ended context would replace the error
+		}
 	}
 
-	status := "status " + cmp.Or(b.Status, "unknown") // doctor shows no addresses
-	rt.traffic.NoteEmail(p, traffic.EmailBounced, b.ID+b.Recipient, status)
+	first := b.Failed[0]
+	status := "status " + cmp.Or(first.Status, "unknown") // doctor shows no addresses
+	rt.traffic.NoteEmail(p, traffic.EmailBounced, b.ID+first.Recipient, status)
 }

@@ -3,6 +3,7 @@ package workers
 import (
 	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -63,7 +64,7 @@ func (p *process) ReportBounce(ctx context.Context, b email.Bounce) {
 	code := p.follower.ForWorker(b.Worker, "")
 	if code == nil {
 		cmp.Or(p.cfg.Logger, slog.Default()).Warn("the email of a removed Worker has bounced",
-			"error", b)
+			"error", errors.Join(b.Errors()...))
 		return
 	}
 

@@ -1,30 +1,44 @@
 package email
 
-import "cmp"
+import (
+	"cmp"
+	"errors"
+)
 
 // A Bounce says that a message has failed after the relay had accepted it.
 type Bounce struct {
-	Worker            string // that has sent the message
-	ID                string // tells bounces apart
-	MessageID         string // of the message that has bounced; empty if unknown
-	Recipient, Status string // empty if unknown
-	IsWithheld        bool   // from the handler, to end a loop
+	Worker     string    // that has sent the message
+	ID         string    // tells bounces apart
+	MessageID  string    // of the message that has bounced; empty if unknown
+	Failed     []Failure // at least one
+	IsWithheld bool      // from the handler, to end a loop
 
 	// A forward has one of these.
 	IsReturned bool   // its first sender has been told
 	Loss       string // why that is impossible
 }
 
-func (b Bounce) Error() string {
-	if b.MessageID == "" {
-		return b.outcome()
-	}
-	return b.outcome() + "; its Message-ID is " + b.MessageID
+// A Failure is a recipient that a message has not reached. Each field is empty if unknown.
+type Failure struct {
+	Recipient string
+	Status    string // such as 5.2.2
 }
 
-func (b Bounce) outcome() string {
-	what := " to " + cmp.Or(b.Recipient, "an unknown recipient") + " has bounced with status " +
-		cmp.Or(b.Status, "unknown")
+// Errors returns an error for each recipient. A single one would be cut off in the history.
+func (b Bounce) Errors() (all []error) {
+	for _, f := range b.Failed {
+		text := b.outcome(f)
+		if b.MessageID != "" {
+			text += "; its Message-ID is " + b.MessageID
+		}
+		all = append(all, errors.New(text))
+	}
+	return all
+}
+
+func (b Bounce) outcome(f Failure) string {
+	what := " to " + cmp.Or(f.Recipient, "an unknown recipient") + " has bounced with status " +
+		cmp.Or(f.Status, "unknown")
 	switch {
 	case b.IsReturned:
 		return "a forward" + what + ", and was returned to its sender"

@@ -35,7 +35,7 @@ type Cluster interface {
 	ListsEmail(ctx context.Context, address string) (bool, error)
 	// RunHandler returns when the handler of the recipient's Worker has ended.
 	RunHandler(ctx context.Context, m email.Incoming) error
-	// ReportBounce keeps an error of b.Worker, which is empty if that is no longer deployed.
+	// ReportBounce keeps errors of b.Worker, which is empty if that is no longer deployed.
 	ReportBounce(ctx context.Context, b email.Bounce)
 }
 
@@ -177,12 +177,18 @@ func (b *Bounces) screenBounce(ctx context.Context, m email.Incoming) (isTaken b
 		return false
 	}
 
-	report := email.Bounce{Worker: worker, ID: r.ID, MessageID: r.MessageID(),
-		Recipient: r.Recipient, Status: r.Status,
-		IsWithheld: b.repeats.add(worker, r.Recipient, time.Now())}
+	// A report that also names other recipients has news for the handler.
+	report := email.Bounce{Worker: worker, ID: r.ID, MessageID: r.MessageID(), Failed: r.Failed,
+		IsWithheld: true}
+	for _, f := range r.Failed {
+		if !b.repeats.add(worker, f.Recipient, time.Now()) {
+			report.IsWithheld = false
+		}
+	}
+
 	destination, isForward := findForward(r, m.To)
 	if isForward {
-		report.Recipient = cmp.Or(r.Recipient, destination)
+		report.Failed[0].Recipient = cmp.Or(r.Failed[0].Recipient, destination)
 		report.Loss = "its envelope sender has no valid signature"
 	}
 	if isForward || report.IsWithheld {
@@ -219,8 +225,7 @@ func (b *Bounces) takeBounce(ctx context.Context, m email.Incoming, to *signed) 
 	if err != nil {
 		return &deferral{noWorkers, err}
 	}
-	report := email.Bounce{ID: r.ID, MessageID: r.MessageID(), Recipient: r.Recipient,
-		Status: r.Status}
+	report := email.Bounce{ID: r.ID, MessageID: r.MessageID(), Failed: r.Failed}
 	for _, worker := range workers {
 		if to.key.IsFrom(to.Origin, worker) {
 			report.Worker = worker

@@ -59,6 +59,8 @@ func (c *bounceCluster) Send(_ context.Context, m email.Message) error {
 	return c.relayErr
 }
 
+func (c *bounceCluster) firstError() string { return c.reports[0].Errors()[0].Error() }
+
 // process returns the Bounces of a new process.
 func (c *bounceCluster) process(address string) *Bounces {
 	return &Bounces{Address: address, Relay: c, Domains: email.Domains{"example.com"}, Cluster: c}
@@ -179,7 +181,7 @@ func TestOnlyTheFlagKeepsANoticeFromAWorker(t *testing.T) {
 	for flag, want := range map[string]string{"": "was returned", bounceBase: "of a Worker"} {
 		c := new(bounceCluster)
 		err := receive(t, c.process(flag), "", c.sign(t, "shop@example.com"), lostForward)
-		if err != nil || !strings.Contains(c.reports[0].Error(), want) ||
+		if err != nil || !strings.Contains(c.firstError(), want) ||
 			(c.sent == nil) != (flag != "") {
 			t.Errorf("flag %q: got %v, %+v", flag, err, c)
 		}
@@ -217,7 +219,7 @@ func TestABounceIsReturnedOrReportedAsLost(t *testing.T) {
 			c.relayErr = e.relayErr
 			err := receive(t, c.process(flag), "", address, e.text)
 			if err != nil || c.handled != nil || len(c.reports) != 1 ||
-				c.reports[0].Worker != "desk" || !strings.Contains(c.reports[0].Error(), e.want) {
+				c.reports[0].Worker != "desk" || !strings.Contains(c.firstError(), e.want) {
 				t.Fatalf("%q, flag %q: got %v, %+v", e.want, flag, err, c)
 			}
 
@@ -286,7 +288,7 @@ func TestAWorkerKeepsTheAddressOfTheFlag(t *testing.T) {
 	if err != nil || len(c.handled) != 2 || len(c.sent) != 1 {
 		t.Fatalf("got %v, %+v", err, c)
 	}
-	if text := c.reports[0].Error(); !strings.Contains(text, "<7@a.test>") {
+	if text := c.firstError(); !strings.Contains(text, "<7@a.test>") {
 		t.Errorf("the report does not name the message: %s", text)
 	}
 }
@@ -348,7 +350,7 @@ func TestALoopOfBouncesEndsWhateverItsPath(t *testing.T) {
 			t.Fatalf("after %d messages: %v", sent, err)
 		}
 	}
-	if len(c.reports) != 1 || !strings.Contains(c.reports[0].Error(), "stop sending") {
+	if len(c.reports) != 1 || !strings.Contains(c.firstError(), "stop sending") {
 		t.Errorf("got the reports %v", c.reports)
 	}
 
@@ -387,5 +389,29 @@ func TestHealthyMailReachesTheHandlerInAnyNumber(t *testing.T) {
 		if len(c.handled) != e.count || c.reports != nil {
 			t.Errorf("%+v: %d handled, %d reported", e, len(c.handled), len(c.reports))
 		}
+	}
+}
+
+func TestEveryFailedRecipientOfABounceIsKept(t *testing.T) {
+	const text = "X-Failed-Recipients: ann@example.org, bob@example.org\n\n550 5.1.1 Unknown\n"
+	c := new(bounceCluster)
+	check(t, receive(t, c.process(bounceBase), "", c.sign(t, ""), text))
+	want := "[an email to ann@example.org has bounced with status 5.1.1 " +
+		"an email to bob@example.org has bounced with status 5.1.1]"
+	if got := fmt.Sprint(c.reports[0].Errors()); got != want {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestABounceWithANewRecipientReachesTheHandler(t *testing.T) {
+	c := new(bounceCluster)
+	b := c.process("")
+	for range maxRepeats {
+		b.repeats.add("desk", "team@example.org", time.Now())
+	}
+	check(t, receive(t, b, "", "help@example.com",
+		"X-Failed-Recipients: team@example.org, bob@example.org\n\n"))
+	if len(c.handled) != 1 {
+		t.Errorf("got %+v", c)
 	}
 }

@@ -15,8 +15,6 @@ import (
 // message through the cluster, and a foreign From would fail DMARC.
 func (r Report) Notice(address, to, unique string, now time.Time) []byte {
 	_, domain, _ := strings.Cut(address, "@")
-	recipient := cmp.Or(r.Recipient, "unknown")
-	status := cmp.Or(find(statusCode, r.Status), "5.0.0")
 
 	var b strings.Builder
 	write := func(lines ...string) {
@@ -46,8 +44,12 @@ func (r Report) Notice(address, to, unique string, now time.Time) []byte {
 		text = append(text, "> "+line)
 	}
 	writePart("text/plain; charset=us-ascii", text...)
-	writePart("message/delivery-status", "Reporting-MTA: dns; "+domain, "",
-		"Final-Recipient: rfc822; "+recipient, "Action: failed", "Status: "+status)
+	status := []string{"Reporting-MTA: dns; " + domain}
+	for _, f := range r.Failed {
+		status = append(status, "", "Final-Recipient: rfc822; "+cmp.Or(f.Recipient, "unknown"),
+			"Action: failed", "Status: "+cmp.Or(find(statusCode, f.Status), "5.0.0"))
+	}
+	writePart("message/delivery-status", status...)
 	if r.header != nil {
 		writePart("text/rfc822-headers", r.header...)
 	}

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"github.com/ringfence/ringfence/actor/js/email"
 )
 
 // Bounds of what is read, and of what a Report keeps, in bytes.
@@ -21,7 +23,8 @@ const (
 	maxExplanation = 2 << 10
 	maxHeader      = 16 << 10
 	maxLine        = 900
-	maxDepth       = 3 // of nested parts
+	maxDepth       = 3    // of nested parts
+	maxFailed      = 1000 // recipients
 )
 
 // A Kind classifies a message that has arrived where bounces do.
@@ -36,12 +39,12 @@ const (
 // A Report is what a message says about an earlier one. Anybody may have written it, so its
 // fields are short, and have no control characters. Each may be empty.
 type Report struct {
-	Kind      Kind
-	ID        string // its own Message-ID
-	Recipient string // the first one that has failed
-	Status    string // such as 5.2.2
+	Kind   Kind
+	ID     string          // its own Message-ID
+	Failed []email.Failure // a Failure has at least one
 
-	explanation []string // the lines for people
+	text        string   // for people
+	explanation []string // the first lines of text
 	header      []string // the lines of the returned header
 	actions     []string // of RFC 3464, for each recipient
 }
@@ -74,11 +77,9 @@ func Read(sender string, text io.Reader) Report {
 	r.readPart(m.Header.Get, m.Body, 0)
 	r.Kind = r.classify(sender, m.Header)
 
-	failed, _, _ := strings.Cut(m.Header.Get("X-Failed-Recipients"), ",")
-	explanation := strings.Join(r.explanation, "\n")
-	r.Recipient = cleanLine(cmp.Or(r.Recipient, failed))
-	r.Recipient = cut(strings.Trim(r.Recipient, "<> "), maxAddress)
-	r.Status = cmp.Or(r.Status, find(statusCode, explanation), find(replyCode, explanation))
+	if r.Kind == Failure {
+		r.completeFailed(m.Header["X-Failed-Recipients"])
+	}
 	return r
 }
 
@@ -131,25 +132,6 @@ func (r *Report) readPart(field func(string) string, body io.Reader, depth int) 
 	}
 }
 
-// readStatus reads the groups of fields that describe one recipient each.
-func (r *Report) readStatus(body io.Reader) {
-	for in := bufio.NewReader(body); ; {
-		group, err := mail.ReadMessage(in)
-		if err != nil {
-			return
-		}
-
-		action, _, _ := strings.Cut(strings.ToLower(group.Header.Get("Action")), " ")
-		if action != "" {
-			r.actions = append(r.actions, action)
-		}
-		if action == "failed" && r.Recipient == "" {
-			_, r.Recipient, _ = strings.Cut(group.Header.Get("Final-Recipient"), ";")
-			r.Status = find(statusCode, group.Header.Get("Status"))
-		}
-	}
-}
-
 func (r *Report) readText(body io.Reader) {
 	text, _ := io.ReadAll(body)
 	if mark := copyMark.FindIndex(text); mark != nil {
@@ -163,6 +145,7 @@ func (r *Report) readText(body io.Reader) {
 	}
 
 	if r.explanation == nil {
+		r.text = string(text)
 		for line := range strings.Lines(cut(string(bytes.TrimSpace(text)), maxExplanation)) {
 			r.explanation = append(r.explanation, cleanLine(line))
 		}

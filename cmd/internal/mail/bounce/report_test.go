@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/actor/js/email"
 )
 
 const forwarded = "Received: by mx\nX-Loop: help@example.com\n\tteam@example.org\nSubject: Help\n"
@@ -50,9 +52,9 @@ func TestFailuresAreRead(t *testing.T) {
 		{qmailBounce, "", "550"},
 	} {
 		r := Read("", strings.NewReader(strings.ReplaceAll(c.text, "\n", "\r\n")))
+		first := email.Failure{Recipient: c.recipient, Status: c.status}
 		hops := []Hop{{"help@example.com", "team@example.org"}}
-		if r.Kind != Failure || r.Recipient != c.recipient || r.Status != c.status ||
-			!slices.Equal(r.Hops(), hops) {
+		if r.Kind != Failure || r.Failed[0] != first || !slices.Equal(r.Hops(), hops) {
 			t.Errorf("%.80q: got %+v", c.text, r)
 		}
 
@@ -60,6 +62,55 @@ func TestFailuresAreRead(t *testing.T) {
 		if back := Read("", bytes.NewReader(notice)); back.Kind != Failure ||
 			!slices.Equal(back.Hops(), hops) || bytes.Contains(notice, []byte("Private")) {
 			t.Errorf("%.80q: the notice is\n%s", c.text, notice)
+		}
+	}
+}
+
+func TestEveryFailedRecipientIsRead(t *testing.T) {
+	// The first group is as Postfix writes it. The second has a diagnosis that is not folded.
+	const status = `Content-Type: message/delivery-status
+
+Reporting-MTA: dns; mx
+
+Final-Recipient: rfc822; ann@example.org
+Original-Recipient: rfc822;ann@example.org
+Action: failed
+Status: 5.1.1
+Diagnostic-Code: smtp; 550 5.1.1 <ann@example.org>: Recipient address
+    rejected: User unknown
+
+Final-Recipient: RFC822;
+ <bob@example.org>
+Diagnostic-Code: smtp; 552-The mailbox
+552 is full
+Action: Failed (for good)
+Status: 5.2.2
+
+
+Final-Recipient: rfc822; joe@example.org
+Action: delayed
+Status: 4.4.1
+
+Final-Recipient: rfc822; eve@example.org
+Action: failed
+Status: 5.7.1`
+	const plain = `X-Failed-Recipients: ann@example.org,
+  bob@example.org
+X-Failed-Recipients: eve@example.org
+
+  ann@example.org
+    550 5.1.1 Unknown
+  bob@example.org
+    552 5.2.2 Full
+  eve@example.org
+    554 5.7.1 Denied
+`
+	const want = "[{ann@example.org 5.1.1} {bob@example.org 5.2.2} {eve@example.org 5.7.1}]"
+	for _, text := range []string{status, plain} {
+		r := Read("", strings.NewReader(strings.ReplaceAll(text, "\n", "\r\n")))
+		back := Read("", bytes.NewReader(r.Notice(base, "ann@example.org", "unique", now)))
+		if fmt.Sprint(r.Failed) != want || fmt.Sprint(back.Failed) != want {
+			t.Errorf("%.30q: got %v, and %v in the notice", text, r.Failed, back.Failed)
 		}
 	}
 }
@@ -101,7 +152,7 @@ func FuzzReport(f *testing.F) {
 		r := Read("", strings.NewReader(text))
 		r.Hops()
 		notice := r.Notice(base, "ann@example.org", "unique", now)
-		if len(notice) > 32<<10 {
+		if len(notice) > 32<<10+len(r.Failed)*2*maxAddress {
 			t.Errorf("the notice has %d bytes", len(notice))
 		}
 		for line := range bytes.SplitSeq(notice, []byte("\r\n")) {
