@@ -16,10 +16,16 @@ import (
 
 const (
 	maxSending = 16 // relays limit the connections of a client
-	// A message waits turnTime for a connection, and then has sendTime. With one limit for both, a
-	// backlog would cut messages off in the middle, and leave their outcome unknown.
+	// turnTime is how long a message waits for a connection. It does not count towards the other
+	// limits, or a backlog would cut messages off in the middle, and leave their outcome unknown.
 	turnTime = 30 * time.Second
-	sendTime = time.Minute
+	dialTime = time.Minute
+
+	// RFC 5321, section 4.5.3.2, gives a relay stepTime for a reply or a block of text, and endTime
+	// to confirm the message, which it may have queued long before. A client that gives up earlier
+	// causes duplicates.
+	stepTime = 5 * time.Minute
+	endTime  = 10 * time.Minute
 	quitTime = time.Second
 )
 
@@ -41,7 +47,7 @@ type Relay struct {
 // NewRelay returns a Relay, and does not connect yet.
 func NewRelay(to Endpoint, log *slog.Logger) *Relay {
 	return &Relay{to: to, log: log, tls: &tls.Config{ServerName: to.Host},
-		dial: new(net.Dialer).DialContext, crowd: newCrowd(),
+		dial: (&net.Dialer{Timeout: dialTime}).DialContext, crowd: newCrowd(),
 		turns: make(chan struct{}, maxSending), doubts: make(chan struct{}, 1)}
 }
 
@@ -77,16 +83,12 @@ func (r *Relay) send(ctx context.Context, m email.Message) *failure {
 	}
 
 	return r.crowd.run(turn, func() *failure {
-		return r.converse(ctx, sendTime, func(c *relayConn) *failure { return c.submit(m) })
+		return r.converse(ctx, func(c *relayConn) *failure { return c.submit(m) })
 	})
 }
 
-// converse connects, logs in, and calls use, all within a time limit.
-func (r *Relay) converse(ctx context.Context, limit time.Duration,
-	use func(*relayConn) *failure) *failure {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %v", limit))
-	defer cancel()
-
+// converse connects, logs in, and calls use.
+func (r *Relay) converse(ctx context.Context, use func(*relayConn) *failure) *failure {
 	conn, err := r.dial(ctx, "tcp", net.JoinHostPort(r.to.Host, r.to.Port))
 	if err != nil {
 		return &failure{stageConnection, err}
@@ -99,10 +101,9 @@ func (r *Relay) converse(ctx context.Context, limit time.Duration,
 	if f == nil {
 		f = use(&c)
 	}
-	if f == nil {
-		c.quit()
-	} else if ctx.Err() != nil && f.reply() == nil {
+	if f != nil && f.reply() == nil && ctx.Err() != nil {
 		f.err = context.Cause(ctx)
 	}
+	c.quit()
 	return f
 }

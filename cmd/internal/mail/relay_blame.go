@@ -43,6 +43,8 @@ func (f *failure) isOfMessage() bool {
 	case f.stage == stageRecipient:
 		return recipientCodes.MatchString(codes) ||
 			recipientWords.MatchString(text) && !clientWords.MatchString(text)
+	case reply.code == 552 && !reply.isPolicy(): // a full mailbox
+		return true
 	default:
 		return contentCodes.MatchString(codes) ||
 			!reply.isTemporary() && contentWords.MatchString(text) && !clientWords.MatchString(text)

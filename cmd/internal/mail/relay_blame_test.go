@@ -25,6 +25,8 @@ func TestOnlyARecipientOrTheContentExcusesAFailure(t *testing.T) {
 			"RCPT 550 Unknown user",
 			"RCPT 501 <b@>: domain missing or malformed",
 			". 552 Message size exceeds maximum permitted",
+			". 554 5.3.4 Message too big for system",
+			". 552 5.2.2 Mailbox full",
 			". 554 5.7.1 Spam message rejected",
 			". 550 5.7.1 message content rejected",
 			". 550 Classified as spam (score 12.0)",

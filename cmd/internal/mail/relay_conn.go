@@ -2,13 +2,14 @@ package mail
 
 import (
 	"bufio"
-	"bytes"
 	"crypto/tls"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/textproto"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +17,7 @@ import (
 	"unicode"
 
 	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/cmd/internal/mail/transfer"
 )
 
 // A reply's first digit says how a command went (RFC 5321, section 4.2.1).
@@ -24,14 +26,40 @@ const (
 	replyMore = 3
 )
 
+const replyClosing = 421
+
 const maxCommand = 510 // bytes, without the line's end
 
 // A relayConn speaks SMTP as a client. go-smtp's client cannot send our name before STARTTLS, and
-// misses extensions in lower case. Only closing the connection ends a wait.
+// misses extensions in lower case.
 type relayConn struct {
 	conn   net.Conn
 	in     *bufio.Reader
 	offers map[string][]string // the relay's extensions
+
+	awaitsCommand bool // the relay has answered, and is neither closing nor waiting for more
+}
+
+func noAnswer(limit time.Duration) error { return fmt.Errorf("no answer within %v", limit) }
+
+// within gives the relay a time limit for one step.
+func (c *relayConn) within(limit time.Duration, step func() error) error {
+	c.awaitsCommand = false
+	_ = c.conn.SetDeadline(time.Now().Add(limit)) // the step fails too
+	err := step()
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return noAnswer(limit)
+	}
+	return err
+}
+
+// Write gives each block its own time, so a large message may take long on a slow link.
+func (c *relayConn) Write(p []byte) (n int, err error) {
+	err = c.within(stepTime, func() error {
+		n, err = c.conn.Write(p)
+		return err
+	})
+	return n, err
 }
 
 // use also drops what is buffered, which after STARTTLS could come from anybody.
@@ -41,22 +69,30 @@ func (c *relayConn) use(conn net.Conn) {
 }
 
 // expect reads a reply, and also returns it as the error if it is of another class.
-func (c *relayConn) expect(class int) (*relayReply, error) {
-	reply, err := readReply(c.in)
-	if err == nil && reply.code/100 != class {
-		err = reply
+func (c *relayConn) expect(class int, limit time.Duration) (reply *relayReply, err error) {
+	err = c.within(limit, func() error {
+		reply, err = readReply(c.in)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
-	return reply, err
+
+	c.awaitsCommand = reply.code != replyClosing && reply.code/100 != replyMore
+	if reply.code/100 != class {
+		return reply, reply
+	}
+	return reply, nil
 }
 
 func (c *relayConn) command(class int, line string) (*relayReply, error) {
 	if strings.ContainsAny(line, "\r\n") {
 		return nil, errors.New("an address has a line break")
 	}
-	if _, err := io.WriteString(c.conn, line+"\r\n"); err != nil {
+	if _, err := io.WriteString(c, line+"\r\n"); err != nil {
 		return nil, err
 	}
-	return c.expect(class)
+	return c.expect(class, stepTime)
 }
 
 func (c *relayConn) has(extension string) bool {
@@ -70,7 +106,7 @@ func (c *relayConn) open(conn net.Conn, to Endpoint, config *tls.Config) *failur
 		conn = tls.Client(conn, config)
 	}
 	c.use(conn)
-	if _, err := c.expect(replyDone); err != nil {
+	if _, err := c.expect(replyDone, stepTime); err != nil {
 		return &failure{stageConnection, err}
 	}
 	if err := c.hello(); err != nil {
@@ -132,7 +168,7 @@ func (c *relayConn) startTLS(config *tls.Config) error {
 
 	conn := tls.Client(c.conn, config)
 	c.use(conn)
-	return conn.Handshake()
+	return c.within(stepTime, conn.Handshake)
 }
 
 // logIn answers the relay's questions by their position, because their wording varies. LOGIN gets
@@ -161,21 +197,38 @@ func (c *relayConn) logIn(user, password string) error {
 	return errors.New("it asks for more than a user and a password")
 }
 
-func (c *relayConn) submit(m email.Message) *failure {
-	from := "MAIL FROM:<" + m.From + ">"
-	if c.has("8BITMIME") {
-		from += " BODY=8BITMIME"
-	}
-	if c.has("SIZE") {
-		from += " SIZE=" + strconv.Itoa(len(m.Raw))
-	}
+// mailCommand declares what a message needs. It refuses one that the relay cannot take, with the
+// codes of RFC 6531 and RFC 3463.
+func mailCommand(m email.Message, offers transfer.Offers, hasSize bool) (string, *failure) {
 	isWide := func(r rune) bool { return r > unicode.MaxASCII }
-	if strings.ContainsFunc(m.From+strings.Join(m.To, ""), isWide) {
-		if !c.has("SMTPUTF8") {
-			return &failure{stageRecipient,
-				&relayReply{553, "5.6.7", []string{"addresses must be ASCII"}}}
-		}
-		from += " SMTPUTF8"
+	hasWideAddress := strings.ContainsFunc(m.From+strings.Join(m.To, ""), isWide)
+	if hasWideAddress && !offers.SMTPUTF8 {
+		return "", &failure{stageRecipient,
+			&relayReply{553, "5.6.7", []string{"addresses must be ASCII"}}}
+	}
+	needs, err := transfer.Check(m.Raw, offers)
+	if err != nil {
+		return "", &failure{stageText, &relayReply{554, "5.6.3", []string{err.Error()}}}
+	}
+
+	line := "MAIL FROM:<" + m.From + ">"
+	if offers.EightBitMIME {
+		line += " BODY=8BITMIME"
+	}
+	if hasSize {
+		line += " SIZE=" + strconv.Itoa(needs.Size)
+	}
+	if hasWideAddress || needs.SMTPUTF8 {
+		line += " SMTPUTF8"
+	}
+	return line, nil
+}
+
+func (c *relayConn) submit(m email.Message) *failure {
+	offers := transfer.Offers{EightBitMIME: c.has("8BITMIME"), SMTPUTF8: c.has("SMTPUTF8")}
+	from, refusal := mailCommand(m, offers, c.has("SIZE"))
+	if refusal != nil {
+		return refusal
 	}
 
 	if _, err := c.command(replyDone, from); err != nil {
@@ -190,43 +243,31 @@ func (c *relayConn) submit(m email.Message) *failure {
 		return &failure{stageText, err}
 	}
 
-	w := textproto.NewWriter(bufio.NewWriter(c.conn)).DotWriter()
-	if err := writeText(w, m.Raw); err != nil {
+	w := textproto.NewWriter(bufio.NewWriter(c)).DotWriter()
+	if err := transfer.Write(w, m.Raw, offers); err != nil {
 		return &failure{stageText, err}
 	}
 	if err := w.Close(); err != nil {
 		return &failure{stageEnd, err}
 	}
-	if _, err := c.expect(replyDone); err != nil {
+	if _, err := c.expect(replyDone, endTime); err != nil {
 		return &failure{stageEnd, err}
 	}
 	return nil
 }
 
-// quit ignores errors, because the outcome is settled.
+// quit ignores errors, because the outcome is settled. RFC 5321, section 4.1.1.10, demands QUIT
+// even after a refusal.
 func (c *relayConn) quit() {
+	if !c.awaitsCommand {
+		return
+	}
+
 	_ = c.conn.SetDeadline(time.Now().Add(quitTime))
-	if _, err := c.command(replyDone, "QUIT"); err == nil {
+	if _, err := io.WriteString(c.conn, "QUIT\r\n"); err != nil {
+		return
+	}
+	if _, err := readReply(c.in); err == nil {
 		_ = c.conn.Close() // ends TLS properly
 	}
 }
-
-// writeText writes a space for each CR that ends no line, as Postfix does. A lenient relay would
-// take a dot after it for the end of the message, and the rest for commands.
-func writeText(w io.Writer, raw []byte) error {
-	for line := range bytes.Lines(raw) {
-		line = bytes.TrimRight(line, "\r\n")
-		if bytes.IndexByte(line, '\r') >= 0 {
-			line = bytes.ReplaceAll(line, []byte("\r"), []byte(" "))
-		}
-		if _, err := w.Write(line); err != nil {
-			return err
-		}
-		if _, err := w.Write(lineEnd); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-var lineEnd = []byte("\r\n")

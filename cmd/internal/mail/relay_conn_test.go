@@ -73,7 +73,7 @@ func TestTheClientGetsAlongWithTheHabitsOfRelays(t *testing.T) {
 		"neither EHLO nor HELO": {Plaintext, "", hello + "550 bad name|> HELO [192.0.2.7]|503 no",
 			"550 bad name"},
 		"extensions in lower case": {Plaintext, "", "220-one|a banner|" + hello +
-			"250-hi|250-size 10|250-8bitmime|250 |" + from + " BODY=8BITMIME SIZE=2" + rest, ""},
+			"250-hi|250-size 10|250-8bitmime|250 |" + from + " BODY=8BITMIME SIZE=4" + rest, ""},
 
 		"LOGIN": {Plaintext, password,
 			login("250 AUTH LOGIN", "334 VXNlcm5hbWU6", "334 UGFzc3dvcmQ6"), ""},

@@ -142,7 +142,7 @@ func TestTheWaitForAVacancyIsBounded(t *testing.T) {
 	for _, patience := range []time.Duration{time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			n, r := newNarrowRelay(1, "", "421 full")
-			n.work = sendTime - time.Second
+			n.work = 2 * turnTime
 			var first sync.WaitGroup
 			defer first.Wait()
 			first.Go(func() { sendAtOnce(t.Context(), r, 1) })

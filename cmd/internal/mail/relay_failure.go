@@ -44,9 +44,17 @@ func (f *failure) isEarly() bool {
 	return f.stage == stageConnection || f.stage == stageTLS || f.stage == stageLogin
 }
 
+// isTooLarge prefers the enhanced code (RFC 3463), because 552 also stands for a full mailbox.
 func (f *failure) isTooLarge() bool {
-	reply := f.reply()
-	return reply != nil && reply.code == 552 && f.stage != stageRecipient && !reply.isPolicy()
+	switch reply := f.reply(); {
+	case reply == nil || reply.isTemporary():
+		return false
+	case reply.enhanced == "" || reply.enhanced == "5.0.0":
+		return reply.code == 552 && f.stage != stageRecipient &&
+			!recipientWords.MatchString(reply.text())
+	default:
+		return reply.enhanced == "5.3.4" || reply.enhanced == "5.2.3"
+	}
 }
 
 // isRelayFull reports whether a limit on connections may be the cause. Postfix and Exim then greet
@@ -54,7 +62,7 @@ func (f *failure) isTooLarge() bool {
 // repeated, so this must never be true of an unknown outcome.
 func (f *failure) isRelayFull() bool {
 	if reply := f.reply(); reply != nil {
-		return reply.code == 421 || reply.code == 432 ||
+		return reply.code == replyClosing || reply.code == 432 ||
 			reply.isTemporary() && f.stage == stageConnection
 	}
 	broken, ok := errors.AsType[*net.OpError](f.err)

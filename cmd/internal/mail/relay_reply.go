@@ -2,6 +2,7 @@ package mail
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"regexp"
 	"strconv"
@@ -41,7 +42,7 @@ func readReply(r *bufio.Reader) (*relayReply, error) {
 		}
 
 		code = parts[1]
-		reply.enhanced = strings.TrimSpace(parts[3])
+		reply.enhanced = cmp.Or(strings.TrimSpace(parts[3]), reply.enhanced)
 		reply.lines = append(reply.lines, parts[4])
 		if parts[2] != "-" {
 			reply.code, _ = strconv.Atoi(code) // three digits

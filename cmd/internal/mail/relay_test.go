@@ -11,12 +11,14 @@ import (
 	"net"
 	"net/http/httptest"
 	"net/textproto"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"unicode"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/node/ops"
@@ -37,9 +39,10 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// fakeRelay accepts everything, except as its replies say.
+// fakeRelay accepts everything, except as its replies say, and what breaks a rule of judgeText.
 type fakeRelay struct {
-	replies       sync.Map // by command; "" is the greeting, and "." the end of a message
+	replies       sync.Map                 // by command; "" is the greeting, and "." the end of a message
+	delays        map[string]time.Duration // of the replies
 	tls           *tls.Config
 	isImplicit    bool
 	dials, logins atomic.Int32
@@ -67,11 +70,16 @@ func (f *fakeRelay) serve(conn net.Conn) {
 	usual := map[string]string{"": "220 hi", "EHLO": "250-hi\r\n250-STARTTLS\r\n250 AUTH PLAIN",
 		"STARTTLS": "220 ok", "AUTH": "235 ok", "DATA": "354 ok", "QUIT": "221 ok"}
 
+	var mail, refusal string
 	for verb := ""; ; {
 		reply, _ := f.replies.LoadOrStore(verb, cmp.Or(usual[verb], "250 ok"))
 		if reply == silence {
 			_, _ = io.Copy(io.Discard, conn)
 		}
+		if verb == "." && refusal != "" {
+			reply = refusal
+		}
+		time.Sleep(f.delays[verb])
 		_ = c.PrintfLine("%s", reply) // the next read fails too
 
 		switch verb {
@@ -80,8 +88,15 @@ func (f *fakeRelay) serve(conn net.Conn) {
 		case "STARTTLS":
 			c = textproto.NewConn(tls.Server(conn, f.tls))
 		case "DATA":
-			text, _ := c.ReadDotBytes()
+			if reply != usual[verb] {
+				break
+			}
+			text, err := c.ReadDotBytes()
+			if err != nil {
+				return
+			}
 			f.text.Store(string(text))
+			refusal = judgeText(mail, string(text))
 			verb = "."
 			continue
 		}
@@ -90,7 +105,27 @@ func (f *fakeRelay) serve(conn net.Conn) {
 			return
 		}
 		verb, _, _ = strings.Cut(line, " ")
+		if verb == "MAIL" {
+			mail = line
+		}
 	}
+}
+
+// judgeText refuses what the command MAIL has not declared (RFC 6531, RFC 6152), and long lines
+// (RFC 5321).
+func judgeText(mail, text string) (refusal string) {
+	isWide := func(r rune) bool { return r > unicode.MaxASCII }
+	isLong := func(line string) bool { return len(line) > 998 }
+	header, body, _ := strings.Cut("\n"+text, "\n\n")
+	switch {
+	case strings.ContainsFunc(header, isWide) && !strings.Contains(mail, " SMTPUTF8"):
+		return "550 5.6.0 improper use of 8-bit data in message header"
+	case strings.ContainsFunc(body, isWide) && !strings.Contains(mail, " BODY=8BITMIME"):
+		return "550 5.6.0 improper use of 8-bit data in message body"
+	case slices.ContainsFunc(strings.Split(text, "\n"), isLong):
+		return "500 5.5.2 line too long"
+	}
+	return ""
 }
 
 func statusOf(part interface{ Describe(*ops.WorkersEmail) }) (s ops.WorkersEmail) {
@@ -197,7 +232,7 @@ func TestAHangingRelayCostsBoundedTimeAndConnections(t *testing.T) {
 		}
 		senders.Wait()
 
-		if f.dials.Load() != maxSending || time.Since(began) != sendTime || r.failed.Load() != 100 {
+		if f.dials.Load() != maxSending || time.Since(began) != stepTime || r.failed.Load() != 100 {
 			t.Errorf("%d connections in %v: %+v", f.dials.Load(), time.Since(began), statusOf(r))
 		}
 	})

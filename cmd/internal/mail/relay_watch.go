@@ -56,7 +56,9 @@ func (r *Relay) probe(ctx context.Context) *failure {
 	turn, cancel := context.WithTimeout(ctx, turnTime)
 	defer cancel()
 	return r.crowd.run(turn, func() *failure {
-		return r.converse(ctx, probeTime, func(*relayConn) *failure { return nil })
+		ctx, cancel := context.WithTimeoutCause(ctx, probeTime, noAnswer(probeTime))
+		defer cancel()
+		return r.converse(ctx, func(*relayConn) *failure { return nil })
 	})
 }
 

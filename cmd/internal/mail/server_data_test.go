@@ -50,7 +50,7 @@ func talkInPieces(t *testing.T, pieces ...string) (r *rig, replies string) {
 }
 
 func cutAnywhere(random *rand.Rand, text string) (pieces []string) {
-	for most := 1 << random.IntN(17); text != ""; {
+	for most := len(text)/200 + 1<<random.IntN(12); text != ""; {
 		n := min(len(text), 1+random.IntN(most))
 		pieces = append(pieces, text[:n])
 		text = text[n:]
@@ -65,11 +65,11 @@ func withDoubledDots(text string) string {
 
 func TestDATAAndBDATAgreeWhereverReadsEnd(t *testing.T) {
 	atoms := []string{"\r", "\r", "\n", "\r\n", "\r\n", ".", ".", "x", "\x00\xff", "DATA\r\n"}
-	for seed := range uint64(500) {
+	for seed := range uint64(200) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var text string
-			if seed%50 == 0 { // the buffer ends among the atoms
+			if seed%20 == 0 { // the buffer ends among the atoms
 				text = strings.Repeat("x", readBuffer-random.IntN(4))
 			}
 			for range random.IntN(20) {

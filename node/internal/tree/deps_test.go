@@ -60,7 +60,7 @@ var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/
 	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
 	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
 	"actor/sqlite/internal/rewrite", "transport/web/internal/coding",
-	"actor/js/internal/cache/rules", "cmd/internal/mail/bounce"}
+	"actor/js/internal/cache/rules", "cmd/internal/mail/bounce", "cmd/internal/mail/transfer"}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",
