@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 
 	"github.com/ringfence/ringfence/actor/js/email"
 	"github.com/ringfence/ringfence/actor/js/engine"
@@ -13,7 +14,10 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
-var errEmailGone = engine.Throw("Error", "cannot use the message outside of its handler email")
+var (
+	errEmailGone     = engine.Throw("Error", "cannot use the message outside of its handler email")
+	errEmailDeferred = errors.New("the handler email was cut off, and its message is deferred")
+)
 
 // Email runs the handler email, and waits for its promises of waitUntil. It returns an
 // *email.Rejection after setReject, and for a failure that each delivery would repeat. Any other

@@ -1,6 +1,7 @@
 package js_test
 
 import (
+	"context"
 	"errors"
 	"net/url"
 	"strings"
@@ -59,6 +60,25 @@ func TestEmailIsAcknowledgedOnlyAfterAllItsWork(t *testing.T) {
 		} {
 			s.wantMail(c[0], c[1])
 		}
+		relay.takeOne(s.t)
+	})
+}
+
+func TestAHandlerThatIsCutOffSendsNothingBesideItsRepetition(t *testing.T) {
+	withMailSite(t, func(s site, relay *mailRelay) {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
+		defer cancel()
+		raw := strings.NewReader(mailThatRuns(`await request.forward("slow@b.test")`))
+		err := s.rt.Email(ctx, s.program, email.Incoming{From: "ann@b.test", To: "app@a.test",
+			Raw: raw, Size: raw.Size()})
+		if err == nil {
+			s.t.Error("the message was acknowledged")
+		}
+
+		// Any other end of a handler leaves its messages alone.
+		s.wantMail(`env.EMAIL.send({ ...draft, to: "slow@b.test" })
+			await scheduler.wait(9); throw new Error("broken")`, "deferred")
+		time.Sleep(2 * time.Minute)
 		relay.takeOne(s.t)
 	})
 }

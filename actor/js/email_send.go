@@ -111,7 +111,8 @@ func decodeDraft(text string, contents engine.Args) (d compose.Draft, err error)
 
 // relayEmail builds a message, and returns its ID once the relay has accepted it. It goes on when a
 // request ends, since an interruption would only make the outcome unknown. But an owner that has
-// lost its shard stops at once, as with fetch.
+// lost its shard stops at once, as with fetch. So does a handler that was cut off: the mail server
+// repeats its message, so the relay would get two copies.
 func (in *instance) relayEmail(chain compose.Chain,
 	build func(compose.Composer) (*compose.Result, error)) (string, error) {
 	cfg := &in.iso.rt.cfg
@@ -142,7 +143,7 @@ func (in *instance) relayEmail(chain compose.Chain,
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stop := context.AfterFunc(in.life, func() {
-		if context.Cause(in.life) == error(errDropped) {
+		if why := context.Cause(in.life); why == error(errDropped) || why == errEmailDeferred {
 			cancel()
 		}
 	})

@@ -21,15 +21,16 @@ import (
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/sleep"
 )
 
-// mailRelay refuses mail for some recipients, and takes a minute for slow@.
+// mailRelay refuses mail for some recipients, and takes a minute to reach slow@.
 type mailRelay struct {
 	mu   sync.Mutex
 	sent []email.Message
 }
 
-func (r *mailRelay) Send(_ context.Context, m email.Message) error {
+func (r *mailRelay) Send(ctx context.Context, m email.Message) error {
 	switch m.To[0] {
 	case "refused@b.test":
 		return &email.Error{Code: "E_DELIVERY_FAILED", Text: "no such user"}
@@ -41,7 +42,9 @@ func (r *mailRelay) Send(_ context.Context, m email.Message) error {
 	case "held@b.test":
 		return errors.New("the cluster is on hold")
 	case "slow@b.test":
-		time.Sleep(time.Minute)
+		if err := sleep.For(ctx, time.Minute); err != nil {
+			return err
+		}
 	}
 
 	r.mu.Lock()

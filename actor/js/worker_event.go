@@ -110,6 +110,9 @@ func (rt *Runtime) runEvent(ctx context.Context, p *program.Program, req *Reques
 	case err == nil:
 		out.Rejection = r.trigger.rejection
 	case ctx.Err() != nil || r.in.isBlameless(err):
+		if e.Email != nil {
+			r.in.end(errEmailDeferred)
+		}
 		r.in.end(errRequestEnded) // or it could go on beside its repetition
 		if ctx.Err() == nil && errors.Is(err, engine.ErrBroken) {
 			err = fmt.Errorf("other code has broken its isolate: %w", err)
