@@ -178,8 +178,9 @@ func (b *Bounces) screenBounce(ctx context.Context, m email.Incoming) (isTaken b
 	}
 
 	// A report that also names other recipients has news for the handler.
-	report := email.Bounce{Worker: worker, ID: r.ID, MessageID: r.MessageID(), Failed: r.Failed,
-		IsWithheld: true}
+	report := newBounce(r)
+	report.Worker = worker
+	report.IsWithheld = true
 	for _, f := range r.Failed {
 		if !b.repeats.add(worker, f.Recipient, time.Now()) {
 			report.IsWithheld = false
@@ -195,6 +196,14 @@ func (b *Bounces) screenBounce(ctx context.Context, m email.Incoming) (isTaken b
 		b.Cluster.ReportBounce(ctx, report)
 	}
 	return report.IsWithheld
+}
+
+func newBounce(r bounce.Report) email.Bounce {
+	b := email.Bounce{ID: r.ID, MessageID: r.MessageID()}
+	for _, f := range r.Failed {
+		b.Failed = append(b.Failed, email.Failure(f))
+	}
+	return b
 }
 
 // findForward recognizes the bounce of a forward without a valid signature: the forward left before
@@ -225,7 +234,7 @@ func (b *Bounces) takeBounce(ctx context.Context, m email.Incoming, to *signed) 
 	if err != nil {
 		return &deferral{noWorkers, err}
 	}
-	report := email.Bounce{ID: r.ID, MessageID: r.MessageID(), Failed: r.Failed}
+	report := newBounce(r)
 	for _, worker := range workers {
 		if to.key.IsFrom(to.Origin, worker) {
 			report.Worker = worker

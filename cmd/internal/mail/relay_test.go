@@ -41,12 +41,13 @@ func check(t *testing.T, err error) {
 
 // fakeRelay accepts everything, except as its replies say, and what breaks a rule of judgeText.
 type fakeRelay struct {
-	replies       sync.Map                 // by command; "" is the greeting, and "." the end of a message
-	delays        map[string]time.Duration // of the replies
+	replies       sync.Map // by command; "" is the greeting, and "." the end of a message
 	tls           *tls.Config
 	isImplicit    bool
 	dials, logins atomic.Int32
 	text          atomic.Value // of the last message
+
+	delays map[string]time.Duration // of the replies
 }
 
 func (f *fakeRelay) client(security Security) *Relay {

@@ -20,7 +20,8 @@ func TestTextThatLooksLikeBase64IsAttachedAsItIs(t *testing.T) {
 		"":                         {names, "hello", "invoice", "Hello World"},
 	} {
 		for _, text := range texts {
-			got, isLiteral := Attachment{Type: mediaType, Content: []byte(text), IsString: true}.decode()
+			a := Attachment{Type: mediaType, Content: []byte(text), IsString: true}
+			got, isLiteral := a.decode()
 			if string(got) != text || !isLiteral {
 				t.Errorf("%q as %q: got %q", text, mediaType, got)
 			}

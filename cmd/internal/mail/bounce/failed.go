@@ -6,9 +6,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/ringfence/ringfence/actor/js/email"
 )
+
+// Failed is a recipient that a message has not reached. Each field may be empty.
+type Failed struct {
+	Recipient string
+	Status    string // such as 5.2.2
+}
 
 // These read the fields of RFC 3464. Package mail would give up at a server's malformed diagnosis,
 // and lose the recipients after it.
@@ -35,9 +39,9 @@ func (r *Report) readStatus(body io.Reader) {
 
 func (r *Report) addFailed(recipient, status string) {
 	recipient = cut(strings.Trim(cleanLine(recipient), "<> "), maxAddress)
-	isSame := func(f email.Failure) bool { return f.Recipient == recipient }
+	isSame := func(f Failed) bool { return f.Recipient == recipient }
 	if len(r.Failed) < maxFailed && !slices.ContainsFunc(r.Failed, isSame) {
-		r.Failed = append(r.Failed, email.Failure{Recipient: recipient, Status: status})
+		r.Failed = append(r.Failed, Failed{Recipient: recipient, Status: status})
 	}
 }
 

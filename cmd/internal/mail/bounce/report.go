@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"unicode"
-
-	"github.com/ringfence/ringfence/actor/js/email"
 )
 
 // Bounds of what is read, and of what a Report keeps, in bytes.
@@ -40,8 +38,8 @@ const (
 // fields are short, and have no control characters. Each may be empty.
 type Report struct {
 	Kind   Kind
-	ID     string          // its own Message-ID
-	Failed []email.Failure // a Failure has at least one
+	ID     string   // its own Message-ID
+	Failed []Failed // a Failure has at least one
 
 	text        string   // for people
 	explanation []string // the first lines of text

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/ringfence/ringfence/actor/js/email"
 )
 
 const forwarded = "Received: by mx\nX-Loop: help@example.com\n\tteam@example.org\nSubject: Help\n"
@@ -52,7 +50,7 @@ func TestFailuresAreRead(t *testing.T) {
 		{qmailBounce, "", "550"},
 	} {
 		r := Read("", strings.NewReader(strings.ReplaceAll(c.text, "\n", "\r\n")))
-		first := email.Failure{Recipient: c.recipient, Status: c.status}
+		first := Failed{Recipient: c.recipient, Status: c.status}
 		hops := []Hop{{"help@example.com", "team@example.org"}}
 		if r.Kind != Failure || r.Failed[0] != first || !slices.Equal(r.Hops(), hops) {
 			t.Errorf("%.80q: got %+v", c.text, r)

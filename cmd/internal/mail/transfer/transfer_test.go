@@ -43,7 +43,8 @@ func convert(t *testing.T, raw string, o Offers) (string, Needs, error) {
 }
 
 func TestWhatTheRelayTakesKeepsItsBytes(t *testing.T) {
-	const parts = "Content-Type: multipart/mixed; boundary=b\r\n\r\nVorwört\r\n--b \r\n%s\r\n--b--\r\nü\r\n"
+	const parts = "Content-Type: multipart/mixed; boundary=b\r\n\r\n" +
+		"Vorwört\r\n--b \r\n%s\r\n--b--\r\nü\r\n"
 	for raw, needsUTF8 := range map[string]bool{
 		"Subject:  hi\r\n\tthere\r\n\r\n" + strings.Repeat("x", maxLine) + "\r\n": false,
 
@@ -102,7 +103,8 @@ func TestWhatHasNoOtherFormIsRefused(t *testing.T) {
 
 func TestLongFieldsAreFolded(t *testing.T) {
 	ids := strings.TrimSpace(strings.Repeat("<1234@example.org> ", 200))
-	got, _, _ := convert(t, "References: "+ids+"\nX-Word: "+strings.Repeat("ü", 1500)+"\n\n", modern)
+	word := strings.Repeat("ü", 1500)
+	got, _, _ := convert(t, "References: "+ids+"\nX-Word: "+word+"\n\n", modern)
 	m, err := mail.ReadMessage(strings.NewReader(got))
 	if err != nil || m.Header.Get("References") != ids ||
 		strings.Count(m.Header.Get("X-Word"), "ü") != 1500 {
@@ -203,8 +205,10 @@ func TestAnEncodedMessageSaysThatItIsMIME(t *testing.T) {
 
 func FuzzEveryRelayCanTakeTheResult(f *testing.F) {
 	long := strings.Repeat("x", 3000)
-	for _, raw := range []string{"", "ü", "\n" + long, long, strings.Repeat(" ", 3000), "a\rb\n\nü\r.",
-		"To: \"ü\" (ö) <a@ü>\nContent-Type: multipart/digest; boundary=b\n\n--b\n\nA: ü\n\nü\n--b--",
+	for _, raw := range []string{"", "ü", "\n" + long, long, strings.Repeat(" ", 3000),
+		"a\rb\n\nü\r.",
+		"To: \"ü\" (ö) <a@ü>\n\n",
+		"Content-Type: multipart/digest; boundary=b\n\n--b\n\nA: ü\n\nü\n--b--",
 		"Content-Type: multipart/mixed; boundary=b\n\n" + long,
 		"Content-Transfer-Encoding: quoted-printable\n\n" + strings.Repeat("=", 3000),
 		strings.Repeat("Content-Type: message/rfc822\n\n", 2*maxDepth) + long} {
