@@ -137,8 +137,9 @@ var (
 	addressFields = strings.Fields(`from sender reply-to to cc bcc return-path
 		disposition-notification-to mail-followup-to`)
 	textWord = regexp.MustCompile(`\S+`)
-	// addressWord matches a word of a name or comment, or an address.
-	addressWord = regexp.MustCompile(`("([^"\\]|\\.)*"|[^\s"(),:;<>])+`)
+	// addressWord matches a word of a name or comment, or an address. If it demanded the closing
+	// quote, each escaped one would begin another search to the end of the field.
+	addressWord = regexp.MustCompile(`("([^"\\]|\\.)*"?|[^\s"(),:;<>])+`)
 	quotedText  = regexp.MustCompile(`"([^"\\]|\\.)*"`)
 	quoting     = regexp.MustCompile(`\\(.)|"`)
 )
