@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/spf13/cobra"
 
@@ -41,7 +42,7 @@ func secretPutCommand(a *shell.App) *cobra.Command {
 	var f workerFlags
 	c := &cobra.Command{
 		Use:     "put NAME",
-		Short:   "Set a secret from standard input, without the trailing newline",
+		Short:   "Set a secret from standard input, without trailing white space",
 		Example: fmt.Sprintf("  %s secret put API_KEY < key.txt", a.Name),
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -93,7 +94,9 @@ func secretText(b []byte) (string, error) {
 	if err != nil {
 		return "", errors.New("it is not text in UTF-8 or UTF-16; encode other data with base64")
 	}
-	value := strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r")
+
+	// cmd.exe's `echo abc |` sends the space too, and no command would ever show it.
+	value := strings.TrimRightFunc(string(b), unicode.IsSpace)
 	if value == "" {
 		return "", errors.New("standard input is empty; to remove a secret, use secret delete")
 	}

@@ -198,7 +198,7 @@ func ReadEmailPassword(file string) (string, error) {
 		text = string(b)
 	}
 
-	text = strings.TrimRight(text, "\r\n")
+	text = strings.TrimRightFunc(text, unicode.IsSpace)
 	if text == "" || strings.ContainsFunc(text, unicode.IsControl) {
 		return "", errors.New("the user of --email-relay needs a password of one line; put it in " +
 			"--email-password-file or " + shell.EmailPasswordEnv)

@@ -46,7 +46,7 @@ func TestLMTPNeedsAPortThatCanBeBound(t *testing.T) {
 
 func TestSecretFilesAreReadAsEditorsSaveThem(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "secret")
-	for _, content := range []string{"pé\n", "\xef\xbb\xbfpé\r\n",
+	for _, content := range []string{"pé\n", "pé \r\n\r\n", "\xef\xbb\xbfpé\r\n",
 		"\xff\xfep\x00\xe9\x00\r\x00\n\x00", "\xfe\xff\x00p\x00\xe9"} {
 		if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 			t.Fatal(err)

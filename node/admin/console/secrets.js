@@ -47,7 +47,7 @@ export function secretsOf(worker, refresh) {
     if (known.includes(secret) && !confirm(`Replace ${secret}? Its value cannot be read back.`)) {
       return
     }
-    if (await send({name: secret, value: value.value.replace(/\n$/, '')}, `${secret} is set`)) {
+    if (await send({name: secret, value: value.value.trimEnd()}, `${secret} is set`)) {
       name.value = value.value = ''
     }
   }
