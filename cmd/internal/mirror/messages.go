@@ -39,6 +39,9 @@ func (r *round) copyMessages(from actor.ID) (err error) {
 		r.file.exec(`DELETE FROM _mirror_lines WHERE sender = ?`, sender)); err != nil {
 		return err
 	}
+	if isCopy, err := r.state.isHeldCopy(from); isCopy || err != nil {
+		return err
+	}
 
 	unreadable := post.Each(r.state, from, post.Number{}, func(m *post.Waiting) bool {
 		err = r.addStoredMessage(sender, m)

@@ -159,6 +159,26 @@ func TestExpiredObjectsAreAbsent(t *testing.T) {
 	}
 }
 
+func TestHeldCopiesAreAbsentUntilResumed(t *testing.T) {
+	s := newSite(t)
+	const sums = `SELECT sum(value), (SELECT sum(n) FROM "Account.t"),
+		(SELECT count(*) FROM _messages), (SELECT count(*) FROM _objects WHERE NOT deleted)
+		FROM "Account._plain"`
+	for _, object := range []string{"Account/ann", "Account/ann-before"} {
+		s.put(object, "balance", 5)
+		s.putDatabase(object, `CREATE TABLE t (n); INSERT INTO t VALUES (7)`)
+		s.commit(object, newMessage("Other/b", 1).Writes(parseID(object), 1)...)
+	}
+	s.commit("Account/ann", shard.Hold{Since: 1}.Write("Account", "ann"))
+
+	held := shard.Hold{Since: 1, Copy: true}
+	for _, h := range []shard.Hold{held, {}, held, {Resumed: true}} {
+		s.commit("Account/ann-before", h.Write("Account", "ann-before"))
+		s.update()
+		s.want(sums, map[bool]string{true: "5|7|1|1", false: "10|14|2|2"}[h.Copy])
+	}
+}
+
 func newMessage(to string, amount int) *post.Message {
 	arg, _ := actor.Marshal(amount)
 	return &post.Message{To: parseID(to), Method: "Deposit", Arg: arg}

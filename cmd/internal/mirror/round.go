@@ -59,6 +59,9 @@ func (r *round) run(all bool) (err error) {
 }
 
 func (r *round) copyTouched() error {
+	if err := r.state.noteHeldCopies(); err != nil {
+		return err
+	}
 	if err := r.state.noteExpiries(r.file.time.UnixMilli(), r.next.time.UnixMilli()); err != nil {
 		return err
 	}
@@ -248,6 +251,12 @@ func (r *round) readStateRow(id actor.ID) (row objectRow, _ error) {
 	if expired, err := r.state.hasExpired(id, r.next.time.UnixMilli()); err != nil {
 		return row, fmt.Errorf("cannot read the expiry of %v: %w", id, err)
 	} else if expired {
+		return row, nil
+	}
+	if isCopy, err := r.state.isHeldCopy(id); err != nil {
+		return row, err
+	} else if isCopy {
+		r.note("%v is left out until you resume it: it is a copy from rewind --as", id)
 		return row, nil
 	}
 	if row.isAlias, err = r.isAlias(id); row.isAlias || err != nil {

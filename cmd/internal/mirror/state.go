@@ -69,6 +69,8 @@ type state struct {
 
 	reloading []ring.ShardID // in this round
 	lastNote  []byte
+
+	hasNotedCopies bool
 }
 
 // pebbleBatch is a *pebble.Batch.

@@ -79,7 +79,8 @@ func findTouch(w *shard.Write) (id actor.ID, t touch, name []byte) {
 		return actor.ID{Class: class, Key: key}, touchWhole, nil
 	}
 	if class, key, ok := shard.ParseHoldKey(w.Key); ok {
-		return actor.ID{Class: class, Key: key}, touchRow, nil // a held object does not expire
+		// A held object does not expire, and a held copy is left out.
+		return actor.ID{Class: class, Key: key}, touchRow | touchMessages, nil
 	}
 
 	class, key, name, ok := shard.ParseObject(w.Key)
