@@ -1,8 +1,9 @@
 package wrangler
 
-// warnOfObservability says at a deployment what is not kept, and where it goes instead.
+// warnOfObservability says at a Worker's first deployment what is not kept, and where it goes
+// instead. Wrangler's templates enable the setting, so a lasting warning would hide real ones.
 func (p *Project) warnOfObservability(v *value) {
-	if !p.o.Deploys {
+	if !p.o.Deploys || p.o.Deployed != nil && p.o.Deployed.Workers[p.Name] != nil {
 		return
 	}
 

@@ -87,6 +87,7 @@ later one fails.`,
 		},
 	}
 	f.addProject(c)
+	f.AddDeployPlace(c)
 	f.addUpdate(c)
 	f.addEmail(c)
 	f.addMessage(c)
@@ -95,7 +96,7 @@ later one fails.`,
 	c.Flags().StringVar(&f.percent, "percent", "100",
 		"`percentage` of objects and requests that get the new version, 0 to 100")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false,
-		"bundle and check the project; only with --server or --context, also replay runs")
+		"bundle and check the project; only if a flag names the cluster, also replay runs")
 	c.Flags().BoolVar(&f.options.AllowMissing, "allow-missing", false,
 		"deploy even if the project needs unsupported features, whose bindings are then "+
 			"undefined, or a script_name that is not deployed")
@@ -151,7 +152,7 @@ later one fails.`,
 // bindings depend on the answer. The connection ends here, so that --timeout does not count the
 // build.
 func (f *deployFlags) readDeployed(c *cobra.Command) error {
-	if f.dryRun && !c.Flags().Changed("server") && !c.Flags().Changed("context") {
+	if f.dryRun && !namesCluster(c) {
 		return nil
 	}
 	ctx, cl, done, err := f.Dial(c, client.Options{})
@@ -164,6 +165,10 @@ func (f *deployFlags) readDeployed(c *cobra.Command) error {
 		return err
 	}
 	return nil // the deployment meets a refusal too, and explains it better
+}
+
+func namesCluster(c *cobra.Command) bool {
+	return shell.NamesCluster(c) || c.Flags().Changed("local") || c.Flags().Changed("remote")
 }
 
 // prepareParts takes all steps that may refuse a deployment before the first one changes anything.
@@ -345,6 +350,7 @@ run would break. --yes skips that check.`,
 		Args:    shell.Between(0, 1),
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	f.addMessage(c)
 	c.Flags().BoolVar(&yes, "yes", false, "do not check the unfinished runs of workflows")
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -34,8 +34,7 @@ func (f *deployFlags) checkRuns(a *shell.App, c *cobra.Command, parts []*part) e
 		return !slices.ContainsFunc(p.Upload.External, binding.Binding.DeclaresWorkflow) &&
 			(table == nil || !runcheck.HasWorkflows(table.Workers[p.Upload.Worker]))
 	})
-	namesCluster := c.Flags().Changed("server") || c.Flags().Changed("context")
-	if len(parts) == 0 || f.project.Preview != "" || f.dryRun && !namesCluster {
+	if len(parts) == 0 || f.project.Preview != "" || f.dryRun && !namesCluster(c) {
 		return nil
 	}
 

@@ -36,6 +36,7 @@ Without --name or a Wrangler file, the command lists all Workers.`,
 		Args:    shell.Exactly(0),
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		if err := f.findName(c, hook.FindProject() == "."); err != nil {
 			return err

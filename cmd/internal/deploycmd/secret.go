@@ -47,6 +47,7 @@ func secretPutCommand(a *shell.App) *cobra.Command {
 		Args:    cobra.ArbitraryArgs,
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	f.addMessage(c)
 	f.addPreview(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -112,6 +113,7 @@ func secretDeleteCommand(a *shell.App) *cobra.Command {
 		Args:    shell.Exactly(1),
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	f.addMessage(c)
 	f.addPreview(c)
 	c.RunE = func(c *cobra.Command, args []string) error {
@@ -139,6 +141,7 @@ func secretListCommand(a *shell.App) *cobra.Command {
 		Args:    shell.Exactly(0),
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		ctx, cl, done, err := f.dialFor(c)
 		if err != nil {

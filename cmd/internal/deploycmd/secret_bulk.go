@@ -31,6 +31,7 @@ that the file does not name are kept.`,
 		Args:    shell.Between(0, 1),
 	}
 	f.addName(c)
+	f.AddDeployPlace(c)
 	f.addMessage(c)
 	f.addPreview(c)
 	c.RunE = func(c *cobra.Command, args []string) error {

@@ -35,6 +35,7 @@ A deployer may delete the data only of previews. --preview limits an admin too.`
 		Args:    shell.Exactly(1),
 	}
 	f.AddServers(c)
+	f.AddDeployPlace(c)
 	c.Flags().DurationVar(&f.Timeout, "timeout", shell.WorkerTime, "time limit for the command")
 	c.Flags().BoolVar(&f.asJSON, "json", false, "print JSON")
 	c.Flags().BoolVar(&deleteData, "delete-data", false,

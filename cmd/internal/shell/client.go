@@ -160,6 +160,9 @@ func (f *ClientFlags) Connect(ctx context.Context, opts client.Options) (*client
 		return nil, fmt.Errorf("%w%s", err, adviseContext(c))
 	case f.login == nil:
 		l.announce(c, cl)
+		if f.place != nil {
+			f.place.announce(c, l)
+		}
 	}
 	f.login = &l
 	return cl, nil

@@ -2,6 +2,8 @@ package shell
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,6 +18,8 @@ type Place struct {
 	// findsDev makes Local mean the directory's dev at any address. The commands on stores promise
 	// the default address.
 	findsDev bool
+	// deploys makes the login win over a running dev, which deploys by itself.
+	deploys bool
 }
 
 // AddPlace adds --local and --remote, which Connect applies.
@@ -26,6 +30,28 @@ func (f *ClientFlags) AddPlace(c *cobra.Command) {
 			"variable names a cluster")
 	c.Flags().BoolVar(&f.place.Remote, "remote", false,
 		"use this directory's login; fail unless a login, flag or variable names the cluster")
+}
+
+// AddDeployPlace is AddPlace for a command that changes deployments. Connect then also names a
+// cluster that it reaches without a token.
+func (f *ClientFlags) AddDeployPlace(c *cobra.Command) {
+	f.AddPlace(c)
+	f.place.deploys = true
+}
+
+// announce says where a deployment goes, unless a flag has the address. It may be a forgotten dev.
+func (p Place) announce(c *cobra.Command, l Login) {
+	if !p.deploys || l.Token != "" || c.Flags().Changed("server") {
+		return
+	}
+
+	source, addrs := "the cluster on this machine", strings.Join(l.Servers, ",")
+	if dev := contexts.FindDev(); slices.Contains(l.Servers, dev) {
+		source, addrs = "this directory's dev", dev
+	} else if !p.Local && Setting(ServerEnv) != "" {
+		source = ServerEnv
+	}
+	fmt.Fprintf(c.ErrOrStderr(), "Using %s: %s.\n", source, cli.OnLine(addrs))
 }
 
 func (p Place) localAddr() string {
@@ -60,7 +86,7 @@ func (f *ClientFlags) ApplyPlace(c *cobra.Command, p Place) error {
 		if !c.Flags().Changed("tls") {
 			f.TLS = ""
 		}
-	case !p.Local && !p.Remote:
+	case !p.Local && !p.Remote && !p.deploys:
 		return f.checkAmbiguous(c, p)
 	}
 	return nil
