@@ -3,10 +3,13 @@ import { Codec, FINISH, NO_FLUSH } from "./codec.js"
 import { bytesOf, concat, encode, isBufferSource } from "./encoding.js"
 import { flags } from "./flags.js"
 import { defer } from "./streams-promise.js"
+import { Queue } from "./streams-queue.js"
 import { allowByob, ReadableStream, sourceOf } from "./streams-readable.js"
 import { TransformStream } from "./streams-transform.js"
 import { WritableStream } from "./streams-writable.js"
 import { expose } from "./webidl.js"
+
+/** @typedef {{ output: Generator<ArrayBuffer, void>, last: boolean }} Input */
 
 /** How many bytes of output are made before anybody reads them. */
 const READ_AHEAD = 256 << 10
@@ -25,9 +28,8 @@ const WRITE_AHEAD = 16 << 20
  */
 class Pump {
   #codec
-  /** @type {{ output: Generator<ArrayBuffer, void>, size: number, last: boolean }[]} */
-  #queue = []
-  #queued = 0
+  /** @type {Queue<Input>} */
+  #queue = new Queue()
   /** Output that is not enqueued yet. @type {Uint8Array | undefined} */
   #output
   /** How many bytes may be queued before a write waits. */
@@ -55,7 +57,7 @@ class Pump {
     this.readable = new ReadableStream({
       start: (/** @type {any} */ controller) => { this.#reads = controller },
       pull: () => {
-        if (this.#queue.length > 0) this.#allowance = Math.min(this.#allowance, WRITE_AHEAD)
+        if (this.#queue.first) this.#allowance = Math.min(this.#allowance, WRITE_AHEAD)
         this.#advance()
       },
       cancel: fail,
@@ -79,15 +81,14 @@ class Pump {
     if (typeof chunk === "string" || isBufferSource(chunk)) {
       const bytes = typeof chunk === "string" ? encode(chunk) : bytesOf(chunk).slice()
       const output = this.#codec.run(bytes, last ? FINISH : NO_FLUSH)
-      this.#queue.push({ output, size: bytes.length, last })
-      this.#queued += bytes.length
+      this.#queue.push({ output, last }, bytes.length)
       this.#advance()
     } else {
       this.#fail(new TypeError("This TransformStream is being used as a byte stream, but " +
         "received an object of non-ArrayBuffer/ArrayBufferView type on its writable side."))
     }
     if (this.#failure) throw this.#failure.reason
-    const waits = this.#queued > (this.readable.locked ? this.#allowance :
+    const waits = this.#queue.total > (this.readable.locked ? this.#allowance :
       Math.max(this.#allowance, WRITE_AHEAD)) // a program may await a pipe, and then read
     return waits ? (this.#waiting = defer()).promise : undefined
   }
@@ -97,16 +98,19 @@ class Pump {
     this.#advancing = true
     try {
       this.#deliverOutput(false)
-      while (this.#queue.length > 0 && this.#reads.desiredSize > 0) this.#makePiece()
-      if (this.#queued <= this.#allowance) this.#waiting?.resolve()
+      while (this.#queue.first && this.#reads.desiredSize > 0) {
+        this.#makePiece(this.#queue.first.value)
+      }
+      if (this.#queue.total <= this.#allowance) this.#waiting?.resolve()
     } catch (error) {
       this.#fail(error)
     }
     this.#advancing = false
   }
 
-  #makePiece() {
-    const { output, size, last } = this.#queue[0], { value } = output.next()
+  /** @param {Input} input the first of the queue */
+  #makePiece({ output, last }) {
+    const { value } = output.next()
     this.#checkData()
     if (value) {
       const piece = new Uint8Array(value)
@@ -114,7 +118,6 @@ class Pump {
       return this.#deliverOutput(false)
     }
     this.#queue.shift()
-    this.#queued -= size
     this.#deliverOutput(last)
     if (last) this.#reads.close()
   }
@@ -144,7 +147,7 @@ class Pump {
   /** @param {unknown} reason */
   #fail(reason) {
     this.#failure ??= { reason }
-    this.#queue = []
+    this.#queue.clear()
     this.#codec.close()
     this.#reads.error(reason)
     this.#writes.error(reason)

@@ -11,11 +11,12 @@ import { badArgument, constants, expose, isObject } from "./webidl.js"
  * @typedef {{capture?: boolean, once?: boolean, passive?: boolean, signal?: Signal}} Options
  * @typedef {object} Listener
  * @property {Callback} callback
- * @property {boolean} capture
+ * @property {object} key see keyOf
+ * @property {number} number grows with each listener that is added
  * @property {boolean} once
- * @property {boolean} removed
  * @property {Signal} [signal]
  * @property {() => void} [onAbort] listens to signal
+ * @typedef {Map<unknown, Listener>} Listeners those of one type by their keys, the oldest first
  */
 
 // The bits of an event's state.
@@ -28,8 +29,23 @@ const STOPPED = 64, STOPPED_AT_ONCE = 128
  */
 export let trusted
 
-/** @type {(event: Event, target: EventTarget, handler: unknown, list?: Listener[]) => boolean} */
+/** @type {(event: Event, target: EventTarget, handler: unknown, list?: Listeners) => boolean} */
 let dispatch
+
+let lastNumber = 0
+
+/** @type {WeakMap<object, object>} */
+const captureKeys = new WeakMap()
+
+/**
+ * Returns the key of a listener. A callback may listen twice: with capture, and without.
+ * @param {object} callback @param {unknown} capture
+ */
+function keyOf(callback, capture) {
+  if (!capture) return callback
+  if (!captureKeys.has(callback)) captureKeys.set(callback, {})
+  return /** @type {object} */ (captureKeys.get(callback))
+}
 
 export class Event {
   #type
@@ -103,13 +119,13 @@ export class Event {
         if (typeof handler === "function" && invoke(handler, target, event) === true) {
           event.preventDefault()
         }
-        // A listener that is added meanwhile stands behind count.
-        for (let i = 0, count = list?.length ?? 0; list && i < count; i++) {
-          if (event.#state & STOPPED_AT_ONCE) break
-          const listener = list[i], callback = listener.callback
-          if (listener.removed || listener.signal?.aborted) continue
+        // The iterator skips a listener that is removed meanwhile, but would reach a new one.
+        const last = lastNumber
+        for (const listener of list?.values() ?? []) {
+          if (event.#state & STOPPED_AT_ONCE || listener.number > last) break
+          if (listener.signal?.aborted) continue
           if (listener.once) remove(target, event.#type, listener)
-          if (invoke(callback, target, event) === true) event.preventDefault()
+          if (invoke(listener.callback, target, event) === true) event.preventDefault()
         }
       } finally {
         event.#state &= ~(DISPATCHING | STOPPED | STOPPED_AT_ONCE)
@@ -146,10 +162,7 @@ export let managesHandler
 
 /** As in workerd, every target has on-properties: onping hears "ping" before the listeners do. */
 export class EventTarget {
-  /**
-   * Removing a listener replaces its list, because a dispatch may be going through it.
-   * @type {Map<string, Listener[]> | undefined}
-   */
+  /** @type {Map<string, Listeners> | undefined} */
   #listeners
   /** @type {string | undefined} */
   #managed
@@ -171,12 +184,14 @@ export class EventTarget {
     if (!isObject(callback)) {
       throw badArgument("EventTarget", "addEventListener", 2, "function or HandlerObject")
     }
-    if (this.#find(type, callback, !!capture)) return
+
+    const key = keyOf(callback, capture)
+    let list = (this.#listeners ??= new Map()).get(type)
+    if (list?.has(key)) return
+    if (!list) this.#listeners.set(type, list = new Map())
     /** @type {Listener} */
-    const listener = { callback, capture: !!capture, once: !!once, removed: false, signal }
-    const list = (this.#listeners ??= new Map()).get(type)
-    if (list) list.push(listener)
-    else this.#listeners.set(type, [listener])
+    const listener = { callback, key, number: ++lastNumber, once: !!once, signal }
+    list.set(key, listener)
     signal?.addEventListener("abort", listener.onAbort = () => remove(this, type, listener))
   }
 
@@ -187,7 +202,9 @@ export class EventTarget {
    */
   removeEventListener(type, callback, options = undefined) {
     type = `${type}`
-    const listener = this.#find(type, callback, !!(isObject(options) ? options.capture : options))
+    const capture = isObject(options) ? options.capture : options
+    if (!isObject(callback)) return
+    const listener = this.#listeners?.get(type)?.get(keyOf(callback, capture))
     if (listener) remove(this, type, listener)
   }
 
@@ -199,22 +216,12 @@ export class EventTarget {
     return dispatch(event, this, handler, this.#listeners?.get(type))
   }
 
-  /**
-   * @param {string} type
-   * @param {unknown} callback
-   * @param {boolean} capture
-   */
-  #find(type, callback, capture) {
-    return this.#listeners?.get(type)?.find((l) => l.callback === callback && l.capture === capture)
-  }
-
   static {
     remove = (target, type, listener) => {
-      listener.removed = true
       listener.signal?.removeEventListener("abort", listener.onAbort)
-      const rest = target.#listeners?.get(type)?.filter((other) => other !== listener)
-      if (rest?.length) target.#listeners?.set(type, rest)
-      else target.#listeners?.delete(type)
+      const list = target.#listeners?.get(type)
+      if (list?.get(listener.key) === listener) list.delete(listener.key)
+      if (list?.size === 0) target.#listeners?.delete(type)
     }
     managesHandler = (target, type) => {
       target.#managed = type

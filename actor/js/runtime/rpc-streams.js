@@ -4,6 +4,7 @@ import { current, host } from "./host.js"
 import { dispose } from "./language.js"
 import { Batch, BATCH_CHUNKS, batchBytes, unpackBatch } from "./rpc-batch.js"
 import { defer, ignore } from "./streams-promise.js"
+import { Queue } from "./streams-queue.js"
 import { sourceOf } from "./streams-readable.js"
 import { Reader } from "./streams-source.js"
 import { ReadableStream, WritableStream } from "./streams.js"
@@ -51,8 +52,8 @@ class Outflow {
   #handle
   #batch = new Batch()
   #sent = 0
-  /** The chunks in the stream's queue. @type {unknown[]} */
-  #queue = []
+  /** The chunks in the stream's queue. @type {Queue<unknown>} */
+  #queue = new Queue()
 
   /** @param {Handle} handle */
   constructor(handle) { this.#handle = handle }
@@ -81,7 +82,7 @@ class Outflow {
 
     batch.add(chunk)
     const hasRoom = batch.parts.length < BATCH_CHUNKS && batch.size < batchBytes(this.#sent)
-    return hasRoom && this.#queue.length > 0 ? undefined : this.#flush()
+    return hasRoom && this.#queue.first ? undefined : this.#flush()
   }
 
   /** @param {unknown} chunk */

@@ -1,6 +1,7 @@
 // The Socket of cloudflare:sockets.
 import { ReadableStream, WritableStream } from "./streams.js"
 import { defer, ignore } from "./streams-promise.js"
+import { Queue } from "./streams-queue.js"
 import { allowByob } from "./streams-readable.js"
 import { sinkOf } from "./streams-writable.js"
 import { Connection, TCPError, joinPEM } from "./tcp.js"
@@ -67,8 +68,8 @@ class Socket {
     allowByob(this.#readable)
     // The connection gets each chunk when write is called, and not when its turn comes. So close
     // and startTls follow all earlier writes, and each passes the gate of the event that made it.
-    /** @type {Promise<unknown>[]} */
-    const results = []
+    /** @type {Queue<Promise<unknown>>} */
+    const results = new Queue()
     this.#writable = new WritableStream({
       start: (/** @type {any} */ controller) => {
         this.#sink = controller

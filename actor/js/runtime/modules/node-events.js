@@ -2,6 +2,7 @@
 import { host, unsupported } from "../host.js"
 import { inspect } from "../inspect.js"
 import { nextTick, process } from "../process.js"
+import { Queue } from "../streams-queue.js"
 import { abortError, checkType, nodeError, outOfRange, wrongType } from "./node-errors.js"
 
 /** @typedef {import("./node-errors.js").Fn} Fn */
@@ -34,6 +35,43 @@ function clearEvents(emitter) {
 /** Returns a copy. @param {any} emitter @param {PropertyKey} name @returns {any[]} */
 const listListeners = (emitter, name) => [].concat(emitter._events?.[name] ?? [])
 
+// The lists of _events stay arrays, because libraries read them. Removing a function takes its last
+// entry. So without a tally, each of many waiters that leave in their order would scan the list.
+
+/** Counts the entries of each function in a long list. @type {WeakMap<Fn[], Map<Fn, number>>} */
+const tallies = new WeakMap()
+const LONG_LIST = 32
+
+/** @param {Map<Fn, number>} tally @param {any} entry @param {number} change */
+function tallyEntry(tally, entry, change) {
+  for (const f of entry.listener ? [entry, entry.listener] : [entry]) {
+    const count = (tally.get(f) ?? 0) + change
+    if (count > 0) tally.set(f, count)
+    else tally.delete(f)
+  }
+}
+
+/** Removes the last entry of a function, and reports if it had one. @type {Fn} */
+function removeEntry(/** @type {any[]} */ list, listener) {
+  let tally = tallies.get(list)
+  if (!tally && list.length > LONG_LIST) {
+    tallies.set(list, tally = new Map())
+    for (const entry of list) tallyEntry(tally, entry, 1)
+  }
+
+  const matches = (/** @type {any} */ f) => f === listener || f.listener === listener
+  let at = -1
+  if (tally?.get(listener) === 1 && list.length > 1 && !matches(list.at(-1))) {
+    at = matches(list[0]) ? 0 : list.indexOf(listener)
+  }
+  if (at < 0) at = list.findLastIndex(matches)
+  if (at < 0) return false
+
+  const entry = at === 0 ? list.shift() : list.splice(at, 1)[0] // shift is far faster
+  if (tally) tallyEntry(tally, entry, -1)
+  return true
+}
+
 /** @param {any} emitter @param {PropertyKey} name @param {any} listener */
 function addListener(emitter, name, listener, first = false) {
   checkType(listener, "listener", "function")
@@ -46,7 +84,8 @@ function addListener(emitter, name, listener, first = false) {
     return emitter
   }
   const list = typeof events[name] === "function" ? events[name] = [events[name]] : events[name]
-  const count = first ? list.unshift(listener) : list.push(listener)
+  const count = first ? list.unshift(listener) : list.push(listener), tally = tallies.get(list)
+  if (tally) tallyEntry(tally, listener, 1)
   if (count > (getMaxListeners(emitter) || Infinity) && !warned.has(list)) {
     warned.add(list)
     process.emitWarning(`Possible EventEmitter memory leak detected. ${count} ${String(name)} ` +
@@ -102,9 +141,7 @@ const methods = {
     const found = this._events?.[name] ?? []
     /** @type {any[]} */
     const list = typeof found === "function" ? [found] : found
-    const at = list.findLastIndex((f) => f === listener || f.listener === listener)
-    if (at < 0) return this
-    list.splice(at, 1)
+    if (!removeEntry(list, listener)) return this
     if (list.length === 1) this._events[name] = list[0]
     if (list.length === 0) {
       delete this._events[name]
@@ -145,7 +182,9 @@ const methods = {
   listeners(name) { return listListeners(this, name).map((f) => f.listener ?? f) },
   rawListeners(name) { return listListeners(this, name) },
   listenerCount(name, only) {
-    const all = listListeners(this, name)
+    const found = this._events?.[name] ?? []
+    /** @type {any[]} */
+    const all = typeof found === "function" ? [found] : found
     return (only ? all.filter((f) => f === only || f.listener === only) : all).length
   },
   eventNames() { return Reflect.ownKeys(this._events ?? {}) },
@@ -169,7 +208,8 @@ export function setMaxListeners(n = EventEmitter.defaultMaxListeners, ...targets
 }
 
 /** @type {Fn} */
-export const listenerCount = (emitter, name) => getEventListeners(emitter, name).length
+export const listenerCount = (emitter, name) => typeof emitter?.listenerCount === "function"
+  ? emitter.listenerCount(name) : getEventListeners(emitter, name).length
 
 /** @param {any} emitter @param {PropertyKey} name */
 export function getEventListeners(emitter, name) {
@@ -218,17 +258,17 @@ export const once = (emitter, name, options = {}) => new Promise((resolve, rejec
 /** @param {any} emitter @param {unknown} name @param {any} options */
 export function on(emitter, name, options = {}) {
   const { signal, close = [], highWaterMark = Infinity, lowWaterMark = 1 } = options
-  /** Each returns the result of a call of next. @type {(() => unknown)[]} */
-  const results = []
-  /** @type {Fn[]} */
-  const readers = []
+  /** Each returns the result of a call of next. @type {Queue<() => unknown>} */
+  const results = new Queue()
+  /** @type {Queue<Fn>} */
+  const readers = new Queue()
   let ended = false, paused = false
   const deliver = (/** @type {() => unknown} */ result) =>
-    readers.length > 0 ? readers.shift()?.(result()) : results.push(result)
+    readers.first ? readers.shift()(result()) : results.push(result, 1)
   const end = async () => {
     ended = true
     for (const stop of stops.splice(0)) stop()
-    for (const resolve of readers.splice(0)) resolve({ value: undefined, done: true })
+    while (readers.first) readers.shift()({ value: undefined, done: true })
     return { value: undefined, done: true }
   }
   const fail = (/** @type {unknown} */ error) => {
@@ -237,16 +277,16 @@ export function on(emitter, name, options = {}) {
   }
   const stops = watchEvent(emitter, name, signal, (value) => {
     deliver(() => ({ value, done: false }))
-    if (paused || results.length <= highWaterMark) return
+    if (paused || results.total <= highWaterMark) return
     paused = true
     emitter.pause()
   }, fail)
   for (const closing of close) stops.push(listen(emitter, closing, end))
   return {
     next() {
+      if (!results.first) return ended ? end() : new Promise((resolve) => readers.push(resolve))
       const result = results.shift()
-      if (!result) return ended ? end() : new Promise((resolve) => readers.push(resolve))
-      if (paused && results.length < lowWaterMark) {
+      if (paused && results.total < lowWaterMark) {
         paused = false
         emitter.resume()
       }

@@ -37,6 +37,38 @@ test("changes during a dispatch", () => {
   is(log, ["last"])
 })
 
+test("order of listeners", () => {
+  const log = [], target = new EventTarget(), a = () => void log.push("a")
+  const moves = () => {
+    target.removeEventListener("x", a)
+    target.addEventListener("x", a)
+  }
+  target.addEventListener("x", a, true)
+  target.addEventListener("x", () => void log.push("b"))
+  target.addEventListener("x", moves, { once: true })
+  target.addEventListener("x", a)
+  target.addEventListener("x", a, { capture: true })
+  target.removeEventListener("x", null, true)
+  target.dispatchEvent(new Event("x"))
+  target.dispatchEvent(new Event("x"))
+  target.removeEventListener("x", a, true)
+  target.dispatchEvent(new Event("x"))
+  is(log.join(""), "ab" + "aba" + "ba")
+})
+
+// In quadratic time, this exceeds the CPU limit many times over.
+test("many listeners", () => {
+  const target = new EventTarget(), stop = new AbortController()
+  let heard = 0
+  const all = Array.from({ length: 40_000 }, () => () => void heard++)
+  for (const f of all) target.addEventListener("x", f, { signal: stop.signal })
+  for (const f of all.slice(0, 30_000)) target.removeEventListener("x", f)
+  target.dispatchEvent(new Event("x"))
+  stop.abort()
+  target.dispatchEvent(new Event("x"))
+  is(heard, 10_000)
+})
+
 test("cancel, stop and throw", async () => {
   const target = new EventTarget()
   target.addEventListener("x", (e) => e.preventDefault())

@@ -99,6 +99,26 @@ test("EventEmitter serves old and new code", async () => {
   is(await thrown(() => e.emit("error", new Error("lost"))), "Error: lost")
 })
 
+test("EventEmitter removes the last entry, also from a long list", () => {
+  for (const others of [1, 100]) {
+    const e = new EventEmitter().setMaxListeners(0), log = []
+    const [a, b, c] = [..."abc"].map((name) => () => log.push(name))
+    e.on("x", c).on("x", a).on("x", b)
+    for (let i = 0; i < others; i++) e.on("x", () => {})
+    e.off("x", c).once("x", a).on("x", b).on("x", () => {})
+    e.off("x", a).off("x", b).off("x", c).emit("x")
+    is([log.join(""), e.listenerCount("x")], ["ab", others + 3])
+  }
+})
+
+// In quadratic time, this exceeds the CPU limit.
+test("many waiters leave an EventEmitter", async () => {
+  const e = new EventEmitter().setMaxListeners(0)
+  const waiters = Array.from({ length: 20_000 }, () => once(e, "x"))
+  e.emit("x", 1)
+  is([await waiters.at(-1), e.eventNames()], [[1], []])
+})
+
 test("a hash is a stream without node:stream", async () => {
   const md5 = () => createHash("md5"), sum = md5().update("a").digest(), heard = []
   is(md5().end("a").read(), sum)
