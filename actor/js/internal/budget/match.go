@@ -1,6 +1,9 @@
 package budget
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Match has the stack of a regular expression, which grows while the match runs. It is not safe
 // for concurrent use.
@@ -14,14 +17,24 @@ type Match struct {
 	turn      *Turn
 }
 
+// maxStack bounds one stack, however large the budget is. The default budget is a third of the
+// machine's memory, which other processes may be using. It suffices for 30 million characters.
+const maxStack = 1 << 30
+
+var errLargeStack = errors.New("the stack of a regular expression exceeds 1 GiB")
+
 var matchLane = Lane{Use: "matches", Size: 1}
 
 // Match returns a Match without memory. In its turn, it may exceed Room by up to overdraft.
 func (b *Budget) Match(overdraft int) Match { return Match{budget: b, overdraft: overdraft} }
 
 // Grow charges the stack as n bytes. It returns ErrFull if there is no room, or if its turn has not
-// come after MaxWait or at the end of ctx. The earlier charge then stays.
+// come after MaxWait or at the end of ctx. After an error the earlier charge stays.
 func (m *Match) Grow(ctx context.Context, n int) error {
+	if n > maxStack {
+		return errLargeStack
+	}
+
 	b := m.budget
 	if m.turn == nil {
 		if m.growShared(n) {

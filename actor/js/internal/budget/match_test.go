@@ -3,6 +3,7 @@ package budget
 import (
 	"errors"
 	"log/slog"
+	"math"
 	"testing"
 	"testing/synctest"
 )
@@ -52,4 +53,17 @@ func TestLargeMatchesTakeTurnsAndBurdenNobody(t *testing.T) {
 			t.Errorf("%+v is left", l)
 		}
 	})
+}
+
+func TestOneMatchIsBoundedInAnyBudget(t *testing.T) {
+	b := New(math.MaxInt/2, slog.New(slog.DiscardHandler))
+	m := b.Match(0)
+	defer m.End()
+	if err := m.Grow(t.Context(), maxStack); err != nil {
+		t.Error(err)
+	}
+	if err := m.Grow(t.Context(), maxStack+1); err == nil || b.Usage().Refused > 0 {
+		t.Errorf("got %v and %d refusals, for which doctor would advise a larger budget", err,
+			b.Usage().Refused)
+	}
 }
