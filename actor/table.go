@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"go/token"
 	"reflect"
+
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // Handler is one method in the table of [DefineTable].
@@ -49,15 +51,21 @@ func DefineTable[T any](name string, newT func(context.Context, *State) (T, erro
 			return h.Call(ctx, object.(T), method, e, arg)
 		}
 		methods = append(methods, &Method{Name: method, Arg: anyType, Result: anyType, class: name,
-			handler: &handler{call, h.Argument, h.Result}})
+			handler: &handler{call: call, argument: h.Argument, result: h.Result}})
 	}
-	return define(name, newT, methods, errors.Join(errs...), opts)
+
+	class := define(name, newT, methods, errors.Join(errs...), opts)
+	for _, m := range methods {
+		m.handler.takesSeveral = class.Options().Family != nil
+	}
+	return class
 }
 
 // handler is a Handler without its type.
 type handler struct {
 	call             func(context.Context, any, string, Encoding, []byte) ([]byte, error)
 	argument, result json.RawMessage
+	takesSeveral     bool // see codec.JoinArguments
 }
 
 var anyType = reflect.TypeFor[any]()
@@ -86,12 +94,20 @@ func (m *Method) keepEncoded(e Encoding, b []byte,
 	if e == EncodingNone || len(b) == 0 {
 		return arg, nil
 	}
-	err := checkEncoded(e, b)
-	if err == nil && skim != nil {
-		err = skim(e, anyType, b)
+
+	values := [][]byte{b}
+	if several := codec.SplitArguments(b); several != nil && e == EncodingJSON &&
+		m.handler.takesSeveral {
+		values = several
 	}
-	if err != nil {
-		return arg, m.bad(fmt.Sprintf("cannot read its argument: %v", err))
+	for _, v := range values {
+		err := checkEncoded(e, v)
+		if err == nil && skim != nil {
+			err = skim(e, anyType, v)
+		}
+		if err != nil {
+			return arg, m.bad(fmt.Sprintf("cannot read its argument: %v", err))
+		}
 	}
 	arg.scalar.Bytes = bytes.Clone(b)
 	return arg, nil

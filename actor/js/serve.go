@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/js/internal/value"
 )
@@ -98,7 +99,7 @@ func (o *object) encodeOutcome(ctx context.Context, kind byte, method string, co
 	return nil, failure
 }
 
-// servePlain runs a call from Go, a command or HTTP. It has one argument, or none.
+// servePlain runs a call from Go, a command or HTTP. Only a command has several arguments.
 func (o *object) servePlain(ctx context.Context, method string, e actor.Encoding,
 	arg []byte) ([]byte, error) {
 	if err := o.guardPrivate(ctx, e); err != nil {
@@ -108,15 +109,22 @@ func (o *object) servePlain(ctx context.Context, method string, e actor.Encoding
 	if e == actor.EncodingJSON {
 		decode, encode = value.FromJSON, value.ToJSON
 	}
-	args := []any{method}
-	if arg != nil {
-		tree, err := decode(arg)
+	values := [][]byte{arg}
+	if several := codec.SplitArguments(arg); several != nil && e == actor.EncodingJSON {
+		values = several
+	} else if arg == nil {
+		values = nil
+	}
+
+	trees := make([]any, 0, len(values))
+	for _, b := range values {
+		tree, err := decode(b)
 		if err != nil {
 			return nil, badCall("cannot read the argument of %s: %v", method, err)
 		}
-		args = append(args, tree)
+		trees = append(trees, tree)
 	}
-	tree, err := o.event(ctx, "plain", args...)
+	tree, err := o.event(ctx, "plain", method, trees)
 	if t, ok := errors.AsType[*thrown](err); ok {
 		if t.name == noMethod {
 			return nil, &actor.Error{Code: actor.CodeUnknownMethod, Message: t.message}

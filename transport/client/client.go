@@ -15,6 +15,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/saved"
@@ -54,6 +55,8 @@ type Client struct {
 	links map[linkKey]*link // current links, from which senderTo picks
 	live  map[*link]bool    // every link that has not ended, including replaced ones
 
+	linked chan struct{} // wakes the monitor after a link is added; has room for one
+
 	requests tcp.Pool // connections for Request
 
 	newest   atomic.Uint64 // the highest epoch seen in any frame
@@ -80,7 +83,8 @@ func New(opts *Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{opts: o, log: o.Logger, links: make(map[linkKey]*link), live: make(map[*link]bool)}
+	c := &Client{opts: o, log: o.Logger, links: make(map[linkKey]*link), live: make(map[*link]bool),
+		linked: make(chan struct{}, 1)}
 	var files *secure.Files
 	if o.TLS != "" {
 		log := o.Logger
@@ -139,7 +143,7 @@ func (c *Client) CallJSON(
 // readJSON returns valid JSON as it is, with its spaces: a call that is repeated with an
 // idempotency key must have the same bytes, also if an earlier version sent it first.
 func readJSON(b []byte) ([]byte, error) {
-	if json.Valid(b) && utf8.Valid(b) {
+	if json.Valid(b) && utf8.Valid(b) || codec.SplitArguments(b) != nil { // the owner checks
 		return b, nil
 	}
 	return saved.ReadJSON(b, false)
@@ -191,6 +195,10 @@ func (c *Client) senderTo(node ring.NodeID, rt *routes, stream uint64) sender {
 		return l
 	}
 	c.links[key], c.live[l] = l, true
+	select {
+	case c.linked <- struct{}{}:
+	default:
+	}
 	c.wg.Go(func() { l.dial(c.ctx) })
 	return l
 }
@@ -247,11 +255,20 @@ func (c *Client) monitor() {
 		// A timer's goroutine passes all that wait for a CPU. The readers must have had their turn,
 		// or a busy process would take its own delay for the silence of a node.
 		runtime.Gosched()
-		t := c.table.Load()
-		for _, l := range c.liveLinks() {
+		t, links := c.table.Load(), c.liveLinks()
+		for _, l := range links {
 			if l.checkAlive(every) && t != nil && !t.has(l.node) {
 				l.retire(errLeft)
 			}
+		}
+
+		if len(links) == 0 { // in virtual time, the ticks of idle weeks would take minutes
+			tick.Stop()
+			select {
+			case <-c.ctx.Done():
+			case <-c.linked:
+			}
+			tick.Reset(every)
 		}
 	}
 }

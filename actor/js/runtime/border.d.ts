@@ -363,7 +363,7 @@ export interface Handlers {
   stubEvent: (c: Context, sending: number, index: number, pathAndArguments: Tree) => Promise<Tree>
   stubCall: (c: Context, call: number) => void
   releaseTarget: (c: Context, sending: number, index: number) => void
-  plain: (c: Context, name: string, arg?: Tree) => Tree | Pending
+  plain: (c: Context, name: string, args: Tree[]) => Tree | Pending
   alarm: (c: Context, retryCount: number, isRetry: boolean, at: number) => null | false | Pending
   section: (c: Context, op: number) => Promise<void>
   fetch: (c: Context, method: string, url: string, lines: string, body: Incoming,

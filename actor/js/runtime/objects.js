@@ -166,10 +166,10 @@ handlers.stubCall = (context, call) => { load("./rpc-export.js").serveCall(conte
 handlers.releaseTarget = (context, sending, index) =>
   load("./rpc-export.js").releaseTarget(context, sending, index)
 
-handlers.plain = ({ self }, name, tree) => {
+handlers.plain = ({ self }, name, trees) => {
   const why = refusal(self, name)
   if (why !== undefined) throw Object.assign(new TypeError(why), { name: "RingfenceNoMethod" })
-  return finish(tree === undefined ? self[name]() : self[name](unpack(tree)), packPlain)
+  return finish(self[name](...trees.map((tree) => unpack(tree))), packPlain)
 }
 
 handlers.alarm = ({ self }, retryCount, isRetry, scheduledTime) => {

@@ -24,7 +24,6 @@ func TestUsageErrors(t *testing.T) {
 		{"bench frobnicate", []string{`unknown command "frobnicate"`}},
 		{"call", []string{"0 arguments", "CLASS/KEY METHOD [JSON]"}},
 		{"call Counter/a", []string{"1 argument:"}},
-		{"call Counter/a Increment 1 2", []string{"4 arguments"}},
 		{"call Counter Increment", []string{"want CLASS/KEY"}},
 		{"call 9/a Increment", []string{"9"}},
 		{"call Counter/ Increment", []string{"key is empty"}},

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -23,14 +24,14 @@ func NewCall(a *shell.App) *cobra.Command {
 	var key string
 	var user actor.Principal
 	c := &cobra.Command{
-		Use:   "call CLASS/KEY METHOD [JSON]",
+		Use:   "call CLASS/KEY METHOD [JSON]…",
 		Short: "Call a method of an object and print its result as JSON",
 		Long: `Call a method of an object and print its result as JSON.
 
-The argument is a single JSON value; omit it if the method takes none. Protect
-the double quotes of a string from the shell: '"text"'. @FILE reads the argument
-from a file, and - from standard input. Unknown fields are rejected, as is null
-for a number or a string.
+An argument is a JSON value. A Go method takes at most one, and a JavaScript
+method any number. Protect the double quotes of a string from the shell:
+'"text"'. @FILE reads an argument from a file, and - from standard input.
+Unknown fields are rejected, as is null for a number or a string.
 
 Exit code 3 means that the call failed but may have run. With --idempotency-key
 it is safe to retry: the call takes effect once, and a retry returns the
@@ -45,11 +46,12 @@ certificate.`,
 				"  %s call Map/settings Put @settings.json",
 			a.Name, a.Name, a.Name,
 		),
-		Args: shell.Between(2, 3),
+		Args: shell.Between(2, 2+codec.MaxArguments),
 	}
 	f.Add(c)
 	f.AddPlace(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
+	c.Flag("json").Hidden = true // scripts pass it to every command
 	c.Flags().StringVar(
 		&key, "idempotency-key", "",
 		"`name` of this call; calls with the same name and argument take effect only once",
@@ -65,12 +67,13 @@ certificate.`,
 		if err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
-		var arg []byte
-		if len(args) == 3 {
-			if arg, err = cli.ReadArgument(args[2], c.InOrStdin()); err != nil {
+		values := make([][]byte, len(args)-2)
+		for i, text := range args[2:] {
+			if values[i], err = cli.ReadArgument(text, c.InOrStdin()); err != nil {
 				return shell.Usagef(c, "%v", err)
 			}
 		}
+		arg := codec.JoinArguments(values)
 		var opts []actor.CallOption
 		if c.Flags().Changed("idempotency-key") {
 			if err := actor.CheckIdempotencyKey(key); err != nil {
@@ -98,7 +101,7 @@ certificate.`,
 		}
 		// A program may send fields that the method does not know. A person who does so has
 		// mistyped one.
-		if arg != nil {
+		if len(values) == 1 {
 			if err := node.CheckArgument(ctx, cl, id.Class, args[1], arg); err != nil {
 				if e, ok := errors.AsType[*actor.Error](err); ok {
 					e.Object = id
@@ -111,7 +114,10 @@ certificate.`,
 		}
 		ctx = tracing.With(ctx, trace)
 		result, err := cl.CallJSON(ctx, id.Class, id.Key, args[1], arg, opts...)
-		if err != nil {
+		if len(values) > 1 && errors.Is(err, actor.ErrBadArgument) {
+			return fmt.Errorf("%w\nonly a JavaScript method takes several arguments, and its "+
+				"node needs 0.8.0", trimLease(err))
+		} else if err != nil {
 			return trimLease(err)
 		}
 		if len(result) == 0 {
