@@ -78,7 +78,7 @@ func (w wakener) Alarm(context.Context, actor.AlarmInfo) error {
 func TestSkip(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
-	const night = 8 * time.Hour
+	const years = 10 * 365 * 24 * time.Hour // if a timer kept ticking, the test would time out
 	synctest.Test(t, func(t *testing.T) {
 		fired := make(chan time.Time, 10)
 		c := nodetest.Start(t, 3, actor.Define("Wakener",
@@ -90,8 +90,8 @@ func TestSkip(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Build() // no node has this build yet
-		c.Skip(night)
-		if late := (<-fired).Sub(began) - night; late < 0 || late > time.Minute {
+		c.Skip(years)
+		if late := (<-fired).Sub(began) - years; late < 0 || late > time.Minute {
 			t.Errorf("the alarm fired %v after the end of Skip", late)
 		}
 		c.Settle()
