@@ -29,7 +29,8 @@ func TestOnlyJavaScriptMethodsTakeSeveralArguments(t *testing.T) {
 		}
 	}
 
-	for _, call := range []string{"Counter/a Increment 1 2", "Counter/a Get 1 2", "Map/a Put {} 2"} {
+	for _, call := range []string{"Counter/a Increment 1 2", "Counter/a Get 1 2",
+		"Map/a Put {} 2"} {
 		c.run(1, "", strings.Fields("call "+call)...).says("only a JavaScript method")
 	}
 	c.does("call", "Counter/a", "Get").says("^0\n")

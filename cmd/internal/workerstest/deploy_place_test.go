@@ -12,9 +12,10 @@ func TestDeployNamesTheDevThatItReaches(t *testing.T) {
 	dir := t.TempDir()
 	save(t, dir, echoes)
 	d := startDev(t, dir)
+	using := "Using this directory's dev: " + d.server
 	for args, want := range map[string]string{
-		"deploy --local":              "Using this directory's dev: " + d.server + ".\nDeployed echo",
-		"secret list --local":         "Using this directory's dev",
+		"deploy --local":              using + ".\nDeployed echo",
+		"secret list --local":         using,
 		"deploy --server " + d.server: "Deployed echo",
 		"deploy --remote":             "ringfence: --remote needs --server",
 		"rollback --remote --local":   "ringfence: --local excludes --remote",
