@@ -51,7 +51,6 @@ certificate.`,
 	f.Add(c)
 	f.AddPlace(c)
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
-	c.Flag("json").Hidden = true // scripts pass it to every command
 	c.Flags().StringVar(
 		&key, "idempotency-key", "",
 		"`name` of this call; calls with the same name and argument take effect only once",
