@@ -2,10 +2,12 @@ package host
 
 import (
 	"context"
+	"math/bits"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/results"
+	"github.com/ringfence/ringfence/transport"
 )
 
 // This file gives replies back-pressure: see package results. A call reserves room while its code
@@ -99,6 +101,25 @@ func (r *run) awaitResultRoom(hasBegun bool) *actor.Error {
 	refusal := overloaded(r.Object, textResults)
 	refusal.RetryAfter = time.Second
 	return refusal
+}
+
+// largeRead is the size at which one read from storage counts as a result.
+const largeRead = 1 << 20
+
+// outgrowsRoom reports whether a read that has grown from before to size bytes must call
+// awaitRoomForRead, which is so each time that a large one doubles. All calls of a burst may begin
+// before the first has a result, and would otherwise load their data at once. A script must not
+// wait, since others share its isolate.
+func (r *run) outgrowsRoom(before, size int) bool {
+	return size >= largeRead && size <= transport.MaxCallBody &&
+		bits.Len(uint(before)) < bits.Len(uint(size)) &&
+		r.isPaced() && r.class != r.s.h.family && !r.needShare().Covers(int64(size))
+}
+
+func (r *run) awaitRoomForRead(size int) {
+	r.s.h.results.Note(r.resultMethod(), int64(min(2*size, transport.MaxCallBody)))
+	r.cancelResultRoom()
+	_ = r.awaitResultRoom(true) // which refuses nothing
 }
 
 // cancelResultRoom gives the reservation back, because r waits for something else.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -105,6 +106,42 @@ func TestUnexpectedResultWithoutRoomFailsOnlyItsCall(t *testing.T) {
 		r.send("a", "Do", "write").fails(actor.ErrOverloaded, actor.Ran)
 		r.send("a", "Read", nil).want(1)
 	})
+}
+
+func TestLargeReadWaitsForRoomBeforeItsMethodHasAResult(t *testing.T) {
+	keys := []string{"a", "b", "c"}
+	for name, read := range map[string]func(context.Context, *actor.Storage) error{
+		"GetMany": func(ctx context.Context, s *actor.Storage) error {
+			_, err := s.GetMany(ctx, keys...)
+			return err
+		},
+		"List": func(ctx context.Context, s *actor.Storage) error {
+			_, err := s.List(ctx, actor.ListOptions{})
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withResults(t, func(r *resultRig) {
+				r.hooks.do["fill"] = func(ctx context.Context, p *probe) (_ string, err error) {
+					for _, key := range keys {
+						err = errors.Join(err, p.s.Storage().Put(ctx, key, largeResult[:500<<10]))
+					}
+					return "", err
+				}
+				r.hooks.do["read"] = func(ctx context.Context, p *probe) (string, error) {
+					return "read", read(ctx, p.s.Storage())
+				}
+				r.send("full", "Do", "fill").want("")
+
+				r.h.NoteUnsent(context.Background(), rigRoom)
+				r.send("empty", "Do", "read").want("read")
+				large := r.send("full", "Do", "read")
+				large.held()
+				r.h.NoteUnsent(context.Background(), -rigRoom)
+				large.want("read")
+			})
+		})
+	}
 }
 
 // Calls that wait may be waiting for a later one, so they must hold no room meanwhile.

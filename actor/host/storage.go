@@ -18,7 +18,11 @@ func (b *instance) Get(ctx context.Context, key string) ([]byte, bool, error) {
 	if err != nil {
 		return nil, false, err
 	}
-	return b.get(r, key)
+	value, ok, err := b.get(r, key)
+	if r.outgrowsRoom(0, len(value)) {
+		r.awaitRoomForRead(len(value))
+	}
+	return value, ok, err
 }
 
 func (b *instance) get(r *run, key string) ([]byte, bool, error) {
@@ -70,7 +74,7 @@ func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, e
 	if err != nil {
 		return nil, err
 	}
-	entries := make([]actor.Entry, 0, len(keys))
+	entries, size := make([]actor.Entry, 0, len(keys)), 0
 	for _, key := range slices.Sorted(slices.Values(keys)) {
 		value, ok, err := b.get(r, key)
 		if err != nil {
@@ -79,6 +83,10 @@ func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, e
 		if ok {
 			entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(value)})
 		}
+		if r.outgrowsRoom(size, size+len(value)) {
+			r.awaitRoomForRead(size + len(value))
+		}
+		size += len(value)
 	}
 	return entries, nil
 }

@@ -36,9 +36,19 @@ func (b *instance) listIn(r *run, prefix []byte, o actor.ListOptions,
 		return nil, false, nil
 	}
 	m := merger{prefix: len(prefix), limit: o.Limit, maxBytes: maxBytes}
-	if err := b.merge(r, &m, start, end, o.Reverse); err != nil {
+	if maxBytes > largeRead { // otherwise it is a page of a loop, which keeps only one
+		m.reader = r
+	}
+	err := b.merge(r, &m, start, end, o.Reverse)
+	for err == nil && m.needsRoom { // it waits without its entries, and without an open iterator
+		m.out, m.bytes, m.paced, m.needsRoom = nil, 0, m.bytes, false
+		r.awaitRoomForRead(m.paced)
+		err = b.merge(r, &m, start, end, o.Reverse)
+	}
+	if err != nil {
 		return nil, false, err
 	}
+
 	r.noteReads(len(m.out))
 	return m.out, m.bytes > maxBytes, nil
 }
@@ -48,7 +58,7 @@ func (b *instance) merge(r *run, m *merger, start, end []byte, reverse bool) err
 	keys := scan.Range{Start: start, End: end, Reverse: reverse}
 	err := b.view(r, keys, false).Scan(keys, scan.Demand{Values: m.limit, Bytes: m.maxBytes}, m.add)
 	if errors.Is(err, errWritten) {
-		m.out, m.bytes = nil, 0
+		m.out, m.bytes, m.needsRoom = nil, 0, false
 		err = b.view(r, keys, true).Scan(keys, scan.Demand{Bytes: m.maxBytes, Whole: true}, m.add)
 	}
 	return err
@@ -69,6 +79,10 @@ type merger struct {
 	maxBytes int
 	out      []actor.Entry
 	bytes    int
+
+	reader    *run // nil unless the scan stops when it outgrows the room for the result
+	paced     int  // the size at which it has last stopped
+	needsRoom bool
 }
 
 func (m *merger) full() bool { return m.limit > 0 && len(m.out) == m.limit || m.bytes > m.maxBytes }
@@ -79,6 +93,8 @@ func (m *merger) add(key, value []byte, borrowed bool) bool {
 		value = bytes.Clone(value)
 	}
 	m.out = append(m.out, actor.Entry{Key: string(key[m.prefix:]), Value: actor.NewValue(value)})
+	before := max(m.bytes, m.paced)
 	m.bytes += len(key) + len(value)
-	return !m.full()
+	m.needsRoom = m.reader != nil && !m.full() && m.reader.outgrowsRoom(before, m.bytes)
+	return !m.full() && !m.needsRoom
 }

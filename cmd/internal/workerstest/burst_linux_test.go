@@ -3,12 +3,14 @@
 package workerstest
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"strings"
 	"sync"
 	"testing"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -44,15 +46,53 @@ export default {
 // Each method is new to the node, so it cannot know that the results will be large.
 func TestSmallCallsSurviveABurstOfLargeResults(t *testing.T) {
 	slowtest.Step(t, "memory")
-	s := &smallCluster{cluster: &cluster{t: t, project: t.TempDir(), log: cmdtest.NewOutput()},
-		cgroups: []cmdtest.Cgroup{cmdtest.NewCgroup(t, 1<<30)}}
-	s.start(1, "--workers")
+	s := startOneGiB(t, "--workers")
 	save(t, s.project, files{"worker.js": burstWorker, "wrangler.json": burstProject})
 	s.does("deploy")
 
 	for _, path := range []string{"/report/r%d", "/later/l%d", "/shared/s?%d"} {
 		s.burstBeside(s.All[0], path)
 	}
+}
+
+func TestSmallCallsSurviveABurstOfLargeReads(t *testing.T) {
+	slowtest.Step(t, "memory")
+	s := startOneGiB(t)
+	s.noise, s.requests = make([]byte, 20<<20), t.Context()
+	const objects = 60
+	keys := strings.Fields("0 1 2 3 4 5 6 7 8 9")
+	for i := range objects {
+		check(t, s.putValues(fmt.Sprint(i), len(keys)))
+	}
+
+	answers := make(chan error, *burstCalls)
+	for i := range *burstCalls {
+		go func() {
+			answers <- s.caller.Object("Map", fmt.Sprint(i%objects)).Call(t.Context(), "Get", keys, nil)
+		}()
+	}
+	answered := 0
+	for range *burstCalls {
+		switch err := <-answers; {
+		case err == nil:
+			answered++
+		case !errors.Is(err, actor.ErrOverloaded) && !errors.Is(err, actor.ErrDeadline):
+			t.Errorf("no clear refusal: %v", err)
+		}
+		check(t, s.putValues("small", 0))
+	}
+
+	t.Logf("%d of %d were answered", answered, *burstCalls)
+	if answered == 0 {
+		t.Error("all were refused")
+	}
+}
+
+func startOneGiB(t *testing.T, flags ...string) *smallCluster {
+	s := &smallCluster{cluster: &cluster{t: t, project: t.TempDir(), log: cmdtest.NewOutput()},
+		cgroups: []cmdtest.Cgroup{cmdtest.NewCgroup(t, 1<<30)}}
+	s.start(1, flags...)
+	return s
 }
 
 // burstBeside makes a burst of requests, while small ones wait and others come and go.

@@ -124,6 +124,13 @@ func (s *Share) reserveLocked() {
 	s.lapse = time.AfterFunc(lapseTime, s.Cancel)
 }
 
+// Covers reports whether the share has at least n bytes.
+func (s *Share) Covers(n int64) bool {
+	s.room.mu.Lock()
+	defer s.room.mu.Unlock()
+	return s.bytes >= n
+}
+
 // Cancel gives up the reservation, or the wait for one. A result stays.
 func (s *Share) Cancel() {
 	s.room.mu.Lock()
