@@ -244,6 +244,7 @@ func (d *deployment) run(ctx context.Context, what string, prepare func() error)
 	d.result.Without = append(d.result.Without, behind...)
 	d.warnOfOrphans(ctx)
 	d.warnOfEmail(ctx)
+	d.warnOfHiddenVars(ctx)
 	return &d.result, nil
 }
 
