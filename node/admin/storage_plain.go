@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"strings"
 
+	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/admin/value/plain"
 	"github.com/ringfence/ringfence/node/ops"
@@ -21,6 +23,10 @@ type plainEntry struct {
 }
 
 func (a *Admin) answerPlainStorage(ctx context.Context, body []byte) ([]byte, error) {
+	var q struct{ Object string }
+	if err := decodeJSON(body, &q); err != nil {
+		return nil, err
+	}
 	body, err := a.answer(ctx, a.operations["storage"], body)
 	if err != nil {
 		return nil, err
@@ -39,6 +45,9 @@ func (a *Admin) answerPlainStorage(ctx context.Context, body []byte) ([]byte, er
 			break
 		}
 		page.Entries[i].Plain = plainForm(e.Value)
+		if strings.HasPrefix(q.Object, binding.ClassQueue+"/") && page.Entries[i].Plain == nil {
+			page.Entries[i].Plain = plainMessage(e.Value)
+		}
 		room -= len(page.Entries[i].Plain)
 	}
 	return encodeJSON(&page)
@@ -59,4 +68,24 @@ func plainForm(tagged json.RawMessage) json.RawMessage {
 		return nil
 	}
 	return json.RawMessage(text)
+}
+
+// plainMessage returns nil unless a queue's record is a message of type v8, whose bytes are a
+// stored value themselves.
+func plainMessage(tagged json.RawMessage) json.RawMessage {
+	var m struct {
+		Type string
+		Data struct {
+			Bytes []byte `json:"$bytes"`
+		}
+	}
+	if json.Unmarshal(tagged, &m) != nil || m.Type != "v8" {
+		return nil
+	}
+
+	text, err := plain.JSON(m.Data.Bytes)
+	if err != nil {
+		return nil
+	}
+	return json.RawMessage(`{"type":"v8","data":` + text + "}")
 }

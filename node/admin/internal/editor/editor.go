@@ -51,6 +51,7 @@ type Worker struct {
 	Private  bool       `json:"private"` // it has no address
 	Secrets  []string   `json:"secrets"` // their names
 	Split    plan.Split `json:"split"`
+	Previous string     `json:"previous"` // the version that had 100 % before Split.Stable
 	Versions []Version  `json:"versions"` // the newest is first
 	Stores   []Store    `json:"stores"`
 	History  []Change   `json:"history"` // the newest is first
@@ -58,7 +59,7 @@ type Worker struct {
 	deploy.Updates
 }
 
-// Version says who has deployed one.
+// Version says who has last deployed one.
 type Version struct {
 	ID      string `json:"id"`
 	By      string `json:"by"`
@@ -94,13 +95,14 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 	for _, name := range slices.Sorted(maps.Keys(t.Workers)) {
 		w := t.Workers[name]
 		shown := Worker{name, append([]string{}, w.Hosts...), w.Private,
-			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, []Version{},
-			listStores(w), []Change{},
+			append([]string{}, slices.Sorted(maps.Keys(w.Secrets))...), w.Split, w.Previous,
+			[]Version{}, listStores(w), []Change{},
 			append([]string{}, t.OwnClasses(&plan.Scope{Workers: []string{name}})...),
 			o.DescribeUpdates(name)}
 		for _, v := range slices.Backward(w.Versions) {
+			by, at := lastDeployment(w, &v)
 			shown.Versions = append(shown.Versions,
-				Version{v.ID, v.By, v.At, v.Message, t.Names.FindEngine(name, v.ID)})
+				Version{v.ID, by, at, v.Message, t.Names.FindEngine(name, v.ID)})
 		}
 		for _, d := range slices.Backward(w.History) {
 			shown.History = append(shown.History, Change{d.Kind, d.At, d.By, d.Split})
@@ -119,6 +121,17 @@ func (e *Editor) List(ctx context.Context) (*Listing, error) {
 		l.Processes = append(l.Processes, p)
 	}
 	return l, nil
+}
+
+// lastDeployment returns who has last deployed v, and when. The version itself has the author and
+// time of its first deployment, but the message of its last.
+func lastDeployment(w *plan.Worker, v *plan.Version) (by string, at int64) {
+	for _, d := range slices.Backward(w.History) {
+		if d.Kind == plan.KindDeploy && cmp.Or(d.Split.Next, d.Split.Stable) == v.ID {
+			return d.By, d.At
+		}
+	}
+	return v.By, v.At
 }
 
 // Draft is a version with changes.

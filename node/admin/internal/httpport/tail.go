@@ -123,7 +123,8 @@ func serveTail(w http.ResponseWriter, r *http.Request, tails Tails) {
 	defer look.Stop()
 	defer quiet.Stop()
 	known := id != "" // on a reconnect, the initial members already know this tail
-	for ok := send(": tail\n\n"); ok; {
+	// With an ID from the start, a client can resume a tail that has had no record yet.
+	for ok := send(fmt.Sprintf(": tail\nid: %s\n\n", at)); ok; {
 		for _, m := range tails.Members() {
 			if !following[m.ID] {
 				following[m.ID] = true
