@@ -100,7 +100,7 @@ func TestRequestsAndSecretsOfAWorkerInBrowser(t *testing.T) {
 	}
 	u.click(".requests > button")
 	u.Until(`document.querySelectorAll(".requests tbody tr").length === 50`)
-	u.Until(`!/4711|in-the-query|first-line/.test(document.body.innerHTML) &&
+	u.Until(`!/hook-4711|in-the-query|first-line/.test(document.body.innerHTML) &&
 		!document.querySelector("main img") && !document.querySelector(".secrets textarea").value`)
 
 	u.Until(`!!(window.confirm = () => true)`)

@@ -1,4 +1,4 @@
-import {pause} from './dom.js'
+import {released} from './press.js'
 
 // Problem is an answer that is none. Its status is 0 if the node does not answer.
 export class Problem extends Error {
@@ -16,9 +16,18 @@ export const parse = text => JSON.parse(text, (_, value, from) =>
   typeof value === 'number' && from?.source && JSON.rawJSON && String(value) !== from.source ?
     JSON.rawJSON(from.source) : value)
 
+// send is fetch, and reports a refusal, unless somebody has logged in since the request began.
+async function send(path, options) {
+  const login = localStorage.getItem('login')
+  const answer = await fetch('../v1/admin/' + path, options)
+  if (answer.status === 401 && login === localStorage.getItem('login')) {
+    refused.dispatchEvent(new Event('login'))
+  }
+  return answer
+}
+
 export async function problemOf(answer) {
   const text = await answer.text()
-  if (answer.status === 401) refused.dispatchEvent(new Event('login'))
   try {
     return new Problem(answer.status, JSON.parse(text).detail)
   } catch {
@@ -34,7 +43,7 @@ const patience = 15_000 // milliseconds
 export async function ask(name, question = {}, signal, wait = patience) {
   const late = AbortSignal.timeout(wait)
   try {
-    const answer = await fetch('../v1/admin/' + name, {
+    const answer = await send(name, {
       method: 'POST',
       body: typeof question === 'string' ? question : JSON.stringify(question),
       signal: signal ? AbortSignal.any([signal, late]) : late,
@@ -45,29 +54,37 @@ export async function ask(name, question = {}, signal, wait = patience) {
   } catch (e) {
     if (e instanceof Problem || signal?.aborted) throw e
     throw new Problem(0, `this node (${location.host}) does not answer`)
+  } finally {
+    await released()
+    signal?.throwIfAborted()
   }
 }
 
 const silence = 25_000 // milliseconds; the node sends something every ten seconds
 
+// A browser has only six connections to a host for all its tabs. So a hidden tab reads briefly and
+// then pauses, for less than the ten seconds for which a node keeps a tail's events. A forgotten
+// tab stops, because tails slow down the nodes.
+const hiddenRead = 1000, hiddenPause = 3000, hiddenLimit = 3600_000 // milliseconds
+
 // follow reads a tail until the signal ends it, and goes on where it was after each interruption.
 // It hands over the records of each piece together, as JSON that nobody has read yet: most of them
-// are never looked at.
-//
-// A hidden tab ends its stream: a browser has only six connections to a host for all its tabs.
-export async function follow(filter, {records, missed, noted, state}, signal) {
+// are never looked at. It advances position, which has the last event's id and when that came.
+export async function follow(filter, position, {records, missed, noted, state}, signal) {
   const query = new URLSearchParams(Object.entries(filter).filter(([, value]) => value))
-  let last = '', lastAt, quiet
-  document.addEventListener('visibilitychange', () => document.hidden && quiet?.abort('hidden'),
-    {signal})
+  let quiet, brief, wake, hiddenAt = Date.now()
+  const limitRead = () => {
+    clearTimeout(brief)
+    if (document.hidden) brief = setTimeout(() => quiet.abort('hidden'), hiddenRead)
+  }
+  document.addEventListener('visibilitychange', () => {
+    hiddenAt = Date.now()
+    limitRead()
+    wake?.()
+  }, {signal})
   while (!signal.aborted) {
-    if (document.hidden) {
-      await new Promise(done =>
-        document.addEventListener('visibilitychange', done, {once: true}))
-      continue
-    }
     // A node that has forgotten this tail must not repeat what the page has.
-    if (last) query.set('since', Math.max(0, Date.now() - lastAt) + 'ms')
+    if (position.id) query.set('since', Math.max(0, Date.now() - position.at) + 'ms')
     quiet = new AbortController()
     const ends = AbortSignal.any([signal, quiet.signal])
     let timer
@@ -77,10 +94,11 @@ export async function follow(filter, {records, missed, noted, state}, signal) {
     }
     try {
       heard()
-      const answer = await fetch('../v1/admin/tail?' + query,
-        {signal: ends, headers: last ? {'Last-Event-ID': last} : {}})
+      const answer = await send('tail?' + query,
+        {signal: ends, headers: position.id ? {'Last-Event-ID': position.id} : {}})
       if (!answer.ok) throw await problemOf(answer)
       state('')
+      limitRead()
       const reader = answer.body.getReader()
       const decoder = new TextDecoder()
       for (let rest = ''; ;) {
@@ -100,19 +118,25 @@ export async function follow(filter, {records, missed, noted, state}, signal) {
         }
         const id = rest.lastIndexOf('\nid: ', end) + 1
         if (rest.startsWith('id: ', id)) {
-          last = rest.slice(id + 4, rest.indexOf('\n', id))
-          lastAt = Date.now()
+          const now = rest.slice(id + 4, rest.indexOf('\n', id))
+          if (now !== position.id) Object.assign(position, {id: now, at: Date.now()})
         }
         rest = rest.slice(end + 2)
         if (lines.length) records(lines)
       }
     } catch (e) {
       if (signal.aborted) return
-      if (quiet.signal.reason === 'hidden') continue
-      state(e instanceof Problem ? e.message : 'The node does not answer. Trying again…')
+      if (quiet.signal.reason !== 'hidden') {
+        state(e instanceof Problem ? e.message : 'The node does not answer. Trying again…')
+      }
     } finally {
       clearTimeout(timer)
+      clearTimeout(brief)
     }
-    await pause(1000)
+    await new Promise(done => {
+      wake = done
+      if (!document.hidden) setTimeout(done, 1000)
+      else if (Date.now() - hiddenAt < hiddenLimit) setTimeout(done, hiddenPause)
+    })
   }
 }

@@ -1,6 +1,7 @@
 // The choice of a class on the page of objects.
 import {ask} from './api.js'
 import {h, visible} from './dom.js'
+import {keptOpen} from './state.js'
 
 /** @param {string} name */
 const address = name => '#/objects/' + encodeURIComponent(name)
@@ -51,6 +52,7 @@ export async function listClasses(nav, chosen, signal) {
   if (!chosen && stock.length) return location.replace(address((used[0] ?? stock[0]).class))
   nav.append(...used.map(link))
   if (unused.length) {
-    nav.append(h('details', {}, h('summary', {}, `${unused.length} unused`), unused.map(link)))
+    nav.append(h('details', keptOpen('unused'),
+      h('summary', {}, `${unused.length} unused`), unused.map(link)))
   }
 }

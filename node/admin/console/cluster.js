@@ -2,33 +2,26 @@ import {cluster, silent, watch} from './health.js'
 import {failingTable} from './failing.js'
 import {drawFindings, isUpdate} from './findings.js'
 import {holdView} from './hold.js'
-import {showRebalancing} from './rebalancing.js'
+import {drawRebalancing} from './rebalancing.js'
 import {serversView} from './servers.js'
 import {h, plural, text} from './dom.js'
+import {patch} from './patch.js'
 
 // page shows the nodes, and what is wrong.
 export function page(_, __, signal) {
-  const element = h('div', {class: 'cluster'})
-  const backup = h('p', {class: 'dim backup'})
-  const rebalancing = h('p', {class: 'rebalancing'})
+  const above = h('div', {class: 'cluster'}), below = h('div', {class: 'cluster'})
   const hold = holdView('', () => {}, signal)
-  let shown
+  const details = h('div', {class: 'cluster'}, failingTable(signal), serversView(signal))
   watch(() => {
     const {status, error} = cluster
-    hold.show(Boolean(status?.held))
-    backup.textContent = backupLine(status?.backup) // its age changes with every answer
-    showRebalancing(rebalancing, status?.rebalancing)
-    const now = JSON.stringify([status && {...status, backup: !!status.backup, rebalancing: null},
-      error?.message, cluster.findings, cluster.unchecked, cluster.checked])
-    if (now === shown) return // what somebody has marked stays marked
-    shown = now
-    element.replaceChildren(h('h1', {}, 'Cluster'), ...[
-      error && h('p', {class: 'note bad', role: 'alert'}, `${error.message}.`, elsewhere(status)),
-      ...(status ? draw(status, backup, rebalancing, hold.element) :
-        [!error && h('p', {class: 'dim'}, 'Asking the nodes…')]),
-    ].filter(Boolean))
+    hold.show(Boolean(status?.held && !error))
+    details.hidden = Boolean(error)
+    patch(above, error ? h('p', {class: 'note bad', role: 'alert'},
+      `The cluster's health is not known: ${error.message}.`, elsewhere(status)) :
+      status ? drawHealth(status) : h('p', {class: 'dim'}, 'Asking the nodes…'))
+    patch(below, status && drawNodes(status, !error))
   }, signal)
-  return h('section', {class: 'page'}, element, failingTable(signal), serversView(signal))
+  return h('section', {class: 'page'}, h('h1', {}, 'Cluster'), above, hold.element, below, details)
 }
 
 const isLoopback = host => /^(localhost|127\.[\d.]+|\[::1\])(:\d+)?$/.test(host)
@@ -49,16 +42,14 @@ function elsewhere(status) {
 }
 
 function backupLine(b) {
-  if (!b) return ''
   const age = plural(Math.round(b.age_seconds), 'second')
   return `Backup in ${b.url}: ` +
     (b.newest ? `the newest restore point is ${age} old.` :
       `no restore point is known after ${age}.`)
 }
 
-function draw(s, backup, rebalancing, hold) {
-  const {findings, unchecked, checked, error} = cluster
-  const old = findings?.find(isUpdate)?.nodes ?? []
+function drawHealth(s) {
+  const {findings, unchecked, checked} = cluster
   return [
     h('p', {class: 'sum'},
       h('b', {}, s.tolerates ? `${plural(s.tolerates, 'more node')} may fail` :
@@ -67,27 +58,35 @@ function draw(s, backup, rebalancing, hold) {
         ` · ${s.tolerates_zones ? plural(s.tolerates_zones, 'zone') : 'no zone'} may fail`,
       ` · ${plural(s.shards, 'shard')}, each on ` +
       `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
-    s.backup && backup,
-    rebalancing,
-    unchecked && !error && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
-    checked !== '' && !error && h('p', {class: 'dim'}, `Checked: ${checked}.`),
+    s.backup && h('p', {class: 'backup dim'}, backupLine(s.backup)),
+    s.rebalancing && drawRebalancing(s.rebalancing),
+    unchecked && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),
+    checked !== '' && h('p', {class: 'dim'}, `Checked: ${checked}.`),
     drawFindings(findings ?? []),
-    hold,
+  ]
+}
+
+// drawNodes shows only the addresses of a status that is not current.
+function drawNodes(s, isCurrent) {
+  const old = cluster.findings?.find(isUpdate)?.nodes ?? []
+  return [
     h('table', {class: 'nodes'},
       h('thead', {}, h('tr', {}, ['Node', 'State', 'Shards it serves', 'Console', 'Build']
         .map(t => h('th', {}, t)))),
-      h('tbody', {}, s.nodes.map(n => h('tr', {class: silent(n) ? 'bad' : ''},
+      h('tbody', {}, s.nodes.map(n => h('tr',
+        {'data-key': n.id, class: !isCurrent ? 'dim' : silent(n) ? 'bad' : ''},
         h('td', {}, text(n.addr || '(no address known)'), ' ', h('small', {}, n.id),
           n.zone && [' ', h('small', {}, 'zone ', text(n.zone))]),
-        h('td', {class: 'state'}, silent(n) ? `${n.state}: does not answer` : n.state),
-        h('td', {'data-name': 'serves '},
+        h('td', {class: 'state'},
+          !isCurrent ? 'not known' : silent(n) ? `${n.state}: does not answer` : n.state),
+        !isCurrent ? h('td', {}) : h('td', {'data-name': 'serves '},
           h('meter', {min: 0, max: s.shards, value: n.owned, 'aria-label': 'Shards'}),
           ' ', n.owned),
         h('td', {}, silent(n) ? '' : console_(n) || '–'),
         h('td', {class: 'dim'}, text([n.version, n.build].filter(Boolean).join(' '), ''),
           old.includes(n.id) && [' ', h('span', {class: 'badge own'}, 'older program')]))))),
-    s.moves?.length > 0 && [h('h2', {}, 'Moving'), h('table', {}, h('tbody', {},
+    isCurrent && s.moves?.length > 0 && [h('h2', {}, 'Moving'), h('table', {}, h('tbody', {},
       s.moves.slice(0, 50).map(m => h('tr', {}, h('td', {}, m.group), h('td', {}, m.step),
         h('td', {}, text(m.node)))))), s.moves.length > 50 && `and ${s.moves.length - 50} more`],
-  ].flat().filter(Boolean)
+  ]
 }

@@ -4,6 +4,8 @@ import {clock, date, h, plural, text, zone} from './dom.js'
 import {splitText} from './drafts.js'
 import {fillSteps, findDay} from './listing.js'
 import {redraw} from './live.js'
+import {patch} from './patch.js'
+import {kept, keptOpen} from './state.js'
 import {formatBound, formatCount, formatTime, round} from './traffic.js'
 
 /** @typedef {import('./listing.js').Figures} Figures */
@@ -117,14 +119,13 @@ export class DayCharts {
     this.day = undefined
     /** @type {Change[]} */
     this.history = []
-    /** @type {Kind | undefined} what the user has chosen */
-    this.chosen = undefined
+    this.chosen = kept('chart kind', /** @type {Kind | null} */ (null))
     /** @type {number | undefined} a time, so that it stays on its step when the day moves on */
     this.cursor = undefined
 
     this.buttons = /** @type {Kind[]} */ (['requests', 'others']).map(kind => ({kind,
       element: h('button', {'data-kind': kind, onclick: () => {
-        this.chosen = kind
+        this.chosen.value = kind
         this.draw()
       }, title: kind === 'others' && 'Of objects, cron triggers and queues'}, kindNames[kind])}))
     this.choices = Object.entries(periods).map(([name, period]) => ({period,
@@ -138,7 +139,8 @@ export class DayCharts {
     this.reading = h('p', {class: 'reading dim'}, '\u00a0')
     this.summary = h('summary', {})
     this.changes = h('ul', {})
-    this.details = h('details', {hidden: true}, this.summary, this.changes)
+    this.details = h('details', {hidden: true, ...keptOpen('deployments')},
+      this.summary, this.changes)
     this.element = h('div', {class: 'day'},
       h('div', {class: 'head'}, this.heading,
         h('div', {class: 'kinds', role: 'group', 'aria-label': 'Period'},
@@ -190,7 +192,7 @@ export class DayCharts {
   get kind() {
     const found = this.day && findDay(this.day, this.worker)
     const hasOnlyOthers = found && !found.requests.total.requests && found.others.total.requests
-    return this.chosen ?? (hasOnlyOthers ? 'others' : 'requests')
+    return this.chosen.value ?? (hasOnlyOthers ? 'others' : 'requests')
   }
 
   /** @param {number} index */
@@ -226,7 +228,7 @@ export class DayCharts {
     const {day, kind, length, period} = this
     if (!day) return
     const found = findDay(day, this.worker), changes = this.listChanges(day.from, day.length_ms)
-    this.heading.textContent = `Last ${period.name}`
+    patch(this.heading, `Last ${period.name}`)
     for (const c of this.choices) c.element.setAttribute('aria-pressed', c.period === period)
     const {statuses = {}, requests: {total}} = found
     redraw(this.statuses, [kind, statuses, total.requests],
@@ -240,7 +242,7 @@ export class DayCharts {
     const times = listTimes(day, period)
     for (const c of this.charts) {
       const {scale, shapes} = c.measure.draw(fillSteps(day, found[kind]))
-      c.name.textContent = c.measure.name(kind)
+      patch(c.name, c.measure.name(kind))
       redraw(c.values, scale.ticks,
         () => scale.ticks.map(n => label(c.measure.format(n), 'top', scale.place(n))))
       redraw(c.times, [day.from, length], () =>
@@ -252,9 +254,10 @@ export class DayCharts {
         path('cursor', [])))
     }
     this.details.hidden = !changes.length
-    this.summary.textContent = `${plural(changes.length, 'deployment')}, marked by dashed lines`
+    patch(this.summary, `${plural(changes.length, 'deployment')}, marked by dashed lines`)
     redraw(this.changes, changes, () => changes.map(c =>
-      h('li', {}, `${date(c.at)}: `, text(c.by || 'somebody', ''), ' ', changeText(c))))
+      h('li', {'data-key': c.at}, `${date(c.at)}: `,
+        text(c.by || 'somebody', ''), ' ', changeText(c))))
     this.drawCursor()
   }
 
@@ -266,8 +269,8 @@ export class DayCharts {
     const when = index === undefined ? `The last ${this.period.name}` :
       [`${date(at).slice(0, 16)} to ${minuteOf(at + day.step_ms)}`,
         ...this.listChanges(at, day.step_ms).map(changeText)].join(', ')
-    this.reading.textContent = index === undefined ?
-      `Steps of ${day.step_ms / 60_000} minutes, in ${zone(Date.now())}` : when
+    patch(this.reading, index === undefined ?
+      `Steps of ${day.step_ms / 60_000} minutes, in ${zone(Date.now())}` : when)
     for (const c of this.charts) {
       redraw(c.figure, figures ?? null, () => c.measure.figure(figures))
       c.plot.querySelector('.cursor')

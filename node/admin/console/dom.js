@@ -1,9 +1,23 @@
+// handlers has the functions of each element by the type of event, so that patch can exchange them.
+const handlers = new WeakMap()
+const handle = e => handlers.get(e.currentTarget)?.[e.type]?.(e)
+
+function setHandlers(element, all) {
+  handlers.set(element, all)
+  for (const type in all) element.addEventListener(type, handle)
+}
+
+export const copyHandlers = (from, to) => setHandlers(to, handlers.get(from))
+
+export const flatten = children =>
+  children.flat(Infinity).filter(c => c !== null && c !== undefined && c !== false)
+
 // h makes an element. Children are elements or text, and text stays text.
 export function h(name, attributes, ...children) {
   const e = document.createElement(name)
-  e.append(...children.flat(Infinity).filter(c => c !== null && c !== undefined && c !== false))
+  e.append(...flatten(children))
   for (const [key, value] of Object.entries(attributes ?? {})) {
-    if (key.startsWith('on')) e.addEventListener(key.slice(2), value)
+    if (key.startsWith('on')) setHandlers(e, {...handlers.get(e), [key.slice(2)]: value})
     else if (key === 'value' || key === 'checked') e[key] = value
     else if (value === true) e.setAttribute(key, '')
     else if (value !== false && value !== undefined && value !== null) e.setAttribute(key, value)
@@ -18,6 +32,9 @@ const short = {'\n': '\\n', '\r': '\\r', '\t': '\\t'}
 // visible shows such characters as escapes, so that two different keys never look the same.
 export const visible = text => String(text).replace(unseen,
   c => short[c] ?? '\\u' + c.charCodeAt(0).toString(16).padStart(4, '0'))
+
+// visibleLines is visible for a text whose line breaks stay.
+export const visibleLines = text => text.split('\n').map(visible).join('\n')
 
 // text is a piece of what users have stored or named.
 export const text = (s, kind = 'code') => h('bdi', {class: kind}, visible(s))

@@ -5,8 +5,10 @@ import {clip, clock, h, note, pause, plural, tell, text, visible} from './dom.js
 import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitText, workerLink}
   from './drafts.js'
 import {fileList} from './files.js'
+import {patch} from './patch.js'
 import {previewPanel} from './preview.js'
 import {confirmDeployment} from './review.js'
+import {kept, keptField, openWith} from './state.js'
 
 /**
  * @typedef {object} Project
@@ -23,10 +25,9 @@ let news = ''
 /**
  * @param {string} worker
  * @param {string} version
- * @param {string | null} file the one to open
  * @param {AbortSignal} signal
  */
-export function editor(worker, version, file, signal) {
+export function editor(worker, version, signal) {
   const said = note()
   const element = h('div', {class: 'page editor'},
     h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ',
@@ -34,7 +35,7 @@ export function editor(worker, version, file, signal) {
     said)
   tell(said, 'Loading…')
   ask('worker-files', {worker, version}, signal).then(project => {
-    said.replaceWith(...workbench(worker, version, project, file, signal))
+    said.replaceWith(...workbench(worker, version, project, signal))
   }, e => {
     tell(said, visible(e.message), true)
     // Without the version there is no patch, but the user must get at the text.
@@ -60,10 +61,9 @@ function download(name, content) {
  * @param {string} worker
  * @param {string} version
  * @param {Project} project
- * @param {string | null} wanted
  * @param {AbortSignal} signal
  */
-function workbench(worker, version, project, wanted, signal) {
+function workbench(worker, version, project, signal) {
   const key = draftKey(worker, version), stored = new Map(Object.entries(project.files))
   // It is read for each use: another tab may have changed it.
   const draft = () => loadDraft(key) ?? {over: project.split, changes: {}}
@@ -71,7 +71,8 @@ function workbench(worker, version, project, wanted, signal) {
   const files = () => new Map([...stored, ...Object.entries(draft().changes)])
   /** @type {Map<string, ReturnType<typeof codeArea>>} each keeps its own history of undo */
   const areas = new Map()
-  let open = wanted && files().has(wanted) ? wanted : project.entry, busy = false
+  const file = kept('?file', '')
+  let open = file.value, busy = false
 
   /** @param {string} name */
   const linkTo = (name, v = version) => `${editorLink(worker, v)}?file=${encodeURIComponent(name)}`
@@ -81,7 +82,7 @@ function workbench(worker, version, project, wanted, signal) {
 
   /** @type {(words: string, act: () => unknown, kind?: string) => HTMLButtonElement} */
   const button = (words, act, kind) =>
-    h('button', {type: 'button', class: kind, onclick: act}, words)
+    h('button', {type: 'button', class: kind, 'data-key': words, onclick: act}, words)
   const list = fileList(linkTo, show, !project.read_only && button('New file', add, 'quiet'))
 
   /**
@@ -132,9 +133,7 @@ function workbench(worker, version, project, wanted, signal) {
     const body = typeof content === 'string' && area ? area.element : h('p', {class: 'dim'},
       stored.get(open) == null ? 'This file is binary, or too large to show.' : 'Removed.')
     if (!body.isConnected) pane.replaceChildren(fileBar, body)
-    if (!signal.aborted) {
-      history.replaceState(null, '', linkTo(open))
-    }
+    file.value = open
     draw()
   }
 
@@ -164,21 +163,17 @@ function workbench(worker, version, project, wanted, signal) {
       changes[name] === null ? 'removed' : stored.has(name) ? 'changed' : 'new'
     list.set([...files().keys()].map(name =>
       [name, state(name) || (project.edited.includes(name) ? 'deployed' : '')]), open)
-    fileBar.replaceChildren(text(open))
-    if (!project.read_only) {
-      if (state(open)) {
-        fileBar.append(button('Undo all', () =>
-          replace(`Lose your changes to ${open}?`, undefined), 'quiet'))
-      }
-      if (open !== project.entry && stored.get(open) != null && state(open) !== 'removed') {
-        fileBar.append(button('Remove', () => replace(`Remove ${open}?`, null), 'quiet'))
-      }
-    }
+    const isRemovable = open !== project.entry && stored.get(open) != null &&
+      state(open) !== 'removed'
+    patch(fileBar, text(open), !project.read_only && [
+      state(open) !== '' &&
+        button('Undo all', () => replace(`Lose your changes to ${open}?`, undefined), 'quiet'),
+      isRemovable && button('Remove', () => replace(`Remove ${open}?`, null), 'quiet')])
     previewButton.disabled = busy
     discardButton.disabled = busy || !count
     patchButton.disabled = busy || !count && !project.edited.length
     deployButton.disabled = busy || !count && version !== project.split.next
-    banner.replaceChildren(...notices())
+    patch(banner, notices())
   }
 
   const newest = () => project.split.next || project.split.stable
@@ -221,7 +216,7 @@ function workbench(worker, version, project, wanted, signal) {
     const now = new Map(Object.entries(theirs.files)), {changes} = draft()
     const pending = Object.entries(changes).filter(([n, mine]) => (now.get(n) ?? null) !== mine)
     const both = pending.map(([n]) => n).filter(n => now.get(n) !== stored.get(n))
-    if (both.length || !handOver(to, pending)) {
+    if (both.length || !handOver(to, pending, ['percent', 'message'])) {
       throw new Error(`cannot continue from ${to}: ` + (both.length ?
         `it has changed ${both.join(', ')} too` : 'you have changes to it already') +
         '; apply the patch to the project, or click “Keep my code” to replace that version')
@@ -233,15 +228,16 @@ function workbench(worker, version, project, wanted, signal) {
    * Gives up this draft for one of another version, and opens that. It overwrites none.
    * @param {string} to
    * @param {[string, string | null][]} changes
+   * @param {string[]} fields whose values go along
    */
-  function handOver(to, changes) {
+  function handOver(to, changes, fields = []) {
     if (changes.length) {
       if (loadDraft(draftKey(worker, to))) return false
       saveDraft(draftKey(worker, to), {over: project.split, changes: Object.fromEntries(changes)})
     }
     saveDraft(key, null)
     pane.inert = true // a key before the next page would begin this draft again
-    if (!signal.aborted) location.hash = linkTo(open, to)
+    if (!signal.aborted) openWith(linkTo(open, to), fields)
     return true
   }
 
@@ -310,12 +306,13 @@ function workbench(worker, version, project, wanted, signal) {
   const preview = previewPanel(worker, linked, signal)
   const previewButton = button('Preview', () => run('Starting the preview…', async () => {
     await preview.start(request())
+    preview.element.scrollIntoView({block: 'nearest'})
     return `The preview got your changes at ${clock(Date.now()).slice(0, 8)}. Click it again ` +
       'after further ones.'
   }), 'main')
   const patchButton = button('Download patch', () => run('', async () => {
-    const {patch} = await ask('worker-patch', request(), signal)
-    download(`${worker}-${version}.patch`, patch)
+    const made = await ask('worker-patch', request(), signal)
+    download(`${worker}-${version}.patch`, made.patch)
     return `In the project’s directory, run: git apply ${worker}-${version}.patch`
   }))
   const discardButton = button('Discard', () => {
@@ -328,10 +325,10 @@ function workbench(worker, version, project, wanted, signal) {
     show(open)
   })
   const deployButton = h('button', {id: 'deploy'}, 'Deploy')
-  const percent = h('input', {id: 'percent', type: 'number', min: 0, max: 100, value: 100,
-    required: true})
-  const message = h('input', {id: 'message', maxlength: 256, autocomplete: 'off',
-    onkeydown: noSubmit})
+  const percent = keptField('percent',
+    h('input', {id: 'percent', type: 'number', min: 0, max: 100, value: 100, required: true}))
+  const message = keptField('message',
+    h('input', {id: 'message', maxlength: 256, autocomplete: 'off', onkeydown: noSubmit}))
   percent.addEventListener('keydown', noSubmit)
   previewButton.id = 'preview'
   patchButton.id = 'patch'

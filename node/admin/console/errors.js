@@ -1,9 +1,11 @@
 // The errors of a Worker in the last day, in groups.
 import {ask} from './api.js'
-import {clip, clock, date, h, later, note, objectLink, plural, text, visible} from './dom.js'
-import {workerLink} from './drafts.js'
+import {clip, clock, date, h, later, note, objectLink, plural, text, visible, visibleLines}
+  from './dom.js'
 import {addressOf, silenceText} from './listing.js'
 import {redraw, repeat, say} from './live.js'
+import {patch} from './patch.js'
+import {kept, keptField, keptOpen} from './state.js'
 import {formatCount} from './traffic.js'
 
 /**
@@ -33,9 +35,6 @@ function whereText(g) {
 /** @type {(worker: string, search: string) => string} */
 const tailLink = (worker, search) =>
   '#/tail?' + new URLSearchParams({object: worker, since: '1d', ...search && {search}})
-
-/** @param {string} lines */
-const visibleLines = lines => lines.split('\n').map(visible).join('\n')
 
 /**
  * lineText leaves out the frames, which stand above the log.
@@ -72,22 +71,30 @@ function drawDetails(g) {
       facts.map(([name, value]) => value ? [h('dt', {}, name), h('dd', {}, value)] : null)),
     logs.length > 0 && h('ol', {class: 'logs', tabindex: 0, 'aria-label': 'Log of the latest'},
       logs.map(l => h('li', {class: l.level}, h('time', {class: 'dim'}, clock(l.at)), ' ',
-        visible(l.level), ' ', text(clip(lineText(l), 6000), '')))),
+        visible(l.level), ' ', h('bdi', {}, visibleLines(clip(lineText(l), 6000)))))),
     h('p', {}, h('a', {href: tailLink(g.worker, isSearchable ? start.slice(0, 100) : '')},
       'Find it in the tail')))
 }
 
 /**
  * @param {string} worker
- * @param {string} search
  * @param {AbortSignal} signal
  * @returns {HTMLElement}
  */
-export function errorsOf(worker, search, signal) {
+export function errorsOf(worker, signal) {
+  const field = keptField('?search', h('input', {type: 'search', 'aria-label': 'Search the errors',
+    placeholder: 'Search messages, paths and logs', autocomplete: 'off', spellcheck: 'false',
+    oninput: () => {
+      search = field.value.trim()
+      tail.href = tailLink(worker, search)
+      startSoon()
+    }}))
+  let search = field.value.trim()
+  const all = kept('all errors', false)
   const trouble = note(), found = note(), gaps = note(), list = h('div', {class: 'groups'})
   const tail = h('a', {class: 'to-tail', href: tailLink(worker, search)}, 'Open the tail')
   const more = h('button', {hidden: true, onclick: () => {
-    limit = Infinity
+    all.value = true
     draw(false)
     list.children[few]?.querySelector('summary').focus()
   }})
@@ -97,11 +104,13 @@ export function errorsOf(worker, search, signal) {
   let groups = []
   /** @type {Map<string, HTMLDetailsElement>} by ID, in the order of the list */
   let rows = new Map()
-  let limit = few, searched = search, asking = new AbortController()
+  let searched = search, asking = new AbortController()
 
   /** @param {Group} g */
   function update(g) {
-    const row = rows.get(g.id) ?? h('details', {class: 'group'}, h('summary', {}), h('div', {}))
+    const row = rows.get(g.id) ?? h('details',
+      {class: 'group', 'data-key': g.id, ...keptOpen('error ' + g.id)},
+      h('summary', {}), h('div', {}))
     redraw(row.firstChild, [g.count, g.last], () => drawSummary(g))
     // What is open stays as it is: somebody may be copying the stack.
     row.ontoggle = () => row.open && row.lastChild.replaceWith(drawDetails(g))
@@ -112,14 +121,12 @@ export function errorsOf(worker, search, signal) {
   function draw(keepOrder) {
     const next = new Map(keepOrder ? rows : [])
     groups.forEach((g, i) => {
-      if (next.has(g.id) || i < limit) next.set(g.id, update(g))
+      if (next.has(g.id) || all.value || i < few) next.set(g.id, update(g))
     })
     rows = next
-    const wanted = [...rows.values()]
-    if (keepOrder) list.append(...wanted.slice(list.children.length))
-    else list.replaceChildren(...wanted)
+    patch(list, [...rows.values()])
     more.hidden = groups.every(g => rows.has(g.id))
-    more.textContent = `Show all ${groups.length}`
+    patch(more, `Show all ${groups.length}`)
   }
 
   async function refresh() {
@@ -128,7 +135,9 @@ export function errorsOf(worker, search, signal) {
     const response = await ask('errors', {worker, since: '24h', search: wanted}, asking.signal)
     groups = response.groups
     // Rows do not move while somebody reads them.
-    draw(wanted === searched && Boolean(list.querySelector('[open], :focus, :hover')))
+    const isRead = list.querySelector('[open], :focus, :hover') ||
+      list.contains(getSelection()?.anchorNode)
+    draw(wanted === searched && Boolean(isRead))
     searched = wanted
     const total = groups.reduce((n, g) => n + g.count, 0)
     say(found, !groups.length ? `No errors ${wanted ? 'match' : 'in the last 24 hours'}.` :
@@ -145,15 +154,6 @@ export function errorsOf(worker, search, signal) {
   }
   signal.addEventListener('abort', () => asking.abort())
   const startSoon = later(300, start)
-  const field = h('input', {type: 'search', value: search, 'aria-label': 'Search the errors',
-    placeholder: 'Search messages, paths and logs', autocomplete: 'off', spellcheck: 'false',
-    oninput: () => {
-      search = field.value.trim()
-      tail.href = tailLink(worker, search)
-      history.replaceState(null, '',
-        workerLink(worker) + (search && '?' + new URLSearchParams({search})))
-      startSoon()
-    }})
   start()
   return h('section', {class: 'errors'},
     h('div', {class: 'head'}, h('h2', {}, 'Errors'), field, tail), trouble, gaps, found, list, more)

@@ -3,6 +3,8 @@ import {ask} from './api.js'
 import {clip, date, h, objectLink, pause, plural, text} from './dom.js'
 import {cluster, watch} from './health.js'
 import {badge, brief} from './outcome.js'
+import {patch} from './patch.js'
+import {kept} from './state.js'
 
 /**
  * @typedef {object} Failing
@@ -59,7 +61,7 @@ async function follow(cls, show, signal) {
  */
 export function failingTable(signal) {
   const element = h('div', {class: 'failing'})
-  let all = false, drawn = ''
+  const all = kept('all failing', false)
   /** @type {[Failing, string?] | undefined} */
   let known
   const show = () => {
@@ -68,27 +70,25 @@ export function failingTable(signal) {
     const findings = /** @type {{objects?: string[]}[] | null} */ (cluster.findings)
     const named = new Set(findings?.flatMap(f => f.objects ?? []))
     const objects = failing.objects.filter(o => !named.has(o.object))
-    const now = JSON.stringify([known, objects.length, all])
-    if (now === drawn) return // what somebody has marked stays marked
-    drawn = now
-    const shown = all ? objects : objects.slice(0, rows)
+    const shown = all.value ? objects : objects.slice(0, rows)
     const notes = [
       refusal ? `They cannot be shown: ${refusal}.` : !objects.length &&
         (failing.objects.length ? 'None but those above.' : 'None in the last hour.'),
-      all && more && 'There are more.',
+      all.value && more && 'There are more.',
       silent && `The errors of ${plural(silent.length, 'node')} are not known.`,
     ].filter(Boolean)
-    element.replaceChildren(h('h2', {}, 'Objects with recent errors'), h('div', {},
+    patch(element, h('h2', {}, 'Objects with recent errors'), h('div', {},
       shown.length > 0 && h('table', {},
         h('thead', {}, h('tr', {},
           ['Object', 'Errors', 'Gravest error', 'At'].map(t => h('th', {}, t)))),
-        h('tbody', {}, shown.map(({object, errors, gravest: e, of_worker}) => h('tr', {},
+        h('tbody', {}, shown.map(({object, errors, gravest: e, of_worker}) => h('tr',
+          {'data-key': object},
           h('td', {}, of_worker ? linkToWorker(object) : linkTo(object)),
           h('td', {}, errors),
           h('td', {}, badge(e), ' ', text(clip(`${e.method}: ${brief(e.error, object)}`, 200), '')),
           h('td', {class: 'dim'}, date(e.at)))))),
       shown.length < objects.length && h('button', {onclick: () => {
-        all = true
+        all.value = true
         show()
       }}, `Show ${objects.length - shown.length} more`),
       notes.length > 0 && h('p', {class: 'dim'}, notes.join(' '))))
@@ -111,10 +111,11 @@ export function failingLine(cls, signal) {
   const element = h('p', {class: 'note recent'})
   follow(cls, ({objects, more}) => {
     const rest = objects.length - links
-    element.replaceChildren(...objects.length ? [
+    patch(element, objects.length ? [
       h('span', {class: 'dim'}, 'Recent errors:'),
       ...objects.slice(0, links).map(({object, gravest}) =>
-        h('span', {}, linkTo(object, object.slice(cls.length + 1)), ' ', badge(gravest))),
+        h('span', {'data-key': object}, linkTo(object, object.slice(cls.length + 1)), ' ',
+          badge(gravest))),
       rest > 0 ? h('span', {class: 'dim'}, `and ${more ? 'over ' : ''}${rest} more`) : '',
     ] : [])
   }, signal)

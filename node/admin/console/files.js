@@ -1,5 +1,7 @@
 // The editor's list of files.
 import {h, visible} from './dom.js'
+import {patch} from './patch.js'
+import {keptField} from './state.js'
 
 /**
  * @param {(name: string) => string} linkTo
@@ -13,11 +15,13 @@ export function fileList(linkTo, show, adder) {
   let open = ''
 
   /** @type {HTMLInputElement} */
-  const filter = h('input', {id: 'filter', type: 'search', placeholder: 'Find a file',
-    'aria-label': 'Find a file', autocomplete: 'off', spellcheck: 'false', oninput: draw})
+  const filter = keptField('file filter', h('input', {id: 'filter', type: 'search', oninput: draw,
+    placeholder: 'Find a file', 'aria-label': 'Find a file', autocomplete: 'off',
+    spellcheck: 'false'}))
 
   /** @param {[string, string]} row */
   const link = ([name, state]) => h('a', {
+    'data-key': name,
     href: linkTo(name),
     'aria-current': name === open ? 'page' : null,
     onclick: (/** @type {Event} */ e) => {
@@ -29,7 +33,7 @@ export function fileList(linkTo, show, adder) {
 
   function draw() {
     const wanted = filter.value.trim().toLowerCase()
-    links.replaceChildren(...rows.filter(([name]) => name.toLowerCase().includes(wanted)).map(link))
+    patch(links, rows.filter(([name]) => name.toLowerCase().includes(wanted)).map(link))
   }
 
   return {

@@ -1,6 +1,7 @@
 // Shows the findings of the operation "health". The node finds the problems; no rule is here.
 import {h, plural, text} from './dom.js'
 import {linkTo} from './failing.js'
+import {keptOpen} from './state.js'
 
 /**
  * @typedef {object} Finding
@@ -33,7 +34,7 @@ export function drawFindings(findings) {
     update: findings.filter(isUpdate),
     notes: findings.filter(f => f.note && !isUpdate(f)),
   }).filter(([, some]) => some.length)
-    .map(([name, some]) => h('ul', {class: 'findings ' + name}, some.map(draw)))
+    .map(([name, some]) => h('ul', {class: name + ' findings'}, some.map(draw)))
 }
 
 /**
@@ -47,9 +48,10 @@ function draw(f) {
     parts.push(text(rest.slice(0, at), ''), linkTo(others[0]))
     rest = rest.slice(at + others[0].length)
   }
-  return h('li', {}, f.note && 'Note: ',
+  return h('li', {'data-key': f.cause}, f.note && 'Note: ',
     h('b', {}, isUpdate(f) && 'An update is in progress. ', parts, text(rest, '')),
-    others.length > 0 && h('details', {}, h('summary', {}, plural(others.length, 'more object')),
+    others.length > 0 && h('details', keptOpen(f.cause),
+      h('summary', {}, plural(others.length, 'more object')),
       h('div', {class: 'links'}, others.map(o => linkTo(o)))),
     f.advice && h('div', {}, text(sentence(f.advice), '')))
 }

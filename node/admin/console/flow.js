@@ -2,7 +2,9 @@
 import {ask} from './api.js'
 import {clock, date, h, plural, text, took, visible} from './dom.js'
 import {linkTo} from './failing.js'
+import {patch} from './patch.js'
 import {repairView} from './repair.js'
+import {keptOpen} from './state.js'
 import {drawWorkflowSteps, listOpenSteps, listRestartPoints} from './workflow.js'
 
 /**
@@ -56,8 +58,6 @@ export function flowView(object, changed, signal) {
   const head = h('div'), list = h('tbody'), repair = repairView({}, changed)
   element.append(h('h2', {}, 'Run'), head, repair.element,
     h('div', {class: 'stored'}, h('table', {}, list)))
-  /** @type {Set<string>} */
-  const open = new Set() // the steps whose failed attempts are shown
   let shown = ''
 
   /** @param {import('./workflow.js').Run} run */
@@ -67,9 +67,9 @@ export function flowView(object, changed, signal) {
     shown = all
     element.hidden = false
     repair.show([{...run, object, open: listOpenSteps(run), steps: listRestartPoints(run)}])
-    head.replaceChildren(...summary({...run, nonce: '', started: Date.parse(run.started),
+    patch(head, summary({...run, nonce: '', started: Date.parse(run.started),
       ended: run.ended ? Date.parse(run.ended) : 0}))
-    list.replaceChildren(...drawWorkflowSteps(run, lasted))
+    patch(list, drawWorkflowSteps(run, lasted))
   }
 
   /**
@@ -83,18 +83,18 @@ export function flowView(object, changed, signal) {
     const call = steps.find(s => s.tag && !s.ended)
     const message = call && inspected.messages?.find(m => m.tag === call.tag)
     const all = JSON.stringify([run, steps, message?.last_error, !inspected.run])
-    if (all === shown) return // what somebody has marked stays marked
+    if (all === shown) return
     shown = all
     element.hidden = !run
     if (!run) return
     const target = {object, state: run.state, step: run.step, restarts: run.restarts,
       steps: steps.filter(s => !s.undo).map(s => s.name)}
     repair.show(inspected.run ? [target] : [])
-    head.replaceChildren(...summary(run))
-    list.replaceChildren(...steps.flatMap((s, i) => [
+    patch(head, summary(run))
+    patch(list, steps.flatMap((s, i) => [
       ...s.undo && !steps[i - 1]?.undo ?
         [h('tr', {class: 'undoing'}, h('th', {colspan: 3, scope: 'colgroup'}, 'Undo'))] : [],
-      row(s, open, s === call ? message?.last_error : undefined)]))
+      row(s, s === call ? message?.last_error : undefined)]))
   }
   return {element, load}
 }
@@ -150,14 +150,13 @@ function describeCancel(run) {
 
 /**
  * @param {Step} s
- * @param {Set<string>} open
  * @param {string} [undelivered] the last error of its message
  */
-function row(s, open, undelivered) {
+function row(s, undelivered) {
   const failures = s.failures ?? [], last = failures.at(-1)
   const problem = s.app ? `${s.app}: ${s.error ?? ''}` : !s.ended && (undelivered ?? last?.error)
   const remark = s.aside ?? s.lost
-  return h('tr', {},
+  return h('tr', {'data-key': s.name},
     h('th', {scope: 'row'}, text(s.name)),
     h('td', {},
       h('span', {class: problem ? 'bad' : ''}, outcome(s)),
@@ -166,12 +165,11 @@ function row(s, open, undelivered) {
       s.version ? [' ', h('small', {}, `by version ${s.version}`)] : null,
       remark ? h('div', {class: s.ended ? '' : 'bad'}, text(remark, '')) : null,
       problem ? h('div', {class: 'bad'}, text(problem, '')) : null,
-      last && h('details', {open: open.has(s.name), ontoggle: (/** @type {ToggleEvent} */ e) =>
-        e.newState === 'open' ? open.add(s.name) : open.delete(s.name)},
-      h('summary', {}, plural(last.try, 'failed attempt') +
-        (last.try > failures.length ? `, the last ${failures.length}` : '')),
-      failures.map(f => h('div', {}, h('small', {title: date(f.at)}, `${f.try}. ${clock(f.at)} `),
-        text(f.error, ''))))),
+      last && h('details', keptOpen('step ' + s.name),
+        h('summary', {}, plural(last.try, 'failed attempt') +
+          (last.try > failures.length ? `, the last ${failures.length}` : '')),
+        failures.map(f => h('div', {'data-key': f.try},
+          h('small', {title: date(f.at)}, `${f.try}. ${clock(f.at)} `), text(f.error, ''))))),
     h('td', {title: 'began ' + date(s.began)},
       h('small', {}, s.ended ? lasted(s.began, s.ended) : '')))
 }

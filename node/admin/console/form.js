@@ -1,9 +1,11 @@
 import {ask} from './api.js'
-import {clip, h, note, tell, visible} from './dom.js'
+import {clip, h, note, tell, visible, visibleLines} from './dom.js'
 import {badge, brief} from './outcome.js'
+import {kept, keptField} from './state.js'
 
 // An editor has an element, and text returns what it holds as JSON, or undefined for nothing.
 // Numbers stay as they were typed: JavaScript would round large ones.
+// A path names an editor's place in the argument, under which its content is kept.
 
 const deepest = 4 // types that contain themselves begin empty from here on
 
@@ -11,41 +13,45 @@ function typeOf(schema) {
   return [schema.type].flat().find(t => t && t !== 'null')
 }
 
-export function editor(schema, schemas, label, required, depth = 0) {
+function editor(schema, schemas, label, required, path) {
   if (schema.anyOf?.[1]?.type === 'null') [schema, required] = [schema.anyOf[0], false] // a pointer
   while (schema.$ref) schema = schemas[schema.$ref.split('/').pop()] ?? {}
   const type = typeOf(schema)
-  if (schema.enum) return choice(schema, label)
-  if (type === 'boolean') return flag(label, required)
-  if (type === 'integer' || type === 'number') return number(type, label)
-  if (type === 'string') return string(schema, label, required)
-  if (type === 'array') return list(schema, schemas, label, depth)
-  if (type === 'object' && schema.properties) return fields(schema, schemas, label, required, depth)
-  if (type === 'object' && schema.additionalProperties) return map(schema, schemas, label, depth)
-  return anything(label)
+  if (schema.enum) return choice(schema, label, path)
+  if (type === 'boolean') return flag(label, required, path)
+  if (type === 'integer' || type === 'number') return number(type, label, path)
+  if (type === 'string') return string(schema, label, required, path)
+  if (type === 'array') return list(schema, schemas, label, path)
+  if (type === 'object' && schema.properties) return fields(schema, schemas, label, required, path)
+  if (type === 'object' && schema.additionalProperties) return map(schema, schemas, label, path)
+  return anything(label, path)
 }
+
+// The kind is part of the name, because a new program may have another type at the same path.
+const nameOf = (kind, path) => `argument ${kind} ${JSON.stringify(path)}`
 
 const labelled = (label, hint, input) =>
   h('label', {}, h('span', {}, visible(label), ' ', h('small', {}, hint)), input)
 
 const plainInput = attributes => h('input', {autocomplete: 'off', spellcheck: 'false', ...attributes})
 
-function choice(schema, label) {
-  const select = h('select', {}, schema.enum.map((v, i) => h('option', {value: i}, visible(v))))
-  return {element: labelled(label, 'one of these', select),
-    text: () => JSON.stringify(schema.enum[select.value])}
+function choice(schema, label, path) {
+  const select = keptField(nameOf('choice', path),
+    h('select', {}, schema.enum.map(v => h('option', {value: JSON.stringify(v)}, visible(v)))))
+  return {element: labelled(label, 'one of these', select), text: () => select.value}
 }
 
-function flag(label, required) {
-  const box = h('input', {type: 'checkbox'})
+function flag(label, required, path) {
+  const box = keptField(nameOf('flag', path), h('input', {type: 'checkbox'}))
   return {element: h('label', {class: 'check'}, box, ' ', visible(label)),
     text: () => box.checked ? 'true' : required ? 'false' : undefined}
 }
 
 const numbers = {integer: /^-?(0|[1-9]\d*)$/, number: /^-?(0|[1-9]\d*)(\.\d+)?([eE][+-]?\d+)?$/}
 
-function number(type, label) {
-  const input = plainInput({inputmode: type === 'integer' ? 'numeric' : 'decimal'})
+function number(type, label, path) {
+  const input = keptField(nameOf('number', path),
+    plainInput({inputmode: type === 'integer' ? 'numeric' : 'decimal'}))
   return {element: labelled(label, type, input), text: () => {
     const typed = input.value.trim()
     if (typed && !numbers[type].test(typed)) throw new Error(`${label}: ${typed} is not a valid ${type}`)
@@ -53,10 +59,11 @@ function number(type, label) {
   }}
 }
 
-function string(schema, label, required) {
+function string(schema, label, required, path) {
   const bytes = schema.contentEncoding === 'base64'
   const time = schema.format === 'date-time'
-  const input = plainInput(time ? {placeholder: new Date().toISOString()} : {})
+  const input = keptField(nameOf('string', path),
+    plainInput(time ? {placeholder: new Date().toISOString()} : {}))
   return {element: labelled(label, bytes ? 'text, sent as bytes' : time ? 'time' : 'text', input),
     text: () => {
       if (!input.value && (!required || time)) return undefined
@@ -71,16 +78,18 @@ function group(label, hint, ...children) {
   return h('fieldset', {}, h('legend', {}, visible(label), ' ', h('small', {}, hint)), children)
 }
 
-function fields(schema, schemas, label, required, depth) {
+function fields(schema, schemas, label, required, path) {
+  const depth = path.length - 1, filled = kept(nameOf('fields', path), false)
   const must = schema.required ?? [] // in the order of the type's fields
   const names = [...must, ...Object.keys(schema.properties).filter(name => !must.includes(name))]
   const make = () => names.map(name => [name,
-    editor(schema.properties[name] ?? {}, schemas, name, must.includes(name), depth + 1)])
-  let all = depth < deepest && (required || !depth) ? make() : []
+    editor(schema.properties[name] ?? {}, schemas, name, must.includes(name), [...path, name])])
+  let all = filled.value || depth < deepest && (required || !depth) ? make() : []
   const element = group(label, '', all.map(([, e]) => e.element))
   if (!all.length) {
     element.append(h('button', {type: 'button', onclick: e => {
       all = make()
+      filled.value = true
       e.target.replaceWith(...all.map(([, e]) => e.element))
     }}, 'Fill in'))
   }
@@ -92,41 +101,50 @@ function fields(schema, schemas, label, required, depth) {
 }
 
 // rows is a group of rows that can be added and removed.
-function rows(label, hint, make) {
-  const all = new Set()
-  const add = h('button', {type: 'button', onclick: () => {
-    const row = make()
+function rows(label, hint, path, make) {
+  const all = new Set(), ids = kept(nameOf('rows', path), [])
+  let lastID = Math.max(0, ...ids.value)
+  const insert = id => {
+    const row = make([...path, id])
     all.add(row)
     const element = h('div', {class: 'item'}, row.element, h('button', {type: 'button',
       'aria-label': 'Remove', onclick: () => {
         all.delete(row)
+        ids.value = ids.value.filter(other => other !== id)
         element.remove()
         add.focus()
       }}, '×'))
     add.before(element)
-    element.querySelector('input, select, textarea')?.focus()
+    return element
+  }
+  const add = h('button', {type: 'button', onclick: () => {
+    lastID = Math.max(lastID + 1, Date.now()) // a removed row's content must not come back
+    ids.value = [...ids.value, lastID]
+    insert(lastID).querySelector('input, select, textarea')?.focus()
   }}, 'Add')
-  return {all, element: group(label, hint, add)}
+  const element = group(label, hint, add)
+  ids.value.forEach(insert)
+  return {all, element}
 }
 
-function list(schema, schemas, label, depth) {
-  const {all, element} = rows(label, 'list',
-    () => editor(schema.items ?? {}, schemas, 'Item', true, depth + 1))
+function list(schema, schemas, label, path) {
+  const {all, element} = rows(label, 'list', path,
+    at => editor(schema.items ?? {}, schemas, 'Item', true, at))
   return {element, text: () => `[${[...all].map(e => e.text() ?? 'null').join(',')}]`}
 }
 
-function map(schema, schemas, label, depth) {
-  const {all, element} = rows(label, 'names and values', () => {
-    const name = plainInput()
-    const value = editor(schema.additionalProperties, schemas, 'Value', true, depth + 1)
+function map(schema, schemas, label, path) {
+  const {all, element} = rows(label, 'names and values', path, at => {
+    const name = keptField(nameOf('name', at), plainInput())
+    const value = editor(schema.additionalProperties, schemas, 'Value', true, at)
     return {name, value, element: h('div', {}, labelled('Name', '', name), value.element)}
   })
   return {element, text: () => `{${[...all].map(({name, value}) =>
     `${JSON.stringify(name.value)}:${value.text() ?? 'null'}`).join(',')}}`}
 }
 
-function anything(label) {
-  const area = h('textarea', {rows: 3, spellcheck: 'false'})
+function anything(label, path) {
+  const area = keptField(nameOf('any', path), h('textarea', {rows: 3, spellcheck: 'false'}))
   return {element: labelled(label, 'any JSON, such as {"a": [1, "text"]}', area), text: () => {
     const typed = area.value.trim()
     try {
@@ -146,25 +164,37 @@ export function caller(cls, key, signal) {
   const said = note()
   const result = h('pre', {class: 'result', hidden: true})
   const send = h('button', {class: 'main'}, 'Call')
-  const user = plainInput({name: 'user', placeholder: 'none'})
-  const role = plainInput({name: 'role', placeholder: 'none'})
+  const user = keptField('user', plainInput({name: 'user', placeholder: 'none'}))
+  const role = keptField('role', plainInput({name: 'role', placeholder: 'none'}))
+  const chosenName = kept('method', ''), last = kept('call result', null)
   let methods = [], schemas = {}, argument = null
   const choose = () => {
     const m = methods.find(m => m.method === select.value)
-    argument = m.argument ? editor(m.argument, schemas, 'Argument', true) : null
+    argument = m.argument ? editor(m.argument, schemas, 'Argument', true, [m.method]) : null
     place.replaceChildren(argument?.element ?? h('p', {class: 'dim'}, 'It takes no argument.'))
   }
   // Nothing is chosen at first, so that nobody calls by mistake what happens to be the first one.
   const none = h('option', {value: '', disabled: true, selected: true}, 'Choose…')
   const select = h('select', {name: 'method', required: true, onfocus: load, onchange: () => {
-    tell(said, '')
-    result.hidden = true
+    chosenName.value = select.value
+    show(null)
     choose()
   }}, none)
   // The methods of a Worker's class are not known, so their names are typed.
-  const typedName = plainInput({name: 'method', required: true})
+  const typedName = keptField('typed method', plainInput({name: 'method', required: true}))
   let described, picker = select
   load()
+  show(last.value)
+
+  // show keeps how a call has ended, since a reload must not call again.
+  function show(ending) {
+    last.value = ending
+    const {words = '', failure, json} = ending ?? {}
+    tell(said, words)
+    if (failure) said.append(badge({outcome: 'error', code: failure.code}), ' ', failure.words)
+    result.hidden = !json
+    result.textContent = json ?? ''
+  }
 
   // load asks for the methods, which change with the node's program.
   function load() {
@@ -173,7 +203,7 @@ export function caller(cls, key, signal) {
       const info = d.classes.find(c => c.class === cls)
       if (info?.script) {
         select.replaceWith(picker = typedName)
-        argument = anything('Argument')
+        argument = anything('Argument', [])
         place.replaceChildren(argument.element)
         send.disabled = false
         return
@@ -182,7 +212,7 @@ export function caller(cls, key, signal) {
       const all = JSON.stringify([methods, schemas])
       if (all === described) return // what somebody has typed stays
       described = all
-      const chosen = methods.find(m => m.method === select.value)
+      const chosen = methods.find(m => m.method === chosenName.value)
       select.replaceChildren(none, ...methods.map(m => h('option', {value: m.method}, m.method)))
       select.value = chosen?.method ?? ''
       send.disabled = !methods.length
@@ -194,10 +224,11 @@ export function caller(cls, key, signal) {
 
   async function call(e) {
     e.preventDefault()
-    result.hidden = true
+    show(null)
     const method = picker.value
     try {
       const typed = argument?.text()
+      last.value = {words: `You left the page while calling ${visible(method)}. It may have run.`}
       tell(said, 'Calling…')
       send.disabled = true
       const as = user.value || role.value ? {name: user.value, role: role.value} : undefined
@@ -210,18 +241,17 @@ export function caller(cls, key, signal) {
       const of = method === picker.value ? '' : visible(method) + ': '
       if (answer.error) {
         const code = answer.code ?? (answer.outcome === 'did-not-run' ? 'refused' : undefined)
-        tell(said, '')
-        said.append(of, badge({outcome: 'error', code}), ' ',
-          visible(brief(answer.error, `${cls}/${key}`)),
-          ` (${answer.outcome.replaceAll('-', ' ')})`)
-        return
+        const words = visible(brief(answer.error, `${cls}/${key}`)) +
+          ` (${answer.outcome.replaceAll('-', ' ')})`
+        return show({words: of, failure: {code, words}})
       }
-      tell(said, `${of}Done in ${ms} ms${as ? ', as ' + visible(as.name || as.role) : ''}.`)
-      result.hidden = answer.result === null
-      result.textContent = clip(JSON.stringify(answer.result, null, 2), shown)
-        .split('\n').map(visible).join('\n')
+      show({words: `${of}Done in ${ms} ms${as ? ', as ' + visible(as.name || as.role) : ''}.`,
+        json: answer.result === null ? '' :
+          visibleLines(clip(JSON.stringify(answer.result, null, 2), shown))})
     } catch (e) {
-      if (!signal.aborted) tell(said, e.message, true)
+      if (signal.aborted) return
+      last.value = null
+      tell(said, e.message, true)
     } finally {
       send.disabled = false
     }

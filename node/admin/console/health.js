@@ -3,7 +3,9 @@ import {pause} from './dom.js'
 
 // cluster is what the node said last of the cluster. error is why it says nothing now.
 // unchecked is why it has no findings. checked is what a healthy cluster was seen to do.
-export const cluster = {status: null, error: null, findings: null, unchecked: null, checked: ''}
+// heard is when the node last responded.
+export const cluster =
+  {status: null, error: null, findings: null, unchecked: null, checked: '', heard: 0}
 
 const changes = new EventTarget()
 
@@ -11,6 +13,12 @@ const changes = new EventTarget()
 export function watch(f, signal) {
   changes.addEventListener('change', f, {signal})
   f()
+}
+
+// forgetCluster is for a logout: the next user may have no right to see the cluster.
+export function forgetCluster() {
+  Object.assign(cluster, {status: null, error: null, findings: null, checked: '', heard: 0})
+  changes.dispatchEvent(new Event('change'))
 }
 
 const every = 2000 // milliseconds
@@ -44,7 +52,9 @@ async function pollStatus() {
     try {
       cluster.status = await ask('status')
       cluster.error = null
+      cluster.heard = Date.now()
     } catch (e) {
+      if (e.status === 403) Object.assign(cluster, {status: null, heard: Date.now()})
       cluster.error = e.status === 401 ? null : e // the page asks for a token
     }
     changes.dispatchEvent(new Event('change'))

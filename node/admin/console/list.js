@@ -1,11 +1,12 @@
 import {h} from './dom.js'
+import {patch} from './patch.js'
 
 const around = 6 // rows drawn above and below those in sight
 let lists = 0
 
 // List shows any number of rows of one height, and has elements only for those in sight. draw makes
-// the element of a row. The keys Up, Down, Page Up, Page Down, Home and End choose a row, and Enter
-// clicks it.
+// the element of a row, with a data-key for patch. The keys Up, Down, Page Up, Page Down, Home and
+// End choose a row, and Enter clicks it.
 export class List {
   constructor(label, draw) {
     this.draw = draw
@@ -24,8 +25,7 @@ export class List {
 
   show(count) {
     this.count = count
-    this.chosen = Math.min(this.chosen, count - 1)
-    this.update()
+    this.redraw() // at once, or a click would meet a row whose number has changed
   }
 
   choose(i) {
@@ -65,7 +65,7 @@ export class List {
       rows.push(row)
     }
     this.rows.style.height = this.count * height + 'px'
-    this.rows.replaceChildren(...rows)
+    patch(this.rows, rows)
     if (this.chosen >= first && this.chosen < last) {
       this.element.setAttribute('aria-activedescendant', `${this.id}-${this.chosen}`)
     } else {

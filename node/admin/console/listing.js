@@ -7,7 +7,7 @@ import {cluster} from './health.js'
 /** @typedef {{kind: string, at: number, by: string, split: Split}} Change */
 /**
  * @typedef {{name: string, hosts: string[], private: boolean, secrets: string[], split: Split,
- *   versions: Version[], history: Change[], classes?: string[],
+ *   versions: Version[], history: Change[], classes?: string[], previous?: string,
  *   stores: import('./stores.js').Store[]} &
  *   import('./updates.js').Updates} Worker
  */

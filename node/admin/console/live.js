@@ -1,5 +1,6 @@
 // Keeps the parts of a page up to date.
 import {pause, tell, visible} from './dom.js'
+import {patch} from './patch.js'
 
 /**
  * repeat calls refresh now, and then every ms while the tab is in sight. It shows failures in a
@@ -30,8 +31,7 @@ export function say(note, words, bad) {
 const drawn = new WeakMap()
 
 /**
- * redraw fills a box, unless it already shows that state: drawing again would take the focus and
- * the selection away.
+ * redraw patches a box, unless it already shows that state.
  * @param {Element} box
  * @param {unknown} state
  * @param {() => unknown} draw returns children, as h takes them
@@ -40,5 +40,5 @@ export function redraw(box, state, draw) {
   const json = JSON.stringify(state)
   if (drawn.get(box) === json) return
   drawn.set(box, json)
-  box.replaceChildren(.../** @type {any[]} */ ([draw()]).flat(9).filter(Boolean))
+  patch(box, /** @type {any[]} */ ([draw()]).flat(9).filter(Boolean))
 }

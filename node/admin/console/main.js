@@ -1,9 +1,12 @@
 import {ask, problemOf, refused} from './api.js'
-import {cluster, poll, silent, watch} from './health.js'
+import {cluster, forgetCluster, poll, silent, watch} from './health.js'
 import {isFault, isUpdate} from './findings.js'
-import {h, note, plural, tell, visible} from './dom.js'
+import {date, h, note, plural, tell, visible} from './dom.js'
+import {say} from './live.js'
+import {keepScrolling} from './scroll.js'
+import {openEntry, watchHistory} from './state.js'
 
-// A page's code is loaded when it is first shown, so that the first one is there at once.
+// The first page's code is loaded before the others', so that it is there at once.
 const pages = {
   '': () => import('./cluster.js'),
   objects: () => import('./objects.js'),
@@ -30,9 +33,9 @@ function decode(part) {
 async function show() {
   leave.abort()
   const {signal} = leave = new AbortController()
-  const [path, query] = location.hash.replace(/^#\/?/, '').split('?')
-  const [name, ...rest] = path.split('/').map(decode)
-  const known = name in pages && !(name === 'object' && !rest[1]) ? name : ''
+  const {path, query} = openEntry()
+  const [name, ...rest] = path.replace(/^#\/?/, '').split('/').map(decode)
+  const known = Object.hasOwn(pages, name) && !(name === 'object' && !rest[1]) ? name : ''
   const section =
     {object: 'objects', queues: 'workers', runs: 'objects', store: 'workers'}[known] ?? known
   for (const a of document.querySelectorAll('header nav a')) {
@@ -40,13 +43,21 @@ async function show() {
     else a.removeAttribute('aria-current')
   }
   document.title = [...rest.slice(0, 2).map(visible), 'Ringfence'].join(' · ')
-  const {page} = await pages[known]()
-  if (!signal.aborted) main.replaceChildren(page(rest, new URLSearchParams(query), signal))
+  const {page} = await pages[known]().catch(() => ({page: missingPage}))
+  if (signal.aborted) return
+  main.replaceChildren(page(rest, query, signal))
+  keepScrolling(main, signal)
 }
+
+// A browser does not try again to load a module that has failed.
+const missingPage = () => h('section', {class: 'page'},
+  h('p', {class: 'note bad'}, `Cannot load this page from ${location.host}.`),
+  h('p', {}, h('button', {onclick: () => location.reload()}, 'Reload')))
 
 // login asks for the token once. The port then gives this browser a cookie.
 function login() {
   leave.abort()
+  forgetCluster()
   if (main.querySelector('#token')) return
   const said = note()
   const token = h('input', {id: 'token', type: 'password', required: true,
@@ -62,7 +73,7 @@ function login() {
       {method: 'POST', body: JSON.stringify({token: token.value})}).catch(() => null)
     if (answer?.ok) {
       logout.hidden = false
-      localStorage.setItem('token', 'typed')
+      localStorage.setItem('login', String(Date.now())) // tells logins apart: see state.js
       show()
     } else if (answer && (answer.status !== 401 || token.value.includes('rf1_'))) {
       tell(said, (await problemOf(answer)).message, true)
@@ -75,26 +86,29 @@ function login() {
 }
 
 const logout = document.querySelector('#logout')
-logout.hidden = !localStorage.getItem('token')
+logout.hidden = !localStorage.getItem('login')
 logout.addEventListener('click', async () => {
   await ask('logout').catch(() => {})
-  localStorage.removeItem('token')
+  localStorage.removeItem('login')
+  openEntry() // erases what the page has kept
   logout.hidden = true
   login()
 })
 
-const health = document.querySelector('#health')
+const health = document.querySelector('#health'), stale = document.querySelector('#stale')
 
 // showLimited is for a deployer, which may see its Workers but not the cluster.
 function showLimited() {
   health.textContent = health.title = 'limited access'
   health.classList.remove('bad', 'updating')
-  if (!location.hash.replace(/^#\/?/, '')) location.hash = '#/workers'
+  if (!location.hash.replace(/^#\/?/, '')) location.replace('#/workers')
 }
 
 watch(() => {
-  const {status: s, error, findings, unchecked} = cluster
-  if (!s && !error) return
+  const {status: s, error, findings, unchecked, heard} = cluster
+  stale.hidden = !heard || !error || error.status === 403
+  if (!stale.hidden) say(stale, `Not current: the last response came at ${date(heard)}.`)
+  if (!s && !error) return health.replaceChildren()
   if (error?.status === 403) return showLimited()
   const gone = s?.nodes.filter(silent).map(n => n.addr || n.id) ?? []
   const faults = findings?.filter(isFault).length, updates = findings?.some(isUpdate)
@@ -120,6 +134,7 @@ addEventListener('keydown', e => {
 })
 
 refused.addEventListener('login', login)
-addEventListener('hashchange', show)
-show()
+watchHistory(show)
+// The other pages must open even after this node has gone.
+show().then(() => Promise.allSettled(Object.values(pages).map(load => load())))
 poll()

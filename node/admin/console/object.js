@@ -5,23 +5,31 @@ import {caller} from './form.js'
 import {Events} from './events.js'
 import {holdView} from './hold.js'
 import {badge, brief} from './outcome.js'
+import {patch} from './patch.js'
 import {rewindForm} from './rewind.js'
 import {sqlBox} from './sql.js'
+import {keptOpen} from './state.js'
+import {storage} from './storage.js'
 import {linkToContents} from './stores.js'
 import {tables} from './tables.js'
 import {workFacts, workView} from './work.js'
-import {clip, date, h, later, note, pause, plural, size, tell, text, visible} from './dom.js'
+import {clip, date, h, note, pause, plural, size, tell, text, visible} from './dom.js'
 
 // page shows one object. It asks again when the object has done something.
 export function page([cls, key], _, signal) {
   const object = `${cls}/${key}`
   const facts = h('dl', {class: 'facts'})
   const said = note()
+  const isDatabase = cls === 'RingfenceD1', contents = linkToContents(cls, key)
+  const absent = h('p', {class: 'absent offer system', hidden: true},
+    isDatabase ? 'No database of this name has any data. Check the name.' :
+      'This object does not exist: it stores nothing and is not in memory. Check its class and ' +
+      'key. A call would create it.')
   const run = flowView(object, () => { news = true }, signal)
   const stored = storage(object, signal)
   const database = tables(object, signal)
   const sql = sqlBox(object, signal)
-  const call = caller(cls, key, signal)
+  const call = isDatabase || contents ? null : caller(cls, key, signal) // bindings use stores
   let news = true
   const hold = holdView(object, () => { news = true }, signal)
   const alarm = failedAlarmView(object, () => { news = true }, signal)
@@ -31,9 +39,10 @@ export function page([cls, key], _, signal) {
     try {
       const [i, unread] = await Promise.all([ask('inspect', {object, copy: true}, signal),
         stored.load().catch(e => e)]) // a closed object can only be inspected
-      facts.replaceChildren(...factsOf(i).map(([k, v, bad]) =>
-        [h('dt', {}, k), h('dd', {class: bad ? 'bad' : ''}, v)]).flat())
-      if (i.run?.version === 0) call.remove() // a workflow's run has no methods to offer
+      absent.hidden = exists(i)
+      patch(facts, factsOf(i).map(([k, v, bad]) =>
+        [h('dt', {'data-key': k}, k), h('dd', {'data-key': k, class: bad ? 'bad' : ''}, v)]))
+      if (i.run?.version === 0) call?.remove() // a workflow's run has no methods to offer
       alarm.show(i.alarm)
       work.show(i)
       hold.show(Boolean(i.held_since))
@@ -70,17 +79,27 @@ export function page([cls, key], _, signal) {
   }}, 'Evict from memory')
   const events = new Events({object, since: '15m'}, signal,
     {ofOne: true, heard: () => { news = true }})
-  const contents = linkToContents(cls, key)
+  const state = [h('h2', {}, 'State'), facts, hold.element, alarm.element, work.element]
+  const side = [call, rewindForm(cls, key, () => { news = true }, signal),
+    h('h2', {}, 'Events'), events.element]
+  const title = isDatabase ? 'D1 database ' :
+    [h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ']
   return h('section', {class: 'page'},
-    h('div', {class: 'head'}, h('h1', {},
-      h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls)), ' / ', text(key)),
-    contents && h('a', {id: 'contents', href: contents}, 'Show the contents'), evict), said,
+    h('div', {class: 'head'}, h('h1', {}, title, text(key)),
+      contents && h('a', {id: 'contents', href: contents}, 'Show the contents'), evict),
+    said, absent,
+    isDatabase && h('div', {}, database.element, sql.element),
     h('div', {class: 'columns'},
-      h('div', {}, run.element, h('h2', {}, 'State'), facts, hold.element, alarm.element,
-        work.element, stored.element, sql.element, database.element),
-      h('div', {}, call, rewindForm(cls, key, () => { news = true }, signal),
-        h('h2', {}, 'Events'), events.element)))
+      h('div', {}, isDatabase ?
+        [state, h('details', {class: 'records', ...keptOpen('records')},
+          h('summary', {}, 'Internal records'), stored.element)] :
+        [run.element, state, stored.element, sql.element, database.element]),
+      h('div', {}, side)))
 }
+
+const exists = i => Boolean(i.active || i.keys || i.bytes || i.database || i.alarm || i.expiry ||
+  i.schedule_count || i.message_count || i.indexes?.length || i.idempotent || i.closed ||
+  i.rewound || (i.sockets?.length ?? i.sockets))
 
 const node = n => [text(n.addr || n.id), n.addr && [' ', h('small', {}, n.id)]].flat()
 
@@ -114,71 +133,3 @@ function factsOf(i) {
       text(clip(brief(e.error, i.object), 500), ''), ' ', h('small', {}, date(e.at))]],
   ].filter(Boolean).map(([k, v, bad]) => [k, [v].flat().filter(Boolean), bad])
 }
-
-const most = 100 // entries shown at once
-const long = 300 // characters of a value before somebody opens it
-const longest = 200_000
-
-// storage shows the keys and values of an object, a page at a time.
-function storage(object, signal) {
-  let prefix = ''
-  const starts = [undefined] // of the pages before, and of this one
-  const body = h('tbody')
-  const said = note()
-  const back = h('button', {onclick: () => go(() => starts.pop())}, 'Back')
-  const next = h('button', {}, 'Next')
-  const open = new Set()
-  let shown
-
-  async function load() {
-    const now = await ask('storage-plain',
-      {object, prefix, from: starts.at(-1), limit: most, copy: true}, signal)
-    next.hidden = !now.next
-    back.hidden = starts.length === 1
-    next.onclick = () => go(() => starts.push(now.next))
-    const all = JSON.stringify(now.storage)
-    if (all === shown) return // what somebody has marked stays marked
-    shown = all
-    tell(said, now.storage.length ? '' : prefix ? 'No key has this prefix.' : 'Nothing is stored.')
-    body.replaceChildren(...now.storage.map(row))
-  }
-  const go = move => {
-    move()
-    load().catch(e => signal.aborted || tell(said, e.message, true))
-  }
-  const search = later(150, () => go(() => {
-    starts.length = 1
-  }))
-
-  function row({key, value: tagged, plain}) {
-    const value = plain ?? tagged
-    const name = typeof key === 'string' ? key : JSON.stringify(key)
-    const json = spaced(value)
-    const cell = h('td')
-    const draw = () => cell.replaceChildren(open.has(name) ?
-      h('pre', {}, visibleLines(clip(JSON.stringify(value, null, 2), longest))) :
-      text(clip(json, long)), ...(json.length > 60 ? [h('button', {class: 'quiet', onclick: () => {
-        if (!open.delete(name)) open.add(name)
-        draw()
-      }}, open.has(name) ? 'Less' : 'More')] : []))
-    draw()
-    return h('tr', {}, h('th', {scope: 'row'}, text(clip(name, 1000)), plain !== undefined &&
-      h('small', {title: 'A Map or a Set is a list here, and undefined is null'}, ' simplified')),
-    cell)
-  }
-
-  return {load, element: h('div', {}, h('div', {class: 'head'}, h('h2', {}, 'Storage'),
-    h('input', {'aria-label': 'Keys that begin with', placeholder: 'Keys that begin with…',
-      autocomplete: 'off', spellcheck: 'false', oninput: e => {
-        prefix = e.target.value
-        search()
-      }})),
-  said, h('div', {class: 'stored'}, h('table', {class: 'storage'}, body)),
-  h('div', {class: 'bar'}, back, next))}
-}
-
-// spaced is JSON on one line, with spaces at which the browser can break it.
-const spaced = value => JSON.stringify(value, null, 1).replace(/([[{])\n *|\n *([\]}])/g, '$1$2')
-  .replace(/\n */g, ' ')
-
-const visibleLines = s => s.split('\n').map(visible).join('\n')

@@ -5,19 +5,25 @@ import {List} from './list.js'
 import {linkToRuns} from './runs.js'
 import {Summaries} from './summaries.js'
 import {clip, h, later, note, objectLink, plural, tell, text} from './dom.js'
+import {kept, keptField} from './state.js'
 
 const most = 500 // objects asked for at a time
 const longest = 500 // characters of a key in the list
 
 // page lists the objects of a class. The list grows while somebody goes down in it.
-export function page([cls], query, signal) {
+export function page([cls], _, signal) {
   const keys = []
-  let cursor, asking, prefix = query.get('prefix') ?? ''
+  const field = keptField('?prefix', h('input', {name: 'prefix', autocomplete: 'off',
+    spellcheck: 'false', oninput: later(150, search)}))
+  const chosen = kept('chosen', -1)
+  let cursor, asking, prefix
   const said = note()
   const list = new List('Objects', i =>
-    h('a', {class: 'summary', href: objectLink(cls, keys[i]), tabindex: -1},
+    h('a', {class: 'summary', 'data-key': keys[i], href: objectLink(cls, keys[i]), tabindex: -1},
       h('span', {}, text(clip(keys[i], longest))), summaries.cells(`${cls}/${keys[i]}`)))
   const summaries = new Summaries(() => list.update(), signal)
+  list.chosen = chosen.value
+  list.onchoose = i => { chosen.value = i }
   list.onseen = (last, first) => {
     summaries.inSight = keys.slice(first, last).map(key => `${cls}/${key}`)
     if (last > keys.length - most / 2) more()
@@ -49,6 +55,7 @@ export function page([cls], query, signal) {
   }
 
   function restart() {
+    prefix = field.value
     keys.length = 0
     cursor = undefined
     asking = null
@@ -56,7 +63,11 @@ export function page([cls], query, signal) {
     list.show(0)
     more()
   }
-  const search = later(150, restart)
+
+  function search() {
+    list.chosen = chosen.value = -1
+    restart()
+  }
 
   const classes = h('nav', {class: 'classes', 'aria-label': 'Classes'})
   listClasses(classes, cls, signal).catch(e => signal.aborted || tell(said, e.message, true))
@@ -65,16 +76,9 @@ export function page([cls], query, signal) {
     h('div', {class: 'fill'},
       h('form', {class: 'fields', onsubmit: e => {
         e.preventDefault()
-        if (cls && prefix) location.hash = objectLink(cls, prefix)
+        if (cls && field.value) location.hash = objectLink(cls, field.value)
       }},
-      h('label', {class: 'wide'}, `Key of ${cls ?? 'an object'}, or a prefix`,
-        h('input', {name: 'prefix', value: prefix, autocomplete: 'off', spellcheck: 'false',
-          oninput: e => {
-            prefix = e.target.value
-            history.replaceState(null, '', `#/objects/${encodeURIComponent(cls)}` +
-              (prefix ? '?' + new URLSearchParams({prefix}) : ''))
-            search()
-          }})),
+      h('label', {class: 'wide'}, `Key of ${cls ?? 'an object'}, or a prefix`, field),
       h('button', {}, 'Open this key')),
       cls && linkToRuns(cls, signal), cls && failingLine(cls, signal), said,
       h('div', {class: 'listing'}, headings, list.element))))

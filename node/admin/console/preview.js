@@ -2,6 +2,8 @@
 import {ask} from './api.js'
 import {clip, clock, h, note, pause, tell, text, visible} from './dom.js'
 import {buildTime} from './drafts.js'
+import {say} from './live.js'
+import {kept, keptField, keptOpen, setField} from './state.js'
 
 /** @typedef {{worker: string, classes: string[] | null, ends: string}} Info */
 /**
@@ -13,14 +15,22 @@ import {buildTime} from './drafts.js'
  *   object?: string, socket?: number, text: string}} Happening
  */
 
+/** @typedef {{response?: Answer, json?: string, error?: string}} Result */
+
 const keptLines = 500, shownChars = 100_000
 
 /** @type {(label: string, field: HTMLElement, kind?: string) => HTMLElement} */
 const labelled = (label, field, kind) => h('label', {class: kind}, label, field)
 
-/** @type {(name: string, value?: string) => HTMLInputElement} */
-const input = (name, value = '') =>
-  h('input', {name, value, autocomplete: 'off', spellcheck: 'false'})
+/** @type {(form: string, name: string, value?: string) => HTMLInputElement} */
+const input = (form, name, value = '') => keptField(`preview ${form} ${name}`,
+  h('input', {name, value, autocomplete: 'off', spellcheck: 'false'}))
+
+/** @param {string} header its name, or a whole line */
+const isCredential = header => /^[^:]*(auth|cookie|token|key|secret|password|jwt)/i.test(header)
+
+/** @param {string} lines */
+const withoutCredentials = lines => lines.split('\n').filter(l => !isCredential(l)).join('\n')
 
 /** @param {string} lines */
 const headersOf = lines => lines.split('\n').filter(line => line.trim()).map(line => {
@@ -42,9 +52,10 @@ function answerOf(r) {
     onload: () => frame && frame.contentWindow?.postMessage(r.body, '*')})
   return [h('b', {class: r.status >= 400 ? 'bad' : null}, `Status ${r.status}`,
     r.cut && ' (only the beginning of the body)'),
-  h('details', {}, h('summary', {}, 'Headers'),
+  h('details', keptOpen('response headers'), h('summary', {}, 'Headers'),
     h('pre', {}, headers.map(pair => pair.join(': ')).join('\n'))),
-  ...frame ? [frame, h('details', {}, h('summary', {}, 'Source'), body)] : [body]]
+  ...frame ? [frame, h('details', keptOpen('source'), h('summary', {}, 'Source'), body)] :
+    [body]]
 }
 
 /**
@@ -56,8 +67,11 @@ function answerOf(r) {
 export function previewPanel(worker, linked, signal) {
   const state = note(), result = h('div', {class: 'result', role: 'status', hidden: true})
   const log = h('ul', {class: 'logs', role: 'log', tabindex: 0, 'aria-label': 'Log'})
-  const classes = h('select', {name: 'class'})
-  let after = 0, socket = 0, running = false, known = ''
+  const chosenClass = kept('preview class', ''), socket = kept('preview socket', 0)
+  const last = kept('preview result', /** @type {Result} */ ({}))
+  const classes = h('select', {name: 'class',
+    onchange: () => { chosenClass.value = classes.value }})
+  let after = 0, running = false, known = ''
 
   /**
    * @param {object} fields
@@ -72,12 +86,13 @@ export function previewPanel(worker, linked, signal) {
     running = Boolean(info)
     forms.disabled = stop.disabled = !running
     element.hidden &&= !running
-    tell(state, info ? 'It works on copies of the cluster’s objects, but has the real secrets, ' +
+    say(state, info ? 'It works on copies of the cluster’s objects, but has the real secrets, ' +
       `and its fetch reaches real servers. It ends at ${clock(info.ends).slice(0, 5)}.` :
       'The preview has ended.')
     if (info && known !== String(info.classes)) {
       known = String(info.classes)
-      classes.replaceChildren(...(info.classes ?? []).map(c => h('option', {value: c}, visible(c))))
+      classes.replaceChildren(...(info.classes ?? []).map(c =>
+        h('option', {value: c, selected: c === chosenClass.value}, visible(c))))
     }
     return answer
   }
@@ -95,9 +110,9 @@ export function previewPanel(worker, linked, signal) {
 
   /** @param {number} now */
   function setSocket(now) {
-    socket = now
-    connect.textContent = socket ? 'Close' : 'Open'
-    send.disabled = !socket
+    if (socket.value !== now) socket.value = now
+    say(connect, now ? 'Close' : 'Open')
+    send.disabled = !now
   }
 
   /** @type {Set<number>} a socket may close before the answer that names it arrives */
@@ -113,42 +128,50 @@ export function previewPanel(worker, linked, signal) {
           if (e.kind === 'close') closed.add(e.socket ?? 0)
           if (!element.hidden && (preview?.worker ?? worker) === worker) write(e)
         }
-        if (closed.has(socket) || !running) setSocket(0)
+        if (closed.has(socket.value) || !running) setSocket(0)
       } catch (e) {
         tell(state, visible(/** @type {Error} */ (e).message), true)
       }
     }
   }
 
+  /** @param {Result} r */
+  function showResult({response, json, error}) {
+    result.replaceChildren(...response ? answerOf(response) : json ? [h('pre', {}, json)] :
+      error ? [h('pre', {class: 'bad'}, linked(error))] : [])
+    result.hidden = !result.hasChildNodes()
+  }
+
   /**
-   * @param {() => Promise<(Node | string)[] | void>} work returns what to show
+   * @param {() => Promise<Result | void>} work
    * @returns {(e: Event) => Promise<void>}
    */
   const attempt = work => async e => {
     e.preventDefault()
     result.hidden = false
     result.replaceChildren('Waiting…')
-    try {
-      result.replaceChildren(...await work() ?? [])
-    } catch (e) {
-      result.replaceChildren(h('pre', {class: 'bad'},
-        linked(clip(/** @type {Error} */ (e).message, shownChars))))
-    }
-    result.hidden = !result.hasChildNodes()
+    /** @type {Result} */
+    const r = await work().catch(e => ({error: clip(e.message, shownChars)})) ?? {}
+    showResult(r)
+    result.scrollIntoView({block: 'nearest'})
+    last.value = !r.response ? r : {response: {...r.response,
+      headers: r.response.headers?.filter(([name]) => !isCredential(name)) ?? null}}
   }
 
-  const verb = input('verb', 'GET'), path = input('path', '/')
-  const headers = h('textarea', {name: 'headers', rows: 2, placeholder: 'Name: value'})
-  const body = h('textarea', {name: 'body', rows: 2})
+  const verb = input('request', 'verb', 'GET'), path = input('request', 'path', '/')
+  const headers = keptField('preview headers',
+    h('textarea', {name: 'headers', rows: 2, placeholder: 'Name: value'}), withoutCredentials)
+  const body = keptField('preview body', h('textarea', {name: 'body', rows: 2}))
   const request = h('form', {id: 'request', onsubmit: attempt(async () =>
-    answerOf((await step({do: 'fetch', method: verb.value.trim().toUpperCase(), path: path.value,
-      headers: headersOf(headers.value), body: body.value})).response))},
+    ({response: (await step({do: 'fetch', method: verb.value.trim().toUpperCase(),
+      path: path.value, headers: headersOf(headers.value), body: body.value})).response}))},
   h('div', {class: 'fields'}, labelled('Request', verb, 'narrow'), labelled('Path', path, 'wide'),
     h('button', {}, 'Send')),
-  h('details', {}, h('summary', {}, 'Headers and body'),
+  h('details', keptOpen('request headers'), h('summary', {}, 'Headers and body'),
     labelled('Headers', headers), labelled('Body', body)))
 
-  const key = input('key'), method = input('method'), argument = input('argument')
+  const key = input('call', 'key'), method = input('call', 'method')
+  const argument = input('call', 'argument')
   key.required = method.required = true
   const call = h('form', {id: 'call', class: 'fields', onsubmit: attempt(async () => {
     const json = argument.value.trim()
@@ -159,20 +182,21 @@ export function previewPanel(worker, linked, signal) {
     }
     const answer = await step({do: 'call', class: classes.value, key: key.value,
       method: method.value.trim()}, json)
-    return [h('pre', {}, clip(JSON.stringify(answer.result ?? null, null, 2), shownChars))]
+    return {json: clip(JSON.stringify(answer.result ?? null, null, 2), shownChars)}
   })}, labelled('Call', classes), labelled('Key', key), labelled('Method', method),
   labelled('JSON argument', argument), h('button', {}, 'Call'))
 
-  const address = input('path', '/'), message = input('text')
+  const address = input('socket', 'path', '/'), message = input('send', 'text')
   const connect = h('button', {}, 'Open'), send = h('button', {disabled: true}, 'Send')
   const opening = h('form', {id: 'socket', class: 'fields', onsubmit: attempt(async () => {
-    const answer = await step(socket ? {do: 'close', socket} : {do: 'open', path: address.value})
+    const answer = await step(socket.value ? {do: 'close', socket: socket.value} :
+      {do: 'open', path: address.value})
     setSocket(answer.socket ?? 0)
   })}, labelled('WebSocket at the path', address), connect)
   const sending = h('form', {id: 'send', class: 'fields', onsubmit: attempt(async () => {
-    write({time: Date.now(), kind: 'sent', socket, text: message.value})
-    await step({do: 'send', socket, text: message.value})
-    message.value = ''
+    write({time: Date.now(), kind: 'sent', socket: socket.value, text: message.value})
+    await step({do: 'send', socket: socket.value, text: message.value})
+    setField(message, '')
   })}, labelled('Message to it', message), send)
 
   const forms = h('fieldset', {}, request, call, opening, sending)
@@ -183,6 +207,8 @@ export function previewPanel(worker, linked, signal) {
   const element = h('section', {class: 'preview', hidden: true},
     h('div', {class: 'head'}, h('h2', {}, 'Preview'), stop), state,
     h('div', {class: 'columns'}, forms, h('div', {}, result, h('small', {}, 'Log'), log)))
+  setSocket(socket.value)
+  showResult(last.value)
   follow()
 
   /** @param {object} draft */

@@ -1,6 +1,7 @@
 // Pauses, resumes and purges a queue, and retries or discards the messages that it has set aside.
 import {ask} from './api.js'
 import {h, note, plural, tell, text, visible} from './dom.js'
+import {patch} from './patch.js'
 import {linkToContents} from './stores.js'
 
 const takenPerCall = 256 // at most; see scanPage in the package queue
@@ -76,26 +77,33 @@ export function queueControls(name, isAside, changed) {
   }
 
   /** @type {(id: string, label: string, onclick: () => void) => HTMLElement} */
-  const button = (id, label, onclick) => h('button', {id, onclick}, label)
+  const button = (id, label, onclick) => h('button', {id, 'data-key': id, onclick}, label)
   /** @param {boolean} paused */
   const setPaused = paused => apply(async () => {
     await call('SetPaused', paused)
     return paused ? 'Paused. Running batches continue, and Workers can still send.' : 'Resumed.'
   })
-  const pause = button('pause', 'Pause delivery', () => setPaused(true))
-  const resume = button('resume', 'Resume delivery', () => setPaused(false))
-  const purge = button('purge', 'Purge…', () => propose('Purge', 'all messages of',
-    async () => `Purged ${plural(await call('Purge', {}), 'message')}.`))
+  const purge = () => propose('Purge', 'all messages of',
+    async () => `Purged ${plural(await call('Purge', {}), 'message')}.`)
   /** @param {Take} take */
   const retryWith = take =>
     apply(async () => `Queued ${plural(await take('RetryAside'), 'message')} again.`)
   /** @type {(take: Take, what: string) => void} */
   const discardWith = (take, what) => propose('Discard', what,
     async () => `Discarded ${plural(await take('DiscardAside'), 'message')}.`)
-  const retry = button('retry', 'Retry all', () => retryWith(takeAll))
-  const discard = button('discard', 'Discard all…',
-    () => discardWith(takeAll, 'the messages that are set aside in'))
-  const toAside = h('a', {id: 'aside', href: address + '?aside'}, 'Messages set aside')
+
+  /** @type {(aside: number, paused: boolean) => unknown[]} */
+  const drawButtons = (aside, paused) => isAside ? [
+    aside > 0 && [button('retry', 'Retry all', () => retryWith(takeAll)),
+      button('discard', 'Discard all…',
+        () => discardWith(takeAll, 'the messages that are set aside in'))],
+    h('a', {href: address}, 'Waiting messages'),
+  ] : [
+    paused ? button('resume', 'Resume delivery', () => setPaused(false)) :
+      button('pause', 'Pause delivery', () => setPaused(true)),
+    button('purge', 'Purge…', purge),
+    aside > 0 && h('a', {id: 'aside', href: address + '?aside'}, 'Messages set aside'),
+  ]
 
   /** @param {{id: string, number: number}} message */
   function drawActions({id, number}) {
@@ -112,9 +120,7 @@ export function queueControls(name, isAside, changed) {
   async function refresh(read) {
     const [head, notes] = await Promise.all([read('head'), read('head/notes')])
     const aside = notes?.aside ?? 0
-    buttons.replaceChildren(...isAside ?
-      [...aside ? [retry, discard] : [], h('a', {href: address}, 'Waiting messages')] :
-      [notes?.paused ? resume : pause, purge, ...aside ? [toAside] : []])
+    patch(buttons, drawButtons(aside, notes?.paused))
     return plural(head?.count ?? 0, 'waiting message') + (aside ? `, ${aside} set aside.` : '.') +
       (notes?.paused ? ' Delivery is paused.' : '')
   }

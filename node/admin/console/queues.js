@@ -1,6 +1,8 @@
 // The list of all queues: those that Workers bind, and those that have stored data.
 import {ask} from './api.js'
-import {h, note, plural, size, tell, text, visible} from './dom.js'
+import {h, note, plural, size, text} from './dom.js'
+import {repeat, say} from './live.js'
+import {patch} from './patch.js'
 import {linkToContents} from './stores.js'
 
 const cls = 'RingfenceQueue'
@@ -15,7 +17,11 @@ async function findQueues(signal) {
   const all = new Map()
   let cursor
   do {
-    const found = await ask('objects', {class: cls, cursor, copy: true}, signal)
+    /** @type {{objects: {key: string}[], cursor?: string}} */
+    const found = await ask('objects', {class: cls, cursor, copy: true}, signal).catch(e => {
+      if (e.status === 403) return {objects: []} // a deployer sees only those of its Workers
+      throw e
+    })
     for (const {key} of found.objects) all.set(key, '')
     cursor = found.cursor
   } while (cursor)
@@ -33,9 +39,11 @@ async function drawRow(name, consumer, signal) {
   const {storage} = await ask('storage', {object: `${cls}/${name}`, prefix: 'head', copy: true},
     signal)
   const [head, notes] = ['head', 'head/notes'].map(k => storage.find(e => e.key === k)?.value ?? {})
-  return h('tr', {}, h('td', {}, h('a', {href: linkToContents(cls, name)}, text(name))),
+  return h('tr', {'data-key': name},
+    h('td', {}, h('a', {href: linkToContents(cls, name)}, text(name))),
     [notes.paused ? 'paused' : consumer ? 'active' : 'no consumer', `${head.count ?? 0}`,
-      size(head.bytes ?? 0), `${notes.aside ?? 0}`, text(consumer, '')].map(c => h('td', {}, c)))
+      size(head.bytes ?? 0), `${notes.aside ?? 0}`, text(consumer, '')]
+      .map((c, i) => h('td', {'data-name': columns[i + 1]}, c)))
 }
 
 /**
@@ -44,24 +52,16 @@ async function drawRow(name, consumer, signal) {
  * @param {AbortSignal} signal
  */
 export function page(_path, _query, signal) {
-  const said = note(), body = h('tbody')
-
-  async function load() {
-    try {
-      const all = await findQueues(signal), rows = []
-      for (const name of [...all.keys()].sort()) {
-        rows.push(await drawRow(name, all.get(name) ?? '', signal))
-      }
-      body.replaceChildren(...rows)
-      tell(said, plural(rows.length, 'queue') + '.')
-    } catch (e) {
-      if (!signal.aborted) tell(said, visible(/** @type {Error} */ (e).message), true)
+  const trouble = note(), said = note(), body = h('tbody')
+  repeat(5000, signal, trouble, async () => {
+    const all = await findQueues(signal), rows = []
+    for (const name of [...all.keys()].sort()) {
+      rows.push(await drawRow(name, all.get(name) ?? '', signal))
     }
-  }
-
-  load()
-  return h('section', {class: 'page store queues'}, h('h1', {}, 'Queues'),
-    h('div', {class: 'bar'}, h('button', {onclick: load}, 'Refresh')), said,
-    h('div', {class: 'sheet', tabindex: 0}, h('table', {},
+    patch(body, rows)
+    say(said, plural(rows.length, 'queue') + '.')
+  })
+  return h('section', {class: 'page store queues'}, h('h1', {}, 'Queues'), trouble, said,
+    h('div', {class: 'sheet', tabindex: 0}, h('table', {class: 'cards'},
       h('thead', {}, h('tr', {}, columns.map(c => h('th', {scope: 'col'}, c)))), body)))
 }

@@ -15,19 +15,10 @@ function describeTimeLeft(seconds) {
   return `about ${seconds < 120 ? plural(seconds, 'second') : plural(minutes, 'minute')} left`
 }
 
-/**
- * showRebalancing fills an element with the progress, or hides it.
- * @param {HTMLElement} element
- * @param {Rebalancing} [progress]
- */
-export function showRebalancing(element, progress) {
-  element.hidden = !progress
-  if (!progress) {
-    element.replaceChildren()
-    return
-  }
+/** @param {Rebalancing} progress */
+export function drawRebalancing(progress) {
   const {replicas, hand_overs: owners} = progress
-  element.replaceChildren(h('b', {}, 'Rebalancing '),
+  return h('p', {class: 'rebalancing'}, h('b', {}, 'Rebalancing '),
     h('meter', {min: 0, max: replicas.total + owners.total, value: replicas.done + owners.done,
       'aria-label': 'Finished moves'}),
     ` ${replicas.done} of ${plural(replicas.total, 'replica')} · ${owners.done} of ` +

@@ -29,11 +29,11 @@ func TestRebalancingInBrowser(t *testing.T) {
 		}
 	}
 	b.do(chromedp.Navigate(m.url+"#/classes"), chromedp.Click(`a[data-page=""]`))
-	b.await(".cluster:has(.rebalancing[hidden])", "8 shards")
+	b.await(".cluster:not(:has(.rebalancing))", "8 shards")
 	start(t, 1, "", func(c *node.Config) {
 		c.Join, c.BootstrapExpect, c.Timing = []string{m.cfg.Gossip}, 0, "slow"
 	})
 	b.await(".rebalancing", "Rebalancing", "replicas", "hand-overs", "about")
 	b.pictures("rebalancing")
-	b.await(".cluster:has(.rebalancing[hidden])", "8 shards")
+	b.await(".cluster:not(:has(.rebalancing))", "8 shards")
 }

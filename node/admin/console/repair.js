@@ -1,6 +1,7 @@
 // Retries, resolves, wakes, cancels or restarts runs of a flow or a workflow, after a confirmation.
 import {ask} from './api.js'
 import {clip, h, note, plural, tell, text, visible} from './dom.js'
+import {keptField, setField} from './state.js'
 
 /**
  * A run of a workflow has version 0. open has its open steps as NAME#OCCURRENCE, if they are known.
@@ -55,6 +56,12 @@ export function repairView(filter, changed) {
     {name: 'restart', hidden: true, onclick: () => busy || proposeRestart(failed)}, 'Restart…')
   const bar = h('p', {hidden: true}, buttons, restart)
 
+  // What was chosen for one repair must not be offered for the next.
+  function closeOffer() {
+    for (const f of offer.querySelectorAll('input, select')) setField(f, f.options?.[0].value ?? '')
+    offer.replaceChildren()
+  }
+
   /**
    * A run that somebody has stopped must be asked for. Otherwise a restart after an outage would
    * bring back the orders that customers have canceled.
@@ -69,13 +76,14 @@ export function repairView(filter, changed) {
   function proposeRestart(chosen) {
     const [{object, version, steps}] = chosen
     const what = plural(chosen.length, 'run')
-    const from = steps ?
+    const from = keptField('restart from', steps ?
       h('select', {name: 'from'}, h('option', {value: ''}, 'the beginning'),
         steps.map(name => h('option', {value: name}, visible(name)))) :
-      h('input', {name: 'from', placeholder: 'the beginning'})
-    const events = h('select', {name: 'events'}, h('option', {value: 'keep'}, 'keep them'),
-      h('option', {value: 'drop'}, 'discard them, and wait for new ones'))
-    const back = h('button', {onclick: () => offer.replaceChildren()}, 'Back')
+      h('input', {name: 'from', placeholder: 'the beginning'}))
+    const events = keptField('restart events', h('select', {name: 'events'},
+      h('option', {value: 'keep'}, 'keep them'),
+      h('option', {value: 'drop'}, 'discard them, and wait for new ones')))
+    const back = h('button', {onclick: closeOffer}, 'Back')
     const confirm = () => repairAll(chosen,
       {action: 'restart', from: from.value, drop_events: events.value === 'drop'})
     const leavesOut = !steps && filter.state !== 'terminated'
@@ -103,11 +111,13 @@ export function repairView(filter, changed) {
       tell(said, 'These runs are at different steps. Filter by one step to resolve it.', true)
       return
     }
-    const value = h('input', {name: 'value'}), fail = h('input', {name: 'fail'})
-    const back = h('button', {onclick: () => offer.replaceChildren()}, 'Back')
+    /** @param {string} name */
+    const field = name => keptField(`${verb} ${name} ${step} ${open}`, h('input', {name}))
+    const value = field('value'), fail = field('fail')
+    const back = h('button', {onclick: closeOffer}, 'Back')
     const what = plural(chosen.length, 'run')
-    const choice = resolves && open.length > 0 &&
-      h('select', {name: 'open'}, open.map(name => h('option', {value: name}, visible(name))))
+    const choice = resolves && open.length > 0 && keptField('resolve step',
+      h('select', {name: 'open'}, open.map(name => h('option', {value: name}, visible(name)))))
     tell(said, '')
     offer.append(
       h('p', {}, verb, ' ', chosen.length > 1 ? what : text(clip(object, 300)),
@@ -129,7 +139,7 @@ export function repairView(filter, changed) {
    * @param {Repair} repair
    */
   async function repairAll(chosen, repair) {
-    offer.replaceChildren()
+    closeOffer()
     busy = true
     const left = [...chosen].reverse()
     const restarts = repair.action === 'restart'

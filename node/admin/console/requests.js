@@ -4,6 +4,8 @@ import {drawStatus} from './day.js'
 import {clock, date, h, note, text, took} from './dom.js'
 import {headings, silenceText} from './listing.js'
 import {redraw, repeat, say} from './live.js'
+import {patch} from './patch.js'
+import {kept} from './state.js'
 
 /**
  * @typedef {{at: string, version: string, method: string, host: string, path: string,
@@ -17,9 +19,9 @@ const timeText = at => date(at).slice(0, 10) === date(Date.now()).slice(0, 10) ?
   clock(at).slice(0, 8) : date(at).slice(0, 16)
 
 /** @param {Visit[]} visits */
-const drawTable = visits => h('table', {},
+const drawTable = visits => h('table', {class: 'cards'},
   headings(['Time', 'Status', 'Request', 'Took', 'Version']),
-  h('tbody', {}, visits.map(v => h('tr', {},
+  h('tbody', {}, visits.map(v => h('tr', {'data-key': v.at},
     h('td', {class: 'dim'}, h('time', {datetime: v.at, title: date(v.at)}, timeText(v.at))),
     h('td', {}, drawStatus(v.status)),
     h('td', {}, text(v.method), ' ', text(v.host, 'code dim'), text(v.path)),
@@ -32,18 +34,18 @@ export function requestsOf(worker, signal) {
   gaps.classList.add('system')
   /** @type {Visit[]} */
   let visits = []
-  let limit = few
+  const all = kept('all requests', false)
   const more = h('button', {hidden: true, onclick: () => {
-    limit = Infinity
+    all.value = true
     draw()
   }})
 
   function draw() {
-    const shown = visits.slice(0, limit)
+    const shown = all.value ? visits : visits.slice(0, few)
     redraw(list, shown, () => shown.length ? drawTable(shown) :
       h('p', {class: 'dim'}, 'No requests since the nodes started.'))
     more.hidden = shown.length === visits.length
-    more.textContent = `Show all ${visits.length}`
+    patch(more, `Show all ${visits.length}`)
   }
 
   repeat(3000, signal, trouble, async () => {

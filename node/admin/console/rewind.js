@@ -1,6 +1,7 @@
 // The form that puts an object back to a moment of the backup.
 import {ask, Problem} from './api.js'
 import {clip, date, h, note, objectLink, pause, tell, text, visible} from './dom.js'
+import {kept, keptField, keptOpen, setField} from './state.js'
 
 /**
  * @typedef {object} Request
@@ -74,6 +75,9 @@ async function rewind(request, show, signal) {
   }
 }
 
+/** @param {Response} r */
+const drawMoment = r => ['the restore point ', text(r.moment), ` of ${date(r.time)}`]
+
 /**
  * rewindForm returns the form. It finds the moment first. Only a second click changes anything.
  * @param {string} cls
@@ -86,9 +90,11 @@ export function rewindForm(cls, key, changed, signal) {
   const said = note()
   const offer = h('div', {class: 'offer'})
   const field = {autocomplete: 'off', spellcheck: 'false', oninput: () => offer.replaceChildren()}
-  const at = h('input', {...field, name: 'at', required: true,
-    placeholder: '10m, 2026-03-01T09:30:00Z, or a restore point'})
-  const as = h('input', {...field, name: 'as', placeholder: 'optional'})
+  const at = keptField('rewind at', h('input', {...field, name: 'at', required: true,
+    placeholder: '10m, 2026-03-01T09:30:00Z, or a restore point'}))
+  const as = keptField('rewind as', h('input', {...field, name: 'as', placeholder: 'optional'}))
+  // The result names the undo, which a reload must not lose.
+  const last = kept('rewind', /** @type {Response & {as: string} | null} */ (null))
   const find = h('button', {}, 'Find the restore point')
 
   /** @param {() => Promise<void>} work */
@@ -109,40 +115,49 @@ export function rewindForm(cls, key, changed, signal) {
     const request = {object, at: at.value, as: as.value}
     const found = await send({...request, dry_run: true}, signal)
     tell(said, '')
-    const moment = ['the restore point ', text(found.moment), ` of ${date(found.time)}`]
+    const moment = drawMoment(found)
     offer.replaceChildren(
       h('p', {}, request.as ?
         ['Fill ', text(`${cls}/${request.as}`), ' with what this object had at ', moment, '?'] :
         ['Replace all data of this object with what it had at ', moment, '? ',
           'Other objects stay as they are.']),
       h('button', {type: 'button', class: 'main',
-        onclick: () => run({...request, at: found.moment}, moment)},
+        onclick: () => run({...request, at: found.moment}, found)},
       request.as ? 'Fill' : 'Rewind'),
       h('button', {type: 'button', onclick: () => offer.replaceChildren()}, 'Cancel'))
   })
 
   /**
    * @param {Request} request
-   * @param {unknown[]} moment
+   * @param {Response} found
    */
-  const run = (request, moment) => busy(async () => {
+  const run = (request, {moment, time}) => busy(async () => {
+    last.value = null
     const r = await rewind(request, words => tell(said, words), signal).finally(changed)
+    last.value = {...r, moment, time, as: request.as}
+    showResult(last.value)
+  })
+
+  /** @param {Response & {as: string}} r */
+  function showResult(r) {
     tell(said, visible((r.notes ?? []).join(' ')))
-    const empty = r.empty && ' It had no data then.'
-    if (request.as) {
-      offer.append(h('p', {}, h('a', {href: objectLink(cls, request.as)},
-        text(`${cls}/${request.as}`)), ' has what this object had at ', moment, '.', empty))
+    const empty = r.empty && ' It had no data then.', moment = drawMoment(r)
+    if (r.as) {
+      offer.append(h('p', {}, h('a', {href: objectLink(cls, r.as)}, text(`${cls}/${r.as}`)),
+        ' has what this object had at ', moment, '.', empty))
       return
     }
     offer.append(
       h('p', {}, 'The object is back at ', moment, '.', empty, ' The undo is ', text(r.undo), '.'),
       h('button', {type: 'button', onclick: () => {
-        at.value = r.undo
+        setField(at, r.undo)
         propose()
       }}, 'Undo…'))
-  })
+  }
 
-  return h('details', {class: 'rewind'}, h('summary', {}, 'Rewind to a restore point'),
+  if (last.value) showResult(last.value)
+  return h('details', {class: 'rewind', ...keptOpen('rewind')},
+    h('summary', {}, 'Rewind to a restore point'),
     h('form', {onsubmit: (/** @type {Event} */ e) => {
       e.preventDefault()
       propose()

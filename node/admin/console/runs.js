@@ -2,7 +2,9 @@
 import {ask} from './api.js'
 import {clip, date, h, note, plural, tell, text, visible} from './dom.js'
 import {linkTo} from './failing.js'
+import {patch} from './patch.js'
 import {repairView} from './repair.js'
+import {kept, keptField} from './state.js'
 
 /**
  * @typedef {import('./repair.js').Target &
@@ -68,37 +70,52 @@ export function linkToRuns(cls, signal) {
 
 /**
  * @param {string[]} path
- * @param {URLSearchParams} query
+ * @param {URLSearchParams} _query
  * @param {AbortSignal} signal
  */
-export function page([cls = ''], query, signal) {
-  const filter = {class: cls, state: query.get('state') ?? '', step: query.get('step') ?? '',
-    version: Number(query.get('version')) || 0}
-  const said = note(), rows = h('tbody')
-  const more = h('button', {hidden: true, onclick: addRows}, 'Show more')
-  const repair = repairView(filter, () => setTimeout(load, 500)) // runs continue in the background
+export function page([cls = ''], _query, signal) {
+  const said = note(), rows = h('tbody'), repairs = h('div', {})
+  const limit = kept('runs shown', rowsAtOnce)
+  const more = h('button', {hidden: true, onclick: () => {
+    limit.value += rowsAtOnce
+    draw()
+  }}, 'Show more')
+  const state = keptField('?state', h('select', {name: 'state', onchange: applyFilter},
+    ['', ...states].map(s => h('option', {value: s}, s || 'any'))))
+  const step = keptField('?step', h('input', {name: 'step'}))
+  const number = keptField('?version', h('input', {name: 'version', type: 'number', min: 1}))
+  const readFilter = () =>
+    ({class: cls, state: state.value, step: step.value, version: Number(number.value) || 0})
   /** @type {Run[]} */
   let all = []
+  let filter = readFilter(), repair = newRepair()
 
-  function addRows() {
-    const shown = rows.children.length
-    rows.append(...all.slice(shown, shown + rowsAtOnce).map(drawRun))
-    more.hidden = shown + rowsAtOnce >= all.length
+  // Each filter has its own repairs, so that none is confirmed for runs that are no longer listed.
+  function newRepair() {
+    const view = repairView(filter, () => setTimeout(load, 500)) // runs continue in the background
+    repairs.replaceChildren(view.element)
+    return view
+  }
+
+  function draw() {
+    patch(rows, all.slice(0, limit.value).map(drawRun))
+    more.hidden = limit.value >= all.length
   }
 
   async function load() {
+    const asked = filter
     tell(said, 'Counting…')
     try {
       const [{runs, cut}, known] =
         await Promise.all([readRuns(filter, signal), ask('classes', {}, signal)])
+      if (asked !== filter) return
       all = runs
       if (isWorkflow(cls, known) && !filter.version) version.remove()
       // A copy would repeat the step of its source, under another key.
       const originals = runs.filter(r => !r.copy)
       tell(said, (cut ? 'Only the first ' : '') + countRuns(runs) +
         (originals.length < runs.length ? '. Repairs on this page leave out held copies' : ''))
-      rows.replaceChildren()
-      addRows()
+      draw()
       repair.show(originals)
     } catch (e) {
       if (!signal.aborted) tell(said, /** @type {Error} */ (e).message, true)
@@ -108,24 +125,24 @@ export function page([cls = ''], query, signal) {
   /** @param {Event} e */
   function applyFilter(e) {
     e.preventDefault()
-    const fields = [...new FormData(form)].filter(([, v]) => v).map(([k, v]) => [k, String(v)])
-    const wanted = String(new URLSearchParams(fields))
-    if (wanted === String(query)) load()
-    else location.hash = `${address(cls)}?${wanted}`
+    if (JSON.stringify(readFilter()) !== JSON.stringify(filter)) {
+      filter = readFilter()
+      repair = newRepair()
+      limit.value = rowsAtOnce
+      all = []
+      draw()
+    }
+    load()
   }
 
-  const version = h('label', {}, 'Version',
-    h('input', {name: 'version', type: 'number', min: 1, value: filter.version || ''}))
+  const version = h('label', {}, 'Version', number)
   const form = h('form', {class: 'fields', onsubmit: applyFilter},
-    h('label', {}, 'State', h('select', {name: 'state', value: filter.state, onchange: applyFilter},
-      ['', ...states].map(s => h('option', {value: s}, s || 'any')))),
-    h('label', {}, 'Step', h('input', {name: 'step', value: filter.step})),
-    version, h('button', {}, 'Show'))
+    h('label', {}, 'State', state), h('label', {}, 'Step', step), version, h('button', {}, 'Show'))
   load()
   return h('section', {class: 'page run-list'},
     h('h1', {}, 'Runs of ', h('a', {href: '#/objects/' + encodeURIComponent(cls)}, visible(cls))),
-    form, said, repair.element,
-    h('div', {class: 'matches'}, h('table', {}, h('thead', {}, h('tr', {},
+    form, said, repairs,
+    h('div', {class: 'matches'}, h('table', {class: 'cards'}, h('thead', {}, h('tr', {},
       ['Key', 'State', 'Step', 'Version', 'Started', 'Error'].map(s => h('th', {}, s)))), rows)),
     h('p', {}, more))
 }
@@ -141,10 +158,10 @@ function countRuns(runs) {
 
 /** @param {Run} run */
 function drawRun(run) {
-  return h('tr', {}, h('td', {}, linkTo(run.object, run.key)),
+  return h('tr', {'data-key': run.key}, h('td', {}, linkTo(run.object, run.key)),
     h('td', {class: run.state === 'stuck' ? 'bad' : ''}, visible(run.state),
       run.copy ? ' (held copy)' : run.held ? ' (held)' : ''),
-    h('td', {}, text(run.step ?? '')), h('td', {}, run.version || '–'),
+    h('td', {}, text(run.step ?? '')), h('td', {'data-name': 'Version'}, run.version || '–'),
     h('td', {}, date(run.started)),
     h('td', {}, text(clip(run.error ?? '', 300), '')))
 }

@@ -3,6 +3,7 @@ import {ask} from './api.js'
 import {h, note, tell, text, visible} from './dom.js'
 import {buildTime} from './drafts.js'
 import {redraw} from './live.js'
+import {keptField, setField} from './state.js'
 
 /**
  * @param {string} worker
@@ -13,7 +14,8 @@ export function secretsOf(worker, refresh) {
   const said = note(), list = h('ul', {})
   /** @type {string[]} */
   let known = []
-  const name = h('input', {required: true, autocomplete: 'off', spellcheck: 'false'})
+  const name = keptField('secret name',
+    h('input', {required: true, autocomplete: 'off', spellcheck: 'false'}))
   // A password field would drop the line breaks of a key, and the browser would offer to keep it.
   const value = h('textarea', {required: true, rows: 1, autocomplete: 'off', spellcheck: 'false',
     onkeydown: (/** @type {KeyboardEvent} */ e) => {
@@ -30,7 +32,7 @@ export function secretsOf(worker, refresh) {
     try {
       const {warnings} = await ask('worker-secret', {worker, ...change}, undefined, buildTime)
       tell(said, visible([done, ...warnings].join('; ') + '.'))
-      await refresh().catch(() => {}) // the page reports that
+      refresh().catch(() => {}) // the page reports that
       return true
     } catch (e) {
       tell(said, visible(/** @type {Error} */ (e).message), true)
@@ -43,13 +45,13 @@ export function secretsOf(worker, refresh) {
   /** @param {SubmitEvent} e */
   async function set(e) {
     e.preventDefault()
-    const secret = name.value.trim()
+    const secret = name.value.trim(), typed = value.value
     if (known.includes(secret) && !confirm(`Replace ${secret}? Its value cannot be read back.`)) {
       return
     }
-    if (await send({name: secret, value: value.value.trimEnd()}, `${secret} is set`)) {
-      name.value = value.value = ''
-    }
+    if (!await send({name: secret, value: typed.trimEnd()}, `${secret} is set`)) return
+    if (name.value.trim() === secret) setField(name, '') // the user may have begun the next one
+    if (value.value.startsWith(typed)) value.value = ''
   }
 
   /** @param {string} secret */
@@ -62,9 +64,9 @@ export function secretsOf(worker, refresh) {
         h('label', {class: 'wide'}, 'Value, which is never shown again', value), button), said),
     show(names) {
       known = names
-      redraw(list, names, () => names.map(secret => h('li', {}, text(secret), h('button',
-        {class: 'quiet', 'aria-label': `Delete ${secret}`, onclick: () => remove(secret)},
-        'Delete'))))
+      redraw(list, names, () => names.map(secret => h('li', {'data-key': secret}, text(secret),
+        h('button', {class: 'quiet', 'aria-label': `Delete ${secret}`,
+          onclick: () => remove(secret)}, 'Delete'))))
     },
   }
 }

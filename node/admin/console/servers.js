@@ -24,7 +24,7 @@ const drawShare = (used, total, words) => !total || !used ? 'not known' :
 
 /** @param {Server[]} servers */
 const drawUsage = servers => h('table', {class: 'usage'}, headings(['Node', 'Disk', 'Memory']),
-  h('tbody', {}, servers.map(({node, addr, usage: u}) => h('tr', {},
+  h('tbody', {}, servers.map(({node, addr, usage: u}) => h('tr', {'data-key': node},
     h('td', {}, text(addr || node)),
     h('td', {class: u?.disk_is_low ? 'bad' : null}, !u ? 'not known' :
       drawShare(u.disk_total - u.disk_free, u.disk_total, `${size(u.disk_free)} free`)),

@@ -1,6 +1,7 @@
 // The box for read-only SQL on the page of an object.
 import {ask} from './api.js'
-import {clip, h, note, plural, tell, text, visible} from './dom.js'
+import {clip, clock, h, note, plural, tell, text, visible} from './dom.js'
+import {kept, keptField} from './state.js'
 import {cell} from './tables.js'
 
 /**
@@ -24,16 +25,30 @@ export function sqlBox(object, signal) {
   const said = note()
   const result = h('div', {class: 'sheet', tabindex: 0, hidden: true})
   const button = h('button', {}, 'Run')
-  const query = h('textarea', {rows: 2, spellcheck: 'false', 'aria-label': 'SQL query',
-    placeholder: 'SELECT name, sql FROM sqlite_schema',
+  const query = keptField('sql', h('textarea', {rows: 2, spellcheck: 'false',
+    'aria-label': 'SQL query', placeholder: 'SELECT name, sql FROM sqlite_schema',
     onkeydown: (/** @type {KeyboardEvent} */ e) => {
       if (e.key === 'Enter' && (e.ctrlKey || e.metaKey)) button.click()
-    }})
+    }}))
+  const last = kept('sql result',
+    /** @type {{words: string, columns: string[], rows: unknown[][]} | null} */ (null))
+
+  function draw() {
+    if (!last.value) return
+    const {words, columns, rows} = last.value
+    tell(said, words)
+    result.replaceChildren(h('table', {},
+      h('thead', {}, h('tr', {}, columns.map(c => h('th', {scope: 'col'}, text(clip(c, 300)))))),
+      h('tbody', {}, rows.map(row => h('tr', {}, row.map(cell))))))
+    result.hidden = false
+  }
+  draw()
 
   /** @param {Event} e */
   async function run(e) {
     e.preventDefault()
     result.hidden = button.disabled = true
+    last.value = null
     tell(said, 'Running…')
     try {
       const began = performance.now()
@@ -42,17 +57,15 @@ export function sqlBox(object, signal) {
         {object, query: query.value || query.placeholder, copy}, signal)
       const rows = found.rows.slice(0, Math.ceil(cells / found.columns.length))
       const more = found.more || rows.length < found.rows.length
-      tell(said, [
-        `${plural(rows.length, 'row')} in ${Math.round(performance.now() - began)} ms.`,
+      const words = [
+        `${plural(rows.length, 'row')} in ${Math.round(performance.now() - began)} ms,`,
+        `at ${clock(Date.now()).slice(0, 8)}.`,
         more && 'Further rows are left out: use LIMIT and OFFSET, or the sql command.',
         found.cut && 'Long values are truncated. The sql command shows them in full.',
         found.copied && 'The shard has no owner: its latest writes may be missing.',
-      ].filter(Boolean).join(' '))
-      result.replaceChildren(h('table', {},
-        h('thead', {}, h('tr', {},
-          found.columns.map(c => h('th', {scope: 'col'}, text(clip(c, 300)))))),
-        h('tbody', {}, rows.map(row => h('tr', {}, row.map(cell))))))
-      result.hidden = false
+      ].filter(Boolean).join(' ')
+      last.value = {words, columns: found.columns, rows}
+      draw()
     } catch (e) {
       const {message} = /** @type {Error} */ (e)
       const lead = message.startsWith('cannot ') ? '' : 'cannot run the query on the owner: '

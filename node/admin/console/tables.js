@@ -1,21 +1,23 @@
 import {ask} from './api.js'
 import {clip, h, note, tell, text, visible} from './dom.js'
+import {redraw, say} from './live.js'
+import {kept} from './state.js'
 
 const most = 50 // rows shown at once
 const long = 300 // characters of a value
 
 // tables shows the tables of an object's SQL database, a page of rows at a time.
 export function tables(object, signal) {
-  let table = '', shown
-  let starts = [0] // of the pages before, and of this one
+  const table = kept('?table', '')
+  const starts = kept('table pages', [0]) // of the pages before, and of this one
   const said = note()
-  const names = h('select', {'aria-label': 'Table', onchange: e => go(() => {
-    table = e.target.value
-    starts = [0]
-  })})
+  const names = h('select', {'aria-label': 'Table', onchange: e => {
+    table.value = e.target.value
+    go([0])
+  }})
   const head = h('thead'), body = h('tbody')
-  const back = h('button', {onclick: () => go(() => starts.pop())}, 'Back')
-  const next = h('button', {}, 'Next')
+  const back = h('button', {hidden: true, onclick: () => go(starts.value.slice(0, -1))}, 'Back')
+  const next = h('button', {hidden: true}, 'Next')
   const element = h('div', {class: 'tables', hidden: true},
     h('div', {class: 'head'}, h('h2', {}, 'Tables'), names), said,
     h('div', {class: 'sheet'}, h('table', {}, head, body)), h('div', {class: 'bar'}, back, next))
@@ -23,33 +25,37 @@ export function tables(object, signal) {
   async function load(exists) {
     element.hidden = !exists
     if (!exists) return
+    const pages = starts.value
     let now
     try {
-      const question = {object, table, offset: starts.at(-1), limit: most, copy: true}
+      const question = {object, table: table.value, offset: pages.at(-1), limit: most, copy: true}
       now = await ask('tables', question, signal)
     } catch (e) {
-      table = '' // it may have been dropped
-      starts = [0]
+      if (e.status === 400 && pages === starts.value) { // the table may have been dropped
+        table.value = ''
+        starts.value = [0]
+      }
       throw e
     }
+    if (pages !== starts.value) return // the user has moved on
+
     next.hidden = !now.more
-    back.hidden = starts.length === 1
-    next.onclick = () => go(() => starts.push(starts.at(-1) + now.rows.length))
-    const all = JSON.stringify(now)
-    if (all === shown) return // what somebody has marked stays marked
-    shown = all
-    names.replaceChildren(...now.tables.map(name =>
-      h('option', {value: name, selected: name === now.table}, visible(name))))
+    back.hidden = pages.length === 1
+    next.onclick = () => go([...pages, pages.at(-1) + now.rows.length])
+    redraw(names, now.tables, () => now.tables.map(name =>
+      h('option', {value: name, 'data-key': name}, visible(name))))
+    if (names.value !== now.table) names.value = now.table
     names.hidden = !now.tables.length
-    tell(said, !now.tables.length ? 'There are no tables.' :
+    say(said, !now.tables.length ? 'There are no tables.' :
       !now.rows.length ? 'There are no rows.' :
         now.cut ? 'Long values are truncated. The sql command shows them in full.' : '')
-    head.replaceChildren(h('tr', {},
+    redraw(head, now.columns, () => h('tr', {},
       now.columns.map(c => h('th', {scope: 'col'}, text(clip(c, long))))))
-    body.replaceChildren(...now.rows.map(row => h('tr', {}, row.map(cell))))
+    redraw(body, now.rows, () => now.rows.map(row =>
+      h('tr', {'data-key': clip(JSON.stringify(row[0]), long)}, row.map(cell))))
   }
-  const go = move => {
-    move()
+  const go = pages => {
+    starts.value = pages
     load(true).catch(e => signal.aborted || tell(said, e.message, true))
   }
   return {load, element}

@@ -3,6 +3,7 @@ import {ask} from './api.js'
 import {date, h, note, tell, text, visible} from './dom.js'
 import {headings} from './listing.js'
 import {redraw, repeat} from './live.js'
+import {keptField, setField} from './state.js'
 
 /**
  * @typedef {{id: string, name: string, role: string, workers?: string[], state: string,
@@ -16,7 +17,8 @@ const roles = {reader: 'sees everything except code and secrets',
 /** @type {(tokens: Token[], revoke: (t: Token) => void) => HTMLElement} */
 const drawTable = (tokens, revoke) => h('table', {class: 'versions'},
   headings(['Name', 'Role', 'State', 'Created by', '']),
-  h('tbody', {}, tokens.map(t => h('tr', {class: t.state === 'valid' ? null : 'dim'},
+  h('tbody', {}, tokens.map(t => h('tr',
+    {'data-key': t.id, class: t.state === 'valid' ? null : 'dim'},
     h('td', {}, text(t.name)),
     h('td', {}, t.role, t.workers && [' of ', text(t.workers.join(', '), '')],
       t.show_ids && ', sees IDs'),
@@ -34,19 +36,23 @@ const drawNew = ({name, token, address}) => [
 
 /** @type {(create: (spec: object) => Promise<boolean>) => HTMLElement} */
 function newForm(create) {
-  const field = (/** @type {object} */ more) =>
-    h('input', {required: true, autocomplete: 'off', spellcheck: 'false', ...more})
+  const field = (/** @type {Record<string, string>} */ more) => keptField(more.name,
+    h('input', {required: true, autocomplete: 'off', spellcheck: 'false', ...more}))
   const name = field({name: 'name', placeholder: 'who holds it'})
-  const workers = field({name: 'workers', disabled: true, placeholder: 'blog, shop-pr-*'})
+  const workers = field({name: 'workers', placeholder: 'blog, shop-pr-*'})
   const expires = field({name: 'expires', value: '90d', placeholder: '12h, 30d or never'})
-  const ofDeployer = h('label', {hidden: true}, 'Workers', workers)
-  const showIDs = h('input', {type: 'checkbox', name: 'show_ids'})
+  const ofDeployer = h('label', {}, 'Workers', workers)
+  const showIDs = keptField('show_ids', h('input', {type: 'checkbox', name: 'show_ids'}))
   const ofReader = h('label', {class: 'check'}, showIDs, 'Show IDs in paths')
-  const role = h('select', {name: 'role', onchange: () => {
+  const role = keptField('role', h('select', {name: 'role', onchange: fitRole},
+    Object.entries(roles).map(([value, does]) => h('option', {value}, `${value}: ${does}`))))
+  const button = h('button', {class: 'main'}, 'Create')
+
+  function fitRole() {
     ofDeployer.hidden = workers.disabled = role.value !== 'deployer'
     ofReader.hidden = role.value !== 'reader'
-  }}, Object.entries(roles).map(([value, does]) => h('option', {value}, `${value}: ${does}`)))
-  const button = h('button', {class: 'main'}, 'Create')
+  }
+  fitRole()
 
   /** @param {SubmitEvent} e */
   async function submit(e) {
@@ -57,8 +63,8 @@ function newForm(create) {
       workers: workers.disabled ? [] : workers.value.split(/[\s,]+/).filter(Boolean)})
     button.disabled = false
     if (!isDone) return
-    name.value = ''
-    showIDs.checked = false
+    setField(name, '')
+    setField(showIDs, false)
   }
   return h('form', {class: 'fields', hidden: true, onsubmit: submit}, h('label', {}, 'Name', name),
     h('label', {class: 'wide'}, 'Role', role), ofDeployer, ofReader,
@@ -79,7 +85,7 @@ export function page(_, __, signal) {
     } finally {
       said.scrollIntoView({block: 'nearest'})
     }
-    await refresh().catch(() => {}) // the next round reports that
+    refresh().catch(() => {}) // the next round reports that
     return true
   }
 

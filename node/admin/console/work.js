@@ -2,6 +2,7 @@
 import {ask} from './api.js'
 import {clip, date, h, note, plural, tell, text, visible} from './dom.js'
 import {linkTo} from './failing.js'
+import {redraw} from './live.js'
 
 /**
  * Name is text, or what an export has for bytes that are no text.
@@ -80,7 +81,7 @@ const list = (title, items, count = 0, failing = 0) => count ? [
 ] : []
 
 /** @param {Schedule} s */
-const schedule = s => h('li', {},
+const schedule = s => h('li', {'data-key': JSON.stringify(s.name)},
   h('div', {}, named(s.name), ' runs ', text(s.method),
     s.cron?.startsWith('every ') ? [' ', text(s.cron)] :
       s.cron && [' by ', text(s.cron), ' in ', visible(s.zone || 'UTC')],
@@ -97,7 +98,6 @@ const schedule = s => h('li', {},
 export function workView(object, changed, signal) {
   const schedules = h('div', {}), messages = h('div', {})
   const said = note()
-  // The question stands outside of the list, which is drawn anew after each try.
   const offer = h('div', {class: 'offer'})
 
   /** @param {Message} m */
@@ -127,7 +127,7 @@ export function workView(object, changed, signal) {
   }
 
   /** @param {Message} m */
-  const message = m => h('li', {},
+  const message = m => h('li', {'data-key': m.id},
     h('button', {class: 'quiet', 'aria-label': `Drop the message ${m.id}`,
       onclick: () => propose(m)}, 'Drop…'),
     h('div', {}, text(m.id), ' to ', linkTo(m.to), ' ', text(m.method),
@@ -135,28 +135,12 @@ export function workView(object, changed, signal) {
     m.behind && h('div', {class: 'dim'}, 'Waits behind ', text(m.behind)),
     attempts(m))
 
-  /** @type {Map<HTMLElement, string>} */
-  const drawn = new Map()
-  /**
-   * draw leaves a list alone unless it has changed, and keeps its place.
-   * @param {HTMLElement} into
-   * @param {unknown} data
-   * @param {() => HTMLElement[]} make
-   */
-  function draw(into, data, make) {
-    const now = JSON.stringify(data), top = into.querySelector('ul')?.scrollTop ?? 0
-    if (drawn.get(into) === now) return
-    drawn.set(into, now)
-    into.replaceChildren(...make())
-    into.querySelector('ul')?.scrollTo({top})
-  }
-
   return {
     element: h('div', {class: 'work'}, schedules, messages, offer, said),
     show({schedules: s = [], messages: m = [], ...n}) {
-      draw(schedules, [s, n.schedule_count, n.schedules_failing],
+      redraw(schedules, [s, n.schedule_count, n.schedules_failing],
         () => list('Schedules', s.map(schedule), n.schedule_count, n.schedules_failing))
-      draw(messages, [m, n.message_count, n.messages_failing],
+      redraw(messages, [m, n.message_count, n.messages_failing],
         () => list('Messages', m.map(message), n.message_count, n.messages_failing))
     },
   }

@@ -9,6 +9,7 @@ import {redraw, repeat, say} from './live.js'
 import {requestsOf} from './requests.js'
 import {secretsOf} from './secrets.js'
 import {drawSites} from './sites.js'
+import {kept} from './state.js'
 import {drawStores} from './stores.js'
 import {trafficTable} from './traffic.js'
 import {drawUpdates} from './updates.js'
@@ -16,6 +17,9 @@ import {drawUpdates} from './updates.js'
 /** @typedef {import('./listing.js').Worker} Worker */
 /** @typedef {import('./listing.js').Version} Version */
 /** @typedef {import('./listing.js').Listing} Listing */
+
+/** @type {(w: Worker, v: Version) => string} */
+const switchText = (w, v) => v.id === w.split.next ? 'Complete the rollout' : 'Roll back to this'
 
 /** @type {(w: Worker, sendAll: (w: Worker, v: Version) => void) => HTMLElement} */
 function versionsTable(w, sendAll) {
@@ -25,7 +29,7 @@ function versionsTable(w, sendAll) {
     headings(['Version', 'Share', 'Deployed', 'By', 'Message', '']),
     h('tbody', {}, w.versions.map(v => {
       const share = shareOf(w.split, v.id)
-      return h('tr', {},
+      return h('tr', {'data-key': v.id},
         h('td', {}, h('a', {class: 'code', href: editorLink(w.name, v.id)}, v.id),
           hasV8 && h('small', {class: 'system'}, v.engine === 'v8' ? ' on V8' : ' on QuickJS'),
           drafts.includes(v.id) && h('small', {class: 'system'}, ' with your changes')),
@@ -33,8 +37,8 @@ function versionsTable(w, sendAll) {
           [h('meter', {max: 100, value: share, 'aria-hidden': 'true'}), ` ${share} %`]),
         h('td', {}, date(v.at)), h('td', {}, text(v.by, '')), h('td', {}, text(v.message, '')),
         h('td', {}, (next || v.id !== stable) && h('button', {class: 'quiet',
-          'aria-label': `Send all here: version ${v.id}`, onclick: () => sendAll(w, v)},
-        'Send all here')))
+          'aria-label': `${switchText(w, v)}: version ${v.id}`, onclick: () => sendAll(w, v)},
+        switchText(w, v))))
     })))
 }
 
@@ -46,7 +50,8 @@ const orphanedDrafts = (name, versions) => draftsOf(name)
 /** @type {(name: string, listing: Listing) => HTMLElement} */
 const runsTable = (name, {processes, number}) => h('table', {class: 'runs'},
   headings(['Node or gateway', 'Runs']),
-  h('tbody', {}, processes.map(p => h('tr', {}, h('td', {}, text(addressOf(p.name), '')),
+  h('tbody', {}, processes.map(p => h('tr', {'data-key': p.name},
+    h('td', {}, text(addressOf(p.name), '')),
     h('td', {}, Object.hasOwn(p.runs, name) ? splitText(p.runs[name]) : 'not known',
       p.number < number && h('small', {class: 'system'}, ' not the newest deployment'))))))
 
@@ -81,44 +86,51 @@ async function firstPeriod(name, signal) {
 
 /**
  * @param {string} name
- * @param {string} search what the errors must contain
  * @param {AbortSignal} signal
  */
-export function workerPage(name, search, signal) {
-  const trouble = note(), dayTrouble = note(), gaps = note(), said = note()
+export function workerPage(name, signal) {
+  const trouble = note(), dayTrouble = note(), gaps = note(), said = note(), saidAbove = note()
   const [edit, about, versions, stores, runs] = Array.from({length: 5}, () => h('div', {}))
   const updates = h('div', {class: 'updates'}), traffic = h('div', {class: 'traffic'})
   const secrets = secretsOf(name, refresh)
   const deployed = h('div', {hidden: true}, h('h2', {}, 'Versions'), updates, traffic, said,
     versions, stores, secrets.element, h('h2', {}, 'Nodes and gateways'), runs)
   const parts = h('nav', {class: 'parts', 'aria-label': 'Parts of the Worker'})
-  const errors = errorsOf(name, search, signal)
-  let period = sessionStorage.getItem('period')
+  const errors = errorsOf(name, signal)
+  const choice = kept('?period', '')
+  let period = Object.hasOwn(periods, choice.value) ? choice.value : null
   const charts = new DayCharts(name, chosen => {
-    sessionStorage.setItem('period', period = chosen)
+    choice.value = period = chosen
     refreshCharts().catch(e => say(dayTrouble, visible(e.message), true))
   })
   gaps.classList.add('system')
 
-  /** @type {(w: Worker, v: Version) => Promise<void>} */
-  async function sendAll(w, v) {
-    if (!confirm(`Send all objects and requests of ${w.name} to version ${v.id}?`)) return
-    tell(said, 'Switching…')
+  /** @type {(w: Worker, v: Version, report?: HTMLElement) => Promise<void>} */
+  async function sendAll(w, v, report = said) {
+    const about = [date(v.at), v.message].filter(Boolean).join(', ')
+    if (!confirm(`Send all objects and requests of ${w.name} to version ${v.id} (${about})?`)) {
+      return
+    }
+    for (const old of [said, saidAbove]) tell(old, '')
+    tell(report, 'Switching…')
     try {
       const done = await ask('worker-rollback', {worker: w.name, version: v.id, over: w.split},
         undefined, buildTime)
-      tell(said, [`${w.name} runs ${splitText(done.split)}`, ...done.warnings].join('; ') + '.')
+      tell(report, [`${w.name} runs ${splitText(done.split)}`, ...done.warnings].join('; ') + '.')
       await refresh()
     } catch (e) {
-      tell(said, visible(/** @type {Error} */ (e).message), true)
+      tell(report, visible(/** @type {Error} */ (e).message), true)
     }
   }
 
   /** @type {(w: Worker, found: Listing) => void} */
   function draw(w, found) {
     const current = w.split.next || w.split.stable
-    redraw(edit, current, () =>
-      current && h('a', {class: 'edit', href: editorLink(name, current)}, 'Edit the code'))
+    const before = w.versions.find(v => v.id === (w.split.next ? w.split.stable : w.previous))
+    redraw(edit, [w.split, before], () => [
+      before && h('button', {id: 'roll-back', onclick: () => sendAll(w, before, saidAbove)},
+        'Roll back…'),
+      current && h('a', {class: 'edit', href: editorLink(name, current)}, 'Edit the code')])
     redraw(about, [w.hosts, w.private],
       () => h('p', {class: 'dim'}, 'Hosts: ', drawSites(w, found.web)))
     secrets.show(w.secrets)
@@ -163,10 +175,11 @@ export function workerPage(name, search, signal) {
   repeat(2000, signal, trouble, refresh)
   repeat(5000, signal, dayTrouble, refreshCharts)
   about.className = 'about'
+  edit.className = 'tools'
   return h('div', {class: 'page workers'},
     h('div', {class: 'head'},
       h('h1', {}, h('a', {href: '#/workers'}, 'Workers'), ' / ', text(name, '')), edit),
-    trouble, about, parts,
+    trouble, saidAbove, about, parts,
     h('section', {}, charts.element, dayTrouble, gaps),
     errors, requestsOf(name, signal), deployed)
 }

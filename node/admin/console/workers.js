@@ -6,6 +6,8 @@ import {draftsOf, splitText, workerLink} from './drafts.js'
 import {editor} from './editor.js'
 import {fillSteps, findDay, gapsText, headings, hostsText} from './listing.js'
 import {redraw, repeat, say} from './live.js'
+import {patch} from './patch.js'
+import {keptField} from './state.js'
 import {formatBound, formatCount} from './traffic.js'
 import {workerPage} from './worker.js'
 
@@ -14,12 +16,12 @@ import {workerPage} from './worker.js'
 
 /**
  * @param {string[]} path nothing, a Worker, or a Worker and the version to edit
- * @param {URLSearchParams} query
+ * @param {URLSearchParams} _query
  * @param {AbortSignal} signal
  */
-export function page([worker, version], query, signal) {
-  if (worker && version) return editor(worker, version, query.get('file'), signal)
-  return worker ? workerPage(worker, query.get('search') ?? '', signal) : listPage(signal)
+export function page([worker, version], _query, signal) {
+  if (worker && version) return editor(worker, version, signal)
+  return worker ? workerPage(worker, signal) : listPage(signal)
 }
 
 /** @type {(n: number, kind?: string) => HTMLElement} */
@@ -62,8 +64,9 @@ function cells(w, day) {
 function listPage(signal) {
   const trouble = note(), dayTrouble = note(), gaps = note(), matches = note()
   const all = h('div', {}), more = h('div', {})
-  const filter = h('input', {type: 'search', 'aria-label': 'Filter the Workers', hidden: true,
-    placeholder: 'Name or host', autocomplete: 'off', spellcheck: 'false', oninput: draw})
+  const filter = keptField('?search', h('input', {type: 'search', hidden: true, oninput: draw,
+    'aria-label': 'Filter the Workers', placeholder: 'Name or host', autocomplete: 'off',
+    spellcheck: 'false'}))
   gaps.classList.add('system')
   /** @type {import('./listing.js').Listing | undefined} */
   let listing
@@ -75,9 +78,10 @@ function listPage(signal) {
     h('caption', {}, 'Figures of the last 24 hours'),
     headings(['Worker', 'Hosts', 'Version', 'Deployed', 'Activity', 'Requests', 'Other events',
       'Errors', 'p99']),
-    h('tbody', {}, workers.map(({name}) => h('tr', {}, h('th', {scope: 'row', title: name},
-      h('a', {href: workerLink(name)}, name,
-        draftsOf(name).length > 0 && h('small', {class: 'system'}, ' with your changes')))))))
+    h('tbody', {}, workers.map(w => h('tr', {'data-key': w.name},
+      h('th', {scope: 'row', title: w.name}, h('a', {href: workerLink(w.name)}, w.name,
+        draftsOf(w.name).length > 0 && h('small', {class: 'system'}, ' with your changes'))),
+      cells(w, day)))))
 
   function draw() {
     if (!listing) return
@@ -87,16 +91,9 @@ function listPage(signal) {
     filter.hidden = workers.length < 2 && !wanted
     say(matches, wanted && `${shown.length} of ${plural(workers.length, 'Worker')}`)
     say(gaps, workers.length ? gapsText(day) : '')
-    redraw(all, [workers.length, shown.map(w => w.name)], () => workers.length ? table(shown) :
+    patch(all, workers.length ? table(shown) :
       h('p', {class: 'dim'}, 'No Worker is deployed. Start the nodes with --workers, ',
         'and run “ringfence deploy” in the directory of a Workers project.'))
-    // The link stays, since it may have the focus.
-    const rows = all.querySelectorAll('tbody tr')
-    shown.forEach((w, i) => cells(w, day).forEach((cell, column) => {
-      const old = rows[i].children[column + 1]
-      if (!old) rows[i].append(cell)
-      else if (!old.isEqualNode(cell)) old.replaceWith(cell)
-    }))
     const hasQueues = workers.some(w => w.stores.some(s => s.class === 'RingfenceQueue'))
     redraw(more, hasQueues, () => hasQueues &&
       h('a', {id: 'queues', href: '#/queues'}, 'All queues, including dead-letter queues'))

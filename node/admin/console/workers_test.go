@@ -240,7 +240,7 @@ func TestAWorkersDayIsReadByKeysInBrowser(t *testing.T) {
 	b.eval(`location.hash = "#/workers/billing"`)
 	b.await(".errors .bad", "only the owners may tail")
 	b.await(".chart", "Other events") // it has no requests
-	b.await(".versions", "20 %", "Send all here")
+	b.await(".versions", "20 %", "Complete the rollout", "Roll back")
 	b.eval(`location.hash = "#/workers/__proto__"`)
 	b.await(".about", "No Worker of this name")
 }

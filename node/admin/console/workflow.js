@@ -52,7 +52,7 @@ export function drawWorkflowSteps(run, lasted) {
   return [...thrown, ...omitted, ...run.steps.flatMap(s => [
     ...s === firstRollback ?
       [h('tr', {class: 'undoing'}, h('th', {colspan: 3, scope: 'colgroup'}, 'Rollbacks'))] : [],
-    h('tr', {},
+    h('tr', {'data-key': `${s.name}#${s.occurrence}`},
       h('th', {scope: 'row'}, text(s.name),
         s.occurrence > 1 ? h('small', {}, `#${s.occurrence}`) : null),
       h('td', {}, h('span', {class: s.error ? 'bad' : ''}, describeOutcome(s, run)), ' ',

@@ -1,0 +1,57 @@
+//go:build slow
+
+package console_test
+
+import (
+	"testing"
+
+	"github.com/chromedp/chromedp"
+
+	"github.com/ringfence/ringfence/node/slowtest"
+)
+
+func TestNoHealthIsClaimedWithoutTheNodeInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	b, nodes := startBrowser(t), start(t, 3, "")
+	b.do(chromedp.Navigate(nodes[0].url))
+	b.await("main", "1 more node may fail", "free of")
+	b.want(`document.querySelector("#stale").hidden`, "true")
+	b.until(`performance.getEntriesByType("resource").some(r => r.name.endsWith("/preview.js"))`)
+
+	nodes[0].stop()
+	b.await("main", "health is not known", "Other nodes have this page too")
+	b.await("#stale", "Not current")
+	b.want(`/may fail|\bup\b|Checked|free of/.exec(document.body.innerText)`, "null")
+	b.pictures("outage")
+	b.do(chromedp.Click("[data-page=objects]"))
+	b.await("main", "Objects", "does not answer")
+
+	nodes[0].run(t)
+	b.do(chromedp.Click(`[data-page=""]`))
+	b.await("main", "1 more node may fail", "free of")
+	b.want(`document.querySelector("#stale").hidden`, "true")
+}
+
+// The tab stays hidden for longer than a node keeps the events of a tail that nobody reads.
+func TestANewTailMissesNothingInAHiddenTabInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	b, m := startBrowser(t), start(t, 1, "")[0]
+	b.do(chromedp.Navigate(m.url))
+	b.eval(stubs)
+	b.eval(`location.hash = "#/tail"`)
+	b.await(".events .bar", "Nothing has happened yet")
+	b.eval(`hide(true), window.hiddenAt = Date.now(), ""`)
+
+	for _, c := range []struct{ key, after string }{{"early", "1500"}, {"late", "13000"}} {
+		b.until("Date.now() - hiddenAt > " + c.after)
+		err := m.Client().Object("Counter", c.key).Call(t.Context(), "Get", nil, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	b.eval(`hide(false), ""`)
+	b.await(".events .list", "Counter/early", "Counter/late")
+	b.want(`document.querySelectorAll(".row").length`, "2")
+}
