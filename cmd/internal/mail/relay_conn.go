@@ -204,11 +204,13 @@ func mailCommand(m email.Message, offers transfer.Offers, hasSize bool) (string,
 	hasWideAddress := strings.ContainsFunc(m.From+strings.Join(m.To, ""), isWide)
 	if hasWideAddress && !offers.SMTPUTF8 {
 		return "", &failure{stageRecipient,
-			&relayReply{553, "5.6.7", []string{"addresses must be ASCII"}}}
+			&relayReply{code: 553, enhanced: "5.6.7", isOwn: true,
+				lines: []string{"an address is not ASCII, and the relay lacks SMTPUTF8"}}}
 	}
 	needs, err := transfer.Check(m.Raw, offers)
 	if err != nil {
-		return "", &failure{stageText, &relayReply{554, "5.6.3", []string{err.Error()}}}
+		return "", &failure{stageText,
+			&relayReply{code: 554, enhanced: "5.6.3", isOwn: true, lines: []string{err.Error()}}}
 	}
 
 	line := "MAIL FROM:<" + m.From + ">"

@@ -69,9 +69,12 @@ func (f *failure) isRelayFull() bool {
 	return f.isEarly() && (errors.Is(f.err, io.EOF) || ok && broken.Op != "dial")
 }
 
-// summary leaves out the text of a reply, which may have addresses.
+// summary leaves out the text of a relay's reply, which may have addresses.
 func (f *failure) summary() string {
-	if reply := f.reply(); reply != nil && f.stage != stageLogin {
+	switch reply := f.reply(); {
+	case reply != nil && reply.isOwn:
+		return "Ringfence has not submitted the message: " + reply.text()
+	case reply != nil && f.stage != stageLogin:
 		return fmt.Sprintf("the relay refuses %s with %s", f.stage, reply.codes())
 	}
 	return fmt.Sprintf("the relay fails at %s: %.300v", f.stage, f.err)
@@ -83,7 +86,7 @@ func (f *failure) forWorker() *email.Error {
 	e := &email.Error{Code: "E_INTERNAL_SERVER_ERROR", IsOfMessage: f.isOfMessage(),
 		Text: "cannot send the email: " + f.summary()}
 	reply := f.reply()
-	if reply != nil && f.stage != stageLogin { // that text may quote the password
+	if reply != nil && !reply.isOwn && f.stage != stageLogin { // that text may quote the password
 		e.Text += fmt.Sprintf(" %.300s", reply.text())
 	}
 

@@ -22,6 +22,7 @@ type relayReply struct {
 	code     int
 	enhanced string // such as 5.1.1, or empty
 	lines    []string
+	isOwn    bool // the client has refused, with the codes that a relay would use
 }
 
 // readReply reads up to the last line of a reply. Between its first and last lines, it skips those

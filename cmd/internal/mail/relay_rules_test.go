@@ -106,7 +106,8 @@ func TestAStrictRelayGetsOnlyWhatItOffersToTake(t *testing.T) {
 		{"8BITMIME SMTPUTF8", "\r\n" + strings.Repeat("x", 3000), "xxx=\nxxx"},
 		{"8BITMIME", body, "Grüße"},
 		{"8BITMIME", "Subject: süß\r\n\r\nhi", "=?utf-8?b?c8O8w58=?="},
-		{"8BITMIME", utf8, "lacks SMTPUTF8"},
+		{"8BITMIME", utf8, "?= :;\n"},
+		{"8BITMIME", "Größe: 1\r\n\r\n", "Ringfence has not submitted the message: a malformed"},
 		{"", body, "Gr=C3=BC=C3=9Fe"},
 	} {
 		var f fakeRelay

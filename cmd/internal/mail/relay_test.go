@@ -168,7 +168,8 @@ func TestOnlyATrustedRelayGetsThePassword(t *testing.T) {
 
 			r.tls.RootCAs.AddCert(site.Certificate())
 			check(t, r.Send(t.Context(), letter))
-			if got := f.text.Load(); got != "Subject: hi\n\n.dot\nx .\nend\n" {
+			if got := f.text.Load(); got != "Subject: hi\nMIME-Version: 1.0\n"+
+				"Content-Transfer-Encoding: quoted-printable\n\n.dot\nx=0D.\nend\n" {
 				t.Errorf("the relay got %q", got)
 			}
 		})

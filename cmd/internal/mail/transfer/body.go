@@ -16,15 +16,23 @@ const (
 func lines(text []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		for line := range bytes.Lines(text) {
-			if !yield(bytes.TrimRight(line, "\r\n")) {
+			if !yield(trimLineEnd(line)) {
 				return
 			}
 		}
 	}
 }
 
-// writeLine writes a space for each CR, as Postfix does. A lenient relay would take a dot after it
-// for the end of the message, and the rest for commands.
+// trimLineEnd removes one CR LF or LF. Any other CR is content.
+func trimLineEnd(text []byte) []byte {
+	if line, ok := bytes.CutSuffix(text, []byte("\n")); ok {
+		return bytes.TrimSuffix(line, []byte("\r"))
+	}
+	return text
+}
+
+// writeLine writes a space for each CR that no encoding covers, as Postfix does. A lenient relay
+// would take a dot after it for the end of the message, and the rest for commands.
 func (w *writer) writeLine(line []byte) {
 	if bytes.IndexByte(line, '\r') >= 0 {
 		line = bytes.ReplaceAll(line, []byte("\r"), []byte(" "))
@@ -82,7 +90,7 @@ func (w *writer) writeQuoted(text []byte, isQuoted bool) {
 	var out []byte
 	for line := range lines(text) {
 		if isQuoted {
-			line = bytes.TrimRight(line, " \t")
+			line = bytes.TrimRight(line, " \t\r")
 		}
 
 		out = out[:0]

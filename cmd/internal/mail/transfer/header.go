@@ -3,13 +3,9 @@ package transfer
 import (
 	"bytes"
 	"iter"
-	"mime"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/ringfence/ringfence/actor/js/email/idn"
 )
 
 // A header is the text before an entity's first empty line.
@@ -99,7 +95,7 @@ func (w *writer) writeField(name string, field []byte, at place) {
 	}
 
 	for line := range lines(field) {
-		w.fold(line, maxLine)
+		w.fold(bytes.TrimRight(line, "\r"), maxLine)
 	}
 }
 
@@ -131,69 +127,4 @@ func (w *writer) fold(line []byte, width int) {
 		indent, line = next, line[end:]
 	}
 	w.writeLine(slices.Concat(indent, line))
-}
-
-var (
-	addressFields = strings.Fields(`from sender reply-to to cc bcc return-path
-		disposition-notification-to mail-followup-to`)
-	textWord = regexp.MustCompile(`\S+`)
-	// addressWord matches a word of a name or comment, or an address. If it demanded the closing
-	// quote, each escaped one would begin another search to the end of the field.
-	addressWord = regexp.MustCompile(`("([^"\\]|\\.)*"?|[^\s"(),:;<>])+`)
-	quotedText  = regexp.MustCompile(`"([^"\\]|\\.)*"`)
-	quoting     = regexp.MustCompile(`\\(.)|"`)
-)
-
-// encodeValue writes a field's value in ASCII, as far as it has such a form.
-func encodeValue(name, value string) string {
-	switch {
-	case name == "content-type" || name == "content-disposition":
-		kind, params, err := mime.ParseMediaType(value)
-		if text := mime.FormatMediaType(kind, params); err == nil && text != "" {
-			return text // RFC 2231
-		}
-		return value
-	case slices.Contains(addressFields, strings.TrimPrefix(name, "resent-")):
-		return encodeWords(value, addressWord)
-	}
-	return encodeWords(value, textWord)
-}
-
-// encodeWords turns the words that are not ASCII into the encoded words of RFC 2047. Of an address,
-// only the domain has an ASCII form.
-func encodeWords(value string, words *regexp.Regexp) string {
-	charset := "utf-8"
-	if !utf8.ValidString(value) {
-		charset = "unknown-8bit" // RFC 1428
-	}
-
-	var b strings.Builder
-	followsEncoded := false
-	for value != "" {
-		span := words.FindStringIndex(value)
-		if span == nil {
-			break
-		}
-		gap, word := value[:span[0]], value[span[0]:span[1]]
-		value = value[span[1]:]
-
-		isWide := !isASCII([]byte(word))
-		isAddress := words == addressWord &&
-			strings.Contains(quotedText.ReplaceAllString(word, ""), "@")
-		if isWide && isAddress {
-			domain := strings.LastIndexByte(word, '@') + 1
-			word = word[:domain] + idn.ToASCII(word[domain:])
-		} else if isWide {
-			if words == addressWord {
-				word = quoting.ReplaceAllString(word, "$1")
-			}
-			if followsEncoded && strings.TrimSpace(gap) == "" { // readers drop such a gap
-				word = gap + word
-			}
-			word = mime.BEncoding.Encode(charset, word)
-		}
-		followsEncoded = isWide && !isAddress
-		b.WriteString(gap + word)
-	}
-	return b.String() + value
 }

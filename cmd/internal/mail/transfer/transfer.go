@@ -26,7 +26,7 @@ type Needs struct {
 
 // The errors of a message that cannot be converted.
 var (
-	ErrUTF8     = errors.New("the header is not ASCII, and the relay lacks SMTPUTF8")
+	ErrUTF8     = errors.New("a malformed header is not ASCII, and the relay lacks SMTPUTF8")
 	ErrEightBit = errors.New("a malformed part has 8-bit text, and the relay lacks 8BITMIME")
 )
 
@@ -128,7 +128,7 @@ func (w *writer) writeEntity(raw []byte, at place) {
 	default:
 		begin("base64")
 		if at.isInParts {
-			body = bytes.TrimSuffix(bytes.TrimSuffix(body, []byte("\n")), []byte("\r"))
+			body = trimLineEnd(body)
 		}
 		w.writeBase64(body)
 	}
@@ -187,10 +187,10 @@ func isASCII(text []byte) bool {
 	return true
 }
 
-// isShort reports whether a text has short lines, and no NUL (RFC 2045, section 2.8).
+// isShort reports whether a text has short lines, and no NUL or bare CR (RFC 2045, section 2.8).
 func isShort(text []byte) bool {
 	for line := range lines(text) {
-		if len(line) > maxLine {
+		if len(line) > maxLine || bytes.IndexByte(line, '\r') >= 0 {
 			return false
 		}
 	}

@@ -87,10 +87,60 @@ func TestHeadersAreEncodedForARelayWithoutSMTPUTF8(t *testing.T) {
 	}
 }
 
+// wantFields compares converted fields with what a reader must show.
+func wantFields(t *testing.T, shown map[string]string) {
+	t.Helper()
+	for field, want := range shown {
+		text, _, err := convert(t, field+"\n\n", eightBit)
+		got, _ := new(mime.WordDecoder).DecodeHeader(unfolder.Replace(text))
+		if err != nil || got != want || !isASCII([]byte(text)) {
+			t.Errorf("%q: got %q from %q, %v", field, got, text, err)
+		}
+	}
+}
+
+func TestSpacesBesideEncodedWordsSurvive(t *testing.T) {
+	wantFields(t, map[string]string{
+		"Subject: =?utf-8?q?caf=C3=A9?= Grüße =?utf-8?q?x?=": "Subject: café Grüße x",
+		"Subject: ä ö =?utf-8?Q?a?= =?utf-8?B?Yg==?= c ü":    "Subject: ä ö ab c ü",
+		"To: =?utf-8?q?Ren=C3=A9?= Müller <r@b.test>":        "To: René Müller <r@b.test>",
+		`To: "Jörg" =?utf-8?q?M?= <r@b.test>`:                "To: Jörg M <r@b.test>",
+	})
+}
+
+func TestReceivedKeepsItsDate(t *testing.T) {
+	const date = "; Sat, 9 Jan 2027 10:00:00 +0000"
+	for clauses, want := range map[string]string{
+		"by x for <jö@b.test>":     "by x",
+		"by x FOR jö@b.test":       "by x",
+		"by x for <j@bücher.test>": "by x for <j@xn--bcher-kva.test>",
+		"by x (jö@b.test)":         "by x (=?utf-8?b?asO2QGIudGVzdA==?=)",
+	} {
+		if got := encodeValue("received", clauses+date); got != want+date {
+			t.Errorf("%q: got %q", clauses, got)
+		}
+	}
+}
+
+func TestAddressesWithoutAnASCIIFormBecomeEmptyGroups(t *testing.T) {
+	wantFields(t, map[string]string{
+		"Cc: jö@b.test":                          "Cc: jö@b.test :;",
+		`Resent-To: "j ö"@b.test`:                `Resent-To: "j ö"@b.test :;`,
+		`Cc: a@b.test, "M, J" <jö@b.test>, c@d`:  `Cc: a@b.test, "M, J" <jö@b.test> :;, c@d`,
+		"Cc: =?utf-8?q?J?= <jö@b.test> (a, b)":   "Cc: J <jö@b.test> (a, b) :;",
+		"Cc: Büro: a@b.test, jö@b.test;, c@d":    "Cc: Büro a@b.test, jö@b.test :;, c@d",
+		`Cc: "jö@b.test" <a@b.test>, c@d (jö@b)`: "Cc: jö@b.test <a@b.test>, c@d (jö@b)",
+	})
+
+	list, err := mail.ParseAddressList(encodeValue("cc", "a@b.test, Jörg <jö@b.test>, c@b.test"))
+	if fmt.Sprint(list) != "[<a@b.test> <c@b.test>]" {
+		t.Errorf("got %v, %v", list, err)
+	}
+}
+
 func TestWhatHasNoOtherFormIsRefused(t *testing.T) {
 	for raw, want := range map[string]error{
-		"Reply-To: Jörg <jörg@example.net>\n\n":         ErrUTF8,
-		"Resent-To: \"j ö\"@example.net\n\n":            ErrUTF8,
+		"Größe: 1\n\n": ErrUTF8,
 		"Content-Type: multipart/mixed\n\nGrüße\n":      ErrEightBit,
 		"Content-Transfer-Encoding: x-own\n\nGrüße\n":   ErrEightBit,
 		"Subject: Gr\xfc\xdfe\nFrom: J\xf6rg <j@b>\n\n": nil,
@@ -131,7 +181,8 @@ func randomEntity(random *rand.Rand, depth int) (raw string, contents []string) 
 	}
 
 	atoms := []string{"ü", "\xff", "\x00", "=", "=41", " ", "\t", ".", "\r\n", "x--b0", "x--b1--",
-		strings.Repeat("x", random.IntN(80)), strings.Repeat("word ", random.IntN(600))}
+		"\r", "\r.\r", strings.Repeat("x", random.IntN(80)),
+		strings.Repeat("word ", random.IntN(600))}
 	var content string
 	for range random.IntN(12) {
 		content += atoms[random.IntN(len(atoms))]
@@ -145,8 +196,8 @@ func randomEntity(random *rand.Rand, depth int) (raw string, contents []string) 
 		body = base64.StdEncoding.EncodeToString([]byte(content)) + "\r\n"
 	case 1:
 		fields = "Content-Transfer-Encoding: quoted-printable\r\n"
-		body = strings.NewReplacer("=", "=3D", "\x00", "=00", " \r", "=20\r", "\t", "=09").
-			Replace(content)
+		body = strings.NewReplacer("=", "=3D", "\x00", "=00", " \r\n", "=20\r\n", "\t", "=09",
+			"\r\n", "\r\n", "\r", "=0D").Replace(content)
 	case 2:
 		fields = "Content-Type: application/pdf\r\nContent-Transfer-Encoding: 8bit\r\n"
 	}
