@@ -180,9 +180,9 @@ func (r *mirrorRun) keepCurrent(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case isLate:
+		case isLate, backup.IsBucketError(err) && r.mirror.HasFile():
 		case err != nil && (r.last == nil && !backup.IsEarly(err) || !mirror.IsPassing(err)):
-			return err // in the first round, a mistyped URL looks like an outage
+			return err // without a file, a mistyped URL looks like an outage
 		}
 		trouble.report(r.a, err)
 

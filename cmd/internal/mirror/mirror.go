@@ -173,6 +173,9 @@ func describeMark(mark *backup.Mark) status {
 		time: mark.Moment().Time}
 }
 
+// HasFile reports whether the file exists, from this run or an earlier one.
+func (m *Mirror) HasFile() bool { return m.file != nil }
+
 // Close releases the mirror.
 func (m *Mirror) Close() (err error) {
 	if m.file != nil {
