@@ -18,11 +18,19 @@ const (
 	minUnpadded = 4
 	// minEncodedLine is less than any encoder puts on a full line, and more than most words have.
 	minEncodedLine = 16
+	// minSample is a size at which random bytes are seldom mostly ASCII.
+	minSample = 24
 	// longText is a size at which random bytes almost always include a control character.
 	longText = 64
 )
 
-var textType = regexp.MustCompile(`^text/|[/+-](csv|javascript|(nd)?json|sql|xml|yaml)$`)
+var (
+	textType = regexp.MustCompile(`^text/|[/+-](csv|javascript|(nd)?json|sql|xml|yaml)$`)
+	// plainWords matches lines of one word or number each. Base64 seldom has that form.
+	plainWords = regexp.MustCompile(`^(([A-Z]+|[A-Z]?[a-z]+|\d+)(\r?\n|$))+$`)
+	// mixedCase matches nearly all Base64, but no word, hash or order number.
+	mixedCase = regexp.MustCompile(`[a-z].*[A-Z]`)
+)
 
 // decode returns the file's bytes, and whether they are those of a string.
 func (a Attachment) decode() (content []byte, isLiteral bool) {
@@ -40,17 +48,22 @@ func (a Attachment) decode() (content []byte, isLiteral bool) {
 	isPadded := bytes.HasSuffix(text, []byte("="))
 	isLong := len(firstLine) >= minEncodedLine
 	charset := strings.ToLower(params["charset"])
+	isText := textType.MatchString(mediaType)
+	file := bytes.TrimSuffix(decoded, []byte("\x1a")) // DOS ends a text file with it
 
 	var isEncoded bool
 	switch {
-	case isUnicodeText(decoded):
-		isEncoded = true
+	case isUnicodeText(file): // ZERO is not meant as dDN, but QUJD is meant as ABC
+		isEncoded = !isText || isLong || !plainWords.Match(text) || plainWords.Match(file)
 	case isWrapped && !isLong && !isPadded: // a list of words
-	case !textType.MatchString(mediaType), strings.HasPrefix(charset, "utf-16"):
+	case !isText, strings.HasPrefix(charset, "utf-16"):
 		isEncoded = true
-	case !hasBinary(decoded): // it may be text in another charset
+	case !hasBinary(file): // it may be text in another charset
 		isEncoded = isPadded || charset != "" && charset != "utf-8" ||
 			len(decoded) >= longText || isLong && isMostlyASCII(decoded)
+	case isPadded || mixedCase.Match(text): // text with control characters, but no random token
+		isEncoded = utf8.Valid(file) || len(file) >= minSample &&
+			(isMostlyASCII(file) || bytes.Contains(file, []byte("\n\x00"))) // a line of UTF-16LE
 	}
 	if isEncoded {
 		return decoded, false
