@@ -16,8 +16,10 @@ import (
 const maxDocument = 16 << 20
 
 var (
-	errNotS3 = errors.New("the answer is not from S3, and may be a proxy's web page")
-	errCut   = transfer.MarkTemporary(errors.New("the answer is incomplete"))
+	errNotS3  = errors.New("the answer is not from S3, and may be a proxy's web page")
+	errNoDate = errors.New("the answer lacks the header Last-Modified, which S3 sends with each " +
+		"file, so it may be a proxy's web page")
+	errCut = transfer.MarkTemporary(errors.New("the answer is incomplete"))
 )
 
 // answerTransport lets a success through only if its body is the one that S3 gives to the request.
@@ -47,6 +49,8 @@ func (t answerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		answer.StatusCode = http.StatusInternalServerError
 		answer.Status = "500 Internal Server Error"
 	case r.Method != http.MethodGet && len(bytes.TrimSpace(text)) == 0:
+	case asksForFile(r) && answer.Header.Get("Last-Modified") == "":
+		return nil, errNoDate
 	case !isExpectedRoot(r, root) || answer.StatusCode != http.StatusOK:
 		return nil, errNotS3
 	case err != nil:
@@ -66,7 +70,8 @@ func isExpectedRoot(r *http.Request, root string) bool {
 
 // isFile goes by the headers, because a file may have any content. getRange checks it further.
 func isFile(r *http.Request, answer *http.Response) bool {
-	return r.Method == http.MethodGet && r.URL.RawQuery == "" &&
-		answer.Header.Get("Last-Modified") != "" &&
+	return asksForFile(r) && answer.Header.Get("Last-Modified") != "" &&
 		(answer.StatusCode == http.StatusOK || answer.StatusCode == http.StatusPartialContent)
 }
+
+func asksForFile(r *http.Request) bool { return r.Method == http.MethodGet && r.URL.RawQuery == "" }

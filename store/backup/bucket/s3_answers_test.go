@@ -375,3 +375,12 @@ func TestS3TakesNoBadAnswerForKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestS3NamesTheHeaderThatAFileLacks(t *testing.T) {
+	m := newFilledS3(t)
+	m.answer(rewrite(m, func(w *httptest.ResponseRecorder, _ *http.Request) {
+		w.Header().Del("Last-Modified")
+	}))
+	_, err := mustOpen(t, m.url("")).Get(t.Context(), "d/0", 0, 10)
+	wantError(t, err, "Last-Modified")
+}

@@ -53,11 +53,12 @@ func explainS3Error(err error) error {
 		return err
 	}
 	if e, ok := errors.AsType[minio.ErrorResponse](err); ok {
-		if e.StatusCode == http.StatusNotFound && !isFromS3(e) {
-			e.Code = "404 Not Found" // the library says that the bucket or the file is missing
+		if (e.StatusCode == http.StatusNotFound || e.StatusCode == http.StatusForbidden) &&
+			!isFromS3(e) {
+			e.Code = "" // the library has made up a code
 		}
 		said := fmt.Sprintf("%d %s", e.StatusCode, http.StatusText(e.StatusCode))
-		if !strings.Contains(e.Code, " ") { // else it is no answer of S3, and may be a whole page
+		if e.Code != "" && !strings.Contains(e.Code, " ") { // else Message may be a whole page
 			said = fmt.Sprintf("%s (%.200s)", e.Code, strings.TrimSuffix(e.Message, "."))
 		}
 		return fmt.Errorf("the server answered %s; %s", said, remedyFor(e))
@@ -100,6 +101,8 @@ func remedyFor(e minio.ErrorResponse) string {
 		return "bring the file back from the archive, and remove the bucket's lifecycle rules"
 	}
 	switch {
+	case e.StatusCode == http.StatusForbidden && !isFromS3(e):
+		return "that answer is not from S3: check the endpoint, and any proxy or firewall before it"
 	case e.StatusCode == http.StatusRequestEntityTooLarge:
 		return "let the proxy in front of the server accept bodies of 128 MiB"
 	case e.StatusCode == http.StatusInsufficientStorage || strings.Contains(e.Code, "Quota"):

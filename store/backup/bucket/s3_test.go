@@ -134,6 +134,7 @@ func TestS3ErrorsNameTheRemedy(t *testing.T) {
 		{403, "RequestTimeTooSkewed", "NTP"},
 		{400, "AuthorizationHeaderMalformed", "region=there"},
 		{503, "SlowDown", "overloaded"},
+		{403, "", "not from S3"},
 		{413, "", "proxy"},
 		{405, "", "is an S3 server"},
 	} {
