@@ -29,7 +29,7 @@ const (
 
 // closedShare stands in run.share after the reply. The code of a reset event may still be running.
 var closedShare = func() *results.Share {
-	s := results.New(0).Share(nil, 0)
+	s := results.New(0).Share(results.Account{}, 0)
 	s.Close()
 	return s
 }()
@@ -61,7 +61,8 @@ func (r *run) needShare() *results.Share {
 		if o, ok := r.call.Order.(ConnectionOrder); ok {
 			connection = o.Connection()
 		}
-		r.share.CompareAndSwap(nil, r.s.h.results.Share(connection, r.resultMethod()))
+		account := results.Account{Caller: connection, Pieces: r.Lingers}
+		r.share.CompareAndSwap(nil, r.s.h.results.Share(account, r.resultMethod()))
 	}
 	return r.share.Load()
 }

@@ -137,14 +137,17 @@ func (in *instance) openPipe(ctx context.Context, a *answer) (*pipe, error) {
 	}
 	p := in.newPipe(number, pulled, from)
 	if a.rest == nil {
-		p.write(bodyOf(a.body))
-		p.finish(io.EOF)
+		err = p.fill(ctx, bodyOf(a.body))
 	}
 	a.body = nil
 	if pulled != nil {
 		pulled.unpulled = time.AfterFunc(unpulledTime, p.giveUp)
 		a.rest = []any{float64(number), pulled.secret}
 		p.noteServed()
+	}
+	if err != nil && pulled != nil {
+		p.closePulled()
+		return nil, err
 	}
 	return p, nil
 }

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/ringfence/ringfence/actor/js"
 	"github.com/ringfence/ringfence/actor/js/jstest"
 	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/node/slowtest"
@@ -46,6 +47,28 @@ func TestLargeBodiesOfAnObject(t *testing.T) {
 			s.want(`return inside("return new Response((await request.bytes()).length >> 20)",
 				{ method: "PUT", body: `+body+` })`, "31")
 		}
+	})
+}
+
+func TestLargeBodyWaitsForRoomBeforeItsResponseBegins(t *testing.T) {
+	slowtest.Only(t)
+	withClasses(t, js.Config{Memory: 64 << 20, Budget: 128 << 20}, nil, func(s site) {
+		const large = `return inside("return new Response(new Uint8Array(20 << 20))")`
+		var unread []*js.Stream
+		for range 4 {
+			unread = append(unread, s.open(large))
+		}
+		s.is(large+`.then(() => "it has begun", e => e.overloaded)`, "true")
+
+		time.AfterFunc(time.Second, func() {
+			for _, stream := range unread {
+				if text := drain(stream); len(text) != 20<<20 {
+					s.t.Errorf("got %d bytes: %.100q", len(text), strings.Trim(text, "\x00"))
+				}
+			}
+		})
+		s.is(large+`.then(r => r.bytes()).then(b => b.length >> 20)`, "20")
+		time.Sleep(time.Minute)
 	})
 }
 

@@ -1,6 +1,7 @@
 package js
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"sync"
@@ -119,6 +120,25 @@ func (p *pipe) write(chunk []byte) (room bool) {
 	p.paused = len(p.buffer) >= pipeBytes || p.chunks >= pipeChunks
 	p.signal()
 	return !p.paused
+}
+
+// fill gives an empty pipe a complete body. An object waits until the budget has room, which holds
+// back its method's further calls. It must fail now or never, because a response that has begun
+// could only be cut off.
+func (p *pipe) fill(ctx context.Context, body []byte) error {
+	if p.pulls == nil || len(body) <= pipeBytes {
+		p.write(body)
+		p.finish(io.EOF)
+		return nil
+	}
+	if p.account.WaitSparing(ctx, len(body)) != nil {
+		return errResponseDropped
+	}
+
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.buffer, p.held, p.end = body, len(body), cmp.Or(p.end, io.EOF)
+	return nil
 }
 
 // finish ends the stream, and reports whether it had not ended before.

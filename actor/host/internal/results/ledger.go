@@ -15,25 +15,44 @@ func DefaultSize(l memory.Limits) int64 {
 	return min(max(min(l.Total(), l.Go)/8, least), most)
 }
 
+// Account names the calls whose results are limited together.
+type Account struct {
+	Caller any // any comparable value that names a connection
+	// Pieces is set for calls that continue a response. They free memory, so they must not wait for
+	// the new responses of their caller, which may be waiting for that memory.
+	Pieces bool
+}
+
 // ledger counts the bytes in a room, and decides by them.
 type ledger struct {
 	size, used int64
-	byCaller   map[any]int64
+	held       map[Account]int64
 }
 
-func (l *ledger) add(caller any, n int64) {
+func (l *ledger) add(a Account, n int64) {
 	l.used += n
-	if l.byCaller[caller] += n; l.byCaller[caller] == 0 {
-		delete(l.byCaller, caller)
+	l.charge(a, n)
+}
+
+// addUnsent counts replies that wait for their connection, and so hold back all its calls.
+func (l *ledger) addUnsent(caller any, n int64) {
+	l.add(Account{Caller: caller}, n)
+	l.charge(Account{Caller: caller, Pieces: true}, n)
+}
+
+func (l *ledger) charge(a Account, n int64) {
+	l.held[a] += n
+	if l.held[a] == 0 {
+		delete(l.held, a)
 	}
 }
 
-// serves reports whether a caller may reserve more. Without this limit, one caller that reads slowly
-// would fill the room, and all others would wait for it.
-func (l *ledger) serves(caller any) bool { return l.byCaller[caller] < l.size/4 }
+// serves reports whether an account may reserve more. Without this limit, one caller that reads
+// slowly would fill the room, and all others would wait for it.
+func (l *ledger) serves(a Account) bool { return l.held[a] < l.size/4 }
 
-// fits reports whether n more bytes may be reserved.
-func (l *ledger) fits(n int64) bool { return l.used == 0 || l.used+n <= l.size }
+// fits reports whether an account that is served may reserve n more bytes.
+func (l *ledger) fits(a Account, n int64) bool { return a.Pieces || l.used == 0 || l.used+n <= l.size }
 
 // keeps reports whether a result of n bytes is kept, of which reserved are already counted. Larger
 // results are dropped earlier, so that a burst of them leaves room for smaller ones.

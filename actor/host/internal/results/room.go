@@ -19,28 +19,45 @@ type Room struct {
 	mu      sync.Mutex
 	ledger  ledger
 	order   turns.Order[line]
-	waiting map[line]*list.List // of *Share
+	waiting map[line]*queue
 }
 
-// line names the calls that wait in the order of their arrival. Lines get equal bytes, so a burst
-// delays other methods and other callers only a little.
+// line names the calls of one method that wait together. Lines get equal bytes, so a burst delays
+// other methods and other callers only a little.
 type line struct {
-	caller   any
+	Account
 	method   Method
 	hasBegun bool // such calls must not wait behind those that could still be refused
 }
 
+// queue has the shares that wait in a line.
+type queue struct {
+	list.List
+	takesNewest bool
+}
+
+// next returns the oldest and the newest share by turns. One method may have results of any size,
+// as fetch does. So a call that comes after a burst must not wait for all of it.
+func (q *queue) next() *Share {
+	e := q.Front()
+	if q.takesNewest {
+		e = q.Back()
+	}
+	q.takesNewest = !q.takesNewest
+	return e.Value.(*Share)
+}
+
 // New returns a room of size bytes.
 func New(size int64) *Room {
-	return &Room{ledger: ledger{size: size, byCaller: map[any]int64{}},
-		waiting: map[line]*list.List{}}
+	return &Room{ledger: ledger{size: size, held: map[Account]int64{}},
+		waiting: map[line]*queue{}}
 }
 
 // Add counts n more bytes that wait to be sent to a caller, or fewer if n is negative.
 func (r *Room) Add(caller any, n int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.ledger.add(caller, n)
+	r.ledger.addUnsent(caller, n)
 	r.admitLocked()
 }
 
@@ -54,8 +71,11 @@ func (r *Room) Used() int64 {
 // admitLocked reserves room for the waiting calls whose turn it is.
 func (r *Room) admitLocked() {
 	for r.order.Len() > 0 {
-		l, ok := r.order.PeekFunc(func(l line) bool { return r.ledger.serves(l.caller) })
-		if !ok || !r.ledger.fits(r.Expected(l.method)) {
+		l, ok := r.order.PeekFunc(func(l line) bool { return r.ledger.serves(l.Account) })
+		if ok && !r.ledger.fits(l.Account, r.Expected(l.method)) { // only pieces may pass it
+			l, ok = r.order.PeekFunc(func(l line) bool { return l.Pieces && r.ledger.serves(l.Account) })
+		}
+		if !ok {
 			return
 		}
 
@@ -64,7 +84,7 @@ func (r *Room) admitLocked() {
 		} else {
 			r.order.Remove(l)
 		}
-		s := r.waiting[l].Front().Value.(*Share)
+		s := r.waiting[l].next()
 		s.stopWaitingLocked()
 		s.reserveLocked()
 	}
@@ -84,9 +104,9 @@ type Share struct {
 	turn      chan struct{} // closed when the wait ends
 }
 
-// Share returns an empty share. caller is any comparable value that names a connection.
-func (r *Room) Share(caller any, m Method) *Share {
-	return &Share{room: r, line: line{caller: caller, method: m}}
+// Share returns an empty share.
+func (r *Room) Share(a Account, m Method) *Share {
+	return &Share{room: r, line: line{Account: a, method: m}}
 }
 
 // Reserve asks for room for the expected result. It returns nil if the call may compute now, and
@@ -101,14 +121,14 @@ func (s *Share) Reserve(hasBegun bool) <-chan struct{} {
 		return s.turn
 	case s.isClosed, s.hasResult, s.bytes > 0, n == 0:
 		return nil
-	case r.order.Len() == 0 && r.ledger.serves(s.line.caller) && r.ledger.fits(n):
+	case r.order.Len() == 0 && r.ledger.serves(s.line.Account) && r.ledger.fits(s.line.Account, n):
 		s.reserveLocked()
 		return nil
 	}
 
 	s.line.hasBegun = hasBegun
 	if r.waiting[s.line] == nil {
-		r.waiting[s.line] = new(list.List)
+		r.waiting[s.line] = new(queue)
 	}
 	s.place, s.turn = r.waiting[s.line].PushBack(s), make(chan struct{})
 	r.order.Add(s.line, n)
@@ -179,7 +199,7 @@ func (s *Share) replaceLocked(n int64) {
 }
 
 func (s *Share) resizeLocked(n int64) {
-	s.room.ledger.add(s.line.caller, n-s.bytes)
+	s.room.ledger.add(s.line.Account, n-s.bytes)
 	s.bytes = n
 }
 

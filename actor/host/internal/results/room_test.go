@@ -10,6 +10,8 @@ import (
 
 const mib = 1 << 20
 
+var gateway = Account{Caller: "gateway"}
+
 func TestEstimateRisesAtOnceAndIsForgotten(t *testing.T) {
 	var s Sizes
 	s.Note(1, Small)
@@ -42,11 +44,11 @@ func TestSmallerResultsPassABurst(t *testing.T) {
 			*Share
 			turn <-chan struct{}
 		}
-		running := r.Share("gateway", report)
+		running := r.Share(gateway, report)
 		running.Reserve(false)
 		var waiting []call
 		for _, m := range append(slices.Repeat([]Method{report}, 100), page) {
-			s := r.Share("gateway", m)
+			s := r.Share(gateway, m)
 			waiting = append(waiting, call{s, s.Reserve(false)})
 		}
 
@@ -56,7 +58,11 @@ func TestSmallerResultsPassABurst(t *testing.T) {
 		default:
 			t.Error("the page waits behind the burst")
 		}
-		for i, c := range waiting[:100] {
+		for i := range 100 {
+			c := waiting[i/2] // the oldest and the newest take turns
+			if i%2 == 1 {
+				c = waiting[99-i/2]
+			}
 			<-c.turn
 			if used := r.Used(); used > 21*mib {
 				t.Fatalf("report %d: %d bytes are reserved", i, used)
@@ -66,18 +72,36 @@ func TestSmallerResultsPassABurst(t *testing.T) {
 	})
 }
 
+func TestPiecesWaitOnlyForTheirConnection(t *testing.T) {
+	r := New(64 * mib)
+	r.Note(1, mib)
+	r.Share(gateway, 2).Keep(100*mib, false)
+	pieces := Account{Caller: gateway.Caller, Pieces: true}
+
+	first := r.Share(pieces, 1)
+	defer first.Close()
+	if first.Reserve(true) != nil {
+		t.Error("a piece waits for a response that needs its memory")
+	}
+
+	r.Add(gateway.Caller, 16*mib)
+	if r.Share(pieces, 1).Reserve(true) == nil {
+		t.Error("pieces pile up for a connection that is behind")
+	}
+}
+
 func TestLargerResultsAreDroppedFirst(t *testing.T) {
 	r := New(64 * mib)
 	for _, size := range []int64{20 * mib, mib, 50 << 10} {
 		kept := 0
-		for r.Share("gateway", 1).Keep(size, true) {
+		for r.Share(gateway, 1).Keep(size, true) {
 			kept++
 		}
 		if kept == 0 || r.Used() > 128*mib {
 			t.Errorf("%d results of %d bytes are kept, and %d bytes in all", kept, size, r.Used())
 		}
 	}
-	if !r.Share("gateway", 1).Keep(Small, true) || !r.Share("gateway", 1).Keep(mib, false) {
+	if !r.Share(gateway, 1).Keep(Small, true) || !r.Share(gateway, 1).Keep(mib, false) {
 		t.Error("a result is dropped that must be kept")
 	}
 }

@@ -45,6 +45,12 @@ func (a *Account) Wait(ctx context.Context, n int) error {
 	return a.budget.wait(ctx, a.kind, n, func() bool { return a.take(n) })
 }
 
+// WaitSparing is Wait for data that causes further charges while it is sent. It leaves room for
+// those, or they would take the reserve of small accounts.
+func (a *Account) WaitSparing(ctx context.Context, n int) error {
+	return a.budget.wait(ctx, a.kind, n, func() bool { return a.budget.ledger.spares(n) && a.take(n) })
+}
+
 // Add charges n bytes even if there is no room. It is for data that exists and must not be lost.
 func (a *Account) Add(n int) {
 	a.budget.mu.Lock()

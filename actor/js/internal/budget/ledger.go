@@ -59,6 +59,9 @@ func (l *ledger) admits(held, n int) bool {
 	return free >= max(l.reserve(), held)
 }
 
+// spares reports whether n more bytes leave as much free as is in flight, up to a quarter.
+func (l *ledger) spares(n int) bool { return l.free()-n >= min(l.inFlight, l.limit/4) }
+
 // room returns how much resident memory may grow.
 func (l *ledger) room() int { return min(l.maxResident(), l.limit-l.inFlight) - l.resident }
 
