@@ -25,7 +25,14 @@ const (
 	KindSeen      Kind = 12 // gateway → owner, body Seen; with ID 0 it is a heartbeat
 	KindPart      Kind = 13 // owner → gateway, body Part
 	KindEnd       Kind = 14 // owner → gateway, body End
+
+	// KindReplyPart has the size of a call's result, as four bytes in little endian, and then its
+	// next bytes. The KindReply that follows has the last ones. Other replies may come in between.
+	KindReplyPart Kind = 15
 )
+
+// FlagTakesParts on a KindCall says that its connection understands KindReplyPart.
+const FlagTakesParts uint16 = 4
 
 // Purpose is what a connection is for. Each kind of traffic has its own connections, so that none
 // waits behind another.

@@ -64,6 +64,7 @@ var Frames = map[transport.Kind]Right{
 	transport.KindHelloReply: Connect,
 	transport.KindCall:       Use,
 	transport.KindReply:      Connect, // ignored unless it matches a call
+	transport.KindReplyPart:  Connect,
 	transport.KindRaft:       Member,
 	transport.KindRequest:    Connect, // its name decides: see Requests
 	transport.KindResponse:   Connect,

@@ -2,6 +2,7 @@ package frontend
 
 import (
 	"context"
+	"encoding/binary"
 	"math/bits"
 	"sync"
 	"time"
@@ -23,6 +24,13 @@ const smallReply = 4 << 10
 // unpacedMax is how many bytes of small replies and responses may wait before reading pauses.
 const unpacedMax = 8 << 20
 
+// A result above maxWhole travels in parts of partSize. Small replies leave between those, whereas
+// on a slow network they would miss their deadlines behind a whole one.
+const (
+	maxWhole = 2 << 20
+	partSize = 256 << 10
+)
+
 // catchUpTime is how long a peer may take to read what was sent to it.
 const catchUpTime = 10 * time.Second
 
@@ -30,7 +38,7 @@ const catchUpTime = 10 * time.Second
 type lateReplies struct {
 	mu sync.Mutex
 	// queue has a line for each power of two in size, so small replies pass large ones.
-	queue   turns.Queue[int, lateReply]
+	queue   turns.Queue[int, lateFrame]
 	sending bool
 	unpaced int    // their bytes, including the reply that is being sent
 	resume  func() // nil unless reading is paused
@@ -41,6 +49,7 @@ type lateReply struct {
 	id       uint64
 	reply    transport.Reply
 	response *transport.Response // nil for a call
+	inParts  bool
 }
 
 func (r *lateReply) size() int {
@@ -51,6 +60,22 @@ func (r *lateReply) size() int {
 	return overhead + len(r.reply.Result) + len(r.reply.Message)
 }
 
+// lateFrame is one frame of a late reply.
+type lateFrame struct {
+	*lateReply
+	start  int // of its bytes in the result
+	isLast bool
+}
+
+// split returns the frames of a reply.
+func (r *lateReply) split() (frames []lateFrame) {
+	start := 0
+	for ; r.inParts && len(r.reply.Result)-start > partSize; start += partSize {
+		frames = append(frames, lateFrame{r, start, false})
+	}
+	return append(frames, lateFrame{r, start, true})
+}
+
 // unpacedSize returns the size of a reply that the host does not hold back, or else 0.
 func (r *lateReply) unpacedSize() int {
 	if len(r.reply.Result) > smallReply {
@@ -59,17 +84,32 @@ func (r *lateReply) unpacedSize() int {
 	return r.size()
 }
 
-func (r *lateReply) send(c *tcp.Conn) error {
-	if r.response == nil {
-		return c.Send(context.Background(), replyHeader(r.id),
-			func(b []byte) []byte { return transport.AppendReply(b, &r.reply) })
+func (f lateFrame) send(c *tcp.Conn) error {
+	ctx := context.Background()
+	if f.response != nil {
+		return sendResponse(c, f.id, f.response)
 	}
 
-	h := transport.Header{Kind: transport.KindResponse, ID: r.id}
-	encode := func(b []byte) []byte { return transport.AppendResponse(b, r.response) }
+	if !f.isLast {
+		h := transport.Header{Kind: transport.KindReplyPart, ID: f.id}
+		return c.SendSparing(ctx, h, func(b []byte) []byte {
+			b = binary.LittleEndian.AppendUint32(b, uint32(len(f.reply.Result)))
+			return append(b, f.reply.Result[f.start:][:partSize]...)
+		})
+	}
+
+	last := f.reply
+	last.Result = last.Result[f.start:]
+	return c.Send(ctx, replyHeader(f.id),
+		func(b []byte) []byte { return transport.AppendReply(b, &last) })
+}
+
+func sendResponse(c *tcp.Conn, id uint64, r *transport.Response) error {
+	h := transport.Header{Kind: transport.KindResponse, ID: id}
+	encode := func(b []byte) []byte { return transport.AppendResponse(b, r) }
 	err := c.Send(context.Background(), h, encode)
 	if err != nil && c.Err() == nil { // it is too large, which concerns no other request
-		r.response = &transport.Response{Error: err.Error(), Code: transport.CodeOther}
+		r = &transport.Response{Error: err.Error(), Code: transport.CodeOther}
 		err = c.Send(context.Background(), h, encode)
 	}
 	return err
@@ -82,25 +122,29 @@ func (s *session) respond(id uint64, body []byte, err error) {
 		resp = transport.Response{Error: transport.Clip(err.Error()), Code: transport.CodeOf(err)}
 	}
 	if !s.c.Respond(id, resp) && s.c.Err() == nil {
-		s.sendLater(lateReply{id: id, response: new(resp)})
+		s.sendLater(&lateReply{id: id, response: new(resp)})
 	}
 }
 
 // reply sends a reply, now or when there is room. It does not block.
 func (s *session) reply(id uint64, p *transport.Reply) {
-	if s.c.TrySend(replyHeader(id), func(b []byte) []byte { return transport.AppendReply(b, p) }) ||
-		s.c.Err() != nil {
-		return
+	inParts := len(p.Result) > maxWhole && s.inParts.Load()
+	isSent := !inParts &&
+		s.c.TrySend(replyHeader(id), func(b []byte) []byte { return transport.AppendReply(b, p) })
+	if !isSent && s.c.Err() == nil {
+		s.sendLater(&lateReply{id: id, reply: *p, inParts: inParts})
 	}
-	s.sendLater(lateReply{id: id, reply: *p})
 }
 
-func (s *session) sendLater(r lateReply) {
+func (s *session) sendLater(r *lateReply) {
 	s.f.cfg.Host.NoteUnsent(s.life, r.size())
 
 	l := &s.late
 	l.mu.Lock()
-	l.queue.Push(bits.Len(uint(r.size())), r, int64(r.size()))
+	frames := r.split()
+	for _, f := range frames {
+		l.queue.Push(bits.Len(uint(r.size())), f, int64(r.size()/len(frames)))
+	}
 	l.unpaced += r.unpacedSize()
 	if l.unpaced > unpacedMax && l.resume == nil {
 		l.resume = s.c.PauseReading()
@@ -120,23 +164,24 @@ func replyHeader(id uint64) transport.Header {
 
 // sendLate sends the late replies until none is left. After the connection's end it drops them.
 func (s *session) sendLate() {
-	for r, ok := s.late.next(); ok; r, ok = s.late.next() {
-		sent := r // send may change it
-		if err := sent.send(s.c); err != nil && s.c.Err() == nil {
+	for f, ok := s.late.next(); ok; f, ok = s.late.next() {
+		if err := f.send(s.c); err != nil && s.c.Err() == nil {
 			s.f.log.Warn("connection closed: cannot send a reply", "to", s.c.RemoteAddr().String(),
 				"error", err)
 			s.c.Close()
 		}
-		s.late.noteSent(&r)
-		s.f.cfg.Host.NoteUnsent(s.life, -r.size())
+		if f.isLast {
+			s.late.noteSent(f.lateReply)
+			s.f.cfg.Host.NoteUnsent(s.life, -f.size())
+		}
 	}
 }
 
-func (l *lateReplies) next() (r lateReply, ok bool) {
+func (l *lateReplies) next() (f lateFrame, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	_, r, l.sending = l.queue.Pop()
-	return r, l.sending
+	_, f, l.sending = l.queue.Pop()
+	return f, l.sending
 }
 
 func (l *lateReplies) noteSent(r *lateReply) {

@@ -110,6 +110,24 @@ func TestConnectionOutlastsABurstOfLargeReplies(t *testing.T) {
 	})
 }
 
+func TestSmallReplyLeavesBetweenThePartsOfALargeOne(t *testing.T) {
+	for _, inParts := range []bool{true, false} {
+		withSlowCaller(t, func(t *testing.T, c *slowCaller) {
+			c.session.inParts.Store(inParts)
+			c.session.reply(1, &transport.Reply{Result: make([]byte, 100*partSize)})
+			time.Sleep(10 * time.Millisecond)
+			c.session.reply(2, &transport.Reply{Result: []byte("small")})
+
+			sizes := c.finish(t)
+			small := slices.IndexFunc(sizes, func(size int) bool { return size < 100 })
+			if want := map[bool]int{true: 101, false: 2}[inParts]; len(sizes) != want || small > 50 {
+				t.Errorf("%d frames have arrived, want %d; the small one is in place %d",
+					len(sizes), want, small)
+			}
+		})
+	}
+}
+
 func TestCallerIsNotReadWhileItsSmallRepliesPileUp(t *testing.T) {
 	withSlowCaller(t, func(t *testing.T, c *slowCaller) {
 		const count = 4 * unpacedMax / smallReply

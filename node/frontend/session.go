@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
@@ -21,6 +22,7 @@ type session struct {
 	streams *streams
 	lane    *host.Lane // of a connection for calls
 	late    lateReplies
+	inParts atomic.Bool // the peer takes large results in parts
 	running runningRequests
 
 	life context.Context // ends with the connection
@@ -122,6 +124,9 @@ func (s *session) call(h transport.Header, body []byte) {
 		return
 	}
 	s.class, s.method = c.Class, c.Method
+	if h.Flags&transport.FlagTakesParts != 0 && !s.inParts.Load() {
+		s.inParts.Store(true)
+	}
 	s.streams.clock.advance(c.SentMillis)
 	if takes := access.Method(c.Method); !takes.Allows(s.who.Role) {
 		s.forbid(h, takes)

@@ -72,6 +72,8 @@ type link struct {
 	doubted         uint64        // received when the silent node was last seen to lose a shard; 0: never
 	watching        atomic.Bool   // watchTakeovers runs
 
+	parts replyParts // for the reader
+
 	wire   transport.Call // the call that encode appends
 	encode func([]byte) []byte
 }
@@ -175,7 +177,7 @@ func (l *link) drain(ctx context.Context) {
 		l.addPending(id, c)
 		l.mu.Unlock()
 		err := l.conn.Send(
-			ctx, transport.Header{Kind: transport.KindCall, ID: id},
+			ctx, callHeader(id),
 			func(b []byte) []byte { return transport.AppendCall(b, &w) },
 		)
 		if err == nil {
@@ -222,7 +224,7 @@ func (l *link) sendFrame(c *call) (answer, bool) {
 	id := l.conn.NextID()
 	l.wire = l.stamp(c)
 	l.addPending(id, c)
-	h, sent := transport.Header{Kind: transport.KindCall, ID: id}, false
+	h, sent := callHeader(id), false
 	if len(l.pending) == 1 { // A single call need not wait for others to share a write with.
 		sent = l.conn.TrySendNow(h, l.encode)
 	} else {
@@ -332,9 +334,14 @@ func (l *link) Frame(conn *tcp.Conn, h transport.Header, body []byte) {
 			l.end(fmt.Errorf("invalid reply from %s: %w", l.addr, err), time.Time{})
 			return
 		}
+		r.Result = l.parts.finish(h.ID, r.Result)
 		if c := l.finishPending(conn, h.ID); c != nil {
 			c.rep = r // Nothing reads rep before the call is complete.
 			c.ref.answered(c, classify(&c.rep))
+		}
+	case transport.KindReplyPart:
+		if err := l.parts.add(h.ID, body); err != nil {
+			l.end(fmt.Errorf("invalid reply from %s: %w", l.addr, err), time.Time{})
 		}
 	case transport.KindError:
 		var e transport.ErrorBody

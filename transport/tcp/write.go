@@ -23,8 +23,20 @@ const writeEnough = 16 << 10
 // body, and nil means an empty body. It is called under the connection's lock, so it must not block
 // or use the connection. After an error the frame is certainly not sent.
 func (c *Conn) Send(ctx context.Context, h transport.Header, encode func([]byte) []byte) error {
+	return c.sendBelow(ctx, sendBuffer, h, encode)
+}
+
+// SendSparing is Send for one of many large frames. It waits until the buffer is nearly empty, so
+// that other frames neither find it full nor wait long on a slow network.
+func (c *Conn) SendSparing(ctx context.Context, h transport.Header,
+	encode func([]byte) []byte) error {
+	return c.sendBelow(ctx, writePiece, h, encode)
+}
+
+func (c *Conn) sendBelow(ctx context.Context, limit int, h transport.Header,
+	encode func([]byte) []byte) error {
 	for {
-		room, err := c.put(h, encode, false)
+		room, err := c.put(h, encode, limit, false)
 		if !errors.Is(err, errFull) {
 			return err
 		}
@@ -45,7 +57,7 @@ func (c *Conn) TrySend(h transport.Header, encode func([]byte) []byte) bool {
 	if c.purpose == transport.PurposeCalls && IsPipe(c.nc) {
 		return c.TrySendNow(h, encode)
 	}
-	_, err := c.put(h, encode, false)
+	_, err := c.put(h, encode, sendBuffer, false)
 	return err == nil
 }
 
@@ -55,15 +67,16 @@ func (c *Conn) TrySendNow(h transport.Header, encode func([]byte) []byte) bool {
 	if c.direct == nil {
 		return c.TrySend(h, encode)
 	}
-	if _, err := c.put(h, encode, true); err != nil {
+	if _, err := c.put(h, encode, sendBuffer, true); err != nil {
 		return false
 	}
 	c.flush()
 	return true
 }
 
-// put appends a frame to the buffer. flushed says that the caller will call flush.
-func (c *Conn) put(h transport.Header, encode func([]byte) []byte,
+// put appends a frame to the buffer if that has fewer than limit bytes. flushed says that the
+// caller will call flush.
+func (c *Conn) put(h transport.Header, encode func([]byte) []byte, limit int,
 	flushed bool) (room <-chan struct{}, err error) {
 	if c.epoch != nil {
 		h.Epoch = c.epoch()
@@ -73,7 +86,7 @@ func (c *Conn) put(h transport.Header, encode func([]byte) []byte,
 	if err := c.ended(); err != nil {
 		return nil, err
 	}
-	if c.full() {
+	if c.full() || len(c.buf) >= limit {
 		if c.room == nil {
 			c.room = make(chan struct{})
 		}
