@@ -2,6 +2,7 @@ package statuscmd
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 	"strings"
 	"time"
@@ -31,7 +32,7 @@ func writeRecord(b *strings.Builder, r *tail.Record) {
 		fmt.Fprintf(b, " trace_id=%s", cli.OnLine(r.Trace))
 	}
 	b.WriteByte('\n')
-	if r.Error != nil {
+	if r.Error != nil && !logsError(r) {
 		fmt.Fprintf(b, "    %s\n", cli.OnLine(*r.Error))
 	}
 	for _, l := range r.Logs {
@@ -46,6 +47,15 @@ func writeRecord(b *strings.Builder, r *tail.Record) {
 		}
 		b.WriteByte('\n')
 	}
+}
+
+// logsError reports whether a log line of r repeats its error, as that of an exception does.
+func logsError(r *tail.Record) bool {
+	text := strings.TrimSuffix(*r.Error, " ["+r.Class+"/"+r.Key+"]")
+	return slices.ContainsFunc(r.Logs, func(l tail.Log) bool {
+		first, _, _ := strings.Cut(l.Msg, "\n    at ")
+		return l.Level == "error" && (first == text || first == "Uncaught "+text)
+	})
 }
 
 // formatTime adds the date to a time that is not of today or of the last hour.

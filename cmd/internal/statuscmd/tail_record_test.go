@@ -45,6 +45,22 @@ func TestRecordIsShownInItsLines(t *testing.T) {
 	}
 }
 
+func TestTailShowsAnErrorOnce(t *testing.T) {
+	for _, c := range []struct{ failure, logged string }{
+		{"Error: full", "Error: full\n    at f (a.js:1:2)"},
+		{"Error: full [Cart/ann]", "Uncaught Error: full\n    at f (a.js:1:2)"},
+		{"Uncaught Error: full", "Uncaught Error: full"},
+		{"Error: full", "Error: other"},
+	} {
+		var b strings.Builder
+		writeRecord(&b, &tail.Record{Class: "Cart", Key: "ann", Error: &c.failure,
+			Logs: []tail.Log{{Level: "error", Msg: c.logged}}})
+		if strings.Count(b.String(), "Error: full") != 1 {
+			t.Errorf("%+v: %q", c, b.String())
+		}
+	}
+}
+
 func TestTailShowsTheTrace(t *testing.T) {
 	var out strings.Builder
 	f := Follower{App: &shell.App{Out: &out}}
