@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/host/tail"
 )
 
 // request drives the instance of one request to the Worker. All its callbacks go to one scope,
@@ -185,14 +187,35 @@ func (r *request) finish() {
 		ctx, cancel := context.WithTimeout(r.ctx, lingerTime)
 		defer cancel()
 		w := r.in.beginWork(promiseWork)
-		if _, err := r.call(ctx, "linger"); errors.Is(err, context.DeadlineExceeded) {
-			r.in.iso.rt.work.cutPromises.Add(1)
-			r.in.log().WarnContext(r.ctx, "a promise of waitUntil is dropped: it was not settled "+
-				"within 30 s of the response")
-		}
+		_, err := r.call(ctx, "linger")
+		r.reportDropped(err)
 		w.end()
 		r.serveStalled()
 	}()
+}
+
+// reportDropped reports the promises of waitUntil that are open after their wait has ended with
+// why. Only those of the program are failures: the runtime adds its own, as for an open socket.
+func (r *request) reportDropped(why error) {
+	text := "a promise of waitUntil is dropped: "
+	switch {
+	case errors.Is(why, context.DeadlineExceeded):
+		text += "it was not settled within 30 s of the response"
+	case why == errHung:
+		text += "nothing is left that could settle it"
+	default:
+		return
+	}
+
+	switch isAwaited, _ := r.call(r.ctx, "awaitsProgram"); {
+	case isAwaited == true:
+		r.in.log().ErrorContext(tail.WithUncaught(r.ctx), text)
+	case why == errHung:
+		return
+	default:
+		r.in.log().WarnContext(r.ctx, text)
+	}
+	r.in.iso.rt.work.cutPromises.Add(1)
 }
 
 // tellWatchers tells the servers of node:http that the client has left, or that the handler has

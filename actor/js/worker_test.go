@@ -170,6 +170,20 @@ func TestARequestEndsWithItsTimersAfterWaitUntil(t *testing.T) {
 	})
 }
 
+func TestADroppedPromiseOfWaitUntilIsAnError(t *testing.T) {
+	withSite(t, func(s site) {
+		for _, promise := range []string{"1", "scheduler.wait(29000)", "scheduler.wait(31000)",
+			"new Promise(() => {})"} {
+			s.want(`ctx.waitUntil(`+promise+`); return new Response("a")`, "a")
+			time.Sleep(time.Minute)
+		}
+		const dropped = `ERROR msg="a promise of waitUntil is dropped: `
+		s.logged(dropped+"it was not settled", 1)
+		s.logged(dropped+"nothing is left", 1)
+		s.logged("is dropped", 2)
+	})
+}
+
 func TestAHandlerIsDroppedWhenItsClientLeaves(t *testing.T) {
 	withSite(t, func(s site) {
 		ctx, cancel := context.WithTimeout(s.t.Context(), time.Second)

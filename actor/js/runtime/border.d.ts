@@ -383,6 +383,7 @@ export interface Handlers {
   disconnect: (c: Context) => void
   abandon: (c: Context) => void
   linger: (c: Context) => Promise<void>
+  awaitsProgram: (c: Context) => boolean
   socketUpgraded: (c: Context, name: number | null, link: number, oldest: number) => void
   socketUnwanted: (c: Context, name: number, why: string) => never
   socketMessage: (c: Context, link: number, data: Data) => void

@@ -156,7 +156,7 @@ export function waitUntil(promise) {
     throw new Error("Disallowed operation called within global scope. waitUntil can only be " +
       "called within a handler.")
   }
-  if (current.waitUntil) return current.waitUntil(promise)
+  if (current.waitUntil) return current.waitUntil(promise, true)
   const settled = Promise.resolve(promise).catch(report), work = host.beginWork()
   settled.then(() => {
     try {

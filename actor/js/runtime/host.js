@@ -22,8 +22,9 @@ delete (/** @type {any} */ (globalThis)).__host
  * @property {Map<number, Settlers>} [operations] those that Go will settle
  * @property {Map<number, () => void>} [timers]
  * @property {any} [self] the object or RPC entrypoint, once its constructor has returned
- * @property {(promise: any) => void} [waitUntil] set for a request
- * @property {Set<Promise<unknown>>} [waiting] what waitUntil has got, until it is settled
+ * @property {(promise: any, isOfProgram?: boolean) => void} [waitUntil] set for a request
+ * @property {Map<Promise<unknown>, boolean>} [waiting] the open promises of waitUntil, and whether
+ *   the program has passed each
  * @property {Map<number, any>} [readers] the streams of the responses that it is sending
  * @property {import("./websocket-end.js").Table} [sockets]
  * @property {{ disconnect(): void }} [client] set for a request with a signal

@@ -125,7 +125,7 @@ class ExecutionContext {
 
   /** @param {any} promise */
   waitUntil(promise) {
-    this.#context.waitUntil?.(promise)
+    this.#context.waitUntil?.(promise, true)
   }
 
   /** There is no origin server to pass a request to. */
@@ -154,12 +154,12 @@ class ExecutionContext {
  * @this {Context}
  * @param {any} promise
  */
-function waitUntil(promise) {
+function waitUntil(promise, isOfProgram = false) {
   if (this.waiting === undefined) host.linger()
-  const waiting = this.waiting ??= new Set()
+  const waiting = this.waiting ??= new Map()
   /** @type {Promise<unknown>} */
   const settled = Promise.resolve(promise).catch(report).then(() => waiting.delete(settled))
-  waiting.add(settled)
+  waiting.set(settled, isOfProgram)
 }
 
 handlers.request = (context, method, url, lines, body, entrypoint, cf) => {
@@ -203,5 +203,7 @@ handlers.disconnect = ({ client }) => client?.disconnect()
 handlers.abandon = ({ watchers }) => watchers?.forEach((watcher) => watcher.leave())
 
 handlers.linger = async ({ waiting }) => {
-  while (waiting?.size) await Promise.all(waiting)
+  while (waiting?.size) await Promise.all(waiting.keys())
 }
+
+handlers.awaitsProgram = ({ waiting }) => [...waiting?.values() ?? []].includes(true)

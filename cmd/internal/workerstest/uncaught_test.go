@@ -51,6 +51,7 @@ export default { async fetch(request, env, ctx) {
   const name = new URL(request.url).pathname.slice(1), cart = env.CART.getByName("ann")
   if (name === "socket") return cart.fetch(request)
   if (name === "quiet") await cart.quiet()
+  if (name === "never") ctx.waitUntil(new Promise(() => {}))
   if (name === "fail") {
     background(ctx, "worker")
     await cart.begin()
@@ -119,6 +120,15 @@ func TestEachExceptionIsOneFailedEventWithItsStack(t *testing.T) {
 	if !maps.Equal(got, want) {
 		t.Errorf("the failed events are %v", got)
 	}
+}
+
+func TestADroppedPromiseIsAFailedEvent(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	save(t, dir, throwsEverywhere)
+	d := startDev(t, dir, "--json")
+	d.answers("/never", "done")
+	d.find(`"outcome":"error".*a promise of waitUntil is dropped`)
 }
 
 func TestDevShowsEachStackOnce(t *testing.T) {
