@@ -131,8 +131,20 @@ func (p *pipe) fill(ctx context.Context, body []byte) error {
 		p.finish(io.EOF)
 		return nil
 	}
-	if p.account.WaitSparing(ctx, len(body)) != nil {
-		return errResponseDropped
+	if !p.account.TryTakeSparing(len(body)) {
+		// It waits outside, because the object's own pulls may have to free the room.
+		err := p.in.object.state.Await(ctx, func(ctx context.Context) error {
+			if p.account.WaitSparing(ctx, len(body)) != nil {
+				return errResponseDropped
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if p.in.life.Err() != nil {
+			return errStreamLost
+		}
 	}
 
 	p.mu.Lock()

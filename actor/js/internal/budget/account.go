@@ -45,10 +45,17 @@ func (a *Account) Wait(ctx context.Context, n int) error {
 	return a.budget.wait(ctx, a.kind, n, func() bool { return a.take(n) })
 }
 
-// WaitSparing is Wait for data that causes further charges while it is sent. It leaves room for
-// those, or they would take the reserve of small accounts.
+// TryTakeSparing is TryTake for data that causes further charges while it is sent. It leaves room
+// for those, or they would take the reserve of small accounts.
+func (a *Account) TryTakeSparing(n int) bool {
+	a.budget.mu.Lock()
+	defer a.budget.mu.Unlock()
+	return a.takeSparing(n)
+}
+
+// WaitSparing is Wait by the rule of TryTakeSparing.
 func (a *Account) WaitSparing(ctx context.Context, n int) error {
-	return a.budget.wait(ctx, a.kind, n, func() bool { return a.budget.ledger.spares(n) && a.take(n) })
+	return a.budget.wait(ctx, a.kind, n, func() bool { return a.takeSparing(n) })
 }
 
 // Add charges n bytes even if there is no room. It is for data that exists and must not be lost.
@@ -87,7 +94,9 @@ func (a *Account) Close() {
 	a.budget.admitWaiters()
 }
 
-// take and add must be called with the lock held.
+// takeSparing, take and add must be called with the lock held.
+func (a *Account) takeSparing(n int) bool { return a.budget.ledger.spares(n) && a.take(n) }
+
 func (a *Account) take(n int) bool {
 	if !a.closed && n > 0 && !a.budget.ledger.admits(a.held, n) {
 		return false
