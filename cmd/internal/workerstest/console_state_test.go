@@ -132,4 +132,20 @@ func TestResultsAndPositionsOutlastReloadAndBackInBrowser(t *testing.T) {
 	v.openWorker()
 	v.shows(".versions tbody tr", "canary")
 	v.shows(".legend", "3 deployments")
+
+	// The node sets a secret, and its response is lost.
+	v.Until(`(real => (window.fetch = async (url, options) => {
+		const response = await real(url, options)
+		if (url.endsWith("/worker-secret")) throw new TypeError("Failed to fetch")
+		return response
+	}, true))(fetch)`)
+	v.retype(".secrets input", "", "LOST")
+	v.retype(".secrets textarea", "", "hunter2")
+	v.click(".secrets form button")
+	v.comesBack(showing(".secrets .note", "may have run"))
+	v.retype(".secrets input", "LOST", "FOUND")
+	v.retype(".secrets textarea", "", "hunter2")
+	v.click(".secrets form button")
+	v.shows(".secrets ul", "FOUND")
+	v.comesBack(showing(".secrets ul", "FOUND") + "&& !" + showing(".secrets", "may have run"))
 }

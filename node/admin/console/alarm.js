@@ -1,6 +1,7 @@
 // Shows an object's failed alarm, and runs or discards it.
 import {ask} from './api.js'
 import {clip, date, h, note, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 
 /**
  * Alarm is a part of the responses to "inspect" and "summaries".
@@ -21,6 +22,7 @@ import {clip, date, h, note, tell, text, visible} from './dom.js'
  */
 export function failedAlarmView(object, changed, signal) {
   const body = h('div', {}), offer = h('div', {class: 'offer'}), said = note()
+  const attempt = keptDoubt('change of the alarm', said)
   let shown = ''
 
   /**
@@ -31,12 +33,11 @@ export function failedAlarmView(object, changed, signal) {
     offer.replaceChildren()
     tell(said, 'Waiting for the owner…')
     try {
-      await ask(operation, {object}, signal)
+      await attempt(() => ask(operation, {object}, signal))
       tell(said, success)
     } catch (e) {
-      const {status, message} = /** @type {import('./api.js').Problem} */ (e)
-      const doubt = status === 0 || status >= 500 ? '. It may have taken effect.' : ''
-      if (!signal.aborted) tell(said, visible(clip(message, 2000)) + doubt, true)
+      const {message} = /** @type {Error} */ (e)
+      if (!signal.aborted) tell(said, visible(clip(message, 2000)), true)
     }
     changed()
   }

@@ -2,6 +2,7 @@
 import {ask} from './api.js'
 import {codeArea} from './code.js'
 import {clip, clock, h, note, pause, plural, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {buildTime, draftKey, editorLink, loadDraft, sameSplit, saveDraft, splitText, workerLink}
   from './drafts.js'
 import {fileList} from './files.js'
@@ -79,6 +80,7 @@ function workbench(worker, version, project, signal) {
   const pane = h('div', {class: 'fill'}), fileBar = h('div', {class: 'bar'})
   const banner = h('div', {class: 'offer'}), said = note(), unsaved = note()
   const problems = h('pre', {class: 'findings problems', role: 'alert', hidden: true})
+  const attempt = keptDoubt('deployment', said)
 
   /** @type {(words: string, act: () => unknown, kind?: string) => HTMLButtonElement} */
   const button = (words, act, kind) =>
@@ -294,7 +296,7 @@ function workbench(worker, version, project, signal) {
     if (!await confirmDeployment(deployment, diff, signal)) return 'Nothing was deployed.'
     tell(said, 'Deploying…')
     // Leaving the page does not end a deployment, so it gets no signal.
-    const done = await ask('worker-deploy', deployment, undefined, buildTime)
+    const done = await attempt(() => ask('worker-deploy', deployment, undefined, buildTime))
     project.split = done.split
     const words = [`Deployed: ${splitText(done.split)}`, ...done.warnings].join('; ') + '.'
     // The new version has the changes. Only what was typed meanwhile is still a draft.
@@ -341,7 +343,7 @@ function workbench(worker, version, project, signal) {
 
   addEventListener('storage', e => e.key === key && show(open), {signal})
   show(open)
-  tell(said, news)
+  if (news) tell(said, news)
   news = ''
   watch()
   return [h('div', {class: 'desk'}, h('div', {class: 'bench'}, banner,

@@ -1,5 +1,6 @@
 import {ask} from './api.js'
 import {clip, h, note, tell, visible, visibleLines} from './dom.js'
+import {isInDoubt} from './doubt.js'
 import {badge, brief} from './outcome.js'
 import {kept, keptField} from './state.js'
 
@@ -189,8 +190,8 @@ export function caller(cls, key, signal) {
   // show keeps how a call has ended, since a reload must not call again.
   function show(ending) {
     last.value = ending
-    const {words = '', failure, json} = ending ?? {}
-    tell(said, words)
+    const {words = '', bad, failure, json} = ending ?? {}
+    tell(said, words, bad)
     if (failure) said.append(badge({outcome: 'error', code: failure.code}), ' ', failure.words)
     result.hidden = !json
     result.textContent = json ?? ''
@@ -219,7 +220,7 @@ export function caller(cls, key, signal) {
       if (chosen) choose()
       else if (methods.length) place.replaceChildren()
       else place.replaceChildren(h('p', {class: 'dim'}, 'This node knows no methods of this class.'))
-    }, e => signal.aborted || tell(said, e.message, true))
+    }, e => signal.aborted || last.value || tell(said, e.message, true))
   }
 
   async function call(e) {
@@ -250,6 +251,9 @@ export function caller(cls, key, signal) {
           visibleLines(clip(JSON.stringify(answer.result, null, 2), shown))})
     } catch (e) {
       if (signal.aborted) return
+      if (isInDoubt(e)) {
+        return show({words: `${visible(method)}: ${e.message}. It may have run.`, bad: true})
+      }
       last.value = null
       tell(said, e.message, true)
     } finally {

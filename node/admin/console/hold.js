@@ -1,6 +1,7 @@
 // Ends the hold of an object or of the whole cluster, after it has shown what is overdue.
 import {ask} from './api.js'
 import {clip, h, note, plural, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {linkTo} from './failing.js'
 
 /** @typedef {{alarms: number, schedules: number, messages: number, expiries: number}} Overdue */
@@ -41,6 +42,7 @@ export function holdView(scope, changed, signal) {
   const said = note(), offer = h('div', {class: 'offer'})
   const start = h('p', {}, h('button', {onclick: propose}, 'Resume…'))
   start.hidden = true
+  const attempt = keptDoubt('request to resume', said)
 
   /**
    * askShards returns the responses of all shards of the scope, or null after an error.
@@ -50,16 +52,19 @@ export function holdView(scope, changed, signal) {
   async function askShards(request) {
     offer.replaceChildren()
     tell(said, request.dry_run ? 'Counting…' : 'Resuming…')
-    const all = []
-    try {
+    const askAll = async () => {
+      const all = []
       for (let shard = 0; shard !== undefined; shard = all.at(-1).next) {
         // Leaving the page must not leave half of the shards held.
         all.push(await ask('resume', {...request, scope, shard},
           request.dry_run ? signal : undefined))
       }
       return all
+    }
+    try {
+      return await (request.dry_run ? askAll() : attempt(askAll))
     } catch (e) {
-      tell(said, visible(clip(/** @type {Error} */ (e).message, 2000)) +
+      tell(said, visible(clip(/** @type {Error} */ (e).message, 2000)).replace(/\.$/, '') +
         '. It is safe to try again.', true)
       return null
     }

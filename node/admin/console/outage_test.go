@@ -3,6 +3,7 @@
 package console_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -31,6 +32,31 @@ func TestNoHealthIsClaimedWithoutTheNodeInBrowser(t *testing.T) {
 	b.do(chromedp.Click(`[data-page=""]`))
 	b.await("main", "1 more node may fail", "free of")
 	b.want(`document.querySelector("#stale").hidden`, "true")
+}
+
+// loseResponses lets the requests for an operation run, and fails them as a node's death does.
+func (b browser) loseResponses(operation string) {
+	b.t.Helper()
+	b.eval(fmt.Sprintf(`(real => window.fetch = async (url, options) => {
+		const response = await real(url, options)
+		if (url.endsWith(%q)) throw new TypeError("Failed to fetch")
+		return response
+	})(fetch), ""`, "/"+operation))
+}
+
+func TestACallThatIsCutOffMayHaveRunInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	b, m := startBrowser(t), start(t, 1, "")[0]
+	b.do(chromedp.Navigate(m.url + "#/object/Counter/c"))
+	b.await("[name=method]", "Increment")
+	b.choose("[name=method]", "Increment")
+	b.loseResponses("call")
+	b.do(chromedp.SendKeys(".argument input", "21\r"))
+	b.staysTrue(shows(".call .note.bad", "does not answer. It may have run"),
+		shows(".storage", "21"))
+	b.do(chromedp.Click(".call .main"))
+	b.staysTrue(shows(".call .result", "42"), "!"+shows(".call", "may have run"))
 }
 
 // The tab stays hidden for longer than a node keeps the events of a tail that nobody reads.

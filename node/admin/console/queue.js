@@ -1,6 +1,7 @@
 // Pauses, resumes and purges a queue, and retries or discards the messages that it has set aside.
-import {ask} from './api.js'
+import {ask, Problem} from './api.js'
 import {h, note, plural, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {patch} from './patch.js'
 import {linkToContents} from './stores.js'
 
@@ -18,7 +19,7 @@ const takenPerCall = 256 // at most; see scanPage in the package queue
 export function queueControls(name, isAside, changed) {
   const said = note(), offer = h('div', {class: 'offer'}), buttons = h('span', {class: 'actions'})
   const address = linkToContents('RingfenceQueue', name)
-  const object = `RingfenceQueue/${name}`
+  const object = `RingfenceQueue/${name}`, attempt = keptDoubt('change of the queue', said)
 
   /**
    * call takes no signal: leaving the page must not leave the outcome in doubt.
@@ -27,9 +28,8 @@ export function queueControls(name, isAside, changed) {
    */
   async function call(method, arg) {
     const answer = await ask('call', {object, method, argument: {arg}})
-    if (answer.error) {
-      throw new Error(answer.error + (answer.outcome === 'may-have-run' ? '; it may have run' : ''))
-    }
+    if (answer.outcome === 'may-have-run') throw new Problem(0, answer.error)
+    if (answer.error) throw new Error(answer.error)
     return answer.result
   }
 
@@ -60,7 +60,7 @@ export function queueControls(name, isAside, changed) {
     offer.replaceChildren()
     tell(said, 'Working…')
     try {
-      tell(said, await change())
+      tell(said, await attempt(change))
     } catch (e) {
       tell(said, visible(/** @type {Error} */ (e).message), true)
     }

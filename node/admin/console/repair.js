@@ -1,7 +1,7 @@
 // Retries, resolves, wakes, cancels or restarts runs of a flow or a workflow, after a confirmation.
 import {ask} from './api.js'
 import {clip, h, note, plural, tell, text, visible} from './dom.js'
-import {keptField, setField} from './state.js'
+import {kept, keptField, setField} from './state.js'
 
 /**
  * A run of a workflow has version 0. open has its open steps as NAME#OCCURRENCE, if they are known.
@@ -49,6 +49,8 @@ export function repairView(filter, changed) {
   let failed = []
   let busy = false
   const said = note(), offer = h('div', {class: 'offer'})
+  const problems = kept('repair problem', '')
+  tell(said, problems.value, true)
   const buttons = h('span', {hidden: true}, Object.keys(effects).map(verb =>
     [h('button', {name: verb.toLowerCase(), onclick: () => busy || propose(verb, targets)},
       verb + '…'), ' ']))
@@ -141,6 +143,7 @@ export function repairView(filter, changed) {
   async function repairAll(chosen, repair) {
     closeOffer()
     busy = true
+    problems.value = 'You left the page during a repair. It may have run.'
     const left = [...chosen].reverse()
     const restarts = repair.action === 'restart'
     let accepted = 0, skipped = 0, problem = ''
@@ -156,7 +159,7 @@ export function repairView(filter, changed) {
           .catch(e => ({outcome: 'may-have-run', error: e.message}))
         if (answer.outcome === 'may-have-run') {
           left.length = 0
-          problem = `Stopped at ${run.object}, which may have accepted: ${answer.error}`
+          problem = `Stopped at ${run.object}, where it may have run: ${answer.error}`
         } else if (answer.error) problem ||= `${run.object}: ${answer.error}`
         else if (answer.result) accepted++
         else skipped++
@@ -165,6 +168,7 @@ export function repairView(filter, changed) {
     busy = false
     tell(said, count() + (skipped ? `; ${skipped} had moved on or needed none. ` : '. ') +
       visible(clip(problem, 2000)), Boolean(problem))
+    problems.value = problem && (said.textContent ?? '')
     changed()
   }
 

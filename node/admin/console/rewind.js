@@ -1,6 +1,7 @@
 // The form that puts an object back to a moment of the backup.
 import {ask, Problem} from './api.js'
 import {clip, date, h, note, objectLink, pause, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {kept, keptField, keptOpen, setField} from './state.js'
 
 /**
@@ -52,7 +53,7 @@ async function send(request, signal) {
       const passes = e instanceof Problem && [0, 502, 503, 504].includes(e.status)
       if (passes && waited < patience) continue
       if (!request.ticket || signal.aborted) throw e
-      throw new Error(`cannot tell how the rewind ends: ${/** @type {Error} */ (e).message}`)
+      throw new Problem(0, `cannot tell how the rewind ends: ${/** @type {Error} */ (e).message}`)
     }
   }
 }
@@ -68,7 +69,7 @@ async function rewind(request, show, signal) {
     const r = await send({...request, ticket}, signal)
     if (r.state === 'done') return r
     if (r.state === 'failed') throw new Error(`Nothing was changed: ${r.error}`)
-    if (r.state === 'unknown') throw new Error(`cannot tell how the rewind ends: ${r.error}`)
+    if (r.state === 'unknown') throw new Problem(0, `cannot tell how the rewind ends: ${r.error}`)
     ticket = r.state === 'void' ? undefined : r.ticket
     const share = r.total ? `: ${Math.floor(100 * (r.done ?? 0) / r.total)} %` : '…'
     show((steps[r.state] ?? 'Beginning') + (r.error ? `: ${visible(r.error)}` : share))
@@ -87,7 +88,7 @@ const drawMoment = r => ['the restore point ', text(r.moment), ` of ${date(r.tim
  */
 export function rewindForm(cls, key, changed, signal) {
   const object = `${cls}/${key}`
-  const said = note()
+  const said = note(), attempt = keptDoubt('rewind', said)
   const offer = h('div', {class: 'offer'})
   const field = {autocomplete: 'off', spellcheck: 'false', oninput: () => offer.replaceChildren()}
   const at = keptField('rewind at', h('input', {...field, name: 'at', required: true,
@@ -133,7 +134,8 @@ export function rewindForm(cls, key, changed, signal) {
    */
   const run = (request, {moment, time}) => busy(async () => {
     last.value = null
-    const r = await rewind(request, words => tell(said, words), signal).finally(changed)
+    const r = await attempt(() => rewind(request, words => tell(said, words), signal))
+      .finally(changed)
     last.value = {...r, moment, time, as: request.as}
     showResult(last.value)
   })

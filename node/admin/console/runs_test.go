@@ -72,7 +72,9 @@ func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 	b.do(chromedp.Click("[name=resolve]"))
 	b.await(".repair .offer", "Resolve Order/0 at refund?")
 	b.picture("run-resolve")
+	b.loseResponses("call")
 	b.do(chromedp.Click(".repair .main"))
+	b.staysTrue(shows(".repair .note", "may have run"), `!document.querySelector(".repair .main")`)
 	b.await(".flow .state", "failed")
 	b.await(".flow", "after an operator's resolve")
 

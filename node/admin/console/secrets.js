@@ -1,6 +1,7 @@
 // The secrets of a Worker: their names, and a form that sets one. No value is ever read.
 import {ask} from './api.js'
 import {h, note, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {buildTime} from './drafts.js'
 import {redraw} from './live.js'
 import {keptField, setField} from './state.js'
@@ -11,7 +12,7 @@ import {keptField, setField} from './state.js'
  * @returns {{element: HTMLElement, show: (names: string[]) => void}}
  */
 export function secretsOf(worker, refresh) {
-  const said = note(), list = h('ul', {})
+  const said = note(), list = h('ul', {}), attempt = keptDoubt('change of a secret', said)
   /** @type {string[]} */
   let known = []
   const name = keptField('secret name',
@@ -30,7 +31,8 @@ export function secretsOf(worker, refresh) {
     tell(said, 'Deploying…')
     button.disabled = true
     try {
-      const {warnings} = await ask('worker-secret', {worker, ...change}, undefined, buildTime)
+      const {warnings} =
+        await attempt(() => ask('worker-secret', {worker, ...change}, undefined, buildTime))
       tell(said, visible([done, ...warnings].join('; ') + '.'))
       refresh().catch(() => {}) // the page reports that
       return true

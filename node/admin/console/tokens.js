@@ -1,6 +1,7 @@
 // The page of the cluster's tokens, which only admins may use.
 import {ask} from './api.js'
 import {date, h, note, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {headings} from './listing.js'
 import {redraw, repeat} from './live.js'
 import {keptField, setField} from './state.js'
@@ -74,11 +75,12 @@ function newForm(create) {
 /** @type {(path: string[], query: URLSearchParams, signal: AbortSignal) => HTMLElement} */
 export function page(_, __, signal) {
   const trouble = note(), said = note(), list = h('div', {}), shown = h('div', {class: 'offer'})
+  const attempt = keptDoubt('change of a token', said)
 
   /** @type {(name: string, body: object, report: (response: any) => void) => Promise<boolean>} */
   async function change(name, body, report) {
     try {
-      report(await ask(name, body))
+      report(await attempt(() => ask(name, body)))
     } catch (e) {
       tell(said, visible(/** @type {Error} */ (e).message), true)
       return false

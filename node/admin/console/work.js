@@ -1,6 +1,7 @@
 // Shows what waits of one object: schedules, messages, expiry and index entries.
 import {ask} from './api.js'
 import {clip, date, h, note, plural, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {linkTo} from './failing.js'
 import {redraw} from './live.js'
 
@@ -97,7 +98,7 @@ const schedule = s => h('li', {'data-key': JSON.stringify(s.name)},
  */
 export function workView(object, changed, signal) {
   const schedules = h('div', {}), messages = h('div', {})
-  const said = note()
+  const said = note(), attempt = keptDoubt('request to drop a message', said)
   const offer = h('div', {class: 'offer'})
 
   /** @param {Message} m */
@@ -105,12 +106,11 @@ export function workView(object, changed, signal) {
     offer.replaceChildren()
     tell(said, 'Dropping…')
     try {
-      await ask('drop', {object, message: m.id}, signal)
+      await attempt(() => ask('drop', {object, message: m.id}, signal))
       tell(said, `The message ${m.id} was dropped.`)
     } catch (e) {
-      const {status, message} = /** @type {import('./api.js').Problem} */ (e)
-      const doubt = status === 0 || status >= 500 ? '. It may have been dropped.' : ''
-      if (!signal.aborted) tell(said, visible(clip(message, 2000)) + doubt, true)
+      const {message} = /** @type {Error} */ (e)
+      if (!signal.aborted) tell(said, visible(clip(message, 2000)), true)
     }
     changed()
   }

@@ -2,6 +2,7 @@
 import {ask} from './api.js'
 import {DayCharts, periods} from './day.js'
 import {date, h, note, tell, text, visible} from './dom.js'
+import {keptDoubt} from './doubt.js'
 import {buildTime, draftsOf, editorLink, shareOf, splitText} from './drafts.js'
 import {errorsOf} from './errors.js'
 import {addressOf, gapsText, headings} from './listing.js'
@@ -92,6 +93,7 @@ export function workerPage(name, signal) {
   const trouble = note(), dayTrouble = note(), gaps = note(), said = note(), saidAbove = note()
   const [edit, about, versions, stores, runs] = Array.from({length: 5}, () => h('div', {}))
   const updates = h('div', {class: 'updates'}), traffic = h('div', {class: 'traffic'})
+  const attempt = keptDoubt('switch of versions', saidAbove)
   const secrets = secretsOf(name, refresh)
   const deployed = h('div', {hidden: true}, h('h2', {}, 'Versions'), updates, traffic, said,
     versions, stores, secrets.element, h('h2', {}, 'Nodes and gateways'), runs)
@@ -114,8 +116,8 @@ export function workerPage(name, signal) {
     for (const old of [said, saidAbove]) tell(old, '')
     tell(report, 'Switching…')
     try {
-      const done = await ask('worker-rollback', {worker: w.name, version: v.id, over: w.split},
-        undefined, buildTime)
+      const done = await attempt(() => ask('worker-rollback',
+        {worker: w.name, version: v.id, over: w.split}, undefined, buildTime))
       tell(report, [`${w.name} runs ${splitText(done.split)}`, ...done.warnings].join('; ') + '.')
       await refresh()
     } catch (e) {
