@@ -48,6 +48,9 @@ export function repairView(filter, changed) {
   /** @type {Target[]} */
   let failed = []
   let busy = false
+  // The form that is open, if it has fields. It comes back only for the same step.
+  const form = kept('repair form ' + JSON.stringify(filter), '')
+  let wanted = form.value
   const said = note(), offer = h('div', {class: 'offer'})
   const problems = kept('repair problem', '')
   tell(said, problems.value, true)
@@ -62,6 +65,7 @@ export function repairView(filter, changed) {
   function closeOffer() {
     for (const f of offer.querySelectorAll('input, select')) setField(f, f.options?.[0].value ?? '')
     offer.replaceChildren()
+    form.value = ''
   }
 
   /**
@@ -90,7 +94,7 @@ export function repairView(filter, changed) {
       {action: 'restart', from: from.value, drop_events: events.value === 'drop'})
     const leavesOut = !steps && filter.state !== 'terminated'
 
-    tell(said, '')
+    tell(said, wanted && problems.value, true)
     offer.replaceChildren(
       h('p', {}, 'Restart ', chosen.length > 1 ? what : text(clip(object, 300)), '? ',
         leavesOut ? 'Canceled runs are left out. ' : null, restartEffect,
@@ -98,7 +102,8 @@ export function repairView(filter, changed) {
       h('p', {class: 'fields'}, h('label', {}, 'From step', from),
         h('label', {}, 'Received events', events)),
       h('button', {class: 'main', onclick: confirm}, `Restart ${what}`), back)
-    back.focus()
+    form.value = 'Restart'
+    back.focus({preventScroll: Boolean(wanted)})
   }
 
   /**
@@ -109,6 +114,7 @@ export function repairView(filter, changed) {
     const [{object, step, version, open = []}] = chosen, resolves = verb === 'Resolve'
     const sameStep = chosen.every(r => r.step === step)
     offer.replaceChildren()
+    form.value = resolves && sameStep ? `Resolve ${step}` : ''
     if (resolves && !sameStep) {
       tell(said, 'These runs are at different steps. Filter by one step to resolve it.', true)
       return
@@ -120,7 +126,17 @@ export function repairView(filter, changed) {
     const what = plural(chosen.length, 'run')
     const choice = resolves && open.length > 0 && keptField('resolve step',
       h('select', {name: 'open'}, open.map(name => h('option', {value: name}, visible(name)))))
-    tell(said, '')
+    const confirm = () => {
+      try {
+        if (resolves && value.value.trim()) JSON.parse(value.value)
+      } catch {
+        tell(said, 'Result: this is not JSON. Text needs double quotes.', true)
+        return value.focus()
+      }
+      repairAll(chosen, {action: verb.toLowerCase(), value: value.value.trim(), fail: fail.value,
+        step: choice ? choice.value : undefined})
+    }
+    tell(said, wanted && problems.value, true)
     offer.append(
       h('p', {}, verb, ' ', chosen.length > 1 ? what : text(clip(object, 300)),
         sameStep && step && !choice ? [' at ', text(step)] : null, '? ',
@@ -128,11 +144,8 @@ export function repairView(filter, changed) {
       ...resolves ? [h('p', {class: 'fields'}, choice ? h('label', {}, 'Step', choice) : null,
         h('label', {}, 'Result as JSON, if any', value),
         h('label', {}, 'Or the name of an error', fail))] : [],
-      h('button', {class: 'main', onclick: () => repairAll(chosen,
-        {action: verb.toLowerCase(), value: value.value, fail: fail.value,
-          step: choice ? choice.value : undefined})}, `${verb} ${what}`),
-      back)
-    back.focus()
+      h('button', {class: 'main', onclick: confirm}, `${verb} ${what}`), back)
+    back.focus({preventScroll: Boolean(wanted)})
   }
 
   /**
@@ -180,6 +193,10 @@ export function repairView(filter, changed) {
       buttons.hidden = !targets.length
       restart.hidden = !failed.length
       bar.hidden = buttons.hidden && restart.hidden
+      if (bar.hidden) return
+      if (wanted === 'Restart' && failed.length) proposeRestart(failed)
+      if (targets.length && wanted === `Resolve ${targets[0].step}`) propose('Resolve', targets)
+      wanted = ''
     },
   }
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+	"github.com/chromedp/chromedp/kb"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
@@ -72,6 +73,10 @@ func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 	b.do(chromedp.Click("[name=resolve]"))
 	b.await(".repair .offer", "Resolve Order/0 at refund?")
 	b.picture("run-resolve")
+	b.do(chromedp.SendKeys(".repair [name=value]", "[1"), chromedp.Click(".repair .main"))
+	b.await(".repair .note", "this is not JSON")
+	b.staysTrue(holds(".repair [name=value]", "[1"))
+	b.do(chromedp.Focus(".repair [name=value]"), chromedp.KeyEvent(kb.End+"]"))
 	b.loseResponses("call")
 	b.do(chromedp.Click(".repair .main"))
 	b.staysTrue(shows(".repair .note", "may have run"), `!document.querySelector(".repair .main")`)
@@ -145,6 +150,7 @@ func TestFailedRunsAreRestartedInBrowser(t *testing.T) {
 	b.do(chromedp.Click("[name=restart]"))
 	b.await(".repair .offer", "Restart Order/0?", ship)
 	b.choose("[name=from]", ship)
+	b.staysTrue(holds("[name=from]", ship))
 	b.picture("run-restart")
 	if made := b.eval(`String(document.querySelectorAll("main img").length)`); made != "0" {
 		t.Errorf("users' text became %s parts of the page", made)
