@@ -222,6 +222,7 @@ func TestEditorInBrowser(t *testing.T) {
 	retype(".source textarea", "+ 1", "+ ;\t")
 	click("#preview")
 	shows(".problems", "src/w.js:5:28: Unexpected")
+	tab.Do(chromedp.Reload())
 	click(".problems .place")
 	tab.Until(area + `.selectionStart === ` + fmt.Sprint(strings.Index(tallyCode, "+ 1")+2))
 	tab.Picture("EDITOR_ERROR_PICTURE")

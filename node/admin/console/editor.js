@@ -80,7 +80,7 @@ function workbench(worker, version, project, signal) {
   const pane = h('div', {class: 'fill'}), fileBar = h('div', {class: 'bar'})
   const banner = h('div', {class: 'offer'}), said = note(), unsaved = note()
   const problems = h('pre', {class: 'findings problems', role: 'alert', hidden: true})
-  const attempt = keptDoubt('deployment', said)
+  const attempt = keptDoubt('deployment', said), problem = kept('problem', '')
 
   /** @type {(words: string, act: () => unknown, kind?: string) => HTMLButtonElement} */
   const button = (words, act, kind) =>
@@ -106,6 +106,13 @@ function workbench(worker, version, project, signal) {
       done = m.index + m[0].length
     }
     return [...parts, message.slice(done)]
+  }
+
+  /** @param {string} message */
+  function showProblem(message) {
+    problem.value = message
+    problems.replaceChildren(...linked(message))
+    problems.hidden = !message
   }
 
   /**
@@ -192,7 +199,7 @@ function workbench(worker, version, project, signal) {
         button(`Continue from ${to}`, () => run('Moving your changes…', () => moveTo(to))),
         button('Keep my code', () => {
           saveDraft(key, {...draft(), over: project.split})
-          problems.hidden = true
+          showProblem('')
           draw()
         }))
     } else if (version !== to) {
@@ -266,15 +273,15 @@ function workbench(worker, version, project, signal) {
    */
   async function run(doing, work) {
     if (busy) return
-    busy = problems.hidden = true
+    busy = true
+    showProblem('')
     tell(said, doing)
     draw()
     try {
       tell(said, await work())
     } catch (e) {
       tell(said, '')
-      problems.replaceChildren(...linked(clip(/** @type {Error} */ (e).message, 20_000)))
-      problems.hidden = false
+      showProblem(clip(/** @type {Error} */ (e).message, 20_000))
     }
     busy = false
     draw()
@@ -322,7 +329,7 @@ function workbench(worker, version, project, signal) {
       return
     }
     saveDraft(key, null)
-    problems.hidden = true
+    showProblem('')
     tell(said, '')
     show(open)
   })
@@ -343,6 +350,7 @@ function workbench(worker, version, project, signal) {
 
   addEventListener('storage', e => e.key === key && show(open), {signal})
   show(open)
+  showProblem(problem.value)
   if (news) tell(said, news)
   news = ''
   watch()

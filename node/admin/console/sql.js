@@ -32,8 +32,10 @@ export function sqlBox(object, signal) {
     }}))
   const last = kept('sql result',
     /** @type {{words: string, columns: string[], rows: unknown[][]} | null} */ (null))
+  const error = kept('sql error', '')
 
   function draw() {
+    tell(said, error.value, true)
     if (!last.value) return
     const {words, columns, rows} = last.value
     tell(said, words)
@@ -49,6 +51,7 @@ export function sqlBox(object, signal) {
     e.preventDefault()
     result.hidden = button.disabled = true
     last.value = null
+    error.value = ''
     tell(said, 'Running…')
     try {
       const began = performance.now()
@@ -69,7 +72,9 @@ export function sqlBox(object, signal) {
     } catch (e) {
       const {message} = /** @type {Error} */ (e)
       const lead = message.startsWith('cannot ') ? '' : 'cannot run the query on the owner: '
-      if (!signal.aborted) tell(said, lead + visible(clip(message, 1000)), true)
+      if (signal.aborted) return
+      error.value = lead + visible(clip(message, 1000))
+      draw()
     } finally {
       button.disabled = false
     }

@@ -129,6 +129,8 @@ func TestPagesOfObjectsKeepTheirStateInBrowser(t *testing.T) {
 		b.staysTrue(holds("[aria-label=Table]", "book"), shows(".tables tbody tr", "51"),
 			holds(".sql textarea", query), shows(".sql tbody", "9007199254740993"),
 			shows(".sql tbody", b.eval(`document.querySelector(".sql td").innerText`)))
+		b.do(chromedp.SendKeys(".sql textarea", " FROM FROM "), chromedp.Click(".sql button"))
+		b.staysTrue(shows(".sql .note.bad", "syntax error"))
 	})
 
 	run("call", "#/object/Shop/new", func(b browser) {
