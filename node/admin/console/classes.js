@@ -23,6 +23,16 @@ async function firstInUse(classes, signal) {
 }
 
 /**
+ * revealChosen scrolls the row of classes in a narrow window, and leaves the page where it is.
+ * @param {HTMLElement} nav
+ */
+function revealChosen(nav) {
+  const link = nav.querySelector('[aria-current]')?.getBoundingClientRect()
+  const row = nav.getBoundingClientRect()
+  if (link && link.right > row.right) nav.scrollLeft += link.left - row.left
+}
+
+/**
  * listClasses fills nav with links to the classes. It folds away stock classes that have no
  * objects. If no class is chosen, it goes to the first one that has any, those of Workers first.
  * @param {HTMLElement} nav
@@ -45,6 +55,7 @@ export async function listClasses(nav, chosen, signal) {
     return
   }
   nav.append(...own.map(link))
+  revealChosen(nav)
 
   const has = await Promise.all(stock.map(c => c.class === chosen || hasObjects(c, signal)))
   if (signal.aborted) return
@@ -55,4 +66,5 @@ export async function listClasses(nav, chosen, signal) {
     nav.append(h('details', keptOpen('unused'),
       h('summary', {}, `${unused.length} unused`), unused.map(link)))
   }
+  revealChosen(nav)
 }

@@ -57,7 +57,8 @@ function drawHealth(s) {
       s.nodes.some(n => n.zone) &&
         ` · ${s.tolerates_zones ? plural(s.tolerates_zones, 'zone') : 'no zone'} may fail`,
       ` · ${plural(s.shards, 'shard')}, each on ` +
-      `${plural(s.replicas, 'node')} · `, h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
+      `${plural(Math.min(s.replicas, s.nodes.length), 'node')} · `,
+      h('span', {class: 'dim'}, 'cluster ', text(s.cluster))),
     s.backup && h('p', {class: 'backup dim'}, backupLine(s.backup)),
     s.rebalancing && drawRebalancing(s.rebalancing),
     unchecked && h('p', {class: 'note bad'}, `Cannot check the cluster: ${unchecked}.`),

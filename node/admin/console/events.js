@@ -144,7 +144,7 @@ export class Events {
     }
     const words = [this.problem ?? 'Connecting…']
     const isQuiet = !this.shown.length && !this.news && !this.lost && !this.gaps.size
-    words[0] ||= isQuiet ? 'Live. Nothing has happened yet.' : 'Live'
+    words[0] ||= still ? 'Paused' : isQuiet ? 'Live. Nothing has happened yet.' : 'Live'
     if (this.perSecond) words.push(`${this.perSecond.toLocaleString('en')} events/s`)
     if (this.lost) words.push(`${this.lost.toLocaleString('en')} skipped: too many to show`)
     for (const node of this.gaps) words.push(`events of node ${node} may be missing`)

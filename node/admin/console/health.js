@@ -41,6 +41,8 @@ async function pollHealth() {
       cluster.findings = null
       cluster.checked = ''
       cluster.unchecked = e.status === 401 ? null : e.message
+      // The request for the status hangs too, and would time out a little later.
+      if (e.status === 0 && Date.now() - cluster.heard > 5 * every) cluster.error = e
     }
     changes.dispatchEvent(new Event('change'))
   }

@@ -34,6 +34,19 @@ func TestNoHealthIsClaimedWithoutTheNodeInBrowser(t *testing.T) {
 	b.want(`document.querySelector("#stale").hidden`, "true")
 }
 
+func TestAHungNodeIsNotShownAsUpInBrowser(t *testing.T) {
+	slowtest.Step(t, "web")
+	t.Parallel()
+	b, m := startBrowser(t), start(t, 1, "")[0]
+	b.do(chromedp.Navigate(m.url))
+	b.await("main", "each on 1 node ·")
+	// Only the request for the findings times out.
+	b.eval(`window.fetch = (url, {signal}) => new Promise((_, fail) =>
+		url.endsWith("/health") && signal.addEventListener("abort", fail)), ""`)
+	b.await("#stale", "Not current")
+	b.await(".nodes .state", "not known")
+}
+
 // loseResponses lets the requests for an operation run, and fails them as a node's death does.
 func (b browser) loseResponses(operation string) {
 	b.t.Helper()

@@ -1,6 +1,7 @@
 // The form that puts an object back to a moment of the backup.
 import {ask, Problem} from './api.js'
-import {clip, date, h, note, objectLink, pause, tell, text, visible} from './dom.js'
+import {clip, date, h, note, objectLink, pause, tell, text, visible, visibleLines}
+  from './dom.js'
 import {keptDoubt} from './doubt.js'
 import {kept, keptField, keptOpen, setField} from './state.js'
 
@@ -105,7 +106,8 @@ export function rewindForm(cls, key, changed, signal) {
     try {
       await work()
     } catch (e) {
-      if (!signal.aborted) tell(said, visible(clip(/** @type {Error} */ (e).message, 2000)), true)
+      const {message} = /** @type {Error} */ (e)
+      if (!signal.aborted) tell(said, visibleLines(clip(message, 2000)), true)
     } finally {
       at.disabled = as.disabled = find.disabled = false
     }

@@ -46,7 +46,11 @@ func TestRewindInBrowser(t *testing.T) {
 	b.do(chromedp.SendKeys(".rewind [name=at]", "soon"), find)
 	b.await(".rewind .note.bad", "cannot rewind", "soon")
 
-	b.do(chromedp.SendKeys(".rewind [name=at]", "\b\b\b\b"+moment),
+	b.do(chromedp.SendKeys(".rewind [name=at]", "\b\b\b\b10d"), find)
+	b.until(`/^(?!.*soon)[^\\]+\n[^\\]+$/.test(
+		document.querySelector(".rewind .note.bad")?.innerText)`)
+
+	b.do(chromedp.SendKeys(".rewind [name=at]", "\b\b\b"+moment),
 		chromedp.SendKeys(".rewind [name=as]", other), find)
 	b.await(".rewind .offer", "Fill Counter/"+other, moment)
 	b.do(confirm)

@@ -100,6 +100,12 @@ func TestPagesOfObjectsKeepTheirStateInBrowser(t *testing.T) {
 		b.staysTrue(b.scroll(".list", 550*26), shows(".list", "k555")) // in the second response
 	})
 
+	run("classes", "#/objects/Shop", func(b browser) {
+		b.do(chromedp.EmulateViewport(200, 600), chromedp.Reload())
+		b.until(`document.querySelector(".classes [aria-current]")?.getBoundingClientRect().right <=
+			document.querySelector(".classes")?.getBoundingClientRect().right + 1`)
+	})
+
 	values := map[string]string{"other": ""}
 	for i := range 150 {
 		values[fmt.Sprintf("k%03d", i)] = fmt.Sprintf("%080d", i)
@@ -186,7 +192,7 @@ func TestPagesOfObjectsKeepTheirStateInBrowser(t *testing.T) {
 		b.do(chromedp.Click(".row:nth-child(2)"))
 		call("Counter", "k077", "Get", nil)
 		b.staysTrue(shows(".detail", "Counter/k038"), shows(".events .bar", "Resume (1 new)"),
-			b.scroll(".list", 200))
+			shows(".events .bar", "Paused"), b.scroll(".list", 200))
 		b.do(chromedp.Click(".events .bar button"))
 		b.until(shows(".row", "k077") + "&&" + shows(".row:nth-child(2)", "k039"))
 	})
