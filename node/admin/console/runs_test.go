@@ -76,7 +76,7 @@ func TestStuckRunsAreCountedAndRepairedInBrowser(t *testing.T) {
 	b.do(chromedp.SendKeys(".repair [name=value]", "[1"), chromedp.Click(".repair .main"))
 	b.await(".repair .note", "this is not JSON")
 	b.staysTrue(holds(".repair [name=value]", "[1"))
-	b.do(chromedp.Focus(".repair [name=value]"), chromedp.KeyEvent(kb.End+"]"))
+	b.do(chromedp.Focus(".repair [name=value]"), chromedp.KeyEvent(kb.End+"\b\b"))
 	b.loseResponses("call")
 	b.do(chromedp.Click(".repair .main"))
 	b.staysTrue(shows(".repair .note", "may have run"), `!document.querySelector(".repair .main")`)
