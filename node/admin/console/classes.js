@@ -40,6 +40,12 @@ function revealChosen(nav) {
  * @param {AbortSignal} signal
  */
 export async function listClasses(nav, chosen, signal) {
+  // A click changes the address a moment before it aborts the signal.
+  const here = location.hash.split('?')[0]
+  /** @param {Class} c */
+  const open = c => {
+    if (!signal.aborted && location.hash.split('?')[0] === here) location.replace(address(c.class))
+  }
   /** @type {{classes: Class[], workflows?: Class[]}} */
   const {classes, workflows = []} = await ask('classes', {}, signal)
   classes.push(...workflows)
@@ -50,9 +56,7 @@ export async function listClasses(nav, chosen, signal) {
   const own = classes.filter(c => !c.stock), stock = classes.filter(c => c.stock)
   if (!chosen && own.length) {
     const ordered = new Set([...own.filter(c => c.script), ...workflows, ...own])
-    const first = await firstInUse([...ordered], signal)
-    if (!signal.aborted) location.replace(address(first.class))
-    return
+    return open(await firstInUse([...ordered], signal))
   }
   nav.append(...own.map(link))
   revealChosen(nav)
@@ -60,7 +64,7 @@ export async function listClasses(nav, chosen, signal) {
   const has = await Promise.all(stock.map(c => c.class === chosen || hasObjects(c, signal)))
   if (signal.aborted) return
   const used = stock.filter((_, i) => has[i]), unused = stock.filter((_, i) => !has[i])
-  if (!chosen && stock.length) return location.replace(address((used[0] ?? stock[0]).class))
+  if (!chosen && stock.length) return open(used[0] ?? stock[0])
   nav.append(...used.map(link))
   if (unused.length) {
     nav.append(h('details', keptOpen('unused'),
