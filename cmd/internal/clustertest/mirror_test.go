@@ -184,7 +184,8 @@ func TestMirrorOfReleases(t *testing.T) {
 		for _, object := range listExported(t, data+release+".jsonl.gz") {
 			isOwn := strings.HasPrefix(object, "Ringfence") &&
 				!strings.HasPrefix(object, "RingfenceD1/") && !strings.HasPrefix(object, "RingfenceKV/")
-			if has[object] == isOwn {
+			isHeldCopy := object == "Watch/copy" // from rewind --as
+			if has[object] == (isOwn || isHeldCopy) {
 				t.Errorf("%s: the mirror has %s: %v", release, object, has[object])
 			}
 		}
