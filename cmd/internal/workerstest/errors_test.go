@@ -84,7 +84,7 @@ func TestTailShowsAWholeWorker(t *testing.T) {
 	})
 	visitHost(t, gateway, "shop.test", "/fine", "/caught", "/fetch")
 	tail.find(`my-shop/fine POST ok \S+ \(request\) status=200 host=shop.test gateway=\S+\n`)
-	tail.find(`my-shop/caught POST error .* status=500 .*\n +Error: the framework has caught\n`)
+	tail.find(`my-shop/caught POST error .* status=500 .*\n +error: Error: the framework has caught\n`)
 	tail.find(`Cart/ann fetch error .* status=503\n`)
 	if strings.Contains(tail.output(), "blog") {
 		t.Errorf("the tail has another Worker:\n%s", tail.output())
