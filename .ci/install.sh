@@ -80,7 +80,7 @@ need_node26() {
 # need_packages KIND DIR installs the packages of the conformance tests of a kind, without running
 # their scripts. They stay in DIR, with their lock file, until package.json changes.
 need_packages() {
-  local pinned=cmd/workers/conform/testdata/$1/package.json dir=$2
+  local pinned=cmd/internal/e2e/conform/testdata/$1/package.json dir=$2
   shift 2 # the rest are flags of npm
   need 'command -v ip' iproute2
   need_node22

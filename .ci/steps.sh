@@ -15,8 +15,9 @@ checks='all,-ST1000,-ST1003,-ST1016,-ST1020,-ST1021,-ST1022'
 hidden=(./.ci/{ifinit,kubernetes/visitors,lockorder/mutex,lockorder/rewrite,platforms,site,tests})
 
 # The tests that run the commands as processes.
-clusters=./cmd/internal/clustertest
-workers=cmd/internal/workerstest
+clusters=./cmd/internal/e2e/clustertest
+workers=cmd/internal/e2e/workerstest
+sim=./node/internal/sim
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
 dirs_with() {
@@ -49,7 +50,7 @@ step_tidy() {
 lint() {
   local m
   "$@" -tags slow ./... "${hidden[@]}"
-  "$@" -tags long ./node/slowtest
+  "$@" -tags long ./ring/util/slowtest
   # shellcheck disable=SC2046 # one argument per package
   "$@" -tags slow,mutant $(dirs_with '^//go:build mutant' '*.go' | sed 's|^|./|')
   for m in "${modules[@]}"; do (cd "$m" && "$@" -tags slow ./...); done
@@ -134,8 +135,8 @@ detect() { slow_test -race -cpu 1 -parallel 1 -skip "$(match_unrepeated)|WithLon
 
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
 # detector only in the code around it.
-engine='actor/js(/.*)?|cmd/(internal/preview|workers/conform|wrangler)|node/nodetest|transport/web/worker'
-engine+='|cmd/otel|actor/stores/trigger|actor/flow/workflow'
+engine='actor/workers/(js(/.*)?|jstest|serve|stores/trigger|workflow)|node/nodetest'
+engine+='|cmd/(otel|workers/wrangler|internal/(workers/preview|e2e/conform))'
 detect_around_engine() { detect -gcflags='modernc.org/...=-race=false -d=checkptr=0' "$@"; }
 
 raced=(actor/host store/replica transport/client transport/tcp)
@@ -145,8 +146,9 @@ step_race() { detect "${raced[@]/#/./}"; }
 # Pure code, the simulation, examples and tests that build other programs would only spend the
 # detector's time.
 packages_race_more() {
-  local others='ring|node/(sim|internal/tree)|store/audit|actor/host/tenure|actor/examples/.*'
-  others+="|cmd/(gen|ringfence|nemesis|workers|internal/workerstest)|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
+  local others='ring|node/internal/(sim|tree)|store/audit|actor/host/tenure|actor/examples/.*'
+  others+='|cmd/(ringfence|workers|internal/(devcmd/gen|e2e/(nemesis|workerstest)))'
+  others+="|node/admin/console|$(IFS='|' && echo "${raced[*]}")"
   dirs_with '^func Test' '*_test.go' | grep -vxE "$others"
 }
 
@@ -185,20 +187,20 @@ step_model() {
 step_seeds() {
   local profile
   for profile in slowdowns pairs sick-nodes overtaking overtaken-leases overtaken-changes; do
-    slow_test ./node/sim -run '^TestSeeds$' "-sim.profile=$profile" -sim.seeds=24 || return
+    slow_test "$sim" -run '^TestSeeds$' "-sim.profile=$profile" -sim.seeds=24 || return
   done
   seeds 300 1 'SameSeed|Sockets|PorcupineAgrees' &&
-    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40 &&
-    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40 &&
-    slow_test ./node/sim -run '^TestSeeds$' -sim.profile=large -sim.seeds=20 -sim.seconds=40
+    slow_test "$sim" -run '^TestSeeds$' -sim.profile=work -sim.seeds=40 -sim.seconds=40 &&
+    slow_test "$sim" -run '^TestSeeds$' -sim.profile=work-limits -sim.seeds=20 -sim.seconds=40 &&
+    slow_test "$sim" -run '^TestSeeds$' -sim.profile=large -sim.seeds=20 -sim.seconds=40
 }
 
 # seeds N FIRST OTHERS runs N seeds of the simulation and other tests of it. One simulation uses one
 # processor, so the other tests run beside it.
 seeds() {
   local code=0
-  slow_test ./node/sim -run '^TestSeeds$' "-sim.seeds=$1" "-sim.first=$2" &
-  slow_test ./node/sim -run "$3" || code=1
+  slow_test "$sim" -run '^TestSeeds$' "-sim.seeds=$1" "-sim.first=$2" &
+  slow_test "$sim" -run "$3" || code=1
   wait $! && return "$code"
 }
 
@@ -220,7 +222,7 @@ run_slow_tests() {
 # The nodes of these packages are processes or use real time, so their tests mostly wait. The step
 # loaded holds that they can share a machine.
 real_time='bench|node|actor/examples/bank|node/admin/console'
-real_time+='|cmd/(internal/(clustertest|setupcmd|workerstest)|otel|workers/conform)'
+real_time+='|cmd/(otel|internal/(setupcmd|e2e/(clustertest|conform|workerstest)))'
 
 # The longest package comes first, or it would end alone beside an idle CPU.
 packages_slow() {
@@ -230,7 +232,7 @@ packages_slow() {
 
 step_slow() {
   # Without it, the round trip of d1 export would skip.
-  [[ " $* " != *' ./actor/stores/d1 '* ]] || need 'command -v sqlite3' sqlite3
+  [[ " $* " != *' ./actor/workers/stores/d1 '* ]] || need 'command -v sqlite3' sqlite3
   [[ " $* " != *' ./node/internal/tree '* ]] || need 'command -v ip' iproute2
   run_slow_tests "$@"
 }
@@ -263,12 +265,12 @@ step_mutants() {
   local package flags declared rest=() code=0 beside=
   local -x RINGFENCE_TEST_REACHED
   RINGFENCE_TEST_REACHED=$(mktemp -d "$scratch/reached.XXXXXX")
-  declared=$(go run ./node/sim/mutants/overlay .cache/mutants)
+  declared=$(go run ./ring/util/mutants/overlay .cache/mutants)
   flags=(-overlay .cache/mutants/overlay.json -run "$(tests_of mutants | match_tests)")
 
   for package; do
-    if [ "$package" = ./node/sim ]; then
-      slow_test -tags mutant "${flags[@]}" ./node/sim -sim.hits=0 &
+    if [ "$package" = "$sim" ]; then
+      slow_test -tags mutant "${flags[@]}" "$sim" -sim.hits=0 &
       beside=$!
     else
       rest+=("$package")
@@ -296,8 +298,9 @@ check_reached() {
 }
 
 packages_locks() {
-  dirs_with '^func Test' '*_test.go' | grep -xE -e 'actor/(actortest|host|js|sqlite|stock)' \
-    -e 'node(/deploy|/nodetest)?|ring/gossip|store(/replica)?|transport/.*'
+  dirs_with '^func Test' '*_test.go' |
+    grep -xE -e 'actor/(actortest|host|workers/js|sqlite|stock)' \
+      -e 'node(/deploy|/nodetest)?|ring/gossip|store(/replica)?|transport/.*'
 }
 
 step_locks() { LOCKS_SKIP=$(match_unrepeated) .ci/locks "$@"; }
@@ -394,17 +397,17 @@ step_soak() { run_own_tests; }
 
 step_v8() {
   need_node26
-  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js/engine
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/workers/js/engine
   run_own_tests
   NODE_MAJOR=24 need_node26
-  must_run slow_test ./actor/js -run 'V8(Answers|Runs|Reaches|KeepsTheGates)'
+  must_run slow_test ./actor/workers/js -run 'V8(Answers|Runs|Reaches|KeepsTheGates)'
 }
 
 step_js_v8() {
   need_node26
   # The tests of the step streams run no Worker, and need the Node.js of their record.
-  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/js ./actor/js/internal/generated \
-    ./actor/flow/workflow -skip "$(tests_of 'streams|generated' | match_tests)"
+  RINGFENCE_TEST_ENGINE=v8 slow_test ./actor/workers/{js,js/internal/generated,workflow} \
+    -skip "$(tests_of 'streams|generated' | match_tests)"
   run_own_tests
 }
 
@@ -534,7 +537,7 @@ conform() {
     need_node26
     set -- "$@" -conform.engine v8
   fi
-  must_run slow_test -exec "$PWD/.ci/offline" ./cmd/workers/conform "$@"
+  must_run slow_test -exec "$PWD/.ci/offline" ./cmd/internal/e2e/conform "$@"
 }
 
 # RECORD=PATTERN first records the projects with such names.
@@ -547,9 +550,9 @@ step_workerd() {
   # Otherwise the step processes has our own projects.
   if [ -n "${RECORD:-}${ENGINE:-}" ]; then names='workerd|slow'; fi
   conform -conform.npm "$dir" \
-    -run "$(tests_of "$names" | grep '^cmd/workers/conform ' | match_tests)/^(${RECORD:-.*})\$"
-  must_run slow_test -exec "$PWD/.ci/offline" ./actor/js -run '^TestSizesAreThoseOfWorkerd$' \
-    -sizes.npm "$dir"
+    -run "$(tests_of "$names" | grep '/conform ' | match_tests)/^(${RECORD:-.*})\$"
+  must_run slow_test -exec "$PWD/.ci/offline" ./actor/workers/js \
+    -run '^TestSizesAreThoseOfWorkerd$' -sizes.npm "$dir"
 }
 
 step_streams() {
@@ -573,7 +576,7 @@ step_transcripts() {
 
 step_wrangler() {
   local dir=$PWD/.cache/wrangler
-  need_packages ../../../internal/workerstest/testdata/wrangler "$dir"
+  need_packages ../../workerstest/testdata/wrangler "$dir"
   run_own_tests -exec "$PWD/.ci/offline" -wrangler.npm "$dir"
 }
 
@@ -619,5 +622,6 @@ step_nemesis() {
   old=$(binary_of "$last_release")
 
   run_own_tests -nemesis -nemesis.install -nemesis.times=false -nemesis.release "$old"
-  must_run slow_test ./cmd/nemesis -nemesis -nemesis.tls -nemesis.times=false -run '^TestCutAll$'
+  must_run slow_test ./cmd/internal/e2e/nemesis -nemesis -nemesis.tls -nemesis.times=false \
+    -run '^TestCutAll$'
 }

@@ -5,7 +5,7 @@ import (
 	_ "embed"
 	"fmt"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )

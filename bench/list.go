@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 const (

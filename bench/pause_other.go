@@ -6,7 +6,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // pause waits for d.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 // BenchmarkWorkload runs workloads on three nodes in this process, so that one profile has it all.

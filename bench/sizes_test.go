@@ -17,14 +17,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js"
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/js"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/actor/workers/serve"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/web"
-	"github.com/ringfence/ringfence/transport/web/worker"
 )
 
 //go:embed testdata/sizes.js
@@ -131,7 +131,7 @@ func startSizes(b *testing.B) *sizes {
 	sizedClass := actor.Define("Sized", func(_ context.Context, st *actor.State) (*sized, error) {
 		return &sized{s: st, received: s.received}, nil
 	})
-	var pages worker.Config
+	var pages serve.Config
 	e, nodes := inProcessWith(b, func(cfg *node.Config) []actor.Class {
 		cfg.MaxActivations, cfg.Timing = activations, "slow"
 		cfg.Workers = deploy.NewFollower(cfg.Logger)
@@ -139,13 +139,13 @@ func startSizes(b *testing.B) *sizes {
 			Objects: func(id actor.ID) actor.Ref { return s.cluster.Object(id.Class, id.Key) }})
 		b.Cleanup(rt.Close)
 		cfg.Workers.SetEngine(rt)
-		pages = worker.Config{Runtime: rt, Pick: cfg.Workers.Pick, Logger: cfg.Logger}
+		pages = serve.Config{Runtime: rt, Pick: cfg.Workers.Pick, Logger: cfg.Logger}
 		return []actor.Class{sizedClass, rt.Class()}
 	})
 	s.cluster = e.Cluster
 	last := nodes[len(nodes)-1]
 	pages.Record, pages.Watched = last.Tail().Add, last.Tail().On
-	h, err := web.NewHandler(web.Config{Client: last.Client(), Pages: worker.New(pages)})
+	h, err := web.NewHandler(web.Config{Client: last.Client(), Pages: serve.New(pages)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // Tails are people who watch the events of all nodes while a workload runs.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // virtual is a cluster of whole nodes in virtual time, on which workloads run. Workloads call its

@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 )
 
 // runHere runs a command in this process.

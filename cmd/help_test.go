@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/movecmd"
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
 	"github.com/ringfence/ringfence/node/access"

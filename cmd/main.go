@@ -9,15 +9,15 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/benchcmd"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/deploycmd"
 	"github.com/ringfence/ringfence/cmd/internal/devcmd"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/setupcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
-	"github.com/ringfence/ringfence/cmd/internal/system"
 	"github.com/ringfence/ringfence/cmd/internal/tokencmd"
 )
 

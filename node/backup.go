@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/node/backup"
-	"github.com/ringfence/ringfence/node/bootstrap"
+	"github.com/ringfence/ringfence/node/internal/backup"
+	"github.com/ringfence/ringfence/node/internal/bootstrap"
 	"github.com/ringfence/ringfence/store"
 	files "github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"

@@ -6,7 +6,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/node/access"
-	"github.com/ringfence/ringfence/node/frontend"
+	"github.com/ringfence/ringfence/node/internal/frontend"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )

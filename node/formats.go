@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // ownFormat is the ring.Format of this build.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/internal/overlap"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // A member that has lost its disk, and has no --join, founds a second cluster, whose callers see

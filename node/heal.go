@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/internal/heal"
-	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/internal/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
 )

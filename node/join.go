@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/node/bootstrap"
-	"github.com/ringfence/ringfence/node/bootstrap/founding"
 	"github.com/ringfence/ringfence/node/control"
-	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/internal/bootstrap"
+	"github.com/ringfence/ringfence/node/internal/bootstrap/founding"
+	"github.com/ringfence/ringfence/node/internal/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
 )

@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 	"github.com/ringfence/ringfence/transport/peercred"
 	"github.com/ringfence/ringfence/transport/tcp"
 )

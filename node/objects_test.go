@@ -14,7 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestObjectsWithoutOwner: objects are listed and read while a node is dead, and, from the copy

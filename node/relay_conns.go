@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/ringfence/ringfence/node/peers"
+	"github.com/ringfence/ringfence/node/internal/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/tcp"
 )

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/control"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // elsewhere counts this node's replicas that the ring does not place here, and how many of them

@@ -3,7 +3,7 @@ package node
 import (
 	"math"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/node/backup"
+	"github.com/ringfence/ringfence/node/internal/backup"
 	"github.com/ringfence/ringfence/ring"
 )
 

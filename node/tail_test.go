@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestTailAcrossDeath: each call has one record, also while its shard moves or its owner dies.

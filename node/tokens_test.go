@@ -25,9 +25,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/access"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"

@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"

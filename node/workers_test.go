@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"

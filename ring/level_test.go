@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func buildRing(placed [][]NodeID, replicas int) *Ring {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // orderMatters places the same members in two orders, and reports whether the results differ or the

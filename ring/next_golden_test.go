@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
 )
 
 // TestNextScripts plays the scripts in testdata/next. Each line has a command, and what the planner

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // toy is a model of a cluster that carries out rings late and incompletely.

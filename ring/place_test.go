@@ -14,8 +14,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // slowPlace implements the placement a second time, as simply as possible and without the library.

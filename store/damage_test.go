@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestDamagedFiles damages each kind of file in a data directory, on a real file system. A node

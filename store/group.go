@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // Identity identifies a data directory. Node is chosen at the first open. The other fields are zero

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // journalItem is one item of a record. value aliases the record.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // A scrub reads all files with their checksums. Without it, damage to cold data, or to any data of

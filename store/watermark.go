@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // Mark is how much of a replica's log and votes is certainly on disk.

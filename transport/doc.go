@@ -7,8 +7,8 @@
 // The client ([github.com/ringfence/ringfence/transport/client]) hashes an object's ID to a shard
 // ([github.com/ringfence/ringfence/ring.Ring.ShardOf]) and sends a [Call] to the presumed owner,
 // initially the one that its copy of the ring prefers. A wrong guess is harmless: package
-// node/frontend refuses the call with a better hint in the [Reply]. The owner puts the call into
-// the object's mailbox: see [github.com/ringfence/ringfence/actor], or
+// node/internal/frontend refuses the call with a better hint in the [Reply]. The owner puts the
+// call into the object's mailbox: see [github.com/ringfence/ringfence/actor], or
 // [github.com/ringfence/ringfence/node] for the whole call.
 //
 // A client avoids unreachable or stopping nodes for a while. It probes connections with waiting

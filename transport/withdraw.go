@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // RequestWithdraw names the request with which a sender gives up an earlier request of the same

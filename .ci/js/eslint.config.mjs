@@ -25,5 +25,5 @@ export default [
     // ESLint does not see that a tag uses a component.
     rules: { "no-unused-vars": ["error", { varsIgnorePattern: "^[A-Z]" }] },
   },
-  { files: ["cmd/workers/conform/**", "**/workers-*/**"], languageOptions: { globals: ofWorkers } },
+  { files: ["**/e2e/conform/**", "**/workers-*/**"], languageOptions: { globals: ofWorkers } },
 ]

@@ -42,7 +42,7 @@ func writeNotices(w io.Writer, targets []string) error {
 		return err
 	}
 	paths := map[string]string{"Go: LICENSE": goLicence, // by heading
-		"Unicode CLDR: LICENSE": filepath.Join(root, "actor/js/internal/intl/LICENSE")}
+		"Unicode CLDR: LICENSE": filepath.Join(root, "actor/workers/js/internal/intl/LICENSE")}
 	for m, packages := range linked {
 		names, err := findNotices(m, packages)
 		if err != nil {

@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/index"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // Find does what a client's Find does, with all objects of the test. It waits while

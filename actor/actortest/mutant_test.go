@@ -5,7 +5,7 @@ package actortest
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // TestMutantsOfStateVersions checks that random histories notice each rule that is broken.

@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/internal/kit"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // mill is a class whose method Run each test fills in.

@@ -5,7 +5,7 @@ package actortest_test
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestRulesOfWorkSeeMutants(t *testing.T) {

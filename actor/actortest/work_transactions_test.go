@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func TestTransactionThatCommitsAtALimitKeepsItsCursor(t *testing.T) {

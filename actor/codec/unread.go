@@ -98,7 +98,7 @@ func joinItems(all [][]byte) []byte {
 }
 
 // JavaScript stores an object that occurs twice only once, and refers to it afterwards. See
-// "JavaScript values" in actor/js/README.md.
+// "JavaScript values" in actor/workers/js/README.md.
 const (
 	scriptExt       = 'J'
 	firstOccurrence = 8

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/internal/run/driver"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // Option configures [Step] and [Flow.Do].

@@ -3,7 +3,7 @@ package flow
 import (
 	"context"
 
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // isStuckUndoing reports whether the run is stuck after its compensation has begun. The state stuck

@@ -6,7 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // copyStorage returns the run's records, as "runs check" reads them.

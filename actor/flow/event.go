@@ -9,8 +9,8 @@ import (
 	"reflect"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/traits"
 )
 

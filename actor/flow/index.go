@@ -3,8 +3,8 @@ package flow
 import (
 	"context"
 
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/driver"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // updateEntry adds the entry to the batch that replaces r.head with head. While a pass goes from

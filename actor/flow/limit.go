@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/internal/traits"
 )

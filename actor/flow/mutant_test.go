@@ -5,7 +5,7 @@ package flow_test
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // Each test runs in a process of its own, where it must fail.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/internal/run/driver"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // ErrSuspended is the error of a step that must wait, and of every later one of the pass. Return it

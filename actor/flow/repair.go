@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // Repair does what an operator asks for, and reports whether it has acted.

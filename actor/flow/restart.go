@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // restart lets a run that has failed begin again, and reports whether it has acted.

@@ -14,7 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func restartFrom(step string) runs.Repair { return runs.Repair{Action: runs.Restart, From: step} }

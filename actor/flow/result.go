@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/codec"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // WithResult adapts a function with a result for [Define]. The result is stored when the run is

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/driver"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/driver"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 

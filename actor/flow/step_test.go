@@ -14,8 +14,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
 	"github.com/ringfence/ringfence/actor/internal/kit"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // A step that must wait stops all later ones, so these tests may list steps in cmp.Or.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // Call runs a method of an object, and decodes its result into reply unless that is nil. It is

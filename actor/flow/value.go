@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/codec"
-	"github.com/ringfence/ringfence/actor/flow/internal/journal"
+	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
 // readArgument decodes the run's argument, or stops the pass.

@@ -3,7 +3,7 @@ package host
 import (
 	"time"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 const (

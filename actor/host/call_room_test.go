@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 func TestSmallNodeShedsOnlyNewLargeCalls(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

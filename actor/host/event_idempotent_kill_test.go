@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // killChoices is how many choices of TestIdempotentKills are tried in all combinations.

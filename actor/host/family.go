@@ -10,7 +10,7 @@ import (
 )
 
 // One class may serve many names: see package family. The methods of instance in this file are what
-// such a class must know beyond actor.State. Package actor/js declares their interface.
+// such a class must know beyond actor.State. Package actor/workers/js declares their interface.
 
 // class returns the class that serves a name, or nil.
 func (h *Host) class(name string) *class {

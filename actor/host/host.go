@@ -18,7 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cpu"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

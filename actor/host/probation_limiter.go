@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/quarantine"
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/turns"
 )
 
 // limiter bounds how many events on probation run at once. Its lock is taken last.

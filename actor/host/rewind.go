@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

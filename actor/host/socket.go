@@ -212,8 +212,9 @@ func (k *socketRef) Send(ctx context.Context, m actor.Message) error {
 	})
 }
 
-// Share is Send for actor/js, which sends one message to many sockets in a loop. Sockets that get
-// the same data one after the other share it, as in Broadcast. The caller must not change data.
+// Share is Send for actor/workers/js, which sends one message to many sockets in a loop. Sockets
+// that get the same data one after the other share it, as in Broadcast. The caller must not change
+// data.
 func (k *socketRef) Share(ctx context.Context, binary bool, data []byte) error {
 	a := subscription.Action{Kind: subscription.SendText, Data: data}
 	if binary {

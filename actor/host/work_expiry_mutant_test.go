@@ -5,7 +5,7 @@ package host
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestRulesOfLifetimeSeeMutants(t *testing.T) {

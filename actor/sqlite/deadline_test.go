@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 const pockets = `CREATE TABLE pocket (name TEXT PRIMARY KEY, cents INTEGER);

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 type archive struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 const accountTable = `CREATE TABLE account (id INTEGER PRIMARY KEY, n INTEGER CHECK (n >= 0), pad);

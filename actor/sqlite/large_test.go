@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 var largeBoxes = actor.Define("Box", func(ctx context.Context, s *actor.State) (*box, error) {

@@ -22,7 +22,7 @@ func asWorkerd(t *testing.T, o *object) {
 	})
 }
 
-// The project sql in cmd/workers/conform compares the other uses of LIKE with workerd.
+// The project sql in cmd/internal/e2e/conform compares the other uses of LIKE with workerd.
 func TestStoredLikeKeepsItsMeaningForBlobs(t *testing.T) {
 	in(t, boxes(), func(t *testing.T, o *object) {
 		exec(t, o, `CREATE TABLE t (a); INSERT INTO t VALUES (x'61'), (x'62'), ('a');

@@ -17,7 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // event runs fn as the first event of an object with a schema.

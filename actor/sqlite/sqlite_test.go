@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/sqlite"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // box is an object with a database whose methods the tests write themselves.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func nothing(context.Context, *box) error { return nil }

@@ -15,7 +15,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 )
 
 // The ways in which key-value stores do a durable increment.

@@ -20,8 +20,8 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
-	"github.com/ringfence/ringfence/ring/sleep"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // natsConns is the number of the client's connections, all to the leader of the stream.

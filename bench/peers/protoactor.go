@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 )
 
 func protoActorSystem() *system {

@@ -17,7 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 )
 
 // The versions of the npm packages.

@@ -8,13 +8,13 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 // Systems that run Ringfence.

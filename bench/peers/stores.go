@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench/internal/parallel"
-	"github.com/ringfence/ringfence/cmd/wrangler"
+	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

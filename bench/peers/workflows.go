@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
-	"github.com/ringfence/ringfence/cmd/wrangler"
+	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

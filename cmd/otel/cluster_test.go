@@ -18,10 +18,10 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/cmd"
-	"github.com/ringfence/ringfence/cmd/internal/local"
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	_ "github.com/ringfence/ringfence/cmd/workers"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // The test binary, started with this variable, is the shop's program.

@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/ring/util/freeport"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 const (

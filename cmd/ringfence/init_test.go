@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestFirstProgramOfInit runs the commands that `init --go` prints.

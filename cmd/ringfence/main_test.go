@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestFirstCommands runs the README's command that starts nodes, and the call that it prints. A

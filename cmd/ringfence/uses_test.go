@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/ring/util/freeport"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestThreeUsesOfTheReadme starts nodes with seed peers, calls an object from Go, and runs a

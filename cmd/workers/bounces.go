@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/actor/workers/email"
 	"github.com/ringfence/ringfence/node/vault"
 )
 

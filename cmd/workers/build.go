@@ -7,13 +7,13 @@ import (
 	"io"
 	"log/slog"
 
-	"github.com/ringfence/ringfence/actor/js"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/js"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/cmd/internal/movecmd"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
-	"github.com/ringfence/ringfence/cmd/wrangler"
+	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

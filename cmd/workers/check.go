@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/workflow"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/actor/workers/workflow"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 )
 
 func (linked) ReadSecrets(which hook.Project) (map[string]string, error) {

@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/mail/inbox"
+	"github.com/ringfence/ringfence/actor/workers/email"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail/inbox"
 	"github.com/ringfence/ringfence/transport/peercred"
 )
 

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/cmd/internal/mail"
+	"github.com/ringfence/ringfence/actor/workers/email"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/vault"
 )

@@ -11,13 +11,14 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/flow/workflow"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/actor/js"
-	"github.com/ringfence/ringfence/actor/stores/trigger"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/mail"
-	"github.com/ringfence/ringfence/cmd/internal/mail/inbox"
+	"github.com/ringfence/ringfence/actor/workers/js"
+	"github.com/ringfence/ringfence/actor/workers/serve"
+	"github.com/ringfence/ringfence/actor/workers/stores/trigger"
+	"github.com/ringfence/ringfence/actor/workers/workflow"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail/inbox"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -27,7 +28,6 @@ import (
 	"github.com/ringfence/ringfence/transport/web/drain"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 	"github.com/ringfence/ringfence/transport/web/location"
-	"github.com/ringfence/ringfence/transport/web/worker"
 )
 
 // process is the engine of a node or gateway.
@@ -80,7 +80,7 @@ func (linked) Start(c hook.Config) hook.Process {
 		config.EmailRelay = &mail.HoldGuard{Relay: p.bounces, Check: p.checkHold}
 	}
 	p.Runtime = js.New(config)
-	p.tracer.Store(new(worker.NewTracer(p.configureTraces(nil))))
+	p.tracer.Store(new(serve.NewTracer(p.configureTraces(nil))))
 	p.triggers = &trigger.Process{Table: p.follower, Run: p.runTrigger, Dev: c.Dev,
 		SkipCopied: c.SkipCopied}
 	p.workflows = &workflow.Process{Triggers: p.triggers, Table: p.follower, Replays: c.Replays,
@@ -114,7 +114,7 @@ func (p *process) Node(c *client.Client, events *tail.Hub) {
 	p.node.Store(c)
 	events.Secrets = p.cfg.Secrets
 	p.events.Store(events)
-	p.tracer.Store(new(worker.NewTracer(p.configureTraces(events))))
+	p.tracer.Store(new(serve.NewTracer(p.configureTraces(events))))
 }
 
 func (p *process) findNodeClient() *client.Client { return cmp.Or(p.node.Load(), p.client.Load()) }
@@ -135,13 +135,13 @@ func (p *process) trace(e js.ServiceEvent) (*slog.Logger, func(context.Context, 
 
 // configureTraces sends the records of requests to a node's tail, or to the outbox and the log
 // if events is nil.
-func (p *process) configureTraces(events *tail.Hub) worker.Config {
+func (p *process) configureTraces(events *tail.Hub) serve.Config {
 	log := p.cfg.Logger
 	if events != nil {
-		return worker.Config{Logger: log, Secrets: p.cfg.Secrets, Record: events.Add,
+		return serve.Config{Logger: log, Secrets: p.cfg.Secrets, Record: events.Add,
 			Watched: events.On}
 	}
-	return worker.Config{Logger: log, Secrets: p.cfg.Secrets,
+	return serve.Config{Logger: log, Secrets: p.cfg.Secrets,
 		Record: func(r *tail.Record, keep bool) {
 			p.logRequest(r)
 			p.outbox.Add(r, keep)
@@ -168,7 +168,7 @@ func (p *process) Web(c *web.Config, events *tail.Hub, d *drain.Drain) {
 	} else {
 		w.Next = http.HandlerFunc(p.refuseUnrouted)
 	}
-	c.Pages, c.TrustedProxies = worker.New(w), p.cfg.Proxies
+	c.Pages, c.TrustedProxies = serve.New(w), p.cfg.Proxies
 	c.ProxyHeaders = p.cfg.ProxyHeaders
 	c.IsPage = func(r *http.Request) bool { return w.Pick(r) != nil }
 }

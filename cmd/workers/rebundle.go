@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/wrangler"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

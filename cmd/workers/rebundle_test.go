@@ -14,11 +14,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 const editedCode = `import { DurableObject } from "cloudflare:workers"

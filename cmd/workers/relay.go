@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 const (

@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/redact"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
 )
 
 // HideSecrets is called by the follower before any of the programs runs. It also tells the tail

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"maps"
 
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/wrangler"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

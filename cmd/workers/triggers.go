@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/stored"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/actor/stores/queue"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/actor/workers/stores/queue"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/shard"
 )

@@ -4,9 +4,9 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/wranglerapi"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/workers/wranglerapi"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

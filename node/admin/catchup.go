@@ -9,7 +9,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
 )
 

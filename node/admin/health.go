@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/handover/build"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"

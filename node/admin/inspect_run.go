@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Keys of a run's storage. Package actor/flow/internal/journal describes the records.
+// Keys of a run's storage. Package actor/internal/run/journal describes the records.
 const (
 	runKey    = "flow"
 	stepKey   = "step/"
@@ -51,7 +51,7 @@ type stepRecord struct {
 		Error string `json:"error"`
 	} `json:"failures"`
 
-	// Package actor/flow/internal/scheduler describes these. Count is 0 in a flow.
+	// Package actor/workers/workflow/internal/scheduler describes these. Count is 0 in a flow.
 	Label    string    `json:"label"`
 	Count    int       `json:"count"`
 	Parent   int       `json:"parent"`

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // A new member passes /readyz only when the cluster can lose its next machine. A platform that

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/retry"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/internal/scope"

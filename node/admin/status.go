@@ -5,7 +5,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/handover/build"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"

@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/admin/value/plain"
 	"github.com/ringfence/ringfence/node/ops"

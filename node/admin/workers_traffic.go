@@ -3,7 +3,7 @@ package admin
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

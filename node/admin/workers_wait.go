@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // After a start, plain /readyz waits for the Workers that this node should run. Otherwise a rollout

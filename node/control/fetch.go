@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // fetchTime is the timeout for fetching a newer ring from any node that has it.

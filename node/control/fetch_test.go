@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/transport/hedge"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 )
 
 // TestNewerRingWaitsForNoDeafNode: a member that does not answer costs a moment, and one with

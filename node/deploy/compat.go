@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/actor/workers/compat"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor/js/compat"
+	"github.com/ringfence/ringfence/actor/workers/compat"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/email"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

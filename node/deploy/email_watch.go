@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/email"
+	"github.com/ringfence/ringfence/actor/workers/email"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"

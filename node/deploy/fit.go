@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )

@@ -15,7 +15,7 @@ import (
 	"time"
 	"weak"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/internal/purge"
 	"github.com/ringfence/ringfence/transport"

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/internal/day"
 )

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
 )
 
 var sampleBindings = []binding.Binding{

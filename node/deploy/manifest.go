@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 

@@ -5,7 +5,7 @@ package deploy
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestFollowerSeesMutants(t *testing.T) {

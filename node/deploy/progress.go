@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/email"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 )

@@ -8,9 +8,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"

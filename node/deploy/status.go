@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 var sampleWorkflow = binding.Binding{Kind: binding.Workflow, Name: "JOB", Target: "job",

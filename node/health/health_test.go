@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/handover/build"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

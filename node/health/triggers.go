@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -22,13 +22,13 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js"
-	"github.com/ringfence/ringfence/actor/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/js"
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/serve"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
-	"github.com/ringfence/ringfence/transport/web/worker"
 )
 
 // meteredCluster is a cluster of three that counts its work. Its nodes have --workers, and node 0
@@ -117,7 +117,7 @@ func (c *meteredCluster) ServeWeb(ctx context.Context, ln net.Listener, _ *clien
 	log *slog.Logger) error {
 	m := c.members[0]
 	h, err := web.NewHandler(web.Config{Client: m.n.Client(), Classes: c.classes, Open: true,
-		Pages: worker.New(worker.Config{Runtime: c.engines[0], Pick: m.cfg.Workers.Pick,
+		Pages: serve.New(serve.Config{Runtime: c.engines[0], Pick: m.cfg.Workers.Pick,
 			Logger: log, Record: m.n.Tail().Add, Watched: m.n.Tail().On})})
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // exportAsScript exports Counter/a with only the fields that the admin API's page names.

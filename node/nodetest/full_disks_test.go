@@ -13,14 +13,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/sqlite"
-	"github.com/ringfence/ringfence/actor/stores"
-	"github.com/ringfence/ringfence/actor/stores/d1"
-	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/actor/stores/r2"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores"
+	"github.com/ringfence/ringfence/actor/workers/stores/d1"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // attic stores things, and clears them out in several ways.

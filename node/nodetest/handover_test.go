@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // hop calls other objects and is called by them.

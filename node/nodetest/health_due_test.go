@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // laggingJob has an alarm that takes three minutes, and a call that keeps it from beginning.

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor/stock"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestManyJoinAtOnce checks that a busy member says so, and that a joining node asks again.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // booth sells tickets, and lets everybody watch.

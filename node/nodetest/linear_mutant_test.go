@@ -5,7 +5,7 @@ package nodetest_test
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // TestLinearizableSeesMutants checks that the clients' history reveals replies that leave before

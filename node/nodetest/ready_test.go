@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func awaitReady(t *testing.T, c *Cluster, nodes ...int) {

@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 const shortAbsence = 8 * time.Second

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // onDisk returns all files of a node's database, joined.

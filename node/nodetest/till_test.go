@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // Till is a user's class: money in a till, and a limit for what may be taken out in a minute.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // diary1 and diary2 are two versions of one class. The second has an additional method, and records

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // verified runs the verification on a running cluster, which must succeed.

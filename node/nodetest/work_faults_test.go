@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // relay turns each order into a message with a reply, and a schedule. It lists what has happened.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // Each test here does what doctor or an error advises, and sees that it helps.

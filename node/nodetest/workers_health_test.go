@@ -8,7 +8,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // findings returns the problems that node 0 sees, one a line, each after its cause.

@@ -5,7 +5,7 @@ package nodetest_test
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestLoneOwnerSeesMutants(t *testing.T) {

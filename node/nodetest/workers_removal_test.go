@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 )
 

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js"
+	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"

@@ -13,15 +13,15 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/program"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node"
 	rights "github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
 )

@@ -9,9 +9,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/node/handover/build"
+	"github.com/ringfence/ringfence/node/internal/handover/build"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // Status is the answer to the request "status": msgpack on the wire, JSON on the command line.
@@ -118,6 +118,9 @@ type RefusedMessages struct {
 
 // ClassDifference is a class in which the programs of the nodes differ.
 type ClassDifference = build.Difference
+
+// NodeClass is one node's side of a ClassDifference.
+type NodeClass = build.NodeClass
 
 // Move is one replica that is being added or removed.
 type Move struct {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"

@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/post"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // line keeps the order of the calls that one reference makes to one object.

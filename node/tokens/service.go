@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"github.com/ringfence/ringfence/node/vault"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // Timing and limits of join attempts.

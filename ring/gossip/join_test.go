@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func cluster(c byte) func(*Config) {

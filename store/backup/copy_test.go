@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/shard"
 )

@@ -5,7 +5,7 @@ package backup
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestMutantsOfKeys(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/backup/bucket/s3test"
 	"github.com/ringfence/ringfence/store/backup/internal/transfer"

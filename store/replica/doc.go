@@ -2,8 +2,8 @@
 // fence, and each node has one [Driver], which runs all of its groups.
 //
 //   - [group.Group] is the protocol of one replica: Raft, the fence and, while the replica leads,
-//     its token, batches and lease. It has no goroutine, lock or clock, so package node/sim can
-//     drive it in virtual time.
+//     its token, batches and lease. It has no goroutine, lock or clock, so package
+//     node/internal/sim can drive it in virtual time.
 //   - [Driver] has two workers. One steps all groups of the node. The other writes to disk, with
 //     one batch and one fsync for all groups. One connection to each other node carries the
 //     messages of all groups.

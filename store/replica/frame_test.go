@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"

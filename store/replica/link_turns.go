@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/turns"
 	"github.com/ringfence/ringfence/store/replica/internal/pace"
 	"github.com/ringfence/ringfence/store/shard"
 )

@@ -5,7 +5,7 @@ package replica
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // TestMutants: the model finds a key that reads as absent, if one rule of the filter is left out.

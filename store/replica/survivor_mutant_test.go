@@ -5,7 +5,7 @@ package replica
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestSurvivorMutants(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/shard"
 )

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica/group"
 	"github.com/ringfence/ringfence/store/replica/internal/catchup"

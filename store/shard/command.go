@@ -8,7 +8,7 @@ import (
 	"math/bits"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // CommandKind is the kind of an entry in a shard's log. New kinds get higher numbers.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // Holder identifies the process that acquired a shard.

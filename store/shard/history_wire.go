@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // ReplicaHistory is what one replica has recorded about its group.

@@ -2,7 +2,7 @@ package shard
 
 import (
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 // Rewind is the record under a RewindKey: its object is closed, and is being put back. It has all

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/transport/hedge"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 )
 
 // checksPerKeepAlive is how often the monitor checks each connection within Options.KeepAlive.

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/hedge"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // Pauses between rounds over the seeds, and between fetches of the ring.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
 )
 
 // TestRouterScripts runs testdata/router/*.txt. A line that starts with "> " is an event; the lines

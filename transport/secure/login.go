@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // lookPause is the minimum time between two checks for changed files.

@@ -15,8 +15,8 @@ const (
 	maxLag = 2000
 )
 
-// automatic is what a gateway reads of the attachment that actor/js keeps with a socket. Owners of
-// all releases write these fields, so the pair is right whichever of them has set it.
+// automatic is what a gateway reads of the attachment that actor/workers/js keeps with a socket.
+// Owners of all releases write these fields, so the pair is right whichever of them has set it.
 type automatic struct {
 	Hibernates bool  `msgpack:"h"`
 	Answered   int64 `msgpack:"t"`

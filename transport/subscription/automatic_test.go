@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor/codec"
 )
 
-// keptFields is an attachment of actor/js, with a field of a later release.
+// keptFields is an attachment of actor/workers/js, with a field of a later release.
 func keptFields() map[string]any {
 	return map[string]any{"h": true, "a": []byte{0, 255}, "later": "x",
 		"s": map[string]any{"a": true, "q": "ping", "r": "pong"}}

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // RefusedError is a peer's refusal in the handshake. The text is the peer's, and says what to do.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func TestCall(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestTenThousandMissingBodies: more requests than the port has connections announce bodies and

@@ -10,12 +10,12 @@ import (
 	"sync"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
+	"github.com/ringfence/ringfence/transport/web/edge"
 	"github.com/ringfence/ringfence/transport/web/handshake"
-	"github.com/ringfence/ringfence/transport/web/internal/edge"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
 

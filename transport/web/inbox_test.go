@@ -11,7 +11,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 

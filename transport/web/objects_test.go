@@ -12,7 +12,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // Porch is a class that accepts sockets. It answers with what it is told.

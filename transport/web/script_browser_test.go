@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/examples/browser"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/web"
 )
 

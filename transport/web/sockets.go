@@ -8,7 +8,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 // maxSockets is how many WebSockets a port holds. Each takes a file descriptor and some 10 KiB.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
 

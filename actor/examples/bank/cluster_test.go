@@ -20,8 +20,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 // With this variable, the test binary is a program with the bank's classes and all commands.

@@ -20,7 +20,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/examples/browser"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // TestAfter: two edits at the same time keep what both have put, in whatever order they come.

@@ -23,7 +23,7 @@ import (
 
 	"github.com/coder/websocket"
 
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 )
 
 func must[T any](v T, err error) T {

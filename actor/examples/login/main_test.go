@@ -20,7 +20,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/web"
 )
 

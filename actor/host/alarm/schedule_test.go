@@ -10,10 +10,10 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/slowtest"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/script"
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/script"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
+	"github.com/ringfence/ringfence/ring/util/turns"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestRulesOfTransactionsSeeMutants(t *testing.T) {

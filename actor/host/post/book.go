@@ -3,7 +3,7 @@ package post
 import (
 	"slices"
 
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

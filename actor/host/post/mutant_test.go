@@ -5,7 +5,7 @@ package post
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestModelSeesMutants(t *testing.T) {

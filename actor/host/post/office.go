@@ -9,8 +9,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/retry"
-	"github.com/ringfence/ringfence/ring/decode"
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/decode"
+	"github.com/ringfence/ringfence/ring/util/turns"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

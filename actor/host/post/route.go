@@ -5,7 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/turns"
 )
 
 // This file decides which line is next. Routes take turns, and within a route its senders do.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
 func TestDelays(t *testing.T) {

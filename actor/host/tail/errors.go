@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // This file reads, loads and saves the history of a Hub.

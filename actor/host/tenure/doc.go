@@ -1,6 +1,6 @@
 // Package tenure implements the mailbox and the output gate: it decides which event runs next on a
 // shard's objects, and when a reply may leave. It is pure: package actor/host carries out its
-// actions, and package node/sim does so in virtual time.
+// actions, and package node/internal/sim does so in virtual time.
 //
 // # The mailbox
 //

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // TestOracleSeesMutants checks the oracle itself: it must notice each way of weakening the gate.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -5,7 +5,7 @@ package work
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 func TestStoriesOfSchedulesSeeMutants(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"hash/fnv"
 
 	"github.com/ringfence/ringfence/actor/host/post"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

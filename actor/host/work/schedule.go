@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor/host/retry"
-	"github.com/ringfence/ringfence/ring/decode"
+	"github.com/ringfence/ringfence/ring/util/decode"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -1,6 +1,6 @@
 package resources
 
-import "github.com/ringfence/ringfence/ring/memory"
+import "github.com/ringfence/ringfence/ring/util/memory"
 
 // ReadMemoryLimits returns GOMEMLIMIT, and the memory of the container or else of the machine. A
 // limit that is not set or not known is math.MaxInt64.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 var (

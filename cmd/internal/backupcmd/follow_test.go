@@ -16,7 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/backuptest"

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/overdue"
 )

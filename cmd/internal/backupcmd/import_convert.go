@@ -9,10 +9,10 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/cmd/internal/convert"
-	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/convert"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/cmd/internal/convert"
-	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/convert"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // importSource is the input of an import.

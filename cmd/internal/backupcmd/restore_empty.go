@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/pods"
+	"github.com/ringfence/ringfence/cmd/internal/setupcmd/pods"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"

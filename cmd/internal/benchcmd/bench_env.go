@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // benchFlags are the flags of the workloads.

@@ -12,8 +12,8 @@ import (
 	"github.com/tailscale/hujson"
 	"golang.org/x/term"
 
-	"github.com/ringfence/ringfence/cmd/internal/dotenv"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/workers/dotenv"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/transport/saved"

@@ -15,13 +15,13 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/cmd/dev"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/devcmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // run builds and starts the program, and again after each change, until ctx ends.

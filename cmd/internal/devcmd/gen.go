@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/gen"
+	"github.com/ringfence/ringfence/cmd/internal/devcmd/gen"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

@@ -9,12 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/devcmd/scaffold"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
-	"github.com/ringfence/ringfence/cmd/internal/scaffold"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // NewInit returns the command init.

@@ -6,9 +6,9 @@ import (
 	"os"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/movedata"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedata"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // timeToStop lets a person act on a warning. A question would block scripts.

@@ -10,8 +10,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
-	"github.com/ringfence/ringfence/cmd/internal/oldhome"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/oldhome"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

@@ -8,9 +8,9 @@ import (
 	"errors"
 	"io"
 
-	"github.com/ringfence/ringfence/actor/stores/r2"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
-	"github.com/ringfence/ringfence/cmd/internal/oldhome"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/oldhome"
 )
 
 // keyRequests bounds the requests for one namespace. Each reads six values at a time.

@@ -9,9 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/oldhome"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/oldhome"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 const (

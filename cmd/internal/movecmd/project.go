@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
-	"github.com/ringfence/ringfence/cmd/internal/oldhome"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/oldhome"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 )
 
 // project has the stores of a Wrangler file.

@@ -7,10 +7,10 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
-	"github.com/ringfence/ringfence/cmd/internal/oldhome"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/oldhome"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // maxListed bounds the items in each list of --json. Standard error has all failures.

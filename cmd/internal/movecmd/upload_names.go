@@ -8,11 +8,11 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/foreign"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/convert"
-	"github.com/ringfence/ringfence/cmd/internal/movedata"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
+	"github.com/ringfence/ringfence/actor/workers/js/foreign"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/convert"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedata"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/cmd/internal/convert"
-	"github.com/ringfence/ringfence/cmd/internal/movedata"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/convert"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedata"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 )

@@ -10,11 +10,11 @@ import (
 	"os"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/foreign"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/movedata"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
+	"github.com/ringfence/ringfence/actor/workers/js/foreign"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedata"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 const pairsFile = "id-pairs.csv"

@@ -12,14 +12,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores"
-	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/actor/stores/r2"
-	"github.com/ringfence/ringfence/cmd/internal/movedata"
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
-	"github.com/ringfence/ringfence/cmd/internal/r2folder"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedata"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
 	"github.com/ringfence/ringfence/cmd/internal/storecmd"
+	"github.com/ringfence/ringfence/cmd/internal/workers/r2folder"
 )
 
 // The size of a batch of keys.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringfence/ringfence/cmd/internal/movedir"
+	"github.com/ringfence/ringfence/cmd/internal/movecmd/movedir"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/deploy"
 )

@@ -5,8 +5,8 @@ import (
 	"os"
 	"runtime/debug"
 
-	"github.com/ringfence/ringfence/cmd/internal/malloc"
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/malloc"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 // tuneCollector lets the heap grow, but not beyond its container. A process with Workers limits

@@ -3,7 +3,7 @@ package nodecmd
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 func TestGoLimitOfOperatorStaysWithoutWorkers(t *testing.T) {

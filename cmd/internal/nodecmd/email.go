@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/mail"
+	"github.com/ringfence/ringfence/actor/workers/email"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/ports"
 )

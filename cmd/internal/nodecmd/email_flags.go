@@ -15,9 +15,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor/js/email"
-	"github.com/ringfence/ringfence/cmd/internal/mail"
+	"github.com/ringfence/ringfence/actor/workers/email"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/transport/secure"

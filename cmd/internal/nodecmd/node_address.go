@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/address"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/address"
 	"github.com/ringfence/ringfence/node"
 )
 

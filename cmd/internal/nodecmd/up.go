@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

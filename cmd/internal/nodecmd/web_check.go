@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/acme"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/acme"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor/js/egress"
+	"github.com/ringfence/ringfence/actor/workers/egress"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

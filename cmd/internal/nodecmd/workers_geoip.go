@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/geoip"
+	"github.com/ringfence/ringfence/cmd/internal/workers/geoip"
 	"github.com/ringfence/ringfence/transport/web/location"
 )
 

@@ -5,10 +5,10 @@ import (
 	"log/slog"
 	"path/filepath"
 
-	"github.com/ringfence/ringfence/cmd/internal/hook"
-	"github.com/ringfence/ringfence/cmd/internal/preview"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/cmd/internal/workers/preview"
 	"github.com/ringfence/ringfence/node"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

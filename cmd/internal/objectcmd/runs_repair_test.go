@@ -14,7 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"

@@ -12,8 +12,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/admin/value"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // warnOfDropped names each flag and each entry of a list that the flags after -- take from the

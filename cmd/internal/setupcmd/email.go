@@ -4,9 +4,9 @@ import (
 	"os"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/mail"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/workers/mail"
 )
 
 // The node reads the relay's password from a copy that setup makes. The service sees neither the

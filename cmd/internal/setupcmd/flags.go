@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/acme"
-	"github.com/ringfence/ringfence/cmd/internal/address"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/acme"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/address"
 	"github.com/ringfence/ringfence/store/backup"
 )
 

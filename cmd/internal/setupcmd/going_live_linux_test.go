@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/acmetest"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/acmetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
 )
 
 const (

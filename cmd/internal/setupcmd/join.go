@@ -16,8 +16,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/transport/secure"

@@ -14,8 +14,8 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/cmd"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/node/ops"
 )

@@ -11,8 +11,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/address"
-	"github.com/ringfence/ringfence/transport/hedge"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/address"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 )
 
 const networkTime = 5 * time.Second // for one connection

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
-	"github.com/ringfence/ringfence/cmd/internal/pods"
+	"github.com/ringfence/ringfence/cmd/internal/setupcmd/pods"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/store"

@@ -15,11 +15,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/local"
-	"github.com/ringfence/ringfence/cmd/internal/pods"
+	"github.com/ringfence/ringfence/cmd/internal/setupcmd/pods"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

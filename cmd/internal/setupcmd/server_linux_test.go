@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 )
 
 // The stand-ins. systemctl runs the unit's command as its user, with its one capability.

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/local"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/store/backup"
 )
 

@@ -16,10 +16,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ringfence/ringfence/cmd/internal/address"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
+	"github.com/ringfence/ringfence/cmd/internal/nodecmd/address"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"

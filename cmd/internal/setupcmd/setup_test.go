@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/backup/bucket/s3test"

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
 )
 
 // The Worker logs each effect, so the journals of both sites count them.

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/acmetest"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
-	"github.com/ringfence/ringfence/cmd/internal/pagetest"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/acmetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // The step systemd of .ci/run sets these. Flags would not reach the run in its own namespace.

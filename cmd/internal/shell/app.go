@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/bench"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/transport/client"
 )
 

@@ -15,8 +15,8 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
-	"github.com/ringfence/ringfence/transport/freeport"
 )
 
 // TestSlowOwner asks for an object whose owner needs longer than the first attempt may take, as

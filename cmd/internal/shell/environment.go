@@ -4,7 +4,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/local"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 )
 
 // The environment variables that users set.

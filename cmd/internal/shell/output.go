@@ -7,7 +7,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // Plural returns a number with its noun, such as "2 nodes".

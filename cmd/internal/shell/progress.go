@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // Progress shows how far a long command has come. On a terminal it overwrites one line. Elsewhere

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/tracing"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // ReadTraceFlag returns the value of --trace, or nil if the flag is not set.

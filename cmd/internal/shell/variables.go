@@ -1,6 +1,6 @@
 package shell
 
-import "github.com/ringfence/ringfence/cmd/internal/local"
+import "github.com/ringfence/ringfence/cmd/internal/shell/local"
 
 // Variables describes each environment variable for the reference, in Markdown. A test in package
 // cmd fails if a command reads a variable that is missing here.

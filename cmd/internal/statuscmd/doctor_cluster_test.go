@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
-	"github.com/ringfence/ringfence/cmd/internal/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/nodetest"

@@ -5,7 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
 )
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/handover/build"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -14,9 +13,9 @@ func TestStatusShowsBuildsThatDiffer(t *testing.T) {
 	s := ops.Status{
 		Nodes: []ops.NodeStatus{{ID: "a", Build: "v1.0.0"}, {ID: "b", Build: "v1.1.0"}},
 		Differences: []ops.ClassDifference{
-			{Class: "Cart", Nodes: []build.NodeClass{{Node: "a", Lacks: []string{"Sum", "Total"}},
+			{Class: "Cart", Nodes: []ops.NodeClass{{Node: "a", Lacks: []string{"Sum", "Total"}},
 				{Node: "b", State: 1}}},
-			{Class: "Note", Nodes: []build.NodeClass{{Node: "a", Missing: true}, {Node: "b"}}},
+			{Class: "Note", Nodes: []ops.NodeClass{{Node: "a", Missing: true}, {Node: "b"}}},
 		},
 	}
 	var out strings.Builder

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // writeRecord writes an event on a line, and its error and logs below it.

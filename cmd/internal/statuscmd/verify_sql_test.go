@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/cmd/internal/sqlcheck"
+	"github.com/ringfence/ringfence/cmd/internal/statuscmd/sqlcheck"
 )
 
 func TestSQLReportPassesOnlyWhatWasChecked(t *testing.T) {

@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores/d1"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores/d1"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 func newD1ExportCommand(a *shell.App) *cobra.Command {

@@ -9,9 +9,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringfence/ringfence/actor/stores/d1"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/hook"
+	"github.com/ringfence/ringfence/actor/workers/stores/d1"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/transport/client"
 )
 

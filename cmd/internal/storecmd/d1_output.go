@@ -7,8 +7,8 @@ import (
 	"text/tabwriter"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores/d1"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/actor/workers/stores/d1"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // sqlResult is a result in the JSON of Wrangler.

@@ -18,15 +18,15 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores"
-	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/actor/stores/r2"
-	"github.com/ringfence/ringfence/cmd/internal/cli"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // bulkCluster has KV and R2, in virtual time.

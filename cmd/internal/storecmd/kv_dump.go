@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores/kv"
-	"github.com/ringfence/ringfence/cmd/internal/exportfile"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
+	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

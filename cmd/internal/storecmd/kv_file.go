@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"iter"
 
-	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/stores"
-	"github.com/ringfence/ringfence/actor/stores/kv"
+	"github.com/ringfence/ringfence/actor/workers/stores"
+	"github.com/ringfence/ringfence/actor/workers/stores/kv"
 )
 
 // kvReader reads a namespace: by calls, or from its records if the role may not call.

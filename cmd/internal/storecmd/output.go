@@ -7,8 +7,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 func printsToTerminal(a *shell.App) bool {

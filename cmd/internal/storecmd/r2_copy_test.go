@@ -19,9 +19,9 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores/r2"
-	"github.com/ringfence/ringfence/cmd/internal/r2folder"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
+	"github.com/ringfence/ringfence/cmd/internal/workers/r2folder"
 )
 
 func (c bulkCluster) openR2(name string) r2.Client {

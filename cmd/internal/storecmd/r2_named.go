@@ -11,8 +11,8 @@ import (
 	"os"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // namedFile is an item of the list that `wrangler r2 bulk put` reads.

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/stores/r2"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/stores/r2"
 )
 
 // r2Reader reads a bucket: with an r2.Client, or from its records if the role may not call.

@@ -7,8 +7,8 @@ import (
 	"io"
 	"os"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/system"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/cmd/internal/cli"
-	"github.com/ringfence/ringfence/cmd/internal/contexts"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
+	"github.com/ringfence/ringfence/cmd/internal/shell/contexts"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 )

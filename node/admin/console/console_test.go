@@ -21,8 +21,8 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
-	"github.com/ringfence/ringfence/node/slowtest"
-	"github.com/ringfence/ringfence/transport/freeport"
+	"github.com/ringfence/ringfence/ring/util/freeport"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // member is a node of the test's cluster.

@@ -1,4 +1,4 @@
-// A run of a flow, step by step. Package actor/flow/internal/journal describes the records.
+// A run of a flow, step by step. Package actor/internal/run/journal describes the records.
 import {ask} from './api.js'
 import {clock, date, h, plural, text, took, visible} from './dom.js'
 import {linkTo} from './failing.js'

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"github.com/ringfence/ringfence/node/admin/console"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // Package cmd/workers tests these pages with real Workers. Here a mock has what would take a day.

@@ -10,7 +10,7 @@
 //	{"$map":[[1,"a"],[2,"b"]]}        a map with other keys, or with keys that begin with $
 //	{"$wide":…}                       text, a list or a map whose length is written in four bytes
 //	{"$raw":"1AAB"}                   any other value, as msgpack in base64
-//	{"$js":[12,"a"]}                  only as input: a kind of actor/js/internal/value, and fields
+//	{"$js":[12,"a"]}                  only as input: a kind of js/internal/value, and fields
 //
 // Package actor uses a four-byte length as a marker, so it must survive the round trip.
 //

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // A dependent is a binding to the draft's Worker, in a running version of another Worker.

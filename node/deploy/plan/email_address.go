@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/actor/js/email/idn"
+	"github.com/ringfence/ringfence/actor/workers/email/idn"
 )
 
 const maxEmailAddressBytes = 254 // RFC 5321

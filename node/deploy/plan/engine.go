@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 )
 
 // suffixV8 is that of the entry of Names.Tags which lists a Worker's versions on V8, separated by

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor/js/program"
+	"github.com/ringfence/ringfence/actor/workers/program"
 )
 
 func TestWorkerKeepsTheEngineOfItsNewestDeployment(t *testing.T) {

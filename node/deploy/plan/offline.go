@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // A dry run asks no cluster. It computes its deployment on a table that begins empty, and refuses

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
-	"github.com/ringfence/ringfence/actor/js/program"
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // shopTable is a table in a cluster with a name.

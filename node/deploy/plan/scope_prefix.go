@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // An entry of Scope.Workers that ends in * stands for all Workers whose names begin with the rest.

@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // A BoundStore is a binding to a store, in a version of a Worker.

@@ -3,7 +3,7 @@ package plan
 import (
 	"testing"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 func TestAnEntryLeadsToTheStoreOfTheDeployedWorker(t *testing.T) {

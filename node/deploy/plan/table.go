@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
 // Limits of a table.

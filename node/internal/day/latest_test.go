@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/transport"
 )
 

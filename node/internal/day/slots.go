@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 const noVerdictAdvice = "or start it again when most members run: it then joins by itself, if it " +

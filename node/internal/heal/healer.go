@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"

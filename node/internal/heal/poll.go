@@ -10,9 +10,9 @@ import (
 	"github.com/ringfence/ringfence/node/internal/heal/verdict"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport"
-	"github.com/ringfence/ringfence/transport/hedge"
 )
 
 // Request asks a member for its sound replicas. Its body is a request, and its answer a response.

@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"

@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/host/work"
 	"github.com/ringfence/ringfence/node/internal/rewind/plan"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/node/internal/rewind/plan"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/shard"
 )
 

@@ -31,7 +31,7 @@ var neverLinked = map[string][]string{
 	"node/ops": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist"},
 	// Every program has the command line, and only some have SQL or Workers.
-	"cmd": {"github.com/ncruces/go-sqlite3", jsEngine, bundler, module + "/actor/stores"},
+	"cmd": {"github.com/ncruces/go-sqlite3", jsEngine, bundler, module + "/actor/workers/stores"},
 	"actor": {"github.com/cockroachdb/pebble", "go.etcd.io/raft",
 		"github.com/hashicorp/memberlist", module + "/store", module + "/node",
 		module + "/transport", module + "/ring"},
@@ -40,27 +40,71 @@ var neverLinked = map[string][]string{
 // pure are the packages that only decide: same input, same result. The simulation drives them in
 // virtual time, and every replica must come to the same decision. So they have no clock, lock,
 // goroutine or I/O.
-var pure = []string{"ring", "ring/decode", "store/audit", "store/shard", "store/replica/group",
-	"actor/host/alarm", "actor/host/list", "actor/host/tenure", "actor/host/quarantine",
-	"actor/js/email/idn",
-	"actor/js/internal/place", "actor/js/internal/session", "actor/js/compat", "actor/js/binding",
-	"actor/js/internal/mergesort", "actor/js/internal/datetext",
-	"actor/js/internal/pending", "actor/js/internal/order", "actor/js/internal/ids", "actor/js/egress",
-	"store/replica/pulse", "actor/host/internal/contents", "actor/host/limit",
-	"actor/host/internal/load", "store/replica/internal/pace", "store/replica/internal/catchup",
-	"store/replica/internal/outage", "store/backup/internal/current",
-	"actor/host/internal/batch", "actor/host/post", "actor/host/retry", "actor/host/work",
-	"actor/host/internal/ticket", "actor/host/stored", "node/admin/value", "node/handover/move",
-	"node/internal/progress", "node/internal/heal/verdict",
-	"actor/host/internal/claim", "actor/host/internal/scan", "node/admin/value/plain",
-	"actor/host/internal/blame", "actor/host/parts", "node/deploy/internal/fit",
-	"node/handover/build", "actor/host/internal/admission", "node/health", "node/deploy/plan",
-	"node/bootstrap/founding", "node/backup/moment", "actor/flow/internal/journal",
-	"actor/flow/internal/scheduler",
-	"actor/host/index", "transport/subscription", "node/internal/rewind/plan",
-	"ring/turns", "actor/internal/cpu/queue", "actor/internal/cause",
-	"actor/sqlite/internal/rewrite", "transport/web/internal/coding",
-	"actor/js/internal/cache/rules", "cmd/internal/mail/bounce", "cmd/internal/mail/transfer"}
+var pure = []string{
+	"actor/host/alarm",
+	"actor/host/index",
+	"actor/host/internal/admission",
+	"actor/host/internal/batch",
+	"actor/host/internal/blame",
+	"actor/host/internal/claim",
+	"actor/host/internal/contents",
+	"actor/host/internal/load",
+	"actor/host/internal/scan",
+	"actor/host/internal/ticket",
+	"actor/host/limit",
+	"actor/host/list",
+	"actor/host/parts",
+	"actor/host/post",
+	"actor/host/quarantine",
+	"actor/host/retry",
+	"actor/host/stored",
+	"actor/host/tenure",
+	"actor/host/work",
+	"actor/internal/cause",
+	"actor/internal/cpu/queue",
+	"actor/internal/run/journal",
+	"actor/sqlite/internal/rewrite",
+	"actor/workers/binding",
+	"actor/workers/compat",
+	"actor/workers/egress",
+	"actor/workers/email/idn",
+	"actor/workers/js/internal/cache/rules",
+	"actor/workers/js/internal/datetext",
+	"actor/workers/js/internal/ids",
+	"actor/workers/js/internal/mergesort",
+	"actor/workers/js/internal/order",
+	"actor/workers/js/internal/pending",
+	"actor/workers/js/internal/place",
+	"actor/workers/js/internal/session",
+	"actor/workers/serve/internal/coding",
+	"actor/workers/workflow/internal/scheduler",
+	"cmd/internal/workers/mail/bounce",
+	"cmd/internal/workers/mail/transfer",
+	"node/admin/value",
+	"node/admin/value/plain",
+	"node/deploy/internal/fit",
+	"node/deploy/plan",
+	"node/health",
+	"node/internal/backup/moment",
+	"node/internal/bootstrap/founding",
+	"node/internal/handover/build",
+	"node/internal/handover/move",
+	"node/internal/heal/verdict",
+	"node/internal/progress",
+	"node/internal/rewind/plan",
+	"ring",
+	"ring/util/decode",
+	"ring/util/turns",
+	"store/audit",
+	"store/backup/internal/current",
+	"store/replica/group",
+	"store/replica/internal/catchup",
+	"store/replica/internal/outage",
+	"store/replica/internal/pace",
+	"store/replica/pulse",
+	"store/shard",
+	"transport/subscription",
+}
 
 // impure are the imports that no pure package has.
 var impure = []string{"context", "io/fs", "log", "log/slog", "math/rand", "math/rand/v2", "net",
@@ -162,6 +206,26 @@ func TestApplicationsLinkNoDatabase(t *testing.T) {
 					t.Errorf("package %s links %s", pkg, dep)
 				}
 			}
+		}
+	}
+}
+
+func TestTransportLinksNoEngine(t *testing.T) {
+	t.Parallel()
+	list := exec.Command("go", "list", "-deps", "./transport/...")
+	list.Dir = root(t)
+	out, err := list.Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	deps := strings.Fields(string(out))
+	if !slices.Contains(deps, module+"/transport/web") {
+		t.Fatalf("go list -deps does not list the transport: %v", deps)
+	}
+	for _, dep := range deps {
+		if strings.HasPrefix(dep, jsEngine) || strings.HasPrefix(dep, module+"/actor/workers") {
+			t.Errorf("the transport links %s", dep)
 		}
 	}
 }

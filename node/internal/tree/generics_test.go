@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // The compiler builds a generic type again in each package that can reach it: see store/handles.go.
@@ -43,11 +43,12 @@ func TestGenericTypesStayInThePackagesThatUseThem(t *testing.T) {
 	slices.Sort(withPebble)
 	slices.Sort(withHost)
 
-	want := []string{"cmd/internal/mirror", "store", "store/backup"}
+	want := []string{"cmd/internal/backupcmd/mirror", "store", "store/backup"}
 	if !slices.Equal(withPebble, want) {
 		t.Errorf("%v compile Pebble's generic types, want %v", withPebble, want)
 	}
-	runNodes := []string{"cmd/internal/nodecmd", "cmd/internal/preview", "cmd/internal/setupcmd"}
+	runNodes := []string{"cmd/internal/nodecmd", "cmd/internal/setupcmd",
+		"cmd/internal/workers/preview"}
 	if !slices.Equal(withHost, runNodes) {
 		t.Errorf("the commands %v compile the host's generic types, want %v", withHost, runNodes)
 	}

@@ -15,24 +15,25 @@ var layers = []struct {
 }{
 	{"the ring is the lowest layer",
 		"ring/...", "ring/..."},
+	{"the utilities know nothing of the product",
+		"ring/util/...", "ring/util/..."},
 	{"the transport knows neither storage nor the host",
-		"transport/... -transport/web/worker",
-		"transport/... ring ring/sleep ring/turns actor actor/codec/... actor/host/index " +
-			"actor/tracing ring/memory"},
+		"transport/...",
+		"transport/... ring ring/util/... actor actor/codec/... actor/host/index actor/tracing"},
 	{"storage knows no classes, and opens no connection to a node",
-		"store/...", "store/... ring ring/decode ring/memory ring/sleep ring/turns transport " +
-			"transport/saved"},
+		"store/...", "store/... ring ring/util/... transport transport/saved"},
 	{"objects see only the interface of a shard, and no node",
-		"actor/... transport/web/worker -actor/examples/...",
-		"actor/... ring ring/decode ring/memory ring/sleep ring/turns store/shard transport " +
-			"transport/subscription transport/web/..."},
-	{"the host knows no SQL, JavaScript, flows or stores",
-		"actor/host/...", "... -actor/sqlite/... -actor/js/... -actor/flow/... -actor/stores/..."},
+		"actor/... -actor/examples/...",
+		"actor/... ring ring/util/... store/shard transport transport/subscription " +
+			"transport/web/..."},
+	{"the host knows no SQL, flows or Workers",
+		"actor/host/...",
+		"... -actor/sqlite/... -actor/flow/... -actor/internal/run/... -actor/workers/..."},
 	{"features reach the host only through package actor",
-		"actor/sqlite/... actor/js/... actor/flow/... actor/stock actor/stores/...",
+		"actor/sqlite/... actor/flow/... actor/internal/run/... actor/stock actor/workers/...",
 		"... -actor/host -store/..."},
 	{"a node knows no commands, and links no feature that a program may leave out",
-		"node/...", "... -cmd/... -bench/... -actor/sqlite -actor/js -actor/flow"},
+		"node/...", "... -cmd/... -bench/... -actor/sqlite -actor/workers/js -actor/flow"},
 	{"commands and benchmarks reach the host and the replicas only through a node",
 		"cmd/... bench/...", "... -actor/host -store/replica/..."},
 	{"the shell and the other helpers know no command",
@@ -102,7 +103,7 @@ func findBrokenRule(pkg, imp string) string {
 		return "a new top-level folder needs a rule in layers"
 	}
 	if slices.Contains(pure, pkg) && !slices.Contains(pure, imp) &&
-		!packageSet("actor actor/codec/... actor/internal/... actor/js/program transport "+
+		!packageSet("actor actor/codec/... actor/internal/... actor/workers/program transport "+
 			"actor/flow/runs node/ops").contains(imp) {
 		return "a pure package imports only pure packages, and those that declare shared types"
 	}
@@ -128,7 +129,7 @@ func TestLayersForbidImports(t *testing.T) {
 		"store/new":              "actor",
 		"actor/new":              "store/replica",
 		"actor/host/new":         "actor/sqlite/pagefile",
-		"actor/js":               "actor/host",
+		"actor/workers/js":       "actor/host",
 		"node/new":               "cmd",
 		"cmd/new":                "store/replica",
 		"actor/examples/new":     "node/ops",

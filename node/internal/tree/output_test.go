@@ -39,7 +39,7 @@ var keptTexts = regexp.MustCompile(`(?i)` + strings.Join([]string{
 }, "|"))
 
 // notOutput are the folders whose strings only contributors see.
-var notOutput = regexp.MustCompile(`^(node/sim|cmd/nemesis|cmd/internal/clustertest/drill)(/|$)`)
+var notOutput = regexp.MustCompile(`^(node/internal/sim|cmd/internal/e2e/(nemesis|drill))(/|$)`)
 
 // TestOutputUsesTheManualsTerms: users look up in the manual what a command has printed.
 func TestOutputUsesTheManualsTerms(t *testing.T) {
@@ -59,7 +59,8 @@ func TestOutputUsesTheManualsTerms(t *testing.T) {
 			}
 		}
 	}
-	for _, dir := range []string{"node/admin/console", "actor/js/runtime", "actor/js/runtime/*"} {
+	for _, dir := range []string{"node/admin/console", "actor/workers/js/runtime",
+		"actor/workers/js/runtime/*"} {
 		files, _ := filepath.Glob(filepath.Join(top, dir, "*.js"))
 		if len(files) == 0 {
 			t.Errorf("%s has no scripts", dir)

@@ -113,7 +113,7 @@ func TestPageCode(t *testing.T) {
 		{"actor/docs/flows.md", "actor/docs", 1},
 		{"actor/docs/messages.md", "actor/docs", 3},
 		{"actor/docs/schedules.md", "actor/docs", 1},
-		{"actor/docs/dev.md", "cmd/gen/internal/billing", 1},
+		{"actor/docs/dev.md", "cmd/internal/devcmd/gen/internal/billing", 1},
 		{"actor/docs/find.md", "actor/docs", 2},
 		{"transport/web/README.md", "actor/docs", 1},
 		{"actor/sqlite/README.md", "actor/sqlite", 1},

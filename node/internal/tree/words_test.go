@@ -8,7 +8,7 @@ import (
 
 var (
 	contributorsPage = regexp.MustCompile(
-		`^(node|store|ring|actor/host|actor/js|dist)/|CONTRIBUTING|node_modules`)
+		`^(node|store|ring|actor/host|actor/workers/js|dist)/|CONTRIBUTING|node_modules`)
 	// Code, output and link targets keep the program's own words.
 	notProse = regexp.MustCompile("(?ms)```.*?```|^    [^\n]*|`[^`]*`|\"[^\"\n]*\"|\\]\\([^)]*\\)" +
 		`|<!--.*?-->`)

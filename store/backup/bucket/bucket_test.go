@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node/slowtest"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 func mustOpen(t *testing.T, url string) Bucket {

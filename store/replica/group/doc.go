@@ -1,6 +1,6 @@
 // Package group is the protocol of one replica: Raft, the fence, and, while the replica leads, the
 // token, the lease and the changes of voters. See [Group]. The package is pure: package
-// store/replica drives a node's groups, and package node/sim drives them in virtual time.
+// store/replica drives a node's groups, and package node/internal/sim drives them in virtual time.
 //
 // # The lease
 //

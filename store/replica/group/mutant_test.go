@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/ringfence/ringfence/node/sim/mutants"
+	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
 // TestScriptedMutants: the simulation rarely meets these cases, so these tests must catch the

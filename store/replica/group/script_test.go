@@ -13,7 +13,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/script"
+	"github.com/ringfence/ringfence/ring/util/script"
 )
 
 // TestScripts plays testdata/*.txt. Each script begins with replicas 1, 2 and 3, all voters. A tick

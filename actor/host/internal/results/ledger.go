@@ -1,7 +1,7 @@
 package results
 
 import (
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/transport"
 )
 

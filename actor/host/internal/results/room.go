@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/turns"
 )
 
 // lapseTime ends a reservation whose code blocks without telling the host. That code may be waiting

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/ringfence/ringfence/ring/memory"
+	"github.com/ringfence/ringfence/ring/util/memory"
 )
 
 const mib = 1 << 20

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/list"
-	"github.com/ringfence/ringfence/ring/turns"
+	"github.com/ringfence/ringfence/ring/util/turns"
 )
 
 // Source says who waits for an event.

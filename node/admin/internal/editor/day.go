@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/internal/day"
 )
 

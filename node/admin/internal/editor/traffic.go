@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/js/traffic"
+	"github.com/ringfence/ringfence/actor/workers/traffic"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
 // Tails reads the records of the nodes.

@@ -14,7 +14,7 @@ import (
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/ring/sleep"
+	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/audit"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/node/control"
+	"github.com/ringfence/ringfence/node/internal/peers"
 	"github.com/ringfence/ringfence/node/ops"
-	"github.com/ringfence/ringfence/node/peers"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/audit"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor/js/binding"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 

@@ -1,6 +1,0 @@
-// Package value converts between msgpack, JSON, and the trees that runtime/values.js makes of
-// JavaScript values. actor/js/README.md has the format, which is stored and so must never change.
-//
-// A tree is nil, a bool, a float64, a string, or a []any whose first element is its kind. A whole
-// tree may also be its msgpack, as a []byte.
-package value
