@@ -150,3 +150,25 @@ func TestReadingGuide(t *testing.T) {
 		}
 	}
 }
+
+// The map is useful only while it fits on one screen, and names folders that exist.
+func TestPackageMap(t *testing.T) {
+	pages, _ := readPages(t)
+	_, table, _ := strings.Cut(pages["node/README.md"], "<!-- test: package map -->")
+	table, _, _ = strings.Cut(table, "<!-- end -->")
+	rows := regexp.MustCompile("(?m)^\\| (`[^|]+)\\|").FindAllStringSubmatch(table, -1)
+	if len(rows) == 0 || len(rows) > 36 {
+		t.Fatalf("the package map has %d rows, want 1 to 36", len(rows))
+	}
+
+	folders := regexp.MustCompile("`([^`{]+)(?:\\{(.+?)\\})?`")
+	for _, row := range rows {
+		for _, m := range folders.FindAllStringSubmatch(row[1], -1) {
+			for name := range strings.SplitSeq(m[2], ",") {
+				if _, err := os.Stat(filepath.Join(root(t), m[1], name)); err != nil {
+					t.Errorf("the package map names a missing folder: %v", err)
+				}
+			}
+		}
+	}
+}
