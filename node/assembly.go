@@ -222,7 +222,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	if n.admin, err = n.newAdmin(classes); err != nil {
 		return err
 	}
-	n.workers.SetObjects(n.admin)
+	n.workers.SetObjects(n.admin.Objects())
 	n.workers.SetTail(n.Tail())
 	n.workers.SetRunGuard(n.cfg.RunGuard)
 	n.loadErrors()

@@ -54,7 +54,7 @@ func (n *Node) openOperators() (err error) {
 		return err
 	}
 	hasData := func(ctx context.Context, id actor.ID) (bool, error) {
-		return n.admin.HasData(ctx, id) // which does not exist yet
+		return n.admin.Objects().HasData(ctx, id) // which does not exist yet
 	}
 	n.operators = operators{&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable,
 		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log, n.Uploads()}

@@ -25,7 +25,7 @@ func (n *Node) newRewinds() *rewind.Service {
 		Jobs:           vault.NewClient(n.vault, vault.Rewinds),
 		Shards:         func() int { return n.known.Ring().Shards() },
 		AtOwner: func(ctx context.Context, q *rewind.ShardRequest) (rewind.ShardResponse, error) {
-			return n.admin.AtRewindOwner(ctx, q)
+			return n.admin.Objects().AtRewindOwner(ctx, q)
 		},
 	}
 	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk

@@ -12,7 +12,7 @@ import (
 type forVault struct{ *Node }
 
 func (v forVault) AtOwner(ctx context.Context, body []byte) ([]byte, error) {
-	return v.admin.AtVaultOwner(ctx, body)
+	return v.admin.Objects().AtVaultOwner(ctx, body)
 }
 
 func (v forVault) Stored(s ring.ShardID) (shard.Reader, shard.Token, bool) {

@@ -94,7 +94,7 @@ func (w forWorkers) Ask(ctx context.Context, id ring.NodeID, name string,
 }
 
 func (w forWorkers) AtOwner(ctx context.Context, body []byte) ([]byte, error) {
-	return w.admin.AtWorkersOwner(ctx, body)
+	return w.admin.Objects().AtWorkersOwner(ctx, body)
 }
 
 func (w forWorkers) Stored(s ring.ShardID) (shard.Reader, shard.Token, bool) {

@@ -3,7 +3,6 @@ package admin
 import (
 	"context"
 	"crypto/tls"
-	"errors"
 	"log/slog"
 	"maps"
 	"sync"
@@ -13,8 +12,10 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/stored"
-	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
+	"github.com/ringfence/ringfence/node/admin/internal/objects"
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/health"
@@ -39,14 +40,14 @@ import (
 
 // Names of the requests that an Admin answers.
 const (
-	requestStatus   = "status"
-	requestSelf     = "self"
-	requestWhere    = "where"
-	requestOwner    = "owner"
-	requestArgument = "argument"
+	requestStatus = "status"
+	requestSelf   = "self"
+	requestWhere  = "where"
+	requestOwner  = "owner"
+	requestHealth = "health"
 )
 
-var errForming = errors.New("the cluster is forming: this node has no ring yet")
+var encodeJSON, decodeJSON = jsonbody.Encode, jsonbody.Decode
 
 // Groups are the Raft groups of this node.
 type Groups interface {
@@ -59,24 +60,9 @@ type Groups interface {
 
 // Host runs the objects of this node.
 type Host interface {
+	objects.Host
 	Quarantined() []host.Quarantined
 	Metrics() host.Metrics
-	HasClass(string) bool
-	Tail() *tail.Hub
-	// Access to the objects of shards that this node owns.
-	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
-	Look(ring.ShardID, actor.ID) (active bool, running []string)
-	OpenSockets(ring.ShardID, actor.ID) int
-	Evict(ring.ShardID, actor.ID) bool
-	Authorize(context.Context, actor.Access) *actor.Error
-	Store(context.Context, ring.ShardID, actor.ID, *host.Content) *actor.Error
-	Delete(context.Context, ring.ShardID, actor.ID) *actor.Error
-}
-
-// Changes makes operators' changes to the objects of shards that this node owns.
-type Changes interface {
-	Ticket(s ring.ShardID, id actor.ID, life time.Duration) (host.Ticket, *actor.Error)
-	Change(context.Context, ring.ShardID, actor.ID, *host.Change) (host.Outcome, *actor.Error)
 }
 
 // DataDir is the data directory.
@@ -89,10 +75,8 @@ type DataDir interface {
 
 // Peers are the other nodes.
 type Peers interface {
-	Ask(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
-	AskOften(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error)
-	Address(ring.NodeID) string // "" if it is not known
-	SnapshotBytes() uint64      // total sent
+	objects.Peers
+	SnapshotBytes() uint64 // total sent
 }
 
 // Config connects an Admin to its node. The functions may be called at any time, also before the
@@ -117,11 +101,11 @@ type Config struct {
 	Files       func() ops.Files // may be nil
 	IsRebuilt   bool             // the node has begun without any of its replicas
 	Host        Host
-	Changes     Changes
-	Rewinds     Rewinds
+	Changes     objects.Changes
+	Rewinds     objects.Rewinds
 	Work        Work
 	Workers     Workers         // nil: the requests about deployments are refused
-	Vault       Vault           // may be nil
+	Vault       objects.Vault   // may be nil
 	Tokens      httpport.Tokens // may be nil
 	Guard       *scope.Guard    // may be nil if there are no Tokens
 	ChangeLog   *changes.Log    // may be nil
@@ -196,18 +180,14 @@ type Config struct {
 
 // Admin serves operators' requests on one node. Its methods are safe for concurrent use.
 type Admin struct {
-	cfg        Config
-	log        *slog.Logger
-	describe   func() classes // describes the classes; computed on first use
-	reading    chan struct{}  // semaphore: one "tables" request at a time
-	querying   chan struct{}  // semaphore: one "sql" request at a time
-	operations map[string]*operation
-	views      views
-	catchUp    catchUp
-	layout     atomic.Pointer[layout]
-	began      time.Time
-	surveys    surveys[*health.Facts]
-	reached    sync.Map // when each member last answered a ping: ring.NodeID → time.Time
+	cfg     Config
+	log     *slog.Logger
+	objects *objects.Service
+	catchUp catchUp
+	layout  atomic.Pointer[layout]
+	began   time.Time
+	surveys surveys[*health.Facts]
+	reached sync.Map // when each member last answered a ping: ring.NodeID → time.Time
 
 	owners      ownerWatch
 	unreachable atomic.Pointer[[]ring.NodeID] // see watchMembers
@@ -217,13 +197,45 @@ type Admin struct {
 func New(cfg Config) *Admin {
 	t := cfg.Host.Tail()
 	t.Node, t.Build = cfg.Node.String(), cfg.Version
-	a := &Admin{cfg: cfg, log: cfg.Logger, reading: make(chan struct{}, 1), began: time.Now(),
-		querying: make(chan struct{}, 1)}
-	a.describe = sync.OnceValue(a.describeClasses)
-	a.operations = a.allOperations()
+
+	a := &Admin{cfg: cfg, log: cfg.Logger, began: time.Now()}
+	a.objects = objects.New(objects.Config{
+		Node:      cfg.Node,
+		Version:   cfg.Version,
+		Encrypted: cfg.Expires != nil,
+		Classes:   cfg.Classes,
+		Described: cfg.Described,
+		Stock:     cfg.Stock,
+		Logger:    cfg.Logger,
+
+		Host:      cfg.Host,
+		Changes:   cfg.Changes,
+		Rewinds:   cfg.Rewinds,
+		Work:      cfg.Work,
+		Workers:   cfg.Workers,
+		Vault:     cfg.Vault,
+		Guard:     cfg.Guard,
+		ChangeLog: cfg.ChangeLog,
+
+		Copy:         cfg.Copy,
+		Holds:        func(s ring.ShardID) (objects.Holds, *actor.Error) { return cfg.Holds(s) },
+		NoteExport:   cfg.NoteExport,
+		FailedAlarms: cfg.FailedAlarms,
+
+		Client:        cfg.Client,
+		Ring:          cfg.Ring,
+		View:          cfg.View,
+		Peers:         func() objects.Peers { return cfg.Peers() },
+		Owner:         func(s ring.ShardID) ring.NodeID { return ring.NodeID(a.owner(s).Node) },
+		ClockIsFar:    cfg.ClockIsFar,
+		CheckUpgraded: cfg.CheckUpgraded,
+	})
 	a.catchUp.done = make(chan struct{})
 	return a
 }
+
+// Objects returns the operations on objects, which the node's own services use too.
+func (a *Admin) Objects() *objects.Service { return a.objects }
 
 // Watch finds out whom this node reaches, for the probes and the status, until ctx ends.
 func (a *Admin) Watch(ctx context.Context) {
@@ -235,32 +247,21 @@ func (a *Admin) Watch(ctx context.Context) {
 
 // Requests returns the handlers for requests of operators and of other nodes, by name.
 func (a *Admin) Requests() map[string]func(context.Context, []byte) ([]byte, error) {
-	all := map[string]func(context.Context, []byte) ([]byte, error){}
-	for name, o := range a.operations {
-		all[name] = func(ctx context.Context, body []byte) ([]byte, error) {
-			return a.answer(ctx, o, body)
-		}
-	}
-	// The status is JSON only over HTTP: as a named request it is msgpack.
-	maps.Copy(all, map[string]func(context.Context, []byte) ([]byte, error){
-		requestStatus:   a.answerStatus,
-		requestSelf:     a.answerSelf,
-		requestRelay:    a.answerRelay,
-		requestWhere:    a.answerWhere,
-		requestOwner:    a.answerOwner,
-		requestArgument: a.answerArgument,
-		requestApplied:  a.answerApplied,
-		build.Request:   a.answerBuild,
+	all := a.objects.Requests()
+	maps.Copy(all, map[string]request.Handler{
+		requestStatus:  a.answerStatus, // msgpack; it is JSON only over HTTP
+		requestCheckup: a.answerCheckup,
+		requestHealth:  a.answerHealth,
+		requestSelf:    a.answerSelf,
+		requestRelay:   a.answerRelay,
+		requestWhere:   a.answerWhere,
+		requestOwner:   a.answerOwner,
+		requestApplied: a.answerApplied,
+		build.Request:  a.answerBuild,
 
 		ports.Request:           answerPorts,
 		transport.RequestOwners: a.answerOwners,
 		verify.RequestHistory:   a.answerHistory,
-		requestHere:             a.answerHere,
-		requestObjectsHere:      a.answerObjectsHere,
-		requestSummariesHere:    a.answerSummariesHere,
-		requestFailingHere:      a.answerFailingHere,
-		requestErrorsHere:       a.answerErrorsHere,
-		ops.RequestTailAdd:      a.answerTailAdd,
 	})
 	return all
 }

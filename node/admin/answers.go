@@ -12,6 +12,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/node/admin/internal/verify"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
@@ -72,7 +73,7 @@ func (a *Admin) self(ctx context.Context) selfStatus {
 	}
 	owned := a.Owned()
 	s.Owned, s.Quarantined = len(owned), a.quarantined()
-	s.Held = sumHolds(&a.cfg, owned)
+	s.Held = a.objects.SumHolds(owned)
 	s.Groups = leads(ctx, r, groups, owned, s.Zone != "")
 	if s.Groups.System {
 		s.Unreachable = a.listUnreachable()
@@ -126,7 +127,7 @@ func (a *Admin) answerStatusJSON(ctx context.Context, _ []byte) ([]byte, error) 
 func (a *Admin) status(ctx context.Context) (*ops.Status, error) {
 	r := a.cfg.Ring()
 	if r == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	members := r.Members()
 	inView := make(map[ring.NodeID]bool)
@@ -214,7 +215,7 @@ func (a *Admin) answerOwners(_ context.Context, body []byte) ([]byte, error) {
 	}
 	owners := make([]transport.Owner, len(shards))
 	for i, s := range shards {
-		if err := checkShard(a.cfg.Ring(), int(s)); err != nil {
+		if err := request.CheckShard(a.cfg.Ring(), int(s)); err != nil {
 			return nil, err
 		}
 		owners[i] = a.owner(s)
@@ -252,7 +253,7 @@ func (a *Admin) answerWhere(ctx context.Context, body []byte) ([]byte, error) {
 	}
 	r := a.cfg.Ring()
 	if r == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	s := r.ShardOf(q.Class, q.Key)
 	w := ops.Where{Object: object.String(), Shard: uint32(s), Epoch: uint64(r.Epoch())}
@@ -294,7 +295,7 @@ func (a *Admin) ownerFrom(ctx context.Context, id ring.NodeID,
 func (a *Admin) answerHistory(ctx context.Context, body []byte) ([]byte, error) {
 	groups := a.cfg.Groups()
 	if groups == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	replicas, err := a.cfg.Data.Replicas()
 	if err != nil {

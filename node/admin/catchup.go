@@ -8,6 +8,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -163,7 +164,7 @@ func (a *Admin) askApplied(ctx context.Context, id ring.NodeID, groups []ring.Gr
 
 func (a *Admin) answerApplied(ctx context.Context, _ []byte) ([]byte, error) {
 	if a.cfg.Groups() == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	all, err := a.cfg.Applied(ctx)
 	if err != nil {

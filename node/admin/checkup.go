@@ -8,8 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/redact"
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/store/replica/pulse"
 	"github.com/ringfence/ringfence/transport"
@@ -27,7 +28,7 @@ const (
 
 func (a *Admin) answerCheckup(ctx context.Context, body []byte) ([]byte, error) {
 	if a.members() == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	var q struct {
 		Often bool `json:"often"` // the sender is a node that surveys the cluster
@@ -51,8 +52,6 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 
 	out = ops.Checkup{
 		Hot:          hot(a.cfg.Host.Tail().Kept(time.Now().Add(-hotTime))),
-		AwaitsImport: a.awaitsImport(),
-		Closed:       a.closedObjects(),
 		Certificates: certificates(a.cfg.Certificates).judged(),
 		Backup:       a.backup(),
 		BackupEnded:  a.endedBackup(),
@@ -60,7 +59,7 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 		Insecure:     a.cfg.Insecure,
 		Workers:      a.workersStatus(),
 		Slow:         listSlowNodes(a.cfg.Groups()),
-		ClockIsFar:   a.clockIsFar(),
+		ClockIsFar:   a.cfg.ClockIsFar != nil && a.cfg.ClockIsFar(),
 		ClockIsWrong: readOwnState(a.cfg.Groups())&pulse.WrongClock != 0,
 		CutOff:       readOwnState(a.cfg.Groups())&pulse.CutOff != 0,
 		Usage:        a.readUsage(),
@@ -84,9 +83,8 @@ func (a *Admin) checkup(ctx context.Context, trust time.Duration) (out ops.Check
 	if a.cfg.OtherClusters != nil {
 		out.OtherClusters, out.Restored = a.cfg.OtherClusters(), a.cfg.Restored
 	}
-	a.checkWork(&out)
 	out.DueWork = a.dueWork(ctx)
-	a.checkFailedAlarms(&out)
+	a.objects.AddToCheckup(&out, a.Owned())
 	out.Outcomes = a.outcomes()
 	a.checkReplicas(ctx, &out)
 	out.Synced = a.listSyncedMethods()
@@ -124,18 +122,6 @@ func (a *Admin) unreached(ctx context.Context, trust time.Duration) []string {
 	return out
 }
 
-// awaitsImport returns an object of this node that waits for the end of an import, or "".
-func (a *Admin) awaitsImport() string {
-	for _, s := range a.Owned() {
-		if r, _, ok := a.cfg.Host.Stored(s); ok {
-			if id, err := stored.AwaitingImport(r); err == nil && !id.IsZero() {
-				return id.String()
-			}
-		}
-	}
-	return ""
-}
-
 // hot returns up to ten hot objects, ordered by refused calls, highest first. Events that the
 // host retries are no refused calls: a slow method refuses the repetitions of its own message.
 func hot(records []*tail.Record) []ops.Hot {
@@ -155,4 +141,10 @@ func hot(records []*tail.Record) []ops.Hot {
 		return cmp.Or(cmp.Compare(b.Refused, a.Refused), cmp.Compare(a.Object, b.Object))
 	})
 	return out[:min(len(out), 10)]
+}
+
+// hideSecrets returns this node's part of a report without the secrets of Workers. So what others
+// derive from the parts, such as doctor's findings, contains none either.
+func hideSecrets[T any](a *Admin, report T) T {
+	return redact.Value(a.cfg.Host.Tail().Secrets, "", report)
 }

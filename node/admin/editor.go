@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/editor"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -50,7 +51,7 @@ func (a *Admin) editorOperations() []editorOperation {
 		Worker string `json:"worker"`
 	}) (*editor.Visits, error) {
 		// They show what a tail shows, and count as one.
-		if err := a.admitTail(ctx, []string{q.Worker}); err != nil {
+		if err := a.objects.AdmitTail(ctx, []string{q.Worker}); err != nil {
 			return nil, err
 		}
 		if !a.cfg.Guard.FindScope(ctx).Has(q.Worker) { // a deployer may tail its classes too
@@ -105,7 +106,7 @@ func (a *Admin) editorOverHTTP(o editorOperation) httpport.Operation {
 		case a.cfg.Workers == nil:
 			return nil, errors.New("this node stores no deployments")
 		case a.cfg.Ring() == nil:
-			return nil, transport.Refuse(transport.CodeBusy, "%v", errForming)
+			return nil, transport.Refuse(transport.CodeBusy, "%v", request.ErrForming)
 		}
 		return o.answer(ctx, body)
 	}

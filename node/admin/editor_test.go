@@ -4,12 +4,13 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/admin/internal/objects"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
 func TestEditorChecksItsCaller(t *testing.T) {
-	a := &Admin{}
+	a := &Admin{objects: objects.New(objects.Config{})}
 	for _, o := range a.editorOperations() {
 		served := a.editorOverHTTP(o)
 		forReaders := o.name == "worker-list" || o.name == "worker-traffic" ||
@@ -25,7 +26,7 @@ func TestEditorChecksItsCaller(t *testing.T) {
 			}
 		}
 		// Named requests come from readers too, and would pass the check above without a role.
-		if a.allOperations()[o.name] != nil {
+		if a.Requests()[o.name] != nil {
 			t.Errorf("%s is a named request", o.name)
 		}
 	}

@@ -2,15 +2,14 @@ package admin
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"net"
 	"net/http"
 
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/transport"
 )
 
 // ServeHTTP serves [Admin.Handler] on ln until ctx ends; then it closes ln. With a nil ln it does
@@ -37,22 +36,19 @@ func (a *Admin) PublicHandler() http.Handler {
 
 // port returns all that the HTTP port may use of this node.
 func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
-	served := map[string]httpport.Operation{
-		callAs:   a.overHTTP(&operation{name: callAs, changes: true, answer: a.answerCallAs}),
-		listRuns: a.overHTTP(&operation{name: listRuns, answer: a.answerRuns}),
-
-		listServers:  a.overHTTP(&operation{name: listServers, answer: a.answerServers}),
-		plainStorage: a.overHTTP(&operation{name: plainStorage, answer: a.answerPlainStorage}),
+	served := a.objects.HTTPOperations()
+	report := func(name string, right access.Right, h request.Handler) {
+		served[name] = httpport.Operation{Answer: request.OverHTTP(name, right, h)}
 	}
+	report(requestStatus, access.Request(requestStatus), a.answerStatusJSON)
+	report(requestCheckup, access.Request(requestCheckup), a.answerCheckup)
+	report(requestHealth, access.Request(requestHealth), a.answerHealth)
+	report(listServers, access.See, a.answerServers)
 	maps.Copy(served, a.tokenOperations())
-	for name, o := range a.operations {
-		if !o.msgpack {
-			served[name] = a.overHTTP(o)
-		}
-	}
 	for _, o := range a.editorOperations() {
 		served[o.name] = a.editorOverHTTP(o)
 	}
+
 	return &httpport.Config{
 		Token: a.token, Tokens: a.cfg.Tokens, TLS: a.cfg.HTTPTLS,
 		Origins: a.cfg.Origins, Logger: a.log, Metrics: a.metrics(),
@@ -61,7 +57,8 @@ func (a *Admin) port(draining <-chan struct{}) *httpport.Config {
 		Serving:    a.owners.check,
 		Rollout:    a.rolloutWait,
 		Operations: served,
-		Tails:      httpport.Tails{Authorize: a.admitTail, Members: a.members, Read: a.askTail},
+		Tails: httpport.Tails{Authorize: a.objects.AdmitTail, Members: a.members,
+			Read: a.objects.AskTail},
 	}
 }
 
@@ -81,31 +78,6 @@ func (a *Admin) httpURL() string {
 		return "https://" + a.cfg.HTTPAddr
 	}
 	return "http://" + a.cfg.HTTPAddr
-}
-
-func (a *Admin) overHTTP(o *operation) httpport.Operation {
-	right := access.Request(o.name)
-	switch o.name { // only HTTP serves these
-	case callAs:
-		right = access.Change
-	case listRuns, plainStorage:
-		right = access.Watch
-	case listServers:
-		right = access.See
-	}
-	answer := func(ctx context.Context, body []byte) ([]byte, error) {
-		if err := checkRight(ctx, o.name, right); err != nil {
-			return nil, err
-		}
-		b, err := a.answer(ctx, o, body)
-		if errors.Is(err, errForming) {
-			return nil, transport.Refuse(transport.CodeBusy, "%v", err)
-		} else if err != nil {
-			return nil, err
-		}
-		return hideInResponse(a.cfg.Host.Tail().Secrets, o.name, body, b)
-	}
-	return httpport.Operation{Changes: o.changes, Answer: answer}
 }
 
 func (a *Admin) members() []ring.Member {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/admin/internal/objects"
 )
 
 var codeSpan = regexp.MustCompile("`([^`]+)`")
@@ -51,8 +53,7 @@ func compareNames(t *testing.T, documented map[string]string, actual []string) {
 }
 
 func TestManualHasEveryOperation(t *testing.T) {
-	a := &Admin{cfg: Config{Times: NewTimes()}}
-	a.operations = a.allOperations()
+	a := &Admin{cfg: Config{Times: NewTimes()}, objects: objects.New(objects.Config{})}
 	documented := readManual(t, "../../cmd/docs/admin-api.md", "operations")
 	ofPort := []string{"login", "logout"}
 	compareNames(t, documented, slices.AppendSeq(ofPort, maps.Keys(a.port(nil).Operations)))

@@ -23,7 +23,7 @@ func (a *Admin) collectRunCounts(to chan<- prometheus.Metric, h *host.Host) {
 	}
 	all := h.CountRuns()
 	delete(all, binding.ClassWorkflow) // the sum of all workflows
-	for _, w := range a.listWorkflows() {
+	for _, w := range a.objects.ListWorkflows() {
 		all[w.Class] = host.RunCounts{}
 	}
 	if s := a.workersStatus(); s != nil {

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -112,7 +113,7 @@ func ownsShard(ctx context.Context, r *ring.Ring, id ring.NodeID, ask askFunc) b
 func (a *Admin) watchOwners(ctx context.Context) {
 	ask := func(ctx context.Context, id ring.NodeID, name string, body []byte) ([]byte, error) {
 		if id == a.cfg.Node {
-			return nil, errElsewhere
+			return nil, errors.New("this node owns no shard")
 		}
 		return a.cfg.Peers().AskOften(ctx, id, name, body)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
@@ -60,7 +61,7 @@ func (a *Admin) answerRelay(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, fmt.Errorf("cannot relay the request %.40q: send it to its node", q.Name)
 	}
 	if a.members() == nil {
-		return nil, errForming
+		return nil, request.ErrForming
 	}
 	ctx, cancel := context.WithTimeout(ctx, surveyTime)
 	defer cancel()
