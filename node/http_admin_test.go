@@ -172,15 +172,15 @@ func TestAdminSession(t *testing.T) {
 	}
 	cookie, _, _ := strings.Cut(set, ";")
 	name, value, _ := strings.Cut(cookie, "=")
-	_, signed, _ := strings.Cut(value, ".")
+	_, signed, _ := strings.Cut(value, "..")
 	for _, c := range []struct {
 		cookie, origin string
 		want           int
 	}{
 		{cookie, p.url, 503}, // let in; the node does not run
 		{cookie, "http://localhost:3000", 403},
-		{name + "=99999999999." + signed, p.url, 401},
-		{name + "=1." + signed, p.url, 401},
+		{name + "=.99999999999.." + signed, p.url, 401},
+		{name + "=.1.." + signed, p.url, 401},
 		{name + "=", p.url, 401},
 	} {
 		if code, body, _ := p.post(t, "objects", `{"class":"Counter"}`, "Cookie: "+c.cookie,

@@ -475,18 +475,20 @@ func TestStoredListOpensNoSession(t *testing.T) {
 	cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
 	stored := n.tokens.Find(token.ID())
 	sign := func(key []byte, until, proof string) string {
+		text := stored.ID + "." + until + "." + proof
 		m := hmac.New(sha256.New, key)
-		m.Write([]byte("console " + until))
-		return fmt.Sprintf("ringfence_token=%s.%s.%x%s", stored.ID, until, m.Sum(nil), proof)
+		m.Write([]byte("console " + text))
+		return fmt.Sprintf("ringfence_token=%s.%x", text, m.Sum(nil))
 	}
 	const later = "99999999999"
-	proof := cookie[strings.LastIndex(cookie, "."):]
+	proof := strings.Split(cookie, ".")[2]
 	for given, want := range map[string]int{
-		cookie:                             http.StatusOK,
-		sign(stored.Hash, later, ""):       http.StatusUnauthorized,
-		sign(stored.Hash, later, proof):    http.StatusUnauthorized, // to prolong a session
-		sign(stored.SessionKey, later, ""): http.StatusUnauthorized,
-		sign(stored.SessionKey, later, "."+hex.EncodeToString(stored.Hash)): http.StatusUnauthorized,
+		cookie:                                http.StatusOK,
+		sign(stored.SessionKey, later, proof): http.StatusOK, // so the others have the right format
+		sign(stored.Hash, later, ""):          http.StatusUnauthorized,
+		sign(stored.Hash, later, proof):       http.StatusUnauthorized, // to prolong a session
+		sign(stored.SessionKey, later, ""):    http.StatusUnauthorized,
+		sign(stored.SessionKey, later, hex.EncodeToString(stored.Hash)): http.StatusUnauthorized,
 	} {
 		if w := askConsole(n.Console(), "status", "{}", "Cookie: "+given); w.Code != want {
 			t.Errorf("%s: got %d, want %d", given, w.Code, want)

@@ -13,9 +13,18 @@ import (
 
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/ring/util/sleep"
+	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
+
+// Tokens are those of `token create`. *tokens.Service describes the methods.
+type Tokens interface {
+	HasTokens() bool
+	FindByText(text string) (*tokens.Token, error)
+	FindValid(id string) (*tokens.Token, error)
+	Admit(tcp.Principal) error
+}
 
 // guard decides who may use /v1/admin/: callers with the token of the node or one of the cluster,
 // or, while the node has none, its own user and root on this machine.
@@ -89,7 +98,7 @@ func (g *guard) admit(r *http.Request) (tcp.Principal, error) {
 			return tcp.Principal{}, err
 		}
 	} else if !isBearer {
-		t, err = g.findSession(r)
+		t, err = g.findTokenSession(r)
 	}
 	if t != nil {
 		return t.Principal(), nil
@@ -116,7 +125,7 @@ func (g *guard) admitAdmin(r *http.Request) error {
 		}
 		return nil
 	}
-	if !g.hasSession(r) {
+	if !g.hasNodeSession(r) {
 		return errToken
 	}
 	return nil
@@ -165,4 +174,10 @@ func (g *guard) admitLocal(r *http.Request) error {
 			err)
 	}
 	return nil
+}
+
+// isClusterToken reports whether a text is meant as one of Tokens. The token of --admin-token-file
+// may look like anything, so it comes first.
+func (g *guard) isClusterToken(text string) bool {
+	return g.tokens != nil && strings.Contains(text, secure.AccessTokenPrefix) && !g.isToken(text)
 }

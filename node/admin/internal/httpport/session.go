@@ -4,138 +4,109 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/hex"
-	"io"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
+	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // sessionTime is how long a console login lasts.
 const sessionTime = 30 * 24 * time.Hour
 
-// sign returns an HMAC of text, keyed with the token. So a session is valid on all nodes with that
-// token, ends when the token changes, and does not reveal the token.
-func (g *guard) sign(text string) string {
-	m := hmac.New(sha256.New, []byte(g.token))
+// session is a console login. Its cookie has the value ID.UNTIL.PROOF.SIGNATURE, which is valid on
+// all nodes, ends with its token, and neither reveals the token nor buys a certificate.
+//
+// For the node's own token, ID and PROOF are empty, and that token is the key. For one of Tokens,
+// the key is its SessionKey. The signature covers all fields, so neither kind can pass as the
+// other, even with equal keys. A session carries no role: each request looks its token up.
+type session struct {
+	tokenID string
+	until   int64 // in Unix seconds
+	// proof shows that the browser once knew the token. Without it, whoever reads a SessionKey in
+	// a backup could forge a session.
+	proof []byte
+}
+
+func sign(key []byte, text string) string {
+	m := hmac.New(sha256.New, key)
 	m.Write([]byte("console " + text))
 	return hex.EncodeToString(m.Sum(nil))
 }
 
-// cookieName differs between clusters: browsers send a host's cookies to all its ports.
-func (g *guard) cookieName() string { return "ringfence_" + g.sign("name")[:8] }
-
-// hostPrefix makes a browser take a cookie only from the host itself. Workers serve hosts below the
-// console's, and could otherwise set its cookie: the operator would then work in their session.
-const hostPrefix = "__Host-"
-
-// isSecure reports whether the browser is known to use TLS, if only up to a proxy.
-func isSecure(r *http.Request) bool {
-	return r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https:") ||
-		strings.HasPrefix(r.Header.Get("X-Forwarded-Proto"), "https")
+// encode returns the value of the session's cookie.
+func (s session) encode(key []byte) string {
+	text := fmt.Sprintf("%s.%d.%x", s.tokenID, s.until, s.proof)
+	return text + "." + sign(key, text)
 }
 
-// listCookies returns the cookies with a name that may count for a request.
-func (g *guard) listCookies(r *http.Request, name string) []*http.Cookie {
-	if !g.isPublic {
-		return r.CookiesNamed(name)
-	}
-
-	// A browser sends even a strict cookie for the pages of a Worker, which are of the same site.
-	unsafe := *r
-	unsafe.Method = http.MethodPost
-	if g.pages.Check(&unsafe) != nil {
-		return nil
-	}
-	if own := r.CookiesNamed(hostPrefix + name); len(own) > 0 || isSecure(r) {
-		return own
-	}
-	return r.CookiesNamed(name)
+// matches reports whether a cookie is exactly this session, signed with key.
+func (s session) matches(c *http.Cookie, key []byte) bool {
+	return hmac.Equal([]byte(c.Value), []byte(s.encode(key)))
 }
 
-// setCookie sets a cookie under the name that listCookies looks for.
-func (g *guard) setCookie(w http.ResponseWriter, c http.Cookie) {
-	if g.isPublic && c.Secure {
-		c.Name, c.Path = hostPrefix+c.Name, "/"
+// claimedSession returns what a cookie claims, unless it is malformed or has expired. The caller
+// must verify the claim with matches.
+func claimedSession(c *http.Cookie) (s session, ok bool) {
+	fields := strings.SplitN(c.Value, ".", 4)
+	if len(fields) != 4 {
+		return s, false
 	}
-	http.SetCookie(w, &c)
+
+	until, badTime := strconv.ParseInt(fields[1], 10, 64)
+	proof, badProof := hex.DecodeString(fields[2])
+	s = session{tokenID: fields[0], until: until, proof: proof}
+	return s, badTime == nil && badProof == nil && time.Now().Unix() < until
 }
 
-func (g *guard) hasSession(r *http.Request) bool {
-	return slices.ContainsFunc(g.listCookies(r, g.cookieName()), g.isSession)
+// hasNodeSession reports whether a request has a session for the node's own token, which must not
+// be empty.
+func (g *guard) hasNodeSession(r *http.Request) bool {
+	return slices.ContainsFunc(g.listCookies(r, g.nodeCookieName()), func(c *http.Cookie) bool {
+		s, ok := claimedSession(c)
+		return ok && s.tokenID == "" && s.matches(c, []byte(g.token))
+	})
 }
 
-func (g *guard) isSession(c *http.Cookie) bool {
-	until, signed, _ := strings.Cut(c.Value, ".")
-	t, err := strconv.ParseInt(until, 10, 64)
-	return err == nil && hmac.Equal([]byte(signed), []byte(g.sign(until))) && time.Now().Unix() < t
-}
+var errTwoSessions = errors.New("the browser has the cookies of two tokens; delete this site's " +
+	"cookies, and serve the console over HTTPS")
 
-// login answers POST /v1/admin/login: the console sends the token once, and gets a cookie.
-func (g *guard) login(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		Token string `json:"token"`
+// findTokenSession returns the one of Tokens for which a request has a session. Without such a
+// session, it returns nil and no error.
+func (g *guard) findTokenSession(r *http.Request) (*tokens.Token, error) {
+	if g.tokens == nil {
+		return nil, nil
 	}
-	err := g.pages.Check(r)
-	if err == nil {
-		var body []byte
-		if body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, httpHeaderBytes)); err == nil {
-			err = jsonbody.Decode(body, &q)
+
+	var found *tokens.Token
+	var refusal error
+	for _, c := range g.listCookies(r, tokenCookieName(r)) {
+		s, ok := claimedSession(c)
+		if !ok || s.tokenID == "" {
+			continue
 		}
-	}
-	if err != nil {
-		answerProblem(w, http.StatusBadRequest, err)
-		return
-	}
-	given := strings.TrimSpace(q.Token)
-	until := strconv.FormatInt(time.Now().Add(sessionTime).Unix(), 10)
-	c := g.cookie(r, until+"."+g.sign(until), int(sessionTime/time.Second))
-	switch {
-	case g.isClusterToken(given):
-		t, err := g.tokens.FindByText(given)
-		if err != nil {
-			answerRefusal(w, err)
-			return
+		t, err := g.tokens.FindValid(s.tokenID)
+		if transport.CodeOf(err) == transport.CodeBusy { // other errors would name the token
+			refusal = err
 		}
-		secret, _ := secure.ParseAccessToken(given) // FindByText has just done so
-		c.Name, c.Value = nameTokenCookie(r), signSession(t, until, secret.Proof())
-	case g.token == "" || !g.isToken(given):
-		answerProblem(w, http.StatusUnauthorized, errToken)
-		return
-	default:
-		g.endTokenSession(w, r) // it would come first
+		if err != nil || !hmac.Equal(secure.HashProof(s.proof), t.Hash) ||
+			!s.matches(c, t.SessionKey) {
+			continue
+		}
+		if found != nil && found.ID != t.ID { // without TLS, a Worker's site can set one too
+			return nil, errTwoSessions
+		}
+		found = t
 	}
-	g.setCookie(w, *c)
-	w.WriteHeader(http.StatusNoContent)
-}
 
-// endTokenSession removes the cookie of a token of the cluster, if the request has one.
-func (g *guard) endTokenSession(w http.ResponseWriter, r *http.Request) {
-	ended := g.cookie(r, "", -1)
-	if ended.Name = nameTokenCookie(r); len(g.listCookies(r, ended.Name)) > 0 {
-		g.setCookie(w, *ended)
+	if found != nil {
+		return found, nil
 	}
-}
-
-// logout answers POST /v1/admin/logout.
-func (g *guard) logout(w http.ResponseWriter, r *http.Request) {
-	if err := g.pages.Check(r); err != nil {
-		answerProblem(w, http.StatusForbidden, err)
-		return
-	}
-	g.setCookie(w, *g.cookie(r, "", -1))
-	g.endTokenSession(w, r)
-	w.WriteHeader(http.StatusNoContent)
-}
-
-// cookie returns the session's cookie. It has no path, so the browser takes the directory of the
-// request as it knows it, with the prefix of a proxy. With TLS, also that of a proxy, it is Secure;
-// otherwise one http:// link to the site would send it in plain text.
-func (g *guard) cookie(r *http.Request, value string, age int) *http.Cookie {
-	return &http.Cookie{Name: g.cookieName(), Value: value, MaxAge: age, HttpOnly: true,
-		SameSite: http.SameSiteStrictMode, Secure: isSecure(r)}
+	return nil, refusal
 }
