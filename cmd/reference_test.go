@@ -152,7 +152,7 @@ func TestEveryVariableIsDescribed(t *testing.T) {
 		documented = append(documented, v.Name)
 		if v.Name == "GOGC" {
 			pagetest.CompareSets(t, "GOGC", pagetest.FindAll(`(\d+)`, v.Purpose),
-				findConstants(t, `^gcPercent$`))
+				findConstants(t, `^GCPercent$`))
 		}
 	}
 	pagetest.CompareSets(t, "variable", documented, used)

@@ -13,7 +13,7 @@ import (
 // its garbage itself, since the isolates count too.
 func tuneCollector(ctx context.Context, hasWorkers bool) {
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
+		debug.SetGCPercent(malloc.GCPercent)
 	}
 
 	limits := memory.ReadLimits()

@@ -1,3 +1,3 @@
-// Package malloc tunes C's allocator. In a program that is built with cgo, Pebble takes its cache
-// and its memtables from there.
+// Package malloc holds the memory settings that depend on cgo. With cgo, Pebble takes its cache and
+// its memtables from C's allocator instead of Go's heap.
 package malloc
