@@ -2,7 +2,7 @@
 # Runs Go tests for the steps. A test names its step in its own code, and .ci/tests reads that.
 # The runner sets step, size, events and scratch.
 
-wrapper='' strict=''
+wrapper='' strict='' more_tags=''
 
 # tests_tool ARG… runs .ci/tests.
 tests_tool() { "$scratch/tests" "$@"; }
@@ -15,6 +15,7 @@ prepare() {
 
 # prepare_isolation is called before a job loses the network.
 prepare_isolation() {
+  [ ! -e "$scratch/isolation-prepared" ] || return 0
   need 'command -v ip' iproute2
   go mod download
 
@@ -24,6 +25,7 @@ prepare_isolation() {
   workspace=$(mktemp -d "$scratch/workspace.XXXXXX")
   (cd "$workspace" && go mod init example.com/program 2>/dev/null && go work init . "$top" &&
     go list -deps github.com/ringfence/ringfence/cmd/ringfence >/dev/null)
+  touch "$scratch/isolation-prepared"
 }
 
 # tests_of STEPS prints the directory and name of each test of some steps, such as 'test|slow'.
@@ -47,7 +49,7 @@ go_test() { isolate $wrapper go test -json "$@" | tests_tool print ${strict:+-st
 slow_test() {
   local tags=slow timeout=60m
   if [ "$size" = long ]; then tags=slow,long timeout=180m; fi
-  go_test -tags "$tags" -vet=off -count=1 -timeout "$timeout" "$@"
+  go_test -tags "$tags${more_tags:+,$more_tags}" -vet=off -count=1 -timeout "$timeout" "$@"
 }
 
 # must_run FUNCTION ARG… also fails if the function has skipped a test, or found none.

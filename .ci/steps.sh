@@ -16,7 +16,6 @@ hidden=(./.ci/{ifinit,kubernetes/visitors,lockorder/mutex,lockorder/rewrite,plat
 
 # The tests that run the commands as processes.
 clusters=./cmd/internal/e2e/clustertest
-workers=cmd/internal/e2e/workerstest
 sim=./node/internal/sim
 
 # dirs_with PATTERN GLOB prints the packages of the module with a file that matches both.
@@ -46,30 +45,36 @@ step_tidy() {
   done
 }
 
-# lint COMMAND… runs a linter on all code: with the slow tests, with the mutants, in each module.
+# lint COMMAND… runs a linter on all code: with the slow tests, with the mutants, with cgo, and in
+# each module. Keep files for cgo in packages that import little, since their imports compile again.
 lint() {
   local m
   "$@" -tags slow ./... "${hidden[@]}"
   "$@" -tags long ./ring/util/slowtest
   # shellcheck disable=SC2046 # one argument per package
   "$@" -tags slow,mutant $(dirs_with '^//go:build mutant' '*.go' | sed 's|^|./|')
+  # shellcheck disable=SC2046
+  with_cgo "$@" $(dirs_with '^//go:build .*cgo' '*.go' | sed 's|^|./|')
   for m in "${modules[@]}"; do (cd "$m" && "$@" -tags slow ./...); done
 }
 
 step_vet() { lint go vet; }
 
-step_staticcheck() { lint go run "$staticcheck" -checks "$checks"; }
+step_staticcheck() {
+  GOBIN=$scratch go install "$staticcheck"
+  lint "$scratch/staticcheck" -checks "$checks"
+}
 
 step_macos() { GOOS=darwin GOARCH=arm64 go vet -tags slow ./...; }
 
 # emulate OS ARCH FILE builds the command for a platform and for this machine, and runs the step's
-# tests on both. The flags are those of a release, whose build then finds all compiled.
+# tests on both.
 emulate() {
   local dir=$PWD/.cache/platforms
   [ "$(go env GOHOSTARCH)" = amd64 ] || { echo 'the emulators need an amd64 machine' && exit 1; }
   need 'command -v ip' iproute2
   go build -o "$dir/native" ./cmd/ringfence
-  CGO_ENABLED=0 GOOS=$1 GOARCH=$2 go build -trimpath -o "$dir/$3" ./cmd/ringfence
+  GOOS=$1 GOARCH=$2 go build -o "$dir/$3" ./cmd/ringfence
   run_own_tests -exec "$PWD/.ci/offline" -binaries "$dir"
 }
 
@@ -84,7 +89,8 @@ step_arm64() {
   emulate linux arm64 arm64
 }
 
-step_test() { go_test ./...; }
+# The step vet has already vetted. Without -count, the results of another clone could be reused.
+step_test() { go_test -vet=off -count=1 ./...; }
 
 # The test also compares with the last release's table, which must stay as that release has it.
 step_costs() {
@@ -94,8 +100,7 @@ step_costs() {
   must_run slow_test ./node/nodetest -run '^TestCosts$'
 }
 
-# checkout COMMIT prints a directory with the files of a commit. Its place is fixed, so that the
-# compiler's cache knows it in the next run and in other clones.
+# checkout COMMIT prints a directory with the files of a commit.
 checkout() {
   local dir=$cache/${1:0:7} new
   if [ ! -d "$dir" ]; then
@@ -131,13 +136,20 @@ step_kill() { run_own_tests; }
 # of the detector, which crashes if two threads fire timers at once (go.dev/issue/78156). The detector
 # still finds races, because it looks for missing synchronisation and not for overlap in time. The
 # nodes that clustertest starts use all processors.
-detect() { slow_test -race -cpu 1 -parallel 1 -skip "$(match_unrepeated)|WithLongEvents" "$@"; }
+#
+# The detector needs cgo. The tag saves compiling a zstd in C, which our options never select.
+detect() {
+  CGO_ENABLED=1 more_tags=pebblegozstd slow_test -race -cpu 1 -parallel 1 \
+    -skip "$(match_unrepeated)|WithLongEvents" "$@"
+}
 
 # With the detector, QuickJS takes over 7 minutes to compile. So the packages that link it have the
 # detector only in the code around it.
 engine='actor/workers/(js(/.*)?|jstest|serve|stores/trigger|workflow)|node/nodetest'
 engine+='|cmd/(otel|workers/wrangler|internal/(workers/preview|e2e/conform))'
-detect_around_engine() { detect -gcflags='modernc.org/...=-race=false -d=checkptr=0' "$@"; }
+detect_around_engine() {
+  detect -gcflags='modernc.org/...=-dwarf=false -race=false -d=checkptr=0' "$@"
+}
 
 raced=(actor/host store/replica transport/client transport/tcp)
 
@@ -333,6 +345,8 @@ step_whole() { run_own_tests; }
 
 step_memory() { run_own_tests; }
 
+step_memory_cgo() { step=memory size=quick with_cgo step_memory; }
+
 # The containers have a network of their own, and never see this machine's service manager.
 step_systemd() {
   local root=$cache/trixie programs=$PWD/.cache/systemd old
@@ -461,15 +475,14 @@ step_containers() {
   isolate .ci/containers/check "$programs/new" "$old"
 }
 
-# The flags are those of a release's image.
 step_kubernetes() {
   local programs=$PWD/.cache/kubernetes old
   need_kubernetes
   need 'command -v jq && command -v curl' jq curl
 
   old=$(binary_of "$last_release")
-  CGO_ENABLED=0 go build -trimpath -o "$programs/new" ./cmd/ringfence
-  CGO_ENABLED=0 go build -trimpath -o "$programs/classes" ./bench/sql
+  go build -o "$programs/new" ./cmd/ringfence
+  go build -o "$programs/classes" ./bench/sql
   go build -o "$programs/visitors" ./.ci/kubernetes/visitors
   BINARY=$programs/new OLD_BINARY=$old CLASSES_BINARY=$programs/classes \
     VISITORS=$programs/visitors RELEASE=$last_release \
@@ -485,13 +498,14 @@ step_deploy() {
 
 # Only this machine's binary can run here, so the others are built only with RELEASE_PLATFORMS=all.
 step_release() {
-  local binary
+  local binary selection=(--host)
   need 'command -v npm' npm
   need 'command -v skopeo && command -v umoci' skopeo umoci
   need_conda helm kubernetes-helm
-  if [ "${RELEASE_PLATFORMS:-}" = all ]; then .ci/release/build; else .ci/release/build --host; fi
-  must_run test_module .ci/release
-  # The other tests' nodes use cgo, and so have another allocator in Pebble and another GOGC.
+
+  if [ "${RELEASE_PLATFORMS:-}" = all ]; then selection=(); fi
+  with_own_flags .ci/release/build "${selection[@]}"
+  with_own_flags must_run test_module .ci/release
   binary=$(echo "$PWD/dist/ringfence_linux_$(go env GOHOSTARCH)"*/ringfence)
   must_run slow_test "$clusters" -run '^TestKill$' -kill.binary "$binary"
 }
@@ -606,12 +620,15 @@ step_apps_v8() { ENGINE=v8 step_apps; }
 
 step_peers() { test_module bench/peers; }
 
-# GORM's dialect imports a driver in C, which nothing here uses. The flags are those of a release,
-# whose build has compiled SQLite.
-step_libraries() { CGO_ENABLED=0 test_module actor/sqlite/libraries -trimpath; }
+step_libraries() { test_module actor/sqlite/libraries; }
 
-# It cannot be isolated, because the tutorial's `go mod tidy` asks the module proxy.
-step_first() { run_own_tests; }
+# It cannot be isolated, because the tutorial's `go mod tidy` asks the module proxy. With cgo, nodes
+# use another allocator in Pebble and another GOGC, so they are also killed under load.
+step_first() {
+  with_cgo run_own_tests
+  with_cgo go build -ldflags=-w -o "$scratch/with-cgo" ./cmd/ringfence
+  must_run slow_test "$clusters" -run '^TestKill$' -kill.binary "$scratch/with-cgo"
+}
 
 # The machine may have other work, so a time fails only at three times its limit.
 step_nemesis() {

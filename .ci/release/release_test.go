@@ -75,6 +75,9 @@ func (m *machine) wantNotices(binary string) {
 	info, err := buildinfo.ReadFile(filepath.Join(m.home, binary))
 	m.check(err)
 	m.wantText(info.String(), "CGO_ENABLED=0", "-trimpath=true", "vcs.revision=")
+	if strings.Contains(info.String(), "-gcflags=") {
+		m.Errorf("%s is compiled with -gcflags, which a release must not inherit:\n%s", binary, info)
+	}
 	want := []string{"Go: LICENSE", "Mozilla Public License", "Fabrice Bellard",
 		"Bigelow & Holmes", ": internal/arenaskl/LICENSE", ": NOTICE"}
 	for _, dep := range info.Deps {

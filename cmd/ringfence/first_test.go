@@ -69,9 +69,9 @@ func TestFirstProgramInstalled(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// With the flags of a release, the other modules need not be compiled again for this directory.
+	// As in the other steps of .ci/run, so the other modules are already compiled.
 	env := []string{"GOMODCACHE=" + cache, "GOTOOLCHAIN=local", "GOSUMDB=off",
-		"GOFLAGS=-modcacherw -trimpath", "CGO_ENABLED=0"}
+		"GOFLAGS=" + os.Getenv("GOFLAGS") + " -modcacherw -trimpath", "CGO_ENABLED=0"}
 	forget := func(t *testing.T) {
 		shell(t, ".", nil, "rm -rf "+cache+"/github.com/ringfence "+cache+
 			"/cache/download/github.com/ringfence "+cache+"/cache/vcs")

@@ -12,7 +12,8 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// TestFirstProgramOfInit runs the commands that `init --go` prints.
+// TestFirstProgramOfInit runs the commands that `init --go` prints. The project finds this
+// clone only if the command is built without -trimpath, as in the step first.
 func TestFirstProgramOfInit(t *testing.T) {
 	slowtest.Step(t, "first")
 	port, err := freeport.Run(4)
