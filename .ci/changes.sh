@@ -24,6 +24,20 @@ list_changed_files() {
   git -c core.quotePath=false ls-files --others --exclude-standard
 }
 
+# list_edited_files BASE prints the new, deleted and edited files, except those that have only moved.
+# Imports and comments do not count in Go, and only the indented commands count in a page.
+list_edited_files() {
+  git -c core.quotePath=false diff --find-renames -l0 --unified=0 --no-color --no-ext-diff \
+    --no-prefix "$1" -- | awk '
+    /^diff --git / { file = $NF; in_hunk = 0 }
+    /^@@ / { in_hunk = 1 }
+    !in_hunk || !/^[-+]/ { next }
+    file ~ /\.md$/ && !/^.    / { next }
+    file ~ /\.go$/ && /^.(import |\t)?([a-z0-9_]+ )?"[^"]*"$|^.\t*(\/\/ .*)?$/ { next }
+    !seen[file]++ { print file }'
+  git -c core.quotePath=false ls-files --others --exclude-standard
+}
+
 # list_owners reads files, and prints for each the nearest package above it. That covers embedded
 # files and test data.
 list_owners() {

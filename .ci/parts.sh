@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2154 # the runner sets the shared variables
 # Divides a list into parts, and adds up their results.
 #
-# The division depends only on the commit and the number of parts. If it used what this machine has
-# measured, two machines could each leave a job to the other.
+# The division depends only on the commit, the number of parts and CI_WITHOUT. If it used what this
+# machine has measured, two machines could each leave a job to the other.
 
 # shellcheck disable=SC2034 # the runner reads it
-declare -A usual_parts=([all]=4 [long]=8)
+declare -A usual_parts=([all]=3 [long]=8)
 
 # longest_first LABEL… prints the expected seconds and the label of each job.
 longest_first() {

@@ -99,13 +99,14 @@ report_results() {
     echo
   done
 
-  awk -v seconds="$SECONDS" '
+  awk -v seconds="$SECONDS" -v left_out="$left_out" '
     $1 == "MISSING" { missing = missing " " $7; next }
     { print; wall += $2; cpu += $4 }
     $1 == "ok" { passed++; next }
     { failed = failed " " $7 }
     END {
       printf "the steps took %d s, and %d s of CPU time; this run took %d s\n", wall, cpu, seconds
+      if (left_out) print "not tested, because of CI_WITHOUT:" left_out
       if (missing) print "missing:" missing
       if (failed) print "failed:" failed
       printf "%d passed, %d failed\n", passed, NR - passed

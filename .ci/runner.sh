@@ -35,6 +35,10 @@ always() { declare_step always "$@"; }
 # extra NAME WHAT declares a step that runs only in its lists, or by name.
 extra() { declare_step extra "$@"; }
 
+# watch NAME WHAT is like extra, but a plain run also takes the step if a file is edited that matches
+# one of the patterns that the function files_NAME prints.
+watch() { declare_step watch "$@"; }
+
 # each NAME WHAT declares a step whose arguments are the packages that the function packages_NAME
 # prints. A plain run passes only those that the change touches.
 each() { declare_step each "$@"; }
@@ -49,12 +53,13 @@ beside() {
 }
 
 # find_changes sets changed to the packages that differ from the base, and those that use them
-# directly.
+# directly. It sets edited to the files whose content differs.
 find_changes() {
   local base files
   base=$(find_base)
   echo "changes since ${base:0:8}"
   files=$(list_changed_files "$base")
+  edited=$(list_edited_files "$base")
   # A new version of a library can break any package.
   if grep -qxE 'go\.(mod|sum)' <<<"$files"; then return; fi
 
@@ -64,6 +69,31 @@ find_changes() {
 }
 
 has_changed() { $everything || grep -qxF "$1" <<<"$changed"; }
+
+# has_edited_files STEP reports whether the change edits a file that the step watches.
+has_edited_files() {
+  local pattern file
+  while read -r pattern; do
+    while read -r file; do
+      # shellcheck disable=SC2053 # it is a pattern
+      if [[ $file = $pattern ]]; then return; fi
+    done <<<"$edited"
+  done < <("files_${1//-/_}")
+  return 1
+}
+
+# is_chosen STEP reports whether this run asks for a step.
+is_chosen() {
+  if [ -n "$named" ]; then
+    [[ " $named " = *" $1 "* ]]
+  elif [ -n "$list" ]; then
+    is_in_list "$1" "$list"
+  elif [ "${kind[$1]}" = watch ]; then
+    has_edited_files "$1"
+  else
+    is_in_list "$1" all && [ "${kind[$1]}" != extra ]
+  fi
+}
 
 # size_of STEP prints the size of a step's tests in this run: quick or long.
 size_of() {
@@ -93,18 +123,16 @@ plan_step() {
 # fails.
 make_plan() {
   local name
-  everything=true plan=()
+  everything=true plan=() left_out=''
   if [ -z "$list$named" ]; then find_changes; fi
 
   for name in "${steps[@]}"; do
-    if [ -n "$named" ]; then
-      [[ " $named " = *" $name "* ]] || continue
-    elif [ -n "$list" ]; then
-      is_in_list "$name" "$list" || continue
-    elif ! is_in_list "$name" all || [ "${kind[$name]}" = extra ]; then
-      continue
+    is_chosen "$name" || continue
+    if [[ -z $named && " ${CI_WITHOUT:-} " = *" $name "* ]]; then
+      left_out+=" $name"
+    else
+      plan_step "$name"
     fi
-    plan_step "$name"
   done
 
   if [ -n "$part" ]; then keep_part; fi
@@ -157,6 +185,9 @@ parse_arguments() {
   action=run list='' part='' parts='' named=''
   [[ ${SIZE:-quick} =~ ^(quick|long)$ ]] || refuse "unknown SIZE \"$SIZE\": use quick or long"
   [[ $slots =~ ^$number$ ]] || refuse "cannot use CI_JOBS=$slots: give a number from 1 to 99"
+  for name in ${CI_WITHOUT:-}; do
+    [ -n "${kind[$name]:-}" ] || refuse "unknown step \"$name\" in CI_WITHOUT: use ${steps[*]}"
+  done
   case ${1:-} in list | sum) action=$1 && shift ;; esac
   case ${1:-} in all | long) list=$1 && shift ;; esac
 

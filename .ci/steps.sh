@@ -231,8 +231,7 @@ run_slow_tests() {
   slow_test "$@" -run "$(slow_tests | awk -v all=" $* " 'index(all, " ./" $1 " ")' | match_tests)"
 }
 
-# The nodes of these packages are processes or use real time, so their tests mostly wait. The step
-# loaded holds that they can share a machine.
+# The nodes of these packages are processes or use real time, so their tests mostly wait.
 real_time='bench|node|actor/examples/bank|node/admin/console'
 real_time+='|cmd/(otel|internal/(setupcmd|e2e/(clustertest|conform|workerstest)))'
 
@@ -255,19 +254,6 @@ step_processes() {
   need 'command -v curl && command -v ip && command -v systemd-analyze' curl iproute2 systemd
   need_node26
   run_slow_tests "$1"
-}
-
-packages_loaded() { packages_processes; }
-
-# A busy machine shows fixed timeouts in the product, which an idle one hides.
-step_loaded() {
-  burners=()
-  trap 'kill "${burners[@]}"' EXIT
-  for _ in $(seq "$(nproc)"); do
-    timeout 70m sha256sum /dev/zero >/dev/null 2>&1 &
-    burners+=($!)
-  done
-  size=quick step_processes "$1"
 }
 
 packages_mutants() { tests_of mutants | cut -d ' ' -f 1 | sort -u; }
@@ -346,6 +332,12 @@ step_whole() { run_own_tests; }
 step_memory() { run_own_tests; }
 
 step_memory_cgo() { step=memory size=quick with_cgo step_memory; }
+
+files_systemd() {
+  printf '%s\n' cmd/ringfence/deploy/ringfence.service \
+    cmd/internal/setupcmd/{unit.service.tmpl,{container,standby,systemd}_linux_test.go} \
+    cmd/docs/{containers,going-live,setup,standby}.md
+}
 
 # The containers have a network of their own, and never see this machine's service manager.
 step_systemd() {
@@ -460,6 +452,12 @@ step_shells() {
   run_own_tests
 }
 
+# It also starts the pods of the kustomization, without Kubernetes.
+files_containers() {
+  printf '%s\n' cmd/ringfence/deploy/{Dockerfile,'compose*','k*.yaml'} \
+    .ci/{'containers/*',isolation.sh} cmd/docs/containers.md
+}
+
 step_containers() {
   local programs=$PWD/.cache/containers old
   local packages=(podman runc netavark aardvark-dns iptables iproute2 curl jq)
@@ -473,6 +471,11 @@ step_containers() {
   old=$(binary_of "$last_release")
   go build -o "$programs/new" ./cmd/ringfence
   isolate .ci/containers/check "$programs/new" "$old"
+}
+
+files_kubernetes() {
+  printf '%s\n' cmd/ringfence/deploy/{'chart/templates/*','chart/values*',kubernetes.yaml} \
+    .ci/{'kubernetes/*',isolation.sh} cmd/docs/containers.md
 }
 
 step_kubernetes() {

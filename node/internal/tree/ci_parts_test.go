@@ -15,7 +15,7 @@ import (
 func listCI(t *testing.T, args ...string) (lines []string) {
 	t.Helper()
 	run := exec.Command("bash", append([]string{".ci/run", "list"}, args...)...)
-	run.Dir = root(t)
+	run.Dir, run.Env = root(t), append(os.Environ(), "CI_WITHOUT=")
 	out, err := run.CombinedOutput()
 	if err != nil {
 		t.Fatalf(".ci/run list %s: %v\n%s", args, err, out)
@@ -28,7 +28,7 @@ func listCI(t *testing.T, args ...string) (lines []string) {
 }
 
 func TestPartsCoverEachStepExactlyOnce(t *testing.T) {
-	for list, parts := range map[string]int{"all": 4, "long": 8} {
+	for list, parts := range map[string]int{"all": 3, "long": 8} {
 		got := []string{"listed"}
 		for part := 1; part <= parts; part++ {
 			jobs := listCI(t, list, fmt.Sprintf("%d/%d", part, parts))
@@ -69,7 +69,7 @@ func TestMissingOrFailedPartFailsTheSum(t *testing.T) {
 		{"and still missing", "run sum all 2", 1, "", ": MISSING c sized\n"},
 		{"it continues", "run all 2/2", 0, "c quick", ""},
 		{"all have passed", "run sum all 2", 0, "", "5 passed, 0 failed"},
-		{"in any division", "run sum all && run all", 0, "", "all 4/4 on "},
+		{"in any division", "run sum all && run all", 0, "", "all 3/3 on "},
 		{"but not in the other list", "run sum long", 1, "", "MISSING sized"},
 		{"nor in a changed tree", "echo >>a/a.go; run sum all", 2, "", "commit or stash"},
 		{"nor on the next commit", "commit; run sum all", 1, "", "0 passed"},
@@ -78,7 +78,7 @@ func TestMissingOrFailedPartFailsTheSum(t *testing.T) {
 		{"two machines", `echo >>a/a.go; commit; run all 1/2; git clone -q . .cache/other
 (cd .cache/other && run all 2/2); cp -r .cache/other/.cache/ci .cache; run sum all`, 0,
 			first + " " + second, "5 passed, 0 failed"},
-		{"no such part", "run all 0/4 || run all 5/4 || run all 2", 2, "", "a part such as 2/4"},
+		{"no such part", "run all 0/4 || run all 5/4 || run all 2", 2, "", "a part such as 2/3"},
 		{"no list", "run sum", 2, "", "usage: "},
 	})
 }

@@ -97,6 +97,47 @@ func TestRunnerContinuesAndRetriesNothing(t *testing.T) {
 	})
 }
 
+// watchingSteps has a step of long that watches a folder and a page.
+const watchingSteps = `set -euo pipefail
+. "$RUNNER"
+prepare() { :; }
+step_quick() { echo ran:quick; }
+step_chart() { echo ran:chart; }
+files_chart() { printf '%s\n' 'c/*' a/guide.md; }
+in_lists all long
+always quick ''
+in_lists long
+watch chart ''
+main "$@"`
+
+func TestPlainRunTakesAStepOnlyIfItsFilesAreEdited(t *testing.T) {
+	const imports = `printf 'package c\n\nimport (\n\t_ "m/a"\n)\n' >c/c.go; `
+	followRuns(t, watchingSteps, "rm -rf .cache; ", []ciRun{
+		{"another file", threePackages + "echo >>a/a.go; commit; run", 0, "quick", ""},
+		{"go.mod", "echo >>go.mod; commit; run", 0, "quick", ""},
+		{"a new file", imports + "CI_BASE=HEAD run", 0, "quick chart", ""},
+		{"an import", "commit; sed -i s,m/a,m/b, c/c.go; commit; run", 0, "quick", ""},
+		{"code", "echo 'var _ = 1' >>c/c.go; commit; run", 0, "quick chart", ""},
+		{"a move", "git mv b/part c/part; commit; run", 0, "quick", ""},
+		{"a deletion", "git rm -qr c/part; commit; run", 0, "quick chart", ""},
+		{"a page's prose", "echo Run: >>a/guide.md; commit; run", 0, "quick", ""},
+		{"a page's command", "echo '    helm test' >>a/guide.md; commit; run", 0, "quick chart", ""},
+		{"a list ignores the change", "run all", 0, "quick", ""},
+	})
+}
+
+func TestReportNamesTheStepsThatAreLeftOut(t *testing.T) {
+	const note = "not tested, because of CI_WITHOUT: chart\n"
+	followRuns(t, watchingSteps, "export CI_WITHOUT=chart; ", []ciRun{
+		{"a plain run", threePackages + "run", 0, "quick", note},
+		{"a list", "run long", 0, "quick", note},
+		{"its sum", "run sum long", 0, "", note},
+		{"the step is still due", "CI_WITHOUT= run sum long", 1, "", "MISSING chart"},
+		{"a named step runs", "run chart", 0, "chart", ""},
+		{"an unknown step", "CI_WITHOUT=charts run", 2, "", `"charts" in CI_WITHOUT`},
+	})
+}
+
 // A ciRun is a command line with its exit code, the steps that it runs, and a part of its output.
 type ciRun struct {
 	what, line string
@@ -107,8 +148,8 @@ type ciRun struct {
 // followRuns runs a script like .ci/run in a small repository. It runs reset before each line.
 func followRuns(t *testing.T, script, reset string, runs []ciRun) {
 	repo := t.TempDir()
-	env := append(os.Environ(), "CI_BASE=", "SIZE=", "CI_JOBS=", "SCRIPT="+script,
-		"RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
+	env := append(os.Environ(), "CI_BASE=", "SIZE=", "CI_JOBS=", "CI_WITHOUT=",
+		"SCRIPT="+script, "RUNNER="+filepath.Join(root(t), ".ci/runner.sh"))
 	const functions = `run() { bash -c "$SCRIPT" run "$@"; }
 commit() { git add -A && git -c user.name=t -c user.email=t@example.com commit -qm t; }
 flag() { mkdir -p .cache && touch ".cache/$1"; }
