@@ -52,10 +52,10 @@ need_version() {
 # The version is fixed, because the site's style and tests name elements of mdBook's theme.
 need_mdbook() { need_version mdbook 0.5.2; }
 
-# Wrangler needs Node 22.
+# Wrangler needs Node 22 or later, and the answers of the step streams are recorded with 22.
 need_node22() {
   PATH=$cache/node22/bin:$PATH
-  node -e 'process.exit(parseInt(process.versions.node) < 22 ? 1 : 0)' 2>/dev/null && return
+  node -e 'process.exit(parseInt(process.versions.node) === 22 ? 0 : 1)' 2>/dev/null && return
   micromamba create -y -q -p "$cache/node22" -c conda-forge nodejs=22 >/dev/null 2>&1 &&
     hash -r && return
   echo 'cannot install Node 22: put it or micromamba on the PATH'

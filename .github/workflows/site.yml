@@ -19,14 +19,10 @@ jobs:
         with:
           fetch-depth: 2 # .ci/run compares with the commit before
           persist-credentials: false
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/tools
         with:
-          go-version-file: go.mod
-      - uses: mamba-org/setup-micromamba@v2 # the step installs mdBook with it
-      # Root installs Chromium.
-      - run: |
-          sudo git config --system --add safe.directory "$PWD"
-          sudo env "PATH=$PATH" .ci/run site
+          cache: site
+      - run: .github/as-root .ci/run site
       - uses: actions/upload-pages-artifact@v4
         with:
           path: .cache/site/html
