@@ -24,6 +24,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/web"
 )
 
@@ -134,17 +135,18 @@ func startSizes(b *testing.B) *sizes {
 	var pages serve.Config
 	e, nodes := inProcessWith(b, func(cfg *node.Config) []actor.Class {
 		cfg.MaxActivations, cfg.Timing = activations, "slow"
-		cfg.Workers = deploy.NewFollower(cfg.Logger)
-		rt := js.New(js.Config{Source: cfg.Workers, Logger: cfg.Logger, Budget: smallBudget,
+		wired := wiring.ConfigOf(cfg)
+		wired.Workers = deploy.NewFollower(cfg.Logger)
+		rt := js.New(js.Config{Source: wired.Workers, Logger: cfg.Logger, Budget: smallBudget,
 			Objects: func(id actor.ID) actor.Ref { return s.cluster.Object(id.Class, id.Key) }})
 		b.Cleanup(rt.Close)
-		cfg.Workers.SetEngine(rt)
-		pages = serve.Config{Runtime: rt, Pick: cfg.Workers.Pick, Logger: cfg.Logger}
+		wired.Workers.SetEngine(rt)
+		pages = serve.Config{Runtime: rt, Pick: wired.Workers.Pick, Logger: cfg.Logger}
 		return []actor.Class{sizedClass, rt.Class()}
 	})
 	s.cluster = e.Cluster
 	last := nodes[len(nodes)-1]
-	pages.Record, pages.Watched = last.Tail().Add, last.Tail().On
+	pages.Record, pages.Watched = wiring.Of(last).Tail().Add, wiring.Of(last).Tail().On
 	h, err := web.NewHandler(web.Config{Client: last.Client(), Pages: serve.New(pages)})
 	if err != nil {
 		b.Fatal(err)

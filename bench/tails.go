@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
@@ -57,7 +56,7 @@ func (e *Env) watch(ctx context.Context, t Tails) (stop func(), err error) {
 						sleep.For(ctx, stalledAgain)
 						q = tail.Question{Reader: rand.Text()}
 					} else {
-						q.Wait = node.TailWait
+						q.Wait = ops.TailWait
 					}
 					if e.askTail(ctx, addr, &q) != nil {
 						sleep.For(ctx, time.Second) // a workload may have stopped the node

@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
 
@@ -24,7 +24,7 @@ func TestCheckArgument(t *testing.T) {
 				"cannot use null as int64"}, {"Map", "Put", `{"a":null}`, ""},
 			{"Counter", "Nope", "null", ""}, {"Nope", "Get", "null", ""},
 		} {
-			err := node.CheckArgument(t.Context(), c, x.class, x.method, []byte(x.arg))
+			err := admin.CheckArgument(t.Context(), c, x.class, x.method, []byte(x.arg))
 			if (err == nil) != (x.want == "") || err != nil &&
 				(!strings.Contains(err.Error(), x.want) || !errors.Is(err, actor.ErrBadArgument)) {
 				t.Errorf("%s(%s): %v, want %q", x.method, x.arg, err, x.want)

@@ -30,6 +30,7 @@ import (
 	"github.com/ringfence/ringfence/node/internal/peers"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/store/shard"
@@ -46,6 +47,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{cfg: cfg, log: cfg.Logger, serving: make(chan struct{}), times: admin.NewTimes()}
+	n.nodeSlot = wiring.NewNodeSlot(wiredNode{n})
 	n.stopping = make(chan struct{})
 	n.known, n.workBegins = new(known), make(chan struct{})
 	n.known.clock = clockwatch.New(cfg.findTimeOfDay(), n.known.compareClock)
@@ -62,7 +64,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		Objects:        objects,
 		MaxActivations: cfg.MaxActivations,
 		Processes:      processes{n},
-		Code:           codeOf(classes, cfg.Workers),
+		Code:           codeOf(classes, cfg.wired().Workers),
 		Measured:       n.times.Event,
 		Cluster:        func() ring.ClusterID { return n.known.Cluster() },
 		ShardOf:        func(id actor.ID) ring.ShardID { return n.known.shardOf(id) },
@@ -85,22 +87,22 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 	opts.Find = func(ctx context.Context, q actor.Query) ([]actor.Found, error) {
 		return n.client.Find(ctx, q)
 	}
-	if cfg.From == nil { // copies have no history, and that of their sources is not theirs
+	if cfg.wired().From == nil { // copies have no history, and that of their sources is not theirs
 		opts.Bookmarks = func() host.Bookmarks { return n.rewinds.Bookmarks() }
 	}
 	if cfg.SQLMemory > 0 {
 		resources.SetBudget(int64(cfg.SQLMemory))
 	}
-	if cfg.Machine == nil {
+	if cfg.wired().Machine == nil {
 		resources.SetTempDir(cfg.Data)
 		opts.TempDir, opts.LargeEvent = cfg.Data, garbage.Restrain
 		opts.Memory = memory.ReadLimits()
 	}
-	if cfg.From != nil {
+	if cfg.wired().From != nil {
 		has := func(class string) bool { return n.host.HasClass(class) }
-		o := client.Options{Logger: component(n.log, "overlay"), TLS: cfg.From.TLS,
-			Token: cfg.From.Token, Net: cfg.dial()}
-		if n.overlay, err = overlay.New(*cfg.From, has, &o); err != nil {
+		o := client.Options{Logger: component(n.log, "overlay"), TLS: cfg.wired().From.TLS,
+			Token: cfg.wired().From.Token, Net: cfg.dial()}
+		if n.overlay, err = overlay.New(*cfg.wired().From, has, &o); err != nil {
 			return nil, err
 		}
 		defer func() {
@@ -110,7 +112,7 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 		}()
 		opts.Fetch, opts.NoAutostart = n.overlay.Fetch, !n.overlay.Fires()
 	}
-	n.workers, n.vault = n.newWorkers(classes), vault.NewService(forVault{n})
+	n.workers, n.vault = n.newWorkers(classes), vault.NewService(forVault{wiredNode{n}})
 	hosted := slices.Concat(classes, n.workers.Classes(), []actor.Class{vault.Class()})
 	if n.host, err = host.New(hosted, opts); err != nil {
 		return nil, err
@@ -159,7 +161,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		}
 	}()
 	engine := n.engine
-	if n.cfg.Machine == nil {
+	if n.cfg.wired().Machine == nil {
 		resources.SetTempRoom(func(bytes uint64) bool {
 			d := engine.Disk()
 			return d.Total == 0 || d.Free >= d.Reserve+bytes
@@ -223,8 +225,8 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		return err
 	}
 	n.workers.SetObjects(n.admin.Objects())
-	n.workers.SetTail(n.Tail())
-	n.workers.SetRunGuard(n.cfg.RunGuard)
+	n.workers.SetTail(n.host.Tail())
+	n.workers.SetRunGuard(n.cfg.wired().RunGuard)
 	n.loadErrors()
 	var relay func(uint64, *host.Call) bool
 	if n.overlay != nil {
@@ -273,7 +275,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		return nil, err
 	}
 	pages.AnyUser = n.cfg.admitsOtherUsers()
-	described := n.cfg.Described
+	described := n.cfg.wired().Described
 	if described == nil {
 		described = classes
 	}
@@ -292,7 +294,7 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		ClusterName: n.cfg.ClusterName,
 		Classes:     classes,
 		Described:   slices.DeleteFunc(slices.Clone(described), isFamily),
-		Stock:       n.cfg.Stock,
+		Stock:       n.cfg.wired().Stock,
 		Client:      func() *client.Client { return n.client },
 		Data:        n.engine,
 		Host:        n.host,
@@ -307,13 +309,13 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Tokens:    n.tokens,
 		Guard:     n.operators.Guard,
 		ChangeLog: n.operators.changes,
-		Preview:   n.cfg.Preview,
+		Preview:   n.cfg.wired().Preview,
 		Notices:   n.host.Notices,
-		Bundler:   n.cfg.Bundler,
+		Bundler:   n.cfg.wired().Bundler,
 		Refusals:  n.refusals,
 		Times:     n.times,
 		Serving:   n.serving,
-		Unready:   n.cfg.Unready,
+		Unready:   n.cfg.wired().Unready,
 		Ring:      n.known.Ring,
 		View:      n.known.View,
 		Failure:   n.failed,
@@ -344,26 +346,26 @@ func (n *Node) newAdmin(classes []actor.Class) (*admin.Admin, error) {
 		Network:      func() tcp.Stats { return n.server.Load().Stats() },
 		Expires:      n.security.expires(),
 		Certificates: n.security.states,
-		CheckWeb:     n.cfg.CheckWeb,
+		CheckWeb:     n.cfg.wired().CheckWeb,
 
 		Files:         n.healer.Describe,
 		IsRebuilt:     n.engine.IsRebuilt(),
 		IsNew:         func() bool { return control.IsNew(n.engine) },
 		NoteReady:     func() error { return control.NoteReady(n.engine) },
-		ReadMark:      n.ReadMark,
+		ReadMark:      n.readMark,
 		Reporting:     n.listReporting,
 		Rebalancing:   n.reportRebalancing,
 		DelayedMoves:  n.listDelayedMoves,
 		Backup:        n.backup.Status,
 		CheckBackup:   n.backup.CheckChoice,
 		BackupEnded:   n.backup.Ended,
-		BackupUnset:   n.cfg.Backup == "" && n.cfg.Machine == nil,
+		BackupUnset:   n.cfg.Backup == "" && n.cfg.wired().Machine == nil,
 		Insecure:      n.cfg.Insecure,
 		FailedAlarms:  n.host.FailedAlarms,
-		CheckUpgraded: func() error { return n.CheckFormat(ring.Format080) },
+		CheckUpgraded: func() error { return n.checkFormat(ring.Format080) },
 		SyncedMethods: n.host.SyncedMethods,
 		NoteExport:    n.host.NoteExport,
-		Web:           n.cfg.WebMetrics,
+		Web:           n.cfg.wired().WebMetrics,
 		OtherClusters: n.overlaps.List,
 		Restored:      restored || n.engine.Restored(), // the latter until Run has founded it
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/node/internal/backup"
 	"github.com/ringfence/ringfence/node/internal/bootstrap"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/store"
 	files "github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -22,7 +23,7 @@ const minBackupEvery = 50 * time.Millisecond
 
 // checkBackup refuses the settings of the backup that are wrong whatever the files contain.
 func (c *Config) checkBackup() error {
-	hasBucket := c.Backup != "" || c.Machine != nil && c.Machine.Bucket != nil
+	hasBucket := c.Backup != "" || c.wired().Machine != nil && c.wired().Machine.Bucket != nil
 	switch {
 	case c.BackupEvery != 0 && c.BackupEvery < minBackupEvery:
 		return fmt.Errorf("--backup-every %v: want at least %v", c.BackupEvery, minBackupEvery)
@@ -37,15 +38,15 @@ func (c *Config) wantsPlainBackup() bool { return slices.Contains(c.BackupKeyFil
 // backup returns the settings of the backup. It does not ask the bucket: a node must start while
 // that is down.
 func (c *Config) backup() (b backup.Config, err error) {
-	b.Every = cmp.Or(c.BackupEvery, DefaultBackupEvery)
-	b.Keep = max(cmp.Or(c.BackupKeep, DefaultBackupKeep), 0)
+	b.Every = cmp.Or(c.BackupEvery, wiring.DefaultBackupEvery)
+	b.Keep = max(cmp.Or(c.BackupKeep, wiring.DefaultBackupKeep), 0)
 	b.Plain = c.wantsPlainBackup()
 	switch {
 	case c.Backup == files.None:
 		b.Off = true
 		return b, nil
-	case c.Machine != nil && c.Machine.Bucket != nil:
-		b.Bucket = c.Machine.Bucket
+	case c.wired().Machine != nil && c.wired().Machine.Bucket != nil:
+		b.Bucket = c.wired().Machine.Bucket
 	case c.Backup != "":
 		if b.Bucket, err = bucket.Open(c.Backup); err != nil {
 			return b, fmt.Errorf("--backup: %w", err)

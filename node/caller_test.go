@@ -111,7 +111,7 @@ func TestCaller(t *testing.T) {
 		{"rewind", `{"object":"Witness/a","at":"1s","as":"secret"}`},
 		{"import", `{"object":"Witness/secret","storage":[]}`},
 		{"export", fmt.Sprintf(`{"shard":%d,"class":"Witness","key":"secret"}`,
-			nodes[0].Ring().ShardOf("Witness", "secret"))},
+			nodes[0].known.Ring().ShardOf("Witness", "secret"))},
 		{"tail", `{"reader":"r","filter":{"objects":["Witness/secret"]}}`},
 	} {
 		for _, n := range nodes {

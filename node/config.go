@@ -12,18 +12,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/control"
-	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/internal/handover/move"
-	"github.com/ringfence/ringfence/node/internal/peers"
-	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/store/replica/group"
-	"github.com/ringfence/ringfence/transport/secure"
 )
 
 // Version of this build, as `ringfence version` and `ringfence status` print it. Between releases
@@ -46,13 +42,6 @@ type Config struct {
 	// this machine. Anyone who reaches them can then read and change all data. RINGFENCE_INSECURE=1
 	// in the environment does the same.
 	Insecure bool
-	// Certificates, if not nil, returns the states of other certificates that the process holds,
-	// which the node reports with its own: for package cmd, which serves the web port.
-	Certificates func() []secure.State
-	// CheckWeb, if not nil, tries the web port for doctor: for package cmd, too.
-	CheckWeb func(context.Context) *ops.WebStatus
-	// WebMetrics, if not nil, are served with the node's own: for package cmd, too.
-	WebMetrics *admin.WebMetrics
 	// AdminToken is the bearer token that /v1/admin/ requires. Without one, it serves only this
 	// machine, and on Linux only the node's user and root.
 	AdminToken string
@@ -65,24 +54,12 @@ type Config struct {
 	// ConsoleHost is the cluster's own DNS name. The web port serves the console there, no Worker
 	// gets it, and new tokens have it as their address.
 	ConsoleHost string
-	// JoinSettings, if not nil, returns what a token with the role node delivers beside the
-	// certificates. For package cmd.
-	JoinSettings func() ([]byte, error)
 	// Interrupt, once closed, ends the wait of New for the names in Join. New then fails with
 	// context.Canceled. It has no effect on Run.
 	Interrupt <-chan struct{}
-	// Unready, once closed, fails /readyz, and changes nothing else. For package cmd.
-	Unready <-chan struct{}
-	// Linger, if not nil, is called when the node has left the cluster. The node keeps its ports
-	// and its Client until the channel is closed, or Run's context ends. For package cmd.
-	Linger func() <-chan struct{}
 	// Origins lists other web sites whose pages may use /v1/admin/, such as
 	// https://ops.example.com.
-	Origins []string
-	// Described are the classes that /v1/admin/classes and the console show. Default: all.
-	Described []actor.Class
-	// Stock names classes that the console sets aside while they have no objects.
-	Stock    []string
+	Origins  []string
 	HTTP     string // address for /healthz, /readyz and /metrics. Default: none.
 	Lease    string // how an owner knows that it is one: LeaseClock (default) or LeaseQuorum
 	Timing   string // "lan" (default) or "slow"; counts only when the cluster forms
@@ -175,43 +152,15 @@ type Config struct {
 	// cluster that differs.
 	ReplicasSet, ShardsSet bool
 
-	// Bundler, if not nil, bundles the changes of the console's editor. For package cmd.
-	Bundler deploy.Bundler
-	// RunGuard, if not nil, replays runs of workflows before deployments. For package cmd.
-	RunGuard deploy.RunGuard
-	// Workers, if not nil, makes the node store deployments and follow them. The node runs it, and
-	// adds the classes of package deploy. For package cmd/workers, which also adds the engine's
-	// class.
-	Workers *deploy.Follower
-	// Preview, if not nil, runs the previews of the console's editor. For package cmd.
-	Preview deploy.Previewer
-
-	// IsDevelopment says that dev or up runs the node. For package cmd.
-	IsDevelopment bool
-	// From, if not nil, makes this a session on another cluster's objects: see package overlay.
-	From *From
-
-	// Switch, if not nil, can cut the node off from the network: for demonstrations and tests.
-	Switch *Switch
-	// Machine, if not nil, replaces the sockets, the disk and the clock: for package nodetest, and
-	// for previews. It excludes Switch and HTTP.
-	Machine *Machine
-
+	configSlot
 	plan ring.PlanConfig // of the sequencer; tests make it faster
 }
 
+// DefaultListen is the default of Config.Listen.
+const DefaultListen = "127.0.0.1:7420"
+
+// The values of Config.Lease.
 const (
-	DefaultListen       = "127.0.0.1:7420"
-	DefaultReplaceAfter = 5 * time.Minute
-	DefaultDrainTimeout = 25 * time.Second
-	DefaultMovePause    = 4 * time.Second
-	DefaultQuarantine   = time.Hour
-	DefaultScrubEvery   = 7 * 24 * time.Hour
-	DefaultBackupEvery  = 2 * time.Second
-	DefaultBackupKeep   = 7 * 24 * time.Hour
-	DefaultSnapshotRate = peers.DefaultSnapshotRate
-	// DefaultMaxActivations takes some 100 MB with objects that keep a few hundred bytes in memory.
-	DefaultMaxActivations = 200_000
 	// LeaseClock relies on clocks with bounded drift. A majority has promised to elect no other
 	// owner for a while.
 	LeaseClock = "clock"
@@ -248,7 +197,7 @@ func (c *Config) fill() error {
 	if c.HTTP == "" && c.HTTPTLS != "" {
 		return errors.New("--http-tls needs --http: give that an address, or leave both out")
 	}
-	if c.Machine != nil && c.Switch != nil {
+	if c.wired().Machine != nil && c.wired().Switch != nil {
 		return errors.New("a node on a Machine has no Switch: leave it out")
 	}
 	for _, s := range c.Join {
@@ -308,10 +257,10 @@ func (c *Config) fillFormation() error {
 		return err
 	}
 	if c.SnapshotRate == 0 {
-		c.SnapshotRate = DefaultSnapshotRate
+		c.SnapshotRate = wiring.DefaultSnapshotRate
 	}
 	if c.MaxActivations == 0 {
-		c.MaxActivations = DefaultMaxActivations
+		c.MaxActivations = wiring.DefaultMaxActivations
 	}
 	if c.SQLMemory != 0 && c.SQLMemory < 1<<20 {
 		return fmt.Errorf("--sql-memory %d: want at least 1MiB, or 0 for the default", c.SQLMemory)
@@ -327,7 +276,7 @@ func (c *Config) fillFormation() error {
 			"or a replica might never be filled", c.SnapshotRate, replica.ChunkBytes)
 	}
 	if c.ReplaceAfter == 0 {
-		c.ReplaceAfter = DefaultReplaceAfter
+		c.ReplaceAfter = wiring.DefaultReplaceAfter
 	}
 	if c.ReplaceAfter < control.AliveTime {
 		return fmt.Errorf(
@@ -335,24 +284,24 @@ func (c *Config) fillFormation() error {
 			c.ReplaceAfter, control.AliveTime)
 	}
 	if c.DrainTimeout == 0 {
-		c.DrainTimeout = DefaultDrainTimeout
+		c.DrainTimeout = wiring.DefaultDrainTimeout
 	}
 	if c.DrainTimeout < 0 {
 		return fmt.Errorf("--drain-timeout %v: want at least 1ms, "+
 			"which cancels running events at once when the node stops", c.DrainTimeout)
 	}
 	if c.MovePause == 0 {
-		c.MovePause = DefaultMovePause
+		c.MovePause = wiring.DefaultMovePause
 	}
 	if c.MovePause < move.Long {
 		return fmt.Errorf("--move-pause %v: want at least %v, or a busy shard could never move",
 			c.MovePause, move.Long)
 	}
 	if c.Quarantine == 0 {
-		c.Quarantine = DefaultQuarantine
+		c.Quarantine = wiring.DefaultQuarantine
 	}
 	if c.ScrubEvery == 0 {
-		c.ScrubEvery = DefaultScrubEvery
+		c.ScrubEvery = wiring.DefaultScrubEvery
 	}
 	if c.ScrubEvery < 0 {
 		return fmt.Errorf("--scrub-every %v: want a positive time, such as 24h", c.ScrubEvery)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/outage"
 )
 
 // testFIFO starts calls of one Ref, of all kinds, while the object's owner changes.
@@ -130,12 +131,12 @@ func testMessageCap(t *testing.T, c *stage) {
 }
 
 // cutClient is a client behind a switch.
-func cutClient(t *testing.T, c *stage) (*client.Client, *Switch) {
+func cutClient(t *testing.T, c *stage) (*client.Client, *outage.Switch) {
 	var seeds []string
 	for _, n := range c.nodes {
 		seeds = append(seeds, n.Addr())
 	}
-	s := new(Switch)
+	s := new(outage.Switch)
 	cl, err := client.Dial(t.Context(), seeds,
 		&client.Options{Net: s.Dial, KeepAlive: 100 * time.Millisecond,
 			Logger: slog.New(slog.DiscardHandler)})
@@ -354,16 +355,16 @@ func testObjectCalls(t *testing.T, c *stage) {
 func TestConformanceSameNode(t *testing.T) {
 	t.Parallel()
 	c := &stage{h: &parts{do: map[string]func(context.Context, *part) (string, error){}},
-		switches: []*Switch{{}}}
+		switches: []*outage.Switch{{}}}
 	cfg := quietConfig(t, t.TempDir())
-	cfg.Shards, cfg.Switch = 4, c.switches[0]
+	cfg.Shards, cfg.wired().Switch = 4, c.switches[0]
 	n := launch(t, cfg, c.h.classes()...)
 	waitServing(t, n)
 	c.h.does("in", func(_ context.Context, p *part) (string, error) { return p.s.ID().Key, nil })
 	c.h.does("out", func(ctx context.Context, p *part) (string, error) {
 		return actor.Call[string](ctx, p.s.Object("Part", "b"), "Do", "in")
 	})
-	n.cfg.Switch.Cut() // nothing would come through
+	n.cfg.wired().Switch.Cut() // nothing would come through
 	if got := call[string](t, n.Client(), "Part", "a", "Do", "out"); got != "b" {
 		t.Errorf("%q answered", got)
 	}

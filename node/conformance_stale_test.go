@@ -191,7 +191,7 @@ func readAfterHeal(t *testing.T, n *running, id actor.ID, method string, arg any
 
 // key is keyOn for a node that has lost its leases: of a shard that the ring prefers there.
 func (c *stage) key(n *running, name string) string {
-	r := c.nodes[0].Ring()
+	r := c.nodes[0].known.Ring()
 	for r.Owner(r.ShardOf("Part", name)) != n.ID() {
 		name += "x"
 	}

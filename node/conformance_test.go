@@ -11,8 +11,10 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/outage"
 )
 
 // part is an object of the conformance tests. What its method Do does is the test's to say.
@@ -111,16 +113,16 @@ func (h *parts) blocks(name string,
 type stage struct {
 	h        *parts
 	nodes    []*running
-	switches []*Switch
+	switches []*outage.Switch
 	cl       *client.Client
 }
 
 func newStage(t *testing.T) *stage {
 	c := &stage{h: &parts{do: map[string]func(context.Context, *part) (string, error){}},
-		switches: []*Switch{{}, {}, {}}}
+		switches: []*outage.Switch{{}, {}, {}}}
 	c.nodes = trio(t, func(i int, cfg *Config) {
 		unhurried(i, cfg)
-		cfg.Switch, cfg.DrainTimeout = c.switches[i], 2*time.Second
+		cfg.wired().Switch, cfg.DrainTimeout = c.switches[i], 2*time.Second
 	}, c.h.classes()...)
 	waitServing(t, c.nodes...)
 	settledRing(t, c.nodes...)
@@ -129,7 +131,7 @@ func newStage(t *testing.T) *stage {
 }
 
 func (c *stage) shard(class, key string) ring.ShardID {
-	return c.nodes[0].Ring().ShardOf(class, key)
+	return c.nodes[0].known.Ring().ShardOf(class, key)
 }
 
 // owner is the node, other than not, that runs an object.
@@ -168,7 +170,7 @@ func (c *stage) move(t *testing.T, class, key string) {
 		if to == 0 {
 			return false
 		}
-		_, err := from.Move(t.Context(), s, to)
+		_, err := wiring.Of(from).Move(t.Context(), s, to)
 		return err == nil
 	})
 	c.owner(t, class, key, from)
@@ -274,7 +276,7 @@ func testOwnName(t *testing.T, c *stage) {
 // history has that done first.
 func storeAll(t *testing.T, n *running, class, key string) (group ring.GroupID) {
 	t.Helper()
-	group = n.Ring().ShardOf(class, key).Group()
+	group = n.known.Ring().ShardOf(class, key).Group()
 	if _, err := n.known.driver.Load().History(t.Context(), group); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store"
 )
@@ -30,7 +31,7 @@ func TestDiskShows(t *testing.T) {
 		return nil
 	}))
 	cfg := quietConfig(t, "/data")
-	cfg.Machine = &Machine{Listen: func(addr string) (net.Listener, error) {
+	cfg.wired().Machine = &wiring.Machine{Listen: func(addr string) (net.Listener, error) {
 		return net.Listen("tcp", addr)
 	}, Store: store.Options{FS: fs}}
 	n, err := New(cfg)

@@ -1,10 +1,8 @@
 // Package node runs one node of a cluster within a program. Most programs need only package cmd,
 // whose command "node" does the same.
 //
-// Applications need [Config], [With], and perhaps [New] and [Node]; the other names serve the
-// commands. actor/README.md shows a whole server.
-//
-// [With] runs a node for as long as a function runs, and gives it a client:
+// [With] runs a node for as long as a function runs, and gives it a client. actor/README.md shows a
+// whole server.
 //
 //	cfg := node.Config{Data: "data", Join: []string{"10.0.0.6:7421"}}
 //	err := node.With(ctx, cfg, classes, func(ctx context.Context, c *client.Client) error {

@@ -6,7 +6,7 @@ import "context"
 func (n *Node) loadErrors() {
 	b, err := n.engine.ReadErrors()
 	if b != nil && err == nil {
-		err = n.Tail().LoadErrors(b)
+		err = n.host.Tail().LoadErrors(b)
 	}
 	if err != nil {
 		component(n.log, "node").Warn("cannot read the history of errors", "error", err,
@@ -17,9 +17,9 @@ func (n *Node) loadErrors() {
 // saveErrors keeps the file of the history up to date until ctx ends.
 func (n *Node) saveErrors(ctx context.Context) {
 	failing := false
-	n.Tail().SaveErrors(ctx, func(b []byte) bool {
+	n.host.Tail().SaveErrors(ctx, func(b []byte) bool {
 		err := n.engine.WriteErrors(b)
-		if err != nil && !failing && !n.cfg.Machine.lost() {
+		if err != nil && !failing && !n.cfg.isPowerOff() {
 			component(n.log, "node").Warn("cannot save the history of errors", "error", err,
 				"effect", "a restart loses the newer ones, unless a later attempt succeeds")
 		}

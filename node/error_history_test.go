@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 // The application refuses tails of the class Secret, which belongs to the Worker too.
@@ -18,12 +19,14 @@ func TestErrorsOfAWorkerSurviveAPowerLoss(t *testing.T) {
 		c := nodetest.StartApp(t, 1, clinic{})
 		_ = c.Client().Object("Patient", "a").Call(t.Context(), "Refuse", "no beds", nil) // it fails
 		for _, class := range []string{"my-clinic", "Secret", "other"} {
-			c.Node(0).Tail().Add(&tail.Record{At: time.Now(), Class: class, Error: new("x")}, true)
+			events := wiring.Of(c.Node(0)).Tail()
+			events.Add(&tail.Record{At: time.Now(), Class: class, Error: new("x")}, true)
 		}
 		time.Sleep(2 * time.Second) // virtual
 		c.Kill(0)
 		c.Restart(0)
-		c.Node(0).Tail().SetWorkers(map[string]string{"Patient": "my-clinic", "Secret": "my-clinic"})
+		wiring.Of(c.Node(0)).Tail().SetWorkers(
+			map[string]string{"Patient": "my-clinic", "Secret": "my-clinic"})
 		ask := func(body string) (classes []string, err error) {
 			b, err := c.Client().Request(t.Context(), "", "errors", []byte(body))
 			if err != nil {

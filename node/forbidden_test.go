@@ -29,7 +29,7 @@ func TestRefusedOperator(t *testing.T) {
 	for _, resume := range []string{`"from":"a"`, `"database":{}`} {
 		q := fmt.Appendf(nil, `{"shard":%d,"class":"Counter","key":"mine",
 			"after":{"class":"Counter","key":"other",%s}}`,
-			n.Ring().ShardOf("Counter", "other"), resume)
+			n.known.Ring().ShardOf("Counter", "other"), resume)
 		b, err := cl.Request(t.Context(), n.Addr(), "export", q)
 		if transport.CodeOf(err) != transport.CodeForbidden {
 			t.Errorf("an export that resumes another object with %s: %s, %v", resume, b, err)

@@ -24,9 +24,9 @@ func (k *known) floor() ring.Format {
 	return ring.Format070
 }
 
-// CheckFormat returns an error unless every member reads a format. A new kind of record or request
-// must pass it first. It is not for applications.
-func (n *Node) CheckFormat(f ring.Format) error {
+// checkFormat returns an error unless every member reads a format. A new kind of record or request
+// must pass it first.
+func (n *Node) checkFormat(f ring.Format) error {
 	k := n.known
 	if f <= k.floor() {
 		return nil

@@ -60,16 +60,16 @@ func newUnraised(t *testing.T) *Node {
 
 func TestOnlyTheNewFormatWaitsForMembers(t *testing.T) {
 	n := newUnraised(t)
-	if err := n.CheckFormat(ring.Format070); err != nil {
+	if err := n.checkFormat(ring.Format070); err != nil {
 		t.Error(err)
 	}
-	if n.CheckFormat(ring.Format080) == nil {
+	if n.checkFormat(ring.Format080) == nil {
 		t.Error("the new format passes before the members are known")
 	}
 
 	alone := launch(t, quietConfig(t, t.TempDir()))
 	<-alone.Serving()
-	if err := alone.CheckFormat(ring.Format080); err != nil || !alone.engine.IsRaised() {
+	if err := alone.checkFormat(ring.Format080); err != nil || !alone.engine.IsRaised() {
 		t.Errorf("a cluster of this release: %v; raised: %v", err, alone.engine.IsRaised())
 	}
 }

@@ -122,10 +122,11 @@ func (n *Node) awaitClaim(ctx context.Context, f overlap.Founder, mayServe func(
 // listensFirst reports whether a founder waits for listenTime, so that it acknowledges no call that
 // is lost. One with --join has asked its seeds instead, and nobody counts on a port that was drawn.
 func (n *Node) listensFirst() bool {
-	if m := n.cfg.Machine; m != nil && !m.IsReused {
+	if m := n.cfg.wired().Machine; m != nil && !m.IsReused {
 		return false
 	}
-	return len(n.cfg.Join) == 0 && !n.cfg.IsDevelopment && !strings.HasSuffix(n.cfg.Listen, ":0")
+	return len(n.cfg.Join) == 0 && !n.cfg.wired().IsDevelopment &&
+		!strings.HasSuffix(n.cfg.Listen, ":0")
 }
 
 // completeClaim waits for the addresses of the cluster for which the node has stopped, if it has

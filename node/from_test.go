@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -42,7 +43,8 @@ func TestSessionServesUsersWithAnAdminsCertificate(t *testing.T) {
 	}
 
 	cfg = quietConfig(t, t.TempDir())
-	cfg.From = &From{Servers: []string{cluster.Addr()}, TLS: admin, Live: []string{"Counter"}}
+	cfg.wired().From = &overlay.Config{Servers: []string{cluster.Addr()}, TLS: admin,
+		Live: []string{"Counter"}}
 	session := launch(t, cfg)
 	waitServing(t, session)
 	if err := session.Client().Object("Counter", "a").Call(ann, "Increment", 1, nil); err != nil {

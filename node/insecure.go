@@ -7,26 +7,25 @@ import (
 	"os"
 	"strconv"
 	"strings"
-)
 
-// InsecureEnv is the environment variable that sets Config.Insecure.
-const InsecureEnv = "RINGFENCE_INSECURE"
+	"github.com/ringfence/ringfence/node/wiring"
+)
 
 const adviceOnOpenPort = "without TLS, anyone who reaches it could read and change all data; " +
 	"run `ringfence cert init NAME` once, copy its folder certs to each machine, and start all " +
 	"nodes with --tls certs or RINGFENCE_TLS=certs; on a network that you trust, or to upgrade a " +
-	"cluster without TLS node by node, pass --insecure or set " + InsecureEnv + "=1"
+	"cluster without TLS node by node, pass --insecure or set " + wiring.InsecureEnv + "=1"
 
 // fillInsecure reads InsecureEnv.
 func (c *Config) fillInsecure() error {
-	text := strings.TrimSpace(os.Getenv(InsecureEnv))
+	text := strings.TrimSpace(os.Getenv(wiring.InsecureEnv))
 	if text == "" {
 		return nil
 	}
 
 	on, err := strconv.ParseBool(text)
 	if err != nil {
-		return errors.New(InsecureEnv + "=" + text + ": want 1 or 0")
+		return errors.New(wiring.InsecureEnv + "=" + text + ": want 1 or 0")
 	}
 	c.Insecure = c.Insecure || on
 	return nil
@@ -35,7 +34,7 @@ func (c *Config) fillInsecure() error {
 // checkClosed refuses a plain port that other machines can reach. Gossip counts too, because it
 // decides who may join.
 func (c *Config) checkClosed() error {
-	if c.Insecure || c.Machine != nil {
+	if c.Insecure || c.wired().Machine != nil {
 		return nil
 	}
 

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 func TestPlainPortsStayOnLoopback(t *testing.T) {
@@ -27,7 +29,7 @@ func TestPlainPortsStayOnLoopback(t *testing.T) {
 		{cfg: Config{Listen: ":7420"}, env: "0", refusal: "--tls certs"},
 		{cfg: Config{Listen: ":7420"}, env: "please", refusal: "want 1 or 0"},
 	} {
-		t.Setenv(InsecureEnv, c.env)
+		t.Setenv(wiring.InsecureEnv, c.env)
 		c.cfg.Data = "data"
 		err := c.cfg.fill()
 		if err == nil {
@@ -41,7 +43,7 @@ func TestPlainPortsStayOnLoopback(t *testing.T) {
 
 // A node that had opened its directory could no longer go back to the last release.
 func TestOpenPortIsRefusedBeforeTheDataIsTouched(t *testing.T) {
-	t.Setenv(InsecureEnv, "")
+	t.Setenv(wiring.InsecureEnv, "")
 	data := filepath.Join(t.TempDir(), "data")
 	if _, err := New(Config{Data: data, Listen: ":0"}); err == nil {
 		t.Fatal("the node has started")

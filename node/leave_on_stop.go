@@ -8,13 +8,9 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Stopping is closed when the node begins to hand its shards over and stop, which takes
-// Config.DrainTimeout and a few seconds at most. With Config.LeaveOnStop, that follows the leave.
-func (n *Node) Stopping() <-chan struct{} { return n.stopping }
-
 // announceStop is for every node that is told to stop, because another one may be leaving.
 func (n *Node) announceStop(ctx context.Context) {
-	if c := n.inbound.control.Load(); c != nil && n.CheckFormat(ring.Format080) == nil {
+	if c := n.inbound.control.Load(); c != nil && n.checkFormat(ring.Format080) == nil {
 		c.AnnounceStop(ctx)
 	}
 }

@@ -31,8 +31,8 @@ func listenHTTP(cfg Config) (net.Listener, error) {
 	if cfg.HTTP == "" {
 		return nil, nil
 	}
-	if cfg.Machine != nil {
-		return cfg.Machine.Listen(cfg.HTTP)
+	if cfg.wired().Machine != nil {
+		return cfg.wired().Machine.Listen(cfg.HTTP)
 	}
 	return tcp.Listen(context.Background(), "--http", cfg.HTTP)
 }

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/peercred"
@@ -14,14 +15,16 @@ import (
 )
 
 // checksUsers reports whether the node's connections are plain, and only for its own user and root.
-func (c *Config) checksUsers() bool { return c.TLS == "" && !c.Insecure && c.Machine == nil }
+func (c *Config) checksUsers() bool {
+	return c.TLS == "" && !c.Insecure && c.wired().Machine == nil
+}
 
 // admitsOtherUsers reports whether every user of this machine counts as the node's own.
 func (c *Config) admitsOtherUsers() bool { return c.Insecure || peercred.Supported() != nil }
 
 // warnOfUnknownUsers warns of plain ports on a system that cannot tell its users apart.
 func (c *Config) warnOfUnknownUsers(log *slog.Logger) {
-	if err := peercred.Supported(); err != nil && c.checksUsers() && !c.IsDevelopment {
+	if err := peercred.Supported(); err != nil && c.checksUsers() && !c.wired().IsDevelopment {
 		log.Warn("other users of this machine can read and change all data", "error", err,
 			"advice", "start all nodes with --tls")
 	}
@@ -71,7 +74,7 @@ func explainUser(err error) error {
 	return transport.Refuse(transport.CodeUntrusted, "cannot serve this connection without TLS: "+
 		"%v; connect as the node's user or root, or start it with %s=1, which admits all users; "+
 		"the command node also takes --insecure, or --tls, with which others can get tokens",
-		err, InsecureEnv)
+		err, wiring.InsecureEnv)
 }
 
 // dialMember is dial for the nodes of this cluster.

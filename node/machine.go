@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net"
 	"runtime"
@@ -10,43 +9,20 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/memory"
 	"github.com/ringfence/ringfence/store"
-	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Machine replaces the system's sockets, disk and clock. So whole clusters run in one process, also
-// in the virtual time of testing/synctest: see package nodetest. All fields but Off and Bucket are
-// required.
-type Machine struct {
-	Listen func(addr string) (net.Listener, error)
-	Dial   func(ctx context.Context, addr string) (net.Conn, error)
-	Gossip func(addr string) (memberlist.NodeAwareTransport, error)
-	Store  store.Options        // with the file system; the Logger is the node's
-	Now    func() time.Duration // a clock that never goes back, for leases
-	// TimeOfDay, if not nil, is the clock that the node compares with those of other nodes.
-	TimeOfDay func() time.Time
-	// Bucket, if not nil, turns the backup on, in place of Config.Backup.
-	Bucket bucket.Bucket
-	// IsReused says that another node has had its address, so a founder must listen before it serves.
-	IsReused bool
-	// Off is closed when the machine loses its power. The node ends without notifying other nodes,
-	// and Run returns ErrPowerLoss. Cut the network first.
-	Off <-chan struct{}
-}
-
-// ErrPowerLoss is returned by Run when the node's Machine is switched off.
-var ErrPowerLoss = errors.New("the machine has lost power")
-
 // listenAt opens a port for other nodes. flag names the address's flag in errors.
 func (c *Config) listenAt(flag, addr string) (net.Listener, error) {
-	if c.Machine != nil {
-		return c.Machine.Listen(addr)
+	if c.wired().Machine != nil {
+		return c.wired().Machine.Listen(addr)
 	}
 	ln, err := tcp.Listen(context.Background(), flag, addr)
-	if err == nil && c.Switch != nil {
-		ln = c.Switch.Listener(ln)
+	if err == nil && c.wired().Switch != nil {
+		ln = c.wired().Switch.Listener(ln)
 	}
 	return ln, err
 }
@@ -54,27 +30,27 @@ func (c *Config) listenAt(flag, addr string) (net.Listener, error) {
 // dial returns the function that connects to other nodes, or nil for TCP.
 func (c *Config) dial() func(ctx context.Context, addr string) (net.Conn, error) {
 	switch {
-	case c.Machine != nil:
-		return c.Machine.Dial
-	case c.Switch != nil:
-		return c.Switch.Dial
+	case c.wired().Machine != nil:
+		return c.wired().Machine.Dial
+	case c.wired().Switch != nil:
+		return c.wired().Switch.Dial
 	}
 	return nil
 }
 
 // gossip returns the gossip transport, or nil for TCP and UDP.
 func (c *Config) gossip() (memberlist.NodeAwareTransport, error) {
-	if c.Machine == nil {
+	if c.wired().Machine == nil {
 		return nil, nil
 	}
-	return c.Machine.Gossip(c.Gossip)
+	return c.wired().Machine.Gossip(c.Gossip)
 }
 
 func (c *Config) store(log *slog.Logger) store.Options {
 	limits := memory.ReadLimits()
 	o := shrinkStore(sizeStore(runtime.GOMAXPROCS(0), limits.Go, limits.Unthrottled()), limits)
-	if c.Machine != nil {
-		o = c.Machine.Store
+	if c.wired().Machine != nil {
+		o = c.wired().Machine.Store
 	}
 	o.Logger = log
 	if c.DiskReserve > 0 {
@@ -85,14 +61,15 @@ func (c *Config) store(log *slog.Logger) store.Options {
 
 // clock returns the clock for leases, or nil for the system's.
 func (c *Config) clock() func() time.Duration {
-	if c.Machine == nil {
+	if c.wired().Machine == nil {
 		return nil
 	}
-	return c.Machine.Now
+	return c.wired().Machine.Now
 }
 
-// lost reports whether the power is off.
-func (m *Machine) lost() bool {
+// isPowerOff reports whether the machine has lost its power.
+func (c *Config) isPowerOff() bool {
+	m := c.wired().Machine
 	if m == nil {
 		return false
 	}
@@ -105,13 +82,14 @@ func (m *Machine) lost() bool {
 }
 
 // awaitPowerLoss returns ErrPowerLoss when the machine is switched off, or nil when ctx ends.
-func (m *Machine) awaitPowerLoss(ctx context.Context) error {
+func (c *Config) awaitPowerLoss(ctx context.Context) error {
+	m := c.wired().Machine
 	if m == nil {
 		return nil
 	}
 	select {
 	case <-m.Off:
-		return ErrPowerLoss
+		return wiring.ErrPowerLoss
 	case <-ctx.Done():
 		return nil
 	}
@@ -119,8 +97,8 @@ func (m *Machine) awaitPowerLoss(ctx context.Context) error {
 
 // findTimeOfDay returns the machine's wall clock, or nil for the real one.
 func (c *Config) findTimeOfDay() func() time.Time {
-	if c.Machine != nil {
-		return c.Machine.TimeOfDay
+	if c.wired().Machine != nil {
+		return c.wired().Machine.TimeOfDay
 	}
 	return nil
 }

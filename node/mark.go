@@ -18,9 +18,8 @@ const (
 // mark caches the answer, which never changes once a cluster has served a caller.
 type mark struct{ known atomic.Pointer[bool] }
 
-// StoreMark notes that the command setup has founded this cluster. It is for package cmd. Call it
-// before another node joins, because nodes remember that a cluster has no mark.
-func (n *Node) StoreMark(ctx context.Context) error {
+// storeMark implements wiring.Node.StoreMark.
+func (n *Node) storeMark(ctx context.Context) error {
 	err := vault.NewClient(n.vault, vault.Cluster).Put(ctx, markKey, []byte{byte(ownFormat)})
 	if err != nil {
 		return fmt.Errorf("cannot store the mark of setup: %w", err)
@@ -36,8 +35,8 @@ func (n *Node) rememberMark(marked bool) error {
 	return n.engine.PutRecord(markRecord, []byte{1})
 }
 
-// ReadMark reports whether the cluster has the mark.
-func (n *Node) ReadMark(ctx context.Context) (bool, error) {
+// readMark reports whether the cluster has the mark.
+func (n *Node) readMark(ctx context.Context) (bool, error) {
 	if known := n.mark.known.Load(); known != nil {
 		return *known, nil
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/control"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -126,7 +127,7 @@ func settledRing(t *testing.T, nodes ...*running) *ring.Ring {
 	var why string
 	var r *ring.Ring
 	good := func() bool {
-		r = nodes[0].Ring()
+		r = nodes[0].known.Ring()
 		if r == nil {
 			why = "there is no ring"
 			return false
@@ -204,7 +205,7 @@ func joiner(t *testing.T, seeds ...string) *running {
 
 func (r *running) request(t *testing.T, name string, id ring.NodeID) error {
 	t.Helper()
-	body, err := NodeRequest(id.String())
+	body, err := admin.NodeRequest(id.String())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +256,8 @@ func TestNodesJoinAndLeaveUnderLoad(t *testing.T) {
 			}
 			again.done = nil
 		case <-time.After(60 * time.Second):
-			t.Fatalf("a node that was asked to leave is still there; ring: %+v", nodes[1].Ring())
+			t.Fatalf("a node that was asked to leave is still there; ring: %+v",
+				nodes[1].known.Ring())
 		}
 		var rest []*running
 		for _, n := range nodes {

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -26,6 +25,7 @@ import (
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport/client"
@@ -34,6 +34,8 @@ import (
 
 // Node is one process of a cluster. Create it with New, and call Run once.
 type Node struct {
+	nodeSlot
+
 	cfg    Config
 	log    *slog.Logger
 	self   ring.Member // as others reach it; GossipAddr is empty before Run
@@ -59,7 +61,7 @@ type Node struct {
 	build     *build.Build
 	work      handover.Work    // nil without Workers
 	noteStop  func()           // likewise
-	overlay   *overlay.Overlay // nil without Config.From
+	overlay   *overlay.Overlay // nil without wiring.Config.From
 
 	security security
 	mark     mark
@@ -116,24 +118,6 @@ func (n *Node) Client() *client.Client { return n.client }
 // of.
 func (n *Node) Serving() <-chan struct{} { return n.serving }
 
-// Ring is the newest ring known, nil before the first.
-func (n *Node) Ring() *ring.Ring { return n.known.Ring() }
-
-// Owned returns the shards that this node serves now, in ascending order.
-func (n *Node) Owned() []ring.ShardID { return n.admin.Owned() }
-
-// Move hands one shard that this node owns to another node, as every planned move does: callers see
-// no error. It waits for long events until ctx ends, for at most 10 minutes. If to is 0, the target
-// is the next node in the ring's order. Move returns the target. The ring's preferred owner does
-// not change, so the shard moves back within seconds. Move is meant for tests.
-func (n *Node) Move(ctx context.Context, s ring.ShardID, to ring.NodeID) (ring.NodeID, error) {
-	h := n.handover.Load()
-	if h == nil {
-		return 0, fmt.Errorf("node %s does not own shard %d: ask its owner", n.self.ID, s)
-	}
-	return h.Move(ctx, s, to)
-}
-
 // Close releases what New opened. Call it only if Run is not called.
 func (n *Node) Close() error {
 	n.closeUnusedHost()
@@ -147,8 +131,8 @@ func (n *Node) Close() error {
 // consequence of it, and is recorded as ErrPowerLoss.
 func (n *Node) end(err error) {
 	if err != nil {
-		if n.cfg.Machine.lost() {
-			err = ErrPowerLoss
+		if n.cfg.isPowerOff() {
+			err = wiring.ErrPowerLoss
 		}
 		n.mu.Lock()
 		if n.failure == nil {

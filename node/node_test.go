@@ -18,11 +18,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/outage"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -176,7 +178,7 @@ func TestThreeNodesServeThroughAnyOfThem(t *testing.T) {
 	waitServing(t, nodes...)
 	for i, n := range nodes {
 		if n.known.Cluster() != nodes[0].known.Cluster() ||
-			n.Ring().Hash() != nodes[0].Ring().Hash() {
+			n.known.Ring().Hash() != nodes[0].known.Ring().Hash() {
 			t.Fatalf("node %d is in another cluster, or has another ring", i)
 		}
 	}
@@ -370,7 +372,7 @@ func TestConfigRefuses(t *testing.T) {
 		{func(c *Config) { c.Lease = "x" }, "--lease x"},
 		{func(c *Config) { c.Timing = "x" }, "--timing x: want lan or slow"},
 		{func(c *Config) {
-			c.Machine, c.Switch = new(Machine), new(Switch)
+			c.wired().Machine, c.wired().Switch = new(wiring.Machine), new(outage.Switch)
 		}, "has no Switch"},
 		{func(c *Config) { c.Join = []string{"host"} }, `--join "host"`},
 		{func(c *Config) { c.Join = []string{"host:0"} }, "the port is missing"},

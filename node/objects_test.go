@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -143,7 +144,7 @@ func TestListWhileShardsMove(t *testing.T) {
 			if q.Cursor = page.Cursor; q.Cursor == "" {
 				break
 			}
-			if from := c.Node(pages % 3); pages%4 == 0 && len(from.Owned()) > 0 {
+			if from := wiring.Of(c.Node(pages % 3)); pages%4 == 0 && len(from.Owned()) > 0 {
 				if _, err := from.Move(ctx, from.Owned()[0], 0); err != nil {
 					t.Error(err)
 				}
@@ -198,7 +199,7 @@ func TestPageOfOneShardIsFull(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, stock.Counter())
-		r := c.Node(0).Ring()
+		r := wiring.Of(c.Node(0)).Ring()
 		for i, stored := 0, 0; stored < 120; i++ {
 			if key := fmt.Sprint(i); r.ShardOf("Counter", key) == 0 {
 				stored++

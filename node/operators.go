@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"net"
-	"net/http"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/internal/changes"
@@ -41,7 +40,7 @@ func (n *Node) openOperators() (err error) {
 		Files:      n.security.files,
 		Vault:      vault.NewClient(n.vault, vault.Cluster),
 		Records:    n.engine,
-		Settings:   n.cfg.JoinSettings,
+		Settings:   n.cfg.wired().JoinSettings,
 		Disconnect: func(refuse func(tcp.Principal) bool) { n.server.Load().Disconnect(refuse) },
 		NoteChange: log.Note,
 		Logger:     component(n.log, "security"),
@@ -56,18 +55,9 @@ func (n *Node) openOperators() (err error) {
 	hasData := func(ctx context.Context, id actor.ID) (bool, error) {
 		return n.admin.Objects().HasData(ctx, id) // which does not exist yet
 	}
+	uploads := vault.NewClient(n.vault, vault.Uploads)
 	n.operators = operators{&scope.Guard{Tokens: n.tokens, ReadTable: n.workers.ReadTable,
-		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log, n.Uploads()}
+		HasData: hasData, GoClasses: n.workers.ListGoClasses()}, log, uploads}
 	n.workers.Protect(n.operators, n.cfg.ConsoleHost)
 	return nil
 }
-
-// Console serves the console and /v1/admin/ to the holders of tokens. No request counts as one from
-// this machine. It is for package cmd, whose web port serves it at Config.ConsoleHost.
-func (n *Node) Console() http.Handler { return n.admin.PublicHandler() }
-
-// Tokens returns the cluster's tokens. It is for package cmd, which serves Cloudflare's API.
-func (n *Node) Tokens() *tokens.Service { return n.tokens }
-
-// Uploads returns the part of the vault in which that API keeps its state. It is for package cmd.
-func (n *Node) Uploads() *vault.Client { return vault.NewClient(n.vault, vault.Uploads) }

@@ -11,7 +11,7 @@ import "net"
 func (n *Node) Pipe(addr string) (nc net.Conn, ok bool) {
 	s := n.server.Load()
 	isOwn := addr == n.Addr() || addr == n.LocalAddr()
-	if s == nil || !isOwn || n.cfg.Switch != nil { // a Switch cuts only sockets
+	if s == nil || !isOwn || n.cfg.wired().Switch != nil { // a Switch cuts only sockets
 		return nil, false
 	}
 	return s.Pipe()

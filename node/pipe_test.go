@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/transport/outage"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -30,7 +31,7 @@ func TestPipeLeadsOnlyToARunningNodeAtItsOwnAddresses(t *testing.T) {
 func TestNodeWithASwitchHasNoPipe(t *testing.T) {
 	t.Parallel()
 	cfg := quietConfig(t, t.TempDir())
-	cfg.Switch = new(Switch)
+	cfg.wired().Switch = new(outage.Switch)
 	n := launch(t, cfg)
 	waitServing(t, n)
 	if _, ok := n.Pipe(n.Addr()); ok {

@@ -19,7 +19,7 @@ func (r *running) elsewhere(t *testing.T) (all, run int) {
 		t.Fatal(err)
 	}
 	for _, rec := range recs {
-		a, _ := r.Ring().Group(rec.Group)
+		a, _ := r.known.Ring().Group(rec.Group)
 		if _, here := a.On(r.ID()); here || rec.Replica == 0 {
 			continue
 		}
@@ -50,7 +50,7 @@ func TestWrongRingEndsNoReplica(t *testing.T) {
 	nodes := trio(t, func(_ int, c *Config) { c.DrainTimeout = time.Millisecond })
 	waitServing(t, nodes...)
 	n := nodes[0]
-	wrong := wrongRing(t, n.Ring(), n.Ring().Members(), 5)
+	wrong := wrongRing(t, n.known.Ring(), n.known.Ring().Members(), 5)
 	before, err := n.engine.Replicas()
 	if err != nil {
 		t.Fatal(err)

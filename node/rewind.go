@@ -28,7 +28,7 @@ func (n *Node) newRewinds() *rewind.Service {
 			return n.admin.Objects().AtRewindOwner(ctx, q)
 		},
 	}
-	if n.cfg.Machine == nil { // a Machine's data directory is not on the system's disk
+	if n.cfg.wired().Machine == nil { // a Machine's data directory is not on the system's disk
 		cfg.TempDir = n.cfg.Data
 	}
 	return rewind.New(cfg)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -57,7 +58,7 @@ func TestWrongRingOfOneMember(t *testing.T) {
 			others := slices.DeleteFunc(slices.Clone(nodes), func(n *running) bool {
 				return n == liar
 			})
-			right := others[0].Ring()
+			right := others[0].known.Ring()
 			wrong := lie(right, others[0].ID())
 			liar.known.ring.Store(wrong)
 			for _, n := range others {
@@ -67,13 +68,14 @@ func TestWrongRingOfOneMember(t *testing.T) {
 			}
 			if right.Doubt(wrong) == "" {
 				until(t, "a ring that replaces the wrong one", func() bool {
-					return liar.Ring() != wrong
+					return liar.known.Ring() != wrong
 				})
 				settledRing(t, nodes...)
 			}
 			for _, n := range others {
-				if all, _ := n.elsewhere(t); all > 0 || n.Ring().Cluster() != right.Cluster() ||
-					n.Ring().Replicas() != 3 {
+				r := n.known.Ring()
+				if all, _ := n.elsewhere(t); all > 0 || r.Cluster() != right.Cluster() ||
+					r.Replicas() != 3 {
 					t.Errorf("node %s believes the wrong ring: %d replicas are elsewhere", n.ID(),
 						all)
 				}
@@ -96,7 +98,7 @@ func checkAccused(t *testing.T, nodes []*running, sender string) {
 	}) {
 		t.Errorf("the status does not name node %s: %+v", sender, refused)
 	}
-	v, err := VerifyCluster(t.Context(), dialTo(t, n), n.Addr(), nil)
+	v, err := admin.VerifyCluster(t.Context(), dialTo(t, n), n.Addr(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}

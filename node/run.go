@@ -99,7 +99,7 @@ func (n *Node) run(ctx context.Context) error {
 	defer stopServing()
 	background(func() error { return n.server.Load().Serve(serving, n.ln) })
 	background(func() error { return n.admin.ServeHTTP(serving, n.httpLn, draining.Done()) })
-	background(func() error { return n.cfg.Machine.awaitPowerLoss(ctx) })
+	background(func() error { return n.cfg.awaitPowerLoss(ctx) })
 	wg.Go(func() { n.security.watch(serving) })
 	wg.Go(func() { n.tokens.Follow(serving) })
 	wg.Go(func() { n.saveErrors(serving) })
@@ -172,8 +172,8 @@ func (n *Node) startGossip() (*gossip.Gossip, error) {
 func (n *Node) openGossip(c gossip.Config) (_ *gossip.Gossip, err error) {
 	c.Bind = n.cfg.Gossip
 	c.Logger = component(n.log, "gossip")
-	if n.cfg.Switch != nil {
-		c.Gate = n.cfg.Switch
+	if n.cfg.wired().Switch != nil {
+		c.Gate = n.cfg.wired().Switch
 	}
 	if n.cfg.checksUsers() {
 		c.Guard = ownUser{}
@@ -331,9 +331,9 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 
 // endMembership stops a node that is no longer a member. err is nil if it has left as it was told.
 func (n *Node) endMembership(err error) {
-	if err == nil && n.cfg.Linger != nil {
+	if err == nil && n.cfg.wired().Linger != nil {
 		select {
-		case <-n.cfg.Linger():
+		case <-n.cfg.wired().Linger():
 		case <-n.stopping:
 		}
 	}

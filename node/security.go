@@ -88,8 +88,8 @@ func (s *security) expires() func() time.Time {
 // states returns the states of all certificates and tokens of the process.
 func (s *security) states() []secure.State {
 	all := slices.Concat(s.files.States(), s.site.States(), s.token.States())
-	if s.cfg.Certificates != nil {
-		all = append(all, s.cfg.Certificates()...)
+	if s.cfg.wired().Certificates != nil {
+		all = append(all, s.cfg.wired().Certificates()...)
 	}
 	return all
 }

@@ -38,7 +38,7 @@ func TestRefusalEndsTheGeneration(t *testing.T) {
 	key := func(mine bool) string {
 		for i := 0; ; i++ {
 			k := fmt.Sprint(i)
-			if h, _ := n.known.driver.Load().Hint(n.Ring().ShardOf("Counter",
+			if h, _ := n.known.driver.Load().Hint(n.known.Ring().ShardOf("Counter",
 				k).Group()); h.Open == mine {
 				return k
 			}
@@ -81,7 +81,8 @@ func TestRefusalEndsTheGeneration(t *testing.T) {
 			t.Fatalf("step %d: %+v", i, p)
 		}
 		if step.key == foreign {
-			want, _ := n.known.driver.Load().Hint(n.Ring().ShardOf("Counter", foreign).Group())
+			group := n.known.Ring().ShardOf("Counter", foreign).Group()
+			want, _ := n.known.driver.Load().Hint(group)
 			if p.Hint == 0 || p.Hint == n.ID() || p.Hint != want.Node || ring.Epoch(p.Epoch) != 1 ||
 				p.Token == 0 {
 				t.Fatalf("the refusal names %v under token %d, want %+v", p.Hint, p.Token, want)

@@ -3,6 +3,8 @@ package node
 import (
 	"math"
 	"testing"
+
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 func TestStoreFollowsTheMachine(t *testing.T) {
@@ -31,7 +33,9 @@ func TestStoreFollowsTheMachine(t *testing.T) {
 }
 
 func TestSimulatedMachineKeepsItsOwnStoreSizes(t *testing.T) {
-	if o := (&Config{Machine: &Machine{}}).store(nil); o.CacheBytes != 0 || o.Compactions != 0 {
+	var cfg Config
+	cfg.wired().Machine = &wiring.Machine{}
+	if o := cfg.store(nil); o.CacheBytes != 0 || o.Compactions != 0 {
 		t.Errorf("a simulated machine gets %+v", o)
 	}
 	if o := (&Config{}).store(nil); o.CacheBytes < leastStoreCache {

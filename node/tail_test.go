@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -67,8 +68,8 @@ func TestTailAcrossDeath(t *testing.T) {
 		}
 		call(200)
 		n := c.Node(1)
-		for _, s := range n.Owned()[:2] {
-			if _, err := n.Move(ctx, s, 0); err != nil {
+		for _, s := range wiring.Of(n).Owned()[:2] {
+			if _, err := wiring.Of(n).Move(ctx, s, 0); err != nil {
 				t.Fatal(err)
 			}
 			call(50)

@@ -27,6 +27,7 @@ import (
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/tokens"
 	"github.com/ringfence/ringfence/node/vault"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -89,7 +90,7 @@ func connectAs(t *testing.T, n *running, s tcp.Security, f *frames) (*tcp.Conn, 
 }
 
 // askConsole sends a request to the console from this machine, and returns the response.
-func askConsole(h http.Handler, name, body, header string) *httptest.ResponseRecorder {
+func askConsole(n *running, name, body, header string) *httptest.ResponseRecorder {
 	r := httptest.NewRequest(http.MethodPost, "http://localhost/v1/admin/"+name,
 		strings.NewReader(body))
 	if key, value, ok := strings.Cut(header, ": "); ok {
@@ -97,7 +98,7 @@ func askConsole(h http.Handler, name, body, header string) *httptest.ResponseRec
 	}
 	r.RemoteAddr = "127.0.0.1:1"
 	w := httptest.NewRecorder()
-	h.ServeHTTP(w, r)
+	wiring.Of(n).Console().ServeHTTP(w, r)
 	return w
 }
 
@@ -107,7 +108,7 @@ func listOperations(n *running, admin *secure.AccessToken) []string {
 		"worker-traffic", "worker-day", "worker-files", "worker-patch", "worker-diff",
 		"worker-preview", "worker-deploy", "worker-rollback")
 	return slices.DeleteFunc(names, func(name string) bool {
-		return askConsole(n.Console(), name, "[", "Authorization: Bearer "+admin.Reveal()).Code ==
+		return askConsole(n, name, "[", "Authorization: Bearer "+admin.Reveal()).Code ==
 			http.StatusNotFound
 	})
 }
@@ -141,7 +142,7 @@ func TestEndedTokensOpenNothing(t *testing.T) {
 			}
 			h := &holder{refusal: name, token: createToken(t, n,
 				tokens.Spec{Name: name, Role: tcp.RoleAdmin, Life: life})}
-			w := askConsole(n.Console(), "login", `{"token":"`+h.token.Reveal()+`"}`, "")
+			w := askConsole(n, "login", `{"token":"`+h.token.Reveal()+`"}`, "")
 			l, err := logIn(t, n, h.token)
 			h.login, h.cookie = l, w.Header().Get("Set-Cookie")
 			if err == nil && h.cookie != "" {
@@ -184,13 +185,13 @@ func TestEndedTokensOpenNothing(t *testing.T) {
 		for _, op := range operations {
 			for _, header := range []string{"", "Authorization: Bearer " + h.token.Reveal(),
 				"Cookie: " + cookie} {
-				if w := askConsole(n.Console(), op, "{}",
+				if w := askConsole(n, op, "{}",
 					header); w.Code != http.StatusUnauthorized {
 					t.Errorf("%s uses %s with %.13q: %d", name, op, header, w.Code)
 				}
 			}
 		}
-		if w := askConsole(n.Console(), "login", `{"token":"`+h.token.Reveal()+`"}`, ""); w.Code !=
+		if w := askConsole(n, "login", `{"token":"`+h.token.Reveal()+`"}`, ""); w.Code !=
 			http.StatusUnauthorized {
 			t.Errorf("%s logs in to the console: %d", name, w.Code)
 		}
@@ -247,12 +248,12 @@ func TestTokensHaveTheirRoles(t *testing.T) {
 				t.Errorf("request %s by %s: %q", name, role, resp.Error)
 			}
 		}
-		session := askConsole(n.Console(), "login", `{"token":"`+token.Reveal()+`"}`, "")
+		session := askConsole(n, "login", `{"token":"`+token.Reveal()+`"}`, "")
 		cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
 		for _, op := range operations {
 			for _, header := range []string{"Authorization: Bearer " + token.Reveal(),
 				"Cookie: " + cookie} {
-				w := askConsole(n.Console(), op, "[", header)
+				w := askConsole(n, op, "[", header)
 				if refused := strings.Contains(w.Body.String(),
 					"one of the roles"); refused == mayUse(op) ||
 					w.Code == http.StatusUnauthorized {
@@ -317,7 +318,7 @@ func TestRevocationEndsConnectionsOnAllNodes(t *testing.T) {
 			defer c.Close()
 		}
 	}
-	console := httptest.NewServer(nodes[2].Console())
+	console := httptest.NewServer(wiring.Of(nodes[2]).Console())
 	defer console.Close()
 	r, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, console.URL+"/v1/admin/tail",
 		nil)
@@ -366,7 +367,7 @@ func TestNobodyReadsTheVault(t *testing.T) {
 	for shard := range 4 {
 		for _, body := range []string{`{"shard":%d}`, `{"shard":%d,"class":"RingfenceVault"}`,
 			`{"shard":%d,"class":"RingfenceVault","key":"acme"}`} {
-			w := askConsole(n.Console(), "export", fmt.Sprintf(body, shard), bearer)
+			w := askConsole(n, "export", fmt.Sprintf(body, shard), bearer)
 			if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), `"objects":[]`) {
 				t.Errorf("export %s: %d %s", body, w.Code, w.Body)
 			}
@@ -378,7 +379,7 @@ func TestNobodyReadsTheVault(t *testing.T) {
 		"evict": object + "}",
 		"sql":   object + `,"query":"SELECT 1"}`, "import": object + `,"storage":[]}`,
 		"call": object + `,"method":"write"}`, "objects": `{"class":"RingfenceVault"}`} {
-		if w := askConsole(n.Console(), name, body, bearer); !strings.Contains(w.Body.String(),
+		if w := askConsole(n, name, body, bearer); !strings.Contains(w.Body.String(),
 			"cluster's own") {
 			t.Errorf("%s: %d %s", name, w.Code, w.Body)
 		}
@@ -430,7 +431,7 @@ func TestRotationEndsTokens(t *testing.T) {
 	waitServing(t, n)
 	spec := tokens.Spec{Name: "ann", Role: tcp.RoleAdmin}
 	token := createToken(t, n, spec)
-	session := askConsole(n.Console(), "login", `{"token":"`+token.Reveal()+`"}`, "")
+	session := askConsole(n, "login", `{"token":"`+token.Reveal()+`"}`, "")
 	cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
 
 	mustDo(t, os.CopyFS(cfg.TLS+"/new", os.DirFS(makeSigningDir(t))))
@@ -448,13 +449,13 @@ func TestRotationEndsTokens(t *testing.T) {
 		t.Errorf("it logs in with the new fingerprint: %v", err)
 	}
 	for _, header := range []string{"Authorization: Bearer " + token.Reveal(), "Cookie: " + cookie} {
-		if w := askConsole(n.Console(), "status", "{}", header); w.Code != http.StatusUnauthorized {
+		if w := askConsole(n, "status", "{}", header); w.Code != http.StatusUnauthorized {
 			t.Errorf("it uses the console with %.13q: %d", header, w.Code)
 		}
 	}
 
 	next := createToken(t, n, tokens.Spec{Name: "bob", Role: tcp.RoleAdmin})
-	list := askConsole(n.Console(), "token-list", "{}", "Authorization: Bearer "+next.Reveal())
+	list := askConsole(n, "token-list", "{}", "Authorization: Bearer "+next.Reveal())
 	for _, state := range []string{tokens.StateUntrusted, tokens.StateValid} {
 		if strings.Count(list.Body.String(), `"state":"`+state+`"`) != 1 {
 			t.Errorf("want one token that is %s: %s", state, list.Body)
@@ -471,7 +472,7 @@ func TestStoredListOpensNoSession(t *testing.T) {
 	t.Parallel()
 	n := launchSigning(t)
 	token := createToken(t, n, tokens.Spec{Name: "ann", Role: tcp.RoleAdmin})
-	session := askConsole(n.Console(), "login", `{"token":"`+token.Reveal()+`"}`, "")
+	session := askConsole(n, "login", `{"token":"`+token.Reveal()+`"}`, "")
 	cookie, _, _ := strings.Cut(session.Header().Get("Set-Cookie"), ";")
 	stored := n.tokens.Find(token.ID())
 	sign := func(key []byte, until, proof string) string {
@@ -490,7 +491,7 @@ func TestStoredListOpensNoSession(t *testing.T) {
 		sign(stored.SessionKey, later, ""):    http.StatusUnauthorized,
 		sign(stored.SessionKey, later, hex.EncodeToString(stored.Hash)): http.StatusUnauthorized,
 	} {
-		if w := askConsole(n.Console(), "status", "{}", "Cookie: "+given); w.Code != want {
+		if w := askConsole(n, "status", "{}", "Cookie: "+given); w.Code != want {
 			t.Errorf("%s: got %d, want %d", given, w.Code, want)
 		}
 	}
@@ -502,7 +503,7 @@ func TestConsoleCallsNoReservedMethod(t *testing.T) {
 	n := launchSigning(t)
 	token := createToken(t, n, tokens.Spec{Name: "app", Role: tcp.RoleClient})
 	for _, method := range []string{"socket.open", "message.Increment"} {
-		w := askConsole(n.Console(), "call", `{"object":"Counter/a","method":"`+method+`"}`,
+		w := askConsole(n, "call", `{"object":"Counter/a","method":"`+method+`"}`,
 			"Authorization: Bearer "+token.Reveal())
 		if w.Code != http.StatusForbidden {
 			t.Errorf("%s: %d %s", method, w.Code, w.Body)

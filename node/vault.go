@@ -9,7 +9,7 @@ import (
 )
 
 // forVault implements vault.Node.
-type forVault struct{ *Node }
+type forVault struct{ wiredNode }
 
 func (v forVault) AtOwner(ctx context.Context, body []byte) ([]byte, error) {
 	return v.admin.Objects().AtVaultOwner(ctx, body)

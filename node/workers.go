@@ -6,35 +6,16 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
-	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
-	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/ports"
 )
 
-// Tail returns the records that `tail` reads. It is for package cmd, whose web port adds the
-// requests of Workers.
-func (n *Node) Tail() *tail.Hub { return n.host.Tail() }
-
-// ClockIsFar reports whether the node's clock is so far from the members' median that it expires
-// nothing.
-func (n *Node) ClockIsFar() bool { return n.known.clockIsFar() }
-
-// CopiedFrom returns the client of the cluster that Config.From names, or nil. It is for package
-// cmd, and ends with the node.
-func (n *Node) CopiedFrom() *client.Client {
-	if n.overlay == nil {
-		return nil
-	}
-	return n.overlay.Client()
-}
-
 // holdPorts keeps the sockets of Workers away from the node's ports: see package ports.
 func (n *Node) holdPorts() (release func()) {
-	if n.cfg.Machine != nil {
+	if n.cfg.wired().Machine != nil {
 		return func() {}
 	}
 	addrs := []string{n.ln.Addr().String(), n.cfg.Gossip, n.self.GossipAddr}
@@ -57,7 +38,7 @@ func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {
 			inGo = append(inGo, c.Name())
 		}
 	}
-	return deploy.NewService(forWorkers{n}, n.cfg.Workers, inGo, reserved)
+	return deploy.NewService(forWorkers{wiredNode{n}}, n.cfg.wired().Workers, inGo, reserved)
 }
 
 // codeOf returns host.Options.Code for a program with these classes. workers may be nil.
@@ -80,7 +61,7 @@ func codeOf(classes []actor.Class, workers *deploy.Follower) func(actor.ID) host
 }
 
 // forWorkers implements deploy.Node.
-type forWorkers struct{ *Node }
+type forWorkers struct{ wiredNode }
 
 func (w forWorkers) Alive() []ring.NodeID { return w.known.alive() }
 

@@ -34,7 +34,8 @@ func TestWhoMayReadCodeAndSecrets(t *testing.T) {
 		return out
 	}
 	cfg := quietConfig(t, t.TempDir())
-	cfg.TLS, cfg.Shards, cfg.Workers = issue(tcp.RoleNode), 2, deploy.NewFollower(cfg.Logger)
+	cfg.TLS, cfg.Shards = issue(tcp.RoleNode), 2
+	cfg.wired().Workers = deploy.NewFollower(cfg.Logger)
 	n := launch(t, cfg)
 	waitServing(t, n)
 	as := map[string]*client.Client{}
@@ -94,7 +95,7 @@ func TestWhoMayReadCodeAndSecrets(t *testing.T) {
 	}
 
 	// Neither a cursor within the table nor another name in the body gets a reader more.
-	reader, shard := as[tcp.RoleReader], n.Ring().ShardOf(access.ClassTable, "table")
+	reader, shard := as[tcp.RoleReader], n.known.Ring().ShardOf(access.ClassTable, "table")
 	export := func(after string) ([]byte, error) {
 		return reader.Request(ctx, "", "export", fmt.Appendf(nil, `{"shard":%d,"after":%s}`,
 			shard, after))

@@ -117,7 +117,7 @@ func (f *Follower) AnnounceConsole(url string) { f.console = url }
 func (f *Follower) AnnounceWeb(url string) { f.web = url }
 
 // Run follows the table until ctx ends. Call it once, in a gateway. A node is given the Follower as
-// node.Config.Workers, and runs it itself.
+// wiring.Config.Workers, and runs it itself.
 func (f *Follower) Run(ctx context.Context, s Sender) {
 	var forwarding sync.WaitGroup
 	defer forwarding.Wait()

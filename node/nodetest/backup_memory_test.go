@@ -15,7 +15,7 @@ import (
 // restartAll stops all nodes, and starts them with other flags. b may be nil.
 func (c *backedUp) restartAll(b bucket.Bucket, url string, keyFiles ...string) {
 	c.prepare = func(m *member) []actor.Class {
-		m.cfg.Machine.Bucket = b
+		m.wired().Machine.Bucket = b
 		m.cfg.Backup = url
 		m.cfg.HTTP = m.host.IP() + ":7422"
 		m.cfg.BackupKeyFiles = keyFiles

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -129,7 +129,7 @@ func TestShardsMoveUnderEventsShorterThanThePause(t *testing.T) {
 				return r != nil && r.SecondsLeft > 0
 			})
 			c.awaitRebalancing(func(r *ops.Rebalancing) bool { return r == nil })
-			if got := len(n.Owned()); got == 0 || r.HandOvers.Total < got ||
+			if got := len(wiring.Of(n).Owned()); got == 0 || r.HandOvers.Total < got ||
 				r.Replicas.Total < busyShards {
 				t.Errorf("events of %v: the new node serves %d shards after %+v", longest, got, r)
 			}
@@ -162,7 +162,7 @@ func TestDoctorNamesTheObjectThatStallsAMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			runBusyCluster(t, 0, func(t *testing.T, c *busyCluster) {
-				c.keepBusy(24, 6*time.Second, 9*time.Second, node.DefaultDrainTimeout/2)
+				c.keepBusy(24, 6*time.Second, 9*time.Second, wiring.DefaultDrainTimeout/2)
 				c.callImpatiently()
 				c.Add()
 				began := time.Now()

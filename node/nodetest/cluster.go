@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/transport/client"
@@ -76,6 +77,8 @@ type member struct {
 	cut     bool
 	left    bool // has left the cluster for good
 }
+
+func (m *member) wired() *wiring.Config { return wiring.ConfigOf(&m.cfg) }
 
 // Start forms a cluster of 1 to 16 nodes that have the classes, and waits until all of them serve.
 // The test's cleanup ends them. In a bubble of testing/synctest, the cluster uses the bubble's
@@ -177,9 +180,9 @@ func (c *Cluster) run(m *member) {
 
 func (c *Cluster) runWith(m *member, classes []actor.Class) {
 	c.t.Helper()
-	m.cfg.Machine, m.classes = m.nodeMachine(), classes
-	m.cfg.Machine.Bucket = c.bucket
-	m.cfg.Machine.IsReused = m.done != nil
+	m.wired().Machine, m.classes = m.nodeMachine(), classes
+	m.wired().Machine.Bucket = c.bucket
+	m.wired().Machine.IsReused = m.done != nil
 	if c.prepare != nil {
 		classes = append(c.prepare(m), classes...)
 	}
@@ -287,7 +290,7 @@ func (c *Cluster) waitEnded(i int, m *member) {
 		return
 	}
 	m.cancel()
-	isKilled := m.killed.Load() && errors.Is(m.err, node.ErrPowerLoss)
+	isKilled := m.killed.Load() && errors.Is(m.err, wiring.ErrPowerLoss)
 	if m.err != nil && !isKilled && !wasReplaced(m.err) {
 		c.t.Errorf("nodetest: node %d: %v", i, m.err)
 	}

@@ -65,7 +65,7 @@ func (c *Cluster) wantClusters(groups ...[]int) {
 
 	for _, group := range groups {
 		for _, i := range all {
-			together := c.Node(i).Ring().Cluster() == c.Node(group[0]).Ring().Cluster()
+			together := c.wired(i).Ring().Cluster() == c.wired(group[0]).Ring().Cluster()
 			if together != slices.Contains(group, i) {
 				c.t.Fatalf("nodes %d and %d are in one cluster: %v", group[0], i, together)
 			}
@@ -77,7 +77,7 @@ func (c *Cluster) wantClusters(groups ...[]int) {
 func (c *Cluster) wantWaiting(i int, reason string) {
 	c.t.Helper()
 	time.Sleep(gossipRounds)
-	if c.Node(i).Ring() != nil || !strings.Contains(c.LogOf(i), reason) {
+	if c.wired(i).Ring() != nil || !strings.Contains(c.LogOf(i), reason) {
 		c.t.Fatalf("node %d does not wait with %q", i, reason)
 	}
 }
@@ -193,7 +193,7 @@ func TestClusterAtAReusedAddressAdmitsNobody(t *testing.T) {
 		// Gossip shows node 0, but node 1 answers at its --listen address.
 		var isBack atomic.Bool
 		c.prepare = func(m *member) []actor.Class {
-			m.cfg.Machine.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			m.wired().Machine.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 				if !isBack.Load() {
 					addr = c.members[1].listen()
 				}
@@ -203,7 +203,7 @@ func TestClusterAtAReusedAddressAdmitsNobody(t *testing.T) {
 		}
 		c.runNamed("shop0", 0, []int{0}, 2)
 		c.wantWaiting(2, "waiting to be admitted")
-		if n := len(c.Node(1).Ring().Members()); n != 1 {
+		if n := len(c.wired(1).Ring().Members()); n != 1 {
 			t.Errorf("the other cluster has %d members", n)
 		}
 

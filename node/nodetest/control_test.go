@@ -20,7 +20,7 @@ func TestIdleNodesOpenNoConnections(t *testing.T) {
 		var lastDial atomic.Int64
 		c := &Cluster{t: t, classes: []actor.Class{relayClass}}
 		c.prepare = func(m *member) []actor.Class {
-			m.cfg.Machine.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			m.wired().Machine.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 				lastDial.Store(time.Now().UnixNano())
 				return m.host.Dial(ctx, addr)
 			}

@@ -25,8 +25,9 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/serve"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
 )
@@ -77,32 +78,32 @@ func startMetered(t *testing.T, classes ...actor.Class) *meteredCluster {
 // a message in a new place.
 func (c *meteredCluster) attachMeters(m *member) {
 	m.cfg.HTTP = net.JoinHostPort(m.host.IP(), "7422")
-	m.cfg.Machine.Listen = func(addr string) (net.Listener, error) {
+	m.wired().Machine.Listen = func(addr string) (net.Listener, error) {
 		ln, err := m.host.Listen(addr)
 		if err != nil || addr == m.cfg.HTTP {
 			return ln, err
 		}
 		return meteredListener{ln, &c.sent}, nil
 	}
-	m.cfg.Machine.Store.MemTableBytes = 0 // as in production, so that flushes are rare
-	m.cfg.Machine.Store.FS = plainFS{errorfs.Wrap(noWALFS{vfs.NewMem()},
+	m.wired().Machine.Store.MemTableBytes = 0 // as in production, so that flushes are rare
+	m.wired().Machine.Store.FS = plainFS{errorfs.Wrap(noWALFS{vfs.NewMem()},
 		errorfs.InjectorFunc(func(o errorfs.Op) error {
 			if o.Kind == errorfs.OpFileSync || o.Kind == errorfs.OpFileSyncData {
 				c.syncs.Add(1)
 			}
 			return nil
 		}))}
-	m.cfg.Machine.Gossip = func(addr string) (memberlist.NodeAwareTransport, error) {
+	m.wired().Machine.Gossip = func(addr string) (memberlist.NodeAwareTransport, error) {
 		g, err := newGossip(m.host, addr)
 		return heldGossip{g, c}, err
 	}
 }
 
 func (c *meteredCluster) attachEngine(m *member) actor.Class {
-	m.cfg.Workers = deploy.NewFollower(m.cfg.Logger)
-	rt := js.New(js.Config{Source: m.cfg.Workers, Isolates: 1, Logger: m.cfg.Logger,
+	m.wired().Workers = deploy.NewFollower(m.cfg.Logger)
+	rt := js.New(js.Config{Source: m.wired().Workers, Isolates: 1, Logger: m.cfg.Logger,
 		Objects: func(id actor.ID) actor.Ref { return m.n.Client().Object(id.Class, id.Key) }})
-	m.cfg.Workers.SetEngine(rt)
+	m.wired().Workers.SetEngine(rt)
 	c.engines = append(c.engines, rt)
 	return rt.Class()
 }
@@ -117,8 +118,8 @@ func (c *meteredCluster) ServeWeb(ctx context.Context, ln net.Listener, _ *clien
 	log *slog.Logger) error {
 	m := c.members[0]
 	h, err := web.NewHandler(web.Config{Client: m.n.Client(), Classes: c.classes, Open: true,
-		Pages: serve.New(serve.Config{Runtime: c.engines[0], Pick: m.cfg.Workers.Pick,
-			Logger: log, Record: m.n.Tail().Add, Watched: m.n.Tail().On})})
+		Pages: serve.New(serve.Config{Runtime: c.engines[0], Pick: m.wired().Workers.Pick,
+			Logger: log, Record: wiring.Of(m.n).Tail().Add, Watched: wiring.Of(m.n).Tail().On})})
 	if err != nil {
 		return err
 	}
@@ -151,7 +152,7 @@ func (c *meteredCluster) readMeters(to *cost) {
 }
 
 func (c *meteredCluster) countEntries() (sum float64) {
-	v, err := node.VerifyCluster(c.t.Context(), c.client, "", nil)
+	v, err := admin.VerifyCluster(c.t.Context(), c.client, "", nil)
 	c.must(err)
 	for _, g := range v.Groups {
 		sum += float64(g.Last)

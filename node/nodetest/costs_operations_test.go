@@ -83,7 +83,7 @@ func (c *meteredCluster) prepareOperations() []costOperation {
 
 // chooseKeys returns the keys of n objects of one shard, which a given node owns.
 func (c *meteredCluster) chooseKeys(class string, owner, n int) (keys []string) {
-	shard := slices.Min(c.Node(owner).Owned())
+	shard := slices.Min(c.wired(owner).Owned())
 	for i := 0; len(keys) < n; i++ {
 		if key := fmt.Sprintf("%05d", i); c.shard(class, key) == shard {
 			keys = append(keys, key)

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -91,7 +91,7 @@ func TestObjectThatEndsProcesses(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				s, err := node.DecodeStatus(b)
+				s, err := admin.DecodeStatus(b)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -132,7 +132,7 @@ func TestDamagedNodeWaitsForAMemberThatIsDown(t *testing.T) {
 		c.awaitDiagnosis(1, "damaged: .*MANIFEST.*start the nodes that are down")
 		c.incrementCounters(2)
 		time.Sleep(10 * time.Second)
-		if owned := c.Node(2).Owned(); len(owned) > 0 {
+		if owned := c.wired(2).Owned(); len(owned) > 0 {
 			c.t.Errorf("the damaged node owns %v", owned)
 		}
 
@@ -189,7 +189,7 @@ func TestFailingDiskIsRebuiltOnlyThreeTimes(t *testing.T) {
 		c.incrementCounters(2)
 
 		c.Stop(2)
-		c.members[2].cfg.Machine = c.members[2].nodeMachine()
+		c.members[2].wired().Machine = c.members[2].nodeMachine()
 		_, err := node.New(c.members[2].cfg)
 		if err == nil || !strings.Contains(err.Error(), "REBUILDS") {
 			c.t.Fatalf("a start gives %v", err)
@@ -220,7 +220,7 @@ func TestNodeThatIsPutBackToAnImageIsRebuilt(t *testing.T) {
 		c.Stop(2)
 
 		m.disk = image
-		m.cfg.Machine = m.nodeMachine()
+		m.wired().Machine = m.nodeMachine()
 		n, err := node.New(m.cfg)
 		if err == nil {
 			err = n.Run(c.t.Context())

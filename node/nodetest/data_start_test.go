@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
 	"github.com/ringfence/ringfence/transport/gateway"
@@ -33,14 +34,15 @@ func (c *Cluster) startRestored(t *testing.T, cfg restore.Config) *Cluster {
 }
 
 // StartSession starts a session of dev --from on the objects of c.
-func (c *Cluster) StartSession(from node.From, classes ...actor.Class) *Cluster {
+func (c *Cluster) StartSession(from overlay.Config, classes ...actor.Class) *Cluster {
 	c.t.Helper()
 	s := &Cluster{t: c.t, classes: classes, net: c.net, prepare: c.prepare}
 	s.outside = s.newHost("10.0.3.1")
 	m := &member{machine: newMachine(s.newHost("10.0.2.1"))}
 	from.Servers = []string{c.Node(0).Addr()}
 	m.cfg = node.Config{Data: "/data", Listen: m.listen(), Gossip: m.gossip(), Shards: 2,
-		Logger: slog.New(slog.NewTextHandler(m.log, nil)), From: &from}
+		Logger: slog.New(slog.NewTextHandler(m.log, nil))}
+	m.wired().From = &from
 	s.members = append(s.members, m)
 	return s.startAlone(m)
 }

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
@@ -351,7 +351,7 @@ func TestSessionFiresOnlyItsOwnWork(t *testing.T) {
 		c := nodetest.Start(t, 1, class, live)
 		importText(t, c, exportWithWork, ops.Refuse, true)
 
-		s := c.StartSession(node.From{Live: []string{"Live"}}, local)
+		s := c.StartSession(overlay.Config{Live: []string{"Live"}}, local)
 		plans := mustCall[[]actor.Scheduled](t, s.Client().Object("Courier", "a"), "Plans", nil)
 		if len(plans) != 2 || plans[0].Next.Year()+plans[1].Next.Year() != 1999+2020 {
 			t.Errorf("the copy sees %+v", plans)
@@ -379,7 +379,7 @@ func TestSessionWithAlarmsFiresCopiedWork(t *testing.T) {
 		class, _ := courierClass("Courier", 99)
 		c := nodetest.Start(t, 1, class)
 		importText(t, c, exportWithWork, ops.Refuse, true)
-		s := c.StartSession(node.From{Alarms: true}, class)
+		s := c.StartSession(overlay.Config{Alarms: true}, class)
 		wantLog(t, s, "a", 7)
 		wantLog(t, s, "r", 1, 2)
 		if got := exportText(t, c); got != exportWithWork {

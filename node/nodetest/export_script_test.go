@@ -12,12 +12,14 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // exportAsScript exports Counter/a with only the fields that the admin API's page names.
 func exportAsScript(t *testing.T, c *nodetest.Cluster) (lines []ops.Exported, _ error) {
-	q := map[string]any{"shard": c.Node(0).Ring().ShardOf("Counter", "a"), "class": "Counter",
+	shard := wiring.Of(c.Node(0)).Ring().ShardOf("Counter", "a")
+	q := map[string]any{"shard": shard, "class": "Counter",
 		"key": "a"}
 	for range 100 {
 		body, _ := json.Marshal(q)

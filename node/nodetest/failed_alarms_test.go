@@ -12,9 +12,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
@@ -89,8 +89,8 @@ func TestFailedAlarmStaysSetAsideInEveryCopy(t *testing.T) {
 			check("import", to)
 		}
 
-		check("dev --from", c.StartSession(node.From{}, class))
-		check("dev --from --alarms", to.StartSession(node.From{Alarms: true}, class))
+		check("dev --from", c.StartSession(overlay.Config{}, class))
+		check("dev --from --alarms", to.StartSession(overlay.Config{Alarms: true}, class))
 
 		mustMoment(t, c)
 		cfg := restore.Config{Bucket: backup, Data: "/data", Store: nodetest.StoreOn(vfs.NewMem()),

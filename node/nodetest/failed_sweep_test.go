@@ -82,7 +82,7 @@ func (s *sweep) prepareWorkers(t *testing.T) func(*member) []actor.Class {
 		rt := js.New(js.Config{Source: table, Isolates: 1, Logger: m.cfg.Logger, Objects: object,
 			NodeObjects: object})
 		table.SetEngine(rt)
-		m.cfg.Workers, closeLast = table, rt.Close
+		m.wired().Workers, closeLast = table, rt.Close
 
 		triggers := &trigger.Process{Table: table, Run: rt.Event}
 		return []actor.Class{rt.Class(), d1.Class, kv.NewClass(nil), r2.NewClass(nil), r2.BlobClass,

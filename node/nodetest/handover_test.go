@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -43,7 +43,7 @@ func (h *hop) Long(ctx context.Context, d time.Duration) (int, error) {
 
 // hopsApart returns keys of Hop that are all in different shards.
 func hopsApart(c *nodetest.Cluster, n int) (keys []string) {
-	r, taken := c.Node(0).Ring(), map[ring.ShardID]bool{}
+	r, taken := wiring.Of(c.Node(0)).Ring(), map[ring.ShardID]bool{}
 	for i := 0; len(keys) < n; i++ {
 		if key := fmt.Sprint("apart", i); !taken[r.ShardOf("Hop", key)] {
 			taken[r.ShardOf("Hop", key)] = true
@@ -59,7 +59,7 @@ func TestHandOverLetsObjectsOfAShardCallEachOther(t *testing.T) {
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, hops())
-		r := c.Node(0).Ring()
+		r := wiring.Of(c.Node(0)).Ring()
 		other := 0
 		for r.ShardOf("Hop", fmt.Sprint(other)) != r.ShardOf("Hop", "a") {
 			other++
@@ -161,7 +161,7 @@ func TestRollingRestartsInterruptNothing(t *testing.T) {
 		// until half of the time for the drain is over.
 		slices.Sort(stops)
 		if stops[len(stops)/2] > 12*time.Second ||
-			slices.Max(stops) > node.DefaultDrainTimeout/2+12*time.Second {
+			slices.Max(stops) > wiring.DefaultDrainTimeout/2+12*time.Second {
 			t.Errorf("the stops took %v", stops)
 		}
 		close(short.stop)
@@ -195,11 +195,12 @@ func TestShardsGoBackWhenLongEventsHaveEnded(t *testing.T) {
 			})
 		}
 		time.Sleep(long - time.Second)
-		if n := len(c.Node(0).Owned()); n != 0 {
+		if n := len(wiring.Of(c.Node(0)).Owned()); n != 0 {
 			t.Errorf("node 0 has %d shards although events run everywhere", n)
 		}
 		wg.Wait()
-		for began := time.Now(); len(c.Node(0).Owned()) == 0; time.Sleep(10 * time.Millisecond) {
+		first := wiring.Of(c.Node(0))
+		for began := time.Now(); len(first.Owned()) == 0; time.Sleep(10 * time.Millisecond) {
 			if time.Since(began) > 2*time.Second {
 				t.Fatal("no shard has gone back")
 			}

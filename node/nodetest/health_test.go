@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -52,7 +53,9 @@ func watch(t *testing.T, more ...actor.Class) *watched {
 	w.Stop(0)
 	cfg := &w.members[0].cfg
 	cfg.HTTP = w.Host(0).IP() + ":7422"
-	cfg.Certificates = func() []secure.State { return []secure.State{*w.certificate.Load()} }
+	wiring.ConfigOf(cfg).Certificates = func() []secure.State {
+		return []secure.State{*w.certificate.Load()}
+	}
 	w.url = "http://" + cfg.HTTP
 	w.Restart(0)
 	w.Settle()

@@ -13,9 +13,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
@@ -136,7 +136,7 @@ func TestSessionCopiesOnlyTheNewestKeys(t *testing.T) {
 		const keys = 7000
 		c := nodetest.StartSmall(t, nil, defineUsage())
 		countUsage(t, c, usageID.Key, 0, keys)
-		session := c.StartSession(node.From{}, defineUsage())
+		session := c.StartSession(overlay.Config{}, defineUsage())
 		countUsage(t, session, usageID.Key, keys-actor.IdempotentKeys, keys)
 		wantUsageKeys(t, session, usageID.Key, actor.IdempotentKeys)
 	})

@@ -159,7 +159,7 @@ func TestLeaveContinuesWhileAnotherNodeRestarts(t *testing.T) {
 			p.members[old].cancel()
 		}
 		p.waitFor(time.Minute, "the old nodes are not leaving", func() string {
-			if p.Node(5).Ring().CheckRest(p.Node(5).ID()) == nil {
+			if p.wired(5).Ring().CheckRest(p.Node(5).ID()) == nil {
 				return "more than three members stay"
 			}
 			return ""
@@ -182,7 +182,7 @@ func TestNodeThatCannotBeSparedJustStops(t *testing.T) {
 		p.wantLogged("only 2 would stay", 0)
 
 		p.Restart(0)
-		if m, _ := p.Node(0).Ring().Member(id); m.State != ring.Up || p.Node(0).ID() != id {
+		if m, _ := p.wired(0).Ring().Member(id); m.State != ring.Up || p.Node(0).ID() != id {
 			p.t.Errorf("the node is %v, and was %v", p.Node(0).ID(), m)
 		}
 	})
@@ -247,7 +247,7 @@ func TestNodeThatHasLeftStartsAsANewOne(t *testing.T) {
 			p.keepAway(0, func(i int) {
 				p.members[i].cancel()
 				p.waitFor(time.Minute, "the node is not leaving", func() string {
-					if m, _ := p.Node(i).Ring().Member(p.Node(i).ID()); m.State != ring.Leaving {
+					if m, _ := p.wired(i).Ring().Member(p.Node(i).ID()); m.State != ring.Leaving {
 						return m.State.String()
 					}
 					return ""

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -49,7 +50,7 @@ func TestLogCarriesWhatTheHostAccepts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, actor.Define("Agenda", newAgenda))
 		c.Settle()
-		ring, neighbour := c.Node(0).Ring(), "n"
+		ring, neighbour := wiring.Of(c.Node(0)).Ring(), "n"
 		for i := 0; ring.ShardOf("Agenda", neighbour) != ring.ShardOf("Agenda", "a"); i++ {
 			neighbour = fmt.Sprint("n", i)
 		}
@@ -91,7 +92,8 @@ func TestToleratesIsNeverTooHigh(t *testing.T) {
 			victim := []int{0, 0, 0, 1, 2}[round%5]
 			c.Kill(victim)
 			time.Sleep(10 * time.Second)
-			n := len(c.Node((victim+1)%3).Owned()) + len(c.Node((victim+2)%3).Owned())
+			n := len(wiring.Of(c.Node((victim+1)%3)).Owned()) +
+				len(wiring.Of(c.Node((victim+2)%3)).Owned())
 			if n != status.Shards {
 				t.Errorf("status said that a node may fail; without node %d, %d of %d shards have "+
 					"an owner", victim, n, status.Shards)

@@ -11,7 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/memberlist"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport/inmem"
 )
@@ -75,9 +75,9 @@ const (
 )
 
 // nodeMachine returns the machine for one run of a node.
-func (m *machine) nodeMachine() *node.Machine {
+func (m *machine) nodeMachine() *wiring.Machine {
 	began, off := time.Now(), m.off
-	return &node.Machine{
+	return &wiring.Machine{
 		Listen: m.host.Listen,
 		Dial:   m.host.Dial,
 		Gossip: func(addr string) (memberlist.NodeAwareTransport, error) {

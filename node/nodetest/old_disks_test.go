@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -34,7 +35,7 @@ func withOldDisk(t *testing.T, name string, test func(c *Cluster, old ring.NodeI
 func (c *Cluster) runToEnd(i int, name string, seeds ...int) error {
 	m := c.members[i]
 	cfg := m.cfg
-	cfg.Machine = m.nodeMachine()
+	wiring.ConfigOf(&cfg).Machine = m.nodeMachine()
 	cfg.ClusterName = name
 	cfg.Join = nil
 	for _, seed := range seeds {
@@ -61,7 +62,7 @@ func (c *Cluster) wantStaysOut(err error, cause string, aside int) {
 	if folders := c.listFiles(3, "/data", "damaged-"); len(folders) != aside {
 		c.t.Errorf("the node has set %q aside", folders)
 	}
-	if members := c.Node(0).Ring().Members(); len(members) != 3 {
+	if members := c.wired(0).Ring().Members(); len(members) != 3 {
 		c.t.Errorf("production has the members %v", members)
 	}
 }
@@ -151,7 +152,7 @@ func TestOldDiskLeadsNoNewNodeIntoProduction(t *testing.T) {
 		for range 3 { // as under a supervisor
 			c.wantStaysOut(c.runToEnd(3, "lab", 6), "'lab' here", 0)
 		}
-		if c.Node(4).Ring() != nil || c.Node(5).Ring() != nil {
+		if c.wired(4).Ring() != nil || c.wired(5).Ring() != nil {
 			c.t.Error("a new node has joined production")
 		}
 	})

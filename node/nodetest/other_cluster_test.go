@@ -159,7 +159,7 @@ func TestFounderStopsIfAnotherClusterCountsOnItsAddress(t *testing.T) {
 		m.cfg.Join = join
 		c.run(m)
 		c.await(0)
-		if c.Node(0).Ring().Cluster() != c.Node(1).Ring().Cluster() {
+		if c.wired(0).Ring().Cluster() != c.wired(1).Ring().Cluster() {
 			t.Error("the advice does not lead back")
 		}
 	})
@@ -226,7 +226,7 @@ func TestServerThatFoundsASecondClusterIsLedBack(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.foundBeside(0)
-		old, second := c.Node(1).Ring().Cluster().String(), c.Node(0).Ring().Cluster().String()
+		old, second := c.wired(1).Ring().Cluster().String(), c.wired(0).Ring().Cluster().String()
 		join := c.awaitDiagnosis(0, `ok: false\nother-cluster: .*`+old+`.* --join (10[\d.:]+)`)
 		c.awaitDiagnosis(1, `ok: false\nother-cluster: .*`+second+`.* --join 10\.0\.0\.[23]:7421`)
 		for i, other := range []string{old, second} {
@@ -280,7 +280,7 @@ func TestFirstNodeWithJoinSurvivesTheLossOfItsDisk(t *testing.T) {
 		c.Restart(0)
 		c.awaitDiagnosis(0, "ok: true")
 		c.replaceDisk(0, others...)
-		if c.Node(0).Ring().Cluster() != c.Node(1).Ring().Cluster() {
+		if c.wired(0).Ring().Cluster() != c.wired(1).Ring().Cluster() {
 			t.Error("the node has founded a cluster")
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor/stock"
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 func TestClusterGrowsToANodeForEachShard(t *testing.T) {
@@ -13,7 +14,7 @@ func TestClusterGrowsToANodeForEachShard(t *testing.T) {
 		c.Add()
 		c.Settle()
 		for i, m := range c.members {
-			if owned := m.n.Owned(); len(owned) != 1 {
+			if owned := wiring.Of(m.n).Owned(); len(owned) != 1 {
 				t.Errorf("node %d owns the shards %v, want one", i, owned)
 			}
 		}

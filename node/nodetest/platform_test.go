@@ -269,7 +269,7 @@ func TestGivenUpJoinerReturnsAndReplacesADeadMember(t *testing.T) {
 		dead := p.Node(0).ID()
 		p.Kill(0)
 		added := p.launch()
-		for end := time.Now().Add(time.Minute); p.Node(added).Ring() == nil; {
+		for end := time.Now().Add(time.Minute); p.wired(added).Ring() == nil; {
 			if time.Now().After(end) {
 				t.Fatal("the new node is not admitted")
 			}
@@ -277,7 +277,7 @@ func TestGivenUpJoinerReturnsAndReplacesADeadMember(t *testing.T) {
 		}
 
 		p.keepAway(added, p.Cut)
-		if m, ok := p.Node(1).Ring().Member(dead); !ok || !m.State.Stays() {
+		if m, ok := p.wired(1).Ring().Member(dead); !ok || !m.State.Stays() {
 			t.Fatal("the dead member was given up first: this test holds nothing")
 		}
 

@@ -150,7 +150,7 @@ func (p platform) addFirewall(m *member) (isShut *atomic.Bool) {
 	isShut = new(atomic.Bool)
 	prepare := p.prepare
 	p.prepare = func(starting *member) []actor.Class {
-		starting.cfg.Machine.Listen = func(addr string) (net.Listener, error) {
+		starting.wired().Machine.Listen = func(addr string) (net.Listener, error) {
 			ln, err := starting.host.Listen(addr)
 			if err == nil && addr == m.listen() {
 				ln = firewall{ln, isShut}

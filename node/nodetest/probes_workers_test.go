@@ -83,10 +83,10 @@ func runFleet(t *testing.T, test func(*testing.T, fleet)) {
 		f.prepare = func(m *member) []actor.Class {
 			s := f.surroundingsOf(m)
 			m.cfg.HTTP = m.host.IP() + ":7422"
-			m.cfg.Workers = deploy.NewFollower(m.cfg.Logger)
-			rt := js.New(js.Config{Source: m.cfg.Workers, Isolates: 1, Memory: s.memory,
+			m.wired().Workers = deploy.NewFollower(m.cfg.Logger)
+			rt := js.New(js.Config{Source: m.wired().Workers, Isolates: 1, Memory: s.memory,
 				Logger: m.cfg.Logger})
-			m.cfg.Workers.SetEngine(machineEngine{rt,
+			m.wired().Workers.SetEngine(machineEngine{rt,
 				func() surroundings { return f.surroundingsOf(m) }, s.keepsNoRecord})
 			engines = append(engines, rt)
 			return []actor.Class{rt.Class()}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/stores/r2"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -65,7 +65,7 @@ func TestExportKeepsTheVersionsThatItHasSeen(t *testing.T) {
 func TestSessionKeepsTheVersionsThatItHasCopied(t *testing.T) {
 	runCrammed(t, 1, func(t *testing.T, c crammed) {
 		copied := c.saveRoom(1)
-		session := c.StartSession(node.From{}, r2.NewClass(nil), r2.BlobClass)
+		session := c.StartSession(overlay.Config{}, r2.NewClass(nil), r2.BlobClass)
 		bucket := session.Client().Object(binding.ClassR2, "files")
 		c.wantDone(bucket.Call(t.Context(), "Head", "room", nil))
 		c.saveRoom(2)

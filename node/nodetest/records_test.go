@@ -14,9 +14,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/quarantine"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/restore"
 	"github.com/ringfence/ringfence/store/shard"
@@ -109,7 +109,7 @@ func (h *hoard) restore(noAlarms bool) (objectRecords, error) {
 }
 
 func (h *hoard) fetch(alarms bool) (objectRecords, error) {
-	session := h.c.StartSession(node.From{Alarms: alarms}, defineHoarder(2))
+	session := h.c.StartSession(overlay.Config{Alarms: alarms}, defineHoarder(2))
 	err := hoarderIn(session).Call(h.t.Context(), "Get", nil, nil)
 	return readRecords(session, hoarderID), err
 }

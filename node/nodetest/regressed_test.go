@@ -97,7 +97,7 @@ func TestRegressedReplicasAreRebuilt(t *testing.T) {
 		},
 		"a shard that it owns": func(c *Cluster) int {
 			c.incrementCounters(2)
-			c.regressOne(2, ring.GroupID(c.Node(2).Owned()[0]+1))
+			c.regressOne(2, ring.GroupID(c.wired(2).Owned()[0]+1))
 			return 1
 		},
 		"the system shard": func(c *Cluster) int {

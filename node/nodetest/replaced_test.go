@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -47,7 +48,7 @@ func (c *Cluster) keepAway(i int, fault func(int)) ring.NodeID {
 	fault(i)
 	c.waitFor(2*time.Minute, "the node is not forgotten", func() string {
 		for _, other := range c.reachable() {
-			if m, ok := other.n.Ring().Member(id); ok && other != c.members[i] {
+			if m, ok := wiring.Of(other.n).Ring().Member(id); ok && other != c.members[i] {
 				return fmt.Sprint("it is ", m.State)
 			}
 		}
@@ -65,8 +66,9 @@ func (c *Cluster) wantReturned(i int, old ring.NodeID, members int) {
 
 	c.Settle()
 	n := c.Node(i)
-	if n.ID() == old || len(n.Ring().Members()) != members || len(n.Owned()) == 0 {
-		c.t.Fatalf("node %v was %v, owns %v, and knows %v", n.ID(), old, n.Owned(), n.Ring().Members())
+	known, owned := wiring.Of(n).Ring().Members(), wiring.Of(n).Owned()
+	if n.ID() == old || len(known) != members || len(owned) == 0 {
+		c.t.Fatalf("node %v was %v, owns %v, and knows %v", n.ID(), old, owned, known)
 	}
 	c.incrementCounters(2)
 }
@@ -75,7 +77,7 @@ func (c *Cluster) wantReturned(i int, old ring.NodeID, members int) {
 func (c *Cluster) wantKeptOut(i int) {
 	c.t.Helper()
 	m := c.members[i]
-	m.cfg.Machine = m.nodeMachine()
+	m.wired().Machine = m.nodeMachine()
 	n, err := node.New(m.cfg)
 	if err == nil {
 		ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
@@ -240,7 +242,7 @@ func TestOnlyNodeThatDoesNotOpenIsToldToStartAgainFirst(t *testing.T) {
 		c.Stop(0)
 		c.spoil(0, "MANIFEST")
 		m := c.members[0]
-		m.cfg.Machine = m.nodeMachine()
+		m.wired().Machine = m.nodeMachine()
 		_, err := node.New(m.cfg)
 		if text := fmt.Sprint(err); !strings.Contains(text, "start the node again; if that fails") ||
 			strings.Contains(text, "export") {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -87,8 +88,8 @@ func TestWhoComesBackIsDialedAtOnce(t *testing.T) {
 			c.Restart(away)
 			owner := c.Node(c.Owner("Tally", "t"))
 			for able := false; !able; {
-				for _, s := range owner.Owned() {
-					_, err := owner.Move(t.Context(), s, c.Node(away).ID())
+				for _, s := range wiring.Of(owner).Owned() {
+					_, err := wiring.Of(owner).Move(t.Context(), s, c.Node(away).ID())
 					able = able || err == nil
 					break
 				}

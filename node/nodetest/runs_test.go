@@ -13,9 +13,9 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
 	"github.com/ringfence/ringfence/actor/flow/runs"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/overdue"
@@ -232,7 +232,7 @@ func TestCopyStaysHeldInADevSession(t *testing.T) {
 		mustRewind(t, a.Cluster, "Trip", "a", mustMoment(t, a.Cluster), "copy")
 		a.repair(runs.Cancel, "copy")
 		source := a.Cluster
-		a.Cluster = source.StartSession(node.From{Alarms: true}, a.class)
+		a.Cluster = source.StartSession(overlay.Config{Alarms: true}, a.class)
 		mustCall[flow.Status](t, a.Client().Object("Trip", "copy"), "Status", nil)
 		<-time.After(5 * time.Second)
 		if a.refunds.Load() != 0 {

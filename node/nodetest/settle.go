@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -46,7 +47,7 @@ func (c *Cluster) reachable() (out []*member) {
 // ring returns the newest ring of the reachable nodes, or nil.
 func (c *Cluster) ring() (newest *ring.Ring) {
 	for _, m := range c.reachable() {
-		if r := m.n.Ring(); r != nil && (newest == nil || r.Epoch() > newest.Epoch()) {
+		if r := wiring.Of(m.n).Ring(); r != nil && (newest == nil || r.Epoch() > newest.Epoch()) {
 			newest = r
 		}
 	}
@@ -74,7 +75,7 @@ func (c *Cluster) Owner(class, key string) (owner int) {
 	s := c.shard(class, key)
 	c.waitFor(serveTime, fmt.Sprintf("%s/%s has no owner", class, key), func() string {
 		for i, m := range c.members {
-			if slices.Contains(c.reachable(), m) && slices.Contains(m.n.Owned(), s) {
+			if slices.Contains(c.reachable(), m) && slices.Contains(wiring.Of(m.n).Owned(), s) {
 				owner = i
 				return ""
 			}
@@ -95,7 +96,7 @@ func (c *Cluster) Move(class, key string) int {
 		ctx, cancel := context.WithTimeout(context.Background(), serveTime)
 		defer cancel()
 		var err error
-		if to, err = c.members[owner].n.Move(ctx, s, 0); err != nil {
+		if to, err = wiring.Of(c.members[owner].n).Move(ctx, s, 0); err != nil {
 			return err.Error()
 		}
 		return ""
@@ -137,14 +138,14 @@ func (c *Cluster) unsettled() string {
 		away[m.ID] = true
 	}
 	for _, m := range c.reachable() {
-		if mine := m.n.Ring(); mine == nil || mine.Epoch() != r.Epoch() {
+		if mine := wiring.Of(m.n).Ring(); mine == nil || mine.Epoch() != r.Epoch() {
 			return fmt.Sprintf("node %s does not know ring %d", m.n.ID(), r.Epoch())
 		}
 		if !away[m.n.ID()] {
 			return fmt.Sprintf("node %s is not in ring %d", m.n.ID(), r.Epoch())
 		}
 		delete(away, m.n.ID())
-		for _, s := range m.n.Owned() {
+		for _, s := range wiring.Of(m.n).Owned() {
 			owners[s] = m.n.ID()
 		}
 	}

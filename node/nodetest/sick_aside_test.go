@@ -64,7 +64,7 @@ func runClinic(t *testing.T, name string, nodes int, test func(*testing.T, clini
 			c := clinic{ward{&Cluster{t: t}, make([]string, 2*nodes)}, new([5]atomic.Int64)}
 			c.prepare = func(m *member) []actor.Class {
 				ahead := &c.ahead[slices.Index(c.members, m)]
-				m.cfg.Machine.TimeOfDay = func() time.Time {
+				m.wired().Machine.TimeOfDay = func() time.Time {
 					return time.Now().Add(time.Duration(ahead.Load()))
 				}
 				create := func(_ context.Context, s *actor.State) (*resident, error) {
@@ -283,7 +283,7 @@ func TestNodeWithNarrowLinksStaysAsideUntilTheyAreWider(t *testing.T) {
 		runClinic(t, name, l.nodes, func(t *testing.T, c clinic) {
 			writers := c
 			if l.hot {
-				writers.keys = []string{c.keys[c.Node(0).Owned()[0]]}
+				writers.keys = []string{c.keys[c.wired(0).Owned()[0]]}
 			}
 			c.LimitLinks(0, l.rate)
 			defer writers.beginCalls(30*time.Second, l.gap, 5*time.Second, "Write", l.bytes)()
@@ -307,11 +307,11 @@ func TestFullLinksMoveNothingIfOthersAreNoWider(t *testing.T) {
 			for i, rate := range narrow {
 				c.LimitLinks(i, rate)
 			}
-			before := c.Node(0).Owned()
+			before := c.wired(0).Owned()
 			c.keys = []string{c.keys[before[0]]}
 			c.beginCalls(30*time.Second, 150*time.Millisecond, 30*time.Second, "Write",
 				narrow[0]/6)()
-			if after := c.Node(0).Owned(); !slices.Equal(before, after) ||
+			if after := c.wired(0).Owned(); !slices.Equal(before, after) ||
 				strings.Contains(c.members[0].log.String(), "much slower") {
 				t.Errorf("the node had the shards %v, and has %v", before, after)
 			}

@@ -94,7 +94,7 @@ func (w ward) wantFinding(cause string, node int) {
 func (w ward) wantNoShards(node int, d time.Duration) {
 	w.t.Helper()
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		if owned := w.Node(node).Owned(); len(owned) > 0 {
+		if owned := w.wired(node).Owned(); len(owned) > 0 {
 			w.t.Fatalf("the slow node owns the shards %v", owned)
 		}
 	}
@@ -103,7 +103,7 @@ func (w ward) wantNoShards(node int, d time.Duration) {
 func (w ward) wantRecovery(node int) {
 	w.t.Helper()
 	time.Sleep(25 * time.Second)
-	if len(w.Node(node).Owned()) == 0 {
+	if len(w.wired(node).Owned()) == 0 {
 		w.t.Error("the node is well again, and owns nothing")
 	}
 	w.wantFinding("", node)
@@ -192,7 +192,7 @@ func TestShardsStayAwayWhileAFaultComesAndGoes(t *testing.T) {
 
 func TestNobodyStepsAsideIfMostAreSlow(t *testing.T) {
 	runWard(t, "two of three", &Cluster{}, func(t *testing.T, w ward) {
-		listOwners := func() string { return fmt.Sprint(w.Node(0).Owned(), w.Node(1).Owned()) }
+		listOwners := func() string { return fmt.Sprint(w.wired(0).Owned(), w.wired(1).Owned()) }
 		before := listOwners()
 		for d := time.Millisecond; d < 250*time.Millisecond; d += 40 * time.Millisecond {
 			for i := range 2 {

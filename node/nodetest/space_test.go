@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/stock"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -86,7 +86,7 @@ func TestSpaceComesBack(t *testing.T) {
 			t.Errorf("after a restart: %v, %v", got, err)
 		}
 		callMaps(t, c, 30, "Put", map[string]any{"more": 1})
-		if v, err := node.VerifyCluster(t.Context(), c.Client(), "", nil); err != nil || !v.OK {
+		if v, err := admin.VerifyCluster(t.Context(), c.Client(), "", nil); err != nil || !v.OK {
 			t.Errorf("%+v, %v", v, err)
 		}
 	})

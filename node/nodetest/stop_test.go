@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -22,7 +22,7 @@ type sleeper struct {
 	rang *atomic.Int32
 }
 
-const longSleep = 2 * node.DefaultDrainTimeout
+const longSleep = 2 * wiring.DefaultDrainTimeout
 
 func (x *sleeper) Sleep(ctx context.Context) error {
 	return x.s.Await(ctx, func(ctx context.Context) error {
@@ -83,7 +83,8 @@ func TestStopHasALimit(t *testing.T) {
 			t.Fatal(err)
 		}
 		took, err := stopWhileOneSleeps(t, c)
-		if limit := node.DefaultDrainTimeout; took < limit-time.Second || took > limit+3*time.Second {
+		limit := wiring.DefaultDrainTimeout
+		if took < limit-time.Second || took > limit+3*time.Second {
 			t.Errorf("the stop took %v, and its limit is %v", took, limit)
 		}
 		if e, ok := errors.AsType[*actor.Error](err); !ok || e.Outcome != actor.MayHaveRun {
@@ -138,7 +139,7 @@ func TestStopCutsNothingOff(t *testing.T) {
 		time.Sleep(10 * time.Second) // virtual
 		began := time.Now()
 		c.Stop(1)
-		if took := time.Since(began); took > node.DefaultDrainTimeout {
+		if took := time.Since(began); took > wiring.DefaultDrainTimeout {
 			t.Errorf("the stop took %v", took)
 		}
 		over.Store(true)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -120,7 +121,7 @@ func (s *site) awaitPoint() {
 	}
 }
 
-func (s *site) findID() ring.ClusterID { return s.members[0].n.Ring().Cluster() }
+func (s *site) findID() ring.ClusterID { return wiring.Of(s.members[0].n).Ring().Cluster() }
 
 // restore starts another site on the newest restore point.
 func (s *site) restore(t *testing.T, cfg restore.Config) *site {
@@ -188,7 +189,7 @@ func TestReplacedClusterStandsDown(t *testing.T) {
 		a.wantReplaced(b.findID(), 20*time.Second)
 		a.line.isCut.Store(true)
 		for _, m := range a.members {
-			m.cfg.Machine = m.nodeMachine() // without the bucket
+			m.wired().Machine = m.nodeMachine() // without the bucket
 			if _, err := node.New(m.cfg); !errors.Is(err, node.ErrReplaced) {
 				t.Fatalf("a restart: %v", err)
 			}

@@ -56,7 +56,7 @@ func withGranaries(t *testing.T, test func(*Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &Cluster{t: t, classes: []actor.Class{granaryClass}}
 		c.prepare = func(m *member) []actor.Class {
-			m.cfg.Machine.Store.JournalBytes = 8 << 20
+			m.wired().Machine.Store.JournalBytes = 8 << 20
 			return nil
 		}
 		c.form(3, 6)

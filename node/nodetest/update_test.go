@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/sqlite"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -138,7 +138,7 @@ func differ(t *testing.T, c *nodetest.Cluster, want bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s, err := node.DecodeStatus(b)
+	s, err := admin.DecodeStatus(b)
 	if err != nil || (len(s.Differences) > 0) != want {
 		t.Errorf("the status shows the differences %+v, %v", s.Differences, err)
 	}

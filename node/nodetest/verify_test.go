@@ -7,16 +7,17 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // verified runs the verification on a running cluster, which must succeed.
 func verified(t *testing.T, c *nodetest.Cluster, when string) *ops.Verification {
 	t.Helper()
-	v, err := node.VerifyCluster(t.Context(), c.Client(), "", nil)
+	v, err := admin.VerifyCluster(t.Context(), c.Client(), "", nil)
 	if err != nil {
 		t.Fatalf("%s: %v", when, err)
 	}
@@ -43,7 +44,7 @@ func TestVerifyComparesTheLastWrites(t *testing.T) {
 			add(t, c, "a", n+1)
 		}
 
-		name := fmt.Sprintf("shard-%d", c.Node(0).Ring().ShardOf("Tally", "a"))
+		name := fmt.Sprintf("shard-%d", wiring.Of(c.Node(0)).Ring().ShardOf("Tally", "a"))
 		g := groupOf(verified(t, c, "after the writes"), name)
 		if g.Copies != 3 || g.Batches < 20 || g.EqualTo != g.Last {
 			t.Errorf("not compared to its end: %+v", g)
@@ -65,7 +66,7 @@ func TestVerify(t *testing.T) {
 	t.Parallel()
 	virtual(t, func(t *testing.T) {
 		c := nodetest.Start(t, 3, tallies())
-		name := fmt.Sprintf("shard-%d", c.Node(0).Ring().ShardOf("Tally", "a"))
+		name := fmt.Sprintf("shard-%d", wiring.Of(c.Node(0)).Ring().ShardOf("Tally", "a"))
 		n := int64(0)
 		more := func(times int) {
 			for range times {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -157,7 +158,7 @@ func testReplaceAfter(t *testing.T, sequencer bool) {
 	c := nodetest.Start(t, 4, tallies())
 	add(t, c, "a", 1)
 	c.Settle()
-	system, _ := c.Node(0).Ring().Group(ring.SystemGroup)
+	system, _ := wiring.Of(c.Node(0)).Ring().Group(ring.SystemGroup)
 	dead := 0
 	for (c.Node(dead).ID() == system.Replicas[0].Node) != sequencer {
 		dead++
@@ -167,7 +168,7 @@ func testReplaceAfter(t *testing.T, sequencer bool) {
 	c.Kill(dead)
 	add(t, c, "a", 2)
 	member := func() bool {
-		_, yes := other.Ring().Member(id)
+		_, yes := wiring.Of(other).Ring().Member(id)
 		return yes
 	}
 	time.Sleep(4*time.Minute + 50*time.Second)
@@ -182,7 +183,7 @@ func testReplaceAfter(t *testing.T, sequencer bool) {
 	}
 	t.Logf("replaced %v after its death", time.Since(began).Round(time.Second))
 	for i := range 16 { // the node is removed once it has no replicas
-		if n := len(other.Ring().Shard(ring.ShardID(i)).Replicas); n != 3 {
+		if n := len(wiring.Of(other).Ring().Shard(ring.ShardID(i)).Replicas); n != 3 {
 			t.Errorf("shard %d has %d replicas", i, n)
 		}
 	}
@@ -329,7 +330,7 @@ func TestStopAndAdd(t *testing.T) {
 		}
 		added := c.Add()
 		c.Settle()
-		if n := len(c.Node(added).Owned()); n == 0 {
+		if n := len(wiring.Of(c.Node(added)).Owned()); n == 0 {
 			t.Error("the added node owns nothing when the cluster has settled")
 		}
 		a.check(t, 8)

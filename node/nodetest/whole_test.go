@@ -11,9 +11,9 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/sqlite"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -212,7 +212,7 @@ func TestReadersSeeAWholeEvent(t *testing.T) {
 				t.Errorf("inspect has %+v, %v", i, err)
 			}
 
-			session := c.StartSession(node.From{}, granaryClass)
+			session := c.StartSession(overlay.Config{}, granaryClass)
 			if got := callGranary(t, session, "g", "Count"); got != want {
 				t.Errorf("dev --from has %d harvests", got)
 			}

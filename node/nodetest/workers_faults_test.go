@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -189,7 +190,7 @@ func TestOwnerThatHasNotSwitchedServesANewClass(t *testing.T) {
 			}
 			return nil
 		}}, u, deploy.Options{})
-		key, ring := 0, c.Node(0).Ring()
+		key, ring := 0, wiring.Of(c.Node(0)).Ring()
 		for ring.ShardOf("Hall", fmt.Sprint(key)) != ring.ShardOf("Room", "a") {
 			key++ // under this shard's token, the table has been read already
 		}

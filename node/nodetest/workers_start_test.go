@@ -29,12 +29,12 @@ func (w *Workers) cluster(t *testing.T) *Cluster {
 	})
 	return &Cluster{t: t, classes: w.Classes, bucket: w.Bucket, lease: w.Lease,
 		prepare: func(m *member) []actor.Class {
-			m.cfg.Workers = nil
+			m.wired().Workers = nil
 			if w.Without[m.cfg.Listen] {
 				return nil
 			}
-			m.cfg.Workers = deploy.NewFollower(m.cfg.Logger)
-			source := m.cfg.Workers
+			m.wired().Workers = deploy.NewFollower(m.cfg.Logger)
+			source := m.wired().Workers
 			if w.Sources != nil {
 				source = deploy.NewFollower(m.cfg.Logger)
 				w.Sources[m.cfg.Listen] = source

@@ -15,12 +15,12 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/actor/workers/program"
-	"github.com/ringfence/ringfence/node"
 	rights "github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 	"github.com/ringfence/ringfence/store/restore"
@@ -250,7 +250,7 @@ func TestIDsOfWorkersTravel(t *testing.T) {
 			c.Kill(0)
 		}
 
-		session := c.StartSession(node.From{})
+		session := c.StartSession(overlay.Config{})
 		_, err = deploy.Deploy(ctx, session.Client(), roomProject(2, ""), deploy.Options{Dev: true})
 		if err != nil {
 			t.Fatal(err)

@@ -1,6 +1,6 @@
 package ops
 
-// Verification is what node.VerifyCluster and node.VerifyData found.
+// Verification is what admin.VerifyCluster and admin.VerifyData found.
 type Verification struct {
 	Cluster    string          `json:"cluster"`
 	OK         bool            `json:"ok"` // the checks found no violation

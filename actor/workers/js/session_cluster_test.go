@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/jstest"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	cluster "github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/inmem"
@@ -107,7 +108,7 @@ func TestAuthorizeAndTailsSeeTheCallsOfStubs(t *testing.T) {
 		}
 		return nil
 	}, func(s site, c *nodetest.Cluster) {
-		hub := c.Node(c.Owner("Room", "a")).Tail()
+		hub := wiring.Of(c.Node(c.Owner("Room", "a"))).Tail()
 		q := &tail.Question{Reader: "test", Filter: tail.Filter{Method: "run"}}
 		if _, err := hub.Read(t.Context(), q); err != nil {
 			s.t.Fatal(err)

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -159,16 +159,16 @@ func TestAMoveEndsAmongEndlessStreams(t *testing.T) {
 			began, stream := time.Now(), s.readInBackground(dotsFor(70))
 			readers.Go(func() {
 				text := <-stream
-				if time.Since(began) < node.DefaultDrainTimeout {
+				if time.Since(began) < wiring.DefaultDrainTimeout {
 					s.t.Errorf("after %v: %s", time.Since(began), text)
 				}
 			})
 		}
 		begin()
 		owner := c.Node(c.Owner("Room", "a"))
-		shard := owner.Ring().ShardOf("Room", "a")
+		shard := wiring.Of(owner).Ring().ShardOf("Room", "a")
 		took := repeatDuring(func() {
-			if _, err := owner.Move(s.t.Context(), shard, 0); err != nil {
+			if _, err := wiring.Of(owner).Move(s.t.Context(), shard, 0); err != nil {
 				s.t.Error(err)
 			}
 		}, begin)

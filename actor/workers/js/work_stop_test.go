@@ -7,14 +7,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
 // listNeighbours returns the keys of n other rooms in the shard of room a.
 func listNeighbours(c *nodetest.Cluster, n int) (keys []string) {
-	r := c.Node(0).Ring()
+	r := wiring.Of(c.Node(0)).Ring()
 	for i := 0; len(keys) < n; i++ {
 		if key := fmt.Sprint("room", i); r.ShardOf("Room", key) == r.ShardOf("Room", "a") {
 			keys = append(keys, key)
@@ -81,7 +81,7 @@ func TestADepartingNodeBeginsNoLongWork(t *testing.T) {
 					}
 				})
 				callers.Wait()
-				if name != "leave" && took > node.DefaultDrainTimeout {
+				if name != "leave" && took > wiring.DefaultDrainTimeout {
 					s.t.Errorf("the stop has taken %v", took)
 				}
 				s.wantCutOff(0, 0)
@@ -121,9 +121,9 @@ func TestOldWorkIsCutOnlyForAMove(t *testing.T) {
 		callers.Go(func() { <-stream; cut = time.Now() })
 
 		owner := c.Node(c.Owner("Room", "a"))
-		shard := owner.Ring().ShardOf("Room", "a")
+		shard := wiring.Of(owner).Ring().ShardOf("Room", "a")
 		repeatDuring(func() {
-			if _, err := owner.Move(s.t.Context(), shard, 0); err != nil {
+			if _, err := wiring.Of(owner).Move(s.t.Context(), shard, 0); err != nil {
 				s.t.Error(err)
 			}
 			moved = time.Now()

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
@@ -27,11 +28,11 @@ type Flags struct {
 }
 
 func (f *Flags) Add(c *cobra.Command) {
-	f.keep, f.keys = days(node.DefaultBackupKeep), addKeyFlag(c)
+	f.keep, f.keys = days(wiring.DefaultBackupKeep), addKeyFlag(c)
 	c.Flags().StringVar(&f.url, "backup", "", "`URL` of the continuous backup, the same on all "+
 		"nodes: a shared directory, s3://BUCKET/PREFIX?endpoint=HOST&region=REGION, or none")
 	c.Flag(keyFlag).Usage += "; required for S3, where none means no encryption"
-	c.Flags().DurationVar(&f.every, "backup-every", node.DefaultBackupEvery,
+	c.Flags().DurationVar(&f.every, "backup-every", wiring.DefaultBackupEvery,
 		"interval between restore points")
 	c.Flags().Var(&f.keep, "backup-keep",
 		"retention `time` for restore points, such as 36h or 30d; 0 keeps them forever")

@@ -16,7 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell/system"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -69,7 +69,7 @@ func openBench(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workloa
 	}
 	// The node would ignore a mistyped field, and the run would measure something else.
 	if m := f.method; m != nil && m.Arg != nil {
-		if err := node.CheckArgument(ctx, e.cl, m.Class, m.Name, m.Arg); err != nil {
+		if err := admin.CheckArgument(ctx, e.cl, m.Class, m.Name, m.Arg); err != nil {
 			return nil, errors.Join(err, e.close())
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
@@ -226,7 +226,7 @@ func (s *story) placed(ctx context.Context, n *member) (placed int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return node.Placed(r.Encode(), n.Listen)
+	return admin.Placed(r.Encode(), n.Listen)
 }
 
 func (s *story) status(ctx context.Context) (ops.Status, error) {

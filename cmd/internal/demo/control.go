@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/transport/outage"
 )
 
 // witnessClass is the class that `demo` needs in addition to Counter.
@@ -19,7 +19,7 @@ const witnessClass = "DemoWitness"
 // Control lets `demo` control one of its nodes. The demo writes the lines cut, heal and go to the
 // process, which answers each with "control: LINE".
 type Control struct {
-	Net  node.Switch
+	Net  outage.Switch
 	open chan struct{} // closed by go; then the waiting events continue
 
 	mu  sync.Mutex

@@ -14,8 +14,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -112,7 +112,7 @@ func (f *deployFlags) foresee(ctx context.Context, cl *client.Client,
 	}
 
 	project := runcheck.Project{Project: p.project, Warnings: io.Discard,
-		From: node.From{Servers: f.Servers, TLS: f.TLS, Token: f.FindToken()}}
+		From: overlay.Config{Servers: f.Servers, TLS: f.TLS, Token: f.FindToken()}}
 	project.Deployed = table
 	return project.Foresee(ctx, cl, p.Upload)
 }

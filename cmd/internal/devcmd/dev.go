@@ -20,7 +20,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/contexts"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/cmd/internal/statuscmd"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -39,7 +40,7 @@ type devOptions struct {
 	proxies  nodecmd.ProxiesFlag
 	ai       nodecmd.AIFlags
 	engine   shell.EngineFlags
-	from     node.From
+	from     overlay.Config
 	yes      bool
 
 	configs []string
@@ -193,7 +194,7 @@ func runDev(ctx context.Context, a *shell.App, o *devOptions) (err error) {
 	}
 	defer cl.Close()
 	d.tail = &statuscmd.Follower{App: a, Asker: &shell.Asker{Conn: cl}, AsJSON: o.asJSON,
-		Query: tail.Question{Wait: node.TailWait}}
+		Query: tail.Question{Wait: ops.TailWait}}
 	defer d.stop()
 	return d.run(ctx)
 }

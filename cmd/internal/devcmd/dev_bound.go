@@ -11,9 +11,9 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/workers/bound"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -43,7 +43,7 @@ func (p *devProject) fetchBound(ctx context.Context, name string) []binding.Bind
 	return w.version.External
 }
 
-func (w *boundWorker) fetch(ctx context.Context, from *node.From, name string) error {
+func (w *boundWorker) fetch(ctx context.Context, from *overlay.Config, name string) error {
 	dialing, cancel := context.WithTimeout(ctx, shell.DialTimeout)
 	defer cancel()
 	cl, err := client.Dial(dialing, from.Servers, &client.Options{TLS: from.TLS, Token: from.Token})

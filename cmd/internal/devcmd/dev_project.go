@@ -15,16 +15,16 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/devcmd/dev"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/cmd/internal/workers/bound"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
 // devProject keeps the node of `dev` on the newest good version of each Worker.
 type devProject struct {
-	given   []hook.Project // by the flags
-	from    *node.From     // nil without --from
+	given   []hook.Project  // by the flags
+	from    *overlay.Config // nil without --from
 	say     io.Writer
 	watcher *dev.Watcher
 	node    string // its --listen address

@@ -9,8 +9,9 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/overlay"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -37,7 +38,7 @@ health probes and metrics.`,
 	web.add(c, local.Addr(local.BasePort+local.WebOffset))
 	probes.add(c)
 	workers.add(c)
-	c.Flags().DurationVar(&drain, "drain-timeout", node.DefaultDrainTimeout,
+	c.Flags().DurationVar(&drain, "drain-timeout", wiring.DefaultDrainTimeout,
 		"time limit for requests in flight when the gateway stops")
 	delay.add(c)
 	c.RunE = func(c *cobra.Command, _ []string) error {
@@ -72,7 +73,7 @@ health probes and metrics.`,
 		tuneCollector(c.Context(), workers.on)
 		defer exportSpans(log, workers.secrets)()
 		web.tls = f.TLS
-		if a.Workers = workers.start(log, node.From{}); a.Workers != nil {
+		if a.Workers = workers.start(log, overlay.Config{}); a.Workers != nil {
 			defer a.Workers.Close()
 		}
 		closeLMTP, err := workers.mail.listen(a, os.TempDir())

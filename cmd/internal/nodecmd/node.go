@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/cmd/internal/workers/preview"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport/peercred"
@@ -98,10 +99,11 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 		}
 	}
 	f.cfg.Logger, f.cfg.Authorize = log, a.Program.Authorize
-	f.cfg.IsDevelopment = f.workers.under != ""
+	wired := wiring.ConfigOf(&f.cfg)
+	wired.IsDevelopment = f.workers.under != ""
 	f.cfg.ReplicasSet, f.cfg.ShardsSet = c.Flags().Changed("replicas"), c.Flags().Changed("shards")
 	if len(f.from.Servers) > 0 {
-		f.cfg.From = &f.from
+		wired.From = &f.from
 		// Calls of these classes go to the cluster.
 		a.Classes = slices.DeleteFunc(a.Classes, func(c actor.Class) bool {
 			return slices.Contains(f.from.Live, c.Name())
@@ -109,22 +111,23 @@ func configureNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	if f.controlled {
 		k := demo.NewControl(a.Out)
-		f.cfg.Switch, a.Classes = &k.Net, append(slices.Clone(a.Classes), k.Class())
+		wired.Switch, a.Classes = &k.Net, append(slices.Clone(a.Classes), k.Class())
 		go k.Run(c.InOrStdin())
 	}
-	f.cfg.Origins, f.cfg.Described = f.web.Origins, describeClasses(a)
-	f.cfg.Stock = shell.StockNames(a.Program.Classes)
+	f.cfg.Origins = f.web.Origins
+	wired.Described = describeClasses(a)
+	wired.Stock = shell.StockNames(a.Program.Classes)
 	f.web.tls = f.cfg.TLS
 	f.web.insecure = f.cfg.Insecure
 	f.web.https.consoleHost, f.web.https.data = f.cfg.ConsoleHost, f.cfg.Data
-	if f.web.https.directory != "" && (f.workers.under == "dev" || f.cfg.From != nil) {
+	if f.web.https.directory != "" && (f.workers.under == "dev" || wired.From != nil) {
 		return shell.Usagef(c, "dev orders no certificates: leave --acme out")
 	}
 	if a.Workers = f.workers.start(log, f.from); a.Workers == nil {
 		return nil
 	}
-	f.cfg.Workers = a.Workers.Follower()
-	f.cfg.Bundler = a.Workers
+	wired.Workers = a.Workers.Follower()
+	wired.Bundler = a.Workers
 	return nil
 }
 
@@ -162,8 +165,9 @@ func runNode(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 
 func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	cfg := f.cfg
+	wired := wiring.ConfigOf(&cfg)
 	delay := newStopDelay(f.delay, cfg.Logger)
-	cfg.Unready, cfg.Linger = delay.announced, delay.announce
+	wired.Unready, wired.Linger = delay.announced, delay.announce
 	ctx, cancel := delay.extend(c.Context())
 	defer cancel()
 	tuneCollector(ctx, a.Workers != nil)
@@ -182,8 +186,8 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	}
 	defer port.hold()()
 	if port != nil {
-		cfg.Certificates, cfg.WebMetrics = port.describeSites, port.metrics
-		cfg.CheckWeb, port.consoleHost = port.check, cfg.ConsoleHost
+		wired.Certificates, wired.WebMetrics = port.describeSites, port.metrics
+		wired.CheckWeb, port.consoleHost = port.check, cfg.ConsoleHost
 		port.hasProxy = c.Flags().Changed("trusted-proxies")
 	}
 	if port != nil && a.Workers != nil {
@@ -197,11 +201,11 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	guard := runcheck.NewGuard()
 	if a.Workers != nil {
 		classes = append(slices.Clip(classes), a.Workers.Classes()...)
-		cfg.Preview = previews
-		cfg.RunGuard = guard
+		wired.Preview = previews
+		wired.RunGuard = guard
 	}
 	var n *node.Node
-	cfg.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(a, c, f, n) }
+	wired.JoinSettings = func() ([]byte, error) { return encodeJoinSettings(a, c, f, n) }
 	cfg.Interrupt = c.Context().Done()
 	n, err = node.New(cfg, classes...)
 	if errors.Is(err, context.Canceled) && c.Context().Err() != nil {
@@ -209,39 +213,41 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 	} else if err != nil {
 		return errors.Join(err, port.close())
 	}
+
+	parts := wiring.Of(n)
 	if cfg.LeaveOnStop { // the leave has no time limit while replicas move
 		liftLimit()
-		defer limitStop(n.Stopping(), &f.cfg)()
+		defer limitStop(parts.Stopping(), &f.cfg)()
 	}
 	if a.Workers != nil {
-		a.Workers.Node(n.Client(), n.Tail())
-		a.Workers.AvoidCluster(n.CopiedFrom())
-		a.Workers.SetClockCheck(n.ClockIsFar)
-		a.Workers.SetUpgradeCheck(func() error { return n.CheckFormat(ring.Format080) })
+		a.Workers.Node(n.Client(), parts.Tail())
+		a.Workers.AvoidCluster(parts.CopiedFrom())
+		a.Workers.SetClockCheck(parts.ClockIsFar)
+		a.Workers.SetUpgradeCheck(func() error { return parts.CheckFormat(ring.Format080) })
 		defer startGuard(ctx, a, guard, f, n)()
 		defer runPreviews(ctx, a, previews, f, n.LocalAddr())()
 	}
 	if port != nil {
-		port.events = n.Tail()
+		port.events = parts.Tail()
 		port.delay = delay
 	}
 	if port != nil && cfg.LeaveOnStop {
-		port.leaveEnded = n.Stopping()
+		port.leaveEnded = parts.Stopping()
 	}
 	if port != nil && cfg.ConsoleHost != "" {
-		port.console = n.Console()
+		port.console = parts.Console()
 		if a.Workers != nil {
-			api, stop := a.Workers.ServeWrangler(n)
+			api, stop := a.Workers.ServeWrangler(parts)
 			defer stop()
 			port.console = addWranglerAPI(api, port.console)
-			n.Tokens().SetAPI(port.formatURL(cfg.ConsoleHost) + "/client/v4")
+			parts.Tokens().SetAPI(port.formatURL(cfg.ConsoleHost) + "/client/v4")
 		}
 	}
 	go func() {
 		select {
 		case <-n.Serving():
 			delay.hasServed.Store(true)
-			go delay.watchLeave(ctx, n.ID(), n.Ring)
+			go delay.watchLeave(ctx, n.ID(), parts.Ring)
 			fmt.Fprintf(a.Out, "serving at %s\n", n.Addr())
 			if a.Serving != nil {
 				a.Serving()
@@ -261,7 +267,7 @@ func runNodeOnce(a *shell.App, c *cobra.Command, f *nodeFlags) error {
 
 	afterEmail, stopEmail := f.workers.mail.start(ctx, a, cfg.DrainTimeout)
 	defer stopEmail()
-	return port.beside(afterEmail, n, cfg.DrainTimeout)
+	return port.beside(afterEmail, n, parts.Ring, cfg.DrainTimeout)
 }
 
 // limitStop ends the process if a stop takes too long after it begins, unless lift is called first.

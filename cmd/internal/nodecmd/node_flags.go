@@ -13,6 +13,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/overlay"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -22,7 +24,7 @@ type nodeFlags struct {
 	web        WebFlags
 	workers    workersFlags
 	backup     backupcmd.Flags
-	from       node.From
+	from       overlay.Config
 	delay      stopDelayFlag
 	tokenFile  string
 	controlled bool
@@ -84,11 +86,11 @@ func (f *nodeFlags) add(c *cobra.Command) {
 			shell.TokenEnv+"); without a token, only the node's user and root have access",
 	)
 	fl.IntVar(
-		&f.cfg.SnapshotRate, "snapshot-rate", node.DefaultSnapshotRate,
+		&f.cfg.SnapshotRate, "snapshot-rate", wiring.DefaultSnapshotRate,
 		"maximum `bytes` of snapshots that this node sends per second",
 	)
 	fl.IntVar(
-		&f.cfg.MaxActivations, "max-activations", node.DefaultMaxActivations,
+		&f.cfg.MaxActivations, "max-activations", wiring.DefaultMaxActivations,
 		"maximum number of objects in memory; above it, idle ones are evicted early",
 	)
 	fl.IntVar(&f.cfg.DiskReserve, "disk-reserve", 0,
@@ -96,26 +98,26 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.IntVar(&f.cfg.SQLMemory, "sql-memory", 0,
 		"`bytes` for all open SQL databases (default: from GOMEMLIMIT and the cgroup, or 1GiB)")
 	fl.DurationVar(
-		&f.cfg.ReplaceAfter, "replace-after", node.DefaultReplaceAfter,
+		&f.cfg.ReplaceAfter, "replace-after", wiring.DefaultReplaceAfter,
 		"how long a node may be dead before other nodes replace its replicas; must be the same "+
 			"on all nodes",
 	)
 	fl.DurationVar(
-		&f.cfg.DrainTimeout, "drain-timeout", node.DefaultDrainTimeout,
+		&f.cfg.DrainTimeout, "drain-timeout", wiring.DefaultDrainTimeout,
 		"time limit for the handover when stopping; other handovers cut no younger work",
 	)
 	f.delay.add(c)
 	fl.BoolVar(&f.cfg.LeaveOnStop, "leave-on-stop", false,
 		"leave the cluster before stopping, for a machine whose disk is deleted with it")
 	fl.DurationVar(
-		&f.cfg.MovePause, "move-pause", node.DefaultMovePause,
+		&f.cfg.MovePause, "move-pause", wiring.DefaultMovePause,
 		"how long a rebalancing may delay all calls of a shard, so that running events can finish",
 	)
 	fl.DurationVar(
-		&f.cfg.Quarantine, "quarantine", node.DefaultQuarantine,
+		&f.cfg.Quarantine, "quarantine", wiring.DefaultQuarantine,
 		"how long to keep the data of a removed replica, or damaged files that were rebuilt",
 	)
-	f.cfg.ScrubEvery = node.DefaultScrubEvery
+	f.cfg.ScrubEvery = wiring.DefaultScrubEvery
 	fl.Var(
 		(*period)(&f.cfg.ScrubEvery), "scrub-every",
 		"`time` between scrubs, which read all files in the background to find damage",

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
@@ -62,7 +63,7 @@ func ReadBucketEnv() map[string]string {
 // encodeJoinSettings reads the files anew, because their secrets may have been rotated.
 func encodeJoinSettings(a *shell.App, c *cobra.Command, flags *nodeFlags,
 	n *node.Node) (_ []byte, err error) {
-	r, cfg := n.Ring(), &flags.cfg
+	r, cfg := wiring.Of(n).Ring(), &flags.cfg
 	if r == nil {
 		return nil, errors.New("the node has no cluster yet; try again")
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 // checkLocalUsers refuses a node without a token on a system that cannot tell its users apart,
@@ -19,5 +20,5 @@ func checkLocalUsers(cfg *node.Config, unsupported error) error {
 		remedy += " and --tls"
 	}
 	return fmt.Errorf("cannot keep other users of this machine out: %w; %s, or if you trust them, "+
-		"pass --insecure or set %s=1", unsupported, remedy, node.InsecureEnv)
+		"pass --insecure or set %s=1", unsupported, remedy, wiring.InsecureEnv)
 }

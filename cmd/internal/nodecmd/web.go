@@ -43,7 +43,7 @@ type WebPort struct {
 	console     http.Handler // nil without --console-host
 	consoleHost string
 	hasProxy    bool // --trusted-proxies is given
-	// leaveEnded, if not nil, is Node.Stopping of a node with --leave-on-stop. The port stays open
+	// leaveEnded, if not nil, is Stopping of a node with --leave-on-stop. The port stays open
 	// during the leave, as it does after the command leave.
 	leaveEnded <-chan struct{}
 	delay      *stopDelay // set before serve
@@ -127,7 +127,6 @@ func (p *WebPort) close() error {
 // runner is a *node.Node. With that type, package cmd would compile the host's generic types too.
 type runner interface {
 	Run(context.Context) error
-	Ring() *ring.Ring
 	LocalAddr() string
 	Pipe(addr string) (net.Conn, bool)
 }
@@ -138,7 +137,8 @@ type runner interface {
 //
 // The visitors of a cluster's only node have nowhere else to go. So that one goes on serving until
 // the requests in progress have ended, and closes its port last.
-func (p *WebPort) beside(ctx context.Context, n runner, grace time.Duration) error {
+func (p *WebPort) beside(ctx context.Context, n runner, newestRing func() *ring.Ring,
+	grace time.Duration) error {
 	if p == nil {
 		return n.Run(ctx)
 	}
@@ -148,7 +148,7 @@ func (p *WebPort) beside(ctx context.Context, n runner, grace time.Duration) err
 	serving, stopPort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stopPort(nil)
 	defer context.AfterFunc(ctx, func() {
-		if r := n.Ring(); r != nil && len(r.Members()) == 1 {
+		if r := newestRing(); r != nil && len(r.Members()) == 1 {
 			waiting, cancel := context.WithTimeout(running, grace*4/5) // the node needs the rest
 			defer cancel()
 			p.drain.Wait(waiting)

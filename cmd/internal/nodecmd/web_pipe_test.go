@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -82,7 +83,7 @@ func runBeside(t *testing.T, n *meteredNode, cfg node.Config, class actor.Class)
 	port.delay = newStopDelay(stopDelayFlag{}, cfg.Logger)
 
 	ended := make(chan error)
-	go func() { ended <- port.beside(t.Context(), n, 10*time.Second) }()
+	go func() { ended <- port.beside(t.Context(), n, wiring.Of(n).Ring, 10*time.Second) }()
 	t.Cleanup(func() { check(<-ended) })
 	<-n.Serving()
 	return "http://" + port.ln.Addr().String()

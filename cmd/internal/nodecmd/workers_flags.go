@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/egress"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/overlay"
 )
 
 // The default and the least of --workers-memory. The runtime itself needs some.
@@ -110,7 +110,7 @@ func (f *workersFlags) fetchRules() *egress.Rules {
 }
 
 // start returns the engine, or nil without --workers.
-func (f *workersFlags) start(log *slog.Logger, from node.From) hook.Process {
+func (f *workersFlags) start(log *slog.Logger, from overlay.Config) hook.Process {
 	if !f.on {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/cmd/internal/workers/preview"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/overlay"
 )
 
 // previewDir is the directory in --data that has the copies of a preview. It is removed at each
@@ -25,7 +26,7 @@ func runPreviews(ctx context.Context, a *shell.App, p *preview.Previewer, f *nod
 		defer close(done)
 		p.Run(ctx, preview.Config{
 			Dir:       filepath.Join(f.cfg.Data, previewDir),
-			From:      node.From{Servers: []string{addr}, TLS: f.cfg.TLS},
+			From:      overlay.Config{Servers: []string{addr}, TLS: f.cfg.TLS},
 			Classes:   a.Classes,
 			Authorize: f.cfg.Authorize,
 			Secrets:   a.Workers.Follower().Secrets,
@@ -51,7 +52,7 @@ func startGuard(ctx context.Context, a *shell.App, g *runcheck.Guard, f *nodeFla
 	n *node.Node) (stop func()) {
 	return g.Start(ctx, runcheck.Project{
 		Project: hook.Project{NodeJS: f.workers.nodeJS.Path},
-		From:    node.From{Servers: []string{n.LocalAddr()}, TLS: f.cfg.TLS},
+		From:    overlay.Config{Servers: []string{n.LocalAddr()}, TLS: f.cfg.TLS},
 		Parent:  a.Workers,
 		Secrets: a.Workers.Follower().Secrets,
 		Copies:  filepath.Join(f.cfg.Data, previewDir+"-runs"),

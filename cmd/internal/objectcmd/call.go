@@ -12,8 +12,8 @@ import (
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/access"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -101,7 +101,7 @@ certificate.`,
 		// A program may send fields that the method does not know. A person who does so has
 		// mistyped one.
 		if len(values) == 1 {
-			if err := node.CheckArgument(ctx, cl, id.Class, args[1], arg); err != nil {
+			if err := admin.CheckArgument(ctx, cl, id.Class, args[1], arg); err != nil {
 				if e, ok := errors.AsType[*actor.Error](err); ok {
 					e.Object = id
 				}

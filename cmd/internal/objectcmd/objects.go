@@ -13,7 +13,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/admin/value/plain"
 	"github.com/ringfence/ringfence/node/ops"
@@ -39,8 +38,8 @@ throughout is listed exactly once.`,
 	f.Add(c)
 	f.AddPlace(c)
 	c.Flags().StringVar(&q.Prefix, "prefix", "", "only objects whose keys begin with this `text`")
-	c.Flags().IntVar(&q.Limit, "limit", node.ObjectsDefault,
-		fmt.Sprintf("how many to list, at most %d", node.ObjectsMax))
+	c.Flags().IntVar(&q.Limit, "limit", ops.ObjectsDefault,
+		fmt.Sprintf("how many to list, at most %d", ops.ObjectsMax))
 	c.Flags().StringVar(&q.Cursor, "cursor", "",
 		"continue from this `cursor`, which an earlier list returned")
 	c.Flags().BoolVar(&long, "long", false, "also show size, alarm and last error")
@@ -53,8 +52,8 @@ throughout is listed exactly once.`,
 		if err := shell.CheckPrefix(c, q.Prefix); err != nil {
 			return err
 		}
-		if q.Limit < 1 || q.Limit > node.ObjectsMax {
-			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, node.ObjectsMax)
+		if q.Limit < 1 || q.Limit > ops.ObjectsMax {
+			return shell.Usagef(c, "--limit %d: want 1 to %d", q.Limit, ops.ObjectsMax)
 		}
 		cl, err := f.Asker(c)
 		if err != nil {

@@ -13,9 +13,9 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 )
 
 // checkedProject is the Workers project of runs check.
@@ -78,7 +78,7 @@ func (p *checkedProject) start(ctx context.Context, a *shell.App, cl *shell.Aske
 		o.Classes = nil // or the flows of the cluster's program would count as dropped
 	}
 	project := runcheck.Project{Project: p.which, Classes: a.Classes, Warnings: a.Err,
-		From: node.From{Servers: f.Servers, TLS: f.TLS, Token: f.FindToken()}}
+		From: overlay.Config{Servers: f.Servers, TLS: f.TLS, Token: f.FindToken()}}
 	o.Engine, stop, err = project.Start(ctx)
 	return stop, err
 }

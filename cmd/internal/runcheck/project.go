@@ -16,10 +16,10 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/cmd/internal/workers/preview"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/overlay"
 )
 
 // unknownSecret stands for a secret that only the cluster has, which never hands one out.
@@ -65,9 +65,9 @@ func ListWorkflows(o *hook.Outline, deployed *plan.Table) (all []ops.Workflow) {
 
 // Project is a Workers project whose workflows are checked.
 type Project struct {
-	hook.Project               // with Deployed
-	From         node.From     // the cluster
-	Classes      []actor.Class // of this build, which the project may bind
+	hook.Project                // with Deployed
+	From         overlay.Config // the cluster
+	Classes      []actor.Class  // of this build, which the project may bind
 	Warnings     io.Writer
 
 	IsStored bool         // the code comes from the cluster, so no local file has its secrets

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -115,7 +116,7 @@ func foundCluster(ctx context.Context, cfg node.Config,
 func storeMark(ctx context.Context, n *node.Node) error {
 	select {
 	case <-n.Serving():
-		return n.StoreMark(ctx)
+		return wiring.Of(n).StoreMark(ctx)
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport/client"
@@ -84,7 +84,7 @@ func changeMember(a *shell.App, c *cobra.Command, f *changeFlags, request string
 	id := ""
 	if len(args) > 0 {
 		id = args[0]
-		if _, err := node.NodeRequest(id); err != nil {
+		if _, err := admin.NodeRequest(id); err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
 	}
@@ -141,7 +141,7 @@ func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []strin
 			servers[0],
 		)
 	}
-	if _, err := node.NodeRequest(id); err != nil {
+	if _, err := admin.NodeRequest(id); err != nil {
 		return departure{}, err
 	}
 	depart := ops.At(cl, others...).Leave

@@ -12,7 +12,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/node/profile"
 	"github.com/ringfence/ringfence/transport"
@@ -57,7 +57,7 @@ func (f *profileFlags) check(c *cobra.Command, args []string) error {
 		return shell.Usagef(c, "--out: want a directory")
 	}
 	if len(args) > 0 {
-		if _, err := node.NodeRequest(args[0]); err != nil {
+		if _, err := admin.NodeRequest(args[0]); err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
 	}

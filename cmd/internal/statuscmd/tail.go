@@ -18,7 +18,6 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
@@ -50,7 +49,7 @@ oldest first. With --no-follow, it exits after them.`,
 		"only objects whose keys begin with this `text`")
 	c.Flags().StringVar(&q.Filter.Method, "method", "", "only events of this `method`")
 	c.Flags().StringVar(&q.Filter.Outcome, "outcome", "",
-		"only events with this `outcome`: "+strings.Join(node.TailOutcomes, ", "))
+		"only events with this `outcome`: "+strings.Join(tail.Outcomes, ", "))
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their path, object, error or logs")
 	c.Flags().String("trace", "", "only events of the trace with this `ID` or traceparent")
@@ -67,9 +66,9 @@ oldest first. With --no-follow, it exits after them.`,
 		if err := shell.CheckPrefix(c, q.Filter.Prefix); err != nil {
 			return err
 		}
-		if q.Filter.Outcome != "" && !slices.Contains(node.TailOutcomes, q.Filter.Outcome) {
+		if q.Filter.Outcome != "" && !slices.Contains(tail.Outcomes, q.Filter.Outcome) {
 			return shell.Usagef(c, "--outcome %s: want one of %s", cli.Shown(q.Filter.Outcome),
-				strings.Join(node.TailOutcomes, ", "))
+				strings.Join(tail.Outcomes, ", "))
 		}
 		if noFollow && q.Since <= 0 {
 			return shell.Usagef(c, "--no-follow needs --since, such as --since 1d")
@@ -78,7 +77,7 @@ oldest first. With --no-follow, it exits after them.`,
 		if err != nil {
 			return err
 		}
-		q.Filter.Objects, q.Filter.Trace, q.Wait = args, trace.ID(), node.TailWait
+		q.Filter.Objects, q.Filter.Trace, q.Wait = args, trace.ID(), ops.TailWait
 		f.Timeout = shell.DialTimeout
 		cl, err := f.Asker(c)
 		if err != nil {

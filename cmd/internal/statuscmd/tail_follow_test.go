@@ -17,8 +17,9 @@ import (
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/nodetest"
+	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 // shownEvents counts the records of successful calls that a tail prints.
@@ -52,7 +53,7 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 		said, shown := cmdtest.NewOutput(), &shownEvents{by: map[[2]string]int{}}
 		f := Follower{App: &shell.App{Out: shown, Err: said}, Asker: cmdtest.NewAsker(c),
 			AsJSON: true,
-			Query:  tail.Question{Wait: node.TailWait}, addrs: map[string]string{}}
+			Query:  tail.Question{Wait: ops.TailWait}, addrs: map[string]string{}}
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		ended := make(chan error, 1)
@@ -76,9 +77,9 @@ func TestTailAcrossDeathAndMove(t *testing.T) {
 				}
 			})
 		}
-		for _, s := range c.Node(1).Owned()[:2] {
+		for _, s := range wiring.Of(c.Node(1)).Owned()[:2] {
 			time.Sleep(500 * time.Millisecond)
-			if _, err := c.Node(1).Move(ctx, s, 0); err != nil {
+			if _, err := wiring.Of(c.Node(1)).Move(ctx, s, 0); err != nil {
 				t.Error(err)
 			}
 		}
@@ -131,7 +132,7 @@ func TestTailOutlivesItsServer(t *testing.T) {
 		said := cmdtest.NewOutput()
 		f := Follower{App: &shell.App{Out: cmdtest.NewOutput(), Err: said},
 			Asker: cmdtest.NewAsker(c),
-			Query: tail.Question{Wait: node.TailWait}, addrs: map[string]string{}}
+			Query: tail.Question{Wait: ops.TailWait}, addrs: map[string]string{}}
 		f.Asker.Servers = f.Asker.Servers[3:]
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
@@ -162,7 +163,7 @@ func TestTailAsksTheRightNode(t *testing.T) {
 			said := cmdtest.NewOutput()
 			f := Follower{App: &shell.App{Out: cmdtest.NewOutput(), Err: said},
 				Asker: cmdtest.NewAsker(c),
-				Query: tail.Question{Wait: node.TailWait},
+				Query: tail.Question{Wait: ops.TailWait},
 				addrs: map[string]string{id: addr}}
 			ctx, stop := context.WithTimeout(t.Context(), 2*tailAsk)
 			f.follow(ctx, id)

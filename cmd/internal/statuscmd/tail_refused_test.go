@@ -15,6 +15,8 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
+	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -40,14 +42,14 @@ func TestTailThatIsRefused(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			s, err := node.DecodeStatus(b)
+			s, err := admin.DecodeStatus(b)
 			if err != nil {
 				return err
 			}
 			out, said := cmdtest.NewOutput(), cmdtest.NewOutput()
 			f := Follower{App: &shell.App{Out: out, Err: said}, addrs: map[string]string{},
 				Asker: &shell.Asker{Conn: c, Servers: []string{s.Nodes[0].Addr}},
-				Query: tail.Question{Wait: node.TailWait}}
+				Query: tail.Question{Wait: ops.TailWait}}
 			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 			defer cancel()
 			err = f.run(ctx)

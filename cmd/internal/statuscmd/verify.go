@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -101,7 +101,7 @@ func verifyCluster(a *shell.App, c *cobra.Command, f *shell.ClientFlags,
 			ctx, cancel = context.WithTimeout(ctx, f.Timeout)
 			defer cancel()
 		}
-		return node.VerifyData(ctx, dirs, slog.New(slog.DiscardHandler), said)
+		return admin.VerifyData(ctx, dirs, slog.New(slog.DiscardHandler), said)
 	}
 	ctx, cl, done, err := f.Dial(c, client.Options{})
 	if err != nil {
@@ -110,7 +110,7 @@ func verifyCluster(a *shell.App, c *cobra.Command, f *shell.ClientFlags,
 	defer done()
 	var all []string
 	for _, s := range f.Servers {
-		v, err := node.VerifyCluster(ctx, cl, s, said)
+		v, err := admin.VerifyCluster(ctx, cl, s, said)
 		if err == nil {
 			return v, nil
 		}

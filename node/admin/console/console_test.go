@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -78,8 +79,8 @@ func start(t testing.TB, n int, token string, options ...func(*node.Config)) (al
 	for i := range n {
 		cfg := node.Config{Data: t.TempDir(), Listen: addr(3 * i), Gossip: addr(3*i + 1),
 			HTTP: addr(3*i + 2), BootstrapExpect: n, AdminToken: token, Shards: 8,
-			Stock:  []string{"Map", "Queue"},
 			Logger: slog.New(slog.DiscardHandler)}
+		wiring.ConfigOf(&cfg).Stock = []string{"Map", "Queue"}
 		for j := range n {
 			if j != i {
 				cfg.Join = append(cfg.Join, addr(3*j+1))

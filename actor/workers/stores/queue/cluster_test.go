@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/stores/trigger"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -106,8 +107,8 @@ func TestASlowJobDoesNotStallAQueueThatWaitsToMove(t *testing.T) {
 		from := c.Owner(binding.ClassQueue, "jobs")
 		moved := make(chan error)
 		go func() {
-			s := c.Node(from).Ring().ShardOf(binding.ClassQueue, "jobs")
-			_, err := c.Node(from).Move(t.Context(), s, 0)
+			s := wiring.Of(c.Node(from)).Ring().ShardOf(binding.ClassQueue, "jobs")
+			_, err := wiring.Of(c.Node(from)).Move(t.Context(), s, 0)
 			moved <- err
 		}()
 		<-time.After(2 * time.Minute)

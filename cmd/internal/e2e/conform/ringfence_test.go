@@ -16,6 +16,7 @@ import (
 	_ "github.com/ringfence/ringfence/cmd/workers"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/web"
@@ -40,11 +41,12 @@ func startNode(t *testing.T, p project) target {
 	t.Cleanup(workers.Close)
 	listen, err := freeport.Addr()
 	must(t, err)
-	n, err := node.New(node.Config{Data: t.TempDir(), Listen: listen, Gossip: "127.0.0.1:0",
-		Shards: 1, Replicas: 1, Timing: "slow", Workers: workers.Follower(), Logger: log},
-		workers.Classes()...)
+	cfg := node.Config{Data: t.TempDir(), Listen: listen, Gossip: "127.0.0.1:0",
+		Shards: 1, Replicas: 1, Timing: "slow", Logger: log}
+	wiring.ConfigOf(&cfg).Workers = workers.Follower()
+	n, err := node.New(cfg, workers.Classes()...)
 	must(t, err)
-	workers.Node(n.Client(), n.Tail())
+	workers.Node(n.Client(), wiring.Of(n).Tail())
 	ctx, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -66,7 +68,7 @@ func startNode(t *testing.T, p project) target {
 	_, err = deploy.Deploy(ctx, c, built.Upload, deploy.Options{Dev: true, Secrets: built.Secrets})
 	must(t, err)
 	config := web.Config{Client: c, Logger: log}
-	workers.Web(&config, n.Tail(), nil)
+	workers.Web(&config, wiring.Of(n).Tail(), nil)
 	handler, err := web.NewHandler(config)
 	must(t, err)
 	server := httptest.NewServer(handler)

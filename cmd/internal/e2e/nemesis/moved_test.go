@@ -15,7 +15,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -119,7 +119,7 @@ func (c *cluster) runner(t *testing.T, cl *client.Client, key string) *process {
 		if err != nil {
 			continue
 		}
-		w, err := node.DecodeWhere(b)
+		w, err := admin.DecodeWhere(b)
 		for _, p := range c.nodes {
 			if err == nil && w.Owner.Addr == listenAddr(p.number) {
 				return p

@@ -17,7 +17,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -95,7 +95,7 @@ func (u *user) where(key int) (w ops.Where, err error) {
 	if b, err = u.cl.Request(ctx, "", "where", b); err != nil {
 		return w, err
 	}
-	return node.DecodeWhere(b)
+	return admin.DecodeWhere(b)
 }
 
 // tokens returns the owners of all counters and the tokens of their shards, by key. Any difference

@@ -174,7 +174,7 @@ type Replay struct {
 	Renamed          string
 }
 
-// Node is what Cloudflare's API needs of a *node.Node. Every command can reach this package's
+// Node is what Cloudflare's API needs of a wiring.Node. Every command can reach this package's
 // types, and with the node's own type each would compile the generic types within it again.
 type Node interface {
 	LocalAddr() string

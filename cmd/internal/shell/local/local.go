@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/ringfence/ringfence/node"
+	"github.com/ringfence/ringfence/node/wiring"
 )
 
 // StopLimit is how long a node may take to stop after --drain-timeout. Without a limit, a disk or a
@@ -23,7 +23,7 @@ const StopLimit = 8 * time.Second
 
 // stopGrace is how long a node may take to stop before it is killed. It is longer than the node's
 // own limit, so a node normally ends by itself.
-const stopGrace = node.DefaultDrainTimeout + StopLimit + 2*time.Second
+const stopGrace = wiring.DefaultDrainTimeout + StopLimit + 2*time.Second
 
 // Options describe a Cluster.
 type Options struct {

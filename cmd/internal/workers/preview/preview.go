@@ -15,9 +15,9 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
-	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/overlay"
 )
 
 const (
@@ -28,8 +28,8 @@ const (
 
 // Config describes the node that has the previews.
 type Config struct {
-	Dir       string    // for the copies; it is removed with all in it
-	From      node.From // the node's own address and certificates
+	Dir       string         // for the copies; it is removed with all in it
+	From      overlay.Config // the node's own address and certificates
 	Classes   []actor.Class
 	Authorize func(context.Context, actor.Access) error
 	Engine    func(*slog.Logger) hook.Process // makes one for each preview

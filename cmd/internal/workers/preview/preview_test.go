@@ -22,6 +22,8 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
+	"github.com/ringfence/ringfence/node/overlay"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -99,8 +101,9 @@ func newRig(t *testing.T, lifetime time.Duration) *rig {
 	quiet := slog.New(slog.DiscardHandler)
 	engine := hook.Workers.Start(hook.Config{Logger: quiet})
 	t.Cleanup(engine.Close)
-	n, err := node.New(node.Config{Data: data, Listen: "127.0.0.1:0", TLS: certs, Shards: 2,
-		Logger: quiet, Workers: engine.Follower()}, engine.Classes()...)
+	cfg := node.Config{Data: data, Listen: "127.0.0.1:0", TLS: certs, Shards: 2, Logger: quiet}
+	wiring.ConfigOf(&cfg).Workers = engine.Follower()
+	n, err := node.New(cfg, engine.Classes()...)
 	check(t, err)
 	var nodes, previews sync.WaitGroup
 	nodes.Go(func() { _ = n.Run(t.Context()) })
@@ -117,7 +120,7 @@ func newRig(t *testing.T, lifetime time.Duration) *rig {
 	check(t, os.MkdirAll(filepath.Join(r.dir, "of a killed process"), 0o700))
 	previews.Go(func() {
 		r.Run(ctx, preview.Config{Dir: r.dir, Secrets: engine.Follower().Secrets, Logger: quiet,
-			From: node.From{Servers: []string{n.Addr()}, TLS: certs}, Lifetime: lifetime,
+			From: overlay.Config{Servers: []string{n.Addr()}, TLS: certs}, Lifetime: lifetime,
 			Engine: func(log *slog.Logger) hook.Process {
 				return hook.Workers.Start(hook.Config{Logger: log, ShowErrors: true})
 			}})

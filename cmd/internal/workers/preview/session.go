@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/transport/client"
@@ -80,17 +81,20 @@ func (s *session) run(c *Config) error {
 	log := slog.New(&logHandler{events: s.events})
 	engine := c.Engine(log.With("component", "workers"))
 	defer engine.Close()
-	n, err := node.New(node.Config{Data: c.Dir, Listen: nodeAddr, Shards: shards, Replicas: 1,
-		DrainTimeout: graceTime, From: &c.From, Workers: engine.Follower(), Machine: machine(host),
-		Authorize: c.Authorize, Logger: log}, slices.Concat(c.Classes, engine.Classes())...)
+	cfg := node.Config{Data: c.Dir, Listen: nodeAddr, Shards: shards, Replicas: 1,
+		DrainTimeout: graceTime, Authorize: c.Authorize, Logger: log}
+	*wiring.ConfigOf(&cfg) = wiring.Config{From: &c.From, Workers: engine.Follower(),
+		Machine: machine(host)}
+	n, err := node.New(cfg, slices.Concat(c.Classes, engine.Classes())...)
 	if err != nil {
 		return err
 	}
-	engine.Node(n.Client(), n.Tail())
+	events := wiring.Of(n).Tail()
+	engine.Node(n.Client(), events)
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	wg.Go(func() { s.end(n.Run(s.ctx)) })
-	s.end(s.serve(n.Serving(), host, func(w *web.Config) { engine.Web(w, n.Tail(), nil) }))
+	s.end(s.serve(n.Serving(), host, func(w *web.Config) { engine.Web(w, events, nil) }))
 	return nil
 }
 
@@ -131,9 +135,9 @@ func (s *session) serve(serving <-chan struct{}, host *inmem.Host,
 }
 
 // machine has the real disk, and the network in memory. Only the overlay dials other addresses.
-func machine(host *inmem.Host) *node.Machine {
+func machine(host *inmem.Host) *wiring.Machine {
 	began := time.Now()
-	return &node.Machine{
+	return &wiring.Machine{
 		Listen: host.Listen,
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			if addr == nodeAddr {
