@@ -25,7 +25,7 @@ var lowerLimits = [...]string{
 	"too many captures",
 	"too many imbricated quantifiers",
 	"too many ranges",
-	"out of memory in regexp execution", // see matcher.go
+	"out of memory in regexp execution", // see patch_matcher.go
 }
 
 // thrownMessage has the flags with which the engine defines the message of its own error. An

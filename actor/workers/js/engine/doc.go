@@ -10,7 +10,10 @@
 // A [VM] on QuickJS has its own allocator. At a limit the engine is not told that memory has run
 // out, because few of its paths survive that. The binding panics, recovers outside of the engine,
 // and never enters it again. Close then unmaps all its memory at once, or kills the child. Only the
-// matcher of regular expressions is refused memory: see matcher.go.
+// matcher of regular expressions is refused memory: see patch_matcher.go.
+//
+// The files patch_*.go make QuickJS behave like V8. They depend on its private structures, so check
+// them after each update of the engine. Answer a new difference with --engine v8, not with a patch.
 //
 // Not for applications.
 package engine

@@ -1,6 +1,6 @@
 // In V8 a stack begins with the error's name and message, and programs log or send only the stack.
-// In QuickJS it has only the frames. So the constructors of errors are replaced; engine/stack.go
-// repairs the engine's own errors. This module must load before any that extends Error.
+// In QuickJS it has only the frames. So the constructors of errors are replaced, and
+// engine/patch_stack.go repairs the engine's own. Load this module before any that extends Error.
 
 const scope = /** @type {any} */ (globalThis)
 const { defineProperty, setPrototypeOf } = Object, textOf = Error.prototype.toString

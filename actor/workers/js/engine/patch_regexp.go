@@ -11,8 +11,8 @@ import (
 )
 
 // V8's regular expressions have two things that those of QuickJS lack: more than 254 groups
-// (regexp_large.go), and properties such as RegExp.$1 (regexp_last.go). Both need to see every
-// match, so this file replaces the code behind the built-in functions.
+// (patch_regexp_large.go), and properties such as RegExp.$1 (patch_regexp_last.go). Both need
+// to see every match, so this file replaces the code behind the built-in functions.
 
 // regexps is a VM's state for regular expressions.
 type regexps struct {

@@ -18,7 +18,7 @@ import (
 //
 // A detour is closed, and costs one jump, until its VM makes a BigInt.
 //
-// Delete this file and bytecode.go once TestEngineStillNeedsTheDetour fails.
+// Delete this file and patch_bytecode.go once TestEngineStillNeedsTheDetour fails.
 
 // comparisons is a VM's state for the detours.
 type comparisons struct {

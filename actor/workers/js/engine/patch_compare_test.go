@@ -143,6 +143,6 @@ func TestEngineStillNeedsTheDetour(t *testing.T) {
 	defer vm.Close()
 
 	if mustRun(t, vm, "") == true {
-		t.Error("QuickJS now compares negative BigInts correctly; delete compare.go")
+		t.Error("QuickJS now compares negative BigInts correctly; delete patch_compare.go")
 	}
 }
