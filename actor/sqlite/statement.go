@@ -7,6 +7,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/ringfence/ringfence/actor/internal/misuse"
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
 )
 
 // statement is a prepared statement.
@@ -253,25 +254,18 @@ func chooseStatementLimit(parameters, bytes int) int {
 	return maxReusable
 }
 
-func beginsWith(text, word string) bool {
-	text = skipBlank(text)
-	return strings.EqualFold(text[:min(len(text), len(word))], word)
-}
+func beginsWith(text, word string) bool { return strings.EqualFold(firstToken(text), word) }
 
 // isBlank reports whether a text has no statement.
-func isBlank(text string) bool { return skipBlank(text) == "" }
+func isBlank(text string) bool { return firstToken(text) == "" }
 
-// skipBlank returns the text from its first statement on.
-func skipBlank(text string) string {
+// firstToken returns the token that begins the first statement of a text, or "".
+func firstToken(text string) string {
 	for {
-		text = strings.TrimLeft(text, " \t\r\n\f;")
-		switch {
-		case strings.HasPrefix(text, "--"):
-			_, text, _ = strings.Cut(text, "\n")
-		case strings.HasPrefix(text, "/*"):
-			_, text, _ = strings.Cut(text[2:], "*/")
-		default:
-			return text
+		_, token, rest := sqlscan.SQLite.Cut(text)
+		if token != ";" {
+			return token
 		}
+		text = rest
 	}
 }

@@ -35,3 +35,14 @@ func TestShortStatementsWithParametersStayPrepared(t *testing.T) {
 		e.close()
 	}
 }
+
+func TestStatementsAreRecognizedBehindWhatSQLiteSkips(t *testing.T) {
+	for _, before := range []string{"", " \r\n;", "-- DROP\n/* ; */", "\ufeff", ";\ufeff-- a\n"} {
+		if !isBlank(before) {
+			t.Errorf("%q is not blank", before)
+		}
+		if text := before + "delete/**/FROM t"; isBlank(text) || !beginsWith(text, "DELETE") {
+			t.Errorf("%q is no DELETE", text)
+		}
+	}
+}

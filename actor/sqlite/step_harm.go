@@ -1,32 +1,29 @@
 package sqlite
 
 import (
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
 )
 
 // A release that is rolled back meets databases with steps that it does not know. It may open them
 // if no such step can make its statements fail, or change what its data means. This file decides
 // that from a step's text. What it does not recognize is harmful.
 
-// sqlToken matches a comment, a literal, a quoted name, a word or a sign.
-var sqlToken = regexp.MustCompile("(?s)--[^\n]*|/\\*.*?(?:\\*/|$)|(?:'[^']*')+|(?:\"[^\"]*\")+|" +
-	"(?:`[^`]*`)+|\\[[^\\]]*\\]|[\\w$\\x{80}-\\x{10ffff}]+|->|\\S")
-
 // words are the tokens of a statement, in lower case.
 type words []string
 
 func splitWords(text string) (statements []words) {
 	statements = []words{nil}
-	for _, token := range sqlToken.FindAllString(text, -1) {
-		last := &statements[len(statements)-1]
-		switch {
-		case token == ";":
+	for token := range sqlscan.SQLite.Tokens(text) {
+		if token == ";" {
 			statements = append(statements, nil)
-		case !strings.HasPrefix(token, "--") && !strings.HasPrefix(token, "/*"):
-			*last = append(*last, strings.ToLower(token))
+			continue
 		}
+
+		last := &statements[len(statements)-1]
+		*last = append(*last, strings.ToLower(token))
 	}
 	return statements
 }
@@ -44,21 +41,13 @@ func (w *words) cut(prefix string) bool {
 // cutName removes a name, and returns it without its schema and its quotes.
 func (w *words) cutName() (name string) {
 	for len(*w) > 0 {
-		name = unquoteName((*w)[0])
+		name = sqlscan.Unquote((*w)[0])
 		*w = (*w)[1:]
 		if !w.cut(".") {
 			break
 		}
 	}
 	return name
-}
-
-func unquoteName(token string) string {
-	if len(token) < 2 || !strings.Contains("'\"`[", token[:1]) {
-		return token
-	}
-	quote := token[len(token)-1:]
-	return strings.ReplaceAll(token[1:len(token)-1], quote+quote, quote)
 }
 
 func (w words) has(phrase string) bool {
@@ -75,7 +64,7 @@ type oldTables map[string]bool
 
 // isHarmless reports whether code that does not know a step can work on a database that has had it.
 func (old oldTables) isHarmless(step string) bool {
-	for _, w := range splitWords(strings.TrimPrefix(step, "\ufeff")) {
+	for _, w := range splitWords(step) {
 		if !old.admits(w) {
 			return false
 		}
@@ -127,18 +116,17 @@ func (old oldTables) isReferredBy(w words) bool {
 var safeCalls = strings.Fields("where and or not in ( , " +
 	"coalesce ifnull length lower substr trim upper")
 
-// failingOperators are functions in disguise.
-var failingOperators = strings.Fields("-> escape match regexp")
+// failingOperators are functions in disguise. The first matches -> and ->>.
+var failingOperators = []string{"- >", "escape", "match", "regexp"}
 
 // callsFunction reports whether an index may fail for some row, as one on JSON does.
 func (w words) callsFunction() bool {
 	for i := 1; i < len(w); i++ {
-		if slices.Contains(failingOperators, w[i]) ||
-			w[i] == "(" && !slices.Contains(safeCalls, w[i-1]) {
+		if w[i] == "(" && !slices.Contains(safeCalls, w[i-1]) {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(failingOperators, w.has)
 }
 
 // acceptsAnyRow reports whether a column lets all writes pass that do not name it.

@@ -63,6 +63,7 @@ var pure = []string{
 	"actor/internal/cause",
 	"actor/internal/cpu/queue",
 	"actor/internal/run/journal",
+	"actor/internal/sqlscan",
 	"actor/sqlite/internal/rewrite",
 	"actor/workers/binding",
 	"actor/workers/compat",

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
 )
 
 // Comparison is a place where a statement orders a parameter against a column.
@@ -125,7 +127,7 @@ func (t tokenList) operandsEndingAt(i int) (names []int) {
 
 // isCall reports whether the parenthesis at i opens the arguments of a function.
 func (t tokenList) isCall(i int) bool {
-	return i > 0 && isWordByte(t[i-1].text[0]) &&
+	return i > 0 && t[i-1].kind == sqlscan.Word && !t[i-1].isParameter() &&
 		!t[i-1].is("WHERE", "AND", "OR", "NOT", "ON", "WHEN", "HAVING", "SELECT")
 }
 

@@ -2,6 +2,8 @@ package sqlfile
 
 import (
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
 )
 
 // Fold returns the form in which SQLite compares names. It ignores the case of ASCII only.
@@ -20,26 +22,15 @@ func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, 
 // QuoteText returns a string literal.
 func QuoteText(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-func unquote(token string) string {
-	if len(token) < 2 || !strings.Contains("'\"`[", token[:1]) {
-		return token
-	}
-	mark, inner := token[:1], token[1:len(token)-1]
-	if mark == "[" {
-		return inner
-	}
-	return strings.ReplaceAll(inner, mark+mark, mark)
-}
-
 // Terminate ends a statement with a semicolon. SQLite keeps the comment that ends a view or an
 // index, and that would swallow it.
 func Terminate(text string) string {
-	kind, n := space, 0
+	kind, n := sqlscan.Space, 0
 	for rest := text; rest != ""; rest = rest[n:] {
-		kind, n = measureToken(rest)
+		kind, n = sqlscan.File.Measure(rest)
 	}
 	switch {
-	case kind == unclosed:
+	case kind == sqlscan.Unclosed:
 		return text + "*/;"
 	case strings.Contains(text[strings.LastIndexByte(text, '\n')+1:], "--"):
 		return text + "\n;"

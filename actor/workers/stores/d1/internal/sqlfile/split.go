@@ -7,6 +7,8 @@ import (
 	"iter"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
 )
 
 const (
@@ -129,7 +131,7 @@ func castStrings(text string) string {
 		from := c.at
 		token := c.readToken()
 		if strings.HasPrefix(token, "'") && !utf8.ValidString(token) {
-			fmt.Fprintf(&out, " CAST(X'%x' AS TEXT)", unquote(token))
+			fmt.Fprintf(&out, " CAST(X'%x' AS TEXT)", sqlscan.Unquote(token))
 		} else {
 			out.WriteString(text[from:c.at])
 		}
@@ -148,20 +150,20 @@ type bounds struct {
 func findBounds(text string) (b bounds) {
 	var last [2]string // tokens
 	for b.end < len(text) {
-		kind, n := measureToken(text[b.end:])
+		kind, n := sqlscan.File.Measure(text[b.end:])
 		switch token := text[b.end : b.end+n]; {
-		case (kind == space || kind == comment) && b.start == b.end:
+		case kind.IsBlank() && b.start == b.end:
 			b.start += n
-		case kind == space:
+		case kind == sqlscan.Space:
 			b.hasOddSpace = b.hasOddSpace || n > 1 || token == "\r"
-		case kind == comment:
+		case kind == sqlscan.Comment:
 		// The END of a trigger follows a semicolon, and that of a CASE does not.
 		case token == ";" && (!isTrigger(text[b.start:b.end]) ||
 			last[0] == ";" && strings.EqualFold(last[1], "END")):
 			b.isComplete = true
 			return b
 		default:
-			last, b.isUnclosed = [2]string{last[1], token}, kind == unclosed
+			last, b.isUnclosed = [2]string{last[1], token}, kind == sqlscan.Unclosed
 		}
 		b.end += n
 	}
@@ -176,11 +178,11 @@ func isTrigger(text string) bool {
 func normalizeSpaces(text string) string {
 	var out strings.Builder
 	for text != "" {
-		kind, n := measureToken(text)
+		kind, n := sqlscan.File.Measure(text)
 		switch {
-		case kind == space && text[0] == '\r':
+		case kind == sqlscan.Space && text[0] == '\r':
 			out.WriteByte('\n')
-		case kind == space && n > 1:
+		case kind == sqlscan.Space && n > 1:
 			out.WriteByte(' ')
 		default:
 			out.WriteString(text[:n])

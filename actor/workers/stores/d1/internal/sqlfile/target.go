@@ -1,6 +1,10 @@
 package sqlfile
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
+)
 
 // Target is what a statement does, and to which table or view.
 type Target struct {
@@ -43,7 +47,7 @@ func FindTarget(text string) Target {
 	if c.accept(".") {
 		name = c.readToken()
 	}
-	return Target{verb, Fold(unquote(name)), at, c.at}
+	return Target{verb, Fold(sqlscan.Unquote(name)), at, c.at}
 }
 
 // findMarker returns the word before the table's name in a statement with a longer beginning.
@@ -62,7 +66,7 @@ func FiresOnInsert(trigger string) bool {
 // ListInserted returns the folded names of the tables into which a trigger inserts.
 func ListInserted(trigger string) (tables []string) {
 	for c := (&cursor{text: trigger}); c.skipTo("INTO") != ""; {
-		tables = append(tables, Fold(unquote(c.readToken())))
+		tables = append(tables, Fold(sqlscan.Unquote(c.readToken())))
 	}
 	return tables
 }
@@ -76,21 +80,11 @@ type cursor struct {
 	at   int
 }
 
-// readToken returns the next token, or "" at the end. A string with doubled quotes is one token.
+// readToken returns the next token, or "" at the end.
 func (c *cursor) readToken() string {
-	for c.at < len(c.text) {
-		start := c.at
-		kind, n := measureToken(c.text[start:])
-		c.at += n
-		for mark := c.text[start]; kind == quoted && mark != '[' && c.at < len(c.text) &&
-			c.text[c.at] == mark; c.at += n {
-			kind, n = measureToken(c.text[c.at:])
-		}
-		if kind != space && kind != comment {
-			return c.text[start:c.at]
-		}
-	}
-	return ""
+	_, token, rest := sqlscan.File.Cut(c.text[c.at:])
+	c.at = len(c.text) - len(rest)
+	return token
 }
 
 // accept reads the next token if it is one of the alternatives.

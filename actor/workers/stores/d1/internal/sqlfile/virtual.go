@@ -1,6 +1,10 @@
 package sqlfile
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ringfence/ringfence/actor/internal/sqlscan"
+)
 
 // Virtual is the definition of a virtual table.
 type Virtual struct {
@@ -16,14 +20,14 @@ func ParseVirtual(text string) (v Virtual, ok bool) {
 	if t.Verb != "CREATE VIRTUAL TABLE" || !c.accept("USING") {
 		return v, false
 	}
-	v = Virtual{t.Table, Fold(unquote(c.readToken())), map[string]string{}}
+	v = Virtual{t.Table, Fold(sqlscan.Unquote(c.readToken())), map[string]string{}}
 	for token := c.readToken(); token != ""; token = c.readToken() {
 		if c.accept("=") {
 			value := c.readToken()
 			if value == "," || value == ")" {
 				value = ""
 			}
-			v.Options[Fold(token)] = Fold(unquote(value))
+			v.Options[Fold(token)] = Fold(sqlscan.Unquote(value))
 		}
 	}
 	return v, true
@@ -63,7 +67,7 @@ func ReadDeclaration(text string) string {
 	for wanted := range strings.FieldsSeq("( 'table' , ? , ? , 0 , ? )") {
 		token := c.readToken()
 		if wanted == "?" {
-			create = unquote(token)
+			create = sqlscan.Unquote(token)
 		} else if token != wanted {
 			return ""
 		}
