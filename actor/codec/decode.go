@@ -111,6 +111,15 @@ func (d *decoder) enter() error {
 	return nil
 }
 
+// enterItems reads the length of a list or a map, and goes one level deeper.
+func (d *decoder) enterItems() (int, error) {
+	n, err := d.items()
+	if err != nil {
+		return n, err
+	}
+	return n, d.enter()
+}
+
 // number reads a number for a variable of type t.
 func (d *decoder) number(t reflect.Type) (n num, err error) {
 	c := d.b[0]

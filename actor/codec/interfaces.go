@@ -164,10 +164,7 @@ func (d *decoder) any() (any, error) {
 var anyType = reflect.TypeFor[any]()
 
 func (d *decoder) anys() (any, error) {
-	n, err := d.items()
-	if err == nil {
-		err = d.enter()
-	}
+	n, err := d.enterItems()
 	if err != nil {
 		return nil, err
 	}
@@ -182,10 +179,7 @@ func (d *decoder) anys() (any, error) {
 }
 
 func (d *decoder) anyMap() (any, error) {
-	n, err := d.items()
-	if err == nil {
-		err = d.enter()
-	}
+	n, err := d.enterItems()
 	if err != nil {
 		return nil, err
 	}

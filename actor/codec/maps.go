@@ -103,10 +103,7 @@ func (m *mapCodec) decode(d *decoder, v reflect.Value) error {
 	if !isMap(c) {
 		return wrongKind(c, v.Type(), nil)
 	}
-	n, err := d.items()
-	if err == nil {
-		err = d.enter()
-	}
+	n, err := d.enterItems()
 	if err != nil {
 		return err
 	}

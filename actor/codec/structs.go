@@ -118,10 +118,7 @@ func (s *shape) decode(d *decoder, v reflect.Value) error {
 	case !isMap(c):
 		return wrongKind(c, v.Type(), nil)
 	}
-	n, err := d.items()
-	if err == nil {
-		err = d.enter()
-	}
+	n, err := d.enterItems()
 	if err != nil {
 		return err
 	}
@@ -204,10 +201,7 @@ func (f *field) decodeIn(d *decoder, v reflect.Value) error {
 
 // decodeList reads a struct that was encoded as a list of its fields.
 func (s *shape) decodeList(d *decoder, v reflect.Value) error {
-	n, err := d.items()
-	if err == nil {
-		err = d.enter()
-	}
+	n, err := d.enterItems()
 	if err != nil {
 		return err
 	}
