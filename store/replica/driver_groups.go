@@ -25,16 +25,27 @@ type GroupSpec struct {
 	Owner    shard.Owner
 }
 
-// on calls f on the driver's goroutine and returns its result. Safe from any goroutine.
-func (d *Driver) on(ctx context.Context, f func() error) error {
-	errc := make(chan error, 1)
-	d.inbox.call(func() { errc <- f() })
+// ask calls f on the driver's goroutine and returns its result. It fails only if ctx ends, and f
+// may then still run. Safe from any goroutine.
+func ask[T any](ctx context.Context, d *Driver, f func() T) (result T, err error) {
+	got := make(chan T, 1) // not a variable, because the caller may have given up
+	d.inbox.call(func() { got <- f() })
+
 	select {
-	case err := <-errc:
-		return err
+	case result = <-got:
 	case <-ctx.Done():
-		return context.Cause(ctx)
+		err = context.Cause(ctx)
 	}
+	return result, err
+}
+
+// on is ask for a function that returns an error.
+func (d *Driver) on(ctx context.Context, f func() error) error {
+	result, err := ask(ctx, d, f)
+	if err != nil {
+		return err
+	}
+	return result
 }
 
 // Start runs a group from its stored log and state. If the engine has no replica, Start creates
@@ -198,11 +209,7 @@ func (d *Driver) drop(g ring.GroupID, done func()) {
 // Facts returns the facts of all groups for which this node holds an open token, by ascending ID.
 // Safe from any goroutine.
 func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
-	// The result goes through a channel and not through a variable, because the caller may have
-	// given up.
-	got := make(chan []group.Facts, 1)
-	d.inbox.call(func() {
-		var out []group.Facts
+	return ask(ctx, d, func() (out []group.Facts) {
 		for _, m := range d.order {
 			m.guard(func() {
 				if f, ok := m.g.Facts(); ok {
@@ -212,21 +219,15 @@ func (d *Driver) Facts(ctx context.Context) ([]group.Facts, error) {
 				}
 			})
 		}
-		got <- out
+		return out
 	})
-	select {
-	case out := <-got:
-		return out, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
 }
 
 // Applied returns, for each group, the index up to which entries are applied or about to be stored.
 // It leaves out a follower that its leader does not count on yet. Safe from any goroutine.
 func (d *Driver) Applied(ctx context.Context) (map[ring.GroupID]uint64, error) {
-	all := map[ring.GroupID]uint64{}
-	err := d.on(ctx, func() error {
+	return ask(ctx, d, func() map[ring.GroupID]uint64 {
+		all := map[ring.GroupID]uint64{}
 		for _, m := range d.order {
 			if !m.g.Counts() {
 				continue
@@ -236,12 +237,8 @@ func (d *Driver) Applied(ctx context.Context) (map[ring.GroupID]uint64, error) {
 				all[m.id] = m.tasks[n-1].Index
 			}
 		}
-		return nil
+		return all
 	})
-	if err != nil {
-		return nil, err // the driver may still write to all
-	}
-	return all, nil
 }
 
 // opened is the stored log and state of a replica that is about to run.

@@ -24,9 +24,7 @@ func (d *Driver) DeclineLeadership() {
 // ID. It returns none if this node holds no open token for the group, and an error only if ctx
 // ends. Safe from any goroutine.
 func (d *Driver) Successors(ctx context.Context, g ring.GroupID) ([]ring.NodeID, error) {
-	got := make(chan []ring.NodeID, 1)
-	d.inbox.call(func() {
-		var out []ring.NodeID
+	return ask(ctx, d, func() (out []ring.NodeID) {
 		if m := d.groups[g]; m != nil && !m.halted && m.lease != nil {
 			m.guard(func() {
 				for _, r := range m.g.Filled() {
@@ -36,35 +34,23 @@ func (d *Driver) Successors(ctx context.Context, g ring.GroupID) ([]ring.NodeID,
 				}
 			})
 		}
-		got <- out
+		return out
 	})
-	select {
-	case out := <-got:
-		return out, nil
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
-	}
 }
 
 // MayFindSuccessor reports whether this node owns a group that another node may be able to take
 // over soon, even if none can now: a voter on that node responds and does not decline leadership.
 // Safe from any goroutine.
 func (d *Driver) MayFindSuccessor(ctx context.Context) bool {
-	hopes := make(chan bool, 1)
-	d.inbox.call(func() {
-		hopes <- slices.ContainsFunc(d.order, func(m *member) (some bool) {
+	found, err := ask(ctx, d, func() bool {
+		return slices.ContainsFunc(d.order, func(m *member) (some bool) {
 			if !m.halted && m.lease != nil {
 				m.guard(func() { some = m.g.MayFindSuccessor() })
 			}
 			return some
 		})
 	})
-	select {
-	case some := <-hopes:
-		return some
-	case <-ctx.Done():
-		return false
-	}
+	return found && err == nil
 }
 
 // HandOver releases a group's token and passes leadership to a node that Successors has named. What
@@ -72,14 +58,7 @@ func (d *Driver) MayFindSuccessor(ctx context.Context) bool {
 // shows when the other node leads. If that does not happen, this node acquires the token again
 // after two election timeouts. Safe from any goroutine.
 func (d *Driver) HandOver(ctx context.Context, g ring.GroupID, to ring.NodeID) error {
-	errc := make(chan error, 1)
-	d.inbox.call(func() { errc <- d.handOver(g, to) })
-	select {
-	case err := <-errc:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return d.on(ctx, func() error { return d.handOver(g, to) })
 }
 
 // handOver is HandOver on the driver's goroutine.
