@@ -140,12 +140,7 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 	}
 	switch a.kind {
 	case answerOK, answerRan:
-		s.maxRan = max(s.maxRan, c.seq)
-		s.turn = 0
-		s.hops = 0
-		s.failures = 0
-		s.unreached = 0
-		s.redirect = 0
+		s.noteRan(c)
 		if c.seq > s.shedAt {
 			s.shedAt = 0
 		}
@@ -170,12 +165,7 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 		s.complete(c, completionFull, a)
 	case answerMaybe:
 		if !c.repeatable {
-			s.maxRan = max(s.maxRan, c.seq)
-			s.turn = 0
-			s.hops = 0
-			s.failures = 0
-			s.unreached = 0
-			s.redirect = 0
+			s.noteRan(c)
 			s.complete(c, completionReply, a)
 			break
 		}
@@ -196,6 +186,17 @@ func (s *stream) answered(c *call, a answer, v *routeRow) {
 		s.dropBroken()
 	}
 	s.resume(v)
+}
+
+// noteRan records that a call ran or may have run, which ends the search for the owner.
+func (s *stream) noteRan(c *call) {
+	s.maxRan = max(s.maxRan, c.seq)
+
+	s.turn = 0
+	s.hops = 0
+	s.failures = 0
+	s.unreached = 0
+	s.redirect = 0
 }
 
 // resume continues once the last answer of a generation is in.
