@@ -297,8 +297,8 @@ check_reached() {
 
 packages_locks() {
   dirs_with '^func Test' '*_test.go' |
-    grep -xE -e 'actor/(actortest|host|workers/js|sqlite|stock)' \
-      -e 'node(/deploy|/nodetest)?|ring/gossip|store(/replica)?|transport/.*'
+    grep -xE -e 'actor/(actortest|host|workers/(js|serve(/.*)?)|sqlite|stock)' \
+      -e 'node(/deploy|/nodetest)?|ring/(gossip|util/(freeport|hedge))|store(/replica)?|transport/.*'
 }
 
 step_locks() { LOCKS_SKIP=$(match_unrepeated) .ci/locks "$@"; }
