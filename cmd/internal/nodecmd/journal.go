@@ -3,23 +3,23 @@ package nodecmd
 import (
 	"bytes"
 	"io"
-	"os"
+
+	"github.com/coreos/go-systemd/v22/journal"
 )
 
 // addPriorities returns w as it is, unless systemd's journal reads the log. That takes each line
 // for information, so `journalctl -p warning` would show none of the node's errors.
 func addPriorities(w io.Writer) io.Writer {
-	info, err := os.Stderr.Stat()
-	if os.Getenv("JOURNAL_STREAM") == "" || err != nil || info.Mode()&os.ModeSocket == 0 {
+	if ok, _ := journal.StderrIsJournalStream(); !ok {
 		return w
 	}
-	return journal{w}
+	return priorityWriter{w}
 }
 
-// journal puts syslog's priority before each line of the log. The journal removes it.
-type journal struct{ w io.Writer }
+// priorityWriter puts syslog's priority before each line of the log. The journal removes it.
+type priorityWriter struct{ w io.Writer }
 
-func (j journal) Write(line []byte) (int, error) {
+func (p priorityWriter) Write(line []byte) (int, error) {
 	_, rest, _ := bytes.Cut(line, []byte(" level="))
 	var priority []byte
 	switch {
@@ -29,6 +29,6 @@ func (j journal) Write(line []byte) (int, error) {
 		priority = []byte("<4>")
 	}
 
-	_, err := j.w.Write(append(priority, line...))
+	_, err := p.w.Write(append(priority, line...))
 	return len(line), err
 }
