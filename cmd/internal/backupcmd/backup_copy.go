@@ -143,6 +143,6 @@ func (c *copiedBackup) String() string {
 		key = "encrypted with key " + c.Key
 	}
 	fmt.Fprintf(&b, "restore point %s of %s %s %s: %s, %s, %s\n", c.Name, c.Time.Format(momentTime),
-		verb, c.URL, shell.Plural(c.Files, "file"), size(c.Bytes), key)
+		verb, c.URL, shell.Plural(c.Files, "file"), shell.Size(c.Bytes), key)
 	return b.String()
 }

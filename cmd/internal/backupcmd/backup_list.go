@@ -131,7 +131,7 @@ func (list backupList) String() string {
 			continue
 		}
 		fmt.Fprintf(&b, "cluster %s  shards %d  replicas %d  %s  %s\n", l.Cluster, l.Shards,
-			l.Replicas, shell.Plural(l.Files, "file"), size(l.Bytes))
+			l.Replicas, shell.Plural(l.Files, "file"), shell.Size(l.Bytes))
 		writeLines(&b, "origin", l.Origin)
 		t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 		if len(l.Spans) == 0 {

@@ -112,7 +112,7 @@ func (r pruneReport) String() string {
 	for _, one := range r.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s %s  %s\n", one.Cluster, verb, shell.Plural(one.Files,
 			"file"),
-			size(one.Bytes))
+			shell.Size(one.Bytes))
 		if !one.KeptFrom.IsZero() {
 			fmt.Fprintf(&b, "restore points since %s stay\n", one.KeptFrom.Format(momentTime))
 		}

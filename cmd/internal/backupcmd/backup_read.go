@@ -105,11 +105,3 @@ func writeLines(b *strings.Builder, word string, texts ...string) {
 		}
 	}
 }
-
-// size is mib, but a small backup does not look empty.
-func size(bytes int64) string {
-	if bytes < 1<<20 {
-		return fmt.Sprintf("%.1f KiB", float64(bytes)/(1<<10))
-	}
-	return shell.MiB(bytes)
-}

@@ -104,7 +104,7 @@ func verifyBackup(ctx context.Context, a *shell.App, b bucket.Bucket,
 	}
 	return opened.Verify(ctx, os.TempDir(), func(done, total int64) {
 		if done < total {
-			step.SetText("cluster %.8s: verified %s of %s", id, shell.MiB(done), shell.MiB(total))
+			step.SetText("cluster %.8s: verified %s of %s", id, shell.Size(done), shell.Size(total))
 		} else {
 			step.SetText("cluster %.8s: comparing base snapshots", id)
 		}
@@ -115,7 +115,8 @@ func (v backupVerdict) String() string {
 	var b strings.Builder
 	for _, one := range v.Clusters {
 		fmt.Fprintf(&b, "cluster %s  %s  %s  base snapshots of %s compared\n", one.Cluster,
-			shell.Plural(one.Files, "file"), size(one.Bytes), shell.Plural(one.Compared, "shard"))
+			shell.Plural(one.Files, "file"), shell.Size(one.Bytes),
+			shell.Plural(one.Compared, "shard"))
 		if !one.Newest.IsZero() {
 			fmt.Fprintf(&b, "newest restore point: %s, %v old\n", one.Newest.Format(momentTime),
 				max(time.Since(one.Newest), 0).Round(time.Second))

@@ -201,7 +201,7 @@ func (x *exportRun) run(ctx context.Context, cl *shell.Asker, o ops.ExportOption
 	o.Progress = func(p ops.ExportProgress) {
 		x.Copied, x.noCode = p.Copied, p.NoCode
 		x.Show("exported %d objects; shard %d of %d; %s", x.objects, p.Shard, p.Shards,
-			shell.MiB(p.Bytes))
+			shell.Size(p.Bytes))
 	}
 	several := o.Key == "" // one object is of one moment
 	omitted := omittedSecrets{}

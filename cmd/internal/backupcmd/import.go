@@ -183,7 +183,7 @@ func importFrom(ctx context.Context, a *shell.App, cl *shell.Asker, in *importSo
 			if n.Releasing {
 				p.Show("stored %d objects; %d alarms are left to release", n.Objects, n.Held)
 			} else {
-				p.Show("stored %d%s objects; %s", n.Objects, total, shell.MiB(n.Bytes))
+				p.Show("stored %d%s objects; %s", n.Objects, total, shell.Size(n.Bytes))
 			}
 		},
 		Failed: func(line int, object string, err error) {

@@ -48,9 +48,9 @@ func writeRestored(a *shell.App, r *restore.Report, cfg *restore.Config) error {
 	if r.DryRun {
 		fmt.Fprintf(&b, "\ndry run: nothing was written; %s would have %s\n", r.Data, settings)
 	} else {
-		size := fmt.Sprintf("%s (%s)", shell.Plural(int(r.Keys), "key"), shell.MiB(r.Bytes))
+		size := fmt.Sprintf("%s (%s)", shell.Plural(int(r.Keys), "key"), shell.Size(r.Bytes))
 		if r.Estimated {
-			size = "about " + shell.MiB(r.Bytes)
+			size = "about " + shell.Size(r.Bytes)
 		}
 		fmt.Fprintf(&b, "\nrestored %s into %s: %s\n", size, r.Data, settings)
 		writeRestoredNext(a, &b, r, cfg.NoAlarms)

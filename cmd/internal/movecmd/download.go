@@ -190,7 +190,7 @@ func inBatches[T any](values iter.Seq2[T, error], weigh func(T) float64) iter.Se
 
 func (d *download) printResult(asJSON bool) error {
 	text := fmt.Sprintf("%s has %s. Fetched: %d (%s); unchanged: %d; deleted: %d.\n",
-		cli.Shown(d.dir.Path), d.describeKinds(), d.counts[copied], shell.MiB(d.bytes),
+		cli.Shown(d.dir.Path), d.describeKinds(), d.counts[copied], shell.Size(d.bytes),
 		d.counts[unchanged], d.counts[deleted])
 	if n := d.counts[earlier]; n > 0 {
 		text += fmt.Sprintf("An earlier run has fetched %s. Pass --again to look for changes.\n",

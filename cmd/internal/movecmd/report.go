@@ -73,7 +73,7 @@ func (r *report) addBytes(n int64) {
 }
 
 func (r *report) showProgress() {
-	r.show("%s: %s; %s", r.verb, r.describeKinds(), shell.MiB(r.bytes))
+	r.show("%s: %s; %s", r.verb, r.describeKinds(), shell.Size(r.bytes))
 }
 
 func (r *report) describeKinds() string {

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
@@ -64,8 +66,8 @@ func (p *Progress) Clear() {
 	}
 }
 
-// MiB formats a number of bytes.
-func MiB(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
+// Size formats a number of bytes.
+func Size(bytes int64) string { return humanize.IBytes(uint64(max(bytes, 0))) }
 
 // ShowWaiting says at intervals for how long the command has waited, until stop is called.
 func (a *App) ShowWaiting(what string) (stop func()) { return a.ShowSteps(what).Stop }

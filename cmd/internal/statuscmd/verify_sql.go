@@ -100,7 +100,7 @@ func formatSQLReport(r *sqlcheck.Report, program string) string {
 		out.WriteString("nothing was checked\n")
 	default:
 		fmt.Fprintf(&out, "checked %s (%s) in %s: %d intact, %d damaged\n",
-			shell.Plural(r.Checked, "SQL database"), shell.MiB(r.Bytes), objects,
+			shell.Plural(r.Checked, "SQL database"), shell.Size(r.Bytes), objects,
 			r.Checked-len(r.Damaged), len(r.Damaged))
 	}
 	if len(r.Damaged) > 0 {

@@ -66,7 +66,7 @@ func writeKVDump(ctx context.Context, out io.Writer, r kvReader, prefix string,
 	err := r.visitEntries(ctx, prefix, func(e kv.Entry) error {
 		list.beginItem()
 		size += int64(len(e.Value))
-		show("dumping: %s, %s", formatKeyCount(list.count), shell.MiB(size))
+		show("dumping: %s, %s", formatKeyCount(list.count), shell.Size(size))
 		_ = list.writeText(`{"key": `) // the last write returns the error
 		_ = list.writeValue(e.Key, "")
 		_ = list.writeText(", ")

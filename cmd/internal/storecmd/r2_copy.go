@@ -94,7 +94,7 @@ func (x *r2Copy) summarize(bucket string) string {
 		format = "Downloaded %s (%s) from %s"
 	}
 	text := fmt.Sprintf(format, shell.Plural(int(x.copied.Load()), "file"),
-		shell.MiB(x.bytes.Load()), cli.Shown(bucket))
+		shell.Size(x.bytes.Load()), cli.Shown(bucket))
 	if n := x.equal.Load(); n > 0 {
 		text += fmt.Sprintf("; %d already equal", n)
 	}
@@ -169,7 +169,7 @@ func (x *r2Copy) Write(b []byte) (int, error) {
 
 func (x *r2Copy) showProgress() {
 	x.show("%sing: %s, %s; %d already equal", x.verb, shell.Plural(int(x.copied.Load()), "file"),
-		shell.MiB(x.bytes.Load()), x.equal.Load())
+		shell.Size(x.bytes.Load()), x.equal.Load())
 }
 
 func (x *r2Copy) checkFlags(c *cobra.Command) error {

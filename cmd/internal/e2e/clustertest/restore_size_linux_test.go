@@ -119,7 +119,7 @@ func TestRestoreSize(t *testing.T) {
 	t.Logf("%d MB in %v, with %v of CPU time; peak memory %s", *restoreMB,
 		took.Round(10*time.Millisecond),
 		(c.ProcessState.UserTime() + c.ProcessState.SystemTime()).Round(10*time.Millisecond),
-		shell.MiB(peak))
+		shell.Size(peak))
 	if peak > 768<<20 {
 		t.Error("the memory grows with the backup")
 	}

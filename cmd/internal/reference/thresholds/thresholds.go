@@ -3,10 +3,11 @@ package thresholds
 import (
 	_ "embed"
 	"fmt"
-	"strconv"
 	"strings"
 	"text/template"
 	"time"
+
+	"github.com/dustin/go-humanize"
 )
 
 //go:embed thresholds.tmpl
@@ -27,7 +28,7 @@ func Markdown(root string) (string, error) {
 	}
 
 	tmpl, err := template.New("thresholds.tmpl").Funcs(template.FuncMap{
-		"count":    printer(formatCount),
+		"count":    printer(humanize.Comma),
 		"size":     printer(formatSize),
 		"duration": printer(formatDuration),
 	}).Parse(rows)
@@ -42,19 +43,11 @@ func Markdown(root string) (string, error) {
 	return body.String(), nil
 }
 
-// formatCount separates groups of three digits with commas.
-func formatCount(n int64) string {
-	if n < 1000 {
-		return strconv.FormatInt(n, 10)
-	}
-	return fmt.Sprintf("%s,%03d", formatCount(n/1000), n%1000)
-}
-
 // formatSize uses the largest unit that needs no rounding.
 func formatSize(bytes int64) string {
 	for _, unit := range []string{"GiB", "MiB", "KiB"} {
 		if bytes != 0 && bytes%units[unit] == 0 {
-			return formatCount(bytes/units[unit]) + " " + unit
+			return humanize.Comma(bytes/units[unit]) + " " + unit
 		}
 	}
 	return withUnit(bytes, "byte")
@@ -72,9 +65,9 @@ func formatDuration(nanoseconds int64) string {
 	case d >= time.Minute && d%time.Minute == 0:
 		return withUnit(int64(d/time.Minute), "minute")
 	case d%time.Second == 0:
-		return formatCount(int64(d/time.Second)) + " s"
+		return humanize.Comma(int64(d/time.Second)) + " s"
 	case d%time.Millisecond == 0:
-		return formatCount(d.Milliseconds()) + " ms"
+		return humanize.Comma(d.Milliseconds()) + " ms"
 	default:
 		return d.String()
 	}
@@ -85,5 +78,5 @@ func withUnit(n int64, unit string) string {
 	if n != 1 {
 		unit += "s"
 	}
-	return formatCount(n) + " " + unit
+	return humanize.Comma(n) + " " + unit
 }

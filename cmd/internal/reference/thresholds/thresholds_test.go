@@ -34,8 +34,6 @@ func TestMarkdownFailsWithoutTheSource(t *testing.T) {
 
 func TestFormatsNeverRound(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
-		{formatCount(999), "999"},
-		{formatCount(1_000_005), "1,000,005"},
 		{formatSize(128_000), "125 KiB"},
 		{formatSize(1025), "1,025 bytes"},
 		{formatSize(1536 << 20), "1,536 MiB"},

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -114,19 +115,13 @@ func cleanBytes(s string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	unit := strings.TrimSuffix(s[len(digits):], "b")
-	base := 1000.0
-	if strings.HasSuffix(unit, "i") {
-		unit, base = unit[:len(unit)-1], 1024
+
+	// ParseBytes gets only the unit: it would read 1,5GB as 15 GB and 0.1 as 0, and refuse 1e9.
+	unit, err := humanize.ParseBytes("1" + s[len(digits):])
+	if err != nil {
+		return "", err
 	}
-	power := strings.Index("kmgt", unit) + 1 // an empty unit is found at 0
-	switch {
-	case unit == "":
-		power = 0
-	case power == 0 || len(unit) > 1:
-		return "", errors.New("unknown unit")
-	}
-	if n *= math.Pow(base, float64(power)); n != math.Trunc(n) || n > math.MaxInt {
+	if n *= float64(unit); n != math.Trunc(n) || n > math.MaxInt {
 		return "", errors.New("not a whole number of bytes")
 	}
 	return strconv.FormatInt(int64(n), 10), nil

@@ -41,7 +41,7 @@ func TestFlagsAsPeopleWriteThem(t *testing.T) {
 		}
 	}
 	for in, want := range map[string]int{"67108864": 64 << 20, "64MiB": 64 << 20, "64 MB": 64e6,
-		"1.5k": 1500, "2g": 2e9, "7B": 7} {
+		"1.5k": 1500, "2g": 2e9, "7B": 7, "1GB": 1e9, "1Gi": 1 << 30, "1.073741824e+09": 1 << 30} {
 		if _, _, got, _, _, err := parse(t, "--rate", in); err != nil || got != want {
 			t.Errorf("--rate %q: %v, %v", in, got, err)
 		}
@@ -52,7 +52,7 @@ func TestFlagsAsPeopleWriteThem(t *testing.T) {
 	}
 	for _, args := range [][]string{{"--join", ""}, {"--join", " "}, {"--join", "a:1,"},
 		{"--name="}, {"--timeout", ""}, {"--timeout", "9e99"}, {"--rate", "1.2345k5"},
-		{"--rate", "0.1"}, {"--rate", "64QB"}} {
+		{"--rate", "0.1"}, {"--rate", "64QB"}, {"--rate", "1,5GB"}} {
 		if _, _, _, _, _, err := parse(t, args...); err == nil ||
 			!strings.Contains(err.Error(), strings.TrimSuffix(args[0], "=")) {
 			t.Errorf("%q: %v; want an error that names the flag", args, err)
