@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -110,8 +111,5 @@ func writeUnnamed(dir string, unnamed []string, given map[string]string) error {
 	}
 
 	// People's work is in it, so a kill must not leave half a file.
-	if err := os.WriteFile(path+".new", []byte(text.String()), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return system.ReplaceFile(path, []byte(text.String()), 0o600)
 }

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // Header is the first line of every file that Run writes. Run never overwrites a file without it.
@@ -207,20 +209,8 @@ func (f *file) write() (changed bool, err error) {
 	if old, err := os.ReadFile(f.name); err == nil && bytes.Equal(old, f.source) {
 		return false, nil
 	}
-	fail := func(err error) (bool, error) {
+	if err := system.ReplaceFile(f.name, f.source, 0o644); err != nil {
 		return false, fmt.Errorf("cannot write the stub %s: %w", f.name, err)
-	}
-	t, err := os.CreateTemp(filepath.Dir(f.name), ".ringfence-gen-*")
-	if err != nil {
-		return fail(err)
-	}
-	defer os.Remove(t.Name()) // after Rename there is nothing to remove
-	_, err = t.Write(f.source)
-	if err := errors.Join(err, t.Chmod(0o644), t.Close()); err != nil {
-		return fail(err)
-	}
-	if err := os.Rename(t.Name(), f.name); err != nil {
-		return fail(err)
 	}
 	return true, nil
 }

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 )
 
 // copies is a directory with a file for each name, or "" for none. The vault needs a majority, so
@@ -42,16 +44,7 @@ func (dir copies) save(name string, text []byte) error {
 	if err := os.MkdirAll(string(dir), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(string(dir), ".new") // with mode 0600
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name()) // fails once it is renamed
-	_, err = f.Write(text)
-	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), filepath.Join(string(dir), name))
+	return system.ReplaceFile(filepath.Join(string(dir), name), text, 0o600)
 }
 
 func (dir copies) remove(name string) error {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/ringfence/ringfence/cmd/internal/shell/system"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -92,15 +93,9 @@ func Update(change func(*File)) error {
 
 // write replaces the user's file. Only the user can read it.
 func (f *File) write(path string) error {
-	temporary, err := os.CreateTemp(filepath.Dir(path), "contexts.*") // with mode 0600
-	if err != nil {
-		return fmt.Errorf("cannot save the login: %w", err)
-	}
-	defer os.Remove(temporary.Name()) // fails once it is renamed
-	e := json.NewEncoder(temporary)
-	e.SetIndent("", "  ")
-	if err = errors.Join(e.Encode(f), temporary.Sync(), temporary.Close()); err == nil {
-		err = os.Rename(temporary.Name(), path)
+	text, err := json.MarshalIndent(f, "", "  ")
+	if err == nil {
+		err = system.ReplaceFile(path, append(text, '\n'), 0o600)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot save the login: %w", err)
