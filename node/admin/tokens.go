@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/secure"
 )
@@ -101,7 +101,7 @@ func (a *Admin) createToken(ctx context.Context, q *tokenRequest) (*newToken, er
 	spec := tokens.Spec{Name: q.Name, Role: q.Role, ShowIDs: q.ShowIDs,
 		Workers: slices.Compact(slices.Sorted(slices.Values(q.Workers)))}
 	if expires := strings.ToLower(strings.TrimSpace(q.Expires)); expires != "never" {
-		life, err := tail.ParseAge(expires)
+		life, err := duration.Parse(expires)
 		if err != nil || life < time.Second {
 			return nil, fmt.Errorf("cannot create the token: expires is %.20q; want a time such "+
 				"as 12h or 30d, or never", q.Expires)

@@ -296,16 +296,6 @@ func TestGatewayHearsOfAReaderAtOnce(t *testing.T) {
 	})
 }
 
-func TestParseAge(t *testing.T) {
-	for text, want := range map[string]string{"1d": "24h0m0s", "1.5d": "36h0m0s", "0": "0s",
-		"2d12h": "60h0m0s", "90m": "1h30m0s", "d": "", "1": "", "1day": "", "9999999d": "", "": ""} {
-		if got, err := ParseAge(text); (err != nil) != (want == "") ||
-			err == nil && got.String() != want {
-			t.Errorf("%q: got %v, %v", text, got, err)
-		}
-	}
-}
-
 func FuzzLoadErrors(f *testing.F) {
 	f.Add([]byte(`{"format":1,"groups":[{"hours":[{"hour":1,"count":2}],"records":[null,` +
 		`{"class":"a","error":"b\n    at c","logs":[{"level":"error"}]}]},{"records":[]}]}`))

@@ -2,9 +2,6 @@ package backupcmd
 
 import (
 	"errors"
-	"regexp"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/wiring"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/store/backup"
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
@@ -91,40 +89,17 @@ func (f *Flags) Args() []string {
 	return args
 }
 
-// days is a duration that may have days and weeks. Unlike the other flags it refuses a number
-// without a unit: whoever writes 30 means days, and as seconds it would delete their backup.
+// days is how long a backup is kept. Unlike the other flags it refuses a number without a unit:
+// whoever writes 30 means days, and as seconds it would delete their backup.
 type days time.Duration
 
-var (
-	longUnit = regexp.MustCompile(`([\d.]+)(d(?:ays?)?|w(?:eeks?)?)`)
-	errDays  = errors.New("want a time with its unit, such as 36h or 30d, or 0 to delete nothing")
-)
-
-// ParseDays reads a duration that may have days and weeks.
-func ParseDays(s string) (time.Duration, error) {
-	var d days
-	err := d.Set(s)
-	return time.Duration(d), err
-}
-
 func (d *days) Set(s string) error {
-	if strings.Contains(s, "M") {
-		return errors.New("the unit M could mean months or minutes; write days, such as 180d")
+	v, err := duration.Parse(s)
+	if errors.Is(err, duration.ErrMonths) {
+		return err
 	}
-	s = strings.ToLower(strings.Join(strings.Fields(s), ""))
-	s = longUnit.ReplaceAllStringFunc(s, func(part string) string {
-		m := longUnit.FindStringSubmatch(part)
-		n, err := strconv.ParseFloat(m[1], 64)
-		if err != nil {
-			return part
-		} else if m[2][0] == 'w' {
-			n *= 7
-		}
-		return strconv.FormatFloat(24*n, 'f', -1, 64) + "h"
-	})
-	v, err := time.ParseDuration(s)
 	if err != nil || v < 0 {
-		return errDays
+		return errors.New("want a time with its unit, such as 36h or 30d, or 0 to delete nothing")
 	}
 	*d = days(v)
 	return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -29,7 +30,7 @@ func (f *stopDelayFlag) check(c *cobra.Command) (err error) {
 	source := "--stop-delay"
 	if text := shell.Setting(shell.StopDelayEnv); text != "" && !c.Flags().Changed("stop-delay") {
 		source = shell.StopDelayEnv
-		f.length, err = time.ParseDuration(text)
+		f.length, err = duration.ParseOrSeconds(text)
 	}
 	if err != nil || f.length < 0 {
 		return shell.Usagef(c, "%s must be 0 or a positive duration, such as 10s", source)

@@ -53,7 +53,7 @@ oldest first. With --no-follow, it exits after them.`,
 	c.Flags().StringVar(&q.Filter.Search, "search", "",
 		"only events with this `text` in their path, object, error or logs")
 	c.Flags().String("trace", "", "only events of the trace with this `ID` or traceparent")
-	c.Flags().Var((*age)(&q.Since), "since",
+	c.Flags().DurationVar(&q.Since, "since", 0,
 		"start with past errors and slow events up to this age, such as 5m or 1d")
 	c.Flags().BoolVar(&noFollow, "no-follow", false, "exit after the past events of --since")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON lines")
@@ -106,24 +106,6 @@ func checkTailed(object string) error {
 	default:
 		return err
 	}
-}
-
-// age is a flag with a duration that may have days.
-type age time.Duration
-
-func (a *age) Type() string { return "duration" }
-
-func (a *age) String() string {
-	if *a == 0 {
-		return "0" // which the help does not show as a default
-	}
-	return time.Duration(*a).String()
-}
-
-func (a *age) Set(text string) error {
-	d, err := tail.ParseAge(text)
-	*a = age(d)
-	return err
 }
 
 // Intervals and timeouts of a tail.

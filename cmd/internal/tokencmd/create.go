@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/tokens"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -128,7 +128,7 @@ const defaultLife = 90 * 24 * time.Hour
 // parseLife returns 0 for a token that never expires.
 func parseLife(c *cobra.Command, text, role string) (time.Duration, error) {
 	text = strings.ToLower(strings.TrimSpace(text))
-	life, err := tail.ParseAge(text)
+	life, err := duration.Parse(text)
 	switch isNode := role == tcp.RoleNode; {
 	case !c.Flags().Changed("expires") && isNode:
 		return tokens.NodeTime, nil

@@ -13,6 +13,8 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/ringfence/ringfence/ring/util/duration"
 )
 
 // lenient is the value of a flag that accepts what people write: "5 s" and "5" for 5s, "64 MB" for
@@ -74,7 +76,9 @@ func (l lenient) Set(s string) error {
 	var err error
 	switch l.kind {
 	case "duration":
-		s, err = cleanDuration(s)
+		var d time.Duration
+		d, err = duration.ParseOrSeconds(s)
+		s = d.String()
 	case bytesKind:
 		s, err = cleanBytes(s)
 	case "int", "float64":
@@ -92,19 +96,6 @@ func (l lenient) Set(s string) error {
 }
 
 var errEmpty = errors.New("the value is empty: give one, or leave the flag out")
-
-// cleanDuration returns a duration in a form that time.ParseDuration accepts. A number without a
-// unit means seconds.
-func cleanDuration(s string) (string, error) {
-	s = strings.ReplaceAll(s, " ", "")
-	if n, err := strconv.ParseFloat(s, 64); err == nil {
-		if math.Abs(n) > math.MaxInt64/float64(time.Second) || math.IsNaN(n) {
-			return "", errors.New("too long")
-		}
-		return time.Duration(n * float64(time.Second)).String(), nil
-	}
-	return s, nil
-}
 
 // cleanBytes returns a number of bytes without a unit. 1 MB is 1,000,000 bytes, and 1 MiB is
 // 1,048,576.

@@ -35,7 +35,8 @@ func parse(t *testing.T, args ...string) (join []string, timeout time.Duration, 
 
 func TestFlagsAsPeopleWriteThem(t *testing.T) {
 	for in, want := range map[string]time.Duration{"5s": 5 * time.Second, "5 s": 5 * time.Second,
-		"5": 5 * time.Second, "0.5": time.Second / 2, "1m 30s": 90 * time.Second} {
+		"5": 5 * time.Second, "0.5": time.Second / 2, "1m 30s": 90 * time.Second,
+		"1d": 24 * time.Hour} {
 		if _, got, _, _, _, err := parse(t, "--timeout", in); err != nil || got != want {
 			t.Errorf("--timeout %q: %v, %v", in, got, err)
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/jsonbody"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -89,7 +90,7 @@ func serveTail(w http.ResponseWriter, r *http.Request, tails Tails) {
 	err := checkText(query)
 	var since time.Duration
 	if s := query.Get("since"); s != "" && err == nil {
-		since, err = tail.ParseAge(s)
+		since, err = duration.Parse(s)
 	}
 	id := r.Header.Get("Last-Event-ID")
 	if id != "" && err == nil {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/node/admin/internal/request"
+	"github.com/ringfence/ringfence/ring/util/duration"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -38,7 +39,7 @@ func (s *Service) readErrorsRequest(ctx context.Context,
 	if err := decodeJSON(body, &q); err != nil {
 		return f, since, err
 	}
-	age, err := tail.ParseAge(q.Since)
+	age, err := duration.Parse(q.Since)
 	if err != nil {
 		return f, since, transport.Refuse(transport.CodeOther, "since: %v", err)
 	}
