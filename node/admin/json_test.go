@@ -15,8 +15,8 @@ func TestRequestsAreReadAsOtherJSON(t *testing.T) {
 	}
 	for body, want := range map[string]string{
 		`{"object":"Map/a",}`: "character 19",
-		`{"argument":NaN}`:    "no such number",
-		`{"object":"Map/a"`:   "cut off",
+		`{"argument":NaN}`:    "character 13",
+		`{"object":"Map/a"`:   "unexpected end",
 	} {
 		if err := decodeJSON([]byte(body), &q); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", body, err, want)

@@ -125,8 +125,8 @@ func (c *Client) object(class, key string) *ref {
 
 // CallJSON calls a method with a JSON argument, or none if jsonArg is empty. It returns the result
 // as JSON, empty if there is none. The owner converts both; package actor describes the shapes. The
-// options are those of Ref.Call. The error is an *actor.Error. The argument may have a byte-order
-// mark, or be in UTF-16.
+// options are those of Ref.Call. The error is an *actor.Error. The argument is UTF-8, or UTF-16
+// with a byte-order mark.
 func (c *Client) CallJSON(
 	ctx context.Context, class, key, method string, jsonArg []byte, opts ...actor.CallOption,
 ) ([]byte, error) {
@@ -146,7 +146,11 @@ func readJSON(b []byte) ([]byte, error) {
 	if json.Valid(b) && utf8.Valid(b) || codec.SplitArguments(b) != nil { // the owner checks
 		return b, nil
 	}
-	return saved.ReadJSON(b, false)
+	b, err := saved.ToUTF8(b)
+	if err != nil {
+		return nil, err
+	}
+	return saved.ReadJSON(b)
 }
 
 // Close ends all connections and waits for the client's goroutines. Calls that wait to be sent fail

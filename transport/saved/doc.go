@@ -1,5 +1,5 @@
-// Package saved reads JSON as people save it: in the encodings of their editors, and with their
-// mistakes. Its errors are predicates, such as "is not JSON: …". The caller puts the subject first.
+// Package saved reads text and JSON as editors save them: in UTF-8, or in UTF-16 with a byte-order
+// mark. Its errors are predicates, such as "is not JSON: …". The caller puts the subject first.
 //
 // Not for applications.
 package saved

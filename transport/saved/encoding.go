@@ -3,117 +3,75 @@ package saved
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
-// ErrDamaged means that text in UTF-16 or UTF-32 has something that is no character.
-var ErrDamaged = errors.New("has a damaged character")
+var (
+	// ErrDamaged means that UTF-16 text contains half a character.
+	ErrDamaged = errors.New("has a damaged character")
+	// ErrWide means that a text begins like UTF-32, or like UTF-16 without a byte-order mark.
+	ErrWide = errors.New("is not in UTF-8: it has zero bytes; save it as UTF-8")
+)
 
-// NewReader returns the text of r without its byte-order mark, and converts UTF-16 and UTF-32 to
-// UTF-8. A byte-order mark names the encoding. JSON in UTF-16 without one is found by its zero
-// bytes, because its first character is ASCII. Any other text is passed on as it is: see CheckUTF8.
+// NewReader returns the text of r without its byte-order mark, and converts UTF-16 to UTF-8 if the
+// mark names it. Other text is passed on unchanged, unless it causes ErrWide: see CheckUTF8.
 func NewReader(r io.Reader) io.Reader {
-	in := bufio.NewReaderSize(r, 64<<10)
-	head, err := in.Peek(4)
-	if err != nil && err != io.EOF { // bufio reports an error only once
-		return failedReader{err}
-	}
+	return transform.NewReader(bufio.NewReaderSize(r, 64<<10),
+		&strict{Transformer: unicode.BOMOverride(transform.Nop)})
+}
 
-	for _, e := range []struct {
-		mark  string
-		unit  int
-		order binary.ByteOrder
-	}{
-		{"\xef\xbb\xbf", 1, nil},
-		{"\xff\xfe\x00\x00", 4, binary.LittleEndian},
-		{"\x00\x00\xfe\xff", 4, binary.BigEndian},
-		{"\xff\xfe", 2, binary.LittleEndian},
-		{"\xfe\xff", 2, binary.BigEndian},
-	} {
-		if bytes.HasPrefix(head, []byte(e.mark)) {
-			_, _ = in.Discard(len(e.mark))
-			if e.unit == 1 {
-				return in
-			}
-			return &wideReader{in: in, unit: e.unit, order: e.order}
+// strict refuses decoded text that is valid UTF-8, but not what its author wrote.
+type strict struct {
+	transform.Transformer
+	begun       bool
+	replacement []byte // U+FFFD as the source would spell it; nil unless that is UTF-16
+}
+
+// replacements has U+FFFD in UTF-16, by byte-order mark.
+var replacements = map[string][]byte{"\xff\xfe": {0xfd, 0xff}, "\xfe\xff": {0xff, 0xfd}}
+
+func (s *strict) Transform(dst, src []byte, atEOF bool) (nDst, nSrc int, err error) {
+	if !s.begun && len(src) < 4 && !atEOF {
+		return 0, 0, transform.ErrShortSrc
+	}
+	nDst, nSrc, err = s.Transformer.Transform(dst, src, atEOF)
+
+	if !s.begun {
+		if isWide(dst[:nDst]) {
+			return 0, 0, ErrWide
+		}
+		s.begun = true
+		if IsUTF16(src) {
+			s.replacement = replacements[string(src[:2])]
+			src = src[2:]
 		}
 	}
-	switch {
-	case len(head) < 2 || (head[0] == 0) == (head[1] == 0):
-		return in
-	case head[0] == 0:
-		return &wideReader{in: in, unit: 2, order: binary.BigEndian}
+	if s.replacement == nil {
+		return nDst, nSrc, err
 	}
-	return &wideReader{in: in, unit: 2, order: binary.LittleEndian}
-}
 
-// failedReader is a text whose encoding could not be read.
-type failedReader struct{ err error }
-
-func (r failedReader) Read([]byte) (int, error) { return 0, r.err }
-
-// wideReader converts UTF-16 or UTF-32. The decoders of golang.org/x/text would write U+FFFD for
-// what they cannot read, which cannot be told from a U+FFFD in the data.
-type wideReader struct {
-	in    *bufio.Reader
-	unit  int // bytes
-	order binary.ByteOrder
-	out   bytes.Buffer
-	err   error
-}
-
-func (w *wideReader) Read(b []byte) (int, error) {
-	// Wait for input only if there is nothing to return: it may come from a pipe.
-	for w.err == nil && w.out.Len() < len(b) && (w.out.Len() == 0 || w.in.Buffered() >= 4) {
-		var r rune
-		if r, w.err = w.character(); w.err == nil {
-			w.out.WriteRune(r)
+	// The decoder writes U+FFFD for damage, but exported data may contain that character too.
+	for i, r := range string(dst[:nDst]) {
+		if r == utf8.RuneError && !bytes.HasPrefix(src, s.replacement) {
+			return i, nSrc, ErrDamaged
 		}
+		src = src[2*utf16.RuneLen(r):]
 	}
-	if w.out.Len() == 0 {
-		return 0, w.err
-	}
-	return w.out.Read(b)
+	return nDst, nSrc, err
 }
 
-func (w *wideReader) character() (rune, error) {
-	r, err := w.next()
-	if err == nil && w.unit == 2 && utf16.IsSurrogate(r) {
-		var low rune
-		if low, err = w.next(); err != nil && err != io.EOF {
-			return 0, err
-		}
-		if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
-			return 0, ErrDamaged
-		}
-	}
-	if err == nil && !utf8.ValidRune(r) {
-		err = ErrDamaged
-	}
-	return r, err
-}
+// IsUTF16 reports whether b begins with a byte-order mark of UTF-16.
+func IsUTF16(b []byte) bool { return replacements[string(b[:min(2, len(b))])] != nil }
 
-// next reads one unit.
-func (w *wideReader) next() (r rune, _ error) {
-	b, err := w.in.Peek(w.unit)
-	switch {
-	case err == io.EOF && len(b) > 0:
-		return 0, ErrDamaged
-	case err != nil:
-		return 0, err
-	case w.unit == 2:
-		r = rune(w.order.Uint16(b))
-	default:
-		r = rune(w.order.Uint32(b))
-	}
-	_, err = w.in.Discard(w.unit)
-	return r, err
-}
+// isWide looks only at the start, because a later zero byte can be data, as in an SQL string.
+func isWide(text []byte) bool { return bytes.IndexByte(text[:min(2, len(text))], 0) >= 0 }
 
 // CheckUTF8 returns an error unless b is UTF-8. Other encodings of one byte are refused, because
 // they cannot be told apart, and a guess would store wrong letters.
@@ -134,8 +92,11 @@ func CheckUTF8(b []byte) error {
 // ToUTF8 converts a whole text as NewReader does, and checks it.
 func ToUTF8(b []byte) ([]byte, error) {
 	b, err := io.ReadAll(NewReader(bytes.NewReader(b)))
+	if errors.Is(err, ErrDamaged) {
+		err = fmt.Errorf("%w: %s; save it as UTF-8", err, position(b, len(b)))
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %s; save it as UTF-8", err, position(b, len(b)))
+		return nil, err
 	}
 	return b, CheckUTF8(b)
 }

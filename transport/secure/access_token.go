@@ -64,12 +64,17 @@ func (t *AccessToken) Reveal() string {
 // ParseAccessToken reads the text of a token. It ignores the quotes, spaces and line breaks that
 // copying adds. Its errors never quote the text.
 func ParseAccessToken(text string) (*AccessToken, error) {
+	f := file{path: "the token", data: []byte(text)}
+	if err := f.checkEncoding(); err != nil {
+		return nil, err
+	}
+
 	text = strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) || strings.ContainsRune("\ufeff\"'`", r) {
 			return -1
 		}
 		return r
-	}, string(file{data: []byte(text)}.text()))
+	}, string(f.text()))
 	encoded, ok := strings.CutPrefix(text, AccessTokenPrefix)
 	if !ok {
 		return nil, errors.New("this is not a token: one begins with " + AccessTokenPrefix +

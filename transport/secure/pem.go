@@ -33,6 +33,16 @@ func (f file) text() []byte {
 	return f.data
 }
 
+// checkEncoding refuses a file for which text would return garbage. It accepts 8-bit encodings,
+// which comments may be in.
+func (f file) checkEncoding() error {
+	if _, err := saved.ToUTF8(f.data); errors.Is(err, saved.ErrWide) ||
+		errors.Is(err, saved.ErrDamaged) {
+		return f.defect("it %w", err)
+	}
+	return nil
+}
+
 // The kinds of PEM blocks.
 const (
 	certificateBlock = "CERTIFICATE"
@@ -41,6 +51,10 @@ const (
 
 // blocks returns the PEM blocks whose type ends with kind: at least one.
 func (f file) blocks(kind string) (found []*pem.Block, err error) {
+	if err := f.checkEncoding(); err != nil {
+		return nil, err
+	}
+
 	// `cat` joins two files in one line if the first has no line end.
 	text := bytes.ReplaceAll(f.text(), []byte("----------BEGIN "), []byte("-----\n-----BEGIN "))
 	var other string

@@ -19,6 +19,10 @@ var uriForm = regexp.MustCompile(`^spiffe://[a-z0-9._-]+(/[A-Za-z0-9._-]+)+$`)
 
 // parseRoles reads lines of the form ROLE NAME URI. A comment begins with #.
 func parseRoles(f file) (roles, error) {
+	if err := f.checkEncoding(); err != nil {
+		return nil, err
+	}
+
 	all := roles{}
 	for i, line := range strings.Split(string(f.text()), "\n") {
 		line, _, _ = strings.Cut(line, "#")

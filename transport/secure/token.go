@@ -64,7 +64,7 @@ func parseToken(files []file) (token, error) {
 	if t.secret == "" {
 		return t, fmt.Errorf("%s is empty: write the token into it", t.from.path)
 	}
-	return t, nil
+	return t, t.from.checkEncoding()
 }
 
 func (t token) states() []State { return []State{{Kind: KindToken, Path: t.from.path}} }

@@ -43,7 +43,7 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.budget.free(cap(body))
-	arg, err := saved.ReadJSON(body, false)
+	arg, err := saved.ReadJSON(body)
 	if err != nil && !errors.Is(err, saved.ErrEmpty) {
 		bad = refusal(actor.CodeBadArgument, "the argument %v", err)
 		bad.Object = id

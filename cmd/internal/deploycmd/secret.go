@@ -93,7 +93,8 @@ func secretText(b []byte) (string, error) {
 	}
 	b, err := saved.ToUTF8(b)
 	if err != nil {
-		return "", errors.New("it is not text in UTF-8 or UTF-16; encode other data with base64")
+		return "", errors.New("it is not UTF-8; save text as UTF-8, and encode other data with " +
+			"base64")
 	}
 
 	// cmd.exe's `echo abc |` sends the space too, and no command would ever show it.

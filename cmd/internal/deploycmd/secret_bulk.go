@@ -83,7 +83,7 @@ func readSecrets(a *shell.App, c *cobra.Command, args []string) (map[string]*str
 		return nil, fmt.Errorf("they have more than %d KiB", plan.MaxVariables>>10)
 	}
 	if b, err = saved.ToUTF8(b); err != nil {
-		return nil, errors.New("the input is not text in UTF-8 or UTF-16; save it as UTF-8")
+		return nil, errors.New("the input is not in UTF-8; save it as UTF-8")
 	}
 	secrets, skipped, err := parseSecrets(b)
 	if len(secrets) == 0 && len(skipped) > 0 {

@@ -55,7 +55,9 @@ func readLines(path string) (iter.Seq2[string, error], bool) {
 				number++
 			}
 		}
-		if err := lines.Err(); err != nil {
+		if err := lines.Err(); errors.Is(err, saved.ErrWide) {
+			yield("", fmt.Errorf("the file %w", err))
+		} else if err != nil {
 			yield("", fmt.Errorf("%w; write one entry on each line", err))
 		}
 	}, true

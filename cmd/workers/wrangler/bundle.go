@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -255,16 +256,14 @@ func (b *bundler) read(name string, a api.OnLoadArgs) (in deploy.Input, err erro
 	if string(in.Content[:min(len(bom), len(in.Content))]) == bom {
 		return in, nil // the editor's patches must fit the file; loaded removes the mark
 	}
-	if text, err := saved.ToUTF8(in.Content); err == nil && (in.Loader != "text" || hasMark(in)) {
-		in.Content = text
+	if in.Loader == "text" && !saved.IsUTF16(in.Content) {
+		return in, nil
+	}
+	in.Content, err = io.ReadAll(saved.NewReader(bytes.NewReader(in.Content)))
+	if err != nil {
+		return in, fmt.Errorf("%s %w", b.shown(name), err)
 	}
 	return in, nil
-}
-
-// hasMark reports whether a file begins with the byte-order mark of UTF-16.
-func hasMark(in deploy.Input) bool {
-	start := string(in.Content[:min(2, len(in.Content))])
-	return start == "\xff\xfe" || start == "\xfe\xff"
 }
 
 // name returns the name of an input.

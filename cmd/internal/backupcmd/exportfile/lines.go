@@ -119,10 +119,10 @@ func readError(line int, err error) error {
 		return fmt.Errorf("line %d is not part of an export: it has %d MiB or more", line,
 			transport.MaxCallBody>>20)
 	case errors.Is(err, saved.ErrDamaged):
-		return fmt.Errorf("line %d %w: the file, in UTF-16 or UTF-32, is truncated or damaged%s",
-			line,
-			err,
+		return fmt.Errorf("line %d %w: the UTF-16 file is truncated or damaged%s", line, err,
 			useAnother)
+	case errors.Is(err, saved.ErrWide):
+		return fmt.Errorf("line %d %w", line, err)
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("the gzip file is truncated at line %d%s", line, useAnother)
 	case corrupt, errors.Is(err, gzip.ErrChecksum), errors.Is(err, gzip.ErrHeader):

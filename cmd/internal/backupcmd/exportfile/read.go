@@ -227,7 +227,7 @@ func (r *Reader) explain(text []byte, err error) error {
 	case text[0] != '{':
 		why = fmt.Sprintf("want an object in { }, not %.40q", text)
 	case !json.Valid(text):
-		return fmt.Errorf("line %d %w", n, saved.CheckJSON(text, false))
+		return fmt.Errorf("line %d %w", n, saved.CheckJSON(text))
 	case err == nil:
 		why = actor.CheckText(text).Error()
 	default:

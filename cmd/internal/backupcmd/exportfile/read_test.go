@@ -67,18 +67,17 @@ func wide(text string, order unicode.Endianness, mark unicode.BOMPolicy) string 
 func forms(text string) map[string]string {
 	crlf := strings.ReplaceAll(text, "\n", "\r\n")
 	return map[string]string{
-		"as written":          text,
-		"no last line end":    strings.TrimSpace(text),
-		"blank lines":         "\n" + strings.ReplaceAll(text, "\n", " \n\n"),
-		"byte-order mark":     "\ufeff" + text,
-		"CRLF":                crlf,
-		"CR":                  strings.ReplaceAll(text, "\n", "\r"),
-		"UTF-16":              wide(crlf, unicode.LittleEndian, unicode.UseBOM),
-		"UTF-16, big endian":  wide(text, unicode.BigEndian, unicode.UseBOM),
-		"UTF-16 without mark": wide(text, unicode.LittleEndian, unicode.IgnoreBOM),
-		"gzip":                zipped(text),
-		"gzip twice":          zipped(zipped(text)),
-		"gzip of UTF-16":      zipped(wide(crlf, unicode.LittleEndian, unicode.UseBOM)),
+		"as written":         text,
+		"no last line end":   strings.TrimSpace(text),
+		"blank lines":        "\n" + strings.ReplaceAll(text, "\n", " \n\n"),
+		"byte-order mark":    "\ufeff" + text,
+		"CRLF":               crlf,
+		"CR":                 strings.ReplaceAll(text, "\n", "\r"),
+		"UTF-16":             wide(crlf, unicode.LittleEndian, unicode.UseBOM),
+		"UTF-16, big endian": wide(text, unicode.BigEndian, unicode.UseBOM),
+		"gzip":               zipped(text),
+		"gzip twice":         zipped(zipped(text)),
+		"gzip of UTF-16":     zipped(wide(crlf, unicode.LittleEndian, unicode.UseBOM)),
 	}
 }
 
@@ -147,6 +146,7 @@ func TestErrorsNameCauseAndLine(t *testing.T) {
 		{"a" + strings.Repeat("\x01", 256) + "ustar\x00", "tar archive"},
 		{zipped(plain)[:40], "the gzip file is truncated at line 1"},
 		{forms(plain)["UTF-16"][:201], "line 2 has a damaged character"},
+		{wide(plain, unicode.LittleEndian, unicode.IgnoreBOM), "save it as UTF-8"},
 		{join(sealed[:4]), "the export is truncated after line 4"},
 		{join(sealed[:2], sealed), "the export is truncated after line 2"},
 		{join(sealed[1:]), "line 4 ends an export whose first line is missing"},

@@ -42,20 +42,40 @@ func ReadArgument(arg string, stdin io.Reader) ([]byte, error) {
 				transport.MaxCallBody>>20)
 		}
 	}
-	text, err := saved.ReadJSON(withoutPlus(text), r == nil)
-	if errors.Is(err, saved.ErrEmpty) {
-		return nil, fmt.Errorf("%s %w: leave it out if the method takes no argument", from, err)
-	}
+
+	text, err := saved.ToUTF8(text)
 	if err != nil {
 		return nil, fmt.Errorf("%s %w", from, err)
 	}
-	return text, nil
+	switch value, err := saved.ReadJSON(withoutPlus(text)); {
+	case err == nil:
+		return value, nil
+	case errors.Is(err, saved.ErrEmpty):
+		return nil, fmt.Errorf("%s %w: leave it out if the method takes no argument", from, err)
+	case r == nil:
+		return nil, fmt.Errorf("%s %w%s", from, err, quotingHint(strings.TrimSpace(string(text))))
+	default:
+		return nil, fmt.Errorf("%s %w", from, err)
+	}
+}
+
+// quotingHint returns advice if a shell may have removed the double quotes from a typed argument.
+func quotingHint(arg string) string {
+	switch {
+	case strings.Contains(arg, `"`) || !strings.ContainsFunc(arg, unicode.IsLetter):
+		return ""
+	case arg[0] == '{' || arg[0] == '[':
+		return "; names and strings need double quotes. Some shells remove them: " +
+			"write the JSON to a file, and pass @FILE"
+	}
+	quoted, _ := json.Marshal(arg) // a string always has a JSON form
+	return "; a string needs double quotes inside the shell's quotes: '" +
+		strings.ReplaceAll(string(quoted), "'", `'\''`) + "'"
 }
 
 // withoutPlus turns +5 into 5, and leaves other texts as they are.
 func withoutPlus(text []byte) []byte {
-	plain, _ := saved.ToUTF8(text) // ReadJSON reports the error
-	if n, ok := bytes.CutPrefix(bytes.TrimSpace(plain), []byte("+")); ok && json.Valid(n) &&
+	if n, ok := bytes.CutPrefix(bytes.TrimSpace(text), []byte("+")); ok && json.Valid(n) &&
 		unicode.IsDigit(rune(n[0])) {
 		return n
 	}

@@ -50,7 +50,10 @@ func Read() (*File, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("cannot read the saved logins: %w", err)
 	}
-	if b, err = saved.ToUTF8(b); err != nil || json.Unmarshal(b, f) != nil {
+	if b, err = saved.ToUTF8(b); err != nil {
+		return nil, fmt.Errorf("cannot read the saved logins: %s %w", path, err)
+	}
+	if json.Unmarshal(b, f) != nil {
 		// The parser's error could quote a token.
 		return nil, fmt.Errorf("cannot read the saved logins: %s is damaged; delete it, and log "+
 			"in again", path)

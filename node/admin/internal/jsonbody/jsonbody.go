@@ -15,7 +15,7 @@ func Decode(body []byte, into any) error {
 	if len(body) == 0 {
 		return errors.New("the request is empty: want a JSON object")
 	}
-	body, err := saved.ReadJSON(body, false)
+	body, err := saved.ReadJSON(body)
 	if err != nil {
 		return fmt.Errorf("the request %w", err)
 	}
