@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// balance spreads one kind of load evenly over the members: the shards' replicas, or their owners.
-// A member is its position among the sorted IDs.
+// balance spreads one kind of load, either replicas or ownership, evenly across the members.
+// Members are identified by their index in the sorted ID list.
 type balance struct {
-	before [][]int // each shard's members in the ring, the owner first
+	before [][]int // each shard's members in the current ring, owner first
 	placed [][]int // each shard's members in the plan
-	load   []int   // how many shards each member has in the plan
+	load   []int   // number of shards planned for each member
 
 	allows   func(shift) bool
-	distance func(shard, member int) int // on the hash ring
+	distance func(shard, member int) int // measured along the hash ring
 }
 
 // shift moves a shard's replica, or its ownership, to another member.
@@ -38,24 +38,24 @@ func (b *balance) assign(shard int, members []int) {
 	}
 }
 
-// pickEmptiest returns the candidate with the least load. The hash ring breaks ties.
+// pickEmptiest returns the least loaded candidate. The hash ring breaks ties.
 func (b *balance) pickEmptiest(shard int, candidates []int) int {
 	return slices.MinFunc(candidates, func(x, y int) int {
 		return cmp.Or(b.load[x]-b.load[y], b.distance(shard, x)-b.distance(shard, y))
 	})
 }
 
-// level shifts load until members differ by at most one, or no allowed shifts bring them closer.
-// It begins with the shifts that add no work: back to a member that has the shard already, and away
-// from one that has yet to get it.
+// level shifts load until the members differ by at most one, or no allowed shift brings them
+// closer. It first tries the shifts that add no work: those back to a member already holding the
+// shard, then those away from a member that has not received it yet.
 func (b *balance) level() {
 	b.levelWith(func(x shift) bool { return slices.Contains(b.before[x.shard], x.to) })
 	b.levelWith(func(x shift) bool { return !slices.Contains(b.before[x.shard], x.from) })
 	b.levelWith(func(shift) bool { return true })
 }
 
-// levelWith levels with one kind of shift. Each chain lowers the sum of the squared loads. So the
-// loop ends, and a level placement never changes.
+// levelWith levels the load using only the shifts that kind accepts. Every chain lowers the sum of
+// the squared loads, so the loop terminates and a level placement never changes.
 func (b *balance) levelWith(kind func(shift) bool) {
 	done := make([]bool, len(b.load))
 	for {
@@ -76,12 +76,13 @@ func (b *balance) levelWith(kind func(shift) bool) {
 	}
 }
 
-// findChain returns the fewest shifts that bring the emptiest member one shard from a member with
-// at least two more. Members in between give one shard and get another. If there is no such chain,
-// it marks all the members that it has reached as done.
+// findChain returns the shortest chain of shifts that gives the emptiest member one more shard, at
+// the expense of a member holding at least two more than it does. Each intermediate member gives up
+// one shard and receives another. If no such chain exists, findChain marks every member it reached
+// as done.
 //
-// The search must be breadth-first. In a longer chain, two shifts of one shard could each respect
-// its zones, and break them together.
+// The search must be breadth-first. A longer chain could shift the same shard twice, and two shifts
+// that each respect the zones may violate them together.
 func (b *balance) findChain(emptiest int, kind func(shift) bool, done []bool) (chain []shift) {
 	reached := slices.Clone(done)
 	reached[emptiest] = true
@@ -106,9 +107,9 @@ func (b *balance) findChain(emptiest int, kind func(shift) bool, done []bool) (c
 	return nil
 }
 
-// findOffers returns the best shift to a member from each member that is not skipped.
+// findOffers returns, for each member not in skip, its best shift to member to.
 func (b *balance) findOffers(to int, kind func(shift) bool, skip []bool) (offers []shift) {
-	place := make([]int, len(b.load)) // of each member's offer, from 1
+	place := make([]int, len(b.load)) // each member's index in offers, plus 1; 0 if none
 	for s, members := range b.placed {
 		if slices.Contains(members, to) {
 			continue
@@ -127,8 +128,8 @@ func (b *balance) findOffers(to int, kind func(shift) bool, skip []bool) (offers
 	return offers
 }
 
-// compare orders the shifts to one member: from the fullest member first, then those that need no
-// hand-over, then by the hash ring.
+// compare ranks shifts to the same member. It prefers the fullest source, then shifts that need no
+// handover, and breaks ties by the hash ring.
 func (b *balance) compare(x, y shift) int {
 	return cmp.Or(b.load[y.from]-b.load[x.from], b.countHandovers(x)-b.countHandovers(y),
 		b.distance(x.shard, x.to)-b.distance(y.shard, y.to))

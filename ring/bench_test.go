@@ -14,10 +14,10 @@ func benchNodes(n int) (ids []NodeID, members []Member) {
 	return ids, members
 }
 
-// sizes are a small and a larger cluster.
+// sizes lists the cluster sizes to benchmark.
 var sizes = []struct{ nodes, shards int }{{3, 64}, {9, 1024}, {64, 1024}}
 
-// BenchmarkPlace places all shards, as after each change of members.
+// BenchmarkPlace measures placing all shards.
 func BenchmarkPlace(b *testing.B) {
 	for _, s := range sizes {
 		b.Run(fmt.Sprintf("nodes=%d/shards=%d", s.nodes, s.shards), func(b *testing.B) {
@@ -32,7 +32,7 @@ func BenchmarkPlace(b *testing.B) {
 	}
 }
 
-// BenchmarkShardOf measures what client and owner do for each call.
+// BenchmarkShardOf measures the hashing that both client and owner do for every call.
 func BenchmarkShardOf(b *testing.B) {
 	b.ReportAllocs()
 	var sum ShardID
@@ -44,8 +44,7 @@ func BenchmarkShardOf(b *testing.B) {
 	}
 }
 
-// BenchmarkNext asks the planner for the next ring, once in a cluster with nothing to do, and once
-// after a node has joined.
+// BenchmarkNext measures planning the next ring, both in a settled cluster and after a node joins.
 func BenchmarkNext(b *testing.B) {
 	for _, s := range sizes {
 		ids, members := benchNodes(s.nodes)
@@ -79,8 +78,8 @@ func BenchmarkNext(b *testing.B) {
 	}
 }
 
-// benchFacts returns reports of a cluster with nothing to do: all nodes are alive, all replicas are
-// filled, and everybody knows the ring.
+// benchFacts returns the reports from a settled cluster, in which all nodes are alive and know the
+// ring, and all replicas are filled.
 func benchFacts(r *Ring, nodes []NodeID) *Facts {
 	f := &Facts{Nodes: map[NodeID]NodeFacts{}, Groups: map[GroupID]GroupFacts{}}
 	for _, n := range nodes {

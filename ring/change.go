@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Admit returns the next ring, with m as a new, joining member. If m is a member already, Admit
-// does what Update does. It fails if there are too few shards for one more member.
+// Admit returns the next ring, with m added as a joining member. If m is already a member, Admit
+// behaves like [Ring.Update]. It fails if there are too few shards for another member.
 func (r *Ring) Admit(m Member) (*Ring, error) {
 	if m.ID == 0 {
 		return nil, fmt.Errorf("ring: a member needs an ID")
@@ -14,8 +14,8 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	if _, ok := r.Member(m.ID); ok {
 		return r.Update(m)
 	}
-	// Members that are leaving do not count. They may be waiting for this very node to take over
-	// their replicas.
+	// Don't count leaving members: they may be waiting for this very node to take over their
+	// replicas.
 	stay := 1
 	for _, o := range r.members {
 		if o.State.Stays() {
@@ -35,8 +35,8 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	return n, n.check()
 }
 
-// Update returns the next ring, with the addresses and the boot ID of m. The member's state does
-// not change. It returns r if nothing changes.
+// Update returns the next ring, recording m's addresses and boot ID but leaving the member's state
+// unchanged. It returns r itself if nothing changes.
 func (r *Ring) Update(m Member) (*Ring, error) {
 	i := slices.IndexFunc(r.members, func(o Member) bool { return o.ID == m.ID })
 	if i < 0 {
@@ -56,13 +56,12 @@ func (r *Ring) Update(m Member) (*Ring, error) {
 	return n, n.check()
 }
 
-// Leave returns the next ring, in which the member is leaving, or r if it is leaving already. It
-// fails for the last member that stays.
+// Leave returns the next ring, with the member marked as leaving, or r if it is already leaving. It
+// fails for the last staying member.
 func (r *Ring) Leave(id NodeID) (*Ring, error) { return r.part(id, Leaving) }
 
-// Lose returns the next ring, in which the member is given up as lost. It fails if the member is
-// alive, if it is the last one that stays, or if some group would lose its majority of responsive
-// voters.
+// Lose returns the next ring, with the member marked as lost. It fails if the member is alive, if
+// it is the last staying member, or if any group would be left without a responsive majority.
 func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 	m, ok := r.Member(id)
 	if !ok {
@@ -84,8 +83,9 @@ func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 	return r.part(id, Lost)
 }
 
-// checkMajorityWithout fails unless the group's owner hears a majority of voters on other nodes.
-// It advises a restore only if too few nodes answer: no voter is confirmed during a failover.
+// checkMajorityWithout returns an error unless the group's owner is hearing from a majority of
+// voters, not counting the one on node id. The error advises a restore only if too few nodes are
+// alive, because during an ordinary failover there is no owner to confirm any voter.
 func (r *Ring) checkMajorityWithout(id NodeID, g GroupID, f *Facts) error {
 	voters := r.groupRef(g).Voters()
 	alive, confirmed := 0, 0

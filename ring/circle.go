@@ -9,14 +9,14 @@ import (
 	"sort"
 )
 
-// circle is the hash ring that package consistent builds: the points of all members, and the point
-// at which the search for each shard's owner begins. The library can leave out members only by
-// building a new ring, which takes a thousand times as long, and each set of missing members needs
-// a ring of its own.
+// circle replicates the hash ring built by package consistent: every member's points, and the point
+// where the search for each shard's owner starts. Placement needs a separate answer for each set of
+// excluded members, and the library can exclude members only by building a new ring, which is a
+// thousand times slower.
 type circle struct {
 	members int
-	owner   []int // member index of each point, in ascending order
-	begin   []int // first point of each shard
+	owner   []int // the member at each point, in ascending hash order
+	begin   []int // each shard's starting point
 }
 
 func newCircle(ids []NodeID, shards int) circle {
@@ -42,8 +42,8 @@ func newCircle(ids []NodeID, shards int) circle {
 	return c
 }
 
-// without returns the owners that the library would find if some members were missing. For each
-// shard in order, that is the next point clockwise whose member has room.
+// without returns the owners that the library would choose if the members in gone were absent. Each
+// shard in turn goes to the next point clockwise whose member still has room.
 func (c circle) without(gone []int) []int {
 	room := int(math.Ceil(float64(len(c.begin)/(c.members-len(gone))) * load))
 	left := make([]int, c.members)
@@ -70,8 +70,8 @@ func (c circle) without(gone []int) []int {
 	return owners
 }
 
-// measureDistances returns, for each shard, how many points lie clockwise between it and a member.
-// This is the shard's order of candidates.
+// measureDistances returns, for each shard, the number of points between the shard and the member,
+// counting clockwise. A shard ranks its candidates by this distance.
 func (c circle) measureDistances(member int) []int32 {
 	var own []int
 	for at, m := range c.owner {

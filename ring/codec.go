@@ -13,18 +13,25 @@ import (
 	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
-// The format of an encoded ring: format byte, cluster, uvarints of epoch, replicas and next replica
-// ID; members (count, then ID, boot, state and two strings each); the system shard; the shards
-// (count, then assignments); crc32c of everything before it. An assignment is a count, and then
-// node index, replica ID and role of each replica.
+// An encoded ring contains, in order:
+//
+//   - the format byte and the cluster ID;
+//   - the epoch, the replica count and the next replica ID, as uvarints;
+//   - the member count, then each member's ID, boot ID, state and two addresses;
+//   - the system shard's assignment;
+//   - the shard count, then each shard's assignment;
+//   - a CRC-32C checksum covering all preceding bytes.
+//
+// An assignment is a count followed by each replica's node index, ID and role.
 const codecFormat = 2
 
-// maxCopies limits the replicas of an assignment during a change: all new ones and all old ones.
+// maxCopies limits the replicas in an assignment. It allows for a change in which all the old and
+// all the new replicas coexist.
 const maxCopies = 2 * MaxReplicas
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Encode returns the ring in binary form. Equal rings have equal bytes.
+// Encode returns the ring in binary form. Equal rings encode to equal bytes.
 func (r *Ring) Encode() []byte {
 	b := append([]byte{codecFormat}, r.cluster[:]...)
 	b = binary.AppendUvarint(b, uint64(r.epoch))
@@ -64,8 +71,8 @@ func appendAssignment(b []byte, a Assignment, index map[NodeID]uint64) []byte {
 // same epoch.
 func (r *Ring) Hash() uint64 { return xxhash.Sum64(r.Encode()) }
 
-// Decode decodes and validates a ring. It is safe on untrusted input: it allocates little more than
-// the length of b.
+// Decode decodes and validates a ring. It is safe on untrusted input, and allocates little more
+// than len(b) bytes.
 func Decode(b []byte) (*Ring, error) {
 	if len(b) < 1+16+4 {
 		return nil, fmt.Errorf("ring: truncated to %d bytes", len(b))
@@ -106,7 +113,7 @@ func Decode(b []byte) (*Ring, error) {
 	return r, r.check()
 }
 
-// fixed reads eight bytes in little endian order.
+// fixed reads a little-endian uint64.
 func fixed(d *decode.Reader) uint64 { return bits.ReverseBytes64(d.Uint64()) }
 
 func text(d *decode.Reader) string { return string(d.Take(uint64(d.Count("bytes", maxAddr, 1)))) }

@@ -3,19 +3,20 @@ package ring
 import "time"
 
 const (
-	dampMost   = 16               // the longest hold, in multiples of the first
-	dampForget = 10 * time.Minute // of calm after a hold; then the next hold is the first again
+	dampMost   = 16               // the longest hold, as a multiple of the first
+	dampForget = 10 * time.Minute // this long after a hold ends, the backoff resets
 )
 
-// Damper slows down the repeated moves of one shard. After each move the shard stays for a hold,
-// which doubles from move to move. Without it, a node whose network flaps would get and lose its
-// shards again and again. The zero value has seen no move.
+// A Damper applies exponential backoff to a shard's moves. After each move the shard is held in
+// place, and the hold doubles with every further move. Without it, a node with a flapping network
+// would keep gaining and losing its shards. The zero value represents a shard that has never moved.
 type Damper struct{ until, hold time.Duration }
 
-// Holds reports whether the shard must still stay.
+// Holds reports whether the shard must stay where it is for now.
 func (d Damper) Holds(now time.Duration) bool { return now < d.until }
 
-// Moved returns the state after a move. first is the hold after a calm time.
+// Moved returns the state after a move at time now. The backoff starts at first, and resets to it
+// after a long period without moves.
 func (d Damper) Moved(now, first time.Duration) Damper {
 	hold := min(2*d.hold, dampMost*first)
 	if hold == 0 || now >= d.until+dampForget {

@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Change is one difference between two rings, for logs and tests.
+// A Change describes one difference between two rings, for logs and tests.
 type Change struct {
-	Member  NodeID    // the member; for a group's change, the node
-	Group   GroupID   // for changes of replicas and owners
-	Replica ReplicaID // for changes of replicas, else 0
+	Member  NodeID    // the member that changed, or the node affected by a group's change
+	Group   GroupID   // set when a replica or an owner changed
+	Replica ReplicaID // set when a replica changed, otherwise 0
 	What    string    // human-readable description: "is new, joining"
 }
 
@@ -23,10 +23,10 @@ func (c Change) String() string {
 	return fmt.Sprintf("member %s %s", c.Member, c.What)
 }
 
-// Diff returns the differences between the tables of two rings of one cluster. Members come first,
-// by ID. Then come the groups, each with its owner, then the replicas that are gone, then the
-// others in the order of b. Diff does not compare epochs, or the order of replicas after the
-// preferred one.
+// Diff returns the differences between two rings from the same cluster. Member changes come first,
+// sorted by ID. Each group then lists its owner change, its removed replicas, and its other replica
+// changes in b's order. Diff ignores the epochs and the order of the replicas after the preferred
+// one.
 func Diff(a, b *Ring) []Change {
 	out := diffMembers(a, b)
 	for g := range GroupID(max(len(a.shards), len(b.shards)) + 1) {

@@ -2,15 +2,16 @@ package ring
 
 import "fmt"
 
-// mostEpochs is how far a ring's epoch may be ahead of the newest one that a node knows: more rings
-// than a cluster makes in fifty years.
+// mostEpochs limits how far an epoch may be ahead of the newest one a node knows. It exceeds the
+// number of rings a cluster produces in fifty years.
 const mostEpochs = 1 << 32
 
-// Foresees reports whether a cluster whose newest known ring is r can have reached epoch e. Without
+// Foresees reports whether epoch e is plausible, given that r is the newest known ring. Without
 // this check, a single epoch near 2^64 would make every later ring look old.
 func (r *Ring) Foresees(e Epoch) bool { return e <= r.epoch+mostEpochs }
 
-// Doubt returns why a ring from another member cannot come after r, or "".
+// Doubt explains why next, a ring received from another member, cannot be a successor to r. It
+// returns "" if next is plausible.
 func (r *Ring) Doubt(next *Ring) string {
 	switch {
 	case next.cluster != r.cluster:
@@ -23,7 +24,7 @@ func (r *Ring) Doubt(next *Ring) string {
 	return ""
 }
 
-// After returns a copy of r with epoch e+1. e must not be older than the epoch of r.
+// After returns a copy of r with epoch e+1. e must be at least r's epoch.
 func (r *Ring) After(e Epoch) *Ring {
 	n := r.clone()
 	n.epoch = e + 1

@@ -2,22 +2,24 @@ package ring
 
 import "fmt"
 
-// A Format counts the additions to stored data and to the wire that a build understands. Members
-// gossip theirs, and a new kind of record is written only when every member has reached its Format.
-// Otherwise a shard could move to a member that would misread or drop the record.
+// A Format is a version number for the stored data and wire messages that a build understands.
+// Members gossip their Format, and a new kind of record is written only once every member supports
+// it. Otherwise a shard could move to a member that would misread or drop the record.
 //
-// All additions of one release share a number. Numbers only grow, and a used one keeps its meaning.
+// Everything added in one release shares a number. Numbers only increase, and never change their
+// meaning.
 type Format uint8
 
 const (
-	// Format070 is the floor. Members below it are refused, so nothing waits for it.
+	// Format070 is the oldest supported format. Older members are refused, so no feature needs to
+	// wait for it.
 	Format070 Format = 8
-	// Format080 is this build's.
+	// Format080 is this build's format.
 	Format080 Format = 9
 )
 
-// CheckMember returns why the node at addr, whose build has format f, cannot be a member beside
-// nodes that need the format floor, or nil. Both sides log the text.
+// CheckMember returns an error if the node at addr, whose build supports format f, is too old for a
+// cluster that requires at least floor. Both sides log the error.
 func CheckMember(addr string, f, floor Format) error {
 	switch {
 	case f >= floor:

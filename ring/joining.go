@@ -2,20 +2,21 @@ package ring
 
 import "slices"
 
-// While a member is silent, no group's majority may come to depend on joining members. They are not
-// ready until that member returns or is replaced, and a platform deletes machines that stay
-// unready. Without the rule, a new node could take a live node's vote beside a deleted voter, and
-// its own deletion would cost the group its majority forever.
+// This file enforces one rule: while any member is silent, no group's majority may come to depend
+// on joining members. Joining members do not become ready until the silent member returns or is
+// replaced, and hosting platforms delete machines that stay unready. Without the rule, a new node
+// could take over a live node's vote in a group that already lost a voter's machine. Deleting the
+// new node would then cost the group its majority forever.
 //
-// Joining members still fill their replicas, and take the votes that the rule allows. They stay
-// Joining, so the rule covers them for as long as they wait.
+// Joining members still fill their replicas and take whichever votes the rule allows. They remain
+// in state Joining, so the rule covers them for as long as they wait.
 
 // isSilent reports whether a member is dead, or may have died before the last admission.
 func (f *Facts) isSilent(id NodeID) bool {
 	return !f.Nodes[id].Alive || slices.Contains(f.unconfirmed, id)
 }
 
-// waitingMembers returns the joining members if any member is silent, and otherwise none.
+// waitingMembers returns the joining members if any member is silent, and nil otherwise.
 func (r *Ring) waitingMembers(f *Facts) map[NodeID]bool {
 	if !slices.ContainsFunc(r.members, func(m Member) bool { return f.isSilent(m.ID) }) {
 		return nil
@@ -30,8 +31,9 @@ func (r *Ring) waitingMembers(f *Facts) map[NodeID]bool {
 	return waiting
 }
 
-// dependsOnWaiting reports whether the next voters would break the rule. A group that a live member
-// is leaving is exempt: an operator waits for that change.
+// dependsOnWaiting reports whether the voters in next would need a waiting member to form a
+// majority. A group that a live member is leaving is exempt, because an operator is waiting for
+// that change.
 func (s *stepper) dependsOnWaiting(next []Replica, gf *GroupFacts) bool {
 	isLeaving := func(rep Replica) bool {
 		m, _ := s.n.Member(rep.Node)
@@ -54,9 +56,9 @@ func (s *stepper) dependsOnWaiting(next []Replica, gf *GroupFacts) bool {
 	return remaining <= voters/2
 }
 
-// retireDead is the step of a group whose usual step breaks the rule. It retires one dead, unwanted
-// voter, and gives its vote to a filled learner if there is one. Otherwise a lost member could keep
-// its votes, and the joining members would wait for it forever.
+// retireDead is the fallback for a group whose usual step would make it depend on waiting members.
+// It retires one dead, unwanted voter, promoting a filled learner in its place if there is one.
+// Otherwise a lost member could keep its votes, leaving the joining members waiting forever.
 func (s *stepper) retireDead(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts) bool {
 	trial := slices.Clone(a.Replicas)
 	dead := slices.IndexFunc(trial, func(rep Replica) bool {
@@ -94,9 +96,10 @@ func (s *stepper) retireDead(g GroupID, a *Assignment, want []NodeID, gf *GroupF
 	return true
 }
 
-// blocksJoins reports whether a dead member must be given up although too few live members remain
-// to replace it. That is so if it never finished joining, and either has no vote or keeps the next
-// node from being admitted. Otherwise the nodes that come after it would wait forever.
+// blocksJoins reports whether the dead member m must be declared lost even though too few live
+// members remain to replace it. This is the case if m never finished joining, and either holds no
+// vote or prevents another node from being admitted. Keeping such a member would make later nodes
+// wait forever.
 func (r *Ring) blocksJoins(m Member) bool {
 	if m.State != Joining {
 		return false

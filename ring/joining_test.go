@@ -17,7 +17,7 @@ func (c *toy) admit(id NodeID) {
 	c.accept(r, "admit")
 }
 
-// checkWithout fails the test if a group needs the nodes for its majority.
+// checkWithout fails the test if any group needs the given nodes for its majority.
 func (c *toy) checkWithout(nodes []NodeID) {
 	for _, id := range nodes {
 		c.alive[id] = false
@@ -30,8 +30,8 @@ func (c *toy) checkWithout(nodes []NodeID) {
 	}
 }
 
-// Until a dead member is forgotten, all new nodes may be deleted at any instant. Its replacement
-// ends nevertheless.
+// Until a dead member is forgotten, deleting all the new nodes must be safe at any time. The dead
+// member must still be replaced eventually.
 func TestNoMajorityDependsOnWaitingMembers(t *testing.T) {
 	slowtest.Only(t)
 	for seed := range uint64(24) {
@@ -81,7 +81,7 @@ func TestNoMajorityDependsOnWaitingMembers(t *testing.T) {
 	}
 }
 
-// newReportedSequencer returns a sequencer that the nodes have reported to, now.
+// newReportedSequencer returns a sequencer to which the given nodes have just reported.
 func newReportedSequencer(c *toy, nodes ...NodeID) *Sequencer {
 	q := NewSequencer(SequencerConfig{Alive: 3 * time.Second, ReplaceAfter: time.Minute})
 	q.Committed(0, c.ring)

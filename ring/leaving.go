@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// CheckRest returns an error if too few members would stay for all replicas without this one.
+// CheckRest returns an error if, without member id, too few members would remain to hold every
+// replica.
 func (r *Ring) CheckRest(id NodeID) error {
 	if rest := len(r.rest(id)); rest < r.replicas {
 		return fmt.Errorf("%d replicas need as many members, and only %d would stay",
@@ -14,15 +15,19 @@ func (r *Ring) CheckRest(id NodeID) error {
 	return nil
 }
 
-// LeaveOnStop is Leave for a member that is being stopped, with no operator to judge.
+// LeaveOnStop is like [Ring.Leave], but for a member that is being stopped with no operator to
+// judge whether leaving is safe. It requires that:
 //
-// The rule: the other members that stay are enough for every replica, those that answer are enough
-// for a majority of the replicas, and each group of this member has a majority to move with. Members
-// that are leaving do not stay. Without the rule, nodes that stop together would move all data to the
-// last one.
+//   - the other staying members, which exclude those already leaving, are enough to hold every
+//     replica;
+//   - the responsive ones among them are enough for a majority of the replicas;
+//   - every group on this member has a live majority to carry out the move.
 //
-// One silent member is no reason to refuse. The refused node would stay a target for the replicas of
-// those that leave beside it, and its disk would take their majority along.
+// Without these conditions, nodes stopping together would move all their data to the last one.
+//
+// A single silent member is no reason to refuse. The refused node would remain a target for
+// replicas moving off other leaving nodes, and those groups would lose their majority along with
+// its disk.
 func (r *Ring) LeaveOnStop(id NodeID, f *Facts) (*Ring, error) {
 	if m, ok := r.Member(id); !ok || !m.State.Stays() {
 		return r.Leave(id)
@@ -52,8 +57,9 @@ func (r *Ring) LeaveOnStop(id NodeID, f *Facts) (*Ring, error) {
 	return r.Leave(id)
 }
 
-// Stay is Update for a new process of a member that leaves on each stop. If it is still leaving,
-// it joins again. Otherwise a cluster whose nodes were stopped together would shrink at its start.
+// Stay is like [Ring.Update], but for a restarted member that leaves whenever it stops. If the
+// member is still leaving, it goes back to joining. Otherwise a cluster whose nodes were stopped
+// together would shrink on starting again.
 func (r *Ring) Stay(m Member) (*Ring, error) {
 	next, err := r.Update(m)
 	old, _ := r.Member(m.ID)
@@ -61,7 +67,7 @@ func (r *Ring) Stay(m Member) (*Ring, error) {
 		return next, err
 	}
 
-	for i := range next.members { // a copy, because the boot ID has changed
+	for i := range next.members { // next is a copy of r, because the boot ID changed
 		if next.members[i].ID == m.ID {
 			next.members[i].State = Joining
 		}
@@ -69,7 +75,7 @@ func (r *Ring) Stay(m Member) (*Ring, error) {
 	return next, next.check()
 }
 
-// rest returns the staying members but one.
+// rest returns the staying members other than id.
 func (r *Ring) rest(id NodeID) []NodeID {
 	return slices.DeleteFunc(r.staying(), func(other NodeID) bool { return other == id })
 }

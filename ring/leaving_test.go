@@ -11,7 +11,7 @@ func TestOnlyMembersThatTheRestCanSpareLeaveOnStop(t *testing.T) {
 	for what, c := range map[string]struct {
 		nodes, replicas int
 		dead, unheard   []NodeID
-		want            int // of the members 1, 2, …, which ask in that order
+		want            int // how many of the members 1, 2, …, asking in that order, may leave
 		refusal         string
 	}{
 		"three":           {3, 3, nil, nil, 0, "only 2 would stay"},

@@ -2,18 +2,18 @@ package ring
 
 import "slices"
 
-// PlaceFor returns the nodes for the replicas of each shard, the preferred owner first, if the next
-// rings have these members. It starts from r, and moves replicas and owners only until members
-// differ by at most one of each. Among equally good moves, the consistent hash ring decides.
+// PlaceFor returns the nodes that should hold each shard's replicas, preferred owner first, given
+// the members of future rings. Starting from r, it moves replicas and owners only until the
+// members' counts differ by at most one. The hash ring decides between equally good moves.
 func PlaceFor(r *Ring, members []NodeID) ([][]NodeID, error) {
 	return PlaceInZones(r, members, nil)
 }
 
-// PlaceInZones is PlaceFor for members in zones. Zones come first: each shard is spread over them
-// as evenly as their nodes allow, even if the members of a small zone get more replicas. Zones
-// count only if every member has one.
+// PlaceInZones is like [PlaceFor], but respects zones, provided that every member has one. Zones
+// take priority over balance: each shard is spread across them as evenly as their nodes allow, even
+// if members in a small zone end up with more replicas.
 //
-// For example, with three replicas in three zones, a departing node's replicas stay in its zone,
+// For example, with three replicas in three zones, a departing node's replicas stay in its zone
 // unless it was the last node there.
 func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
 	ids := sorted(members)
@@ -24,7 +24,7 @@ func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
 	replicas := l.placeReplicas()
 	out := make([][]NodeID, len(replicas))
 	for s, owner := range l.placeOwners(replicas) {
-		// Replicas that stay keep their order, so that a level ring needs no step.
+		// Keep the remaining replicas in order, so that a level ring needs no step.
 		for _, m := range slices.Concat(owner, l.present[s], replicas[s]) {
 			if slices.Contains(replicas[s], m) && !slices.Contains(out[s], ids[m]) {
 				out[s] = append(out[s], ids[m])
@@ -34,8 +34,8 @@ func PlaceInZones(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error) {
 	return out, nil
 }
 
-// LevelOwners returns the result of [First] with its owners spread evenly, which spares a new
-// cluster the hand-overs. The epoch and each group's replicas stay, because every founder derives
+// LevelOwners takes a ring returned by [First] and spreads its owners evenly, saving a new cluster
+// the handovers. It preserves the epoch and each group's replicas, because every founder derives
 // the groups' initial voters from First.
 func LevelOwners(first *Ring) *Ring {
 	l, n := newLeveler(first, first.staying(), nil), first.clone()
@@ -47,12 +47,12 @@ func LevelOwners(first *Ring) *Ring {
 	return n
 }
 
-// leveler computes one placement. A member is its position in ids.
+// leveler computes one placement. Members are identified by their index in ids.
 type leveler struct {
 	ring    *Ring
 	ids     []NodeID
 	zones   Zones
-	present [][]int // the members with a voter or learner of each shard, in the ring's order
+	present [][]int // by shard, the members holding a voter or learner, in the ring's order
 
 	circle    circle
 	distances [][]int32 // by member and shard; computed on demand
@@ -78,7 +78,7 @@ func (l *leveler) distance(shard, member int) int {
 	return int(l.distances[member][shard])
 }
 
-// placeReplicas returns the members with a replica of each shard.
+// placeReplicas returns the members that should hold each shard's replicas.
 func (l *leveler) placeReplicas() [][]int {
 	b := newBalance(l.present, len(l.ids), l.distance)
 	for s := range l.present {
@@ -88,7 +88,7 @@ func (l *leveler) placeReplicas() [][]int {
 	for m, id := range l.ids {
 		zone[m] = l.zones[id]
 	}
-	// A replica may move within its zone, or to a zone with fewer replicas of the shard.
+	// A replica may move within its zone, or to a zone holding fewer of the shard's replicas.
 	b.allows = func(x shift) bool {
 		if zone[x.from] == zone[x.to] {
 			return true
@@ -108,9 +108,9 @@ func (l *leveler) placeReplicas() [][]int {
 	return b.placed
 }
 
-// completeShard returns the right number of members for a shard, spread over the zones. It keeps
-// present replicas where it can. Learners come first, so that a new sequencer finishes the moves of
-// the last one.
+// completeShard chooses a full set of members for shard s, spread across the zones. It keeps
+// existing replicas where possible, learners first, so that a new sequencer finishes its
+// predecessor's moves.
 func (l *leveler) completeShard(s int, b *balance) (members []int) {
 	var keep []int
 	for _, role := range [...]Role{Learner, Voter} {
@@ -154,9 +154,9 @@ func (l *leveler) placeOwners(replicas [][]int) [][]int {
 	return b.placed
 }
 
-// findOwners returns the owners from which levelling starts, or -1 for one that does not stay. If
-// every member has every shard, they are those of the hash ring. Then a restarted node gets the
-// same shards back, even from a new sequencer.
+// findOwners returns the owners that leveling starts from, with -1 for any owner that is not
+// staying. If every member holds every shard, it uses the hash ring's owners, so that a restarted
+// node gets the same shards back even from a new sequencer.
 func (l *leveler) findOwners() []int {
 	if len(l.ids) <= l.ring.replicas {
 		return l.circle.without(nil)
@@ -168,8 +168,8 @@ func (l *leveler) findOwners() []int {
 	return owners
 }
 
-// rivals reports whether r has exactly the replicas of a placement, and other owners that are
-// spread at least as evenly.
+// rivals reports whether r is an equally good alternative to placed: it has exactly the same
+// replicas, and different owners that are spread at least as evenly.
 func (r *Ring) rivals(placed [][]NodeID) bool {
 	have, want, differs := map[NodeID]int{}, map[NodeID]int{}, false
 	excess := 0 // half the difference between the sums of the squared loads

@@ -21,7 +21,8 @@ func buildRing(placed [][]NodeID, replicas int) *Ring {
 	return r
 }
 
-// levelRing places r on the members, checks that the result is final, and counts the moves.
+// levelRing places r's shards on the given members, checks that the result is stable, and counts
+// the moves.
 func levelRing(t *testing.T, r *Ring, ids []NodeID, z Zones) (next *Ring, replicas, owners int) {
 	t.Helper()
 	placed, err := PlaceInZones(r, ids, z)
@@ -40,7 +41,7 @@ func levelRing(t *testing.T, r *Ring, ids []NodeID, z Zones) (next *Ring, replic
 	return next, r.moves(placed), owners
 }
 
-// measureGaps returns the differences between the fullest and the emptiest of the members.
+// measureGaps returns the differences in load between the fullest and the emptiest member.
 func measureGaps(r *Ring, ids []NodeID) (replicas, owners int) {
 	holds, owns := make([]int, len(ids)), make([]int, len(ids))
 	for _, a := range r.shards {
@@ -94,7 +95,8 @@ func TestEachJoinAndLeaveMovesOneShare(t *testing.T) {
 	}
 }
 
-// From any ring, each shard is spread over the zones, and each zone is level in itself.
+// Starting from any ring, each shard ends up spread across the zones, and the nodes within each
+// zone are level.
 func TestZonesComeBeforeLevelling(t *testing.T) {
 	for seed := range uint64(10 * *nextSeeds) {
 		rng := rand.New(rand.NewPCG(seed, 9))
@@ -132,7 +134,7 @@ func TestZonesComeBeforeLevelling(t *testing.T) {
 	}
 }
 
-// advance lets the groups and the planner work for a second.
+// advance runs the groups and the planner for one second.
 func (c *toy) advance() []Step {
 	c.now += time.Second
 	for i := range c.groups {

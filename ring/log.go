@@ -2,7 +2,8 @@ package ring
 
 import "log/slog"
 
-// IDs appear in logs as they do in commands. A JSON handler would otherwise write them as numbers.
+// These methods make IDs look the same in logs as on the command line. A JSON handler would
+// otherwise write them as numbers.
 
 // LogValue implements slog.LogValuer.
 func (n NodeID) LogValue() slog.Value { return slog.StringValue(n.String()) }

@@ -1,8 +1,9 @@
 package ring
 
-// members updates the states of members according to the replicas that they have.
+// members marks joining members as up once they hold their share, and removes leaving or lost
+// members once they hold no replicas.
 func (s *stepper) members(want [][]NodeID) {
-	share, holds := map[NodeID]bool{}, map[NodeID]bool{} // nodes that lack a replica; that have one
+	share, holds := map[NodeID]bool{}, map[NodeID]bool{} // nodes lacking a replica; holding one
 	for g := range GroupID(len(want)) {
 		a := s.n.groupRef(g)
 		for _, rep := range a.Replicas {

@@ -33,8 +33,8 @@ func orderMatters() (wrong bool) {
 	return false
 }
 
-// TestMutants: if members are placed in the order in which they joined, and their names can be
-// confused, nodes get different tables. Either precaution alone prevents that.
+// TestMutants checks that nodes compute different tables if members are placed in joining order and
+// their names are ambiguous. Either precaution alone prevents this.
 func TestMutants(t *testing.T) {
 	for _, c := range []struct {
 		names   []string

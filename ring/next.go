@@ -6,52 +6,54 @@ import (
 	"time"
 )
 
-// Facts is what the sequencer knows besides the ring. Only differences between times matter.
+// Facts holds what the sequencer knows besides the ring. Its times are meaningful only relative to
+// each other.
 type Facts struct {
 	Now    time.Duration
-	Nodes  map[NodeID]NodeFacts   // by member; a missing one counts as dead
-	Groups map[GroupID]GroupFacts // newest report of each group's leader; missing if there is none
+	Nodes  map[NodeID]NodeFacts   // a member without an entry counts as dead
+	Groups map[GroupID]GroupFacts // the latest report from each group's leader, if any
 	Zones  Zones
-	// Regressed are the replicas that have lost what they had written, and must be rebuilt.
+	// Regressed lists the replicas that lost data they had written and must be rebuilt.
 	Regressed []ReplicaID
 
-	// unconfirmed are the members that have not reported since the last admission, or in this
-	// tenure. A deleted machine still counts as alive when its replacement joins.
+	// unconfirmed lists the members that have not reported since the last admission, or since this
+	// tenure began. Alive is not enough, because a deleted machine still counts as alive when its
+	// replacement joins.
 	unconfirmed []NodeID
 }
 
-// NodeFacts is what is known about a member.
+// NodeFacts holds what is known about a member.
 type NodeFacts struct {
 	Alive bool // heard from recently
 }
 
-// GroupFacts is what a group's leader reports about it.
+// GroupFacts is a leader's report on its group.
 type GroupFacts struct {
-	Epoch    Epoch       // of the newest ring that the leader knew when it reported
-	Leader   NodeID      // the node that holds the token
-	Voters   []ReplicaID // of the applied configuration; of both halves while Joint
+	Epoch    Epoch       // the newest epoch the leader knew when reporting
+	Leader   NodeID      // the node holding the token
+	Voters   []ReplicaID // in the applied configuration, including both halves while Joint
 	Learners []ReplicaID
 	Joint    bool
-	Filled   []ReplicaID // caught up and responsive: may be promoted, may lead
-	Active   []ReplicaID // heard within an election timeout, the leader's own included
-	// Moves is true if the leader is handing over to the preferred node. It may have to wait for
-	// long events first.
+	Filled   []ReplicaID // caught up and responsive, so eligible for promotion and leadership
+	Active   []ReplicaID // heard from within an election timeout, including the leader
+	// Moves is true while the leader is handing over to the preferred node, which may involve
+	// waiting for long-running events.
 	Moves bool
 }
 
-// StepKind is the kind of a Step.
+// StepKind identifies what a [Step] does.
 type StepKind uint8
 
 const (
-	StepJoin    StepKind = iota + 1 // a learner is added
-	StepPromote                     // a filled learner gets a vote
-	StepRetire                      // a replica must leave its group
-	StepDrop                        // a replica that has left its group is removed from the ring
-	StepPrefer                      // another owner is preferred
-	StepAdopt                       // the node that took over a group becomes the preferred one
-	StepUp                          // a joining member has all its replicas
-	StepForget                      // a leaving member without replicas is removed
-	StepOrder                       // the replicas after the preferred one are sorted
+	StepJoin    StepKind = iota + 1 // add a learner
+	StepPromote                     // promote a filled learner to voter
+	StepRetire                      // ask a replica to leave its group
+	StepDrop                        // remove a replica that has left its group from the ring
+	StepPrefer                      // prefer a different owner
+	StepAdopt                       // prefer the node that already took over the group
+	StepUp                          // mark a joining member as up, now that it holds its replicas
+	StepForget                      // remove a leaving member that holds no replicas
+	StepOrder                       // sort the replicas after the preferred one
 )
 
 func (k StepKind) String() string {
@@ -64,13 +66,13 @@ func (k StepKind) String() string {
 	return fmt.Sprintf("step %d", uint8(k))
 }
 
-// Step is one small change from a ring to the next. It is for logs.
+// A Step describes one small change between consecutive rings, for logging.
 type Step struct {
 	Kind    StepKind
 	Group   GroupID
 	Node    NodeID
 	Replica ReplicaID
-	From    NodeID // for StepPrefer and StepAdopt: the node preferred before
+	From    NodeID // the previously preferred node, for StepPrefer and StepAdopt
 }
 
 func (s Step) String() string {
@@ -85,10 +87,15 @@ func (s Step) String() string {
 	return fmt.Sprintf("%s %s %s replica %d", s.Kind, s.Group, s.Node, s.Replica)
 }
 
-// Next returns the next ring, with all steps that are safe and due now, or nil. Each group takes
-// one step at a time. The next step waits until the group's leader has seen the ring of the last
-// step and reported that step done. So no step ever costs a group its majority. An error comes from
-// PlanConfig.Place, or means a bug in the planner or an invalid r. No ring is returned then.
+// Next returns the next ring, containing every step that is currently safe and due, or nil if there
+// is none.
+//
+// Each group takes one step at a time: the next waits until the group's leader has seen the ring
+// containing the previous step and reported it done. This ensures that no step costs a group its
+// majority.
+//
+// An error either comes from PlanConfig.Place or indicates a planner bug or an invalid r. No ring
+// is returned with an error.
 func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	want, err := p.Wanted(r, f)
 	if err != nil {

@@ -9,19 +9,17 @@ import (
 	"github.com/ringfence/ringfence/ring/util/script"
 )
 
-// TestNextScripts plays the scripts in testdata/next. Each line has a command, and what the planner
-// does is indented below it:
+// TestNextScripts plays the scripts in testdata/next. Each command is followed by the planner's
+// steps, indented:
 //
 //	cluster NODES SHARDS REPLICAS    nodes 1…NODES form a cluster
-//	admit N, leave N, lose N         what an operator, or a timeout, asks of the sequencer
-//	die N, back N                    the node is no longer heard, or heard again
-//	settle                           groups do what rings want, until no ring comes for a minute
-//	until STEP                       the same, but stops at the first ring with this step
-//	joint 1, joint 0                 joint changes of voters now last, or end at once
+//	admit N, leave N, lose N         a request to the sequencer from an operator or a timeout
+//	die N, back N                    the node falls silent, or reports again
+//	settle                           groups follow the rings until none arrives for a minute
+//	until STEP                       like settle, but stop at the first ring containing STEP
+//	joint 1, joint 0                 joint configurations now persist, or end immediately
 //
-// After "until", no group has heard of the last ring yet.
-//
-// Every ring is checked as in the random test.
+// After "until", no group has seen the last ring yet. Every ring is checked as in the random test.
 func TestNextScripts(t *testing.T) {
 	script.Play(t, "testdata/next/*.txt", func(t *testing.T, text string) string {
 		got := play(t, text)
@@ -38,7 +36,7 @@ func play(t *testing.T, story string) string {
 	for line := range strings.Lines(story) {
 		line = strings.TrimRight(line, "\n")
 		if strings.HasPrefix(line, " ") {
-			continue // of an earlier run
+			continue // output from an earlier run
 		}
 		out.WriteString(line + "\n")
 		if line == "" || line[0] == '#' {
@@ -85,8 +83,8 @@ func play(t *testing.T, story string) string {
 	return out.String()
 }
 
-// story lets all groups work and tells the steps, until nothing has come for a minute, or a step of
-// the kind stop.
+// story runs all groups and prints the steps, until a minute passes without one or a step of kind
+// stop occurs.
 func (c *toy) story(out *strings.Builder, stop string) {
 	const pause = 500 * time.Millisecond
 	for last := c.now; c.now-last < time.Minute; c.now += pause {

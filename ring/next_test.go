@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// toy is a model of a cluster that carries out rings late and incompletely.
+// toy models a cluster that carries out rings late and incompletely.
 type toy struct {
 	t      *testing.T
 	rng    *rand.Rand
@@ -26,21 +26,21 @@ type toy struct {
 	groups []*toyGroup
 	used   ReplicaID
 	joins  int
-	joint  bool // joint changes of voters do not end
-	busy   bool // leaders hand nothing over, because long events run
-	// Leaders may know old rings, reports come late, and joint changes last.
+	joint  bool // joint configurations never end
+	busy   bool // long-running events keep leaders from handing over
+	// lags lets leaders know outdated rings, reports arrive late, and joint changes linger.
 	lags bool
-	told map[GroupID][]GroupFacts // with lags: the leaders' latest reports
+	told map[GroupID][]GroupFacts // the leaders' latest reports, if lags is set
 }
 
-// toyGroup is one group: its applied configuration and its leader.
+// toyGroup models one group's applied configuration and leader.
 type toyGroup struct {
 	voters, learners map[ReplicaID]NodeID
 	filled           map[ReplicaID]bool
 	leader           NodeID               // 0 if there is none
 	ring             *Ring                // the ring that the leader knows
-	fence            Epoch                // of the newest ring for which a change was made
-	leaving          map[ReplicaID]NodeID // voters before a joint change, while it lasts
+	fence            Epoch                // the newest epoch for which a change was made
+	leaving          map[ReplicaID]NodeID // the old voters, during a joint change
 }
 
 func newToy(t *testing.T, seed uint64, nodes, shards, replicas int) *toy {
@@ -71,7 +71,7 @@ func newToy(t *testing.T, seed uint64, nodes, shards, replicas int) *toy {
 	return c
 }
 
-// quorum reports whether a majority of the voters is alive, of both halves during a joint change.
+// quorum reports whether a majority of the voters is alive, in both halves during a joint change.
 func (c *toy) quorum(g *toyGroup) bool {
 	for _, voters := range [...]map[ReplicaID]NodeID{g.voters, g.leaving} {
 		n := 0
@@ -96,15 +96,15 @@ func (c *toy) next() (*Ring, []Step) {
 	return r, steps
 }
 
-// learn gives a group's leader a newer ring. With lags it may not, and a new leader may know an
-// older ring than the last one.
+// learn tells a group's leader about a newer ring. With lags it may not, and a new leader may know
+// an older ring than its predecessor.
 func (c *toy) learn(g *toyGroup) {
 	if !c.lags || c.rng.IntN(3) == 0 {
 		g.ring = c.ring
 	}
 }
 
-// work makes a group do some of what the ring wants, by the rules for a group's leader.
+// work moves a group part of the way towards the ring, following the rules for a group's leader.
 func (c *toy) work(i int) {
 	g := c.groups[i]
 	c.learn(g)
@@ -125,7 +125,7 @@ func (c *toy) work(i int) {
 	}
 	if first := a.Replicas[0]; !c.busy && c.rng.IntN(2) == 0 && g.voters[first.ID] != 0 &&
 		c.alive[first.Node] {
-		g.leader = first.Node // a hand-over
+		g.leader = first.Node // a handover
 	}
 	// A leader that must leave hands over to a replica that stays.
 	if rep, ok := a.On(g.leader); ok && rep.Role == Outgoing {
@@ -145,7 +145,7 @@ func (c *toy) work(i int) {
 	if g.ring.epoch < g.fence {
 		return
 	}
-	for _, id := range sortedIDs(g.learners) { // of outdated rings
+	for _, id := range sortedIDs(g.learners) { // left over from outdated rings
 		if rep, ok := a.On(g.learners[id]); !ok || rep.ID != id {
 			delete(g.learners, id)
 			g.fence = g.ring.epoch
@@ -195,7 +195,7 @@ func (c *toy) change(i int, next map[ReplicaID]NodeID) {
 	old := g.voters
 	g.voters = next
 	if !c.quorum(g) {
-		// A newer ring has taken this change back. The leader hears no majority, and waits.
+		// A newer ring revoked this change. The leader cannot reach a majority, so it waits.
 		if g.ring != c.ring {
 			g.voters = old
 			return
@@ -266,7 +266,7 @@ func (c *toy) facts() *Facts {
 	return f
 }
 
-// late returns the reports of groups' leaders that have arrived. With lags, some may be old.
+// late returns the leader's report as the sequencer receives it. With lags, it may be an old one.
 func (c *toy) late(g GroupID, gf GroupFacts) GroupFacts {
 	if !c.lags {
 		return gf
@@ -279,7 +279,7 @@ func (c *toy) late(g GroupID, gf GroupFacts) GroupFacts {
 	return c.told[g][c.rng.IntN(len(c.told[g]))]
 }
 
-// accept checks the next ring and makes it the present one.
+// accept checks the next ring and makes it current.
 func (c *toy) accept(next *Ring, what string) {
 	if err := next.check(); err != nil || next.epoch != c.ring.epoch+1 {
 		c.t.Fatalf("%s: epoch %d after %d, %v", what, next.epoch, c.ring.epoch, err)
@@ -346,14 +346,14 @@ func (c *toy) disturb(next *NodeID) {
 				c.accept(r, "lose")
 			}
 		}
-	case 7: // leadership moves by itself
+	case 7: // leadership moves spontaneously
 		g := c.groups[c.rng.IntN(len(c.groups))]
 		g.leader = 0
 	}
 }
 
-// survives reports whether every group would keep a majority without the node, both now and when it
-// has done what the ring wants.
+// survives reports whether every group would keep a majority without the node, both now and after
+// catching up with the ring.
 func (c *toy) survives(id NodeID) bool {
 	c.alive[id] = false
 	defer func() { c.alive[id] = true }()
@@ -372,8 +372,8 @@ func (c *toy) survives(id NodeID) bool {
 var nextSeeds = flag.Int("next.seeds", slowtest.Pick(10, 200),
 	"seeds of the random test of the planner")
 
-// TestNextAgainstAModel: after any sequence of faults, the steps end at the wanted placement, and
-// none costs a group its majority.
+// TestNextAgainstAModel checks that after any sequence of faults the steps reach the wanted
+// placement, and that no step costs a group its majority.
 func TestNextAgainstAModel(t *testing.T) {
 	slowtest.Only(t)
 	seeds := uint64(*nextSeeds)
@@ -401,7 +401,7 @@ func TestNextAgainstAModel(t *testing.T) {
 	}
 }
 
-// settle ends all faults and checks where the steps end.
+// settle clears all faults and checks the final placement.
 func (c *toy) settle(seed uint64) {
 	for id := range c.alive {
 		c.alive[id] = !c.gone[id]
@@ -467,8 +467,8 @@ func (c *toy) wanted(seed uint64) {
 	}
 }
 
-// TestJoinsMoveTheLeast: a node that joins or leaves costs exactly as many new replicas as the
-// placements differ.
+// TestJoinsMoveTheLeast checks that a node joining or leaving creates only the replicas by which
+// the two placements differ.
 func TestJoinsMoveTheLeast(t *testing.T) {
 	slowtest.Only(t)
 	for n := 3; n <= 6; n++ {
@@ -513,8 +513,8 @@ func TestJoinsMoveTheLeast(t *testing.T) {
 	}
 }
 
-// TestOwnerDiesAndComesBack: the ring follows a take-over at once, and goes back later, after a
-// pause.
+// TestOwnerDiesAndComesBack checks that the ring follows a takeover immediately, and moves the
+// shard back after a delay.
 func TestOwnerDiesAndComesBack(t *testing.T) {
 	c := newToy(t, 1, 3, 16, 3)
 	dead := c.ring.Owner(0)
@@ -539,7 +539,7 @@ func TestOwnerDiesAndComesBack(t *testing.T) {
 	step(10 * time.Second)
 	c.alive[dead] = true
 	step(15 * time.Second)
-	c.busy = true // long events delay the way back, and so the ring
+	c.busy = true // long events delay the move back, so the ring waits too
 	step(time.Minute)
 	c.busy = false
 	step(time.Minute)
@@ -596,8 +596,7 @@ func TestRefusals(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// A member that leaves makes room, because it may only be waiting for a node that takes its
-	// replicas.
+	// A leaving member makes room, because it may just be waiting for a node to take its replicas.
 	if _, err := r.Admit(Member{ID: 9, Addr: "a:1"}); err != nil {
 		t.Error(err)
 	}

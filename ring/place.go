@@ -8,15 +8,16 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// Parameters of package consistent. Together with the hash and the form of names, they determine
-// the result of Place, which must never change.
+// Parameters for package consistent. Together with the hash function and the format of member
+// names, they determine Place's result, which must never change.
 const (
-	// load limits each member to ceil(load · floor(shards / members)) shards as preferred owner.
+	// load limits each member to being the preferred owner of ceil(load · floor(shards / members))
+	// shards.
 	load   = 1.25
-	points = 128 // per member, on the hash ring
+	points = 128 // points on the hash ring per member
 )
 
-// moves counts the replicas of a placement that are not in the ring.
+// moves counts the replicas in placed that r does not contain yet.
 func (r *Ring) moves(placed [][]NodeID) (n int) {
 	for s, nodes := range placed {
 		for _, id := range nodes {
@@ -28,15 +29,16 @@ func (r *Ring) moves(placed [][]NodeID) (n int) {
 	return n
 }
 
-// Place returns the nodes for the replicas of each shard in a cluster's first ring. Replica 1 goes
-// to the node that the consistent hash ring of all members gives. Replica k+1 goes to the node that
-// it would give without the first k nodes. For each shard there are min(replicas, members)
-// different nodes. The order of members does not matter.
+// Place returns the nodes that hold each shard's replicas in a cluster's first ring. The first
+// replica goes to the node chosen by a consistent-hash ring over all members, and replica k+1 to
+// the node it would choose without the first k. Each shard gets min(replicas, len(members))
+// distinct nodes. The order of members does not matter.
 //
-// The result is uneven, and [PlaceFor] levels it. It must never change: founders compute it again
-// at each start, and would disagree about the groups' initial voters.
+// The result is uneven, and [PlaceFor] levels it later. It must never change between releases:
+// founders recompute it at every start, and would otherwise disagree about the groups' initial
+// voters.
 //
-// Place never panics. The library does for some arguments, but Place refuses those.
+// Place never panics. It returns an error for arguments that would make the library panic.
 func Place(members []NodeID, shards, replicas int) ([][]NodeID, error) {
 	ids := sorted(members)
 	if err := checkPlacement(ids, shards, replicas); err != nil {
@@ -68,7 +70,7 @@ func sorted(members []NodeID) []NodeID {
 	return ids
 }
 
-// place finds replica 1 of all shards with the library, and the others on a copy of its hash ring.
+// place uses the library to find each shard's first replica, and a circle to find the others.
 func place(ids []NodeID, shards, replicas int) [][]NodeID {
 	members := make([]consistent.Member, len(ids))
 	for i, id := range ids {
@@ -90,7 +92,7 @@ func place(ids []NodeID, shards, replicas int) [][]NodeID {
 	}
 	w := newCircle(ids, shards)
 	for k := 1; k < min(replicas, len(ids)); k++ {
-		tables := map[string][]int{} // shards by the set of nodes that they already have
+		tables := map[string][]int{} // shards, grouped by the nodes already chosen for them
 		for s, nodes := range out {
 			gone := fmt.Sprint(slices.Sorted(slices.Values(nodes)))
 			tables[gone] = append(tables[gone], s)
@@ -105,8 +107,9 @@ func place(ids []NodeID, shards, replicas int) [][]NodeID {
 	return out
 }
 
-// point is a member under the name that the library hashes. The library appends a decimal number to
-// it. The fixed width and the final "#" keep the resulting strings unique.
+// point gives a member the name that the library hashes. The library appends a decimal number to
+// the name, so the fixed width and the trailing "#" are needed to keep the resulting strings
+// unique.
 type point NodeID
 
 func (p point) String() string { return fmt.Sprintf("%016x#", uint64(p)) }

@@ -18,9 +18,8 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// slowPlace implements the placement a second time, as simply as possible and without the library.
-// There are points on a circle, and each shard in order goes to the next point clockwise whose
-// member has room.
+// slowPlace is a naive second implementation of Place that does not use the library. It puts points
+// on a circle, and gives each shard in turn to the next point clockwise whose member has room.
 func slowPlace(members []NodeID, shards, replicas int) [][]NodeID {
 	owner := func(left []NodeID) []NodeID {
 		type pt struct {
@@ -66,7 +65,7 @@ func randomIDs(rng *rand.Rand, n int) []NodeID {
 	for len(ids) < n {
 		id := NodeID(rng.Uint64())
 		if rng.IntN(2) == 0 {
-			// Small ones, whose decimal and hex forms begin with the same digits.
+			// Use small IDs, whose decimal and hex forms begin with the same digits.
 			id = NodeID(1 + rng.IntN(40))
 		}
 		if id != 0 && !slices.Contains(ids, id) {
@@ -133,8 +132,8 @@ func TestPlaceNeverPanicsAndKeepsItsBounds(t *testing.T) {
 	}
 }
 
-// TestPlaceSuccessorIsFilled: after the death of any one member, the member that the next ring
-// prefers already has a replica.
+// TestPlaceSuccessorIsFilled checks that after any one member dies, the member preferred by the
+// next ring already holds a replica.
 func TestPlaceSuccessorIsFilled(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	for range 10 {
@@ -184,7 +183,7 @@ func TestPlaceRefuses(t *testing.T) {
 	}
 }
 
-// TestPlaceGolden pins placements, because a change would move all data.
+// TestPlaceGolden pins the placements, because changing them would move all data.
 func TestPlaceGolden(t *testing.T) {
 	var b strings.Builder
 	for _, c := range [][3]int{{1, 4, 3}, {2, 8, 3}, {3, 8, 3}, {5, 16, 3}, {17, 34, 3}} {

@@ -6,31 +6,31 @@ import (
 	"time"
 )
 
-// PlanConfig limits what a Planner does at a time. A zero field means the default.
+// PlanConfig limits how much a [Planner] changes at once. Zero fields take their defaults.
 type PlanConfig struct {
-	// Moves is the number of groups with a replica being filled. The default is one for each node
-	// that owns a shard, and at least 8.
+	// Moves limits how many groups may be filling a replica at once. The default is the number of
+	// nodes that own a shard, but at least 8.
 	Moves   int
-	PerNode int // replicas being filled on each node; default 4
-	// Damp is the shortest time between two changes of a shard's preferred owner. It does not apply
-	// to moves to a node that has joined. Default 30 s. It doubles, up to 16 times that, while a
-	// shard keeps moving.
+	PerNode int // limit on replicas being filled per node; default 4
+	// Damp is the minimum time between changes to a shard's preferred owner. It doubles while the
+	// shard keeps moving, up to 16 times its value, and does not apply to moves to a newly joined
+	// node. The default is 30 s.
 	Damp time.Duration
-	// Adopt is how long a node that is not the preferred one must lead before the ring prefers it.
-	// If the preferred node is dead, that happens at once. Default 3 s.
+	// Adopt is how long a node other than the preferred one must lead a group before the ring
+	// prefers it instead. There is no delay if the preferred node is dead. The default is 3 s.
 	Adopt time.Duration
-	// Place returns where replicas belong if the next rings have these members. Default [PlaceFor].
-	// A replacement must return the same placements, for example from a cache. It may return an
-	// error until it has computed them.
+	// Place returns where replicas belong, given the members of future rings. The default is
+	// [PlaceFor]. A replacement must return the same placements, for example from a cache, but may
+	// return an error while still computing them.
 	Place func(r *Ring, members []NodeID) ([][]NodeID, error)
-	// PlaceInZones takes the place of Place if the members are in several zones. Default
+	// PlaceInZones is used instead of Place when the members span several zones. The default is
 	// [PlaceInZones].
 	PlaceInZones func(r *Ring, members []NodeID, zones Zones) ([][]NodeID, error)
 }
 
-// Planner finds the next safe ring. It is a state machine without goroutines, locks or clocks: the
-// same calls give the same rings. Its state only limits how often shards move, and picks one of
-// several level placements, so it is safe to replace it with a new Planner.
+// A Planner computes the next safe ring. It is a deterministic state machine without goroutines,
+// locks or clocks. Its state serves only to limit how often shards move and to choose among equally
+// level placements, so it can safely be replaced by a new Planner at any time.
 type Planner struct {
 	cfg    PlanConfig
 	target target
@@ -39,14 +39,14 @@ type Planner struct {
 	seen   map[GroupID]seenSince
 }
 
-// target is the placement that a planner works towards.
+// target is the placement that a planner is working towards.
 type target struct {
 	input  string // the members and their zones
-	epoch  Epoch  // of the newest ring for which it holds
+	epoch  Epoch  // the newest ring for which the target is valid
 	shards [][]NodeID
 }
 
-// seenSince is a group's assignment, and the epoch of the ring since which the planner has seen it
+// seenSince records a group's assignment and the epoch since which the planner has seen it
 // unchanged.
 type seenSince struct {
 	replicas []Replica
@@ -55,7 +55,7 @@ type seenSince struct {
 
 type movedAt struct {
 	Damper
-	from NodeID // the node preferred before
+	from NodeID // the previously preferred node
 }
 
 type ledSince struct {
@@ -63,7 +63,7 @@ type ledSince struct {
 	since time.Duration
 }
 
-// NewPlanner returns a planner that remembers no moves.
+// NewPlanner returns a planner with no record of earlier moves.
 func NewPlanner(cfg PlanConfig) *Planner {
 	if cfg.PerNode == 0 {
 		cfg.PerNode = 4
@@ -88,14 +88,14 @@ func NewPlanner(cfg PlanConfig) *Planner {
 	}
 }
 
-// Wanted returns where the replicas of every group belong: the system group first, then the shards.
-// The first node of each is the preferred one. The error is that of PlanConfig.Place.
+// Wanted returns the nodes that should hold each group's replicas, preferred owner first. The
+// system group comes first, followed by the shards. Any error comes from PlanConfig.Place.
 func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 	stay := r.staying()
 	zones := f.Zones.spreading(stay)
-	// The target outlasts failovers. Otherwise a flapping node would be given other shards each
-	// time, and their dampers would not hold them back. But a ring that has become level in another
-	// way is placed again, to save the remaining hand-overs.
+	// Keep the target across failovers. Otherwise a flapping node would be assigned different
+	// shards each time, bypassing their dampers. But if the ring has become level in some other
+	// way, recompute the target to save the remaining handovers.
 	input, t := fmt.Sprint(stay, zones), &p.target
 	if t.input != input || t.epoch != r.epoch && r.rivals(t.shards) {
 		shards, err := p.placeShards(r, stay, zones)
@@ -115,11 +115,11 @@ func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones) ([][]NodeID, 
 	return p.cfg.Place(r, stay)
 }
 
-// minMoves is the default of PlanConfig.Moves in a small cluster.
+// minMoves is the default for PlanConfig.Moves in a small cluster.
 const minMoves = 8
 
-// limitMoves returns how many groups may fill a replica at a time. It counts owners and not
-// members, because owners send the snapshots: a hundred new nodes must not swamp three old ones.
+// limitMoves returns how many groups may fill a replica at once. It counts owners rather than
+// members because owners send the snapshots: a hundred new nodes must not swamp three old ones.
 func (p *Planner) limitMoves(r *Ring) int {
 	if p.cfg.Moves != 0 {
 		return p.cfg.Moves
@@ -131,7 +131,7 @@ func (p *Planner) limitMoves(r *Ring) int {
 	return max(minMoves, len(owners))
 }
 
-// staying returns the members on which shards are placed.
+// staying returns the members that shards may be placed on.
 func (r *Ring) staying() (stay []NodeID) {
 	for _, m := range r.members {
 		if m.State.Stays() {
@@ -141,11 +141,11 @@ func (r *Ring) staying() (stay []NodeID) {
 	return stay
 }
 
-// wantedSystem keeps the present nodes, live ones first, and adds the lowest IDs until there are
-// enough.
+// wantedSystem returns the nodes that should hold the system shard. It keeps the current nodes,
+// live ones first, and adds the lowest IDs until there are enough.
 func wantedSystem(a Assignment, stay []NodeID, f *Facts, zones Zones) []NodeID {
-	// The system shard must survive the loss of a zone like any shard. Without it no node could
-	// join, and no dead one could be replaced.
+	// Like any other shard, the system shard must survive losing a zone. Without it, no node could
+	// join and no dead node could be replaced.
 	if zones != nil {
 		return spreadSystem(a, stay, f, zones)
 	}
@@ -160,7 +160,7 @@ func wantedSystem(a Assignment, stay []NodeID, f *Facts, zones Zones) []NodeID {
 	return out
 }
 
-// presentSystem returns the staying nodes that have a replica of the system shard, live ones first.
+// presentSystem returns the staying nodes that hold a system shard replica, live ones first.
 func presentSystem(a Assignment, stay []NodeID, f *Facts) (out []NodeID) {
 	for _, alive := range [...]bool{true, false} {
 		for _, rep := range a.Replicas {
@@ -173,7 +173,7 @@ func presentSystem(a Assignment, stay []NodeID, f *Facts) (out []NodeID) {
 	return out
 }
 
-// leads returns how long leader has led the group.
+// leads returns how long leader has been leading the group.
 func (p *Planner) leads(g GroupID, leader NodeID, now time.Duration) time.Duration {
 	l, ok := p.led[g]
 	if !ok || l.node != leader {
@@ -189,9 +189,9 @@ func (p *Planner) forgetLeader(g GroupID, known bool) {
 	}
 }
 
-// mayMove reports whether a shard's preferred owner may change again, and note records a change. A
-// node that has joined may take its share even of shards that moved recently, because those do not
-// move back.
+// mayMove reports whether the damper allows a shard's preferred owner to change again. A newly
+// joined node may take its share regardless, even of recently moved shards, because they are not
+// moving back.
 func (p *Planner) mayMove(g GroupID, now time.Duration) bool {
 	return !p.moved[g].Holds(now)
 }
@@ -201,9 +201,9 @@ func (p *Planner) note(g GroupID, from NodeID, now time.Duration) {
 	delete(p.led, g) // restart the Adopt timer
 }
 
-// watch records the ring in which each group last changed. A leader's report from before that ring
-// is about an older table: a replica that it does not list may have been added since. A new planner
-// assumes that every group changed in the current ring, which errs on the safe side.
+// watch records the epoch in which each group's assignment last changed. A leader's report from an
+// earlier epoch is outdated: a replica missing from it may have been added since. To be safe, a new
+// planner assumes that every group changed in the current ring.
 func (p *Planner) watch(r *Ring) {
 	for g := range GroupID(len(r.shards) + 1) {
 		a := r.groupRef(g)
@@ -213,8 +213,8 @@ func (p *Planner) watch(r *Ring) {
 	}
 }
 
-// sameReplicas reports whether x and y have the same replicas in the same roles. It ignores their
-// order, which does not affect the group's configuration.
+// sameReplicas reports whether x and y contain the same replicas in the same roles. It ignores
+// their order, which does not affect the group's configuration.
 func sameReplicas(x, y []Replica) bool {
 	return len(x) == len(y) &&
 		!slices.ContainsFunc(x, func(rep Replica) bool { return !slices.Contains(y, rep) })

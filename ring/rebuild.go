@@ -2,9 +2,10 @@ package ring
 
 import "slices"
 
-// A replica that has lost what it had written never runs again. It leaves its group, and then the
-// usual steps give its node a new one. Its node has room for one replica of a group, so the old one
-// must go first. That costs no fault tolerance, because it has halted.
+// A regressed replica, one that lost data it had written, never runs again. It leaves its group,
+// and the usual steps then give its node a new replica. The old one must go first, because a node
+// can hold only one replica per group. Removing it costs no fault tolerance, since it has already
+// halted.
 
 func (s *stepper) isRegressed(rep Replica) bool { return slices.Contains(s.f.Regressed, rep.ID) }
 
@@ -25,8 +26,8 @@ func (s *stepper) discard(g GroupID, a *Assignment, gf *GroupFacts) bool {
 	return false
 }
 
-// keepOwn returns those of the replicas that the ring places on a node. A member speaks only for
-// its own.
+// keepOwn filters ids down to the replicas that the ring places on node. A member may report only
+// on its own replicas.
 func (r *Ring) keepOwn(node NodeID, ids []ReplicaID) (own []ReplicaID) {
 	for g := 0; len(ids) > 0 && g <= len(r.shards); g++ {
 		if rep, here := r.groupRef(GroupID(g)).On(node); here && slices.Contains(ids, rep.ID) {
@@ -36,5 +37,6 @@ func (r *Ring) keepOwn(node NodeID, ids []ReplicaID) (own []ReplicaID) {
 	return own
 }
 
-// NextReplica returns the ID of the next new replica. All earlier rings have only lower ones.
+// NextReplica returns the ID that the next new replica will get. All IDs in this and earlier rings
+// are lower.
 func (r *Ring) NextReplica() ReplicaID { return r.nextReplica }

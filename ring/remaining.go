@@ -2,8 +2,8 @@ package ring
 
 import "time"
 
-// Remaining returns how many replicas are still to be filled, and how many shards are still to be
-// handed to a live member. The error is that of [Planner.Wanted].
+// Remaining returns how many replicas still need filling, and how many shards still need handing
+// over to a live member. Any error comes from [Planner.Wanted].
 func (q *Sequencer) Remaining(now time.Duration) (replicas, handOvers int, err error) {
 	f := q.Facts(now)
 	want, err := q.planner.Wanted(q.current, f)

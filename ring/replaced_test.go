@@ -23,7 +23,7 @@ func TestListOfReplacedNodesKeepsTheNewestThatWereMeantToStay(t *testing.T) {
 	}
 }
 
-// A node that has crashed before it stored its first ring asks for admission with the same ID.
+// A node that crashed before storing its first ring asks to be admitted again with the same ID.
 func TestNodeThatIsAdmittedAgainIsNoLongerReplaced(t *testing.T) {
 	r, err := First(ClusterID{1}, []Member{{ID: 1, Addr: "a:1"}}, 4, 3)
 	if err != nil {

@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// maxAddr is the longest address in bytes.
+// maxAddr is the maximum address length in bytes.
 const maxAddr = 255
 
-// MemberState is what the cluster intends for a member. The values are stored on disk, so they
-// never change; new ones go at the end.
+// MemberState is what the cluster intends for a member. The values are stored on disk and must
+// never change; add new ones at the end.
 type MemberState uint8
 
 const (
-	Up      MemberState = iota // it has its share of the replicas
+	Up      MemberState = iota // holds its share of the replicas
 	Joining                    // admitted; its replicas are being filled
-	Leaving                    // asked to leave: it is removed when its replicas have moved
-	// Lost members have been dead for too long, or were removed by an operator. They are treated
-	// like Leaving members, but are not expected to respond.
+	Leaving                    // asked to leave; removed once its replicas have moved
+	// Lost members were dead for too long, or were removed by an operator. They are treated like
+	// Leaving members, but are not expected to respond.
 	Lost
 )
 
@@ -36,12 +36,12 @@ func (s MemberState) String() string {
 	return fmt.Sprintf("member state %d", uint8(s))
 }
 
-// Stays reports whether shards are placed on a member in this state.
+// Stays reports whether shards may be placed on a member in this state.
 func (s MemberState) Stays() bool { return s == Up || s == Joining }
 
-// Member is a node in the ring. Addr is its --listen address and GossipAddr its --gossip address,
-// as others reach them. Boot identifies the process that last reported them. It is 0 if the node
-// has not reported since the cluster formed.
+// A Member is a node listed in the ring. Addr and GossipAddr are its --listen and --gossip
+// addresses, as seen by other nodes. Boot identifies the process that last reported them, and is 0
+// if the node has not reported since the cluster formed.
 type Member struct {
 	ID         NodeID
 	Addr       string
@@ -50,13 +50,13 @@ type Member struct {
 	State      MemberState
 }
 
-// Role is what the ring wants a replica to be in its group. The values are stored on disk, so they
-// never change; new ones go at the end.
+// Role is the part that the ring wants a replica to play in its group. The values are stored on
+// disk and must never change; add new ones at the end.
 type Role uint8
 
 const (
 	Voter   Role = iota
-	Learner      // gets the log and has no vote
+	Learner      // receives the log but does not vote
 	// Outgoing replicas must leave the group. They stay in the ring until the group's leader
 	// reports that they have left.
 	Outgoing
@@ -74,17 +74,18 @@ func (r Role) String() string {
 	return fmt.Sprintf("role %d", uint8(r))
 }
 
-// Replica is one copy of a shard: its node, its ID in the shard's group and its role there.
+// A Replica is one copy of a shard, described by its node and by its ID and role in the shard's
+// group.
 type Replica struct {
 	Node NodeID
 	ID   ReplicaID
 	Role Role
 }
 
-// Assignment lists the replicas of a group. The first is a voter, and preferred as owner.
+// An Assignment lists a group's replicas. The first is always a voter, and is the preferred owner.
 type Assignment struct{ Replicas []Replica }
 
-// Voters returns the replicas with a vote, in the assignment's order.
+// Voters returns the voting replicas, in the assignment's order.
 func (a Assignment) Voters() []Replica {
 	var out []Replica
 	for _, r := range a.Replicas {
@@ -95,7 +96,7 @@ func (a Assignment) Voters() []Replica {
 	return out
 }
 
-// On returns the replica on a node.
+// On returns the replica on node n, if there is one.
 func (a Assignment) On(n NodeID) (Replica, bool) {
 	for _, r := range a.Replicas {
 		if r.Node == n {
@@ -105,8 +106,9 @@ func (a Assignment) On(n NodeID) (Replica, bool) {
 	return Replica{}, false
 }
 
-// Ring is the table of one epoch. It never changes: a new epoch has a new Ring. All methods are
-// safe for concurrent use. The slices that they return must not be changed.
+// A Ring lists the cluster's members and each shard's replicas for one epoch. It is immutable, so
+// every change produces a new Ring with a new epoch. All methods are safe for concurrent use.
+// Callers must not modify the returned slices.
 type Ring struct {
 	cluster     ClusterID
 	epoch       Epoch
@@ -117,17 +119,17 @@ type Ring struct {
 	shards      []Assignment
 }
 
-// Cluster returns the ID of the cluster.
+// Cluster returns the cluster's ID.
 func (r *Ring) Cluster() ClusterID { return r.cluster }
 
-// Epoch is the number of the ring. The first is 1.
+// Epoch returns the ring's number, starting at 1.
 func (r *Ring) Epoch() Epoch { return r.epoch }
 
-// Shards is the number of shards. It never changes in a cluster.
+// Shards returns the shard count, which is fixed for the cluster's lifetime.
 func (r *Ring) Shards() int { return len(r.shards) }
 
-// Replicas is how many copies of a shard are wanted. If there are fewer members, there is one copy
-// on each.
+// Replicas returns the desired number of replicas per shard. A cluster with fewer members keeps one
+// replica on each.
 func (r *Ring) Replicas() int { return r.replicas }
 
 // Members returns the members, sorted by ID.
@@ -143,10 +145,10 @@ func (r *Ring) Member(id NodeID) (Member, bool) {
 	return r.members[i], true
 }
 
-// Shard returns the assignment of a shard. It panics if s is not below Shards.
+// Shard returns a shard's assignment. It panics if s is out of range.
 func (r *Ring) Shard(s ShardID) Assignment { return r.shards[s] }
 
-// Group returns the assignment of a group. ok is false if the ring has no such group.
+// Group returns a group's assignment. ok is false if there is no such group.
 func (r *Ring) Group(g GroupID) (a Assignment, ok bool) {
 	s, isShard := g.Shard()
 	if !isShard {
@@ -158,16 +160,16 @@ func (r *Ring) Group(g GroupID) (a Assignment, ok bool) {
 	return r.shards[s], true
 }
 
-// Owner returns the node preferred as the shard's owner.
+// Owner returns the shard's preferred owner.
 func (r *Ring) Owner(s ShardID) NodeID { return r.shards[s].Replicas[0].Node }
 
-// ShardOf returns the shard of an object, by hashing its class and key. The number of shards is
-// fixed, so an object never changes its shard; the ring only moves shards between nodes.
+// ShardOf hashes an object's class and key to its shard. The shard count is fixed, so an object
+// never changes shards; the ring only moves shards between nodes.
 func (r *Ring) ShardOf(class, key string) ShardID { return ShardOf(class, key, len(r.shards)) }
 
-// First returns the ring of epoch 1, with the founders as members. The system shard is on the three
-// with the lowest IDs, or on five if there are at least five. The shards are placed by [Place]. The
-// same arguments give the same ring, whatever the order of members.
+// First returns the ring for epoch 1, whose members are the founders. The system shard goes to the
+// three members with the lowest IDs, or to five if there are that many, and [Place] places the
+// other shards. The result is deterministic and does not depend on the order of members.
 func First(cluster ClusterID, members []Member, shards, replicas int) (*Ring, error) {
 	if cluster.IsZero() {
 		return nil, errors.New("ring: a cluster needs an ID")
@@ -197,14 +199,14 @@ func First(cluster ClusterID, members []Member, shards, replicas int) (*Ring, er
 	return r, r.check()
 }
 
-// holds reports whether a node has a replica of a group.
+// holds reports whether node n holds a replica of group g.
 func (r *Ring) holds(n NodeID, g GroupID) bool {
 	a, _ := r.Group(g)
 	_, here := a.On(n)
 	return here
 }
 
-// SystemVoters is how many of n members have a vote in the system shard.
+// SystemVoters returns how many of n members vote in the system shard.
 func SystemVoters(n int) int {
 	switch {
 	case n >= 5:
@@ -215,8 +217,8 @@ func SystemVoters(n int) int {
 	return n
 }
 
-// assign assigns new replica IDs. All groups use the same counter, so an ID is never used twice in
-// a group.
+// assign creates a replica with a new ID on each node. All groups share one counter, so an ID is
+// never reused within a group.
 func (r *Ring) assign(nodes []NodeID) Assignment {
 	var a Assignment
 	for _, n := range nodes {
@@ -226,7 +228,7 @@ func (r *Ring) assign(nodes []NodeID) Assignment {
 	return a
 }
 
-// check verifies the invariants of a ring. Decode relies on it too.
+// check verifies the ring's invariants. Decode also uses it to validate input.
 func (r *Ring) check() error {
 	switch {
 	case r.cluster.IsZero():

@@ -59,7 +59,7 @@ func TestCodecRoundTrip(t *testing.T) {
 		if !bytes.Equal(got.Encode(), b) || got.Hash() != r.Hash() || got.Owner(3) != r.Owner(3) {
 			t.Fatal("a ring changed on the way")
 		}
-		for i := range b { // every damaged byte is noticed
+		for i := range b { // damage to any byte must be detected
 			bad := bytes.Clone(b)
 			bad[i] ^= 0x10
 			if _, err := Decode(bad); err == nil {
@@ -80,7 +80,7 @@ func TestCodecRoundTrip(t *testing.T) {
 	}
 }
 
-// FuzzDecode corrects the checksum, because random bytes never have the right one.
+// FuzzDecode fixes up the checksum, which random bytes would never match.
 func FuzzDecode(f *testing.F) {
 	for _, n := range []int{1, 2, 5} {
 		b := firstRing(f, n, 16).Encode()
@@ -90,8 +90,8 @@ func FuzzDecode(f *testing.F) {
 		b := binary.LittleEndian.AppendUint32(bytes.Clone(body), crc32.Checksum(body, castagnoli))
 		var r *Ring
 		var err error
-		// Take the lowest of five runs, because the runtime counts for the whole process and the
-		// fuzzer allocates too.
+		// Take the lowest of five runs, because the runtime's count covers the whole process,
+		// including the fuzzer's own allocations.
 		got := uint64(math.MaxUint64)
 		for range 5 {
 			var before, after runtime.MemStats
@@ -135,7 +135,7 @@ func TestIDs(t *testing.T) {
 	}
 }
 
-// FuzzParseIDs: a parsed ID has the same text again, except for upper and lower case.
+// FuzzParseIDs checks that formatting a parsed ID reproduces the input, ignoring case.
 func FuzzParseIDs(f *testing.F) {
 	f.Add("0000000000000abc")
 	f.Add(ClusterID{1, 2, 255}.String())
@@ -149,7 +149,7 @@ func FuzzParseIDs(f *testing.F) {
 	})
 }
 
-// TestLostMemberStaysLost checks that Leave does not bring back a member that was given up.
+// TestLostMemberStaysLost checks that Leave does not revive a member that was declared lost.
 func TestLostMemberStaysLost(t *testing.T) {
 	r := firstRing(t, 4, 8)
 	id := r.Members()[0].ID

@@ -7,59 +7,59 @@ import (
 
 // SequencerConfig configures a Sequencer. All fields except Plan are required.
 type SequencerConfig struct {
-	Alive        time.Duration // a member counts as alive for this long after its last report
-	ReplaceAfter time.Duration // a member is given up after this long without a report
+	Alive        time.Duration // how long a member counts as alive after its last report
+	ReplaceAfter time.Duration // how long a member may be silent before it is declared lost
 	Plan         PlanConfig
 }
 
-// Report is what a member reports to the sequencer: its addresses, and what it knows about the
-// groups that it leads.
+// A Report tells the sequencer a member's addresses and the state of the groups it leads.
 type Report struct {
-	Member Member // its State is ignored
-	Epoch  Epoch  // of the newest ring that it knows
-	Zone   string // "" if it names none
+	Member Member // Member.State is ignored
+	Epoch  Epoch  // the newest epoch the member knows
+	Zone   string // "" if none is configured
 	Groups []GroupReport
-	// Regressed are those of its replicas that have lost what they had written.
+	// Regressed lists the member's replicas that lost data they had written.
 	Regressed []ReplicaID
 	// Refused is set by Hear. It lists the groups whose reports were rejected as impossible.
 	Refused []GroupID
 }
 
-// mostTerms is a term that no group ever reaches. A report with a higher term would make all later
-// ones look old.
+// mostTerms is a term that no group ever reaches. Accepting a report with a higher term would make
+// all later reports look old.
 const mostTerms = 1 << 48
 
-// Errors of Hear.
+// Errors returned by [Sequencer.Hear].
 var (
 	ErrNoMember = errors.New("ring: the report comes from a node that is not in the ring")
 	ErrBehind   = errors.New(
 		"ring: the reporting node knows a newer ring, made by another sequencer")
 )
 
-// GroupReport is what the leader of a group reports about it, in its term.
+// A GroupReport is a leader's report on its group, tagged with the leader's term.
 type GroupReport struct {
 	Group GroupID
 	Term  uint64
 	Facts GroupFacts
 }
 
-// Sequencer decides which ring comes next, from the committed ring and the members' reports. It
-// serves for one tenure of the system shard. It is a state machine without goroutines, locks or
-// clocks: the same calls give the same rings. Its driver must commit each ring under the system
-// shard's fence before it asks for the next one, so that each epoch has only one ring. All times
-// must come from one monotonic clock.
+// A Sequencer decides which ring comes next, based on the committed ring and the members' reports.
+// It serves for one tenure of the system shard, and is a deterministic state machine without
+// goroutines, locks or clocks.
+//
+// The driver must commit each ring under the system shard's fence before asking for the next, so
+// that no two rings share an epoch. All times must come from the same monotonic clock.
 type Sequencer struct {
 	cfg     SequencerConfig
 	current *Ring
 	planner *Planner
-	// heard is when each member last reported. For a member that has not, it is when the member was
-	// added, or when this tenure began.
+	// heard records when each member last reported. Until a member's first report, it records when
+	// the member was added or this tenure began.
 	heard   map[NodeID]time.Duration
 	leaders map[GroupID]leaderReport
-	// regressed has each member's last Report.Regressed.
+	// regressed holds each member's latest Report.Regressed.
 	regressed map[NodeID][]ReplicaID
-	zones     Zones    // replaced, never changed
-	replaced  []NodeID // likewise
+	zones     Zones    // copy-on-write
+	replaced  []NodeID // copy-on-write
 
 	confirmed map[NodeID]bool // see Facts.unconfirmed
 }
@@ -69,8 +69,8 @@ type leaderReport struct {
 	from NodeID
 }
 
-// NewSequencer returns the sequencer of a new tenure. It has no reports yet, and treats every
-// member as alive until its time to report has passed.
+// NewSequencer returns a sequencer for a new tenure. Having no reports yet, it treats every member
+// as alive until that member's report is overdue.
 func NewSequencer(cfg SequencerConfig) *Sequencer {
 	return &Sequencer{
 		cfg:     cfg,
@@ -83,8 +83,8 @@ func NewSequencer(cfg SequencerConfig) *Sequencer {
 	}
 }
 
-// Committed sets the committed ring. New members in it get as much time for their first report as
-// all members get when a tenure begins.
+// Committed sets the committed ring. Newly added members get as long to send their first report as
+// all members get at the start of a tenure.
 func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 	q.current = r
 	q.forgetZones()
@@ -96,14 +96,16 @@ func (q *Sequencer) Committed(now time.Duration, r *Ring) {
 	}
 }
 
-// Current returns the committed ring, or nil before the first call of Committed.
+// Current returns the committed ring, or nil if Committed has not been called.
 func (q *Sequencer) Current() *Ring { return q.current }
 
-// Hear handles a member's report. It returns ErrBehind if the member knows a newer ring. Then
-// another sequencer has taken over, and this one's decisions no longer count; above all, it must
-// not tell a node that it is not a member. It returns ErrNoMember if the ring does not have the
-// member. If the member has a new address or a new process, Hear returns it as news, and the caller
-// must change the ring with [Ring.Update]. Committed must have been called.
+// Hear processes a member's report. Committed must be called first. If the member's address or boot
+// ID changed, Hear returns the updated member as news, which the caller must record with
+// [Ring.Update].
+//
+// Hear returns [ErrNoMember] if the sender is not in the ring, and [ErrBehind] if the sender knows
+// a newer ring. ErrBehind means that another sequencer has taken over and this one's decisions no
+// longer count. In particular, it must not tell any node that it is not a member.
 func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err error) {
 	if rep.Epoch > q.current.Epoch() {
 		return nil, ErrBehind
@@ -118,8 +120,8 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 	q.regressed[m.ID] = q.current.keepOwn(m.ID, rep.Regressed)
 	led := map[GroupID]bool{}
 	for _, g := range rep.Groups {
-		// Only a replica of the group can hold its token, and only one of them in each term. A
-		// wrong report could make the planner remove copies that the group needs.
+		// Only a group's own replicas can hold its token, and only one per term. Believing a false
+		// report could make the planner remove replicas that the group needs.
 		old, known := q.leaders[g.Group]
 		other := known && old.from != m.ID && now-q.heard[old.from] < q.cfg.Alive
 		if !q.current.holds(m.ID, g.Group) || g.Term > mostTerms || other && old.Term == g.Term {
@@ -163,9 +165,9 @@ func (q *Sequencer) Facts(now time.Duration) *Facts {
 	return f
 }
 
-// Next returns the ring that is due now, or nil. First it gives up a member that has been dead for
-// too long; lost is that member, or 0. Otherwise it returns the planner's next ring. The error is
-// that of [Planner.Next].
+// Next returns the ring that is due now, or nil. If a member has been dead for too long, that ring
+// declares it lost, and lost is its ID. Otherwise lost is 0, and the other results come from
+// [Planner.Next].
 func (q *Sequencer) Next(now time.Duration) (next *Ring, steps []Step, lost NodeID, err error) {
 	facts := q.Facts(now)
 	if next, lost = q.giveUp(now, facts); next != nil {
@@ -175,9 +177,9 @@ func (q *Sequencer) Next(now time.Duration) (next *Ring, steps []Step, lost Node
 	return next, steps, 0, err
 }
 
-// giveUp gives up a member that has been dead for too long. It does so only if enough live members
-// remain for all copies. Otherwise nothing could replace the member, and it may as well come back.
-// blocksJoins has the exception.
+// giveUp declares a member lost once it has been dead for too long, provided that enough live
+// members remain to hold every replica. With fewer, nothing could replace the member, so it may as
+// well be allowed to return. See blocksJoins for the exception.
 func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
 	able := 0
 	for _, m := range q.current.Members() {
@@ -192,8 +194,8 @@ func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
 		if able < q.current.Replicas() && !q.current.blocksJoins(m) {
 			continue
 		}
-		// An error means that the change would cost a group its majority now. It is tried again
-		// while the member is dead.
+		// Lose fails if the change would currently cost a group its majority. Later calls retry for
+		// as long as the member stays dead.
 		if next, err := q.current.Lose(m.ID, facts); err == nil {
 			q.noteReplaced(m)
 			return next, m.ID

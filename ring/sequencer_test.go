@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// sequencerOf begins a tenure with a toy's ring. All of its members have just reported.
+// sequencerOf starts a tenure with a toy's ring, whose members have all just reported.
 func sequencerOf(c *toy) *Sequencer {
 	q := NewSequencer(SequencerConfig{Alive: 3 * time.Second, ReplaceAfter: time.Minute})
 	q.Committed(c.now, c.ring)
@@ -66,8 +66,8 @@ func TestSequencerGivesUpWhoIsDeadForLong(t *testing.T) {
 	}
 }
 
-// TestSequencerGivesNewMembersTime: a new member has not reported yet. It must not count as dead
-// for that, however old the sequencer's tenure is. The simulation found this.
+// TestSequencerGivesNewMembersTime checks that a new member does not count as dead merely because
+// it has not reported yet, however long the sequencer has been running.
 func TestSequencerGivesNewMembersTime(t *testing.T) {
 	c := newToy(t, 1, 3, 8, 3)
 	q := sequencerOf(c)
@@ -93,8 +93,8 @@ func TestSequencerGivesNewMembersTime(t *testing.T) {
 	}
 }
 
-// TestSequencerRefusesReports: a member's report about a group counts only if it has a replica of
-// the group.
+// TestSequencerRefusesReports checks that a member's report on a group counts only if the member
+// holds one of its replicas.
 func TestSequencerRefusesReports(t *testing.T) {
 	c := newToy(t, 1, 4, 8, 3)
 	q := sequencerOf(c)
@@ -137,8 +137,8 @@ func TestSequencerHears(t *testing.T) {
 		Epoch: c.ring.epoch}); err != ErrNoMember {
 		t.Errorf("hears of who is no member: %v", err)
 	}
-	// A later ring has admitted this member. A sequencer that does not know that ring must not tell
-	// it that it is no member.
+	// A later ring admitted this member. A sequencer unaware of that ring must not tell it that it
+	// is not a member.
 	if _, err := q.Hear(0, &Report{Member: Member{ID: 9},
 		Epoch: c.ring.epoch + 1}); err != ErrBehind {
 		t.Errorf("speaks for a ring that it does not know: %v", err)

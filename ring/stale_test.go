@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// TestOldReportsDropNothing: a leader that does not know the ring which removes a replica cannot
-// report that the replica has left.
+// TestOldReportsDropNothing checks that a report cannot show a replica as having left if the leader
+// has not seen the ring that removes it.
 func TestOldReportsDropNothing(t *testing.T) {
 	c := newToy(t, 1, 4, 8, 3)
 	r := c.ring.clone()
@@ -35,7 +35,8 @@ func TestOldReportsDropNothing(t *testing.T) {
 	}
 }
 
-// TestNextIsAFunction: the same rings and facts give the same result, whatever the order of maps.
+// TestNextIsAFunction checks that the same rings and facts give the same result, regardless of map
+// order.
 func TestNextIsAFunction(t *testing.T) {
 	c := newToy(t, 3, 3, 16, 3)
 	other, rings := NewPlanner(PlanConfig{}), 0
@@ -77,7 +78,7 @@ func TestNextIsAFunction(t *testing.T) {
 	}
 }
 
-// TestDeadLearnersTakeNoTurn: learners on a dead node do not delay the filling of others.
+// TestDeadLearnersTakeNoTurn checks that learners on a dead node do not delay filling others.
 func TestDeadLearnersTakeNoTurn(t *testing.T) {
 	c := newToy(t, 1, 3, 32, 3)
 	c.plan = NewPlanner(PlanConfig{Moves: 1})
@@ -119,9 +120,9 @@ func TestDeadLearnersTakeNoTurn(t *testing.T) {
 	}
 }
 
-// TestLeaderThatLeavesCanHandOn: the preferred node is alive but cannot lead, for example because
-// it has halted. The leader must leave the group, and hand over first. Then a node that can lead must
-// be preferred. Otherwise the two would wait for each other forever. The simulation found this.
+// TestLeaderThatLeavesCanHandOn covers a leader that must hand over and leave its group, while the
+// preferred node is alive but cannot lead, for example because it halted. The ring must then prefer
+// a node that can lead, or the two would wait for each other forever.
 func TestLeaderThatLeavesCanHandOn(t *testing.T) {
 	for _, g := range []GroupID{SystemGroup, 1, 5} {
 		c := newToy(t, 1, 4, 10, 3)
@@ -155,7 +156,7 @@ func TestLeaderThatLeavesCanHandOn(t *testing.T) {
 			t.Errorf("%s: node %s is preferred, want %s of %v; steps: %v", g, to, want[g][1],
 				want[g], steps)
 		}
-		// It has taken over, so the old leader leaves.
+		// That node has taken over, so the old leader leaves.
 		gf.Epoch, gf.Leader = next.epoch, want[g][1]
 		f.Groups[g], f.Now = gf, time.Second
 		if last, steps, err := c.plan.Next(next, f); err != nil || last == nil ||

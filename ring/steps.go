@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// stepper builds one next ring.
+// stepper holds the state for building the next ring.
 type stepper struct {
 	p         *Planner
 	n         *Ring
@@ -15,7 +15,7 @@ type stepper struct {
 	groupsMax int
 	filling   map[NodeID]int // number of learners on each node
 	prefers   int
-	zones     bool // zones affect placement
+	zones     bool // whether zones affect placement
 
 	waiting map[NodeID]bool // see waitingMembers
 }
@@ -23,8 +23,8 @@ type stepper struct {
 // prefersMax limits how many shards change their preferred owner in one ring.
 const prefersMax = 16
 
-// count counts the learners on each node, and the groups that have one. A learner on a dead node
-// does not count for its group: nothing is sent to it, so it must not delay others.
+// count tallies the learners on each node and the groups filling one. A learner on a dead node does
+// not count for its group: nothing is being sent to it, so it must not delay other groups.
 func (s *stepper) count() {
 	for g := range GroupID(len(s.n.shards) + 1) {
 		a := s.n.groupRef(g)
@@ -44,8 +44,8 @@ func (s *stepper) fills(g GroupID, a *Assignment) bool {
 		func(rep Replica) bool { return s.isFilling(g, rep) && s.alive(rep.Node) })
 }
 
-// isFilling reports whether a replica counts against the limits on learners. A filled learner of a
-// waiting member does not: it would block the very moves that end the wait.
+// isFilling reports whether a replica counts against the learner limits. A filled learner on a
+// waiting member does not, because it would block the very moves that end the wait.
 func (s *stepper) isFilling(g GroupID, rep Replica) bool {
 	return rep.Role == Learner &&
 		!(s.waiting[rep.Node] && slices.Contains(s.f.Groups[g].Filled, rep.ID))
@@ -57,7 +57,7 @@ func (s *stepper) did(k StepKind, g GroupID, rep Replica) {
 
 func (s *stepper) alive(n NodeID) bool { return s.f.Nodes[n].Alive }
 
-// group takes at most one kind of step for a group.
+// group advances one group by at most one kind of step.
 func (s *stepper) group(g GroupID, want []NodeID) {
 	a := s.n.groupRef(g)
 	gf, known := s.f.Groups[g]
@@ -80,7 +80,7 @@ func (s *stepper) group(g GroupID, want []NodeID) {
 	}
 }
 
-// settled reports whether the group has exactly the voters and learners that the ring wants.
+// settled reports whether the group's voters and learners exactly match the ring.
 func settled(a *Assignment, gf *GroupFacts) bool {
 	voters, learners := 0, 0
 	for _, rep := range a.Replicas {
@@ -96,8 +96,8 @@ func settled(a *Assignment, gf *GroupFacts) bool {
 	return voters == len(gf.Voters) && learners == len(gf.Learners)
 }
 
-// cancel retires learners that are no longer wanted, or have regressed. They have no vote, so there
-// is nothing to wait for.
+// cancel retires learners that are unwanted or have regressed. Learners do not vote, so there is no
+// need to wait.
 func (s *stepper) cancel(g GroupID, a *Assignment, want []NodeID) {
 	for i := range a.Replicas {
 		if rep := &a.Replicas[i]; rep.Role == Learner &&
@@ -108,8 +108,9 @@ func (s *stepper) cancel(g GroupID, a *Assignment, want []NodeID) {
 	}
 }
 
-// revoke takes back a promotion if the replica died before its group carried it out. Otherwise the
-// group would wait for the replica forever. Replicas that were to leave in the same change stay.
+// revoke cancels a promotion if the replica died or regressed before its group carried it out.
+// Otherwise the group would wait for the replica forever. Voters that were to leave in the same
+// change are reinstated.
 func (s *stepper) revoke(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	for i := range a.Replicas {
 		rep := &a.Replicas[i]
@@ -128,7 +129,7 @@ func (s *stepper) revoke(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	return some
 }
 
-// drop removes replicas from the ring that have left their group.
+// drop removes replicas from the ring once they have left their group.
 func (s *stepper) drop(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	a.Replicas = slices.DeleteFunc(a.Replicas, func(rep Replica) bool {
 		gone := rep.Role == Outgoing && !slices.Contains(gf.Voters, rep.ID) &&
@@ -142,8 +143,8 @@ func (s *stepper) drop(g GroupID, a *Assignment, gf *GroupFacts) (some bool) {
 	return some
 }
 
-// promote gives filled learners a vote. In the same change of the group, up to the same number of
-// unwanted voters leave.
+// promote turns filled learners into voters. The same configuration change retires up to one
+// unwanted voter for each.
 func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts) bool {
 	trial := slices.Clone(a.Replicas)
 	var promoted []NodeID
@@ -181,12 +182,13 @@ func (s *stepper) promote(g GroupID, a *Assignment, want []NodeID, gf *GroupFact
 	return true
 }
 
-// replaced returns the position of the unwanted voter that leaves for a new one, or 0 if none can.
-// The first replica never leaves here. It is the preferred owner, so another one must be preferred
-// first.
+// replaced returns the index of the unwanted voter to retire in favor of the new voter on node by,
+// or 0 if there is none. The first replica is never chosen, because it is the preferred owner and
+// must lose that status first.
 //
-// With zones, it takes a voter of the new one's zone, or else of the fullest zone. Any other choice
-// could put a majority into one zone until the group's next replica is filled.
+// With zones, replaced chooses a voter in the new voter's zone or, failing that, in the fullest
+// zone. Any other choice could concentrate a majority in one zone until the group's next replica is
+// filled.
 func (s *stepper) replaced(reps []Replica, by NodeID, want []NodeID, leader NodeID) (at int) {
 	zone, best := s.f.Zones, -1
 	for i := len(reps) - 1; i > 0; i-- {
@@ -210,8 +212,8 @@ func (s *stepper) replaced(reps []Replica, by NodeID, want []NodeID, leader Node
 	return at
 }
 
-// safe reports whether a majority of the voters answers, both before and after a change. A replica
-// whose node has died since the leader's report does not count as answering.
+// safe reports whether a majority of the voters is responsive both before and after a change. A
+// replica whose node died since the leader's report does not count as responsive.
 func (s *stepper) safe(next, now []Replica, gf *GroupFacts) bool {
 	for _, reps := range [...][]Replica{now, next} {
 		voters, active := 0, 0
@@ -231,7 +233,7 @@ func (s *stepper) safe(next, now []Replica, gf *GroupFacts) bool {
 	return true
 }
 
-// order sorts the voters after the first in the order of the placement. The others follow.
+// order sorts the replicas after the first: wanted voters in placement order, then the rest.
 func (s *stepper) order(a *Assignment, want []NodeID) {
 	rank := func(rep Replica) int {
 		if i := slices.Index(want, rep.Node); i >= 0 && rep.Role == Voter {
@@ -263,15 +265,15 @@ func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
 	return some
 }
 
-// newID returns a new replica ID. No group has used it before. If IDs were reused, two replicas
-// could vote as one.
+// newID returns a replica ID that no group has used. If IDs were reused, two replicas could vote
+// under the same identity.
 func (s *stepper) newID() ReplicaID {
 	id := s.n.nextReplica
 	s.n.nextReplica++
 	return id
 }
 
-// prefer changes the preferred owner to the wanted one, or to the node that has taken over the
+// prefer changes the preferred owner, either to the wanted node or to the node that took over the
 // group.
 func (s *stepper) prefer(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts,
 	led time.Duration) bool {
@@ -290,8 +292,8 @@ func (s *stepper) prefer(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts
 			Step{Kind: k, Group: g, Node: to.Node, Replica: to.ID, From: first})
 		return true
 	}
-	// stuck means that the leader must leave the group, but the preferred node cannot take over
-	// now. Then another wanted node that can take over is preferred for the time being.
+	// The group is stuck if its leader must leave but the preferred node cannot take over yet.
+	// Temporarily prefer another wanted node that can.
 	_, fit := able(first)
 	stuck := !goes && !fit && gf.Leader != first && !slices.Contains(want, gf.Leader)
 	if gf.Leader != first && !goes {
@@ -326,11 +328,12 @@ func (s *stepper) prefer(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts
 	return false
 }
 
-// retire removes unwanted voters when all wanted replicas have a vote. The leader and the preferred
+// retire removes unwanted voters once all wanted replicas are voting. The leader and the preferred
 // owner stay until they have handed over.
 //
-// If only dead nodes lack their votes, surplus voters on leaving members go nevertheless. Otherwise a
-// system shard that shrinks from five voters to three would keep its majority on those members.
+// If the only missing votes belong to dead nodes, surplus voters on leaving members are retired
+// anyway. Otherwise a system shard shrinking from five voters to three would keep depending on
+// those members for its majority.
 func (s *stepper) retire(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts) {
 	isComplete := true
 	for _, node := range want {

@@ -8,14 +8,14 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// NodeID identifies one data directory forever. It is 64 random bits, never reused and never zero.
-// A node with a new, empty disk is a new node.
+// A NodeID permanently identifies one data directory, so a node given an empty disk becomes a new
+// node. It is random, never zero and never reused.
 type NodeID uint64
 
-// String returns 16 hex digits, the form used in gossip and on the command line.
+// String returns the ID as 16 hex digits, the form used in gossip and on the command line.
 func (n NodeID) String() string { return fmt.Sprintf("%016x", uint64(n)) }
 
-// ParseNodeID parses the form that String returns.
+// ParseNodeID parses the form returned by [NodeID.String].
 func ParseNodeID(s string) (NodeID, error) {
 	v, err := strconv.ParseUint(s, 16, 64)
 	if err != nil || len(s) != 16 || v == 0 {
@@ -24,26 +24,26 @@ func ParseNodeID(s string) (NodeID, error) {
 	return NodeID(v), nil
 }
 
-// BootID identifies one start of a node's process. It is random and never zero.
+// A BootID identifies one run of a node's process. It is random and never zero.
 type BootID uint64
 
-// ReplicaID identifies one replica of a group, also in Raft. The system shard assigns it. It is
-// never zero, and never reused within the group.
+// A ReplicaID identifies a replica within its group, and doubles as its Raft ID. The system shard
+// assigns it. It is never zero and never reused within the group.
 type ReplicaID uint64
 
-// ShardID is the number of a shard, from 0 to shards-1. Each shard has one part of the hash space.
+// A ShardID identifies a shard, a fixed slice of the hash space. Shards are numbered from 0.
 type ShardID uint32
 
-// GroupID identifies a Raft group: 0 is the system shard, and s+1 is shard s.
+// A GroupID identifies a Raft group: 0 is the system shard, and s+1 is shard s.
 type GroupID uint32
 
-// SystemGroup is the group of the system shard, which decides on rings and IDs.
+// SystemGroup is the system shard's group, which orders rings and assigns IDs.
 const SystemGroup GroupID = 0
 
-// Group returns the group of the shard.
+// Group returns the shard's Raft group.
 func (s ShardID) Group() GroupID { return GroupID(s) + 1 }
 
-// Shard returns the shard of the group. ok is false for the system group.
+// Shard returns the group's shard. ok is false for the system group.
 func (g GroupID) Shard() (s ShardID, ok bool) {
 	if g == SystemGroup {
 		return 0, false
@@ -58,21 +58,21 @@ func (g GroupID) String() string {
 	return fmt.Sprintf("shard-%d", uint32(g)-1)
 }
 
-// Epoch is the number of a ring. The system shard assigns each epoch once, to a single ring. 0
-// means that there is no ring yet.
+// An Epoch numbers a ring. The system shard assigns each epoch to exactly one ring. Zero means that
+// there is no ring yet.
 type Epoch uint64
 
-// ClusterID is 128 random bits, chosen when the cluster forms. The zero value means that a node has
-// no cluster yet.
+// A ClusterID is 128 random bits, chosen when the cluster forms. The zero value means that a node
+// does not belong to a cluster yet.
 type ClusterID [16]byte
 
-// String returns 32 hex digits.
+// String returns the ID as 32 hex digits.
 func (c ClusterID) String() string { return hex.EncodeToString(c[:]) }
 
 // IsZero reports whether c is the zero value.
 func (c ClusterID) IsZero() bool { return c == ClusterID{} }
 
-// ParseClusterID parses the form that String returns.
+// ParseClusterID parses the form returned by [ClusterID.String].
 func ParseClusterID(s string) (ClusterID, error) {
 	var c ClusterID
 	b, err := hex.DecodeString(s)
@@ -83,7 +83,7 @@ func ParseClusterID(s string) (ClusterID, error) {
 	return c, nil
 }
 
-// Limits of a cluster. The number of shards never changes in a cluster.
+// Defaults and limits for a cluster. The shard count is fixed when the cluster forms.
 const (
 	DefaultShards   = 64
 	MaxShards       = 4096
@@ -91,7 +91,10 @@ const (
 	MaxReplicas     = 7
 )
 
-// ShardOf returns the shard of an object: xxhash64(uvarint(len(class)) ‖ class ‖ key) mod shards.
+// ShardOf returns an object's shard:
+//
+//	xxhash64(uvarint(len(class)) ‖ class ‖ key) mod shards
+//
 // It panics if shards is not positive.
 func ShardOf(class, key string, shards int) ShardID {
 	var buf [192]byte

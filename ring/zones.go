@@ -8,14 +8,15 @@ import (
 	"strings"
 )
 
-// Zones has the zone of each member that has one. A zone is a set of nodes that may fail together.
-// Zones are no part of a [Ring]: the system shard keeps them in a record of their own.
+// Zones maps members to their zones, omitting members without one. A zone is a set of nodes that
+// may fail together. Zones are not part of a [Ring]; the system shard stores them in a separate
+// record.
 type Zones map[NodeID]string
 
-// maxZone is the longest name of a zone.
+// maxZone is the maximum length of a zone name.
 const maxZone = 63
 
-// CheckZone returns an error unless name can be the name of a zone.
+// CheckZone returns an error unless name is a valid zone name.
 func CheckZone(name string) error {
 	other := func(c rune) bool {
 		return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' ||
@@ -27,7 +28,8 @@ func CheckZone(name string) error {
 	return nil
 }
 
-// of returns the zones of these members if each has one, and else nil: only then do zones count.
+// of returns the given members' zones. It returns nil if any member lacks a zone, because zones
+// then do not apply.
 func (z Zones) of(members []NodeID) Zones {
 	if len(z) == 0 {
 		return nil
@@ -42,8 +44,8 @@ func (z Zones) of(members []NodeID) Zones {
 	return out
 }
 
-// spreading returns the zones of these members if they affect placement, and else nil. A single
-// zone does not, so an operator who gives all nodes the same one gets the placement without zones.
+// spreading returns the given members' zones, or nil if they do not affect placement. A single zone
+// does not, so putting all nodes in the same zone yields the same placement as using none.
 func (z Zones) spreading(members []NodeID) Zones {
 	z = z.of(members)
 	if z == nil || !slices.ContainsFunc(members,
@@ -62,8 +64,9 @@ func (z Zones) count(nodes []NodeID) map[string]int {
 	return copies
 }
 
-// barred returns the positions in all of the nodes that cannot take a group's next replica: those
-// that have one, and those whose zone has more copies than another zone with a free node.
+// barred returns the indexes of the nodes in all that cannot take a group's next replica. A node is
+// barred if it already holds one, or if its zone holds more replicas than another zone with a free
+// node.
 func (z Zones) barred(all, have []NodeID) (out []int) {
 	copies, fewest := z.count(have), len(have)
 	for _, id := range all {
@@ -79,7 +82,7 @@ func (z Zones) barred(all, have []NodeID) (out []int) {
 	return out
 }
 
-// free returns the positions in all that are not barred.
+// free returns the indexes of the nodes in all that are not barred.
 func (z Zones) free(all, have []NodeID) (out []int) {
 	barred := z.barred(all, have)
 	for i := range all {
@@ -90,7 +93,8 @@ func (z Zones) free(all, have []NodeID) (out []int) {
 	return out
 }
 
-// spread picks n of the candidates, as evenly over the zones as possible, and else the first ones.
+// spread picks n candidates, spread across the zones as evenly as possible. Earlier candidates win
+// ties.
 func (z Zones) spread(candidates []NodeID, n int) (out []NodeID) {
 	for len(out) < n {
 		out = append(out, candidates[z.free(candidates, out)[0]])
@@ -98,9 +102,9 @@ func (z Zones) spread(candidates []NodeID, n int) (out []NodeID) {
 	return out
 }
 
-// spreadSystem is wantedSystem for a cluster with zones. It keeps as many present nodes as an even
-// spread allows. Five voters with three in one zone would stop with that zone, so it takes three
-// voters then.
+// spreadSystem implements wantedSystem for a cluster with zones, keeping as many current nodes as
+// an even spread allows. If three of five voters would share a zone, losing that zone would stop
+// the group, so it uses only three voters.
 func spreadSystem(a Assignment, stay []NodeID, f *Facts, z Zones) []NodeID {
 	candidates := presentSystem(a, stay, f)
 	for _, alive := range [...]bool{true, false} {
@@ -117,8 +121,9 @@ func spreadSystem(a Assignment, stay []NodeID, f *Facts, z Zones) []NodeID {
 	return out
 }
 
-// Tolerates returns how many zones may fail, whichever they are, for a group that has these live
-// voters and may lose spare of them. A voter without a zone may be in any zone.
+// Tolerates returns how many zones, in the worst case, can fail without stopping a group that has
+// the given live voters and can afford to lose spare of them. A voter without a zone might be in
+// any zone.
 func (z Zones) Tolerates(live []NodeID, spare int) (zones int) {
 	copies := z.count(live)
 	spare -= copies[""]
@@ -132,37 +137,37 @@ func (z Zones) Tolerates(live []NodeID, spare int) (zones int) {
 	return zones
 }
 
-// Zones returns the members' zones. The caller must not change them. A driver stores them no later
-// than the next ring, and gives them to the next tenure with SetZones. Otherwise that tenure would
-// move replicas as if there were no zones, for as long as one member does not report.
+// Zones returns the members' zones, which the caller must not modify. The driver must store them no
+// later than the next ring, and pass them to the next tenure with SetZones. Otherwise that tenure
+// would move replicas as if there were no zones, until every member had reported.
 func (q *Sequencer) Zones() Zones { return q.zones }
 
-// SetZones sets the zones that an earlier tenure has stored. Call it before Committed.
+// SetZones restores the zones stored by an earlier tenure. Call it before Committed.
 func (q *Sequencer) SetZones(z Zones) { q.zones = maps.Clone(z) }
 
-// setZone notes a member's zone. A member that names none keeps its own: one forgotten flag must
-// not turn zones off for the whole cluster.
+// setZone records a member's zone. A member reporting no zone keeps its previous one, so that one
+// forgotten flag does not disable zones for the whole cluster.
 func (q *Sequencer) setZone(id NodeID, zone string) {
 	if q.zones[id] == zone || CheckZone(zone) != nil {
 		return
 	}
 	z := Zones{}
-	maps.Copy(z, q.zones) // callers hold the old map
+	maps.Copy(z, q.zones) // callers may still hold the old map
 	z[id] = zone
 	q.zones = z
 }
 
-// forgetZones drops the zones of nodes that are no members.
+// forgetZones drops the zones of nodes that are no longer members.
 func (q *Sequencer) forgetZones() {
-	q.zones = maps.Clone(q.zones) // callers hold the old map
+	q.zones = maps.Clone(q.zones) // callers may still hold the old map
 	maps.DeleteFunc(q.zones, func(id NodeID, _ string) bool {
 		_, member := q.current.Member(id)
 		return !member
 	})
 }
 
-// Admit is [Ring.Admit] on the committed ring, for a node in a zone, or in none if zone is "". Once
-// zones count, it refuses a new node without one, which would turn them off.
+// Admit calls [Ring.Admit] on the committed ring and records the node's zone, which may be "". Once
+// zones apply, it refuses a new node without one, since that node would disable them.
 func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
 	_, member := q.current.Member(m.ID)
 	if zone != "" {
@@ -179,6 +184,6 @@ func (q *Sequencer) Admit(m Member, zone string) (*Ring, error) {
 		return nil, err
 	}
 	q.setZone(m.ID, zone)
-	q.KeepOut(m.ID) // otherwise a leave or remove would delete the entry, and keep the member
+	q.KeepOut(m.ID) // otherwise a leave or remove would delete the entry but keep the member
 	return next, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// inZones gives node i+1 the zone that letter i names. A blank is no zone.
+// inZones assigns node i+1 to the zone named by letter i. A space means no zone.
 func inZones(letters string) (ids []NodeID, z Zones) {
 	z = Zones{}
 	for i, name := range letters {
@@ -40,7 +40,8 @@ func (c *toy) admitTo(zone string, id NodeID) {
 	c.accept(r, "admit")
 }
 
-// fatalZone names a zone and a group whose real voters have no majority without it, or returns "".
+// fatalZone describes a zone whose loss would cost a group's actual voters their majority, or
+// returns "".
 func (c *toy) fatalZone() string {
 	alive := c.alive
 	defer func() { c.alive = alive }()
@@ -57,8 +58,9 @@ func (c *toy) fatalZone() string {
 	return ""
 }
 
-// zonesTrial founds a cluster in three zones, disturbs it, and replaces a whole zone. Each time
-// that it has settled it must survive the loss of each zone. The result says where it did not.
+// zonesTrial creates a cluster in three zones, disturbs it, and replaces a whole zone. Whenever it
+// settles, the cluster must be able to survive losing any zone. The result describes where it could
+// not.
 func zonesTrial(t *testing.T, seed uint64) string {
 	rng := rand.New(rand.NewPCG(seed, 3))
 	names := []string{"a", "b", "c"}
@@ -92,7 +94,7 @@ func zonesTrial(t *testing.T, seed uint64) string {
 		case n == 0:
 			c.zones[c.ring.members[rng.IntN(len(c.ring.members))].ID] = names[rng.IntN(3)]
 		case n <= 4:
-			c.zones[next+1] = names[rng.IntN(3)] // in case that a node joins
+			c.zones[next+1] = names[rng.IntN(3)] // in case a node joins
 			c.disturb(&next)
 		}
 		for range 1 + rng.IntN(30) {
@@ -130,7 +132,7 @@ func zonesTrial(t *testing.T, seed uint64) string {
 	return ""
 }
 
-// TestZonesAgainstAModel: a settled cluster in three zones survives the loss of each.
+// TestZonesAgainstAModel checks that a settled cluster in three zones survives losing any of them.
 func TestZonesAgainstAModel(t *testing.T) {
 	slowtest.Only(t)
 	for seed := range uint64(*nextSeeds / 2) {
@@ -144,7 +146,7 @@ func TestPlacementInZones(t *testing.T) {
 	for _, c := range []struct {
 		zones         string
 		replicas      int
-		shard, system []int // copies by zone, ascending; nil: as without zones
+		shard, system []int // replicas per zone, ascending; nil means as without zones
 	}{
 		{"      ", 3, nil, nil},
 		{"aaaaaa", 3, nil, nil},
@@ -188,7 +190,7 @@ func TestPlacementInZones(t *testing.T) {
 	}
 }
 
-// A group that swaps two replicas keeps one voter in each zone, whichever learner is filled first.
+// A group replacing two replicas keeps one voter in each zone, whichever learner is filled first.
 func TestPromotionKeepsTheSpread(t *testing.T) {
 	_, zones := inZones("abcbc")
 	for _, filled := range []ReplicaID{4, 5} {
@@ -245,13 +247,13 @@ func TestSequencerKeepsZones(t *testing.T) {
 	}
 	hear(1, "", Zones{1: "a"})
 	hear(1, "no name", Zones{1: "a"})
-	admit(3, "", "") // zones do not count yet
+	admit(3, "", "") // zones do not apply yet
 	before := q.Zones()
 	hear(2, "c", Zones{1: "a", 2: "c"})
 	hear(2, "b", Zones{1: "a", 2: "b"})
 	admit(3, "", "all members have one (a, b); start it with --zone")
 	admit(3, "a/b", "want 1 to 63 letters")
-	admit(2, "", "") // a member
+	admit(2, "", "") // already a member
 	admit(3, "c", "")
 	if want := (Zones{1: "a", 2: "b", 3: "c"}); !maps.Equal(q.Zones(), want) || len(before) != 1 {
 		t.Errorf("%v; an earlier result has become %v", q.Zones(), before)
@@ -269,7 +271,7 @@ func TestCheckZone(t *testing.T) {
 	}
 }
 
-// TestTurningZonesOn measures the share of the replicas that six nodes move when they get zones.
+// TestTurningZonesOn measures the fraction of replicas that move when six nodes are given zones.
 func TestTurningZonesOn(t *testing.T) {
 	const clusters = 20
 	rng, moved := rand.New(rand.NewPCG(1, 4)), 0
