@@ -11,23 +11,23 @@ import (
 type ActionKind uint8
 
 const (
-	// ActStart: run Event on Activation, after the constructor if that has not run yet. Then call
-	// exactly one of Ended, Reset, Failed, Skip and Retire.
+	// ActStart tells the driver to run Event on Activation, running the constructor first if
+	// necessary. The driver must then call exactly one of Ended, Reset, Failed, Skip and Retire.
 	ActStart ActionKind = iota + 1
-	// ActSubmit: commit Writes as batch Pos before the next call of a method. Otherwise batches
-	// could reach the log in another order than their numbers say.
+	// ActSubmit tells the driver to commit Writes as batch Pos. It must do so before calling the
+	// Tenure again, or batches could reach the log out of order.
 	ActSubmit
-	// ActConfirm: begin confirming round Round, also before the next call of a method.
+	// ActConfirm tells the driver to start confirming round Round, also before calling the Tenure
+	// again.
 	ActConfirm
-	// ActRespond: send Reply to the caller of Event.
+	// ActRespond tells the driver to send Reply to Event's caller.
 	ActRespond
-	// ActRefuse: send an error with Why and Outcome to the caller of Event.
+	// ActRefuse tells the driver to send Event's caller an error built from Why and Outcome.
 	ActRefuse
-	// ActWake: wake Waiter, which waits in Await or Reacquire. If Why is not 0, what it waited for
-	// failed.
+	// ActWake tells the driver to wake Waiter, which is blocked in Await or Reacquire. A nonzero
+	// Why means that the wait failed.
 	ActWake
-	// ActDrop: release the memory of Activation. Events that are still running on it have no
-	// effect.
+	// ActDrop tells the driver to free Activation. Events still running on it have no effect.
 	ActDrop
 )
 
@@ -35,20 +35,21 @@ const (
 type Why uint8
 
 const (
-	WhyCount    Why = iota + 1 // the object has too many unanswered events
-	WhyBytes                   // the object's unanswered events have too many bytes
-	WhyMoved                   // the token is over
-	WhyDraining                // the shard is being handed over, and the object's mailbox is full
-	WhyAge                     // the first event of the mailbox has waited too long
-	WhyRate                    // the object got too many events in a short time
+	WhyCount    Why = iota + 1 // too many unanswered events for the object
+	WhyBytes                   // the object's unanswered events exceed the byte limit
+	WhyMoved                   // the token has ended
+	WhyDraining                // the mailbox is full while the shard is being handed over
+	WhyAge                     // the oldest event in the mailbox has waited too long
+	WhyRate                    // the object received too many events in a short time
 	WhyReset                   // the activation was dropped
-	WhyCrossed                 // the event and one in progress would wait for each other
-	WhyLate                    // the object has too much to do for the call to finish in time
-	WhyStuck                   // the event's time has run out behind a single other event, or in a pause
-	WhyBusy                    // the object has too much to do, and the message must come again
+	WhyCrossed                 // the event would deadlock with one in progress
+	WhyLate                    // the object is too busy to finish the call in time
+	WhyStuck                   // the event timed out behind a single other event, or during a pause
+	WhyBusy                    // the object is too busy, so the message must be redelivered
 )
 
-// Action is one thing for the driver to do. Do actions in the order in which they are returned.
+// An Action is an instruction to the driver. Actions must be performed in the order they are
+// returned.
 type Action struct {
 	Kind       ActionKind
 	Why        Why

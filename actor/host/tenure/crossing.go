@@ -7,31 +7,34 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// Call cycles. Two objects may call each other at the same time. Each then runs an event that waits
-// for the other object, and the other object's call is queued behind that event. Without help both
-// wait until a deadline ends it.
+// This file detects call cycles. When two objects call each other at the same time, each runs an
+// event that waits for the other object, while the other object's call is queued behind that event.
+// Left alone, both would wait until a deadline expires.
 //
-// Each owner can see this alone: it knows what its own event waits for, and the call that arrives
-// names the objects that wait for it (Event.Callers). Exactly one of the two calls must be refused.
-// If both owners see the cycle, they decide by the order of the objects' names. Otherwise the one
-// that sees it refuses.
+// An owner can detect this locally: it knows what its own event is waiting for, and an arriving
+// call lists the objects waiting for it (Event.Callers). Exactly one of the two calls must be
+// refused. If both owners can see the cycle, they choose by comparing the objects' names. Otherwise
+// the owner that sees it refuses.
 //
-// A reentrant class runs the call instead, because its event outside waits for it. In an
-// interleaved class no call is queued behind an event outside. A cycle of three or more objects,
-// each with an event of its own, is not found: an owner knows only its neighbours.
+// A reentrant class runs the arriving call instead, since its suspended event is waiting for that
+// call. An interleaved class never queues calls behind a suspended event. Cycles among three or
+// more objects, each running its own event, go undetected because an owner knows only its
+// neighbors.
 
-// Outgoing is a call that an event in progress waits for.
+// Outgoing describes a call that an event in progress is waiting for.
 type Outgoing struct {
 	To actor.ID
-	// Certain: the callee's owner can tell from the call that the event waits for it.
+	// Certain is true if the callee's owner can tell from the call that the event is waiting for
+	// it.
 	Certain bool
-	// LetsIn: the callee's class would run a call back while its own event waits.
+	// LetsIn is true if the callee's class would run an incoming call while its own event waits for
+	// that call.
 	LetsIn bool
 	next   *Outgoing
 }
 
-// crossed reports whether ev must not queue, because it would close a cycle. ev is an event for o.
-// w is a call that p waits for, and p is in progress on o.
+// crossed reports whether ev, an event for o, must not be queued because it would close a cycle
+// with w. w is a call awaited by p, an event in progress on o.
 func crossed(o *object, ev, p *Event, w *Outgoing) bool {
 	i := slices.IndexFunc(ev.Callers, func(c string) bool { return names(c, w.To) })
 	if i < 0 {
@@ -43,14 +46,14 @@ func crossed(o *object, ev, p *Event, w *Outgoing) bool {
 	if w.LetsIn {
 		return false
 	}
-	// The owner of w.To sees the cycle too if it knows that p waits for w, and if its own event
-	// waits for o or for one of the callers of p.
+	// The owner of w.To also sees the cycle if it knows that p is waiting for w, and its own event
+	// is waiting for o or for one of p's callers.
 	last := i+1 == len(ev.Callers)
 	other := w.Certain && (last || slices.Contains(p.Callers, ev.Callers[i+1]))
 	return !other || compareIDs(o.id, w.To) < 0
 }
 
-// names reports whether text is id.String(), without allocating that string.
+// names reports whether text equals id.String(), without allocating.
 func names(text string, id actor.ID) bool {
 	n := len(id.Class)
 	return len(text) == n+1+len(id.Key) && text[:n] == id.Class && text[n] == '/' &&
@@ -61,7 +64,7 @@ func compareIDs(a, b actor.ID) int {
 	return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.Key, b.Key))
 }
 
-// crosses reports whether ev and an event in progress would wait for each other.
+// crosses reports whether ev would deadlock with an event in progress.
 func (o *object) crosses(ev *Event) bool {
 	if len(ev.Callers) == 0 || ev.Inner || o.policy.Interleaved || o.act == nil {
 		return false
@@ -77,8 +80,8 @@ func (o *object) crosses(ev *Event) bool {
 	return false
 }
 
-// Calls notes that ev, which is in progress, waits for the call w. A queued event that would now
-// wait for ever is refused, or runs inside ev if the class is reentrant.
+// Calls records that ev, an event in progress, is waiting for the call w. Any queued event that
+// would now deadlock is refused or, if the class is reentrant, run inside ev.
 func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 	w.next, ev.calls = ev.calls, w
 	o := ev.a.o
@@ -94,7 +97,7 @@ func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 		t.endTicket(o, found, false)
 		if o.policy.Reentrant {
 			found.Inner = true
-			o.inner.push(found) // begins when ev yields the turn
+			o.inner.push(found) // starts when ev yields the turn
 			continue
 		}
 		o.answered(found)
@@ -103,13 +106,14 @@ func (t *Tenure) Calls(out []Action, ev *Event, w *Outgoing) []Action {
 	}
 }
 
-// Met returns the call that ev would have formed a cycle with, after a refusal with WhyCrossed.
+// Met returns the call that ev would have deadlocked with. It is meaningful only after ev was
+// refused with WhyCrossed.
 func (ev *Event) Met() *Outgoing {
 	w, _ := ev.waiter.(*Outgoing)
 	return w
 }
 
-// Called notes that ev no longer waits for the call w.
+// Called records that ev is no longer waiting for the call w.
 func (t *Tenure) Called(ev *Event, w *Outgoing) {
 	for p := &ev.calls; *p != nil; p = &(*p).next {
 		if *p == w {
@@ -119,8 +123,8 @@ func (t *Tenure) Called(ev *Event, w *Outgoing) {
 	}
 }
 
-// countCallers counts the callers of a queued event. So Calls can see at once that no queued event
-// has a certain caller, and need not search a long mailbox.
+// countCallers adds a queued event's callers to d.callers. The counts let Calls rule out a cycle
+// without searching a long mailbox.
 func (d *mailbox) countCallers(ev *Event) {
 	if d.callers == nil {
 		d.callers = make(map[string]int)

@@ -2,32 +2,34 @@ package tenure
 
 import "math"
 
-// A shard is drained before it goes to another node. Running events end. Queued events stay in
-// their mailboxes until the token is lost (Lost) or the hand-over is called off (Resume).
+// A shard is drained before moving to another node. Running events finish, while queued events stay
+// in their mailboxes until the token is lost (Lost) or the handover is canceled (Resume).
 //
-// While events run, events that another event waits for (Event.Awaited) still begin. Otherwise
-// there would be a deadlock: an event that has called an object of the same shard, or of another
-// shard that is being drained, would wait for the end of the drain, and the drain for the end of
-// the event. Once nothing runs, nothing begins any more. The shard then waits only for its disk,
-// and callers wait for the next owner.
+// As long as any event is running, awaited events (Event.Awaited) may still start. Otherwise an
+// event calling an object in this or another draining shard would deadlock: the call would wait for
+// the drain, and the drain for the event. Once nothing is running, nothing more starts. The shard
+// then waits only for its disk, and callers wait for the next owner.
 
-// slowCalls is how many invocations of DrainSoon may find an event in progress before it is slow.
-// A faster one can finish in the time that a stop leaves after the last lingering event.
+// slowCalls is how many DrainSoon calls may see an event in progress before it counts as slow. A
+// faster event can finish in the time that a stopping node has left after its last lingering event.
 const slowCalls = 10
 
-// Drain begins to drain the shard at once.
+// Drain starts draining the shard immediately.
 func (t *Tenure) Drain() {
 	t.drainSoon = false
 	t.draining = !t.lost
 }
 
-// DrainSoon drains the shard as soon as no long event is in progress, even between two events of
-// one mailbox. Until then the shard is served. An event is long if more than calls invocations of
-// DrainSoon, including this one, have found it in progress. calls is at most 254. At the first call
-// all events count as long. So call DrainSoon repeatedly, at equal intervals.
+// DrainSoon starts draining the shard as soon as no long event is in progress, even if that happens
+// between two events in the same mailbox. Until then, the shard keeps serving.
 //
-// An event that lingers is not long while another one is slow without being long. Otherwise one
-// timer would keep a stopping shard served to the end, which cancels the calls that run then.
+// The driver must call DrainSoon repeatedly, at regular intervals. An event is long once it has
+// been seen in progress more than calls times, counting this time; calls must be at most 254. On
+// the first call, every event in progress counts as long.
+//
+// A lingering event does not count as long while another event is slow but not yet long. Otherwise
+// a single timer would keep a stopping shard serving until the last moment, and the calls running
+// then would be canceled.
 func (t *Tenure) DrainSoon(calls int) {
 	if t.draining || t.lost {
 		return
@@ -48,8 +50,8 @@ func (t *Tenure) DrainSoon(calls int) {
 	t.drainIfShort()
 }
 
-// Oldest returns the event in progress that DrainSoon has found most often, or nil if none runs.
-// Among equals, it is the one that was delivered first.
+// Oldest returns the event in progress that DrainSoon has seen most often, or nil if none is
+// running. Ties go to the event delivered first.
 func (t *Tenure) Oldest() (oldest *Event) {
 	t.EachRunning(func(ev *Event) {
 		if oldest == nil || ev.seen > oldest.seen ||
@@ -78,15 +80,16 @@ func (t *Tenure) drainIfShort() {
 // Draining reports whether the shard is being drained.
 func (t *Tenure) Draining() bool { return t.draining }
 
-// Resume ends a drain, or cancels DrainSoon. Queued events begin.
+// Resume cancels a drain or a pending DrainSoon, and starts the queued events.
 func (t *Tenure) Resume(out []Action) []Action {
 	t.drainSoon, t.draining = false, false
 	return t.startAll(out)
 }
 
-// PauseSome keeps the events for which waits is true in their mailboxes, like a drain. Later events
-// of the same queue wait behind them, except awaited ones. Resume does not end that: nil does.
-// Call it again when waits has become false for some event.
+// PauseSome keeps events in their mailboxes, as a drain does, but only those for which waits
+// returns true. Later events in the same queue wait behind them unless they are awaited. Call
+// PauseSome again whenever waits becomes false for some event, and pass nil to end the pause;
+// Resume does not end it.
 func (t *Tenure) PauseSome(out []Action, waits func(*Event) bool) []Action {
 	t.waits = waits
 	if t.lost {
@@ -95,12 +98,13 @@ func (t *Tenure) PauseSome(out []Action, waits func(*Event) bool) []Action {
 	return t.startAll(out)
 }
 
-// isBlocked reports whether PauseSome keeps the first event of q waiting.
+// isBlocked reports whether PauseSome is holding back the first event in q.
 func (t *Tenure) isBlocked(q *eventQueue) bool {
 	return t.waits != nil && q.first != nil && !q.first.Awaited && t.waits(q.first)
 }
 
-// unblockedQueue returns next, or else the other queue of o, unless PauseSome blocks all events.
+// unblockedQueue returns a queue in o whose first event may start, preferring next. paused is true
+// if PauseSome is blocking all queued events.
 func (t *Tenure) unblockedQueue(o *object, next *eventQueue) (q *eventQueue, paused bool) {
 	for _, q := range [...]*eventQueue{next, &o.queue, &o.messages} {
 		if q.first != nil && !t.isBlocked(q) {
@@ -110,7 +114,7 @@ func (t *Tenure) unblockedQueue(o *object, next *eventQueue) (q *eventQueue, pau
 	return next, next.first != nil
 }
 
-// EachPaused calls fn for the calls that wait because of PauseSome.
+// EachPaused calls fn for each call held back by PauseSome.
 func (t *Tenure) EachPaused(fn func(*Event)) {
 	for n := t.busy.First; n != nil && t.waits != nil; n = n.Next {
 		if q := &n.Value.queue; t.isBlocked(q) {
@@ -121,7 +125,7 @@ func (t *Tenure) EachPaused(fn func(*Event)) {
 	}
 }
 
-// Seen returns how many calls of DrainSoon have found ev in progress, 255 at most.
+// Seen returns how many times DrainSoon has seen ev in progress, up to 255.
 func (ev *Event) Seen() int { return int(ev.seen) }
 
 // Age returns the number of ticks since ev was delivered.
@@ -140,8 +144,8 @@ func (t *Tenure) startAll(out []Action) []Action {
 	return out
 }
 
-// pickAwaited dequeues the next event that may begin during a drain. Calls that an object sends
-// through one reference keep their order, because all of them are awaited.
+// pickAwaited dequeues the next event that may start during a drain. This does not reorder the
+// calls that an object sends through one reference, because they are all awaited.
 func (t *Tenure) pickAwaited(o *object) *Event {
 	if !t.runs() {
 		return nil
@@ -149,10 +153,10 @@ func (t *Tenure) pickAwaited(o *object) *Event {
 	return o.queue.dequeue(func(ev *Event) bool { return ev.Awaited })
 }
 
-// IsIdle reports whether no event runs. Writes and replies may still wait.
+// IsIdle reports whether no event is running. Writes and replies may still be pending.
 func (t *Tenure) IsIdle() bool { return !t.runs() }
 
-// EachQueued calls fn for the events that wait to begin, except for messages.
+// EachQueued calls fn for each event waiting to start, except messages.
 func (t *Tenure) EachQueued(fn func(*Event)) {
 	for n := t.busy.First; n != nil; n = n.Next {
 		for ev := n.Value.queue.first; ev != nil; ev = ev.next {
@@ -161,7 +165,7 @@ func (t *Tenure) EachQueued(fn func(*Event)) {
 	}
 }
 
-// EachHeld calls fn for the events whose replies wait at the output gate.
+// EachHeld calls fn for each event whose reply is held at the output gate.
 func (t *Tenure) EachHeld(fn func(*Event)) {
 	for n := t.held.First; n != nil; n = n.Next {
 		if ev := n.Value.ev; ev != nil {

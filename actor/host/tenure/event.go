@@ -6,52 +6,54 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// Event is one thing delivered to an activation, such as a call. The driver sets the exported
+// An Event is anything delivered to an activation, such as a call. The driver sets the exported
 // fields, and must not change them until an action answers the event.
 type Event struct {
 	Object actor.ID
-	Bytes  int  // what the event adds to the bytes of its mailbox
-	Free   bool // counts against no limit of the mailbox
-	Inner  bool // an event of the same object waits for this one, which is in its chain of calls
-	// Awaited: an event of some object waits for this one, so it begins even during a drain.
+	Bytes  int  // size counted against Policy.MailboxBytes
+	Free   bool // exempt from all mailbox limits
+	Inner  bool // an event on the same object, earlier in the call chain, is waiting for this one
+	// Awaited is true if some object's event is waiting for this one, which may then start even
+	// during a drain.
 	Awaited bool
-	// Message: no caller waits for the event, and it comes again if it is refused. Such events have
-	// a queue of their own, and may take only half of the mailbox.
+	// Message is true if no caller is waiting for the event, and it will be redelivered if refused.
+	// Messages use a separate queue and may fill only half the mailbox.
 	Message bool
-	// Lingers: the event only waits for a stream or a timer, up to a deadline. See DrainSoon.
+	// Lingers is true if the event is merely waiting for a stream or a timer, up to a deadline. See
+	// [Tenure.DrainSoon].
 	Lingers bool
 
 	// The small fields are grouped to avoid padding, so that the host's event fits in 640 bytes.
-	answered bool  // a reset has already given it a reply, while its code still runs
-	task     bool  // it has no caller
-	seen     uint8 // how many calls of DrainSoon have found it in progress, 255 at most
-	long     bool  // Tenure.long counts it; see DrainSoon
-	pins     uint8 // critical sections that the event is in
+	answered bool  // already answered by a reset, though its code is still running
+	task     bool  // queued by its activation, so there is no caller
+	seen     uint8 // times DrainSoon has seen it in progress, up to 255
+	long     bool  // counted in Tenure.long; see DrainSoon
+	pins     uint8 // depth of nested critical sections
 
 	retryMillis uint16 // see RetryAfter
-	place       uint32 // in the order of delivery to its mailbox, modulo 2³²
+	place       uint32 // position in the mailbox's delivery order, modulo 2³²
 
-	Data any // belongs to the driver
-	// Callers are the objects that wait until this event is answered, outermost first. They are the
-	// end of the chain of calls.
+	Data any // for the driver's use
+	// Callers lists the objects waiting for this event's answer, outermost first. They form the
+	// tail of the call chain.
 	Callers []string
 
 	next  *Event // next event in the same queue
-	since uint64 // tick of its delivery
+	since uint64 // tick at which it was delivered
 	a     *Activation
-	// held is its reply at the output gate. From the event's start, it has the round and the batch
-	// that were newest then.
+	// held is the event's reply at the output gate. When the event starts, held records the newest
+	// round and batch at that time.
 	held   held
 	ticket *load.Ticket // nil unless its object has a meter
 
-	// waiter is woken when the event has the turn again. Before the event begins, it is the
-	// *Outgoing that Met returns.
+	// waiter is woken when the event regains the turn. Before the event starts, the field instead
+	// holds the *Outgoing returned by Met.
 	waiter   any
-	calls    *Outgoing // calls that the event waits for
+	calls    *Outgoing // calls that the event is waiting for
 	progress list.Node[Event]
 }
 
-// eventQueue is a FIFO of events. An event can be in one queue at a time.
+// eventQueue is a FIFO queue of events. An event can be in only one queue at a time.
 type eventQueue struct{ first, last *Event }
 
 func (q *eventQueue) push(ev *Event) {

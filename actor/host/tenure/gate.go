@@ -8,31 +8,31 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// held is a reply at the output gate. If waiter is set and ev is nil, it is a waiter of Await,
+// held is a reply waiting at the output gate or, if ev is nil, a waiter registered by Await,
 // AwaitGate, AwaitRead or Note.
 //
-// Tenure.held lists all of them in the order in which their events ended. Each one also waits in
-// one of two places: at the batch that must be applied first, and after that in Tenure.unproved, if
-// proof is missing that the token was current.
+// Tenure.held lists all entries in the order their events ended. Each entry is also linked into one
+// of two places: first the batch that must be applied before it may leave, and then
+// Tenure.unproved, if it still lacks proof that the token was current.
 type held struct {
 	ev     *Event
 	o      *object
-	pos    uint64 // this batch must be applied
-	round  uint64 // a later round must be confirmed,
-	after  uint64 // or a later batch applied,
-	free   bool   // unless free is set
-	bytes  int32  // of reply
+	pos    uint64 // the batch that must be applied first
+	round  uint64 // proof is a confirmed round later than this one,
+	after  uint64 // or an applied batch later than this one
+	free   bool   // no further proof is needed
+	bytes  int32  // size of reply
 	reply  any
 	waiter any
 
-	seq  uint64 // place in the order in which events ended
-	also *held  // next one that waits for the same batch
+	seq  uint64 // position in the order in which events ended
+	also *held  // next entry waiting for the same batch
 	list.Node[held]
 }
 
-// hold puts the reply of ev at the gate. A reply that needs nothing more leaves at once. If no
-// proof is on its way, hold begins a confirming round, because otherwise the reply could wait for
-// ever.
+// hold places ev's reply at the output gate, or sends it immediately if it need not wait. If no
+// proof of ownership is on its way, hold starts a confirming round; otherwise the reply could wait
+// forever.
 func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	h := &ev.held
 	*h = held{ev: ev, o: o, pos: o.gate, round: h.round, after: h.after, reply: e.Reply,
@@ -52,7 +52,7 @@ func (t *Tenure) hold(out []Action, o *object, ev *Event, e *End) []Action {
 	return out
 }
 
-// enqueue puts h where it waits: at its batch, or among the unproved.
+// enqueue makes h wait for its batch or, if the batch is already applied, for proof.
 func (t *Tenure) enqueue(h *held) {
 	t.seq++
 	h.seq, h.Node.Value = t.seq, h
@@ -66,20 +66,22 @@ func (t *Tenure) enqueue(h *held) {
 	h.also, b.waiting = b.waiting, h
 }
 
-// proved reports whether there is proof that the token was current after the event had begun.
+// proved reports whether the token is known to have been current at some time after h's event
+// started.
 func (t *Tenure) proved(h *held) bool {
 	return h.free || t.confirmed > h.round || t.applied > h.after
 }
 
-// needsRound reports whether h needs proof and neither a round nor a batch on its way will give it.
+// needsRound reports whether h needs proof that no pending round or batch will provide.
 func (t *Tenure) needsRound(h *held) bool {
 	return !h.free && t.round <= h.round && t.next <= h.after
 }
 
-// confirm begins a round for h. If one is on its way, the next begins when that is answered.
+// confirm starts a confirming round for h. If a round is already in flight, the new one starts
+// after it is answered.
 func (t *Tenure) confirm(out []Action, h *held) []Action {
 	if t.round > t.confirmed {
-		// Keep only the newest round and batch. Proof for these also covers all earlier ones.
+		// Remember only the newest round and batch, since their proof covers all earlier ones.
 		t.wanted.round, t.wanted.after = max(t.wanted.round, h.round), max(t.wanted.after, h.after)
 		return out
 	}
@@ -87,7 +89,7 @@ func (t *Tenure) confirm(out []Action, h *held) []Action {
 	return append(out, Action{Kind: ActConfirm, Round: t.round})
 }
 
-// respond lets h leave. h must not be in Tenure.held any more.
+// respond sends h's reply or wakes its waiter. h must not be in Tenure.held.
 func (t *Tenure) respond(out []Action, h *held) []Action {
 	if h.ev == nil {
 		return append(out, Action{Kind: ActWake, Waiter: h.waiter})
@@ -110,7 +112,7 @@ func (o *object) answered(ev *Event) {
 	o.bytes -= ev.Bytes
 }
 
-// release lets the replies leave that are due or now have proof, in the order in which their events
+// release sends the replies that are due or have just gained proof, in the order their events
 // ended.
 func (t *Tenure) release(out []Action) []Action {
 	for len(t.unproved) > 0 && t.proved(t.unproved[0]) {
@@ -128,7 +130,7 @@ func (t *Tenure) release(out []Action) []Action {
 			o.bytes -= int(h.bytes)
 		}
 		out = t.respond(out, h)
-		out = t.start(out, o) // the held bytes may have kept the next event waiting
+		out = t.start(out, o) // Policy.HeldBytes may have been blocking the next event
 		t.forget(o)
 	}
 	clear(t.due)
@@ -136,7 +138,8 @@ func (t *Tenure) release(out []Action) []Action {
 	return out
 }
 
-// Applied notes that the owner has applied all batches up to pos.
+// Applied records that all batches up to pos are applied, and releases the replies waiting for
+// them.
 func (t *Tenure) Applied(out []Action, pos uint64) []Action {
 	if t.lost || pos <= t.applied || pos > t.next {
 		return out
@@ -163,7 +166,7 @@ func (t *Tenure) Applied(out []Action, pos uint64) []Action {
 	return t.release(out)
 }
 
-// Confirmed notes that confirming round n and all earlier ones are answered.
+// Confirmed records that confirming round n, and with it every earlier round, was answered.
 func (t *Tenure) Confirmed(out []Action, n uint64) []Action {
 	if t.lost || n <= t.confirmed || n > t.round {
 		return out
@@ -176,8 +179,9 @@ func (t *Tenure) Confirmed(out []Action, n uint64) []Action {
 	return out
 }
 
-// Lost ends the tenure. It refuses replies at the gate, because the writes before them may or may
-// not take effect. Queued events are refused as not run, and running events when they end.
+// Lost ends the tenure. Replies held at the gate fail as "may have run", because the writes
+// preceding them may or may not take effect. Queued events are refused as not run. Running events
+// are refused when they end.
 func (t *Tenure) Lost(out []Action) []Action {
 	if t.lost {
 		return out

@@ -8,8 +8,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// BenchmarkHeld runs one event while many replies wait at the gate. Its cost must not grow with
-// their number.
+// BenchmarkHeld runs one event while many replies are waiting at the gate. The cost must not grow
+// with the number of replies.
 func BenchmarkHeld(b *testing.B) {
 	for _, depth := range []uint64{1, 1000, 10_000} {
 		b.Run(fmt.Sprint(depth), func(b *testing.B) {

@@ -1,8 +1,8 @@
 package tenure
 
-// heldHeap is a binary heap of replies that wait for proof, the one whose event started first on
-// top. A later round or a later batch that proves the token for one event also proves it for all
-// that started earlier. So if any reply can leave, the top one can.
+// heldHeap is a binary heap of replies waiting for proof, ordered by when their events started. A
+// round or batch that proves the token for one event also proves it for every event that started
+// earlier, so if any reply can leave, the top one can.
 type heldHeap []*held
 
 func startedBefore(a, b *held) bool {

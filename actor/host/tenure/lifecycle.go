@@ -2,14 +2,15 @@ package tenure
 
 import "github.com/ringfence/ringfence/actor"
 
-// Reset ends ev, which panicked or aborted, and drops its activation. It drops what ev wrote since
-// its last Submit. Earlier batches stay: they belong to earlier events, or to a Sync that has
-// reported success to ev.
+// Reset ends ev, which panicked or aborted, and drops its activation. Whatever ev wrote since its
+// last Submit is discarded. Earlier batches are kept, because they belong to earlier events or to a
+// Sync that already reported success to ev.
 //
-// Replies of earlier events stay at the gate, because those events saw nothing of ev. The reply of
-// ev is an error, and is held like any other, because it may depend on a write that is not yet
-// applied. Other events in progress get others as their reply. Queued events get queued. If queued
-// is nil, they run on a new activation, which sees the object's overlay.
+// Earlier events' replies stay at the gate, since ev cannot have influenced them. ev's own reply is
+// an error, but is held like any other because it may depend on an unapplied write.
+//
+// The other events in progress are answered with others, and the queued events with queued. If
+// queued is nil, they instead run on a new activation, which sees the object's overlay.
 func (t *Tenure) Reset(out []Action, ev *Event, e End, others, queued any) []Action {
 	a, o := ev.a, ev.a.o
 	t.endTicket(o, ev, true)
@@ -34,9 +35,9 @@ func (t *Tenure) Reset(out []Action, ev *Event, e End, others, queued any) []Act
 	return t.renew(out, a)
 }
 
-// Failed ends ev, the first event of an activation whose constructor failed. ev and all queued
-// events get e.Reply. It is held like any other reply, because the constructor may have read a
-// write that is not yet applied. The next event tries again on a new activation.
+// Failed ends ev, the first event on an activation whose constructor failed. ev and all queued
+// events are answered with e.Reply. That reply is held like any other, because the constructor may
+// have read an unapplied write. The next event tries again on a new activation.
 func (t *Tenure) Failed(out []Action, ev *Event, e End) []Action {
 	a, o := ev.a, ev.a.o
 	out = t.stop(out, ev)
@@ -58,8 +59,8 @@ func (t *Tenure) Failed(out []Action, ev *Event, e End) []Action {
 	return t.renew(out, a)
 }
 
-// Break drops a although none of its events ends. Events in progress get running as their reply,
-// and run on without effect. Queued events get queued. If queued is nil, they run on a new
+// Break drops a without ending any of its events. Events in progress are answered with running, and
+// continue without effect. Queued events are answered with queued or, if that is nil, run on a new
 // activation.
 func (t *Tenure) Break(out []Action, a *Activation, running, queued any) []Action {
 	if a.gone || t.lost {
@@ -74,7 +75,7 @@ func (t *Tenure) Break(out []Action, a *Activation, running, queued any) []Actio
 	return t.renew(out, a)
 }
 
-// answerAll gives reply to all events in progress on a that have no reply yet.
+// answerAll answers every unanswered event in progress on a with reply.
 func (t *Tenure) answerAll(out []Action, a *Activation, reply any) []Action {
 	for n := a.progress.First; n != nil; n = n.Next {
 		ev := n.Value
@@ -104,7 +105,7 @@ func (t *Tenure) failQueued(out []Action, o *object, e *End, round, after uint64
 	return out
 }
 
-// renew continues after a was dropped: a's events in progress get the turn again, and the object's
+// renew resumes work after a was dropped. Its events in progress regain the turn, and the object's
 // queued events start on a new activation.
 func (t *Tenure) renew(out []Action, a *Activation) []Action {
 	out = t.advance(out, a)
@@ -113,8 +114,8 @@ func (t *Tenure) renew(out []Action, a *Activation) []Action {
 	return out
 }
 
-// Skip ends ev, whose code did not run after ActStart. Its caller gets reply at once: no code ran,
-// so the reply depends on no write.
+// Skip ends ev, whose code the driver did not run after ActStart. The reply is sent immediately,
+// since it cannot depend on any write.
 func (t *Tenure) Skip(out []Action, ev *Event, reply any) []Action {
 	a := ev.a
 	out = t.stop(out, ev)
@@ -128,13 +129,13 @@ func (t *Tenure) Skip(out []Action, ev *Event, reply any) []Action {
 	return t.proceed(out, a)
 }
 
-// Retire puts ev back at the front of its mailbox, because it must not run on this activation. Its
-// code has not run, and it is neither a task nor inner. If no other event is in progress, the
-// activation is dropped, and ev begins on a new one. Otherwise ev begins again when they have
-// ended.
+// Retire returns ev to the front of its mailbox because it must not run on this activation. ev's
+// code must not have run, and ev must be neither a task nor an inner event. If no other event is in
+// progress, the activation is dropped and ev starts on a new one. Otherwise ev restarts once the
+// others have ended.
 func (t *Tenure) Retire(out []Action, ev *Event) []Action {
 	a, o := ev.a, ev.a.o
-	if ev.answered || t.lost { // nothing could begin again
+	if ev.answered || t.lost { // ev can no longer restart
 		return t.endedUnrun(t.stop(out, ev), ev)
 	}
 	out = t.stop(out, ev)
@@ -148,7 +149,7 @@ func (t *Tenure) Retire(out []Action, ev *Event) []Action {
 	return t.renew(t.drop(out, a), a)
 }
 
-// endedUnrun ends ev, which did not run, after a reset has answered it or the token was lost.
+// endedUnrun ends ev, which never ran, after a reset answered it or the token was lost.
 func (t *Tenure) endedUnrun(out []Action, ev *Event) []Action {
 	a := ev.a
 	if !ev.answered {
@@ -173,8 +174,7 @@ func (t *Tenure) Discard(out []Action, a *Activation) ([]Action, bool) {
 	return t.renew(t.drop(out, a), a), true
 }
 
-// forget frees an object's mailbox if it is not needed any more, and removes the object if nothing
-// is left of it.
+// forget frees o's mailbox if it is no longer needed, and removes o if it has no state left.
 func (t *Tenure) forget(o *object) {
 	if t.lost { // Lost has already removed all objects
 		return
@@ -204,8 +204,8 @@ func (t *Tenure) Tick(out []Action) []Action {
 	return out
 }
 
-// Evict drops the activation that has been idle longest and has no unapplied writes and no held
-// replies. ok is false if there is none.
+// Evict drops the longest-idle activation that has neither unapplied writes nor held replies. ok is
+// false if there is none.
 func (t *Tenure) Evict(out []Action) (_ []Action, ok bool) {
 	for n := t.idle.First; n != nil; n = n.Next {
 		if t.evictable(n.Value) {
@@ -215,7 +215,7 @@ func (t *Tenure) Evict(out []Action) (_ []Action, ok bool) {
 	return out, false
 }
 
-// EvictObject is Evict for one object.
+// EvictObject is like Evict, but considers only the given object.
 func (t *Tenure) EvictObject(out []Action, id actor.ID) (_ []Action, ok bool) {
 	o := t.objects.find(id)
 	if o == nil || o.act == nil || !t.evictable(o.act) {
@@ -230,7 +230,7 @@ func (t *Tenure) Active(id actor.ID) bool {
 	return o != nil && o.act != nil
 }
 
-// EachRunning calls fn for the events in progress, except those of dropped activations.
+// EachRunning calls fn for each event in progress, except on dropped activations.
 func (t *Tenure) EachRunning(fn func(*Event)) {
 	for n := t.busy.First; n != nil; n = n.Next {
 		if a := n.Value.o.act; a != nil {

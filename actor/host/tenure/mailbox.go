@@ -7,28 +7,28 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// mailbox is where an object's events wait. An object has one from the delivery of an event until
-// all events are answered and none is in progress.
+// mailbox holds an object's waiting events. It is allocated when an event is delivered, and freed
+// once all events are answered and none is in progress.
 type mailbox struct {
 	queue      eventQueue
 	messages   eventQueue     // see Event.Message
-	inner      eventQueue     // events that an event in progress waits for
+	inner      eventQueue     // events that an event in progress is waiting for
 	unanswered int            // events delivered and not yet answered
-	free       int            // unanswered events that count against no limit
-	bytes      int            // of the unanswered events and their held replies
-	heldBytes  int            // of held replies
-	callers    map[string]int // how many events in the mailbox each object waits for
+	free       int            // unanswered events exempt from the limits
+	bytes      int            // size of the unanswered events and their held replies
+	heldBytes  int            // size of the held replies
+	callers    map[string]int // by calling object, how many queued events it is waiting for
 	at         list.Node[mailbox]
 	o          *object
 
-	posted, postedBytes int    // the messages among the unanswered events that are not free
-	delivered           uint32 // the last Event.place
+	posted, postedBytes int    // count and size of unanswered messages, except free ones
+	delivered           uint32 // the last Event.place assigned
 	meter               *meter // nil until an event has to wait
 }
 
 var noMailbox = new(mailbox)
 
-// needMailbox gives o a mailbox if it has none.
+// needMailbox allocates a mailbox for o if necessary.
 func (t *Tenure) needMailbox(o *object) {
 	if o.mailbox == noMailbox {
 		o.mailbox = t.mailboxes.get()
@@ -40,7 +40,7 @@ func (t *Tenure) needMailbox(o *object) {
 	}
 }
 
-// freeMailbox puts o's mailbox on the free list if o needs none any more.
+// freeMailbox returns o's mailbox to the free list if it is no longer needed.
 func (t *Tenure) freeMailbox(o *object) {
 	if d := o.mailbox; d != noMailbox && d.unanswered == 0 &&
 		(o.act == nil || o.act.turns == noTurns) {
@@ -54,7 +54,7 @@ func (t *Tenure) freeMailbox(o *object) {
 	}
 }
 
-// Deliver puts ev into its object's mailbox, and starts it if the object is free. It refuses ev if
+// Deliver queues ev in its object's mailbox, and starts it if the object is free. It refuses ev if
 // the mailbox is full. p must be the same for all events of a class.
 func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 	o := t.objects.find(ev.Object)
@@ -106,7 +106,7 @@ func (t *Tenure) refuses(o *object, ev *Event, p *Policy) Why {
 		if !o.takesMessage(ev) {
 			return WhyBusy
 		}
-	case o.unanswered-o.free > p.Mailbox: // one of them runs
+	case o.unanswered-o.free > p.Mailbox: // not >=, because one of them is running
 		return WhyCount
 	case o.bytes+ev.Bytes > p.MailboxBytes:
 		return WhyBytes
@@ -118,7 +118,7 @@ func (t *Tenure) refuses(o *object, ev *Event, p *Policy) Why {
 	return 0
 }
 
-// windowTicks is the length of the window in which arrivals are counted.
+// windowTicks is the period over which Policy.Window counts arrivals.
 const windowTicks = 10
 
 func (o *object) arrive(tick uint64) {

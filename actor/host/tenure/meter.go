@@ -7,40 +7,41 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/load"
 )
 
-// An object gets a meter when one of its events has to wait. From then on, each of its events has a
-// ticket. Other objects cost neither memory nor a look at the clock.
+// An object is given a load meter the first time one of its events has to wait. From then on, each
+// of its events carries a ticket. Objects without a meter cost no extra memory and no clock reads.
 
-// Clock gives a Tenure the times that it needs to heed deadlines. Its methods must not call the
-// Tenure.
+// A Clock supplies the times that a Tenure needs to enforce deadlines. Its methods must not call
+// the Tenure.
 type Clock interface {
-	// Now returns the time since some fixed moment.
+	// Now returns the time elapsed since an arbitrary fixed point.
 	Now() time.Duration
-	// Describe returns the method and the deadline of an unanswered event. 0 means no deadline.
+	// Describe returns an unanswered event's method and deadline. A zero deadline means none.
 	Describe(*Event) (method string, deadline time.Duration)
-	// SenderOf returns the object that has sent an unanswered message.
+	// SenderOf returns the object that sent an unanswered message.
 	SenderOf(*Event) actor.ID
-	// ReviewAt asks for a call of Tenure.Review. It replaces the request before.
+	// ReviewAt schedules a call to [Tenure.Review], replacing any earlier request.
 	ReviewAt(time.Duration)
 }
 
-// UseClock makes t refuse calls that cannot finish in time, and lets calls and messages take turns.
-// Without it, events run in the order of their arrival. Call it before the first Deliver.
+// UseClock makes t refuse calls that cannot finish in time, and share each object between calls and
+// messages. Without a clock, events run in arrival order. Call UseClock before the first Deliver.
 func (t *Tenure) UseClock(c Clock) { t.timing = timing{clock: c, review: load.Never} }
 
 type timing struct {
 	clock   Clock
-	review  time.Duration       // the last request of Clock.ReviewAt
-	resting map[actor.ID]*meter // of idle objects
+	review  time.Duration       // the time last passed to Clock.ReviewAt
+	resting map[actor.ID]*meter // meters kept for idle objects
 	meters  freeList[meter]
 	tickets freeList[load.Ticket]
 
 	leaseWaits int // events between BeginLeaseWait and EndLeaseWait
 }
 
-// BeginLeaseWait notes that an event in progress waits for the owner's lease.
+// BeginLeaseWait records that an event in progress is waiting for the owner's lease.
 func (t *Tenure) BeginLeaseWait() { t.leaseWaits++ }
 
-// EndLeaseWait ends that wait. If it counted as work of ev, later calls would be refused for it.
+// EndLeaseWait records that ev's wait for the lease is over. The wait must not count as work done
+// by ev, or it would cause later calls to be refused.
 func (t *Tenure) EndLeaseWait(ev *Event) {
 	t.leaseWaits--
 	if ev.ticket != nil {
@@ -48,7 +49,7 @@ func (t *Tenure) EndLeaseWait(ev *Event) {
 	}
 }
 
-// isPaused reports whether the calls of o wait for the shard rather than for their object.
+// isPaused reports whether o's calls are waiting for the shard rather than for the object.
 func (t *Tenure) isPaused(o *object) bool {
 	return t.draining || t.leaseWaits > 0 || t.isBlocked(&o.queue)
 }
@@ -58,15 +59,16 @@ const maxResting = 256
 
 type meter struct {
 	load.Meter
-	review  time.Duration // when the queued events must be judged again
-	timed   *held         // the one reply whose time at the gate is measured
+	review  time.Duration // when to reconsider the queued events
+	timed   *held         // the one reply whose wait at the gate is being timed
 	timedAt time.Duration
-	vacancy bool // an event that worked late has ended, and none has begun since
+	vacancy bool // an event that worked late has ended, and none has started since
 
-	postponed map[actor.ID]uint32 // by sender: the Event.place of a message that must come again
+	postponed map[actor.ID]uint32 // by sender, the Event.place of a message awaiting redelivery
 }
 
-// needMeter gives o a meter, and a ticket to the event that occupies it. It fails without a Clock.
+// needMeter allocates a meter for o if necessary, and issues a ticket to the event occupying o. It
+// returns false if t has no Clock.
 func (t *Tenure) needMeter(o *object) bool {
 	if o.meter != nil || t.clock == nil {
 		return o.meter != nil
@@ -84,7 +86,8 @@ func (t *Tenure) needMeter(o *object) bool {
 	return true
 }
 
-// restMeter takes the meter of an object that has become idle.
+// restMeter sets aside the meter of an object that became idle, or frees it if it is not worth
+// keeping.
 func (t *Tenure) restMeter(o *object) {
 	o.meter.postponed = nil
 	if len(t.resting) >= maxResting || !o.meter.IsWorthKeeping(t.clock.Now()) {
@@ -97,7 +100,7 @@ func (t *Tenure) restMeter(o *object) {
 	o.meter.review, t.resting[o.id] = load.Never, o.meter
 }
 
-// wakeMeter gives o the meter back that it had when it was last busy.
+// wakeMeter restores the meter that o used when it was last busy.
 func (t *Tenure) wakeMeter(o *object) {
 	if m := t.resting[o.id]; m != nil {
 		delete(t.resting, o.id)
@@ -124,7 +127,7 @@ func (t *Tenure) needTicket(o *object, ev *Event, now time.Duration) *load.Ticke
 	return ev.ticket
 }
 
-// endTicket ends the ticket of ev, if it has one. ran says that its code ran to its end.
+// endTicket releases ev's ticket, if any. ran is true if ev's code ran to completion.
 func (t *Tenure) endTicket(o *object, ev *Event, ran bool) {
 	if k := ev.ticket; k != nil {
 		o.meter.Leave(k, ran, t.clock.Now())
@@ -134,8 +137,8 @@ func (t *Tenure) endTicket(o *object, ev *Event, ran bool) {
 	}
 }
 
-// noteEnter notes that ev has got the turn. Unless the class is interleaved, an event occupies its
-// object from its start to its end, and inner events are a part of it.
+// noteEnter tells the meter that ev acquired the turn. Unless the class is interleaved, an event
+// occupies its object from start to finish, and inner events count as part of it.
 func (t *Tenure) noteEnter(o *object, ev *Event) {
 	if o.meter != nil && (o.policy.Interleaved || ev.a.progress.First.Value == ev) {
 		now := t.clock.Now()
@@ -143,7 +146,7 @@ func (t *Tenure) noteEnter(o *object, ev *Event) {
 	}
 }
 
-// noteReturn notes that ev, which is outside, wants the turn again.
+// noteReturn tells the meter that the suspended event ev wants the turn back.
 func (t *Tenure) noteReturn(ev *Event) {
 	a, o := ev.a, ev.a.o
 	if !o.policy.Interleaved || t.Broken(ev) != 0 || ev.pins > 0 ||
@@ -157,18 +160,19 @@ func (t *Tenure) noteReturn(ev *Event) {
 	o.meter.ComeBack(ev.ticket, now)
 }
 
-// Crowd describes an object whose events have had to wait.
+// A Crowd describes the load on an object whose events had to wait.
 type Crowd struct {
 	Object          actor.ID
-	Method          string        // has the most work waiting; may be empty
-	Cost            time.Duration // for which one of its events occupies the object
-	Calls, Messages int           // that wait to begin
-	Delay           time.Duration // for which the oldest call has waited
-	MessageDelay    time.Duration // the same for messages
-	Refused         int           // calls, since the object was last calm
+	Method          string        // the method with the most work queued; may be empty
+	Cost            time.Duration // how long one of Method's events occupies the object
+	Calls, Messages int           // events waiting to start
+	Delay           time.Duration // how long the oldest call has waited
+	MessageDelay    time.Duration // how long the oldest message has waited
+	Refused         int           // calls refused since the object was last calm
 }
 
-// EachCrowd calls fn for the objects whose events wait, or did so a moment ago, in no fixed order.
+// EachCrowd calls fn, in no particular order, for each object whose events are waiting or waited
+// recently.
 func (t *Tenure) EachCrowd(fn func(Crowd)) {
 	report := func(id actor.ID, m *meter, d *mailbox) {
 		c := Crowd{Object: id, Refused: m.Refused(), Delay: t.waitOfFirst(&d.queue),

@@ -9,7 +9,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
-// TestOracleSeesMutants checks the oracle itself: it must notice each way of weakening the gate.
+// TestOracleSeesMutants tests the oracle itself, which must catch every way of weakening the gate.
 func TestOracleSeesMutants(t *testing.T) {
 	for _, name := range []string{"tenure.ReplyAtPropose", "tenure.MemoryReadsNotHeld",
 		"tenure.NoConfirm", "tenure.JoinEarlierRound", "tenure.StaleRelease"} {

@@ -6,9 +6,9 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// objects finds objects by ID. To save memory it keeps no second copy of the ID: the map goes from
-// a hash of the key to a chain of the objects with that hash. A chain is rarely longer than one,
-// except for equal keys in different classes.
+// objects indexes objects by ID. To avoid storing a second copy of each ID, it maps the hash of the
+// key to a chain of objects. Chains rarely hold more than one object, except when different classes
+// use the same key.
 type objects struct {
 	seed   maphash.Seed
 	byHash map[uint64]*object
@@ -28,7 +28,7 @@ func (m *objects) find(id actor.ID) *object {
 	return o
 }
 
-// add adds an object. find must not have found its ID.
+// add inserts o, whose ID must not be present yet.
 func (m *objects) add(o *object) {
 	h := maphash.String(m.seed, o.id.Key)
 	o.same = m.byHash[h]
@@ -36,7 +36,7 @@ func (m *objects) add(o *object) {
 	m.n++
 }
 
-// remove removes o, if it is there.
+// remove deletes o if it is present.
 func (m *objects) remove(o *object) {
 	if m.n == 0 {
 		return
@@ -62,7 +62,7 @@ func (m *objects) remove(o *object) {
 	}
 }
 
-// maxSpare is how many free structs of one type are kept for reuse.
+// maxSpare limits how many structs a freeList keeps.
 const maxSpare = 256
 
 // freeList keeps structs for reuse.
@@ -79,7 +79,7 @@ func (s *freeList[T]) get() *T {
 	return x
 }
 
-// put adds a struct to the list. Either the caller or the next user must reset it.
+// put adds x to the list. Either the caller or the next user must reset it.
 func (s *freeList[T]) put(x *T) {
 	if len(s.free) < maxSpare {
 		s.free = append(s.free, x)

@@ -9,8 +9,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 )
 
-// TestObjectsThatShareAHash has objects of several classes under one key. They are in one chain,
-// and each of them can be removed.
+// TestObjectsThatShareAHash checks that objects from different classes with the same key, which
+// share a hash chain, can each be removed.
 func TestObjectsThatShareAHash(t *testing.T) {
 	classes := []string{"A", "B", "C"}
 	for _, first := range classes {
@@ -39,8 +39,8 @@ func TestObjectsThatShareAHash(t *testing.T) {
 	}
 }
 
-// TestMain checks after all tests that nothing wrote to the empty mailbox, turns and overlay, which
-// all idle objects share.
+// TestMain checks that no test wrote to the empty mailbox, turns and overlay shared by all idle
+// objects.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if !reflect.DeepEqual(*noMailbox, mailbox{}) || *noTurns != (turns{}) ||

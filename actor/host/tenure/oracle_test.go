@@ -13,8 +13,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// oracle checks a Tenure against the definitions of its rules. It keeps the whole history and
-// computes every answer from it anew.
+// oracle checks a Tenure against its specification. It keeps the whole history and recomputes every
+// answer from scratch.
 type oracle struct {
 	rnd    *rand.Rand
 	ten    *Tenure
@@ -24,9 +24,9 @@ type oracle struct {
 	clock       int // one tick per call and per action
 	objects     []*watched
 	batches     []watchedBatch // batch n is at n-1
-	unconfirmed bool           // the batch being submitted has unconfirmed writes alone
+	unconfirmed bool           // the batch being submitted contains only unconfirmed writes
 	applied     int
-	rounds      []int // clock at the beginning of each round
+	rounds      []int // the clock value when each round started
 	confirmed   int
 	lost        bool
 	draining    bool
@@ -41,14 +41,14 @@ type watched struct {
 	run   *watchedEvent
 	act   *Activation
 	held  []*watchedEvent
-	reset *Activation // activation that was reset, and must not be used again
+	reset *Activation // an activation that was reset and must not be reused
 }
 
 type watchedEvent struct {
 	Event
 	o            *watched
 	began, ended int
-	pos          int // newest batch of the object when it ended
+	pos          int // the object's newest batch when the event ended
 	bytes        int // size of its reply
 	answered     bool
 	skipped      bool
@@ -77,7 +77,7 @@ func TestTenureAgainstOracle(t *testing.T) {
 	}
 }
 
-// history plays one random history. It returns the first violation, or "".
+// history plays one random history and returns the first violation, or "".
 func history(seed uint64) (wrong string) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -166,7 +166,7 @@ func (o *oracle) drain(draining bool) {
 	}
 }
 
-// next returns the index of the next event of the queue that may begin, or -1.
+// next returns the index of the next queued event that may start, or -1.
 func (o *oracle) next(w *watched) int {
 	return slices.IndexFunc(w.queue, func(e *watchedEvent) bool { return !o.draining || e.Awaited })
 }
@@ -353,7 +353,7 @@ func (o *oracle) lose() {
 	}
 }
 
-// newest returns the object's newest batch. If gate is set, it returns the newest that replies wait
+// newest returns the object's newest batch or, if gate is set, the newest one that replies wait
 // for.
 func (o *oracle) newest(w *watched, gate bool) int {
 	for p := len(o.batches); p > 0; p-- {
@@ -364,13 +364,12 @@ func (o *oracle) newest(w *watched, gate bool) int {
 	return 0
 }
 
-// ready is the rule of the output gate.
+// ready is the output gate's rule.
 func (o *oracle) ready(e *watchedEvent) bool {
 	return o.applied >= e.pos && (o.policy.AllowStaleReplies || o.proved(e, o.applied, o.confirmed))
 }
 
-// proved reports whether one of the first applied batches, or of the first confirmed rounds, began
-// after e.
+// proved reports whether any batch up to applied, or any round up to confirmed, started after e.
 func (o *oracle) proved(e *watchedEvent, applied, confirmed int) bool {
 	for _, b := range o.batches[:applied] {
 		if b.at > e.began {
@@ -436,16 +435,15 @@ func (o *oracle) submitted(a *Action) {
 			o.batches = append(o.batches, watchedBatch{w, a.Writes, o.clock, !o.unconfirmed})
 			for _, e := range w.held {
 				if !o.unconfirmed && e.pos == 0 && e == w.held[len(w.held)-1] && w.run == nil {
-					e.pos = len(o.batches) // submitted by its own end
+					e.pos = len(o.batches) // submitted when e itself ended
 				}
 			}
 		}
 	}
 }
 
-// answered checks one answer. Answers of one step must come in the order in which their events
-// ended. last is when the event of the answer before this one ended; the result is the same for
-// this one.
+// answered checks one answer. Within a step, answers must come in the order their events ended.
+// last is the end time of the previously answered event, and the result is this event's end time.
 func (o *oracle) answered(a *Action, last int) int {
 	e := a.Event.Data.(*watchedEvent)
 	w := e.o
@@ -484,7 +482,7 @@ func (o *oracle) answered(a *Action, last int) int {
 	return e.ended
 }
 
-// newestBefore returns the object's newest batch that replies wait for and that was submitted
+// newestBefore returns the object's newest batch that replies wait for, among those submitted
 // before e ended.
 func (o *oracle) newestBefore(w *watched, e *watchedEvent) int {
 	for p := len(o.batches); p > 0; p-- {
@@ -495,8 +493,8 @@ func (o *oracle) newestBefore(w *watched, e *watchedEvent) int {
 	return 0
 }
 
-// check checks what must hold after every step. Nothing waits that could go on, and for each reply
-// that waits something is on its way that will release it.
+// check verifies the invariants that hold after every step: nothing that could proceed is waiting,
+// and every held reply has something on its way that will release it.
 func (o *oracle) check() {
 	if o.lost {
 		return
@@ -539,7 +537,7 @@ func (o *oracle) check() {
 	}
 }
 
-// look checks what a running event of w would see in memory.
+// look checks what an event running on w would see in memory.
 func (o *oracle) look(w *watched) {
 	if w.run == nil || o.lost {
 		return
@@ -603,7 +601,8 @@ func (o *oracle) look(w *watched) {
 	}
 }
 
-// finish lets everything end. Then each event must have been answered, and nothing may be left.
+// finish runs everything to completion, then checks that every event was answered and nothing is
+// left.
 func (o *oracle) finish() {
 	o.drain(false)
 	for more := true; more; {

@@ -7,22 +7,22 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// overlay is the part of an object's storage that is in memory. Its keys are those of shard.Write.
+// overlay is the in-memory part of an object's storage. It uses the same keys as shard.Write.
 //
-// Dirty entries are writes that are not yet applied. They must stay, and reads must find them
-// before they ask the shard's state, which does not have them yet. Clean entries are values that
-// the state has. They are a cache, and are evicted when it is full.
+// Dirty entries are unapplied writes. They cannot be evicted, and reads must consult them first,
+// because the shard's state does not contain them yet. Clean entries cache values from the shard's
+// state, and are evicted when the cache is full.
 type overlay struct {
-	entries map[string]*entry // nil while there are few: then find searches the lists
+	entries map[string]*entry // nil while there are few entries; find then searches the lists
 	count   int               // number of entries
-	dirty   list.List[entry]  // in the order of their batches, oldest first
+	dirty   list.List[entry]  // in batch order, oldest first
 	clean   list.List[entry]  // least recently used first
-	size    int               // bytes of the clean entries
-	cleared []removal         // the newest removal of each range until it is applied
-	listing *listing          // nil until a listing has met many writes, or a costly gap
+	size    int               // total bytes in clean entries
+	cleared []removal         // the newest unapplied removal of each range
+	listing *listing          // nil until a listing encounters many writes or a costly gap
 }
 
-// removal is the removal of a range. Its entry is in overlay.dirty, under the range's first key.
+// removal is a range deletion. Its entry is stored in overlay.dirty under the range's first key.
 type removal struct {
 	*entry
 	end string
@@ -32,7 +32,7 @@ func (r *removal) covers(key string) bool { return r.key <= key && key < r.end }
 
 var noOverlay = new(overlay)
 
-// needOverlay gives o an overlay of its own.
+// needOverlay allocates an overlay for o if necessary.
 func (o *object) needOverlay() {
 	if o.overlay == noOverlay {
 		o.overlay = new(overlay)
@@ -43,7 +43,7 @@ type entry struct {
 	key     string
 	val     []byte
 	present bool
-	tag     uint64 // newest batch that wrote it; 0: clean
+	tag     uint64 // the newest batch that wrote it; 0 if clean
 	list.Node[entry]
 }
 
@@ -73,9 +73,9 @@ func (v *overlay) put(w *shard.Write, tag uint64) {
 	}
 }
 
-// clear drops all entries in the range of w. put then stores the removal under the first key of the
-// range. That is safe because an object's ranges are the same each time, one for each of its key
-// spaces, and no other write uses that key.
+// clear drops all entries in w's range, after which put stores the removal under the range's first
+// key. This is safe because an object always removes the same ranges, one per key space, and no
+// other write uses their first keys.
 func (v *overlay) clear(w *shard.Write) {
 	v.cleared = slices.DeleteFunc(v.cleared, func(r removal) bool {
 		return w.Removes([]byte(r.key))
@@ -97,8 +97,8 @@ func (v *overlay) clear(w *shard.Write) {
 	}
 }
 
-// clears reports whether an unapplied removal covers key. Then the shard's state must not be read:
-// it still has the value that is about to be deleted.
+// clears reports whether an unapplied removal covers key. If so, the shard's state must not be
+// read, because it still contains the value about to be deleted.
 func (v *overlay) clears(key []byte) bool {
 	for i := range v.cleared {
 		if v.cleared[i].covers(string(key)) {
@@ -108,12 +108,12 @@ func (v *overlay) clears(key []byte) bool {
 	return false
 }
 
-// isRemoval reports whether e is the removal of a range.
+// isRemoval reports whether e represents a range deletion.
 func (v *overlay) isRemoval(e *entry) bool {
 	return slices.ContainsFunc(v.cleared, func(r removal) bool { return r.entry == e })
 }
 
-// mapFrom is the number of entries above which overlay uses a map.
+// mapFrom is the entry count above which an overlay uses a map.
 const mapFrom = 8
 
 func (v *overlay) find(key []byte) *entry {
@@ -133,7 +133,7 @@ func (v *overlay) find(key []byte) *entry {
 	return nil
 }
 
-// add makes an entry. The caller must put it into one of the lists.
+// add creates an entry, which the caller must insert into one of the lists.
 func (v *overlay) add(key string) *entry {
 	e := &entry{key: key}
 	e.Node.Value = e
@@ -151,7 +151,7 @@ func (v *overlay) add(key string) *entry {
 	return e
 }
 
-// drop removes an entry from the map. The caller must have removed it from its list.
+// drop removes an entry from the map. The caller must already have unlinked it from its list.
 func (v *overlay) drop(e *entry) {
 	if v.count--; v.count == 0 {
 		v.entries = nil
@@ -159,15 +159,16 @@ func (v *overlay) drop(e *entry) {
 	delete(v.entries, e.key)
 }
 
-// applied marks an entry as clean if its newest batch is pos or earlier.
+// applied marks the entries last written by batch pos or earlier as clean, then trims the cache to
+// room bytes.
 func (v *overlay) applied(pos uint64, room int) {
 	for v.dirty.First != nil && v.dirty.First.Value.tag <= pos {
 		e := v.dirty.First.Value
 		v.dirty.Remove(&e.Node)
 		v.listing.remove(e.key)
 		e.tag = 0
-		// Such an entry is not worth keeping: the state now says the same, and no object reads it
-		// from here again.
+		// These entries are not worth caching: the state now agrees with them, and no object will
+		// read them from the overlay again.
 		if v.isRemoval(e) || shard.IsShared(e.key) || shard.IsUncached(e.key) ||
 			shard.IsMessage(e.key) {
 			v.cleared = slices.DeleteFunc(v.cleared, func(r removal) bool { return r.entry == e })
@@ -196,8 +197,9 @@ func (v *overlay) trim(room int) {
 	}
 }
 
-// Lookup looks for key in memory. If found is false, read the shard's state. If found is true and
-// present is false, the key does not exist. The caller must not change the value.
+// Lookup looks for key in the overlay. If found is false, the caller must read the shard's state.
+// If found is true but present is false, the key does not exist. The caller must not modify the
+// value.
 func (t *Tenure) Lookup(a *Activation, key []byte) (value []byte, present, found bool) {
 	v := a.o.overlay
 	e := v.find(key)
@@ -211,9 +213,9 @@ func (t *Tenure) Lookup(a *Activation, key []byte) (value []byte, present, found
 	return e.val, e.present, true
 }
 
-// Fill caches what the shard's state had for key. pos must be what Pos returned before the state
-// was read. If the object has submitted a batch since, the value may be stale, and Fill ignores it.
-// Otherwise a later read would miss that write. The Tenure keeps the value.
+// Fill caches the result of reading key from the shard's state, and retains value. pos must be the
+// value that Pos returned before the read. If the object has submitted a batch since then, Fill
+// ignores the possibly stale result, which could otherwise hide that batch from later reads.
 func (t *Tenure) Fill(a *Activation, key, value []byte, present bool, pos uint64) {
 	if t.lost || a.o.act != a || a.o.pos != pos || a.o.find(key) != nil {
 		return

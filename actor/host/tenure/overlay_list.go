@@ -7,11 +7,12 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// listing is what an overlay keeps for listings. noteWrite and remove accept nil.
+// listing is the state that an overlay keeps to speed up listing keys. noteWrite and remove accept
+// a nil receiver.
 type listing struct {
 	dirty scan.Keys
-	// gaps are those of the submitted keys. Like the clean entries, they rely on every write of the
-	// object passing through the overlay.
+	// gaps are the ranges known to contain no submitted key. Like clean entries, they stay valid
+	// only because all the object's writes pass through the overlay.
 	gaps scan.Gaps
 }
 
@@ -38,7 +39,7 @@ func (v *overlay) needListing() *listing {
 	return v.listing
 }
 
-// endOrder stops sorting the dirty entries, of which there are none.
+// endOrder stops keeping the dirty entries sorted. Call it when none are left.
 func (v *overlay) endOrder() {
 	v.listing.dirty = scan.Keys{}
 	if v.listing.gaps.IsEmpty() {
@@ -46,10 +47,10 @@ func (v *overlay) endOrder() {
 	}
 }
 
-// FillWindow adds the object's writes that are not known to be applied to a window.
+// FillWindow adds to w the object's writes that are not yet known to be applied.
 //
-// Read the shard's state after this call, never before it: a batch that is applied in between would
-// be in neither.
+// Read the shard's state after this call, never before. A batch applied between the read and the
+// call would be missing from both.
 func (t *Tenure) FillWindow(a *Activation, w *scan.Window) {
 	v := a.o.overlay
 	if v.listing != nil {
@@ -76,8 +77,8 @@ func (t *Tenure) FillWindow(a *Activation, w *scan.Window) {
 	}
 }
 
-// NoteGap remembers that the object's storage has no key in g. pos must be what Pos returned before
-// the scan, as for Fill.
+// NoteGap records that the object's storage contains no key in g. As with Fill, pos must be the
+// value that Pos returned before the scan.
 func (t *Tenure) NoteGap(a *Activation, g scan.Gap, pos uint64) {
 	if !t.lost && a.o.act == a && a.o.pos == pos {
 		a.o.needOverlay()
@@ -85,9 +86,9 @@ func (t *Tenure) NoteGap(a *Activation, g scan.Gap, pos uint64) {
 	}
 }
 
-// Unapplied returns all writes that FillWindow would find in [start, end), in ascending order. A
-// nil end means no end. If all is true, these are all the values there are, and the shard's state
-// must not be read.
+// Unapplied returns, in ascending order, all the writes that FillWindow would find in [start, end).
+// A nil end means no upper bound. If all is true, the range contains nothing else, and the shard's
+// state must not be read.
 func (t *Tenure) Unapplied(a *Activation, start, end []byte) (ws []shard.Write, all bool) {
 	ws, _ = a.o.walk(start, end)
 	var w scan.Window
@@ -95,7 +96,7 @@ func (t *Tenure) Unapplied(a *Activation, start, end []byte) (ws []shard.Write, 
 	return w.Writes, end != nil && a.o.clearsAll(start, end)
 }
 
-// walk returns the dirty entries in [start, end), and the number of all dirty entries.
+// walk returns the dirty entries in [start, end), and the total number of dirty entries.
 func (v *overlay) walk(start, end []byte) (ws []shard.Write, walked int) {
 	for n := v.dirty.First; n != nil; n = n.Next {
 		e := n.Value

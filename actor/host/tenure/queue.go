@@ -7,8 +7,8 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/load"
 )
 
-// This file carries out what package load decides about queued events. Calls never pass each
-// other: some are refused, and the rest run in the order of their arrival.
+// This file applies package load's decisions about queued events. Calls never overtake each other:
+// some are refused, and the rest run in arrival order.
 
 func (d *mailbox) queueOf(ev *Event) *eventQueue {
 	if ev.Message {
@@ -17,8 +17,8 @@ func (d *mailbox) queueOf(ev *Event) *eventQueue {
 	return &d.queue
 }
 
-// takesMessage reports whether the mailbox has room for the message ev. One always fits, or callers
-// could lock messages out.
+// takesMessage reports whether the mailbox has room for the message ev. One message always fits;
+// otherwise calls could starve messages.
 func (o *object) takesMessage(ev *Event) bool {
 	p := o.policy
 	return o.posted == 0 || o.posted <= p.Mailbox/2 && o.unanswered-o.free <= p.Mailbox &&
@@ -31,7 +31,7 @@ func (d *mailbox) countPosted(ev *Event, n int) {
 	}
 }
 
-// admit queues ev, and starts or refuses it if that is due.
+// admit queues ev, then starts or refuses it as appropriate.
 func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 	if o.meter != nil {
 		now := t.clock.Now()
@@ -53,7 +53,7 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 	return out
 }
 
-// noteWaiting notes that ev stays in its queue for now.
+// noteWaiting records that ev could not start and remains queued.
 func (t *Tenure) noteWaiting(o *object, ev *Event) {
 	if len(ev.Callers) > 0 && !o.policy.Interleaved {
 		o.countCallers(ev)
@@ -75,14 +75,14 @@ func (t *Tenure) askForReview(o *object, at time.Duration) {
 	}
 }
 
-// turnAway refuses ev, which was accepted and is in no queue now.
+// turnAway refuses ev, which was already accepted but is not currently in a queue.
 func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []Action {
 	t.endTicket(o, ev, false)
 	o.answered(ev)
 	why, waited := WhyLate, t.waitOfFirst(&o.queue)
 	if v == load.Stuck {
 		why = WhyStuck
-	} else if ev.Message { // all may leave at once, and the object must not idle then
+	} else if ev.Message { // retry soon: all may be refused at once, leaving the object idle
 		why, waited = WhyBusy, 0
 		t.keepPlace(o, ev)
 	}
@@ -90,7 +90,7 @@ func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []
 	return append(out, Action{Kind: ActRefuse, Event: ev, Why: why, Outcome: actor.DidNotRun})
 }
 
-// noteFull notes that a limit of o's mailbox refuses ev.
+// noteFull records that ev is being refused because o's mailbox reached a limit.
 func (t *Tenure) noteFull(o *object, ev *Event) {
 	ev.setRetryAfter(t.waitOfFirst(o.queueOf(ev)))
 	switch {
@@ -107,12 +107,12 @@ func (ev *Event) setRetryAfter(waited time.Duration) {
 	ev.retryMillis = uint16(load.RetryAfter(waited).Milliseconds())
 }
 
-// RetryAfter returns when ev should come again, after a refusal for load.
+// RetryAfter returns how long to wait before retrying ev, after it was refused because of load.
 func (ev *Event) RetryAfter() time.Duration {
 	return time.Duration(ev.retryMillis) * time.Millisecond
 }
 
-// nextQueue returns the queue whose turn it is. That is empty only if both are.
+// nextQueue returns the queue to serve next, which is empty only if both queues are.
 func (d *mailbox) nextQueue() *eventQueue {
 	switch call, message := d.queue.first, d.messages.first; {
 	case message == nil, call != nil && d.meter != nil && d.meter.OwesCalls():
@@ -122,7 +122,7 @@ func (d *mailbox) nextQueue() *eventQueue {
 	return &d.queue
 }
 
-// pickInTime is pick, but refuses the calls that could not finish any more.
+// pickInTime is like pick, but refuses calls that can no longer finish in time.
 func (t *Tenure) pickInTime(out []Action, o *object) ([]Action, *Event) {
 	for {
 		ev := t.pick(o)
@@ -147,22 +147,23 @@ func (t *Tenure) pickInTime(out []Action, o *object) ([]Action, *Event) {
 	}
 }
 
-// pickReturning dequeues the event that gets the turn back before a new one may begin, or returns
-// nil. In a crowded interleaved object, a new event may go first.
+// pickReturning dequeues a suspended event that should regain the turn before any new event starts,
+// or returns nil. In a crowded interleaved object, a new event may go first.
 func (t *Tenure) pickReturning(a *Activation) *Event {
 	switch m := a.o.meter; {
 	case m == nil || a.ready.first == nil || a.pinned > 0 || !a.o.policy.Interleaved:
-	case m.OwesCalls(): // or a thousand messages that come back together would lock callers out
+	case m.OwesCalls(): // or a thousand messages resuming together would starve calls
 		return a.ready.dequeue(func(ev *Event) bool { return !ev.Message })
 	case m.vacancy && m.IsOverloaded():
-		// Otherwise calls would begin in waves, and the object would idle while a wave is outside.
+		// Start a new call first. Otherwise calls would start in waves, leaving the object idle
+		// while a whole wave is suspended.
 		return nil
 	}
 	return t.pickUrgent(a)
 }
 
-// pickUrgent is Activation.returning, but under overload calls go on in the order of their
-// deadlines. Each began on the forecast that later ones would not hold it up.
+// pickUrgent is like Activation.returning, but under overload resumes calls in deadline order. Each
+// call was started on the assumption that later ones would not delay it.
 func (t *Tenure) pickUrgent(a *Activation) *Event {
 	best := a.ready.first
 	if m := a.o.meter; best == nil || m == nil || a.pinned > 0 || !m.IsOverloaded() {
@@ -176,10 +177,10 @@ func (t *Tenure) pickUrgent(a *Activation) *Event {
 	return a.ready.dequeue(func(ev *Event) bool { return ev == best })
 }
 
-// reviewPause is the least time between two reviews, each of which walks whole queues.
+// reviewPause is the minimum time between reviews, since each one walks entire queues.
 const reviewPause = 2 * time.Millisecond
 
-// Review refuses the queued events whose time is up. See Clock.ReviewAt.
+// Review refuses the queued events that have run out of time. See [Clock.ReviewAt].
 func (t *Tenure) Review(out []Action) []Action {
 	now, next := t.clock.Now(), load.Never
 	for n := t.busy.First; n != nil; {

@@ -10,15 +10,15 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// between returns a random time from low to high.
+// between returns a random duration between low and high.
 func (d *desk) between(low, high time.Duration) time.Duration {
 	return low + time.Duration(d.rand.Int64N(int64(high-low)+1))
 }
 
-// plan sends v at a time.
+// plan schedules v to be sent at the given time.
 func (d *desk) plan(at time.Duration, v visit) { d.after(at, func() { d.send(1, v) }) }
 
-// drawCalls returns a maker of calls. Calls of different costs often share their method's name.
+// drawCalls returns a call generator. Calls with different costs often share a method name.
 func (d *desk) drawCalls(budget time.Duration) func(cost time.Duration) visit {
 	method, outside := fmt.Sprint("M", d.rand.IntN(2)), d.between(0, budget/10)
 	shape := d.rand.IntN(4)
@@ -33,7 +33,7 @@ func (d *desk) drawCalls(budget time.Duration) func(cost time.Duration) visit {
 	}
 }
 
-// planBurst plans calls that come together. Some are slow: the first ones, or any.
+// planBurst schedules a burst of calls in which either the first few or random ones are slow.
 func (d *desk) planBurst(at, budget time.Duration) {
 	call, work := d.drawCalls(budget), d.between(budget/3, budget)
 	slow, quick := work/time.Duration(3+d.rand.IntN(60)), work/time.Duration(200+d.rand.IntN(600))
@@ -48,7 +48,7 @@ func (d *desk) planBurst(at, budget time.Duration) {
 	}
 }
 
-// planStream plans steady calls, of which a few are slow.
+// planStream schedules a steady stream of calls, a few of them slow.
 func (d *desk) planStream(length, budget time.Duration) {
 	call, gap := d.drawCalls(budget), budget/time.Duration(5+d.rand.IntN(30))
 	slow, every := d.between(0, budget*9/10), 30+d.rand.IntN(100)
@@ -61,7 +61,7 @@ func (d *desk) planStream(length, budget time.Duration) {
 	}
 }
 
-// planPolls plans long polls. Each is answered early, or after most of its time.
+// planPolls schedules long polls, each answered either early or close to its deadline.
 func (d *desk) planPolls(length, budget time.Duration) {
 	longest := d.between(budget/2, budget*9/10)
 	for at := 0 * ms; at < length; at += d.vary(length / 100) {
@@ -69,7 +69,7 @@ func (d *desk) planPolls(length, budget time.Duration) {
 	}
 }
 
-// runDrawn runs the workload of a seed. Without guards, the object sees no deadlines.
+// runDrawn runs the workload generated from a seed. Without guards, the object sees no deadlines.
 func runDrawn(seed uint64, guards bool) *desk {
 	d := newDesk(seed%2 == 0)
 	d.rand, d.hidesDeadlines = rand.New(rand.NewPCG(seed, 3)), !guards
@@ -89,8 +89,9 @@ func runDrawn(seed uint64, guards bool) *desk {
 	return d
 }
 
-// fits reports whether all calls were in time. The last 1 % of a call's time, and at least 8 ms,
-// belong to its answer: a call that still waits then is refused, so that its caller hears of it.
+// fits reports whether all calls finished in time. The last 1 % of a call's budget, but at least 8
+// ms, is reserved for the answer: a call still waiting by then is refused, so that its caller
+// learns the outcome.
 func (d *desk) fits() bool {
 	return !slices.ContainsFunc(d.visits, func(v *visit) bool {
 		return v.answered-v.came > v.budget-max(v.budget/100, 8*ms)

@@ -5,13 +5,14 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/load"
 )
 
-// A sender that is told to come again keeps its place among the messages. At the end of the queue
-// it would be refused again, while the few that were served last keep the object to themselves.
+// A sender whose message is refused keeps its place in the message queue. If it rejoined at the
+// back it would be refused again, and the few most recently served senders would monopolize the
+// object.
 
-// maxPostponed bounds meter.postponed, since a sender may never come again.
+// maxPostponed bounds meter.postponed, since a sender may never retry.
 const maxPostponed = 16_384
 
-// findPlace returns the place that was kept for ev, or a new one behind all others.
+// findPlace returns the place reserved for ev, or else a new one behind all others.
 func (t *Tenure) findPlace(o *object, ev *Event) uint32 {
 	if ev.Message && o.meter != nil && len(o.meter.postponed) > 0 {
 		if place, ok := o.meter.postponed[t.clock.SenderOf(ev)]; ok {
@@ -22,7 +23,7 @@ func (t *Tenure) findPlace(o *object, ev *Event) uint32 {
 	return o.delivered
 }
 
-// keepPlace keeps the place of the refused message ev for its sender. o must have a meter.
+// keepPlace reserves the refused message's place for its sender. o must have a meter.
 func (t *Tenure) keepPlace(o *object, ev *Event) {
 	m := o.meter
 	if m.postponed == nil || len(m.postponed) >= maxPostponed {
@@ -33,7 +34,7 @@ func (t *Tenure) keepPlace(o *object, ev *Event) {
 
 func (ev *Event) isBefore(other *Event) bool { return int32(ev.place-other.place) < 0 }
 
-// takePlace puts ev into its queue.
+// takePlace inserts ev into its queue, at the reserved place if there is one.
 func (t *Tenure) takePlace(o *object, ev *Event) {
 	ev.place = t.findPlace(o, ev)
 	if ev.Message && o.meter != nil {
@@ -51,7 +52,7 @@ func (t *Tenure) takePlace(o *object, ev *Event) {
 	ev.next, *link = *link, ev
 }
 
-// makeRoom refuses the last message of a full mailbox, if the place of the message ev is before it.
+// makeRoom refuses the last message in a full mailbox if the message ev holds an earlier place.
 func (t *Tenure) makeRoom(out []Action, o *object, ev *Event) []Action {
 	last := o.messages.last
 	if last == nil || last.Free || ev.Free || o.meter == nil || o.takesMessage(ev) {

@@ -10,7 +10,7 @@ import (
 )
 
 // countTurns lets senders with endless backlogs deliver for ten rounds, as couriers do. It returns
-// the fewest and the most messages that one of them got through.
+// the fewest and the most messages that any one sender got through.
 func countTurns(senders, mailbox int, cost time.Duration) (fewest, most int) {
 	d, served := newDesk(false), make([]int, senders)
 	d.policy.Mailbox = mailbox

@@ -13,14 +13,14 @@ import (
 
 const ms = time.Millisecond
 
-// visit is an event of a desk.
+// visit is an event delivered to a desk.
 type visit struct {
 	Event
 	method string
-	steps  []time.Duration // with the turn and outside, alternately
-	budget time.Duration   // 0: no deadline
+	steps  []time.Duration // alternately holding the turn and suspended
+	budget time.Duration   // 0 means no deadline
 	sender string
-	then   func(*visit) // is called with its answer; may be nil
+	then   func(*visit) // called once it is answered; may be nil
 
 	number         int
 	came, answered time.Duration
@@ -39,14 +39,14 @@ type desk struct {
 	*Tenure
 	policy     Policy
 	rand       *rand.Rand
-	commit     time.Duration // of a batch
-	trip       time.Duration // from the caller and back
+	commit     time.Duration // time to commit a batch
+	trip       time.Duration // round trip from the caller
 	now, timer time.Duration
-	agenda     []appointment // the next is last
+	agenda     []appointment // latest first
 	visits     []*visit
 	lastCall   int
 
-	hidesDeadlines bool // from the Tenure, which then refuses no call for its time
+	hidesDeadlines bool // the Tenure sees no deadlines, so it refuses no call as late
 }
 
 type appointment struct {
@@ -150,15 +150,15 @@ func (d *desk) work(v *visit, steps []time.Duration) {
 	})
 }
 
-// vary returns a random time with an exponential distribution.
+// vary returns an exponentially distributed random duration.
 func (d *desk) vary(mean time.Duration) time.Duration {
 	return time.Duration(d.rand.ExpFloat64() * float64(mean))
 }
 
-// tally is what callers have seen.
+// tally summarizes what the callers saw.
 type tally struct {
 	served, refused, atOnce, unheard int
-	useful, longest                  time.Duration // of those that were served
+	useful, longest                  time.Duration // among the calls served
 }
 
 func (t tally) String() string {
@@ -166,7 +166,7 @@ func (t tally) String() string {
 		t.served, t.useful.Round(ms), t.longest.Round(ms), t.refused, t.atOnce, t.unheard)
 }
 
-// finish lets all events end, and counts some of them.
+// finish runs all events to completion and tallies the given visits.
 func (d *desk) finish(visits []*visit) (t tally) {
 	d.pass(time.Hour)
 	if d.Busy() > 0 {

@@ -17,7 +17,7 @@ func messageOf(steps ...time.Duration) visit {
 	return visit{Event: Event{Message: true}, method: "Post", steps: steps}
 }
 
-// workload makes calls that cost 20 ms on average.
+// workload generates calls that cost 20 ms on average.
 type workload struct {
 	interleaved bool
 	next        func(*desk) visit
@@ -59,8 +59,7 @@ func (d *desk) offer(w workload, factor float64, budget, length time.Duration) [
 	return d.visits[first:]
 }
 
-// checkGoodput counts the work of the calls that end well while the overload lasts, from a cold
-// start.
+// checkGoodput measures the work done by calls that succeed during an overload, starting cold.
 func checkGoodput(name string, factor float64, budget time.Duration) (string, error) {
 	w := workloads[name]
 	// The queue needs budget/(factor-1) to become too long.
@@ -99,7 +98,7 @@ func TestOverloadedObjectServesItsCapacity(t *testing.T) {
 	}
 }
 
-// This is what "bench overload" measures, for more costs and deadlines.
+// This repeats the measurement of "bench overload" for more costs and deadlines.
 func TestGoodputHoldsForEachCostAndDeadline(t *testing.T) {
 	for _, c := range []struct{ cost, budget time.Duration }{
 		{2 * ms, 100 * ms}, {5 * ms, 1000 * ms}, {20 * ms, 1000 * ms}, {250 * ms, 1000 * ms},
@@ -126,7 +125,7 @@ func (d *desk) wantServed(visits []*visit, within time.Duration) error {
 	return nil
 }
 
-// sendMixed sends n calls, ten a second. One in slowEvery takes most of its time.
+// sendMixed sends n calls at ten per second. One call in slowEvery uses most of its budget.
 func (d *desk) sendMixed(n, slowEvery int) (calls []*visit) {
 	for i := range n {
 		cost := ms
@@ -139,7 +138,7 @@ func (d *desk) sendMixed(n, slowEvery int) (calls []*visit) {
 	return calls
 }
 
-// keepBusy lets callers without a deadline make one call of 20 ms after the other.
+// keepBusy makes callers without a deadline send 20 ms calls back to back.
 func (d *desk) keepBusy(callers int, until time.Duration) {
 	call := callOf("Other", 0, 20*ms)
 	call.then = func(*visit) {
@@ -152,7 +151,7 @@ func (d *desk) keepBusy(callers int, until time.Duration) {
 
 const patience = 5 * time.Second
 
-// queueRules hold for plain and for interleaved classes.
+// queueRules apply to both plain and interleaved classes.
 var queueRules = map[string]func(*desk) error{
 	"a burst that just fits is served": func(d *desk) error {
 		return d.wantServed(d.send(245, callOf("A", patience, 0, 0, 20*ms)), patience)
@@ -217,7 +216,7 @@ var queueRules = map[string]func(*desk) error{
 	},
 	"shedding ends soon after an overload": func(d *desk) error {
 		d.offer(workloads["constant"], 3, 2000*ms, 20*time.Second)
-		d.sendMixed(100, 20) // that keeps it 85 % busy
+		d.sendMixed(100, 20) // keeps the object 85 % busy
 		return d.wantServed(d.sendMixed(600, 20), 2000*ms)
 	},
 	"shedding ends although the object stays busy": func(d *desk) error {

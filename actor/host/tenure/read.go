@@ -1,17 +1,19 @@
 package tenure
 
-// AwaitRead is the output gate for what the driver has read from the shard's state outside of any
-// event, as Find does. Call it after the read. It wakes waiter when both hold:
+// AwaitRead is the output gate for data that the driver reads from the shard's state outside any
+// event, as the host's Find does. Call it after the read. It wakes waiter once both of these
+// conditions hold:
 //
-//  1. Every batch that was submitted so far is applied. The state may show a batch before Applied
-//     tells of it, for example while a moment of the backup holds it back. The reader could act on
-//     a write that the moment lacks.
-//  2. There is proof that the token was current after the read had been asked for. Otherwise the
-//     read could miss a write that another owner has acknowledged. proved says that the lease has
-//     shown it by its clock.
+//  1. Every batch submitted so far is applied. A batch can be visible in the state before Applied
+//     reports it, for example while the backup is taking a restore point. The reader could
+//     otherwise act on a write missing from that restore point.
+//  2. There is proof that the token was current after the read was requested. Otherwise the read
+//     could miss a write acknowledged by another owner. proved is true if the clock lease already
+//     provided this proof.
 //
-// If the waiter's Why is not 0, what was read must not leave. That is also so in a drain once
-// nothing runs, or reads could keep the shard from ever being quiet.
+// If the waiter is woken with a nonzero Why, the data must not be sent. This also happens during a
+// drain once nothing is running, because reads could otherwise keep the shard from ever becoming
+// quiet.
 func (t *Tenure) AwaitRead(out []Action, proved bool, waiter any) []Action {
 	switch {
 	case t.lost:

@@ -11,8 +11,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// TestScripts plays testdata/*.txt. A line is a command to a Tenure. The lines below it that begin
-// with two spaces are the actions that it returns.
+// TestScripts plays testdata/*.txt. Each unindented line is a command to a Tenure, and the indented
+// lines below it are the resulting actions.
 func TestScripts(t *testing.T) { script.Play(t, "testdata/*.txt", play) }
 
 type player struct {

@@ -5,46 +5,46 @@ import (
 	"github.com/ringfence/ringfence/actor/host/list"
 )
 
-// turns tracks which event may run on an activation. One event at a time has the turn. It releases
-// the turn (Yield) while it waits for something outside, and acquires it again afterwards
-// (Reacquire). So only one event at a time touches the class's memory. If two did, class code would
-// have data races. The rule also holds on a dropped activation, where events in progress run to
-// their end.
+// turns tracks which event may run on an activation. Only one event holds the turn at a time. An
+// event waiting for something outside the object releases the turn (Yield) and is suspended until
+// it regains the turn (Reacquire). Thus only one event at a time touches the object's memory;
+// otherwise class code would contain data races. The rule also applies to a dropped activation,
+// whose events in progress run to completion.
 //
-// While an event waits outside, another one may begin
+// While an event is suspended, another may start:
 //
 //   - in an interleaved class, unless some event is in a critical section (Pin);
-//   - in an interleaved or reentrant class, if the event outside waits for it: its call has come
-//     back to the object (Event.Inner). But see Policy.Gated.
+//   - in an interleaved or reentrant class, if the suspended event is waiting for it, because its
+//     call chain looped back to the object (Event.Inner). See Policy.Gated for an exception.
 //
-// In all other classes the next event begins when none is in progress.
+// In all other classes, the next event starts only when none is in progress.
 type turns struct {
-	turn     *Event // the event that runs; nil if all in progress are outside
+	turn     *Event // the running event; nil if all in progress are suspended
 	progress list.List[Event]
-	ready    eventQueue // back from outside, and waiting for the turn
+	ready    eventQueue // suspended events waiting to regain the turn
 	tasks    eventQueue // queued by the activation itself
 	busy     int32      // length of progress
 	pinned   int32      // events in progress that are in a critical section
 	queued   int32      // length of tasks
-	tasked   bool       // the last event to begin was a task, so the next is a call if one waits
-	hurried  bool       // the first task has the next turn: see NextTask
-	retiring bool       // no event begins until those in progress have ended: see Retire
+	tasked   bool       // a task started last, so a waiting call goes next
+	hurried  bool       // the first task gets the next turn; see NextTask
+	retiring bool       // no event starts until those in progress end; see Retire
 }
 
 var noTurns = new(turns)
 
-// Turn returns the event that has the turn, or nil.
+// Turn returns the event holding the turn, or nil.
 func (a *Activation) Turn() *Event { return a.turn }
 
-// needTurns gives a its own turns. Call it before an event or a task of a is added.
+// needTurns allocates a.turns if necessary. Call it before adding an event or a task to a.
 func (t *Tenure) needTurns(a *Activation) {
 	if a.turns == noTurns {
 		a.turns = t.turns.get()
 	}
 }
 
-// freeTurns puts the turns of a on the free list if nothing is in progress and nothing waits there,
-// and then the mailbox of its object if that is not needed.
+// freeTurns returns a.turns to the free list if nothing is in progress or waiting there. It then
+// frees the object's mailbox if possible.
 func (t *Tenure) freeTurns(a *Activation) {
 	if x := a.turns; x != noTurns && x.busy == 0 && x.queued == 0 && x.turn == nil &&
 		x.ready.first == nil {
@@ -57,17 +57,18 @@ func (t *Tenure) freeTurns(a *Activation) {
 	}
 }
 
-// maxTasks is how many tasks of an activation may wait to begin.
+// maxTasks limits how many tasks an activation may queue.
 const maxTasks = 1024
 
-// isInner reports whether ev must begin while others are in progress, because they wait for it.
+// isInner reports whether ev must start while other events are in progress, because they are
+// waiting for it.
 func (t *Tenure) isInner(o *object, ev *Event) bool {
 	return ev.Inner && (o.policy.Reentrant || o.policy.Interleaved) && !o.policy.Gated &&
 		o.act != nil && o.act.busy > 0
 }
 
-// start gives the turn of the object's activation to the next event, if the turn is free. Events
-// that are back from outside go before new ones, but see pickReturning.
+// start gives the turn on o's activation to the next event, if the turn is free. Resuming events go
+// before new ones, except as described at pickReturning.
 func (t *Tenure) start(out []Action, o *object) []Action {
 	a := o.act
 	if a != nil && a.turn != nil {
@@ -105,7 +106,7 @@ func (t *Tenure) start(out []Action, o *object) []Action {
 	return append(out, Action{Kind: ActStart, Activation: a, Event: ev})
 }
 
-// pick dequeues the next event that may begin. The turn of o's activation must be free.
+// pick dequeues the next event that may start. The turn on o's activation must be free.
 func (t *Tenure) pick(o *object) *Event {
 	if t.lost {
 		return nil
@@ -129,13 +130,13 @@ func (t *Tenure) pick(o *object) *Event {
 		if a.busy > 0 && (a.pinned > 0 || !o.policy.Interleaved || a.retiring) {
 			return nil
 		}
-		if a.retiring { // never set in noTurns, which must not be written
+		if a.retiring { // avoid writing to the shared noTurns
 			a.retiring = false
 		}
 		if a.tasks.first != nil && !(a.tasked && q.first != nil && !paused) {
 			return t.popTask(a)
 		}
-		if a.tasked { // never set in noTurns, which must not be written
+		if a.tasked { // avoid writing to the shared noTurns
 			a.tasked = false
 		}
 	}
@@ -161,8 +162,8 @@ func (t *Tenure) popTask(a *Activation) *Event {
 	return a.tasks.pop()
 }
 
-// returning dequeues the next event that may have the turn back. During a critical section, only
-// the event in the section may, or an event that it waits for.
+// returning dequeues the next suspended event that may regain the turn. During a critical section,
+// only the event inside it and the events it is waiting for are eligible.
 func (a *Activation) returning() *Event {
 	if a.ready.first == nil {
 		return nil
@@ -182,7 +183,8 @@ func (t *Tenure) grant(out []Action, ev *Event) []Action {
 	return append(out, Action{Kind: ActWake, Waiter: w, Why: t.Broken(ev)})
 }
 
-// Broken says why an event in progress can no longer write or reply, and is 0 if it can.
+// Broken returns the reason why an event in progress can no longer write or reply, or 0 if it still
+// can.
 func (t *Tenure) Broken(ev *Event) Why {
 	switch {
 	case t.lost:
@@ -193,21 +195,22 @@ func (t *Tenure) Broken(ev *Event) Why {
 	return 0
 }
 
-// Yield releases the turn of ev while ev waits for something outside. ev must have submitted its
-// writes before: the next event must see them, and reads them only from the overlay.
+// Yield suspends ev, releasing its turn while it waits for something outside the object. ev must
+// submit its writes first, because the next event must see them and can find them only in the
+// overlay.
 func (t *Tenure) Yield(out []Action, ev *Event) []Action {
 	if ev.a.turn != ev {
 		return out
 	}
 	ev.a.turn = nil
-	// In a critical section, ev still occupies the object.
+	// Inside a critical section, ev still occupies the object.
 	if o := ev.a.o; ev.ticket != nil && o.policy.Interleaved && ev.pins == 0 {
 		o.meter.GoOutside(ev.ticket, t.clock.Now())
 	}
 	return t.advance(out, ev.a)
 }
 
-// Reacquire wakes waiter when ev, which has yielded, has the turn again. The action's Why is not 0
+// Reacquire wakes waiter when the suspended event ev regains the turn. The action's Why is nonzero
 // if ev can no longer write or reply.
 func (t *Tenure) Reacquire(out []Action, ev *Event, waiter any) []Action {
 	ev.waiter = waiter
@@ -220,7 +223,7 @@ func (t *Tenure) Reacquire(out []Action, ev *Event, waiter any) []Action {
 	return t.advance(out, ev.a)
 }
 
-// advance gives the turn of a to the next event, if the turn is free.
+// advance gives a's turn to the next event, if the turn is free.
 func (t *Tenure) advance(out []Action, a *Activation) []Action {
 	if !a.gone {
 		return t.start(out, a.o)
@@ -233,8 +236,8 @@ func (t *Tenure) advance(out []Action, a *Activation) []Action {
 	return out
 }
 
-// Pin begins a critical section of ev. Until Unpin, only events that ev waits for begin or come
-// back from outside.
+// Pin starts a critical section in ev. Until Unpin, other events may start or resume only if ev is
+// waiting for them.
 func (t *Tenure) Pin(ev *Event) {
 	if ev.pins++; ev.pins == 1 {
 		t.needTurns(ev.a)
@@ -242,9 +245,9 @@ func (t *Tenure) Pin(ev *Event) {
 	}
 }
 
-// Unpin ends the critical section.
+// Unpin ends the critical section started by Pin.
 func (t *Tenure) Unpin(out []Action, ev *Event) []Action {
-	if ev.pins == 0 { // the event has ended, and with it its critical sections
+	if ev.pins == 0 { // the event already ended, closing its critical sections
 		return out
 	}
 	if ev.pins--; ev.pins == 0 {
@@ -253,9 +256,10 @@ func (t *Tenure) Unpin(out []Action, ev *Event) []Action {
 	return t.advance(out, ev.a)
 }
 
-// Task queues an event that the activation itself has created. Tasks alternate with queued calls,
-// and begin even during a drain. A task has no caller, so there is no reply. It is refused when the
-// activation is dropped. ok is false if the activation is gone or too many tasks wait.
+// Task queues an event created by the activation itself. Tasks alternate with queued calls, and
+// start even during a drain. A task has no caller and therefore no reply, and is refused if the
+// activation is dropped. ok is false if the activation is already gone or too many tasks are
+// waiting.
 func (t *Tenure) Task(out []Action, a *Activation, ev *Event) (_ []Action, ok bool) {
 	if t.lost || a.gone || a.queued >= maxTasks {
 		return out, false
@@ -269,8 +273,9 @@ func (t *Tenure) Task(out []Action, a *Activation, ev *Event) (_ []Action, ok bo
 	return t.start(out, a.o), true
 }
 
-// NextTask is Task for the event that has the turn of an interleaved class, outside of critical
-// sections. The task gets the next turn, so it continues that event's work without a gap.
+// NextTask is like Task, but the task gets the very next turn, so that it continues the current
+// event's work without a gap. It is for an event holding the turn in an interleaved class, outside
+// any critical section.
 func (t *Tenure) NextTask(out []Action, a *Activation, ev *Event) (_ []Action, ok bool) {
 	if out, ok = t.Task(out, a, ev); ok && a.turn != ev {
 		a.tasks.pushFront(a.tasks.dequeue(func(e *Event) bool { return e == ev }))
@@ -279,15 +284,15 @@ func (t *Tenure) NextTask(out []Action, a *Activation, ev *Event) (_ []Action, o
 	return out, ok
 }
 
-// stop removes ev from the events in progress. The caller must call proceed afterwards, so that the
-// next event can begin.
+// stop removes ev from the events in progress. The caller must then call proceed so that the next
+// event can start.
 func (t *Tenure) stop(out []Action, ev *Event) []Action {
 	a := ev.a
 	t.endTicket(a.o, ev, false)
 	if a.turn == ev {
 		a.turn = nil
 	} else if a.ready.dequeue(func(e *Event) bool { return e == ev }) != nil {
-		// The code of ev has ended, but one of its goroutines still waits for the turn.
+		// ev's code has returned, but one of its goroutines is still waiting for the turn.
 		out = append(out, Action{Kind: ActWake, Waiter: ev.waiter, Why: WhyReset})
 	}
 	if ev.pins > 0 {
@@ -306,7 +311,7 @@ func (t *Tenure) stop(out []Action, ev *Event) []Action {
 	return out
 }
 
-// proceed starts the next event of the activation. If there is none, the activation becomes idle.
+// proceed starts the activation's next event or, if there is none, marks it idle.
 func (t *Tenure) proceed(out []Action, a *Activation) []Action {
 	out = t.advance(out, a)
 	if a.busy == 0 && !a.gone && !t.lost {
@@ -317,14 +322,14 @@ func (t *Tenure) proceed(out []Action, a *Activation) []Action {
 	return out
 }
 
-// drop removes the activation from its object and refuses its tasks. Its events in progress run on,
-// but can neither write nor reply.
+// drop detaches the activation from its object and refuses its tasks. Its events in progress
+// continue, but can neither write nor reply.
 func (t *Tenure) drop(out []Action, a *Activation) []Action {
 	a.gone = true
 	t.detached += int(a.busy)
 	for n := a.progress.First; n != nil; n = n.Next {
 		t.shorten(n.Value)
-		t.endTicket(a.o, n.Value, false) // the meter may not last as long as the event
+		t.endTicket(a.o, n.Value, false) // the event may outlive the meter
 	}
 	t.idle.Remove(&a.Node)
 	if a.o.act == a {

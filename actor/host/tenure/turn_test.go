@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// turned is an event as the test sees it.
+// turned is the test's view of an event.
 type turned struct {
 	Event
 	on      *Activation
@@ -22,15 +22,14 @@ type turned struct {
 	answers int
 }
 
-// TestTurnsAtRandom drives a Tenure with events that go outside and come back, critical sections,
-// tasks, resets, breaks, drains, deadlines and lost tokens. It keeps its own, simple account of who
-// may run:
+// TestTurnsAtRandom drives a Tenure with events that suspend and resume, critical sections, tasks,
+// resets, breaks, drains, deadlines and lost tokens. It independently tracks which events may run:
 //
-//   - at most one event per activation runs;
-//   - during a critical section no other event begins or goes on;
-//   - in a strict class no event begins while another is in progress, except calls that come back.
+//   - at most one event runs per activation;
+//   - during a critical section, no other event starts or resumes;
+//   - in a strict class, no event starts while another is in progress, except calls that loop back.
 //
-// Every event is answered once, and at the end nothing is left.
+// Every event must be answered exactly once, and nothing may be left at the end.
 func TestTurnsAtRandom(t *testing.T) {
 	for seed := range uint64(3000) {
 		x := &turnTest{t: t, seed: seed, rnd: rand.New(rand.NewPCG(seed, 7)), ten: New(1, nil)}
@@ -132,7 +131,7 @@ func (x *turnTest) drain() {
 	}
 }
 
-// longest returns how many events in progress the shard waits for before it is drained.
+// longest returns how many events in progress the shard is waiting for before draining.
 func (x *turnTest) longest() (n int) {
 	for _, ev := range x.events {
 		if ev.where != "over" && ev.where != "queued" && !ev.on.gone && ev.long {
@@ -153,7 +152,7 @@ func (x *turnTest) lose() {
 	x.do(x.ten.Lost(nil))
 }
 
-// step lets one event do something that it may do.
+// step makes one event take a permitted action.
 func (x *turnTest) step() {
 	var can []*turned
 	for _, ev := range x.events {
@@ -262,7 +261,7 @@ func (x *turnTest) do(out []Action) {
 	}
 }
 
-// others calls fn for the events in progress on an activation, except ev.
+// others calls fn for each event in progress on an activation, except ev.
 func (x *turnTest) others(a *Activation, ev *turned, fn func(*turned)) {
 	for _, e := range x.events {
 		if e != ev && e.on == a && e.where != "over" && e.where != "queued" {
@@ -304,7 +303,7 @@ func (x *turnTest) mayGoOn(ev *turned, why Why) {
 	})
 }
 
-// finish ends everything in some order, and checks that nothing is left.
+// finish ends everything in an arbitrary order and checks that nothing is left.
 func (x *turnTest) finish() {
 	x.resume()
 	for range 10_000 {
