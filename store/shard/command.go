@@ -11,7 +11,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
-// CommandKind is the kind of an entry in a shard's log. New kinds get higher numbers.
+// CommandKind identifies the kind of entry in a shard's log. New kinds get higher numbers.
 type CommandKind uint8
 
 const (
@@ -20,8 +20,8 @@ const (
 	KindRelease CommandKind = 3
 )
 
-// Acquire requests the shard. It is accepted if and only if Prev is the current token, Term is the
-// term of its log entry, and Epoch is not below the fence's.
+// Acquire is a request to own the shard. It is accepted if and only if Prev is the current token,
+// Term matches its log entry's term, and Epoch is at least the fence's epoch.
 type Acquire struct {
 	Prev   Token
 	Term   uint64
@@ -29,39 +29,40 @@ type Acquire struct {
 	Holder Holder
 }
 
-// Command is a decoded entry of a shard's log. KindAcquire uses the field Acquire, and the other
-// kinds use the fields after it.
+// A Command is a decoded entry from a shard's log. KindAcquire uses the Acquire field, and the
+// other kinds use the remaining fields.
 type Command struct {
 	Kind    CommandKind
 	Acquire Acquire
 	Token   Token
-	Seq     uint64  // number of the entry's first batch, or of the release
+	Seq     uint64  // sequence number of the entry's first batch, or of the release
 	Count   uint32  // number of batches in the entry, at least 1
-	Writes  []Write // of all batches, in order; a later one on the same key wins
+	Writes  []Write // from all batches, in order; the last write to a key wins
 }
 
-// Limits of one entry. Proposers stay below them, and decoders refuse larger entries.
+// Limits on a log entry. Proposers stay below them, and decoders refuse larger entries.
 const (
 	MaxBatchBytes  = 8 << 20
 	MaxBatchWrites = 10000
 	MaxEntryBytes  = 16 << 20
 )
 
-// WriteOverhead bounds what the log form of a write adds to its keys and value.
+// WriteOverhead bounds the bytes that encoding a write adds to its keys and value.
 const WriteOverhead = 8
 
-// WriteSize is how many bytes a write counts for the limits.
+// WriteSize returns the size that w counts against the limits.
 func WriteSize(w *Write) int { return len(w.Key) + len(w.Value) + len(w.End) + WriteOverhead }
 
-// MaxEncodedBatch bounds the log form of one batch. It leaves room for the heads of the entry and
-// of its message in a Raft frame, whose limit no version may change.
+// MaxEncodedBatch bounds the encoded size of one batch. It leaves room for the entry and message
+// headers within a Raft frame, whose size limit must never change between versions.
 const MaxEncodedBatch = MaxBatchBytes + 63<<10
 
-// ErrTooLarge means that no entry can carry a batch. Nothing was submitted.
+// ErrTooLarge means that a batch does not fit in a log entry. Nothing was submitted.
 var ErrTooLarge = errors.New("store: the batch is too large for the log")
 
-// CheckBatch returns ErrTooLarge if no entry can carry the writes. A lease refuses such a batch.
-// Its entry would never reach a follower, nor would any entry behind it, so the shard would stop.
+// CheckBatch returns [ErrTooLarge] if the writes do not fit in a log entry. A lease refuses such a
+// batch, because neither its entry nor any later one would ever reach a follower, stopping the
+// shard.
 func CheckBatch(writes []Write) error {
 	field := func(b []byte) int { return (bits.Len(uint(len(b))|1)+6)/7 + len(b) }
 	size := 0
@@ -81,7 +82,7 @@ func CheckBatch(writes []Write) error {
 	return nil
 }
 
-// AppendAcquire appends the log form of an acquire.
+// AppendAcquire appends an encoded acquire command to b.
 func AppendAcquire(b []byte, a Acquire) []byte {
 	b = append(b, byte(KindAcquire))
 	for _, v := range [...]uint64{uint64(a.Prev), a.Term, uint64(a.Epoch),
@@ -91,15 +92,15 @@ func AppendAcquire(b []byte, a Acquire) []byte {
 	return b
 }
 
-// AppendRelease appends the log form of a release.
+// AppendRelease appends an encoded release command to b.
 func AppendRelease(b []byte, t Token, seq uint64) []byte {
 	b = append(b, byte(KindRelease))
 	b = binary.AppendUvarint(b, uint64(t))
 	return binary.AppendUvarint(b, seq)
 }
 
-// AppendBatchHead appends the head of an entry with count batches, of which the first has number
-// seq. AppendWrite then adds the writes.
+// AppendBatchHead appends the header for an entry containing count batches, numbered from seq.
+// Follow it with [AppendWrite] for each write.
 func AppendBatchHead(b []byte, t Token, seq uint64, count uint32) []byte {
 	b = append(b, byte(KindBatch))
 	b = binary.AppendUvarint(b, uint64(t))
@@ -113,7 +114,7 @@ const (
 	writeDeleteRange byte = 3
 )
 
-// AppendWrite appends one write of a batch entry.
+// AppendWrite appends one encoded write to a batch entry.
 func AppendWrite(b []byte, w *Write) []byte {
 	switch {
 	case w.IsRange():
@@ -124,7 +125,7 @@ func AppendWrite(b []byte, w *Write) []byte {
 	return appendBytes(appendBytes(append(b, writePut), w.Key), w.Value)
 }
 
-// DecodeCommand decodes an entry into c and reuses c.Writes. Keys and values alias b.
+// DecodeCommand decodes an entry into c, reusing c.Writes. Keys and values alias b.
 func DecodeCommand(b []byte, c *Command) error {
 	if len(b) > MaxEntryBytes {
 		return fmt.Errorf("store: entry of %d bytes; at most %d are allowed", len(b), MaxEntryBytes)
@@ -163,8 +164,8 @@ func decodeBatch(d *decode.Reader, c *Command) {
 	c.Writes = decodeWrites(d, c.Writes, math.MaxInt)
 }
 
-// DecodeWrites decodes what AppendWrite made. It appends to ws until that has limit writes, and
-// returns the bytes that are left. Keys and values alias b.
+// DecodeWrites decodes writes encoded by [AppendWrite], appending them to ws until its length
+// reaches limit, and returns the remaining bytes. Keys and values alias b.
 func DecodeWrites(b []byte, ws []Write, limit int) (_ []Write, rest []byte, err error) {
 	d := decode.Reader{Rest: b}
 	ws = decodeWrites(&d, ws, limit)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestCheckBatchCountsTheLogForm fills batches to the last byte, with fields whose lengths take
-// one, two and three bytes.
+// TestCheckBatchCountsTheLogForm fills batches to the last byte, using fields with one-, two- and
+// three-byte length prefixes.
 func TestCheckBatchCountsTheLogForm(t *testing.T) {
 	room := make([]byte, MaxEncodedBatch+1)
 	for _, n := range []int{0, 1, 127, 128, 16383, 16384} {
@@ -17,7 +17,7 @@ func TestCheckBatchCountsTheLogForm(t *testing.T) {
 		for i := range ws {
 			encoded = AppendWrite(encoded, &ws[i])
 		}
-		left := MaxEncodedBatch - len(encoded) - 6 // the kind, an empty key, a length of four bytes
+		left := MaxEncodedBatch - len(encoded) - 6 // the kind, an empty key and a four-byte length
 		if err := CheckBatch(append(ws, Write{Value: room[:left]})); err != nil {
 			t.Errorf("fields of %d bytes, a full batch: %v", n, err)
 		}

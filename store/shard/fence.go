@@ -15,41 +15,41 @@ type Holder struct {
 	Boot    ring.BootID
 }
 
-// Fence records which owner may write to a shard. It is part of the shard's replicated state. Every
-// replica runs [Fence.Step] over the same log, so all replicas decide the same. The zero value is
-// the fence of a shard that has never been acquired.
+// A Fence records which owner may write to a shard. It is part of the shard's replicated state:
+// every replica runs [Fence.Step] over the same log, so all reach the same verdicts. The zero value
+// represents a shard that has never been acquired.
 type Fence struct {
 	Token    Token      // index of the last accepted acquire
 	Seq      uint64     // number of the last batch that took effect under Token
 	Epoch    ring.Epoch // never decreases
-	Term     uint64     // Raft term of the acquire
+	Term     uint64     // Raft term in which Token was acquired
 	Holder   Holder
-	Released bool // the holder has released the token: no more of its commands take effect
+	Released bool // the holder released Token, so its further commands are rejected
 }
 
-// Position is a place in a shard's log: an index that is committed, and the fence after it. The
-// fence lets a reader of later entries decide which of them took effect.
+// A Position is a committed index in a shard's log, together with the fence after that entry. The
+// fence lets a reader determine which of the following entries took effect.
 type Position struct {
 	Index uint64
 	Fence Fence
 }
 
-// Orphaned reports whether the shard's last owner lost the shard without releasing it, and is not
-// the process me. Then it died or was cut off, and its events may have been interrupted.
+// Orphaned reports whether the last owner, a process other than me, lost the shard without
+// releasing it. Such an owner died or was cut off, so its events may have been interrupted.
 func (f Fence) Orphaned(me Holder) bool {
 	return f.Token != 0 && !f.Released && (f.Holder.Node != me.Node || f.Holder.Boot != me.Boot)
 }
 
-// Verdict is the fence's decision about a command. The zero value is Accepted.
+// A Verdict is the fence's decision on a command. The zero value is Accepted.
 type Verdict uint8
 
 const (
 	Accepted      Verdict = iota
 	StaleToken            // the token is not the current one
-	SequenceGap           // an earlier batch was lost, or this one came twice
-	TokenReleased         // the holder has released the token
-	TermMismatch          // the acquire reached the log in a term other than its proposer's
-	EpochBehind           // the acquire has a lower epoch than the fence
+	SequenceGap           // an earlier batch was lost, or this one is a duplicate
+	TokenReleased         // the holder already released the token
+	TermMismatch          // the acquire entered the log in a different term than it was proposed in
+	EpochBehind           // the acquire's epoch is lower than the fence's
 )
 
 func (v Verdict) String() string {
@@ -70,13 +70,14 @@ func (v Verdict) String() string {
 	return fmt.Sprintf("verdict %d", uint8(v))
 }
 
-// Step decides the command at (index, term) of the shard's log. It returns the fence after the
-// command. A rejected command changes nothing. A batch needs the current token and the next
-// sequence number, so a former owner's batch gets [StaleToken].
+// Step decides whether the command at (index, term) in the shard's log takes effect, and returns
+// the resulting fence. A rejected command changes nothing. A batch must carry the current token and
+// the next sequence number, so a former owner's batch is rejected with [StaleToken].
 //
-// The token alone is not enough, because Raft may drop one proposal and commit the next. Sequence
-// numbers without gaps ensure that what takes effect under a token is exactly a prefix of what its
-// owner submitted. Otherwise a batch could take effect without an earlier one on which it depends.
+// The token alone is not enough, because Raft may drop one proposal and commit the next.
+// Consecutive sequence numbers ensure that the batches taking effect under a token are exactly a
+// prefix of those submitted. Otherwise a batch could take effect without an earlier one that it
+// depends on.
 func (f Fence) Step(index, term uint64, c *Command) (Fence, Verdict) {
 	switch c.Kind {
 	case KindAcquire:
@@ -111,7 +112,7 @@ func (f Fence) acquire(index, term uint64, a *Acquire) (Fence, Verdict) {
 	return Fence{Token: Token(index), Epoch: a.Epoch, Term: term, Holder: a.Holder}, Accepted
 }
 
-// check applies the rules for batches and releases.
+// check applies the rules shared by batches and releases.
 func (f Fence) check(t Token, seq uint64) Verdict {
 	switch {
 	case t != f.Token:
@@ -126,7 +127,7 @@ func (f Fence) check(t Token, seq uint64) Verdict {
 
 const fenceFormat = 1
 
-// AppendFence appends the stored form of f: format byte, then uvarints.
+// AppendFence appends the encoding of f: a format byte followed by uvarints.
 func AppendFence(b []byte, f Fence) []byte {
 	b = append(b, fenceFormat)
 	for _, v := range [...]uint64{uint64(f.Token), f.Seq, uint64(f.Epoch), f.Term,
@@ -139,7 +140,7 @@ func AppendFence(b []byte, f Fence) []byte {
 	return append(b, 0)
 }
 
-// DecodeFence decodes a fence. Trailing bytes are an error.
+// DecodeFence decodes a fence encoded by [AppendFence]. Trailing bytes are an error.
 func DecodeFence(b []byte) (Fence, error) {
 	var f Fence
 	d := decode.Reader{Rest: b}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// benchBatch returns an entry of n batches with one write each.
+// benchBatch returns an entry containing n batches with one write each.
 func benchBatch(n int) []byte {
 	b := AppendBatchHead(nil, 7, 1, uint32(n))
 	for i := range n {
@@ -15,8 +15,8 @@ func benchBatch(n int) []byte {
 	return b
 }
 
-// BenchmarkFence measures what the fence does with each entry of a log: it decides, and its new
-// state is encoded beside the writes.
+// BenchmarkFence measures the fence's work for each log entry: deciding, and encoding its new state
+// to store with the writes.
 func BenchmarkFence(b *testing.B) {
 	c := Command{Kind: KindBatch, Token: 7, Seq: 1, Count: 1}
 	f := Fence{Token: 7}
@@ -32,7 +32,7 @@ func BenchmarkFence(b *testing.B) {
 	}
 }
 
-// BenchmarkCommand encodes and decodes the entry of a commit.
+// BenchmarkCommand encodes and decodes a batch entry.
 func BenchmarkCommand(b *testing.B) {
 	for _, n := range []int{1, 64} {
 		encoded := benchBatch(n)

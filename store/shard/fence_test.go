@@ -12,17 +12,19 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// entryAt is a command at its place in a log.
+// entryAt is a command together with its position in a log.
 type entryAt struct {
 	index, term uint64
 	c           Command
 }
 
-// filterLog implements the fence a second time, from its definition and without its state. It goes
-// over the whole log and keeps what takes effect. An acquire does so if and only if it names the
-// last acquire that did (0 before any), has its entry's term, and has an epoch not below that
-// acquire's. A batch does so if and only if it has the token of that acquire, the token is not
-// released, and the numbers of the earlier batches are exactly 1 … Seq-1.
+// filterLog is a second implementation of the fence, written from the definition and keeping no
+// fence state. It scans the whole log to determine which entries take effect:
+//
+//   - An acquire takes effect if and only if it names the last effective acquire (or 0 if there is
+//     none), matches its entry's term, and carries at least that acquire's epoch.
+//   - A batch takes effect if and only if it carries the last effective acquire's token, the token
+//     is not released, and the earlier batches are numbered exactly 1 … Seq-1.
 func filterLog(log []entryAt) []bool {
 	keep := make([]bool, len(log))
 	for i, e := range log {
@@ -187,8 +189,8 @@ func FuzzDecodeCommand(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var c Command
 		var err error
-		// Take the lowest of five runs, because the runtime counts for the whole process and the
-		// fuzzer allocates too.
+		// Take the lowest of five runs, because the runtime's count covers the whole process,
+		// including the fuzzer's own allocations.
 		n := uint64(math.MaxUint64)
 		for range 5 {
 			var before, after runtime.MemStats

@@ -8,7 +8,7 @@ import (
 )
 
 // allocated returns how many bytes f allocates. It takes the lowest of five runs, because the
-// runtime counts for the whole process and the fuzzer allocates too.
+// runtime's count covers the whole process, including the fuzzer's own allocations.
 func allocated(f func()) uint64 {
 	least := uint64(math.MaxUint64)
 	for range 5 {
@@ -21,7 +21,7 @@ func allocated(f func()) uint64 {
 	return least
 }
 
-// bounded fails if f allocates more than times × n bytes and 64 KiB.
+// bounded fails the test if f allocates more than times × n bytes plus 64 KiB.
 func bounded(t *testing.T, n, times int, f func()) {
 	t.Helper()
 	if got := allocated(f); got > uint64(times*n+64<<10) {
@@ -81,7 +81,7 @@ func FuzzDecodeHistory(f *testing.F) {
 	})
 }
 
-// FuzzDescribeKey: any bytes can be described as a key.
+// FuzzDescribeKey checks that DescribeKey accepts arbitrary bytes.
 func FuzzDescribeKey(f *testing.F) {
 	f.Add(append(ObjectPrefix("Counter", "a/b"), "n"...))
 	f.Add(MetaKey("Counter", "a", MetaAlarm))

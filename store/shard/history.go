@@ -11,30 +11,32 @@ import (
 	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
-// How much of a history a replica keeps. A row has about 60 bytes.
+// Limits on how much history a replica keeps. Each row takes about 60 bytes.
 const (
 	// HistoryTenures is how many ended tenures a replica keeps, besides the current one.
 	HistoryTenures = 1024
-	// HistoryCheckpoints is how many checkpoints a replica keeps. They cover about the last million
+	// HistoryCheckpoints is how many checkpoints a replica keeps, covering roughly the last million
 	// entries.
 	HistoryCheckpoints = 1024
-	// HistoryWindow is how many indices of the log one checkpoint covers.
+	// HistoryWindow is how many log indexes one checkpoint covers.
 	HistoryWindow = 1024
-	// historyRecent is how many prints of single entries are kept, in memory only.
+	// historyRecent is how many per-entry fingerprints are kept, in memory only.
 	historyRecent = 128
 	// HistoryFaults is how many faults are kept in full. Later ones are only counted.
 	HistoryFaults = 16
 )
 
-// A Print is a fingerprint of what took effect in a group. Replicas in which the same entries took
-// effect have the same prints at the same index. If one byte differs, their prints differ. Windows
-// have HistoryWindow indices and are the same for all replicas, wherever their histories begin. The
-// hash does not protect against attackers, who could write to the log anyway.
+// A Print is a fingerprint of the entries that took effect in a group. Replicas that applied the
+// same entries compute the same Print at the same index, and a single differing byte changes it.
+//
+// The log is hashed in windows of HistoryWindow indexes, which are aligned identically on all
+// replicas, wherever their histories begin. The hash is no defense against attackers, who could
+// write to the log anyway.
 type Print struct {
 	Index  uint64 // the last entry that took effect
 	Window uint64 // Index / HistoryWindow
-	Hash   uint64 // hash of what has taken effect in this window
-	Chain  uint64 // hash of all earlier windows since the origin of the history
+	Hash   uint64 // hash of the entries that took effect in this window
+	Chain  uint64 // hash of all earlier windows since the history's origin
 }
 
 func (p *Print) add(index, term uint64, kind byte, data []byte) (ended Print, ends bool) {
@@ -49,8 +51,8 @@ func (p *Print) add(index, term uint64, kind byte, data []byte) (ended Print, en
 	return ended, ends
 }
 
-// Closed returns the chain including this window. If nothing took effect in the window, the chain
-// does not change.
+// Closed returns Chain extended by the current window. A window in which nothing took effect leaves
+// the chain unchanged.
 func (p *Print) Closed() uint64 {
 	if p.Hash == 0 {
 		return p.Chain
@@ -58,7 +60,7 @@ func (p *Print) Closed() uint64 {
 	return mix(p.Chain, p.Window, p.Hash, 0)
 }
 
-// mix adds three numbers to a hash. The result is never 0, because 0 stands for nothing.
+// mix folds three numbers into the hash h. It never returns 0, which is reserved for "empty".
 func mix(h, a, b, c uint64) uint64 {
 	for _, v := range [...]uint64{a, b, c} {
 		hi, lo := bits.Mul64(h^0x9e3779b97f4a7c15, v^0xd6e8feb86659fd93)
@@ -67,32 +69,32 @@ func mix(h, a, b, c uint64) uint64 {
 	return max(h, 1)
 }
 
-// Tenure is what a replica saw take effect under one token.
+// A Tenure summarizes what a replica saw take effect under one token.
 type Tenure struct {
-	Number uint64 // 1, 2, 3 … for each replica
-	Token  Token  // 0: the shard had not been acquired yet
-	Prev   Token  // the token before it, according to the acquire
+	Number uint64 // counts from 1, separately on each replica
+	Token  Token  // 0 if the shard had not been acquired yet
+	Prev   Token  // the previous token, according to the acquire
 	Term   uint64
 	Epoch  ring.Epoch
 	Holder Holder
-	// SeqFrom is the number of the last batch that took effect before this replica began to record
-	// the tenure. It is 0 if the replica has recorded the whole tenure.
+	// SeqFrom is the last batch that took effect before this replica started recording the tenure,
+	// or 0 if it recorded the whole tenure.
 	SeqFrom  uint64
-	Seq      uint64 // number of the last batch or release
-	Batches  uint64 // batches that this replica saw
-	First    uint64 // index of the first entry with batches, 0 if there was none
-	Last     uint64 // index of the last one
-	Released uint64 // index of the release, 0 if there was none
+	Seq      uint64 // sequence number of the last batch or release
+	Batches  uint64 // batches seen by this replica
+	First    uint64 // index of the first batch entry, or 0
+	Last     uint64 // index of the last batch entry
+	Released uint64 // index of the release, or 0
 	Refused  uint64 // commands that the fence refused during this tenure
-	// LastRefused is the latest of them.
+	// LastRefused is the most recently refused command.
 	LastRefused Refusal
-	At          Print // after the acquire; zero if this replica did not see it
-	// When is this node's wall clock when it saw the acquire, in milliseconds since 1970, or 0 if
+	At          Print // just after the acquire; zero if this replica did not see it
+	// When is this node's wall clock time on seeing the acquire, in Unix milliseconds, or 0 if
 	// unknown. It differs between replicas.
 	When int64
 }
 
-// Refusal is a command that the fence refused.
+// A Refusal describes a command that the fence refused.
 type Refusal struct {
 	Index   uint64
 	Token   Token // the command's token; for an acquire, its Prev
@@ -100,23 +102,23 @@ type Refusal struct {
 	Verdict Verdict
 }
 
-// Checkpoint is the print of a whole window.
+// A Checkpoint is the fingerprint of a completed window.
 type Checkpoint struct {
-	Number uint64 // 1, 2, 3 … for each replica
+	Number uint64 // counts from 1, separately on each replica
 	Print
-	When int64 // as Tenure.When, for the moment when the window ended
+	When int64 // when the window ended; see Tenure.When
 }
 
-// FaultKind is the rule that was broken by an entry that took effect. New kinds get higher numbers.
+// FaultKind identifies the rule that an entry broke by taking effect. New kinds get higher numbers.
 type FaultKind uint8
 
-// The faults. Each of them means that the system broke its guarantee.
+// Each fault means that the system violated its guarantee.
 const (
-	FaultToken    FaultKind = 1 // a batch or release whose token is not the current one
-	FaultReleased FaultKind = 2 // a batch whose token had been released
-	FaultSequence FaultKind = 3 // a batch that is not the next one
-	FaultEpoch    FaultKind = 4 // an acquire or configuration whose epoch went back
-	FaultTerm     FaultKind = 5 // an acquire whose term is not its entry's, or went back
+	FaultToken    FaultKind = 1 // a batch or release under a token that is not current
+	FaultReleased FaultKind = 2 // a batch under a released token
+	FaultSequence FaultKind = 3 // a batch out of sequence
+	FaultEpoch    FaultKind = 4 // an acquire or configuration change with an older epoch
+	FaultTerm     FaultKind = 5 // an acquire whose term is older, or differs from its entry's
 	FaultPrev     FaultKind = 6 // an acquire that does not name the current token
 )
 
@@ -138,13 +140,13 @@ func (k FaultKind) String() string {
 	return fmt.Sprintf("broke rule %d", uint8(k))
 }
 
-// Fault is an entry that took effect although the fence should have refused it.
+// A Fault describes an entry that took effect although the fence should have refused it.
 type Fault struct {
 	Kind    FaultKind
 	Index   uint64
-	Token   Token // the entry's
+	Token   Token // the entry's token
 	Seq     uint64
-	Current Token // the token at that time; Last is its last sequence number
+	Current Token // the current token at the time; Last is its last sequence number
 	Last    uint64
 }
 
@@ -154,45 +156,47 @@ func (f Fault) String() string {
 		f.Token, f.Seq, f.Kind, f.Current, f.Last)
 }
 
-// HistoryHead is the present state of a history.
+// HistoryHead is a history's current state.
 type HistoryHead struct {
-	Index   uint64 // the history includes all entries up to here
-	Since   uint64 // and none up to here, because this replica began after it
-	Origin  uint64 // where Now.Chain begins; below Since if it came with a snapshot
+	Index   uint64 // the history covers entries up to this index,
+	Since   uint64 // starting after this one, where this replica began
+	Origin  uint64 // where Now.Chain begins; below Since if inherited from a snapshot
 	Entries uint64 // number of entries that took effect after Origin
 	Now     Print
-	Fence   Fence // after the entry Index
+	Fence   Fence // the fence after entry Index
 	Tenure  Tenure
-	Ended   uint64 // number of ended tenures; the last HistoryTenures have rows
-	Checked uint64 // number of checkpoints; the last HistoryCheckpoints have rows
+	Ended   uint64 // number of ended tenures; the last HistoryTenures are kept
+	Checked uint64 // number of checkpoints; the last HistoryCheckpoints are kept
 	Faults  []Fault
-	Faulty  uint64 // number of faults, kept or not
+	Faulty  uint64 // number of faults, whether kept or not
 }
 
-// HistoryChange is the part of a history that must be stored in the batch that applies its entries.
+// A HistoryChange is an update to a history. It must be stored in the same batch that applies the
+// corresponding entries.
 type HistoryChange struct {
 	Head        HistoryHead
 	Tenures     []Tenure
 	Checkpoints []Checkpoint
 }
 
-// History records what takes effect in a group, on one replica: which process held the shard, what
-// took effect under each token, and prints of all of it. It checks what took effect and does not
-// rely on the fence's reasons, because its purpose is to find bugs in the fence. It is a pure state
-// machine. A nil History records nothing.
+// A History is one replica's record of what took effect in its group: which process held the shard,
+// what happened under each token, and fingerprints covering it all. Its purpose is to catch bugs in
+// the fence, so it checks every accepted command independently. It is a pure state machine. A nil
+// History records nothing.
 //
-// Except for the times, a history depends only on the log. Two replicas that began at the same
-// index have equal histories.
+// Apart from timestamps, a history depends only on the log, so two replicas that started at the
+// same index record equal histories.
 type History struct {
 	head    HistoryHead
 	pending HistoryChange
 	due     bool
-	recent  [historyRecent]Print // of the n-th entry that took effect, at n % historyRecent
-	seen    uint64               // number of entries since this History was made
+	recent  [historyRecent]Print // the n-th effective entry's is at n % historyRecent
+	seen    uint64               // entries recorded since this History was created
 }
 
-// NewHistory begins a history after index, where the fence is f. from is the head of another
-// replica's history at the same index, if a snapshot brought one, or nil.
+// NewHistory starts a history after the given index, at which the fence is f. If a snapshot
+// supplied another replica's history head for the same index, pass it as from; otherwise from is
+// nil.
 func NewHistory(index uint64, f Fence, from *HistoryHead) *History {
 	h := HistoryHead{
 		Index:  index,
@@ -218,15 +222,15 @@ func NewHistory(index uint64, f Fence, from *HistoryHead) *History {
 // ResumeHistory continues a stored history.
 func ResumeHistory(h HistoryHead) *History { return &History{head: h} }
 
-// Head returns the present state of the history. The caller owns it.
+// Head returns a copy of the history's current state.
 func (h *History) Head() HistoryHead {
 	out := h.head
 	out.Faults = append([]Fault(nil), out.Faults...)
 	return out
 }
 
-// Recent returns the prints after each of the last entries that took effect, in ascending order.
-// Replicas asked at about the same time have some of them in common.
+// Recent returns the fingerprints after each of the last entries that took effect, in ascending
+// order. Replicas queried at about the same time return overlapping lists.
 func (h *History) Recent() []Print {
 	n := min(h.seen, historyRecent)
 	out := make([]Print, 0, n)
@@ -236,8 +240,8 @@ func (h *History) Recent() []Print {
 	return out
 }
 
-// Command records the fence's verdict on a command. raw is the entry from which c was decoded. wall
-// is this node's time; see Tenure.When.
+// Command records the fence's verdict on c, which was decoded from the entry raw. wall is this
+// node's time; see Tenure.When.
 func (h *History) Command(index, term uint64, c *Command, raw []byte, v Verdict, wall int64) {
 	if h == nil {
 		return
@@ -270,8 +274,8 @@ func (h *History) Command(index, term uint64, c *Command, raw []byte, v Verdict,
 	}
 }
 
-// Conf records a configuration change that took effect. epoch is that of the ring for which it was
-// made, or 0 if it is Raft's own.
+// Conf records a configuration change that took effect. epoch identifies the ring it was made for,
+// and is 0 for a change that Raft generated itself.
 func (h *History) Conf(index, term uint64, raw []byte, epoch ring.Epoch, wall int64) {
 	if h == nil {
 		return
@@ -329,7 +333,7 @@ func (h *History) acquire(index, term uint64, a *Acquire, wall int64) {
 	h.due = true
 }
 
-// check compares a batch or release that took effect with the current tenure.
+// check verifies an accepted batch or release against the current tenure.
 func (h *History) check(index uint64, c *Command) {
 	t := &h.head.Tenure
 	bad := func(k FaultKind) { h.fault(Fault{Kind: k, Index: index, Token: c.Token, Seq: c.Seq}) }
@@ -354,9 +358,9 @@ func (h *History) fault(f Fault) {
 	h.due = true
 }
 
-// Take is called when all entries up to index are recorded; f is the fence after them. It returns
-// what must be stored with them. That is usually nil, because what changes with every entry can be
-// read from the log again.
+// Take advances the history to index, once all entries up to it are recorded; f is the fence after
+// them. It returns the change that must be stored with those entries. The result is usually nil,
+// because the fields that change with every entry can be recomputed from the log.
 func (h *History) Take(index uint64, f Fence) *HistoryChange {
 	if h == nil {
 		return nil
@@ -368,8 +372,8 @@ func (h *History) Take(index uint64, f Fence) *HistoryChange {
 	return h.Flush()
 }
 
-// Flush returns everything that must be stored, even if there is nothing new. Call it before the
-// log is truncated.
+// Flush returns everything that must be stored, even if nothing is new. Call it before truncating
+// the log.
 func (h *History) Flush() *HistoryChange {
 	if h == nil {
 		return nil
@@ -426,10 +430,10 @@ func readTenure(d *decode.Reader) (t Tenure) {
 	return t
 }
 
-// AppendTenure appends the stored form of a tenure.
+// AppendTenure appends the encoding of t to b.
 func AppendTenure(b []byte, t *Tenure) []byte { return appendTenure(append(b, historyFormat), t) }
 
-// DecodeTenure reads what AppendTenure wrote.
+// DecodeTenure decodes a tenure encoded by [AppendTenure].
 func DecodeTenure(b []byte) (Tenure, error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)
@@ -437,13 +441,13 @@ func DecodeTenure(b []byte) (Tenure, error) {
 	return t, d.End("tenure")
 }
 
-// AppendCheckpoint appends the stored form of a checkpoint.
+// AppendCheckpoint appends the encoding of c to b.
 func AppendCheckpoint(b []byte, c *Checkpoint) []byte {
 	b = binary.AppendUvarint(append(b, historyFormat), c.Number)
 	return binary.AppendUvarint(appendPrint(b, &c.Print), uint64(c.When))
 }
 
-// DecodeCheckpoint reads what AppendCheckpoint wrote.
+// DecodeCheckpoint decodes a checkpoint encoded by [AppendCheckpoint].
 func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)
@@ -452,7 +456,7 @@ func DecodeCheckpoint(b []byte) (Checkpoint, error) {
 	return c, d.End("checkpoint")
 }
 
-// AppendHistoryHead appends the stored form of a head. Snapshots use the same form.
+// AppendHistoryHead appends the encoding of h, as used both on disk and in snapshots.
 func AppendHistoryHead(b []byte, h *HistoryHead) []byte {
 	b = appendUvarints(append(b, historyFormat), h.Index, h.Since, h.Origin, h.Entries)
 	b = appendPrint(b, &h.Now)
@@ -467,7 +471,7 @@ func AppendHistoryHead(b []byte, h *HistoryHead) []byte {
 	return b
 }
 
-// DecodeHistoryHead reads what AppendHistoryHead wrote.
+// DecodeHistoryHead decodes a head encoded by [AppendHistoryHead].
 func DecodeHistoryHead(b []byte) (h HistoryHead, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)

@@ -14,11 +14,11 @@ type ReplicaHistory struct {
 	Head        HistoryHead
 	Tenures     []Tenure     // ended tenures, ascending, without gaps
 	Checkpoints []Checkpoint // ascending, without gaps
-	Recent      []Print      // of the newest entries, ascending; may be empty
+	Recent      []Print      // for the newest entries, ascending; may be empty
 }
 
-// AppendReplicaHistory appends the form in which a replica's history is sent: numbers and rows,
-// each with its length.
+// AppendReplicaHistory appends the wire encoding of r, which consists of numbers and
+// length-prefixed rows.
 func AppendReplicaHistory(b []byte, r *ReplicaHistory) []byte {
 	b = appendUvarints(append(b, historyFormat), uint64(r.Node), uint64(r.Replica))
 	b = appendBytes(b, AppendHistoryHead(nil, &r.Head))
@@ -40,8 +40,8 @@ func AppendReplicaHistory(b []byte, r *ReplicaHistory) []byte {
 	return b
 }
 
-// DecodeReplicaHistory decodes a replica's history. It is safe on untrusted input: it allocates
-// less than eight times the length of b.
+// DecodeReplicaHistory decodes a replica's history. It is safe on untrusted input, and allocates
+// less than 8*len(b) bytes.
 func DecodeReplicaHistory(b []byte) (r ReplicaHistory, err error) {
 	d := decode.Reader{Rest: b}
 	d.Format(historyFormat)
@@ -50,7 +50,7 @@ func DecodeReplicaHistory(b []byte) (r ReplicaHistory, err error) {
 	if d.Err == nil {
 		r.Head, d.Err = DecodeHistoryHead(head)
 	}
-	const leastTenure, leastCheckpoint, leastPrint = 39, 21, 18 // smallest sizes in bytes
+	const leastTenure, leastCheckpoint, leastPrint = 39, 21, 18 // minimum encoded sizes
 	r.Tenures = make([]Tenure, 0, d.Count("tenures", HistoryTenures, leastTenure))
 	for range cap(r.Tenures) {
 		row := decode.Reader{Rest: d.Bytes()}

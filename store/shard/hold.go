@@ -7,27 +7,28 @@ import (
 	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
-// Hold is the record under a HoldKey. While an object is held, calls run, but nothing of it falls
-// due or expires. Times are in milliseconds since 1970.
+// Hold is the record stored under a [HoldKey]. A held object still serves calls, but none of its
+// background work comes due and it does not expire. Times are in Unix milliseconds.
 type Hold struct {
-	Since   int64 // when the lost time began; 0: this record holds nothing
-	Resumed bool  // wider holds do not apply
-	// ExpirySet is when the object last set its expiry under a hold. No earlier time is lost to it.
+	Since   int64 // start of the lost time; 0 if this record holds nothing back
+	Resumed bool  // overrides any wider hold
+	// ExpirySet is when the object last set its expiry while held. Time lost before then does not
+	// affect that expiry.
 	ExpirySet int64
-	// Copy marks the hold of a copy from rewind --as. Only a command that names the object ends
-	// it: the copy would repeat what its source does, under other idempotency keys.
+	// Copy marks the hold on a copy made by rewind --as. Only a command naming the object ends such
+	// a hold, because the copy would repeat its source's work under different idempotency keys.
 	Copy bool
 }
 
 // Holds reports whether the record holds work back.
 func (h Hold) Holds() bool { return h.Since != 0 }
 
-// HoldKey returns the key of the hold of an object: kind ‖ class ‖ 0 ‖ key. Without a key it is
-// that of a class, and without both that of the shard. It is not a MetaKey, because a hold also
-// covers objects that do not exist yet.
+// HoldKey returns the key for an object's hold: kind ‖ class ‖ 0 ‖ key. An empty key selects the
+// class's hold, and an empty class and key select the shard's. It is not a [MetaKey], because a
+// hold also covers objects that do not exist yet.
 func HoldKey(class, key string) []byte { return makeNamed(kindHold, class, key) }
 
-// ParseHoldKey returns the parts of a key that HoldKey made. ok is false for any other key.
+// ParseHoldKey parses a [HoldKey]. ok is false for any other key.
 func ParseHoldKey(b []byte) (class, key string, ok bool) {
 	if len(b) == 0 || b[0] != kindHold {
 		return "", "", false
@@ -36,18 +37,18 @@ func ParseHoldKey(b []byte) (class, key string, ok bool) {
 	return string(c), string(k), ok && (len(c) > 0 || len(k) == 0)
 }
 
-// HoldRange returns the range of the keys that HoldKey makes.
+// HoldRange returns the range containing every [HoldKey].
 func HoldRange() (start, end []byte) { return []byte{kindHold}, []byte{kindHold + 1} }
 
 const holdFormat = 1
 
-// Values of a record's second byte.
+// Values for the second byte of an encoded Hold.
 const (
 	holdResumed = 1
 	holdCopy    = 2
 )
 
-// Write returns the write that stores h under HoldKey. The zero Hold removes the record.
+// Write returns the write that stores h under its [HoldKey]. The zero Hold deletes the record.
 func (h Hold) Write(class, key string) Write {
 	w := Write{Key: HoldKey(class, key), Delete: h == Hold{}}
 	if !w.Delete {
@@ -61,12 +62,12 @@ func (h Hold) Write(class, key string) Write {
 	return w
 }
 
-// holdUnknown is the Since of a record that cannot be read. It is in the year 9999, so that nothing
-// is shifted.
+// holdUnknown is the Since value for an unreadable record. It lies in the year 9999, so that no
+// time counts as lost and nothing is shifted.
 const holdUnknown = 253402214400000
 
-// DecodeHold decodes the value of Hold.Write. A record that it cannot read holds: an operator can
-// end a hold, but cannot take back what has run.
+// DecodeHold decodes a value produced by [Hold.Write]. An unreadable record is treated as an active
+// hold, because an operator can end a hold but cannot undo work that has run.
 func DecodeHold(b []byte) Hold {
 	d := decode.Reader{Rest: b}
 	d.Format(holdFormat)
@@ -79,7 +80,7 @@ func DecodeHold(b []byte) Hold {
 	return h
 }
 
-// Within returns the hold that is in effect where h is the narrower record.
+// Within returns the effective hold, given the narrower record h and a wider one.
 func (h Hold) Within(wider Hold) Hold {
 	if !h.Holds() && !h.Resumed {
 		h.Since, h.Resumed = wider.Since, wider.Resumed
@@ -87,7 +88,7 @@ func (h Hold) Within(wider Hold) Hold {
 	return h
 }
 
-// FindHold returns the hold that is in effect for an object. get is Reader.Get.
+// FindHold returns the hold in effect for an object. get behaves like [Reader.Get].
 func FindHold(get func([]byte) ([]byte, bool, error), class, key string) (h Hold, _ error) {
 	for _, k := range [...][]byte{HoldKey(class, key), HoldKey(class, ""), HoldKey("", "")} {
 		if b, ok, err := get(k); err != nil {

@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// A key in the index of alarms is kind ‖ time ‖ class ‖ 0 ‖ key. Its value is empty. The time is in
-// milliseconds since 1970, big endian, so alarms are sorted by time. It is always positive.
+// Keys in the alarm index are kind ‖ time ‖ class ‖ 0 ‖ key, with empty values. The time is always
+// positive, and is stored as big-endian Unix milliseconds so that alarms sort by time.
 
 const alarmHead = 1 + 8
 
-// AlarmKey returns the key of an object's alarm in the index. at must be positive, and neither
+// AlarmKey returns the alarm index key for an object's alarm. at must be positive, and neither
 // class nor key may contain NUL.
 func AlarmKey(at int64, class, key string) []byte {
 	b := make([]byte, 0, alarmHead+len(class)+1+len(key))
@@ -22,10 +22,10 @@ func AlarmKey(at int64, class, key string) []byte {
 	return append(b, key...)
 }
 
-// IsAlarmKey reports whether key belongs to the index of alarms.
+// IsAlarmKey reports whether key belongs to the alarm index.
 func IsAlarmKey[T string | []byte](key T) bool { return len(key) > 0 && key[0] == kindAlarm }
 
-// ParseAlarmKey returns the parts of a key that AlarmKey made. ok is false for any other key.
+// ParseAlarmKey parses an [AlarmKey]. ok is false for any other key.
 func ParseAlarmKey(b []byte) (at int64, class, key string, ok bool) {
 	if len(b) < alarmHead || b[0] != kindAlarm {
 		return 0, "", "", false
@@ -39,19 +39,18 @@ func ParseAlarmKey(b []byte) (at int64, class, key string, ok bool) {
 	return int64(t), string(c), string(k), true
 }
 
-// FailedDue is the time of a failed alarm in the index. It is later than any time that can be set,
-// so failed alarms follow all other entries, in the order of their classes and keys.
+// FailedDue is the time under which failed alarms are indexed. It is later than any time that can
+// be set, so failed alarms sort after all other entries, by class and key.
 const FailedDue = 1 << 62
 
-// AlarmRange returns the range of the index of alarms, without the failed ones.
+// AlarmRange returns the alarm index's key range, excluding failed alarms.
 func AlarmRange() (start, end []byte) { return []byte{kindAlarm}, AlarmKey(FailedDue, "", "") }
 
-// CrashKey returns the key of the record about an object that may have crashed its owner's process:
-// kind ‖ class ‖ 0 ‖ key. All these records are in one range, so a new owner finds them with one
-// short scan.
+// CrashKey returns the key recording that an object may have crashed its owner's process: kind ‖
+// class ‖ 0 ‖ key. These keys share one range, so a new owner finds them all with a short scan.
 func CrashKey(class, key string) []byte { return makeNamed(kindCrash, class, key) }
 
-// ParseCrashKey returns the parts of a key that CrashKey made. ok is false for any other key.
+// ParseCrashKey parses a [CrashKey]. ok is false for any other key.
 func ParseCrashKey(b []byte) (class, key string, ok bool) { return parseNamed(kindCrash, b) }
 
 func makeNamed(kind byte, class, key string) []byte {
@@ -68,20 +67,19 @@ func parseNamed(kind byte, b []byte) (class, key string, ok bool) {
 	return string(c), string(k), found && len(c) > 0 && len(k) > 0 && bytes.IndexByte(k, 0) < 0
 }
 
-// CrashRange returns the range of the keys that CrashKey makes.
+// CrashRange returns the range containing every [CrashKey].
 func CrashRange() (start, end []byte) { return []byte{kindCrash}, []byte{kindCrash + 1} }
 
-// FetchedKey returns the key of the record that an object came from another cluster: kind ‖ class ‖
-// 0 ‖ key. It is not a MetaKey, because it must survive when all records about the object are
-// deleted.
+// FetchedKey returns the key recording that an object was fetched from another cluster: kind ‖
+// class ‖ 0 ‖ key. It is not a [MetaKey], because it must survive deleting all the object's
+// records.
 func FetchedKey(class, key string) []byte { return makeNamed(kindFetched, class, key) }
 
-// StateKey returns the key of a class's record. The record is the highest state version that any
-// object of the class has stored in this shard. If there is no record, no object of the class has a
-// version of its own.
+// StateKey returns the key recording the highest state version stored by any of a class's objects
+// in this shard. If the key is absent, none of them has stored a version.
 func StateKey(class string) []byte { return append([]byte{kindState}, class...) }
 
-// ParseStateKey returns the class in a key that StateKey made. ok is false for any other key.
+// ParseStateKey returns the class in a [StateKey]. ok is false for any other key.
 func ParseStateKey(b []byte) (class string, ok bool) {
 	if len(b) < 2 || b[0] != kindState {
 		return "", false
@@ -89,47 +87,47 @@ func ParseStateKey(b []byte) (class string, ok bool) {
 	return string(b[1:]), true
 }
 
-// StateRange returns the range of the keys that StateKey makes.
+// StateRange returns the range containing every [StateKey].
 func StateRange() (start, end []byte) { return []byte{kindState}, []byte{kindState + 1} }
 
-// ReceiptKey returns the key of one slot for receipts of operators' changes: kind ‖ slot, which is
-// big endian.
+// ReceiptKey returns the key for a slot holding the receipt for an operator's change: kind ‖ slot,
+// with slot in big-endian order.
 func ReceiptKey(slot uint16) []byte {
 	return binary.BigEndian.AppendUint16([]byte{kindReceipt}, slot)
 }
 
-// ReceiptRange returns the range of the keys that ReceiptKey makes.
+// ReceiptRange returns the range containing every [ReceiptKey].
 func ReceiptRange() (start, end []byte) { return []byte{kindReceipt}, []byte{kindReceipt + 1} }
 
-// ImportKey returns the key of the record that an import has stored only a part of an object: kind
-// ‖ class ‖ 0 ‖ key. The value names the import. All these records are in one range, so a new owner
-// finds them with one short scan.
+// ImportKey returns the key recording that an object is only partly imported: kind ‖ class ‖ 0 ‖
+// key. Its value names the import. These keys share one range, so a new owner finds them all with a
+// short scan.
 func ImportKey(class, key string) []byte { return makeNamed(kindImport, class, key) }
 
-// ParseImportKey returns the parts of a key that ImportKey made. ok is false for any other key.
+// ParseImportKey parses an [ImportKey]. ok is false for any other key.
 func ParseImportKey(b []byte) (class, key string, ok bool) { return parseNamed(kindImport, b) }
 
-// ImportRange returns the range of the keys that ImportKey makes.
+// ImportRange returns the range containing every [ImportKey].
 func ImportRange() (start, end []byte) { return []byte{kindImport}, []byte{kindImport + 1} }
 
-// IsShared reports whether key belongs to the whole shard although events of single objects write
-// it.
+// IsShared reports whether key belongs to the shard as a whole, even though individual objects'
+// events write it.
 func IsShared[T string | []byte](key T) bool {
 	return len(key) > 0 && (key[0] == kindAlarm || key[0] == kindState || key[0] == kindReceipt ||
 		key[0] == kindImport || key[0] == kindRewind ||
 		kindPost <= key[0] && key[0] <= kindPart)
 }
 
-// AppendVersion appends the stored form of a version.
+// AppendVersion appends an encoded state version to b.
 func AppendVersion(b []byte, v int) []byte { return binary.AppendUvarint(b, uint64(v)) }
 
-// DecodeVersion decodes a version. ok is false if b is not exactly one version.
+// DecodeVersion decodes a state version. ok is false unless b contains exactly one.
 func DecodeVersion(b []byte) (v int, ok bool) {
 	u, n := binary.Uvarint(b)
 	return int(u), n > 0 && n == len(b) && u > 0 && u <= math.MaxInt32
 }
 
-// DescribeKey returns a human-readable description of a key of a shard's state.
+// DescribeKey returns a human-readable description of a key in a shard's state.
 func DescribeKey(key []byte) string {
 	if at, class, k, ok := ParseAlarmKey(key); at == FailedDue {
 		return fmt.Sprintf("the index of failed alarms, of %s/%s", class, k)

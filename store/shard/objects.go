@@ -2,16 +2,16 @@ package shard
 
 import "bytes"
 
-// ObjectRange is a range of object keys. A shard has two kinds of them: the objects' storage, and
-// the host's records about objects. Both are sorted by class and key of the object.
+// An ObjectRange is a range of per-object keys. A shard contains two kinds: the objects' own
+// storage, and the host's records about them. Both are sorted by the object's class and key.
 type ObjectRange struct{ Start, End []byte }
 
-// PrefixRange returns the range of the keys that begin with prefix.
+// PrefixRange returns the range containing all keys that begin with prefix.
 func PrefixRange(prefix []byte) ObjectRange { return ObjectRange{prefix, PrefixEnd(prefix)} }
 
-// ObjectRanges returns the ranges of the objects of a class whose keys begin with prefix. If class
-// is empty, it returns those of all classes. If afterClass is not empty, the ranges begin after the
-// object afterClass, afterKey.
+// ObjectRanges returns the ranges covering a class's objects whose keys begin with prefix. An empty
+// class selects all classes. If afterClass is not empty, the ranges start after the object
+// afterClass/afterKey.
 func ObjectRanges(class, prefix, afterClass, afterKey string) (storage, records ObjectRange) {
 	of := func(kind byte) ObjectRange {
 		start := []byte{kind}
@@ -20,7 +20,7 @@ func ObjectRanges(class, prefix, afterClass, afterKey string) (storage, records 
 		}
 		r := PrefixRange(start)
 		if afterClass != "" {
-			// All keys of that object continue with 0 after its own key.
+			// In all that object's keys, its name is followed by a 0, so a 1 sorts after them.
 			after := append(append(append(append([]byte{kind}, afterClass...), 0), afterKey...), 1)
 			if bytes.Compare(after, r.Start) > 0 {
 				r.Start = after
@@ -31,8 +31,8 @@ func ObjectRanges(class, prefix, afterClass, afterKey string) (storage, records 
 	return of(kindObject), of(kindMeta)
 }
 
-// ParseObject returns the parts of a key of an object's storage or of a record about an object.
-// rest is what follows the object's name. All parts alias b.
+// ParseObject parses a key from an object's storage or records. rest is whatever follows the
+// object's name. All results alias b.
 func ParseObject(b []byte) (class, key, rest []byte, ok bool) {
 	if len(b) == 0 || b[0] != kindObject && b[0] != kindMeta {
 		return nil, nil, nil, false

@@ -1,12 +1,14 @@
 package shard
 
-// LargeBatchBytes is the size, by WriteSize, from which a batch should wait for its turn.
+// LargeBatchBytes is the size, measured by [WriteSize], at which a batch should wait for its turn.
+// See [Pacer].
 const LargeBatchBytes = 32 << 10
 
-// Pacer is a Lease that knows when the links to other nodes have room for a large batch. This is
-// advice: Commit accepts a batch without a turn, and the shard's later batches then wait behind it.
+// A Pacer is a [Lease] that knows when the links to other nodes can take a large batch. Pacing is
+// advisory: Commit accepts a batch out of turn, but the shard's later batches then wait behind it.
 type Pacer interface {
-	// RequestTurn returns nil if a batch of this size should be committed now. Otherwise turn is
-	// closed when it should, and a caller that stops waiting calls cancel.
+	// RequestTurn returns nil if a batch of this size should be committed now. Otherwise it returns
+	// a channel that is closed when the batch's turn comes. A caller that stops waiting must call
+	// cancel.
 	RequestTurn(bytes int) (turn <-chan struct{}, cancel func())
 }

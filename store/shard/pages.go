@@ -1,25 +1,25 @@
 package shard
 
-// An object has a second key space beside its storage, for the pages of files. The key of a page is
-// kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. It sorts last among the host's records about the
-// object, so code that removes or lists an object finds its pages too.
+// Besides its storage, each object has a second key space for file pages. A page's key is kind ‖
+// class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. Pages sort last among the host's records for the object,
+// so code that removes or lists an object also finds its pages.
 
-// PagePrefix returns the prefix of the keys of an object's pages. No page has the prefix alone as
-// its key. Neither class nor key may contain NUL.
+// PagePrefix returns the prefix shared by an object's page keys. The prefix alone is never a page's
+// key. Neither class nor key may contain NUL.
 func PagePrefix(class, key string) []byte { return MetaKey(class, key, MetaPages) }
 
-// AppendPageKey appends the key of a page to b.
+// AppendPageKey appends a page's key to b.
 func AppendPageKey(b []byte, class, key, name string) []byte {
 	return append(append(appendObject(b, kindMeta, class, key), MetaPages), name...)
 }
 
-// PageName returns the name in the key of a page. ok is false for any other key.
+// PageName extracts the name from a page key. ok is false for any other key.
 func PageName[T string | []byte](key T) (name T, ok bool) {
 	record, name, ok := splitRecord(key)
 	return name, ok && record == MetaPages
 }
 
-// splitRecord returns the number in a key that begins with a MetaKey, and what follows it.
+// splitRecord splits a key beginning with a MetaKey into its record number and the remainder.
 func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 	if len(key) == 0 || key[0] != kindMeta {
 		return 0, rest, false
@@ -35,20 +35,20 @@ func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 	return 0, rest, false
 }
 
-// IsLargePage reports whether key is that of a page with a name of more than one byte.
+// IsLargePage reports whether key belongs to a page whose name is longer than one byte.
 func IsLargePage[T string | []byte](key T) bool {
 	name, ok := PageName(key)
 	return ok && len(name) > 1
 }
 
-// IsUncached reports whether the host keeps a key out of an object's cache. Readers of large pages
-// have a cache of their own, and an idempotency key is rarely asked for twice.
+// IsUncached reports whether the host keeps key out of the object's cache. Readers of large pages
+// maintain their own cache, and an idempotency key is rarely looked up twice.
 func IsUncached[T string | []byte](key T) bool {
 	record, name, ok := splitRecord(key)
 	return ok && (record == MetaPages && len(name) > 1 || record == MetaReply || record == MetaHashes)
 }
 
-// Scratch begins the names of scratch pages. Nothing writes them any more, but a stored database
-// may have some: see package pagefile. They are part of the object's state only if another page
-// refers to them, and they never count for its storage limit.
+// Scratch is the name prefix for scratch pages. They are no longer written, but stored databases
+// may still contain some; see package pagefile. They belong to the object's state only if another
+// page refers to them, and never count towards its storage limit.
 const Scratch = "\xff"

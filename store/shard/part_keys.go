@@ -5,17 +5,17 @@ import (
 	"strings"
 )
 
-// An event that writes more than a batch stores its writes as parts first. Package actor/host/parts
-// has the protocol, and the form of names and values.
+// An event whose writes do not fit in one batch first stores them as parts. Package
+// actor/host/parts defines the protocol and the format of the names and values.
 
-// PartKey returns the key of a part: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ name. It is not a MetaKey: a new
-// owner finds all parts in one range.
+// PartKey returns a part's key: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ name. It is not a [MetaKey], so that a
+// new owner can find all parts in a single range.
 func PartKey(class, key string, name []byte) []byte {
 	b := make([]byte, 0, len(class)+len(key)+3+len(name))
 	return append(appendObject(b, kindPart, class, key), name...)
 }
 
-// ParsePartKey returns what PartKey was given. name aliases b.
+// ParsePartKey parses a [PartKey]. name aliases b.
 func ParsePartKey(b []byte) (class, key string, name []byte, ok bool) {
 	if len(b) == 0 || b[0] != kindPart {
 		return "", "", nil, false
@@ -26,24 +26,24 @@ func ParsePartKey(b []byte) (class, key string, name []byte, ok bool) {
 	return string(c), string(k), name, ok && len(c) > 0 && len(k) > 0
 }
 
-// The name of a part begins with StageSize bytes that name its event. PartOfMessages follows them
-// if the part has messages.
+// A part's name begins with StageSize bytes identifying its event, followed by PartOfMessages if
+// the part contains messages.
 const (
 	StageSize           = 8
 	PartOfMessages byte = 2
 )
 
-// IsMessagePart reports whether the part with a name has messages.
+// IsMessagePart reports whether the named part contains messages.
 func IsMessagePart(part []byte) bool {
 	return len(part) > StageSize && part[StageSize] == PartOfMessages
 }
 
-// PartRange returns the range of the keys that PartKey makes.
+// PartRange returns the range containing every [PartKey].
 func PartRange() (start, end []byte) { return []byte{kindPart}, []byte{kindPart + 1} }
 
-// FoldPrefix begins the value of an ImportKey that stands for committed parts, not for an import.
-// No object with that key runs, so none runs half folded.
+// FoldPrefix begins an [ImportKey]'s value when the key marks committed parts rather than an
+// import. An object with an ImportKey does not run, so it never runs half folded.
 const FoldPrefix = "\x00fold"
 
-// IsFold reports whether the value of an ImportKey stands for committed parts.
+// IsFold reports whether an [ImportKey]'s value marks committed parts.
 func IsFold(value []byte) bool { return strings.HasPrefix(string(value), FoldPrefix) }

@@ -7,66 +7,69 @@ import (
 	"slices"
 )
 
-// Record is a kind of record about an object.
+// A Record describes one kind of record that the host keeps about an object.
 type Record struct {
 	Number byte
 	Name   string
 	Traits Trait
 }
 
-// Trait is a set of properties of a Record. A record matches a set if it has all of them.
+// A Trait is a set of [Record] properties. A record matches a set if it has every property in the
+// set.
 type Trait uint16
 
-// The traits.
+// Record properties.
 const (
-	Listed    Trait = 1 << iota // an object that has it exists
-	Exported                    // export and import carry it
-	Versioned                   // it is state of the class's code, so it needs a state version
-	Cleared                     // DeleteAll removes it
-	Expires                     // expiry removes it, and so does an operator's deletion
-	Rewound                     // a rewind replaces it
-	CopiedAs                    // a rewind into another object copies it
-	Restored                    // a restore keeps it
-	Fires                       // a restore without alarms drops it
-	Small                       // all its keys fit into memory, and the host handles them itself
-	Work                        // package work or post handles it, with the keys that repeat it
-	Uses                        // the host looks for it only if the class has a UsesKey
-	Post                        // it is about messages, which would run twice if it were rewound
+	Listed    Trait = 1 << iota // its presence means that the object exists
+	Exported                    // included in exports and imports
+	Versioned                   // application state, so it needs a state version
+	Cleared                     // removed by DeleteAll
+	Expires                     // removed by expiry and by an operator's deletion
+	Rewound                     // replaced by a rewind
+	CopiedAs                    // copied by a rewind into another object
+	Restored                    // kept by a restore
+	Fires                       // dropped by a restore without alarms
+	Small                       // all its keys fit in memory, and the host handles them directly
+	Work                        // handled by package work or post, along with its shard-wide keys
+	Uses                        // looked up only if the class has a UsesKey
+	Post                        // concerns messages, which would run twice if it were rewound
 
 	userData = Listed | Exported | Expires | Rewound | Restored
 )
 
-// records says what an object consists of besides its storage, in the order of the numbers.
+// records lists everything an object consists of besides its storage, sorted by record number.
 var records = []Record{
 	{MetaAlarm, "alarm", Small | userData | Versioned | Cleared | Fires},
 	{MetaReply, "idempotency keys", Small | userData | CopiedAs},
 	{MetaSize, "size", Small | Listed | Cleared | Expires | Restored},
 	{MetaState, "state version", Small | userData | Cleared | CopiedAs},
-	{MetaSockets, "WebSockets", Small | Listed | Expires},       // of this cluster's gateways
-	{MetaRestored, "time of the last rewind", Small | Restored}, // the next one must be later
+	{MetaSockets, "WebSockets", Small | Listed | Expires},       // on this cluster's gateways
+	{MetaRestored, "time of the last rewind", Small | Restored}, // the next must be later
 	{MetaExpiry, "expiry", Work | Uses | userData | Fires},
 	{MetaHold, "hold", Work | Expires | Restored | Fires},
-	// Not CopiedAs: Find would return the copy too, as if it were a second order or auction.
+	// Not CopiedAs, or Find would return the copy too, like a duplicate order or auction.
 	{MetaIndexes, "index entries", Work | Uses | userData | Versioned | Cleared},
 	{MetaSchedules, "schedules", Work | Uses | userData | Versioned | Cleared | Fires},
 	{MetaMessages, "waiting messages", Work | Post | Listed | Exported | Restored | Fires},
-	{MetaReceipts, "receipts", Work | Post | Expires | Restored}, // a week after the rest
+	{MetaReceipts, "receipts", Work | Post | Expires | Restored}, // expire a week later
 	{MetaFolding, "unfolded event", Small | Listed | Expires | Restored},
-	// They outlive an expiry, so they are not Listed. A sweep removes them.
+	// These outlive an expiry, so they are not Listed. A sweep removes them.
 	{MetaHashes, "older idempotency keys", Work | Exported | Rewound | CopiedAs | Restored},
 	{MetaSweep, "sweep of older keys", Work | Restored},
-	// Not Exported or CopiedAs: the version has not written the copy.
+	// Not Exported or CopiedAs, because the recorded version did not write the copy.
 	{MetaWriter, "last writer", Small | Expires | Rewound | Restored},
-	{MetaUndos, "undo points", Small}, // of this cluster's backup
+	{MetaUndos, "undo points", Small}, // they refer to this cluster's backup
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
 }
 
-// ErrUnknownRecord is the answer of every data tool to a record that it cannot read. Other keys may
-// depend on the record, so both copying and dropping it could make a state that never existed.
+// ErrUnknownRecord is returned by every data tool that meets a record it cannot read. Other keys
+// may depend on the record, so either copying or dropping it could produce a state that never
+// existed.
 var ErrUnknownRecord = errors.New("the record is of an unknown kind or form, and may come from " +
 	"a newer version; run the version that wrote it")
 
-// RecordOf returns the kind of a key that begins with a MetaKey, or ErrUnknownRecord.
+// RecordOf returns the kind of record stored under key, which must begin with a [MetaKey]. It
+// returns [ErrUnknownRecord] for an unknown kind.
 func RecordOf(key []byte) (Record, error) {
 	if i := findRow(key); i >= 0 {
 		return records[i], nil
@@ -79,13 +82,14 @@ func findRow(key []byte) int {
 	return slices.IndexFunc(records, func(r Record) bool { return ok && r.Number == number })
 }
 
-// IsRecord reports whether key is that of a known record with the traits.
+// IsRecord reports whether key belongs to a known record with the given traits.
 func IsRecord(key []byte, with Trait) bool {
 	i := findRow(key)
 	return i >= 0 && records[i].Traits&with == with
 }
 
-// RecordRanges returns the ranges of an object's records with the traits, in order.
+// RecordRanges returns, in key order, the ranges covering an object's records with the given
+// traits.
 func RecordRanges(class, key string, with Trait) (ranges []ObjectRange) {
 	for _, r := range records {
 		if r.Traits&with == with {
@@ -98,8 +102,8 @@ func RecordRanges(class, key string, with Trait) (ranges []ObjectRange) {
 	return ranges
 }
 
-// HasRecords reports whether an object has a record with the traits. It returns ErrUnknownRecord if
-// any record of the object is unknown. It reads one key of each kind.
+// HasRecords reports whether an object has any record with the given traits, reading one key of
+// each kind. It returns [ErrUnknownRecord] if any of the object's records is unknown.
 func HasRecords(r Reader, class, key string, with Trait) (has bool, err error) {
 	in := PrefixRange(appendObject(nil, kindMeta, class, key))
 	for more := true; more && err == nil; {
@@ -115,7 +119,7 @@ func HasRecords(r Reader, class, key string, with Trait) (has bool, err error) {
 	return has, err
 }
 
-// CheckRecords returns ErrUnknownRecord if an object has a record of an unknown kind.
+// CheckRecords returns [ErrUnknownRecord] if any of an object's records is unknown.
 func CheckRecords(r Reader, class, key string) error {
 	_, err := HasRecords(r, class, key, 0)
 	return err

@@ -25,7 +25,8 @@ func TestRangesHoldExactlyTheRecordsWithTheTraits(t *testing.T) {
 	}
 }
 
-// The tools find a record through the code that handles it, so they would miss any other.
+// The data tools find each record through the code that handles it, so they would miss a record
+// without a handler.
 func TestEveryRecordHasOneHandler(t *testing.T) {
 	for _, r := range records {
 		if by := r.Traits & (Small | Work); by != Small && by != Work && r.Number != MetaPages {

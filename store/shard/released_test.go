@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestReleasedForm compares the form of log entries and fences with that of commit 74cef54. Nodes
-// of two versions share a log, and each replica must decide the same. So each version must read
-// what the other one writes, and write the same.
+// TestReleasedForm compares the encoding of log entries and fences with commit 74cef54's. Nodes
+// running two versions share a log and must reach the same verdicts, so each version must read what
+// the other writes, and write identical bytes.
 func TestReleasedForm(t *testing.T) {
 	h := Holder{Replica: 5, Node: 600, Boot: 70000}
 	writes := []Write{{Key: []byte("k"), Value: []byte("value")}, {Key: []byte("d"), Delete: true},

@@ -5,33 +5,36 @@ import (
 	"github.com/ringfence/ringfence/ring/util/decode"
 )
 
-// Rewind is the record under a RewindKey: its object is closed, and is being put back. It has all
-// that a new owner needs to finish that, even in a cluster that was restored meanwhile.
+// Rewind is the record stored under a [RewindKey] while an object is closed and being rewound. It
+// contains everything a new owner needs to finish the rewind, even if the cluster was restored in
+// the meantime.
 type Rewind struct {
-	Cluster ring.ClusterID // has begun the rewind; the source is in its backup
-	Moment  string         // the name of the source
-	From    string         // the key of the source, if that is another object of the class
+	Cluster ring.ClusterID // the cluster that started the rewind; its backup holds the source
+	Moment  string         // name of the restore point to rewind to
+	From    string         // the source object's key, if it is another object in the class
 
-	// Token and Number are the ticket with which the operator has asked for the rewind.
+	// Token and Number form the ticket with which the operator requested the rewind.
 	Token  Token
 	Number uint64
 
-	// Undo is the name of a moment with all that the object had when it was closed. While it is
-	// empty, the object's data is untouched. Once it is set, the data may be half written.
+	// Undo names a restore point containing the object's complete state when it was closed. While
+	// Undo is empty, the object's data is untouched. Once it is set, the data may be partly
+	// rewritten.
 	Undo string
 
-	// Job names the rewind of a class that has closed the object, if any. That has no ticket: Token
-	// is the one under which the object was closed, and Number is 0.
+	// Job names the class-wide rewind that closed the object, if any. Such a rewind has no ticket:
+	// Token is the token under which the object was closed, and Number is 0.
 	Job string
 
-	// Promise is empty unless the object's own code has asked for the rewind. Then it is the
-	// bookmark that the code was given for Undo, and the object closes only when its session ends.
+	// Promise is set only if the object's own code requested the rewind. It is the bookmark that
+	// the code received for Undo. In this case the object closes only when its session ends.
 	Promise string
-	// Version is that of the Worker whose code has asked. The rewind counts as its write.
+	// Version is the version of the Worker that requested the rewind. The rewind counts as a write
+	// by that version.
 	Version string
 }
 
-// IsPending reports whether the object's code has asked for the rewind, and its data is untouched.
+// IsPending reports whether the object's code requested the rewind and its data is still untouched.
 func (r Rewind) IsPending() bool { return r.Promise != "" && r.Undo == "" }
 
 const (
@@ -40,7 +43,7 @@ const (
 	promiseFormat     = 3 // adds Promise and Version instead; needs ring.Format080
 )
 
-// AppendRewind appends the stored form of a record.
+// AppendRewind appends the encoding of r to b.
 func AppendRewind(b []byte, r Rewind) []byte {
 	format, texts := byte(rewindFormat), []string{r.Moment, r.From, r.Undo}
 	if r.Job != "" {
@@ -57,7 +60,7 @@ func AppendRewind(b []byte, r Rewind) []byte {
 	return b
 }
 
-// DecodeRewind decodes what AppendRewind made.
+// DecodeRewind decodes a record encoded by [AppendRewind].
 func DecodeRewind(b []byte) (Rewind, error) {
 	var r Rewind
 	d := decode.Reader{Rest: b}
@@ -82,8 +85,8 @@ func DecodeRewind(b []byte) (Rewind, error) {
 	return r, nil
 }
 
-// Same reports whether two records are of the same rewind. A restored cluster gives out the tickets
-// of the old one again.
+// Same reports whether two records describe the same rewind. It compares clusters too, because a
+// restored cluster reissues the old cluster's tickets.
 func (r Rewind) Same(o Rewind) bool {
 	return r.Cluster == o.Cluster && r.Token == o.Token && r.Number == o.Number && r.Job == o.Job
 }

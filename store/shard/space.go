@@ -1,18 +1,17 @@
 package shard
 
-// Space says how much room the disks of a shard's replicas have. Each level is worse than the last.
+// Space describes the free disk space on a shard's replicas. Higher levels are worse.
 type Space uint8
 
-// The levels of Space.
 const (
 	SpaceAmple    Space = iota
 	SpaceLow            // the owner's disk will soon be full
-	SpaceWasShort       // it was short a few minutes ago, so somebody may still be deleting
-	SpaceShort          // no majority has more free space than its reserve: new data is refused
+	SpaceWasShort       // space was short a few minutes ago, so someone may still be deleting
+	SpaceShort          // no majority has free space beyond its reserve, so new data is refused
 )
 
-// SpaceGauge is a Lease that knows the room of its shard.
+// A SpaceGauge is a [Lease] that knows how much disk space its shard has left.
 type SpaceGauge interface {
-	// Space never blocks.
+	// Space returns the current level without blocking.
 	Space() Space
 }

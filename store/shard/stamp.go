@@ -2,41 +2,42 @@ package shard
 
 import "strings"
 
-// A stamp says who makes the following writes to the data of a Worker's object. A backup's log
-// keeps stamps in order with those writes, so a rewind can select the objects that a version wrote.
+// A stamp is a special write identifying the author of the subsequent writes to a Worker's object.
+// The backup's log keeps stamps in order with those writes, so a rewind can select the objects that
+// a given version wrote.
 //
-// A stamp that puts the record MetaWriter also stays in the shard. Any other stamp deletes a key
-// that begins with the record's and never exists, so it is only in the log and takes no space.
+// A stamp that sets the MetaWriter record also persists in the shard. Every other stamp deletes a
+// nonexistent key prefixed by that record's key, so it appears only in the log and takes no space.
 
-// Stamp is a decoded stamp. The zero value stands for the host, which acts for operators, retries
+// A Stamp is a decoded stamp. The zero value stands for the host, which acts for operators, retries
 // alarms and removes expired objects.
 type Stamp struct {
-	Version string // of the Worker
-	// Rewound is the restore point to which the preceding writes have put the object back.
-	// Version is then the one that has asked for the rewind, or empty if an operator has.
+	Version string // the Worker's version
+	// Rewound is the restore point to which the preceding writes rewound the object. Version is
+	// then the version that requested the rewind, or empty if an operator did.
 	Rewound string
-	// IsDeletion says that an operator has deleted the object with the preceding writes.
+	// IsDeletion is true if the preceding writes were an operator deleting the object.
 	IsDeletion bool
 }
 
-// The bytes that follow the record's key in a stamp that is only in the log.
+// Suffixes appended to the record's key in log-only stamps.
 const (
 	byHost     = "h"
 	byVersion  = "v"
-	byRewind   = "r" // then the bookmark, a space and the version
+	byRewind   = "r" // followed by the bookmark, a space and the version
 	byDeletion = "d"
 )
 
-// WriterKey returns the key of the record with the version that last wrote an object.
+// WriterKey returns the key recording which version last wrote an object.
 func WriterKey(class, key string) []byte { return MetaKey(class, key, MetaWriter) }
 
 func removeWriter(class, key, suffix string) Write {
 	return Write{Key: append(WriterKey(class, key), suffix...), Delete: true}
 }
 
-// StampRewind returns the stamps that must follow all other writes of a rewind, in its last batch.
-// Objects of Go classes get them too. A copy into another object does not. version has asked for
-// the rewind, and is empty for an operator.
+// StampRewind returns the stamps that must follow all other writes in a rewind's last batch.
+// version is the version that requested the rewind, or empty for an operator. Objects of Go classes
+// are stamped too, but a copy into another object is not.
 func StampRewind(class, key, bookmark, version string) []Write {
 	rewound := removeWriter(class, key, byRewind+bookmark+" "+version)
 	if version == "" {
@@ -45,11 +46,11 @@ func StampRewind(class, key, bookmark, version string) []Write {
 	return []Write{{Key: WriterKey(class, key), Value: []byte(version)}, rewound}
 }
 
-// StampDeletion returns the stamp that follows an operator's deletion. The deletion's own writes do
-// not show it: they resemble an expiry, and there are none if the object was empty.
+// StampDeletion returns the stamp that follows an operator's deletion. The deletion cannot be
+// recognized from its own writes, which look like an expiry and are absent if the object was empty.
 func StampDeletion(class, key string) Write { return removeWriter(class, key, byDeletion) }
 
-// ParseStamp returns the stamp that a write is, if any.
+// ParseStamp decodes w as a stamp. ok is false if w is not one.
 func ParseStamp(w *Write) (_ Stamp, ok bool) {
 	record, rest, ok := splitRecord(w.Key)
 	switch {
@@ -66,36 +67,36 @@ func ParseStamp(w *Write) (_ Stamp, ok bool) {
 	return Stamp{IsDeletion: string(rest) == byDeletion}, true
 }
 
-// ChangesData reports whether w changes what an object's code can store: its storage, pages, alarm,
-// schedules, index entries or expiry. Sockets, messages and idempotency keys do not count.
+// ChangesData reports whether w changes data that an object's code can store: its storage, pages,
+// alarm, schedules, index entries or expiry. Sockets, messages and idempotency keys do not count.
 func ChangesData(w *Write) bool {
 	record, _, ok := splitRecord(w.Key)
 	return IsObjectKey(w.Key) || ok && (record == MetaExpiry || IsRecord(w.Key, Versioned))
 }
 
-// Stamper remembers the last stamp of an activation. The zero value knows none, so an activation
+// A Stamper remembers an activation's last stamp. The zero value remembers none, so an activation
 // stamps its first write without reading the record.
 type Stamper uint8
 
 const (
-	stamped Stamper = iota + 1 // the record has the running version, and is the last stamp
-	emptied                    // the object has stored nothing since it deleted all its data
+	stamped Stamper = iota + 1 // the last stamp set the record to the running version
+	emptied                    // the object has stored nothing since deleting all its data
 )
 
-// Covers reports whether a batch of the running version certainly needs no stamp.
+// Covers reports whether a batch written by the running version definitely needs no stamp.
 func (s Stamper) Covers(batch []Write) bool {
 	return s == stamped && (len(batch) == 0 || !batch[0].IsRange())
 }
 
-// Stamp returns the writes that must precede an object's batch, and the state after it. version is
-// empty for a batch of the host. Only a deletion of all data removes the record, because nothing
-// else shows without a read that the object is empty.
+// Stamp returns the writes that must precede an object's batch, and the Stamper's next state.
+// version is empty for the host's own batches. Only deleting all data removes the record, because
+// nothing else shows that the object is empty without a read.
 func (s Stamper) Stamp(class, key, version string, batch []Write) ([]Write, Stamper) {
 	var changes, clears, stores, fills bool
 	for i := range batch {
 		w := &batch[i]
 		record, _, _ := splitRecord(w.Key)
-		isData := ChangesData(w) || record == MetaFolding && !w.Delete // the parts follow unstamped
+		isData := ChangesData(w) || record == MetaFolding && !w.Delete // parts follow unstamped
 		changes = changes || isData
 		clears = clears || w.IsRange() && w.Key[0] == kindObject
 		stores = stores || isData && !w.Delete
@@ -105,7 +106,7 @@ func (s Stamper) Stamp(class, key, version string, batch []Write) ([]Write, Stam
 	switch {
 	case !changes:
 		return nil, s
-	case version == "" && fills: // an import or a rewind: the record describes other data
+	case version == "" && fills: // an import or rewind replaces the data the record describes
 		return []Write{removeWriter(class, key, ""), removeWriter(class, key, byHost)}, 0
 	case version == "":
 		return []Write{removeWriter(class, key, byHost)}, 0

@@ -9,14 +9,19 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Token identifies one owner's time with a shard. It is the log index of the accepted acquire, so
-// the tokens of a shard only grow. 0 means none.
+// A Token identifies one owner's tenure of a shard. It is the log index of the accepted acquire, so
+// a shard's tokens only increase. Zero means no token.
 type Token uint64
 
-// Write is one change of a shard's state. It stores Value under Key. With Delete, it removes Key
-// instead. With Delete and an End that is not nil, it removes all keys from Key up to, but not
-// including, End; none if End is not after Key. End without Delete has no meaning. Keys are
-// relative to the shard; those of an object begin with its [ObjectPrefix].
+// A Write is one change to a shard's state:
+//
+//   - By default, it stores Value under Key.
+//   - If Delete is set and End is nil, it deletes Key.
+//   - If Delete is set and End is not nil, it deletes the range [Key, End), which is empty unless
+//     End sorts after Key.
+//
+// End is meaningless without Delete. Keys are relative to the shard, and an object's keys begin
+// with its [ObjectPrefix].
 type Write struct {
 	Key    []byte
 	Value  []byte
@@ -35,18 +40,18 @@ func (w *Write) Removes(key []byte) bool {
 	return w.Delete && bytes.Equal(w.Key, key)
 }
 
-// Reader reads a shard's applied state. It is safe for concurrent use. Keys are relative to the
+// A Reader reads a shard's applied state. It is safe for concurrent use. Keys are relative to the
 // shard.
 type Reader interface {
-	// Get returns the value of key. The caller owns the bytes.
+	// Get returns the value stored under key. The caller owns the returned bytes.
 	Get(key []byte) (value []byte, ok bool, err error)
-	// Scan calls fn for the keys in [start, end) in ascending byte order, or descending if reverse,
-	// until fn returns false. key and value are valid only during the call. A nil end means the end
-	// of the shard.
+	// Scan calls fn for each key in [start, end) until fn returns false. Keys are visited in
+	// ascending byte order, or descending if reverse is set. A nil end means the end of the shard.
+	// key and value are valid only during the call to fn.
 	Scan(start, end []byte, reverse bool, fn func(key, value []byte) bool) error
 }
 
-// ValueError ends a Scan at a key whose value cannot be read. Other keys may be intact.
+// A ValueError ends a Scan at a key whose value cannot be read. Other keys may be intact.
 type ValueError struct {
 	Key []byte
 	Err error
@@ -55,80 +60,85 @@ type ValueError struct {
 func (e *ValueError) Error() string { return e.Err.Error() }
 func (e *ValueError) Unwrap() error { return e.Err }
 
-// View is a shard's state at one moment. It keeps old data on disk, so close it soon.
+// A View is a point-in-time snapshot of a shard's state. It pins old data on disk, so close it
+// promptly.
 type View interface {
 	Reader
-	// Close frees the view. No read may be in progress.
+	// Close releases the view. No read may be in progress.
 	Close() error
 }
 
-// Viewer is a Reader that can hold its state still. The leases and the copies of a node are
-// Viewers.
+// A Viewer is a [Reader] that can take a snapshot of its state. A node's leases and replicas
+// implement it.
 type Viewer interface {
-	// View returns the present state. It can still be read after the lease has ended.
+	// View returns the current state, which stays readable even after the lease ends.
 	View() (View, error)
 }
 
-// Lease is an owner's right to a shard. It has one token for its whole life and is never reused for
-// another. All methods are safe for concurrent use. Only Check may block.
+// A Lease is an owner's right to a shard. It is bound to a single token and never reused for
+// another. All methods are safe for concurrent use, and only Check may block.
 type Lease interface {
-	// Reader fails with a *MovedError once the lease has ended.
+	// Reads fail with a *MovedError once the lease has ended.
 	Reader
 	Shard() ring.ShardID
 	Token() Token
-	// Epoch is the epoch of the ring in the acquire.
+	// Epoch returns the ring epoch recorded in the acquire.
 	Epoch() ring.Epoch
-	// Orphaned reports whether the previous owner lost the shard without releasing it, and was not
-	// this process: see Fence.Orphaned.
+	// Orphaned reports whether the previous owner was another process and lost the shard without
+	// releasing it. See [Fence.Orphaned].
 	Orphaned() bool
-	// Valid reports, without blocking, whether an event may start or use storage now. That requires
-	// that this node leads the shard in the token's term and knows of no newer token. It must also
-	// have promises from a majority or, if Proves is false, have heard from a majority within an
+	// Valid reports, without blocking, whether an event may start or access storage now. This node
+	// must be leading the shard in the token's term, and must know of no newer token. It must also
+	// hold promises from a majority or, if Proves is false, have heard from a majority within an
 	// election timeout.
 	Valid() bool
-	// Proves reports whether Valid and Check prove that no other node owned the shard at that
-	// moment, even if this node was cut off. The answer is the same for all leases of a node. If it
-	// is false, only a confirming round proves that.
+	// Proves reports whether a successful Valid or Check proves that no other node owned the shard
+	// at that moment, even if this node was cut off. If not, only a confirming round provides that
+	// proof. The result is the same for all leases on a node.
 	Proves() bool
-	// Check is like Valid, but waits if the answer is not known: no majority has responded
-	// recently, and the token is not superseded. It waits about one election timeout at most. The
-	// error is a *MovedError or that of ctx.
+	// Check is like Valid, but waits while the answer is unknown, meaning that no majority has
+	// responded recently but the token has not been superseded. It waits for about one election
+	// timeout at most. The error is either a *MovedError or ctx's error.
 	Check(ctx context.Context) error
-	// Commit submits one batch. It takes effect after all batches submitted earlier under this
-	// token. The batches of a lease are numbered 1, 2, 3 … in the order of the calls, and pos is
-	// the batch's number. Commit never blocks, and owns writes and their bytes afterwards. The
-	// result comes as Owner.Applied or Owner.Lost. Commit returns ErrTokenEnded if the token has
-	// ended, ErrBusy if too many bytes are queued, and the error of CheckBatch.
+	// Commit submits a batch, which takes effect after all batches submitted earlier under this
+	// token. It returns the batch's number, counting from 1 in call order. Commit never blocks, and
+	// takes ownership of writes and their bytes. The outcome is reported through Owner.Applied or
+	// Owner.Lost.
+	//
+	// Commit returns ErrTokenEnded if the token has ended, ErrBusy if too many bytes are queued, or
+	// an error from CheckBatch.
 	Commit(writes []Write) (pos uint64, err error)
-	// Confirm requests confirming round n. The round begins after this call, and the answer comes
-	// as Owner.Confirmed. The caller numbers rounds 1, 2, 3 …
+	// Confirm requests confirming round n, which asks a majority whether this node still leads. The
+	// round starts after this call, and its answer is reported through Owner.Confirmed. The caller
+	// numbers rounds consecutively from 1.
 	Confirm(n uint64)
 }
 
-// Owner is notified of changes in the shards that this node owns. The driver's goroutine calls the
-// methods. They must not block, so they hand work to other goroutines. For one shard, calls come in
-// order: Opened(l1), Applied*…, Lost(t1), Opened(l2), …
+// An Owner is notified about changes to the shards that this node owns. Its methods are called on
+// the driver's goroutine and must not block, so they should hand work to other goroutines. For each
+// shard, the calls arrive in order: Opened(l1), any number of Applied, Lost(t1), Opened(l2), and so
+// on.
 type Owner interface {
-	// Opened: this node's acquire is applied. The lease can read everything written under older
-	// tokens.
+	// Opened reports that this node's acquire is applied. The lease can read everything written
+	// under older tokens.
 	Opened(l Lease)
-	// Applied: all batches up to pos are applied, and the lease can read them. They are durable in
-	// the logs of a majority. This node may store their effects later.
+	// Applied reports that all batches up to pos are applied and readable through the lease. They
+	// are durable in a majority's logs, although this node may not store their effects until later.
 	Applied(s ring.ShardID, t Token, pos uint64)
-	// Confirmed: a majority has answered confirming round n of this token, and so all earlier
-	// rounds.
+	// Confirmed reports that a majority answered this token's confirming round n, which also
+	// confirms all earlier rounds.
 	Confirmed(s ring.ShardID, t Token, n uint64)
-	// Lost: the token has ended. Batches after the last Applied may or may not take effect, so
-	// their callers are told that the call may have run.
+	// Lost reports that the token has ended. Batches after the last Applied may or may not take
+	// effect, so their callers are told that the call may have run.
 	Lost(s ring.ShardID, t Token, why *MovedError)
 }
 
-// MovedText is the error text of a storage access after the lease has ended. Cloudflare's Durable
-// Objects use the same text.
+// MovedText is the error text for accessing storage after the lease has ended. It matches the text
+// used by Cloudflare's Durable Objects.
 const MovedText = "cannot access storage because object has moved to a different machine"
 
-// MovedError says that a lease has ended. The Held fields are those of the lease. The Current
-// fields are what is known now, or 0.
+// A MovedError reports that a lease has ended. The Held fields describe that lease. The Current
+// fields describe the latest known owner, and are 0 if unknown.
 type MovedError struct {
 	Shard        ring.ShardID
 	HeldToken    Token
@@ -137,7 +147,7 @@ type MovedError struct {
 	CurrentEpoch ring.Epoch
 	CurrentOwner ring.NodeID
 	Reason       string
-	// IsCutOff says that no other owner is known, and the majority may have stopped answering.
+	// IsCutOff is true if no other owner is known and the majority may have stopped responding.
 	IsCutOff bool
 }
 
@@ -147,85 +157,86 @@ func (e *MovedError) Error() string {
 }
 
 var (
-	// ErrTokenEnded means that the token of a batch has ended. Nothing was submitted.
+	// ErrTokenEnded means that a batch's token has ended. Nothing was submitted.
 	ErrTokenEnded = errors.New("store: token has ended")
-	// ErrBusy means that too many bytes of this shard wait to be committed. Nothing was submitted.
+	// ErrBusy means that too many bytes are waiting to be committed in this shard. Nothing was
+	// submitted.
 	ErrBusy = errors.New("store: too many bytes wait to be committed")
 )
 
-// The kinds of keys in a shard's state. New kinds get higher numbers, and a number keeps its
-// meaning forever.
+// Each key in a shard's state begins with one of these kinds. New kinds get higher numbers, and a
+// number never changes its meaning.
 const (
 	kindObject byte = 1
 	kindSystem byte = 2 // the system shard's records
 	kindMeta   byte = 3 // the host's records about objects
-	kindAlarm  byte = 4 // the index of alarms
+	kindAlarm  byte = 4 // the alarm index
 	kindCrash  byte = 5 // objects that may have crashed their owner's process
-	kindState  byte = 6 // for each class, the highest stored state version
-	// objects that came from another cluster; only in sessions of `dev --from`
+	kindState  byte = 6 // each class's highest stored state version
+	// objects fetched from another cluster; used only by `dev --from`
 	kindFetched byte = 7
-	kindReceipt byte = 8 // the last changes by operators that took effect
-	kindImport  byte = 9 // objects of which an import has stored only a part
-	// objects that are closed, because they are being rewound
+	kindReceipt byte = 8 // the most recent operator changes that took effect
+	kindImport  byte = 9 // partly imported objects
+	// objects closed for a rewind
 	kindRewind   byte = 10
-	kindRestored byte = 11 // when a restore made this shard
-	kindPost     byte = 12 // the messages that wait
-	kindIndex    byte = 13 // the entries of the classes' indexes
-	kindUses     byte = 14 // classes whose objects may have schedules, an expiry or index entries
-	kindStarted  byte = 15 // objects that Autostart has activated
-	kindHold     byte = 16 // holds of the shard, of classes and of objects
-	kindPart     byte = 17 // the writes of large events, until they are folded
+	kindRestored byte = 11 // when a restore created this shard
+	kindPost     byte = 12 // pending messages
+	kindIndex    byte = 13 // entries in the classes' indexes
+	kindUses     byte = 14 // classes whose objects may use schedules, expiry or indexes
+	kindStarted  byte = 15 // objects activated by Autostart
+	kindHold     byte = 16 // holds on the shard, on classes and on objects
+	kindPart     byte = 17 // large events' writes, until they are folded
 )
 
-// The host's records about an object. New records get higher numbers, and a number keeps its
-// meaning forever. Each needs a row in records.go.
+// The records that the host keeps about an object. New records get higher numbers, and a number
+// never changes its meaning. Each record needs a row in records.go.
 const (
 	MetaAlarm byte = 1 // the object's alarm
-	MetaReply byte = 2 // result of a call with an idempotency key, which follows
+	MetaReply byte = 2 // a call's result; followed by the call's idempotency key
 	MetaSize  byte = 4 // stored bytes, if the object's class limits them
-	MetaState byte = 5 // version of the object's state, if it is not 0
-	// MetaSockets has the subscriptions with WebSockets of the object.
+	MetaState byte = 5 // the object's state version, unless it is 0
+	// MetaSockets lists the subscriptions holding the object's WebSockets.
 	MetaSockets byte = 6
-	// MetaRestored has the time of the object's last rewind: see AppendRestored.
+	// MetaRestored records when the object was last rewound. See [AppendRestored].
 	MetaRestored byte = 7
 	// Packages actor/host/work and actor/host/post define the next six.
-	MetaExpiry    byte = 8  // when the object is deleted
+	MetaExpiry    byte = 8  // when the object will be deleted
 	MetaHold      byte = 9  // its schedules, messages and expiry are held back
-	MetaIndexes   byte = 10 // its entries in the indexes of its class
-	MetaSchedules byte = 11 // begins the keys of its schedules
-	MetaMessages  byte = 12 // begins the keys of the messages that it has sent, while they wait
-	MetaReceipts  byte = 13 // begins the keys that say which messages it has received
-	// MetaFolding says that a large event is committed, and not yet folded.
+	MetaIndexes   byte = 10 // its entries in its class's indexes
+	MetaSchedules byte = 11 // prefix for its schedules
+	MetaMessages  byte = 12 // prefix for the pending messages it has sent
+	MetaReceipts  byte = 13 // prefix for the keys recording which messages it received
+	// MetaFolding marks a large event that is committed but not yet folded.
 	MetaFolding byte = 14
 	// Package actor/host/work defines the next two.
-	MetaHashes byte = 15 // begins the keys of its older idempotency keys, by their hashes
-	MetaSweep  byte = 16 // when the next of those are removed
-	// MetaWriter has the version of the Worker that last wrote the object: see Stamp.
+	MetaHashes byte = 15 // prefix for its older idempotency keys, stored by hash
+	MetaSweep  byte = 16 // when to remove the next MetaHashes entries
+	// MetaWriter records the Worker version that last wrote the object. See [Stamp].
 	MetaWriter byte = 17
-	// MetaUndos has the undo points of the rewinds that its code has asked for: see AddUndo.
+	// MetaUndos lists the undo points for rewinds requested by the object's code. See [AddUndo].
 	MetaUndos byte = 18
-	// MetaPages begins the keys of the object's pages, which are not records of the host: see
-	// PagePrefix. Records have lower numbers, so that they can be read without the pages.
+	// MetaPages is the prefix for the object's pages, which are not host records; see [PagePrefix].
+	// Records use lower numbers so that they can be scanned without reading the pages.
 	MetaPages byte = 128
 )
 
-// MetaKey returns the key of a host's record about an object: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖ record.
-// Neither class nor key may contain NUL.
+// MetaKey returns the key for one of the host's records about an object: kind ‖ class ‖ 0 ‖ key ‖ 0
+// ‖ record. Neither class nor key may contain NUL.
 func MetaKey(class, key string, record byte) []byte {
 	b := appendObject(make([]byte, 0, len(class)+len(key)+4), kindMeta, class, key)
 	return append(b, record)
 }
 
-// SystemKey returns the key of a record of the system shard.
+// SystemKey returns the key for a record in the system shard.
 func SystemKey(name string) []byte { return append([]byte{kindSystem}, name...) }
 
-// ObjectPrefix returns the prefix of all keys in an object's storage: kind ‖ class ‖ 0 ‖ key ‖ 0.
-// Neither class nor key may contain NUL.
+// ObjectPrefix returns the prefix shared by all keys in an object's storage: kind ‖ class ‖ 0 ‖ key
+// ‖ 0. Neither class nor key may contain NUL.
 func ObjectPrefix(class, key string) []byte {
 	return AppendObjectPrefix(make([]byte, 0, len(class)+len(key)+3), class, key)
 }
 
-// AppendObjectPrefix appends ObjectPrefix.
+// AppendObjectPrefix appends the [ObjectPrefix] to b.
 func AppendObjectPrefix(b []byte, class, key string) []byte {
 	return appendObject(b, kindObject, class, key)
 }
@@ -236,14 +247,15 @@ func appendObject(b []byte, kind byte, class, key string) []byte {
 	return append(b, 0)
 }
 
-// IsObjectKey reports whether key belongs to what an object itself has stored: its storage or its
-// pages.
+// IsObjectKey reports whether key holds data stored by the object itself, in either its storage or
+// its pages.
 func IsObjectKey(key []byte) bool {
 	_, isPage := PageName(key)
 	return isPage || len(key) > 0 && key[0] == kindObject
 }
 
-// PrefixEnd returns the lowest key after all keys with the prefix, or nil if there is none.
+// PrefixEnd returns the smallest key that sorts after all keys with the prefix, or nil if there is
+// none.
 func PrefixEnd(prefix []byte) []byte {
 	end := append([]byte(nil), prefix...)
 	for i := len(end) - 1; i >= 0; i-- {

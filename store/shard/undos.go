@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// keptUndos bounds the lines of a MetaUndos record.
+// keptUndos limits the lines in a MetaUndos record.
 const keptUndos = 100
 
-// AddUndo returns a MetaUndos record that also has the undo of r. The record has one line for each
-// rewind, newest last: its Promise, a space, and its Undo.
+// AddUndo returns the MetaUndos record with r's undo point added. The record contains one line per
+// rewind, newest last, consisting of its Promise, a space and its Undo.
 func AddUndo(record []byte, r Rewind) []byte {
 	lines := slices.DeleteFunc(slices.Collect(strings.Lines(string(record))),
 		func(line string) bool { return strings.HasPrefix(line, r.Promise+" ") })
@@ -17,7 +17,7 @@ func AddUndo(record []byte, r Rewind) []byte {
 	return []byte(strings.Join(lines[max(len(lines)-keptUndos, 0):], ""))
 }
 
-// FindUndo returns the undo that a MetaUndos record has for a promise.
+// FindUndo looks up the undo point for a promise in a MetaUndos record.
 func FindUndo(record []byte, promise string) (undo string, ok bool) {
 	for line := range strings.Lines(string(record)) {
 		if undo, ok := strings.CutPrefix(line, promise+" "); ok {

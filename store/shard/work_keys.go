@@ -8,25 +8,24 @@ import (
 	"time"
 )
 
-// The keys of this file repeat what records of single objects say, so that an owner can read it for
-// a whole shard with one scan. A batch that writes such a record also writes these keys.
+// The keys in this file duplicate information from per-object records, so that an owner can read it
+// for a whole shard in one scan. Any batch that writes such a record also writes the matching keys.
 
-// DueKey returns a key of the index of alarms for something else that falls due: AlarmKey ‖ 0 ‖
-// part.
+// DueKey returns an alarm index key for scheduled work other than an alarm: AlarmKey ‖ 0 ‖ part.
 func DueKey(at int64, class, key, part string) []byte {
 	return AlarmKey(at, class, key+"\x00"+part)
 }
 
-// The parts of a DueKey that remove records of the host, and run no code.
+// DueKey parts for sweeps, which remove host records without running any code.
 const (
-	PartReceipts = "r" // those of an expired object
+	PartReceipts = "r" // an expired object's receipts
 	PartHashes   = "k" // see MetaHashes
 )
 
-// IsSweep reports whether part is one of those.
+// IsSweep reports whether a [DueKey]'s part denotes a sweep.
 func IsSweep(part string) bool { return part == PartReceipts || part == PartHashes }
 
-// ParseDueKey returns the parts of a key that DueKey or AlarmKey made. part is empty for an alarm.
+// ParseDueKey parses a [DueKey] or an [AlarmKey]. part is empty for an alarm.
 func ParseDueKey(b []byte) (at int64, class, key, part string, ok bool) {
 	if len(b) < alarmHead || b[0] != kindAlarm {
 		return 0, "", "", "", false
@@ -40,8 +39,8 @@ func ParseDueKey(b []byte) (at int64, class, key, part string, ok bool) {
 	return int64(t), string(c), string(k), string(p), true
 }
 
-// PostKey returns a key about the messages that an object has sent: kind ‖ class ‖ 0 ‖ key ‖ 0 ‖
-// name.
+// PostKey returns a key for tracking the messages that an object has sent: kind ‖ class ‖ 0 ‖ key ‖
+// 0 ‖ name.
 func PostKey(class, key string, name []byte) []byte {
 	b := make([]byte, 0, len(class)+len(key)+3+len(name))
 	return append(appendObject(b, kindPost, class, key), name...)
@@ -50,7 +49,7 @@ func PostKey(class, key string, name []byte) []byte {
 // IsPostKey reports whether key is in PostRange.
 func IsPostKey(key []byte) bool { return len(key) > 0 && key[0] == kindPost }
 
-// ParsePostKey returns the parts of a key that PostKey made. name aliases b.
+// ParsePostKey parses a [PostKey]. name aliases b.
 func ParsePostKey(b []byte) (class, key string, name []byte, ok bool) {
 	if !IsPostKey(b) {
 		return "", "", nil, false
@@ -60,27 +59,27 @@ func ParsePostKey(b []byte) (class, key string, name []byte, ok bool) {
 	return string(c), string(k), name, ok && len(c) > 0 && len(k) > 0
 }
 
-// PostRange returns the range of the keys that PostKey makes.
+// PostRange returns the range containing every [PostKey].
 func PostRange() (start, end []byte) { return []byte{kindPost}, []byte{kindPost + 1} }
 
-// IsMessage reports whether key is that of a record about a waiting message.
+// IsMessage reports whether key belongs to a pending message's record.
 func IsMessage[T string | []byte](key T) bool {
 	record, _, ok := splitRecord(key)
 	return ok && record == MetaMessages
 }
 
-// IndexPrefix returns the prefix of an index's entries: kind ‖ class ‖ 0 ‖ index ‖ 0.
+// IndexPrefix returns the prefix shared by an index's entries: kind ‖ class ‖ 0 ‖ index ‖ 0.
 func IndexPrefix(class, index string) []byte { return appendObject(nil, kindIndex, class, index) }
 
-// IndexKey returns the key of an object's entry in an index: IndexPrefix ‖ by ‖ 0 ‖ key. by may
-// contain NUL, but no by may begin with another one and a NUL.
+// IndexKey returns the key for an object's entry in an index: IndexPrefix ‖ by ‖ 0 ‖ key. The
+// indexed value by may contain NUL, but must not begin with another indexed value followed by NUL.
 func IndexKey(class, index string, by []byte, key string) []byte {
 	b := make([]byte, 0, len(class)+len(index)+len(by)+len(key)+4)
 	b = append(appendObject(b, kindIndex, class, index), by...)
 	return append(append(b, 0), key...)
 }
 
-// ParseIndexKey returns the parts of a key that IndexKey made. by aliases b.
+// ParseIndexKey parses an [IndexKey]. by aliases b.
 func ParseIndexKey(b []byte) (class, index string, by []byte, key string, ok bool) {
 	if len(b) == 0 || b[0] != kindIndex {
 		return "", "", nil, "", false
@@ -94,11 +93,12 @@ func ParseIndexKey(b []byte) (class, index string, by []byte, key string, ok boo
 	return string(c), string(name), rest[:last], string(rest[last+1:]), true
 }
 
-// UsesKey returns the key of the record that objects of a class in this shard may have schedules,
-// an expiry or index entries. Without it the host looks for none, so other classes pay nothing.
+// UsesKey returns the key recording that a class's objects in this shard may have schedules, an
+// expiry or index entries. If the key is absent, the host skips looking for them, so other classes
+// pay nothing.
 func UsesKey(class string) []byte { return append([]byte{kindUses}, class...) }
 
-// ParseUsesKey returns the class in a key that UsesKey made.
+// ParseUsesKey returns the class in a [UsesKey].
 func ParseUsesKey(b []byte) (class string, ok bool) {
 	if len(b) < 2 || b[0] != kindUses {
 		return "", false
@@ -106,17 +106,17 @@ func ParseUsesKey(b []byte) (class string, ok bool) {
 	return string(b[1:]), true
 }
 
-// UsesRange returns the range of the keys that UsesKey makes.
+// UsesRange returns the range containing every [UsesKey].
 func UsesRange() (start, end []byte) { return []byte{kindUses}, []byte{kindUses + 1} }
 
-// StartedKey returns the key of the record that Autostart has activated an object: kind ‖ class ‖ 0
-// ‖ key. It is not a MetaKey: an object that was deleted must not start again.
+// StartedKey returns the key recording that Autostart activated an object: kind ‖ class ‖ 0 ‖ key.
+// It is not a [MetaKey], because a deleted object must not be started again.
 func StartedKey(class, key string) []byte { return makeNamed(kindStarted, class, key) }
 
-// ParseStartedKey returns the parts of a key that StartedKey made.
+// ParseStartedKey parses a [StartedKey].
 func ParseStartedKey(b []byte) (class, key string, ok bool) { return parseNamed(kindStarted, b) }
 
-// describeWork is DescribeKey for the keys of this file. It returns "" for others.
+// describeWork implements DescribeKey for the keys in this file. It returns "" for any other key.
 func describeWork(key []byte) string {
 	if at, class, k, part, ok := ParseDueKey(key); ok {
 		return fmt.Sprintf("the due index, %q of %s/%s at %s",
