@@ -21,8 +21,8 @@ var discard = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
 // link is the path from one replica to another.
 type link struct{ from, to uint64 }
 
-// cluster is one group whose replicas store in memory. Each task is done at once, and messages
-// arrive in the order in which they were sent, unless a test changes that.
+// cluster is one group whose replicas use in-memory storage. Unless a test says otherwise, tasks
+// complete immediately and messages arrive in order.
 type cluster struct {
 	t      *testing.T
 	now    time.Duration
@@ -32,23 +32,23 @@ type cluster struct {
 	events map[uint64][]Event
 	queue  []*raftpb.Message
 	pings  []Ping
-	ticks  int               // of the node before the replicas were started
+	ticks  int               // the node's tick count before the replicas started
 	drop   func(p Ping) bool // reports which pings are lost; nil loses none
-	lame   map[uint64]bool   // replicas that are regressed at their next start
+	lame   map[uint64]bool   // replicas that will be regressed at their next start
 
-	cut     map[uint64]bool              // replicas that lose everything they send and are sent
-	slow    map[link][]func()            // what waits on links that deliver nothing for now
-	stuck   map[uint64][]*raftpb.Message // Append tasks of disks that store nothing for now
-	states  map[uint64]map[string]string // contents of snapshots, by index
-	narrow  bool                         // the appends of replica 1 never arrive
+	cut     map[uint64]bool              // replicas whose incoming and outgoing messages are lost
+	slow    map[link][]func()            // deliveries waiting on delayed links
+	stuck   map[uint64][]*raftpb.Message // Append tasks waiting on stuck disks
+	states  map[uint64]map[string]string // snapshot contents, by index
+	narrow  bool                         // replica 1's appends never arrive
 	listens observer                     // may be nil
 }
 
 // observer is told what the replicas do.
 type observer interface {
-	outputs(id uint64, o *Output) // called before any of it is done
+	outputs(id uint64, o *Output) // called before the output is processed
 	sends(m *raftpb.Message)
-	takes(m *raftpb.Message, held bool) // held: a promise holds the message back
+	takes(m *raftpb.Message, held bool) // held is true if a promise delays it
 	asks(p Ping)
 }
 
@@ -76,7 +76,7 @@ func emptyCluster(t *testing.T) *cluster {
 		stuck: map[uint64][]*raftpb.Message{}, states: map[uint64]map[string]string{}}
 }
 
-// start starts a replica from what its disk holds.
+// start starts a replica from its disk's contents.
 func (c *cluster) start(id, applied uint64, fresh bool) {
 	g, err := New(Config{Group: 1, Storage: c.disk[id], Applied: applied, Timing: LANTiming,
 		Epoch: 1, Clock: true, Fresh: fresh, Now: c.now, Ticks: c.ticks, Regressed: c.lame[id],
@@ -117,7 +117,7 @@ func (c *cluster) pump() {
 	}
 }
 
-// deliver lets a message arrive, unless its link loses or delays it.
+// deliver delivers a message, unless its link loses or delays it.
 func (c *cluster) deliver(l link, arrive func()) bool {
 	if c.cut[l.from] || c.cut[l.to] || c.g[l.to] == nil {
 		return false
@@ -195,7 +195,7 @@ func (c *cluster) store(id uint64, m *raftpb.Message) {
 	c.g[id].AppendDone(c.now, m, c.send)
 }
 
-// disk is what a replica has stored. Like a driver's, its snapshot is of the present state.
+// disk is what a replica has stored. As with a real driver, snapshots reflect the current state.
 type disk struct {
 	*raft.MemoryStorage
 	snapshot func()
@@ -222,7 +222,7 @@ func (c *cluster) newDisk(id uint64) *disk {
 	return d
 }
 
-// tick advances the time by one tick. Messages arrive a millisecond after the tick that sends them.
+// tick advances time by n ticks. Messages arrive a millisecond after the tick that sends them.
 func (c *cluster) tick(n int) {
 	for range n {
 		c.now += LANTiming.Tick - time.Millisecond
@@ -234,7 +234,7 @@ func (c *cluster) tick(n int) {
 	}
 }
 
-// heard returns the events of a replica's owner since the last call.
+// heard returns the events reported to a replica's owner since the last call.
 func (c *cluster) heard(id uint64) string {
 	s := ""
 	for _, e := range c.events[id] {

@@ -9,7 +9,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// decide runs the fence over committed entries. It is pure, so every replica decides the same.
+// decide runs the fence over committed entries. It is deterministic, so every replica reaches the
+// same verdicts.
 func (g *Group) decide(m *raftpb.Message) *ApplyTask {
 	t := g.task()
 	t.Done = m.GetResponses()[0]
@@ -27,7 +28,7 @@ func (g *Group) decide(m *raftpb.Message) *ApplyTask {
 			g.decideConf(t, e)
 		}
 		if g.failed != nil {
-			// The entry is not applied. A version that understands it will begin with it.
+			// Leave the entry unapplied, so that a version that understands it resumes here.
 			t.Index--
 			break
 		}
@@ -37,12 +38,12 @@ func (g *Group) decide(m *raftpb.Message) *ApplyTask {
 	return t
 }
 
-// wall is the wall clock in milliseconds, computed from the time that the Group was given.
+// wall returns the wall clock time in milliseconds, derived from the time last passed to the Group.
 func (g *Group) wall() int64 { return g.cfg.Born + g.now.Milliseconds() }
 
 func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 	c := &g.cmd
-	defer func() { clear(c.Writes) }() // or each idle group would keep its last entry in memory
+	defer func() { clear(c.Writes) }() // or every idle group would pin its last entry in memory
 	if err := shard.DecodeCommand(e.GetData(), c); err != nil {
 		g.halt(fmt.Errorf("entry %d of %s: %w; a version that knows it must run here",
 			e.GetIndex(), g.cfg.Group, err))
@@ -57,8 +58,9 @@ func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 		}
 		return
 	}
-	// A token under which nothing was written passes the last owner's death on. Otherwise a second
-	// election would hide it, and the event that caused it would run again without probation.
+	// If nothing was written under a token, the next owner still learns of the previous crash.
+	// Otherwise a second election would hide the crash, and the event that caused it would run
+	// again without probation.
 	orphaned := g.fence.Orphaned(g.cfg.Holder) || g.stillOrphaned
 	g.stillOrphaned = orphaned && c.Kind == shard.KindAcquire && c.Acquire.Holder == g.cfg.Holder
 	previous := g.fence
@@ -80,8 +82,9 @@ func (g *Group) decideCommand(t *ApplyTask, e *raftpb.Entry) {
 	}
 }
 
-// decideAcquire handles an acquire that the fence has accepted. It ends the token that this replica
-// held, and grants the new one if the acquire is its own. For orphaned see shard.Fence.Orphaned.
+// decideAcquire handles an acquire that the fence accepted. It ends any token that this replica
+// held, and grants the new one if this replica proposed the acquire. For orphaned, see
+// shard.Fence.Orphaned.
 func (g *Group) decideAcquire(t *ApplyTask, e *raftpb.Entry, c *shard.Command, orphaned bool) {
 	l := g.lead
 	if l == nil {
@@ -98,9 +101,10 @@ func (g *Group) decideAcquire(t *ApplyTask, e *raftpb.Entry, c *shard.Command, o
 	}
 }
 
-// decideConf applies a configuration change, unless a change for a newer ring was applied before: a
-// leader that has not heard of that ring must not undo it. The epoch is part of the fence, so every
-// replica decides the same. An empty change is Raft's own end of a joint configuration.
+// decideConf applies a configuration change, unless a change for a newer ring was already applied:
+// a leader that is unaware of the newer ring must not undo it. The epoch is part of the fence, so
+// every replica makes the same decision. An empty change is Raft itself leaving a joint
+// configuration.
 func (g *Group) decideConf(t *ApplyTask, e *raftpb.Entry) {
 	var cc raftpb.ConfChangeV2
 	epoch, err := ring.Epoch(0), DecodeConfChange(e, &cc)
@@ -124,7 +128,7 @@ func (g *Group) decideConf(t *ApplyTask, e *raftpb.Entry) {
 	g.cfg.History.Conf(e.GetIndex(), e.GetTerm(), e.GetData(), epoch, g.wall())
 	g.conf = g.rn.ApplyConfChange(&cc)
 	t.Conf = g.conf
-	g.requestPromises() // the lease now needs promises of these voters
+	g.requestPromises() // the lease now needs promises from the new voters
 	if l := g.lead; l != nil {
 		l.confIndex, l.confAsked = e.GetIndex(), l.asked
 	}

@@ -10,23 +10,23 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Raft uses a configuration when its entry is applied, not when it is appended. So replicas with
-// equal logs may count different voters, and a group with a majority alive may be unable to elect a
-// leader:
+// Raft adopts a configuration when its entry is applied, not when it is appended. Replicas with
+// equal logs may therefore count different voters, and a group may be unable to elect a leader even
+// though a majority is alive. This happens in two ways:
 //
-//   - A departed replica has applied the change that removed it, and does not campaign any more.
-//     The others have the entry, do not know that it is committed, and still need its vote. It
+//   - A departed replica has applied the change that removed it, and no longer campaigns. The
+//     others hold the entry but do not know that it is committed, so they still need its vote. It
 //     refuses if its log is longer than theirs.
-//   - A replica that knows of a change needs the vote of one that the change brings in. That one
-//     has a longer log, so it refuses; it does not know that the change is committed, so it does
-//     not campaign.
+//   - A replica that knows about a change needs the vote of a voter added by that change. The new
+//     voter refuses because its log is longer, yet does not campaign because it does not know that
+//     the change is committed.
 //
-// In both cases one replica knows what the other needs to know. It names an entry, by index and
-// term, that is committed. A replica that has this very entry may treat it as committed too.
-// Without that, the group has no leader until a dead replica returns.
+// In both cases, one replica knows what the other is missing. It therefore sends the index and term
+// of a committed entry, and a replica holding that exact entry may treat it as committed too.
+// Without this exchange, the group would stay leaderless until a dead replica returned.
 
-// departed reports whether this replica has been removed from the applied configuration. A new
-// replica that still waits for its first snapshot has no configuration, and has not departed.
+// departed reports whether this replica was removed from the applied configuration. A new replica
+// still waiting for its first snapshot has no configuration, and does not count as departed.
 func (g *Group) departed() bool {
 	self := uint64(g.cfg.Holder.Replica)
 	c := g.conf
@@ -36,8 +36,9 @@ func (g *Group) departed() bool {
 		!slices.Contains(c.GetLearnersNext(), self)
 }
 
-// shareCommitted names a committed entry to a candidate, if this replica has departed, and to a
-// replica that has rejected this one's vote request. Raft still gets the message.
+// shareCommitted tells m's sender about a committed entry in two cases: the sender is a candidate
+// and this replica has departed, or the sender rejected this replica's vote request. Raft still
+// receives m.
 func (g *Group) shareCommitted(m *raftpb.Message) {
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
@@ -62,9 +63,9 @@ func (g *Group) shareCommitted(m *raftpb.Message) {
 	}
 }
 
-// learnCommitted treats an entry as committed, if this replica has it and knows no leader. Raft
-// accepts a commit index only from a leader, so it gets a heartbeat that seems to come from one,
-// and then forgets that leader at once.
+// learnCommitted marks an entry as committed, provided that this replica holds it and knows no
+// leader. Raft accepts a commit index only from a leader, so learnCommitted fakes a heartbeat from
+// one, and then makes Raft forget that leader immediately.
 func (g *Group) learnCommitted(p Ping) {
 	st := g.rn.BasicStatus()
 	if st.Lead != raft.None || st.RaftState == raft.StateLeader ||
@@ -72,7 +73,7 @@ func (g *Group) learnCommitted(p Ping) {
 		return
 	}
 	if g.unstored.mayReplace() {
-		return // Raft might commit another entry at that index; the next campaign repeats the ping
+		return // Raft might commit a different entry there; the next campaign repeats the ping
 	}
 	if last, err := g.cfg.Storage.LastIndex(); err != nil || p.Number > last {
 		return
@@ -92,9 +93,9 @@ func (g *Group) learnCommitted(p Ping) {
 }
 
 // settled reports whether a majority of the voters has applied the last configuration change. Until
-// then, the replicas that the change removed must stay: without them the others might not be able
-// to elect a leader. A reply to a request for a promise proves that the voter has applied the
-// change, because answerOrHold holds the reply back until then.
+// then, the removed replicas must keep running, because the others might be unable to elect a
+// leader without them. A reply to a promise request proves that the voter applied the change, since
+// answerOrHold delays the reply until it has.
 func (g *Group) settled() bool {
 	l := g.lead
 	if l.confIndex == 0 {
@@ -110,7 +111,7 @@ func (g *Group) settled() bool {
 }
 
 // knowsConf reports whether a replica is known to have applied the last configuration change. If
-// that was in an earlier term, an answer in this term must do.
+// the change dates from an earlier term, any answer in this term has to suffice.
 func (g *Group) knowsConf(id uint64) bool {
 	l := g.lead
 	if id == uint64(g.cfg.Holder.Replica) {
@@ -119,8 +120,9 @@ func (g *Group) knowsConf(id uint64) bool {
 	return l.acked[ring.ReplicaID(id)] > max(l.confAsked, l.lacked[id]) && g.has(id, l.confIndex)
 }
 
-// noteLacking records which replicas lack the last configuration change as a request for promises
-// leaves. The request may overtake the entry, so their replies prove nothing about the change.
+// noteLacking records which replicas still lack the last configuration change when a promise
+// request is sent. The request may overtake the entry, so their replies prove nothing about the
+// change.
 func (g *Group) noteLacking() {
 	l := g.lead
 	if l.confIndex <= l.spreadConf {
@@ -137,7 +139,7 @@ func (g *Group) noteLacking() {
 	})
 }
 
-// has reports whether this leader knows that a replica has the entry at index in its log.
+// has reports whether this leader knows that a replica's log contains the entry at index.
 func (g *Group) has(id, index uint64) (ok bool) {
 	g.rn.WithProgress(func(r uint64, _ raft.ProgressType, pr tracker.Progress) {
 		ok = ok || r == id && pr.Match >= index
@@ -145,16 +147,17 @@ func (g *Group) has(id, index uint64) (ok bool) {
 	return ok
 }
 
-// answersMost bounds the replies held back. A term has one leader, so few ever wait.
+// answersMost limits the replies held back. Each term has only one leader, so few ever wait.
 const answersMost = 8
 
-// answerOrHold sends a ping. But it holds back the reply to a request for a promise while this
-// replica has a configuration change to apply: see awaitsConf.
+// answerOrHold sends a ping, but holds back replies to promise requests while this replica still
+// needs to apply a configuration change. See awaitsConf.
 //
-// The leader counts the reply as proof that the change is applied (see settled), and then lets the
-// removed replicas go. Knowing that an entry is committed is not enough: a power failure erases
-// that knowledge, but not an applied change (see Output). After a power failure, a majority that
-// had only known of the change would count the old voters again, and one of those is gone.
+// The leader treats such a reply as proof that the change is applied (see settled), and then lets
+// the removed replicas go. Merely knowing that the entry is committed is not enough, because a
+// power failure erases that knowledge, whereas an applied change survives (see Output). After a
+// power failure, a majority that had only known about the change would count the old voters again,
+// including one that is gone.
 func (g *Group) answerOrHold(p Ping) {
 	if p.Kind != PingPromise && p.Kind != PingDecline || !g.awaitsConf() {
 		g.out.Pings = append(g.out.Pings, p)
@@ -166,13 +169,14 @@ func (g *Group) answerOrHold(p Ping) {
 	g.answers = append(g.answers, p)
 }
 
-// awaitsConf reports whether the leader may count on a change that this replica has not applied.
+// awaitsConf reports whether the leader might rely on a change that this replica has not applied.
 //
-// That is so from the moment at which the change is stored, because a request may overtake the
-// news that it is committed. Raft commits or replaces the entry without a lease, so the wait ends.
+// This is the case as soon as the change is stored, because a request may overtake the news that it
+// is committed. The wait always ends, since Raft needs no lease to commit or replace the entry.
 //
-// Before that moment a slow disk need not cost the lease: see noteLacking. But a change that
-// is known to be committed counts even if it is not stored.
+// Until the change is stored, replies continue, so that a slow disk need not cost the lease (see
+// noteLacking). The exception is a change known to be committed, which counts even if it is not
+// stored yet.
 func (g *Group) awaitsConf() bool {
 	if g.applied < g.storedConf {
 		return true
@@ -180,8 +184,9 @@ func (g *Group) awaitsConf() bool {
 	return g.applied < g.lastConf && g.lastConf <= g.commit
 }
 
-// noteStoredConf updates storedConf for an Append task that is durable. It forgets what the task
-// has replaced. Otherwise the lease would wait for an index that only the owner's writes can reach.
+// noteStoredConf updates storedConf once an Append task is durable. It forgets any change that the
+// task overwrote; otherwise the lease would wait for an index that only the owner's writes can
+// reach, and those need the lease.
 func (g *Group) noteStoredConf(m *raftpb.Message) {
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		g.storedConf = 0
@@ -194,8 +199,8 @@ func (g *Group) noteStoredConf(m *raftpb.Message) {
 	}
 }
 
-// releaseAnswers sends the replies that answerOrHold has held back, or holds them again. Call it
-// when more entries are applied.
+// releaseAnswers passes the held replies back to answerOrHold, which either sends them or holds
+// them again. Call it whenever more entries are applied.
 func (g *Group) releaseAnswers() {
 	g.pings = append(g.pings, g.answers...)
 	g.answers = g.answers[:0]

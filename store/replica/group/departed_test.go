@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// TestDepartedReplicaNamesACommittedEntry: a replica that has applied its own removal names a
-// committed entry to a candidate. A candidate that has this entry treats it as committed. It does
-// not if it has another entry there, or knows a leader.
+// TestDepartedReplicaNamesACommittedEntry checks that a replica that applied its own removal tells
+// a candidate about a committed entry. The candidate treats the entry as committed, unless it holds
+// a different entry at that index or knows a leader.
 func TestDepartedReplicaNamesACommittedEntry(t *testing.T) {
 	c := led(t)
 	token, _ := c.g[1].LeaseUntil()
@@ -23,7 +23,7 @@ func TestDepartedReplicaNamesACommittedEntry(t *testing.T) {
 	last := c.g[1].Applied()
 	c.g[1].conf = &raftpb.ConfState{Voters: []uint64{2, 3}}
 	c.cut[1], c.cut[2], c.cut[3] = true, true, true
-	// Replica 2 has the log, but its newest process knows of no committed entry.
+	// Replica 2 holds the log, but its newest process knows of no committed entry.
 	term := c.g[1].Term()
 	if err := c.disk[2].SetHardState(&raftpb.HardState{Term: &term, Vote: new(uint64(1)),
 		Commit: new(uint64(1))}); err != nil {
@@ -53,16 +53,16 @@ func TestDepartedReplicaNamesACommittedEntry(t *testing.T) {
 	if c.g[2].Applied() != last || c.kv[2]["k"] != "v" || c.g[2].Leader() != 0 {
 		t.Fatalf("applied %d of %d, leader %d", c.g[2].Applied(), last, c.g[2].Leader())
 	}
-	// A member does not name any.
+	// A current member names no entry.
 	c.g[3].Step(c.now, pre)
 	if len(c.g[3].Ready().Pings) != 0 {
 		t.Fatal("a member that was asked for a vote named an entry")
 	}
 }
 
-// interruptedSwap returns a group of voters 1, 2 and 3 and learner 4. Its leader 1 began to replace
-// 2 by 4, and died. The change is committed. Replica 2 has applied it. Replica 4 has a longer log,
-// does not know that the change is committed, and still follows 1. Replica 3 was away.
+// interruptedSwap returns a group with voters 1, 2 and 3 and learner 4, whose leader 1 died while
+// replacing 2 with 4. The change is committed, and replica 2 has applied it. Replica 4 has a longer
+// log, does not know that the change is committed, and still follows 1. Replica 3 was away.
 func interruptedSwap(t *testing.T) *cluster {
 	c := emptyCluster(t)
 	change, err := proto.Marshal(&raftpb.ConfChangeV2{Context: binary.AppendUvarint(nil, 1),
@@ -92,8 +92,8 @@ func interruptedSwap(t *testing.T) *cluster {
 	return c
 }
 
-// TestRefusedCandidateNamesACommittedEntry: the live replicas are a majority before and after the
-// change, so one of them must lead.
+// TestRefusedCandidateNamesACommittedEntry checks that a leader is elected when the live replicas
+// form a majority both before and after the change.
 func TestRefusedCandidateNamesACommittedEntry(t *testing.T) {
 	for _, wrong := range leaderlessSwaps(t) {
 		t.Error(wrong)
@@ -116,7 +116,8 @@ func leaderlessSwaps(t *testing.T) []string {
 		c.g[2].Leader(), c.g[3].Leader(), c.g[4].Leader())}
 }
 
-// TestSilentLeaderIsForgotten: a learner also forgets a silent leader, though it never campaigns.
+// TestSilentLeaderIsForgotten checks that even a learner, which never campaigns, forgets a silent
+// leader.
 func TestSilentLeaderIsForgotten(t *testing.T) {
 	c := interruptedSwap(t)
 	c.cut[2], c.cut[3] = true, true
@@ -132,9 +133,9 @@ func TestSilentLeaderIsForgotten(t *testing.T) {
 	}
 }
 
-// TestAnswerWaitsForAChangeToBeApplied: a replica that knows of a committed configuration change
-// answers no request for a promise until it has applied the change. The leader takes the answer as
-// proof that the change survives a power failure.
+// TestAnswerWaitsForAChangeToBeApplied checks that a replica aware of a committed configuration
+// change answers no promise request until it has applied the change. The leader treats the answer
+// as proof that the change will survive a power failure.
 func TestAnswerWaitsForAChangeToBeApplied(t *testing.T) {
 	c := led(t)
 	c.pump()
@@ -175,7 +176,8 @@ func TestAnswerWaitsForAChangeToBeApplied(t *testing.T) {
 	}
 }
 
-// appendTo2 gives replica 2 entries of the given types, from replica 1, after its applied index.
+// appendTo2 appends entries with the given types to replica 2, after its applied index, as if sent
+// by replica 1.
 func appendTo2(c *cluster, term, commit uint64, types ...raftpb.EntryType) {
 	g := c.g[2]
 	logTerm, err := c.disk[2].Term(g.applied)
@@ -189,7 +191,7 @@ func appendTo2(c *cluster, term, commit uint64, types ...raftpb.EntryType) {
 	g.Step(c.now, m)
 }
 
-// askPromiseOf2 reports whether replica 2 answers a request for a promise at once.
+// askPromiseOf2 reports whether replica 2 answers a promise request immediately.
 func askPromiseOf2(c *cluster) bool {
 	c.g[2].Ping(c.now, Ping{From: 1, To: 2, Term: c.g[2].Term(), Number: 1000})
 	return len(c.g[2].Ready().Pings) > 0
@@ -209,7 +211,7 @@ func earlyPromises(t *testing.T) (wrong []string) {
 		appendTo2(c, g.Term(), g.applied, change)
 		c.pump()
 		if second {
-			// The first change is committed and not applied, and the second is in the log.
+			// The first change is committed but not applied, and the second is only in the log.
 			g.commit, g.lastConf = g.applied+1, g.applied+2
 		}
 		if askPromiseOf2(c) {
@@ -219,7 +221,7 @@ func earlyPromises(t *testing.T) (wrong []string) {
 	return wrong
 }
 
-// The new leader's log ends before the index of the change, and grows only under a lease.
+// The new leader's log ends before the change's index, and can grow only under a lease.
 func TestPromiseDoesNotWaitForAReplacedChange(t *testing.T) {
 	c := led(t)
 	g := c.g[2]

@@ -5,18 +5,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// An election takes two fsyncs in a row, the candidate's and a voter's, but Raft abandons it after a
-// fixed time. With slow disks none would end, although a majority can commit. So from the second
-// term without a leader, each one halves the rate at which Raft's time passes. Terms begin only
-// after a majority has granted a pre-vote, so a partition slows nothing.
+// An election takes two consecutive fsyncs, the candidate's and a voter's, but Raft abandons it
+// after a fixed time. On slow disks no election would ever finish, even though a majority could
+// still commit. So from the second leaderless term on, each term halves the rate at which Raft is
+// ticked. A term starts only after a majority grants a pre-vote, so a partition causes no slowdown.
 
-// mostHalvings gives an election at least 12 s with LANTiming: twice two fsyncs, of which none is
-// long enough to count as a stall.
+// mostHalvings allows an election at least 12 s with LANTiming. That covers, twice over, two fsyncs
+// that are just too short to count as a stall.
 const mostHalvings = 5
 
 type backoff struct {
-	terms int // that this replica has entered since it last knew a leader
-	fresh int // until this tick, a rival shows that the newest of them is a quick split vote
+	terms int // terms entered since this replica last knew a leader
+	fresh int // until this tick, a rival candidate shows that the newest term is a split vote
 }
 
 // noteTerm is called for each Ready.
@@ -29,8 +29,9 @@ func (b *backoff) noteTerm(tick int, isNew, hasLeader bool) {
 	}
 }
 
-// excuseSplitVote does not count a term in which a rival asks for votes at once. That is chance and
-// no slow disk, and among many shards it happens to some several times in a row.
+// excuseSplitVote leaves a term out of the backoff if a rival requests votes right at its start. A
+// split vote is bad luck rather than a slow disk, and among many shards some will suffer several in
+// a row.
 func (g *Group) excuseSplitVote(m *raftpb.Message) {
 	if b := &g.backoff; m.GetType() == raftpb.MsgVote && m.GetTerm() == g.term &&
 		g.ticks < b.fresh && g.rn.BasicStatus().RaftState == raft.StateCandidate {
@@ -38,17 +39,18 @@ func (g *Group) excuseSplitVote(m *raftpb.Message) {
 	}
 }
 
-// skips reports whether Raft must not get this tick.
+// skips reports whether this tick must be withheld from Raft.
 func (b *backoff) skips(tick int) bool {
 	return b.terms > 1 && tick%(1<<min(b.terms-1, mostHalvings)) != 0
 }
 
-// answerPreVote delivers a response at once if it is a pre-vote, and reports whether it was. Raft
-// would queue it behind the disk, although it vouches for nothing stored. With two slow disks, the
-// pre-votes of a majority might then never meet in one round, and no term would begin.
+// answerPreVote delivers r immediately if it is a pre-vote response, and reports whether it did.
+// Raft would queue the response behind a disk write, although it depends on nothing stored. With
+// two slow disks, a majority's pre-votes might then never arrive within one round, and no term
+// would start.
 //
-// A stalled replica's answer does wait. It cannot vote, so each term that it let begin would only
-// slow the election that follows its repair.
+// A stalled replica's response still waits. That replica cannot vote, so every term it helped to
+// start would only slow down the election after its disk recovers.
 func (g *Group) answerPreVote(r *raftpb.Message) bool {
 	switch {
 	case r.GetType() != raftpb.MsgPreVoteResp, g.stalled:

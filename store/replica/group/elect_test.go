@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// awaitOwner ticks until a replica has a token, and returns the number of ticks. Each fsync takes
-// syncTicks, and covers what was written before it began.
+// awaitOwner ticks until some replica holds a token, and returns the number of ticks. Each fsync
+// takes syncTicks and covers the writes made before it started.
 func (c *cluster) awaitOwner(syncTicks, most int) int {
 	c.t.Helper()
 	syncing := map[uint64][]*raftpb.Message{}
@@ -36,9 +36,9 @@ func TestMajorityWithSlowDisksElects(t *testing.T) {
 	for _, syncTicks := range []int{4, 6, 10, 20, 38} {
 		c := led(t)
 		delete(c.g, 1)
-		c.awaitOwner(syncTicks, 10_000) // with room for many split votes
+		c.awaitOwner(syncTicks, 10_000) // leaves room for many split votes
 
-		// The next election is as quick as the disks are.
+		// The next election is as fast as the disks allow.
 		for _, id := range c.ids() {
 			if c.g[id].Leader() == 0 || c.g[id].backoff.terms != 0 {
 				t.Errorf("replica %d knows leader %d, and backs off: %+v", id, c.g[id].Leader(),
@@ -48,7 +48,7 @@ func TestMajorityWithSlowDisksElects(t *testing.T) {
 	}
 }
 
-// Without a majority, no term begins. So a long partition does not delay the election after it.
+// No term starts without a majority, so a long partition does not delay the following election.
 func TestPartitionDoesNotSlowElections(t *testing.T) {
 	c := led(t)
 	delete(c.g, 1)
@@ -61,8 +61,8 @@ func TestPartitionDoesNotSlowElections(t *testing.T) {
 	}
 }
 
-// A voter whose disk hangs can never vote. If its pre-votes began term after term, the other voter
-// would back off, and sleep through the return of a majority.
+// A voter whose disk hangs can never vote. If its pre-votes kept starting new terms, the other
+// voter would back off, and be slow to campaign when a majority returned.
 func TestHungDiskDoesNotSlowElections(t *testing.T) {
 	for wait := 600; wait < 1000; wait += 50 {
 		c := led(t)
@@ -82,16 +82,17 @@ func TestHungDiskDoesNotSlowElections(t *testing.T) {
 	}
 }
 
-// Split votes are chance, and no sign of slow disks. With many shards, some failover has several.
+// Split votes are bad luck, not a sign of slow disks. With many shards, some failover will see
+// several.
 func TestSplitVotesDoNotSlowElections(t *testing.T) {
 	c := led(t)
 	delete(c.g, 1)
 	c.cut[2] = true
-	c.tick(4 * LANTiming.ElectionTicks) // the promises end
+	c.tick(4 * LANTiming.ElectionTicks) // let the promises expire
 	c.cut[2] = false
 	term := c.g[2].Term()
 	for range 5 {
-		for _, g := range c.g { // as if both timeouts ended in one tick
+		for _, g := range c.g { // as if both timeouts expired in the same tick
 			noErr(t, g.rn.Campaign())
 		}
 		c.pump()

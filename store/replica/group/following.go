@@ -6,18 +6,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// A follower leaves fewer than maxLateEntries committed entries unapplied, and only for appends
-// whose entries have at most maxLateEntrySize bytes. That bounds their memory, and the work of a new
-// leader before it serves.
+// A follower defers applying fewer than maxLateEntries committed entries, and only for appends
+// whose entries are at most maxLateEntrySize bytes each. This bounds both their memory and the work
+// that a new leader must do before serving.
 const (
 	maxLateEntries   = 64
 	maxLateEntrySize = 8 << 10
 )
 
-// lateCommitIndex is the head of the newest append whose commit index Raft has not been given.
+// lateCommitIndex is the header of the newest append whose commit index was withheld from Raft.
 type lateCommitIndex struct{ from, term, index, logTerm, commit uint64 }
 
-// stepAppend handles an append with entries.
+// stepAppend handles an append message that carries entries.
 func (g *Group) stepAppend(m *raftpb.Message) {
 	g.unstored.stepped = true
 
@@ -31,13 +31,14 @@ func (g *Group) stepAppend(m *raftpb.Message) {
 	m.Commit = commit // the message belongs to the caller
 }
 
-// FlushCommit lets a follower apply the entries that it knows to be committed. Tick calls it. Call
-// it also before the replica stops. A heartbeat would bring the commit index too, but none comes if
-// the majority is lost, and then operators read this replica.
+// FlushCommit lets a follower apply the entries that it knows to be committed. Tick calls it, and
+// the driver must also call it before stopping the replica. A heartbeat would deliver the commit
+// index too, but none arrives if the majority is lost, which is exactly when operators read this
+// replica.
 //
-// Raft gets the append again without its entries, which the leader could have sent itself. That
-// resets the election timer. So it must precede the first tick after the append, while the timer is
-// still at zero, or it would prolong a failover.
+// FlushCommit replays the append to Raft without its entries, a message that the leader could have
+// sent itself. This resets the election timer, so it must happen before the first tick after the
+// append, while the timer is still at zero. Any later, it would prolong a failover.
 func (g *Group) FlushCommit() {
 	if g.late.commit <= g.commit || g.failed != nil {
 		return
@@ -53,27 +54,31 @@ func (g *Group) FlushCommit() {
 		Index: &l.index, LogTerm: &l.logTerm, Commit: &l.commit})
 }
 
-// mayCommitLater reports whether the commit index of an append may wait for the next tick. No call
-// waits for a follower to apply, so many entries can share one hard state and one ApplyTask.
+// mayCommitLater reports whether an append's commit index may wait until the next tick. No call
+// waits for a follower to apply, and deferring lets many entries share one hard state and one
+// ApplyTask.
 func (g *Group) mayCommitLater(m *raftpb.Message) bool {
-	// A configuration change must reach the disk with its commit index. Otherwise a replica could
-	// have two changes and apply neither, and voters that are two changes old could elect it beside
-	// the leader of the new ones. A stored change also holds promises back: see awaitsConf.
+	// A configuration change must reach the disk together with its commit index. Otherwise a
+	// replica could hold two changes and apply neither, and voters from two configurations ago
+	// could elect it while the new voters have their own leader. A stored change also delays
+	// promises; see awaitsConf.
 	if g.lastConf > g.commit || slices.ContainsFunc(m.GetEntries(), isConfChange) {
 		return false
 	}
 
-	// A follower's fence tells callers of a new owner, so a late acquire would prolong a failover.
+	// Callers learn about a new owner from a follower's fence, so applying an acquire late would
+	// prolong a failover.
 	if g.fence.Term != m.GetTerm() {
 		return false
 	}
 
-	// Nodes act on their own replica of the ring, even as followers.
+	// Nodes act on the ring in their own system shard replica, even as followers.
 	if _, isShard := g.cfg.Group.Shard(); !isShard {
 		return false
 	}
 
-	// FlushCommit reaches only the entries before this append. One that catches up commits its own.
+	// FlushCommit can commit only the entries preceding this append, but an append that is catching
+	// up commits its own entries too.
 	if m.GetCommit() > m.GetIndex() {
 		return false
 	}

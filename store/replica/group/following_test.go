@@ -12,7 +12,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// servingCluster returns a cluster in which replica 1 owns the shard, as the others know.
+// servingCluster returns a cluster in which replica 1 owns the shard and the others know it.
 func servingCluster(t *testing.T) *cluster {
 	c := newCluster(t)
 	c.g[1].Campaign()
@@ -20,7 +20,8 @@ func servingCluster(t *testing.T) *cluster {
 	return c
 }
 
-// feed gives replica 2 one entry in an append that commits all earlier ones, as a busy leader does.
+// feed sends replica 2 one entry in an append that commits all earlier ones, as a busy leader
+// would.
 func (c *cluster) feed(kind raftpb.EntryType) {
 	g := c.g[2]
 	c.cut[2] = true
@@ -76,7 +77,7 @@ func TestWhichAppendsCommitAtOnce(t *testing.T) {
 	}
 }
 
-// lateChanges reports the changes that a follower has stored without their commit index.
+// lateChanges reports the configuration changes that a follower stored without their commit index.
 func lateChanges(t *testing.T) (wrong []string) {
 	for _, kind := range []raftpb.EntryType{raftpb.EntryConfChange, raftpb.EntryConfChangeV2} {
 		c := servingCluster(t)

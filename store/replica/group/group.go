@@ -16,11 +16,11 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Limits of one group, in bytes. Zero means the default.
+// Limits bounds a group's pending writes, in bytes. Zero fields take their defaults.
 type Limits struct {
-	Queue    int // batches that are not applied yet; above it, the lease is busy. Default 32 MiB.
-	InFlight int // proposed and not yet applied; above it, the queue waits. Default 16 MiB.
-	Entry    int // batches are combined into one entry up to this size. Default 512 KiB.
+	Queue    int // unapplied batches, above which the lease is busy; default 32 MiB
+	InFlight int // proposed but unapplied batches, above which the queue waits; default 16 MiB
+	Entry    int // batches are combined into entries up to this size; default 512 KiB
 }
 
 // SetDefaults replaces zeros with the defaults.
@@ -33,56 +33,60 @@ func (l *Limits) SetDefaults() {
 // Config configures a Group.
 type Config struct {
 	Group ring.GroupID
-	// Holder acquires the token if this replica leads. Holder.Replica is the replica's ID in Raft.
+	// Holder is the identity under which this replica acquires the token when it leads.
+	// Holder.Replica is its Raft ID.
 	Holder  shard.Holder
 	Storage raft.Storage
 	Applied uint64      // last index applied to the stored state
-	Fence   shard.Fence // as stored with that state
-	Epoch   ring.Epoch  // of the newest ring known; SetEpoch raises it
+	Fence   shard.Fence // the fence stored with that state
+	Epoch   ring.Epoch  // the newest known ring epoch; SetEpoch raises it
 	Timing  Timing
 	Limits  Limits
-	// Clock makes the lease rest on promises. Without it, the lease only means that a majority has
-	// been heard recently. See LeaseUntil.
+	// Clock bases the lease on promises. Without it, the lease means only that a majority was heard
+	// from recently. See [Group.LeaseUntil].
 	Clock bool
 	Now   time.Duration // the node's clock
-	// Ticks is the node's tick count when this replica starts. With it, all groups of a node send
+	// Ticks is the node's tick count when this replica starts. It lets all groups on a node send
 	// their heartbeats in the same tick.
 	Ticks int
-	// Fresh says that this process has created the replica. Any other replica may have made a
-	// promise in an earlier process, so it stays quiet for Timing.Promise.
+	// Fresh is true if this process created the replica. Any other replica may have made a promise
+	// in an earlier process, so it stays quiet for Timing.Promise.
 	Fresh bool
-	// MergeWrites lets an entry omit writes that it overwrites itself.
+	// MergeWrites lets an entry omit writes that are overwritten within the same entry.
 	MergeWrites bool
-	// Regressed says that the log ends before the replica's own watermark. Such a replica starts
-	// halted. It is not enough that it gives no vote: it may have forgotten a term, and then its
-	// promises and acknowledgements would bring a deposed leader back.
+	// Regressed is true if the log ends before the replica's own watermark, meaning that it lost
+	// data. Such a replica starts halted. Merely withholding its vote would not be enough: it may
+	// have forgotten a term, and its promises and acknowledgements would then bring back a deposed
+	// leader.
 	Regressed bool
-	// Preferred makes the replica that the ring prefers campaign at once, and again for a while.
-	// When a group is new, or all its nodes start together, leaders are then where the ring wants
-	// them. With PreVote this disturbs no leader. It ends for good when the replica first hears of
-	// a leader: a replica that has just handed over leadership also knows no leader, and must not
-	// compete with its successor.
+	// Preferred marks the replica that the ring prefers as owner. It campaigns immediately and
+	// keeps retrying for a while, so that leaders end up where the ring wants them when a group is
+	// new or all its nodes start together. Thanks to PreVote, this does not disturb an existing
+	// leader.
+	//
+	// The campaigning stops for good once the replica hears of a leader. A replica that just handed
+	// over leadership knows no leader either, and must not compete with its successor.
 	Preferred bool
 	Logger    raft.Logger // see replica.RaftLogger
-	// History records what takes effect; nil records nothing. It must have reached Applied, and
-	// belongs to the Group from then on.
+	// History records what takes effect, and may be nil. It must be up to date with Applied. The
+	// Group takes ownership of it.
 	History *shard.History
-	// Born is the wall clock when Now was 0, in milliseconds since 1970. Only the times in the
-	// history use it; no decision depends on it.
+	// Born is the wall clock time at which Now was 0, in Unix milliseconds. It is used only for the
+	// history's timestamps, never for decisions.
 	Born int64
 }
 
-// Group is the protocol core of one replica. It is a state machine: no method blocks, reads a clock
-// or starts a goroutine. Call all methods from one goroutine, and then call Ready for the work that
-// follows. Several inputs may share one Ready.
+// A Group is the protocol core of one replica. It is a state machine: no method blocks, reads a
+// clock or starts a goroutine. Call all methods from a single goroutine, and call Ready afterwards
+// to collect the resulting work. One Ready may cover several inputs.
 type Group struct {
 	cfg   Config
 	rn    *raft.RawNode
 	now   time.Duration
 	ticks int
 
-	fence    shard.Fence // decided: ahead of storage by the ApplyTasks that are not stored yet
-	decided  uint64      // index of the last entry that fence includes
+	fence    shard.Fence // ahead of storage by the ApplyTasks not stored yet
+	decided  uint64      // index of the last entry reflected in fence
 	applied  uint64      // index up to which ApplyDone was called
 	conf     *raftpb.ConfState
 	epoch    ring.Epoch
@@ -94,7 +98,7 @@ type Group struct {
 	declines bool // see Decline
 	stalled  bool // see SetStalled
 	probe    probe
-	round    Round // the latest that was marked or lifted
+	round    Round // the latest round marked or lifted
 
 	sickness  func(ring.ReplicaID) bool // see SetSickness
 	unfitness func(ring.ReplicaID) int  // see SetUnfitness
@@ -103,23 +107,24 @@ type Group struct {
 	backoff   backoff
 	unstored  unstored
 	late      lateCommitIndex
-	heardTick int // tick at which the leader was last heard
+	heardTick int // tick at which the leader was last heard from
 
-	last    uint64 // index of the log's last entry, stored or not yet
-	started uint64 // last when the replica started
-	refused uint64 // number of messages dropped by impossible
+	last    uint64 // index of the log's last entry, whether stored or not
+	started uint64 // value of last when the replica started
+	refused uint64 // number of messages dropped as impossible
 	refusal string // why the last one was dropped
 
 	commit uint64 // the commit index that Raft last reported
-	// lastConf is the index of the last configuration change in the log. For a log read at the
-	// start it is the last index, because any of those entries may be a change.
+	// lastConf is the index of the last configuration change in the log. At startup it is the log's
+	// last index, because any stored entry might be a change.
 	lastConf uint64
-	// storedConf is like lastConf, for the durable part of the log. It is never past the log's end.
+	// storedConf is like lastConf, but covers only the durable part of the log. It never points
+	// past the log's end.
 	storedConf uint64
 	answers    []Ping // replies held back by answerOrHold
 
 	out      Output  // returned by Ready
-	lost     []Event // for the next Ready, as are events, pings and proposed
+	lost     []Event // pending for the next Ready, like events, pings and proposed
 	events   []Event
 	pings    []Ping
 	call     *raftpb.Message // see AbandonLog; nil if there is none
@@ -128,9 +133,9 @@ type Group struct {
 	cmd      shard.Command // reused by decide
 
 	tasks      []*ApplyTask // see Recycle
-	keptWrites int          // the capacity of their Writes
+	keptWrites int          // total capacity of their Writes
 
-	stillOrphaned bool // the last command was this process's acquire after an owner's death
+	stillOrphaned bool // the last command was this process's acquire after an owner died
 
 	releasedBy ring.NodeID // see ReleasedBy
 }
@@ -151,8 +156,8 @@ func New(cfg Config) (*Group, error) {
 		AsyncStorageWrites:       true,
 		MaxSizePerMsg:            1 << 20,
 		MaxCommittedSizePerReady: 8 << 20,
-		// This is above Limits.InFlight. So the queue waits, and Raft never drops a proposal for
-		// its size.
+		// This exceeds Limits.InFlight, so the queue waits first and Raft never drops a proposal
+		// because of its size.
 		MaxUncommittedEntriesSize: 64 << 20,
 		MaxInflightMsgs:           256,
 		MaxInflightBytes:          32 << 20,
@@ -193,8 +198,8 @@ func New(cfg Config) (*Group, error) {
 
 var errRegressed = errors.New("it has lost what it had written, and waits to be rebuilt")
 
-// Tick advances Raft's time by one tick. After a pause, call it once or twice and not for each tick
-// missed, or followers campaign.
+// Tick advances Raft's time by one tick. After a pause, call it once or twice rather than for every
+// missed tick, or followers will campaign.
 func (g *Group) Tick(now time.Duration) {
 	g.now = now
 	g.ticks++
@@ -203,9 +208,9 @@ func (g *Group) Tick(now time.Duration) {
 	g.tickRaft()
 	if g.leader != 0 && g.lead == nil && g.ticks-g.heardTick >= g.cfg.Timing.ElectionTicks &&
 		!g.leaderChanged() {
-		// Raft forgets a silent leader only when it campaigns, and a learner never campaigns. It
-		// would go on naming a dead leader to callers, and would not accept from others what is
-		// committed (see learnCommitted).
+		// Raft forgets a silent leader only when it campaigns, which a learner never does. The
+		// learner would keep directing callers to a dead leader, and would not let other replicas
+		// tell it what is committed (see learnCommitted).
 		_ = g.rn.ForgetLeader()
 	}
 	if g.cfg.Preferred && g.leader == 0 && g.ticks < 2*g.cfg.Timing.ElectionTicks &&
@@ -217,8 +222,9 @@ func (g *Group) Tick(now time.Duration) {
 	}
 }
 
-// tickRaft advances Raft's time. A replica must not campaign while a promise binds it or its disk
-// stalls. Its election timer still runs, so that the next election is not delayed as well.
+// tickRaft advances Raft's time. A replica must not campaign while bound by a promise or while its
+// disk is stalled. Its election timer keeps running regardless, so that the next election is not
+// delayed any further.
 func (g *Group) tickRaft() {
 	switch {
 	case g.lead != nil && !g.inStep():
@@ -230,18 +236,19 @@ func (g *Group) tickRaft() {
 	}
 }
 
-// inStep delays the first ticks of a new leader until the heartbeats of all groups on this node are
-// due. Then these, and the requests for promises, leave in one frame for each node and not in one
-// for each tick. The first heartbeat is late by less than one interval. That does no harm: the
-// leader has already sent its first append.
+// inStep reports whether a leader's ticks are aligned with the other groups on this node. A new
+// leader skips its first ticks until their heartbeats are due, so that all heartbeats and promise
+// requests share one frame per peer instead of being spread over several ticks. This delays the
+// first heartbeat by less than one interval, which is harmless because the leader already sent its
+// first append.
 func (g *Group) inStep() bool {
 	l, n := g.lead, g.cfg.Timing.HeartbeatTicks
 	l.inStep = l.inStep || (g.ticks+g.cfg.Ticks)%n == 1%n
 	return l.inStep
 }
 
-// Step handles a message from another replica of the group, or a response from an Append task that
-// is addressed to this replica.
+// Step handles a message from another replica in the group, or an Append task's response addressed
+// to this replica.
 func (g *Group) Step(now time.Duration, m *raftpb.Message) {
 	g.now = now
 	if g.failed != nil {
@@ -271,8 +278,8 @@ func (g *Group) Step(now time.Duration, m *raftpb.Message) {
 			l.heard[ring.ReplicaID(m.GetFrom())] = now
 		}
 	}
-	// Raft returns an error for a message that it has no use for: from an unknown peer, or a
-	// proposal that it drops. Nothing has changed then.
+	// Raft returns an error for a message it cannot use, such as one from an unknown peer or a
+	// dropped proposal. Its state is unchanged in that case.
 	_ = g.rn.Step(m)
 }
 
@@ -281,9 +288,9 @@ func (g *Group) refuse(why string) {
 	g.refusal = why
 }
 
-// Campaign starts an election now. It does nothing while a promise binds the replica, and is
-// harmless while there is a leader. A candidate continues its present election: a new one would
-// discard the votes that are on their way.
+// Campaign starts an election now. It does nothing while the replica is bound by a promise, and is
+// harmless while there is a leader. A candidate continues its current election, because starting
+// another would discard the votes in flight.
 func (g *Group) Campaign() {
 	if !g.stalled && !g.promised() &&
 		g.rn.BasicStatus().RaftState != raft.StateCandidate {
@@ -291,11 +298,12 @@ func (g *Group) Campaign() {
 	}
 }
 
-// Decline makes the replica decline leadership: it says so with every promise, and ignores a call
-// to campaign. Call it when the node is about to stop. If this replica leads, it is about to hand
-// over. So it asks for new promises at once, and only a replica that answers these may take over.
-// An older answer may come from a process that has ended. The restarted process begins with a quiet
-// time, and would not follow a call to campaign.
+// Decline makes the replica decline leadership: it says so with every promise, and ignores calls to
+// campaign. Call it when the node is about to stop.
+//
+// If this replica leads, it is about to hand over, so it immediately requests new promises. Only a
+// replica that answers them may take over. An older answer might come from a process that has since
+// restarted, and which would ignore a call to campaign during its quiet period.
 func (g *Group) Decline() {
 	g.declines = true
 	if l := g.lead; l != nil {
@@ -304,7 +312,7 @@ func (g *Group) Decline() {
 	}
 }
 
-// SetEpoch reports the epoch of the newest ring. Later acquires carry it.
+// SetEpoch records the newest ring's epoch, which later acquires will carry.
 func (g *Group) SetEpoch(e ring.Epoch) { g.epoch = max(g.epoch, e) }
 
 // ReportUnreachable reports that a message to a replica could not be sent.
@@ -315,7 +323,7 @@ func (g *Group) ReportUnreachable(r ring.ReplicaID) {
 	g.rn.ReportUnreachable(uint64(r))
 }
 
-// ReportSnapshot reports how the transfer of a snapshot ended.
+// ReportSnapshot reports whether sending a snapshot to a replica succeeded.
 func (g *Group) ReportSnapshot(r ring.ReplicaID, ok bool) {
 	status := raft.SnapshotFinish
 	if !ok {
@@ -324,34 +332,34 @@ func (g *Group) ReportSnapshot(r ring.ReplicaID, ok bool) {
 	g.rn.ReportSnapshot(uint64(r), status)
 }
 
-// Leader is the leader of the group as far as this replica knows, 0 if unknown.
+// Leader returns the group's leader as far as this replica knows, or 0 if unknown.
 func (g *Group) Leader() ring.ReplicaID { return g.leader }
 
-// Leads reports whether this replica leads.
+// Leads reports whether this replica is the leader.
 func (g *Group) Leads() bool { return g.lead != nil }
 
-// Term is Raft's current term on this replica.
+// Term returns this replica's current Raft term.
 func (g *Group) Term() uint64 { return g.term }
 
-// Fence is the fence after all entries handed out in ApplyTasks.
+// Fence returns the fence after all entries handed out in ApplyTasks.
 func (g *Group) Fence() shard.Fence { return g.fence }
 
-// ReleasedBy is the node that handed the shard over to the fence's holder. It is 0 after a
-// failover, and if this replica has not seen the acquire since its start or its last snapshot.
+// ReleasedBy returns the node that handed the shard over to the fence's holder. It returns 0 after
+// a failover, or if the acquire predates this replica's start or its last snapshot.
 func (g *Group) ReleasedBy() ring.NodeID { return g.releasedBy }
 
-// History is the record of what has taken effect here, or nil. It is ahead of storage by the
-// ApplyTasks that are not stored yet.
+// History returns the record of what took effect on this replica, or nil. It is ahead of storage by
+// the ApplyTasks not stored yet.
 func (g *Group) History() *shard.History { return g.cfg.History }
 
-// Applied is the index up to which ApplyDone was called. The stored state may be behind; see
-// Output.
+// Applied returns the index up to which ApplyDone was called. The stored state may lag behind; see
+// [Output].
 func (g *Group) Applied() uint64 { return g.applied }
 
-// Voters are the voters of the applied configuration.
+// Voters returns the voters in the applied configuration.
 func (g *Group) Voters() []uint64 { return g.conf.GetVoters() }
 
-// Waiting is the size of the batches that are submitted and not yet applied, in bytes.
+// Waiting returns the size in bytes of the batches submitted but not yet applied.
 func (g *Group) Waiting() int {
 	if g.lead == nil {
 		return 0
@@ -359,11 +367,12 @@ func (g *Group) Waiting() int {
 	return g.lead.queued + g.lead.inFlight
 }
 
-// Err is why the replica halted, or nil. A halted replica neither accepts nor produces anything.
+// Err returns the reason why the replica halted, or nil. A halted replica accepts no input and
+// produces no output.
 func (g *Group) Err() error { return g.failed }
 
-// AppendDone reports that an Append task is durable. It passes the responses for other replicas to
-// send.
+// AppendDone reports that an Append task is durable. It calls send for each response addressed to
+// another replica.
 func (g *Group) AppendDone(now time.Duration, m *raftpb.Message, send func(*raftpb.Message)) {
 	g.now = now
 	if m == g.unstored.rewrite {
@@ -382,7 +391,7 @@ func (g *Group) AppendDone(now time.Duration, m *raftpb.Message, send func(*raft
 	}
 }
 
-// installed adopts the fence, index and configuration of a snapshot that is now in storage.
+// installed adopts the fence, index and configuration from a snapshot that is now stored.
 func (g *Group) installed(s *raftpb.Snapshot) {
 	fence, err := SnapshotFence(s)
 	if err != nil {
@@ -400,8 +409,8 @@ func (g *Group) installed(s *raftpb.Snapshot) {
 	}
 }
 
-// ApplyDone reports that a task is stored, or that the owner's reads already see its writes. Output
-// says when the latter is allowed.
+// ApplyDone reports that a task is stored, or that its writes are already visible to the owner's
+// reads. [Output] explains when the latter is allowed.
 func (g *Group) ApplyDone(now time.Duration, t *ApplyTask) {
 	g.now = now
 	g.applied = t.Index
@@ -430,8 +439,8 @@ func (g *Group) HasReady() bool {
 	return g.failed == nil && (g.rn.HasReady() || g.canPropose())
 }
 
-// Ready proposes queued batches and returns the work to do. The Output is valid until the next call
-// of Ready. The caller may keep the messages and tasks in it.
+// Ready proposes the queued batches and returns the work to do. The Output is valid until the next
+// call to Ready, but the caller may retain its messages and tasks.
 func (g *Group) Ready() *Output {
 	g.out.reset()
 	if g.failed == nil {
@@ -468,14 +477,14 @@ func (g *Group) handleReady(rd raft.Ready) {
 	for _, rs := range rd.ReadStates {
 		g.confirmed(rs.RequestCtx)
 	}
-	var votes []*raftpb.Message // requests for votes
+	var votes []*raftpb.Message // vote requests
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
-			// A request for a vote must not leave before the new term is on disk. Raft would send
-			// it earlier. A candidate that won, restarted and had forgotten the term could win that
-			// term again. Then two different entries would have the same index and term, and Raft
-			// would treat different logs as equal.
+			// Hold vote requests until the new term is on disk, although Raft would send them
+			// earlier. Otherwise a candidate could win, restart, forget the term and win it again.
+			// Two different entries would then share an index and term, and Raft would treat
+			// different logs as equal.
 			m.Responses, votes = append(m.Responses, votes...), nil
 			m.Responses = slices.DeleteFunc(m.Responses, g.answerPreVote)
 			g.out.Append = append(g.out.Append, m)
@@ -505,9 +514,8 @@ func (g *Group) handleReady(rd raft.Ready) {
 	g.out.Send = append(g.out.Send, votes...)
 }
 
-// halt stops this replica and no other. An entry that cannot be decoded must not be skipped, or
-// copies would differ. It must not cause a panic either, because that would crash every node with a
-// replica.
+// halt stops this replica without affecting any other. An undecodable entry must not be skipped, or
+// replicas would diverge. Nor may it cause a panic, which would crash every node holding a replica.
 func (g *Group) halt(err error) {
 	if g.failed == nil {
 		g.endToken("the replica halted")
@@ -516,9 +524,8 @@ func (g *Group) halt(err error) {
 }
 
 // LogKeep returns the index up to which the log may be truncated, given its first index and its
-// size. If the size is above limit, it drops half of the applied entries and keeps the rest for
-// replicas that come back. Everything up to the applied index must be stored before the log is
-// truncated.
+// size. Once the size exceeds limit, it drops half the applied entries, keeping the rest for
+// returning replicas. Everything up to the applied index must be stored before truncating.
 func (g *Group) LogKeep(first uint64, size, limit int) (upTo uint64, ok bool) {
 	if size <= limit || g.applied <= first {
 		return 0, false
@@ -528,7 +535,7 @@ func (g *Group) LogKeep(first uint64, size, limit int) (upTo uint64, ok bool) {
 }
 
 // LogSpread returns the index up to which the log is applied here and, if this replica leads,
-// stored on every other replica. A follower does not know what the others have.
+// stored on every other replica. A follower does not know the other replicas' progress.
 func (g *Group) LogSpread() uint64 {
 	upTo := g.applied
 	if g.lead != nil {
@@ -539,10 +546,12 @@ func (g *Group) LogSpread() uint64 {
 	return upTo
 }
 
-// LeaseUntil returns the open token and when its lease ends, by the node's clock, if no further
-// message arrives. With Config.Clock no other replica leads before then, even if this one is cut
-// off or paused. Without it, the lease ends one election timeout after a majority was last heard,
-// and proves nothing. Both results are zero if there is no open token.
+// LeaseUntil returns the open token and the time, on the node's clock, at which its lease expires
+// unless further messages arrive. Both results are zero if there is no open token.
+//
+// With Config.Clock, no other replica can lead before that time, even if this one is cut off or
+// paused. Without it, the lease expires one election timeout after a majority was last heard from,
+// and proves nothing.
 func (g *Group) LeaseUntil() (shard.Token, time.Duration) {
 	l := g.lead
 	if l == nil || l.state != open {
@@ -558,5 +567,5 @@ func (g *Group) LeaseUntil() (shard.Token, time.Duration) {
 	return l.token, at + g.cfg.Timing.Election()
 }
 
-// Conf is the configuration that the group has applied. The caller must not change it.
+// Conf returns the applied configuration. The caller must not modify it.
 func (g *Group) Conf() *raftpb.ConfState { return g.conf }

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// A preferred replica campaigns early only until it first hears of a leader. After a hand-over, the
-// old leader hears of none for a moment, and would take leadership back.
+// A preferred replica campaigns early only until it first hears of a leader. Otherwise, being
+// briefly without a leader after a handover, it would take leadership back.
 func TestPreferredLetsGoWhatItHandsOver(t *testing.T) {
 	c := newCluster(t)
 	c.g[1].cfg.Preferred = true
@@ -39,7 +39,7 @@ func TestPreferredLetsGoWhatItHandsOver(t *testing.T) {
 	}
 }
 
-// elect makes a replica campaign, and delivers messages until it asks for votes.
+// elect makes a replica campaign, and delivers messages until it requests votes.
 func (c *cluster) elect(id uint64) (requests []*raftpb.Message) {
 	c.t.Helper()
 	for c.g[id].Campaign(); c.g[id].HasReady(); {
@@ -63,8 +63,8 @@ func (c *cluster) elect(id uint64) (requests []*raftpb.Message) {
 	return requests
 }
 
-// TestCandidateGoesOn: a candidate that is asked to campaign while it waits for votes does not
-// start another election.
+// TestCandidateGoesOn checks that a candidate waiting for votes does not start another election
+// when asked to campaign.
 func TestCandidateGoesOn(t *testing.T) {
 	c := newCluster(t)
 	c.g[1].cfg.Preferred = true
@@ -80,8 +80,8 @@ func TestCandidateGoesOn(t *testing.T) {
 	}
 }
 
-// TestHeartbeatsLeaveTogether: whenever a group's replicas were started and elected, its heartbeats
-// and requests leave with the node's even ticks. So those of all groups share a frame.
+// TestHeartbeatsLeaveTogether checks that a group sends its heartbeats and promise requests on the
+// node's even ticks, no matter when it was started or elected, so that all groups share a frame.
 func TestHeartbeatsLeaveTogether(t *testing.T) {
 	for before := range 4 {
 		for late := range 3 {
@@ -121,8 +121,8 @@ func TestHeartbeatsLeaveTogether(t *testing.T) {
 	}
 }
 
-// An entry that this version cannot decode halts the replica before it. The entry must remain for a
-// version that can.
+// A replica halts just before an entry that it cannot decode, leaving the entry for a version that
+// can.
 func TestGroupDoesNotSkipWhatItDoesNotKnow(t *testing.T) {
 	c := newCluster(t)
 	c.g[1].Campaign()
@@ -144,7 +144,7 @@ func TestGroupDoesNotSkipWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-// FuzzParseWaiver: a waiver comes from another node, so any bytes may arrive.
+// FuzzParseWaiver parses arbitrary bytes, since waivers come from other nodes.
 func FuzzParseWaiver(f *testing.F) {
 	f.Add((&waiver{leader: 1, term: 2, number: 3}).append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -5,16 +5,16 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// mostTerms is how far a message's term may be ahead of this replica's: more elections than a
-// cluster holds in fifty years.
+// mostTerms limits how far a message's term may be ahead of this replica's. It exceeds the number
+// of elections a cluster holds in fifty years.
 const mostTerms = 1 << 32
 
-// mostEntries is how far an index may be ahead of this replica's log: more entries than a group
-// writes in a year.
+// mostEntries limits how far an index may be ahead of this replica's log. It exceeds the number of
+// entries a group writes in a year.
 const mostEntries = 1 << 40
 
-// impossiblePing returns why a ping from another replica is impossible, or "". Its number is that
-// of a request or of an entry.
+// impossiblePing explains why a ping from another replica is impossible, or returns "". The ping's
+// Number is either a request number or a log index.
 func (g *Group) impossiblePing(p *Ping) string {
 	if p.Term > g.term+mostTerms || p.Number > g.last+mostEntries {
 		return "its term or its number is too far ahead"
@@ -22,15 +22,16 @@ func (g *Group) impossiblePing(p *Ping) string {
 	return ""
 }
 
-// impossible returns why a message from another replica is impossible, or "". Members are trusted,
-// but a bug in one of them must not damage the others. A term that is too high would use up Raft's
-// terms. A wrong index would make Raft conclude that its own log is damaged. A fence that went back
+// impossible explains why a message from another replica is impossible, or returns "". Members are
+// trusted, but a bug in one must not damage the others. An excessive term would exhaust Raft's
+// terms, a wrong index would make Raft conclude that its own log is corrupt, and an outdated fence
 // would let a superseded owner write.
 //
-// A heartbeat may say that entries are committed which this replica does not have. After a start
-// that must pass: it shows the replica that it has lost what an earlier process acknowledged, and
-// the process ends. Once the log has grown, it has all that its leader knew of. Then such a
-// heartbeat is wrong, and must not end every follower of that leader.
+// A heartbeat may claim that entries missing from this replica are committed. Just after startup,
+// such a heartbeat must be let through: it reveals that the replica lost entries acknowledged by an
+// earlier process, and the process exits. Once the log has grown, however, it contains everything
+// that the leader believes it does. Such a heartbeat is then simply wrong, and must not bring down
+// all that leader's followers.
 func (g *Group) impossible(m *raftpb.Message) string {
 	switch {
 	case m.GetTerm() > g.term+mostTerms:
@@ -55,8 +56,8 @@ func (g *Group) impossible(m *raftpb.Message) string {
 			}
 		}
 	case raftpb.MsgAppResp:
-		// Only a leader can tell. A former leader may have lost entries that it had sent and not
-		// yet synced, and would accuse a healthy follower.
+		// Only a current leader can judge this. A former leader may have lost entries that it sent
+		// but never synced, and would blame a healthy follower.
 		if m.GetTerm() == g.term && !m.GetReject() && m.GetIndex() > g.last &&
 			g.rn.BasicStatus().RaftState == raft.StateLeader {
 			return "it acknowledges entries that do not exist"

@@ -6,8 +6,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// TestImpossibleMessages: one wrong value from one member does not change a replica's term or
-// fence, and does not halt it.
+// TestImpossibleMessages checks that one bad value from one member neither changes a replica's term
+// or fence nor halts it.
 func TestImpossibleMessages(t *testing.T) {
 	c := led(t)
 	token, _ := c.g[1].LeaseUntil()

@@ -2,25 +2,26 @@ package group
 
 import "go.etcd.io/raft/v3/raftpb"
 
-// Lane says how a message travels to another node, and so which messages it may overtake.
+// A Lane determines how a message travels to another node, and thus which messages it may overtake.
 //
-// Safety needs no order. A heartbeat commits only what its receiver has acknowledged. A call to
-// campaign leaves only when its receiver has the whole log. Promises and waivers carry term and
-// number, and a lease runs from when its request was sent.
+// Safety does not depend on message order. A heartbeat commits only what its receiver has
+// acknowledged, and a call to campaign is sent only once its receiver holds the whole log. Promises
+// and waivers carry a term and a number, and a lease is counted from when its request was sent.
 type Lane uint8
 
 const (
-	// LaneUrgent is like LanePlain. But while the connection lags, a copy takes a second one. So
-	// the message may arrive twice, and its copy before or after any other message.
+	// LaneUrgent is like LanePlain, but also sends a copy over a second connection while the first
+	// is lagging. The message may therefore arrive twice, with the copy ordered arbitrarily
+	// relative to other messages.
 	LaneUrgent Lane = iota
-	// LanePlain leaves at once and in order. It overtakes the appends that wait.
+	// LanePlain sends messages immediately and in order, overtaking any waiting appends.
 	LanePlain
-	// LaneBulk may wait for its group's turn. The appends of one group stay in order: a follower
-	// would reject one that comes early, and the leader would send all later ones again.
+	// LaneBulk messages may wait for their group's turn. A group's appends stay in order, because a
+	// follower would reject one that arrived early, forcing the leader to resend all later ones.
 	LaneBulk
 )
 
-// LaneOf returns the lane of a message. nil stands for a Ping.
+// LaneOf returns the lane for a message. A nil message stands for a [Ping].
 func LaneOf(m *raftpb.Message) Lane {
 	if m == nil {
 		return LaneUrgent

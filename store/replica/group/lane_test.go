@@ -12,7 +12,8 @@ func TestPromiseThatOvertakesAChangeDoesNotProveIt(t *testing.T) {
 	}
 }
 
-// overtakenChanges lets replica 3 answer a request for a promise before it gets a change.
+// overtakenChanges makes replica 3 answer a promise request before receiving a configuration
+// change.
 func overtakenChanges(t *testing.T) (wrong []string) {
 	c, path := led(t), link{1, 3}
 	leader := c.g[1]

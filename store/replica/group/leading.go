@@ -14,35 +14,35 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// tokenState is the state of a leader's token: none → granted → open → none. In state none, the
-// leader proposes an acquire.
+// tokenState is the state of a leader's token, which cycles none → granted → open → none. In state
+// none, the leader proposes an acquire.
 type tokenState uint8
 
 const (
 	none    tokenState = iota
-	granted            // the fence accepted our acquire; its entry is not stored yet
-	open               // our acquire is stored: batches may be submitted
+	granted            // the fence accepted our acquire, but its entry is not stored yet
+	open               // our acquire is stored, so batches may be submitted
 )
 
-// leading is the state that a Group has only while it leads, in one term.
+// leading is the state that a Group keeps while it leads. It lasts for one term.
 type leading struct {
 	term   uint64
-	inStep bool // Raft gets ticks: see Group.inStep
-	// caughtUp says that an entry of this term is decided, and so are all older ones. Only then
-	// does the leader know the newest token, which its acquire must name as Prev.
+	inStep bool // Raft is being ticked; see Group.inStep
+	// caughtUp is true once an entry from this term, and hence every older entry, is decided. Only
+	// then does the leader know the newest token, which its acquire must name as Prev.
 	caughtUp   bool
 	state      tokenState
 	token      shard.Token
 	epoch      ring.Epoch
 	orphaned   bool // see shard.Fence.Orphaned
-	askedTick  int  // when an acquire was proposed; 0 if none is under way
-	holdUntil  int  // no acquire before this tick, because leadership is being handed over
+	askedTick  int  // when an acquire was proposed; 0 if none is pending
+	holdUntil  int  // no acquire before this tick, because of a handover
 	transferTo ring.ReplicaID
 
-	confTick  int    // when a configuration change was proposed; 0 if none is under way
-	confIndex uint64 // index of the last one applied in this term, 0 if none
-	// confAsked is the number of the newest request for promises when that change was applied. Only
-	// replies to later requests prove that a voter has applied it too.
+	confTick  int    // when a configuration change was proposed; 0 if none is pending
+	confIndex uint64 // index of the last change applied in this term, or 0
+	// confAsked is the number of the newest promise request at the time that change was applied.
+	// Only replies to later requests prove that a voter applied it too.
 	confAsked uint64
 
 	next     uint64  // number of the next batch to propose
@@ -72,7 +72,7 @@ type entry struct {
 	tick  int
 }
 
-// confirmRound is the newest confirming round that the owner asked for.
+// confirmRound is the newest confirming round requested by the owner.
 type confirmRound struct {
 	n       uint64
 	waiting bool
@@ -107,8 +107,8 @@ func (l *leading) appliedUpTo(pos uint64) {
 	l.flight = append(l.flight[:0], l.flight[n:]...)
 }
 
-// observeRole follows Raft's role. A new leading begins when this replica becomes leader in a term.
-// When that ends, for whatever reason, the token ends too.
+// observeRole tracks Raft's role. It creates g.lead when this replica becomes leader in a term, and
+// ends the token when that leadership ends for any reason.
 func (g *Group) observeRole(ss *raft.SoftState) {
 	if g.lead != nil && ((ss != nil && ss.RaftState != raft.StateLeader) || g.lead.term != g.term) {
 		g.endToken(lostLeadership)
@@ -128,8 +128,8 @@ func (g *Group) observeRole(ss *raft.SoftState) {
 	}
 }
 
-// Suspend ends the token, if this replica holds one, and acquires none for the given number of
-// ticks. The replica still leads.
+// Suspend ends this replica's token, if any, and prevents it from acquiring another for the given
+// number of ticks. The replica remains the leader.
 func (g *Group) Suspend(reason string, ticks int) {
 	g.endToken(reason)
 	if g.lead != nil {
@@ -137,8 +137,8 @@ func (g *Group) Suspend(reason string, ticks int) {
 	}
 }
 
-// endToken gives up the current token for good and proposes none of its queued batches. Batches in
-// flight may still take effect.
+// endToken permanently gives up the current token and discards its queued batches. Batches already
+// in flight may still take effect.
 func (g *Group) endToken(reason string) {
 	l := g.lead
 	if l == nil || l.state == none {
@@ -164,8 +164,8 @@ func (g *Group) endToken(reason string) {
 	}
 }
 
-// dropEvents removes an ended token's events that Ready has not returned yet. Applied and Confirmed
-// no longer matter.
+// dropEvents discards the events for an ended token that Ready has not returned yet, since its
+// Applied and Confirmed events no longer matter.
 func (g *Group) dropEvents(t shard.Token) {
 	kept := g.events[:0]
 	for _, e := range g.events {
@@ -183,8 +183,8 @@ func (g *Group) tickLeading() {
 		g.endToken(lateCommit)
 	}
 	if l.round.waiting && g.ticks-l.round.tick >= g.cfg.Timing.HeartbeatTicks {
-		// An unanswered round is repeated with a new context, because Raft may have dropped the old
-		// one for good.
+		// Repeat the unanswered round with a new context, because Raft may have dropped the old one
+		// for good.
 		g.sendRound()
 	}
 	if (g.ticks+g.cfg.Ticks)%g.cfg.Timing.HeartbeatTicks == 0 {
@@ -215,7 +215,7 @@ func (g *Group) mayAcquire() bool {
 	return l.caughtUp && retry && g.ticks >= l.holdUntil
 }
 
-// propose asks for the token, or puts queued batches into the log.
+// propose proposes an acquire if there is no token, and the queued batches otherwise.
 func (g *Group) propose() {
 	l := g.lead
 	if l == nil {
@@ -228,7 +228,7 @@ func (g *Group) propose() {
 			Term:   l.term,
 			Epoch:  max(g.epoch, g.fence.Epoch),
 			Holder: g.cfg.Holder,
-		})) // if Raft drops it, it is proposed again after a heartbeat
+		})) // if Raft drops it, it is proposed again after a heartbeat interval
 		return
 	}
 	for l.state == open && len(l.queue) > 0 && l.inFlight < g.cfg.Limits.InFlight {
@@ -236,8 +236,8 @@ func (g *Group) propose() {
 	}
 }
 
-// proposeEntry combines queued batches into one entry. If Raft drops the entry, the token ends:
-// later batches must not take effect without the earlier ones.
+// proposeEntry combines queued batches into one entry and proposes it. If Raft drops the entry, the
+// token ends, because later batches must not take effect without the earlier ones.
 func (g *Group) proposeEntry() {
 	l := g.lead
 	n, size := 0, 0
@@ -249,7 +249,7 @@ func (g *Group) proposeEntry() {
 	buf = shard.AppendBatchHead(buf, l.token, l.next, uint32(n))
 	buf = appendWrites(buf, l.queue[:n], g.cfg.MergeWrites)
 	if len(buf) < size/2 {
-		buf = slices.Clone(buf) // caches count an entry's length, and would miss the unused room
+		buf = slices.Clone(buf) // caches count an entry's length, not its capacity
 	}
 	l.queue = slices.Delete(l.queue, 0, n)
 	l.queued -= size
@@ -262,11 +262,11 @@ func (g *Group) proposeEntry() {
 	}
 }
 
-// Commit submits one batch under a token; see shard.Lease.Commit. The Group then owns the writes.
+// Commit submits one batch under a token, taking ownership of writes. See [shard.Lease].
 //
-// Commit never refuses a batch while the token is open. The lease has already checked Limits.Queue
-// and given the batch its number. If Commit refused it, the next batch would take that number, and
-// its acknowledgement would release the replies of a batch that was never stored.
+// Commit never refuses a batch while the token is open, because the lease already checked
+// Limits.Queue and numbered the batch. If Commit refused it, the next batch would take its number,
+// and acknowledging that number would release replies whose writes were never stored.
 func (g *Group) Commit(t shard.Token, writes []shard.Write) error {
 	l := g.lead
 	if l == nil || l.state != open || l.token != t {
@@ -281,7 +281,7 @@ func (g *Group) Commit(t shard.Token, writes []shard.Write) error {
 	return nil
 }
 
-// Confirm begins confirming round n of a token. Rounds come in ascending order; a newer one
+// Confirm starts confirming round n for a token. Rounds must be ascending, and a newer round
 // replaces an older one.
 func (g *Group) Confirm(t shard.Token, n uint64) {
 	l := g.lead
@@ -306,9 +306,10 @@ func (g *Group) sendRound() {
 	g.rn.ReadIndex(ctx)
 }
 
-// confirmed handles a majority's answer to a round. The index in the answer does not matter.
-// Everything that this token has acknowledged is applied here. And the answer proves that this
-// replica still led when the round began, so no newer owner had acknowledged anything before.
+// confirmed handles a majority's answer to a round. The answer proves that this replica still led
+// when the round started, so no newer owner can have acknowledged anything before then. The read
+// index in the answer is not needed, because everything acknowledged under this token is already
+// applied here.
 func (g *Group) confirmed(ctx []byte) {
 	l := g.lead
 	if l == nil || l.state != open || len(ctx) != 20 ||
@@ -327,15 +328,16 @@ const (
 	lateCommit     = "a batch was not committed in time"
 )
 
-// MayLackMajority reports whether a token ends for this reason when its group has no majority.
+// MayLackMajority reports whether reason is one for which a token ends when its group has no
+// majority.
 func MayLackMajority(reason string) bool { return reason == lostLeadership || reason == lateCommit }
 
-// HandedOver is the reason with which HandOver ends a token.
+// HandedOver is the reason given when HandOver ends a token.
 const HandedOver = "handed over"
 
-// HandOver releases the token and then passes leadership to another voter, in this order: propose
-// the release, apply it, transfer. It returns false if there is no open token. For two election
-// timeouts this replica does not acquire again.
+// HandOver passes the shard to another voter: it proposes a release, and transfers leadership once
+// the release is applied. This replica does not acquire again for two election timeouts. HandOver
+// returns false if there is no open token.
 func (g *Group) HandOver(to ring.ReplicaID) bool {
 	l := g.lead
 	if !g.stillLeads() || l.state != open {
@@ -355,7 +357,7 @@ func (g *Group) HandOver(to ring.ReplicaID) bool {
 	return true
 }
 
-// released is called when the fence has accepted a release. Only then does a hand-over transfer
+// released is called when the fence accepts a release. Only then does a handover transfer
 // leadership.
 func (g *Group) released() {
 	if l := g.lead; l != nil && l.transferTo != 0 {
@@ -364,8 +366,9 @@ func (g *Group) released() {
 	}
 }
 
-// TransferLeader passes leadership without a release, as an operator or a test may force it. If
-// Raft drops batches meanwhile, the token ends. It does nothing unless this replica leads.
+// TransferLeader transfers leadership without a release, as when an operator or a test forces it.
+// If Raft drops batches during the transfer, the token ends. TransferLeader does nothing unless
+// this replica leads.
 func (g *Group) TransferLeader(to ring.ReplicaID) {
 	if g.stillLeads() {
 		g.zeroLease()
@@ -373,9 +376,9 @@ func (g *Group) TransferLeader(to ring.ReplicaID) {
 	}
 }
 
-// quorumHeard returns the latest moment such that a majority has been heard at it or later. While
-// the configuration is joint, it needs a majority of both halves. It is MaxInt64 if this replica
-// alone is the majority.
+// quorumHeard returns the latest time at or after which a majority was heard from. A joint
+// configuration requires a majority in both halves. The result is MaxInt64 if this replica alone
+// forms the majority.
 func (l *leading) quorumHeard(conf *raftpb.ConfState, self uint64) time.Duration {
 	at := l.heardBy(conf.GetVoters(), self)
 	if out := conf.GetVotersOutgoing(); len(out) > 0 {
@@ -393,8 +396,8 @@ func (l *leading) heardBy(voters []uint64, self uint64) time.Duration {
 	})
 }
 
-// majority returns the highest value that a majority of the voters has reached. If self votes, it
-// counts as having reached every value; if it is the majority alone, the result is most.
+// majority returns the highest value that a majority of the voters has reached. If self is a voter,
+// it counts as having reached every value, and if it alone forms the majority, the result is most.
 func majority[T cmp.Ordered](voters []uint64, self uint64, most T, of func(uint64) T) T {
 	need := len(voters)/2 + 1
 	var room [16]T

@@ -6,11 +6,12 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// appendWrites appends the writes of the batches that form one entry. With merge, it omits those
-// that the next batch replaces, because a busy object writes the same keys again and again.
+// appendWrites appends the writes from the batches that form one entry. If merge is set, it omits
+// writes that the next batch overwrites, since a busy object tends to write the same keys
+// repeatedly.
 //
-// The batches must belong to one entry, which takes effect atomically. Across entries, the first
-// batch could be acknowledged without its write, and the second be lost.
+// Merging is safe only within one entry, which takes effect atomically. Across entries, the first
+// batch could be acknowledged without its write, and the second could then be lost.
 func appendWrites(buf []byte, batches []batch, merge bool) []byte {
 	for i, b := range batches {
 		var next []shard.Write
@@ -19,7 +20,8 @@ func appendWrites(buf []byte, batches []batch, merge bool) []byte {
 		}
 
 		for j := range b.writes {
-			// Calls of one method write their keys in the same order, so no search is needed.
+			// Calls to the same method write their keys in the same order, so comparing by position
+			// is enough.
 			if j >= len(next) || !replaces(&next[j], &b.writes[j]) {
 				buf = shard.AppendWrite(buf, &b.writes[j])
 			}

@@ -9,7 +9,8 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// effect returns the state after an entry with the batches, and the entry's number of writes.
+// effect applies an entry built from the batches, and returns the resulting state and the number of
+// writes in the entry.
 func effect(t *testing.T, batches []batch, merge bool) (map[string]string, int) {
 	t.Helper()
 	writes, _, err := shard.DecodeWrites(appendWrites(nil, batches, merge), nil, math.MaxInt)

@@ -7,19 +7,20 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// A moment of a backup is one position in each shard's log, all of the same instant. The backup's
-// writer marks every group, and lifts the marks when it has them all. From mark to lift a group
-// holds: it reports no batch as applied, so the owner's output gate lets nothing out that depends
-// on a later entry. node/README.md, "Restore points", says why that is enough.
+// A restore point (a "moment" in code) consists of one position in each shard's log, all describing
+// the same instant. The backup writer marks every group, and lifts the marks once it has collected
+// all the positions. Between mark and lift, a group is on hold: it reports no batch as applied, so
+// the owner's output gate releases nothing that depends on a later entry. "Restore points" in
+// node/README.md explains why this is enough.
 //
-// EventApplied is all that must wait. A confirming round, or the lease by its clock, only frees
-// replies whose batches were reported before. The lease does read later batches, but only the
-// object that wrote a batch reads it, and its replies wait for the report.
+// Only EventApplied needs to wait. A confirming round or the clock lease releases only replies
+// whose batches were already reported. Later batches are readable through the lease, but only the
+// object that wrote a batch reads it, and that object's replies wait for the report.
 
-// Round names one try to take a moment.
+// A Round identifies one attempt to take a restore point.
 type Round struct {
-	Token  shard.Token // of the system shard, under which the writer runs
-	Number uint64      // the writer raises it for each try
+	Token  shard.Token // the system shard's token, under which the writer runs
+	Number uint64      // incremented by the writer for each attempt
 }
 
 // After reports whether r is a later round than o.
@@ -27,40 +28,40 @@ func (r Round) After(o Round) bool {
 	return cmp.Or(cmp.Compare(r.Token, o.Token), cmp.Compare(r.Number, o.Number)) > 0
 }
 
-// MarkState is the state of a mark.
+// MarkState describes how far a mark has progressed.
 type MarkState uint8
 
 const (
 	MarkVoid      MarkState = iota // there is no such mark, or it can no longer be confirmed
-	MarkHeld                       // the group holds
-	MarkLifted                     // the group waits for a majority
-	MarkConfirmed                  // nothing after the mark was told to anybody before the lift
+	MarkHeld                       // the group is on hold
+	MarkLifted                     // the group is waiting for a majority
+	MarkConfirmed                  // nothing after the mark was revealed to anyone before the lift
 )
 
-// mark is the newest mark under a token. It ends with that token, as all of leading does: the next
-// owner reads and tells what was held, also if it is this replica again.
+// mark is the newest mark under a token. It ends with the token, because the next owner reads and
+// reveals the held batches, even if that owner is this replica again.
 type mark struct {
 	round Round
-	state MarkState     // never MarkConfirmed: see Group.MarkState
-	until time.Duration // when the hold ends by itself
-	pos   uint64        // the last batch that is applied and not reported; 0 if none
-	asked uint64        // the last request for promises before the lift
+	state MarkState     // never MarkConfirmed; see Group.MarkState
+	until time.Duration // when the hold expires
+	pos   uint64        // the last batch applied but not reported, or 0
+	asked uint64        // the last promise request before the lift
 }
 
 // Position returns the last entry that the fence has decided, and the fence after it. The entry is
-// committed, and is in this replica's storage.
+// committed and stored on this replica.
 func (g *Group) Position() shard.Position {
 	return shard.Position{Index: g.decided, Fence: g.fence}
 }
 
-// Mark returns the group's position and begins to hold. ok is false without an open token, and for
-// a round that is not later than the last. If a repeated mark began a second hold, that hold would
-// confirm the position of the first, although replies left between the two.
+// Mark returns the group's position and puts the group on hold. ok is false if there is no open
+// token, or if r is not later than the previous round. If a repeated mark started a second hold,
+// that hold would confirm the first one's position, even though replies were sent in between.
 func (g *Group) Mark(now time.Duration, r Round) (p shard.Position, ok bool) {
 	return g.MarkFor(now, r, g.cfg.Timing.Hold())
 }
 
-// MarkFor is Mark with a hold that ends by itself after limit, in place of Timing.Hold.
+// MarkFor is like Mark, but the hold expires after limit instead of Timing.Hold.
 func (g *Group) MarkFor(now time.Duration, r Round, limit time.Duration) (p shard.Position,
 	ok bool) {
 	g.now = now
@@ -72,16 +73,17 @@ func (g *Group) MarkFor(now time.Duration, r Round, limit time.Duration) (p shar
 	if l == nil || l.state != open {
 		return p, false
 	}
-	g.endHold(MarkVoid) // marks that follow each other must not add up to one long hold
+	g.endHold(MarkVoid) // consecutive marks must not add up to one long hold
 	l.mark = mark{round: r, state: MarkHeld, until: now + limit}
 	return g.Position(), true
 }
 
-// Lift ends the hold of a round, and asks for promises at once. MarkState tells the outcome.
+// Lift ends a round's hold and immediately requests promises. [Group.MarkState] reports the
+// outcome.
 func (g *Group) Lift(now time.Duration, r Round) {
 	g.now = now
 	if r.After(g.round) {
-		g.round = r // the lift has overtaken its mark, which would hold in vain
+		g.round = r // the lift overtook its mark, which must not start a useless hold
 	}
 	l := g.lead
 	if l == nil || l.mark.round != r || l.mark.state != MarkHeld {
@@ -92,8 +94,9 @@ func (g *Group) Lift(now time.Duration, r Round) {
 	g.requestPromises()
 }
 
-// ExpireHold ends a hold that has reached its limit, so that calls go on without the writer.
-// The mark is then void: replies leave while other groups may not be marked yet. Tick calls it too.
+// ExpireHold ends a hold that has reached its time limit, so that calls continue without waiting
+// for the writer. This voids the mark, because replies are sent while other groups may still be
+// unmarked. Tick also calls ExpireHold.
 func (g *Group) ExpireHold(now time.Duration) {
 	g.now = now
 	l := g.lead
@@ -112,7 +115,8 @@ func (g *Group) endHold(next MarkState) {
 	}
 }
 
-// reportApplied tells the owner that its batches up to pos are applied, unless the group holds.
+// reportApplied tells the owner that its batches up to pos are applied, or defers the report while
+// the group is on hold.
 func (g *Group) reportApplied(pos uint64) {
 	l := g.lead
 	if l.mark.state == MarkHeld {
@@ -124,10 +128,10 @@ func (g *Group) reportApplied(pos uint64) {
 
 // MarkState returns the state of a round's mark.
 //
-// A mark is confirmed when a majority has answered a request for promises that was sent after the
-// lift. That majority was still in this term, so no later owner had been elected before the lift.
-// Without it, an owner that is cut off would confirm a position that lacks what its successor has
-// acknowledged. The lease cannot replace the request: it trusts clocks, or proves nothing.
+// A mark is confirmed once a majority answers a promise request sent after the lift. That majority
+// was still in this term, so no later owner can have been elected before the lift. Without this
+// check, a partitioned owner would confirm a position missing writes that its successor
+// acknowledged. The lease is no substitute, since it either trusts clocks or proves nothing.
 func (g *Group) MarkState(r Round) MarkState {
 	l := g.lead
 	if l == nil || l.mark.round != r {

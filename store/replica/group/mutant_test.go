@@ -9,8 +9,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/mutants"
 )
 
-// TestScriptedMutants: the simulation rarely meets these cases, so these tests must catch the
-// mutants.
+// TestScriptedMutants catches the mutants whose cases the simulation rarely reaches.
 func TestScriptedMutants(t *testing.T) {
 	for name, check := range map[string]func(*testing.T) []string{
 		"group.PromiseAsCandidate":   promisesOfOthers,
@@ -36,7 +35,8 @@ func TestScriptedMutants(t *testing.T) {
 	}
 }
 
-// TestScriptsNeedTheirRules: without the rule that it explains, a script ends differently.
+// TestScriptsNeedTheirRules checks that each script ends differently without the rule it
+// illustrates.
 func TestScriptsNeedTheirRules(t *testing.T) {
 	for _, m := range []struct {
 		script string

@@ -7,19 +7,20 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// EventKind is what an Event reports.
+// EventKind identifies what an [Event] reports.
 type EventKind uint8
 
 const (
 	EventLost   EventKind = iota + 1 // the token has ended
 	EventOpened                      // our acquire is applied
-	// EventApplied: our batches up to Pos are applied. The holder of the lease reads them, even if
-	// they are not stored yet. The event waits while the group holds: see Group.Mark.
+	// EventApplied reports that our batches up to Pos are applied. They are readable through the
+	// lease, even if not stored yet. The event is delayed while the group is on hold; see
+	// [Group.Mark].
 	EventApplied
-	EventConfirmed // a majority has answered confirming round Pos
+	EventConfirmed // a majority answered confirming round Pos
 )
 
-// Event reports a change of the token to the shard's owner. Events must be handled in order.
+// An Event tells the shard's owner what happened under its token. Events must be handled in order.
 type Event struct {
 	Kind  EventKind
 	Token shard.Token
@@ -30,23 +31,24 @@ type Event struct {
 	Reason   string // EventLost
 }
 
-// ApplyTask is a run of committed entries that the fence has decided. Its writes, index, fence and
-// configuration go to storage in one atomic batch. That batch follows those of earlier tasks, or
-// includes them, and need not be synced. Output says when to call Group.ApplyDone.
+// An ApplyTask is a run of committed entries that the fence has decided. Its writes, index, fence
+// and configuration must be stored in one atomic batch, which either follows or includes the
+// batches for earlier tasks. The batch need not be synced. [Output] explains when to call
+// [Group.ApplyDone].
 type ApplyTask struct {
 	Index  uint64
 	Fence  shard.Fence
 	Conf   *raftpb.ConfState // nil if unchanged
-	Writes []shard.Write     // keys and values alias the entries: read only
-	// History is the change of the history that belongs in the same batch. It is usually nil.
+	Writes []shard.Write     // read-only; keys and values alias the entries
+	// History is the history update to store in the same batch. It is usually nil.
 	History *shard.HistoryChange
 	opened  shard.Token // our token, if our own acquire is among the entries
-	pos     uint64      // our last batch among the entries; 0 if none
-	token   shard.Token // the token of pos
+	pos     uint64      // our last batch among the entries, or 0
+	token   shard.Token // the token that pos belongs to
 	Done    *raftpb.Message
 }
 
-// Size is roughly how much memory a task keeps alive, in bytes.
+// Size estimates how many bytes of memory the task keeps alive.
 func (t *ApplyTask) Size() int {
 	n := 256
 	for _, e := range t.Done.GetEntries() {
@@ -55,33 +57,33 @@ func (t *ApplyTask) Size() int {
 	return n
 }
 
-// Output is the work that a Group hands out. The caller must keep to these rules:
+// Output is the work that a [Group] hands to its driver, which must follow these rules:
 //
-//   - Handle Lost events first. After an ApplyTask of the same Output, a read may see the writes of
-//     a newer owner.
-//   - Send messages may leave at once.
+//   - Handle Lost events first. Once an ApplyTask from the same Output is stored, a read may see a
+//     newer owner's writes.
+//   - Messages in Send may be sent immediately.
 //   - Make Append tasks (Raft's MsgStorageAppend) durable in order, across Outputs, and then call
-//     Group.AppendDone. Only then may their responses leave. A task without responses needs no
+//     [Group.AppendDone]. Only then may their responses be sent. A task without responses needs no
 //     sync.
-//   - Store Apply tasks in order, across Outputs, and call Group.ApplyDone in the same order. Sync
-//     a task with a configuration before that call.
-//   - Store an Append task with a snapshot only after the Apply tasks of earlier Outputs. They are
-//     older than the snapshot: if they were stored over it, they would roll the state back.
+//   - Store Apply tasks in order, across Outputs, and call [Group.ApplyDone] in the same order. If
+//     a task contains a configuration, sync it before that call.
+//   - Store an Append task containing a snapshot only after the Apply tasks from earlier Outputs.
+//     They are older than the snapshot, so storing them on top of it would roll the state back.
 //   - Early apply: between EventOpened and EventLost, ApplyDone may be called before a task is
-//     stored, if the task has no configuration and the owner's reads already see its writes. All
-//     such tasks must be stored before the log is truncated, before a snapshot is taken, and before
-//     the history is read or saved. They must also be stored before the next EventOpened, because a
-//     new owner reads from storage; so ApplyDone for the task with our own acquire always waits for
-//     storage.
+//     stored, provided that the task contains no configuration and its writes are already visible
+//     to the owner's reads. All such tasks must be stored before truncating the log, taking a
+//     snapshot, or reading or saving the history. They must also be stored before the next
+//     EventOpened, because a new owner reads from storage, so ApplyDone for the task containing our
+//     own acquire always waits for storage.
 type Output struct {
 	Lost   []Event
 	Send   []*raftpb.Message
 	Append []*raftpb.Message
 	Apply  []*ApplyTask
 	Events []Event // Opened, Applied, Confirmed
-	Pings  []Ping  // leave after Send: a follower must know its leader before it promises
+	Pings  []Ping  // send these after Send: a follower must know its leader before promising
 
-	Proposed int // number of entries made from the owner's batches, for metrics
+	Proposed int // entries built from the owner's batches, for metrics
 }
 
 func (o *Output) reset() {
@@ -98,7 +100,7 @@ func (o *Output) reset() {
 	}
 }
 
-// task returns an empty task, a recycled one if there is any.
+// task returns an empty task, recycling one if possible.
 func (g *Group) task() *ApplyTask {
 	n := len(g.tasks)
 	if n == 0 {
@@ -110,14 +112,14 @@ func (g *Group) task() *ApplyTask {
 	return t
 }
 
-// Limits of what Recycle keeps.
+// Limits on what Recycle keeps.
 const (
 	keepTasks  = 32
-	keepWrites = 2048 // in all tasks together: a leader has many small ones, a follower few large
+	keepWrites = 2048 // across all tasks: a leader has many small ones, a follower a few large ones
 )
 
-// Recycle takes back a task for reuse. The task must be done and stored, and must not be used
-// afterwards. Calling Recycle is optional.
+// Recycle returns a task to the Group for reuse. The task must be done and stored, and must not be
+// used afterwards. Calling Recycle is optional.
 func (g *Group) Recycle(t *ApplyTask) {
 	if len(g.tasks) == keepTasks || g.keptWrites+cap(t.Writes) > keepWrites {
 		return

@@ -13,30 +13,31 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Promises are the clock lease. With every heartbeat, a leader asks its followers to promise that
-// for a while they will not help to elect another replica. While it holds promises from a majority,
-// no other replica can lead or commit, so the leader may serve reads locally.
+// Promises implement the clock lease. With every heartbeat, a leader asks its followers to promise
+// not to help elect another replica for a while. As long as it holds promises from a majority, no
+// other replica can lead or commit, so the leader may serve reads locally.
 //
-// Promises are not part of Raft or of its log. Each node measures them with its own clock, whose
-// rate is bounded (Timing.Drift). The idea is that of Gray and Cheriton, "Leases" (SOSP 1989). The
-// rules are in the package comment. Each of them closes a hole that the simulation found. lease.pml
-// states them for a model checker.
+// Promises are not part of Raft or its log. Each node times them with its own clock, whose rate
+// error is bounded by Timing.Drift. The idea comes from Gray and Cheriton, "Leases" (SOSP 1989).
+// The package comment lists the rules, each of which closes a hole found by the simulation, and
+// lease.pml states them for a model checker.
 
-// PingKind is the kind of a Ping.
+// PingKind identifies what a [Ping] means.
 type PingKind uint8
 
 const (
-	// PingRequest is a leader's request for a promise. In each term, Number begins at 1.
+	// PingRequest is a leader's request for a promise. Number starts at 1 in each term.
 	PingRequest PingKind = iota
-	PingPromise          // the promise, with the request's term and number
-	// PingCommitted says that entry Number, of Term, is committed: see departed.go.
+	PingPromise          // the promise, echoing the request's term and number
+	// PingCommitted says that the entry with index Number and term Term is committed. See
+	// departed.go.
 	PingCommitted
-	// PingDecline is a PingPromise of a replica that declines leadership: its node is about to
-	// stop, or its disk stalls.
+	// PingDecline is a PingPromise from a replica that declines leadership, because its node is
+	// about to stop or its disk is stalled.
 	PingDecline
 )
 
-// Ping is a message between replicas of a group that is not one of Raft's.
+// A Ping is a message between a group's replicas that is not part of Raft.
 type Ping struct {
 	Kind     PingKind
 	From, To ring.ReplicaID
@@ -44,8 +45,8 @@ type Ping struct {
 	Number   uint64
 }
 
-// waiver lifts the promises made to one leader in one term, up to one number. That leader has given
-// up its lease, and asks for no more promises until the hand-over has ended.
+// waiver cancels the promises made to one leader in one term, up to a request number. The leader
+// has given up its lease, and requests no more promises until the handover ends.
 type waiver struct {
 	leader ring.ReplicaID
 	term   uint64
@@ -54,9 +55,9 @@ type waiver struct {
 
 const waiverSize = 24
 
-// transferContext is what Raft writes into a candidate's requests for votes if the leader has asked
-// it to campaign. Raft grants such votes even though there is a leader. They do not lift a promise:
-// only the waiver that follows the context does.
+// transferContext is what Raft puts in a candidate's vote requests when the leader asked it to
+// campaign. Raft grants such votes even though there is a leader. The context alone does not cancel
+// a promise; only the waiver appended to it does.
 var transferContext = []byte("CampaignTransfer")
 
 func (w *waiver) append(b []byte) []byte {
@@ -76,45 +77,45 @@ func parseWaiver(b []byte) (w waiver, ok bool) {
 	}, true
 }
 
-// promiser is what a replica has promised, by its node's clock.
+// promiser tracks what a replica has promised, using its node's clock.
 type promiser struct {
 	// Until quiet, the replica acts as if it had made a promise to an unknown leader. Promises are
-	// not stored, so it does not know what an earlier process promised.
+	// not stored, so it cannot know what an earlier process promised.
 	quiet time.Duration
 	until time.Duration
 	waiver
-	// held are the requests for votes that wait for the end of the promise, one for each candidate.
+	// held lists the vote requests waiting for the promise to expire, one per candidate.
 	held []*raftpb.Message
-	// carry is the waiver of the last MsgTimeoutNow. It goes into the requests for votes of the
-	// campaign that this message begins.
+	// carry is the waiver from the last MsgTimeoutNow. It is attached to the vote requests in the
+	// resulting campaign.
 	carry waiver
 }
 
-// maxHeld is how many candidates' requests may wait for the end of a promise. No configuration has
-// more replicas.
+// maxHeld limits how many candidates' requests may wait for a promise to expire. No configuration
+// contains more replicas than this.
 const maxHeld = 16
 
-// promised reports whether a promise, or the quiet time, still binds this replica.
+// promised reports whether this replica is still bound by a promise or by its quiet period.
 func (g *Group) promised() bool {
 	return g.now < g.promise.quiet || g.now < g.promise.until
 }
 
-// Counts reports whether this replica leads, or has made a promise since it started. Before that,
-// its leader does not count on it.
+// Counts reports whether this replica leads or has made a promise since starting. Until then, its
+// leader does not count on it.
 func (g *Group) Counts() bool { return g.lead != nil || g.promise.number > 0 }
 
-// forbids reports whether a promise forbids a vote in a term. It compares with the term of the
-// promise and not with the replica's present term. A replica may learn of a later term while its
-// promise holds. A vote in that term could elect a second owner, while the first still relies on
-// the promise. The quiet time forbids every vote, because the term of an earlier process's promise
-// is unknown.
+// forbids reports whether a promise forbids voting in the given term. It compares against the
+// promise's term rather than the replica's current term, because a replica may learn of a later
+// term while its promise lasts. Voting in that term could elect a second owner while the first
+// still relies on the promise. The quiet period forbids all votes, since the term of an earlier
+// process's promise is unknown.
 func (g *Group) forbids(term uint64) bool {
 	return g.now < g.promise.quiet || g.now < g.promise.until && term > g.promise.term
 }
 
-// givePromise answers a leader's request for a promise. The replica must follow that leader, in
-// exactly its term. A candidate, or a pre-candidate, is about to vote for itself. A replica in
-// another term may already have helped another leader.
+// givePromise answers a leader's promise request, but only if this replica is following that leader
+// in exactly the request's term. A candidate or pre-candidate is about to vote for itself, and a
+// replica in another term may already have helped another leader.
 func (g *Group) givePromise(p Ping) {
 	if g.now < g.promise.quiet {
 		return
@@ -125,7 +126,7 @@ func (g *Group) givePromise(p Ping) {
 		return
 	}
 	if p.Term < g.promise.term {
-		return // it is already bound to a later leader
+		return // already bound to a later leader
 	}
 	if w := (waiver{p.From, p.Term, p.Number}); w.leader != g.promise.leader ||
 		w.term != g.promise.term || w.number > g.promise.number {
@@ -140,7 +141,7 @@ func (g *Group) givePromise(p Ping) {
 		Ping{Kind: kind, From: p.To, To: p.From, Term: p.Term, Number: p.Number})
 }
 
-// waive lifts the promise if w covers it. It never lifts the quiet time.
+// waive cancels the promise if w covers it. It never ends the quiet period.
 func (g *Group) waive(w waiver) {
 	p := &g.promise
 	if w.leader == p.leader && w.term == p.term && p.number <= w.number {
@@ -151,9 +152,9 @@ func (g *Group) waive(w waiver) {
 // willNotLead reports whether leadership should not be handed to this replica.
 func (g *Group) willNotLead() bool { return g.declines || g.stalled }
 
-// refuseLead tells the leader that this replica ignores its call to campaign. Without that, no node
-// serves the shard until the leader gives up the transfer, two election timeouts later. The number
-// is that of a request from before the call, so it does not count as a promise.
+// refuseLead tells the leader that this replica is ignoring its call to campaign. Otherwise no node
+// would serve the shard until the leader abandoned the transfer, two election timeouts later. The
+// ping's number belongs to a request from before the call, so it does not count as a promise.
 func (g *Group) refuseLead(m *raftpb.Message, w waiver) {
 	g.pings = append(g.pings, Ping{
 		Kind:   PingDecline,
@@ -164,19 +165,19 @@ func (g *Group) refuseLead(m *raftpb.Message, w waiver) {
 	})
 }
 
-// leadRefused ends a transfer of leadership to a replica that declines it. This replica continues
-// to lead and acquires the token again. If the other one campaigns nevertheless, its waiver does
-// not lift the promises that this replica asks for from now on.
+// leadRefused aborts a leadership transfer that the target declined. This replica keeps leading and
+// acquires the token again. If the target campaigns anyway, its waiver does not cover the promises
+// requested from now on.
 func (g *Group) leadRefused(by ring.ReplicaID) {
-	g.rn.TransferLeader(uint64(g.cfg.Holder.Replica)) // a transfer to itself ends the one under way
+	g.rn.TransferLeader(uint64(g.cfg.Holder.Replica)) // a transfer to itself aborts the current one
 	g.lead.declined[by], g.lead.holdUntil = true, 0
 	g.requestPromises()
 }
 
-// withhold checks a message from another replica before Raft gets it, and reports whether Raft must
-// not get it now. That is so for a call to campaign, and for a request for a vote, if a promise
-// forbids them. Requests for votes are kept until the promise ends. withhold also removes waivers,
-// which Raft does not know, from the messages that it lets through.
+// withhold inspects a message from another replica and reports whether it must be kept from Raft
+// for now. This applies to calls to campaign and to vote requests that a promise forbids; the vote
+// requests are held until the promise expires. withhold also strips waivers, which Raft does not
+// understand, from the messages that it lets through.
 func (g *Group) withhold(m *raftpb.Message) bool {
 	switch m.GetType() {
 	case raftpb.MsgTimeoutNow:
@@ -212,8 +213,8 @@ func (g *Group) withhold(m *raftpb.Message) bool {
 	return false
 }
 
-// hold keeps a request for a vote until the promise ends. If it were dropped, the candidate would
-// send the next one only an election timeout later.
+// hold keeps a vote request until the promise expires. If the request were dropped, the candidate
+// would not retry until an election timeout later.
 func (g *Group) hold(m *raftpb.Message) {
 	p := &g.promise
 	for i := range p.held {
@@ -227,7 +228,8 @@ func (g *Group) hold(m *raftpb.Message) {
 	}
 }
 
-// unhold passes the requests that were held to Raft. To Raft this looks like a slow network.
+// unhold delivers the held vote requests once the promise has expired. To Raft, this just looks
+// like a slow network.
 func (g *Group) unhold() {
 	held := g.promise.held
 	if len(held) == 0 || g.promised() {
@@ -256,46 +258,48 @@ func (g *Group) attachWaiver(m *raftpb.Message) {
 	}
 }
 
-// asker is the leader's side of promises, in one term.
+// asker is the leader's side of the promise protocol, for one term.
 type asker struct {
 	asked uint64 // number of the newest request
-	// Promises up to floor do not count, because the lease was given up after these requests.
+	// Promises numbered up to floor do not count, because the lease was given up after requesting
+	// them.
 	floor uint64
-	// A replica that has answered no request after fresh may not take over: see Decline.
+	// A replica may take over only if it answered a request numbered above fresh. See Decline.
 	fresh uint64
-	// sent is when each of the newest requests was sent.
+	// sent records when each recent request was sent.
 	sent     [askMemory]time.Duration
-	acked    map[ring.ReplicaID]uint64 // number of the newest promise of each replica
-	declined map[ring.ReplicaID]bool   // whether each declined leadership with that promise
+	acked    map[ring.ReplicaID]uint64 // the number of each replica's newest promise
+	declined map[ring.ReplicaID]bool   // whether that promise declined leadership
 
 	lacked     map[uint64]uint64 // the newest request that may have overtaken a change
-	spreadConf uint64            // index of a change that all replicas have: see noteLacking
+	spreadConf uint64            // index of a change stored on all replicas; see noteLacking
 
-	// until caches the result of promisedUntil, and the field of is the configuration that it was
-	// computed for. known is cleared when a promise arrives or is dropped.
+	// until caches the result of promisedUntil for the configuration in the field of. known is
+	// cleared whenever a promise arrives or is dropped.
 	known bool
 	until time.Duration
 	of    *raftpb.ConfState
 }
 
-// askMemory is how many requests are remembered. With one request for each heartbeat, they cover
-// many times the length of a promise.
+// askMemory is how many requests are remembered. At one request per heartbeat, they span many times
+// a promise's duration.
 const askMemory = 32
 
-// requestPromises requests a promise from every replica of the applied configuration, unless
-// leadership is being transferred. The lease needs promises of voters only. Learners are asked too,
-// because a learner that is about to stop must not get a vote.
+// requestPromises requests a promise from every replica in the applied configuration, unless
+// leadership is being transferred. The lease needs only the voters' promises. Learners are asked
+// too, because a learner that is about to stop must not be promoted.
 func (g *Group) requestPromises() {
 	l := g.lead
 	if l == nil {
 		return
 	}
-	// Raft forgets the transfer as soon as it hears of the successor's term. A request after that
-	// would get promises that the waiver does not lift, and hold up the successor's election.
+	// Raft forgets the transfer as soon as it hears of the successor's term. A request sent after
+	// that would collect promises that the waiver does not cover, delaying the successor's
+	// election.
 	if st := g.rn.BasicStatus(); st.LeadTransferee != 0 || st.HardState.GetTerm() != l.term {
 		return
 	}
-	l.asked++ // l.until remains valid: it depends on replies only
+	l.asked++ // l.until stays valid, since it depends only on replies
 	l.sent[l.asked%askMemory] = g.now
 	g.noteLacking()
 	self := uint64(g.cfg.Holder.Replica)
@@ -316,7 +320,7 @@ func (g *Group) requestPromises() {
 	put(g.conf.GetLearners(), nil)
 }
 
-// notePromise records a promise, or a refusal to lead, from a follower.
+// notePromise records a follower's promise, or its refusal to lead.
 func (g *Group) notePromise(p Ping) {
 	l := g.lead
 	if l == nil || p.Term != l.term || p.Number > l.asked || p.Number <= l.acked[p.From] {
@@ -332,12 +336,13 @@ func (g *Group) notePromise(p Ping) {
 	l.known = false
 	l.acked[p.From] = p.Number
 	l.declined[p.From] = p.Kind == PingDecline
-	// This answer is newer than any outage. Otherwise nodes that stop together would hope for each
-	// other until their drain time ends: see MayFindSuccessor.
+	// This answer postdates any outage. If the outage stayed on record, nodes stopping together
+	// would each wait for another to take over until their drain time ran out. See
+	// MayFindSuccessor.
 	delete(l.gone, p.From)
 }
 
-// zeroLease gives up the lease: promises made up to now no longer count.
+// zeroLease gives up the lease by discarding all promises requested so far.
 func (g *Group) zeroLease() {
 	if l := g.lead; l != nil {
 		l.floor = l.asked
@@ -346,13 +351,13 @@ func (g *Group) zeroLease() {
 	}
 }
 
-// promisedUntil returns the end of the clock lease. It finds the newest request such that a
-// majority has answered it or a later one. The lease runs from the moment at which that request was
-// sent. While the configuration is joint, it needs a majority of both halves. This replica needs no
-// promise of its own: when it loses leadership, the lease ends before it sends any vote.
+// promisedUntil returns when the clock lease expires. The lease is counted from the send time of
+// the newest request for which a majority answered that request or a later one. A joint
+// configuration requires a majority in both halves. This replica needs no promise from itself,
+// because losing leadership ends the lease before it sends any vote.
 func (g *Group) promisedUntil() time.Duration {
 	l := g.lead
-	// The result is cached because every event asks for it, and it changes only with a heartbeat.
+	// Cache the result: every event needs it, but it changes only once per heartbeat.
 	if !l.known || l.of != g.conf {
 		l.known, l.until, l.of = true, g.findPromisedUntil(), g.conf
 	}
@@ -376,8 +381,8 @@ func (g *Group) findPromisedUntil() time.Duration {
 	return l.sent[number%askMemory] + g.cfg.Timing.Lease()
 }
 
-// answered returns the newest request that a majority has answered, of both halves while the
-// configuration is joint. It is MaxUint64 if this replica alone is the majority.
+// answered returns the newest request answered by a majority, in both halves if the configuration
+// is joint. It returns MaxUint64 if this replica alone forms the majority.
 func (g *Group) answered() uint64 {
 	l, self := g.lead, uint64(g.cfg.Holder.Replica)
 	number := l.ackedBy(g.conf.GetVoters(), self)
@@ -394,14 +399,14 @@ func (l *leading) ackedBy(voters []uint64, self uint64) uint64 {
 		func(v uint64) uint64 { return l.acked[ring.ReplicaID(v)] })
 }
 
-// answers reports whether a replica has answered one of the last three requests without declining.
-// Then it is not in its quiet time, and will follow a call to campaign that carries a waiver.
+// answers reports whether a replica answered one of the last three requests without declining. If
+// so, it is past its quiet period, and will obey a call to campaign that carries a waiver.
 func (l *leading) answers(r ring.ReplicaID) bool {
 	n := l.acked[r]
 	return n > 0 && n+2 >= l.asked && !l.declined[r]
 }
 
-// Ping handles a ping from another replica of the group.
+// Ping handles a ping from another replica in the group.
 func (g *Group) Ping(now time.Duration, p Ping) {
 	g.now = now
 	if g.failed != nil {

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// led returns a cluster of three in which replica 1 leads and has a lease.
+// led returns a three-replica cluster in which replica 1 leads and holds a lease.
 func led(t *testing.T) *cluster {
 	t.Helper()
 	c := newCluster(t)
@@ -30,7 +30,7 @@ func (c *cluster) lease(id uint64) time.Duration {
 	return until
 }
 
-// grants reports whether a replica grants this request for a vote.
+// grants reports whether a replica grants the given vote request.
 func (c *cluster) grants(id, from, term uint64, pre bool, context []byte) bool {
 	c.t.Helper()
 	st := c.g[id].rn.BasicStatus()
@@ -63,9 +63,9 @@ func (c *cluster) granted(id, to uint64) bool {
 	return yes
 }
 
-// TestPromiseForbidsVotesInLaterTerms: a replica that promised in term t, and has learned of term
-// t+1 since, votes in t+1 only when the promise is over. The same holds for a replica that promised
-// in an earlier process.
+// TestPromiseForbidsVotesInLaterTerms checks that a replica that promised in term t, and then
+// learned of term t+1, votes in t+1 only after the promise expires. The same applies to a promise
+// made by an earlier process.
 func TestPromiseForbidsVotesInLaterTerms(t *testing.T) {
 	for _, wrong := range votesInPresentTerm(t) {
 		t.Error(wrong)
@@ -77,7 +77,7 @@ func votesInPresentTerm(t *testing.T) (wrong []string) {
 		c := led(t)
 		term := c.g[1].Term()
 		c.cut[1] = true
-		// The answer to a pre-vote request that it sent before it promised.
+		// This answers a pre-vote request that it sent before promising.
 		c.g[2].Step(c.now, &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), From: new(uint64(3)),
 			To: new(uint64(2)), Term: new(term + 1), Reject: new(true)})
 		c.granted(2, 3)
@@ -107,8 +107,8 @@ func votesInPresentTerm(t *testing.T) (wrong []string) {
 	return wrong
 }
 
-// TestLateCallToCampaign: a MsgTimeoutNow from an abandoned transfer does not lift promises made
-// since.
+// TestLateCallToCampaign checks that a MsgTimeoutNow from an abandoned transfer does not cancel
+// promises made since.
 func TestLateCallToCampaign(t *testing.T) {
 	c := led(t)
 	w := waiver{1, c.g[1].Term(), c.g[1].lead.asked}
@@ -137,8 +137,8 @@ func TestLateCallToCampaign(t *testing.T) {
 	}
 }
 
-// TestQuietAfterRestart: a process does not know what an earlier one promised. So for the length of
-// one promise it does not vote, campaign or promise.
+// TestQuietAfterRestart checks that a new process, not knowing what its predecessor promised, does
+// not vote, campaign or promise for the duration of one promise.
 func TestQuietAfterRestart(t *testing.T) {
 	c := led(t)
 	c.cut[1] = true
@@ -171,8 +171,8 @@ func TestQuietAfterRestart(t *testing.T) {
 	}
 }
 
-// TestOnlyFollowersPromise: a replica does not promise if it is about to become a candidate, is in
-// another term, or follows another leader.
+// TestOnlyFollowersPromise checks that a replica makes no promise if it is about to become a
+// candidate, is in another term, or follows another leader.
 func TestOnlyFollowersPromise(t *testing.T) {
 	for _, wrong := range promisesOfOthers(t) {
 		t.Error(wrong)
@@ -200,8 +200,8 @@ func promisesOfOthers(t *testing.T) (wrong []string) {
 	return wrong
 }
 
-// TestLeaseFollowsTheConfiguration: in a joint configuration, both halves must have promised. A
-// replica that has no vote has no lease. A single voter needs no promises.
+// TestLeaseFollowsTheConfiguration checks that a joint configuration needs promises from both
+// halves, that a non-voter holds no lease, and that a sole voter needs no promises.
 func TestLeaseFollowsTheConfiguration(t *testing.T) {
 	for _, wrong := range leasesOfConfigurations(t) {
 		t.Error(wrong)
@@ -237,8 +237,8 @@ func leasesOfConfigurations(t *testing.T) (wrong []string) {
 	return wrong
 }
 
-// Replica 1 is paused, and 2 takes over with the vote of 3. Then 3 loses the end of its log, with
-// that term, and 1 goes on.
+// Replica 1 is paused, and 2 takes over with 3's vote. Then 3 loses the end of its log, including
+// that term, and 1 resumes.
 func TestRegressedReplicaRevivesNoDeposedLeader(t *testing.T) {
 	c := led(t)
 	c.tick(2)
@@ -271,8 +271,8 @@ func TestRegressedReplicaRevivesNoDeposedLeader(t *testing.T) {
 	}
 }
 
-// TestRefusedHandOver: a node that begins to stop during a hand-over to it refuses the shard, and
-// the old owner serves it again at once.
+// TestRefusedHandOver checks that a node that starts stopping while a shard is being handed to it
+// refuses the shard, and that the old owner immediately serves it again.
 func TestRefusedHandOver(t *testing.T) {
 	for name, refuse := range map[string]func(*Group){
 		"stops":       (*Group).Decline,
@@ -298,8 +298,8 @@ func TestRefusedHandOver(t *testing.T) {
 	}
 }
 
-// A transfer may end before its call to campaign has left. The waiver of that call must not cover
-// the promises on which the leader's next lease rests.
+// A transfer may end before its call to campaign is sent. That call's waiver must not cover the
+// promises backing the leader's next lease.
 func TestWaiverCoversOnlyTheLeaseGivenUp(t *testing.T) {
 	c := led(t)
 	g := c.g[1]

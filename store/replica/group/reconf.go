@@ -11,34 +11,33 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Target is the configuration that a ring wants a group to have. The group's leader works towards
-// it, one change at a time.
+// A Target is the configuration that a ring assigns to a group. The group's leader works towards it
+// one change at a time.
 type Target struct {
-	Epoch    ring.Epoch // of the ring
+	Epoch    ring.Epoch // the ring's epoch
 	Voters   []ring.ReplicaID
 	Learners []ring.ReplicaID
 }
 
-// SetTarget sets what the newest ring wants. It ignores a target of an older ring.
+// SetTarget sets the configuration to work towards. It ignores targets from older rings.
 func (g *Group) SetTarget(t Target) {
 	if t.Epoch >= g.target.Epoch {
 		g.target = t
 	}
 }
 
-// ChangeConf proposes the next step towards the target, if one is safe now:
+// ChangeConf proposes the next step towards the target, if one is currently safe:
 //
-//   - A new replica begins as a learner. It gets a vote only when it has caught up and answers
-//     requests for promises without declining. Otherwise it would only raise the quorum.
-//   - Old voters leave in the same joint change in which new ones come, and only when all new ones
-//     are ready.
-//   - A majority of the old voters, and of the new ones, must have been heard recently.
-//   - The leader does not remove itself: it hands over first.
+//   - A new replica starts as a learner. It is promoted only once it has caught up and answers
+//     promise requests without declining. Any earlier, it would only raise the quorum.
+//   - Old voters leave in the same joint change that adds the new ones, and only when all the new
+//     ones are ready.
+//   - A majority of both the old and the new voters must have been heard from recently.
+//   - The leader never removes itself, but hands over first.
 //
-// Raft may drop a proposal, or replace it by an empty entry, without an error. So the leader waits
-// for its own proposal, and proposes again after two election timeouts. The proposal carries the
-// ring's epoch. The fence refuses it if a change for a newer ring was applied before; see
-// decideConf.
+// Raft may silently drop a proposal or replace it with an empty entry, so the leader waits for its
+// proposal to be applied and retries after two election timeouts. The proposal carries the ring's
+// epoch, and the fence refuses it if a change for a newer ring was already applied; see decideConf.
 func (g *Group) ChangeConf() {
 	l := g.lead
 	if l == nil || l.state != open || g.target.Epoch == 0 || g.target.Epoch < g.fence.Epoch ||
@@ -58,8 +57,8 @@ func (g *Group) ChangeConf() {
 	}) // if Raft drops it, it is proposed again
 }
 
-// nextChanges returns the next step from the applied configuration to the target. It returns
-// nothing if the target is reached or no step is safe now.
+// nextChanges returns the next step from the applied configuration towards the target. It returns
+// nil if the target is reached or no step is currently safe.
 func (g *Group) nextChanges() []*raftpb.ConfChangeSingle {
 	voters, learners := g.conf.GetVoters(), g.conf.GetLearners()
 	var out []*raftpb.ConfChangeSingle
@@ -78,7 +77,7 @@ func (g *Group) nextChanges() []*raftpb.ConfChangeSingle {
 		}
 	}
 	if len(out) > 0 {
-		return out // learners first: they do not change the majority
+		return out // learners first, since they do not affect the majority
 	}
 	next, missing := slices.Clone(voters), false
 	for _, r := range g.target.Voters {
@@ -106,7 +105,7 @@ func (g *Group) nextChanges() []*raftpb.ConfChangeSingle {
 	return out
 }
 
-// active counts the replicas heard within an election timeout, this one included.
+// active counts the replicas heard from within an election timeout, including this one.
 func (g *Group) active(ids []uint64) (n int) {
 	for _, id := range ids {
 		if g.hears(id) {
@@ -121,8 +120,8 @@ func (g *Group) hears(id uint64) bool {
 	return id == uint64(g.cfg.Holder.Replica) || ok && g.now-at < g.cfg.Timing.Election()
 }
 
-// caughtUp reports whether a replica answers and has the log, except for the last entries, which
-// are on their way.
+// caughtUp reports whether a replica is responsive and holds the whole log, apart from the last few
+// entries still in flight.
 func (g *Group) caughtUp(id uint64) (ok bool) {
 	commit := g.rn.BasicStatus().HardState.GetCommit()
 	g.rn.WithProgress(func(r uint64, _ raft.ProgressType, pr tracker.Progress) {
@@ -134,12 +133,13 @@ func (g *Group) caughtUp(id uint64) (ok bool) {
 
 // Progress is a leader's view of another replica.
 type Progress struct {
-	Match         uint64 // it has the log up to this index
-	NeedsSnapshot bool   // Raft waits for ReportSnapshot
-	Heard         bool   // within an election timeout
+	Match         uint64 // its log matches the leader's up to this index
+	NeedsSnapshot bool   // Raft is waiting for ReportSnapshot
+	Heard         bool   // heard from within an election timeout
 }
 
-// Progress returns how far a replica is. ok is false unless it is a member, and this replica leads.
+// Progress returns a replica's replication progress. ok is false unless this replica leads and r is
+// in the group.
 func (g *Group) Progress(r ring.ReplicaID) (p Progress, ok bool) {
 	g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
 		if id == uint64(r) && g.stillLeads() {
@@ -149,7 +149,7 @@ func (g *Group) Progress(r ring.ReplicaID) (p Progress, ok bool) {
 	return p, ok
 }
 
-// CountsOn reports whether this replica leads, and another is a voter that answers and knows so.
+// CountsOn reports whether this replica leads and r is a responsive voter that knows it is a voter.
 func (g *Group) CountsOn(r ring.ReplicaID) bool {
 	id := uint64(r)
 	return g.lead != nil && slices.Contains(g.Voters(), id) && g.hears(id) && g.knowsConf(id)
@@ -158,26 +158,26 @@ func (g *Group) CountsOn(r ring.ReplicaID) bool {
 // IsOpen reports whether this replica holds an open token.
 func (g *Group) IsOpen() bool { return g.lead != nil && g.lead.state == open }
 
-// Facts is what a leader reports about its group, for the decision about the next ring.
+// Facts is a leader's report on its group, used for planning the next ring.
 type Facts struct {
 	Group    ring.GroupID
 	Term     uint64
-	Epoch    ring.Epoch       // the fence's: changes for older rings are refused
-	Voters   []ring.ReplicaID // of the applied configuration; of both halves while it is joint
+	Epoch    ring.Epoch       // the fence's epoch; changes for older rings are refused
+	Voters   []ring.ReplicaID // in the applied configuration, including both halves if joint
 	Learners []ring.ReplicaID
-	// Joint is true while the configuration is joint, and until a majority of the voters is known
-	// to have applied the change that ends it.
+	// Joint is true while the configuration is joint, and stays true until a majority of the voters
+	// is known to have applied the change ending it.
 	Joint bool
-	// Filled replicas have caught up, and answer requests for promises without declining. They may
-	// be promoted, and may lead. Sick voters are left out: see shuns.
+	// Filled lists the replicas that have caught up and answer promise requests without declining.
+	// They may be promoted and may lead. Sick voters are omitted; see shuns.
 	Filled []ring.ReplicaID
-	Active []ring.ReplicaID // heard within an election timeout, this one included
-	Spare  int              `msgpack:"-"` // number of voters that may fail before the group stops
+	Active []ring.ReplicaID // heard from within an election timeout, including this one
+	Spare  int              `msgpack:"-"` // voters that may fail before the group stops
 }
 
-// spare returns how many more voters may fail. A majority must remain of those that answer, would
-// lead, and know the configuration. A voter that has not applied its promotion does not campaign:
-// if it counted, the figure would allow the loss of the only replica that can lead.
+// spare returns how many more voters may fail while leaving a majority that is responsive, willing
+// to lead, and aware of the configuration. A voter that has not applied its own promotion does not
+// campaign, so counting it would allow losing the only replica able to lead.
 func (g *Group) spare(voters []uint64) int {
 	live := 0
 	for _, v := range voters {
@@ -188,7 +188,7 @@ func (g *Group) spare(voters []uint64) int {
 	return live - (len(voters)/2 + 1)
 }
 
-// Facts returns what this replica knows of its group. ok is false unless it holds an open token.
+// Facts returns what this replica knows about its group. ok is false unless it holds an open token.
 func (g *Group) Facts() (f Facts, ok bool) {
 	l := g.lead
 	if l == nil || l.state != open {

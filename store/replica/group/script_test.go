@@ -16,34 +16,34 @@ import (
 	"github.com/ringfence/ringfence/ring/util/script"
 )
 
-// TestScripts plays testdata/*.txt. Each script begins with replicas 1, 2 and 3, all voters. A tick
-// is 50 ms, and a promise holds for 8 ticks. Numbers name replicas, and the lines below each
-// command show what the replicas did.
+// TestScripts plays testdata/*.txt. Each script starts with replicas 1, 2 and 3, all voters. A tick
+// is 50 ms, and a promise lasts 8 ticks. Numbers name replicas, and the lines below each command
+// show what the replicas did.
 //
 //	campaign 1          1 starts an election; otherwise nobody does in the first 15 ticks
 //	leader 1            1 is elected; nothing is printed
-//	tick 8              8 ticks pass, with their heartbeats and requests for promises
+//	tick 8              8 ticks pass, with their heartbeats and promise requests
 //	show                each replica's role, promise and lease
 //	successors 1        who could take over from 1 now, and who may lead after the next ring
 //	confirm 1           the owner at 1 asks a majority whether it still leads
 //	commit 1 k=v        the owner at 1 submits a batch
-//	mark 1 7, lift 1 7  a backup's writer marks 1 in its round 7, or lifts that mark
-//	marked 1 7          the state of that mark
+//	mark 1 7, lift 1 7  the backup writer marks 1 in round 7, or lifts that mark
+//	marked 1 7          that mark's state
 //	read k              what the replicas have stored under a key
-//	hand-over 1 2       1 releases its token and passes leadership to 2
-//	transfer 1 2        1 passes leadership to 2 without a release
-//	cut 1 2, join 1 2   messages from and to these replicas are lost, or no longer
-//	delay 1 2, arrive 1 2   messages from 1 to 2 wait, until they all arrive
-//	stick 1, sync 1     the disk of 1 stores nothing, until it stores everything
-//	decline 1           the node of 1 is about to stop
-//	stall 1, go-on 1    the disk of 1 has stalled, or works again
-//	restart 1 [lame]    a new process of 1; lame: it has lost the end of its log
-//	truncate 1          1 drops its applied log: others get a snapshot instead
-//	start 4             an empty replica
-//	ring 2 1 2 +3 [@1]  a ring of epoch 2 has voters 1 and 2, learner 3; @1: only 1 knows it
+//	hand-over 1 2       1 releases its token and transfers leadership to 2
+//	transfer 1 2        1 transfers leadership to 2 without a release
+//	cut 1 2, join 1 2   these replicas are disconnected, or reconnected
+//	delay 1 2, arrive 1 2   messages from 1 to 2 are held up, or all delivered
+//	stick 1, sync 1     1's disk stops storing, or stores everything pending
+//	decline 1           1's node is about to stop
+//	stall 1, go-on 1    1's disk is stalled, or works again
+//	restart 1 [lame]    1 restarts; with lame, it has lost the end of its log
+//	truncate 1          1 drops its applied log, so others get a snapshot instead
+//	start 4             start an empty replica
+//	ring 2 1 2 +3 [@1]  ring 2 lists voters 1 and 2 and learner 3; with @1, only 1 knows it
 func TestScripts(t *testing.T) { script.Play(t, "testdata/*.txt", play) }
 
-// patience makes Raft draw its longest election timeouts, of 15 ticks, so that elections begin only
+// patience makes Raft draw its longest election timeout, 15 ticks, so that elections start only
 // where a script says so.
 type patience struct{}
 
@@ -77,7 +77,7 @@ type player struct {
 	*cluster
 	out   strings.Builder
 	quiet bool
-	round uint64 // of the last confirm
+	round uint64 // the last confirming round
 	leads map[uint64]bool
 }
 
@@ -215,7 +215,7 @@ func (p *player) commit(id uint64, write string) {
 	}
 }
 
-// bound returns why a replica helps no candidate.
+// bound explains why a replica will not help any candidate.
 func (p *player) bound(id uint64) string {
 	if p.now < p.g[id].promise.quiet {
 		return "quiet"

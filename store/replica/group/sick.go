@@ -10,61 +10,64 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// A sick node is alive, but serves worse than its peers: see package pulse. Its replicas store, vote
-// and promise as before. They lead only where the others cannot do without them.
+// A sick node is alive but serves worse than its peers; see package pulse. Its replicas keep
+// storing, voting and promising as usual, but lead only groups that cannot do without them.
 
-// The times of a sick replica, in election timeouts.
+// Time limits for a sick replica, in election timeouts.
 const (
-	// sickGrace is how long it leads on while it can serve. Meanwhile its node hands the shard over
-	// without failing a call, or calls ExtendGrace: see move.Flee.
+	// sickGrace is how long a sick leader keeps leading while it can still serve. During this time
+	// its node either hands the shard over without failing any call, or calls ExtendGrace. See
+	// move.Flee.
 	sickGrace = 40
-	// sickAttempt is how long it tries to pass leadership on. If that fails, it serves for as long.
+	// sickAttempt is how long a sick leader tries to transfer leadership. After a failed attempt,
+	// it serves for the same time before trying again.
 	sickAttempt = 8
-	// sickDeference is how long it leaves an election to the others. It must campaign in the end,
-	// because it may have the only log that can win.
+	// sickDeference is how long a sick replica leaves an election to the others. It must campaign
+	// eventually, because its log may be the only one that can win.
 	sickDeference = 5
 )
 
-// retreat is the state of a sick leader, in one term.
+// retreat tracks a sick leader's attempts to step down during one term.
 type retreat struct {
 	term     uint64
-	waited   int // ticks of its grace that have passed
-	until    int // the tick at which the last attempt ends
+	waited   int // ticks elapsed in the grace period
+	until    int // the tick at which the latest attempt ends
 	attempts int
 	to       ring.ReplicaID
-	called   int // the attempt in which it last called a successor: see AbandonLog
+	called   int // the last attempt in which AbandonLog called a successor
 }
 
-// SetSickness sets the function that says whether the node of a replica is sick. Without it, none
-// is. The Group calls it from its own methods.
+// SetSickness sets the function that reports whether a replica's node is sick. By default, no node
+// is. The Group calls the function from within its own methods.
 func (g *Group) SetSickness(isSick func(ring.ReplicaID) bool) { g.sickness = isSick }
 
-// SetUnfitness sets the function that ranks sick replicas whose trouble is not their speed. 0 is
-// fit. Such a replica delays no commit, so any fitter voter relieves it, even without a well
-// majority.
+// SetUnfitness sets the function that ranks replicas that are sick for a reason other than speed,
+// with 0 meaning fit. Such a replica does not slow down commits, so any fitter voter may take over
+// from it, even without a healthy majority.
 func (g *Group) SetUnfitness(rank func(ring.ReplicaID) int) { g.unfitness = rank }
 
 func (g *Group) isSick() bool { return g.sickness != nil && g.sickness(g.cfg.Holder.Replica) }
 
-// defersElection reports whether this replica waits for a well one to campaign.
+// defersElection reports whether this replica is waiting for a healthy one to campaign.
 func (g *Group) defersElection() bool {
 	return g.isSick() && g.ticks-g.heardTick < sickDeference*g.cfg.Timing.ElectionTicks
 }
 
-// shuns reports whether rings should not prefer a voter. They would do so in vain again and again,
-// and each time the shard would have to wait longer for its return. A sick learner is not shunned,
-// nor is the only other voter: the ring may have no choice.
+// shuns reports whether the ring should avoid preferring a voter because it is sick. Otherwise
+// rings would keep preferring it in vain, and each attempt would lengthen the wait before the shard
+// may return to it. A sick learner is not shunned, nor is the only other voter, because the ring
+// may have no alternative.
 func (g *Group) shuns(r ring.ReplicaID) bool {
 	voters := g.conf.GetVoters()
 	return g.sickness != nil && g.sickness(r) && len(voters) > 2 &&
 		slices.Contains(voters, uint64(r))
 }
 
-// ShouldRetreat reports whether this replica leads, is sick, and can be relieved.
+// ShouldRetreat reports whether this replica is a sick leader that another voter could replace.
 func (g *Group) ShouldRetreat() bool { return len(g.findRelief()) > 0 }
 
-// ExtendGrace begins the grace of a sick leader anew. Its node calls that while it works on a
-// hand-over, because only the node knows whether ending the token would do more harm than staying.
+// ExtendGrace restarts a sick leader's grace period. The node calls it while working on a handover,
+// because only the node knows whether ending the token would do more harm than keeping it.
 func (g *Group) ExtendGrace() {
 	if _, lease := g.LeaseUntil(); g.now < lease {
 		g.retreat.waited = 0
@@ -72,8 +75,9 @@ func (g *Group) ExtendGrace() {
 }
 
 // findRelief returns the voters that could take over from this sick leader, in ascending order. It
-// returns none unless the well voters are a majority: otherwise every commit would still wait for
-// a sick node. Unlike Filled, it does not ask for prompt promises, which slow links never bring.
+// returns none unless the healthy voters form a majority, since otherwise every commit would still
+// wait for a sick node. Unlike Filled, it does not require prompt promises, which never arrive over
+// slow links.
 func (g *Group) findRelief() []ring.ReplicaID {
 	if g.lead == nil || !g.isSick() {
 		return nil
@@ -94,7 +98,8 @@ func (g *Group) findRelief() []ring.ReplicaID {
 	return slices.DeleteFunc(well, func(r ring.ReplicaID) bool { return !g.caughtUp(uint64(r)) })
 }
 
-// findFitter is findRelief for an unfit leader. It returns sick voters only if no well one can lead.
+// findFitter implements findRelief for an unfit leader. It returns sick voters only if no healthy
+// one can lead.
 func (g *Group) findFitter() []ring.ReplicaID {
 	var fitter []ring.ReplicaID
 	for _, v := range g.conf.GetVoters() {
@@ -110,7 +115,7 @@ func (g *Group) findFitter() []ring.ReplicaID {
 	return fitter
 }
 
-// retreatIfSick passes the leadership of a sick replica on. Call it with every heartbeat.
+// retreatIfSick transfers leadership away from a sick replica. Call it on every heartbeat.
 func (g *Group) retreatIfSick() {
 	r := &g.retreat
 	if r.term != g.lead.term || !g.isSick() {
@@ -123,16 +128,17 @@ func (g *Group) retreatIfSick() {
 	if !slices.Contains(relief, r.to) {
 		r.to = relief[(int(g.cfg.Group)+r.attempts)%len(relief)]
 	}
-	// Raft calls the successor only once it has acknowledged the whole log, and gives up after an
-	// election timeout, which may be less than a round trip. So the log must not grow between two
-	// transfers, not even by an acquire.
+	// Raft tells the successor to campaign only once it has acknowledged the whole log, and gives
+	// up after an election timeout, which may be shorter than a round trip. The log must therefore
+	// not grow between transfers, not even by an acquire.
 	g.Suspend("its node is sick", g.cfg.Timing.ElectionTicks)
 	if g.rn.BasicStatus().LeadTransferee == raft.None {
 		g.TransferLeader(r.to)
 	}
 }
 
-// beginRetreat begins an attempt if one is due: the shard is not served here, or the grace is over.
+// beginRetreat starts an attempt to step down if one is due, either because the shard is not being
+// served here or because the grace period is over.
 func (g *Group) beginRetreat() bool {
 	r, t := &g.retreat, g.cfg.Timing
 	r.waited += t.HeartbeatTicks
@@ -146,12 +152,13 @@ func (g *Group) beginRetreat() bool {
 	return true
 }
 
-// AbandonLog tells a sick leader that its entries wait for narrow links. If half an attempt has not
-// brought them to a successor, it calls the one with the longest log at once. Otherwise the shard
-// would have no owner until the backlog is sent, which may take minutes.
+// AbandonLog tells a sick leader that its entries are stuck behind slow links. If they have not
+// reached a successor halfway through an attempt, the leader immediately tells the successor with
+// the longest log to campaign. Otherwise the shard would be ownerless until the backlog was sent,
+// which could take minutes.
 //
-// That is as safe as any late call: the successor must still win an election, so only entries that
-// are not committed can be lost. Their token has ended already.
+// This is as safe as any delayed call to campaign. The successor must still win an election, so
+// only uncommitted entries can be lost, and their token has already ended.
 func (g *Group) AbandonLog() {
 	r, relief := &g.retreat, g.findRelief()
 	if len(relief) == 0 || r.term != g.lead.term || r.called == r.attempts || g.ticks >= r.until ||
@@ -163,8 +170,8 @@ func (g *Group) AbandonLog() {
 		pb, _ := g.Progress(b)
 		return cmp.Compare(pa.Match, pb.Match)
 	})
-	// A new transfer gives up the lease, and asks for no promise for a whole election timeout. A
-	// request that overtook the call would bind the successor again.
+	// Restarting the transfer gives up the lease and suspends promise requests for a full election
+	// timeout. A request overtaking the call would bind the successor again.
 	g.rn.TransferLeader(uint64(g.cfg.Holder.Replica))
 	g.TransferLeader(r.to)
 	g.call = &raftpb.Message{Type: new(raftpb.MsgTimeoutNow), Term: new(g.lead.term),

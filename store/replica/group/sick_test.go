@@ -8,7 +8,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// startSick returns a group that replica 1 leads, and in which some replicas have just fallen sick.
+// startSick returns a group led by replica 1, in which the given replicas have just fallen sick.
 func startSick(t *testing.T, sick ...ring.ReplicaID) *cluster {
 	c := newCluster(t)
 	c.g[1].Campaign()
@@ -20,8 +20,8 @@ func startSick(t *testing.T, sick ...ring.ReplicaID) *cluster {
 	return c
 }
 
-// tickLate runs n ticks, in which the delay of replica 1's links grows to so many ticks each way.
-// That replica writes whenever it has a token.
+// tickLate runs n ticks, during which the one-way delay on replica 1's links grows to delay ticks.
+// Replica 1 writes whenever it holds a token.
 func (c *cluster) tickLate(n, delay int) {
 	due := map[int][]func(){}
 	for i := range n {
@@ -116,7 +116,7 @@ func TestSickLeaderDoesNotWaitForABacklogThatItAbandons(t *testing.T) {
 
 func TestSickLeaderServesAgainIfNobodyTakesOver(t *testing.T) {
 	c := startSick(t, 1)
-	c.stuck[2], c.stuck[3] = nil, nil // they never have the whole log
+	c.stuck[2], c.stuck[3] = nil, nil // they never receive the whole log
 	token, _ := c.g[1].LeaseUntil()
 	noErr(t, c.g[1].Commit(token, put("k", "v")))
 	c.tick((sickGrace + sickAttempt + 2) * LANTiming.ElectionTicks)

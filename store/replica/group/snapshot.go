@@ -12,11 +12,11 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// A snapshot's Data is uvarint(len(fence)) ‖ fence ‖ payload. It includes the fence, because a
-// replica filled without it would accept the writes of a superseded owner. Only the sender and the
-// receiver know the format of the payload.
+// A snapshot's Data is uvarint(len(fence)) ‖ fence ‖ payload. It includes the fence because a
+// replica filled without one would accept a superseded owner's writes. The payload's format is
+// known only to the sender and the receiver.
 
-// SnapshotData returns the Data of a snapshot.
+// SnapshotData encodes a fence and a payload as a snapshot's Data.
 func SnapshotData(f shard.Fence, payload []byte) []byte {
 	fence := shard.AppendFence(nil, f)
 	b := binary.AppendUvarint(make([]byte, 0, len(fence)+len(payload)+2), uint64(len(fence)))
@@ -56,7 +56,7 @@ func DecodeConfChange(e *raftpb.Entry, cc *raftpb.ConfChangeV2) error {
 	return nil
 }
 
-// ChangeEpoch returns the epoch of the ring for which a configuration change was made.
+// ChangeEpoch returns the ring epoch for which a configuration change was made.
 func ChangeEpoch(cc *raftpb.ConfChangeV2) (ring.Epoch, error) {
 	epoch, n := binary.Uvarint(cc.GetContext())
 	if n <= 0 || n != len(cc.GetContext()) {
@@ -65,8 +65,8 @@ func ChangeEpoch(cc *raftpb.ConfChangeV2) (ring.Epoch, error) {
 	return ring.Epoch(epoch), nil
 }
 
-// SnapshotHistory returns the history of a replica that a snapshot has filled. It begins at the
-// snapshot, with the sender's hashes if the snapshot has them.
+// SnapshotHistory returns the history for a replica filled from a snapshot. The history starts at
+// the snapshot, continuing the sender's hashes if the snapshot includes them.
 func SnapshotHistory(s *raftpb.Snapshot, f shard.Fence) *shard.History {
 	var from *shard.HistoryHead
 	if _, payload, err := SplitSnapshotData(s.GetData()); err == nil && len(payload) > 0 {

@@ -13,14 +13,14 @@ func heartbeatFrom(from, to, term uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), From: &from, To: &to, Term: &term}
 }
 
-// entryFrom returns an append of one entry at index 2, which follows a new cluster's snapshot.
+// entryFrom returns an append with a single entry at index 2, just after a new cluster's snapshot.
 func entryFrom(from, to, term uint64) *raftpb.Message {
 	return &raftpb.Message{Type: raftpb.MsgApp.Enum(), From: &from, To: &to, Term: &term,
 		Index: new(uint64(1)), LogTerm: new(uint64(1)),
 		Entries: []*raftpb.Entry{{Index: new(uint64(2)), Term: &term}}}
 }
 
-// An owner hears of its successor, and gets another input before Ready.
+// An owner hears from its successor, and then receives another input before Ready.
 func TestReplacedLeaderOnlyAnswersItsSuccessor(t *testing.T) {
 	round := Round{Token: 1, Number: 1}
 	for name, input := range map[string]func(*Group, shard.Token){
@@ -99,7 +99,7 @@ func TestTickKeepsALeaderThatWasJustHeard(t *testing.T) {
 	})
 }
 
-// Storage has the entry that a ping names as committed, but Raft has replaced it.
+// Storage contains the entry that a ping names as committed, but Raft has already overwritten it.
 func TestPingCommitsNoOtherEntry(t *testing.T) {
 	for _, ready := range []bool{false, true} {
 		c := newCluster(t)

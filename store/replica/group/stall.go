@@ -8,18 +8,20 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// Stepping aside fails the calls under way, so it must help. Disks often pause together, and the
-// followers say so only later. So a stalled leader first proposes an empty entry, which it cannot
-// store itself. If that is committed, the others are a majority whose disks work.
+// Stepping aside fails the calls in progress, so a leader with a stalled disk does it only if it
+// will help. Disks often pause together, and followers report their own stalls only later. The
+// leader therefore first proposes an empty entry, which it cannot store itself. If that entry
+// commits, the other replicas form a majority with working disks.
 
-// probe is that entry.
+// probe tracks the empty entry proposed by a stalled leader.
 type probe struct {
 	term, index uint64
-	committed   int // the tick at which it was first seen committed; 0 before
+	committed   int // the tick at which it was first seen committed, or 0
 }
 
-// SetStalled tells the replica whether its node's disk is stalled. During a stall, the replica does
-// not campaign, declines leadership, and hands it over if the others can commit without it.
+// SetStalled tells the replica whether its node's disk is stalled. A stalled replica does not
+// campaign, declines leadership and, if it leads, steps aside when the others can commit without
+// it.
 func (g *Group) SetStalled(stalled bool) {
 	g.stalled = stalled
 	if !stalled {
@@ -27,8 +29,8 @@ func (g *Group) SetStalled(stalled bool) {
 	}
 }
 
-// isDispensable reports whether the others have committed the probe a while ago. Without that
-// while, a common pause that ends a moment later here would count as this node's own.
+// isDispensable reports whether the other replicas committed the probe some time ago. Without the
+// delay, a shared pause that ends slightly later on this node would be blamed on this node alone.
 func (g *Group) isDispensable() bool {
 	switch p := &g.probe; {
 	case p.term != g.lead.term:
@@ -43,10 +45,10 @@ func (g *Group) isDispensable() bool {
 	return false
 }
 
-// stepAside transfers leadership to a voter that has the log. It does not release the token,
-// because that needs an entry on this replica's own disk. If the chosen voter does not take over
-// within an election timeout, the next attempt may choose another. Unlike Filled, it does not ask
-// for prompt promises, which slow links never bring.
+// stepAside transfers leadership to a voter that has caught up. It does not release the token,
+// because that would require writing to this replica's own disk. If the chosen voter does not take
+// over within an election timeout, the next attempt may choose another. Unlike Filled, stepAside
+// does not require prompt promises, which never arrive over slow links.
 func (g *Group) stepAside() {
 	if !g.isDispensable() {
 		return
@@ -58,7 +60,8 @@ func (g *Group) stepAside() {
 	if len(fit) == 0 {
 		return
 	}
-	// Raft calls a successor only once it has the whole log, so no acquire may make that longer.
+	// Raft tells a successor to campaign only once it holds the whole log, so prevent acquires from
+	// extending the log.
 	g.Suspend("the disk of its node is stalled", g.cfg.Timing.ElectionTicks)
 	if g.rn.BasicStatus().LeadTransferee == raft.None {
 		g.TransferLeader(ring.ReplicaID(fit[g.ticks/g.cfg.Timing.ElectionTicks%len(fit)]))

@@ -9,14 +9,14 @@ import (
 	"github.com/ringfence/ringfence/ring"
 )
 
-// inFlightSlack is how many committed entries a replica may lack and still count as filled. They
-// may be on their way.
+// inFlightSlack is how many committed entries a replica may lack and still count as filled, since
+// they may be in flight.
 const inFlightSlack = 100
 
-// Filled returns the other voters that could lead now, in ascending order. They have the log except
-// for its last entries, were heard within an election timeout, and are bound by no promise that a
-// waiver would not lift. It returns nothing if this replica does not lead. For a sick leader, see
-// findRelief.
+// Filled returns the other voters that could lead now, in ascending order. Such a voter holds all
+// but the last few log entries, was heard from within an election timeout, and is bound by no
+// promise that a waiver would not cancel. Filled returns nil if this replica does not lead. For a
+// sick leader, see findRelief.
 func (g *Group) Filled() []ring.ReplicaID {
 	l := g.lead
 	if l == nil {
@@ -42,16 +42,16 @@ func (g *Group) Filled() []ring.ReplicaID {
 	return out
 }
 
-// MayFindSuccessor reports whether this replica leads and has recently heard from a voter that does
-// not decline leadership. That voter may be able to take over soon, even if it cannot now.
+// MayFindSuccessor reports whether this replica leads and recently heard from a voter that is not
+// declining leadership. That voter may be able to take over soon, even if it cannot yet.
 func (g *Group) MayFindSuccessor() bool {
 	l := g.lead
 	return l != nil && slices.ContainsFunc(g.conf.GetVoters(), func(v uint64) bool {
 		r := ring.ReplicaID(v)
 		gone, was := l.gone[r]
 		return r != g.cfg.Holder.Replica && g.hears(v) &&
-			// A replica that declined and was unreachable since has been restarted, so its answer
-			// no longer counts.
+			// A replica that declined, became unreachable and then answered again has restarted, so
+			// its refusal no longer counts.
 			(!l.declined[r] || was && l.heard[r] > gone)
 	})
 }
