@@ -38,8 +38,8 @@ func (b *balance) assign(shard int, members []int) {
 	}
 }
 
-// pickEmptiest returns the least loaded candidate. The hash ring breaks ties.
-func (b *balance) pickEmptiest(shard int, candidates []int) int {
+// leastLoaded returns the least loaded candidate. The hash ring breaks ties.
+func (b *balance) leastLoaded(shard int, candidates []int) int {
 	return slices.MinFunc(candidates, func(x, y int) int {
 		return cmp.Or(b.load[x]-b.load[y], b.distance(shard, x)-b.distance(shard, y))
 	})
@@ -88,7 +88,7 @@ func (b *balance) findChain(emptiest int, kind func(shift) bool, done []bool) (c
 	reached[emptiest] = true
 	gives := make([]shift, len(b.load))
 	for queue := []int{emptiest}; len(queue) > 0; queue = queue[1:] {
-		offers := b.findOffers(queue[0], kind, reached)
+		offers := b.bestOffers(queue[0], kind, reached)
 		if len(offers) == 0 {
 			continue
 		}
@@ -107,8 +107,8 @@ func (b *balance) findChain(emptiest int, kind func(shift) bool, done []bool) (c
 	return nil
 }
 
-// findOffers returns, for each member not in skip, its best shift to member to.
-func (b *balance) findOffers(to int, kind func(shift) bool, skip []bool) (offers []shift) {
+// bestOffers returns, for each member not in skip, its best shift to member to.
+func (b *balance) bestOffers(to int, kind func(shift) bool, skip []bool) (offers []shift) {
 	place := make([]int, len(b.load)) // each member's index in offers, plus 1; 0 if none
 	for s, members := range b.placed {
 		if slices.Contains(members, to) {
@@ -131,11 +131,11 @@ func (b *balance) findOffers(to int, kind func(shift) bool, skip []bool) (offers
 // compare ranks shifts to the same member. It prefers the fullest source, then shifts that need no
 // handover, and breaks ties by the hash ring.
 func (b *balance) compare(x, y shift) int {
-	return cmp.Or(b.load[y.from]-b.load[x.from], b.countHandovers(x)-b.countHandovers(y),
+	return cmp.Or(b.load[y.from]-b.load[x.from], b.handovers(x)-b.handovers(y),
 		b.distance(x.shard, x.to)-b.distance(y.shard, y.to))
 }
 
-func (b *balance) countHandovers(x shift) int {
+func (b *balance) handovers(x shift) int {
 	if before := b.before[x.shard]; len(before) > 0 && before[0] == x.from {
 		return 1
 	}

@@ -58,7 +58,7 @@ func (r *Ring) Update(m Member) (*Ring, error) {
 
 // Leave returns the next ring, with the member marked as leaving, or r if it is already leaving. It
 // fails for the last staying member.
-func (r *Ring) Leave(id NodeID) (*Ring, error) { return r.part(id, Leaving) }
+func (r *Ring) Leave(id NodeID) (*Ring, error) { return r.depart(id, Leaving) }
 
 // Lose returns the next ring, with the member marked as lost. It fails if the member is alive, if
 // it is the last staying member, or if any group would be left without a responsive majority.
@@ -80,7 +80,7 @@ func (r *Ring) Lose(id NodeID, f *Facts) (*Ring, error) {
 			return nil, fmt.Errorf("node %s cannot be removed now: %w", id, err)
 		}
 	}
-	return r.part(id, Lost)
+	return r.depart(id, Lost)
 }
 
 // checkMajorityWithout returns an error unless the group's owner is hearing from a majority of
@@ -113,7 +113,7 @@ func (r *Ring) checkMajorityWithout(id NodeID, g GroupID, f *Facts) error {
 	return nil
 }
 
-func (r *Ring) part(id NodeID, state MemberState) (*Ring, error) {
+func (r *Ring) depart(id NodeID, state MemberState) (*Ring, error) {
 	i, others := -1, 0
 	for k, m := range r.members {
 		if m.ID == id {

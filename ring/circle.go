@@ -70,9 +70,9 @@ func (c circle) without(gone []int) []int {
 	return owners
 }
 
-// measureDistances returns, for each shard, the number of points between the shard and the member,
+// distancesTo returns, for each shard, the number of points between the shard and the member,
 // counting clockwise. A shard ranks its candidates by this distance.
-func (c circle) measureDistances(member int) []int32 {
+func (c circle) distancesTo(member int) []int32 {
 	var own []int
 	for at, m := range c.owner {
 		if m == member {

@@ -25,9 +25,9 @@ import (
 // An assignment is a count followed by each replica's node index, ID and role.
 const codecFormat = 2
 
-// maxCopies limits the replicas in an assignment. It allows for a change in which all the old and
-// all the new replicas coexist.
-const maxCopies = 2 * MaxReplicas
+// maxAssignment limits the replicas in an assignment. It allows for a change in which all the old
+// and all the new replicas coexist.
+const maxAssignment = 2 * MaxReplicas
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
@@ -120,7 +120,7 @@ func text(d *decode.Reader) string { return string(d.Take(uint64(d.Count("bytes"
 
 func readAssignment(d *decode.Reader, members []Member) Assignment {
 	var a Assignment
-	for range d.Count("replicas", maxCopies, 3) {
+	for range d.Count("replicas", maxAssignment, 3) {
 		i := d.Uvarint()
 		id := ReplicaID(d.Uvarint())
 		if i >= uint64(len(members)) {

@@ -2,13 +2,13 @@ package ring
 
 import "fmt"
 
-// mostEpochs limits how far an epoch may be ahead of the newest one a node knows. It exceeds the
+// maxEpochsAhead limits how far an epoch may be ahead of the newest one a node knows. It exceeds the
 // number of rings a cluster produces in fifty years.
-const mostEpochs = 1 << 32
+const maxEpochsAhead = 1 << 32
 
 // Foresees reports whether epoch e is plausible, given that r is the newest known ring. Without
 // this check, a single epoch near 2^64 would make every later ring look old.
-func (r *Ring) Foresees(e Epoch) bool { return e <= r.epoch+mostEpochs }
+func (r *Ring) Foresees(e Epoch) bool { return e <= r.epoch+maxEpochsAhead }
 
 // Doubt explains why next, a ring received from another member, cannot be a successor to r. It
 // returns "" if next is plausible.

@@ -73,7 +73,7 @@ func newLeveler(r *Ring, ids []NodeID, zones Zones) *leveler {
 
 func (l *leveler) distance(shard, member int) int {
 	if l.distances[member] == nil {
-		l.distances[member] = l.circle.measureDistances(member)
+		l.distances[member] = l.circle.distancesTo(member)
 	}
 	return int(l.distances[member][shard])
 }
@@ -126,7 +126,7 @@ func (l *leveler) completeShard(s int, b *balance) (members []int) {
 		i := slices.IndexFunc(keep, func(m int) bool { return slices.Contains(free, m) })
 		var next int
 		if i < 0 {
-			next = b.pickEmptiest(s, free)
+			next = b.leastLoaded(s, free)
 		} else {
 			next = keep[i]
 		}
@@ -138,7 +138,7 @@ func (l *leveler) completeShard(s int, b *balance) (members []int) {
 // placeOwners picks one of each shard's replicas as its owner.
 func (l *leveler) placeOwners(replicas [][]int) [][]int {
 	before := make([][]int, len(replicas))
-	for s, m := range l.findOwners() {
+	for s, m := range l.initialOwners() {
 		if slices.Contains(replicas[s], m) {
 			before[s] = []int{m}
 		}
@@ -146,7 +146,7 @@ func (l *leveler) placeOwners(replicas [][]int) [][]int {
 	b := newBalance(before, len(l.ids), l.distance)
 	for s := range before {
 		if before[s] == nil {
-			b.assign(s, []int{b.pickEmptiest(s, replicas[s])})
+			b.assign(s, []int{b.leastLoaded(s, replicas[s])})
 		}
 	}
 	b.allows = func(x shift) bool { return slices.Contains(replicas[x.shard], x.to) }
@@ -154,10 +154,10 @@ func (l *leveler) placeOwners(replicas [][]int) [][]int {
 	return b.placed
 }
 
-// findOwners returns the owners that leveling starts from, with -1 for any owner that is not
+// initialOwners returns the owners that leveling starts from, with -1 for any owner that is not
 // staying. If every member holds every shard, it uses the hash ring's owners, so that a restarted
 // node gets the same shards back even from a new sequencer.
-func (l *leveler) findOwners() []int {
+func (l *leveler) initialOwners() []int {
 	if len(l.ids) <= l.ring.replicas {
 		return l.circle.without(nil)
 	}
@@ -168,9 +168,9 @@ func (l *leveler) findOwners() []int {
 	return owners
 }
 
-// rivals reports whether r is an equally good alternative to placed: it has exactly the same
+// isAsGoodAs reports whether r is an equally good alternative to placed: it has exactly the same
 // replicas, and different owners that are spread at least as evenly.
-func (r *Ring) rivals(placed [][]NodeID) bool {
+func (r *Ring) isAsGoodAs(placed [][]NodeID) bool {
 	have, want, differs := map[NodeID]int{}, map[NodeID]int{}, false
 	excess := 0 // half the difference between the sums of the squared loads
 	for s, nodes := range placed {

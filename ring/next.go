@@ -103,7 +103,7 @@ func (p *Planner) Next(r *Ring, f *Facts) (*Ring, []Step, error) {
 	}
 	p.watch(r)
 	n := r.clone()
-	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{}, groupsMax: p.limitMoves(r),
+	st := &stepper{p: p, n: n, f: f, filling: map[NodeID]int{}, groupsMax: p.moveLimit(r),
 		zones: f.Zones.spreading(r.staying()) != nil, waiting: r.waitingMembers(f)}
 	st.count()
 	for g := range want {

@@ -97,7 +97,7 @@ func (p *Planner) Wanted(r *Ring, f *Facts) ([][]NodeID, error) {
 	// shards each time, bypassing their dampers. But if the ring has become level in some other
 	// way, recompute the target to save the remaining handovers.
 	input, t := fmt.Sprint(stay, zones), &p.target
-	if t.input != input || t.epoch != r.epoch && r.rivals(t.shards) {
+	if t.input != input || t.epoch != r.epoch && r.isAsGoodAs(t.shards) {
 		shards, err := p.placeShards(r, stay, zones)
 		if err != nil {
 			return nil, err
@@ -118,9 +118,9 @@ func (p *Planner) placeShards(r *Ring, stay []NodeID, zones Zones) ([][]NodeID, 
 // minMoves is the default for PlanConfig.Moves in a small cluster.
 const minMoves = 8
 
-// limitMoves returns how many groups may fill a replica at once. It counts owners rather than
+// moveLimit returns how many groups may fill a replica at once. It counts owners rather than
 // members because owners send the snapshots: a hundred new nodes must not swamp three old ones.
-func (p *Planner) limitMoves(r *Ring) int {
+func (p *Planner) moveLimit(r *Ring) int {
 	if p.cfg.Moves != 0 {
 		return p.cfg.Moves
 	}

@@ -26,9 +26,9 @@ func (s *stepper) discard(g GroupID, a *Assignment, gf *GroupFacts) bool {
 	return false
 }
 
-// keepOwn filters ids down to the replicas that the ring places on node. A member may report only
-// on its own replicas.
-func (r *Ring) keepOwn(node NodeID, ids []ReplicaID) (own []ReplicaID) {
+// ownReplicas filters ids down to the replicas that the ring places on node. A member may report
+// only on its own replicas.
+func (r *Ring) ownReplicas(node NodeID, ids []ReplicaID) (own []ReplicaID) {
 	for g := 0; len(ids) > 0 && g <= len(r.shards); g++ {
 		if rep, here := r.groupRef(GroupID(g)).On(node); here && slices.Contains(ids, rep.ID) {
 			own = append(own, rep.ID)

@@ -153,7 +153,7 @@ func FuzzParseIDs(f *testing.F) {
 func TestLostMemberStaysLost(t *testing.T) {
 	r := firstRing(t, 4, 8)
 	id := r.Members()[0].ID
-	r, err := r.part(id, Lost)
+	r, err := r.depart(id, Lost)
 	if err == nil {
 		r, err = r.Leave(id)
 	}

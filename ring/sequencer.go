@@ -24,9 +24,9 @@ type Report struct {
 	Refused []GroupID
 }
 
-// mostTerms is a term that no group ever reaches. Accepting a report with a higher term would make
+// maxTerm is a term that no group ever reaches. Accepting a report with a higher term would make
 // all later reports look old.
-const mostTerms = 1 << 48
+const maxTerm = 1 << 48
 
 // Errors returned by [Sequencer.Hear].
 var (
@@ -117,14 +117,14 @@ func (q *Sequencer) Hear(now time.Duration, rep *Report) (news *Member, err erro
 	q.heard[m.ID] = now
 	q.confirmed[m.ID] = true
 	q.setZone(m.ID, rep.Zone)
-	q.regressed[m.ID] = q.current.keepOwn(m.ID, rep.Regressed)
+	q.regressed[m.ID] = q.current.ownReplicas(m.ID, rep.Regressed)
 	led := map[GroupID]bool{}
 	for _, g := range rep.Groups {
 		// Only a group's own replicas can hold its token, and only one per term. Believing a false
 		// report could make the planner remove replicas that the group needs.
 		old, known := q.leaders[g.Group]
 		other := known && old.from != m.ID && now-q.heard[old.from] < q.cfg.Alive
-		if !q.current.holds(m.ID, g.Group) || g.Term > mostTerms || other && old.Term == g.Term {
+		if !q.current.holds(m.ID, g.Group) || g.Term > maxTerm || other && old.Term == g.Term {
 			rep.Refused = append(rep.Refused, g.Group)
 			continue
 		}
@@ -170,17 +170,17 @@ func (q *Sequencer) Facts(now time.Duration) *Facts {
 // [Planner.Next].
 func (q *Sequencer) Next(now time.Duration) (next *Ring, steps []Step, lost NodeID, err error) {
 	facts := q.Facts(now)
-	if next, lost = q.giveUp(now, facts); next != nil {
+	if next, lost = q.declareLost(now, facts); next != nil {
 		return next, nil, lost, nil
 	}
 	next, steps, err = q.planner.Next(q.current, facts)
 	return next, steps, 0, err
 }
 
-// giveUp declares a member lost once it has been dead for too long, provided that enough live
+// declareLost declares a member lost once it has been dead for too long, provided that enough live
 // members remain to hold every replica. With fewer, nothing could replace the member, so it may as
 // well be allowed to return. See blocksJoins for the exception.
-func (q *Sequencer) giveUp(now time.Duration, facts *Facts) (*Ring, NodeID) {
+func (q *Sequencer) declareLost(now time.Duration, facts *Facts) (*Ring, NodeID) {
 	able := 0
 	for _, m := range q.current.Members() {
 		if m.State.Stays() && facts.Nodes[m.ID].Alive {

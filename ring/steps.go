@@ -249,7 +249,7 @@ func (s *stepper) join(g GroupID, a *Assignment, want []NodeID) (some bool) {
 	busy := s.fills(g, a)
 	for _, node := range want {
 		if _, there := a.On(node); there || !s.alive(node) || s.filling[node] >= s.p.cfg.PerNode ||
-			len(a.Replicas) >= maxCopies || (!busy && s.groups >= s.groupsMax) {
+			len(a.Replicas) >= maxAssignment || (!busy && s.groups >= s.groupsMax) {
 			continue
 		}
 		if !busy {
@@ -294,8 +294,8 @@ func (s *stepper) prefer(g GroupID, a *Assignment, want []NodeID, gf *GroupFacts
 	}
 	// The group is stuck if its leader must leave but the preferred node cannot take over yet.
 	// Temporarily prefer another wanted node that can.
-	_, fit := able(first)
-	stuck := !goes && !fit && gf.Leader != first && !slices.Contains(want, gf.Leader)
+	_, canLead := able(first)
+	stuck := !goes && !canLead && gf.Leader != first && !slices.Contains(want, gf.Leader)
 	if gf.Leader != first && !goes {
 		if i, ok := able(gf.Leader); ok && (!s.alive(first) || led >= s.p.cfg.Adopt && !gf.Moves) &&
 			slices.Contains(want, gf.Leader) {

@@ -71,20 +71,20 @@ var ErrUnknownRecord = errors.New("the record is of an unknown kind or form, and
 // RecordOf returns the kind of record stored under key, which must begin with a [MetaKey]. It
 // returns [ErrUnknownRecord] for an unknown kind.
 func RecordOf(key []byte) (Record, error) {
-	if i := findRow(key); i >= 0 {
+	if i := recordIndex(key); i >= 0 {
 		return records[i], nil
 	}
 	return Record{}, fmt.Errorf("cannot read %.200s: %w", DescribeKey(key), ErrUnknownRecord)
 }
 
-func findRow(key []byte) int {
+func recordIndex(key []byte) int {
 	number, _, ok := splitRecord(key)
 	return slices.IndexFunc(records, func(r Record) bool { return ok && r.Number == number })
 }
 
 // IsRecord reports whether key belongs to a known record with the given traits.
 func IsRecord(key []byte, with Trait) bool {
-	i := findRow(key)
+	i := recordIndex(key)
 	return i >= 0 && records[i].Traits&with == with
 }
 

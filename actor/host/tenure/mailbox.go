@@ -67,7 +67,7 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 	if o != nil && ev.Message {
 		out = t.makeRoom(out, o, ev)
 	}
-	if why := t.refuses(o, ev, p); why != 0 {
+	if why := t.refusal(o, ev, p); why != 0 {
 		if !t.lost && (t.draining || t.isBlocked(&o.queue)) { // the next owner may have room
 			why = WhyDraining
 		} else if !t.lost {
@@ -96,7 +96,7 @@ func (t *Tenure) Deliver(out []Action, ev *Event, p *Policy) []Action {
 	return t.admit(out, o, ev)
 }
 
-func (t *Tenure) refuses(o *object, ev *Event, p *Policy) Why {
+func (t *Tenure) refusal(o *object, ev *Event, p *Policy) Why {
 	switch {
 	case t.lost:
 		return WhyMoved

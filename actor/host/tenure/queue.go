@@ -38,7 +38,7 @@ func (t *Tenure) admit(out []Action, o *object, ev *Event) []Action {
 		k := t.needTicket(o, ev, now)
 		if o.queue.first != nil && !t.isPaused(o) {
 			if v := o.meter.JudgeArrival(k, now); v != load.Keep {
-				return t.turnAway(out, o, ev, v)
+				return t.refuseAccepted(out, o, ev, v)
 			}
 		}
 	}
@@ -75,8 +75,8 @@ func (t *Tenure) askForReview(o *object, at time.Duration) {
 	}
 }
 
-// turnAway refuses ev, which was already accepted but is not currently in a queue.
-func (t *Tenure) turnAway(out []Action, o *object, ev *Event, v load.Verdict) []Action {
+// refuseAccepted refuses ev, which was already accepted but is not currently in a queue.
+func (t *Tenure) refuseAccepted(out []Action, o *object, ev *Event, v load.Verdict) []Action {
 	t.endTicket(o, ev, false)
 	o.answered(ev)
 	why, waited := WhyLate, t.waitOfFirst(&o.queue)
@@ -142,7 +142,7 @@ func (t *Tenure) pickInTime(out []Action, o *object) ([]Action, *Event) {
 			o.meter.vacancy = false
 			return out, ev
 		default:
-			out = t.turnAway(out, o, ev, v)
+			out = t.refuseAccepted(out, o, ev, v)
 		}
 	}
 }
@@ -219,7 +219,7 @@ func (t *Tenure) reviewQueue(out []Action, o *object, q *eventQueue, now time.Du
 			if o.callers != nil {
 				o.uncountCallers(ev)
 			}
-			out = t.turnAway(out, o, ev, v)
+			out = t.refuseAccepted(out, o, ev, v)
 			continue
 		}
 		q.push(ev)

@@ -63,5 +63,5 @@ func (t *Tenure) makeRoom(out []Action, o *object, ev *Event) []Action {
 		return out
 	}
 	o.messages.dequeue(func(other *Event) bool { return other == last })
-	return t.turnAway(out, o, last, load.TooLate)
+	return t.refuseAccepted(out, o, last, load.TooLate)
 }

@@ -147,8 +147,8 @@ func (g *Group) has(id, index uint64) (ok bool) {
 	return ok
 }
 
-// answersMost limits the replies held back. Each term has only one leader, so few ever wait.
-const answersMost = 8
+// maxHeldAnswers limits the replies held back. Each term has only one leader, so few ever wait.
+const maxHeldAnswers = 8
 
 // answerOrHold sends a ping, but holds back replies to promise requests while this replica still
 // needs to apply a configuration change. See awaitsConf.
@@ -163,7 +163,7 @@ func (g *Group) answerOrHold(p Ping) {
 		g.out.Pings = append(g.out.Pings, p)
 		return
 	}
-	if len(g.answers) == answersMost {
+	if len(g.answers) == maxHeldAnswers {
 		g.answers = append(g.answers[:0], g.answers[1:]...)
 	}
 	g.answers = append(g.answers, p)

@@ -10,9 +10,9 @@ import (
 // still commit. So from the second leaderless term on, each term halves the rate at which Raft is
 // ticked. A term starts only after a majority grants a pre-vote, so a partition causes no slowdown.
 
-// mostHalvings allows an election at least 12 s with LANTiming. That covers, twice over, two fsyncs
+// maxHalvings allows an election at least 12 s with LANTiming. That covers, twice over, two fsyncs
 // that are just too short to count as a stall.
-const mostHalvings = 5
+const maxHalvings = 5
 
 type backoff struct {
 	terms int // terms entered since this replica last knew a leader
@@ -41,7 +41,7 @@ func (g *Group) excuseSplitVote(m *raftpb.Message) {
 
 // skips reports whether this tick must be withheld from Raft.
 func (b *backoff) skips(tick int) bool {
-	return b.terms > 1 && tick%(1<<min(b.terms-1, mostHalvings)) != 0
+	return b.terms > 1 && tick%(1<<min(b.terms-1, maxHalvings)) != 0
 }
 
 // answerPreVote delivers r immediately if it is a pre-vote response, and reports whether it did.

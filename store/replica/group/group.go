@@ -204,7 +204,7 @@ func (g *Group) Tick(now time.Duration) {
 	g.now = now
 	g.ticks++
 	g.FlushCommit()
-	g.unhold()
+	g.releaseHeldVotes()
 	g.tickRaft()
 	if g.leader != 0 && g.lead == nil && g.ticks-g.heardTick >= g.cfg.Timing.ElectionTicks &&
 		!g.leaderChanged() {

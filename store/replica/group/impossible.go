@@ -5,18 +5,18 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 )
 
-// mostTerms limits how far a message's term may be ahead of this replica's. It exceeds the number
-// of elections a cluster holds in fifty years.
-const mostTerms = 1 << 32
+// maxTermsAhead limits how far a message's term may be ahead of this replica's. It exceeds the
+// number of elections a cluster holds in fifty years.
+const maxTermsAhead = 1 << 32
 
-// mostEntries limits how far an index may be ahead of this replica's log. It exceeds the number of
-// entries a group writes in a year.
-const mostEntries = 1 << 40
+// maxEntriesAhead limits how far an index may be ahead of this replica's log. It exceeds the number
+// of entries a group writes in a year.
+const maxEntriesAhead = 1 << 40
 
 // impossiblePing explains why a ping from another replica is impossible, or returns "". The ping's
 // Number is either a request number or a log index.
 func (g *Group) impossiblePing(p *Ping) string {
-	if p.Term > g.term+mostTerms || p.Number > g.last+mostEntries {
+	if p.Term > g.term+maxTermsAhead || p.Number > g.last+maxEntriesAhead {
 		return "its term or its number is too far ahead"
 	}
 	return ""
@@ -34,10 +34,10 @@ func (g *Group) impossiblePing(p *Ping) string {
 // all that leader's followers.
 func (g *Group) impossible(m *raftpb.Message) string {
 	switch {
-	case m.GetTerm() > g.term+mostTerms:
+	case m.GetTerm() > g.term+maxTermsAhead:
 		return "its term is too far ahead"
 	case max(m.GetIndex(), m.GetCommit(), m.GetSnapshot().GetMetadata().GetIndex()) >
-		g.last+mostEntries:
+		g.last+maxEntriesAhead:
 		return "its index is too far ahead"
 	case m.GetTerm() == 0 && m.GetType() != raftpb.MsgProp && m.GetType() != raftpb.MsgReadIndex:
 		return "it has no term" // Raft would treat it as a local message

@@ -228,9 +228,9 @@ func (g *Group) hold(m *raftpb.Message) {
 	}
 }
 
-// unhold delivers the held vote requests once the promise has expired. To Raft, this just looks
-// like a slow network.
-func (g *Group) unhold() {
+// releaseHeldVotes delivers the held vote requests once the promise has expired. To Raft, this just
+// looks like a slow network.
+func (g *Group) releaseHeldVotes() {
 	held := g.promise.held
 	if len(held) == 0 || g.promised() {
 		return
@@ -359,12 +359,12 @@ func (g *Group) promisedUntil() time.Duration {
 	l := g.lead
 	// Cache the result: every event needs it, but it changes only once per heartbeat.
 	if !l.known || l.of != g.conf {
-		l.known, l.until, l.of = true, g.findPromisedUntil(), g.conf
+		l.known, l.until, l.of = true, g.uncachedPromisedUntil(), g.conf
 	}
 	return l.until
 }
 
-func (g *Group) findPromisedUntil() time.Duration {
+func (g *Group) uncachedPromisedUntil() time.Duration {
 	l, self := g.lead, uint64(g.cfg.Holder.Replica)
 	conf := g.conf
 	if !slices.Contains(conf.GetVoters(), self) &&

@@ -64,7 +64,7 @@ func (g *Group) shuns(r ring.ReplicaID) bool {
 }
 
 // ShouldRetreat reports whether this replica is a sick leader that another voter could replace.
-func (g *Group) ShouldRetreat() bool { return len(g.findRelief()) > 0 }
+func (g *Group) ShouldRetreat() bool { return len(g.replacements()) > 0 }
 
 // ExtendGrace restarts a sick leader's grace period. The node calls it while working on a handover,
 // because only the node knows whether ending the token would do more harm than keeping it.
@@ -74,33 +74,33 @@ func (g *Group) ExtendGrace() {
 	}
 }
 
-// findRelief returns the voters that could take over from this sick leader, in ascending order. It
-// returns none unless the healthy voters form a majority, since otherwise every commit would still
-// wait for a sick node. Unlike Filled, it does not require prompt promises, which never arrive over
-// slow links.
-func (g *Group) findRelief() []ring.ReplicaID {
+// replacements returns the voters that could take over from this sick leader, in ascending order.
+// It returns none unless the healthy voters form a majority, since otherwise every commit would
+// still wait for a sick node. Unlike Filled, it does not require prompt promises, which never
+// arrive over slow links.
+func (g *Group) replacements() []ring.ReplicaID {
 	if g.lead == nil || !g.isSick() {
 		return nil
 	}
 	if g.unfitness != nil && g.unfitness(g.cfg.Holder.Replica) > 0 {
-		return g.findFitter()
+		return g.fitterVoters()
 	}
-	var well []ring.ReplicaID
+	var healthy []ring.ReplicaID
 	for _, v := range g.conf.GetVoters() {
 		if r := ring.ReplicaID(v); !g.sickness(r) && g.hears(v) && !g.lead.declined[r] {
-			well = append(well, r)
+			healthy = append(healthy, r)
 		}
 	}
-	if len(well) <= len(g.conf.GetVoters())/2 {
+	if len(healthy) <= len(g.conf.GetVoters())/2 {
 		return nil
 	}
-	slices.Sort(well)
-	return slices.DeleteFunc(well, func(r ring.ReplicaID) bool { return !g.caughtUp(uint64(r)) })
+	slices.Sort(healthy)
+	return slices.DeleteFunc(healthy, func(r ring.ReplicaID) bool { return !g.caughtUp(uint64(r)) })
 }
 
-// findFitter implements findRelief for an unfit leader. It returns sick voters only if no healthy
-// one can lead.
-func (g *Group) findFitter() []ring.ReplicaID {
+// fitterVoters returns the replacements for an unfit leader. It returns sick voters only if no
+// healthy one can lead.
+func (g *Group) fitterVoters() []ring.ReplicaID {
 	var fitter []ring.ReplicaID
 	for _, v := range g.conf.GetVoters() {
 		if r := ring.ReplicaID(v); g.unfitness(r) < g.unfitness(g.cfg.Holder.Replica) &&
@@ -109,8 +109,8 @@ func (g *Group) findFitter() []ring.ReplicaID {
 		}
 	}
 	slices.Sort(fitter)
-	if well := slices.DeleteFunc(slices.Clone(fitter), g.sickness); len(well) > 0 {
-		return well
+	if healthy := slices.DeleteFunc(slices.Clone(fitter), g.sickness); len(healthy) > 0 {
+		return healthy
 	}
 	return fitter
 }
@@ -121,12 +121,12 @@ func (g *Group) retreatIfSick() {
 	if r.term != g.lead.term || !g.isSick() {
 		*r = retreat{term: g.lead.term}
 	}
-	relief := g.findRelief()
-	if len(relief) == 0 || g.ticks >= r.until && !g.beginRetreat() {
+	candidates := g.replacements()
+	if len(candidates) == 0 || g.ticks >= r.until && !g.beginRetreat() {
 		return
 	}
-	if !slices.Contains(relief, r.to) {
-		r.to = relief[(int(g.cfg.Group)+r.attempts)%len(relief)]
+	if !slices.Contains(candidates, r.to) {
+		r.to = candidates[(int(g.cfg.Group)+r.attempts)%len(candidates)]
 	}
 	// Raft tells the successor to campaign only once it has acknowledged the whole log, and gives
 	// up after an election timeout, which may be shorter than a round trip. The log must therefore
@@ -160,12 +160,13 @@ func (g *Group) beginRetreat() bool {
 // This is as safe as any delayed call to campaign. The successor must still win an election, so
 // only uncommitted entries can be lost, and their token has already ended.
 func (g *Group) AbandonLog() {
-	r, relief := &g.retreat, g.findRelief()
-	if len(relief) == 0 || r.term != g.lead.term || r.called == r.attempts || g.ticks >= r.until ||
-		r.until-g.ticks > sickAttempt/2*g.cfg.Timing.ElectionTicks || !g.stillLeads() {
+	r, candidates := &g.retreat, g.replacements()
+	if len(candidates) == 0 || r.term != g.lead.term || r.called == r.attempts ||
+		g.ticks >= r.until || r.until-g.ticks > sickAttempt/2*g.cfg.Timing.ElectionTicks ||
+		!g.stillLeads() {
 		return
 	}
-	r.called, r.to = r.attempts, slices.MaxFunc(relief, func(a, b ring.ReplicaID) int {
+	r.called, r.to = r.attempts, slices.MaxFunc(candidates, func(a, b ring.ReplicaID) int {
 		pa, _ := g.Progress(a)
 		pb, _ := g.Progress(b)
 		return cmp.Compare(pa.Match, pb.Match)

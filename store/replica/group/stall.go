@@ -53,17 +53,18 @@ func (g *Group) stepAside() {
 	if !g.isDispensable() {
 		return
 	}
-	fit := slices.DeleteFunc(slices.Clone(g.conf.GetVoters()), func(v uint64) bool {
+	candidates := slices.DeleteFunc(slices.Clone(g.conf.GetVoters()), func(v uint64) bool {
 		r := ring.ReplicaID(v)
 		return r == g.cfg.Holder.Replica || !g.caughtUp(v) || g.lead.declined[r]
 	})
-	if len(fit) == 0 {
+	if len(candidates) == 0 {
 		return
 	}
 	// Raft tells a successor to campaign only once it holds the whole log, so prevent acquires from
 	// extending the log.
 	g.Suspend("the disk of its node is stalled", g.cfg.Timing.ElectionTicks)
 	if g.rn.BasicStatus().LeadTransferee == raft.None {
-		g.TransferLeader(ring.ReplicaID(fit[g.ticks/g.cfg.Timing.ElectionTicks%len(fit)]))
+		to := candidates[g.ticks/g.cfg.Timing.ElectionTicks%len(candidates)]
+		g.TransferLeader(ring.ReplicaID(to))
 	}
 }

@@ -16,14 +16,14 @@ const inFlightSlack = 100
 // Filled returns the other voters that could lead now, in ascending order. Such a voter holds all
 // but the last few log entries, was heard from within an election timeout, and is bound by no
 // promise that a waiver would not cancel. Filled returns nil if this replica does not lead. For a
-// sick leader, see findRelief.
+// sick leader, see Group.replacements.
 func (g *Group) Filled() []ring.ReplicaID {
 	l := g.lead
 	if l == nil {
 		return nil
 	}
-	if relief := g.findRelief(); len(relief) > 0 {
-		return slices.DeleteFunc(relief, func(r ring.ReplicaID) bool {
+	if candidates := g.replacements(); len(candidates) > 0 {
+		return slices.DeleteFunc(candidates, func(r ring.ReplicaID) bool {
 			return l.acked[r] <= l.fresh
 		})
 	}
