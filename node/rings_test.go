@@ -66,7 +66,7 @@ func TestWrongRingOfOneMember(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if right.Doubt(wrong) == "" {
+			if right.WhyImplausible(wrong) == "" {
 				until(t, "a ring that replaces the wrong one", func() bool {
 					return liar.known.Ring() != wrong
 				})

@@ -136,7 +136,7 @@ func (c *Control) Run(ctx context.Context) {
 
 // Heard notes that a peer knows a ring of epoch e.
 func (c *Control) Heard(e ring.Epoch) {
-	if r := c.cfg.Newest.Load(); r == nil && e > 0 || r != nil && e > r.Epoch() && r.Foresees(e) {
+	if r := c.cfg.Newest.Load(); r == nil && e > 0 || r != nil && e > r.Epoch() && r.IsPlausible(e) {
 		select {
 		case c.news <- e:
 		default:

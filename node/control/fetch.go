@@ -124,7 +124,7 @@ func (c *Control) ringOf(ctx context.Context, m ring.Member) *ring.Ring {
 		return nil
 	}
 	known := c.known()
-	if why := known.Doubt(r); why != "" {
+	if why := known.WhyImplausible(r); why != "" {
 		c.cfg.Refuse(m.ID, "an invalid ring: "+why)
 		return nil
 	}

@@ -352,7 +352,7 @@ func (q *sequencer) hear(rep *report) (refused []ring.GroupID, err error) {
 	case errors.Is(err, ring.ErrBehind) || other:
 		// Either this tenure is over; then the fence refuses what is committed here. Or the member
 		// has a ring that no sequencer made; then one of a later epoch must replace it.
-		if now.Foresees(rep.Epoch) && len(q.asked) == 0 {
+		if now.IsPlausible(rep.Epoch) && len(q.asked) == 0 {
 			newer := func(r *ring.Ring, _ *ring.Facts) (*ring.Ring, error) {
 				return r.After(max(rep.Epoch, r.Epoch())), nil
 			}

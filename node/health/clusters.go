@@ -119,10 +119,10 @@ func (f *Facts) hasMajority() bool { return 2*len(f.Silent()) < len(f.Status.Nod
 // findReplacedNodes finds dead members at whose address a newer member serves.
 func findReplacedNodes(f *Facts) (all []ops.Finding) {
 	for _, n := range f.Status.Nodes {
-		if heir := f.findSuccessor(n); heir != "" {
+		if successor := f.findSuccessor(n); successor != "" {
 			all = append(all, ops.Finding{Nodes: []string{n.ID},
 				Problem: fmt.Sprintf("node %s at %s does not answer, and node %s has its address",
-					n.ID, n.Addr, heir),
+					n.ID, n.Addr, successor),
 				Advice: "if its disk is lost, run remove " + n.ID +
 					", or wait until the cluster replaces it"})
 		}

@@ -11,7 +11,7 @@ import (
 )
 
 // A cluster with Origin.Replaces makes its source stand down. This file has the successor's doubts
-// about that, and heirs_check.go has the source's.
+// about that, and successors_check.go has the source's.
 
 const (
 	// claimTime is how long a source may have gone on backing up since it was declared replaced.

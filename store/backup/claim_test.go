@@ -19,7 +19,7 @@ type site struct {
 	ahead time.Duration
 }
 
-var sourceID, heirID = ring.ClusterID{1}, ring.ClusterID{2}
+var sourceID, successorID = ring.ClusterID{1}, ring.ClusterID{2}
 
 func newSite(t *testing.T, b bucket.Bucket, id ring.ClusterID, o Origin) *site {
 	s := &site{t: t, cfg: WriterConfig{Bucket: b, Settings: Settings{id, 1, 1, "lan"},
@@ -29,8 +29,8 @@ func newSite(t *testing.T, b bucket.Bucket, id ring.ClusterID, o Origin) *site {
 }
 
 func newSuccessor(t *testing.T, b bucket.Bucket) *site {
-	return newSite(t, b, heirID, Origin{Restored: true, Cluster: sourceID.String(), Replaces: true,
-		Declared: time.Now().UnixMilli()})
+	return newSite(t, b, successorID, Origin{Restored: true, Cluster: sourceID.String(),
+		Replaces: true, Declared: time.Now().UnixMilli()})
 }
 
 func (s *site) restart() {
@@ -71,14 +71,14 @@ func newLookout(b bucket.Bucket) *Lookout {
 
 func judgeBy(t *testing.T, l *Lookout) string {
 	t.Helper()
-	heirs, err := l.FindHeirs(t.Context())
+	successors, err := l.FindSuccessors(t.Context())
 	if err != nil {
 		t.Fatal(err)
-	} else if len(heirs) == 0 {
+	} else if len(successors) == 0 {
 		return "there is no claim"
 	}
 
-	why, err := l.CheckHeir(t.Context(), heirs[0])
+	why, err := l.CheckSuccessor(t.Context(), successors[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -100,18 +100,18 @@ func TestClaimOutlastsADowngradeOfTheSuccessor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := bucket.NewMemory()
 		runSites(3, newSite(t, b, sourceID, Origin{Empty: true}))
-		heir := newSuccessor(t, b)
-		runSites(1, heir)
+		successor := newSuccessor(t, b)
+		runSites(1, successor)
 
 		// Stored files may lack the claim, and the founders may be gone.
-		heir.cfg.Origin = func() *Origin { return &Origin{} }
-		heir.restart()
-		old := heir.w.next(heir.w.head, make([]logCopy, 1), nil, time.Now(), true)
+		successor.cfg.Origin = func() *Origin { return &Origin{} }
+		successor.restart()
+		old := successor.w.next(successor.w.head, make([]logCopy, 1), nil, time.Now(), true)
 		old.Log.Origin = &Origin{Restored: true, Cluster: sourceID.String()}
-		if err := heir.w.store(t.Context(), old, nil); err != nil {
+		if err := successor.w.store(t.Context(), old, nil); err != nil {
 			t.Fatal(err)
 		}
-		heir.deleteOldLogs(b)
+		successor.deleteOldLogs(b)
 		if why := judgeClaim(t, b); why != "" {
 			t.Errorf("after the downgrade: %s", why)
 		}
@@ -119,9 +119,9 @@ func TestClaimOutlastsADowngradeOfTheSuccessor(t *testing.T) {
 			t.Errorf("a restore would not take the successor: %v", err)
 		}
 
-		heir.restart()
-		runSites(1, heir)
-		if a, err := FindActivity(t.Context(), b, heirID); err != nil || !a.Replaces {
+		successor.restart()
+		runSites(1, successor)
+		if a, err := FindActivity(t.Context(), b, successorID); err != nil || !a.Replaces {
 			t.Errorf("after the next upgrade: %+v, %v", a, err)
 		}
 	})
@@ -132,13 +132,13 @@ func TestClaimOutlastsTheKeyThatItsSourceHas(t *testing.T) {
 		b, first, second := bucket.NewMemory(), newKeyText(t), newKeyText(t)
 		source := newSite(t, withTestKeys(t, b, first), sourceID, Origin{Empty: true})
 		runSites(3, source)
-		heir := newSuccessor(t, source.cfg.Bucket)
-		runSites(1, heir, source)
+		successor := newSuccessor(t, source.cfg.Bucket)
+		runSites(1, successor, source)
 
-		heir.cfg.Bucket = withTestKeys(t, b, second, first)
-		heir.restart()
-		runSites(5, heir, source)
-		heir.deleteOldLogs(b)
+		successor.cfg.Bucket = withTestKeys(t, b, second, first)
+		successor.restart()
+		runSites(5, successor, source)
+		successor.deleteOldLogs(b)
 		if why := judgeClaim(t, source.cfg.Bucket); why != "" {
 			t.Error(why)
 		}
@@ -151,12 +151,12 @@ func TestClaimHoldsWhateverTheClocksSay(t *testing.T) {
 			b := bucket.NewMemory()
 			source := newSite(t, b, sourceID, Origin{Empty: true})
 			runSites(10, source)
-			heir := newSuccessor(t, b)
-			heir.ahead = ahead
-			runSites(5, heir, source)
+			successor := newSuccessor(t, b)
+			successor.ahead = ahead
+			runSites(5, successor, source)
 			l := newLookout(b)
 			judgeBy(t, l) // it may need the successor's next file
-			runSites(1, heir)
+			runSites(1, successor)
 			if why := judgeBy(t, l); why != "" {
 				t.Errorf("with a successor that is %v ahead: %s", ahead, why)
 			}
@@ -170,9 +170,9 @@ func TestClaimNeedsAConfirmationOnceItsSourceHasWritten(t *testing.T) {
 		source := newSite(t, b, sourceID, Origin{Empty: true})
 		runSites(3, source)
 		copyDir(t, b, other, sourceID.String())
-		heir := newSuccessor(t, other)
-		runSites(2, heir, source)
-		copyDir(t, other, b, heirID.String())
+		successor := newSuccessor(t, other)
+		runSites(2, successor, source)
+		copyDir(t, other, b, successorID.String())
 
 		time.Sleep(time.Hour)
 		if why := judgeClaim(t, b); why != whyUnconfirmed {
@@ -182,9 +182,9 @@ func TestClaimNeedsAConfirmationOnceItsSourceHasWritten(t *testing.T) {
 			t.Errorf("a restore would take the rehearsal: %v", err)
 		}
 
-		heir.cfg.Bucket = b
-		heir.restart()
-		runSites(1, heir)
+		successor.cfg.Bucket = b
+		successor.restart()
+		runSites(1, successor)
 		if why := judgeClaim(t, b); why != "" {
 			t.Errorf("once the successor has seen its source: %s", why)
 		}
@@ -199,17 +199,17 @@ func TestConfirmedClaimCountsWhileTheSuccessorRuns(t *testing.T) {
 		b := bucket.NewMemory()
 		source := newSite(t, b, sourceID, Origin{Empty: true})
 		runSites(3, source)
-		heir := newSuccessor(t, b)
-		heir.cfg.Every = 10 * time.Minute
-		heir.restart()
-		runSites(2, heir, source)
+		successor := newSuccessor(t, b)
+		successor.cfg.Every = 10 * time.Minute
+		successor.restart()
+		runSites(2, successor, source)
 		runSites(9, source)
 		if why := judgeClaim(t, b); why != "" {
 			t.Errorf("within the successor's interval: %s", why)
 		}
 
 		runSites(10, source)
-		copyDir(t, b, b, heirID.String()) // the bucket's times are new, as after cp -r
+		copyDir(t, b, b, successorID.String()) // the bucket's times are new, as after cp -r
 		if why := judgeClaim(t, b); why != whyOutlived {
 			t.Errorf("the claim is judged %q", why)
 		}
@@ -221,13 +221,13 @@ func TestClaimLapsesIfItsSourceRunsAlone(t *testing.T) {
 		b := bucket.NewMemory()
 		source := newSite(t, b, sourceID, Origin{Empty: true})
 		runSites(3, source)
-		heir := newSuccessor(t, b)
-		runSites(1, heir)
+		successor := newSuccessor(t, b)
+		runSites(1, successor)
 		runSites(15, source)
 
-		heir.restart()
-		heir.write()
-		if _, err := heir.w.ConfirmClaim(t.Context()); !errors.Is(err, ErrLapsed) {
+		successor.restart()
+		successor.write()
+		if _, err := successor.w.ConfirmClaim(t.Context()); !errors.Is(err, ErrLapsed) {
 			t.Errorf("got %v", err)
 		}
 		if judgeClaim(t, b) == "" {
@@ -241,11 +241,11 @@ func isSourceReplaced(t *testing.T, b bucket.Bucket) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	heir, err := Open(t.Context(), b, heirID)
+	successor, err := Open(t.Context(), b, successorID)
 	if err != nil {
 		return false, err
 	}
-	return source.isReplacedBy(t.Context(), heir)
+	return source.isReplacedBy(t.Context(), successor)
 }
 
 func copyDir(t *testing.T, from, to bucket.Bucket, dir string) {

@@ -30,21 +30,21 @@ func TestRivalIsARelativeThatKeepsWriting(t *testing.T) {
 		source.ahead = 2 * time.Minute
 		runSites(3, source, stranger)
 
-		heir := newSuccessor(t, b)
-		heir.write()
-		heir.wantRivals(0) // the source has stopped, and its clock was ahead
+		successor := newSuccessor(t, b)
+		successor.write()
+		successor.wantRivals(0) // the source has stopped, and its clock was ahead
 
 		source.ahead = 0
-		runSites(5, heir, stranger)
+		runSites(5, successor, stranger)
 		source.write()
-		heir.wantRivals(0) // it returns, and may yet stand down
+		successor.wantRivals(0) // it returns, and may yet stand down
 
-		runSites(1, source, heir, stranger)
-		heir.wantRivals(1)
+		runSites(1, source, successor, stranger)
+		successor.wantRivals(1)
 		source.wantRivals(1)
 		stranger.wantRivals(0)
 
-		runSites(2, heir, stranger)
-		heir.wantRivals(0)
+		runSites(2, successor, stranger)
+		successor.wantRivals(0)
 	})
 }

@@ -62,8 +62,8 @@ func (b *Service) keepLooking(ctx context.Context, own ring.ClusterID, since tim
 	for first := true; ; {
 		next := time.Now().Add(successorEvery)
 		if first || b.isOnWatch() {
-			heirs, err := w.look(ctx) // the writer reports a failing bucket
-			for _, h := range heirs {
+			successors, err := w.look(ctx) // the writer reports a failing bucket
+			for _, h := range successors {
 				x := successor{h.Cluster, h.Sealed}
 				if !b.accepts(x) {
 					continue

@@ -23,9 +23,9 @@ type watch struct {
 }
 
 // look returns the clusters that claim to replace this one.
-func (w *watch) look(ctx context.Context) ([]backup.Heir, error) {
+func (w *watch) look(ctx context.Context) ([]backup.Successor, error) {
 	began := time.Now()
-	heirs, err := w.lookout.FindHeirs(ctx)
+	successors, err := w.lookout.FindSuccessors(ctx)
 	if w.lookout.Listed.Before(began) {
 		w.listedSince = time.Time{}
 	} else if w.listedSince.IsZero() {
@@ -36,7 +36,7 @@ func (w *watch) look(ctx context.Context) ([]backup.Heir, error) {
 	if w.isStarting || time.Since(w.informed) > awayAfter {
 		w.lookout.AwaySince = w.informed
 	}
-	return heirs, err
+	return successors, err
 }
 
 // finish takes the error of a look and its checks. After one that passes, a node must still count
@@ -53,11 +53,11 @@ func (w *watch) inform(at time.Time) {
 }
 
 // check reports whether a claim ends this node.
-func (w *watch) check(ctx context.Context, h backup.Heir) (bool, error) {
+func (w *watch) check(ctx context.Context, h backup.Successor) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTime)
 	defer cancel()
 
-	why, err := w.lookout.CheckHeir(ctx, h)
+	why, err := w.lookout.CheckSuccessor(ctx, h)
 	if err != nil {
 		return false, err
 	}
@@ -67,7 +67,7 @@ func (w *watch) check(ctx context.Context, h backup.Heir) (bool, error) {
 
 	if why == "" && w.lookout.AwaySince.IsZero() {
 		w.challenge(ctx)
-		why, err = w.lookout.CheckHeir(ctx, h)
+		why, err = w.lookout.CheckSuccessor(ctx, h)
 	}
 	if why != "" && !w.awaitsConfirmation(h.Cluster) {
 		w.service.logIgnored(h.Cluster, why+"; if it has really taken over, stop this cluster, and "+

@@ -104,7 +104,7 @@ func (p *poll) add(from ring.NodeID, r *response) {
 	}
 
 	newer, err := ring.Decode(r.Ring)
-	if err == nil && p.ring.Doubt(newer) == "" && newer.Epoch() > p.ring.Epoch() {
+	if err == nil && p.ring.WhyImplausible(newer) == "" && newer.Epoch() > p.ring.Epoch() {
 		p.ring = newer
 	}
 }

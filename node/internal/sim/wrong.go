@@ -108,7 +108,7 @@ func (n *node) accepts(r *ring.Ring) bool {
 	if known == nil {
 		known = n.w.first // a node that is no founder has had a ring since it joined
 	}
-	if known.Doubt(r) != "" {
+	if known.WhyImplausible(r) != "" {
 		return false
 	}
 	_, member := r.Member(n.name)

@@ -10,8 +10,8 @@ import (
 	"github.com/ringfence/ringfence/store/backup/bucket"
 )
 
-// Heir is a cluster that was restored from another, and writes to the same bucket.
-type Heir struct {
+// Successor is a cluster that was restored from another, and writes to the same bucket.
+type Successor struct {
 	Cluster ring.ClusterID
 	Origin  Origin
 	Written time.Time // of its newest file
@@ -20,12 +20,12 @@ type Heir struct {
 	every time.Duration // see Activity.Every
 }
 
-// Lookout finds the heirs of one cluster, again and again. An origin never changes, so it reads
-// that of an unrelated cluster only once. One goroutine uses it.
+// Lookout finds the successors of one cluster, again and again. An origin never changes, so it
+// reads that of an unrelated cluster only once. One goroutine uses it.
 type Lookout struct {
 	Bucket bucket.Bucket
 	Source ring.ClusterID
-	// Wants, if not nil, says which origins of heirs matter.
+	// Wants, if not nil, says which origins of successors matter.
 	Wants func(Origin) bool
 	// ListTime, if not 0, bounds the first request of a look. One that was sent into an outage may
 	// hang for long after it.
@@ -33,7 +33,7 @@ type Lookout struct {
 	// AwaySince, if not zero, is since when the source could not look. It has written its later
 	// files without knowing of a claim, so they do not count against one.
 	AwaySince time.Time
-	// Listed is when the last look began that could list the bucket. FindHeirs sets it.
+	// Listed is when the last look began that could list the bucket. FindSuccessors sets it.
 	Listed time.Time
 
 	unrelated map[ring.ClusterID]bool
@@ -49,9 +49,9 @@ const (
 	lazyLooks  = 6
 )
 
-// FindHeirs returns the heirs that the bucket has now. Archived copies are left out: no cluster
-// writes them.
-func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
+// FindSuccessors returns the successors that the bucket has now. Archived copies are left out: no
+// cluster writes them.
+func (l *Lookout) FindSuccessors(ctx context.Context) (successors []Successor, _ error) {
 	if l.unrelated == nil {
 		l.unrelated = map[ring.ClusterID]bool{l.Source: true}
 		l.unclear = map[ring.ClusterID]int{}
@@ -75,7 +75,7 @@ func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
 			continue
 		}
 
-		h, failed := l.readHeir(ctx, c)
+		h, failed := l.readSuccessor(ctx, c)
 		if IsBucketError(failed) {
 			err = failed // one directory that is forbidden must not hide the others
 		}
@@ -89,9 +89,9 @@ func (l *Lookout) FindHeirs(ctx context.Context) (heirs []Heir, _ error) {
 			l.unrelated[c] = true
 			continue
 		}
-		heirs = append(heirs, h)
+		successors = append(successors, h)
 	}
-	return heirs, err
+	return successors, err
 }
 
 func (l *Lookout) listClusters(ctx context.Context) ([]ring.ClusterID, error) {
@@ -104,49 +104,49 @@ func (l *Lookout) listClusters(ctx context.Context) ([]ring.ClusterID, error) {
 	return Clusters(ctx, l.Bucket)
 }
 
-// readHeir describes a cluster as if it were an heir. Its origin is zero if no file tells it. A
-// copy counts as founded empty.
-func (l *Lookout) readHeir(ctx context.Context, c ring.ClusterID) (Heir, error) {
+// readSuccessor describes a cluster as if it were a successor. Its origin is zero if no file tells
+// it. A copy counts as founded empty.
+func (l *Lookout) readSuccessor(ctx context.Context, c ring.ClusterID) (Successor, error) {
 	f := files{l.Bucket, c}
 	k, err := openFrom(ctx, f, math.MaxUint64)
 	if errors.Is(err, ErrKey) {
-		return readLockedHeir(ctx, f)
+		return readLockedSuccessor(ctx, f)
 	} else if err != nil || k.head == nil {
-		return Heir{}, err
+		return Successor{}, err
 	} else if k.head.Log.Copy {
-		return Heir{Origin: Origin{Empty: true}}, nil
+		return Successor{Origin: Origin{Empty: true}}, nil
 	}
 
 	newest := k.Activity()
-	h := newHeir(k.head, k.Origin(), newest.Written)
+	h := successorFrom(k.head, k.Origin(), newest.Written)
 	if h.Origin.Cluster == l.Source.String() && !h.Origin.Replaces {
 		claim, err := f.readClaim(ctx)
 		if err != nil {
-			return Heir{}, err
+			return Successor{}, err
 		} else if claim != nil {
-			h = newHeir(claim, *claim.Claim, newest.Written)
+			h = successorFrom(claim, *claim.Claim, newest.Written)
 		}
 	}
 	h.every = newest.Every
 	return h, nil
 }
 
-// readLockedHeir is readHeir for a cluster whose newest file needs another key. A successor may
-// have rotated its key while its source was away.
-func readLockedHeir(ctx context.Context, f files) (Heir, error) {
+// readLockedSuccessor is readSuccessor for a cluster whose newest file needs another key. A
+// successor may have rotated its key while its source was away.
+func readLockedSuccessor(ctx context.Context, f files) (Successor, error) {
 	claim, err := f.readClaim(ctx)
 	if claim == nil {
-		return Heir{}, err
+		return Successor{}, err
 	}
 
 	newest, err := f.findNewest(ctx)
 	if newest.Number == 0 {
-		return Heir{}, err
+		return Successor{}, err
 	}
-	return newHeir(claim, *claim.Claim, newest.time()), nil
+	return successorFrom(claim, *claim.Claim, newest.time()), nil
 }
 
-// newHeir takes the file that has the origin, and the time of the cluster's newest log file.
-func newHeir(h *header, o Origin, newest time.Time) Heir {
-	return Heir{Cluster: h.Settings.Cluster, Origin: o, Written: newest, Sealed: h.key != nil}
+// successorFrom takes the file that has the origin, and the time of the cluster's newest log file.
+func successorFrom(h *header, o Origin, newest time.Time) Successor {
+	return Successor{Cluster: h.Settings.Cluster, Origin: o, Written: newest, Sealed: h.key != nil}
 }

@@ -16,9 +16,9 @@ const (
 	whyOutlived = "it has stopped writing, and its source has continued"
 )
 
-// CheckHeir returns why the claim of an heir does not count now, or "". It counts if the source has
-// not written since, or if the heir has confirmed it and has not been outlived.
-func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
+// CheckSuccessor returns why the claim of a successor does not count now, or "". It counts if the
+// source has not written since, or if the successor has confirmed it and has not been outlived.
+func (l *Lookout) CheckSuccessor(ctx context.Context, h Successor) (why string, _ error) {
 	if !l.continued[h.Cluster] {
 		continued, err := files{l.Bucket, l.Source}.hasContinued(ctx, h.Origin.Saw, l.AwaySince)
 		if err != nil || !continued {
@@ -34,7 +34,7 @@ func (l *Lookout) CheckHeir(ctx context.Context, h Heir) (why string, _ error) {
 		return whyUnconfirmed, nil
 	}
 
-	// An heir that seemed outlived and writes again is running. Its clock may be behind.
+	// A successor that seemed outlived and writes again is running. Its clock may be behind.
 	if written, ok := l.outlived[h.Cluster]; ok && written.Equal(h.Written) {
 		return whyOutlived, nil
 	} else if ok {
@@ -63,9 +63,9 @@ func (f files) hasContinued(ctx context.Context, after Name,
 	return continued, err
 }
 
-// hasOutlived reports whether the source has two files from well after the heir's last. One proves
-// nothing: it may have been sent into an outage, and have arrived after that.
-func (l *Lookout) hasOutlived(ctx context.Context, h Heir) (bool, error) {
+// hasOutlived reports whether the source has two files from well after the successor's last. One
+// proves nothing: it may have been sent into an outage, and have arrived after that.
+func (l *Lookout) hasOutlived(ctx context.Context, h Successor) (bool, error) {
 	from, until := h.Written.Add(h.every+clockMargin), time.Now().Add(-clockMargin)
 	if !from.Before(until) {
 		return false, nil

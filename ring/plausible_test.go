@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestDoubt(t *testing.T) {
+func TestWhyImplausible(t *testing.T) {
 	members := []Member{{ID: 1, Addr: "a:1"}, {ID: 2, Addr: "b:1"}, {ID: 3, Addr: "c:1"}}
 	first := func(c ClusterID, shards int) *Ring {
 		r, err := First(c, members, shards, 3)
@@ -25,7 +25,8 @@ func TestDoubt(t *testing.T) {
 		{first(ClusterID{2}, 8).After(1), "to cluster 02"},
 		{first(ClusterID{1}, 16).After(1), "16 shards"},
 	} {
-		if got := r.Doubt(c.next); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+		got := r.WhyImplausible(c.next)
+		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("epoch %d of cluster %s: %q, want %q", c.next.epoch, c.next.cluster, got,
 				c.want)
 		}
