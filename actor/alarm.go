@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // AlarmInfo describes an alarm to its handler. A class handles alarms if its type has the
@@ -45,7 +47,7 @@ func (s *Storage) SetAlarm(ctx context.Context, at time.Time) error {
 	if err != nil {
 		return err
 	}
-	return s.b.SetAlarm(ctx, ms)
+	return s.backend().SetAlarm(ctx, ms)
 }
 
 func alarmTime(at time.Time) (int64, error) {
@@ -69,7 +71,7 @@ func alarmTime(at time.Time) (int64, error) {
 // retry. ok is false if no alarm is set. Inside the handler, ok is false until the handler sets a
 // new alarm.
 func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) {
-	ms, ok, err := s.b.Alarm(ctx)
+	ms, ok, err := s.backend().Alarm(ctx)
 	if err != nil || !ok {
 		return time.Time{}, false, err
 	}
@@ -78,7 +80,7 @@ func (s *Storage) Alarm(ctx context.Context) (at time.Time, ok bool, err error) 
 
 // DeleteAlarm removes the object's alarm, including the pending retries of a failed alarm. Without
 // an alarm it does nothing. It does not stop a running handler.
-func (s *Storage) DeleteAlarm(ctx context.Context) error { return s.b.DeleteAlarm(ctx) }
+func (s *Storage) DeleteAlarm(ctx context.Context) error { return s.backend().DeleteAlarm(ctx) }
 
 // NoAlarmRetry wraps an error so that the running alarm is discarded, and neither retried nor set
 // aside. Return the result from the handler, or pass it to [State.Abort]. It returns nil for nil.
@@ -86,17 +88,13 @@ func NoAlarmRetry(reason error) error {
 	if reason == nil {
 		return nil
 	}
-	return &noRetry{reason}
+	return &private.NoRetry{Reason: reason}
 }
-
-type noRetry struct{ error }
-
-func (e *noRetry) Unwrap() error { return e.error }
 
 var alarmInfoType = reflect.TypeFor[AlarmInfo]()
 
 // newAlarm checks the exported method Alarm.
-func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error) {
+func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*private.Method, error) {
 	f, first := rm.Type, 1
 	if typ.Kind() == reflect.Interface {
 		first = 0
@@ -107,9 +105,6 @@ func newAlarm(class string, typ reflect.Type, rm reflect.Method) (*Method, error
 			"Alarm(ctx context.Context, info actor.AlarmInfo) error, or another name",
 			class)
 	}
-	return &Method{Name: rm.Name, Arg: alarmInfoType, class: class, index: rm.Index,
-		fn: rm.Func}, nil
+	return &private.Method{Name: rm.Name, Arg: alarmInfoType, Class: class, Index: rm.Index,
+		Func: rm.Func}, nil
 }
-
-// HasAlarm reports whether the class handles alarms.
-func (c Class) HasAlarm() bool { return c.d.alarm != nil }

@@ -1,26 +1,33 @@
-package actor
+package actor_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
-// alarms is the AlarmBackend of an object without events.
-type alarms struct{ at int64 }
+// alarms is a Backend that keeps only the alarm of an object without events.
+type alarms struct {
+	hosting.Backend
+	at int64
+}
 
 func (a *alarms) SetAlarm(_ context.Context, at int64) error { a.at = at; return nil }
 func (a *alarms) Alarm(context.Context) (int64, bool, error) { return a.at, a.at != 0, nil }
 func (a *alarms) DeleteAlarm(context.Context) error          { a.at = 0; return nil }
 
+// maxAlarm is the first time that is too late for an alarm.
+var maxAlarm = time.Date(10000, 1, 1, 0, 0, 0, 0, time.UTC)
+
 func TestSetAlarmRoundsUpAndRefuses(t *testing.T) {
 	m := &memory{}
-	s := NewState(StateConfig{ID: ID{"C", "k"}, Backend: m,
-		Logger: slog.New(slog.DiscardHandler)}).Storage()
+	s := hosting.NewState(m, nil).Storage()
 	ctx := t.Context()
 	for _, c := range []struct {
 		at   time.Time
@@ -74,9 +81,9 @@ type rings interface {
 
 func TestAlarmHandler(t *testing.T) {
 	r := &ringing{}
-	c := Define("Ringing", func(context.Context, *State) (*ringing, error) { return r, nil })
-	i := Define("Rings", func(context.Context, *State) (rings, error) { return r, nil })
-	for n, c := range []Class{c, i} {
+	c := define("Ringing", func(context.Context, *State) (*ringing, error) { return r, nil })
+	i := define("Rings", func(context.Context, *State) (rings, error) { return r, nil })
+	for n, c := range []hosting.Class{c, i} {
 		if c.Err() != nil || !c.HasAlarm() {
 			t.Fatal(c.Err(), c.HasAlarm())
 		}
@@ -98,7 +105,7 @@ func TestAlarmHandler(t *testing.T) {
 		!strings.Contains(err.Error(), "alarm handler") {
 		t.Error(err)
 	}
-	if Define("Good", newGood).HasAlarm() {
+	if define("Good", newGood).HasAlarm() {
 		t.Error("a handler was found that is not there")
 	}
 }
@@ -120,12 +127,12 @@ func (more) Alarm(context.Context, AlarmInfo, ...int) error {
 }
 
 func TestAlarmOfAnotherShapeIsRefused(t *testing.T) {
-	for _, c := range []Class{
-		Define("A", func(context.Context, *State) (noContext, error) { return noContext{}, nil }),
-		Define("A", func(context.Context, *State) (noInfo, error) { return noInfo{}, nil }),
-		Define("A", func(context.Context, *State) (noErr, error) { return noErr{}, nil }),
-		Define("A", func(context.Context, *State) (pointsInfo, error) { return pointsInfo{}, nil }),
-		Define("A", func(context.Context, *State) (more, error) { return more{}, nil }),
+	for _, c := range []hosting.Class{
+		define("A", func(context.Context, *State) (noContext, error) { return noContext{}, nil }),
+		define("A", func(context.Context, *State) (noInfo, error) { return noInfo{}, nil }),
+		define("A", func(context.Context, *State) (noErr, error) { return noErr{}, nil }),
+		define("A", func(context.Context, *State) (pointsInfo, error) { return pointsInfo{}, nil }),
+		define("A", func(context.Context, *State) (more, error) { return more{}, nil }),
 	} {
 		if err := c.Err(); err == nil ||
 			!strings.Contains(err.Error(),
@@ -139,14 +146,15 @@ func TestNoAlarmRetry(t *testing.T) {
 	cause := Fail("broken", "it is broken")
 	err := NoAlarmRetry(cause)
 	if !errors.Is(err, cause) || err.Error() != cause.Error() ||
-		!RefusesAlarmRetry(fmt.Errorf("wrapped: %w", err)) || RefusesAlarmRetry(cause) ||
-		RefusesAlarmRetry(nil) {
+		!hosting.RefusesAlarmRetry(fmt.Errorf("wrapped: %w", err)) ||
+		hosting.RefusesAlarmRetry(cause) ||
+		hosting.RefusesAlarmRetry(nil) {
 		t.Error(err)
 	}
 	if NoAlarmRetry(nil) != nil {
 		t.Error("an error was made of nil")
 	}
-	if e := Returned(err); e.App != "broken" || e.Message != "broken: it is broken" {
+	if e := hosting.Returned(err); e.App != "broken" || e.Message != "broken: it is broken" {
 		t.Errorf("as a reply: %+v", e)
 	}
 }

@@ -1,8 +1,11 @@
-package actor
+package actor_test
 
 import (
 	"context"
 	"testing"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 type tally struct{ n int64 }
@@ -12,7 +15,7 @@ func (c *tally) Add(_ context.Context, by int64) (int64, error) { c.n += by; ret
 // BenchmarkCall measures what calling a method costs besides the method itself: decoding,
 // reflection and encoding.
 func BenchmarkCall(b *testing.B) {
-	c := Define("Tally", func(context.Context, *State) (*tally, error) { return &tally{}, nil })
+	c := define("Tally", func(context.Context, *State) (*tally, error) { return &tally{}, nil })
 	in, err := c.New(b.Context(), nil)
 	if err != nil {
 		b.Fatal(err)
@@ -21,11 +24,11 @@ func BenchmarkCall(b *testing.B) {
 	raw, _ := Marshal(int64(1))
 	ctx := b.Context()
 	for b.Loop() {
-		arg, bad := m.Decode(EncodingMsgpack, raw, nil)
+		arg, bad := m.Decode(codec.EncodingMsgpack, raw, nil)
 		if bad != nil {
 			b.Fatal(bad)
 		}
-		if _, _, err := m.Call(ctx, in, arg, EncodingMsgpack); err != nil {
+		if _, _, err := m.Call(ctx, in, arg, codec.EncodingMsgpack); err != nil {
 			b.Fatal(err)
 		}
 	}

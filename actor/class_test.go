@@ -1,8 +1,7 @@
-package actor
+package actor_test
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,6 +9,10 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 type good struct{ calls []string }
@@ -42,8 +45,14 @@ func (*explosive) UnmarshalJSON([]byte) error { panic("boom") }
 
 func newGood(context.Context, *State) (*good, error) { return &good{}, nil }
 
+// define is Define, with the result as a host sees it.
+func define[T any](name string, newT func(context.Context, *State) (T, error),
+	opts ...ClassOption) hosting.Class {
+	return hosting.ClassOf(Define(name, newT, opts...))
+}
+
 func TestDefine(t *testing.T) {
-	c := Define("Good", newGood, AllowStaleReplies(), IdleTimeout(time.Second), MailboxLimit(3),
+	c := define("Good", newGood, AllowStaleReplies(), IdleTimeout(time.Second), MailboxLimit(3),
 		StorageLimit(9), Version(2))
 	if err := c.Err(); err != nil {
 		t.Fatal(err)
@@ -53,8 +62,9 @@ func TestDefine(t *testing.T) {
 	if got := c.Methods(); !slices.Equal(got, want) {
 		t.Errorf("methods %v, want %v", got, want)
 	}
-	if o := c.Options(); o != (ClassOptions{AllowStaleReplies: true, IdleTimeout: time.Second,
-		MailboxLimit: 3, StorageLimit: 9, Version: 2}) || c.Version() != 2 || c.Name() != "Good" {
+	if o := c.Options(); o != (hosting.ClassOptions{AllowStaleReplies: true,
+		IdleTimeout: time.Second, MailboxLimit: 3, StorageLimit: 9, Version: 2}) ||
+		c.Version() != 2 || c.Name() != "Good" {
 		t.Errorf("options %+v, version %d, name %q", o, c.Version(), c.Name())
 	}
 	if m, ok := c.Method("Both"); !ok || m.Arg != reflect.TypeFor[pair]() ||
@@ -75,7 +85,7 @@ func TestDefine(t *testing.T) {
 		!strings.Contains(err.Error(), strings.Join(want, ", ")) {
 		t.Error(err)
 	}
-	if o := Define("Good", newGood).Options(); o != (ClassOptions{}) {
+	if o := define("Good", newGood).Options(); o != (hosting.ClassOptions{}) {
 		t.Errorf("default options %+v", o)
 	}
 }
@@ -93,7 +103,7 @@ func (bad) Alarm(context.Context) error                  { return nil }
 func (bad) Fine(context.Context) error                   { return nil }
 
 func TestDefineRefuses(t *testing.T) {
-	c := Define("9bad", func(context.Context, *State) (bad, error) {
+	c := define("9bad", func(context.Context, *State) (bad, error) {
 		return bad{}, nil
 	}, IdleTimeout(0), MailboxLimit(-1), StorageLimit(0), Version(0))
 	if c.Err() == nil {
@@ -116,7 +126,7 @@ func TestDefineRefuses(t *testing.T) {
 	if (Class{}).Err() == nil || Define[*good]("G", nil).Err() == nil {
 		t.Error("the zero Class or a nil constructor passes")
 	}
-	if err := Define("G", newGood, nil).Err(); err == nil ||
+	if err := define("G", newGood, nil).Err(); err == nil ||
 		err.Error() != "class G: an option is nil" {
 		t.Errorf("a nil option: %v", err)
 	}
@@ -133,11 +143,11 @@ func (english) Hidden(context.Context) error                         { return ni
 func (english) secret(context.Context) error                         { return nil }
 
 func TestInterfaceClass(t *testing.T) {
-	c := Define("Greeter", func(context.Context, *State) (greeter, error) { return english{}, nil })
+	c := define("Greeter", func(context.Context, *State) (greeter, error) { return english{}, nil })
 	if c.Err() != nil || !slices.Equal(c.Methods(), []string{"Greet"}) {
 		t.Fatal(c.Err(), c.Methods())
 	}
-	got, _, err := call(t, c, "Greet", EncodingJSON, `"you"`)
+	got, _, err := call(t, c, "Greet", codec.EncodingJSON, `"you"`)
 	if string(got) != `"hello you"` || err != nil {
 		t.Errorf("%s, %v", got, err)
 	}
@@ -145,18 +155,19 @@ func TestInterfaceClass(t *testing.T) {
 
 func TestConstructor(t *testing.T) {
 	cause := errors.New("cause")
-	fails := Define("F", func(context.Context, *State) (*good, error) { return &good{}, cause })
+	fails := define("F", func(context.Context, *State) (*good, error) { return &good{}, cause })
 	if _, err := fails.New(t.Context(), nil); !errors.Is(err, cause) {
 		t.Error(err)
 	}
-	null := Define("N", func(context.Context, *State) (*good, error) { return nil, nil })
+	null := define("N", func(context.Context, *State) (*good, error) { return nil, nil })
 	if _, err := null.New(t.Context(), nil); err == nil ||
 		!strings.Contains(err.Error(), "class N returned nil") {
 		t.Error(err)
 	}
 }
 
-func call(t *testing.T, c Class, method string, e Encoding, arg string) ([]byte, Encoding, error) {
+func call(t *testing.T, c hosting.Class, method string, e codec.Encoding,
+	arg string) ([]byte, codec.Encoding, error) {
 	t.Helper()
 	in, err := c.New(t.Context(), nil)
 	if err != nil {
@@ -174,7 +185,7 @@ func call(t *testing.T, c Class, method string, e Encoding, arg string) ([]byte,
 }
 
 func TestCallJSON(t *testing.T) {
-	c := Define("Good", newGood)
+	c := define("Good", newGood)
 	for _, x := range []struct{ method, arg, result, err string }{
 		{"None", "", "", ""},
 		{"None", "null", "", ""},
@@ -191,7 +202,7 @@ func TestCallJSON(t *testing.T) {
 		{"Odd", "1", "", "panic: boom"},
 		{"Unsendable", "", "", "cannot be encoded"},
 	} {
-		got, e, err := call(t, c, x.method, EncodingJSON, x.arg)
+		got, e, err := call(t, c, x.method, codec.EncodingJSON, x.arg)
 		switch {
 		case x.err != "":
 			if err == nil || !strings.Contains(err.Error(), x.err) {
@@ -199,32 +210,32 @@ func TestCallJSON(t *testing.T) {
 			}
 		case err != nil || string(got) != x.result:
 			t.Errorf("%s(%s) = %s, %v", x.method, x.arg, got, err)
-		case (e == EncodingNone) != (x.result == ""):
+		case (e == codec.EncodingNone) != (x.result == ""):
 			t.Errorf("%s: encoding %d of %q", x.method, e, got)
 		}
 	}
 }
 
 func TestCallMsgpack(t *testing.T) {
-	c := Define("Good", newGood)
+	c := define("Good", newGood)
 	arg, err := Marshal(pair{41, []byte{1}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, e, err := call(t, c, "Both", EncodingMsgpack, string(arg))
+	got, e, err := call(t, c, "Both", codec.EncodingMsgpack, string(arg))
 	var p pair
-	if err != nil || e != EncodingMsgpack || Unmarshal(got, &p) != nil || p.A != 42 {
+	if err != nil || e != codec.EncodingMsgpack || Unmarshal(got, &p) != nil || p.A != 42 {
 		t.Errorf("%x, %d, %v: %+v", got, e, err, p)
 	}
 	for _, x := range []struct {
-		e    Encoding
+		e    codec.Encoding
 		arg  string
 		want string
 	}{
-		{EncodingMsgpack, string(arg) + "x", "1 bytes after the value"},
-		{EncodingMsgpack, "\xc1", "argument of type"},
-		{EncodingMsgpack, "\xdd\xff\xff\xff\xff", "argument of type"},
-		{EncodingMsgpack, "", "none was sent"},
+		{codec.EncodingMsgpack, string(arg) + "x", "1 bytes after the value"},
+		{codec.EncodingMsgpack, "\xc1", "argument of type"},
+		{codec.EncodingMsgpack, "\xdd\xff\xff\xff\xff", "argument of type"},
+		{codec.EncodingMsgpack, "", "none was sent"},
 		{7, "x", "number 7"},
 	} {
 		_, _, err := call(t, c, "Both", x.e, x.arg)
@@ -235,43 +246,27 @@ func TestCallMsgpack(t *testing.T) {
 		}
 	}
 	m, _ := c.Method("Both")
-	if _, err := m.Decode(EncodingMsgpack, arg, func(Encoding, reflect.Type, []byte) error {
-		return errors.New("too deep")
-	}); err == nil || !strings.Contains(err.Message, "too deep") {
+	if _, err := m.Decode(codec.EncodingMsgpack, arg,
+		func(codec.Encoding, reflect.Type, []byte) error {
+			return errors.New("too deep")
+		}); err == nil || !strings.Contains(err.Message, "too deep") {
 		t.Errorf("skim is not heard: %v", err)
 	}
 	// A call without an argument has no encoding. Its answer is msgpack.
-	if got, e, err := call(t, c, "Result", EncodingNone, ""); err != nil || e != EncodingMsgpack ||
+	if got, e, err := call(t, c, "Result", codec.EncodingNone, ""); err != nil ||
+		e != codec.EncodingMsgpack ||
 		string(got) != "\x07" {
 		t.Errorf("%x, %d, %v", got, e, err)
 	}
 	// A nil argument is sent as no argument. A method that takes an any gets nil again.
-	if got, e, err := call(t, c, "Any", EncodingNone, ""); err != nil || e != EncodingMsgpack ||
+	if got, e, err := call(t, c, "Any", codec.EncodingNone, ""); err != nil ||
+		e != codec.EncodingMsgpack ||
 		string(got) != "\xc0" {
 		t.Errorf("Any(nil): %q in encoding %d, %v", got, e, err)
 	}
-	if _, e, err := call(t, c, "None", EncodingMsgpack, "\xc0"); err != nil || e != EncodingNone {
+	if _, e, err := call(t, c, "None", codec.EncodingMsgpack, "\xc0"); err != nil ||
+		e != codec.EncodingNone {
 		t.Error(e, err)
-	}
-}
-
-// A decoded argument must not share memory with the bytes that it was decoded from, because frames
-// are reused.
-func TestArgumentIsolation(t *testing.T) {
-	for _, e := range []Encoding{EncodingMsgpack, EncodingJSON} {
-		b, err := encode(e, pair{1, []byte("abc")})
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, _ := Define("Good", newGood).Method("Both")
-		arg, bad := m.Decode(e, b, nil)
-		if bad != nil {
-			t.Fatal(bad)
-		}
-		clear(b)
-		if got := arg.v.Interface().(pair); string(got.B) != "abc" {
-			t.Errorf("encoding %d: %q", e, got.B)
-		}
 	}
 }
 
@@ -289,14 +284,14 @@ func TestReturned(t *testing.T) {
 			Message: "wrapped: sold-out: none left"}},
 		{nested, Error{Code: CodeOverloaded, Retryable: true, Overloaded: true,
 			Object: ID{"C", "k"}, Message: "a queue is full: call less often, or again later"}},
-		{ErrMoved, Error{Code: CodeMoved, Message: MovedText}},
+		{ErrMoved, Error{Code: CodeMoved, Message: hosting.MovedText}},
 		{context.DeadlineExceeded,
 			Error{Code: CodeDeadline, Message: context.DeadlineExceeded.Error()}},
 	} {
 		c.want.Outcome, c.want.Remote = Ran, true
-		got := Returned(c.in)
+		got := hosting.Returned(c.in)
 		g := *got
-		g.cause = nil
+		g.WithCause(nil)
 		if g != c.want {
 			t.Errorf("Returned(%v) = %+v, want %+v", c.in, g, c.want)
 		}
@@ -304,28 +299,4 @@ func TestReturned(t *testing.T) {
 	if ErrMoved.(*Error).Outcome != 0 || nested.Outcome != DidNotRun {
 		t.Error("the method's error was changed")
 	}
-}
-
-// FuzzDecode checks that decoding an argument never panics, and that its memory is bounded by its
-// size.
-func FuzzDecode(f *testing.F) {
-	f.Add([]byte(`{"a":1}`), true)
-	f.Add([]byte("\x82\xa1a\x01\xa1b\xc4\x01x"), false)
-	m, _ := Define("Good", newGood).Method("Both")
-	f.Fuzz(func(t *testing.T, b []byte, isJSON bool) {
-		e := EncodingMsgpack
-		if isJSON {
-			e = EncodingJSON
-		} else if Unmarshal(b, new(Raw)) != nil {
-			return // the node's check refuses it
-		}
-		if n := allocated(func() { _, _ = m.Decode(e, b, nil) }); n > uint64(64*len(b)+64<<10) {
-			t.Fatalf("%d bytes allocated for %d", n, len(b))
-		}
-		if arg, err := m.Decode(e, b, nil); err == nil {
-			if _, err := json.Marshal(arg.v.Interface()); err != nil {
-				t.Error(err)
-			}
-		}
-	})
 }

@@ -1,7 +1,7 @@
 // Package actor is for writing classes of durable objects and for calling objects. A program that
 // only calls objects links no database, if `gen --out` has put its stubs into their own package.
 //
-// Applications need few of the names below:
+// Begin with these names:
 //
 //   - to write a class: [Define], [State], [Storage], [Get], [Fail], [Caller]
 //   - to call an object: [Ref], [Call], [Idempotent], [Error]
@@ -65,11 +65,6 @@
 // again. After [DidNotRun] the call had no effect. After [MayHaveRun] it may or may not have run.
 // After [Ran] the error is the result of the call. Use errors.Is with the sentinels; [Code]
 // explains each, and what to do about it.
-//
-// # For hosts
-//
-// Names that say "For hosts" are for packages that run objects. Classes and callers do not need
-// them, nor [DefineTable].
 //
 // # Design
 //

@@ -2,18 +2,8 @@ package actor
 
 import (
 	"bytes"
-	"fmt"
 
 	"github.com/ringfence/ringfence/actor/codec"
-)
-
-// Encoding says how an argument or a result is encoded. The numbers are on the wire.
-type Encoding uint8
-
-const (
-	EncodingNone    Encoding = 0 // no argument or no result
-	EncodingMsgpack Encoding = 1
-	EncodingJSON    Encoding = 2
 )
 
 // Raw is a value that is already encoded: exactly one msgpack value, nested at most 100 deep.
@@ -23,7 +13,7 @@ const (
 type Raw = codec.Raw
 
 // Raw returns a copy of the encoded value.
-func (v Value) Raw() Raw { return bytes.Clone(v.raw) }
+func (v Value) Raw() Raw { return bytes.Clone(v.bytes()) }
 
 // Marshal encodes v as msgpack, the format of stored values, arguments and results. It returns an
 // error if Unmarshal could not restore the value; the error names the field.
@@ -50,19 +40,10 @@ func Marshal(v any) ([]byte, error) { return codec.Marshal(v) }
 // map[string]any.
 func Unmarshal(b []byte, into any) error { return codec.Unmarshal(b, into) }
 
-func encode(e Encoding, v any) ([]byte, error) {
-	if e == EncodingJSON {
-		return codec.MarshalJSON(v)
+// encodeOptional encodes an argument or a value. nil has no bytes.
+func encodeOptional(v any) ([]byte, error) {
+	if v == nil {
+		return nil, nil
 	}
 	return Marshal(v)
-}
-
-func decode(e Encoding, b []byte, into any) error {
-	switch e {
-	case EncodingJSON:
-		return codec.UnmarshalJSON(b, into)
-	case EncodingMsgpack:
-		return Unmarshal(b, into)
-	}
-	return fmt.Errorf("unknown encoding number %d: want msgpack (1) or JSON (2)", e)
 }

@@ -1,4 +1,4 @@
-package actor
+package actor_test
 
 import (
 	"bytes"
@@ -6,6 +6,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 func TestRawInStorage(t *testing.T) {
@@ -55,17 +59,18 @@ func (blob) Any(context.Context) (any, error)     { return png, nil }
 func (blob) Text(context.Context) (string, error) { return png, nil }
 
 func TestBytesAsWholeResult(t *testing.T) {
-	c := Define("Blob", func(context.Context, *State) (blob, error) { return blob{}, nil })
+	c := define("Blob", func(context.Context, *State) (blob, error) { return blob{}, nil })
 	in, err := c.New(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	m, _ := c.Method("Any")
-	if got, _, err := m.Call(t.Context(), in, Arg{}, EncodingJSON); string(got) != pngBase64 {
+	if got, _, err := m.Call(t.Context(), in, hosting.Arg{},
+		codec.EncodingJSON); string(got) != pngBase64 {
 		t.Errorf("an any: %s, %v", got, err)
 	}
 	m, _ = c.Method("Text")
-	if got, _, err := m.Call(t.Context(), in, Arg{}, EncodingJSON); err == nil {
+	if got, _, err := m.Call(t.Context(), in, hosting.Arg{}, codec.EncodingJSON); err == nil {
 		t.Errorf("a string: %s", got)
 	}
 }
@@ -77,7 +82,7 @@ func (counting) Get(context.Context) error        { return nil }
 
 // CheckJSON leaves to Decode other encodings, and the argument of a method that takes none.
 func TestCheckJSON(t *testing.T) {
-	c := Define("Counting", func(context.Context, *State) (counting, error) {
+	c := define("Counting", func(context.Context, *State) (counting, error) {
 		return counting{}, nil
 	})
 	for _, x := range []struct {

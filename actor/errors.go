@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // Code says what went wrong. Codes travel between programs, so a number keeps its meaning and new
@@ -113,12 +115,9 @@ const (
 	CodeNewerState      Code = 25
 )
 
-// MovedText is the text of ErrMoved. It is the same as in Cloudflare's Durable Objects.
-const MovedText = "cannot access storage because object has moved to a different machine"
-
 // codes has the name of each code, and the text of an error that has no message of its own.
 var codes = [...]struct{ name, text string }{
-	CodeMoved:         {"moved", MovedText},
+	CodeMoved:         {"moved", private.MovedText},
 	CodeNotOwner:      {"not owner", "this node does not own the object"},
 	CodeOverloaded:    {"overloaded", "a queue is full: call less often, or again later"},
 	CodeCallCycle:     {"call cycle", "the call came back to an object that waits for it"},
@@ -239,8 +238,8 @@ var (
 	ErrNewerState      error = &Error{Code: CodeNewerState}
 )
 
-// failure returns err, or nil if err is a nil *Error. CheckIdempotencyKey and others return an
-// *Error. If a method returns such a nil pointer as its error, the interface is not nil.
+// failure returns err, or nil if err is a nil *Error. If a method returns such a nil pointer as its
+// error, the interface is not nil.
 func failure(err error) error {
 	if e, ok := err.(*Error); ok && e == nil {
 		return nil

@@ -7,6 +7,8 @@ import (
 	"os"
 	"regexp"
 	"testing"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 func TestErrorText(t *testing.T) {
@@ -17,8 +19,9 @@ func TestErrorText(t *testing.T) {
 		e    *Error
 		want string
 	}{
-		{&Error{Code: CodeMoved, Object: ID{"Counter", "a"}, Epoch: 3, Token: 17}, MovedText +
-			" [Counter/a, epoch 3, token 17]"},
+		{&Error{Code: CodeMoved, Object: ID{"Counter", "a"}, Epoch: 3, Token: 17},
+			private.MovedText +
+				" [Counter/a, epoch 3, token 17]"},
 		{&Error{Code: CodeOverloaded, Message: "full", Object: ID{"C", "k"}}, "full [C/k]"},
 		{&Error{Code: CodeApp, App: "sold-out", Message: "none left"}, "sold-out: none left"},
 		{&Error{Code: 999}, "code 999"},

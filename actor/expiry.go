@@ -13,27 +13,20 @@ import (
 // messages and idempotency keys. No code of the class runs for that, and sockets are closed without
 // Closed. Messages that the object has sent still arrive. A later call finds an empty object.
 func (s *Storage) SetExpiry(ctx context.Context, at time.Time) error {
-	b, err := s.work("SetExpiry")
 	switch {
-	case err != nil:
-		return err
 	case at.IsZero():
-		return b.SetExpiry(ctx, 0)
+		return s.backend().SetExpiry(ctx, 0)
 	case !at.Before(maxAlarm) || at.Year() < 1970:
 		return inEvent(CodeBadArgument, "cannot set the expiry to %v: want a time between the "+
 			"years "+
 			"1970 and 10000, or the zero time for never", at)
 	}
-	return b.SetExpiry(ctx, max(at.UnixMilli(), 1))
+	return s.backend().SetExpiry(ctx, max(at.UnixMilli(), 1))
 }
 
 // Expiry returns when the object is deleted, in UTC and whole milliseconds. ok is false for never.
 func (s *Storage) Expiry(ctx context.Context) (at time.Time, ok bool, err error) {
-	b, err := s.work("Expiry")
-	if err != nil {
-		return at, false, err
-	}
-	ms, err := b.Expiry(ctx)
+	ms, err := s.backend().Expiry(ctx)
 	if err != nil || ms == 0 {
 		return at, false, err
 	}

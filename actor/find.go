@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"iter"
-
-	"github.com/ringfence/ringfence/actor/internal/seam/core"
 )
 
 // Query selects entries of an index: see [Storage.SetIndex]. Entries are sorted by their by, and
@@ -36,10 +34,7 @@ type Found struct {
 // pages may be seen twice or not at all. If a shard does not answer in time, Find fails: it never
 // returns a part.
 func (s *State) Find(ctx context.Context, q Query) ([]Found, error) {
-	if r, ok := s.runtime.(core.Finder[Query, Found]); ok {
-		return r.Find(ctx, q)
-	}
-	return nil, inEvent(CodeBadArgument, "Find: this host does not support it")
+	return s.runtime().Find(ctx, q)
 }
 
 // Finder reads indexes. An object's *State implements it, and so do a *client.Client and an

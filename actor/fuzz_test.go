@@ -1,24 +1,6 @@
 package actor
 
-import (
-	"math"
-	"runtime"
-	"testing"
-)
-
-// allocated returns how many bytes f allocates. It is the least of five runs, because the runtime
-// counts for the whole process, and the fuzzer's own goroutines allocate too.
-func allocated(f func()) uint64 {
-	least := uint64(math.MaxUint64)
-	for range 5 {
-		var a, b runtime.MemStats
-		runtime.ReadMemStats(&a)
-		f()
-		runtime.ReadMemStats(&b)
-		least = min(least, b.TotalAlloc-a.TotalAlloc)
-	}
-	return least
-}
+import "testing"
 
 // FuzzParseID checks that a text that is accepted is written in the same way again, and names a
 // valid object.
@@ -35,7 +17,7 @@ func FuzzParseID(f *testing.F) {
 			}
 			return
 		}
-		if id.String() != s || id.Validate() != nil || ValidateClass(id.Class) != nil {
+		if id.String() != s || id.Validate() != nil || validateClass(id.Class) != nil {
 			t.Fatalf("%q became %q", s, id)
 		}
 	})

@@ -40,7 +40,7 @@ func ParseID(s string) (ID, error) {
 
 // Validate returns an error with code CodeBadArgument that says what is wrong and what is allowed.
 func (id ID) Validate() error {
-	if err := ValidateClass(id.Class); err != nil {
+	if err := validateClass(id.Class); err != nil {
 		return err
 	}
 	switch {
@@ -59,8 +59,7 @@ func (id ID) Validate() error {
 	return nil
 }
 
-// ValidateClass checks the name of a class.
-func ValidateClass(class string) error {
+func validateClass(class string) error {
 	ok := len(class) >= 1 && len(class) <= MaxClassBytes
 	for i := 0; ok && i < len(class); i++ {
 		c := class[i]

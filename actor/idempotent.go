@@ -1,11 +1,6 @@
 package actor
 
-import (
-	"fmt"
-	"strings"
-	"time"
-	"unicode/utf8"
-)
+import "time"
 
 // Limits of what an object stores for calls with idempotency keys, see [Idempotent].
 const (
@@ -51,30 +46,5 @@ const DefaultIdempotencyTTL = 24 * time.Hour
 //     and a reply of more than 256 KiB is never stored. Without the reply, a later call with the
 //     key fails with [ErrNotStored] and Ran.
 func Idempotent(key string) CallOption {
-	return func(o *CallOptions) {
-		o.Idempotent = key
-		if err := CheckIdempotencyKey(key); err != nil {
-			o.Err = err
-		}
-	}
-}
-
-// CheckIdempotencyKey returns an error if key is not a valid idempotency key. For hosts.
-func CheckIdempotencyKey(key string) *Error {
-	why := ""
-	switch {
-	case key == "":
-		why = "is empty"
-	case len(key) > MaxIdempotencyKey:
-		why = "is too long"
-	case !utf8.ValidString(key):
-		why = "is not valid UTF-8"
-	case strings.IndexByte(key, 0) >= 0:
-		why = "contains a NUL"
-	default:
-		return nil
-	}
-	return &Error{Code: CodeBadArgument, Outcome: DidNotRun,
-		Message: fmt.Sprintf("the idempotency key %.40q %s: want 1 to %d bytes of UTF-8 "+
-			"without NUL", key, why, MaxIdempotencyKey)}
+	return func(o *callOptions) { *o = callOptions{IsIdempotent: true, Key: key} }
 }

@@ -7,15 +7,11 @@ import "context"
 // entry. value, of at most 1 KiB, is returned with it. An object may be in 16 indexes. DeleteAll
 // removes its entries. [State.Find] and a client's Find read them.
 func (s *Storage) SetIndex(ctx context.Context, index string, by, value any) error {
-	b, err := s.work("SetIndex")
-	if err != nil {
-		return err
-	}
 	raw, err := encodeOptional(value)
 	if err != nil {
 		return inEvent(CodeBadArgument, "cannot set the entry in the index %.80q: the value "+
 			"cannot be "+
 			"encoded: %v", index, err).WithCause(err)
 	}
-	return b.SetIndex(ctx, index, by, raw)
+	return s.backend().SetIndex(ctx, index, by, raw)
 }

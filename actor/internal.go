@@ -3,6 +3,8 @@ package actor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // Internal makes methods callable only by objects, schedules, messages and operators. The web port
@@ -16,37 +18,26 @@ import (
 func Internal(methods ...string) ClassOption {
 	names := slices.Clone(methods)
 	if len(names) == 0 {
-		names = []string{wholeClass}
+		names = []string{private.WholeClass}
 	}
-	return func(o *ClassOptions) {
+	return func(o *classOptions) {
 		all := names
-		if o.internal != nil {
-			all = slices.Concat(*o.internal, names)
+		if o.Internal != nil {
+			all = slices.Concat(*o.Internal, names)
 		}
-		o.internal = &all
+		o.Internal = &all
 	}
-}
-
-// wholeClass is not the name of any method.
-const wholeClass = "*"
-
-// Internal reports whether the option [Internal] covers a method. For the name "" it reports
-// whether the option covers the whole class.
-func (c Class) Internal(method string) bool {
-	names := c.d.opts.internal
-	return names != nil && (slices.Contains(*names, wholeClass) || slices.Contains(*names, method) ||
-		slices.Contains(*names, c.d.opts.Traits.GuardedAs(method)))
 }
 
 // checkInternal refuses a misspelt name, which would leave the method open to everybody.
-func (d *definition) checkInternal() (errs []error) {
-	if d.opts.internal == nil {
+func checkInternal(d *definition) (errs []error) {
+	if d.Options.Internal == nil {
 		return nil
 	}
-	for _, name := range *d.opts.internal {
-		if _, ok := (Class{d}).Method(name); !ok && name != wholeClass {
+	for _, name := range *d.Options.Internal {
+		if d.Method(name) == nil && name != private.WholeClass {
 			errs = append(errs, fmt.Errorf("class %s: Internal(%q): the class has no callable "+
-				"method of this name", d.name, name))
+				"method of this name", d.Name, name))
 		}
 	}
 	return errs

@@ -26,7 +26,7 @@ func (s *Storage) List(ctx context.Context, o ListOptions) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, more, err := s.b.List(ctx, r, maxListBytes)
+	entries, more, err := s.backend().List(ctx, r, maxListBytes)
 	if err == nil && more {
 		return nil, inEvent(CodeBadArgument,
 			"List: the result has more than %d bytes: set a Limit and continue with StartAfter, "+
@@ -88,7 +88,7 @@ func (p *pager) read(ctx context.Context) error {
 		r.Limit = p.size
 	}
 	p.writes = p.s.writes.Load()
-	page, more, err := p.s.b.List(ctx, r, pageBytes)
+	page, more, err := p.s.backend().List(ctx, r, pageBytes)
 	p.page, p.last = p.s.own(page), !more && len(page) < r.Limit
 	return err
 }

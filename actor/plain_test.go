@@ -1,4 +1,4 @@
-package actor
+package actor_test
 
 import (
 	"bytes"
@@ -10,6 +10,11 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // common has a method of every common type. Its name says what it takes and returns.
@@ -75,18 +80,19 @@ func (c *common) BytesBool(ctx context.Context, a []byte) (bool, error) {
 // TestPlainCallsAreTheSame checks that a method of common types returns the same as by reflection,
 // for every argument in every encoding.
 func TestPlainCallsAreTheSame(t *testing.T) {
-	class := Define("Common", func(context.Context, *State) (*common, error) {
+	class := define("Common", func(context.Context, *State) (*common, error) {
 		return &common{}, nil
 	})
 	if err := class.Err(); err != nil {
 		t.Fatal(err)
 	}
 	type sent struct {
-		e Encoding
+		e codec.Encoding
 		b []byte
 	}
-	args := []sent{{EncodingNone, nil}, {EncodingMsgpack, nil}, {EncodingJSON, nil},
-		{EncodingMsgpack, []byte{0xc4}}, {EncodingMsgpack, []byte{0xa5, 'x'}}, {9, []byte{1}}}
+	args := []sent{{codec.EncodingNone, nil}, {codec.EncodingMsgpack, nil},
+		{codec.EncodingJSON, nil}, {codec.EncodingMsgpack, []byte{0xc4}},
+		{codec.EncodingMsgpack, []byte{0xa5, 'x'}}, {9, []byte{1}}}
 	for _, v := range []any{nil, int64(0), int64(5), int64(-1), int64(math.MinInt64),
 		uint64(math.MaxUint64), "", "x", strings.Repeat("y", 40), strings.Repeat("z", 300),
 		strings.Repeat("u", 70_000), []byte{}, []byte("abc"), bytes.Repeat([]byte{3}, 300),
@@ -95,18 +101,18 @@ func TestPlainCallsAreTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		args = append(args, sent{EncodingMsgpack, b},
-			sent{EncodingMsgpack, append(bytes.Clone(b), 0)})
-		j, err := encode(EncodingJSON, v)
+		args = append(args, sent{codec.EncodingMsgpack, b},
+			sent{codec.EncodingMsgpack, append(bytes.Clone(b), 0)})
+		j, err := codec.EncodingJSON.Encode(v)
 		if err != nil {
 			t.Fatal(err)
 		}
-		args = append(args, sent{EncodingJSON, j})
+		args = append(args, sent{codec.EncodingJSON, j})
 	}
 	if len(class.Methods()) != 20 {
 		t.Fatal(class.Methods())
 	}
-	run := func(ctx context.Context, m *Method, s sent) string {
+	run := func(ctx context.Context, m *hosting.Method, s sent) string {
 		in, err := class.New(ctx, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -120,11 +126,11 @@ func TestPlainCallsAreTheSame(t *testing.T) {
 	}
 	for _, name := range class.Methods() {
 		m, _ := class.Method(name)
-		if m.plain.call == nil {
+		if m.Plain.Call == nil {
 			t.Errorf("%s is called by reflection", name)
 		}
 		general := *m
-		general.plain = plain{}
+		general.Plain = private.Plain{}
 		for _, ctx := range []context.Context{t.Context(), context.WithValue(t.Context(), failing{},
 			true)} {
 			for _, s := range args {

@@ -1,6 +1,10 @@
 package actor
 
-import "context"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor/internal/event"
+)
 
 // Principal identifies a caller. Role is the kind of caller, and Name is the caller's name. The
 // application defines both, except for callers identified by a certificate: their Role is client,
@@ -11,7 +15,7 @@ type Principal struct{ Role, Name string }
 // identified, however many objects lie between. It is zero for anonymous calls, in an alarm handler
 // and in a function passed to [State.WaitUntil].
 func Caller(ctx context.Context) Principal {
-	if p := CallerOf(ctx); p != nil {
+	if p, _ := ctx.Value(event.CallerKey{}).(*Principal); p != nil {
 		return *p
 	}
 	return Principal{}
@@ -22,7 +26,7 @@ func Caller(ctx context.Context) Principal {
 // certificates accepts p only from a gateway or a node, and refuses others with [ErrForbidden]. The
 // zero Principal stands for a user who has not logged in.
 func WithCaller(ctx context.Context, p Principal) context.Context {
-	return context.WithValue(ctx, CallerKey{}, &p)
+	return context.WithValue(ctx, event.CallerKey{}, &p)
 }
 
 // Access describes a request that the application's Authorize allows or refuses.

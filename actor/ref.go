@@ -1,6 +1,10 @@
 package actor
 
-import "context"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
+)
 
 // Ref refers to an object. Making one does no I/O. It is safe for concurrent use. Calls of one Ref
 // reach the object in the order in which Call or Start was entered, or fail.
@@ -15,10 +19,14 @@ type Ref interface {
 }
 
 // CallOption configures one call.
-type CallOption func(*CallOptions)
+type CallOption func(*callOptions)
+
+type callOptions = private.CallOptions
 
 // Pending is a call that was started.
-type Pending struct{ w Waiter }
+type Pending struct{ waiterSlot }
+
+type waiterSlot = private.Slot[private.Waiter]
 
 // Wait waits until the call is answered or ctx ends. The end of ctx does not cancel the call. Wait
 // stores the result in the variable that reply points to, or drops it if reply is nil. Several
@@ -28,7 +36,7 @@ func (p *Pending) Wait(ctx context.Context, reply any) error {
 		return &Error{Code: CodeBadArgument, Outcome: MayHaveRun,
 			Message: "Wait: the context is nil; the call continues"}
 	}
-	return p.w.Wait(ctx, reply)
+	return private.Content(p.waiterSlot).Wait(ctx, reply)
 }
 
 // Call calls method on r and returns its result as an R.

@@ -56,16 +56,13 @@ type Scheduled struct {
 // An unknown method, an argument that does not fit it, a bad cron line or zone, and the 10,001st
 // schedule fail with [ErrBadArgument]. The name has 1 to 256 bytes, the argument at most 64 KiB.
 func (s *State) Schedule(ctx context.Context, name string, w When, method string, arg any) error {
-	b, err := s.storage.work("Schedule")
-	if err != nil {
-		return err
-	}
 	var at int64
 	if w.cron && strings.HasPrefix(strings.TrimPrefix(w.spec, "@"), event.EveryPrefix) {
 		return inEvent(CodeBadArgument, "cannot schedule %.60q: the cron expression %.60q is "+
 			"invalid; use actor.Every for an interval", name, w.spec)
 	}
 	if !w.cron && !w.every {
+		var err error
 		if at, err = alarmTime(w.at); err != nil {
 			return inEvent(CodeBadArgument, "cannot schedule %.60q for %v: want Cron, Every, or "+
 				"At with a time between the years 1970 and 10000", name, w.at)
@@ -76,26 +73,18 @@ func (s *State) Schedule(ctx context.Context, name string, w When, method string
 		return inEvent(CodeBadArgument, "cannot schedule %.60q: the argument cannot be encoded: %v",
 			name, err).WithCause(err)
 	}
-	return b.Schedule(ctx, name, at, w.spec, w.zone, method, raw)
+	return s.storage.backend().Schedule(ctx, name, at, w.spec, w.zone, method, raw)
 }
 
 // Unschedule removes a schedule, in the event's batch. If there is none of that name, it does
 // nothing. It does not stop a method that runs.
 func (s *State) Unschedule(ctx context.Context, name string) error {
-	b, err := s.storage.work("Unschedule")
-	if err != nil {
-		return err
-	}
-	return b.Unschedule(ctx, name)
+	return s.storage.backend().Unschedule(ctx, name)
 }
 
 // Schedules returns the object's schedules, the earliest first.
 func (s *State) Schedules(ctx context.Context) ([]Scheduled, error) {
-	b, err := s.storage.work("Schedules")
-	if err != nil {
-		return nil, err
-	}
-	return b.Schedules(ctx)
+	return s.storage.backend().Schedules(ctx)
 }
 
 // Due returns the time that a scheduled method runs for, in UTC. A retry has the same time as the
@@ -110,30 +99,22 @@ func Due(ctx context.Context) time.Time {
 // fails is retried as a schedule is.
 func Autostart(keys ...string) ClassOption {
 	keys = slices.Clone(keys)
-	return func(o *ClassOptions) {
+	return func(o *classOptions) {
 		all := keys
-		if o.autostart != nil {
-			all = slices.Concat(*o.autostart, keys)
+		if o.Autostart != nil {
+			all = slices.Concat(*o.Autostart, keys)
 		}
-		o.autostart = &all
+		o.Autostart = &all
 	}
 }
 
-// Autostart returns the keys given to the option [Autostart]. For hosts.
-func (c Class) Autostart() []string {
-	if c.d.opts.autostart == nil {
-		return nil
+func checkAutostart(d *definition) (errs []error) {
+	if keys := d.Options.Autostart; keys != nil && len(*keys) == 0 {
+		return []error{fmt.Errorf("class %s: Autostart needs the key of an object", d.Name)}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(*c.d.opts.autostart)))
-}
-
-func (d *definition) checkAutostart() (errs []error) {
-	if keys := d.opts.autostart; keys != nil && len(*keys) == 0 {
-		return []error{fmt.Errorf("class %s: Autostart needs the key of an object", d.name)}
-	}
-	for _, key := range (Class{d}).Autostart() {
-		if err := (ID{d.name, key}).Validate(); err != nil && ValidateClass(d.name) == nil {
-			errs = append(errs, fmt.Errorf("class %s: Autostart: %w", d.name, err))
+	for _, key := range d.Options.AutostartKeys() {
+		if err := (ID{d.Name, key}).Validate(); err != nil && validateClass(d.Name) == nil {
+			errs = append(errs, fmt.Errorf("class %s: Autostart: %w", d.Name, err))
 		}
 	}
 	return errs

@@ -1,6 +1,10 @@
 package actor
 
-import "context"
+import (
+	"context"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
+)
 
 // SendOption configures a message.
 type SendOption func(*sendOptions)
@@ -43,10 +47,6 @@ type Reply struct {
 // to a bound in bytes. At that bound it syncs and waits for room, or fails if it is
 // in a transaction or the class is [Atomic]. Neither DeleteAll nor expiry recalls a message.
 func (s *State) Send(ctx context.Context, to ID, method string, arg any, opts ...SendOption) error {
-	b, err := s.storage.work("Send")
-	if err != nil {
-		return err
-	}
 	var o sendOptions
 	for _, opt := range opts {
 		if opt != nil {
@@ -56,7 +56,7 @@ func (s *State) Send(ctx context.Context, to ID, method string, arg any, opts ..
 	if err := to.Validate(); err != nil {
 		return inEvent(CodeBadArgument, "cannot send %.60q: %v", method, err)
 	}
-	if !isMethodName(method) {
+	if !private.IsMethodName(method) {
 		return inEvent(CodeBadArgument, "cannot send %.60q to %v: that cannot be the name of a "+
 			"method", method, to)
 	}
@@ -70,5 +70,5 @@ func (s *State) Send(ctx context.Context, to ID, method string, arg any, opts ..
 			"encoded: %v",
 			method, to, err).WithCause(err)
 	}
-	return b.SendMessage(ctx, to, method, raw, o.replyTo, o.tag)
+	return s.storage.backend().SendMessage(ctx, to, method, raw, o.replyTo, o.tag)
 }

@@ -2,12 +2,11 @@ package actor
 
 import (
 	"context"
-	"fmt"
 	"reflect"
 	"slices"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // SocketHandler is implemented by the objects of a class that accepts WebSockets. Callers cannot
@@ -67,15 +66,6 @@ const (
 	maxCloseText  = 123 // the protocol has no room for more
 )
 
-type refusal struct {
-	status int
-	text   string
-}
-
-func (r *refusal) Error() string {
-	return fmt.Sprintf("refused with status %d: %s", r.status, r.text)
-}
-
 // Refuse returns the error with which Accept refuses a socket. The browser gets the HTTP status,
 // which must be between 400 and 599, and the text. Any other error of Accept becomes status 500
 // without a text.
@@ -83,22 +73,20 @@ func Refuse(status int, text string) error {
 	if status < 400 || status > 599 {
 		status = 500
 	}
-	return &refusal{status, text}
+	return &private.Refusal{Status: status, Text: text}
 }
 
 // Socket is a WebSocket of the object. Use it only in events of the object, with their context.
 // Socket operations take effect when the event has ended and its writes are durable, or before it
 // waits outside. If the event panics, they are discarded.
-type Socket struct{ b SocketBackend }
-
-func init() { event.SocketBackend = func(s any) any { return s.(*Socket).b } }
+type Socket struct{ socketSlot }
 
 // ID returns the socket's name. It never changes, and no other socket has it.
-func (s *Socket) ID() string { return s.b.ID() }
+func (s *Socket) ID() string { return s.backend().ID() }
 
 // Tags returns the socket's tags.
 func (s *Socket) Tags() []string {
-	tags, _ := s.b.State()
+	tags, _ := s.backend().State()
 	return slices.Clone(tags)
 }
 
@@ -119,18 +107,18 @@ func (s *Socket) SetTags(ctx context.Context, tags ...string) error {
 		return inEvent(CodeBadArgument, "SetTags: %d tags: a socket has at most %d", len(set),
 			maxTags)
 	}
-	_, attachment := s.b.State()
-	return s.b.Keep(ctx, set, attachment)
+	_, attachment := s.backend().State()
+	return s.backend().Keep(ctx, set, attachment)
 }
 
 // Attachment stores the socket's attachment in the variable that into points to. It returns false
 // if there is none.
 func (s *Socket) Attachment(into any) (bool, error) {
-	_, raw := s.b.State()
+	_, raw := s.backend().State()
 	if raw == nil {
 		return false, nil
 	}
-	if err := s.storage().decode(s.attachmentKey(), raw, into); err != nil {
+	if err := s.backend().Storage().reads.Decode(s.attachmentKey(), raw, into); err != nil {
 		return false, inEvent(CodeBadArgument,
 			"the attachment of a socket cannot be stored in a %T: %v", into, err)
 	}
@@ -141,7 +129,7 @@ func (s *Socket) Attachment(into any) (bool, error) {
 // also when the object is not in memory. nil removes it. Like [Storage.Put], it keeps the fields
 // that Attachment could not read.
 func (s *Socket) SetAttachment(ctx context.Context, v any) error {
-	tags, old := s.b.State()
+	tags, old := s.backend().State()
 	var raw []byte
 	if v != nil {
 		var err error
@@ -156,7 +144,7 @@ func (s *Socket) SetAttachment(ctx context.Context, v any) error {
 		return inEvent(CodeBadArgument, "SetAttachment: %d bytes: an attachment has at most %d",
 			len(raw), maxAttachment)
 	}
-	return s.b.Keep(ctx, tags, raw)
+	return s.backend().Keep(ctx, tags, raw)
 }
 
 // Send sends a message. It does nothing if the socket is closed.
@@ -164,7 +152,7 @@ func (s *Socket) Send(ctx context.Context, m Message) error {
 	if err := m.check(); err != nil {
 		return err
 	}
-	return s.b.Send(ctx, m)
+	return s.backend().Send(ctx, m)
 }
 
 func (m *Message) check() error {
@@ -194,20 +182,14 @@ func (s *Socket) Close(ctx context.Context, code int, text string) error {
 		return inEvent(CodeBadArgument, "Close: a reason of %d bytes: want UTF-8 of at most %d",
 			len(text), maxCloseText)
 	}
-	return s.b.Close(ctx, code, text)
+	return s.backend().Close(ctx, code, text)
 }
-
-var errNoSockets = &Error{Code: CodeBadArgument, Outcome: Ran, Remote: true,
-	Message: "this host has no WebSockets"}
 
 // Sockets returns the object's open sockets that have the tag, or all if it is empty. After the
 // object has moved or lost its machine, it waits until the gateways have reported their sockets,
 // for 3 s at most. An object that had no sockets never waits.
 func (s *State) Sockets(ctx context.Context, tag string) ([]*Socket, error) {
-	if r, ok := s.runtime.(SocketRuntime); ok {
-		return r.Sockets(ctx, tag)
-	}
-	return nil, errNoSockets
+	return s.runtime().Sockets(ctx, tag)
 }
 
 // Broadcast sends a message to the sockets that Sockets returns.
@@ -215,10 +197,7 @@ func (s *State) Broadcast(ctx context.Context, tag string, m Message) error {
 	if err := m.check(); err != nil {
 		return err
 	}
-	if r, ok := s.runtime.(SocketRuntime); ok {
-		return r.Broadcast(ctx, tag, m)
-	}
-	return errNoSockets
+	return s.runtime().Broadcast(ctx, tag, m)
 }
 
 var (

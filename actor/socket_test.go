@@ -1,4 +1,4 @@
-package actor
+package actor_test
 
 import (
 	"context"
@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 type chat struct{}
@@ -23,13 +26,13 @@ func (letters) Message(context.Context, string) error { return nil }
 func (letters) Resumed(context.Context) error         { return nil }
 
 func TestSocketMethodsAreNotCallable(t *testing.T) {
-	c := Define("Chat", func(context.Context, *State) (chat, error) { return chat{}, nil })
+	c := define("Chat", func(context.Context, *State) (chat, error) { return chat{}, nil })
 	if accepts, resumes := c.Sockets(); c.Err() != nil || !accepts || !resumes ||
 		!slices.Equal(c.Methods(), []string{"Say"}) {
 		t.Errorf("methods %v, accepts sockets: %v, resumes: %v, %v", c.Methods(), accepts, resumes,
 			c.Err())
 	}
-	c = Define("Letters", func(context.Context, *State) (letters, error) { return letters{}, nil })
+	c = define("Letters", func(context.Context, *State) (letters, error) { return letters{}, nil })
 	if accepts, _ := c.Sockets(); c.Err() != nil || accepts ||
 		!slices.Equal(c.Methods(), []string{"Message", "Resumed"}) {
 		t.Errorf("methods %v, accepts sockets: %v, %v", c.Methods(), accepts, c.Err())
@@ -41,9 +44,11 @@ type memorySocket struct {
 	tags       []string
 	attachment []byte
 	sent       int
+	storage    Storage
 }
 
 func (m *memorySocket) ID() string                { return "s" }
+func (m *memorySocket) Storage() *Storage         { return &m.storage }
 func (m *memorySocket) State() ([]string, []byte) { return m.tags, m.attachment }
 func (m *memorySocket) Keep(_ context.Context, tags []string, attachment []byte) error {
 	m.tags, m.attachment = tags, attachment
@@ -54,7 +59,7 @@ func (m *memorySocket) Close(context.Context, int, string) error { m.sent++; ret
 
 func TestSocketLimits(t *testing.T) {
 	ctx, m := context.Background(), &memorySocket{}
-	s := NewSocket(m)
+	s := hosting.NewSocket(m)
 	ten := strings.Split("0123456789", "")
 	for what, ok := range map[string]error{
 		"ten tags":           s.SetTags(ctx, append(ten, "0")...),
@@ -96,14 +101,14 @@ func TestSocketLimits(t *testing.T) {
 }
 
 func TestRefuse(t *testing.T) {
-	status, text, ok := Refusal(Refuse(403, "log in first"))
+	status, text, ok := hosting.Refusal(Refuse(403, "log in first"))
 	if !ok || status != 403 || text != "log in first" {
 		t.Errorf("%d, %q, %v", status, text, ok)
 	}
-	if status, _, _ := Refusal(Refuse(200, "")); status != 500 {
+	if status, _, _ := hosting.Refusal(Refuse(200, "")); status != 500 {
 		t.Errorf("a refusal with status %d", status)
 	}
-	if _, _, ok := Refusal(errors.New("x")); ok {
+	if _, _, ok := hosting.Refusal(errors.New("x")); ok {
 		t.Error("any error counts as a refusal")
 	}
 }

@@ -4,41 +4,23 @@ import (
 	"context"
 	"log/slog"
 	"time"
-
-	"github.com/ringfence/ringfence/actor/internal/seam/core"
 )
 
 // State connects an activation with its host: it has the object's ID and storage, and makes
 // references to other objects. Each activation has its own.
 type State struct {
 	storage Storage
-	runtime Runtime
-	// given is the State's configuration. It is nil if the Runtime has ID and Logger, to save
-	// memory in idle activations.
-	given *StateConfig
+	runtimeSlot
 }
 
 // ID returns the object's ID.
-func (s *State) ID() ID {
-	if s.given != nil {
-		return s.given.ID
-	}
-	return s.runtime.(core.Identity[ID]).ID()
-}
+func (s *State) ID() ID { return s.runtime().ID() }
 
 // Storage returns the object's durable storage.
 func (s *State) Storage() *Storage { return &s.storage }
 
 // Logger returns a logger that adds the object's ID to each line.
-func (s *State) Logger() *slog.Logger {
-	if s.given != nil && s.given.Logger != nil {
-		return s.given.Logger
-	}
-	if r, ok := s.runtime.(core.Logging); ok {
-		return r.Logger()
-	}
-	return slog.Default()
-}
+func (s *State) Logger() *slog.Logger { return s.runtime().Logger() }
 
 // Restored returns when the object was last put back to an earlier state, by a restore of the
 // cluster or by a rewind. It returns the zero time if that has never happened. The time is in UTC,
@@ -48,10 +30,7 @@ func (s *State) Logger() *slog.Logger {
 // remember them, as with fencing tokens and invoice numbers, derive the next one from this time.
 // Like storage, Restored needs the context of a running event.
 func (s *State) Restored(ctx context.Context) (time.Time, error) {
-	if b, ok := s.storage.b.(core.History); ok {
-		return b.Restored(ctx)
-	}
-	return time.Time{}, nil
+	return s.storage.backend().Restored(ctx)
 }
 
 // Object returns a reference to another object, or to this one, for calls that this object makes.
@@ -65,7 +44,7 @@ func (s *State) Restored(ctx context.Context) (time.Time, error) {
 // class other events run. A call continues after the event that started it has ended. If the
 // activation is reset before the call could leave, the call fails without being sent. At most 1,024
 // calls of one Ref may wait to leave; the next one fails with [ErrOverloaded].
-func (s *State) Object(class, key string) Ref { return s.runtime.Object(class, key) }
+func (s *State) Object(class, key string) Ref { return s.runtime().Object(class, key) }
 
 // Await runs fn outside of the object's turn. Use it for work that takes time and needs no storage,
 // such as a request to another system. As before a call, the event's writes are made durable and
@@ -79,7 +58,7 @@ func (s *State) Await(ctx context.Context, fn func(context.Context) error) error
 	if fn == nil {
 		return inEvent(CodeBadArgument, "Await: the function is nil")
 	}
-	return failure(s.runtime.Await(ctx, fn))
+	return failure(s.runtime().Await(ctx, fn))
 }
 
 // WaitUntil runs fn later as a separate event that has no caller. fn has storage and a batch of its
@@ -93,7 +72,7 @@ func (s *State) WaitUntil(fn func(context.Context) error) {
 	if fn == nil {
 		panic("WaitUntil: the function is nil")
 	}
-	s.runtime.WaitUntil(func(ctx context.Context) error { return failure(fn(ctx)) })
+	s.runtime().WaitUntil(func(ctx context.Context) error { return failure(fn(ctx)) })
 }
 
 // BlockConcurrency runs fn in a critical section. Until fn returns, no other event begins or
@@ -108,7 +87,7 @@ func (s *State) BlockConcurrency(ctx context.Context, fn func(context.Context) e
 	if fn == nil {
 		return inEvent(CodeBadArgument, "BlockConcurrency: the function is nil")
 	}
-	return s.runtime.BlockConcurrency(ctx, func(ctx context.Context) error {
+	return s.runtime().BlockConcurrency(ctx, func(ctx context.Context) error {
 		return failure(fn(ctx))
 	})
 }
@@ -117,4 +96,4 @@ func (s *State) BlockConcurrency(ctx context.Context, fn func(context.Context) e
 // call is dropped, and memory is gone. The event's caller gets [ErrAborted] with the reason, and so
 // do the callers of other events in progress. The next event finds a new activation. Abort does not
 // return; deferred functions run.
-func (s *State) Abort(reason error) { s.runtime.Abort(reason) }
+func (s *State) Abort(reason error) { s.runtime().Abort(reason) }

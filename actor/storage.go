@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // Limits of storage.
@@ -31,11 +33,10 @@ const (
 // error. [Storage.Sync] begins a new batch. The reply leaves when the batch is durable. Reads see
 // writes at once.
 type Storage struct {
-	b Backend
+	backendSlot
 	// writes counts changes, so that All knows when entries that it has read ahead may be stale.
 	writes atomic.Uint64
-	// partial is nil until a struct has had no place for a stored field.
-	partial atomic.Pointer[partialReads]
+	reads  private.Reads
 }
 
 // Getter is a source for Get: a Storage or a Tx.
@@ -51,20 +52,18 @@ func Get[T any](ctx context.Context, g Getter, key string) (T, bool, error) {
 }
 
 // Value is a stored value, still encoded.
-type Value struct {
-	raw  []byte
-	from *Storage // nil unless an object has read it
-	key  string
-}
+type Value private.Value
+
+func (v Value) bytes() []byte { return private.Value(v).Bytes() }
 
 // Decode stores the value in into, a pointer. The result shares nothing with storage. The zero
 // Value is an error; maps return it for keys that were not found.
 func (v Value) Decode(into any) error {
-	if len(v.raw) == 0 {
+	if len(v.bytes()) == 0 {
 		return inEvent(CodeBadArgument,
 			"cannot read a value as a %T: its key was not found", into)
 	}
-	return v.from.decode(v.key, v.raw, into)
+	return private.Value(v).Decode(into)
 }
 
 // Entry is one key with its value.
@@ -79,12 +78,12 @@ func (s *Storage) Get(ctx context.Context, key string, into any) (bool, error) {
 	if err := checkKey(key); err != nil {
 		return false, err
 	}
-	raw, ok, err := s.b.Get(ctx, key)
+	raw, ok, err := s.backend().Get(ctx, key)
 	if err != nil || !ok {
 		return false, err
 	}
 	// into is nil, not a pointer, or a pointer to another type.
-	if err := s.decode(key, raw, into); err != nil {
+	if err := s.reads.Decode(key, raw, into); err != nil {
 		return true, inEvent(CodeBadArgument,
 			"storage key %.100q: the stored value cannot be read as a %T: %v", key, into,
 			err).WithCause(err)
@@ -98,7 +97,7 @@ func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value
 	if err := checkKeys(keys); err != nil {
 		return nil, err
 	}
-	entries, err := s.b.GetMany(ctx, distinct(keys))
+	entries, err := s.backend().GetMany(ctx, distinct(keys))
 	if err != nil {
 		return nil, err
 	}
@@ -109,25 +108,22 @@ func (s *Storage) GetMany(ctx context.Context, keys ...string) (map[string]Value
 	return values, nil
 }
 
-// PutOptions holds the settings of a Put. For hosts.
-type PutOptions struct {
-	Unconfirmed bool
-}
-
 // PutOption configures a Put.
-type PutOption func(*PutOptions)
+type PutOption func(*putOptions)
+
+type putOptions = private.PutOptions
 
 // Unconfirmed lets replies, and calls to other objects, leave without waiting for this write. If
 // the owner dies just then, a caller may have observed a write that is lost, together with
 // everything after it. If the batch contains any other write, replies and calls wait for the whole
 // batch. Sync waits for every write.
-func Unconfirmed() PutOption { return func(o *PutOptions) { o.Unconfirmed = true } }
+func Unconfirmed() PutOption { return func(o *putOptions) { o.Unconfirmed = true } }
 
-func putOptions(opts []PutOption) PutOptions {
+func applyPutOptions(opts []PutOption) putOptions {
 	if len(opts) == 0 { // saves an allocation
-		return PutOptions{}
+		return putOptions{}
 	}
-	o := new(PutOptions)
+	o := new(putOptions)
 	for _, opt := range opts {
 		if opt != nil {
 			opt(o)
@@ -149,7 +145,7 @@ func (s *Storage) Put(ctx context.Context, key string, value any, opts ...PutOpt
 		return err
 	}
 	defer s.writes.Add(1)
-	return s.b.Put(ctx, []Entry{e}, putOptions(opts))
+	return s.backend().Put(ctx, []Entry{e}, applyPutOptions(opts))
 }
 
 // PutMany stores up to 10,000 entries: all of them, or none if it fails.
@@ -168,7 +164,7 @@ func (s *Storage) PutMany(ctx context.Context, entries map[string]any, opts ...P
 		encoded = append(encoded, e)
 	}
 	defer s.writes.Add(1)
-	return s.b.Put(ctx, encoded, putOptions(opts))
+	return s.backend().Put(ctx, encoded, applyPutOptions(opts))
 }
 
 // Delete removes up to 128 keys and returns how many of them existed.
@@ -177,7 +173,7 @@ func (s *Storage) Delete(ctx context.Context, keys ...string) (int, error) {
 		return 0, err
 	}
 	defer s.writes.Add(1)
-	return s.b.Delete(ctx, distinct(keys))
+	return s.backend().Delete(ctx, distinct(keys))
 }
 
 // distinct returns the keys sorted and without duplicates.
@@ -193,12 +189,12 @@ func distinct(keys []string) []string {
 // [Idempotent] calls, the expiry and messages stay. It fails within a transaction.
 func (s *Storage) DeleteAll(ctx context.Context) error {
 	defer s.writes.Add(1)
-	return s.b.DeleteAll(ctx)
+	return s.backend().DeleteAll(ctx)
 }
 
 // Sync submits what the event has written so far as a batch, and waits until that batch and all
 // before it are durable. After an error the batch may or may not take effect.
-func (s *Storage) Sync(ctx context.Context) error { return s.b.Sync(ctx) }
+func (s *Storage) Sync(ctx context.Context) error { return s.backend().Sync(ctx) }
 
 func (s *Storage) newEntry(ctx context.Context, key string, value any) (Entry, error) {
 	if err := checkKey(key); err != nil {
@@ -209,7 +205,7 @@ func (s *Storage) newEntry(ctx context.Context, key string, value any) (Entry, e
 		return Entry{}, inEvent(CodeBadArgument, "storage key %.100q: a %T cannot be stored: %v",
 			key, value, err).WithCause(err)
 	}
-	if s.partial.Load() != nil {
+	if s.reads.AnyPartial() {
 		if b, err = s.keepUnread(ctx, key, value, b); err != nil {
 			return Entry{}, err
 		}
@@ -219,7 +215,7 @@ func (s *Storage) newEntry(ctx context.Context, key string, value any) (Entry, e
 			"Values cannot be larger than %d bytes. A value of size %d was provided.",
 			MaxStorageValue, len(b))
 	}
-	return Entry{key, Value{raw: b}}, nil
+	return Entry{key, Value(private.NewValue(b))}, nil
 }
 
 func checkKey(key string) error {

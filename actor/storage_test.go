@@ -1,4 +1,4 @@
-package actor
+package actor_test
 
 import (
 	"context"
@@ -10,6 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	. "github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // memory is a Backend without leases, events and batches. These tests check Storage itself. Package
@@ -33,16 +37,16 @@ func (m *memory) GetMany(_ context.Context, keys []string) (found []Entry, _ err
 	}
 	for _, k := range keys {
 		if raw, ok := m.data[k]; ok {
-			found = append(found, Entry{k, Value{raw: raw}})
+			found = append(found, Entry{k, hosting.NewValue(raw)})
 		}
 	}
 	return found, m.fail
 }
 
-func (m *memory) Put(_ context.Context, entries []Entry, _ PutOptions) error {
+func (m *memory) Put(_ context.Context, entries []Entry, _ private.PutOptions) error {
 	m.puts++
 	for _, e := range entries {
-		m.data[e.Key] = SharedBytes(e.Value)
+		m.data[e.Key] = hosting.SharedBytes(e.Value)
 	}
 	return m.fail
 }
@@ -60,7 +64,7 @@ func (m *memory) List(_ context.Context, o ListOptions,
 	m.list = o
 	for _, k := range slices.Sorted(maps.Keys(m.data)) {
 		if k >= o.Start && (o.End == "" || k < o.End) {
-			out = append(out, Entry{k, Value{raw: m.data[k]}})
+			out = append(out, Entry{k, hosting.NewValue(m.data[k])})
 		}
 	}
 	if o.Reverse {
@@ -71,7 +75,7 @@ func (m *memory) List(_ context.Context, o ListOptions,
 	}
 	size := 0
 	for i, e := range out {
-		if size += len(e.Key) + len(SharedBytes(e.Value)); size > maxBytes {
+		if size += len(e.Key) + len(hosting.SharedBytes(e.Value)); size > maxBytes {
 			return out[:i+1], true, m.fail
 		}
 	}
@@ -85,11 +89,11 @@ func (m *memory) DeleteAll(context.Context) error {
 
 func (m *memory) Sync(context.Context) error { return m.fail }
 
-func (m *memory) Transaction(context.Context, func(Savepoint) error) error { return m.fail }
+func (m *memory) Transaction(context.Context, func(private.Savepoint) error) error { return m.fail }
 
 func newMemory() (*memory, *Storage) {
 	m := &memory{data: map[string][]byte{}}
-	s := NewState(StateConfig{ID: ID{"C", "k"}, Backend: m, Logger: slog.New(slog.DiscardHandler)})
+	s := hosting.NewState(m, nil)
 	return m, s.Storage()
 }
 
@@ -274,8 +278,8 @@ func TestListOptions(t *testing.T) {
 func TestStateIsWhatItWasMadeOf(t *testing.T) {
 	reason, logger := errors.New("reason"), slog.New(slog.DiscardHandler)
 	var aborted error
-	s := NewState(StateConfig{ID: ID{"C", "k"}, Backend: &memory{}, Logger: logger,
-		Runtime: aborter(func(r error) { aborted = r })})
+	s := hosting.NewState(&memory{},
+		aborter{id: ID{"C", "k"}, logger: logger, abort: func(r error) { aborted = r }})
 	s.Abort(reason)
 	if s.ID() != (ID{"C", "k"}) || s.Logger() != logger || aborted != reason {
 		t.Error(s.ID(), aborted)
@@ -291,8 +295,8 @@ func (r fakeRef) Call(ctx context.Context, method string, arg, reply any,
 	return r.Start(ctx, method, arg, opts...).Wait(ctx, reply)
 }
 func (r fakeRef) Start(_ context.Context, method string, arg any, opts ...CallOption) *Pending {
-	ApplyCallOptions(opts)
-	return NewPending(answer{fmt.Sprintf("%v %s %v", r.id, method, arg)})
+	hosting.ApplyCallOptions(opts)
+	return hosting.NewPending(answer{fmt.Sprintf("%v %s %v", r.id, method, arg)})
 }
 
 type answer struct{ text string }
@@ -304,7 +308,7 @@ func (a answer) Wait(_ context.Context, reply any) error {
 
 func TestGenericCall(t *testing.T) {
 	seen := 0
-	got, err := Call[string](t.Context(), fakeRef{ID{"C", "k"}}, "M", 1, func(*CallOptions) {
+	got, err := Call[string](t.Context(), fakeRef{ID{"C", "k"}}, "M", 1, func(*private.CallOptions) {
 		seen++
 	})
 	if got != "C/k M 1" || err != nil || seen != 1 {
@@ -312,10 +316,13 @@ func TestGenericCall(t *testing.T) {
 	}
 }
 
-type aborter func(error)
+type aborter struct {
+	hosting.Runtime
+	id     ID
+	logger *slog.Logger
+	abort  func(error)
+}
 
-func (a aborter) Abort(reason error)                                                { a(reason) }
-func (aborter) Object(string, string) Ref                                           { return nil }
-func (aborter) WaitUntil(func(context.Context) error)                               {}
-func (aborter) Await(context.Context, func(context.Context) error) error            { return nil }
-func (aborter) BlockConcurrency(context.Context, func(context.Context) error) error { return nil }
+func (a aborter) ID() ID               { return a.id }
+func (a aborter) Logger() *slog.Logger { return a.logger }
+func (a aborter) Abort(reason error)   { a.abort(reason) }

@@ -4,13 +4,15 @@ import (
 	"context"
 	"iter"
 	"sync"
+
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // Tx is a transaction; see [Storage.Transaction]. It has the methods of Storage, under the same
 // rules, while the transaction is open. It is safe for concurrent use.
 type Tx struct {
 	s  *Storage
-	sp Savepoint
+	sp private.Savepoint
 
 	mu    sync.Mutex
 	state txState
@@ -40,7 +42,7 @@ func (s *Storage) Transaction(ctx context.Context,
 	if fn == nil {
 		return inEvent(CodeBadArgument, "Transaction: the function is nil")
 	}
-	return s.b.Transaction(ctx, func(sp Savepoint) error {
+	return s.backend().Transaction(ctx, func(sp private.Savepoint) error {
 		tx := &Tx{s: s, sp: sp}
 		return tx.run(ctx, fn)
 	})

@@ -32,20 +32,17 @@ import (
 //
 // The version is stored with the object's first write and removed by [Storage.DeleteAll].
 func StateVersion(n int, upgrade func(ctx context.Context, s *State, from int) error) ClassOption {
-	return func(o *ClassOptions) {
+	return func(o *classOptions) {
 		o.StateVersion = n
-		o.upgrade = &upgrade
+		o.Upgrade = &upgrade
 	}
 }
 
 // checkStateVersion validates the StateVersion option.
-func (o *ClassOptions) checkStateVersion(class string) error {
-	if o.upgrade != nil && (o.StateVersion <= 0 || o.StateVersion > math.MaxInt32) {
+func checkStateVersion(o *classOptions, class string) error {
+	if o.Upgrade != nil && (o.StateVersion <= 0 || o.StateVersion > math.MaxInt32) {
 		return fmt.Errorf("class %s: StateVersion(%d): want a positive number below 2³¹", class,
 			o.StateVersion)
 	}
 	return nil
 }
-
-// StateVersion returns the number set by the option StateVersion, or 0.
-func (c Class) StateVersion() int { return c.d.opts.StateVersion }

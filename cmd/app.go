@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
@@ -45,10 +46,14 @@ func (p App) classes() []actor.Class {
 	if p.NoStock {
 		return slices.Clone(p.Classes)
 	}
+
+	stocked := stock.Classes()
 	if p.InternalStock {
-		return withStock(p.Classes, stock.InternalClasses())
+		for i, c := range stocked {
+			stocked[i] = hosting.ClassOf(c).AsInternal()
+		}
 	}
-	return withStock(p.Classes, stock.Classes())
+	return withStock(p.Classes, stocked)
 }
 
 // Main runs the command line with the application and ends the process. If the application has a

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
@@ -76,7 +77,7 @@ func addCompletion(a *shell.App, root *cobra.Command) {
 func completeClass(a *shell.App, c *cobra.Command, typed, end string) (out []string) {
 	var names []string
 	for _, class := range a.Classes {
-		if class.Options().Family == nil {
+		if hosting.ClassOf(class).Options().Family == nil {
 			names = append(names, class.Name())
 		}
 	}
@@ -108,7 +109,7 @@ func completeMethod(a *shell.App, object, typed string) (out []string) {
 		if c.Name() != class {
 			continue
 		}
-		for _, m := range c.Methods() {
+		for _, m := range hosting.ClassOf(c).Methods() {
 			if strings.HasPrefix(m, typed) {
 				out = append(out, m)
 			}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/stock"
 )
 
@@ -30,7 +31,7 @@ func TestStockClasses(t *testing.T) {
 			t.Errorf("%s is missing", c.Name())
 		}
 	}
-	if _, ok := have["Map"].Method("Wait"); !ok {
+	if _, ok := hosting.ClassOf(have["Map"]).Method("Wait"); !ok {
 		t.Error("the user's class is not the one")
 	}
 }
@@ -41,7 +42,7 @@ func TestInternalStockHidesOnlyStockClasses(t *testing.T) {
 	})
 	internal := map[string]bool{}
 	for _, c := range (App{Classes: []actor.Class{own}, InternalStock: true}).classes() {
-		internal[c.Name()] = c.Internal("")
+		internal[c.Name()] = hosting.ClassOf(c).Internal("")
 	}
 
 	for _, c := range stock.Classes() {

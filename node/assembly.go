@@ -12,9 +12,11 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/post"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
@@ -138,8 +140,8 @@ func New(cfg Config, classes ...actor.Class) (*Node, error) {
 func component(log *slog.Logger, name string) *slog.Logger { return log.With("component", name) }
 
 // skim checks an argument before it is decoded.
-func skim(e actor.Encoding, t reflect.Type, b []byte) error {
-	return transport.ValidateFor(t, e == actor.EncodingJSON, b)
+func skim(e codec.Encoding, t reflect.Type, b []byte) error {
+	return transport.ValidateFor(t, e == codec.EncodingJSON, b)
 }
 
 // open opens the data directory, checks it against the flags, and creates the components that exist
@@ -215,7 +217,7 @@ func (n *Node) open(classes []actor.Class) (err error) {
 	n.healer = n.newHealer()
 	n.build = build.New(program(), classes)
 	if i := slices.IndexFunc(classes, isFamily); i >= 0 {
-		f := classes[i].Options().Family
+		f := hosting.ClassOf(classes[i]).Options().Family
 		n.work, n.noteStop = f.Work, f.NoteStop
 	}
 	if err = n.openOperators(); err != nil {

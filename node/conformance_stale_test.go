@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -126,7 +127,7 @@ func testStaleOwner(t *testing.T, c *stage) {
 	moved := func(t *testing.T, err error) {
 		t.Helper()
 		e := failure(t, err, actor.ErrMoved, actor.MayHaveRun)
-		if !strings.HasPrefix(e.Message, actor.MovedText) || !e.Retryable || !e.Reset ||
+		if !strings.HasPrefix(e.Message, hosting.MovedText) || !e.Retryable || !e.Reset ||
 			e.Overloaded {
 			t.Errorf("%+v", e)
 		}
@@ -140,7 +141,7 @@ func testStaleOwner(t *testing.T, c *stage) {
 			moved(t, e.p.Wait(ctx, nil))
 			var inside *actor.Error
 			if !errors.As(e.err, &inside) || !errors.Is(e.err, actor.ErrMoved) ||
-				!strings.HasPrefix(inside.Message, actor.MovedText) || !inside.Retryable ||
+				!strings.HasPrefix(inside.Message, hosting.MovedText) || !inside.Retryable ||
 				!inside.Reset || inside.Overloaded {
 				t.Errorf("storage said %v (%+v)", e.err, inside)
 			}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/internal/frontend"
 	"github.com/ringfence/ringfence/transport"
@@ -36,7 +37,7 @@ func (n *Node) answerFind(ctx context.Context, body []byte) ([]byte, error) {
 		q.Via = "" // no object asks, whatever the sender says
 	}
 	q.FromGateway = role == tcp.RoleGateway
-	if q.Anonymous && actor.CallerOf(ctx) == nil {
+	if q.Anonymous && hosting.CallerOf(ctx) == nil {
 		ctx = actor.WithCaller(ctx, actor.Principal{})
 	}
 	a, relayed := n.overlay.Find(ctx, &q, n.engine.Identity().Shards)

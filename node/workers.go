@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring"
@@ -26,7 +27,9 @@ func (n *Node) holdPorts() (release func()) {
 }
 
 // isFamily reports whether a class serves those of Workers, and not its own name.
-func isFamily(c actor.Class) bool { return c.Err() == nil && c.Options().Family != nil }
+func isFamily(c actor.Class) bool {
+	return c.Err() == nil && hosting.ClassOf(c).Options().Family != nil
+}
 
 // newWorkers returns the service that stores deployments.
 func (n *Node) newWorkers(classes []actor.Class) *deploy.Service {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -69,9 +70,9 @@ func withBooth(t *testing.T, test func(boothTest), opts ...actor.ClassOption) {
 		later := time.Now().Add(9 * time.Hour)
 		b.do(func(ctx context.Context, s *actor.State) (err error) {
 			for i := range 100 {
-				page := actor.Entry{Key: fmt.Sprint("p", i), Value: actor.NewValue([]byte{1})}
+				page := actor.Entry{Key: fmt.Sprint("p", i), Value: hosting.NewValue([]byte{1})}
 				err = errors.Join(err, s.Storage().Put(ctx, fmt.Sprint(i), i),
-					actor.Pages(s).WritePages(ctx, []actor.Entry{page}))
+					hosting.Pages(s).WritePages(ctx, []actor.Entry{page}))
 			}
 			return errors.Join(err, s.Storage().SetAlarm(ctx, later),
 				s.Schedule(ctx, "s", actor.At(later), "Count", 0), s.Send(ctx, s.ID(), "Count", 0),

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -30,8 +31,8 @@ const (
 	codeLater    = 1013
 )
 
-func skim(e actor.Encoding, t reflect.Type, b []byte) error {
-	return transport.ValidateFor(t, e == actor.EncodingJSON, b)
+func skim(e codec.Encoding, t reflect.Type, b []byte) error {
+	return transport.ValidateFor(t, e == codec.EncodingJSON, b)
 }
 
 // check returns the error for a call that a client would not send, or nil.
@@ -68,7 +69,7 @@ func checkResult(b []byte, into any) error {
 		return fmt.Errorf("it has %d bytes; at most %d are allowed", len(b), maxPayload)
 	}
 	if t := reflect.TypeOf(into); t != nil && t.Kind() == reflect.Pointer {
-		return skim(actor.EncodingMsgpack, t.Elem(), b)
+		return skim(codec.EncodingMsgpack, t.Elem(), b)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -196,7 +197,7 @@ func (o *Object[T]) Stored() map[string]actor.Value {
 	out := make(map[string]actor.Value)
 	for k, v := range o.w.s.data.all() {
 		if key, ok := strings.CutPrefix(k, prefix); ok {
-			out[key] = actor.NewValue(v)
+			out[key] = hosting.NewValue(v)
 		}
 	}
 	return out

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
@@ -41,9 +43,9 @@ func (r *ref) Start(ctx context.Context, method string, arg any,
 			c.finish(&host.Result{Err: &actor.Error{Code: actor.CodeBadArgument,
 				Outcome: actor.DidNotRun, Object: r.id,
 				Message: fmt.Sprintf("the argument of %s cannot be encoded: %v", method, err)}})
-			return actor.NewPending(c)
+			return hosting.NewPending(c)
 		}
-		c.Encoding, c.Arg = uint8(actor.EncodingMsgpack), b
+		c.Encoding, c.Arg = uint8(codec.EncodingMsgpack), b
 	}
 	if c.bad == nil {
 		c.bad = c.check()
@@ -53,11 +55,11 @@ func (r *ref) Start(ctx context.Context, method string, arg any,
 	if c.Deadline.IsZero() && len(c.Chain) > 0 {
 		c.Deadline, c.bounded = time.Now().Add(callTime), true
 	}
-	return actor.NewPending(c.send(r.w))
+	return hosting.NewPending(c.send(r.w))
 }
 
 func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption) *call {
-	o := actor.ApplyCallOptions(opts)
+	o := hosting.ApplyCallOptions(opts)
 	c := &call{done: make(chan struct{}), bad: o.Err}
 	if ctx == nil {
 		ctx = context.Background()
@@ -72,12 +74,12 @@ func (r *ref) start(ctx context.Context, method string, opts []actor.CallOption)
 	}
 	c.Call = host.Call{Object: r.id, Method: method, Chain: host.Chain(ctx),
 		Waiting: int32(host.Waiting(ctx)), Cause: host.Cause(ctx), Idempotent: o.Idempotent,
-		Caller: actor.CallerOf(ctx), Trace: tracing.From(ctx), Respond: c.finish}
+		Caller: hosting.CallerOf(ctx), Trace: tracing.From(ctx), Respond: c.finish}
 	c.Deadline, _ = ctx.Deadline()
 	return c
 }
 
-// call is a call in progress. It implements actor.Waiter.
+// call is a call in progress. It implements hosting.Waiter.
 type call struct {
 	host.Call
 	bad  *actor.Error // set if the call is invalid and must not be sent
@@ -142,7 +144,7 @@ func (c *call) late() *actor.Error {
 	return e.WithCause(context.DeadlineExceeded)
 }
 
-// Wait implements actor.Waiter.
+// Wait implements hosting.Waiter.
 func (c *call) Wait(ctx context.Context, into any) error {
 	var late <-chan time.Time
 	if c.bounded && !c.answered() {
@@ -163,7 +165,7 @@ func (c *call) Wait(ctx context.Context, into any) error {
 	if c.res.Err != nil {
 		return c.res.Err
 	}
-	if c.res.Encoding == uint8(actor.EncodingNone) {
+	if c.res.Encoding == uint8(codec.EncodingNone) {
 		return nil
 	}
 	err := checkResult(c.res.Value, into)

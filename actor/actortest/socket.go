@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
 )
@@ -57,7 +59,7 @@ func (o *Object[T]) Connect(ctx context.Context, r *actor.SocketRequest) (*Socke
 }
 
 func (w *world) newSocket(ctx context.Context, id actor.ID) *Socket {
-	return &Socket{g: w.gateway(id), caller: actor.CallerOf(ctx), news: make(chan struct{}, 1),
+	return &Socket{g: w.gateway(id), caller: hosting.CallerOf(ctx), news: make(chan struct{}, 1),
 		told: make(chan struct{})}
 }
 
@@ -92,7 +94,7 @@ func (s *Socket) open(ctx context.Context, r subscription.Open,
 
 // context returns the context for an event of the socket.
 func (s *Socket) context(ctx context.Context, d time.Duration) (context.Context, func()) {
-	return context.WithTimeout(context.WithValue(ctx, actor.CallerKey{}, s.caller), d)
+	return context.WithTimeout(context.WithValue(ctx, event.CallerKey{}, s.caller), d)
 }
 
 // Send sends a message to the object, and waits until it is handled. The error is that of the

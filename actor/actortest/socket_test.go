@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // room passes on what its members say, and remembers the last message.
@@ -83,7 +84,7 @@ func TestSockets(t *testing.T) {
 		r := actortest.New[*room](t, rooms(), "lobby")
 		if _, err := r.Connect(t.Context(), nil); err == nil {
 			t.Fatal("a stranger is let in")
-		} else if status, text, _ := actor.Refusal(err); status != 401 || text != "log in first" {
+		} else if status, text, _ := hosting.Refusal(err); status != 401 || text != "log in first" {
 			t.Fatal(err)
 		}
 		ann := join(t, r, "ann")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/traits"
 )
@@ -18,12 +19,12 @@ import (
 func setReplay[A any](name string, version int, fn func(*Flow, A) error) actor.ClassOption {
 	replay := func(ctx context.Context, key string, stateVersion int,
 		storage map[string][]byte) traits.Replay {
-		s := actor.NewState(actor.StateConfig{ID: actor.ID{Class: name, Key: key},
-			Backend: snapshot{values: storage}, Logger: slog.New(slog.DiscardHandler)})
-		o := &object[A]{run: run{s: s, host: otherHost{}, version: version}, fn: fn}
+		s := hosting.NewState(snapshot{values: storage},
+			replayRuntime{id: actor.ID{Class: name, Key: key}})
+		o := &object[A]{run: run{s: s, host: noHost{}, version: version}, fn: fn}
 		return o.replay(ctx, stateVersion, o.callFlow)
 	}
-	return func(o *actor.ClassOptions) { o.Traits.Replay = replay }
+	return func(o *hosting.ClassOptions) { o.Traits.Replay = replay }
 }
 
 // replay reports what the run's next pass would find. It uses a probe, so the rules are those of a
@@ -96,9 +97,18 @@ func (p *probe) noteLost(step string, l codec.Lost, partial bool) {
 	}
 }
 
+// replayRuntime has only the methods that a probe uses.
+type replayRuntime struct {
+	hosting.Runtime
+	id actor.ID
+}
+
+func (r replayRuntime) ID() actor.ID       { return r.id }
+func (replayRuntime) Logger() *slog.Logger { return slog.New(slog.DiscardHandler) }
+
 // snapshot is a read-only copy of a run's storage. It has only the methods that a probe uses.
 type snapshot struct {
-	actor.Backend
+	hosting.Backend
 	values map[string][]byte
 }
 
@@ -111,7 +121,7 @@ func (s snapshot) List(_ context.Context, o actor.ListOptions, _ int) ([]actor.E
 	var entries []actor.Entry
 	for key, value := range s.values {
 		if key >= o.Start && (o.End == "" || key < o.End) {
-			entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(value)})
+			entries = append(entries, actor.Entry{Key: key, Value: hosting.NewValue(value)})
 		}
 	}
 	slices.SortFunc(entries, func(a, b actor.Entry) int { return strings.Compare(a.Key, b.Key) })

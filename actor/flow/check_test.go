@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/run/journal"
 )
 
@@ -25,7 +26,7 @@ func TestCheckFindsRenamedFieldInEventThatAnOlderVersionHasStored(t *testing.T) 
 	}
 	started(t, fn, func(r *run) {
 		r.call("Signal", flow.Event{Name: "paid", Value: map[string]int{"Amount": 9}})
-		replay, stored := r.class(1, fn).Options().Traits.Replay, r.copyStorage()
+		replay, stored := hosting.ClassOf(r.class(1, fn)).Options().Traits.Replay, r.copyStorage()
 		if got := replay(r.t.Context(), "a", 1, stored); got.Problem+got.Renamed != "" {
 			r.t.Errorf("a field that never had a place counts as renamed: %+v", got)
 		}
@@ -49,7 +50,8 @@ func TestCheckFindsRemovedStepBehindAFailedCompensation(t *testing.T) {
 	started(t, fn, func(r *run) {
 		r.after(time.Second, "stuck", "refund", "shut", "pay refund")
 		for i, fn := range []code{fn, fail} {
-			got := r.class(1, fn).Options().Traits.Replay(r.t.Context(), "a", 1, r.copyStorage())
+			replay := hosting.ClassOf(r.class(1, fn)).Options().Traits.Replay
+			got := replay(r.t.Context(), "a", 1, r.copyStorage())
 			if got.Problem == "" || got.WasStuck != (i == 0) {
 				r.t.Errorf("build %d: %+v", i, got)
 			}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/run/driver"
 	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/traits"
@@ -66,7 +67,7 @@ func Define[A any](name string, version int, fn func(*Flow, A) error,
 		setTraits, setReplay(name, version, fn))...)
 }
 
-func setTraits(o *actor.ClassOptions) {
+func setTraits(o *hosting.ClassOptions) {
 	if o.Traits == nil {
 		o.Traits = new(traits.Traits)
 	}

@@ -6,35 +6,31 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
-func hostOf(s *actor.State) seam.Flow {
-	if h, ok := actor.Pages(s).(seam.Flow); ok {
-		return h
-	}
-	return otherHost{}
-}
+func hostOf(s *actor.State) seam.Flow { return hosting.Pages(s).(seam.Flow) }
 
-// otherHost is the host of another program. Runs work there too, unseen.
-type otherHost struct{}
+// noHost is the host of a replay, which must leave no trace.
+type noHost struct{}
 
-func (otherHost) Label(context.Context, string, error)                {}
-func (otherHost) Extend(context.Context, time.Duration)               {}
-func (otherHost) GiveWay(context.Context, bool) (time.Duration, bool) { return 0, false }
-func (otherHost) FlowFails(string, retry.Failure, bool)               {}
-func (otherHost) Moving() <-chan struct{}                             { return nil }
-func (otherHost) Run() seam.Run                                       { return otherHost{} }
-func (otherHost) RaiseVersion(context.Context) error                  { return nil }
-func (otherHost) JSONArgument(context.Context) []byte                 { return nil }
-func (otherHost) JoinTrace(context.Context, *tracing.Context)         {}
-func (otherHost) IsHeld() bool                                        { return false }
-func (otherHost) MessageError(string) string                          { return "" }
-func (otherHost) RequestPlace() seam.Place                            { return otherHost{} }
-func (otherHost) Decided() <-chan struct{}                            { return nil }
-func (otherHost) IsGranted() bool                                     { return true }
-func (otherHost) Release()                                            {}
-func (otherHost) IsSending(string) (bool, error)                      { return true, nil }
-func (otherHost) CountStart()                                         {}
-func (otherHost) CountEnd(_, _ bool)                                  {}
+func (noHost) Label(context.Context, string, error)                {}
+func (noHost) Extend(context.Context, time.Duration)               {}
+func (noHost) GiveWay(context.Context, bool) (time.Duration, bool) { return 0, false }
+func (noHost) FlowFails(string, retry.Failure, bool)               {}
+func (noHost) Moving() <-chan struct{}                             { return nil }
+func (noHost) Run() seam.Run                                       { return noHost{} }
+func (noHost) RaiseVersion(context.Context) error                  { return nil }
+func (noHost) JSONArgument(context.Context) []byte                 { return nil }
+func (noHost) JoinTrace(context.Context, *tracing.Context)         {}
+func (noHost) IsHeld() bool                                        { return false }
+func (noHost) MessageError(string) string                          { return "" }
+func (noHost) RequestPlace() seam.Place                            { return noHost{} }
+func (noHost) Decided() <-chan struct{}                            { return nil }
+func (noHost) IsGranted() bool                                     { return true }
+func (noHost) Release()                                            {}
+func (noHost) IsSending(string) (bool, error)                      { return true, nil }
+func (noHost) CountStart()                                         {}
+func (noHost) CountEnd(_, _ bool)                                  {}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/internal/traits"
@@ -21,7 +22,7 @@ import (
 // Only a bounded number of runs wait in memory. Beyond that number, all the class's replays wait on
 // disk, even for a run that has been canceled.
 func ConcurrentSteps(n int) actor.ClassOption {
-	return func(o *actor.ClassOptions) { o.Traits = &traits.Traits{ConcurrentSteps: &n} }
+	return func(o *hosting.ClassOptions) { o.Traits = &traits.Traits{ConcurrentSteps: &n} }
 }
 
 // askAgain is how long a run pauses after it had to give up its wait for a place.

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -55,7 +56,7 @@ func (al *alarmEvent) execute(r *run) ending {
 	rec, ok, err := instanceOf(r.a).alarm(r)
 	switch {
 	case err != nil:
-		return r.fail(skipped, actor.Returned(err))
+		return r.fail(skipped, hosting.Returned(err))
 	case !ok, rec.IsFailed(), r.s.work.holds.isHeld(r.Object):
 		al.result = alarm.Settled
 		return skipped
@@ -144,7 +145,7 @@ func (al *alarmEvent) fire(r *run) ending {
 	h, b := r.s.h, r.b
 	rec, ok, err := b.alarm(r)
 	if err != nil {
-		return r.fail(returned, actor.Returned(err))
+		return r.fail(returned, hosting.Returned(err))
 	}
 	if !ok {
 		al.result = alarm.Settled
@@ -173,8 +174,8 @@ func (al *alarmEvent) fire(r *run) ending {
 	}
 	r.settle(err, err != nil && al.willRetry(r, err))
 	if err != nil {
-		al.noRetry = actor.RefusesAlarmRetry(err)
-		return r.fail(returned, actor.Returned(err))
+		al.noRetry = hosting.RefusesAlarmRetry(err)
+		return r.fail(returned, hosting.Returned(err))
 	}
 	return returned
 }
@@ -218,9 +219,9 @@ func (b *instance) BeginAlarm(ctx, life context.Context) (isDue bool, _ error) {
 // willRetry reports whether the handler runs again for this alarm after err. It does not if it has
 // set or deleted the alarm.
 func (al *alarmEvent) willRetry(r *run, err error) bool {
-	_, again := al.rec.AfterFailure(afterMilli(), byClass(actor.Returned(err), r.Object), 0)
+	_, again := al.rec.AfterFailure(afterMilli(), byClass(hosting.Returned(err), r.Object), 0)
 	again = again || !r.s.h.opts.isUpgraded()
-	return again && !actor.RefusesAlarmRetry(err) && r.b.alarmRuns(r)
+	return again && !hosting.RefusesAlarmRetry(err) && r.b.alarmRuns(r)
 }
 
 // limitTime resets the activation after Options.AlarmTimeout, unless the timer is stopped. An event
@@ -286,7 +287,7 @@ func (s *ownedShard) alarmReset(out []tenure.Action, a *tenure.Activation,
 		return out
 	}
 	al.result = 0
-	al.noRetry = al.noRetry || actor.RefusesAlarmRetry(err)
+	al.noRetry = al.noRetry || hosting.RefusesAlarmRetry(err)
 	ws := al.retry(s, err)
 	out, busy := s.commitFor(instanceOf(a), false, out, ws, nil)
 	if busy == nil && !s.t.IsLost() {

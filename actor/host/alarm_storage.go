@@ -23,7 +23,7 @@ func (b *instance) alarm(r *run) (rec alarm.Record, ok bool, _ error) {
 	return rec, ok, nil
 }
 
-// SetAlarm implements actor.AlarmBackend.
+// SetAlarm implements hosting.Backend.
 func (b *instance) SetAlarm(ctx context.Context, at int64) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -47,7 +47,7 @@ func (b *instance) SetAlarm(ctx context.Context, at int64) error {
 	return b.add(r, rec.Set(b.id(), old.Due), gated)
 }
 
-// Alarm implements actor.AlarmBackend.
+// Alarm implements hosting.Backend.
 func (b *instance) Alarm(ctx context.Context) (int64, bool, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -60,7 +60,7 @@ func (b *instance) Alarm(ctx context.Context) (int64, bool, error) {
 	return rec.Scheduled, true, nil
 }
 
-// DeleteAlarm implements actor.AlarmBackend.
+// DeleteAlarm implements hosting.Backend.
 func (b *instance) DeleteAlarm(ctx context.Context) error {
 	r, err := b.enter(ctx)
 	if err != nil {

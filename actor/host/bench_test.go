@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -97,7 +98,7 @@ func benchCalls(b *testing.B, method string, objects, ahead int) {
 				<-room
 			}}
 		if method == "Add" {
-			calls[i].Encoding, calls[i].Arg = uint8(actor.EncodingMsgpack), one
+			calls[i].Encoding, calls[i].Arg = uint8(codec.EncodingMsgpack), one
 		}
 	}
 	b.ReportAllocs()

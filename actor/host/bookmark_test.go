@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -24,7 +25,7 @@ func TestMixedClusterStoresNoPendingRestore(t *testing.T) {
 	inWorld(t, opts, func(t *testing.T, w *world) {
 		w.l.auto = true
 		w.hooks.do["restore"] = func(ctx context.Context, p *probe) (string, error) {
-			undo, err := actor.Pages(p.s).(seam.Script).RestoreNextSession(ctx, "1-1")
+			undo, err := hosting.Pages(p.s).(seam.Script).RestoreNextSession(ctx, "1-1")
 			if err != nil && strings.Contains(err.Error(), "upgrade all nodes") {
 				return "refused", nil
 			}

@@ -17,7 +17,7 @@ import (
 type Call struct {
 	Object actor.ID
 	Method string
-	// Encoding is that of Arg, an actor.Encoding. The result has the same, or msgpack if there is
+	// Encoding is that of Arg, an codec.Encoding. The result has the same, or msgpack if there is
 	// no argument.
 	Encoding uint8
 	// Repeated: an earlier attempt may have run. The field is here to fill padding: 8 more bytes in
@@ -57,7 +57,7 @@ type Call struct {
 // Result answers a call: an error, or the encoded return value of the method.
 type Result struct {
 	Err      *actor.Error // nil on success
-	Encoding uint8        // actor.EncodingNone if the method returns no value
+	Encoding uint8        // codec.EncodingNone if the method returns no value
 	Value    []byte
 	Epoch    uint64 // of the owner's lease; 0 if this node does not own the shard
 	Token    uint64

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/event"
 )
 
 // Authorize asks the application whether a request is allowed, and returns nil if it is. The host
@@ -58,7 +59,7 @@ func (h *Host) authorizeCall(c *Call, k kind) *actor.Error {
 	ctx := context.Background()
 	if c.Caller != nil {
 		a.Caller = *c.Caller
-		ctx = context.WithValue(ctx, actor.CallerKey{}, c.Caller)
+		ctx = context.WithValue(ctx, event.CallerKey{}, c.Caller)
 	}
 	if n := len(c.Chain); n > 0 {
 		via, err := actor.ParseID(c.Chain[n-1])

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -67,7 +68,7 @@ func (h *Host) newRun(sh *ownedShard, c *Call) (*run, *actor.Error) {
 		k = e
 	}
 	if c.Idempotent != "" {
-		if err := actor.CheckIdempotencyKey(c.Idempotent); err != nil {
+		if err := hosting.CheckIdempotencyKey(c.Idempotent); err != nil {
 			err.Object = c.Object
 			return nil, err
 		}

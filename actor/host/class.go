@@ -9,10 +9,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 type class struct {
-	actor.Class
+	hosting.Class
 	policy  tenure.Policy
 	methods map[string]*method
 
@@ -30,7 +31,7 @@ type class struct {
 }
 
 type method struct {
-	*actor.Method
+	*hosting.Method
 	pace pace
 }
 
@@ -39,7 +40,7 @@ func (cl *class) method(name string) *method {
 	if m := cl.methods[name]; m != nil {
 		return m
 	}
-	other, ok := cl.Method(name) // see actor.DefineTable
+	other, ok := cl.Method(name) // see hosting.DefineTable
 	if !ok {
 		return nil
 	}
@@ -54,7 +55,7 @@ func (cl *class) isQuiet(method string) bool {
 	return f != nil && f.Quiet(method)
 }
 
-func newClass(c actor.Class, p tenure.Policy) *class {
+func newClass(c hosting.Class, p tenure.Policy) *class {
 	cl := &class{Class: c, policy: p, methods: make(map[string]*method)}
 	cl.steps.limit, _ = c.Options().Traits.StepLimit()
 	for _, name := range c.Methods() {
@@ -68,7 +69,8 @@ func newClass(c actor.Class, p tenure.Policy) *class {
 // addClasses fills the class table. The error names every invalid class.
 func (h *Host) addClasses(classes []actor.Class) error {
 	var errs []error
-	for _, c := range classes {
+	for _, given := range classes {
+		c := hosting.ClassOf(given)
 		if err := c.Err(); err != nil {
 			errs = append(errs, err)
 			continue
@@ -95,7 +97,7 @@ func (h *Host) addClasses(classes []actor.Class) error {
 
 // warnOfUncallable names the methods whose context is misplaced. An error would stop the programs
 // that use such a method as a helper.
-func (h *Host) warnOfUncallable(c actor.Class) {
+func (h *Host) warnOfUncallable(c hosting.Class) {
 	t := c.Options().Traits
 	if t == nil {
 		return
@@ -107,7 +109,7 @@ func (h *Host) warnOfUncallable(c actor.Class) {
 	}
 }
 
-func (h *Host) policy(o actor.ClassOptions) tenure.Policy {
+func (h *Host) policy(o hosting.ClassOptions) tenure.Policy {
 	idle := h.opts.IdleTimeout
 	if o.IdleTimeout > 0 {
 		idle = o.IdleTimeout

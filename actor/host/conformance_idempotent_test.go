@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -16,7 +17,7 @@ import (
 func withKey(key string) func(*Call) { return func(c *Call) { c.Idempotent = key } }
 
 func inJSON(arg string) func(*Call) {
-	return func(c *Call) { c.Encoding, c.Arg = uint8(actor.EncodingJSON), []byte(arg) }
+	return func(c *Call) { c.Encoding, c.Arg = uint8(codec.EncodingJSON), []byte(arg) }
 }
 
 // takeOver ends the token and opens the shard under the next one, with what was applied.
@@ -149,7 +150,7 @@ func TestConformanceIdempotent(t *testing.T) {
 			q := w.send("k", "Add", nil, withKey("2"), inJSON("5"))
 			q.answered()
 			if string(p.result.Value) != "10" || string(q.result.Value) != "10" ||
-				q.result.Encoding != uint8(actor.EncodingJSON) {
+				q.result.Encoding != uint8(codec.EncodingJSON) {
 				t.Errorf("%+v, %+v", p.result, q.result)
 			}
 			w.send("k", "Read", nil).want(int64(10))

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/contents"
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/store/shard"
@@ -212,7 +213,7 @@ func (h *Host) classOrNone(name string) *class {
 	if cl := h.class(name); cl != nil {
 		return cl
 	}
-	return &class{policy: h.policy(actor.ClassOptions{})}
+	return &class{policy: h.policy(hosting.ClassOptions{})}
 }
 
 // judge returns the state of the edit's ticket, and how long it stays valid.

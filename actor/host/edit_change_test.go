@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -52,7 +53,7 @@ func (w *world) nextOwner() {
 
 func items(keys ...string) (out []actor.Entry) {
 	for _, k := range keys {
-		out = append(out, actor.Entry{Key: k, Value: actor.NewValue([]byte{1})})
+		out = append(out, actor.Entry{Key: k, Value: hosting.NewValue([]byte{1})})
 	}
 	return out
 }

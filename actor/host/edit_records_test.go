@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -28,7 +29,7 @@ func (w *alarmTest) storeManyRecords() {
 			p.st.SetExpiry(ctx, time.Now().Add(time.Minute)))
 	}
 	c := &Content{Version: 2, Work: plannedWork("s"),
-		Pages: []actor.Entry{{Key: "p", Value: actor.NewValue([]byte{1})}}}
+		Pages: []actor.Entry{{Key: "p", Value: hosting.NewValue([]byte{1})}}}
 	if err := w.h.Store(w.t.Context(), fakeShard, probeK, c); err != nil {
 		w.t.Fatal(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 func TestDeleteAndStore(t *testing.T) {
@@ -26,7 +27,7 @@ func TestDeleteAndStore(t *testing.T) {
 		}
 		var items []actor.Entry
 		if err := stored.Items(w.l, id, "", "", func(key string, v []byte) bool {
-			items = append(items, actor.Entry{Key: key, Value: actor.NewValue(append([]byte(nil),
+			items = append(items, actor.Entry{Key: key, Value: hosting.NewValue(append([]byte(nil),
 				v...))})
 			return true
 		}); err != nil || len(items) != 1 {
@@ -35,7 +36,7 @@ func TestDeleteAndStore(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		c := &Content{Items: items, Alarm: records.Alarm, Version: records.Version,
-			Replies: []actor.Entry{{Key: "once", Value: actor.NewValue(records.Replies[0].Value)}}}
+			Replies: []actor.Entry{{Key: "once", Value: hosting.NewValue(records.Replies[0].Value)}}}
 		if err := w.h.Store(ctx, fakeShard, id, &Content{Items: items}); err == nil ||
 			err.Code != actor.CodeBadArgument {
 			t.Fatalf("stored over another: %v", err)
@@ -84,7 +85,7 @@ func TestStoreInParts(t *testing.T) {
 		defer cancel()
 		store := func(key, value, next string, follows bool) error {
 			id := actor.ID{Class: "Probe", Key: "k"}
-			c := &Content{Items: []actor.Entry{{Key: key, Value: actor.NewValue([]byte(value))}},
+			c := &Content{Items: []actor.Entry{{Key: key, Value: hosting.NewValue([]byte(value))}},
 				Next:    next,
 				Follows: follows}
 			if err := w.h.Store(ctx, fakeShard, id, c); err != nil {
@@ -154,7 +155,7 @@ func TestDeleteOfUnknownClass(t *testing.T) {
 // TestStoreRefusesTooLargeBatch imports more than one entry of the log can hold.
 func TestStoreRefusesTooLargeBatch(t *testing.T) {
 	inAlarms(t, Options{}, func(w *alarmTest) {
-		c, value := new(Content), actor.NewValue(make([]byte, 1<<20))
+		c, value := new(Content), hosting.NewValue(make([]byte, 1<<20))
 		for i := range 9 {
 			c.Items = append(c.Items, actor.Entry{Key: fmt.Sprint(i), Value: value})
 		}

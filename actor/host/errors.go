@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -44,13 +45,13 @@ func overloaded(id actor.ID, text string) *actor.Error {
 // is over.
 func moved(id actor.ID, l shard.Lease, why *shard.MovedError) *actor.Error {
 	e := &actor.Error{Code: actor.CodeMoved, Outcome: actor.MayHaveRun, Retryable: true,
-		Reset: true, Message: actor.MovedText,
+		Reset: true, Message: hosting.MovedText,
 		Object: id, Epoch: uint64(l.Epoch()), Token: uint64(l.Token())}
 	if why == nil {
 		return e
 	}
 	if why.CurrentToken != 0 || why.CurrentEpoch != 0 {
-		e.Message = fmt.Sprintf("%s (now epoch %d, token %d)", actor.MovedText, why.CurrentEpoch,
+		e.Message = fmt.Sprintf("%s (now epoch %d, token %d)", hosting.MovedText, why.CurrentEpoch,
 			why.CurrentToken)
 	} else if why.IsCutOff {
 		e.Message += " (or a majority of its nodes is down; see `ringfence doctor`)"

@@ -4,7 +4,9 @@ import (
 	"errors"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -19,7 +21,7 @@ func (c *Call) execute(r *run) ending {
 	if end := r.admitCode(c.Repeated && r.s.probation.orphan != 0); end != notEnded {
 		return end
 	}
-	enc := actor.Encoding(c.Encoding)
+	enc := codec.Encoding(c.Encoding)
 	arg, bad := r.method.Decode(enc, c.Arg, r.s.h.opts.Skim)
 	if bad != nil {
 		return r.fail(skipped, bad)
@@ -38,7 +40,7 @@ func (c *Call) execute(r *run) ending {
 	}
 	dropped := r.settle(err, false)
 	if err != nil {
-		e := actor.Returned(err)
+		e := hosting.Returned(err)
 		e.Reset = e.Reset || dropped
 		e.Relayed = !e.Object.IsZero() && e.Object != r.Object
 		if _, ok := e.Unwrap().(family.Refusal); ok {
@@ -62,7 +64,7 @@ func (c *Call) visit(r *run) ending {
 	}
 	if err := c.Visit(r, r.b.object.Value()); err != nil {
 		r.settle(err, false)
-		return r.fail(returned, actor.Returned(err))
+		return r.fail(returned, hosting.Returned(err))
 	}
 	return returned
 }
@@ -85,7 +87,7 @@ func (c *Call) respond(r *run, res *Result) {
 			r.s.h.counts.failed.Add(1)
 		}
 		if a, ok := res.Err.Unwrap().(*family.Answer); ok {
-			res = &Result{Encoding: uint8(actor.EncodingMsgpack), Value: a.Value}
+			res = &Result{Encoding: uint8(codec.EncodingMsgpack), Value: a.Value}
 		}
 	}
 	c.reply(r, res)

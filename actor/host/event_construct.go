@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // construct makes the activation's instance, in a critical section: no other event may begin before
@@ -21,9 +22,9 @@ func (r *run) construct(version int) *actor.Error {
 	b.stage.Store(isBegun)
 	r.s.t.Pin(&r.Event)
 	r.s.mu.Unlock()
-	actor.InitState(&b.state, actor.StateConfig{Backend: b, Runtime: b})
+	hosting.InitState(&b.state, b, b)
 	what, err := "the upgrade of the state of ", r.upgrade(version)
-	var object actor.Instance
+	var object hosting.Instance
 	if err == nil {
 		what = "the constructor of "
 		object, err = r.class.New(construction{r}, &b.state)

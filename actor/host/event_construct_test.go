@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 func TestConstructorsContextIsFreeAndForgetsItsCaller(t *testing.T) {
@@ -41,7 +42,7 @@ func TestConstructorsContextIsFreeAndForgetsItsCaller(t *testing.T) {
 	if len(s.lifetimes) > 0 {
 		t.Error("the host's own waits have made a lifetime")
 	}
-	if kept.Err() != nil || actor.CallerOf(kept) != nil {
+	if kept.Err() != nil || hosting.CallerOf(kept) != nil {
 		t.Errorf("the context has the error %v and the caller %v", kept.Err(), actor.Caller(kept))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
@@ -40,7 +41,7 @@ func (f flowRun) IsHeld() bool { return f.b.s.work.holds.isHeld(f.b.id()) }
 // JSONArgument returns the argument of the call of ctx as it came, or nil if that is not JSON.
 func (flowRun) JSONArgument(ctx context.Context) []byte {
 	r, _ := ctx.Value(runKey{}).(*run)
-	if r == nil || actor.Encoding(r.call.Encoding) != actor.EncodingJSON {
+	if r == nil || codec.Encoding(r.call.Encoding) != codec.EncodingJSON {
 		return nil
 	}
 	return bytes.Clone(r.call.Arg)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -96,7 +97,7 @@ func (r *run) awaitAttempt(other *ledger.Attempt) *actor.Error {
 
 // notRun returns an error of the host for an event whose method did not begin.
 func notRun(err error) *actor.Error {
-	e := *actor.Returned(err)
+	e := *hosting.Returned(err)
 	if own, ok := err.(*actor.Error); ok {
 		e = *own
 	}
@@ -141,7 +142,7 @@ func (b *instance) loadLedger(kind ledger.Kind) error {
 			continue
 		}
 		var rec ledger.Record
-		if err := rec.Decode(actor.SharedBytes(e.Value)); err != nil {
+		if err := rec.Decode(hosting.SharedBytes(e.Value)); err != nil {
 			return b.Fail("reading a stored reply", err)
 		}
 		keys = append(keys, rec.Describe(e.Key))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -60,7 +61,7 @@ func (t task) execute(r *run) ending {
 	if err := t.fn(r); err != nil {
 		r.settle(err, false)
 		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object, "error", err)
-		r.res.Err = actor.Returned(err) // for the tail record
+		r.res.Err = hosting.Returned(err) // for the tail record
 	}
 	return returned
 }

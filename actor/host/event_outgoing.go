@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -10,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -33,7 +35,7 @@ type outRef struct {
 	sending bool
 }
 
-// Object implements actor.Runtime.
+// Object implements hosting.Runtime.
 func (b *instance) Object(class, key string) actor.Ref {
 	r := &outRef{b: b, id: actor.ID{Class: class, Key: key}}
 	if objects := b.s.h.opts.Objects; objects != nil {
@@ -70,10 +72,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	if cl := o.b.s.h.class(o.id.Class); cl != nil {
 		c.to.LetsIn = cl.policy.Interleaved || cl.policy.Reentrant && waits
 	}
-	if len(opts) > 0 { // apply them now: they are the class's code, which may run only in its event
-		all := actor.ApplyCallOptions(opts)
-		c.opts = []actor.CallOption{func(o *actor.CallOptions) { *o = all }}
-	}
+	c.opts = slices.Clone(opts) // the class may change its slice before the call leaves
 	r, err := o.b.inside(ctx)
 	if err != nil {
 		if e := (*actor.Error)(nil); errors.As(err, &e) && e.Code == actor.CodeNotInEvent &&
@@ -125,7 +124,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 	} else {
 		c.from = r
 	}
-	return actor.NewPending(c)
+	return hosting.NewPending(c)
 }
 
 // detached returns the context of a call. It keeps the values and the deadline of ctx. It is
@@ -153,7 +152,7 @@ func detached(ctx context.Context, r *run) (context.Context, context.CancelFunc)
 	return out, func() { stop(); cancel() }
 }
 
-// outCall is one call of an outRef. It implements actor.Waiter.
+// outCall is one call of an outRef. It implements hosting.Waiter.
 type outCall struct {
 	ref    *outRef
 	from   *run // the event whose writes the call has submitted; nil: none
@@ -173,7 +172,7 @@ type outCall struct {
 func (c *outCall) fail(err error) *actor.Pending {
 	c.err = err
 	close(c.left)
-	return actor.NewPending(c)
+	return hosting.NewPending(c)
 }
 
 // opened notes that the writes before the call are applied, or never will be. It sends all calls at
@@ -225,7 +224,7 @@ func (c *outCall) send() {
 	close(c.left)
 }
 
-// Wait implements actor.Waiter. The event does not have the turn while it waits.
+// Wait implements hosting.Waiter. The event does not have the turn while it waits.
 func (c *outCall) Wait(ctx context.Context, into any) error {
 	err := c.awaitResult(ctx, into)
 	if err != nil && c.from != nil {

@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // slowRef is an object that answers each call after a second.
 type slowRef struct{ actor.Ref }
 
 func (s slowRef) Start(context.Context, string, any, ...actor.CallOption) *actor.Pending {
-	return actor.NewPending(s)
+	return hosting.NewPending(s)
 }
 
 func (slowRef) Wait(context.Context, any) error {

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/blame"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -280,7 +281,7 @@ func (b *instance) standing(r *run) error {
 	return b.refused(r, why)
 }
 
-// Await implements actor.Runtime.
+// Await implements hosting.Runtime.
 func (b *instance) Await(ctx context.Context, fn func(context.Context) error) error {
 	r, err := b.inside(ctx)
 	if err != nil {
@@ -326,7 +327,7 @@ func (a away) Value(key any) any {
 	return a.Context.Value(key)
 }
 
-// WaitUntil implements actor.Runtime.
+// WaitUntil implements hosting.Runtime.
 func (b *instance) WaitUntil(fn func(context.Context) error) {
 	b.startTask(task{fn, b.Origin()}, ordinaryTask)
 }
@@ -375,7 +376,7 @@ func (b *instance) startTask(t task, kind taskKind) {
 	}
 }
 
-// BlockConcurrency implements actor.Runtime.
+// BlockConcurrency implements hosting.Runtime.
 func (b *instance) BlockConcurrency(ctx context.Context, fn func(context.Context) error) error {
 	r, err := b.inside(ctx)
 	if err != nil {
@@ -387,7 +388,7 @@ func (b *instance) BlockConcurrency(ctx context.Context, fn func(context.Context
 		return e.error
 	}
 	if err != nil {
-		e := actor.Returned(err)
+		e := hosting.Returned(err)
 		e.Reset, e.Retryable, e.Object = true, false, b.id()
 		b.abandon(&fatal{err: e, all: true})
 	}
@@ -436,7 +437,7 @@ func (b *instance) section(r *run, constructs bool, fn func() error) error {
 	return fn()
 }
 
-// Abort implements actor.Runtime.
+// Abort implements hosting.Runtime.
 func (b *instance) Abort(reason error) {
 	text := textAbort
 	if reason != nil {

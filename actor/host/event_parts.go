@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -193,7 +194,7 @@ func (st *staging) explain(err error) *actor.Error {
 		return nil
 	}
 
-	e := *actor.Returned(cmp.Or(st.r.b.standing(st.r), err))
+	e := *hosting.Returned(cmp.Or(st.r.b.standing(st.r), err))
 	e.Outcome, e.Remote, e.Reset = actor.Ran, true, true
 	return &e
 }

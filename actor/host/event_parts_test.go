@@ -15,6 +15,8 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -103,7 +105,7 @@ func TestResetWithinALargeEventLeavesAllOrNothing(t *testing.T) {
 		inWorld(t, Options{}, func(t *testing.T, w *world) {
 			var b *instance
 			w.do(func(ctx context.Context, p *probe) (string, error) {
-				b = actor.Pages(p.s).(*instance)
+				b = hosting.Pages(p.s).(*instance)
 				return "", errors.Join(p.putLarge(ctx, "n", 0, largeKeys), p.st.Sync(ctx))
 			})
 			for range applied {
@@ -281,11 +283,11 @@ func (m *overflowModel) overflow(ctx context.Context) error {
 	entries, keys := make([]actor.Entry, largeKeys), make([]string, largeKeys)
 	for i := range keys {
 		keys[i] = fmt.Sprint("pad", i)
-		entries[i] = actor.Entry{Key: keys[i], Value: actor.NewValue(pad[:len(pad)*6/7])}
+		entries[i] = actor.Entry{Key: keys[i], Value: hosting.NewValue(pad[:len(pad)*6/7])}
 	}
 
-	b := actor.Pages(m.p.s).(*instance)
-	if err := b.Put(ctx, entries, actor.PutOptions{}); err != nil {
+	b := hosting.Pages(m.p.s).(*instance)
+	if err := b.Put(ctx, entries, private.PutOptions{}); err != nil {
 		return err
 	}
 	_, err := b.Delete(ctx, keys)

@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/internal/cause"
 	"github.com/ringfence/ringfence/actor/internal/cpu"
+	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
@@ -322,7 +323,7 @@ func (r *run) Value(key any) any {
 	switch key {
 	case runKey{}:
 		return r
-	case actor.CallerKey{}:
+	case event.CallerKey{}:
 		return r.call.Caller
 	case cause.Key{}:
 		return r.findCause()

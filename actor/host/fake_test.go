@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -282,7 +283,7 @@ func (w *world) send(key, method string, arg any, with ...func(*Call)) *pendingC
 		if err != nil {
 			w.t.Fatal(err)
 		}
-		c.Encoding, c.Arg = uint8(actor.EncodingMsgpack), b
+		c.Encoding, c.Arg = uint8(codec.EncodingMsgpack), b
 	}
 	for _, f := range with {
 		f(c)

@@ -3,7 +3,7 @@ package host
 import (
 	"context"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // ConnectionOrder is the Order of a call that may have come over a connection.
@@ -30,7 +30,7 @@ func (sh *ownedShard) serveDirect(cl *class, c *Call) bool {
 	if f == nil || f.ServeDirect == nil && f.Direct == nil || c.Method != f.DirectMethod {
 		return false
 	}
-	r := &Result{Encoding: uint8(actor.EncodingMsgpack), Epoch: uint64(sh.lease.Epoch()),
+	r := &Result{Encoding: uint8(codec.EncodingMsgpack), Epoch: uint64(sh.lease.Epoch()),
 		Token: uint64(sh.lease.Token())}
 	go func() {
 		if f.ServeDirect != nil {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
@@ -41,7 +41,7 @@ func TestATailKeepsTheTracesOfAScriptApart(t *testing.T) {
 				t.Errorf("the trace %s has the lines %+v", c.ID(), lines)
 			}
 		}
-	}, func(o *actor.ClassOptions) {
+	}, func(o *hosting.ClassOptions) {
 		o.Family = &family.Family{Serves: func(class string) bool { return class == "Room" },
 			Quiet: func(string) bool { return false }}
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -331,13 +332,13 @@ func TestContextAfterTheEvent(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	inWorld(t, Options{Skim: func(_ actor.Encoding, _ reflect.Type, b []byte) error {
+	inWorld(t, Options{Skim: func(_ codec.Encoding, _ reflect.Type, b []byte) error {
 		if b[0] == 0xc1 {
 			return errors.New("skimmed")
 		}
 		return nil
 	}}, func(t *testing.T, w *world) {
-		raw := func(enc actor.Encoding, b string) func(*Call) {
+		raw := func(enc codec.Encoding, b string) func(*Call) {
 			return func(c *Call) { c.Encoding, c.Arg = uint8(enc), []byte(b) }
 		}
 		for _, c := range []struct {
@@ -348,12 +349,12 @@ func TestRefusals(t *testing.T) {
 		}{
 			{"Foo", nil, actor.ErrUnknownMethod, "class Probe has Add, Do, Memory, Read, Struct"},
 			{"Add", nil, actor.ErrBadArgument, "wants an argument of type int64"},
-			{"Add", raw(actor.EncodingJSON, `"x"`), actor.ErrBadArgument, "int64"},
-			{"Add", raw(actor.EncodingJSON, `1 2`), actor.ErrBadArgument, "after"},
-			{"Add", raw(actor.EncodingMsgpack, "\x01\x02"), actor.ErrBadArgument, "after"},
-			{"Add", raw(actor.EncodingMsgpack, "\xc1"), actor.ErrBadArgument, "skimmed"},
+			{"Add", raw(codec.EncodingJSON, `"x"`), actor.ErrBadArgument, "int64"},
+			{"Add", raw(codec.EncodingJSON, `1 2`), actor.ErrBadArgument, "after"},
+			{"Add", raw(codec.EncodingMsgpack, "\x01\x02"), actor.ErrBadArgument, "after"},
+			{"Add", raw(codec.EncodingMsgpack, "\xc1"), actor.ErrBadArgument, "skimmed"},
 			{"Add", raw(9, "\x01"), actor.ErrBadArgument, "encoding"},
-			{"Memory", raw(actor.EncodingJSON, `1`), actor.ErrBadArgument, "takes no argument"},
+			{"Memory", raw(codec.EncodingJSON, `1`), actor.ErrBadArgument, "takes no argument"},
 			{"Memory", func(c *Call) {
 				c.Chain = []string{"A/b", "Probe/k", "C/d"}
 			}, actor.ErrCallCycle, "A/b → Probe/k → C/d → Probe/k"},
@@ -375,12 +376,12 @@ func TestRefusals(t *testing.T) {
 			t.Error("an object was made for calls that could not run")
 		}
 		w.l.auto = true
-		p := w.send("k", "Struct", nil, raw(actor.EncodingJSON, `{"x":1,"y":2}`))
+		p := w.send("k", "Struct", nil, raw(codec.EncodingJSON, `{"x":1,"y":2}`))
 		if !p.answered() || string(p.result.Value) != `{"x":2,"y":1}` ||
-			p.result.Encoding != uint8(actor.EncodingJSON) || !json.Valid(p.result.Value) {
+			p.result.Encoding != uint8(codec.EncodingJSON) || !json.Valid(p.result.Value) {
 			t.Errorf("%+v", p.result)
 		}
-		w.send("k", "Memory", nil, raw(actor.EncodingJSON, `null`)).answered()
+		w.send("k", "Memory", nil, raw(codec.EncodingJSON, `null`)).answered()
 		if _, err := New([]actor.Class{w.hooks.class(), w.hooks.class(), {}},
 			Options{}); err == nil ||
 			!strings.Contains(err.Error(), "class Probe is given twice") ||

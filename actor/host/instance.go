@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -17,7 +18,7 @@ import (
 type instance struct {
 	act    tenure.Activation
 	s      *ownedShard
-	object actor.Instance
+	object hosting.Instance
 	state  actor.State
 	broken atomic.Pointer[fatal]         // why the activation was reset
 	book   atomic.Pointer[ledger.Ledger] // idempotency keys of the object; nil until one is used
@@ -90,8 +91,8 @@ func (b *instance) Logger() *slog.Logger {
 }
 
 var (
-	_ actor.Backend = (*instance)(nil)
-	_ actor.Runtime = (*instance)(nil)
+	_ hosting.Backend = (*instance)(nil)
+	_ hosting.Runtime = (*instance)(nil)
 )
 
 // fatal is the error with which an activation was reset.
@@ -181,7 +182,7 @@ func (b *instance) ended() error {
 			"goroutines that it starts"}
 }
 
-// Sync implements actor.Backend.
+// Sync implements hosting.Backend.
 func (b *instance) Sync(ctx context.Context) error {
 	r, wait, err := b.pushAll(ctx)
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // reader delivers calls on a lane as a connection does: one goroutine at a time has the turn.
@@ -81,7 +82,7 @@ func (rd *reader) send(key, method string, arg any) *pendingCall {
 		if err != nil {
 			rd.w.t.Fatal(err)
 		}
-		c.Encoding, c.Arg = uint8(actor.EncodingMsgpack), b
+		c.Encoding, c.Arg = uint8(codec.EncodingMsgpack), b
 	}
 	rd.in <- c
 	return p
@@ -114,7 +115,7 @@ func TestLaneRunsWhatIsQuick(t *testing.T) {
 		}
 		arg, _ := actor.Marshal("first")
 		lane.Deliver(fakeShard, &Call{Object: actor.ID{Class: "Probe", Key: "k"}, Method: "Do",
-			Encoding: uint8(actor.EncodingMsgpack), Arg: arg,
+			Encoding: uint8(codec.EncodingMsgpack), Arg: arg,
 			Respond: func(*Result) { order = append(order, "first") }})
 		<-inner
 		if !slices.Equal(order, []string{"first", "second"}) {
@@ -213,7 +214,7 @@ func TestLaneLearns(t *testing.T) {
 		once := func() bool {
 			done := make(chan struct{})
 			lane.Deliver(fakeShard, &Call{Object: actor.ID{Class: "Probe", Key: "k"}, Method: "Do",
-				Encoding: uint8(actor.EncodingMsgpack), Arg: arg,
+				Encoding: uint8(codec.EncodingMsgpack), Arg: arg,
 				Respond: func(*Result) { close(done) }})
 			<-done
 			w.wait()

@@ -7,6 +7,8 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // loop connects the test's host to its own objects and to objects that do not exist. A call to the
@@ -45,7 +47,7 @@ func (r *loopRef) Call(ctx context.Context, method string, arg, reply any,
 func (r *loopRef) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
 	c := &loopCall{method: method, chain: Chain(ctx), ctx: ctx,
-		key: actor.ApplyCallOptions(opts).Idempotent, done: make(chan struct{})}
+		key: hosting.ApplyCallOptions(opts).Idempotent, done: make(chan struct{})}
 	if arg != nil {
 		c.arg = arg.(msgpack.RawMessage)
 	}
@@ -53,16 +55,16 @@ func (r *loopRef) Start(ctx context.Context, method string, arg any,
 		r.l.mu.Lock()
 		r.l.left = append(r.l.left, c)
 		r.l.mu.Unlock()
-		return actor.NewPending(c)
+		return hosting.NewPending(c)
 	}
 	call := &Call{Object: r.id, Method: method, Arg: c.arg, Chain: c.chain, Idempotent: c.key,
 		Respond: c.answer}
 	if len(c.arg) > 0 {
-		call.Encoding = uint8(actor.EncodingMsgpack)
+		call.Encoding = uint8(codec.EncodingMsgpack)
 	}
 	call.Deadline, _ = ctx.Deadline()
 	r.l.w.h.Deliver(fakeShard, call)
-	return actor.NewPending(c)
+	return hosting.NewPending(c)
 }
 
 func (c *loopCall) answer(r *Result) {

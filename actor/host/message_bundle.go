@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/retry"
 )
@@ -146,7 +147,7 @@ func (b *bundle) sendReport() {
 	s.applyLocked(out)
 	s.do(out)
 	if res.Err == nil {
-		res.Encoding = uint8(actor.EncodingMsgpack)
+		res.Encoding = uint8(codec.EncodingMsgpack)
 		res.Value, _ = actor.Marshal(report) // numbers and valid text
 	}
 	c.Respond(&res)

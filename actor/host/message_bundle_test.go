@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/post"
 )
 
@@ -30,7 +31,7 @@ func (r postRef) Call(ctx context.Context, method string, arg, reply any,
 	b, _ := actor.Marshal(arg)
 	answer := make(chan *Result, 1)
 	r.w.h.Deliver(fakeShard, &Call{Object: r.id, Method: method, Arg: b,
-		Encoding: uint8(actor.EncodingMsgpack), Respond: func(res *Result) { answer <- res }})
+		Encoding: uint8(codec.EncodingMsgpack), Respond: func(res *Result) { answer <- res }})
 	select {
 	case <-ctx.Done():
 		return ctx.Err()

@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -37,7 +39,7 @@ type messageEvent struct {
 // caller nor an object that waits. For all others the method does not exist.
 func isDelivery(c *Call) bool {
 	return strings.HasPrefix(c.Method, post.MethodPrefix) && c.Caller == nil && len(c.Chain) == 0 &&
-		actor.Encoding(c.Encoding) == actor.EncodingMsgpack
+		codec.Encoding(c.Encoding) == codec.EncodingMsgpack
 }
 
 // messageRun is Host.newRun for a delivery. It returns no run if another one will answer c.
@@ -125,7 +127,7 @@ func (e *messageEvent) execute(r *run) ending {
 	r.settle(err, !retry.IsResult(err))
 	var failure *actor.Error
 	if err != nil {
-		failure = actor.Returned(err)
+		failure = hosting.Returned(err)
 		failure.Relayed = !failure.Object.IsZero() && failure.Object != r.Object
 		if !retry.IsResult(failure) {
 			return r.fail(returned, failure)
@@ -133,7 +135,7 @@ func (e *messageEvent) execute(r *run) ending {
 	}
 	err = r.b.addLast(r, func() ([]shard.Write, error) { return e.result(r, value, failure) })
 	if err != nil { // the method's writes must not stay without the receipt
-		return r.fail(resetting, actor.Returned(err))
+		return r.fail(resetting, hosting.Returned(err))
 	}
 	e.bundle.deliverNext(e, r)
 	e.receipt = true

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/internal/results"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/ring"
@@ -31,7 +32,7 @@ type Options struct {
 	NoAutostart bool
 	// Skim checks the bytes of an argument before they are decoded into a value of the type, and
 	// refuses input that is unsafe to decode. If it is nil, nothing is refused.
-	Skim func(actor.Encoding, reflect.Type, []byte) error
+	Skim func(codec.Encoding, reflect.Type, []byte) error
 	// Authorize may refuse a request with an error, whose text its caller sees. It runs before the
 	// event is queued and delays other calls, so it must not block. If it is nil, nothing is
 	// refused.
@@ -47,11 +48,11 @@ type Options struct {
 	// expires while it is. It must not block, and may be nil.
 	ClockIsFar func() bool
 	// ClockIsUnsafe reports whether this node's clock is known to be wrong, or not checked yet. No
-	// due work begins while it is, and other events wait for the next owner for a while. It is called
-	// for every event, must not block, and may be nil.
+	// due work begins while it is, and other events wait for the next owner for a while. It is
+	// called for every event, must not block, and may be nil.
 	ClockIsUnsafe func() bool
-	// WorkBegins, if not nil, is closed when background work may begin: whatever falls due, messages
-	// and Autostart. Calls run before.
+	// WorkBegins, if not nil, is closed when background work may begin: whatever falls due,
+	// messages and Autostart. Calls run before.
 	WorkBegins <-chan struct{}
 	// WorkWaits reports whether due work must wait again for now. It is called only after
 	// WorkBegins, must not block, and may be nil.
@@ -62,7 +63,8 @@ type Options struct {
 	// Processes tells an owner that was only cut off from one that died. If it is nil, both count
 	// as dead.
 	Processes Processes
-	// Code says whose code an object runs, for its quarantine. It must take no lock, and may be nil.
+	// Code says whose code an object runs, for its quarantine. It must take no lock, and may be
+	// nil.
 	Code func(actor.ID) Code
 
 	// Measured is called for a sample of events, with how long each waited for its turn, ran, and

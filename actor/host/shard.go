@@ -54,7 +54,7 @@ type ownedShard struct {
 	slow        *slowCalls             // nil unless a hand-over watches them
 	moving      chan struct{}          // closed when a drain begins; nil if not needed
 	leaving     atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
-	onDrop      map[*instance][]func() // see actor.PageBackend; nil until one is needed
+	onDrop      map[*instance][]func() // see hosting.PageBackend; nil until one is needed
 	lifetimes   map[*instance]lifetime // see construction; nil until one is needed
 	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.
 	changed chan struct{}

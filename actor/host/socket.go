@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
-	"github.com/ringfence/ringfence/actor/internal/seam/core"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -129,7 +129,7 @@ func (s *ownedShard) closeSocket(id actor.ID, number, n uint64) {
 	s.withSockets(id, func(o *sockets) { o.Close(number, n) })
 }
 
-// socketRef implements actor.SocketBackend.
+// socketRef implements hosting.SocketBackend.
 type socketRef struct {
 	b         *instance
 	number, n uint64
@@ -157,14 +157,13 @@ func (k *socketRef) changed(before uint64) (c subscription.Changed) {
 	return c
 }
 
-// State implements actor.SocketBackend.
+// State implements hosting.SocketBackend.
 func (k *socketRef) State() ([]string, []byte) {
 	st := k.state()
 	return st.Tags, st.Attachment
 }
 
-var _ core.Holder[*actor.Storage] = (*socketRef)(nil)
-
+// Storage implements hosting.SocketBackend.
 func (k *socketRef) Storage() *actor.Storage { return k.b.state.Storage() }
 
 // Answered implements seam.Socket.
@@ -173,7 +172,7 @@ func (k *socketRef) Answered() (at int64) {
 	return at
 }
 
-// Keep implements actor.SocketBackend.
+// Keep implements hosting.SocketBackend.
 func (k *socketRef) Keep(ctx context.Context, tags []string, attachment []byte) error {
 	full := false
 	err := k.b.toSockets(ctx, func(o *sockets, box *outbox) {
@@ -201,7 +200,7 @@ func messageAction(m actor.Message) subscription.Action {
 	return subscription.Action{Kind: subscription.SendText, Data: []byte(m.Text)}
 }
 
-// Send implements actor.SocketBackend.
+// Send implements hosting.SocketBackend.
 func (k *socketRef) Send(ctx context.Context, m actor.Message) error {
 	a := messageAction(m)
 	a.Sockets = []uint64{k.n}
@@ -228,7 +227,7 @@ func (k *socketRef) Share(ctx context.Context, binary bool, data []byte) error {
 	})
 }
 
-// Close implements actor.SocketBackend.
+// Close implements hosting.SocketBackend.
 func (k *socketRef) Close(ctx context.Context, code int, text string) error {
 	a := subscription.Action{Kind: subscription.CloseSocket, Sockets: []uint64{k.n},
 		Code: uint16(code), Data: []byte(text)}
@@ -313,20 +312,20 @@ func (b *instance) toSockets(ctx context.Context, do func(*sockets, *outbox)) er
 	return nil
 }
 
-// Sockets implements actor.SocketRuntime.
+// Sockets implements hosting.Runtime.
 func (b *instance) Sockets(ctx context.Context, tag string) (list []*actor.Socket, _ error) {
 	if err := b.awaitGateways(ctx); err != nil {
 		return nil, err
 	}
 	b.s.withSockets(b.id(), func(o *sockets) {
 		o.Each(tag, func(number uint64, st *subscription.State) {
-			list = append(list, actor.NewSocket(&socketRef{b: b, number: number, n: st.Socket}))
+			list = append(list, hosting.NewSocket(&socketRef{b: b, number: number, n: st.Socket}))
 		})
 	})
 	return list, nil
 }
 
-// Broadcast implements actor.SocketRuntime. The sockets of a gateway share one copy of the message.
+// Broadcast implements hosting.Runtime. The sockets of a gateway share one copy of the message.
 func (b *instance) Broadcast(ctx context.Context, tag string, m actor.Message) error {
 	if err := b.awaitGateways(ctx); err != nil {
 		return err

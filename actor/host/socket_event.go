@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -92,11 +94,11 @@ func read[T any](e *socketEvent, r *run, number, n func(*T) uint64) (*T, *actor.
 		return refused(actor.CodeBadArgument, r.Object, "%s: its argument cannot be read: %v",
 			e.Method, err)
 	}
-	if actor.Encoding(e.Encoding) != actor.EncodingMsgpack {
+	if codec.Encoding(e.Encoding) != codec.EncodingMsgpack {
 		return nil, bad(fmt.Errorf("only gateways call this method"))
 	}
 	if skim := r.s.h.opts.Skim; skim != nil {
-		if err := skim(actor.EncodingMsgpack, reflect.TypeFor[T](), e.Arg); err != nil {
+		if err := skim(codec.EncodingMsgpack, reflect.TypeFor[T](), e.Arg); err != nil {
 			return nil, bad(err)
 		}
 	}
@@ -156,13 +158,13 @@ func (e *socketEvent) open(r *run) ending {
 		caller = *e.Caller
 	}
 	h := &event.Handshake{URL: arg.URL, Request: arg.Request}
-	err := e.handlerOf(r).Accept(context.WithValue(r, event.HandshakeKey{}, h), actor.NewSocket(s),
+	err := e.handlerOf(r).Accept(context.WithValue(r, event.HandshakeKey{}, h), hosting.NewSocket(s),
 		&actor.SocketRequest{Path: arg.Path, Query: arg.Query, Header: arg.Header, Caller: caller})
 	if err != nil {
 		r.settle(err, false)
-		status, text, ok := actor.Refusal(err)
+		status, text, ok := hosting.Refusal(err)
 		if !ok {
-			return r.fail(returned, actor.Returned(err))
+			return r.fail(returned, hosting.Returned(err))
 		}
 		return r.setResult(&subscription.Opened{Status: status, Text: text, Response: h.Response})
 	}
@@ -220,9 +222,9 @@ func (e *socketEvent) onSocket(r *run, handle func(*actor.Socket) error) ending 
 	if c := s.changed(before); c.Dismissed && !e.isLate(r, s) {
 		return r.setResult(&c)
 	}
-	if err := handle(actor.NewSocket(s)); err != nil {
+	if err := handle(hosting.NewSocket(s)); err != nil {
 		r.settle(err, false)
-		failure := actor.Returned(err)
+		failure := hosting.Returned(err)
 		// The gateway sends a refused message again. A refusal that names an object is that of a
 		// call which the handler has made, so the handler has run.
 		if _, ok := failure.Unwrap().(family.Refusal); ok && failure.Object.IsZero() {
@@ -277,10 +279,10 @@ func (e *socketEvent) close(r *run) ending {
 		Tags: arg.Tags, Attachment: arg.Attachment}, drains: arg.Drains}
 	r.s.closeSocket(r.Object, e.number, e.n)
 	e.closed, e.last, e.silent = true, arg.Last, arg.Silent
-	if err := e.handlerOf(r).Closed(r, actor.NewSocket(s),
+	if err := e.handlerOf(r).Closed(r, hosting.NewSocket(s),
 		actor.CloseReason{Code: arg.Code, Text: arg.Text}); err != nil {
 		r.settle(err, false)
-		return r.fail(returned, actor.Returned(err))
+		return r.fail(returned, hosting.Returned(err))
 	}
 	return returned
 }
@@ -291,7 +293,7 @@ func (r *run) setResult(v any) ending {
 	if err != nil { // these types can always be encoded
 		panic("host: cannot encode a reply to a gateway: " + err.Error())
 	}
-	r.res = Result{Encoding: uint8(actor.EncodingMsgpack), Value: b}
+	r.res = Result{Encoding: uint8(codec.EncodingMsgpack), Value: b}
 	return returned
 }
 

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -183,11 +185,11 @@ func (r *selfRef) Start(_ context.Context, method string, arg any,
 		panic(err)
 	}
 	r.w.h.Deliver(fakeShard, &Call{Object: r.id, Method: method,
-		Encoding: uint8(actor.EncodingMsgpack), Arg: b,
-		Idempotent: actor.ApplyCallOptions(opts).Idempotent, Respond: func(r *Result) {
+		Encoding: uint8(codec.EncodingMsgpack), Arg: b,
+		Idempotent: hosting.ApplyCallOptions(opts).Idempotent, Respond: func(r *Result) {
 			p.done <- r
 		}})
-	return actor.NewPending(p)
+	return hosting.NewPending(p)
 }
 
 type selfCall struct{ done chan *Result }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
-	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -34,7 +34,7 @@ func TestSocketsShareEqualMessages(t *testing.T) {
 			all, err := p.s.Sockets(ctx, "")
 			for _, text := range []string{"a", "a", "b"} {
 				for _, s := range all {
-					to := event.SocketBackend(s).(sharer)
+					to := hosting.BackendOf(s).(sharer)
 					if err := to.Share(ctx, false, []byte(text)); err != nil {
 						return "", err
 					}

@@ -8,11 +8,13 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// Get implements actor.Backend.
+// Get implements hosting.Backend.
 func (b *instance) Get(ctx context.Context, key string) ([]byte, bool, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -68,7 +70,7 @@ func (b *instance) recall(k []byte) ([]byte, bool, error) {
 	return value, present, nil
 }
 
-// GetMany implements actor.Backend.
+// GetMany implements hosting.Backend.
 func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -81,7 +83,7 @@ func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, e
 			return nil, err
 		}
 		if ok {
-			entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(value)})
+			entries = append(entries, actor.Entry{Key: key, Value: hosting.NewValue(value)})
 		}
 		if r.outgrowsRoom(size, size+len(value)) {
 			r.awaitRoomForRead(size + len(value))
@@ -91,24 +93,24 @@ func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, e
 	return entries, nil
 }
 
-// Put implements actor.Backend.
-func (b *instance) Put(ctx context.Context, entries []actor.Entry, o actor.PutOptions) error {
+// Put implements hosting.Backend.
+func (b *instance) Put(ctx context.Context, entries []actor.Entry, o private.PutOptions) error {
 	r, err := b.enter(ctx)
 	if err != nil {
 		return err
 	}
 	if len(entries) == 1 { // saves allocating a slice
-		w := [1]shard.Write{b.write(entries[0].Key, actor.SharedBytes(entries[0].Value), false)}
+		w := [1]shard.Write{b.write(entries[0].Key, hosting.SharedBytes(entries[0].Value), false)}
 		return b.change(r, w[:], modeOf(o))
 	}
 	ws := make([]shard.Write, len(entries))
 	for i := range entries {
-		ws[i] = b.write(entries[i].Key, actor.SharedBytes(entries[i].Value), false)
+		ws[i] = b.write(entries[i].Key, hosting.SharedBytes(entries[i].Value), false)
 	}
 	return b.change(r, ws, modeOf(o))
 }
 
-// Delete implements actor.Backend. It writes nothing for a key that does not exist.
+// Delete implements hosting.Backend. It writes nothing for a key that does not exist.
 func (b *instance) Delete(ctx context.Context, keys []string) (int, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -127,7 +129,7 @@ func (b *instance) Delete(ctx context.Context, keys []string) (int, error) {
 	return len(ws), b.change(r, ws, gated)
 }
 
-// DeleteAll implements actor.Backend. It removes the storage and what is shard.Cleared.
+// DeleteAll implements hosting.Backend. It removes the storage and what is shard.Cleared.
 func (b *instance) DeleteAll(ctx context.Context) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -197,7 +199,7 @@ const (
 	unsplit                       // the host must not sync to make room
 )
 
-func modeOf(o actor.PutOptions) writeMode {
+func modeOf(o private.PutOptions) writeMode {
 	if o.Unconfirmed {
 		return 0
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // source is another cluster, from which objects are fetched.
@@ -29,7 +30,7 @@ func (s *source) fetch(_ context.Context, _ actor.ID, store func(*Content) error
 		s.t.Error(err)
 	}
 	for _, key := range []string{s.extra, "n"} {
-		c := &Content{Items: []actor.Entry{{Key: key, Value: actor.NewValue(b)}}, Alarm: s.alarm,
+		c := &Content{Items: []actor.Entry{{Key: key, Value: hosting.NewValue(b)}}, Alarm: s.alarm,
 			Version: s.state}
 		if err := store(c); err != nil {
 			return err

@@ -6,10 +6,11 @@ import (
 	"math"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-var _ actor.PageBackend = (*instance)(nil)
+var _ hosting.PageBackend = (*instance)(nil)
 
 // pageKey returns the key of a page in the shard.
 func (b *instance) pageKey(name string) []byte {
@@ -17,7 +18,7 @@ func (b *instance) pageKey(name string) []byte {
 	return append(shard.PagePrefix(id.Class, id.Key), name...)
 }
 
-// Page implements actor.PageBackend.
+// Page implements hosting.PageBackend.
 func (b *instance) Page(ctx context.Context, key string) ([]byte, bool, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -29,7 +30,7 @@ func (b *instance) Page(ctx context.Context, key string) ([]byte, bool, error) {
 	return b.read(r, shard.AppendPageKey(room[:0], id.Class, id.Key, key))
 }
 
-// WritePages implements actor.PageBackend.
+// WritePages implements hosting.PageBackend.
 func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -51,7 +52,7 @@ func (b *instance) TryPages(ctx context.Context, entries []actor.Entry) error {
 func (b *instance) pageWrites(entries []actor.Entry) []shard.Write {
 	ws := make([]shard.Write, len(entries))
 	for i, e := range entries {
-		raw := actor.SharedBytes(e.Value)
+		raw := hosting.SharedBytes(e.Value)
 		ws[i] = shard.Write{Key: b.pageKey(e.Key), Value: raw, Delete: raw == nil}
 	}
 	return ws
@@ -99,7 +100,7 @@ func (b *instance) DropScratch(ctx context.Context) error {
 	return nil
 }
 
-// OnDrop implements actor.PageBackend. The functions are not in the instance, so that activations
+// OnDrop implements hosting.PageBackend. The functions are not in the instance, so that activations
 // without any need no memory for them.
 func (b *instance) OnDrop(fn func()) {
 	s := b.s

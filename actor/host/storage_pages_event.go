@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // A database does long work, and has state of its own during an event. These methods tell it what
@@ -98,7 +99,7 @@ func (r *run) addUntimed(n uint8) uint8 {
 // Begin opens a transaction that is not bound to a function. It needs no critical section, because
 // an event cannot go outside while one is open. If it is open when the event ends, it is rolled
 // back.
-func (b *instance) Begin(ctx context.Context) (actor.Savepoint, error) {
+func (b *instance) Begin(ctx context.Context) (private.Savepoint, error) {
 	r, err := b.enter(ctx)
 	if err != nil {
 		return nil, err

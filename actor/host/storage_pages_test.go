@@ -7,13 +7,14 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
 func page(key, value string) actor.Entry {
 	e := actor.Entry{Key: key}
 	if value != "" {
-		e.Value = actor.NewValue([]byte(value))
+		e.Value = hosting.NewValue([]byte(value))
 	}
 	return e
 }
@@ -26,14 +27,15 @@ func TestPages(t *testing.T) {
 		prefix := string(shard.PagePrefix("Probe", "k"))
 		stored := func(key string) string { return string(w.l.data[prefix+key]) }
 		w.auto()
-		step := func(name string, fn func(context.Context, *actor.State, actor.PageBackend) error) {
+		step := func(name string,
+			fn func(context.Context, *actor.State, hosting.PageBackend) error) {
 			t.Helper()
 			w.does(name, func(ctx context.Context, p *probe) (string, error) {
-				return name, fn(ctx, p.s, actor.Pages(p.s))
+				return name, fn(ctx, p.s, hosting.Pages(p.s))
 			})
 			w.send("k", "Do", name).want(name)
 		}
-		step("write", func(ctx context.Context, s *actor.State, p actor.PageBackend) error {
+		step("write", func(ctx context.Context, s *actor.State, p hosting.PageBackend) error {
 			if err := s.Storage().Put(ctx, "key", 1); err != nil {
 				return err
 			}
@@ -43,7 +45,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("stored %q", w.l.data)
 		}
 		before := w.l.reads
-		step("read", func(ctx context.Context, s *actor.State, p actor.PageBackend) error {
+		step("read", func(ctx context.Context, s *actor.State, p hosting.PageBackend) error {
 			for range 3 {
 				if v, ok, err := p.Page(ctx, "12345"); !ok || string(v) != "page" || err != nil {
 					return fmt.Errorf("read %q, %v, %v", v, ok, err)
@@ -61,7 +63,7 @@ func TestPages(t *testing.T) {
 		if n := w.l.reads - before; n != 3 {
 			t.Errorf("the shard was read %d times; want 3, for the large page", n)
 		}
-		step("roll back", func(ctx context.Context, s *actor.State, p actor.PageBackend) error {
+		step("roll back", func(ctx context.Context, s *actor.State, p hosting.PageBackend) error {
 			err := s.Storage().Transaction(ctx, func(ctx context.Context, tx *actor.Tx) error {
 				changes := []actor.Entry{page("h", ""), page("12345", "other")}
 				if err := p.WritePages(ctx, changes); err != nil {
@@ -77,7 +79,7 @@ func TestPages(t *testing.T) {
 			}
 			return nil
 		})
-		step("delete all", func(ctx context.Context, s *actor.State, p actor.PageBackend) error {
+		step("delete all", func(ctx context.Context, s *actor.State, p hosting.PageBackend) error {
 			if err := s.Storage().DeleteAll(ctx); err != nil {
 				return err
 			}
@@ -106,7 +108,7 @@ func TestOnDrop(t *testing.T) {
 			w.l.proves.Store(true)
 			dropped := make(chan struct{}, 2)
 			w.does("open", func(_ context.Context, p *probe) (string, error) {
-				actor.Pages(p.s).OnDrop(func() { dropped <- struct{}{} })
+				hosting.Pages(p.s).OnDrop(func() { dropped <- struct{}{} })
 				return "", nil
 			})
 			w.does("abort", func(_ context.Context, p *probe) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -139,7 +140,7 @@ func (b *instance) size(r *run) (size int64, known bool, _ error) {
 				return 0, false, err
 			}
 			for _, e := range entries {
-				size += int64(len(e.Key) + len(actor.SharedBytes(e.Value)))
+				size += int64(len(e.Key) + len(hosting.SharedBytes(e.Value)))
 				o.Start = e.Key + "\x00"
 			}
 		}

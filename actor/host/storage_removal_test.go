@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -21,7 +22,7 @@ func (w *alarmTest) fill(keys, pages, schedules int) {
 		}
 		for i := range pages {
 			err = errors.Join(err,
-				actor.Pages(p.s).WritePages(ctx, []actor.Entry{page(fmt.Sprintf("%05d", i), "x")}))
+				hosting.Pages(p.s).WritePages(ctx, []actor.Entry{page(fmt.Sprintf("%05d", i), "x")}))
 		}
 		for i := range schedules {
 			at := actor.At(time.Now().Add(time.Hour))
@@ -135,7 +136,7 @@ func TestRangeStaysIfABatchComesAfterItsListing(t *testing.T) {
 	inAlarms(t, Options{}, func(w *alarmTest) {
 		w.fill(3, 0, 0)
 		w.does("race", func(ctx context.Context, p *probe) (string, error) {
-			b := actor.Pages(p.s).(*instance)
+			b := hosting.Pages(p.s).(*instance)
 			ws := []shard.Write{b.removal(b.prefix(0))}
 			small := b.listSmallRanges(ws)
 			count := func() int {

@@ -8,10 +8,11 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/scan"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
-// List implements actor.Backend.
+// List implements hosting.Backend.
 func (b *instance) List(ctx context.Context, o actor.ListOptions,
 	maxBytes int) ([]actor.Entry, bool, error) {
 	r, err := b.enter(ctx)
@@ -92,7 +93,7 @@ func (m *merger) add(key, value []byte, borrowed bool) bool {
 	if borrowed {
 		value = bytes.Clone(value)
 	}
-	m.out = append(m.out, actor.Entry{Key: string(key[m.prefix:]), Value: actor.NewValue(value)})
+	m.out = append(m.out, actor.Entry{Key: string(key[m.prefix:]), Value: hosting.NewValue(value)})
 	before := max(m.bytes, m.paced)
 	m.bytes += len(key) + len(value)
 	m.needsRoom = m.reader != nil && !m.full() && m.reader.outgrowsRoom(before, m.bytes)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -247,7 +248,8 @@ func TestListSeesAllOfAConcurrentWriteOrNone(t *testing.T) {
 				err = errors.Join(err, st.PutMany(ctx, map[string]any{"a": 2, "c": 2}))
 			}
 			got, errList := st.List(ctx, actor.ListOptions{Limit: 2})
-			if len(got) != 2 || !bytes.Equal(actor.SharedBytes(got[0].Value), actor.SharedBytes(got[1].Value)) {
+			if len(got) != 2 ||
+				!bytes.Equal(hosting.SharedBytes(got[0].Value), hosting.SharedBytes(got[1].Value)) {
 				t.Errorf("got %v", got)
 			}
 			return errors.Join(err, errList)

@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/parts"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -85,7 +86,7 @@ func (p spacing) admit(ws []shard.Write) *actor.Error {
 	r, s := p.r, p.r.s
 	g, err := p.measure(ws, nil)
 	if err != nil {
-		return actor.Returned(err)
+		return hosting.Returned(err)
 	}
 	if r.b != nil && !r.b.constructed() {
 		g.Data, g.Work, g.Written = 0, g.Work+g.Data, 0

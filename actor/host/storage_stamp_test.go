@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -29,7 +29,7 @@ func TestStampsWaitUntilAllMembersAreUpgraded(t *testing.T) {
 		if got := write(); got != "v1" {
 			t.Errorf("the running activation has stamped %q, want v1", got)
 		}
-	}, func(o *actor.ClassOptions) {
+	}, func(o *hosting.ClassOptions) {
 		o.Family = &family.Family{Serves: func(class string) bool { return class == "Room" },
 			Quiet: func(string) bool { return false }, Version: func(any) string { return "v1" }}
 	})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/internal/batch"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 const (
@@ -15,14 +16,14 @@ const (
 		"uncommitted; await storage.sync() before it"
 )
 
-// savepoint is an actor.Savepoint: a mark in its event's writes.
+// savepoint is an private.Savepoint: a mark in its event's writes.
 type savepoint struct {
 	r *run
 	m *batch.Mark
 }
 
-// Transaction implements actor.Backend.
-func (b *instance) Transaction(ctx context.Context, fn func(actor.Savepoint) error) error {
+// Transaction implements hosting.Backend.
+func (b *instance) Transaction(ctx context.Context, fn func(private.Savepoint) error) error {
 	r, err := b.enter(ctx)
 	if err != nil {
 		return err
@@ -91,14 +92,14 @@ func (b *instance) pushEarlier(ctx context.Context, r *run, waiter any, outward 
 	return b.push(ctx, r, waiter, outward)
 }
 
-// Open implements actor.Savepoint.
+// Open implements private.Savepoint.
 func (s *savepoint) Open() bool {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
 	return s.r.pending.IsOpen(s.m)
 }
 
-// Commit implements actor.Savepoint.
+// Commit implements private.Savepoint.
 func (s *savepoint) Commit() bool {
 	s.r.mu.Lock()
 	defer s.r.mu.Unlock()
@@ -110,7 +111,7 @@ func (s *savepoint) Commit() bool {
 	return true
 }
 
-// Rollback implements actor.Savepoint.
+// Rollback implements private.Savepoint.
 func (s *savepoint) Rollback(inner bool) bool {
 	s.r.b.quota.mu.Lock() // no size may be read before the rollback and written after it
 	defer s.r.b.quota.mu.Unlock()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -189,7 +190,7 @@ func ask(t *testing.T, h *Host, key string, mood int) *Result {
 	}
 	got := make(chan *Result, 2)
 	h.Deliver(fakeShard, &Call{Object: actor.ID{Class: "Stormy", Key: key}, Method: "Add",
-		Encoding: uint8(actor.EncodingMsgpack), Arg: arg,
+		Encoding: uint8(codec.EncodingMsgpack), Arg: arg,
 		Respond: func(r *Result) { got <- r }})
 	select {
 	case r := <-got:

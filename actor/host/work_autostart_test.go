@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -38,7 +39,7 @@ func writeEveryKind(ctx context.Context, s *actor.State) error {
 	st, later := s.Storage(), time.Date(2001, 1, 1, 0, 0, 0, 0, time.UTC)
 	return errors.Join(declareCron(ctx, s), st.Put(ctx, "default", 1), st.SetAlarm(ctx, later),
 		st.SetExpiry(ctx, later), st.SetIndex(ctx, "all", 1, nil),
-		actor.Pages(s).WritePages(ctx, items("page")))
+		hosting.Pages(s).WritePages(ctx, items("page")))
 }
 
 func leaveAlone(*alarmTest)   {}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/traits"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -99,7 +100,7 @@ func (h *Host) allowFind(ctx context.Context, q *index.Request, certified bool) 
 	if err := h.Authorize(ctx, a); err != nil {
 		return err
 	}
-	c := Call{Caller: actor.CallerOf(ctx), Certified: certified}
+	c := Call{Caller: hosting.CallerOf(ctx), Certified: certified}
 	isOperator := !c.forUser() &&
 		(!certified || a.Caller.Role == console.Role || a.Caller.Role == "reader" ||
 			a.Caller.Role == deployer)

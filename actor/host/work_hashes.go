@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/internal/ledger"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -33,7 +34,7 @@ func (r *run) keyTerms() ledger.Terms {
 	}
 
 	life := actor.DefaultIdempotencyTTL
-	if r.class.Class != (actor.Class{}) { // see classOrNone
+	if r.class.Class != (hosting.Class{}) { // see classOrNone
 		life = cmp.Or(r.class.Options().IdempotencyTTL, life)
 	}
 	t.Life = max(life.Milliseconds(), 1)

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/retry"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
@@ -109,7 +110,7 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		raw, err = o.Argument(run.Name)
 	}
 	if err != nil {
-		return r.fail(returned, actor.Returned(b.workFailed(err)))
+		return r.fail(returned, hosting.Returned(b.workFailed(err)))
 	}
 	if now == nil || now.Nonce != run.Nonce {
 		if now != nil && now.For > nowMilli() {
@@ -131,7 +132,7 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		_, _, err := m.Call(ctx, b.object, arg, encodingOf(raw))
 		r.settle(err, !retry.IsResult(err))
 		if err != nil {
-			failure = actor.Returned(err)
+			failure = hosting.Returned(err)
 		}
 	}
 	record := func(o work.Object) (ws []shard.Write, err error) {
@@ -142,7 +143,7 @@ func (e *scheduleEvent) fire(r *run, run *work.Schedule) ending {
 		return b.occasions.planChange(o, run.Name, record)
 	})
 	if err != nil { // the method's writes must not stay without these
-		return r.fail(resetting, actor.Returned(err))
+		return r.fail(resetting, hosting.Returned(err))
 	}
 	e.ran = true
 	if failure != nil {

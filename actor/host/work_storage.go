@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -27,7 +29,7 @@ func (s seen) List(start, end []byte, limit int) ([]shard.Write, error) {
 	err := instanceOf(s.r.a).merge(s.r, &m, start, end, false)
 	ws := make([]shard.Write, len(m.out))
 	for i, e := range m.out {
-		ws[i] = shard.Write{Key: []byte(e.Key), Value: actor.SharedBytes(e.Value)}
+		ws[i] = shard.Write{Key: []byte(e.Key), Value: hosting.SharedBytes(e.Value)}
 	}
 	return ws, err
 }
@@ -93,18 +95,18 @@ func (b *instance) addLast(r *run, decide func() ([]shard.Write, error)) error {
 }
 
 // encodingOf returns the encoding of a stored argument.
-func encodingOf(arg []byte) actor.Encoding {
+func encodingOf(arg []byte) codec.Encoding {
 	if len(arg) == 0 {
-		return actor.EncodingNone
+		return codec.EncodingNone
 	}
-	return actor.EncodingMsgpack
+	return codec.EncodingMsgpack
 }
 
 // decode returns a method of the class and its argument.
-func (r *run) decode(name string, arg []byte) (*method, actor.Arg, *actor.Error) {
+func (r *run) decode(name string, arg []byte) (*method, hosting.Arg, *actor.Error) {
 	m := r.class.method(name)
 	if m == nil {
-		return nil, actor.Arg{}, r.class.NoMethod(name)
+		return nil, hosting.Arg{}, r.class.NoMethod(name)
 	}
 	decoded, err := m.Decode(encodingOf(arg), arg, r.s.h.opts.Skim)
 	return m, decoded, err

@@ -13,7 +13,7 @@ import (
 	"github.com/ncruces/go-sqlite3/ext/fts5"
 	"github.com/ncruces/go-sqlite3/ext/rtree"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -72,7 +72,7 @@ func storeFile(t *testing.T, file []byte) *checkedPages {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s.pages[e.Key] = actor.SharedBytes(e.Value)
+		s.pages[e.Key] = hosting.SharedBytes(e.Value)
 	}
 	return s
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -53,7 +54,7 @@ func (d *draft) Page(ctx context.Context, key string) (raw []byte, ok bool, err 
 // WritePages implements pagefile.Store.
 func (d *draft) WritePages(_ context.Context, entries []actor.Entry) error {
 	for _, e := range entries {
-		raw, v := actor.SharedBytes(e.Value), d.written[e.Key]
+		raw, v := hosting.SharedBytes(e.Value), d.written[e.Key]
 		if e.Key == pagefile.HeadKey {
 			d.head = raw
 			continue
@@ -97,7 +98,7 @@ func (d *draft) entries(ctx context.Context) ([]actor.Entry, error) {
 		}
 		out = append(out, actor.Entry{Key: key})
 		if ok {
-			out[len(out)-1].Value = actor.NewValue(raw)
+			out[len(out)-1].Value = hosting.NewValue(raw)
 		}
 	}
 	return out, nil
@@ -111,7 +112,7 @@ func (d *draft) fill(ctx context.Context, t template) error {
 	var entries []actor.Entry
 	for key, raw := range t {
 		if key != pagefile.HeadKey && !d.changed(key) {
-			entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(raw)})
+			entries = append(entries, actor.Entry{Key: key, Value: hosting.NewValue(raw)})
 		}
 	}
 	return d.WritePages(ctx, entries)
@@ -127,7 +128,7 @@ func (d *draft) each(ctx context.Context, stored pagefile.Store,
 		for _, key := range some {
 			raw, ok, err := d.Page(ctx, key)
 			if ok {
-				entries = append(entries, actor.Entry{Key: key, Value: actor.NewValue(raw)})
+				entries = append(entries, actor.Entry{Key: key, Value: hosting.NewValue(raw)})
 			} else if err == nil {
 				if _, ok, err = stored.Page(ctx, key); ok {
 					entries = append(entries, actor.Entry{Key: key})

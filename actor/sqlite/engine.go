@@ -64,7 +64,7 @@ type engine struct {
 	hasModules  bool   // see loadModules
 	keysOff     bool   // in the connection
 	keysWereOff bool   // at any time
-	plain       bool   // see DB.ActAsConnection
+	plain       bool   // see sqlmode.DB.ActAsConnection
 	shortTimes  bool   // the form in which times are bound
 	schema      uint32 // number of the schema that SQLite knows
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -121,7 +122,7 @@ func TestDamagedDatabaseDropsTheEventsWrites(t *testing.T) {
 	in(t, boxes(accountTable), func(t *testing.T, o *object) {
 		fillAccounts(t, o, 200, 100)
 		do(t, o, func(ctx context.Context, b *box) error {
-			f := pagefile.New(ctx, actor.Pages(b.s))
+			f := pagefile.New(ctx, hosting.Pages(b.s))
 			errBegin := f.Begin()
 			_, errWrite := f.WriteAt(make([]byte, pagefile.PageSize), pagefile.PageSize)
 			_, err := f.Flush()

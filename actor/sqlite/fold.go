@@ -9,21 +9,6 @@ import (
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
-// Checkpoint moves staged pages to their final place, and frees those that they replace. If there
-// are such pages, it calls [actor.Storage.Sync]. Without it, that work follows the next [Open].
-// Nothing stages pages any more, but stored databases may still have some.
-func (db *DB) Checkpoint(ctx context.Context) error {
-	ctx = context.WithoutCancel(ctx)
-	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see run
-		return err
-	}
-	db.mu.Lock()
-	defer db.mu.Unlock()
-	defer db.ended.Add(1)
-	defer db.host.Untimed(ctx)()
-	return db.fold(ctx)
-}
-
 func (db *DB) foldLaterIfStaged(ctx context.Context) error {
 	f := pagefile.New(ctx, db.host)
 	err := f.Begin()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -35,21 +36,21 @@ func storeStaged(t *testing.T, o *object) (pages uint32) {
 	stage := binary.BigEndian.AppendUint32([]byte(stagedKey(1)), pages)
 	head = slices.Concat(head[:stageAt], stage, head[stageAt:])
 	head[0] |= formStaged
-	entries := []actor.Entry{{Key: pagefile.HeadKey, Value: actor.NewValue(head)}}
+	entries := []actor.Entry{{Key: pagefile.HeadKey, Value: hosting.NewValue(head)}}
 
 	do(t, o, func(ctx context.Context, b *box) error {
-		f := pagefile.New(ctx, actor.Pages(b.s))
+		f := pagefile.New(ctx, hosting.Pages(b.s))
 		err := f.Begin()
 		for n := uint32(2); n <= pages && err == nil; n++ {
 			page, own := make([]byte, pagefile.PageSize), stagedKey(n)[len(stageName):]
 			_, err = f.ReadAt(page, int64(n-1)*pagefile.PageSize)
-			entries = append(entries, actor.Entry{Key: stagedKey(n), Value: actor.NewValue(page)},
+			entries = append(entries, actor.Entry{Key: stagedKey(n), Value: hosting.NewValue(page)},
 				actor.Entry{Key: own + "\x00"}, actor.Entry{Key: own + "\x01"})
 		}
 		if err != nil {
 			return err
 		}
-		return actor.Pages(b.s).WritePages(ctx, entries)
+		return hosting.Pages(b.s).WritePages(ctx, entries)
 	})
 	o.Move()
 	return pages
@@ -61,7 +62,7 @@ func wantFolded(t *testing.T, o *object, pages uint32) {
 	synctest.Wait()
 	do(t, o, func(ctx context.Context, b *box) error {
 		for n := range pages + 1 {
-			if _, ok, err := actor.Pages(b.s).Page(ctx, stagedKey(n)); ok || err != nil {
+			if _, ok, err := hosting.Pages(b.s).Page(ctx, stagedKey(n)); ok || err != nil {
 				return fmt.Errorf("the staged page %d is left; %v", n, err)
 			}
 		}
@@ -126,8 +127,8 @@ func TestDatabaseKeepsItsLongTimes(t *testing.T) {
 
 		head := append([]byte{1}, headOf(t, o)[1:]...)
 		do(t, o, func(ctx context.Context, b *box) error {
-			return actor.Pages(b.s).WritePages(ctx,
-				[]actor.Entry{{Key: pagefile.HeadKey, Value: actor.NewValue(head)}})
+			return hosting.Pages(b.s).WritePages(ctx,
+				[]actor.Entry{{Key: pagefile.HeadKey, Value: hosting.NewValue(head)}})
 		})
 		o.Move()
 		table(t, o, `INSERT INTO t VALUES (1, 2); VACUUM`)

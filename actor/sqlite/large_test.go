@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/sqlite/resources"
@@ -22,7 +23,7 @@ var largeBoxes = actor.Define("Box", func(ctx context.Context, s *actor.State) (
 	b, err := newBox()(ctx, s)
 	if err == nil {
 		b.db.AllowLargeChanges()
-		b.db.AllowPragmas()
+		sqlmode.Of(b.db).AllowPragmas()
 	}
 	return b, err
 })

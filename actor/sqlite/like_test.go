@@ -10,14 +10,15 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/deferral"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite"
 )
 
 // asWorkerd has the database act as in JavaScript, from its next opening on.
 func asWorkerd(t *testing.T, o *object) {
 	do(t, o, func(_ context.Context, b *box) error {
-		b.db.ActAsConnection()
-		b.db.AllowPragmas()
+		sqlmode.Of(b.db).ActAsConnection()
+		sqlmode.Of(b.db).AllowPragmas()
 		return nil
 	})
 }

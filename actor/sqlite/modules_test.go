@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 )
 
 const (
@@ -70,7 +71,7 @@ func TestARollbackRestoresASearchIndex(t *testing.T) {
 				if _, err := b.db.Exec(ctx, `DROP TABLE f`); err != nil {
 					return err
 				}
-				b.db.AllowPragmas() // closes the engine, as the pool may at any time
+				sqlmode.Of(b.db).AllowPragmas() // closes the engine, as the pool may at any time
 				if _, err := b.db.Exec(ctx, `SELECT * FROM sqlite_schema`); err != nil {
 					return err
 				}

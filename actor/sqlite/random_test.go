@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -106,7 +107,7 @@ func (p *program) event() {
 	// The caller has heard nothing, and the event goes on: all of it or nothing.
 	if ctx.Err() != nil {
 		time.Sleep(time.Hour)
-		if err = <-ended; err == nil && !bytes.Equal(actor.SharedBytes(p.o.Stored()["marker"]),
+		if err = <-ended; err == nil && !bytes.Equal(hosting.SharedBytes(p.o.Stored()["marker"]),
 			encoded(p.t, marker)) {
 			err = actor.ErrMoved
 		}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
+	"github.com/ringfence/ringfence/actor/internal/private"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -18,14 +20,15 @@ import (
 //
 // Any error ends the script, and so does the end of the activation.
 type Script struct {
+	scriptModeSlot
 	db *DB
 	// Guarded by db.mu.
 	draft  *draft
 	engine *engine // nil: the script has ended
 	base   []byte  // the head of the database when the script began
 
-	partial  bool // see AllowMissingParents
-	restores bool // see AllowOrphansInNewTables
+	partial  bool // see sqlmode.Script.AllowMissingParents
+	restores bool // see sqlmode.Script.AllowOrphansInNewTables
 }
 
 // ErrScriptConflict says that the database was changed while a [Script] ran.
@@ -56,6 +59,7 @@ func (db *DB) BeginScript(ctx context.Context) (*Script, error) {
 		return nil, err
 	}
 	db.script = &Script{db: db, draft: d, engine: e, base: bytes.Clone(head)}
+	db.script.scriptModeSlot = private.Fill[sqlmode.Script]((*scriptMode)(db.script))
 	e.rules.purpose = forObject // unlike a step, a statement must not end the transaction
 	if db.settings != nil {
 		e.rules.settings = settings{}
@@ -146,23 +150,6 @@ func (s *Script) Table(ctx context.Context, maxBytes int, query string) (Table, 
 		})
 	})
 	return t, err
-}
-
-// AllowMissingParents lets [Script.Commit] accept rows whose parent table does not exist. It is for
-// a database that is imported table by table: the script that brings the parent checks them.
-func (s *Script) AllowMissingParents() {
-	s.db.mu.Lock()
-	defer s.db.mu.Unlock()
-	s.partial = true
-}
-
-// AllowOrphansInNewTables lets [Script.Commit] accept any rows in the tables that the script
-// creates. It is for a dump: SQLite can leave rows without their parent, and refusing them would
-// make the backup of such a database unreadable.
-func (s *Script) AllowOrphansInNewTables() {
-	s.db.mu.Lock()
-	defer s.db.mu.Unlock()
-	s.restores = true
 }
 
 // Commit makes the script a part of the event's batch, and ends it. It fails with

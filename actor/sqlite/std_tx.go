@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // stdTx is a transaction of database/sql: savepoints in the event's batch.
@@ -19,7 +19,7 @@ type stdTx struct {
 }
 
 type namedSavepoint struct {
-	actor.Savepoint
+	private.Savepoint
 	name string
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -83,9 +84,9 @@ func TestRollbackRefusesWhenInDoubt(t *testing.T) {
 
 		o = actortest.Update[*box](o, boxes(ticketTable, index))
 		do(t, o, func(ctx context.Context, b *box) error { // as 0.4.0 has left it
-			record, _, err := actor.Pages(b.s).Page(ctx, pagefile.StepsKey)
-			return errors.Join(err, actor.Pages(b.s).WritePages(ctx,
-				[]actor.Entry{{Key: pagefile.StepsKey, Value: actor.NewValue(record[:8:8])}}))
+			record, _, err := hosting.Pages(b.s).Page(ctx, pagefile.StepsKey)
+			return errors.Join(err, hosting.Pages(b.s).WritePages(ctx,
+				[]actor.Entry{{Key: pagefile.StepsKey, Value: hosting.NewValue(record[:8:8])}}))
 		})
 		wantRefusal(t, o, ticketTable)
 	})

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
@@ -123,7 +124,7 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 		}
 	}
 	steps := actor.Entry{Key: pagefile.StepsKey,
-		Value: actor.NewValue(recordOf(db.steps, had, record, harmless))}
+		Value: hosting.NewValue(recordOf(db.steps, had, record, harmless))}
 	if err := d.WritePages(ctx, []actor.Entry{steps}); err != nil {
 		return err
 	}
@@ -140,7 +141,7 @@ func (db *DB) runSteps(ctx context.Context, isNew bool, had int, record []byte) 
 	}
 	db.store.template = template{}
 	for _, e := range entries {
-		if raw := actor.SharedBytes(e.Value); raw != nil {
+		if raw := hosting.SharedBytes(e.Value); raw != nil {
 			db.store.template[e.Key] = raw
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -22,7 +23,7 @@ func nothing(context.Context, *box) error { return nil }
 func headOf(t *testing.T, o *object) (head []byte) {
 	t.Helper()
 	do(t, o, func(ctx context.Context, b *box) (err error) {
-		head, _, err = actor.Pages(b.s).Page(ctx, pagefile.HeadKey)
+		head, _, err = hosting.Pages(b.s).Page(ctx, pagefile.HeadKey)
 		return err
 	})
 	return head

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
@@ -65,7 +66,7 @@ func (s *store) write(ctx context.Context, entries []actor.Entry, unsplit bool) 
 	if errHead != nil {
 		return errHead
 	}
-	if pagefile.SizeOf(actor.SharedBytes(entries[len(entries)-1].Value)) > pagefile.SizeOf(head) {
+	if pagefile.SizeOf(hosting.SharedBytes(entries[len(entries)-1].Value)) > pagefile.SizeOf(head) {
 		return err
 	}
 	return s.host.WritePagesOver(ctx, entries, false)
@@ -89,7 +90,7 @@ func (t template) with(changes []actor.Entry) []actor.Entry {
 	all := slices.Clone(changes)
 	for _, key := range slices.Sorted(maps.Keys(t)) {
 		if !slices.ContainsFunc(changes, func(e actor.Entry) bool { return e.Key == key }) {
-			all = append(all, actor.Entry{Key: key, Value: actor.NewValue(t[key])})
+			all = append(all, actor.Entry{Key: key, Value: hosting.NewValue(t[key])})
 		}
 	}
 	return all

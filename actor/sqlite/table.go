@@ -17,12 +17,7 @@ type Table struct {
 // ErrTooManyRows says that the rows of [DB.Table] exceed its limit.
 var ErrTooManyRows = errors.New("sqlite: the rows of the query are too large: use LIMIT")
 
-// AllowQuotedText makes a name in double quotes a string if no column has that name, as SQLite's
-// default build does. It is for SQL that was written for such a build: a misspelt column is then no
-// error. Call it before the first statement.
-func (db *DB) AllowQuotedText() { db.quotedText = true }
-
-// allowQuotedText does that in the connection.
+// allowQuotedText implements sqlmode.DB.AllowQuotedText in the connection.
 func (e *engine) allowQuotedText() {
 	// Config fails only for unknown settings.
 	_, _ = e.conn.Config(sqlite3.DBCONFIG_DQS_DML, true)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"regexp"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/private"
 )
 
 // plainVacuum matches the essence of a VACUUM of the object's own database.
@@ -31,7 +31,7 @@ func (e *engine) vacuum(st *statement) error {
 
 // runBatch runs the statements of fn in one transaction, and then the VACUUM among them, if any.
 func (db *DB) runBatch(ctx context.Context, e *engine, fn func() error) error {
-	var whole actor.Savepoint
+	var whole private.Savepoint
 	e.inBatch = db.large.allowed
 	err := e.runAtomically(func() (err error) {
 		if err = fn(); err == nil && e.vacuums {

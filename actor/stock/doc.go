@@ -23,15 +23,3 @@ import "github.com/ringfence/ringfence/actor"
 func Classes() []actor.Class {
 	return []actor.Class{Counter(), Map(), Lock(), RateLimiter(), Queue()}
 }
-
-// InternalClasses returns the same classes with the option [actor.Internal]. Objects and operators
-// can call them, but users cannot.
-func InternalClasses() []actor.Class {
-	return []actor.Class{
-		actor.Define("Counter", newCounter, actor.Internal()),
-		actor.Define("Map", newMap, actor.Internal()),
-		actor.Define("Lock", newLock, actor.Internal()),
-		actor.Define("RateLimiter", newRateLimiter, actor.Internal()),
-		actor.Define("Queue", newQueue, actor.Internal()),
-	}
-}

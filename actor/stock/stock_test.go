@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store/shard"
@@ -122,7 +123,7 @@ func start(t *testing.T, class string) object {
 func (o object) json(method, arg string) string {
 	o.t.Helper()
 	answer := make(chan *host.Result, 1)
-	o.h.Deliver(0, &host.Call{Object: o.id, Method: method, Encoding: uint8(actor.EncodingJSON),
+	o.h.Deliver(0, &host.Call{Object: o.id, Method: method, Encoding: uint8(codec.EncodingJSON),
 		Arg: []byte(arg), Respond: func(r *host.Result) { answer <- r }})
 	select {
 	case r := <-answer:
@@ -175,7 +176,7 @@ func TestCounterConcurrently(t *testing.T) {
 			for range each {
 				answer := make(chan *host.Result, 1)
 				o.h.Deliver(0, &host.Call{Object: o.id, Method: "Increment",
-					Encoding: uint8(actor.EncodingJSON), Arg: []byte("1"),
+					Encoding: uint8(codec.EncodingJSON), Arg: []byte("1"),
 					Respond: func(r *host.Result) { answer <- r }})
 				r := <-answer
 				if r.Err != nil {

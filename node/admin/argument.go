@@ -10,7 +10,8 @@ import (
 )
 
 // CheckArgument asks a node whether the JSON argument of a call has something that the method does
-// not read, which may be mistyped: see actor.Method.CheckJSON. It returns nil if the request fails.
+// not read, which may be mistyped: see hosting.Method.CheckJSON. It returns nil if the request
+// fails.
 func CheckArgument(ctx context.Context, c *client.Client, class, method string, arg []byte) error {
 	q, err := json.Marshal(objects.Argument{Class: class, Method: method, JSON: arg})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
@@ -61,7 +62,7 @@ func (o *tableObject) read(ctx context.Context) (*snapshot, error) {
 		if err != nil {
 			return nil, err
 		}
-		values[e.Key] = actor.SharedBytes(e.Value)
+		values[e.Key] = hosting.SharedBytes(e.Value)
 	}
 	return known.successor(values)
 }

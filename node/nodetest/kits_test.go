@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/node/nodetest"
 )
@@ -118,7 +119,7 @@ func verdict(errs ...error) string {
 	var all []string
 	for _, err := range errs {
 		e, isActor := errors.AsType[*actor.Error](err)
-		status, _, refused := actor.Refusal(err)
+		status, _, refused := hosting.Refusal(err)
 		switch {
 		case err == nil:
 			all = append(all, "ok")

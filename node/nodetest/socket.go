@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
@@ -49,7 +50,7 @@ func (c *Cluster) Connect(ctx context.Context, class, key string,
 	if r == nil {
 		r = new(actor.SocketRequest)
 	}
-	if actor.CallerOf(ctx) == nil && r.Caller != (actor.Principal{}) {
+	if hosting.CallerOf(ctx) == nil && r.Caller != (actor.Principal{}) {
 		ctx = actor.WithCaller(ctx, r.Caller)
 	}
 	s := &Socket{opened: make(chan struct{}), turn: make(chan struct{}, 1),

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -24,19 +26,19 @@ func (o slate) Alarm(ctx context.Context, _ actor.AlarmInfo) error {
 	return o.s.Storage().Put(ctx, "text", "wiped")
 }
 
-func encodeAs(e actor.Encoding, v any) ([]byte, error) {
-	if e == actor.EncodingJSON {
+func encodeAs(e codec.Encoding, v any) ([]byte, error) {
+	if e == codec.EncodingJSON {
 		return json.Marshal(v)
 	}
 	return actor.Marshal(v)
 }
 
-var slateTable = map[string]actor.Handler[slate]{
+var slateTable = map[string]hosting.Handler[slate]{
 	"write": {Argument: json.RawMessage(`{"type": "string", "maxLength": 77}`),
-		Call: func(ctx context.Context, o slate, _ string, e actor.Encoding,
+		Call: func(ctx context.Context, o slate, _ string, e codec.Encoding,
 			arg []byte) ([]byte, error) {
 			decode := actor.Unmarshal
-			if e == actor.EncodingJSON {
+			if e == codec.EncodingJSON {
 				decode = json.Unmarshal
 			}
 			var text string
@@ -46,7 +48,7 @@ var slateTable = map[string]actor.Handler[slate]{
 			return nil, errors.Join(o.s.Storage().Put(ctx, "text", text),
 				o.s.Storage().SetAlarm(ctx, time.Now().Add(time.Minute)))
 		}},
-	"": {Call: func(ctx context.Context, o slate, method string, e actor.Encoding,
+	"": {Call: func(ctx context.Context, o slate, method string, e codec.Encoding,
 		_ []byte) ([]byte, error) {
 		if method == "broken" {
 			return []byte{0xc1}, nil
@@ -59,8 +61,8 @@ var slateTable = map[string]actor.Handler[slate]{
 	}},
 }
 
-func slates(table map[string]actor.Handler[slate]) actor.Class {
-	return actor.DefineTable("Slate", func(_ context.Context, s *actor.State) (slate, error) {
+func slates(table map[string]hosting.Handler[slate]) actor.Class {
+	return hosting.DefineTable("Slate", func(_ context.Context, s *actor.State) (slate, error) {
 		return slate{s}, nil
 	}, table, actor.Internal("secret"))
 }
@@ -105,9 +107,10 @@ func TestClassFromATable(t *testing.T) {
 	})
 
 	call := slateTable[""].Call
-	for name, h := range map[string]actor.Handler[slate]{"Alarm": {Call: call}, "a.b": {Call: call},
+	for name, h := range map[string]hosting.Handler[slate]{"Alarm": {Call: call},
+		"a.b":  {Call: call},
 		"idle": {}, "typed": {Call: call, Result: json.RawMessage(`[`)}} {
-		err := slates(map[string]actor.Handler[slate]{name: h, "": {Call: call}}).Err()
+		err := slates(map[string]hosting.Handler[slate]{name: h, "": {Call: call}}).Err()
 		if err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/transport"
@@ -81,7 +82,7 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 				"the value of the key %.40q has %d bytes: want 1 to %d", string(e.Key),
 				len(e.Value), limit.MaxValue)
 		}
-		out = append(out, actor.Entry{Key: string(e.Key), Value: actor.NewValue(e.Value)})
+		out = append(out, actor.Entry{Key: string(e.Key), Value: hosting.NewValue(e.Value)})
 	}
 	return out, nil
 }
@@ -100,7 +101,7 @@ func pagesOf(pages []Page, c *host.Content) error {
 				continue
 			}
 		}
-		c.Pages = append(c.Pages, actor.Entry{Key: string(p.Name), Value: actor.NewValue(p.Value)})
+		c.Pages = append(c.Pages, actor.Entry{Key: string(p.Name), Value: hosting.NewValue(p.Value)})
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/overdue"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -75,7 +76,7 @@ func ParseScope(scope string) (actor.ID, error) {
 	case strings.Contains(scope, "/"):
 		return actor.ParseID(scope)
 	}
-	return actor.ID{Class: scope}, actor.ValidateClass(scope)
+	return actor.ID{Class: scope}, hosting.ValidateClass(scope)
 }
 
 // Resumed says what resuming has done, or would do.

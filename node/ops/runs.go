@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // RunsRequest selects runs of a flow. An empty State, Step or Version matches every run.
@@ -34,7 +35,7 @@ func (q RunsRequest) Check() error {
 	if q.Version < 0 {
 		return fmt.Errorf("invalid version %d: want 1 or more", q.Version)
 	}
-	return actor.ValidateClass(q.Class)
+	return hosting.ValidateClass(q.Class)
 }
 
 // Matches reports whether a run passes the filter.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -131,7 +132,7 @@ func (o *objectCopy) add(c *host.Content) {
 
 func sizeOf(entries []actor.Entry) (n int) {
 	for _, e := range entries {
-		n += len(e.Key) + len(actor.SharedBytes(e.Value))
+		n += len(e.Key) + len(hosting.SharedBytes(e.Value))
 	}
 	return n
 }

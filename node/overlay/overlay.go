@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/ops"
@@ -82,7 +83,7 @@ func (o *Overlay) forCluster(ctx context.Context) context.Context {
 	if !o.isOperator {
 		return ctx
 	}
-	return context.WithValue(ctx, actor.CallerKey{}, (*actor.Principal)(nil))
+	return hosting.WithoutCaller(ctx)
 }
 
 func newOverlay(cfg Config, has func(class string) bool, cl *client.Client) *Overlay {

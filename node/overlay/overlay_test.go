@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/node/overlay"
@@ -30,7 +32,7 @@ func TestFetch(t *testing.T) {
 		fetch := func() (keys, size int, err error) {
 			err = o.Fetch(t.Context(), object.ID(), func(c *host.Content) error {
 				for _, e := range c.Items {
-					keys, size = keys+1, size+len(actor.SharedBytes(e.Value))
+					keys, size = keys+1, size+len(hosting.SharedBytes(e.Value))
 				}
 				return nil
 			})
@@ -111,7 +113,7 @@ func TestRelayKeepsOrder(t *testing.T) {
 		for i := range results {
 			results[i] = make(chan *host.Result, 1)
 			call := &host.Call{Object: actor.ID{Class: "Counter", Key: "c"}, Method: "Increment",
-				Encoding: uint8(actor.EncodingMsgpack), Arg: one,
+				Encoding: uint8(codec.EncodingMsgpack), Arg: one,
 				Respond: func(r *host.Result) { results[i] <- r }}
 			if !o.Relay(7, call) {
 				t.Fatal("not sent to the cluster")
@@ -155,7 +157,7 @@ func TestRelayKeepsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := nodetest.Start(t, 1, actor.Define("Mirror", newMirror))
 		o := overlay.Of(c.Client(), overlay.Config{Live: []string{"Mirror"}}, 1)
-		for _, enc := range []actor.Encoding{actor.EncodingNone, actor.EncodingJSON} {
+		for _, enc := range []codec.Encoding{codec.EncodingNone, codec.EncodingJSON} {
 			result := make(chan *host.Result, 1)
 			o.Relay(7, &host.Call{Object: actor.ID{Class: "Mirror", Key: "m"}, Method: "Who",
 				Encoding: uint8(enc), Caller: &actor.Principal{Role: "user", Name: "anna"},

@@ -9,6 +9,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/workers/binding"
@@ -61,16 +62,16 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 	if c.Idempotent != "" {
 		opts = append(opts, actor.Idempotent(c.Idempotent))
 	}
-	if actor.Encoding(c.Encoding) == actor.EncodingJSON { // such calls have no order
+	if codec.Encoding(c.Encoding) == codec.EncodingJSON { // such calls have no order
 		go func() {
 			defer cancel()
 			b, err := o.client.CallJSON(ctx, c.Object.Class, c.Object.Key, c.Method, c.Arg, opts...)
-			respond(c, actor.EncodingJSON, b, err)
+			respond(c, codec.EncodingJSON, b, err)
 		}()
 		return true
 	}
 	var arg any
-	if actor.Encoding(c.Encoding) != actor.EncodingNone {
+	if codec.Encoding(c.Encoding) != codec.EncodingNone {
 		arg = msgpack.RawMessage(c.Arg)
 	}
 	p, done := o.start(ctx, lineKey{stream, c.Object}, c.Method, arg, opts)
@@ -79,7 +80,7 @@ func (o *Overlay) Relay(stream uint64, c *host.Call) bool {
 		var b msgpack.RawMessage
 		err := p.Wait(ctx, &b)
 		done()
-		respond(c, actor.EncodingMsgpack, b, err)
+		respond(c, codec.EncodingMsgpack, b, err)
 	}()
 	return true
 }
@@ -122,7 +123,7 @@ func (o *Overlay) start(ctx context.Context, k lineKey, method string, arg any,
 
 // respond passes on the cluster's reply. It clears the epoch and token, which mean nothing for this
 // node's shards.
-func respond(c *host.Call, enc actor.Encoding, b []byte, err error) {
+func respond(c *host.Call, enc codec.Encoding, b []byte, err error) {
 	if err != nil {
 		e, ok := errors.AsType[*actor.Error](err)
 		if !ok {
@@ -135,7 +136,7 @@ func respond(c *host.Call, enc actor.Encoding, b []byte, err error) {
 		return
 	}
 	if len(b) == 0 {
-		enc = actor.EncodingNone
+		enc = codec.EncodingNone
 	}
 	c.Respond(&host.Result{Encoding: uint8(enc), Value: b})
 }

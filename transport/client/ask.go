@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -17,7 +17,7 @@ import (
 // for any node that answers.
 func (c *Client) Request(ctx context.Context, to, name string, body []byte) ([]byte, error) {
 	q := transport.Request{Name: name, Body: body,
-		Caller: (*transport.Principal)(actor.CallerOf(ctx))}
+		Caller: (*transport.Principal)(hosting.CallerOf(ctx))}
 	if to == "" {
 		var all []error
 		addrs, _ := c.ringAddrs()

@@ -71,7 +71,7 @@ type reply struct {
 	transport.Reply
 }
 
-// Wait implements actor.Waiter for Start.
+// Wait implements hosting.Waiter for Start.
 func (c *call) Wait(ctx context.Context, into any) error {
 	select {
 	case <-c.finished:

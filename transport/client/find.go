@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 )
@@ -36,7 +37,7 @@ func (c *Client) Find(ctx context.Context, q actor.Query) ([]actor.Found, error)
 			r.Via = chain[len(chain)-1]
 		}
 	}
-	r.Anonymous = actor.CallerOf(ctx) != nil && actor.Caller(ctx) == actor.Principal{}
+	r.Anonymous = hosting.CallerOf(ctx) != nil && actor.Caller(ctx) == actor.Principal{}
 	timeout := c.opts.Timeout
 	if d, ok := ctx.Deadline(); ok {
 		timeout = time.Until(d)
@@ -128,7 +129,7 @@ func (f *finder) askAll(ctx context.Context) {
 	r.Skip = slices.Clone(f.page.Shards)
 	body, _ := actor.Marshal(&r) // it has no value that could fail
 	q := transport.Request{Name: index.RequestFind, Body: body,
-		Caller: (*transport.Principal)(actor.CallerOf(ctx))}
+		Caller: (*transport.Principal)(hosting.CallerOf(ctx))}
 	attempt := transport.WithAttemptTimeout(ctx, time.Since(f.began))
 	for node, addr := range rt.addrs {
 		if f.asked[node] {

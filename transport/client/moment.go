@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -54,7 +55,7 @@ func (c *Client) askPatiently(ctx context.Context, addr *string, name string,
 		ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
 		defer cancel()
 		b, err = c.askOften(ctx, to, 0, transport.Request{Name: name, Body: body(),
-			Caller: (*transport.Principal)(actor.CallerOf(ctx))})
+			Caller: (*transport.Principal)(hosting.CallerOf(ctx))})
 		if err == nil {
 			*addr = to
 		}

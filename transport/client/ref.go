@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
@@ -87,13 +88,13 @@ func (r *ref) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
 	b, enc, err := encode(arg)
 	if err != nil {
-		return actor.NewPending(refused{r.badArgument(method, err)})
+		return hosting.NewPending(refused{r.badArgument(method, err)})
 	}
 	c, err := r.enter(ctx, method, enc, b, opts, true)
 	if err != nil {
-		return actor.NewPending(refused{err})
+		return hosting.NewPending(refused{err})
 	}
-	return actor.NewPending(c)
+	return hosting.NewPending(c)
 }
 
 // refused is a call that failed before it entered the stream.
@@ -115,7 +116,7 @@ func (r *ref) enter(
 	if err := r.check(ctx, method, arg); err != nil {
 		return nil, err
 	}
-	options := actor.ApplyCallOptions(opts)
+	options := hosting.ApplyCallOptions(opts)
 	if options.Err != nil {
 		e := *options.Err
 		e.Object = r.id
@@ -132,7 +133,7 @@ func (r *ref) enter(
 			)
 		}
 	}
-	caller := actor.CallerOf(ctx)
+	caller := hosting.CallerOf(ctx)
 	if err := checkCaller(caller); err != nil {
 		err.Object = r.id
 		return nil, err

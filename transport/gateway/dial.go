@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/web/handshake"
@@ -23,7 +24,7 @@ func (g *Gateway) Dial(ctx context.Context, id actor.ID,
 	r subscription.Open) (handshake.End, *subscription.Opened, error) {
 	d := new(dialed)
 	d.Socket = g.add(id, d.Send, true)
-	d.caller, d.via = actor.CallerOf(ctx), transport.ViaOf(ctx)
+	d.caller, d.via = hosting.CallerOf(ctx), transport.ViaOf(ctx)
 	answer, err := d.open(ctx, r, eventTime)
 	if err != nil || answer.Status != 0 {
 		return nil, answer, err

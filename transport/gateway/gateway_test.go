@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/nodetest"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -51,7 +52,7 @@ func (e *echo) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketReque
 }
 
 func (e *echo) Message(ctx context.Context, s *actor.Socket, m actor.Message) error {
-	e.events <- actor.CallerOf(ctx).Name + ": " + m.Text
+	e.events <- hosting.CallerOf(ctx).Name + ": " + m.Text
 	switch m.Text {
 	case "fail":
 		return errors.New("failed")

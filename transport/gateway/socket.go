@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -94,7 +95,7 @@ func (g *Gateway) Ask(ctx context.Context, id actor.ID, r subscription.Open,
 		limit = eventTime
 	}
 	s := g.add(id, deliver, false)
-	s.caller = actor.CallerOf(ctx)
+	s.caller = hosting.CallerOf(ctx)
 	o := s.object
 	turn, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

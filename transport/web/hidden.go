@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // refuseHidden returns an error if the port must act as if the class or the method did not exist.
@@ -17,10 +18,10 @@ func (c *Config) refuseHidden(id actor.ID, method string) *actor.Error {
 		text += "; to serve a built-in class, list it in the program's Classes"
 	} else {
 		i := slices.IndexFunc(c.Classes, func(c actor.Class) bool { return c.Name() == id.Class })
-		if i < 0 || !c.Classes[i].Internal(method) {
+		if i < 0 || !hosting.ClassOf(c.Classes[i]).Internal(method) {
 			return nil
 		}
-		if !c.Classes[i].Internal("") {
+		if !hosting.ClassOf(c.Classes[i]).Internal("") {
 			code = actor.CodeUnknownMethod
 		}
 	}

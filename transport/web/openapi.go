@@ -12,6 +12,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
 
@@ -24,14 +25,15 @@ func describe(classes []actor.Class, additions ...func(*huma.OpenAPI)) ([]byte, 
 	var names []string
 	var tags []*huma.Tag // viewers follow their order, so a program's own classes come first
 	paths := map[string]*huma.PathItem{}
-	for _, c := range classes {
+	for _, class := range classes {
+		c := hosting.ClassOf(class)
 		names, tags = append(names, c.Name()), append(tags, &huma.Tag{Name: c.Name()})
 		for _, name := range c.Methods() {
 			if c.Internal(name) {
 				continue
 			}
 			m, _ := c.Method(name)
-			paths[objectsPath+c.Name()+"/{key}/"+name] = &huma.PathItem{Post: operation(c, m, s)}
+			paths[objectsPath+c.Name()+"/{key}/"+name] = &huma.PathItem{Post: operation(class, m, s)}
 		}
 	}
 	doc := &huma.OpenAPI{
@@ -95,7 +97,7 @@ var parameters = map[string]*huma.Param{
 		Description: "How long the call may take; 30s without it."},
 }
 
-func operation(c actor.Class, m *actor.Method, s *schema.Set) *huma.Operation {
+func operation(c actor.Class, m *hosting.Method, s *schema.Set) *huma.Operation {
 	op := &huma.Operation{
 		OperationID: c.Name() + "." + m.Name, // neither has a dot, so it is unique
 		Summary:     m.Name + " of " + c.Name(),

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // Entry is one entry of an index.
@@ -111,7 +112,7 @@ func (p *Page) Found() []actor.Found {
 			e.Value = nilValue
 		}
 		found[i] = actor.Found{Key: KeyAt(e.Position), Cursor: p.r.cursor(e.Position),
-			Value: actor.NewValue(e.Value)}
+			Value: hosting.NewValue(e.Value)}
 	}
 	return found
 }
@@ -120,7 +121,7 @@ func (p *Page) Found() []actor.Found {
 func (r *Request) Entries(found []actor.Found) []Entry {
 	entries := make([]Entry, len(found))
 	for i, f := range found {
-		entries[i] = Entry{r.position(f.Cursor), actor.SharedBytes(f.Value)}
+		entries[i] = Entry{r.position(f.Cursor), hosting.SharedBytes(f.Value)}
 	}
 	return entries
 }

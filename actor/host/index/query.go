@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // How many entries a page has.
@@ -70,7 +71,7 @@ func (r *Request) Check() *actor.Error {
 	if r.Class == "" {
 		return bad("Query.Class is empty; name the class whose objects call SetIndex")
 	}
-	if err := actor.ValidateClass(r.Class); err != nil {
+	if err := hosting.ValidateClass(r.Class); err != nil {
 		return bad("Query.Class: %v", err)
 	}
 	if err := CheckName(r.Index); err != nil {

@@ -15,7 +15,3 @@ type Handshake struct {
 	Touch    bool
 	Wide     bool
 }
-
-// SocketBackend returns the actor.SocketBackend of an *actor.Socket. It checks no limits, because
-// classes in JavaScript have their own. Package actor sets it.
-var SocketBackend func(socket any) any

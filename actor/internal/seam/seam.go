@@ -7,12 +7,14 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 	"github.com/ringfence/ringfence/actor/tracing"
 )
 
 // SQL is the object's storage, with what a database must know of events.
 type SQL interface {
-	actor.PageBackend
+	hosting.PageBackend
 	DropScratch(ctx context.Context) error
 	TryPages(ctx context.Context, entries []actor.Entry) error
 	WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error
@@ -29,7 +31,7 @@ type SQL interface {
 	Fail(operation string, cause error) error
 	GuardDeadline()
 	Untimed(ctx context.Context) (end func())
-	Begin(ctx context.Context) (actor.Savepoint, error)
+	Begin(ctx context.Context) (private.Savepoint, error)
 	MaySync(ctx context.Context) bool
 	Moving() <-chan struct{}
 
@@ -97,7 +99,7 @@ type ConstructorKey struct{}
 
 // Script is what an object in JavaScript asks its host.
 type Script interface {
-	actor.Backend
+	hosting.Backend
 	Caller(context.Context) actor.ID
 	BeginAlarm(ctx, life context.Context) (isDue bool, _ error)
 	Tenure() (shard int, token uint64)
@@ -170,7 +172,7 @@ type HalfOpen interface{ ReadsAfterClose(Socket) bool }
 
 // Socket is a WebSocket of an object in JavaScript.
 type Socket interface {
-	actor.SocketBackend
+	hosting.SocketBackend
 	Share(ctx context.Context, binary bool, data []byte) error
 	// Answered returns the last automatic response that the gateway has reported, in Unix ms, or 0.
 	Answered() int64

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // PageSize is the size of all pages in bytes.
@@ -19,7 +20,7 @@ const PageSize = 4096
 // maxDifference is the size from which on a page is written whole instead.
 const maxDifference = PageSize / 4
 
-// Store has the pages. An actor.PageBackend is one.
+// Store has the pages. An hosting.PageBackend is one.
 type Store interface {
 	Page(ctx context.Context, key string) (raw []byte, ok bool, err error)
 	WritePages(ctx context.Context, entries []actor.Entry) error
@@ -312,7 +313,7 @@ func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
 	}
 	f.head, f.dirty, f.bases = next, nil, bases
 	for _, e := range out {
-		size += len(e.Key) + len(actor.SharedBytes(e.Value))
+		size += len(e.Key) + len(hosting.SharedBytes(e.Value))
 	}
 	return size, nil
 }
@@ -345,7 +346,7 @@ func (f *File) remove(out []actor.Entry, n uint32, key string) ([]actor.Entry, e
 }
 
 func entry(key string, raw []byte) actor.Entry {
-	return actor.Entry{Key: key, Value: actor.NewValue(raw)}
+	return actor.Entry{Key: key, Value: hosting.NewValue(raw)}
 }
 
 func pageKey(n uint32) string { return string(append(binary.BigEndian.AppendUint32(nil, n), 0)) }

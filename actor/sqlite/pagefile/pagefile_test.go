@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // memory is a Store.
@@ -23,7 +24,7 @@ func (m memory) Page(_ context.Context, key string) ([]byte, bool, error) {
 
 func (m memory) WritePages(_ context.Context, entries []actor.Entry) error {
 	for _, e := range entries {
-		if raw := actor.SharedBytes(e.Value); raw == nil {
+		if raw := hosting.SharedBytes(e.Value); raw == nil {
 			delete(m, e.Key)
 		} else {
 			m[e.Key] = raw

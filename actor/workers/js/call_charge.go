@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 )
@@ -105,7 +106,7 @@ func (c callback) decodeHeld() {
 
 // serveCharged is serve with a charge for the argument. It refuses and does not wait: the argument
 // is in memory already, and later calls would overtake a waiting one.
-func serveCharged(ctx context.Context, o *object, method string, e actor.Encoding,
+func serveCharged(ctx context.Context, o *object, method string, e codec.Encoding,
 	arg []byte) ([]byte, error) {
 	if len(arg) > smallValue {
 		account := o.rt.budget.Account(budget.Calls)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 )
 
@@ -93,7 +94,7 @@ func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 	if ref.replied == nil {
 		ref.replied = make(chan struct{}, 1)
 	}
-	return actor.NewPending(q)
+	return hosting.NewPending(q)
 }
 
 // admit counts the call as in flight if its argument has room. Call it with instance.mu held.
@@ -164,7 +165,7 @@ type queuedCall struct {
 	before, left chan struct{} // closed when the call before has left, and this one
 }
 
-// Wait implements actor.Waiter. It needs no deadline for the queue, because the calls before it
+// Wait implements hosting.Waiter. It needs no deadline for the queue, because the calls before it
 // have earlier ones.
 func (q *queuedCall) Wait(ctx context.Context, reply any) error {
 	if q.before != nil {

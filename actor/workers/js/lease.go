@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -138,7 +139,7 @@ func (r leasedRef) Start(ctx context.Context, method string, arg any,
 	if r.in.mayLeaveAtOnce() {
 		return r.Ref.Start(ctx, method, arg, opts...)
 	}
-	return actor.NewPending(waiterFunc(func(waiting context.Context, reply any) error {
+	return hosting.NewPending(waiterFunc(func(waiting context.Context, reply any) error {
 		if err := r.in.awaitLease(); err != nil {
 			return errNeverLeft // not an *actor.Error, or it would be retried
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/kit"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/workers/binding"
@@ -102,7 +103,7 @@ type fakeStore struct {
 func (s *fakeStore) Start(ctx context.Context, _ string, _ any,
 	_ ...actor.CallOption) *actor.Pending {
 	s.attempts.Add(1)
-	return actor.NewPending(fakeAnswer{s, ctx})
+	return hosting.NewPending(fakeAnswer{s, ctx})
 }
 
 type fakeAnswer struct {
@@ -127,7 +128,7 @@ func withLeaving(t *testing.T, caller, way string, test func(*leaving)) {
 		l := &leaving{t: t}
 		var lease seam.Lease
 		newHolder := func(_ context.Context, s *actor.State) (*leaseHolder, error) {
-			lease = actor.Pages(s).(seam.Script).Lease()
+			lease = hosting.Pages(s).(seam.Script).Lease()
 			return new(leaseHolder), nil
 		}
 		findObject := func(id actor.ID) actor.Ref {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/deferral"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -27,9 +28,9 @@ const ClassName = "RingfenceScript"
 // Class returns the class that serves all classes of the Source.
 func (rt *Runtime) Class() actor.Class {
 	source := rt.cfg.Source
-	return actor.DefineTable(ClassName, rt.newObject,
-		map[string]actor.Handler[*object]{"": {Call: serveCharged}},
-		actor.Interleaved(), func(o *actor.ClassOptions) {
+	return hosting.DefineTable(ClassName, rt.newObject,
+		map[string]hosting.Handler[*object]{"": {Call: serveCharged}},
+		actor.Interleaved(), func(o *hosting.ClassOptions) {
 			o.Family = &family.Family{Serves: source.Serves, Names: source.Classes, Quiet: isQuiet,
 				ServeDirect: rt.servePush, DirectMethod: pushMethod,
 				Work: &rt.work, NoteStop: rt.work.noteStop, DelayAlarm: delayAlarm,
@@ -84,7 +85,7 @@ type object struct {
 const tableTime = 20 * time.Second
 
 func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, error) {
-	h, ok := actor.Pages(s).(seam.Script)
+	h, ok := hosting.Pages(s).(seam.Script)
 	if !ok {
 		return nil, errors.New("this host cannot run JavaScript")
 	}

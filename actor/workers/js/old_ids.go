@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/ids"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
@@ -101,7 +102,7 @@ func (o *object) keepOldID(ctx context.Context) error {
 }
 
 // forward passes a call on to the named object. It runs no code of the class.
-func (o *object) forward(ctx context.Context, method string, e actor.Encoding,
+func (o *object) forward(ctx context.Context, method string, e codec.Encoding,
 	arg []byte) ([]byte, error) {
 	if err := o.guardPrivate(ctx, e); err != nil {
 		return nil, err
@@ -110,7 +111,7 @@ func (o *object) forward(ctx context.Context, method string, e actor.Encoding,
 		return nil, refuseKind(kind) // the stub then sends the whole body
 	}
 	var passed any
-	if arg != nil && e == actor.EncodingJSON {
+	if arg != nil && e == codec.EncodingJSON {
 		b, err := value.EncodeJSON(arg)
 		if err != nil {
 			return nil, badCall("cannot read the argument of %s: %v", method, err)
@@ -120,7 +121,7 @@ func (o *object) forward(ctx context.Context, method string, e actor.Encoding,
 		passed = actor.Raw(arg)
 	}
 	var reply actor.Raw
-	if err := o.aliasOf.Call(ctx, method, passed, &reply); err != nil || e != actor.EncodingJSON {
+	if err := o.aliasOf.Call(ctx, method, passed, &reply); err != nil || e != codec.EncodingJSON {
 		return reply, err
 	}
 	return value.ToJSON([]byte(reply))

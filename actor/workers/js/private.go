@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/internal/family"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -21,8 +22,8 @@ func (o *object) isPrivate() bool {
 
 // guardPrivate refuses a visitor's call to a private class. Bindings and Go handlers also call in a
 // visitor's name, but not in JSON.
-func (o *object) guardPrivate(ctx context.Context, e actor.Encoding) error {
-	if e != actor.EncodingJSON || !o.host.ByUser(ctx) || !o.isPrivate() {
+func (o *object) guardPrivate(ctx context.Context, e codec.Encoding) error {
+	if e != codec.EncodingJSON || !o.host.ByUser(ctx) || !o.isPrivate() {
 		return nil
 	}
 	// CodeUnknownClass would move the shard, in search of a node that has the class.

@@ -44,16 +44,16 @@ func badCall(format string, args ...any) error {
 }
 
 // serve is the handler of all methods.
-func serve(ctx context.Context, o *object, method string, e actor.Encoding, arg []byte) ([]byte,
+func serve(ctx context.Context, o *object, method string, e codec.Encoding, arg []byte) ([]byte,
 	error) {
 	defer o.pin().unpin()
-	if method == resolveMethod && e == actor.EncodingMsgpack {
+	if method == resolveMethod && e == codec.EncodingMsgpack {
 		return actor.Marshal(o.dataKey)
 	} else if o.aliasOf != nil {
 		return o.forward(ctx, method, e, arg)
 	}
 	kind, b, ok := unwrap(arg, mark)
-	if !ok || e != actor.EncodingMsgpack {
+	if !ok || e != codec.EncodingMsgpack {
 		return o.servePlain(ctx, method, e, arg)
 	}
 	content, err := decodeContent(kind, b)
@@ -100,17 +100,17 @@ func (o *object) encodeOutcome(ctx context.Context, kind byte, method string, co
 }
 
 // servePlain runs a call from Go, a command or HTTP. Only a command has several arguments.
-func (o *object) servePlain(ctx context.Context, method string, e actor.Encoding,
+func (o *object) servePlain(ctx context.Context, method string, e codec.Encoding,
 	arg []byte) ([]byte, error) {
 	if err := o.guardPrivate(ctx, e); err != nil {
 		return nil, err
 	}
 	decode, encode := value.Decode, value.Encode
-	if e == actor.EncodingJSON {
+	if e == codec.EncodingJSON {
 		decode, encode = value.FromJSON, value.ToJSON
 	}
 	values := [][]byte{arg}
-	if several := codec.SplitArguments(arg); several != nil && e == actor.EncodingJSON {
+	if several := codec.SplitArguments(arg); several != nil && e == codec.EncodingJSON {
 		values = several
 	} else if arg == nil {
 		values = nil

@@ -6,12 +6,12 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/actor/internal/event"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
 
-func backendOf(s *actor.Socket) seam.Socket { return event.SocketBackend(s).(seam.Socket) }
+func backendOf(s *actor.Socket) seam.Socket { return hosting.BackendOf(s).(seam.Socket) }
 
 // kept is the host's attachment of a socket. The gateway has it too, so it outlives instances and
 // owners. Nodes of different versions exchange it: add fields, and change none.

@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor/internal/deferral"
 	"github.com/ringfence/ringfence/actor/internal/sqlcursor"
 	"github.com/ringfence/ringfence/actor/internal/sqlerror"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
@@ -40,7 +41,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		db.AllowQuotedText()
+		sqlmode.Of(db).AllowQuotedText()
 		db.AllowLargeChanges()
 		o.db, o.deferred = db, deferral.Enable(db)
 	}
@@ -74,8 +75,8 @@ func (s *step) sql(a engine.Args) (any, error) {
 // reconnect forgets SQLite's pragmas and counters. As in workerd, they last until the instance ends
 // or calls deleteAll. They must outlast an event, because a function can continue in another one.
 func (o *object) reconnect() {
-	o.db.AllowPragmas()
-	o.db.ActAsConnection()
+	sqlmode.Of(o.db).AllowPragmas()
+	sqlmode.Of(o.db).ActAsConnection()
 }
 
 // implicitTransaction follows workerd's transaction through a step.

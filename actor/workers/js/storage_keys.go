@@ -7,6 +7,8 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/limit"
+	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/private"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
 	"github.com/ringfence/ringfence/actor/workers/program"
@@ -70,7 +72,7 @@ func (s *step) put(a engine.Args) (any, error) {
 	}
 
 	o := s.in.object
-	err := o.host.Put(s.ctx, entries, actor.PutOptions{Unconfirmed: a.Bool(0)})
+	err := o.host.Put(s.ctx, entries, private.PutOptions{Unconfirmed: a.Bool(0)})
 	if err == nil {
 		o.keySize.add(growth)
 	}
@@ -96,7 +98,7 @@ func (s *step) newEntry(key string, tree any) (actor.Entry, error) {
 	case key == "" || len(key) > actor.MaxStorageKey || len(b) > actor.MaxStorageValue:
 		err = s.checkUpgraded()
 	}
-	return actor.Entry{Key: storedKey(key), Value: actor.NewValue(b)}, err
+	return actor.Entry{Key: storedKey(key), Value: hosting.NewValue(b)}, err
 }
 
 // checkUpgraded comes before an entry that the previous release would misread, or refuse to import.
@@ -169,13 +171,13 @@ func (s *step) list(a engine.Args) (any, error) {
 	page := append(make([]any, 0, 1+2*len(entries)), more)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		var tree any
-		tree, err = value.Decode(actor.SharedBytes(entries[i].Value))
+		tree, err = value.Decode(hosting.SharedBytes(entries[i].Value))
 		page = append(page, entries[i].Key, tree)
 	}
 	return page, err
 }
 
-// listEntries is actor.Backend.List with the empty key in its place.
+// listEntries is hosting.Backend.List with the empty key in its place.
 func (s *step) listEntries(o actor.ListOptions, maxBytes int) ([]actor.Entry, bool, error) {
 	host := s.in.object.host
 	entries, more, err := host.List(s.ctx, o, maxBytes)
@@ -185,7 +187,7 @@ func (s *step) listEntries(o actor.ListOptions, maxBytes int) ([]actor.Entry, bo
 	}
 
 	raw, ok, err := host.Get(s.ctx, program.EmptyKey)
-	empty := actor.Entry{Value: actor.NewValue(raw)}
+	empty := actor.Entry{Value: hosting.NewValue(raw)}
 	switch {
 	case !ok:
 	case o.Reverse:

@@ -2,6 +2,7 @@ package js
 
 import (
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -16,7 +17,7 @@ type keySize struct {
 	growth     int
 }
 
-func entrySize(e actor.Entry) int { return len(e.Key) + len(actor.SharedBytes(e.Value)) }
+func entrySize(e actor.Entry) int { return len(e.Key) + len(hosting.SharedBytes(e.Value)) }
 
 func (k *keySize) add(bytes int) { k.growth += bytes }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -63,14 +64,14 @@ type call struct {
 
 func start(ctx context.Context, c *call) *actor.Pending {
 	// The Worker calls its store, and not the visitor, from whom an internal class is hidden.
-	c.ctx = context.WithValue(ctx, actor.CallerKey{}, (*actor.Principal)(nil))
+	c.ctx = hosting.WithoutCaller(ctx)
 	c.send()
-	return actor.NewPending(c)
+	return hosting.NewPending(c)
 }
 
 func (c *call) send() { c.attempt = c.store.Start(c.ctx, c.method, c.arg) }
 
-// Wait implements actor.Waiter.
+// Wait implements hosting.Waiter.
 func (c *call) Wait(ctx context.Context, reply any) error {
 	for {
 		err := c.attempt.Wait(ctx, reply)

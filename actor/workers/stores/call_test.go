@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/stores"
 )
 
@@ -22,7 +23,7 @@ func (c *crowded) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
 	if time.Now().Before(c.until) {
 		c.refusals++
-		return actor.NewPending(c)
+		return hosting.NewPending(c)
 	}
 	return c.Ref.Start(ctx, method, arg, opts...)
 }

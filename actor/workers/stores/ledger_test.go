@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/stores"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -88,7 +89,7 @@ func (l *lossy) Start(ctx context.Context, method string, arg any,
 	}
 	encoded, _ := actor.Marshal(arg)
 	l.lose(encoded)
-	return actor.NewPending(l)
+	return hosting.NewPending(l)
 }
 
 func (*lossy) Wait(context.Context, any) error {

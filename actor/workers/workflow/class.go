@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/run/driver"
 	"github.com/ringfence/ringfence/actor/internal/run/journal"
 	"github.com/ringfence/ringfence/actor/internal/seam"
@@ -46,7 +47,7 @@ type Process struct {
 // NewClass returns the class that serves all workflows of a process.
 func NewClass(p *Process) actor.Class {
 	return actor.Define(binding.ClassWorkflow, p.newObject, actor.Interleaved(), actor.Internal(),
-		func(o *actor.ClassOptions) {
+		func(o *hosting.ClassOptions) {
 			o.Traits = &traits.Traits{IsFlow: true, Index: driver.NewIndex(), Serves: p.serves,
 				NotForGateways: []string{driver.WakeMethod, runs.RepairMethod}}
 		})
@@ -83,7 +84,7 @@ type object struct {
 }
 
 func (p *Process) newObject(ctx context.Context, s *actor.State) (*object, error) {
-	h, ok := actor.Pages(s).(host)
+	h, ok := hosting.Pages(s).(host)
 	if !ok {
 		return nil, errors.New("this host cannot run Workers")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/js"
@@ -101,7 +102,7 @@ func (r *rig) watchReports() *atomic.Int64 {
 type probe struct{ host seam.Script }
 
 func newProbe(_ context.Context, s *actor.State) (*probe, error) {
-	return &probe{actor.Pages(s).(seam.Script)}, nil
+	return &probe{hosting.Pages(s).(seam.Script)}, nil
 }
 
 func (p *probe) Token(context.Context) (uint64, error) {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd/exportfile"
 	"github.com/ringfence/ringfence/cmd/internal/objectcmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -76,7 +77,7 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			o.Class, o.Key, _ = strings.Cut(args[0], "/")
-			err := actor.ValidateClass(o.Class)
+			err := hosting.ValidateClass(o.Class)
 			if strings.Contains(args[0], "/") {
 				_, err = actor.ParseID(args[0])
 			}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
@@ -67,7 +67,7 @@ func readMethod(c *cobra.Command, args []string, faultName string) (m bench.Meth
 	case fault == "" && c.Flags().Changed("fault-cmd"):
 		return m, shell.Usagef(c, "--fault-cmd needs --fault")
 	}
-	if err := actor.ValidateClass(args[0]); err != nil {
+	if err := hosting.ValidateClass(args[0]); err != nil {
 		return m, shell.Usagef(c, "%v; name a class without a key, since bench chooses the keys", err)
 	}
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
@@ -112,7 +113,7 @@ func (s *story) stale(ctx context.Context, n *member, storing, computing string,
 	if err = n.send(ctx, "go"); err == nil {
 		text, err = n.await(ctx, witnessClass+"/"+storing+": then ")
 	}
-	if err == nil && !strings.Contains(text, actor.MovedText) {
+	if err == nil && !strings.Contains(text, hosting.MovedText) {
 		err = fmt.Errorf("the old owner's event ended with an unexpected result: %s", text)
 	}
 	if err := s.out.check(3, "the old owner's event touches storage and is refused", err,

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/transport/client"
@@ -92,7 +92,7 @@ func (o *devOptions) checkFrom(c *cobra.Command) error {
 		return shell.Usagef(c, "--copy-limit %d: want at least 1MiB", o.from.CopyLimit)
 	}
 	for _, class := range o.from.Live {
-		if err := actor.ValidateClass(class); err != nil && !o.project {
+		if err := hosting.ValidateClass(class); err != nil && !o.project {
 			return shell.Usagef(c, "--live: %v", err)
 		}
 	}

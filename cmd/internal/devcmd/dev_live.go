@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
@@ -24,7 +24,7 @@ func (o *devOptions) resolveLive(ctx context.Context, cluster ops.Sender,
 	if class == binding.ClassBlob || class == binding.ClassCron {
 		return "", fmt.Errorf("--live %s: no binding has this class; name a binding instead", name)
 	}
-	if actor.ValidateClass(name) == nil || binding.IsStoreClass(class) && key != "" {
+	if hosting.ValidateClass(name) == nil || binding.IsStoreClass(class) && key != "" {
 		page, err := ops.New(cluster, o.from.Servers, shell.DialTimeout).Objects(ctx,
 			ops.ObjectsRequest{Class: class, Limit: 1})
 		if err != nil || len(page.Serving) > 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
@@ -75,7 +76,7 @@ certificate.`,
 		arg := codec.JoinArguments(values)
 		var opts []actor.CallOption
 		if c.Flags().Changed("idempotency-key") {
-			if err := actor.CheckIdempotencyKey(key); err != nil {
+			if err := hosting.CheckIdempotencyKey(key); err != nil {
 				return shell.Usagef(c, "--idempotency-key: %s", err.Message)
 			}
 			opts = append(opts, actor.Idempotent(key))

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
@@ -47,7 +47,7 @@ without a terminal.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		what := args[0]
 		if all {
-			if err := actor.ValidateClass(what); err != nil {
+			if err := hosting.ValidateClass(what); err != nil {
 				return shell.Usagef(c, "--all: %v", err)
 			}
 			what = "all objects of class " + what

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/cmd/internal/workers/bound"
@@ -56,7 +56,7 @@ If there are more results, the last line on stderr shows how to continue.`,
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if q.AllClasses = len(args) == 0; !q.AllClasses {
 			q.Class = args[0]
-			if err := actor.ValidateClass(q.Class); err != nil {
+			if err := hosting.ValidateClass(q.Class); err != nil {
 				return shell.Usagef(c, "%v", err)
 			}
 		}
@@ -164,7 +164,7 @@ func dropFailedAlarm(ctx context.Context, a *shell.App, cl *shell.Asker, object 
 
 func runFailedAlarms(a *shell.App, c *cobra.Command, f *shell.ClientFlags, class string,
 	asJSON bool) error {
-	if err := actor.ValidateClass(class); err != nil {
+	if err := hosting.ValidateClass(class); err != nil {
 		return shell.Usagef(c, "--failed-alarms: %v", err)
 	}
 	s := alarmSweep{class: class, outcome: "started", change: (*shell.Asker).RunFailedAlarm}
@@ -173,7 +173,7 @@ func runFailedAlarms(a *shell.App, c *cobra.Command, f *shell.ClientFlags, class
 
 func dropFailedAlarms(a *shell.App, c *cobra.Command, f *shell.ClientFlags, class string,
 	yes, asJSON bool) error {
-	if err := actor.ValidateClass(class); err != nil {
+	if err := hosting.ValidateClass(class); err != nil {
 		return shell.Usagef(c, "--failed-alarms: %v", err)
 	}
 	if !yes {

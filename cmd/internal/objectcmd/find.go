@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/index"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/admin/value"
@@ -147,7 +148,7 @@ func writeFound(a *shell.App, q *actor.Query, found []actor.Found, asJSON bool) 
 			return err
 		}
 		out.Found = append(out.Found, entry{q.Class + "/" + f.Key, f.Key,
-			actor.SharedBytes(f.Value), encoded, boundText(by)})
+			hosting.SharedBytes(f.Value), encoded, boundText(by)})
 	}
 	if len(found) == q.Limit {
 		out.Cursor = found[q.Limit-1].Cursor

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/admin/value"
@@ -46,7 +46,7 @@ throughout is listed exactly once.`,
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		q.Class = args[0]
-		if err := actor.ValidateClass(q.Class); err != nil {
+		if err := hosting.ValidateClass(q.Class); err != nil {
 			return shell.Usagef(c, "%v", err)
 		}
 		if err := shell.CheckPrefix(c, q.Prefix); err != nil {

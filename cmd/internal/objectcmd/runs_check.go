@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -85,7 +86,7 @@ already stuck at the same step are listed, but do not fail the check.`,
 
 // isOwnFlow reports whether c is a flow, other than that of the benchmarks.
 func isOwnFlow(c actor.Class) bool {
-	t := c.Options().Traits
+	t := hosting.ClassOf(c).Options().Traits
 	return t != nil && t.IsFlow && !slices.ContainsFunc(bench.Classes(),
 		func(b actor.Class) bool { return b.Name() == c.Name() })
 }

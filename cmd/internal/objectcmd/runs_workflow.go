@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/cmd/internal/runcheck"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
@@ -54,7 +55,7 @@ func findWorkflowClass(ctx context.Context, cl *shell.Asker, all *ops.RunClasses
 	if binding.IsWorkflowClass(name) {
 		class = name
 	}
-	if hasObjects(all, class) || actor.ValidateClass(class) != nil {
+	if hasObjects(all, class) || hosting.ValidateClass(class) != nil {
 		return "", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, shell.DialTimeout)
@@ -86,7 +87,7 @@ func parseInspected(object string) (id actor.ID, err error) {
 func inspectByName(ctx context.Context, cl *shell.Asker, id actor.ID,
 	q ops.InspectRequest) (i *ops.Inspection, err error) {
 	isRefused := false // as a deployer is for any name that is not one of its classes
-	if err = actor.ValidateClass(id.Class); err == nil {
+	if err = hosting.ValidateClass(id.Class); err == nil {
 		q.Object = id.String()
 		i, err = cl.InspectWith(ctx, q)
 		isRefused = transport.CodeOf(err) == transport.CodeForbidden

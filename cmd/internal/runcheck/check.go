@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -64,7 +65,7 @@ func (c *checker) selectClasses(ctx context.Context, cl *ops.Client) (names []st
 		if err := class.Err(); err != nil {
 			return nil, err
 		}
-		if t := class.Options().Traits; t != nil && t.IsFlow {
+		if t := hosting.ClassOf(class).Options().Traits; t != nil && t.IsFlow {
 			c.flows[class.Name()], names = class, append(names, class.Name())
 		}
 	}
@@ -191,7 +192,7 @@ func (c *checker) checkRun(ctx context.Context, run storedRun) {
 		c.checkOrphan(run)
 		return
 	}
-	got := class.Options().Traits.Replay(ctx, run.id.Key, run.version, run.storage)
+	got := hosting.ClassOf(class).Options().Traits.Replay(ctx, run.id.Key, run.version, run.storage)
 	c.addReplay(run.id, hook.Replay(got), ", so the run would continue with a zero; restore the "+
 		"field, or pass --allow-renamed if the code expects that")
 }

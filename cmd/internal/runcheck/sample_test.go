@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/flow/runs"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/ops"
 )
 
@@ -35,7 +36,7 @@ func (x *index) Find(_ context.Context, q actor.Query) (found []actor.Found, _ e
 			return nil, err
 		}
 		found = append(found, actor.Found{Key: fmt.Sprint(state, key), Cursor: strconv.Itoa(i + 1),
-			Value: actor.NewValue(value)})
+			Value: hosting.NewValue(value)})
 	}
 	x.read.Add(int64(len(found)))
 	return found, nil

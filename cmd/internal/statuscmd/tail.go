@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/tail"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/node/ops"
@@ -97,7 +98,7 @@ var workerName = regexp.MustCompile(`^[\w-]*[A-Za-z][\w-]*$`)
 // checkTailed checks an argument of tail. After a Worker's name, a key is a path.
 func checkTailed(object string) error {
 	name, _, one := strings.Cut(object, "/")
-	switch err := actor.ValidateClass(name); {
+	switch err := hosting.ValidateClass(name); {
 	case err != nil && workerName.MatchString(name):
 		return nil
 	case one:

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -75,7 +75,7 @@ func (p *Peers) ask(ctx context.Context, addrs []string, id ring.NodeID, name st
 		}
 		began := time.Now()
 		resp, err := c.Roundtrip(ctx, transport.Request{Name: name, Body: body,
-			Caller: (*transport.Principal)(actor.CallerOf(ctx))})
+			Caller: (*transport.Principal)(hosting.CallerOf(ctx))})
 		// If the caller gave up early, the connection may be healthy: keep it for the next request.
 		early := asker.Err() != nil && time.Since(began) < AskTime/2
 		done(err != nil && !early)

@@ -19,7 +19,8 @@ var layers = []struct {
 		"ring/util/...", "ring/util/..."},
 	{"the transport knows neither storage nor the host",
 		"transport/...",
-		"transport/... ring ring/util/... actor actor/codec/... actor/host/index actor/tracing"},
+		"transport/... ring ring/util/... actor actor/codec/... actor/host/index " +
+			"actor/hosting actor/tracing"},
 	{"storage knows no classes, and opens no connection to a node",
 		"store/...", "store/... ring ring/util/... transport transport/saved"},
 	{"objects see only the interface of a shard, and no node",
@@ -103,8 +104,8 @@ func findBrokenRule(pkg, imp string) string {
 		return "a new top-level folder needs a rule in layers"
 	}
 	if slices.Contains(pure, pkg) && !slices.Contains(pure, imp) &&
-		!packageSet("actor actor/codec/... actor/internal/... actor/workers/program transport "+
-			"actor/flow/runs node/ops").contains(imp) {
+		!packageSet("actor actor/codec/... actor/hosting actor/internal/... "+
+			"actor/workers/program transport actor/flow/runs node/ops").contains(imp) {
 		return "a pure package imports only pure packages, and those that declare shared types"
 	}
 	return ""

@@ -15,6 +15,8 @@ import (
 	"github.com/google/jsonschema-go/jsonschema"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -46,13 +48,13 @@ var mirrors = actor.Define("Mirror",
 
 func answerOf(t *testing.T, value any) []byte {
 	t.Helper()
-	in, err := mirrors.New(t.Context(), nil)
+	in, err := hosting.ClassOf(mirrors).New(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	in.Value().(*mirror).value = value
-	show, _ := mirrors.Method("Show")
-	text, _, err := show.Call(t.Context(), in, actor.Arg{}, actor.EncodingJSON)
+	show, _ := hosting.ClassOf(mirrors).Method("Show")
+	text, _, err := show.Call(t.Context(), in, hosting.Arg{}, codec.EncodingJSON)
 	if err != nil {
 		t.Errorf("%#v: %v", value, err)
 	}
@@ -106,7 +108,7 @@ func TestWhatTheSchemaAllowsIsAccepted(t *testing.T) {
 		set := New(nil, "#/$defs/")
 		set.Of(typ, "Result")
 		s, text := published(t, set, set.OfArgument(typ, "Argument"))
-		take, _ := mirrors.Method("Take")
+		take, _ := hosting.ClassOf(mirrors).Method("Take")
 		method := *take
 		method.Arg = typ
 		for range 5 {
@@ -116,7 +118,7 @@ func TestWhatTheSchemaAllowsIsAccepted(t *testing.T) {
 			}
 			if err != nil {
 				t.Errorf("the test has made %s for %s: %v", arg, text, err)
-			} else if _, bad := method.Decode(actor.EncodingJSON, arg, nil); bad != nil {
+			} else if _, bad := method.Decode(codec.EncodingJSON, arg, nil); bad != nil {
 				t.Errorf("%s fits %s: %v", arg, text, bad)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // Set builds the schemas of Go types by the rules of encoding/json. Package huma only reads the
@@ -54,7 +55,7 @@ func (s *Set) OfArgument(t reflect.Type, hint string) *huma.Schema {
 }
 
 // OfMethod returns the schemas of a method's argument and result. Each is nil if it has none.
-func (s *Set) OfMethod(c actor.Class, m *actor.Method) (argument, result *huma.Schema) {
+func (s *Set) OfMethod(c actor.Class, m *hosting.Method) (argument, result *huma.Schema) {
 	if m.Arg != nil {
 		argument = s.OfArgument(m.Arg, c.Name()+m.Name+"Argument")
 	}

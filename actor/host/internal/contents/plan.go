@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/internal/ticket"
 	"github.com/ringfence/ringfence/actor/host/post"
 	"github.com/ringfence/ringfence/actor/host/work"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -35,7 +36,7 @@ type Change struct {
 // Content is the data that an operator imports into an empty object.
 type Content struct {
 	Items []actor.Entry // storage entries
-	Pages []actor.Entry // see actor.PageBackend
+	Pages []actor.Entry // see hosting.PageBackend
 	// NewPages: Pages replace the existing pages.
 	NewPages bool
 	Alarm    *alarm.Record // nil: none
@@ -334,15 +335,15 @@ func (o *Object) hasData() (bool, error) {
 // dataWrites returns the writes of what an export has of c, except for the alarm.
 func (o *Object) dataWrites(c *Content) (ws []shard.Write) {
 	for _, e := range c.Items {
-		ws = append(ws, shard.Write{Key: o.itemKey(e.Key), Value: actor.SharedBytes(e.Value)})
+		ws = append(ws, shard.Write{Key: o.itemKey(e.Key), Value: hosting.SharedBytes(e.Value)})
 	}
 	for _, e := range c.Pages {
-		ws = append(ws, shard.Write{Key: o.pageKey(e.Key), Value: actor.SharedBytes(e.Value)})
+		ws = append(ws, shard.Write{Key: o.pageKey(e.Key), Value: hosting.SharedBytes(e.Value)})
 	}
 	for _, e := range c.Replies {
 		if !shard.IsAutomaticKey(e.Key) { // stored exports may have them
 			ws = append(ws, shard.Write{Key: o.recordKey(shard.MetaReply, e.Key),
-				Value: actor.SharedBytes(e.Value)})
+				Value: hosting.SharedBytes(e.Value)})
 		}
 	}
 	if c.Version > 0 {
@@ -365,8 +366,8 @@ func (o *Object) importPart(c *Content, old *alarm.Record, erased bool) ([]shard
 // StateWrites returns the writes that store c, except for its work. old is the object's alarm.
 func (o *Object) StateWrites(c *Content, old *alarm.Record) ([]shard.Write, error) {
 	for _, e := range c.Replies {
-		if err := o.CheckReply(actor.SharedBytes(e.Value)); err != nil {
-			return nil, actor.Returned(
+		if err := o.CheckReply(hosting.SharedBytes(e.Value)); err != nil {
+			return nil, hosting.Returned(
 				fmt.Errorf("the reply of the idempotency key %.40q: %w", e.Key, err))
 		}
 	}

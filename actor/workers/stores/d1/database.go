@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/sqlerror"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/workers/binding"
@@ -62,9 +64,9 @@ func newDatabase(ctx context.Context, s *actor.State) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
-	db.AllowQuotedText()
-	db.AllowPragmas()
-	db.ActAsConnection()
+	sqlmode.Of(db).AllowQuotedText()
+	sqlmode.Of(db).AllowPragmas()
+	sqlmode.Of(db).ActAsConnection()
 	db.AllowLargeChanges()
 	return &database{state: s, db: db, ledger: stores.NewLedger(s.Storage())}, nil
 }
@@ -124,18 +126,18 @@ func (d *database) runBatch(ctx context.Context, batch []Statement) ([]Result, e
 }
 
 func (d *database) runStatements(ctx context.Context, all []sqlite.Statement) ([]Result, error) {
-	before, _, err := actor.Pages(d.state).Page(ctx, pagefile.HeadKey)
+	before, _, err := hosting.Pages(d.state).Page(ctx, pagefile.HeadKey)
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	d.db.AllowPragmas() // forgets those of the last batch
+	sqlmode.Of(d.db).AllowPragmas() // forgets those of the last batch
 	tables, err := d.db.Batch(ctx, maxRowBytes, all...)
 	if err != nil {
 		return nil, err
 	}
 	millis := float64(time.Since(began).Microseconds()) / 1000 / float64(len(all))
-	after, _, err := actor.Pages(d.state).Page(ctx, pagefile.HeadKey)
+	after, _, err := hosting.Pages(d.state).Page(ctx, pagefile.HeadKey)
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/internal/sqlmode"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/workers/stores"
 	"github.com/ringfence/ringfence/actor/workers/stores/d1/internal/sqlfile"
@@ -97,8 +98,8 @@ func (d *database) RunPart(ctx context.Context, p filePart) ([]Result, error) {
 			return nil, err
 		}
 		if p.Dump {
-			script.AllowMissingParents()
-			script.AllowOrphansInNewTables()
+			sqlmode.Of(script).AllowMissingParents()
+			sqlmode.Of(script).AllowOrphansInNewTables()
 		}
 		*f = fileRun{id: p.File, script: script, ended: make(chan struct{})}
 	}
@@ -170,7 +171,7 @@ func (d *database) CommitFile(ctx context.Context, w stores.Write[string]) error
 		return err
 	}
 	// Only now, because it syncs: the commit and its entry in the ledger must be one batch.
-	return d.db.Checkpoint(ctx)
+	return sqlmode.Of(d.db).Checkpoint(ctx)
 }
 
 // DiscardFile ends a file without effect, so that writes need not wait for it.

@@ -11,8 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/actor/workers/stores"
@@ -201,7 +201,7 @@ func (r *rig) readStatus() status {
 	stored := r.Stored()
 	b, err := ReadBacklog(r.process, func(key string) ([]byte, error) {
 		if value, ok := stored[key]; ok {
-			return actor.SharedBytes(value), nil
+			return hosting.SharedBytes(value), nil
 		}
 		return nil, nil
 	})

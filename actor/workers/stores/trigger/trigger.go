@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/actor/workers/program"
@@ -66,7 +67,7 @@ type Runner struct {
 
 // NewRunner is for the constructor of a class.
 func (p *Process) NewRunner(s *actor.State) (*Runner, error) {
-	h, ok := actor.Pages(s).(host)
+	h, ok := hosting.Pages(s).(host)
 	if !ok {
 		return nil, errors.New("this host cannot run Workers")
 	}

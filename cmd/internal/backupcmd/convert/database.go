@@ -11,7 +11,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -125,7 +125,7 @@ func (o *Object) AddPages(ctx context.Context, path string) error {
 		if err != nil {
 			return err
 		}
-		page := ops.Page{Name: []byte(e.Key), Value: actor.SharedBytes(e.Value)}
+		page := ops.Page{Name: []byte(e.Key), Value: hosting.SharedBytes(e.Value)}
 		o.line.Pages, o.size = append(o.line.Pages, page), o.size+len(page.Value)
 	}
 	return nil

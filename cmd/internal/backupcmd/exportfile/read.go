@@ -10,7 +10,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/saved"
 )
@@ -69,7 +69,7 @@ func (r *Reader) next() (ops.Line, error) {
 			return ops.Line{}, err
 		}
 		l, err := ops.ParseLine(r.lines.number, text)
-		if err == nil && actor.CheckText(text) == nil {
+		if err == nil && codec.CheckText(text) == nil {
 			return l, r.add(&l)
 		}
 		var mark struct{ Export string }
@@ -229,7 +229,7 @@ func (r *Reader) explain(text []byte, err error) error {
 	case !json.Valid(text):
 		return fmt.Errorf("line %d %w", n, saved.CheckJSON(text))
 	case err == nil:
-		why = actor.CheckText(text).Error()
+		why = codec.CheckText(text).Error()
 	default:
 		why = err.Error()
 	}

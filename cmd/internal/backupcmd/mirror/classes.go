@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 )
@@ -18,7 +18,7 @@ type classes []string
 
 // CheckClass refuses the name of a class that no mirror has.
 func CheckClass(name string) error {
-	if err := actor.ValidateClass(name); err != nil {
+	if err := hosting.ValidateClass(name); err != nil {
 		return err
 	}
 

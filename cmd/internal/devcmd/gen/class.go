@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // class is a class that the package defines.
@@ -33,7 +33,7 @@ func (c *class) stub() string { return strings.ToUpper(c.name[:1]) + c.name[1:] 
 // is about o. A mistake in one class goes into its err, so that the others get their stubs.
 func (p *pkg) choose(o Options) ([]*class, error) {
 	if o.Class != "" {
-		if err := actor.ValidateClass(o.Class); err != nil {
+		if err := hosting.ValidateClass(o.Class); err != nil {
 			return nil, fmt.Errorf("--class: %w", err)
 		}
 		if len(o.Types) > 1 {
@@ -60,7 +60,7 @@ func (p *pkg) choose(o Options) ([]*class, error) {
 	for _, c := range chosen {
 		if c.err == nil {
 			c.methods, c.err = p.callable(c)
-			c.err = errors.Join(actor.ValidateClass(c.name), c.err)
+			c.err = errors.Join(hosting.ValidateClass(c.name), c.err)
 		}
 	}
 	return chosen, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/actortest"
 	"github.com/ringfence/ringfence/actor/flow"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/devcmd/gen/internal/billing"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
@@ -58,7 +59,7 @@ func TestSendersReachTheirMethods(t *testing.T) {
 
 // gen lists the methods of a flow itself, so it must not miss one that flow.Define adds.
 func TestStubOfAFlowHasEachPublicMethod(t *testing.T) {
-	c := billing.InvoiceClass
+	c := hosting.ClassOf(billing.InvoiceClass)
 	for _, name := range c.Methods() {
 		if _, has := reflect.TypeFor[billing.InvoiceRef]().MethodByName(name); has == c.Internal(name) {
 			t.Errorf("%s: in the stub: %v, internal: %v", name, has, c.Internal(name))

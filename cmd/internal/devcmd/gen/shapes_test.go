@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/devcmd/gen/internal/shapes"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -38,7 +40,8 @@ func TestRuleOfDefine(t *testing.T) {
 	}
 	classes, checked := shapes.Classes(), 0
 	for _, c := range p.defined() {
-		defined, ok := classes[c.name]
+		class, ok := classes[c.name]
+		defined := hosting.ClassOf(class)
 		if !ok {
 			t.Fatalf("no class %q", c.name)
 		}
@@ -66,7 +69,7 @@ func TestRuleOfDefine(t *testing.T) {
 		}
 	}
 	if checked != len(classes) || len(lines(classes["Bad"].Err())) < 10 ||
-		len(classes["Good"].Methods()) < 12 {
+		len(hosting.ClassOf(classes["Good"]).Methods()) < 12 {
 		t.Errorf(
 			"%d classes were compared, want %d, Bad with at least ten errors and Good with twelve methods",
 			checked, len(classes),
@@ -179,7 +182,7 @@ func TestAlarmHandler(t *testing.T) {
 // between nodes.
 type local struct {
 	t       *testing.T
-	objects map[actor.ID]actor.Instance
+	objects map[actor.ID]hosting.Instance
 }
 
 type localRef struct {
@@ -204,7 +207,7 @@ func (r localRef) Call(ctx context.Context, method string, arg, reply any,
 
 func (r localRef) Start(ctx context.Context, method string, arg any,
 	_ ...actor.CallOption) *actor.Pending {
-	c := shapes.Classes()[r.id.Class]
+	c := hosting.ClassOf(shapes.Classes()[r.id.Class])
 	in, ok := r.l.objects[r.id]
 	if !ok {
 		var err error
@@ -215,23 +218,23 @@ func (r localRef) Start(ctx context.Context, method string, arg any,
 	}
 	m, ok := c.Method(method)
 	if !ok {
-		return actor.NewPending(done{err: c.NoMethod(method)})
+		return hosting.NewPending(done{err: c.NoMethod(method)})
 	}
 	var b []byte
-	e := actor.EncodingNone
+	e := codec.EncodingNone
 	if arg != nil {
 		var err error
 		if b, err = actor.Marshal(arg); err != nil {
-			return actor.NewPending(done{err: err})
+			return hosting.NewPending(done{err: err})
 		}
-		e = actor.EncodingMsgpack
+		e = codec.EncodingMsgpack
 	}
 	a, bad := m.Decode(e, b, nil)
 	if bad != nil {
-		return actor.NewPending(done{err: bad})
+		return hosting.NewPending(done{err: bad})
 	}
 	result, _, err := m.Call(ctx, in, a, e)
-	return actor.NewPending(done{result, err})
+	return hosting.NewPending(done{result, err})
 }
 
 func (d done) Wait(_ context.Context, reply any) error {
@@ -244,7 +247,7 @@ func (d done) Wait(_ context.Context, reply any) error {
 // The compiled stubs make calls of every shape.
 func TestCalls(t *testing.T) {
 	ctx := t.Context()
-	from := &local{t, map[actor.ID]actor.Instance{}}
+	from := &local{t, map[actor.ID]hosting.Instance{}}
 	good := shapes.NewGoodRef(from, "k")
 	if good.ID() != (actor.ID{Class: "Good", Key: "k"}) {
 		t.Errorf("ID %v", good.ID())

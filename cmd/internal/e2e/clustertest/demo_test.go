@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -50,7 +50,7 @@ func TestDemo(t *testing.T) {
 		}
 		steps[k.Step] = true
 	}
-	if len(steps) != 7 || !strings.Contains(stdout.String(), actor.MovedText) {
+	if len(steps) != 7 || !strings.Contains(stdout.String(), hosting.MovedText) {
 		t.Errorf("steps %v of\n%s", steps, &stdout)
 	}
 	if left, _ := filepath.Glob(filepath.Join(dir, "*")); len(left) > 0 {

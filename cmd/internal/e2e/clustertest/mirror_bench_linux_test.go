@@ -18,6 +18,7 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/cmd/internal/backupcmd/mirror"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
@@ -227,7 +228,7 @@ func openBoard(b *testing.B, c *backuptest.Cluster) func(script string) {
 		for page, err := range pagefile.Split(bytes.NewReader(file), int64(len(file)), false) {
 			mustDo(b, err)
 			key := shard.AppendPageKey(nil, "Board", "0", page.Key)
-			if !bytes.Equal(c.States[0][string(key)], actor.SharedBytes(page.Value)) {
+			if !bytes.Equal(c.States[0][string(key)], hosting.SharedBytes(page.Value)) {
 				putBoard(c, 0, []actor.Entry{page})
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -55,7 +56,7 @@ func (w *watcher) Watch(ctx context.Context, limit time.Duration) (int, error) {
 }
 
 // TestMoved cuts an owner off while its object uses storage. The next access must fail with the
-// text of actor.MovedText.
+// text of hosting.MovedText.
 func TestMoved(t *testing.T) {
 	needsNemesis(t)
 	c := newCluster(t, 16)
@@ -88,8 +89,8 @@ func TestMoved(t *testing.T) {
 		case <-time.After(10 * time.Second):
 			t.Fatal("the event goes on in an owner that was cut off 10 s ago")
 		}
-		if !errors.Is(err, actor.ErrMoved) || !strings.Contains(err.Error(), actor.MovedText) {
-			t.Errorf("the caller was told %v; want %q", err, actor.MovedText)
+		if !errors.Is(err, actor.ErrMoved) || !strings.Contains(err.Error(), hosting.MovedText) {
+			t.Errorf("the caller was told %v; want %q", err, hosting.MovedText)
 		}
 		at := victim.storageRefused(t, key)
 		remark(
@@ -143,7 +144,7 @@ func (p *process) storageRefused(t *testing.T, key string) time.Duration {
 		if !strings.Contains(text, refusedWords) || !strings.Contains(text, "Watcher/"+key) {
 			continue
 		}
-		if !strings.Contains(text, actor.MovedText) || !strings.Contains(text, "moved=true") {
+		if !strings.Contains(text, hosting.MovedText) || !strings.Contains(text, "moved=true") {
 			t.Errorf("storage failed with other words: %s", text)
 		}
 		var at int64

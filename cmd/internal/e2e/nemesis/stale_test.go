@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -118,7 +119,7 @@ func TestStale(t *testing.T) {
 				}
 				line := victim.line(t, thinkEnded, s.class+"/"+key)
 				switch {
-				case s.touch && (!strings.Contains(line, actor.MovedText) ||
+				case s.touch && (!strings.Contains(line, hosting.MovedText) ||
 					!strings.Contains(line, "moved=true")):
 					t.Errorf("its storage said something else: %s", line)
 				case !s.touch && !strings.Contains(line, "error=<nil>"):
@@ -126,9 +127,9 @@ func TestStale(t *testing.T) {
 				case s.released && (a.err != nil || a.n != 42):
 					t.Errorf("its caller was told %d, %v, want 42", a.n, a.err)
 				case !s.released && (!errors.Is(a.err, actor.ErrMoved) ||
-					!strings.Contains(a.err.Error(), actor.MovedText)):
+					!strings.Contains(a.err.Error(), hosting.MovedText)):
 					u.broken.Add(1)
-					t.Errorf("its caller was told %d, %v, want %q", a.n, a.err, actor.MovedText)
+					t.Errorf("its caller was told %d, %v, want %q", a.n, a.err, hosting.MovedText)
 				}
 				u.fault("cut", from, keys)
 				mustDrop(t, victim, rules{})

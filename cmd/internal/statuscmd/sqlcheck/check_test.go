@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/actor/stock"
@@ -36,7 +37,7 @@ func (b *bank) Fill(ctx context.Context, n int) error {
 
 // Harm overwrites the last page with the one before it.
 func (b *bank) Harm(ctx context.Context) error {
-	f := pagefile.New(ctx, actor.Pages(b.state))
+	f := pagefile.New(ctx, hosting.Pages(b.state))
 	if err := f.Begin(); err != nil {
 		return err
 	}

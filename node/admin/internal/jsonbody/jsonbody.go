@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -19,7 +19,7 @@ func Decode(body []byte, into any) error {
 	if err != nil {
 		return fmt.Errorf("the request %w", err)
 	}
-	err = actor.CheckText(body) // decoding invalid text would name another object
+	err = codec.CheckText(body) // decoding invalid text would name another object
 	if err == nil {
 		err = json.Unmarshal(body, into)
 	}

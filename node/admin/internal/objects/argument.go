@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // RequestArgument names the request whose body is an Argument.
@@ -31,7 +33,10 @@ func (s *Service) answerArgument(_ context.Context, body []byte) ([]byte, error)
 
 func (s *Service) checkArgument(q *Argument) string {
 	for _, c := range s.cfg.Classes {
-		if m, ok := c.Method(q.Method); ok && c.Name() == q.Class {
+		if c.Name() != q.Class {
+			continue
+		}
+		if m, ok := hosting.ClassOf(c).Method(q.Method); ok {
 			if err := m.CheckJSON(q.JSON); err != nil {
 				return fmt.Sprintf("method %s of class %s cannot read its argument of type %v: %v",
 					q.Method, q.Class, m.Arg, err)

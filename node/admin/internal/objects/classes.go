@@ -7,6 +7,7 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/web/schema"
 )
@@ -95,12 +96,13 @@ func (c *classes) narrow(own []string) {
 func (s *Service) describeClasses() classes {
 	schemas := schema.New(s.cfg.Described, schemasPath)
 	out := classes{Classes: []classInfo{}}
-	for _, c := range s.cfg.Described {
+	for _, class := range s.cfg.Described {
+		c := hosting.ClassOf(class)
 		info := classInfo{c.Name(), c.Version(), c.Options().StateVersion, []methodInfo{},
 			slices.Contains(s.cfg.Stock, c.Name()), false}
 		for _, name := range c.Methods() {
 			m, _ := c.Method(name)
-			argument, result := schemas.OfMethod(c, m)
+			argument, result := schemas.OfMethod(class, m)
 			info.Methods = append(info.Methods, methodInfo{name, argument, result})
 		}
 		out.Classes = append(out.Classes, info)

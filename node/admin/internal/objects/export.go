@@ -9,6 +9,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/parts"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -31,7 +32,7 @@ func ofExport(body []byte) (t target, err error) {
 		return t, err
 	}
 	if q.Class != "" {
-		err = actor.ValidateClass(q.Class)
+		err = hosting.ValidateClass(q.Class)
 	}
 	t = target{shard: q.Shard, copy: q.Copy, unowned: q.Copy && q.Unowned}
 	if q.After.WithinObject() { // the cursor may name another object than the request

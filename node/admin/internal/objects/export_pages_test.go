@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -31,7 +32,7 @@ func (s pageStore) Page(_ context.Context, name string) ([]byte, bool, error) {
 
 func (s pageStore) WritePages(_ context.Context, entries []actor.Entry) error {
 	for _, e := range entries {
-		if s[s.key(e.Key)] = actor.SharedBytes(e.Value); s[s.key(e.Key)] == nil {
+		if s[s.key(e.Key)] = hosting.SharedBytes(e.Value); s[s.key(e.Key)] == nil {
 			delete(s, s.key(e.Key))
 		}
 	}

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"encoding/json"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
@@ -36,7 +36,7 @@ func (s *Service) keepSecrets(at place, c *host.Change) error {
 	defer at.release()
 
 	for i, item := range c.Content.Items {
-		imported := actor.SharedBytes(item.Value)
+		imported := hosting.SharedBytes(item.Value)
 		bare, omitted, _ := deploy.OmitStoredSecrets(item.Key, imported)
 		if len(omitted) == 0 {
 			continue // it has no secrets
@@ -49,12 +49,12 @@ func (s *Service) keepSecrets(at place, c *host.Change) error {
 		}
 		if !bytes.Equal(bare, imported) { // it has their values
 			if bytes.Equal(bare, stored) {
-				c.Content.Items[i].Value = actor.NewValue(bare)
+				c.Content.Items[i].Value = hosting.NewValue(bare)
 			}
 			continue
 		}
 		if bare, _, _ := deploy.OmitStoredSecrets(item.Key, stored); bytes.Equal(bare, imported) {
-			c.Content.Items[i].Value = actor.NewValue(bytes.Clone(stored))
+			c.Content.Items[i].Value = hosting.NewValue(bytes.Clone(stored))
 		} else if err := s.checkUpgraded(); err != nil { // 0.7.0 would run without the secrets
 			return transport.Refuse(transport.CodeOther, "cannot import Workers without their "+
 				"secrets: %v, or export with --secrets", err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/request"
 	"github.com/ringfence/ringfence/node/ops"
@@ -47,7 +48,7 @@ func parseCursor(q *ops.ObjectsRequest) (last actor.ID, err error) {
 
 func queryOf(q *ops.ObjectsRequest) (s stored.Query, err error) {
 	if !q.AllClasses {
-		err = actor.ValidateClass(q.Class)
+		err = hosting.ValidateClass(q.Class)
 	} else if q.Class != "" || q.Prefix != "" {
 		err = errors.New("all_classes excludes class and prefix")
 	}

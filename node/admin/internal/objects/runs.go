@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host"
 	"github.com/ringfence/ringfence/actor/host/index"
 	"github.com/ringfence/ringfence/actor/host/retry"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/internal/request"
@@ -28,13 +29,13 @@ const listRuns = "runs"
 
 // isFlow reports whether c has runs under its own name.
 func isFlow(c actor.Class) bool {
-	t := c.Options().Traits
+	t := hosting.ClassOf(c).Options().Traits
 	return t != nil && t.IsFlow && t.Serves == nil
 }
 
 // servesWorkflows reports whether c has the runs of all workflows, under their names.
 func servesWorkflows(c actor.Class) bool {
-	t := c.Options().Traits
+	t := hosting.ClassOf(c).Options().Traits
 	return t != nil && t.IsFlow && t.Serves != nil
 }
 
@@ -46,7 +47,7 @@ func (s *Service) findFlow(class string) (c actor.Class, found bool) {
 		return all[i], isFlow(all[i])
 	}
 	if i := slices.IndexFunc(all, servesWorkflows); i >= 0 {
-		return all[i], all[i].Options().Traits.Serves(class)
+		return all[i], hosting.ClassOf(all[i]).Options().Traits.Serves(class)
 	}
 	return c, false
 }
@@ -68,7 +69,7 @@ func (s *Service) ListWorkflows() []ops.Workflow {
 // run goes from step to step. The node must have the flow.
 func (s *Service) deriveRunEntry(r shard.Reader, id actor.ID, entries []ops.InspectedIndex) error {
 	class, _ := s.findFlow(id.Class)
-	derived := class.Options().Traits.Index
+	derived := hosting.ClassOf(class).Options().Traits.Index
 	head, _, err := r.Get(append(shard.ObjectPrefix(id.Class, id.Key), derived.Key...))
 	i := slices.IndexFunc(entries,
 		func(e ops.InspectedIndex) bool { return e.Index == derived.Name })

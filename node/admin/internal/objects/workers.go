@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host"
+	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/access"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/deploy"
@@ -126,7 +127,7 @@ func (s *Service) importNames(ctx context.Context, at place,
 		items[0].Key != deploy.KeyNames {
 		return "", false, nil
 	}
-	err := s.cfg.Workers.Adopt(ctx, at.shard, actor.SharedBytes(items[0].Value))
+	err := s.cfg.Workers.Adopt(ctx, at.shard, hosting.SharedBytes(items[0].Value))
 	switch e, ofHost := err.(*actor.Error); {
 	case ofHost && e.Code == actor.CodeApp:
 		return host.NotEmpty, true, nil

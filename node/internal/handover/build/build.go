@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/hosting"
 )
 
 // Request is the name of the request that a node answers with its Build.
@@ -26,7 +27,8 @@ type Class struct {
 // New returns the build of a program that has the classes.
 func New(program string, classes []actor.Class) *Build {
 	b := &Build{Program: program}
-	for _, c := range classes {
+	for _, class := range classes {
+		c := hosting.ClassOf(class)
 		b.Classes = append(b.Classes, Class{Name: c.Name(), State: c.StateVersion(),
 			Methods: c.Methods()})
 	}

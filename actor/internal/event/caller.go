@@ -1,0 +1,4 @@
+package event
+
+// CallerKey is the context key for the caller, an *actor.Principal that never changes.
+type CallerKey struct{}
