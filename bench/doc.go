@@ -1,7 +1,6 @@
 // Package bench puts load on a system of named objects and measures it.
 //
-// A [Target] is the system under load: Ringfence, see [NewCounters], or any other. [Drive] applies
-// a [Load] in one of two ways:
+// A [Target] is the system under load. [Drive] applies a [Load] in one of two ways:
 //
 //   - In a closed loop, each of a number of callers waits for its reply before it calls again.
 //   - In an open loop, operations start at a fixed rate. A latency counts from the time when the

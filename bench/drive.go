@@ -23,11 +23,12 @@ type Hooks struct {
 	// workload's events, such as stopping nodes. The window ends when During returns, not after
 	// Load.Window. An error ends the drive.
 	During func(ctx context.Context, s *Stage) error
-
-	pause func(context.Context, time.Duration) // nil means the system's most precise sleep
-	// settle waits, after the last operation, until all have taken effect. Its time and its CPU
+	// Sleep waits between the operations of an open loop. The default is the system's most precise
+	// sleep, which does not work in the virtual time of testing/synctest.
+	Sleep func(context.Context, time.Duration)
+	// Settle waits, after the last operation, until all have taken effect. Its time and its CPU
 	// time count as the window's. Otherwise a system that only queues its work would look quick.
-	settle func(context.Context, *Tally) error
+	Settle func(context.Context, *Tally) error
 }
 
 // Progress is the state of a running drive.
@@ -43,7 +44,7 @@ type Progress struct {
 // It returns early, with an error, if that one fails or if ctx ends. Other failures are counted by
 // kind. It does not close the target.
 func Drive(ctx context.Context, target Target, load Load, hooks Hooks) (*Result, error) {
-	if err := load.fill(); err != nil {
+	if err := load.Fill(); err != nil {
 		return nil, err
 	}
 	return newDriver(target, load, hooks).drive(ctx)
@@ -72,14 +73,14 @@ type driver struct {
 }
 
 func newDriver(t Target, l Load, h Hooks) *driver {
-	if h.pause == nil {
-		h.pause = pause
+	if h.Sleep == nil {
+		h.Sleep = pause
 	}
 	d := &driver{
 		target:    t,
 		load:      l,
 		hooks:     h,
-		tally:     newTally(l),
+		tally:     NewTally(l),
 		recorders: make([]recorder, 2*runtime.GOMAXPROCS(0)),
 		full:      make(chan struct{}),
 		over:      make(chan struct{}),
@@ -120,7 +121,7 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 		return nil, err
 	}
 	res := d.result()
-	if d.hooks.settle != nil {
+	if d.hooks.Settle != nil {
 		if after, err = d.settle(ctx, res); err != nil {
 			return nil, err
 		}
@@ -136,9 +137,9 @@ func (d *driver) drive(ctx context.Context) (*Result, error) {
 	return res, nil
 }
 
-// settle extends a result by Hooks.settle, and returns the processor time of all processes then.
+// settle extends a result by Hooks.Settle, and returns the processor time of all processes then.
 func (d *driver) settle(ctx context.Context, res *Result) (time.Duration, error) {
-	if err := d.hooks.settle(ctx, d.tally); err != nil {
+	if err := d.hooks.Settle(ctx, d.tally); err != nil {
 		return 0, err
 	}
 	took := time.Since(d.from)
@@ -194,7 +195,7 @@ func (t *timed) end() {
 func (d *driver) one(ctx context.Context, op Op) error {
 	err := d.target.Do(ctx, op)
 	if !op.Read {
-		d.tally.note(op.Object, err)
+		d.tally.Note(op.Object, err)
 	}
 	if err != nil {
 		d.failed.Add(1)
@@ -264,7 +265,7 @@ func (d *driver) schedule(ctx context.Context, due chan<- time.Duration) {
 		at := time.Duration(float64(i)*every) - d.load.Warmup
 		for wait := at - time.Since(d.from); wait > 0 && ctx.Err() == nil &&
 			int64(at) < d.end.Load(); wait = at - time.Since(d.from) {
-			d.hooks.pause(ctx, min(wait, 100*time.Millisecond))
+			d.hooks.Sleep(ctx, min(wait, 100*time.Millisecond))
 		}
 		if end := d.end.Load(); int64(at) >= end || ctx.Err() != nil {
 			return

@@ -1,4 +1,4 @@
-package bench
+package bench_test
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench/suite"
 )
 
 const lineLength = 1000
@@ -46,7 +47,7 @@ func (e *lineEnd) Count(ctx context.Context) (int, error) {
 // once. Each time ends when a read has shown that all are durable. That of the messages includes
 // the call that sends them.
 func BenchmarkLine(b *testing.B) {
-	EaseGC()
+	suite.EaseGC()
 	ctx, full := b.Context(), make(chan struct{}, 1)
 	open := func(_ context.Context, s *actor.State) (*lineEnd, error) {
 		return &lineEnd{s, full}, nil

@@ -31,10 +31,11 @@ const (
 )
 
 // Check returns an error if Drive would refuse l.
-func (l Load) Check() error { return l.fill() }
+func (l Load) Check() error { return l.Fill() }
 
 // fill sets the defaults and returns an error for values that cannot be measured.
-func (l *Load) fill() error {
+// Fill replaces zero values by their defaults, and then checks l.
+func (l *Load) Fill() error {
 	setDefault(&l.Callers, 256)
 	setDefault(&l.Objects, 1000)
 	setDefault(&l.Window, 10*time.Second)

@@ -1,4 +1,4 @@
-package bench
+package bench_test
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
@@ -16,10 +18,14 @@ import (
 // BenchmarkWorkload runs workloads on three nodes in this process, so that one profile has it all.
 // Give it a number of operations, such as -benchtime 60000x.
 func BenchmarkWorkload(b *testing.B) {
-	EaseGC()
+	suite.EaseGC()
 	e := inProcess(b)
-	for _, w := range []Workload{spreadWorkload(), messagesWorkload(), stepsWorkload()} {
-		b.Run(w.Name, func(b *testing.B) {
+	for _, name := range []string{"spread", "messages", "steps"} {
+		b.Run(name, func(b *testing.B) {
+			w, err := suite.Lookup(name)
+			if err != nil {
+				b.Fatal(err)
+			}
 			o := w.Short
 			o.Limit, o.Window, o.Warmup = b.N+1, time.Hour, 0
 			r, err := w.Run(b.Context(), e, o, 1)
@@ -32,13 +38,14 @@ func BenchmarkWorkload(b *testing.B) {
 }
 
 // inProcess starts three nodes with real disks and connections.
-func inProcess(b *testing.B, more ...actor.Class) *Env {
+func inProcess(b *testing.B, more ...actor.Class) *suite.Env {
 	e, _ := inProcessWith(b, func(*node.Config) []actor.Class { return more })
 	return e
 }
 
 // inProcessWith lets prepare change the settings of each node, and return its further classes.
-func inProcessWith(b *testing.B, prepare func(*node.Config) []actor.Class) (*Env, []*node.Node) {
+func inProcessWith(b *testing.B,
+	prepare func(*node.Config) []actor.Class) (*suite.Env, []*node.Node) {
 	gossips := make([]string, 3)
 	for i := range gossips {
 		var err error
@@ -50,7 +57,7 @@ func inProcessWith(b *testing.B, prepare func(*node.Config) []actor.Class) (*Env
 	for _, gossip := range gossips {
 		cfg := node.Config{Data: b.TempDir(), Listen: "127.0.0.1:0", Gossip: gossip,
 			Join: gossips, BootstrapExpect: 3, Logger: slog.New(slog.DiscardHandler)}
-		classes := append(Classes(), prepare(&cfg)...)
+		classes := append(bench.Classes(), prepare(&cfg)...)
 		n, err := node.New(cfg, classes...)
 		if err != nil {
 			b.Fatal(err)
@@ -69,7 +76,7 @@ func inProcessWith(b *testing.B, prepare func(*node.Config) []actor.Class) (*Env
 			}
 		})
 	}
-	e := &Env{CPU: func() (time.Duration, error) { return 0, nil }} // Drive adds this process
+	e := &suite.Env{CPU: func() (time.Duration, error) { return 0, nil }} // Drive adds this process
 	for _, n := range nodes {
 		select {
 		case <-n.Serving():

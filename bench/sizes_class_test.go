@@ -1,6 +1,6 @@
 //go:build slow
 
-package bench
+package bench_test
 
 import (
 	"context"

@@ -1,6 +1,6 @@
 //go:build slow
 
-package bench
+package bench_test
 
 import (
 	"bytes"
@@ -20,7 +20,9 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/actor/workers/serve"
+	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -49,7 +51,7 @@ type crossing struct {
 // BenchmarkSizes compares the CPU time of a unit of work below and above the fixed sizes on the
 // path of a call. A ratio above 2 is a cliff. Run it with -benchtime 1x.
 func BenchmarkSizes(b *testing.B) {
-	EaseGC()
+	suite.EaseGC()
 	for _, c := range startSizes(b).listCrossings() {
 		b.Run(c.name, func(b *testing.B) {
 			below, above := math.Inf(1), math.Inf(1)
@@ -74,14 +76,14 @@ func (c crossing) measure(b *testing.B, n int) float64 {
 	}
 	work()
 	runtime.GC()
-	began, units := ownCPU(), 0
+	began, units := bench.OwnCPU(), 0
 	if began == 0 {
 		b.Skip("this system does not report CPU time")
 	}
-	for ; ownCPU()-began < 100*time.Millisecond; units += n {
+	for ; bench.OwnCPU()-began < 100*time.Millisecond; units += n {
 		work()
 	}
-	return float64(ownCPU()-began) / float64(units)
+	return float64(bench.OwnCPU()-began) / float64(units)
 }
 
 // Crossings that write much come last, because their compactions would count for the next one.
@@ -121,7 +123,7 @@ func (s *sizes) listCrossings() []crossing {
 // sizes is three nodes with the class Sized and the Worker of sizes.js.
 type sizes struct {
 	ctx      context.Context
-	cluster  Cluster
+	cluster  suite.Cluster
 	url      string
 	objects  int           // that newObject has named
 	received chan struct{} // the last message has arrived

@@ -21,7 +21,8 @@ type Tally struct {
 	failed map[int]bool  // with Load.Fresh: objects whose write was not acknowledged
 }
 
-func newTally(l Load) *Tally {
+// NewTally returns an empty tally, for testing a Verifier.
+func NewTally(l Load) *Tally {
 	t := &Tally{doubts: map[int]int64{}, failed: map[int]bool{}}
 	if !l.Fresh {
 		t.acked = make([]atomic.Uint32, l.Objects)
@@ -29,8 +30,8 @@ func newTally(l Load) *Tally {
 	return t
 }
 
-// note records the outcome of one write.
-func (t *Tally) note(object int, err error) {
+// Note counts the reply to a write.
+func (t *Tally) Note(object int, err error) {
 	if t.acked == nil {
 		t.issued.Add(1)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -35,7 +36,7 @@ func TestNodesKeepTheirDefaultGOGC(t *testing.T) {
 	}
 
 	measureHeap := []string{"idle", "sockets", "schedules"} // eventsMethod names them
-	for _, w := range bench.Workloads() {
+	for _, w := range suite.Workloads() {
 		if len(w.NodeEnv) > 0 && !slices.Contains(measureHeap, w.Name) {
 			t.Errorf("bench %s sets %v", w.Name, w.NodeEnv)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/ring"
 )
 
@@ -343,7 +344,7 @@ func compare(ctx context.Context, args []string) error {
 		return installAll(ctx, env{cache: o.cache, install: o.install})
 	}
 
-	bench.EaseGC()
+	suite.EaseGC()
 	if pairs := o.pairs(); len(pairs) > 0 {
 		return comparePairs(ctx, o, pairs)
 	}

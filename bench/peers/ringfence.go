@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
@@ -208,12 +209,12 @@ func (r *ringfence) open(ctx context.Context, w *workload, _ string) (bench.Targ
 				return "ws://" + r.web[i%len(r.web)] + "/v1/objects/BenchRoom/" + key + "/"
 			}))
 	case w.op == steps:
-		return bench.NewRuns(r.cl, w.load)
+		return suite.NewRuns(r.cl, w.load)
 	case w.name == "http":
-		return bench.NewHTTPCounters(r.web, "Counter", w.load)
+		return suite.NewHTTPCounters(r.web, "Counter", w.load)
 	}
-	mode := map[op]bench.Mode{increment: bench.Increment, read: bench.Get, echo: bench.Echo}[w.op]
-	return bench.NewCounters(ctx, r.cl, "Counter", mode, w.load)
+	mode := map[op]suite.Mode{increment: suite.Increment, read: suite.Get, echo: suite.Echo}[w.op]
+	return suite.NewCounters(ctx, r.cl, "Counter", mode, w.load)
 }
 
 // deploy gives the cluster the Worker that workerd runs.

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/bench"
 	"github.com/ringfence/ringfence/bench/internal/parallel"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/workers/wrangler"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -81,7 +82,7 @@ func measureWorkflows(ctx context.Context, o *options, e env) (rows []runRate, _
 		}
 		systems = append(systems, newWorkflowCaller("Ringfence on "+engine[1], servers...))
 	}
-	flows, err := bench.NewRuns(r.cl,
+	flows, err := suite.NewRuns(r.cl,
 		bench.Load{Callers: mostCallers, Objects: 1, Fresh: true})
 	if err != nil {
 		return nil, err

@@ -21,7 +21,7 @@ const (
 	find                // read the rows of one customer in that table, by an index
 )
 
-// stepsOfRun is the number of steps in the flow of bench.NewRuns and in restate/service.mjs.
+// stepsOfRun is the number of steps in the flow of suite.NewRuns and in restate/service.mjs.
 const stepsOfRun = 5
 
 // workload is one row of the comparison.

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
@@ -30,7 +31,7 @@ code 1 if they differ. "bench call" measures a method of your own.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				_, err := bench.Lookup(args[0])
+				_, err := suite.Lookup(args[0])
 				return shell.Usagef(c, "unknown command %q: %v, counter, call or all%s", args[0], err,
 					cli.SuggestCommand(c, args[0]))
 			}
@@ -39,7 +40,7 @@ code 1 if they differ. "bench call" measures a method of your own.`,
 	}
 	c.AddCommand(benchCounterCommand(a), benchAllCommand(a), benchCallCommand(a),
 		benchCleanCommand(a))
-	for _, w := range bench.Workloads() {
+	for _, w := range suite.Workloads() {
 		c.AddCommand(benchWorkloadCommand(a, w))
 	}
 	return c
@@ -64,27 +65,27 @@ the acknowledged increments.`,
 	}
 	l := bench.Load{Callers: 256, Objects: 1000, Payload: 64, Window: 10 * time.Second,
 		Warmup: 2 * time.Second}
-	f.add(c, bench.Workload{Name: "counter", Default: bench.Options{Load: l}})
+	f.add(c, suite.Workload{Name: "counter", Default: suite.Options{Load: l}})
 	c.Flags().IntVar(&f.o.Payload, "payload", l.Payload, "size of an echo in bytes")
 	c.Flags().StringVar(
-		&mode, "mode", string(bench.Increment),
+		&mode, "mode", string(suite.Increment),
 		"increment (a durable write), get (a read) or echo (no storage)",
 	)
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		switch bench.Mode(mode) {
-		case bench.Increment, bench.Get, bench.Echo:
+		switch suite.Mode(mode) {
+		case suite.Increment, suite.Get, suite.Echo:
 		default:
 			return shell.Usagef(c, "--mode %q: want increment, get or echo", mode)
 		}
 		if err := f.check(c); err != nil {
 			return err
 		}
-		return benchOne(a, c, &f, bench.NewCounterWorkload("Counter", bench.Mode(mode)))
+		return benchOne(a, c, &f, suite.NewCounterWorkload("Counter", suite.Mode(mode)))
 	}
 	return c
 }
 
-func benchWorkloadCommand(a *shell.App, w bench.Workload) *cobra.Command {
+func benchWorkloadCommand(a *shell.App, w suite.Workload) *cobra.Command {
 	var f benchFlags
 	c := &cobra.Command{
 		Use:   w.Name,
@@ -104,7 +105,7 @@ func benchWorkloadCommand(a *shell.App, w bench.Workload) *cobra.Command {
 }
 
 // checkFor completes the flags of a workload's own command, and checks them.
-func (f *benchFlags) checkFor(c *cobra.Command, w bench.Workload) error {
+func (f *benchFlags) checkFor(c *cobra.Command, w suite.Workload) error {
 	f.own(c, w)
 	if err := f.check(c); err != nil {
 		return err
@@ -139,7 +140,7 @@ func fold(text string, width int) string {
 }
 
 // benchOne runs one workload and prints the results.
-func benchOne(a *shell.App, c *cobra.Command, f *benchFlags, w bench.Workload) error {
+func benchOne(a *shell.App, c *cobra.Command, f *benchFlags, w suite.Workload) error {
 	results, err := benchRuns(c.Context(), a, f, w, f.options(w))
 	return benchFailed(errors.Join(err, showResults(a, f, results), bench.Wrong(results)))
 }
@@ -147,9 +148,9 @@ func benchOne(a *shell.App, c *cobra.Command, f *benchFlags, w bench.Workload) e
 // benchRuns runs a workload as often as the flags say. If a run fails, it returns the results so
 // far.
 func benchRuns(
-	ctx context.Context, a *shell.App, f *benchFlags, w bench.Workload, o bench.Options,
+	ctx context.Context, a *shell.App, f *benchFlags, w suite.Workload, o suite.Options,
 ) (results []*bench.Result, err error) {
-	bench.EaseGC()
+	suite.EaseGC()
 	var e *benchEnv
 	defer func() {
 		if e != nil {

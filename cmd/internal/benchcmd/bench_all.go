@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 )
@@ -44,7 +45,7 @@ others still run, and the exit code is 1.`,
 			return err
 		}
 		for _, name := range only {
-			if _, err := bench.Lookup(name); err != nil {
+			if _, err := suite.Lookup(name); err != nil {
 				return shell.Usagef(c, "--only: %v", err)
 			}
 		}
@@ -56,7 +57,7 @@ others still run, and the exit code is 1.`,
 func benchAll(ctx context.Context, a *shell.App, f *benchFlags, only []string) error {
 	var all []*bench.Result
 	var failures []error
-	for _, w := range bench.Workloads() {
+	for _, w := range suite.Workloads() {
 		if len(only) > 0 && !slices.Contains(only, w.Name) {
 			continue
 		}
@@ -81,7 +82,7 @@ func benchAll(ctx context.Context, a *shell.App, f *benchFlags, only []string) e
 }
 
 // leftOut returns the reason why a workload cannot run, or "" if it can.
-func (f *benchFlags) leftOut(w bench.Workload) string {
+func (f *benchFlags) leftOut(w suite.Workload) string {
 	switch {
 	case w.Name == "js" && hook.Workers == nil:
 		return hook.ErrNotLinked.Error()
@@ -101,7 +102,7 @@ func (f *benchFlags) leftOut(w bench.Workload) string {
 
 // forWorkload returns the flags for one workload, with its own load, and its own number of nodes if
 // that is not the usual one.
-func (f *benchFlags) forWorkload(w bench.Workload) *benchFlags {
+func (f *benchFlags) forWorkload(w suite.Workload) *benchFlags {
 	own := *f
 	own.o = w.Default
 	if f.short {

@@ -6,14 +6,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/actor/hosting"
-	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 )
 
 // faultsByName has the values of --fault, which are the names of the workloads with such faults.
-var faultsByName = map[string]bench.Fault{"none": "", "kill": bench.Kill, "pause": bench.Pause,
-	"rolling": bench.Stop}
+var faultsByName = map[string]suite.Fault{"none": "", "kill": suite.Kill, "pause": suite.Pause,
+	"rolling": suite.Stop}
 
 func benchCallCommand(a *shell.App) *cobra.Command {
 	var f benchFlags
@@ -31,7 +31,7 @@ deletes the objects with its prefix afterwards. Failed calls are counted by kind
 			"  %[1]s bench call Counter Increment 1 --rate 500 --fault kill --plot kill.svg", a.Name),
 		Args: shell.Between(2, 3),
 	}
-	usual := bench.NewMethodWorkload(bench.Method{Fault: bench.Pause})
+	usual := suite.NewMethodWorkload(suite.Method{Fault: suite.Pause})
 	f.add(c, usual)
 	f.addOwn(c, usual)
 	fault := c.Flags().String("fault", "none",
@@ -44,7 +44,7 @@ deletes the objects with its prefix afterwards. Failed calls are counted by kind
 			return err
 		}
 		m.Idempotent = *idempotent
-		w := bench.NewMethodWorkload(m)
+		w := suite.NewMethodWorkload(m)
 		if err := f.checkFor(c, w); err != nil {
 			return err
 		}
@@ -57,12 +57,12 @@ deletes the objects with its prefix afterwards. Failed calls are counted by kind
 	return c
 }
 
-func readMethod(c *cobra.Command, args []string, faultName string) (m bench.Method, err error) {
+func readMethod(c *cobra.Command, args []string, faultName string) (m suite.Method, err error) {
 	fault, ok := faultsByName[faultName]
 	switch {
 	case !ok:
 		return m, shell.Usagef(c, "--fault %s: want none, kill, pause or rolling", faultName)
-	case fault != bench.Pause && c.Flags().Changed("pause"):
+	case fault != suite.Pause && c.Flags().Changed("pause"):
 		return m, shell.Usagef(c, "--pause needs --fault pause")
 	case fault == "" && c.Flags().Changed("fault-cmd"):
 		return m, shell.Usagef(c, "--fault-cmd needs --fault")
@@ -71,7 +71,7 @@ func readMethod(c *cobra.Command, args []string, faultName string) (m bench.Meth
 		return m, shell.Usagef(c, "%v; name a class without a key, since bench chooses the keys", err)
 	}
 
-	m = bench.Method{Class: args[0], Name: args[1], Fault: fault}
+	m = suite.Method{Class: args[0], Name: args[1], Fault: fault}
 	if len(args) == 3 {
 		if m.Arg, err = cli.ReadArgument(args[2], c.InOrStdin()); err != nil {
 			return m, shell.Usagef(c, "%v", err)

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport"
@@ -24,7 +25,7 @@ const (
 	cleanPasses = 20
 )
 
-// isPrefix matches the results of bench.NewPrefix. A shorter prefix could be that of real objects.
+// isPrefix matches the results of suite.NewPrefix. A shorter prefix could be that of real objects.
 var isPrefix = regexp.MustCompile(`^bench-[0-9a-f]{10}$`)
 
 func benchCleanCommand(a *shell.App) *cobra.Command {
@@ -59,13 +60,13 @@ PREFIX is the one that it has printed.`,
 }
 
 // runAndClean runs a workload once. On a cluster that stays, it then deletes what the run has made.
-func (e *benchEnv) runAndClean(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workload,
-	o bench.Options, number int) (*bench.Result, error) {
+func (e *benchEnv) runAndClean(ctx context.Context, a *shell.App, f *benchFlags, w suite.Workload,
+	o suite.Options, number int) (*bench.Result, error) {
 	if f.starts() {
 		return w.Run(ctx, &e.Env, o, number)
 	}
 
-	e.Prefix = bench.NewPrefix()
+	e.Prefix = suite.NewPrefix()
 	fmt.Fprintf(a.Err, "The objects of %s have the prefix %s, and are deleted afterwards.\n", w.Name,
 		e.Prefix)
 	r, err := w.Run(ctx, &e.Env, o, number)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/cmd/internal/shell/system"
@@ -24,7 +25,7 @@ import (
 
 // benchEnv is the environment of a workload, and what must be closed after it.
 type benchEnv struct {
-	bench.Env
+	suite.Env
 	cl *client.Client
 	l  *local.Cluster // nil if the cluster was running already
 
@@ -32,7 +33,7 @@ type benchEnv struct {
 }
 
 // openBench connects to the cluster. With --start, it starts the cluster first.
-func openBench(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workload) (*benchEnv,
+func openBench(ctx context.Context, a *shell.App, f *benchFlags, w suite.Workload) (*benchEnv,
 	error) {
 	e := &benchEnv{}
 	e.Conns, e.Metrics = f.conns, e.nodeMetrics
@@ -81,7 +82,7 @@ func openBench(ctx context.Context, a *shell.App, f *benchFlags, w bench.Workloa
 
 // startNodes starts a cluster and waits until it serves.
 func (e *benchEnv) startNodes(ctx context.Context, a *shell.App, f *benchFlags,
-	w bench.Workload) error {
+	w suite.Workload) error {
 	o := local.Options{Nodes: f.start, TLS: f.TLS, Level: a.Level, Log: a.Err, Env: w.NodeEnv,
 		Flags: slices.Clone(w.NodeFlags), Web: w.Web, Backup: f.backup}
 	if w.Web {
@@ -236,7 +237,7 @@ func (p *processNodes) Addrs() []string {
 	return all
 }
 
-func (p *processNodes) Fault(ctx context.Context, f bench.Fault, addr string) error {
+func (p *processNodes) Fault(ctx context.Context, f suite.Fault, addr string) error {
 	for _, c := range p.l.All {
 		if c.Listen == addr {
 			return p.fault(ctx, f, c)
@@ -245,8 +246,8 @@ func (p *processNodes) Fault(ctx context.Context, f bench.Fault, addr string) er
 	return fmt.Errorf("no node was started at %s", addr)
 }
 
-func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) error {
-	if f == bench.Start {
+func (p *processNodes) fault(ctx context.Context, f suite.Fault, c *local.Node) error {
+	if f == suite.Start {
 		if c.Alive() {
 			return fmt.Errorf("node %d is already running", c.Number)
 		}
@@ -256,13 +257,13 @@ func (p *processNodes) fault(ctx context.Context, f bench.Fault, c *local.Node) 
 		return fmt.Errorf("node %d has ended: %s", c.Number, c.HowEnded())
 	}
 	switch f {
-	case bench.Pause:
+	case suite.Pause:
 		c.Signal(local.PauseSignal)
-	case bench.Resume:
+	case suite.Resume:
 		c.Signal(local.ResumeSignal)
-	case bench.Kill:
+	case suite.Kill:
 		c.Kill()
-	case bench.Stop:
+	case suite.Stop:
 		return c.Stop(ctx)
 	default:
 		return fmt.Errorf("unknown fault %q", f)
@@ -296,7 +297,7 @@ func (n *commandNodes) Addrs() []string {
 	return all
 }
 
-func (n *commandNodes) Fault(ctx context.Context, f bench.Fault, addr string) error {
+func (n *commandNodes) Fault(ctx context.Context, f suite.Fault, addr string) error {
 	if _, err := n.run(ctx, string(f), addr); err != nil {
 		return err
 	}
@@ -304,9 +305,9 @@ func (n *commandNodes) Fault(ctx context.Context, f bench.Fault, addr string) er
 		n.gone = map[string]bool{}
 	}
 	switch f {
-	case bench.Kill, bench.Stop:
+	case suite.Kill, suite.Stop:
 		n.gone[addr] = true
-	case bench.Start:
+	case suite.Start:
 		delete(n.gone, addr)
 	}
 	return nil

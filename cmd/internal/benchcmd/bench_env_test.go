@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 )
 
 // For a cluster elsewhere, --fault-cmd applies the faults.
@@ -22,15 +22,15 @@ func TestBenchAppliesFaultsThroughTheUsersCommand(t *testing.T) {
 		addrs: []string{"h:1", "h:2", "h:3"},
 		log:   io.Discard,
 	}
-	for _, f := range []bench.Fault{bench.Kill, bench.Start, bench.Pause, bench.Resume} {
+	for _, f := range []suite.Fault{suite.Kill, suite.Start, suite.Pause, suite.Resume} {
 		if err := n.Fault(t.Context(), f, "h:1"); err != nil {
 			t.Error(err)
 		}
-		if want := f != bench.Kill; slices.Contains(n.Addrs(), "h:1") != want {
+		if want := f != suite.Kill; slices.Contains(n.Addrs(), "h:1") != want {
 			t.Errorf("after %s: nodes %v", f, n.Addrs())
 		}
 	}
-	if err := n.Fault(t.Context(), bench.Stop, "h:3"); err == nil ||
+	if err := n.Fault(t.Context(), suite.Stop, "h:3"); err == nil ||
 		!strings.Contains(err.Error(), "--fault-cmd failed to stop node h:3") {
 		t.Errorf("a command that fails: %v", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/system"
@@ -16,7 +17,7 @@ import (
 // benchFlags are the flags of the workloads.
 type benchFlags struct {
 	shell.ClientFlags
-	o        bench.Options
+	o        suite.Options
 	start    int
 	shards   int
 	conns    int
@@ -29,11 +30,11 @@ type benchFlags struct {
 	faultCmd string
 
 	timeoutGiven bool
-	method       *bench.Method // of `bench call`
+	method       *suite.Method // of `bench call`
 }
 
 // add adds the flags that all workloads have.
-func (f *benchFlags) add(c *cobra.Command, w bench.Workload) {
+func (f *benchFlags) add(c *cobra.Command, w suite.Workload) {
 	f.ClientFlags.Add(c)
 	c.Flags().Lookup("timeout").Usage = "how long one call may take"
 	f.addRun(c, w.Nodes)
@@ -64,16 +65,16 @@ const tailsMax = 30
 
 // pair returns the options of one run, or of two if the user compares runs with and without tails.
 // Every other pair begins with the tails, so that neither side always has the warmer cluster.
-func pair(o bench.Options, run int) []bench.Options {
-	if o.Tails == (bench.Tails{}) {
-		return []bench.Options{o}
+func pair(o suite.Options, run int) []suite.Options {
+	if o.Tails == (suite.Tails{}) {
+		return []suite.Options{o}
 	}
 	alone := o
-	alone.Tails = bench.Tails{}
+	alone.Tails = suite.Tails{}
 	if run%2 == 1 {
-		return []bench.Options{o, alone}
+		return []suite.Options{o, alone}
 	}
-	return []bench.Options{alone, o}
+	return []suite.Options{alone, o}
 }
 
 // addRun adds the flags that `bench all` has as well.
@@ -99,7 +100,7 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 }
 
 // addOwn adds the flags that only some workloads have.
-func (f *benchFlags) addOwn(c *cobra.Command, w bench.Workload) {
+func (f *benchFlags) addOwn(c *cobra.Command, w suite.Workload) {
 	fl := c.Flags()
 	fl.BoolVar(&f.short, "short", false, "use fewer objects and less time, unless flags set them")
 	if w.Default.Payload > 0 {
@@ -129,7 +130,7 @@ the new node.`
 
 // own applies --short to the values that the user did not set. With --server it starts no cluster,
 // unless the user says so.
-func (f *benchFlags) own(c *cobra.Command, w bench.Workload) {
+func (f *benchFlags) own(c *cobra.Command, w suite.Workload) {
 	if !c.Flags().Changed("start") && shell.NamesCluster(c) {
 		f.start = 0
 	}
@@ -151,7 +152,7 @@ func (f *benchFlags) own(c *cobra.Command, w bench.Workload) {
 
 // options returns the options of a run: the flags, and the workload's own values for what has no
 // flag.
-func (f *benchFlags) options(w bench.Workload) bench.Options {
+func (f *benchFlags) options(w suite.Workload) suite.Options {
 	o := f.o
 	d := w.Default
 	o.Fresh, o.Pinned, o.Limit = d.Fresh, d.Pinned, d.Limit

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/ringfence/ringfence/bench"
+	"github.com/ringfence/ringfence/bench/suite"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/ring/util/freeport"
@@ -87,7 +88,7 @@ func TestBenchWorkloads(t *testing.T) {
 func TestBenchAtTheWebPort(t *testing.T) {
 	slowtest.Only(t)
 	t.Parallel()
-	for _, w := range bench.Workloads() {
+	for _, w := range suite.Workloads() {
 		if !w.Web || w.Name == "js" { // cmd/workers tests that one
 			continue
 		}
