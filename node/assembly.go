@@ -38,6 +38,7 @@ import (
 	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/tcp"
 	"github.com/ringfence/ringfence/transport/web/origin"
 )
@@ -247,15 +248,10 @@ func (n *Node) open(classes []actor.Class) (err error) {
 		Relay:      relay,
 		Operators:  n.operators,
 	})
-	n.client, err = client.New(&client.Options{
-		Local:   n.frontend.Local(),
-		Chain:   host.Chain,
-		Waiting: host.Waiting,
-		Cause:   host.Cause,
-		Logger:  component(n.log, "client"),
-		Net:     n.cfg.dialMember(),
-		TLS:     n.cfg.TLS,
-	})
+	o := client.Options{Logger: component(n.log, "client"), Net: n.cfg.dialMember(), TLS: n.cfg.TLS}
+	*inner.OptionsOf(&o) = inner.Options{Local: n.frontend.Local(), Chain: host.Chain,
+		Waiting: host.Waiting, Cause: host.Cause}
+	n.client, err = client.New(&o)
 	return err
 }
 

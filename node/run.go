@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/ring/gossip"
 	"github.com/ringfence/ringfence/store/replica"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -317,7 +318,7 @@ func (n *Node) newControl(d *replica.Driver, h *handover.Handover) (*control.Con
 			// because of the ring.
 			p.FollowRing,
 			func(_, r *ring.Ring) {
-				if err := n.client.SetRing(r); err != nil {
+				if err := inner.Of(n.client).SetRing(r); err != nil {
 					component(n.log, "node").Error("the node's own client refuses the ring",
 						"epoch", uint64(r.Epoch()), "error", err)
 				}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/node/admin/internal/httpport"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -86,7 +87,8 @@ func (g *Gateway) survey() (r reach) {
 	defer cancel()
 	var err error
 	// With less than half of the members, most shards have no owner that the gateway reaches.
-	if r.reached, r.members, err = cl.Reach(ctx); r.reached == 0 || 2*r.reached < r.members {
+	r.reached, r.members, err = inner.Of(cl).Reach(ctx)
+	if r.reached == 0 || 2*r.reached < r.members {
 		r.unready = fmt.Errorf("only %d of %d nodes accept a new connection: %w", r.reached,
 			r.members, err)
 	}

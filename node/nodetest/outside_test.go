@@ -20,6 +20,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -177,7 +178,7 @@ func TestOneAddressIsEnough(t *testing.T) {
 			l.useAllNodes(cl, 200*time.Millisecond)
 			time.Sleep(6 * time.Second) // the connections for requests end
 			l.useAllNodes(cl, 50*time.Millisecond)
-			if !cl.Relayed() {
+			if !inner.Of(cl).Relayed() {
 				t.Error("the client does not know that it is outside")
 			}
 			cl.Close()
@@ -343,8 +344,9 @@ func TestClientLeavesARelayWhenItCan(t *testing.T) {
 			}
 		}
 		l.useAllNodes(cl, 50*time.Millisecond)
-		if n := l.publicOpen.Load(); n != 0 || cl.Relayed() {
-			t.Errorf("%d connections to the seed are open; Relayed is %v", n, cl.Relayed())
+		if n := l.publicOpen.Load(); n != 0 || inner.Of(cl).Relayed() {
+			t.Errorf("%d connections to the seed are open; Relayed is %v", n,
+				inner.Of(cl).Relayed())
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // BenchmarkCall measures callers in a closed loop over 1,000 objects. The node is a fake one in
@@ -29,12 +30,12 @@ func BenchmarkOverhead(b *testing.B) {
 	for _, callers := range []int{1, 256} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
 			f := newFakeCluster(b, 1)
-			c, err := New(&Options{Local: echo{}})
+			c, err := newLocal(echo{})
 			if err != nil {
 				b.Fatal(err)
 			}
 			defer c.Close()
-			if err := c.SetRing(f.ring()); err != nil {
+			if err := inner.Of(c).SetRing(f.ring()); err != nil {
 				b.Fatal(err)
 			}
 			benchCalls(b, c, callers)

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/saved"
 	"github.com/ringfence/ringfence/transport/secure"
 	"github.com/ringfence/ringfence/transport/tcp"
@@ -26,6 +27,8 @@ import (
 // Client calls objects of one cluster. It is safe for concurrent use. Close it when you no longer
 // need it.
 type Client struct {
+	clientSlot
+
 	opts  Options
 	log   *slog.Logger
 	seeds []string
@@ -76,8 +79,8 @@ type table struct {
 	hints []atomic.Pointer[hint]
 }
 
-// New makes a client without seeds, which gets its ring from SetRing, as the client inside a node
-// does. It fetches newer rings only from members of the ring it has, or from Options.Local.
+// New makes a client without seeds, and so without a ring: it can only send a [Client.Request] to
+// an address. A node gives its own client the rings. To call objects, use [Dial].
 func New(opts *Options) (*Client, error) {
 	o, err := opts.withDefaults()
 	if err != nil {
@@ -85,10 +88,12 @@ func New(opts *Options) (*Client, error) {
 	}
 	c := &Client{opts: o, log: o.Logger, links: make(map[linkKey]*link), live: make(map[*link]bool),
 		linked: make(chan struct{}, 1)}
+	c.clientSlot = inner.NewClientSlot(innerClient{c})
+
 	var files *secure.Files
 	if o.TLS != "" {
 		log := o.Logger
-		if o.Local != nil {
+		if o.inner().Local != nil {
 			log = nil // the node has the same files, and warns of them
 		}
 		if files, err = secure.Open(o.TLS, log); err != nil {
@@ -173,8 +178,8 @@ func (c *Client) Close() {
 // senderTo returns the sender for a node that rt has. It never blocks: a missing connection is
 // dialed in the background.
 func (c *Client) senderTo(node ring.NodeID, rt *routes, stream uint64) sender {
-	if c.opts.Local != nil && c.opts.Local.Node() == node {
-		return localSender{c.opts.Local}
+	if local := c.opts.inner().Local; local != nil && local.Node() == node {
+		return localSender{local}
 	}
 	key := linkKey{node, stream % uint64(c.opts.ConnsPerNode)}
 	addr := rt.addrs[node]

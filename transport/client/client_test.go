@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -149,17 +150,12 @@ func TestCallJSON(t *testing.T) {
 func TestDeadlineAndChainTravel(t *testing.T) {
 	f := newFakeCluster(t, 1)
 	type key struct{}
-	c := dial(
-		t,
-		f,
-		&Options{
-			Timeout: 20 * time.Second,
-			Chain: func(ctx context.Context) []string {
-				s, _ := ctx.Value(key{}).([]string)
-				return s
-			},
-		},
-	)
+	o := Options{Timeout: 20 * time.Second}
+	o.inner().Chain = func(ctx context.Context) []string {
+		s, _ := ctx.Value(key{}).([]string)
+		return s
+	}
+	c := dial(t, f, &o)
 	var millis int
 	var chain string
 	ask := func(ctx context.Context) {
@@ -233,14 +229,14 @@ func TestRingNews(t *testing.T) {
 		t.Errorf("the ring was asked for %d times", n)
 	}
 	// An older ring does not replace a newer one.
-	if err := c.SetRing(atEpoch(t, f.ring(), 1)); err != nil || c.epoch() != 2 {
+	if err := inner.Of(c).SetRing(atEpoch(t, f.ring(), 1)); err != nil || c.epoch() != 2 {
 		t.Error(err, c.epoch())
 	}
 	more, err := ring.First(f.id, f.ring().Members(), 16, 3)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.SetRing(atEpoch(t, more, 3)); err == nil ||
+	if err := inner.Of(c).SetRing(atEpoch(t, more, 3)); err == nil ||
 		!strings.Contains(err.Error(), "16 shards") {
 		t.Error(err)
 	}
@@ -549,7 +545,7 @@ func TestLocal(t *testing.T) {
 	f := newFakeCluster(t, 1)
 	for _, sync := range []bool{true, false} {
 		l := &localNode{f: f, id: 1, sync: sync}
-		c, err := New(&Options{Local: l})
+		c, err := newLocal(l)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -566,7 +562,7 @@ func TestLocal(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.SetRing(other); err == nil {
+		if err := inner.Of(c).SetRing(other); err == nil {
 			t.Error("a ring of another cluster was taken")
 		}
 		c.Close()

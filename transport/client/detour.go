@@ -48,9 +48,8 @@ func (w *way) close() {
 	}
 }
 
-// Relayed reports whether the client reaches some member only through a seed. What else answers at
-// that member's address then says nothing about the cluster's network.
-func (c *Client) Relayed() bool { return c.paths.outside() }
+// Relayed implements inner.Client.
+func (c innerClient) Relayed() bool { return c.paths.outside() }
 
 // route implements tcp.DialOptions.Route.
 func (c *Client) route(ctx context.Context, addr string, hello transport.Hello,

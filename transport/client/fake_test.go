@@ -19,6 +19,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -492,4 +493,11 @@ func eventually(t testing.TB, what string, ok func() bool) {
 		}
 		<-tick.C
 	}
+}
+
+// newLocal returns a client inside the node l.
+func newLocal(l inner.Local) (*Client, error) {
+	var o Options
+	o.inner().Local = l
+	return New(&o)
 }

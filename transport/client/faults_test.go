@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
@@ -388,7 +389,7 @@ func TestDialHangs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if err := c.SetRing(r); err != nil {
+	if err := inner.Of(c).SetRing(r); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)

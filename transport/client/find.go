@@ -32,8 +32,8 @@ func (c *Client) Find(ctx context.Context, q actor.Query) ([]actor.Found, error)
 	if err != nil {
 		return nil, err
 	}
-	if c.opts.Chain != nil {
-		if chain := c.opts.Chain(ctx); len(chain) > 0 {
+	if c.opts.inner().Chain != nil {
+		if chain := c.opts.inner().Chain(ctx); len(chain) > 0 {
 			r.Via = chain[len(chain)-1]
 		}
 	}
@@ -152,7 +152,7 @@ func (c *Client) askFind(ctx context.Context, node ring.NodeID, addr string, q t
 	ctx, cancel := context.WithTimeout(ctx, transport.AttemptTimeout(ctx)+time.Second)
 	defer cancel()
 	var resp transport.Response
-	if local := c.opts.Local; local != nil && local.Node() == node {
+	if local := c.opts.inner().Local; local != nil && local.Node() == node {
 		resp, err = local.Request(ctx, q)
 	} else {
 		resp.Body, err = c.askOften(ctx, addr, node, q)

@@ -9,11 +9,12 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // refusingNode is a Local that refuses every request with one text.
 type refusingNode struct {
-	Local
+	inner.Local
 	id   ring.NodeID
 	text string
 }
@@ -31,12 +32,12 @@ func TestFindNamesAnOlderMember(t *testing.T) {
 		`the request "find" is not known here: this node runs version 0.7.0`,
 		"that takes a certificate with one of the roles node"} {
 		id := r.Members()[0].ID
-		c, err := New(&Options{Local: refusingNode{id: id, text: text}})
+		c, err := newLocal(refusingNode{id: id, text: text})
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer c.Close()
-		if err := c.SetRing(r); err != nil {
+		if err := inner.Of(c).SetRing(r); err != nil {
 			t.Fatal(err)
 		}
 		_, err = c.Find(t.Context(), actor.Query{Class: "C", Index: "i"})

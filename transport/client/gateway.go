@@ -11,10 +11,9 @@ import (
 	"github.com/ringfence/ringfence/transport/tcp"
 )
 
-// Owner returns the probable owner of an object for turn 0, and the other candidates for higher
-// turns. It returns 0 if the client knows no node. For gateways.
-func (c *Client) Owner(id actor.ID, turn int) ring.NodeID {
-	r := ref{client: c, id: id}
+// Owner implements inner.Client.
+func (c innerClient) Owner(id actor.ID, turn int) ring.NodeID {
+	r := ref{client: c.Client, id: id}
 	v := r.row()
 	node, n := v.candidate(turn)
 	if n == 0 || turn > 0 && turn%n == 0 {
@@ -26,9 +25,8 @@ func (c *Client) Owner(id actor.ID, turn int) ring.NodeID {
 var errStopping error = &actor.Error{Code: actor.CodeStopping, Outcome: actor.DidNotRun,
 	Message: "the client is closed"}
 
-// DialSockets connects to a node for WebSocket subscriptions. Closing the client also closes the
-// connection. For gateways.
-func (c *Client) DialSockets(ctx context.Context, node ring.NodeID,
+// DialSockets implements inner.Client.
+func (c innerClient) DialSockets(ctx context.Context, node ring.NodeID,
 	h tcp.Handler) (*tcp.Conn, error) {
 	if c.closed.Load() {
 		return nil, errStopping
@@ -42,7 +40,7 @@ func (c *Client) DialSockets(ctx context.Context, node ring.NodeID,
 	defer cancel()
 	hello := c.hello(node)
 	hello.Purpose = transport.PurposeSockets
-	watched := &socketsHandler{Handler: h, client: c}
+	watched := &socketsHandler{Handler: h, client: c.Client}
 	conn, err := tcp.Dial(ctx, t.addrs[node], hello, c.dialOptions(watched))
 	if err != nil {
 		return nil, err
@@ -74,10 +72,8 @@ func (s *socketsHandler) Frame(c *tcp.Conn, h transport.Header, body []byte) {
 	s.Handler.Frame(c, h, body)
 }
 
-// Reach counts the members of the ring, and those that accept a new connection. The error is that
-// of one that does not. Open connections prove nothing: they outlive an expired certificate. For
-// the probes of gateways.
-func (c *Client) Reach(ctx context.Context) (reached, members int, err error) {
+// Reach implements inner.Client.
+func (c innerClient) Reach(ctx context.Context) (reached, members int, err error) {
 	t := c.table.Load().get()
 	if t == nil || len(t.addrs) == 0 {
 		return 0, 0, errors.New("client: no node is known yet")
@@ -85,7 +81,7 @@ func (c *Client) Reach(ctx context.Context) (reached, members int, err error) {
 	results := make(chan error)
 	for node, addr := range t.addrs {
 		go func() {
-			conn, err := tcp.Dial(ctx, addr, c.hello(node), c.dialOptions(requestHandler{c}))
+			conn, err := tcp.Dial(ctx, addr, c.hello(node), c.dialOptions(requestHandler{c.Client}))
 			if err == nil {
 				// A refusal is an answer too, and has the node's epoch.
 				_, err = conn.Roundtrip(ctx, transport.Request{Name: "ping"})

@@ -1,29 +1,16 @@
 package client
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
-	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
-// Local is a node in this process, see Options.Local. It keeps the order of streams as one
-// connection does, see transport.Call. All methods are safe for concurrent use.
-type Local interface {
-	// Node returns the node's ID, or 0 if it does not have one yet.
-	Node() ring.NodeID
-	// Call accepts a call without blocking. It calls done exactly once, from any goroutine, perhaps
-	// before Call returns. It must not change c.Arg. The reply's Result belongs to the client.
-	Call(c transport.Call, done func(transport.Reply))
-	// Request answers a named request, as a node answers a KindRequest frame.
-	Request(ctx context.Context, q transport.Request) (transport.Response, error)
-}
-
-// localSender sends calls to Options.Local.
-type localSender struct{ local Local }
+// localSender sends calls to inner.Options.Local.
+type localSender struct{ local inner.Local }
 
 // send implements sender. The node may call done before Call returns, while the ref's lock is held.
 // Then send returns the answer itself, because ref.answered would deadlock.

@@ -52,18 +52,10 @@ type Options struct {
 	// every hour while the certificate is about to expire, or new files cannot be used. By default,
 	// nothing is logged.
 	Logger *slog.Logger
-	// Local, if set, is the node in this process. Calls to it use no socket.
-	Local Local
-	// Chain, if set, returns the objects that wait for the call made with ctx, outermost first.
-	Chain func(ctx context.Context) []string
-	// Waiting, if set, returns how many objects at the end of that chain are certain to wait until
-	// the call is answered.
-	Waiting func(ctx context.Context) int
-	// Cause, if set, returns why the last object of that chain runs.
-	Cause func(ctx context.Context) uint32
-
 	// Net, if set, replaces TCP for connecting.
 	Net func(ctx context.Context, addr string) (net.Conn, error)
+
+	optionsSlot
 }
 
 func (o *Options) withDefaults() (Options, error) {

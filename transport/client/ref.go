@@ -124,8 +124,8 @@ func (r *ref) enter(
 	}
 	cl := r.client
 	var chain []string
-	if cl.opts.Chain != nil {
-		if chain = cl.opts.Chain(ctx); len(chain) > transport.MaxChain {
+	if cl.opts.inner().Chain != nil {
+		if chain = cl.opts.inner().Chain(ctx); len(chain) > transport.MaxChain {
 			return nil, failed(
 				r.id, actor.CodeCallCycle, "cannot make call %d of a chain: the limit is %d, "+
 					"even if no caller waits for a result; continue from an alarm",
@@ -159,11 +159,11 @@ func (r *ref) enter(
 	}
 	c.repeatable, c.caller = c.idempotent != "", (*transport.Principal)(caller)
 	c.trace, c.series = tracing.From(ctx), transport.SeriesOf(ctx)
-	if len(chain) > 0 && cl.opts.Waiting != nil {
-		c.waiting = cl.opts.Waiting(ctx)
+	if len(chain) > 0 && cl.opts.inner().Waiting != nil {
+		c.waiting = cl.opts.inner().Waiting(ctx)
 	}
-	if len(chain) > 0 && cl.opts.Cause != nil {
-		c.cause = cl.opts.Cause(ctx)
+	if len(chain) > 0 && cl.opts.inner().Cause != nil {
+		c.cause = cl.opts.inner().Cause(ctx)
 	}
 	deadline, has := ctx.Deadline()
 	if !has {

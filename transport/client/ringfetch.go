@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // Pauses between rounds over the seeds, and between fetches of the ring.
@@ -70,7 +71,7 @@ func (c *Client) fetchFirstRing(ctx context.Context) error {
 			if err := c.checkSameCluster(ctx, r); err != nil {
 				return err
 			}
-			return c.SetRing(r)
+			return inner.Of(c).SetRing(r)
 		}
 		if untrusted(failures) {
 			return c.noRingError(failures)
@@ -194,9 +195,8 @@ func (c *Client) ringFrom(ctx context.Context, addr string) (*ring.Ring, error) 
 	return ring.Decode(body)
 }
 
-// SetRing makes r the client's ring, unless the client has this one or a newer one. It is for
-// programs that learn about rings in other ways, such as a node.
-func (c *Client) SetRing(r *ring.Ring) error {
+// SetRing implements inner.Client.
+func (c innerClient) SetRing(r *ring.Ring) error {
 	old, err := c.replaceRing(r)
 	if old != nil {
 		c.retireMoved(old.routes) // without the lock, because it answers calls
@@ -315,7 +315,7 @@ func (c *Client) fetch(ctx context.Context) (heard bool) {
 		return ctx.Err() != nil || now >= newest &&
 			(now > was || same > 0 && same >= min(enoughAnswers, awake))
 	}
-	if l := c.opts.Local; l != nil {
+	if l := c.opts.inner().Local; l != nil {
 		if resp, err := l.Request(ctx, transport.Request{Name: "ring"}); err == nil &&
 			resp.Error == "" {
 			heard = c.adopt(ring.Decode(resp.Body))
@@ -339,7 +339,7 @@ func (c *Client) fetch(ctx context.Context) (heard bool) {
 // adopt installs a fetched ring. It reports whether there was one.
 func (c *Client) adopt(r *ring.Ring, err error) bool {
 	if err == nil {
-		err = c.SetRing(r)
+		err = inner.Of(c).SetRing(r)
 	}
 	if err != nil {
 		c.log.Debug("cannot fetch the ring", "error", err)

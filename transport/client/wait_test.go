@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/hedge"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // These tests measure in virtual time how long calls wait around failures and moves. The network
@@ -380,7 +381,7 @@ func TestNewAddressIsUsed(t *testing.T) {
 		calls := old.served()
 		f.start(old.id, "10.0.1.1:7420")
 		f.remake(3)
-		if err := c.SetRing(f.ring()); err != nil {
+		if err := inner.Of(c).SetRing(f.ring()); err != nil {
 			t.Fatal(err)
 		}
 		within(t, "calls of others", 0, adds(t, c.Object("T", "k"), 0, 5))

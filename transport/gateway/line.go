@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/subscription"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -79,7 +80,7 @@ func (l *line) release() {
 }
 
 func (l *line) dial() {
-	l.conn, l.err = l.gateway.client.DialSockets(context.Background(), l.node, l)
+	l.conn, l.err = inner.Of(l.gateway.client).DialSockets(context.Background(), l.node, l)
 	if l.err != nil {
 		l.gateway.drop(l)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/subscription"
 )
 
@@ -148,8 +149,8 @@ func (o *object) next(try int) (node ring.NodeID, hinted, done bool) {
 		o.back = false
 		return o.node, false, false
 	}
-	if node = o.gateway.client.Owner(o.id, try); node == o.silent {
-		node = o.gateway.client.Owner(o.id, try+1)
+	if node = inner.Of(o.gateway.client).Owner(o.id, try); node == o.silent {
+		node = inner.Of(o.gateway.client).Owner(o.id, try+1)
 	}
 	return node, false, false
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // benchEnv is the environment of a workload, and what must be closed after it.
@@ -194,7 +195,7 @@ func ReadMetrics(ctx context.Context, cl *client.Client, listen string) (map[str
 	if err != nil {
 		return nil, err
 	}
-	if cl.Relayed() { // the address would be silent, or belong to another host
+	if inner.Of(cl).Relayed() { // the address would be silent, or belong to another host
 		return nil, errors.New("its --http port is not reachable from here; " +
 			"run this workload inside the cluster's network")
 	}

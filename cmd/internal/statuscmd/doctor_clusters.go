@@ -10,6 +10,7 @@ import (
 	"github.com/ringfence/ringfence/node/health"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // strangerTimeout is how long doctor waits for an answer at the address of a silent member.
@@ -19,7 +20,7 @@ const strangerTimeout = 2 * time.Second
 // too, but only after some seconds. From outside the cluster's network it asks nothing: the same
 // addresses belong to other hosts there.
 func addOtherClusters(ctx context.Context, cl *shell.Asker, tls string, f *health.Facts) {
-	if cl.Conn.Relayed() {
+	if inner.Of(cl.Conn).Relayed() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, strangerTimeout)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 	"github.com/ringfence/ringfence/transport/client"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 // leaveTime is the default --timeout of leave. Even a healthy node needs minutes if its shards are
@@ -169,7 +170,8 @@ func letGo(ctx context.Context, a *shell.App, cl *client.Client, servers []strin
 		}
 		switch {
 		case ctx.Err() != nil:
-		case err != nil && asked && onlyThrough && cl.Relayed() && isSilent(ctx, cl, servers[0]):
+		case err != nil && asked && onlyThrough && inner.Of(cl).Relayed() &&
+			isSilent(ctx, cl, servers[0]):
 			return departure{}, fmt.Errorf("cannot confirm that node %s is gone: it has stopped, "+
 				"and this machine reached the others only through it; "+
 				"run status with another node's address in --server", id)

@@ -169,24 +169,24 @@ func (f *Frontend) Handler(c *tcp.Conn) tcp.Handler {
 }
 
 // Local returns the node as its own client sees it. Calls between objects of one node need no
-// connection. The result implements client.Local.
+// connection. The result implements inner.Local.
 func (f *Frontend) Local() *Local { return &Local{f: f, streams: newStreams(f, nil)} }
 
-// Local implements client.Local.
+// Local implements inner.Local.
 type Local struct {
 	f       *Frontend
 	streams *streams
 }
 
-// Node implements client.Local.
+// Node implements inner.Local.
 func (l *Local) Node() ring.NodeID { return l.f.cfg.Node }
 
-// Call implements client.Local.
+// Call implements inner.Local.
 func (l *Local) Call(c transport.Call, done func(transport.Reply)) {
 	l.streams.call(&c, &delivery{done: done}, nil)
 }
 
-// Request implements client.Local.
+// Request implements inner.Local.
 func (l *Local) Request(ctx context.Context, q transport.Request) (transport.Response, error) {
 	b, err := l.f.cfg.Request(ctx, q)
 	if err != nil {
