@@ -232,7 +232,7 @@ run_slow_tests() {
 }
 
 # The nodes of these packages are processes or use real time, so their tests mostly wait.
-real_time='bench|node|actor/examples/bank|node/admin/console'
+real_time='bench(/suite)?|node|actor/examples/bank|node/admin/console'
 real_time+='|cmd/(otel|internal/(setupcmd|e2e/(clustertest|conform|workerstest)))'
 
 # The longest package comes first, or it would end alone beside an idle CPU.
