@@ -17,6 +17,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
 	"github.com/ringfence/ringfence/node"
 	"github.com/ringfence/ringfence/node/deploy"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -71,7 +72,9 @@ func TestEditorRoutes(t *testing.T) {
 		return string(body)
 	}
 	cfg := node.Config{Data: t.TempDir(), Listen: "127.0.0.1:0", HTTP: addr, Shards: 1,
-		Timing: "slow", Logger: log, Workers: p.Follower(), Bundler: p}
+		Timing: "slow", Logger: log}
+	wiring.ConfigOf(&cfg).Workers = p.Follower()
+	wiring.ConfigOf(&cfg).Bundler = p
 	must(node.With(t.Context(), cfg, p.Classes(),
 		func(ctx context.Context, c *client.Client) error {
 			first, err := deploy.Deploy(ctx, c, built.Upload,

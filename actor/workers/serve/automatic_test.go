@@ -16,6 +16,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tail"
 	"github.com/ringfence/ringfence/actor/workers/jstest"
 	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/node/wiring"
 	"github.com/ringfence/ringfence/transport/client"
 	"github.com/ringfence/ringfence/transport/gateway"
 	"github.com/ringfence/ringfence/transport/subscription"
@@ -73,7 +74,7 @@ func (s *site) countEvents(do func()) string {
 	q := &tail.Question{Reader: fmt.Sprint(time.Now().UnixNano())}
 	read := func() *tail.Answer {
 		time.Sleep(100 * time.Millisecond)
-		a, err := s.Node(0).Tail().Read(s.t.Context(), q)
+		a, err := wiring.Of(s.Node(0)).Tail().Read(s.t.Context(), q)
 		if err != nil {
 			s.t.Fatal(err)
 		}
