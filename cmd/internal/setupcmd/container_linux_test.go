@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // container is a Debian with systemd as its first process. It has an overlay of the root, and a
@@ -20,7 +21,7 @@ import (
 type container struct {
 	*machine
 	dir, root, nas string
-	net            cmdtest.Host
+	net            rig.Host
 	cgroups        []string
 	box            *exec.Cmd // systemd-nspawn; nil while it is off
 }
@@ -39,7 +40,7 @@ exec $LIB/ld-linux-*.so.? --library-path $LIB:$LIB/systemd $ROOT/usr/bin/systemd
 // answers only while it has the file up.
 func newContainer(t *testing.T, name, root, nas string, files map[string]string) *container {
 	c := &container{machine: &machine{t: t, isContainer: true}, root: root, nas: nas,
-		dir: filepath.Join(t.TempDir(), name), net: cmdtest.NewHost(t)}
+		dir: filepath.Join(t.TempDir(), name), net: rig.NewHost(t)}
 	files["usr/sbin/mount.nas"] = "#!/bin/sh\ntest -e /nas/up && exec mount --bind /nas/export $2\n" +
 		"exit 32\n"
 	files["etc/fstab"] = "nas:/export /mnt/backup nas nofail,_netdev 0 0\n"

@@ -24,6 +24,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/e2e/acmetest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 const (
@@ -50,6 +51,7 @@ const (
 // internet has the machines of the page on one bridge. The test is their CA and their visitor.
 type internet struct {
 	t        *testing.T
+	lan      *rig.Network
 	ca       *acmetest.CA
 	machines map[string]*machine
 	page     string
@@ -64,34 +66,26 @@ var addresses = map[string]string{"one": "198.51.100.1", "two": "198.51.100.2",
 
 // newInternet makes the named machines. lifetime is that of certificates, or 0 for 90 days.
 func newInternet(t *testing.T, lifetime time.Duration, names ...string) *internet {
-	cmdtest.Host{}.Shell(t, "ip link add net type bridge", "ip addr add 198.51.100.254/24 dev net",
-		"ip link set net up")
-	w := &internet{t: t, machines: map[string]*machine{},
+	lan := rig.NewNetwork(t, "198.51.100.254/24")
+	w := &internet{t: t, lan: lan, machines: map[string]*machine{},
 		page: pagetest.Read(t, "../../docs/going-live.md"),
-		ca:   acmetest.Start(t, acmetest.Options{IP: "198.51.100.254", Lifetime: lifetime})}
+		ca:   acmetest.Start(t, acmetest.Options{IP: lan.Self.IP, Lifetime: lifetime})}
 	shared := t.TempDir()
 	for name, text := range map[string]string{"wrangler.json": shopConfig, "index.js": shopCode,
 		"sudo": "#!/bin/sh\nexec \"$@\"\n"} {
 		check(t, os.WriteFile(filepath.Join(shared, name), []byte(text), 0o755))
 	}
 	for _, name := range names {
-		m, ip := newMachine(t), addresses[name]
-		w.connect(name, m.pid)
-		m.must(fmt.Sprintf(`ip addr add %s/24 dev eth0; ip link set eth0 up
-			mkdir -p /etc/ssl/certs /mnt/backup /mnt/home %[3]s/backup; cd %[3]s
-			cat %[2]s > /etc/ssl/certs/ca-certificates.crt
+		m := newMachine(t)
+		lan.Connect(rig.Host{PID: m.pid}, addresses[name])
+		m.must(fmt.Sprintf(`mkdir -p /etc/ssl/certs /mnt/backup /mnt/home %[2]s/backup; cd %[2]s
+			cat %[1]s > /etc/ssl/certs/ca-certificates.crt
 			mount --bind backup /mnt/backup
 			cp sudo /usr/local/bin; cp wrangler.json index.js /mnt/home
-			ln -s $R /mnt/home/ringfence; cp $R /usr/local/bin/ringfence`, ip, w.ca.TrustFile, shared))
+			ln -s $R /mnt/home/ringfence; cp $R /usr/local/bin/ringfence`, w.ca.TrustFile, shared))
 		w.machines[name] = m
 	}
 	return w
-}
-
-// connect gives the network namespace of a process an interface eth0 on the bridge.
-func (w *internet) connect(name, pid string) {
-	cmdtest.Host{}.Shell(w.t, "ip link add to-"+name+" type veth peer name eth0 netns "+pid,
-		"ip link set to-"+name+" master net up")
 }
 
 // point sets the DNS records of all names. The CA asks the last server.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // The stand-ins. systemctl runs the unit's command as its user, with its one capability.
@@ -109,11 +110,7 @@ func (m *machine) must(script string) string {
 func TestSetupMakesAServiceThatIsNotRoot(t *testing.T) {
 	t.Parallel()
 	a, b := newMachine(t), newMachine(t)
-	link := exec.Command("nsenter", "--target", a.pid, "--net", "ip", "link", "add", "eth0", "type",
-		"veth", "peer", "name", "eth0", "netns", b.pid)
-	if out, err := link.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	rig.Host{PID: a.pid}.Shell(t, "ip link add eth0 type veth peer name eth0 netns "+b.pid)
 	for i, m := range []*machine{a, b} { // the only private address is that of docker0
 		m.must(`ip addr add 198.51.100.` + strconv.Itoa(i+1) + `/24 dev eth0; ip link set eth0 up
 			ip link add docker0 type veth peer name container

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // The Worker logs each effect, so the journals of both sites count them.
@@ -180,7 +180,7 @@ func TestStandbyTakesOverOffline(t *testing.T) {
 	b.node.Terminate(t)
 
 	a.node.Kill(t)
-	cmdtest.Host{}.Shell(t, "rm -r "+backup)
+	rig.Host{}.Shell(t, "rm -r "+backup)
 	fails(t, b.setup("localhost", "--take-over", "--yes"), "add --offline")
 	for range 2 {
 		succeeds(t, b.setup("localhost", "--take-over", "--yes", "--offline"))

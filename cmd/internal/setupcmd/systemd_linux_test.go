@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/e2e/acmetest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -41,7 +42,7 @@ func newSecondDay(t *testing.T) *secondDay {
 	check(t, os.Mkdir(filepath.Join(w.nas, "export"), 0o755))
 	check(t, os.WriteFile(filepath.Join(w.nas, "up"), nil, 0o644))
 	for _, name := range []string{"new", "old", "old.service"} {
-		cmdtest.Host{}.Shell(t, "cp "+filepath.Join(programs, name)+" "+w.nas)
+		rig.Host{}.Shell(t, "cp "+filepath.Join(programs, name)+" "+w.nas)
 	}
 	return w
 }
@@ -52,8 +53,7 @@ func (w *secondDay) addServer(name, program string) *container {
 	check(w.t, err)
 	c := newContainer(w.t, name, debianRoot, w.nas,
 		map[string]string{"etc/ssl/certs/ca-certificates.crt": string(trusted)})
-	w.connect(name, c.net.PID)
-	c.net.Shell(w.t, "ip addr add "+addresses[name]+"/24 dev eth0", "ip link set eth0 up")
+	w.lan.Connect(c.net, addresses[name])
 	c.must("install /nas/" + program + " /usr/local/bin/ringfence; ln -s /nas/new /mnt/home/ringfence")
 	w.servers[name], w.machines[name] = c, c.machine
 	return c
@@ -149,7 +149,7 @@ func TestSuppliedUnitUpgradesAndTurnsTLSOn(t *testing.T) {
 	}
 	w := newSecondDay(t)
 	w.addServer("one", "old")
-	cmdtest.Host{}.Shell(t, "cp ../../ringfence/deploy/ringfence.service "+w.nas)
+	rig.Host{}.Shell(t, "cp ../../ringfence/deploy/ringfence.service "+w.nas)
 	const call = "ringfence call Counter/a Increment 100"
 	unit := readCommands(t, "unit")
 

@@ -2,31 +2,16 @@ package clustertest
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
-
-// failReads fails all reads of a running node's tables and blob files, until repair is called.
-func failReads(t *testing.T, n *cmdtest.Node, errno string) (repair func()) {
-	c := exec.CommandContext(t.Context(), "strace", "-f", "-qq", "-o", os.DevNull,
-		"-p", strconv.Itoa(n.Cmd.Process.Pid), "-e", "trace=pread64", "-e",
-		"inject=pread64:error="+errno)
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait() // it ends by the signal
-	}
-}
 
 func hasFiles(n *cmdtest.Node, pattern string) bool {
 	paths, _ := filepath.Glob(filepath.Join(dirOf(n), pattern))
@@ -56,7 +41,7 @@ func (y *yard) surviveReadErrors(nodes []*cmdtest.Node, errno string) {
 	t := y.t
 	var repairs []func()
 	for _, n := range nodes {
-		repairs = append(repairs, failReads(t, n, errno))
+		repairs = append(repairs, rig.FailReads(t, n.Process, errno))
 	}
 	for _, n := range nodes {
 		cmdtest.Eventually(t, "a read fails", func() bool { return hasFiles(n, "DAMAGED") })

@@ -1,11 +1,9 @@
 package clustertest
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -13,6 +11,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/disktest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -22,37 +21,17 @@ import (
 func smallDisk(t *testing.T, size string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), disktest.RealDir)
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, "size="+size); err != nil {
+	if err := rig.MountTmpfs(t, dir, size); err != nil {
 		t.Skipf("a full disk needs a file system of its own, and only root may mount one: %v", err)
 	}
-	t.Cleanup(func() {
-		if err := unix.Unmount(dir, unix.MNT_DETACH); err != nil {
-			t.Error(err)
-		}
-	})
 	return dir
 }
 
 // fill uses up the space that is left under dir.
 func fill(t *testing.T, dir string) (ballast string) {
 	t.Helper()
-	ballast = filepath.Join(dir, "ballast")
-	f, err := os.OpenFile(ballast, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	for junk := make([]byte, 1<<20); len(junk) > 0; {
-		if _, err := f.Write(junk); errors.Is(err, syscall.ENOSPC) {
-			junk = junk[:len(junk)/2]
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	return ballast
+	mustDo(t, rig.Fill(dir))
+	return filepath.Join(dir, rig.Ballast)
 }
 
 // TestFullDisk fills the disk of a running node. The node ends and says why, and does so again when

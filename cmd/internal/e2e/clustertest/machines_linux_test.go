@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -25,23 +26,18 @@ import (
 // server is a network namespace and a directory, in which a node runs as the manual shows for
 // several machines. The test itself is a fourth machine on their network.
 type server struct {
-	cmdtest.Host
-	t       *testing.T
-	ip, dir string
-	binary  string // empty for this release
-	env     []string
-	node    *cmdtest.Process
+	rig.Host
+	t      *testing.T
+	dir    string
+	binary string // empty for this release
+	env    []string
+	node   *cmdtest.Process
 }
 
 func newServers(t *testing.T) (all []*server) {
-	cmdtest.Host{}.Shell(t, "ip link add lan up address 02:00:00:00:01:01 type bridge",
-		"ip addr add 10.0.0.9/24 dev lan")
-	for n := 5; n <= 7; n++ {
-		s := &server{Host: cmdtest.NewHost(t), t: t, ip: fmt.Sprint("10.0.0.", n), dir: t.TempDir()}
-		cmdtest.Host{}.Shell(t, fmt.Sprintf("ip link add lan%d type veth peer eth0 netns %s", n, s.PID),
-			fmt.Sprintf("ip link set lan%d master lan up", n))
-		s.Shell(t, "ip addr add "+s.ip+"/24 dev eth0", "ip link set eth0 up")
-		all = append(all, s)
+	lan := rig.NewNetwork(t, "10.0.0.9/24")
+	for _, ip := range []string{"10.0.0.5", "10.0.0.6", "10.0.0.7"} {
+		all = append(all, &server{Host: lan.AddHost(ip), t: t, dir: t.TempDir()})
 	}
 	return all
 }
@@ -72,12 +68,12 @@ func (s *server) start(line string) {
 
 func (s *server) awaitReady() {
 	s.node.AwaitLine(s.t, "serving at")
-	cmdtest.Eventually(s.t, s.ip+" is ready", func() bool { return s.status(":7422/readyz") == 200 })
+	cmdtest.Eventually(s.t, s.IP+" is ready", func() bool { return s.status(":7422/readyz") == 200 })
 }
 
 // status requests a port and a path without credentials. It returns 0 if nothing answers.
 func (s *server) status(at string) int {
-	r, err := http.Get("http://" + s.ip + at)
+	r, err := http.Get("http://" + s.IP + at)
 	if err != nil {
 		return 0
 	}
@@ -131,23 +127,23 @@ func TestNodesOnSeveralMachinesAreClosedToAStranger(t *testing.T) {
 			":7423/v1/admin/status": false, ":7423/v1/openapi.json": false,
 		} {
 			if got := s.status(at); got == 200 != isOpen {
-				t.Errorf("%s%s: status %d", s.ip, at, got)
+				t.Errorf("%s%s: status %d", s.IP, at, got)
 			}
 		}
 		if s.status(":7423/") == 0 {
-			t.Errorf("%s: the web port does not answer", s.ip)
+			t.Errorf("%s: the web port does not answer", s.IP)
 		}
-		udp, err := net.Dial("udp", s.ip+":7421")
+		udp, err := net.Dial("udp", s.IP+":7421")
 		mustDo(t, err)
 		defer udp.Close()
 		mustDo(t, udp.SetDeadline(time.Now().Add(cmdtest.Patience)))
 		_, _ = udp.Write([]byte{0})
 		if _, err := udp.Read(make([]byte, 1)); !strings.Contains(fmt.Sprint(err), "refused") {
-			t.Errorf("%s: the UDP port of gossip is open: %v", s.ip, err)
+			t.Errorf("%s: the UDP port of gossip is open: %v", s.IP, err)
 		}
 	}
 
-	stranger := &server{t: t, ip: "10.0.0.9", dir: t.TempDir()}
+	stranger := &server{t: t, dir: t.TempDir()}
 	cmdtest.Run(t, "export", "--server", "10.0.0.5:7420").Want(t, 1, "--tls")
 	stranger.run("ringfence cert init shop")
 	cmdtest.Run(t, "call", "Counter/orders", "Get", "--server", "10.0.0.5:7420",

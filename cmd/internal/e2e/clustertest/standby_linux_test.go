@@ -20,6 +20,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 	"github.com/ringfence/ringfence/store/restore"
@@ -55,17 +56,17 @@ func serveS3(t *testing.T, port string) {
 
 // farSite is a network namespace with a link to that of the test.
 type farSite struct {
-	cmdtest.Host
+	rig.Host
 	t        *testing.T
 	link, ip string
 	backup   string // the bucket as it reaches it
 }
 
 func newFarSite(t *testing.T, n int) *farSite {
-	s := &farSite{Host: cmdtest.NewHost(t), t: t, link: fmt.Sprint("site", n),
+	s := &farSite{Host: rig.NewHost(t), t: t, link: fmt.Sprint("site", n),
 		ip:     fmt.Sprintf("10.0.%d.2", n),
 		backup: fmt.Sprintf("s3://test/shop?endpoint=http://10.0.%d.1:9000", n)}
-	cmdtest.Host{}.Shell(t, "ip link add "+s.link+" type veth peer name eth0 netns "+s.PID,
+	rig.Host{}.Shell(t, "ip link add "+s.link+" type veth peer name eth0 netns "+s.PID,
 		fmt.Sprintf("ip addr add 10.0.%d.1/24 dev %s", n, s.link), "ip link set "+s.link+" up")
 	s.Shell(t, "ip addr add "+s.ip+"/24 dev eth0", "ip link set eth0 up")
 	return s
@@ -166,7 +167,7 @@ func TestSecondSiteTakesOver(t *testing.T) {
 		t.Errorf("the metrics are:\n%s", got)
 	}
 
-	cmdtest.Host{}.Shell(t, "ip link set "+a.link+" down")
+	rig.Host{}.Shell(t, "ip link set "+a.link+" down")
 	stopCounting()
 	stopPaying()
 	restoring = append(restoring, "--json")
@@ -197,13 +198,13 @@ func TestSecondSiteTakesOver(t *testing.T) {
 		n.CheckRunning(t)
 	}
 	returned := time.Now()
-	cmdtest.Host{}.Shell(t, "ip link set "+a.link+" up")
+	rig.Host{}.Shell(t, "ip link set "+a.link+" up")
 	for _, n := range nodes {
 		n.wantEnd(t, 1, "replaced by cluster "+successor)
 	}
 	t.Logf("the old nodes have ended %v after their return", time.Since(returned).Round(time.Second))
 
-	cmdtest.Host{}.Shell(t, "ip link set "+a.link+" down")
+	rig.Host{}.Shell(t, "ip link set "+a.link+" down")
 	for _, n := range startA() {
 		n.wantEnd(t, 1, "replaced by cluster "+successor, "--ignore-successor")
 	}

@@ -49,10 +49,7 @@ func Start(t *testing.T, c *exec.Cmd, stderr io.Writer) *Process {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() {
-		_ = c.Process.Kill() // it may have ended
-		<-p.Ended
-	})
+	t.Cleanup(func() { p.Halt(os.Kill) })
 	return p
 }
 
@@ -81,9 +78,7 @@ func (p *Process) End(s os.Signal) error {
 	if err := p.Cmd.Process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		return err
 	}
-	select {
-	case <-p.Ended:
-	case <-time.After(time.Minute):
+	if !p.EndsWithin(time.Minute) {
 		_ = p.Cmd.Process.Kill()
 		return fmt.Errorf("it did not stop; %s", p)
 	}
@@ -115,16 +110,51 @@ func (p *Process) Interrupt(t *testing.T) {
 func (p *Process) Kill(t *testing.T) {
 	t.Helper()
 	p.CheckRunning(t)
-	_ = p.Cmd.Process.Kill()
-	<-p.Ended
+	p.Halt(os.Kill)
 }
 
 // CheckRunning fails if the process has ended.
 func (p *Process) CheckRunning(t *testing.T) {
 	t.Helper()
+	if !p.Runs() {
+		t.Fatalf("it has ended by itself, with %v; %s", p.Cmd.ProcessState, p)
+	}
+}
+
+// Runs reports whether the process has started, and not ended. p may be nil.
+func (p *Process) Runs() bool {
+	if p == nil {
+		return false
+	}
 	select {
 	case <-p.Ended:
-		t.Fatalf("it has ended by itself, with %v; %s", p.Cmd.ProcessState, p)
+		return false
 	default:
+		return true
+	}
+}
+
+// Signal sends a signal, if the process runs.
+func (p *Process) Signal(s os.Signal) {
+	if p.Runs() {
+		_ = p.Cmd.Process.Signal(s) // it may just have ended
+	}
+}
+
+// Halt sends a signal, if the process runs, and waits for its end with any exit code.
+func (p *Process) Halt(s os.Signal) {
+	if p.Runs() {
+		p.Signal(s)
+		<-p.Ended
+	}
+}
+
+// EndsWithin waits for the end of the process, and reports false after the limit.
+func (p *Process) EndsWithin(limit time.Duration) bool {
+	select {
+	case <-p.Ended:
+		return true
+	case <-time.After(limit):
+		return false
 	}
 }

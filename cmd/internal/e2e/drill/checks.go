@@ -21,7 +21,7 @@ type restorePoint struct {
 func (w *world) checkService(since time.Time) error {
 	errs := []error{w.load.round()}
 	for _, m := range w.present() {
-		if !m.runs() {
+		if !m.Runs() {
 			continue
 		}
 		if err := m.checkReady(); err != nil {
@@ -29,7 +29,7 @@ func (w *world) checkService(since time.Time) error {
 			w.load.visits.forget(m.host.Web) // they may not have reached the Worker
 		}
 	}
-	if slices.ContainsFunc(w.oldSite, (*machine).runs) {
+	if slices.ContainsFunc(w.oldSite, (*machine).Runs) {
 		errs = append(errs, errors.New("two sites run"))
 	}
 	if w.size >= 3 && len(w.present()) < 3 {
@@ -71,7 +71,7 @@ func (w *world) hasHiddenFault() bool {
 // needsRepair reports whether a drawn fault still lasts.
 func (w *world) needsRepair() bool {
 	return w.isMixed() || len(w.cut) > 0 || slices.ContainsFunc(w.machines, func(m *machine) bool {
-		return m.isAway || m.isStranger || m.isFull || m.host.lacksUpstream || !m.runs()
+		return m.isAway || m.isStranger || m.isFull || m.host.lacksUpstream || !m.Runs()
 	})
 }
 

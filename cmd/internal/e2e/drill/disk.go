@@ -5,14 +5,13 @@ package drill
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"syscall"
 	"time"
 
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 )
 
@@ -27,9 +26,7 @@ func (w *world) system(name string, args ...string) {
 
 func (w *world) mountDisk(m *machine) {
 	m.disk = filepath.Join(w.dir, m.String())
-	w.must(os.Mkdir(m.disk, 0o700))
-	w.system("mount", "-t", "tmpfs", "-o", "size="+diskSize, "tmpfs", m.disk)
-	w.t.Cleanup(func() { w.system("umount", "--lazy", m.disk) })
+	w.must(rig.MountTmpfs(w.t, m.disk, diskSize))
 }
 
 // erase ends a machine's node, and gives it an empty disk.
@@ -42,40 +39,27 @@ func (w *world) erase(m *machine) {
 }
 
 func (w *world) fill(m *machine) {
-	f, err := os.OpenFile(filepath.Join(m.disk, "junk"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	w.must(err)
-	defer f.Close()
-
-	for junk := make([]byte, 1<<20); err == nil; {
-		_, err = f.Write(junk)
-	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		w.must(err)
-	}
+	w.must(rig.Fill(m.disk))
 	m.isFull = true
 }
 
 // hasRoom reports whether a disk has twice the least reserve, below which doctor must warn.
 func (w *world) hasRoom(m *machine) bool {
-	out, err := exec.Command("stat", "--file-system", "--format=%a %S", m.disk).Output()
-	w.must(err)
-
-	var blocks, size int
-	_, err = fmt.Sscan(string(out), &blocks, &size)
-	w.must(err)
-	return blocks*size >= 16<<20
+	var disk syscall.Statfs_t
+	w.must(syscall.Statfs(m.disk, &disk))
+	return disk.Bavail*uint64(disk.Bsize) >= 16<<20
 }
 
 func (w *world) free(m *machine) {
-	w.must(os.RemoveAll(filepath.Join(m.disk, "junk")))
+	w.must(os.RemoveAll(filepath.Join(m.disk, rig.Ballast)))
 	m.isFull = false
 }
 
 // takeImage copies a data directory at one instant, as a hypervisor does.
 func (w *world) takeImage(m *machine) (image string) {
-	m.signal(local.PauseSignal)
+	m.Signal(local.PauseSignal)
 	if !m.isAway {
-		defer m.signal(local.ResumeSignal)
+		defer m.Signal(local.ResumeSignal)
 	}
 
 	image = filepath.Join(w.t.TempDir(), "image")
@@ -114,22 +98,11 @@ func (w *world) corrupt(m *machine, pattern string) {
 
 // failReads fails the reads of a node's tables and blob files, until repair is called.
 func (w *world) failReads(m *machine, errno string) (repair func()) {
-	if !m.runs() {
+	if !m.Runs() {
 		return func() {}
 	}
 
-	args := []string{"-f", "-qq", "-o", os.DevNull, "-p", strconv.Itoa(m.Cmd.Process.Pid),
-		"-e", "trace=pread64", "-e", "inject=pread64:error=" + errno, "-P", m.data()}
 	paths, err := filepath.Glob(filepath.Join(m.data(), "db", "*"))
 	w.must(err)
-	for _, path := range paths {
-		args = append(args, "-P", path)
-	}
-
-	c := exec.CommandContext(w.t.Context(), "strace", args...)
-	w.must(c.Start())
-	return func() {
-		_ = c.Process.Signal(syscall.SIGTERM)
-		_ = c.Wait() // it ends by the signal
-	}
+	return rig.FailReads(w.t, m.Process, errno, append(paths, m.data())...)
 }

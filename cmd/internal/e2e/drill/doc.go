@@ -1,5 +1,6 @@
 // Package drill tests what Ringfence tells its operator, on real processes of any stock binary. It
-// needs Linux, root, ip and strace. Each machine has a disk and a network namespace of its own.
+// needs Linux, root, ip and strace. Package rig gives each machine its own disk and network
+// namespace, and provides their faults.
 //
 // Under a load of Go objects, a Worker, alarms and runs, each step draws one or two things that
 // operators and platforms do (draws.go, fleet.go). Then it holds these rules (judge.go):

@@ -120,7 +120,7 @@ func keepAway(w *world) {
 		case "stopped":
 			m.stop()
 		case "paused":
-			m.signal(local.PauseSignal)
+			m.Signal(local.PauseSignal)
 		}
 	}
 }

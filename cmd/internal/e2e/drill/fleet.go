@@ -90,10 +90,10 @@ func doubleAndHalve(w *world) {
 		each(w.machines, w.awaitRollout)
 		for _, m := range doomed {
 			m.isAway = true
-			m.signal(syscall.SIGTERM)
+			m.Signal(syscall.SIGTERM)
 		}
 		w.route()
-		if !within(rolloutTime, func() bool { return !slices.ContainsFunc(doomed, (*machine).runs) }) {
+		if !within(rolloutTime, func() bool { return !slices.ContainsFunc(doomed, (*machine).Runs) }) {
 			w.failf("the rollout halts, because %v do not finish their stop", doomed)
 		}
 		w.deleted = append(w.deleted, doomed...)
@@ -187,11 +187,11 @@ func (w *world) startAstray(old []*machine, mistake string) {
 		w.launchAs(m, name, w.bucket, seeds)
 	}
 	for _, m := range old {
-		within(startTime, func() bool { return !m.runs() || w.isMember(m) })
+		within(startTime, func() bool { return !m.Runs() || w.isMember(m) })
 		switch {
 		case w.isMember(m):
 			w.failf("the old disk %v has joined the cluster, although it has %s", m, mistake)
-		case m.runs():
+		case m.Runs():
 			w.failf("the old disk %v does not refuse to start with %s", m, mistake)
 		case m.Cmd.ProcessState.ExitCode() != 1 || !strings.Contains(m.lastError(), refusedReturn):
 			w.failf("the old disk %v ends with %v: %s", m, m.Cmd.ProcessState, m.lastError())

@@ -53,7 +53,7 @@ func (f *followers) catchUp() {
 	launch(f.mirror, "mirror", "--follow", "--every", "2s", "--out", f.mirror.data())
 
 	f.await("catch up", func() bool {
-		return f.standby.isReady() && f.mirror.runs() &&
+		return f.standby.isReady() && f.mirror.Runs() &&
 			strings.Contains(f.mirror.Out.String(), "is at restore point "+f.cluster[:8])
 	})
 }

@@ -56,39 +56,16 @@ func (m *machine) rebuildCount() int {
 	return strings.Count(file, `"cause":`) - strings.Count(file, `"cause":""`)
 }
 
-func (m *machine) runs() bool {
-	if m.Process == nil {
-		return false
-	}
-	select {
-	case <-m.Ended:
-		return false
-	default:
-		return true
-	}
-}
-
 // hasGivenUp reports whether the node exits at each start.
 func (m *machine) hasGivenUp() bool { return m.exits >= maxExits }
 
-func (m *machine) signal(s os.Signal) {
-	if m.runs() {
-		_ = m.Cmd.Process.Signal(s) // it may just have ended
-	}
-}
-
-func (m *machine) kill() {
-	if m.runs() {
-		m.signal(os.Kill)
-		<-m.Ended
-	}
-}
+func (m *machine) kill() { m.Halt(os.Kill) }
 
 // stop ends the node as a platform does: it asks first.
 func (m *machine) stop() {
-	m.signal(local.ResumeSignal)
-	m.signal(syscall.SIGTERM)
-	within(30*time.Second, func() bool { return !m.runs() })
+	m.Signal(local.ResumeSignal)
+	m.Signal(syscall.SIGTERM)
+	within(30*time.Second, func() bool { return !m.Runs() })
 	m.kill()
 }
 

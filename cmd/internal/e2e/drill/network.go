@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 )
 
@@ -23,6 +23,7 @@ var subnets atomic.Uint32
 // network is a bridge between the hosts of one seed. The drill is on it too, as the users, the
 // load balancer, the operator and the Worker's upstream. It always reaches every host.
 type network struct {
+	lan      *rig.Network
 	subnet   uint8
 	hosts    int
 	upstream string // an IP address
@@ -34,15 +35,12 @@ type network struct {
 // host is a network namespace with an address. Machines may have it one after another, and then
 // inherit its faults.
 type host struct {
-	cmdtest.Host
+	rig.Host
 	local.Addrs
-	ip string
 
 	unreached     []*host
 	lacksUpstream bool
 }
-
-func (n *network) bridge() string { return fmt.Sprint("lan", n.subnet) }
 
 func (n *network) address(number int) string {
 	return fmt.Sprintf("10.%d.%d.%d", n.subnet, number/256, number%256)
@@ -53,12 +51,8 @@ func (w *world) createNetwork() {
 	w.upstream = w.address(2)
 	w.hosts = 2
 
-	// Without a MAC address of its own, a bridge changes it when it gets a port.
-	cmdtest.Host{}.Shell(w.t,
-		fmt.Sprintf("ip link add %s up address 02:00:00:00:01:%02x type bridge", w.bridge(), w.subnet),
-		fmt.Sprintf("ip addr add %s/16 dev %s", w.address(1), w.bridge()),
-		fmt.Sprintf("ip addr add %s/16 dev %s", w.upstream, w.bridge()))
-	w.t.Cleanup(func() { w.system("ip", "link", "delete", w.bridge()) })
+	w.lan = rig.NewNetwork(w.t, w.address(1)+"/16")
+	w.lan.Self.Shell(w.t, "ip addr add "+w.upstream+"/16 dev "+w.lan.Self.Device)
 
 	l, err := net.Listen("tcp", w.upstream+":80")
 	w.must(err)
@@ -70,20 +64,8 @@ func (w *world) createNetwork() {
 func (w *world) newHost() *host {
 	w.hosts++
 	ip := w.address(w.hosts)
-	h := &host{Host: cmdtest.NewHost(w.t), ip: ip, Addrs: local.Addrs{Listen: ip + ":7420",
+	return &host{Host: w.lan.AddHost(ip), Addrs: local.Addrs{Listen: ip + ":7420",
 		Gossip: ip + ":7421", HTTP: ip + ":7422", Web: ip + ":7423"}}
-
-	port := fmt.Sprintf("%s-%d", w.bridge(), w.hosts)
-	cmdtest.Host{}.Shell(w.t,
-		fmt.Sprintf("ip link add %s type veth peer eth0 netns %s", port, h.PID),
-		fmt.Sprintf("ip link set %s master %s up", port, w.bridge()))
-	h.Shell(w.t, "ip addr add "+ip+"/16 dev eth0", "ip link set eth0 up")
-	return h
-}
-
-// drop makes the packets from a host to an address vanish: they go to an unused MAC address.
-func (w *world) drop(from *host, ip string) {
-	from.Shell(w.t, "ip neigh replace "+ip+" lladdr 02:00:00:00:00:01 dev eth0 nud permanent")
 }
 
 // breakLink breaks one direction of a link.
@@ -91,7 +73,7 @@ func (w *world) breakLink(from, to *host) {
 	if slices.Contains(from.unreached, to) {
 		return
 	}
-	w.drop(from, to.ip)
+	from.Blackhole(w.t, to.IP)
 	from.unreached = append(from.unreached, to)
 	w.cut = append(w.cut, from, to)
 	w.brokenAt = time.Now()
@@ -100,7 +82,7 @@ func (w *world) breakLink(from, to *host) {
 func (w *world) repairLinks() {
 	for _, from := range w.cut {
 		for _, to := range from.unreached {
-			from.Shell(w.t, "ip neigh delete "+to.ip+" dev eth0")
+			from.Reconnect(w.t, to.IP)
 		}
 		from.unreached = nil
 	}
@@ -112,7 +94,7 @@ func (w *world) isCut(m *machine) bool { return slices.Contains(w.cut, m.host) }
 
 func (w *world) blockUpstream(h *host, isSilent bool) {
 	if isSilent {
-		w.drop(h, w.upstream)
+		h.Blackhole(w.t, w.upstream)
 	} else {
 		h.Shell(w.t, "ip route replace unreachable "+w.upstream)
 	}
@@ -120,7 +102,7 @@ func (w *world) blockUpstream(h *host, isSilent bool) {
 }
 
 func (w *world) repairUpstream(m *machine) {
-	m.host.Shell(w.t, "ip route flush type unreachable",
-		"ip neigh flush to "+w.upstream+" nud permanent")
+	m.host.Shell(w.t, "ip route flush type unreachable")
+	m.host.Reconnect(w.t, w.upstream)
 	m.host.lacksUpstream = false
 }

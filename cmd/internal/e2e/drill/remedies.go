@@ -154,7 +154,7 @@ func removeDead(j *judge, s *subject) bool {
 }
 
 func stopOldSite(j *judge, _ *subject) bool {
-	return slices.ContainsFunc(j.oldSite, (*machine).runs) && each(j.oldSite, (*machine).kill)
+	return slices.ContainsFunc(j.oldSite, (*machine).Runs) && each(j.oldSite, (*machine).kill)
 }
 
 func joinStrangers(j *judge, _ *subject) bool {

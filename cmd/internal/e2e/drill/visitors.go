@@ -56,7 +56,7 @@ func (v *visits) failingFor(port string) time.Duration {
 // failingMachines returns those on which the Worker has failed each visit for visitTime.
 func (w *world) failingMachines() []*machine {
 	return slices.DeleteFunc(w.present(), func(m *machine) bool {
-		return !m.runs() || w.load.visits.failingFor(m.host.Web) < visitTime
+		return !m.Runs() || w.load.visits.failingFor(m.host.Web) < visitTime
 	})
 }
 

@@ -116,7 +116,7 @@ func (w *world) present() []*machine {
 func (w *world) route() {
 	var ports []string
 	for _, m := range w.present() {
-		if m.runs() {
+		if m.Runs() {
 			ports = append(ports, m.host.Web)
 		}
 	}
@@ -127,9 +127,9 @@ func (w *world) route() {
 func (w *world) start(m *machine) {
 	m.isAway = false
 	m.exits = 0
-	m.signal(local.ResumeSignal)
+	m.Signal(local.ResumeSignal)
 	w.load.visits.forget(m.host.Web)
-	if !m.runs() {
+	if !m.Runs() {
 		w.launch(m)
 	}
 	w.route()
@@ -184,7 +184,7 @@ func (w *world) supervise() {
 	}
 
 	for _, m := range w.machines {
-		if m.runs() || m.isAway || m.hasGivenUp() {
+		if m.Runs() || m.isAway || m.hasGivenUp() {
 			continue
 		}
 

@@ -11,9 +11,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // cluster is a group of node processes, each in its own namespace.
@@ -139,14 +140,11 @@ func (c *cluster) run(t *testing.T, args ...string) (string, error) {
 // clean ends the processes, and keeps data and logs if the test failed.
 func (c *cluster) clean(t *testing.T) {
 	for _, p := range c.all {
-		if err := drop(net.node(p.number), rules{}); err != nil {
-			t.Error(err)
-		}
-		if p.cmd == nil {
+		p.filter(t, rig.Rules{})
+		if p.Process == nil {
 			continue
 		}
-		p.signal(syscall.SIGKILL)
-		<-p.ended
+		p.Halt(os.Kill)
 		b, err := os.ReadFile(p.log)
 		if err != nil {
 			t.Error(err)

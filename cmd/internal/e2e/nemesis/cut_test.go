@@ -7,6 +7,8 @@ import (
 	"maps"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // Times of `--timing lan`, the default: the longest election timeout, and the length of a promise,
@@ -35,20 +37,20 @@ func TestCut(t *testing.T) {
 	for _, d := range cutLengths() {
 		t.Run("nodes "+d.String(), func(t *testing.T) { cutFromNodes(t, c, d, promise) })
 		t.Run("all "+d.String(), func(t *testing.T) {
-			cutWith(t, c, "cut", d, func(others []string) rules {
-				others = append(others, subnet+"100")
-				return rules{in: others, out: others}
+			cutWith(t, c, "cut", d, func(others []string) rig.Rules {
+				others = append(others, clientIP)
+				return rig.Rules{In: others, Out: others}
 			})
 		})
 	}
 	t.Run("deaf 10s", func(t *testing.T) {
-		cutWith(t, c, "one-way cut", 10*time.Second, func(others []string) rules {
-			return rules{in: others}
+		cutWith(t, c, "one-way cut", 10*time.Second, func(others []string) rig.Rules {
+			return rig.Rules{In: others}
 		})
 	})
 	t.Run("mute 10s", func(t *testing.T) {
-		cutWith(t, c, "one-way cut", 10*time.Second, func(others []string) rules {
-			return rules{out: others}
+		cutWith(t, c, "one-way cut", 10*time.Second, func(others []string) rig.Rules {
+			return rig.Rules{Out: others}
 		})
 	})
 }
@@ -60,15 +62,15 @@ func TestReset(t *testing.T) {
 	needsNemesis(t)
 	c := startCluster(t, 3, 64)
 	t.Run("refused", func(t *testing.T) {
-		cutWith(t, c, "reset", 10*time.Second, func(others []string) rules {
-			return rules{in: others, refuse: true}
+		cutWith(t, c, "reset", 10*time.Second, func(others []string) rig.Rules {
+			return rig.Rules{In: others, Refuse: true}
 		})
 	})
 	t.Run("half-open", func(t *testing.T) {
 		cutWith(
 			t, c, "half-open connections", 10*time.Second,
-			func(others []string) rules {
-				return rules{in: append(others, subnet+"100"), open: true}
+			func(others []string) rig.Rules {
+				return rig.Rules{In: append(others, clientIP), Open: true}
 			},
 		)
 	})
@@ -102,14 +104,14 @@ func cutFromNodes(t *testing.T, c *cluster, d, lease time.Duration) {
 	others := c.others(victim)
 	changes := u.watchFailovers(victim)
 	from := now()
-	mustDrop(t, victim, rules{in: others, out: others})
+	victim.filter(t, rig.Rules{In: others, Out: others})
 	cut := now()
 	pass(t, d)
 	u.more(counters)
 	changes.wantAtMostOne(t)
 	healing := now()
 	u.fault("cut", from, keys)
-	mustDrop(t, victim, rules{})
+	victim.filter(t, rig.Rules{})
 	whole := c.waitWhole(t, 30*time.Second)
 	u.more(2 * counters)
 	u.judgeOutsider(u.endOutsider(outsider), cut, lease, healing)
@@ -155,17 +157,17 @@ func (u *user) judgeOutsider(ops []op, cut, lease, healing time.Duration) {
 
 // cutWith drops packets between the busiest node and the others, as its rules say.
 func cutWith(t *testing.T, c *cluster, kind string, d time.Duration,
-	f func(others []string) rules) {
+	f func(others []string) rig.Rules) {
 	u := startUser(t, c)
 	victim, keys := u.busiest()
 	changes := u.watchFailovers(victim)
 	from := now()
-	mustDrop(t, victim, f(c.others(victim)))
+	victim.filter(t, f(c.others(victim)))
 	pass(t, d)
 	u.more(counters)
 	changes.wantAtMostOne(t)
 	u.fault(kind, from, keys)
-	mustDrop(t, victim, rules{})
+	victim.filter(t, rig.Rules{})
 	whole := c.waitWhole(t, 30*time.Second)
 	u.more(2 * counters)
 	v := u.finish()
@@ -187,11 +189,11 @@ func TestCutUDP(t *testing.T) {
 	before := u.tokens()
 	from := now()
 	others := c.others(victim)
-	mustDrop(t, victim, rules{in: others, out: others, udpOnly: true})
+	victim.filter(t, rig.Rules{In: others, Out: others, UDPOnly: true})
 	pass(t, 10*time.Second)
 	u.fault("UDP cut", from, keys)
 	after := u.tokens()
-	mustDrop(t, victim, rules{})
+	victim.filter(t, rig.Rules{})
 	whole := c.waitWhole(t, 30*time.Second)
 	u.more(2 * counters)
 	v := u.finish()
@@ -226,13 +228,13 @@ func TestCutPart(t *testing.T) {
 				deaf[p[1]] = append(deaf[p[1]], nodeIP(c.nodes[p[0]].number))
 			}
 			for i, ips := range deaf {
-				mustDrop(t, c.nodes[i], rules{in: ips})
+				c.nodes[i].filter(t, rig.Rules{In: ips})
 			}
 			pass(t, 10*time.Second)
 			u.more(2 * counters)
 			u.fault(shape.name, from, everything())
 			for i := range deaf {
-				mustDrop(t, c.nodes[i], rules{})
+				c.nodes[i].filter(t, rig.Rules{})
 			}
 			whole := c.waitWhole(t, 30*time.Second)
 			after := u.tokens()
@@ -261,13 +263,13 @@ func TestCutAll(t *testing.T) {
 	u := startUser(t, c)
 	from := now()
 	for _, p := range c.nodes {
-		mustDrop(t, p, rules{in: c.others(p)})
+		p.filter(t, rig.Rules{In: c.others(p)})
 	}
 	cut := now()
 	pass(t, 10*time.Second)
 	healing := now()
 	for _, p := range c.nodes {
-		mustDrop(t, p, rules{})
+		p.filter(t, rig.Rules{})
 	}
 	whole := c.waitWhole(t, 30*time.Second)
 	u.more(2 * counters)
@@ -305,13 +307,6 @@ func everything() []int {
 		keys[i] = i
 	}
 	return keys
-}
-
-func mustDrop(t *testing.T, p *process, r rules) {
-	t.Helper()
-	if err := drop(net.node(p.number), r); err != nil {
-		t.Fatal(err)
-	}
 }
 
 func (v verdict) wantOutages(t *testing.T, limit time.Duration) {

@@ -98,19 +98,15 @@ func (u *user) damage(victim *process, d damage) {
 	what := fmt.Sprintf("%s (%s, seed %d, %d → %d bytes)", d.name, filepath.Base(path), seed,
 		len(good), len(bad))
 	victim.start(t)
-	select {
-	case <-victim.out.serving:
+	if victim.servesWithin(50 * time.Second) { // damage must last for 30 s
 		u.more(4 * counters)
 		pass(t, time.Second) // give it time to read and write its data
-	case <-victim.ended:
-	case <-time.After(50 * time.Second): // damage must last for 30 s
+	} else if victim.Runs() {
 		t.Errorf("%s: the node neither serves nor ends; see %s", what, victim.log)
 	}
 	u.fault("damage", from, nil)
-	select {
-	case <-victim.ended:
+	if !victim.Runs() {
 		t.Fatalf("%s: the node has ended: %s", what, victim.lastWords(t))
-	default:
 	}
 
 	log := victim.lines(t)

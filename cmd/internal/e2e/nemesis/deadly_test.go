@@ -82,9 +82,7 @@ func (c *cluster) supervise(t *testing.T, length time.Duration) (deaths int) {
 	ended := map[*process]time.Time{}
 	for began := time.Now(); time.Since(began) < length; pass(t, 50*time.Millisecond) {
 		for _, p := range c.nodes {
-			select {
-			case <-p.ended:
-			default:
+			if p.Runs() {
 				continue
 			}
 			if ended[p].IsZero() {

@@ -49,11 +49,10 @@
 // At the end, a table has for each scenario: whether it failed, the operations, the faults, the
 // broken promises, the longest outage of an object, the longest call, and the failures by kind.
 //
-// The test binary makes a bridge in a new namespace, one namespace for each node and two for
-// clients. Then it starts itself again in the first client's namespace. It changes nothing in the
-// root namespace. The nodes end with the inner process, and that ends with the outer one. Each file
-// system is mounted only for the process that uses it. The outer process removes the namespaces at
-// its end; the next run removes those of a killed run.
+// The test binary starts itself again in a new network namespace, where it is the client. Each
+// scenario gets a new network from package rig, with a host for each node and one for a second
+// client. The nodes end with the inner process, which ends with the outer one. Their namespaces and
+// mounts vanish with them, even if the run is killed.
 //
 // Not for applications.
 package nemesis

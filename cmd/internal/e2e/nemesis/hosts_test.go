@@ -22,17 +22,14 @@ func TestHosts(t *testing.T) {
 		fmt.Fprintf(&hosts, "%s db%d\n", nodeIP(i+1), i+1)
 		seeds = append(seeds, fmt.Sprintf("db%d:7421", i+1))
 	}
+	file := filepath.Join(c.dir, "hosts")
+	if err := os.WriteFile(file, []byte(hosts.String()), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
 	for i := range 3 {
-		ns := filepath.Join("/etc/netns", net.node(i+1)) // ip netns exec shows its files in /etc
-		if err := os.MkdirAll(ns, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = os.RemoveAll(ns) })
-		if err := os.WriteFile(filepath.Join(ns, "hosts"), []byte(hosts.String()),
-			0o644); err != nil {
-			t.Fatal(err)
-		}
 		p := c.process(i+1, c.data(i+1), seeds, "--bootstrap-expect", "3")
+		p.hosts = file
 		for j, a := range p.args {
 			if a == listenAddr(i+1) {
 				p.args[j] = "0.0.0.0:7420"

@@ -133,8 +133,8 @@ func (c *cluster) cpuTime(t *testing.T) time.Duration {
 func countGoroutines(t *testing.T, c *cluster) {
 	for _, p := range c.nodes {
 		p.running(t)
-		p.signal(syscall.SIGQUIT)
-		<-p.ended
+		p.Signal(syscall.SIGQUIT)
+		<-p.Ended
 		b, err := os.ReadFile(p.log)
 		if err != nil {
 			t.Fatal(err)
@@ -152,7 +152,7 @@ func mb(bytes int64) float64 { return float64(bytes) / (1 << 20) }
 func (p *process) usage(t *testing.T) usage {
 	t.Helper()
 	p.running(t)
-	proc := "/proc/" + strconv.Itoa(p.cmd.Process.Pid)
+	proc := "/proc/" + strconv.Itoa(p.Cmd.Process.Pid)
 	stat, err := os.ReadFile(proc + "/stat")
 	if err != nil {
 		t.Fatal(err)

@@ -3,75 +3,33 @@
 package nemesis
 
 import (
-	"bufio"
 	"errors"
-	"fmt"
+	"os"
 	"os/exec"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
-)
 
-// injected is a strace that changes the system calls of a running process.
-type injected struct {
-	cmd   *exec.Cmd
-	ended chan struct{}
-}
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
+)
 
 const syncs = "fsync,fdatasync,sync_file_range"
 
 // inject makes strace change the fsyncs of a process from now on, as --inject of strace(1)
 // describes.
-func (p *process) inject(t *testing.T, what string) *injected {
+func (p *process) inject(t *testing.T, what string) (strace *cmdtest.Process) {
 	t.Helper()
 	p.running(t)
-	i, err := p.trace(t, "-o", "/dev/null", "-e", "trace="+syncs, "-e", "inject="+syncs+":"+what)
+	strace, err := rig.Trace(t, p.Process, "-o", "/dev/null", "-e", "trace="+syncs,
+		"-e", "inject="+syncs+":"+what)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return i
-}
-
-// trace attaches a strace with these arguments to a process. It fails if the process has ended.
-func (p *process) trace(t *testing.T, args ...string) (*injected, error) {
-	t.Helper()
-	c := exec.Command("strace", append(args, "-f", "-p", fmt.Sprint(p.cmd.Process.Pid))...)
-	stderr, err := c.StderrPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := startBound(c); err != nil {
-		t.Fatal(err)
-	}
-	said := bufio.NewReader(stderr)
-	for line := ""; !strings.Contains(line, " attached"); {
-		if line, err = said.ReadString('\n'); err != nil {
-			return nil, fmt.Errorf("strace is not attached: %q: %w: %v", line, err, c.Wait())
-		}
-	}
-	i := &injected{c, make(chan struct{})}
-	go func() {
-		_, _ = said.WriteTo(nothing{})
-		_ = c.Wait() // it ends with the traced process, or by a signal
-		close(i.ended)
-	}()
-	t.Cleanup(i.end)
-	return i, nil
-}
-
-type nothing struct{}
-
-func (nothing) Write(b []byte) (int, error) { return len(b), nil }
-
-// end stops the injection. It kills strace, and the kernel detaches the traced process. A strace
-// that is asked to stop would wait for ever for a process that ends within a delayed call.
-func (i *injected) end() {
-	_ = i.cmd.Process.Kill() // it may have ended
-	<-i.ended
+	return strace
 }
 
 // needsTracing ends a test if the machine does not allow tracing.
@@ -126,10 +84,10 @@ func TestSlowDisk(t *testing.T) {
 			}
 			keys = u.ownedBy(victim)
 		}
-		strace := (*injected)(nil)
+		var strace *cmdtest.Process
 		d := u.disturb(
 			"slow disk", func() { strace = victim.inject(t, "delay_enter=300000") },
-			func() { strace.end() },
+			func() { strace.Halt(os.Kill) },
 		)
 		u.judges = append(u.judges, func(ops []op) {
 			d.judge(verdict{ops: ops})
@@ -173,7 +131,7 @@ func TestStarved(t *testing.T) {
 		go func() {
 			defer close(stopped)
 			for turn := time.NewTicker(100 * time.Millisecond); ; {
-				victim.signal(syscall.SIGCONT)
+				victim.Signal(syscall.SIGCONT)
 				pass(t, 20*time.Millisecond)
 				select {
 				case <-stop:
@@ -181,7 +139,7 @@ func TestStarved(t *testing.T) {
 					return
 				default:
 				}
-				victim.signal(syscall.SIGSTOP)
+				victim.Signal(syscall.SIGSTOP)
 				<-turn.C
 			}
 		}()
@@ -202,7 +160,7 @@ func TestFiles(t *testing.T) {
 	victim, keys := u.busiest()
 	var before unix.Rlimit
 	victim.running(t)
-	pid, open := victim.cmd.Process.Pid, victim.usage(t).files
+	pid, open := victim.Cmd.Process.Pid, victim.usage(t).files
 	if err := unix.Prlimit(pid, unix.RLIMIT_NOFILE, nil, &before); err != nil {
 		t.Fatal(err)
 	}
@@ -227,7 +185,7 @@ func TestFiles(t *testing.T) {
 	remark(t, "with %d files open and no more to be had, %d of 5 new connections got no answer",
 		open, refused)
 	select {
-	case <-victim.ended: // it had to open a file itself
+	case <-victim.Ended: // it had to open a file itself
 		victim.wantEnd(t, time.Second, 1, "too many open files")
 		remark(t, "the process ended: %s", victim.lastWords(t))
 		victim.start(t)

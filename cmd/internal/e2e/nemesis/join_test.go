@@ -3,8 +3,8 @@
 package nemesis
 
 import (
+	"os"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 )
@@ -71,8 +71,8 @@ func (c *cluster) leave(t *testing.T, p *process) {
 	c.forget(p)
 	c.command(t, "leave", "--server", listenAddr(p.number), "--timeout", "2m")
 	select {
-	case <-p.ended:
-		if code := p.cmd.ProcessState.ExitCode(); code != 0 {
+	case <-p.Ended:
+		if code := p.Cmd.ProcessState.ExitCode(); code != 0 {
 			t.Errorf("node %d ended with code %d after it had left; see %s", p.number, code, p.log)
 		}
 	case <-time.After(30 * time.Second):
@@ -197,8 +197,7 @@ func (c *cluster) startTwice(t *testing.T, p *process, number int) {
 // old one is dead until it is given up.
 func (c *cluster) restartWiped(t *testing.T, p *process) {
 	id := c.idOf(t, listenAddr(1), listenAddr(p.number))
-	p.signal(syscall.SIGKILL)
-	<-p.ended
+	p.Halt(os.Kill)
 	c.removeDir(t, p.args[2])
 	c.forget(p)
 	n := c.joiner(p.number, p.args[2])

@@ -5,6 +5,8 @@ package nemesis
 import (
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // linkTime is how long the links are bad.
@@ -28,11 +30,11 @@ func TestLoss(t *testing.T) {
 			u := startUser(t, c)
 			d := u.disturb("packets lost", func() {
 				for _, p := range c.nodes {
-					mustDrop(t, p, rules{loss: loss.part})
+					p.filter(t, rig.Rules{Loss: loss.part})
 				}
 			}, func() {
 				for _, p := range c.nodes {
-					mustDrop(t, p, rules{})
+					p.filter(t, rig.Rules{})
 				}
 			})
 			d.judge(u.finish())
@@ -93,8 +95,7 @@ func TestBandwidth(t *testing.T) {
 const queueLimit = 96 << 20
 
 func throughLinks(t *testing.T, kind string, links []badLink) {
-	members := net.members()
-	f := startFabric(t, append(members[:3:3], end{net.client(), subnet + "100"}))
+	f := startFabric(t, 3)
 	c := startCluster(t, 3, 64)
 	for _, link := range links {
 		t.Run(link.name, func(t *testing.T) {

@@ -3,22 +3,22 @@
 package nemesis
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
-	"runtime"
 	"slices"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/stock"
 	"github.com/ringfence/ringfence/cmd"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
@@ -38,14 +38,12 @@ var (
 )
 
 const (
-	insideEnv = "NEMESIS_INSIDE" // prefix of the network; set in the inner process
 	binaryEnv = "NEMESIS_BINARY"
 	dirEnv    = "NEMESIS_DIR"
 )
 
 // Environment of the inner process.
 var (
-	net    network
 	binary string
 	dir    string
 )
@@ -73,67 +71,59 @@ func TestMain(m *testing.M) {
 	if !*enabled {
 		os.Exit(m.Run())
 	}
-	if prefix := os.Getenv(insideEnv); prefix != "" {
-		net, binary, dir = network{prefix}, os.Getenv(binaryEnv), os.Getenv(dirEnv)
+	if cmdtest.IsIsolated() {
+		local.ExitWithParent()
+		binary, dir = os.Getenv(binaryEnv), os.Getenv(dirEnv)
 		code := m.Run()
 		report.print(os.Stdout)
 		os.Exit(code)
 	}
-	code, err := outer()
-	if err != nil {
+	if err := outer(); err != nil {
 		fmt.Fprintln(os.Stderr, "nemesis:", err)
-		code = 1
+		os.Exit(1)
 	}
-	os.Exit(code)
+	os.Exit(0)
 }
 
-// outer makes the network, runs this program inside it, and then always removes the network.
-func outer() (code int, err error) {
+// outer prepares the binary and the tools, and runs this program again in a network namespace.
+func outer() (err error) {
 	if os.Geteuid() != 0 {
-		return 1, errors.New("-nemesis makes network namespaces: run it as root")
+		return errors.New("-nemesis makes network namespaces: run it as root")
 	}
 	for tool, pkg := range map[string]string{"ip": "iproute2", "nft": "nftables"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			return 1, fmt.Errorf("-nemesis needs %s: install the package %s", tool, pkg)
+			return fmt.Errorf("-nemesis needs %s: install the package %s", tool, pkg)
 		}
 	}
 	tmp, made := os.Getenv(dirEnv), false
 	if tmp == "" {
 		if tmp, err = os.MkdirTemp("", "nemesis-"); err != nil {
-			return 1, err
+			return err
 		}
 		made = true
 	}
 	defer func() {
-		if made && code == 0 {
-			err = errors.Join(err, os.RemoveAll(tmp))
+		if made && err == nil {
+			err = os.RemoveAll(tmp)
 		}
 	}()
 	bin, err := build(tmp)
 	if err != nil {
-		return 1, err
+		return err
 	}
 	if *encrypted {
 		if err := issueAll(tmp); err != nil {
-			return 1, err
+			return err
 		}
 	}
 	if *install {
 		installTools()
 	}
-	swept, err := sweep()
-	if err != nil {
-		return 1, err
-	}
-	if swept > 0 {
-		fmt.Printf("nemesis: removed %d namespaces that a killed run had left\n", swept)
-	}
-	n, err := makeNetwork()
-	defer func() { err = errors.Join(err, n.remove()) }()
-	if err != nil {
-		return 1, err
-	}
-	return runInside(n, bin, tmp)
+
+	c := cmdtest.IsolatedCommand(context.Background(), os.Args[1:]...)
+	c.Env = append(c.Env, binaryEnv+"="+bin, dirEnv+"="+tmp)
+	c.Stdout, c.Stderr = os.Stdout, os.Stderr
+	return c.Run()
 }
 
 func build(tmp string) (string, error) {
@@ -156,50 +146,8 @@ func build(tmp string) (string, error) {
 	return bin, nil
 }
 
-// runInside passes signals on. The inner process ends, its nodes with it, and then the network can
-// be removed.
-func runInside(n network, bin, tmp string) (code int, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return 1, err
-	}
-	c := exec.Command("ip", append([]string{"netns", "exec", n.client(), self}, os.Args[1:]...)...)
-	c.Stdin, c.Stdout, c.Stderr = nil, os.Stdout, os.Stderr
-	c.Env = append(os.Environ(), insideEnv+"="+n.prefix, binaryEnv+"="+bin, dirEnv+"="+tmp)
-	// The kernel ends the inner process when this thread ends, at the latest with the outer
-	// process.
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	signals := make(chan os.Signal, 4)
-	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGQUIT)
-	if err := c.Start(); err != nil {
-		return 1, err
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- c.Wait() }()
-	for {
-		select {
-		case s := <-signals:
-			_ = c.Process.Signal(s) // fails only if it has ended
-		case err := <-ended:
-			var exit *exec.ExitError
-			if err == nil || errors.As(err, &exit) {
-				return max(c.ProcessState.ExitCode(), boolInt(err != nil)), nil
-			}
-			return 1, err
-		}
-	}
-}
-
-func boolInt(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
-}
-
-// needsNemesis skips a test that breaks real networks, unless that was asked for.
+// needsNemesis skips a test that breaks real networks, unless that was asked for. Otherwise
+// it gives the test a new network.
 func needsNemesis(t *testing.T) {
 	t.Helper()
 	slowtest.Step(t, "nemesis")
@@ -210,4 +158,5 @@ func needsNemesis(t *testing.T) {
 	}
 	r := results(t)
 	t.Cleanup(func() { report.ended(r) }) // runs after all other cleanups
+	net = newNetwork(t)
 }

@@ -32,26 +32,26 @@ func TestMemory(t *testing.T) {
 	t.Run("ended by the kernel", func(t *testing.T) {
 		g := newMemoryGroup(t)
 		runOut(t, c, func(p *process) { g.hold(t, p) }, func(p *process) {
-			if s, ok := p.cmd.ProcessState.Sys().(syscall.WaitStatus); !ok ||
+			if s, ok := p.Cmd.ProcessState.Sys().(syscall.WaitStatus); !ok ||
 				s.Signal() != syscall.SIGKILL {
 				t.Errorf("node %d ended with %v, want a kill by the kernel", p.number,
-					p.cmd.ProcessState)
+					p.Cmd.ProcessState)
 			}
 			g.wantKill(t)
 		})
 	})
 	t.Run("none to be had", func(t *testing.T) {
 		runOut(t, c, func(p *process) {
-			if err := unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_AS,
+			if err := unix.Prlimit(p.Cmd.Process.Pid, unix.RLIMIT_AS,
 				&unix.Rlimit{Cur: p.addresses(t) + memoryRoom, Max: unix.RLIM_INFINITY},
 				nil); err != nil {
 				t.Fatal(err)
 			}
 		}, func(p *process) {
-			if code := p.cmd.ProcessState.ExitCode(); code == 0 || !outOfMemory.Match(p.lines(t)) {
+			if code := p.Cmd.ProcessState.ExitCode(); code == 0 || !outOfMemory.Match(p.lines(t)) {
 				t.Errorf(
 					"node %d ended with %v, and its log should say that there was no memory; see %s",
-					p.number, p.cmd.ProcessState, p.log,
+					p.number, p.Cmd.ProcessState, p.log,
 				)
 			}
 		})
@@ -126,12 +126,11 @@ func (u *user) devour(victim *process, keys []int) time.Duration {
 		})
 	}
 	select {
-	case <-victim.ended:
+	case <-victim.Ended:
 	case <-time.After(30 * time.Second):
 		u.t.Errorf("node %d goes on after 30 s, with %.1f MB", victim.number,
 			mb(victim.usage(u.t).rss))
-		victim.signal(syscall.SIGKILL)
-		<-victim.ended
+		victim.Halt(os.Kill)
 	}
 	took := time.Since(began)
 	cancel()
@@ -142,7 +141,7 @@ func (u *user) devour(victim *process, keys []int) time.Duration {
 // addresses returns the size of a process's address space.
 func (p *process) addresses(t *testing.T) uint64 {
 	t.Helper()
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
+	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Cmd.Process.Pid))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,11 +160,40 @@ type memoryGroup struct {
 	kills         int
 }
 
-// memoryRoots are the possible paths of control groups for memory, version 1 and 2. They go through
-// a process in the root namespace, because a network namespace has another /sys without them.
-func memoryRoots(pid int) []string {
-	root := fmt.Sprintf("/proc/%d/root/sys/fs/cgroup", pid)
-	return []string{filepath.Join(root, "memory"), root}
+// memoryRoots are the paths of control groups for memory, version 1 and 2.
+var memoryRoots = []string{"/sys/fs/cgroup/memory", "/sys/fs/cgroup"}
+
+// groupPrefix is followed by the process ID of the run.
+const groupPrefix = "ringfence-nemesis-"
+
+// removeStaleGroups removes the groups that killed runs have left.
+func removeStaleGroups(root string) {
+	entries, _ := os.ReadDir(root) // the machine may have the other version
+	for _, e := range entries {
+		var pid int
+		_, err := fmt.Sscanf(e.Name(), groupPrefix+"%d", &pid)
+		if err == nil && (pid == os.Getpid() || syscall.Kill(pid, 0) == syscall.ESRCH) {
+			_ = os.Remove(filepath.Join(root, e.Name())) // another run may be quicker
+		}
+	}
+}
+
+func TestOnlyGroupsOfEndedRunsAreRemoved(t *testing.T) {
+	root := t.TempDir()
+	stays := map[string]bool{fmt.Sprint(groupPrefix, os.Getppid()): true, "other-1073741824": true,
+		groupPrefix + "1073741824": false}
+	for name := range stays {
+		if err := os.Mkdir(filepath.Join(root, name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	removeStaleGroups(root)
+	for name, want := range stays {
+		if _, err := os.Stat(filepath.Join(root, name)); (err == nil) != want {
+			t.Errorf("%s: %v; want it to stay: %v", name, err, want)
+		}
+	}
 }
 
 func newMemoryGroup(t *testing.T) *memoryGroup {
@@ -173,12 +201,13 @@ func newMemoryGroup(t *testing.T) *memoryGroup {
 	var errs []error
 	for _, g := range []*memoryGroup{{limit: "memory.limit_in_bytes", events: "memory.oom_control"},
 		{limit: "memory.max", events: "memory.events"}} {
-		root := memoryRoots(os.Getppid())[len(errs)]
+		root := memoryRoots[len(errs)]
+		removeStaleGroups(root)
 		if len(errs) == 1 {
 			// without this there is no limit
 			_ = os.WriteFile(filepath.Join(root, "cgroup.subtree_control"), []byte("+memory"), 0)
 		}
-		g.dir = filepath.Join(root, net.prefix+"memory")
+		g.dir = filepath.Join(root, fmt.Sprint(groupPrefix, os.Getpid()))
 		err := os.Mkdir(g.dir, 0o755)
 		if err == nil {
 			t.Cleanup(func() {
@@ -208,7 +237,7 @@ func (g *memoryGroup) write(t *testing.T, file, what string) {
 func (g *memoryGroup) hold(t *testing.T, p *process) {
 	t.Helper()
 	g.write(t, g.limit, strconv.Itoa(memoryRoom))
-	g.write(t, "cgroup.procs", strconv.Itoa(p.cmd.Process.Pid))
+	g.write(t, "cgroup.procs", strconv.Itoa(p.Cmd.Process.Pid))
 }
 
 // wantKill fails unless the kernel has ended one more process of the group.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/transport/client"
@@ -80,7 +81,7 @@ func TestMoved(t *testing.T) {
 		pass(t, 500*time.Millisecond) // the event runs
 		keys, from := u.ownedBy(victim), now()
 		others := c.others(victim)
-		mustDrop(t, victim, rules{in: others, out: others})
+		victim.filter(t, rig.Rules{In: others, Out: others})
 		cut := now()
 		var told time.Duration
 		select {
@@ -101,7 +102,7 @@ func TestMoved(t *testing.T) {
 		wantWithin(t, "the time from the cut until storage failed", at-cut, refusalLimit)
 		u.more(counters)
 		u.fault("cut", from, keys)
-		mustDrop(t, victim, rules{})
+		victim.filter(t, rig.Rules{})
 		c.waitWhole(t, 30*time.Second)
 		u.more(2 * counters)
 	}

@@ -65,13 +65,13 @@ func (s *pause) run() {
 	w.startTimers()
 	pass(t, timerDelay/4)
 	victim.running(t)
-	victim.signal(syscall.SIGSTOP)
+	victim.Signal(syscall.SIGSTOP)
 	caught := w.paused(victim)
 	s.row.faults["stop"]++
 
 	s.finishWithout(victim, caught)
 	pass(t, timerDelay) // all of its timers are due
-	victim.signal(syscall.SIGCONT)
+	victim.Signal(syscall.SIGCONT)
 	s.c.waitWhole(t, time.Minute)
 	pass(t, lateTime)
 	stopCalls()

@@ -3,20 +3,23 @@
 package nemesis
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/transport"
 	"github.com/ringfence/ringfence/transport/tcp"
 )
@@ -178,46 +181,34 @@ func probeMain(config string) error {
 // child is another process of this program. Its result is the JSON that it writes when its stdin
 // ends.
 type child[T any] struct {
-	stdin  io.Closer
-	answer chan T
+	*cmdtest.Process
+	stdin io.Closer
 }
 
-// startChild starts this program in a namespace, in the role that env selects, and waits until it
+// startChild starts this program on a host, in the role that env selects, and waits until it
 // is ready.
-func startChild[T any](t *testing.T, ns, env string, config any) *child[T] {
+func startChild[T any](t *testing.T, h rig.Host, env string, config any) *child[T] {
 	t.Helper()
 	b, err := json.Marshal(config)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := in(ns, os.Args[0])
+
+	c := h.Enter(exec.Command(os.Args[0]))
 	c.Env = append(os.Environ(), env+"="+string(b))
-	stdin, err1 := c.StdinPipe()
-	stdout, err2 := c.StdoutPipe()
-	stderr, err3 := c.StderrPipe()
-	if err1 != nil || err2 != nil || err3 != nil {
-		t.Fatal(err1, err2, err3)
-	}
-	if err := startBound(c); err != nil {
+	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	stdin, err := c.StdinPipe()
+	if err != nil {
 		t.Fatal(err)
 	}
-	said := bufio.NewReader(stderr)
-	if line, err := said.ReadString('\n'); strings.TrimSpace(line) != loadReady {
-		t.Fatalf("the %s process said %q: %v", env, line, err)
+
+	said := cmdtest.NewOutput()
+	p := cmdtest.Start(t, c, said)
+	said.Wait(time.After(cmdtest.Patience), p.Ended, "")
+	if !strings.HasPrefix(said.String(), loadReady+"\n") {
+		t.Fatalf("the %s process said %q", env, said)
 	}
-	o := &child[T]{stdin: stdin, answer: make(chan T, 1)}
-	go func() {
-		var answer T
-		if err := json.NewDecoder(stdout).Decode(&answer); err != nil {
-			words, _ := io.ReadAll(said)
-			t.Errorf("the %s process gave no answer: %v: %s", env, err, words)
-		}
-		if err := c.Wait(); err != nil {
-			t.Errorf("the %s process: %v", env, err)
-		}
-		o.answer <- answer
-	}()
-	return o
+	return &child[T]{p, stdin}
 }
 
 func (o *child[T]) end(t *testing.T) (answer T) {
@@ -225,10 +216,13 @@ func (o *child[T]) end(t *testing.T) (answer T) {
 	if err := o.stdin.Close(); err != nil {
 		t.Error(err)
 	}
-	select {
-	case answer = <-o.answer:
-	case <-time.After(60 * time.Second):
+	if !o.EndsWithin(time.Minute) {
 		t.Fatal("a process does not end")
+	}
+
+	err := json.Unmarshal([]byte(o.Out.String()), &answer)
+	if err != nil || !o.Cmd.ProcessState.Success() {
+		t.Errorf("a process ended with %v; its answer: %v; %s", o.Cmd.ProcessState, err, o.Process)
 	}
 	return answer
 }
@@ -238,7 +232,7 @@ func (o *child[T]) end(t *testing.T) (answer T) {
 func (u *user) startProber(p *process, keys []int) *child[[]probed] {
 	u.t.Helper()
 	return startChild[[]probed](
-		u.t, net.node(p.number), probeEnv,
+		u.t, p.host(), probeEnv,
 		probeConfig{Server: listenAddr(p.number), Prefix: u.cfg.Prefix,
 			Keys: keys[:min(len(keys), 8)]},
 	)

@@ -3,16 +3,16 @@
 package nemesis
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // process is one node, which can be ended and started again. Its log covers all runs.
@@ -21,36 +21,10 @@ type process struct {
 	number int // number of its namespace and address, from 1
 	args   []string
 	log    string
-	disk   *disk // nil if its directory is on the machine's own disk
-	cmd    *exec.Cmd
-	out    *watched
-	ended  chan struct{} // closed when cmd has ended and its state is set
-}
+	disk   *rig.Image // nil if its directory is on the machine's own disk
+	hosts  string     // a file that replaces /etc/hosts; optional
 
-// starter is the thread that starts all processes. The kernel ends a process when the thread that
-// it is bound to ends.
-var starter = sync.OnceValue(func() chan func() {
-	todo := make(chan func())
-	go func() {
-		runtime.LockOSThread()
-		for f := range todo {
-			f()
-		}
-	}()
-	return todo
-})
-
-func startBound(c *exec.Cmd) error {
-	c.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	err := make(chan error)
-	starter() <- func() { err <- c.Start() }
-	return <-err
-}
-
-// in returns a command for a namespace. The process that enters the namespace becomes the command,
-// so they have the same process ID.
-func in(ns, name string, args ...string) *exec.Cmd {
-	return exec.Command("ip", append([]string{"netns", "exec", ns, name}, args...)...)
+	*cmdtest.Process // its last run
 }
 
 func (p *process) start(t *testing.T) {
@@ -61,41 +35,34 @@ func (p *process) start(t *testing.T) {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "--- started at %s\n", time.Now().Format(time.StampMilli))
-	name, args := p.c.binary, p.args
+
+	cmd := exec.Command(p.c.binary, p.args...)
 	if p.disk != nil {
-		name, args = p.disk.mounted(name, args)
+		p.disk.Mount(cmd)
 	}
-	cmd, ended := in(net.node(p.number), name, args...), make(chan struct{})
+	if p.hosts != "" {
+		rig.ReplaceFile(cmd, "/etc/hosts", p.hosts)
+	}
 	// The last release knows no --insecure, and only warns of the variable.
 	cmd.Env = append(append(os.Environ(), "RINGFENCE_INSECURE=1"), p.c.env...)
-	p.out = newWatched()
-	cmd.Stdout, cmd.Stderr = p.out, log
-	if err := startBound(cmd); err != nil {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+
+	// A node outlives the subtest that restarts it.
+	if p.Process, err = cmdtest.Launch(p.host().Enter(cmd), log); err != nil {
 		t.Fatalf("node %d: %v", p.number, err)
 	}
-	p.cmd, p.ended = cmd, ended
-	go func() {
-		_ = cmd.Wait() // the state has the result
-		close(ended)
-	}()
 }
-
-// signal sends a signal to the process that was started, or to none.
-func (p *process) signal(s syscall.Signal) { _ = p.cmd.Process.Signal(s) }
 
 func (p *process) kill(t *testing.T) {
 	t.Helper()
 	p.running(t)
-	p.signal(syscall.SIGKILL)
-	<-p.ended
+	p.Halt(os.Kill)
 }
 
 func (p *process) running(t *testing.T) {
 	t.Helper()
-	select {
-	case <-p.ended:
-		t.Fatalf("node %d has ended by itself: %v; see %s", p.number, p.cmd.ProcessState, p.log)
-	default:
+	if !p.Runs() {
+		t.Fatalf("node %d has ended by itself: %v; see %s", p.number, p.Cmd.ProcessState, p.log)
 	}
 }
 
@@ -103,14 +70,12 @@ func (p *process) running(t *testing.T) {
 func (p *process) stop(t *testing.T) {
 	t.Helper()
 	p.running(t)
-	p.signal(syscall.SIGTERM)
-	select {
-	case <-p.ended:
-		if code := p.cmd.ProcessState.ExitCode(); code != 0 {
-			t.Errorf("node %d ended with code %d after SIGTERM; see %s", p.number, code, p.log)
-		}
-	case <-time.After(30 * time.Second):
+	p.Signal(syscall.SIGTERM)
+	if !p.EndsWithin(30 * time.Second) {
 		t.Fatalf("node %d runs on 30 s after SIGTERM; see %s", p.number, p.log)
+	}
+	if code := p.Cmd.ProcessState.ExitCode(); code != 0 {
+		t.Errorf("node %d ended with code %d after SIGTERM; see %s", p.number, code, p.log)
 	}
 }
 
@@ -118,9 +83,7 @@ func (p *process) stop(t *testing.T) {
 // contains the given texts.
 func (p *process) wantEnd(t *testing.T, limit time.Duration, code int, words ...string) {
 	t.Helper()
-	select {
-	case <-p.ended:
-	case <-time.After(limit):
+	if !p.EndsWithin(limit) {
 		t.Fatalf("node %d still runs after %v; see %s", p.number, limit, p.log)
 	}
 	b, err := os.ReadFile(p.log)
@@ -129,7 +92,7 @@ func (p *process) wantEnd(t *testing.T, limit time.Duration, code int, words ...
 	}
 	lines := strings.Split(strings.TrimSpace(string(b)), "\n")
 	last := lines[len(lines)-1]
-	if got := p.cmd.ProcessState.ExitCode(); got != code {
+	if got := p.Cmd.ProcessState.ExitCode(); got != code {
 		t.Errorf("node %d ended with code %d, want %d: %s", p.number, got, code, last)
 	}
 	for _, w := range words {
@@ -141,31 +104,13 @@ func (p *process) wantEnd(t *testing.T, limit time.Duration, code int, words ...
 
 func (p *process) waitServing(t *testing.T) {
 	t.Helper()
-	select {
-	case <-p.out.serving:
-	case <-p.ended:
-		t.Fatalf("node %d ended before it served: %v; see %s", p.number, p.cmd.ProcessState, p.log)
-	case <-time.After(40 * time.Second):
+	if !p.servesWithin(40 * time.Second) {
+		p.running(t)
 		t.Fatalf("node %d does not serve; see %s", p.number, p.log)
 	}
 }
 
-// watched closes serving when the node reports that it serves.
-type watched struct {
-	serving chan struct{}
-	said    []byte
-	done    bool
-}
-
-func newWatched() *watched { return &watched{serving: make(chan struct{})} }
-
-func (w *watched) Write(b []byte) (int, error) { // called by one goroutine of exec
-	if w.done {
-		return len(b), nil
-	}
-	w.said = append(w.said, b...)
-	if w.done = bytes.Contains(w.said, []byte("serving at ")); w.done {
-		close(w.serving)
-	}
-	return len(b), nil
+// servesWithin waits until the node says that it serves, or ends.
+func (p *process) servesWithin(limit time.Duration) bool {
+	return p.Out.Wait(time.After(limit), p.Ended, "serving at ")
 }

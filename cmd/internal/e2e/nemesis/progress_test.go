@@ -5,8 +5,8 @@ package nemesis
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"maps"
+	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -24,7 +24,7 @@ const (
 // delay grows in steps, so that no follower misses a heartbeat. Clients stay near.
 func TestFarNode(t *testing.T) {
 	needsNemesis(t)
-	f := startFabric(t, append(net.members()[:3:3], end{net.client(), subnet + "100"}))
+	f := startFabric(t, 3)
 	u := startUser(t, startCluster(t, 3, 64))
 	victim, keys := u.busiest()
 	from := now()
@@ -54,7 +54,7 @@ func TestSickDisk(t *testing.T) {
 	strace := victim.inject(t, "delay_enter=800000")
 	u.wantProgressWithout(victim, 30*time.Second)
 	u.fault("slow disk", from, keys)
-	strace.end()
+	strace.Halt(os.Kill)
 	remark(t, "it had its share again after %v", ms(u.c.waitSettled(t, 2*progressLimit)))
 	u.finish()
 }
@@ -116,7 +116,10 @@ func TestBulk(t *testing.T) {
 	c := startCluster(t, 3, 64)
 	c.waitSettled(t, progressLimit)
 	for _, p := range c.nodes {
-		limitSending(t, net.node(p.number), "100mbit")
+		// At this rate, the switch in user space would take the nodes' CPU time.
+		if err := p.host().LimitSending("100mbit"); err != nil {
+			notRun(t, "needs tc, and a kernel with tbf: %v", err)
+		}
 	}
 	u := startUser(t, c)
 	u.more(8 * counters)
@@ -138,22 +141,6 @@ func TestBulk(t *testing.T) {
 	if d.changed > 0 || len(v.failed) > 0 {
 		t.Errorf("%d counters changed owners or tokens; failed calls: %v", d.changed, v.failed)
 	}
-}
-
-// limitSending limits the bandwidth out of a namespace until the test ends. The kernel does that:
-// at this rate, the switch in user space would take the nodes' CPU time.
-func limitSending(t *testing.T, ns, rate string) {
-	t.Helper()
-	qdisc := "tc -n " + ns + " qdisc "
-	if err := run(fmt.Sprintf("%s add dev eth0 root tbf rate %s burst 64k limit 256k", qdisc, rate),
-		""); err != nil {
-		notRun(t, "needs tc, and a kernel with tbf: %v", err)
-	}
-	t.Cleanup(func() {
-		if err := run(qdisc+"del dev eth0 root", ""); err != nil {
-			t.Error(err)
-		}
-	})
 }
 
 // writeBulk writes values of 1 MB to one object for the time d, and returns how many succeeded.

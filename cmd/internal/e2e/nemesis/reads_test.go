@@ -22,6 +22,8 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -181,16 +183,12 @@ func (r *reads) awaitServing() {
 	r.t.Helper()
 	err := r.repeat(func() (err error) {
 		for _, p := range r.c.nodes {
-			select {
-			case <-p.ended:
+			if !p.Runs() {
 				r.t.Logf("node %d ended itself: %s", p.number, p.lastWords(r.t))
 				r.deaths++
 				p.start(r.t)
-			default:
 			}
-			select {
-			case <-p.out.serving:
-			default:
+			if !p.servesWithin(0) {
 				err = fmt.Errorf("node %d does not serve; see %s", p.number, p.log)
 			}
 		}
@@ -208,7 +206,7 @@ var injectedRead = regexp.MustCompile(`(?m)(pread64|openat)\b.* = -1 (E[A-Z]+) .
 func (r *reads) burst(victims []*process, errno string) {
 	t := r.t
 	t.Helper()
-	traces := map[string]*injected{}
+	traces := map[string]*cmdtest.Process{}
 	for _, p := range victims {
 		out := filepath.Join(r.c.dir, fmt.Sprintf("strace%d.log", p.number))
 		every := anyOf([]int{1, 2, 3, 5, 9}) // strace counts for each thread
@@ -223,17 +221,19 @@ func (r *reads) burst(victims []*process, errno string) {
 			args = append(args, "-P", f)
 		}
 
-		i, err := p.trace(t, args...)
+		strace, err := rig.Trace(t, p.Process, args...)
 		if err != nil {
-			p.wantEnded(t, err)
+			if !p.EndsWithin(time.Second) {
+				t.Fatal(err)
+			}
 			continue
 		}
-		traces[out] = i
+		traces[out] = strace
 	}
 
 	pass(t, burstTime)
-	for _, i := range traces {
-		i.end()
+	for _, strace := range traces {
+		strace.Halt(os.Kill)
 	}
 
 	for out := range traces {
@@ -257,16 +257,6 @@ func (p *process) dataFiles(t *testing.T) (files []string) {
 		files = append(files, found...)
 	}
 	return files
-}
-
-// wantEnded fails with err, unless the end of the process explains it.
-func (p *process) wantEnded(t *testing.T, err error) {
-	t.Helper()
-	select {
-	case <-p.ended:
-	case <-time.After(time.Second):
-		t.Fatal(err)
-	}
 }
 
 // unreached lists what the faults have yet to reach before the scenario shows anything.
@@ -390,4 +380,11 @@ func (y *tally) count(kind string, began time.Time, result *error) {
 	} else {
 		y.failed.add("requests to the Worker", 1)
 	}
+}
+
+func boolInt(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
 }

@@ -31,10 +31,10 @@ func TestSnapshots(t *testing.T) {
 		installed := victim.mustMetric(t, "ringfence_snapshots_installed_total")
 		victim.running(t)
 		from := now()
-		victim.signal(syscall.SIGSTOP)
+		victim.Signal(syscall.SIGSTOP)
 		u.more(2 * counters) // others own its shards now
 		u.overwrite(snapshotWrites)
-		victim.signal(syscall.SIGCONT)
+		victim.Signal(syscall.SIGCONT)
 		took := u.waitInstalled(victim, installed+snapshotShards/2)
 		u.fault("halt beyond the logs", from, keys)
 		c.waitWhole(t, 30*time.Second)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/transport/client"
 )
 
@@ -101,7 +102,7 @@ func TestStale(t *testing.T) {
 				victim := c.logged(t, thinkBegan, s.class+"/"+key)
 				keys, from := u.ownedBy(victim), now()
 				others := c.others(victim)
-				mustDrop(t, victim, rules{in: others, out: others})
+				victim.filter(t, rig.Rules{In: others, Out: others})
 				cut := now()
 				// Another owner serves the object while the event runs in the old one.
 				stored, err := actor.Call[int](
@@ -132,7 +133,7 @@ func TestStale(t *testing.T) {
 					t.Errorf("its caller was told %d, %v, want %q", a.n, a.err, hosting.MovedText)
 				}
 				u.fault("cut", from, keys)
-				mustDrop(t, victim, rules{})
+				victim.filter(t, rig.Rules{})
 				c.waitWhole(t, 30*time.Second)
 				if stored, err := actor.Call[int](t.Context(), ref, "Stored", nil); err != nil ||
 					stored != 0 {

@@ -30,13 +30,13 @@ func TestStall(t *testing.T) {
 		strace := victim.inject(t, "delay_enter=30000000")
 		u.waitServed(keys, from, stallTime/2)
 		if stopped {
-			victim.signal(syscall.SIGTERM)
+			victim.Signal(syscall.SIGTERM)
 			victim.waitSaid(t, "the process ends", stallTime/2)
 		} else {
 			pass(t, stallTime-(now()-from))
 		}
 		u.fault("stalled disk", from, keys)
-		strace.end() // a process that ends is there until its tracer lets go of it
+		strace.Halt(os.Kill) // a process that ends is there until its tracer lets go of it
 		if stopped {
 			victim.wantEnd(t, 10*time.Second, 1)
 			victim.start(t)

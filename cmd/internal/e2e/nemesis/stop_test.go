@@ -34,9 +34,9 @@ func TestStop(t *testing.T) {
 		keys := u.ownedBy(victim)
 		victim.running(t)
 		from := now()
-		victim.signal(syscall.SIGSTOP)
+		victim.Signal(syscall.SIGSTOP)
 		pass(t, length)
-		victim.signal(syscall.SIGCONT)
+		victim.Signal(syscall.SIGCONT)
 		u.more(2 * counters)
 		u.fault("stop", from, keys)
 		c.waitWhole(t, 30*time.Second)
@@ -61,10 +61,10 @@ func TestKill(t *testing.T) {
 				victims := rand.Perm(len(c.nodes))[:many.n]
 				for _, i := range victims {
 					c.nodes[i].running(t)
-					c.nodes[i].signal(syscall.SIGKILL)
+					c.nodes[i].Signal(syscall.SIGKILL)
 				}
 				for _, i := range victims {
-					<-c.nodes[i].ended
+					<-c.nodes[i].Ended
 					c.nodes[i].start(t)
 				}
 				whole := c.waitWhole(t, 30*time.Second)

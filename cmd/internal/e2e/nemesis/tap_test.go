@@ -5,10 +5,8 @@ package nemesis
 import (
 	"context"
 	"errors"
-	"fmt"
 	"math/rand/v2"
 	"os"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -35,28 +33,23 @@ type arrival struct {
 	frame []byte
 }
 
-// startFabric moves the addresses of these members from the bridge to a switch, until the test
-// ends. Existing connections break.
-func startFabric(t *testing.T, members []end) *fabric {
+// startFabric moves the addresses of the first n nodes and the client from the bridge to a switch,
+// whose ports have that order. They do not return to the bridge.
+func startFabric(t *testing.T, n int) *fabric {
 	t.Helper()
 	f := &fabric{arrived: make(chan arrival, 256), counts: map[string]int{}}
 	f.ctx, f.cancel = context.WithCancel(context.Background())
-	t.Cleanup(func() { f.close(t, members) })
-	for _, m := range members {
-		tap, err := openTap(m.ns, "tap0")
-		if err != nil {
-			t.Fatal(err)
+	t.Cleanup(func() { f.close(t) })
+
+	for _, h := range append(net.nodes[:n:n], net.Self) {
+		f.taps = append(f.taps, openTap(t, "tap0"))
+		if h != net.Self {
+			net.Self.Shell(t, "ip link set tap0 netns "+h.PID)
 		}
-		f.taps = append(f.taps, tap)
-		for _, c := range []string{"addr del %s/24 dev eth0", "addr add %s/24 dev tap0"} {
-			if err := run("ip -n "+m.ns+" "+fmt.Sprintf(c, m.ip), ""); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := run("ip -n "+m.ns+" link set tap0 up", ""); err != nil {
-			t.Fatal(err)
-		}
+		h.Shell(t, "ip addr del "+h.IP+"/24 dev "+h.Device, "ip addr add "+h.IP+"/24 dev tap0",
+			"ip link set tap0 up")
 	}
+
 	for i := range f.taps {
 		f.running.Go(func() { f.read(i) })
 	}
@@ -66,8 +59,8 @@ func startFabric(t *testing.T, members []end) *fabric {
 	return f
 }
 
-// close removes the devices and returns their addresses to the bridge.
-func (f *fabric) close(t *testing.T, members []end) {
+// close removes the devices.
+func (f *fabric) close(t *testing.T) {
 	f.cancel()
 	for _, tap := range f.taps {
 		if err := tap.Close(); err != nil {
@@ -75,12 +68,6 @@ func (f *fabric) close(t *testing.T, members []end) {
 		}
 	}
 	f.running.Wait()
-	for _, m := range members[:len(f.taps)] {
-		if err := run(fmt.Sprintf("ip -n %s addr replace %s/24 dev eth0", m.ns, m.ip),
-			""); err != nil {
-			t.Error(err)
-		}
-	}
 }
 
 // set changes the faults of the switch from now on.
@@ -163,42 +150,22 @@ func (f *fabric) pass(w *wire) {
 	}
 }
 
-// openTap makes a TAP device in a namespace. It disappears when the file is closed.
-func openTap(ns, name string) (*os.File, error) {
-	type result struct {
-		f   *os.File
-		err error
+// openTap makes a TAP device. It disappears when the file is closed.
+func openTap(t *testing.T, name string) *os.File {
+	t.Helper()
+	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
+	if err != nil {
+		t.Fatalf("cannot open /dev/net/tun: %v", err)
 	}
-	made := make(chan result)
-	go func() {
-		// Never unlock: the thread has left its namespace, and must end with this goroutine.
-		runtime.LockOSThread()
-		f, err := func() (*os.File, error) {
-			home, err := os.Open("/run/netns/" + ns)
-			if err != nil {
-				return nil, err
-			}
-			defer home.Close()
-			if err := unix.Setns(int(home.Fd()), unix.CLONE_NEWNET); err != nil {
-				return nil, fmt.Errorf("entering %s: %w", ns, err)
-			}
-			fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
-			if err != nil {
-				return nil, fmt.Errorf("/dev/net/tun: %w", err)
-			}
-			req, err := unix.NewIfreq(name)
-			if err == nil {
-				req.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
-				err = unix.IoctlIfreq(fd, unix.TUNSETIFF, req)
-			}
-			if err != nil {
-				_ = unix.Close(fd)
-				return nil, fmt.Errorf("a TAP device in %s: %w", ns, err)
-			}
-			return os.NewFile(uintptr(fd), "/dev/net/tun"), nil
-		}()
-		made <- result{f, err}
-	}()
-	r := <-made
-	return r.f, r.err
+
+	req, err := unix.NewIfreq(name)
+	if err == nil {
+		req.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
+		err = unix.IoctlIfreq(fd, unix.TUNSETIFF, req)
+	}
+	if err != nil {
+		_ = unix.Close(fd)
+		t.Fatalf("cannot make a TAP device: %v", err)
+	}
+	return os.NewFile(uintptr(fd), "/dev/net/tun")
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os/exec"
 	"testing"
+
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 )
 
 // optional has the tools that some scenarios need, with their Debian packages.
@@ -21,12 +23,12 @@ func installTools() {
 		}
 	}
 	if len(missing) > 0 {
-		if err := run("apt-get update -q", ""); err != nil {
+		if err := (rig.Host{}).Run("apt-get update -q"); err != nil {
 			fmt.Printf("nemesis: %v\n", err)
 		}
 	}
 	for pkg := range missing {
-		if err := run("apt-get install -y -q "+pkg, ""); err != nil {
+		if err := (rig.Host{}).Run("apt-get install -y -q " + pkg); err != nil {
 			fmt.Printf("nemesis: %v\n", err)
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
 )
@@ -299,12 +300,10 @@ func (u *user) startOutsider(only *process, keys []int) *child[[]op] {
 			others = append(others, nodeIP(p.number))
 		}
 	}
-	if err := drop(net.minority(), rules{in: others, out: others}); err != nil {
-		t.Fatal(err)
-	}
+	net.minority.Filter(t, rig.Rules{In: others, Out: others})
 	cfg := u.cfg
 	cfg.Servers, cfg.Only, cfg.Timeout = []string{listenAddr(only.number)}, keys, 3*time.Second
-	return startChild[[]op](t, net.minority(), loadEnv, cfg)
+	return startChild[[]op](t, net.minority, loadEnv, cfg)
 }
 
 // endOutsider adds the outsider's calls to the history and returns them.

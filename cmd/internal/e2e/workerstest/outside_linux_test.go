@@ -16,6 +16,7 @@ import (
 	"github.com/coder/websocket"
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/node/access"
 )
@@ -27,7 +28,7 @@ const publicServer = "198.51.100.1:7420"
 // private network, whose packets vanish here.
 type farCluster struct {
 	t     *testing.T
-	host  cmdtest.Host
+	host  rig.Host
 	ca    string
 	nodes []*cmdtest.Process
 }
@@ -35,8 +36,8 @@ type farCluster struct {
 // startFarCluster must follow cmdtest.Isolate.
 func startFarCluster(t *testing.T) *farCluster {
 	dir := t.TempDir()
-	c := &farCluster{t: t, host: cmdtest.NewHost(t), ca: filepath.Join(dir, "certs")}
-	cmdtest.Host{}.Shell(t, "ip link add eth0 type veth peer name public netns "+c.host.PID,
+	c := &farCluster{t: t, host: rig.NewHost(t), ca: filepath.Join(dir, "certs")}
+	rig.Host{}.Shell(t, "ip link add eth0 type veth peer name public netns "+c.host.PID,
 		"ip addr add 198.51.100.2/24 dev eth0", "ip link set eth0 up",
 		"ip neigh add 198.51.100.9 lladdr 02:00:00:00:00:09 dev eth0", // nobody has that
 		"ip route add 10.77.0.0/24 via 198.51.100.9")

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringfence/ringfence/cmd/internal/e2e/cmdtest"
 	"github.com/ringfence/ringfence/cmd/internal/e2e/pagetest"
+	"github.com/ringfence/ringfence/cmd/internal/e2e/rig"
 	"github.com/ringfence/ringfence/cmd/internal/shell/local"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -50,7 +51,7 @@ func startPostfix(t *testing.T, recipe string) postfix {
 	check(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	save(t, dir, files{"etc/main.cf": strings.ReplaceAll(postfixBase, "DIR", dir), "log": ""})
-	cmdtest.Host{}.Shell(t, "cd "+dir, "chmod 755 .", "mkdir queue", "export MAIL_CONFIG=$PWD/etc",
+	rig.Host{}.Shell(t, "cd "+dir, "chmod 755 .", "mkdir queue", "export MAIL_CONFIG=$PWD/etc",
 		"cp /etc/postfix/master.cf.proto etc/master.cf", recipe,
 		"postconf -F '*/*/chroot = n' 'qmgr/unix/wakeup = 1'",
 		"touch -d yesterday etc/*") // Postfix waits until new files have settled
@@ -141,7 +142,7 @@ func TestPostfixLosesAndBouncesNothing(t *testing.T) {
 	c.refuses("doctor", "--json").says("workers-email-deferred")
 	deploy(archiveProject)
 	submit(100)
-	cmdtest.Host{}.Shell(t, "postqueue -f -c "+filepath.Join(p.dir, "etc"))
+	rig.Host{}.Shell(t, "postqueue -f -c "+filepath.Join(p.dir, "etc"))
 
 	p.await("status=sent", total)
 	c.answers("", "/messages", strconv.Itoa(total))
