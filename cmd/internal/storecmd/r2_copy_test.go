@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/stores/r2"
 	"github.com/ringfence/ringfence/cmd/internal/workers/r2folder"
+	"github.com/ringfence/ringfence/transport/client/inner"
 )
 
 func (c bulkCluster) openR2(name string) r2.Client {
@@ -241,7 +242,7 @@ func TestCopyOutlivesANodeAndContinuesAfterAnInterruption(t *testing.T) {
 				interrupt()
 			}
 			if x.copied.Load() >= 5 && !killed.Swap(true) {
-				owner := c.Client().Owner(actor.ID{Class: binding.ClassR2, Key: "files"}, 0)
+				owner := inner.Of(c.Client()).Owner(actor.ID{Class: binding.ClassR2, Key: "files"}, 0)
 				for i := range c.Len() {
 					if c.Node(i).ID() == owner {
 						c.Kill(i)
