@@ -152,6 +152,7 @@ type Config struct {
 	// cluster that differs.
 	ReplicasSet, ShardsSet bool
 
+	//lint:ignore U1000 wiring.ConfigOf reaches it through a promoted method
 	configSlot
 	plan ring.PlanConfig // of the sequencer; tests make it faster
 }

@@ -55,6 +55,7 @@ type Options struct {
 	// Net, if set, replaces TCP for connecting.
 	Net func(ctx context.Context, addr string) (net.Conn, error)
 
+	//lint:ignore U1000 inner.OptionsOf reaches it through a promoted method
 	optionsSlot
 }
 
