@@ -123,7 +123,7 @@ func findConstants(t *testing.T, pattern string) (values []string) {
 }
 
 func TestEveryVariableIsDescribed(t *testing.T) {
-	used := []string{"GOMEMLIMIT", "TMPDIR"} // Go reads these
+	used := []string{"GOMEMLIMIT", "TMPDIR", "JOURNAL_STREAM"} // Go and go-systemd read these
 	used = append(used, strings.Trim(findConstants(t, "^envVariable$")[0], `"`))
 	used = append(used, binding.HyperdrivePrefix+"<BINDING>")
 	own := regexp.MustCompile(`^.(RINGFENCE_[A-Z_]+)(=|.$)`)

@@ -140,7 +140,7 @@ func TestCallJSON(t *testing.T) {
 		t.Fatalf("%q, %v", got, err)
 	}
 	_, err = c.CallJSON(ctx, "Thing", "a", "Echo", []byte(`hello`))
-	wantError(t, err, actor.ErrBadArgument, actor.DidNotRun, "quotes")
+	wantError(t, err, actor.ErrBadArgument, actor.DidNotRun, "not JSON: character 1")
 	_, err = c.CallJSON(ctx, "Thing", "a", "Shape", nil)
 	wantError(t, err, actor.ErrInternal, actor.Ran)
 	_, err = c.CallJSON(ctx, "Thing", "a", "Boom", nil)
