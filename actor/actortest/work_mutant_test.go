@@ -17,7 +17,7 @@ func TestRulesOfWorkSeeMutants(t *testing.T) {
 		{"records in a batch of their own", "once", []string{"host.RecordsApart"}},
 		{"a receipt is not held", "receipts", []string{"host.ReceiptNotHeld"}},
 		{"only the scheduler checks the expiry", "expiry", []string{"host.LazyExpiry"}},
-		{"the expiry leaves records", "expiry", []string{"host.KeepsRecords"}},
+		{"the expiry removes idempotency keys", "expiry", []string{"host.ForgetsKeys"}},
 	} {
 		disable := mutants.Enable(t, m.mutants...)
 		err := workRules[m.rule](t)

@@ -127,6 +127,12 @@ func expiredBeforeTheScheduler(t *testing.T) (err error) {
 		if first != 2 || again != 1 {
 			err = fmt.Errorf("the call has counted %d notes, and %d after the expiry", first, again)
 		}
+
+		// The reply expires with the data, but the key stays.
+		repeated := c.Call(c.t.Context(), "Note", "x", nil, actor.Idempotent("x"))
+		if !errors.Is(repeated, actor.ErrNotStored) {
+			err = errors.Join(err, fmt.Errorf("a repetition after the expiry got %v", repeated))
+		}
 		c.Advance(time.Second)
 	})
 	return err
