@@ -24,7 +24,7 @@ list_changed_files() {
   git -c core.quotePath=false ls-files --others --exclude-standard
 }
 
-# list_edited_files BASE prints the new, deleted and edited files, except those that have only moved.
+# list_edited_files BASE prints the new, deleted and edited files, but not those that only moved.
 # Imports and comments do not count in Go, and only the indented commands count in a page.
 list_edited_files() {
   git -c core.quotePath=false diff --find-renames -l0 --unified=0 --no-color --no-ext-diff \

@@ -35,7 +35,7 @@ always() { declare_step always "$@"; }
 # extra NAME WHAT declares a step that runs only in its lists, or by name.
 extra() { declare_step extra "$@"; }
 
-# watch NAME WHAT is like extra, but a plain run also takes the step if a file is edited that matches
+# watch NAME WHAT is like extra, but a plain run also takes the step if an edited file matches
 # one of the patterns that the function files_NAME prints.
 watch() { declare_step watch "$@"; }
 
