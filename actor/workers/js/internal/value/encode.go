@@ -15,7 +15,15 @@ func Encode(tree any) ([]byte, error) {
 	if b, ok := tree.([]byte); ok {
 		return b, nil
 	}
-	e := encoder{out: make([]byte, 0, 64)}
+	return Append(make([]byte, 0, 64), tree)
+}
+
+// Append appends the msgpack of a tree to b. So a head before a large value costs no copy.
+func Append(b []byte, tree any) ([]byte, error) {
+	if encoded, ok := tree.([]byte); ok {
+		return append(b, encoded...), nil
+	}
+	e := encoder{out: b}
 	if err := e.value(tree, 0); err != nil {
 		return nil, err
 	}
