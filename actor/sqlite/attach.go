@@ -9,6 +9,14 @@ import (
 
 // attach gives the database an engine, and adds it to the pool. Call it with the lock held.
 func (db *DB) attach(ctx context.Context) error {
+	if db.engine = pool.takeEngine(db); db.engine != nil {
+		if db.engine.moveTo(ctx, db) {
+			db.open.Store(true)
+			return nil
+		}
+		db.close()
+	}
+
 	db.reserveCache()
 	e, err := db.openEngine(ctx, &change{db: db}, forObject)
 	if err != nil {
@@ -18,7 +26,8 @@ func (db *DB) attach(ctx context.Context) error {
 		return err
 	}
 
-	e.rules.mayDefer = db.deferred != nil
+	e.dialect = db.dialect()
+	e.rules.mayDefer = e.dialect.mayDefer
 	db.engine = e
 	db.open.Store(true)
 	pool.add(db)

@@ -67,6 +67,8 @@ type engine struct {
 	plain       bool   // see sqlmode.DB.ActAsConnection
 	shortTimes  bool   // the form in which times are bound
 	schema      uint32 // number of the schema that SQLite knows
+	parsed      []byte // that schema, from readSchema; nil if it may have changed since
+	dialect     dialect
 
 	patched      *patch.Conn              // nil unless the engine acts as workerd's
 	probes       map[string]*sqlite3.Stmt // see hasRow
@@ -110,7 +112,15 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 		disableBulkPages(e.memory)
 		e.conn.SetInterrupt(&e.interrupt)
 		e.conn.Limit(sqlite3.LIMIT_LIKE_PATTERN_LENGTH, maxPattern)
-		if err := cmp.Or(e.loadModulesForSchema(), e.sessionFunctions()); err != nil {
+		var schema []byte
+		if e.file.change != nil {
+			if schema, err = readSchema(e.file.File); err != nil {
+				return err
+			}
+		}
+		e.schema = e.file.Schema()
+		e.noteParsed(schema)
+		if err := cmp.Or(e.loadModulesForSchema(schema), e.sessionFunctions()); err != nil {
 			return err
 		}
 		size := fmt.Sprintf("PRAGMA cache_size = -%d; ", cache>>10)

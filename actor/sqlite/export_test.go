@@ -55,3 +55,26 @@ func OpenTempFilesWith(t *testing.T, flag int) {
 
 // HasModules reports whether the open engine has registered the modules.
 func (db *DB) HasModules() bool { return db.engine.hasModules }
+
+// Engine identifies the open engine.
+func (db *DB) Engine() any { return db.engine }
+
+// IsOpen reports whether there is one.
+func (db *DB) IsOpen() bool { return db.open.Load() }
+
+// ForbidReuse makes the pool close the open engine instead of passing it on.
+func (db *DB) ForbidReuse() {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.engine != nil {
+		db.engine.rules.hasDeferred = true
+	}
+}
+
+// Prepared identifies the statement that the open engine keeps for a text.
+func (db *DB) Prepared(text string) any { return db.engine.prepared[text] }
+
+// ExecUnchecked runs statements that objects may not run.
+func (db *DB) ExecUnchecked(ctx context.Context, text string) error {
+	return db.run(ctx, func(e *engine) error { return e.internal(text) })
+}

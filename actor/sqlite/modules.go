@@ -3,7 +3,6 @@ package sqlite
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"slices"
 
 	"github.com/ncruces/go-sqlite3"
@@ -40,20 +39,9 @@ func (e *engine) loadModules() error {
 	return err
 }
 
-// loadModulesForSchema comes before a new connection reads the schema.
-func (e *engine) loadModulesForSchema() error {
-	if e.file.change == nil {
-		return e.loadModules()
-	}
-	if e.file.File.Size() == 0 {
-		return nil
-	}
-
-	page := make([]byte, pagefile.PageSize)
-	if _, err := e.file.File.ReadAt(page, 0); err != nil {
-		return err
-	}
-	if schema, ok := smallSchema(page); ok && !namesModule(schema) {
+// loadModulesForSchema comes before SQLite parses a schema, with the result of readSchema.
+func (e *engine) loadModulesForSchema(schema []byte) error {
+	if schema != nil && !namesModule(schema) {
 		return nil
 	}
 	return e.loadModules()
@@ -71,30 +59,4 @@ func namesModule(text []byte) bool {
 	text = bytes.ToLower(text)
 	return slices.ContainsFunc(moduleWords,
 		func(word []byte) bool { return bytes.Contains(text, word) })
-}
-
-// smallSchema returns the rows of sqlite_schema, if the first page of a database has all of their
-// text in UTF-8. See https://sqlite.org/fileformat.html.
-func smallSchema(page []byte) (rows []byte, ok bool) {
-	const (
-		encodingAt, typeAt, countAt, contentAt, cellsAt = 59, 100, 103, 105, 108
-		utf8, leaf                                      = 1, 13
-		// A row begins with its size as a varint. Below this first byte it has under 3,712 bytes,
-		// and so no overflow page.
-		longRow = 0x80 | 3712>>7
-	)
-	number := func(at int) int { return int(binary.BigEndian.Uint16(page[at:])) }
-	end := cellsAt + 2*number(countAt)
-	content := number(contentAt)
-	if page[encodingAt] != utf8 || page[typeAt] != leaf || end > content || content > len(page) {
-		return nil, false
-	}
-
-	for at := cellsAt; at < end; at += 2 {
-		row := number(at)
-		if row+1 >= len(page) || page[row] >= longRow || page[row] >= 0x80 && page[row+1] >= 0x80 {
-			return nil, false
-		}
-	}
-	return page[content:], true
 }

@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/ncruces/go-sqlite3"
-
-	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
 func TestEachNameOfAModuleLoadsIt(t *testing.T) {
@@ -37,13 +35,4 @@ func TestEachNameOfAModuleLoadsIt(t *testing.T) {
 	if count == 0 || st.Err() != nil {
 		t.Errorf("the modules have %d names (%v)", count, st.Err())
 	}
-}
-
-func FuzzSmallSchema(f *testing.F) {
-	f.Add([]byte{59: 1, 100: 13, 104: 1, 105: 15, 108: 15, 109: 255})
-	f.Fuzz(func(_ *testing.T, start []byte) {
-		page := make([]byte, pagefile.PageSize)
-		copy(page, start)
-		smallSchema(page)
-	})
 }

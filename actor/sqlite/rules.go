@@ -20,6 +20,7 @@ type rules struct {
 	mayDefer      bool     // see package deferral
 	settings      settings // nil: their pragmas are refused
 	denied        error    // what was refused last, and what to do instead
+	hasDeferred   bool     // defer_foreign_keys was set, which even a statement that fails does
 	notesReads    bool     // in traits.reads
 	traits
 }
@@ -126,6 +127,7 @@ func (r *rules) pragma(name, value string) string {
 			return "not authorized: PRAGMA " + name + " takes ON or OFF"
 		}
 		r.usesSetting, r.setsDeferral, r.defersKeys = true, defers && isSwitch, defers && on
+		r.hasDeferred = r.hasDeferred || r.defersKeys
 		if isSwitch && !defers {
 			r.settings[name] = on
 		}

@@ -53,6 +53,7 @@ func (e *engine) refresh() error {
 }
 
 func (e *engine) forgetPrepared() {
+	e.parsed = nil
 	for _, st := range e.prepared {
 		_ = st.Close() // it does not run
 	}
