@@ -175,7 +175,7 @@ func TestHTTPOfOneNode(t *testing.T) {
 	after.want(t, map[string]float64{"events_started_total": 5, "events_ended_total": 5,
 		"activations": 1, "calls_unanswered_bytes": 0})
 	for _, name := range []string{"raft_rounds_total", "raft_proposed_batches_total",
-		"raft_applied_tasks_total", "disk_writes_total",
+		"raft_busy_seconds_total", "raft_applied_tasks_total", "disk_writes_total",
 		"disk_appends_total", "disk_syncs_total", "disk_sync_seconds_total", "write_batches_total",
 		"calls_refused_total",
 		"connections_accepted_total"} {

@@ -103,6 +103,9 @@ var factFigures = []figure[facts]{
 var driverFigures = []figure[replica.Stats]{
 	counter("raft_rounds_total", "Iterations of the Raft driver's loop.",
 		func(s *replica.Stats) float64 { return float64(s.Rounds) }),
+	counter("raft_busy_seconds_total",
+		"Working time of the Raft driver. At a rate near 1, it limits the node's writes.",
+		func(s *replica.Stats) float64 { return s.Busy.Seconds() }),
 	counter("raft_proposed_batches_total", "Batches that shard owners proposed to Raft.",
 		func(s *replica.Stats) float64 { return float64(s.Batches) }),
 	counter("raft_applied_tasks_total",

@@ -241,7 +241,11 @@ func (d *Driver) Run(ctx context.Context) error {
 			ticks = d.ticksSince(&last, now)
 			d.pulse.lag = time.Since(now)
 		}
+
+		began := time.Now() // d.now would cost a system call
 		free = d.round(free, ticks)
+		d.stats.working.Add(int64(time.Since(began)))
+
 		if p := d.period(); ticks > 0 && p != period {
 			period = p
 			ticker.Reset(p)

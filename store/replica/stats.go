@@ -8,12 +8,13 @@ import (
 type driverStats struct {
 	rounds, batches, entries, applied, dropped, frames, led, sent, unsent, installed,
 	refused, shed atomic.Uint64
-	sending, backlog, keptLog, slowed atomic.Int64
+	sending, backlog, keptLog, slowed, working atomic.Int64
 }
 
 // Stats counts what a driver has done since it started.
 type Stats struct {
 	Rounds   uint64        // rounds of the loop
+	Busy     time.Duration // time spent in them, without the waits between them
 	Batches  uint64        // batches submitted by owners
 	Entries  uint64        // log entries made of them
 	Applied  uint64        // apply tasks stored
@@ -42,6 +43,7 @@ type Stats struct {
 func (d *Driver) Stats() Stats {
 	return Stats{
 		Rounds:    d.stats.rounds.Load(),
+		Busy:      time.Duration(d.stats.working.Load()),
 		Batches:   d.stats.batches.Load(),
 		Entries:   d.stats.entries.Load(),
 		Applied:   d.stats.applied.Load(),
