@@ -66,7 +66,7 @@ type NodeStatus struct {
 	Zone string `json:"zone,omitempty" msgpack:"zone,omitempty"`
 	// ClusterName is the node's --cluster-name; empty if it has none, or is silent.
 	ClusterName string `json:"cluster_name,omitempty" msgpack:"cluster_name,omitempty"`
-	// Reports says that a suspect or dead node still reaches the others, although they cannot reach it.
+	// Reports says that a suspect or dead node still reaches the others, which cannot reach it.
 	Reports bool `json:"reports,omitempty" msgpack:"reports,omitempty"`
 
 	// Messages of the node's objects: those that wait, and those delivered since it started. They
