@@ -24,9 +24,10 @@ func (r *Ring) Admit(m Member) (*Ring, error) {
 	}
 	if stay > len(r.shards) {
 		return nil, fmt.Errorf("node %s cannot be admitted: %d members are too many for %d "+
-			"shards, since each member needs one; the number of shards is fixed when a "+
-			"cluster is created; if it replaces a dead member, remove that one, and start this "+
-			"node again", m.ID, stay, len(r.shards))
+			"shards, since each member needs one; if it replaces a dead member, remove that one, "+
+			"and start this node again; to grow, move the data to a cluster with more shards, as "+
+			"with `restore --shards %d`: see \"Changing the number of shards\" in sizing.md",
+			m.ID, stay, len(r.shards), min(4*stay, MaxShards))
 	}
 	n := r.clone()
 	m.State = Joining
