@@ -64,7 +64,7 @@ type Config struct {
 	Lease    string // how an owner knows that it is one: LeaseClock (default) or LeaseQuorum
 	Timing   string // "lan" (default) or "slow"; counts only when the cluster forms
 	Replicas int    // copies of each shard; counts only when the cluster forms. Default 3.
-	Shards   int    // counts only when the cluster forms. Default 64.
+	Shards   int    // counts only when the cluster forms. Default 24.
 	// AdvertiseListen and AdvertiseGossip are how others reach Listen and Gossip. Default: as
 	// bound.
 	AdvertiseListen string
@@ -223,9 +223,16 @@ func (c *Config) fill() error {
 // Check returns the error with which New would refuse c, as far as that does not depend on files.
 func (c Config) Check() error { return c.fill() }
 
+const maxFounders = 64
+
 func (c *Config) fillFormation() error {
 	if c.Shards == 0 && !c.ShardsSet {
 		c.Shards = ring.DefaultShards
+		// The check below must not refuse a number that nobody has chosen. The node may belong to a
+		// cluster with enough shards, or be about to join one.
+		if c.BootstrapExpect > c.Shards {
+			c.Shards = 4 * min(c.BootstrapExpect, maxFounders)
+		}
 	}
 	if c.Replicas == 0 && !c.ReplicasSet {
 		c.Replicas = ring.DefaultReplicas
@@ -237,9 +244,9 @@ func (c *Config) fillFormation() error {
 	case c.Replicas < 1 || c.Replicas > ring.MaxReplicas:
 		return fmt.Errorf("--replicas %d: want 1 to %d; 3 survives the loss of one node",
 			c.Replicas, ring.MaxReplicas)
-	case c.BootstrapExpect < 0 || c.BootstrapExpect > 64:
-		return fmt.Errorf("--bootstrap-expect %d: want 1 to 64, "+
-			"the number of nodes that form the cluster together", c.BootstrapExpect)
+	case c.BootstrapExpect < 0 || c.BootstrapExpect > maxFounders:
+		return fmt.Errorf("--bootstrap-expect %d: want 1 to %d, the number of nodes that form "+
+			"the cluster together", c.BootstrapExpect, maxFounders)
 	case c.BootstrapExpect > c.Shards:
 		return fmt.Errorf("--bootstrap-expect %d: with --shards %d at most %d nodes can share "+
 			"the work; create the cluster with more shards", c.BootstrapExpect, c.Shards, c.Shards)

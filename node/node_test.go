@@ -432,7 +432,7 @@ func TestDirectoryIsRefusedByName(t *testing.T) {
 	cfg = quietConfig(t, dir)
 	cfg.Shards, cfg.ShardsSet = 32, true
 	if _, err := New(cfg, stock.Counter()); err == nil ||
-		!strings.Contains(err.Error(), "has 64 shards; the number is fixed for a cluster's life") {
+		!strings.Contains(err.Error(), "has 24 shards; the number is fixed for a cluster's life") {
 		t.Fatalf("another shard count: %v", err)
 	}
 }

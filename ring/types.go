@@ -85,7 +85,9 @@ func ParseClusterID(s string) (ClusterID, error) {
 
 // Defaults and limits for a cluster. The shard count is fixed when the cluster forms.
 const (
-	DefaultShards   = 64
+	// DefaultShards suits six nodes. Each further shard costs an idle node time, and spreads
+	// concurrent writes over more Raft entries.
+	DefaultShards   = 24
 	MaxShards       = 4096
 	DefaultReplicas = 3
 	MaxReplicas     = 7

@@ -100,7 +100,7 @@ func parse(args []string) (*options, error) {
 	f.DurationVar(&warmup, "warmup", time.Second, "how long to run before measuring")
 	f.BoolVar(&short, "short", false, "one round of 1 s each, with 0.5 s of warm-up")
 	f.IntVar(
-		&o.shards, "shards", defaultShards,
+		&o.shards, "shards", ring.DefaultShards,
 		"shards of Ringfence's cluster",
 	)
 	f.StringVar(
@@ -261,9 +261,9 @@ func chooseNames(kind string, wanted, all []string) ([]string, error) {
 // choose finds the named systems and workloads; without names, all.
 func (o *options) choose(names, loads []string, duration, warmup time.Duration) error {
 	for _, s := range systems() {
-		if s.name == ringfenceSystem().name && o.shards != defaultShards {
+		if s.name == ringfenceSystem().name && o.shards != ring.DefaultShards {
 			s.settings = strings.Replace(
-				s.settings, fmt.Sprintf("%d shards;", defaultShards),
+				s.settings, fmt.Sprintf("%d shards;", ring.DefaultShards),
 				fmt.Sprintf("%d shards (--shards);", o.shards), 1,
 			)
 		}

@@ -52,9 +52,9 @@ func ownPlan() own {
 		Costs: []measured{
 			{Args: "spread"},
 			{Args: "spread --objects 10000", What: "ten times the objects"},
-			{Args: "spread --shards 16", What: "a quarter of the shards"},
-			{Args: "spread --shards 256", What: "four times the shards"},
-			{Args: "spread --shards 1024", What: "sixteen times the shards"},
+			{Args: "spread --shards 16", What: "two thirds of the shards"},
+			{Args: "spread --shards 256", What: "11 times the shards"},
+			{Args: "spread --shards 1024", What: "43 times the shards"},
 			{Args: "spread --start 5", What: "five nodes, on the same CPUs"},
 			{Args: "single", What: "one node with one replica"},
 			{Args: "spread --tls " + certificate, What: "TLS", AddsWork: true},

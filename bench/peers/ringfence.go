@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/freeport"
 	"github.com/ringfence/ringfence/transport/client"
 )
@@ -25,12 +26,8 @@ const (
 	oneNodeName   = "ringfence-1-node"
 )
 
-// Numbers of shards.
-const (
-	defaultShards = 64
-	fewShards     = 24 // enough for six nodes, and the default of setup
-	leastShards   = 6  // two for each of three nodes
-)
+// leastShards gives two shards to each of three nodes.
+const leastShards = 6
 
 func ringfenceSystem() *system {
 	return &system{
@@ -38,7 +35,7 @@ func ringfenceSystem() *system {
 		settings: fmt.Sprintf(
 			"3 nodes, 3 copies, %d shards; each batch fsynced by a majority before its reply; "+
 				"clock leases; --tls, but plain HTTP on the web port; all else by default",
-			defaultShards,
+			ring.DefaultShards,
 		),
 		start: startRingfence,
 		does: map[string][]string{
@@ -55,20 +52,9 @@ func ringfenceSystem() *system {
 func releaseSystem() *system {
 	s := ringfenceSystem()
 	s.name = releaseName
-	s.settings = "as ringfence"
-	return s
-}
-
-// fewShardsSystem shows the gain of a cluster that is sized for a few nodes. The ratios of other
-// systems still refer to ringfenceSystem.
-func fewShardsSystem() *system {
-	s := ringfenceSystem()
-	s.name = fmt.Sprintf("ringfence-%d-shards", fewShards)
-	s.settings = fmt.Sprintf("as ringfence, but with --shards %d, which is not the default",
-		fewShards)
-	s.does = map[string][]string{"spread": {""}, "fresh": {""}}
+	s.settings = "as ringfence, but with its own default number of shards"
 	s.start = func(ctx context.Context, e env) (cluster, error) {
-		e.shards = fewShards
+		e.shards = 0
 		return startRingfence(ctx, e)
 	}
 	return s
@@ -79,12 +65,12 @@ func oneNodeSystem() *system {
 	s := &system{name: oneNodeName, nodes: 1, conns: 1, copies: 1, synced: 1,
 		does: map[string][]string{}}
 	s.settings = fmt.Sprintf("1 node, 1 copy, %d shards and --tls, as after setup, but plain "+
-		"HTTP on the web port", fewShards)
+		"HTTP on the web port", ring.DefaultShards)
 	for _, name := range workerWorkloads {
 		s.does[name] = []string{""}
 	}
 	s.start = func(ctx context.Context, e env) (cluster, error) {
-		e.shards = fewShards
+		e.shards = 0
 		return startRingfenceNodes(ctx, e, 1)
 	}
 	return s
@@ -138,8 +124,11 @@ func startRingfenceNodes(ctx context.Context, e env, n int) (_ *ringfence, err e
 			"node", "--data", filepath.Join(e.dir, strconv.Itoa(i+1)), "--listen", listen[i],
 			"--gossip", gossip[i], "--http", http[i], "--web", web[i], "--web-open",
 			"--web-bench", "--workers", "--join",
-			strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(n), "--shards",
-			strconv.Itoa(e.shards), "--tls", filepath.Join(e.dir, certificate),
+			strings.Join(gossip, ","), "--bootstrap-expect", strconv.Itoa(n),
+			"--tls", filepath.Join(e.dir, certificate),
+		}
+		if e.shards != 0 {
+			args = append(args, "--shards", strconv.Itoa(e.shards))
 		}
 		if e.nodeJS != "" {
 			args = append(args, "--nodejs", e.nodeJS)

@@ -39,7 +39,7 @@ type env struct {
 	install bool      // whether programs may be installed
 	log     io.Writer // output of its processes
 	family  *family   // starts processes
-	shards  int       // shards of Ringfence's cluster
+	shards  int       // shards of Ringfence's cluster; 0: the binary's default
 	nodeJS  string    // the --nodejs of its nodes; empty: their default
 	binary  string    // the program of its nodes
 	release string    // the program of the last release, for --parts
@@ -78,5 +78,5 @@ func isMissing(err error) bool {
 // systems returns all systems. Those whose ratios matter most run closest to Ringfence.
 func systems() []*system {
 	return []*system{ringfenceSystem(), releaseSystem(), natsSystem(), oneNodeSystem(),
-		workerdSystem(), etcdSystem(), protoActorSystem(), restateSystem(), fewShardsSystem()}
+		workerdSystem(), etcdSystem(), protoActorSystem(), restateSystem()}
 }

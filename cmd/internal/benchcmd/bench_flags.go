@@ -1,6 +1,7 @@
 package benchcmd
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/nodecmd"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/system"
+	"github.com/ringfence/ringfence/ring"
 )
 
 // benchFlags are the flags of the workloads.
@@ -85,7 +87,8 @@ func (f *benchFlags) addRun(c *cobra.Command, nodes int) {
 		&f.start, "start", nodes,
 		"start a cluster of this many local processes; 0: use the cluster at --server",
 	)
-	fl.IntVar(&f.shards, "shards", 0, "number of shards of the started cluster (default 64)")
+	fl.IntVar(&f.shards, "shards", 0,
+		fmt.Sprintf("number of shards of the started cluster (default %d)", ring.DefaultShards))
 	fl.BoolVar(&f.backup, "backup", false,
 		"enable continuous backup on the started cluster, to a local directory")
 	fl.Float64Var(&f.traces, "traces", 0,

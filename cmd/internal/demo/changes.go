@@ -11,6 +11,7 @@ import (
 	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/node/admin"
 	"github.com/ringfence/ringfence/node/ops"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/ring/util/sleep"
 )
 
@@ -182,7 +183,7 @@ func (s *story) joined(ctx context.Context) error {
 	}
 	_, longest, _ := s.load.window()
 	return s.out.check(5, "a fourth node joins and takes its share; no call fails", err,
-		"it owns %d of 64 shards after %v; longest wait of a caller %v", owned,
+		"it owns %d of %d shards after %v; longest wait of a caller %v", owned, ring.DefaultShards,
 		ms(time.Since(began)), ms(longest))
 }
 

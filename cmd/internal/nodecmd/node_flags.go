@@ -15,6 +15,7 @@ import (
 	"github.com/ringfence/ringfence/node/deploy/plan"
 	"github.com/ringfence/ringfence/node/overlay"
 	"github.com/ringfence/ringfence/node/wiring"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
@@ -70,7 +71,8 @@ func (f *nodeFlags) add(c *cobra.Command) {
 	fl.IntVar(&f.cfg.Replicas, "replicas", 0,
 		"replicas per shard; fixed when the cluster forms (default 3)")
 	fl.IntVar(&f.cfg.Shards, "shards", 0,
-		"number of shards; fixed when the cluster forms (default 64)")
+		fmt.Sprintf("number of shards; fixed when the cluster forms (default %d)",
+			ring.DefaultShards))
 	fl.StringVar(
 		&f.cfg.Lease, "lease", "",
 		"how an owner checks its lease: clock, "+

@@ -26,9 +26,6 @@ import (
 	"github.com/ringfence/ringfence/transport/secure"
 )
 
-// defaultShards suits the few small servers that setup is for: each shard costs an idle node time.
-const defaultShards = 24
-
 // options are the arguments of one run. An empty string keeps the setting.
 type options struct {
 	host                     string // NAME
@@ -87,7 +84,7 @@ CA.`,
 	fl.StringVar(&o.keyFrom, "backup-key-file", "",
 		"`file` containing the backup's key, after a restore or for a standby, or none for no "+
 			"encryption (default: a new key)")
-	fl.IntVar(&o.shards, "shards", defaultShards, "number of shards of a new cluster")
+	fl.IntVar(&o.shards, "shards", ring.DefaultShards, "number of shards of a new cluster")
 	fl.StringVar(&o.timing, "timing", "", "lan or slow, for a new cluster (default lan)")
 	fl.StringVar(&o.acme, "acme", "",
 		"`URL` of the ACME directory, or off; --acme alone returns to the default (default: "+

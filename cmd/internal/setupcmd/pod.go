@@ -1,7 +1,6 @@
 package setupcmd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -129,7 +128,7 @@ func (p *podNode) foundIfFirst(c *cobra.Command) error {
 		return err
 	}
 	cfg := node.Config{Data: p.given("data"), TLS: p.given("tls"), Timing: p.given("timing"),
-		Shards: cmp.Or(shards, defaultShards), Replicas: replicas, Logger: log}
+		Shards: shards, Replicas: replicas, Logger: log}
 
 	ctx, cancel := context.WithTimeout(c.Context(), selfTime)
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 	"github.com/ringfence/ringfence/cmd/internal/shell"
 	"github.com/ringfence/ringfence/cmd/internal/shell/cli"
 	"github.com/ringfence/ringfence/cmd/internal/shell/hook"
+	"github.com/ringfence/ringfence/ring"
 	"github.com/ringfence/ringfence/store"
 	"github.com/ringfence/ringfence/store/backup"
 )
@@ -206,7 +207,7 @@ func (s selfSetup) readFlags() (err error) {
 		s.backupURL = url
 	}
 	s.shards, err = s.node.GetInt("shards")
-	s.shards = cmp.Or(s.shards, defaultShards)
+	s.shards = cmp.Or(s.shards, ring.DefaultShards)
 	return err
 }
 

@@ -88,7 +88,7 @@ func copies(t *testing.T, nodes []*cmdtest.Node) []map[string]string {
 			t.Fatal(err)
 		}
 		found := map[string]string{}
-		for s := range ring.ShardID(64) {
+		for s := range ring.ShardID(e.Identity().Shards) {
 			err := e.StateReader(s.Group()).Scan(nil, nil, false, func(k, v []byte) bool {
 				// The load changes counters, and each shard notes the restart of all nodes.
 				class, _, _, _ := shard.ParseObject(k)

@@ -44,7 +44,8 @@ func TestReshardingKeepsEveryObject(t *testing.T) {
 		n.Terminate(t)
 		names = append(names, fmt.Sprint("old", i+1), n.Args[2])
 		n.Args[2] = filepath.Join(dir, fmt.Sprint(i))
-		n.Args[slices.Index(n.Args, "--shards")+1] = "24"
+		flag := slices.Index(n.Args, "--shards")
+		n.Args = slices.Delete(n.Args, flag, flag+2)
 	}
 	args := strings.Fields(pagetest.FindPart(t, page(t, "docs/sizing.md"), "reshard"))
 	for i := range args {
@@ -63,7 +64,7 @@ func TestReshardingKeepsEveryObject(t *testing.T) {
 	cmdtest.Eventually(t, "tolerates 1", func() bool {
 		var s ops.Status
 		cmdtest.Run(t, "status", "--json", "--server", nodes[0].Listen).Decode(t, &s)
-		return s.Tolerates == 1
+		return s.Tolerates == 1 && s.Shards == 64
 	})
 	nodes[0].Kill(t)
 	increment(nodes[1], 2)

@@ -148,15 +148,15 @@ func TestCallBadInput(t *testing.T) {
 func TestStatusAndWhere(t *testing.T) {
 	c := sharedCluster.get(t)
 	var s ops.Status
-	cmdtest.Eventually(t, "the nodes own 64 shards and tolerate a failure", func() bool {
+	cmdtest.Eventually(t, "the nodes own 24 shards and tolerate a failure", func() bool {
 		cmdtest.Run(t, "status", "--json", "--server", c.servers[1]).Decode(t, &s)
 		owned := 0
 		for _, n := range s.Nodes {
 			owned += n.Owned
 		}
-		return owned == 64 && s.Tolerates == 1
+		return owned == 24 && s.Tolerates == 1
 	})
-	if len(s.Nodes) != 3 || s.Shards != 64 || s.Epoch == 0 || len(s.Cluster) != 32 {
+	if len(s.Nodes) != 3 || s.Shards != 24 || s.Epoch == 0 || len(s.Cluster) != 32 {
 		t.Errorf("status %+v", s)
 	}
 	for _, n := range s.Nodes {
@@ -166,7 +166,7 @@ func TestStatusAndWhere(t *testing.T) {
 	}
 	var w ops.Where
 	cmdtest.Run(t, "where", "Counter/hello", "--json", "--server", c.servers[2]).Decode(t, &w)
-	if w.Object != "Counter/hello" || w.Shard >= 64 || w.Token == 0 || w.Epoch == 0 ||
+	if w.Object != "Counter/hello" || w.Shard >= 24 || w.Token == 0 || w.Epoch == 0 ||
 		len(w.Replicas) != 3 {
 		t.Errorf("where %+v", w)
 	}

@@ -116,7 +116,7 @@ func TestVerify(t *testing.T) {
 	for _, g := range v.Groups {
 		keys += g.Keys
 	}
-	if keys == 0 || len(v.Groups) != 65 || len(v.Nodes) != 3 {
+	if keys == 0 || len(v.Groups) != ring.DefaultShards+1 || len(v.Nodes) != 3 {
 		t.Errorf("%d keys in %d groups on %v", keys, len(v.Groups), v.Nodes)
 	}
 	if v = verify(t, 0, "--data", strings.Join(dirs[:2], ",")); !strings.Contains(
@@ -156,7 +156,7 @@ func TestVerify(t *testing.T) {
 	damage(t, bentDir, func(e *store.Engine, b *store.Batch) {
 		bent = e.Identity().Node.String()
 		prefix := shard.ObjectPrefix("Counter", "c1")
-		for s := range ring.ShardID(64) {
+		for s := range ring.ShardID(e.Identity().Shards) {
 			err := e.StateReader(
 				s.Group(),
 			).Scan(
