@@ -90,7 +90,7 @@ func TestDeepestValueComesBack(t *testing.T) {
 // TestShortcutForPlainValues: the engine's own walk leaves to JavaScript what it would get wrong.
 func TestShortcutForPlainValues(t *testing.T) {
 	got := jstest.Eval(t, `
-		const { kv } = this.ctx.storage, shared = {}, cycle = []
+		const { kv } = this.ctx.storage, shared = {}, cycle = [], date = new Date(-5)
 		cycle.push(cycle)
 		let reads = 0
 		const back = (v) => (kv.put("k", v), kv.get("k"))
@@ -103,11 +103,77 @@ func TestShortcutForPlainValues(t *testing.T) {
 			Object.keys(copy(Object.defineProperty({ b: 1, 1: 1, a: 1 }, "c",
 				{ value: 1 }))).join(),
 			Object.keys(copy(JSON.parse('{"__proto__": 1}'))).join(),
+			copy({ set a(v) {}, b: undefined, c: [undefined] }).c.includes(undefined),
+			new Set(copy([date, date])).size, copy({ date }).date.getTime(),
+			String(copy([new Date(NaN)])[0]), "b" in copy({ b: undefined }),
 			copy({ "\ud800": "a".repeat(600) + "\udc00" })["\ud800"].charCodeAt(600),
 		])`)
-	const rest = `1,true,"0","0,a","1,b,a","__proto__",56320`
+	const rest = `1,true,"0","0,a","1,b,a","__proto__",true,1,-5,"Invalid Date",true,56320`
 	if got != `[1,2,`+rest+`,3,4,`+rest+`]` {
 		t.Errorf("got %s", got)
+	}
+}
+
+// TestObjectsThatShareAShape: a remembered shape gives no object the names, order or attributes of
+// another. Each value is copied many times, because the first copies teach its shapes.
+func TestObjectsThatShareAShape(t *testing.T) {
+	got := jstest.Eval(t, `
+		const { kv } = this.ctx.storage, back = (v) => (kv.put("k", v), kv.get("k"))
+		const many = Array.from({ length: 40 }, (_, i) => ({ ["k" + i]: i, z: 0 }))
+		const values = () => [
+			[{ a: 1, b: 2 }, { b: 3, a: 4 }, { a: 5, c: 6 }, { a: 7 }, { ab: 8 }, { "": 9 }],
+			{ first: many, second: "read after the shape has been forgotten" },
+			[{ b: 1, 2: 2, 1: 3 }, { b: 4, 2: 5, 1: 6 }, { 1: 7, 2: 8, b: 9 }],
+			[Object.freeze({ f: 1 }), { g: 1, [Symbol()]: 2 }, { f: 2 }, { g: 3 }],
+			[Object.assign(Object.defineProperty({}, "hidden", { value: 1 }), { h: 2 })],
+			[{ at: new Date(5), list: [1, 2], in: { 0: 8, 1: [3] } }, [8, 0, []]],
+		]
+		const spoil = (v) => {
+			if (Object(v) !== v || v instanceof Date) return
+			Object.values(v).forEach(spoil)
+			for (const name in v) v[name] = 0 // it throws if the copy is frozen
+			delete v[Object.keys(v)[0]]
+			v.added = 1
+		}
+		for (const copy of [structuredClone, back]) {
+			for (const value of values().flatMap((v) => Array(30).fill(v))) {
+				const got = copy(value)
+				if (JSON.stringify(got) !== JSON.stringify(value)) return got
+				spoil(got)
+			}
+		}
+
+		const changed = { x: 1, y: 2 }
+		const teach = (v) => { for (let i = 0; i < 30; i++) structuredClone(v) }
+		teach(changed)
+		delete changed.x
+		teach(changed)
+		changed.z = 3
+		const once = () => { const o = {}; return [{ o }, { o }] }
+		const pair = structuredClone(once())
+		return [structuredClone(changed), pair[0].o === pair[1].o]`)
+	if got != `[{"y":2,"z":3},true]` {
+		t.Errorf("got %s", got)
+	}
+}
+
+// TestTextComesBack puts each kind of character at each place of a word.
+func TestTextComesBack(t *testing.T) {
+	got := jstest.Eval(t, `
+		const { kv } = this.ctx.storage
+		for (const c of ["\0", "\x7f", "\x80", "ÿ", "Ā", "\u07ff", "\u0800", "\uffff", "😀",
+			"\ud800", "\udc00", "\udc00\ud800", "\ud800😀", "ÿ\u{10ffff}"]) {
+			for (let before = 0; before < 18; before++) {
+				for (const after of ["", "z", "z".repeat(9)]) {
+					const text = "a".repeat(before) + c + after
+					kv.put("k", { [text]: text })
+					if (kv.get("k")[text] !== text) return escape(text)
+				}
+			}
+		}
+		return "same"`)
+	if got != `"same"` {
+		t.Errorf("a text has changed: %s", got)
 	}
 }
 
@@ -121,6 +187,8 @@ func TestCloningLeavesNoMemory(t *testing.T) {
 				for (let i = 0; i < 300; i++) {
 					const text = String(i).repeat(40000)
 					structuredClone([{ [text]: [text] }])
+					structuredClone([{ a: text }, { a: new Uint8Array(100000) }])
+					for (let n = 0; n < 8; n++) structuredClone({ ["k" + n + text.slice(-9e3)]: 1 })
 					structuredClone([{ [text]: text, get a() { return text }, set a(v) { text } }])
 				}
 			}
@@ -135,6 +203,7 @@ func TestValuesForGo(t *testing.T) {
 	for body, want := range map[string]string{
 		`const o = {}; return { a: undefined, b: [, o, o] }`:    `{"b":[null,{},{}]}`,
 		`return [9007199254740993n, new Set([1])]`:              `[9007199254740993,[1]]`,
+		`return { a: undefined, b: [undefined] }`:               `{"b":[null]}`,
 		`return new Int8Array([-1])`:                            `[-1]`,
 		`return [new Map([["a", 1]]), new Headers({ b: "c" })]`: `[{"a":1},{"b":"c"}]`,
 		`return new Uint8Array([104, 105]).buffer`:              `"hi"`,

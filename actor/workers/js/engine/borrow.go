@@ -70,7 +70,7 @@ func (vm *VM) makeString(s NewString) value {
 		size, word = 2*s.Len, word|1<<wideBit
 	}
 	p := lib.Xjs_malloc(vm.tls, vm.cx, lib.Tsize_t(int(stringHeader)+size))
-	at[lib.TJSMallocBlockHeader](p - unsafe.Sizeof(lib.TJSMallocBlockHeader{})).Fref_count = 1
+	*references(p) = 1
 	*at[lib.TJSString](p) = lib.TJSString{}
 	*at[uint32](p) = word
 	bytesAt(p+stringHeader, size)[size-1] = 0

@@ -21,6 +21,8 @@ const (
 	tagList
 	tagObject
 	tagNative
+	tagUndefined
+	tagDate // followed by a number
 )
 
 // headSize is the bytes before the content of a frame: its size, and its kind.
@@ -68,8 +70,14 @@ func (vm *VM) appendValue(b []byte, v any) []byte {
 		return append(appendHead(b, tagBytes, len(v)), v...)
 	case []any:
 		return vm.appendList(b, tagList, v)
+	case Array:
+		return vm.appendList(b, tagList, v)
 	case Args:
 		return vm.appendList(b, tagList, v)
+	case Undefined:
+		return append(b, tagUndefined)
+	case Date:
+		return appendNumber(append(b, tagDate), float64(v))
 	case Object:
 		return vm.appendList(b, tagObject, v)
 	case *Native:
@@ -141,19 +149,4 @@ func (d *decoder) readValue(depth int) any {
 		return list
 	}
 	panic(errMalformed)
-}
-
-func (u Units) toWTF8() string {
-	var b []byte
-	for i := 0; i < u.Len(); i++ {
-		switch r := u.At(i); {
-		case !utf16.IsSurrogate(r):
-			b = utf8.AppendRune(b, r)
-		case i+1 < u.Len() && utf16.DecodeRune(r, u.At(i+1)) != utf8.RuneError:
-			b, i = utf8.AppendRune(b, utf16.DecodeRune(r, u.At(i+1))), i+1
-		default:
-			b = append(b, 0xed, 0x80|byte(r>>6)&0x3f, 0x80|byte(r)&0x3f)
-		}
-	}
-	return string(b)
 }

@@ -4,7 +4,7 @@
 //
 // Only these cross between Go and JavaScript, and each is copied: nil (null; undefined towards Go),
 // bool, float64 (int and int64 towards JavaScript), string, []byte (an ArrayBuffer; any typed array
-// towards Go) and []any. See also [Object].
+// towards Go) and []any. Plain data has more types: see [Config].
 // Half of a surrogate pair crosses as WTF-8.
 //
 // A [VM] on QuickJS has its own allocator. At a limit the engine is not told that memory has run

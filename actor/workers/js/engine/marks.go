@@ -225,7 +225,7 @@ func toInt(v value) int {
 
 func (vm *VM) dup(v value) value {
 	if v.Ftag < 0 { // others are not counted
-		return lib.XDupValue(vm.tls, vm.cx, v)
+		*references(address(v))++
 	}
 	return v
 }

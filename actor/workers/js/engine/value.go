@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"fmt"
 	"math"
-	"unicode/utf8"
 	"unsafe"
 
+	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
 )
 
@@ -78,13 +78,17 @@ func (vm *VM) copyIn(b []byte) uintptr {
 func (vm *VM) release(p uintptr) { _ = vm.mem.UintptrFree(p) } // it fails only for foreign memory
 
 func (vm *VM) withText(s string, fn func(uintptr)) {
-	p := vm.copyIn(unsafe.Slice(unsafe.StringData(s), len(s)))
+	p := vm.copyIn(bytesOf(s))
 	fn(p)
 	vm.release(p)
 }
 
 func (vm *VM) free(v value) {
-	if v.Ftag < 0 { // others are not counted
+	switch {
+	case v.Ftag >= 0: // it is not counted
+	case *references(address(v)) > 1:
+		*references(address(v))--
+	default:
 		lib.XFreeValue(vm.tls, vm.cx, v)
 	}
 }
@@ -111,7 +115,7 @@ func number(f float64) value {
 	return scalar(lib.EJS_TAG_FLOAT64, math.Float64bits(f))
 }
 
-func (vm *VM) toJS(v any) (out value) {
+func (vm *VM) toJS(v any) value {
 	switch v := v.(type) {
 	case nil:
 		return value{Ftag: lib.EJS_TAG_NULL}
@@ -127,42 +131,42 @@ func (vm *VM) toJS(v any) (out value) {
 	case float64:
 		return number(v)
 	case string:
-		if v != "" && isASCII(v) {
-			return vm.makeString(NewString{Len: len(v), Fill: func(data []byte) { copy(data, v) }})
-		}
-		vm.withText(v, func(p uintptr) {
-			out = lib.XJS_NewStringLen(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
-		})
-		return out
+		return vm.textToJS(v)
 	case []byte:
-		p := vm.copyIn(v)
-		out = lib.XJS_NewArrayBufferCopy(vm.tls, vm.cx, p, lib.Tsize_t(len(v)))
-		vm.release(p)
-		return out
+		return vm.bytesToJS(v)
 	case *Native:
 		return vm.nativeToJS(v)
+	case Undefined:
+		return undefined
+	case Date:
+		return lib.XJS_NewDate(vm.tls, vm.cx, float64(v))
 	case Object:
 		return vm.objectToJS(v)
+	case Array:
+		return vm.listToJS(v)
 	case Args:
-		return vm.toJS([]any(v))
+		return vm.listToJS(v)
 	case []any:
-		out, elements := vm.newArray(len(v))
-		for i, e := range v {
-			elements[i] = vm.toJS(e)
-		}
-		return out
+		return vm.listToJS(v)
 	}
 	panic(fmt.Sprintf("a %T cannot cross into JavaScript", v))
 }
 
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
+func (vm *VM) listToJS(list []any) value {
+	out, elements := vm.newArray(len(list))
+	for i, e := range list {
+		elements[i] = vm.toJS(e)
 	}
-	return true
+	return out
 }
+
+func (vm *VM) bytesToJS(b []byte) value {
+	p := lib.Xjs_malloc(vm.tls, vm.cx, lib.Tsize_t(max(len(b), 1))) // it panics without memory
+	copy(bytesAt(p, len(b)), b)
+	return lib.XJS_NewArrayBuffer(vm.tls, vm.cx, p, lib.Tsize_t(len(b)), pointer(freeBytes), 0, 0)
+}
+
+func freeBytes(tls *libc.TLS, rt, _, p uintptr) { lib.Xjs_free_rt(tls, rt, p) }
 
 // newArray returns an array of n zeros. Fill its elements before JavaScript gets it. The engine's
 // own functions would define each element as a property, and grow the array many times.
@@ -235,18 +239,55 @@ func (vm *VM) toGo(v value, depth int) any {
 }
 
 func (vm *VM) list(v value, depth int) []any {
-	n, _ := vm.toGo(lib.XGetProperty(vm.tls, vm.cx, v, vm.length), 1).(float64)
-	vm.count(valueSize * int(min(n, longest)))
-	out := make([]any, int(min(n, longest)))
+	n := vm.lengthOf(v)
+	vm.count(valueSize * n)
+	out := make([]any, n)
 	for i := range out {
-		e := lib.XJS_GetPropertyUint32(vm.tls, vm.cx, v, uint32(i))
-		if e.Ftag == lib.EJS_TAG_EXCEPTION {
-			vm.ignoreException()
-		}
+		e := vm.element(v, i)
 		out[i] = vm.toGo(e, depth+1)
 		vm.free(e)
 	}
 	return out
+}
+
+// elementsOf returns the elements of an array that keeps all of them side by side. Other arrays
+// have holes or getters, or are frozen. The slice is valid until JavaScript runs.
+func elementsOf(v value) (elements []value, ok bool) {
+	if v.Ftag != lib.EJS_TAG_OBJECT {
+		return nil, false
+	}
+	object := at[lib.TJSObject](address(v))
+	if object.Fclass_id != lib.EJS_CLASS_ARRAY {
+		return nil, false
+	}
+	dense := member(&object.Fu.Farray) // it is empty in those others
+	length := *at[value](object.Fprop) // the first property
+	if length.Ftag != lib.EJS_TAG_INT || uint32(length.Fu.Fuint641) != dense.Fcount {
+		return nil, false
+	}
+	return sliceAt[value](dense.Fu.Fvalues, int(dense.Fcount)), true
+}
+
+// lengthOf returns the length of an array, up to longest.
+func (vm *VM) lengthOf(array value) int {
+	if elements, ok := elementsOf(array); ok {
+		return len(elements)
+	}
+	n, _ := vm.toGo(lib.XGetProperty(vm.tls, vm.cx, array, vm.length), 1).(float64)
+	return int(min(n, longest))
+}
+
+// element returns a reference to an element of an array, or undefined if its getter throws.
+func (vm *VM) element(array value, i int) value {
+	if elements, _ := elementsOf(array); i < len(elements) {
+		return vm.dup(elements[i])
+	}
+	e := lib.XJS_GetPropertyUint32(vm.tls, vm.cx, array, uint32(i))
+	if e.Ftag == lib.EJS_TAG_EXCEPTION {
+		vm.ignoreException()
+		return undefined
+	}
+	return e
 }
 
 // buffer returns the memory of an ArrayBuffer. It is empty if that is detached.
@@ -273,17 +314,4 @@ func (vm *VM) view(v value) []byte {
 	all := vm.buffer(buffer)
 	all = all[min(int(*at[lib.Tsize_t](p)), len(all)):]
 	return all[:min(int(*at[lib.Tsize_t](p + 8)), len(all))]
-}
-
-// text converts any value to a string, as String does.
-func (vm *VM) text(v value) string {
-	size := vm.tls.Alloc(8)
-	defer vm.tls.Free(8)
-	p := lib.XJS_ToCStringLen2(vm.tls, vm.cx, size, v, 0)
-	if p == 0 {
-		vm.ignoreException()
-		return "a value that has no text"
-	}
-	defer lib.XJS_FreeCString(vm.tls, vm.cx, p)
-	return string(bytesAt(p, int(*at[lib.Tsize_t](size))))
 }

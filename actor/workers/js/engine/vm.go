@@ -21,9 +21,10 @@ type Config struct {
 	Memory int // bytes
 	// Funcs become the properties of the global object __host.
 	Funcs map[string]Func
-	// PlainFuncs are Funcs whose one argument is plain data: null, booleans, numbers, text, and
-	// arrays without holes and Objects of these, none of which occurs twice. For any other argument
-	// they are not called, and give undefined.
+	// PlainFuncs are Funcs whose arguments are plain data: null, [Undefined], booleans, numbers,
+	// text, a [Date], and an [Array] without holes or an [Object] of these, none of which occurs
+	// twice. For any other argument they are not called, and give undefined. Plain data crosses
+	// into JavaScript anywhere.
 	PlainFuncs map[string]Func
 	// BorrowFuncs become properties of __host too.
 	BorrowFuncs map[string]BorrowFunc
@@ -99,6 +100,7 @@ type VM struct {
 	copied    int         // bytes of the value that is crossing into Go
 	watch     stopwatch
 	natives   natives
+	shapes    knownShapes
 	locator   initializerLocator
 	regexps   regexps
 	dates     dates

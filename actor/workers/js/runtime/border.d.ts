@@ -88,7 +88,7 @@ export interface Host {
   setTimer(id: number, ms: number, repeats: boolean): void
   weakenTimer(id: number): void
   clearTimer(id: number): void
-  packPlain(value: unknown): ArrayBuffer | undefined
+  packPlain(value: unknown, forGo: boolean): ArrayBuffer | null | undefined
   copyPlain<T>(value: T): T | undefined
   decodeValue(msgpack: Bytes): Tree
   keyOfText(cls: string, text: string): string

@@ -70,7 +70,7 @@ export function pack(value, plain = false, rpc = false, isResult = false) {
   const type = typeof value
   if (type === "number" || type === "string" || type === "boolean" || value === null) return value
   if (value === undefined) return plain ? null : [UNDEFINED]
-  return (isResult && hasDisposer(value) ? undefined : host.packPlain(value)) ??
+  return (isResult && hasDisposer(value) ? undefined : host.packPlain(value, plain)) ??
     packWith(value, { plain, rpc, isResult, lossy: false, seen: new Map() })
 }
 
@@ -421,13 +421,12 @@ function define(on, name, value, enumerable) {
 export function unpack(tree) {
   if (typeof tree !== "object" || tree === null) return tree
   if (tree[0] === READY) return tree[1]
-  if (tree[0] === UNDEFINED) return undefined
   if (tree[0] === PAYLOAD) {
     // The caller disposes the stubs through the tree.
     if (tree[3]) tree.receipt = new (load("./rpc-stub.js").Receipt)(tree[3])
     const createBody = load("./payload.js").openPayload(tree[2], tree.receipt)
     const inner = /** @type {any} */ (host.decodeValue(tree[1]))
-    return inner?.[0] === READY ? inner[1] : unpackAny(inner, Object.assign([], { createBody }), -1)
+    return unpackAny(inner, Object.assign([], { createBody }), -1)
   }
   return isArray(tree) ? unpackAny(tree, [], -1) : unpack(host.decodeValue(tree))
 }
@@ -477,8 +476,9 @@ function unpackAny(tree, shared, number) {
  * @param {any[]} tree @param {any[] & {createBody?: Function}} shared
  */
 function create(tree, shared) {
-  const [kind, first] = tree
-  switch (kind) {
+  const first = tree[1]
+  switch (tree[0]) {
+    case READY: return first
     case UNDEFINED: return undefined
     case BYTES: return new Uint8Array(first)
     case DATE: return new Date(first)

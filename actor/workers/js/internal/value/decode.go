@@ -8,13 +8,15 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/codec/msgpack"
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
 
 // Decode returns the tree of one msgpack value, which Encode or actor.Marshal has written. Empty
-// input is null, as for actor.Raw. The tree's bytes are parts of b.
+// input is null, as for actor.Raw. The tree's bytes and strings are parts of b, which must never
+// change.
 func Decode(b []byte) (tree any, err error) {
 	tree, err = decodeTree(b)
-	return forEngine(tree), err
+	return mark(tree), err
 }
 
 func decodeTree(b []byte) (tree any, err error) {
@@ -36,6 +38,8 @@ type decoder struct {
 	// room is how many more items lists and maps may declare. Each item takes a byte. Without it,
 	// each of many nested lists could declare the same bytes, and get memory for them.
 	room int
+	// names has recent names of properties, by a hash. Each would otherwise cost an allocation.
+	names [64]any
 }
 
 var errExtension = errors.New("it is damaged, or a later version has written it")
@@ -78,7 +82,7 @@ func (d *decoder) value(depth int) (any, error) {
 	case msgpack.Float:
 		return msgpack.ReadFloat(whole), nil
 	case msgpack.String:
-		s := string(whole[h.Start:])
+		s := engine.SharedText(whole[h.Start:])
 		if h.Start == 5 && len(s) < 1<<8 { // so package actor marks a time that is not in UTC
 			if t, ok := parseTime(s); ok {
 				return date(t), nil
@@ -88,7 +92,11 @@ func (d *decoder) value(depth int) (any, error) {
 	case msgpack.Bytes:
 		return append(node(kindBytes, 1), whole[h.Start:]), nil
 	case msgpack.Array:
-		return d.items(node(kindList, h.Items), h.Items, depth)
+		tree, err := d.items(node(kindList, h.Items), h.Items, depth)
+		if err != nil {
+			return nil, err
+		}
+		return join(tree), nil
 	case msgpack.Map:
 		return d.object(h.Items, depth)
 	}
@@ -125,7 +133,7 @@ func (d *decoder) items(tree []any, n, depth int) ([]any, error) {
 func (d *decoder) object(n, depth int) (any, error) {
 	tree, named := node(kindObject, n), true
 	for range n / 2 {
-		key, err := d.value(depth + 1)
+		key, err := d.key(depth + 1)
 		if err != nil {
 			return nil, err
 		}
@@ -141,18 +149,39 @@ func (d *decoder) object(n, depth int) (any, error) {
 		tree, named = append(tree, key, v), named && isText
 	}
 	if named {
-		return tree, nil
+		return join(tree), nil
 	}
 	for i := 1; i < len(tree); i += 2 {
 		if _, ok := nameOf(tree[i]); !ok {
 			tree[0] = kinds[kindMap]
-			return tree, nil
+			return markFields(tree), nil
 		}
 	}
 	for i := 1; i < len(tree); i += 2 {
 		tree[i], _ = nameOf(tree[i])
 	}
-	return tree, nil
+	return join(tree), nil
+}
+
+// key is value for a key of a map.
+func (d *decoder) key(depth int) (key any, err error) {
+	if len(d.in) == 0 || d.in[0]&0xe0 != 0xa0 { // only strings below 32 bytes begin so
+		return d.value(depth)
+	}
+	whole := d.in[:min(1+int(d.in[0]&0x1f), len(d.in))]
+	hash := 0
+	for _, c := range whole {
+		hash = 31*hash + int(c)
+	}
+
+	known := &d.names[uint(hash)%uint(len(d.names))]
+	if name, ok := (*known).(string); ok && d.in[0] == 0xa0|byte(len(name)) &&
+		name == string(whole[1:]) {
+		d.in = d.in[len(whole):]
+		return *known, nil
+	}
+	*known, err = d.value(depth)
+	return *known, err
 }
 
 // nameOf returns the name of a property for a key that is a string or an integer.
@@ -195,19 +224,21 @@ func (d *decoder) extension(depth int) (any, error) {
 		}
 	}
 	switch kind {
+	case kindUndefined:
+		return engine.Undefined{}, nil
 	case kindText:
-		return string(fields[0].([]byte)), nil
+		return engine.SharedText(fields[0].([]byte)), nil
 	case kindDeep:
 		return fields[0], nil
 	}
-	return tree, nil
+	return markFields(tree), nil
 }
 
-func date(t time.Time) []any {
+func date(t time.Time) any {
 	if s := t.Unix(); s > maxDate/1000 || s < -maxDate/1000 || t.UnixMilli() > maxDate {
 		return node(kindInvalidDate, 0)
 	}
-	return append(node(kindDate, 1), float64(t.UnixMilli()))
+	return engine.Date(t.UnixMilli())
 }
 
 func parseTime(s string) (time.Time, bool) {

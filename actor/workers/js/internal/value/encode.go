@@ -3,11 +3,13 @@ package value
 import (
 	"encoding/binary"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor/codec/msgpack"
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
 
 // Encode returns the msgpack of a tree.
@@ -15,7 +17,7 @@ func Encode(tree any) ([]byte, error) {
 	if b, ok := tree.([]byte); ok {
 		return b, nil
 	}
-	return Append(make([]byte, 0, 64), tree)
+	return Append(nil, tree)
 }
 
 // Append appends the msgpack of a tree to b. So a head before a large value costs no copy.
@@ -23,11 +25,42 @@ func Append(b []byte, tree any) ([]byte, error) {
 	if encoded, ok := tree.([]byte); ok {
 		return append(b, encoded...), nil
 	}
-	e := encoder{out: b}
+	e := encoder{out: slices.Grow(b, estimate(tree))}
 	if err := e.value(tree, 0); err != nil {
 		return nil, err
 	}
 	return e.out, nil
+}
+
+// estimate returns a little more than the encoded size of most trees. A buffer that grew while it
+// was written would allocate five times that.
+func estimate(tree any) int {
+	const head, date = 5, 15 // at most
+	switch v := tree.(type) {
+	case nil, bool:
+		return 1
+	case float64:
+		if float64(int16(v)) == v {
+			return 3
+		}
+		return 9
+	case string:
+		return min(1+len(v)/8, head) + len(v)
+	case []byte:
+		return head + len(v)
+	case engine.Date:
+		return date
+	}
+
+	kind, fields, _ := split(tree)
+	size := head
+	if kind > kindObject {
+		size = date // which also covers the head of an extension
+	}
+	for _, f := range fields {
+		size += estimate(f)
+	}
+	return size
 }
 
 type encoder struct {
@@ -54,15 +87,13 @@ func (e *encoder) value(tree any, depth int) error {
 			return e.extension(kindText, []any{[]byte(v)}, depth)
 		}
 		e.out = msgpack.AppendString(e.out, v)
-	case []any:
-		return e.node(v, depth)
 	default:
-		return errTree
+		return e.node(tree, depth)
 	}
 	return nil
 }
 
-func (e *encoder) node(tree []any, depth int) error {
+func (e *encoder) node(tree any, depth int) error {
 	kind, fields, ok := split(tree)
 	if !ok {
 		return errTree

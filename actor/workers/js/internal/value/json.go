@@ -16,7 +16,7 @@ import (
 // FromJSON returns the tree of what JSON.parse gives. Empty input is null.
 func FromJSON(b []byte) (tree any, err error) {
 	tree, err = parseAll(b)
-	return forEngine(tree), err
+	return mark(tree), err
 }
 
 // EncodeJSON returns the msgpack of what JSON.parse gives.
@@ -71,7 +71,7 @@ func parse(d *json.Decoder, depth int) (any, error) {
 			tree = append(tree, v)
 		}
 		_, err := d.Token()
-		return tree, err
+		return join(tree), err
 	}
 	return token, nil
 }
@@ -111,16 +111,14 @@ func appendJSON(out []byte, tree any, depth int) ([]byte, error) {
 		return appendText(out, v), nil
 	case []byte:
 		return append(base64.StdEncoding.AppendEncode(append(out, '"'), v), '"'), nil
-	case []any:
-		if depth > maxDepth {
-			return nil, errDeep
-		}
-		return appendNode(out, v, depth+1)
 	}
-	return nil, errTree
+	if depth > maxDepth {
+		return nil, errDeep
+	}
+	return appendNode(out, tree, depth+1)
 }
 
-func appendNode(out []byte, tree []any, depth int) ([]byte, error) {
+func appendNode(out []byte, tree any, depth int) ([]byte, error) {
 	kind, f, ok := split(tree)
 	if _, special := shapes[kind]; !ok || special && !fits(kind, len(f)) {
 		return nil, errTree
@@ -189,10 +187,8 @@ func appendObject(out []byte, entries []any, depth int) (_ []byte, err error) {
 		if !ok || len(entries) < 2 {
 			return nil, errTree
 		}
-		if v, ok := entries[1].([]any); ok {
-			if kind, _, _ := split(v); kind == kindUndefined {
-				continue
-			}
+		if kind, _, _ := split(entries[1]); kind == kindUndefined {
+			continue
 		}
 		if len(out) > start {
 			out = append(out, ',')

@@ -1,15 +1,17 @@
 package value
 
-import "github.com/ringfence/ringfence/actor/workers/js/engine"
+import (
+	"slices"
 
-// Most values are plain data: null, booleans, numbers, strings, and arrays and ordinary objects of
-// these. The engine walks and builds those itself, which saves JavaScript making and reading a
-// tree.
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
+)
 
-// PlainFuncs are for engine.Config.PlainFuncs. The result of packPlain is msgpack, which is a tree
-// too.
+// Most values are plain data, as engine.Config.PlainFuncs defines it. The engine walks and builds
+// that itself, which saves JavaScript making and reading a tree.
+
+// PlainFuncs are for engine.Config.PlainFuncs.
 var PlainFuncs = map[string]engine.Func{
-	"packPlain": func(a engine.Args) (any, error) { return Encode(treeOf(a.Any(0))) },
+	"packPlain": packPlain,
 	"copyPlain": func(a engine.Args) (any, error) { return a.Any(0), nil },
 }
 
@@ -18,61 +20,51 @@ var Funcs = map[string]engine.Func{
 	"decodeValue": func(a engine.Args) (any, error) { return Decode(a.Bytes(0)) },
 }
 
-// forEngine returns a tree in the form that JavaScript unpacks fastest.
-func forEngine(tree any) any {
-	if _, ok := tree.([]any); ok && isPlain(tree, 0) {
-		return []any{kindReady, ready(tree)}
+// packPlain returns msgpack, which is a tree too. If the second argument says that the reader is
+// not JavaScript, it leaves a value with undefined to runtime/values.js, which has the rules.
+func packPlain(a engine.Args) (any, error) {
+	if a.Bool(1) && hasUndefined(a.Any(0)) {
+		return nil, nil
+	}
+	return Encode(a.Any(0))
+}
+
+func hasUndefined(tree any) bool {
+	kind, fields, _ := split(tree)
+	return kind == kindUndefined || slices.ContainsFunc(fields, hasUndefined)
+}
+
+// join returns the tree of a list or object whose fields follow its kind. It is plain data if all
+// of those are.
+func join(tree []any) any {
+	fields := tree[1:]
+	switch {
+	case slices.ContainsFunc(fields, isNode):
+		return markFields(tree)
+	case tree[0] == kinds[kindObject]:
+		return engine.Object(fields)
+	}
+	return engine.Array(fields)
+}
+
+func isNode(tree any) bool {
+	_, ok := tree.([]any)
+	return ok
+}
+
+// markFields applies mark to the fields of a node.
+func markFields(tree []any) []any {
+	for i, f := range tree {
+		tree[i] = mark(f)
 	}
 	return tree
 }
 
-// isPlain reports whether a tree has only lists and objects, and few levels of them.
-func isPlain(tree any, depth int) bool {
-	list, ok := tree.([]any)
-	if !ok {
-		return true
-	}
-	kind, fields, _ := split(list)
-	if kind != kindList && kind != kindObject || depth >= plainDepth {
-		return false
-	}
-	for _, f := range fields {
-		if !isPlain(f, depth+1) {
-			return false
-		}
-	}
-	return true
-}
-
-// ready returns the data of a plain tree, and uses up the tree.
-func ready(tree any) any {
-	list, ok := tree.([]any)
-	if !ok {
-		return tree
-	}
-	kind, fields, _ := split(list)
-	for i, f := range fields {
-		fields[i] = ready(f)
-	}
-	if kind == kindObject {
-		return engine.Object(fields)
-	}
-	return fields
-}
-
-// treeOf undoes ready.
-func treeOf(data any) any {
-	kind := kindList
-	fields, ok := data.([]any)
-	if !ok {
-		if fields, ok = data.(engine.Object); !ok {
-			return data
-		}
-		kind = kindObject
-	}
-	tree := node(kind, len(fields))
-	for _, f := range fields {
-		tree = append(tree, treeOf(f))
+// mark puts plain data into a node of kindReady, where JavaScript expects a scalar or a node.
+func mark(tree any) any {
+	switch tree.(type) {
+	case engine.Object, engine.Array, engine.Date, engine.Undefined:
+		return []any{kindReady, tree}
 	}
 	return tree
 }

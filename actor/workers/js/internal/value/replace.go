@@ -11,16 +11,15 @@ func ReplaceTexts(b []byte, kept string, replace func(string) string) ([]byte, e
 }
 
 func replaceTexts(tree any, kept string, replace func(string) string) any {
-	switch tree := tree.(type) {
-	case string:
-		return replace(tree)
-	case []any:
-		for i := range tree {
-			if tree[i] == kept && i == len(tree)-2 {
-				break
-			}
-			tree[i] = replaceTexts(tree[i], kept, replace)
+	if text, ok := tree.(string); ok {
+		return replace(text)
+	}
+	_, fields, _ := split(tree)
+	for i := range fields {
+		if fields[i] == kept && i == len(fields)-2 {
+			break
 		}
+		fields[i] = replaceTexts(fields[i], kept, replace)
 	}
 	return tree
 }

@@ -1,6 +1,10 @@
 package value
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
+)
 
 // The kinds of trees. runtime/values.js has the same numbers. Those from kindUndefined to
 // kindBody are stored or sent: they keep their meaning.
@@ -92,16 +96,30 @@ var (
 	errDeep = errors.New("the value is nested too deeply")
 )
 
-// split returns the kind of a tree that is a list, and its fields.
-func split(tree []any) (kind int, fields []any, ok bool) {
-	if len(tree) == 0 {
-		return 0, nil, false
-	}
-	switch k := tree[0].(type) {
-	case float64:
-		return int(k), tree[1:], true
-	case int:
-		return k, tree[1:], true
+// split returns the kind and fields of a tree, unless it is a scalar.
+func split(tree any) (kind int, fields []any, ok bool) {
+	switch tree := tree.(type) {
+	case engine.Array:
+		return kindList, tree, true
+	case engine.Object:
+		return kindObject, tree, true
+	case engine.Date:
+		return kindDate, []any{float64(tree)}, true
+	case engine.Undefined:
+		return kindUndefined, nil, true
+	case []any:
+		if len(tree) == 0 {
+			break
+		}
+		switch k := tree[0].(type) {
+		case float64:
+			return int(k), tree[1:], true
+		case int:
+			if k == kindReady && len(tree) == 2 {
+				return split(tree[1])
+			}
+			return k, tree[1:], true
+		}
 	}
 	return 0, nil, false
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
 
 // n returns a tree. Its integers become numbers of JavaScript.
@@ -29,10 +30,16 @@ func n(kind int, fields ...any) []any {
 func decode(b []byte) (any, error) { return whole(Decode(b)) }
 
 func whole(tree any, err error) (any, error) {
-	if list, ok := tree.([]any); ok && list[0] == kindReady {
-		return treeOf(list[1]), err
+	kind, fields, ok := split(tree)
+	if !ok {
+		return tree, err
 	}
-	return tree, err
+	nodes := node(kind, len(fields))
+	for _, f := range fields {
+		f, _ = whole(f, nil)
+		nodes = append(nodes, f)
+	}
+	return nodes, err
 }
 
 // sameTree compares as text, so that NaN is NaN, and 0 is not -0.
@@ -172,6 +179,36 @@ func TestGoReadsPlainFields(t *testing.T) {
 	if err != nil || fmt.Sprint(got) != want {
 		t.Errorf("got %v, %v", got, err)
 	}
+}
+
+// TestRowsCostFewAllocations allows a row its fields, itself as an any, and its two values.
+func TestRowsCostFewAllocations(t *testing.T) {
+	const count = 100
+	var rows engine.Array
+	for i := range count {
+		rows = append(rows, engine.Object{"id", float64(i), "name", fmt.Sprint("row ", i)})
+	}
+	b, err := Encode(rows)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var tree any
+	if got := testing.AllocsPerRun(10, func() { tree, _ = Decode(b) }); got > 4*count+10 {
+		t.Errorf("decoding takes %v allocations", got)
+	}
+	sameTree(t, tree, []any{kindReady, rows})
+}
+
+func TestNamesThatCollideStayApart(t *testing.T) {
+	var fields []any
+	for i := range 500 {
+		fields = append(fields, fmt.Sprint("k", i), i)
+	}
+	want := n(kindObject, fields...)
+	b, _ := Encode(want)
+	got, _ := decode(b)
+	sameTree(t, got, want)
 }
 
 func TestDepth(t *testing.T) {

@@ -4,13 +4,13 @@ import { Handle } from "./handles.js"
 import { exit, read, viewBytes, write } from "./node.js"
 
 const NULL = 0, FALSE = 1, TRUE = 2, NUMBER = 3, TEXT = 4, UNITS = 5, BYTES = 6, LIST = 7,
-  OBJECT = 8, NATIVE = 9
+  OBJECT = 8, NATIVE = 9, UNDEFINED = 10, DATE = 11
 
 const HEAD = 5 // bytes before the content of a frame, or of a value that has a size
 const SMALL = 1 << 16, LARGE = 4 << 20 // a buffer that has passed LARGE shrinks again
 const DEEPEST = 10_000
 
-const { ArrayBuffer, DataView, Object, Uint8Array } = globalThis
+const { ArrayBuffer, DataView, Date, Object, Uint8Array } = globalThis
 const { isArray } = Array, { isView } = ArrayBuffer, { defineProperty } = Object
 
 /** Memory for frames, with a view for numbers, and one of Node for text. */
@@ -143,6 +143,7 @@ function take() {
   const tag = input.bytes[at++]
   if (tag < NUMBER) return tag === NULL ? null : tag === TRUE
   if (tag === NUMBER) return input.numbers.getFloat64((at += 8) - 8, true)
+  if (tag >= UNDEFINED) return tag === DATE ? new Date(take()) : undefined
   const size = input.numbers.getUint32(at, true), start = at += 4
   switch (tag) {
     case TEXT:
