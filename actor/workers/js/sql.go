@@ -3,6 +3,7 @@ package js
 import (
 	"cmp"
 	"context"
+	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
@@ -54,13 +55,10 @@ func (s *step) sql(a engine.Args) (any, error) {
 	}
 
 	s.implicit.advance(a.Int(2), s.sc.inTx)
-	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit.Implicit, a.Text(0), a.List(1))
+	args := replaceNaNs(a.List(1))
+	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit.Implicit, a.Text(0), args)
 	if err != nil {
 		return nil, sqlFailure(err)
-	}
-	columns := make([]any, len(r.Columns))
-	for i, name := range r.Columns {
-		columns[i] = name
 	}
 	o.cursor = r.Rest
 	if s.implicit.Open {
@@ -69,7 +67,30 @@ func (s *step) sql(a engine.Args) (any, error) {
 		}
 	}
 	s.in.iso.vm.NoteGrowth(measureRows(r.First))
-	return []any{columns, listRows(r.First), r.Written, r.Rest != nil}, nil
+	return describeQuery(r), nil
+}
+
+// replaceNaNs makes them NULL in place, as SQLite would.
+func replaceNaNs(args []any) []any {
+	for i, arg := range args {
+		if f, ok := arg.(float64); ok && math.IsNaN(f) {
+			args[i] = nil
+		}
+	}
+	return args
+}
+
+// describeQuery returns the result of sql, as runtime/border.d.ts declares it.
+func describeQuery(r sqlcursor.Result) any {
+	if len(r.Columns) == 0 && r.Rest == nil {
+		return r.Written
+	}
+	columns := make([]any, len(r.Columns))
+	for i, name := range r.Columns {
+		columns[i] = name
+	}
+	return engine.Object{"columns", columns, "rows", listRows(r.First), "written", r.Written,
+		"hasMore", r.Rest != nil, "at", 0, "earlier", 0, "named", nil}
 }
 
 // reconnect forgets SQLite's pragmas and counters. As in workerd, they last until the instance ends

@@ -64,3 +64,39 @@ func TestACursorIsNotStoredAsAnEmptyObject(t *testing.T) {
 		{`s.kv.put("k", s.sql.exec("SELECT 1 a").toArray()); return s.kv.get("k")`, `[{"a":1}]`},
 	})
 }
+
+func TestRowsAreNamedHoweverTheyAreRead(t *testing.T) {
+	const (
+		five = `const c = s.sql.exec("SELECT value n, 'v' || value t FROM generate_series(1, 5)");`
+		// These rows take three batches.
+		large = `const c = s.sql.exec("SELECT value n, zeroblob(1e5) FROM generate_series(1, 25)");`
+		twice = ` FROM generate_series(1, 2)").toArray()`
+	)
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{five + `c.columnNames[0] = "x"; c.raw().next().value.length = 0
+			return [c.next().value, c.rowsRead, c.raw().next().value, c.toArray(), c.toArray()]`,
+			`[{"n":2,"t":"v2"},3,[3,"v3"],[{"n":4,"t":"v4"},{"n":5,"t":"v5"}],[]]`},
+		{five + `c.toArray().push(1); return [c.next().done, c.rowsRead]`, `[true,5]`},
+		{five + `c.raw().drop(3).next(); return c.one()`, `{"n":5,"t":"v5"}`},
+		{five + `return [fails(() => c.one()), c.next().done]`, `multiple results.",true]`},
+		{large + `const n = [c.next().value.n, c.raw().drop(11).next().value[0], c.next().value.n]
+			return [n, c.toArray().map((row) => row.n).join(""), c.rowsRead]`,
+			`[[1,13,14],"1516171819202122232425",25]`},
+		{large + `return c.toArray().map((row) => row.n).join("")`, `"123456789101112131415161718`},
+
+		{`return s.sql.exec("SELECT 1 a, 2 b, value a` + twice + `.map(Object.entries)`,
+			`[[["a",1],["b",2]],[["a",2],["b",2]]]`},
+		{`return s.sql.exec("SELECT 1 b, value '0'` + twice + `.map(Object.entries)`,
+			`[[["0",1],["b",1]],[["0",2],["b",1]]]`},
+		{`return s.sql.exec("SELECT nullif(value, 2) __proto__, 1 a` + twice +
+			`.map((row) => [Object.keys(row), row instanceof Object])`,
+			`[[["a"],true],[["a"],false]]`},
+		{`const rows = s.sql.exec("SELECT 1 a, 2 b` + twice + `
+			delete rows[0].a; rows[0].c = 3; return rows.map(Object.keys)`, `[["b","c"],["a","b"]]`},
+
+		{`const c = s.sql.exec("CREATE TABLE t (a)"); c.columnNames.push(1); c.close()
+			const d = s.sql.exec("INSERT INTO t VALUES (?), (?)", NaN, 1)
+			return [d.columnNames, d.toArray(), d.rowsRead, d.rowsWritten, sql("SELECT a FROM t")]`,
+			`[[],[],0,2,",1"]`},
+	})
+}

@@ -178,6 +178,27 @@ func TestBlobsOfD1FailOnlyTheirOwnQuery(t *testing.T) {
 	})
 }
 
+func TestRowsOfD1HaveOnlyWhatJSONCarries(t *testing.T) {
+	p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
+		import { inspect } from "node:util"
+		export class Room extends DurableObject {
+		  async read(columns) {
+		    const query = this.env.DB.prepare("SELECT " + columns + " FROM generate_series(1, 2)")
+		    const rows = [(await query.all()).results[1], await query.first(), (await query.raw())[1]]
+		    return rows.map((row) => inspect(Object.values(row))).join() + Object.keys(rows[0])
+		  }
+		}`)
+	p.External = []binding.Binding{{Kind: binding.D1, Name: "DB", Target: "db"}}
+	w := jstest.NewWith(t, js.Config{}, p, d1.Class)
+	for cell, want := range map[string]string{"1.5": "1.5", "'a'": "'a'", "1e999": "null",
+		"-0.0": "0", "1 << 60": "1152921504606847000", "x'07'": "[ 7 ]"} {
+		want = `"` + strings.Repeat(",[ 1, "+want+" ]", 3)[1:] + `a,__proto__"`
+		if got := w.Call("Room/a", "read", "1 a, "+cell+" __proto__"); got != want {
+			t.Errorf("%s: got %s, want %s", cell, got, want)
+		}
+	}
+}
+
 func TestRPCPassesTheResultsOfR2(t *testing.T) {
 	withStores(t, js.Config{}, func(s site) {
 		s.is(`const room = env.Room.getByName("a"), pass = async (v) => (await room.note(v)).pop()

@@ -7,13 +7,14 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// installReflection adds the functions with which node:util looks into values. runtime/border.d.ts
-// describes them. Each takes one argument, which the engine pads.
+// installReflection adds the functions with which node:util looks into values, and those of
+// rows.go. runtime/border.d.ts describes them. The engine pads their arguments to two.
 func (vm *VM) installReflection(host value) {
-	for name, f := range map[string]any{"classOf": classOf, "peek": peek, "namedKeys": namedKeys} {
+	for name, f := range map[string]any{"classOf": classOf, "peek": peek, "namedKeys": namedKeys,
+		"nameRows": nameRows, "fitJSON": fitJSON} {
 		vm.withText(name, func(p uintptr) {
 			lib.XJS_SetPropertyStr(vm.tls, vm.cx, host, p,
-				lib.XJS_NewCFunction2(vm.tls, vm.cx, pointer(f), p, 1, lib.EJS_CFUNC_generic, 0))
+				lib.XJS_NewCFunction2(vm.tls, vm.cx, pointer(f), p, 2, lib.EJS_CFUNC_generic, 0))
 		})
 	}
 }
@@ -62,11 +63,8 @@ func namedKeys(tls *libc.TLS, cx uintptr, _ value, _ int32, argv uintptr) value 
 		return vm.makeArray()
 	}
 	const indexBit = 1 << 31 // of an atom
-	p := at[lib.TJSObject](address(v)).Fshape
-	shape := at[lib.TJSShape](p)
-	p += unsafe.Sizeof(*shape) + 4*uintptr(shape.Fprop_hash_mask+1) // past the hash table
 	var keys []value
-	for _, property := range unsafe.Slice(at[lib.TJSShapeProperty](p), shape.Fprop_count) {
+	for _, property := range propertiesOf(v) {
 		if property.Fatom == 0 || property.Fatom&indexBit != 0 { // 0: it was deleted
 			continue
 		}

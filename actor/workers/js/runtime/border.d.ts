@@ -16,6 +16,27 @@ type Failure = [name: string, message: string,
 type Result<T = any> = [returned: true, content: T] | [returned: false, thrown: Tree]
 type Data = string | ArrayBuffer
 export type Row = (Data | number | null)[]
+
+/** The state of an SQL cursor. Go makes it, which is several times faster. */
+export interface Query {
+  columns: string[]
+  /** The current batch. */
+  rows: Row[]
+  written: number
+  /** There may be later batches. */
+  hasMore: boolean
+  /** The index of the next row in the batch. */
+  at: number
+  /** The number of rows in earlier batches. */
+  earlier: number
+  /** The batch as objects, once one was needed. */
+  named: Record<string, any>[] | null
+  /** The copy of columns that the code may change. */
+  names?: string[]
+  /** The arguments of readRows, which are there if hasMore is set. */
+  context?: any
+  rest?: any
+}
 type Frame = Data | [code: number, reason: string]
 /** A number in place of a body names an inlet. */
 type Sent = [method: string, url: string, lines: string, body: string | Bytes | number | null]
@@ -129,8 +150,9 @@ export interface Host {
   getAlarm(context: number): number | null
   setAlarm(context: number, at: number): void
   deleteAlarm(context: number): void
+  /** For a statement without columns, it returns only the number of rows written. */
   sql(context: number, query: string, args: (string | number | Bytes | null)[], turn?: number):
-    [columns: string[], first: Row[], written: number, hasMore: boolean]
+    Query | number
   takeRows(context: number): Native
   /** No rows say that the cursor has ended. */
   readRows(context: number, rest: Native): Row[]
@@ -272,6 +294,10 @@ export interface Host {
   peek(value: unknown): any[]
   /** The own keys of an array, a typed array or a String, without its indices. */
   namedKeys(value: unknown): (string | symbol)[]
+  /** Returns an object for each row. Of columns with one name, the last gives the value. */
+  nameRows(columns: string[], rows: unknown[][]): Record<string, any>[]
+  /** True only if each cell is null, text, or a finite number other than -0. */
+  fitJSON(rows: unknown[][]): boolean
   measureText(text: string, encoding: string): number
   writeText(text: string, encoding: string, target: Bytes): number
   readText(bytes: Bytes, encoding: string): string | null

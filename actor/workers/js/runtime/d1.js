@@ -106,17 +106,8 @@ function decodeCell(value) {
   return value
 }
 
-/** @param {string[]} columns @param {any[]} row */
-function nameCells(columns, row) {
-  /** @type {Record<string, any>} */
-  let named = {}
-  for (let i = 0; i < row.length; i++) {
-    const name = columns[i], value = decodeCell(row[i])
-    if (name === "__proto__") named = { ...named, [name]: value }
-    else named[name] = value
-  }
-  return named
-}
+/** @param {any[][]} rows */
+const decodeRows = (rows) => host.fitJSON(rows) ? rows : rows.map((row) => row.map(decodeCell))
 
 /** @param {Result} result */
 function describeResult(result) {
@@ -128,7 +119,7 @@ function describeResult(result) {
       timings: { sql_duration_ms: ms }, duration: ms, changes, last_row_id: Number(id),
       changed_db: changed, size_after: size, rows_read: rows.length, rows_written: changes,
     },
-    results: rows.map((row) => nameCells(columns, row)),
+    results: host.nameRows(columns, decodeRows(rows)),
   }
 }
 
@@ -155,7 +146,8 @@ class D1PreparedStatement {
   async first(column) {
     const { columns = [], rows } = (await this.#send())[0]
     if (!rows?.length) return null
-    const row = nameCells(columns, rows[0]), value = column === undefined ? row : row[column]
+    const row = host.nameRows(columns, decodeRows([rows[0]]))[0]
+    const value = column === undefined ? row : row[column]
     if (value !== undefined) return value
     throw createError("D1_COLUMN_NOTFOUND", `Column not found (${column})`, "Column not found")
   }
@@ -171,7 +163,7 @@ class D1PreparedStatement {
   /** @param {{columnNames?: boolean}} [options] */
   async raw(options) {
     const { columns = [], rows = [] } = (await this.#send())[0]
-    const values = rows.map((row) => row.map(decodeCell))
+    const values = decodeRows(rows)
     return options?.columnNames ? [columns, ...values] : values
   }
 }

@@ -4,6 +4,8 @@ import { iterator } from "./entries.js"
 import { host } from "./host.js"
 import { dispose } from "./language.js"
 
+/** @typedef {import("./border.js").Query} Query */
+
 /** Counts the waits that end a callback in workerd, and commit its writes, but end no step here. */
 let turn = 1
 
@@ -23,15 +25,16 @@ export class SqlStorage {
    */
   exec(query, ...args) {
     query = `${query}`
-    for (let i = 0; i < args.length; i++) {
-      if (typeof args[i] !== "string") args[i] = argument(args[i])
+    for (let i = 0, n = args.length; i < n; i++) {
+      const type = typeof args[i]
+      if (type !== "string" && type !== "number") args[i] = argument(args[i])
     }
     return new SqlStorageCursor(this.#n, host.sql(this.#n, query, args, turn))
   }
 
   get databaseSize() {
     const read = (/** @type {string} */ name) =>
-      Number(host.sql(this.#n, `PRAGMA ${name}`, [])[1][0][0])
+      Number(/** @type {Query} */ (host.sql(this.#n, `PRAGMA ${name}`, [])).rows[0][0])
     return (read("page_count") - read("freelist_count")) * read("page_size") +
       host.keyBytes(this.#n)
   }
@@ -42,113 +45,135 @@ export class SqlStorage {
  * @param {any} value
  */
 function argument(value) {
-  if (value == null || value !== value) return null // SQLite has no NaN
+  if (value == null) return null
   if (typeof value === "bigint") throw new TypeError("Cannot convert a BigInt value to a number")
-  if (typeof value === "number" || value instanceof ArrayBuffer) return value
+  if (value instanceof ArrayBuffer) return value
   if (ArrayBuffer.isView(value)) {
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
   }
   return `${value}`
 }
 
+/** Stands for all statements without columns. Nothing changes it. @type {Query} */
+const NO_ROWS =
+  { columns: [], rows: [], written: 0, hasMore: false, at: 0, earlier: 0, named: null }
+
+/** Reports whether a row follows, and reads the next batch if necessary. @param {Query} query */
+function hasRow(query) {
+  if (query.at < query.rows.length) return true
+  if (!query.hasMore) return false
+
+  query.earlier += query.rows.length
+  query.rows = [] // the next batch may need its memory
+  query.named = null
+  query.at = 0
+  query.rows = host.readRows(query.context, query.rest)
+  return query.hasMore = query.rows.length > 0
+}
+
+/** Returns the current batch as objects. @param {Query} query */
+function nameBatch(query) {
+  const named = query.named = host.nameRows(query.columns, query.rows)
+  if (!query.columns.includes("__proto__")) return named
+
+  for (const row of named) { // workerd assigns the cells, so this one goes to the setter
+    const cell = row.__proto__
+    delete row.__proto__
+    row.__proto__ = cell
+  }
+  return named
+}
+
+/** @param {Query} query */
+function nextRow(query) {
+  const done = query.at >= query.rows.length && !hasRow(query)
+  return { done, value: done ? undefined : (query.named ?? nameBatch(query))[query.at++] }
+}
+
+/** Returns the rest of the current batch, which has a row. @param {Query} query */
+function takeBatch(query) {
+  const named = query.named ?? nameBatch(query), { at } = query
+  query.at = named.length
+  return at === 0 ? named : named.slice(at)
+}
+
+/** Every statement pays for each field and private method here, so there are few. */
 class SqlStorageCursor {
-  #context
-  #columns
-  /** @type {string[] | undefined} the copy of #columns that the code may change */
-  #names
+  #query
   #written
-  /** The current batch. */
-  #rows
-  #at = 0
-  /** The number of rows in earlier batches. */
-  #earlier = 0
-  /** Names the later batches, if there may be any. */
-  #rest
 
   /**
    * @param {number} context
    * @param {ReturnType<typeof host.sql>} result
    */
   constructor(context, result) {
-    this.#context = context
-    this.#columns = result[0]
-    this.#rows = result[1]
-    this.#written = result[2]
-    this.#rest = result[3] ? host.takeRows(context) : null
+    if (typeof result === "number") {
+      this.#query = NO_ROWS
+      this.#written = result
+    } else {
+      this.#query = result
+      this.#written = result.written
+      if (result.hasMore) Object.assign(result, { context, rest: host.takeRows(context) })
+    }
   }
 
   get columnNames() {
-    return this.#names ??= [...this.#columns]
+    const query = this.#query
+    return query === NO_ROWS ? [] : query.names ??= [...query.columns]
   }
 
   /** As in workerd, a query is one row ahead of its cursor. */
   get rowsRead() {
-    if (this.#written > 0) return this.#earlier + this.#rows.length
-    const ahead = this.#hasRow() ? 1 : 0
-    return this.#earlier + this.#at + ahead
+    const query = this.#query
+    if (this.#written > 0) return query.earlier + query.rows.length
+    const ahead = hasRow(query) ? 1 : 0
+    return query.earlier + query.at + ahead
   }
 
   get rowsWritten() {
     return this.#written
   }
 
-  #hasRow() {
-    if (this.#at < this.#rows.length) return true
-    if (this.#rest === null) return false
-
-    this.#earlier += this.#rows.length
-    this.#rows = [] // the next batch may need its memory
-    this.#at = 0
-    this.#rows = host.readRows(this.#context, this.#rest)
-    if (this.#rows.length === 0) this.#rest = null
-    return this.#rest !== null
-  }
-
-  #take() {
-    const row = this.#rows[this.#at++], columns = this.#columns
-    /** @type {Record<string, any>} */
-    const named = {}
-    for (let i = 0; i < columns.length; i++) named[columns[i]] = row[i]
-    return named
-  }
-
   next() {
-    const done = this.#at >= this.#rows.length && !this.#hasRow()
-    return { done, value: done ? undefined : this.#take() }
+    return nextRow(this.#query)
   }
 
   [Symbol.iterator]() {
-    return iterator(() => this.next())
+    const query = this.#query
+    return iterator(() => nextRow(query))
   }
 
   toArray() {
-    const all = []
-    do {
-      while (this.#at < this.#rows.length) all.push(this.#take())
-    } while (this.#rest !== null && this.#hasRow())
-    return all
+    const query = this.#query, first = hasRow(query) ? takeBatch(query) : []
+    if (!query.hasMore) return first
+
+    const batches = [first]
+    while (hasRow(query)) batches.push(takeBatch(query))
+    return batches.flat()
   }
 
   one() {
-    const row = this.#at < this.#rows.length || this.#hasRow() ? this.#take() : null
-    if (row !== null && !this.#hasRow()) return row
+    const query = this.#query, rows = hasRow(query) ? takeBatch(query) : []
+    if (rows.length === 1 && !hasRow(query)) return rows[0]
 
     this.close()
     throw new Error("Expected exactly one result from SQL query, but got " +
-      (row ? "multiple results." : "no results."))
+      (rows.length > 0 ? "multiple results." : "no results."))
   }
 
   raw() {
+    const query = this.#query
     return iterator(() => {
-      const done = this.#at >= this.#rows.length && !this.#hasRow()
-      return { done, value: done ? undefined : this.#rows[this.#at++] }
+      const done = query.at >= query.rows.length && !hasRow(query)
+      return { done, value: done ? undefined : query.rows[query.at++] }
     })
   }
 
   close() {
-    if (this.#rest !== null) host.closeRows(this.#context, this.#rest)
-    this.#rest = null
-    this.#at = this.#rows.length
+    const query = this.#query
+    if (query.hasMore) host.closeRows(query.context, query.rest)
+    query.hasMore = false
+    query.at = query.rows.length
   }
 
   [dispose]() {

@@ -7,6 +7,7 @@ import { abandon, beginStep, endStep, isOrphaned, readMark, resetMark, resume, s
   setStores, step } from "./marks.js"
 import { importMain, importNow, isOuterError, listen, runLater, setLoader } from "./node.js"
 import { classOf, namedKeys, peek } from "./reflect.js"
+import { fitJSON, nameRows } from "./rows.js"
 import { endShortcuts, makeShortcuts } from "./shortcuts.js"
 import { takeHints } from "./storage.js"
 
@@ -108,7 +109,7 @@ function makeHost(names, mainName) {
       [name, Object.hasOwn(twins, name) ? twins[name] : go[name]])),
     getStores: () => readMark().stores,
     loadModule: (/** @type {string} */ path) => ({ all: importNow(mainName, path) }),
-    setStores, classOf, peek, namedKeys,
+    setStores, classOf, peek, namedKeys, nameRows, fitJSON,
   }
   return Object.fromEntries(Object.entries(all).map(([name, f]) => [name, shield(f)]))
 }
