@@ -20,6 +20,8 @@ declare module "cloudflare:workers" {
   }
 }
 
+declare const HTMLRewriter: new () => any
+declare const URLPattern: new (init: object) => { test(url: string): boolean }
 declare const WebSocketPair: new () => { 0: WebSocket, 1: WebSocket }
 
 interface WebSocket {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -60,9 +61,7 @@ func computeBlock(rows []computed) block {
 // measureComputing runs the chosen rows on the chosen engines.
 func measureComputing(ctx context.Context, o *options, e env) (rows []computed, _ error) {
 	for _, p := range projects {
-		p.rows = slices.DeleteFunc(slices.Clone(p.rows),
-			func(c computation) bool { return !slices.Contains(o.rows, c.name) })
-		more, err := p.measure(ctx, o, e)
+		more, err := p.only(o.rows).measure(ctx, o, e)
 		if err != nil {
 			return nil, err
 		}
@@ -128,6 +127,7 @@ func (c computation) measureRounds(ctx context.Context, o *options,
 	servers []*engineServer) ([][]float64, error) {
 	var first atomic.Pointer[string]
 	figures := make([][]float64, len(servers))
+	fitted := slices.Repeat([]computation{c}, len(servers))
 	for round := range o.runs + 1 {
 		for _, i := range turnOrder(len(servers), round) {
 			s := servers[i]
@@ -140,7 +140,11 @@ func (c computation) measureRounds(ctx context.Context, o *options,
 			case round == 0:
 				least = o.warmup * time.Duration(max(1, c.warmups))
 			}
-			ms, err := c.measure(ctx, s, least, func(answer string) error {
+			measure := fitted[i].measure
+			if fitted[i].batch == 0 {
+				measure = fitted[i].fitBatch
+			}
+			ms, err := measure(ctx, s, least, func(answer string) error {
 				if !first.CompareAndSwap(nil, &answer) && answer != *first.Load() {
 					return fmt.Errorf("the result is %.100q, but was %.100q on %s", answer,
 						*first.Load(), servers[0].engine)
@@ -148,7 +152,7 @@ func (c computation) measureRounds(ctx context.Context, o *options,
 				return nil
 			})
 			if err != nil {
-				return nil, fmt.Errorf("on %s: %w", s.engine, err)
+				return nil, fmt.Errorf("on %v: %w", s, err)
 			}
 			if round > 0 {
 				figures[i] = append(figures[i], ms)
@@ -157,9 +161,26 @@ func (c computation) measureRounds(ctx context.Context, o *options,
 	}
 
 	for i, s := range servers {
-		o.say("%s on %s: %.3g ms", c.name, s.engine, figures[i])
+		o.say("%s on %v: %.3g ms", c.name, s, figures[i])
 	}
 	return figures, nil
+}
+
+// batchTime is the CPU time of a fitted request in milliseconds, beside which HTTP counts little.
+const batchTime = 75
+
+// fitBatch is a warm-up that sets c.batch. It takes several steps, as HTTP dominates the first.
+func (c *computation) fitBatch(ctx context.Context, s *engineServer, least time.Duration,
+	check func(answer string) error) (ms float64, err error) {
+	const steps = 3
+	c.batch = 1
+	for range steps {
+		if ms, err = c.measure(ctx, s, least/steps, check); err != nil {
+			return 0, err
+		}
+		c.batch = int(math.Ceil(batchTime / ms))
+	}
+	return ms, nil
 }
 
 // cpuPeriod is the time between readings of a server's CPU time. A reading after each request would
@@ -170,16 +191,20 @@ const cpuPeriod = 50 * time.Millisecond
 // milliseconds of one repetition.
 func (c computation) measure(ctx context.Context, s *engineServer, least time.Duration,
 	check func(answer string) error) (float64, error) {
+	if c.bundle > 0 {
+		return s.measureStart(ctx, c.bundle, check)
+	}
+
 	before, err := s.cpu()
 	if err != nil {
 		return 0, err
 	}
-	if s.counts == nil {
-		s.counts = make([]int64, c.callers)
+	callers := max(1, c.callers)
+	if s.counts[c.name] == nil {
+		s.counts[c.name] = make([]int64, callers)
 	}
 	var requests atomic.Int64
 	var enough atomic.Bool
-	callers := max(1, c.callers)
 	err = parallel.Do(ctx, callers, callers, func(ctx context.Context, caller int) error {
 		for read := time.Now(); !enough.Load(); requests.Add(1) {
 			if err := c.request(ctx, s, caller, check); err != nil {
@@ -205,17 +230,26 @@ func (c computation) measure(ctx context.Context, s *engineServer, least time.Du
 
 func (c computation) request(ctx context.Context, s *engineServer, caller int,
 	check func(answer string) error) error {
+	// The path has the repetitions, or with several callers their numbers.
+	w, key, method := s.workerd, c.name, strconv.Itoa(c.batch+caller)
+	switch {
+	case c.object != "":
+		w, key, method = s.objects, "v1/objects/"+c.object, c.method
+	case c.counts:
+		key, method = strconv.Itoa(caller), "increment"
+	}
+	b, err := w.call(ctx, key, method, []byte(c.body))
+	if err != nil {
+		return err
+	}
+
+	answer := strings.TrimSuffix(string(b), "\n")
 	if !c.counts {
-		// The path has the repetitions, or with several callers their numbers.
-		answer, err := s.call(ctx, c.name, strconv.Itoa(c.batch+caller), []byte(c.body))
-		if err != nil {
-			return err
-		}
-		return check(string(answer))
+		return check(answer)
 	}
-	n, err := s.number(ctx, strconv.Itoa(caller), "increment")
-	if s.counts[caller]++; err == nil && n != s.counts[caller] {
-		return fmt.Errorf("a counter is %d after %d increments", n, s.counts[caller])
+	count := &s.counts[c.name][caller]
+	if *count++; answer != strconv.FormatInt(*count, 10) {
+		return fmt.Errorf("a counter is %.100s after %d increments", answer, *count)
 	}
-	return err
+	return nil
 }

@@ -25,11 +25,21 @@ var computeConfig string
 // engineServer runs a project on one engine.
 type engineServer struct {
 	*workerd
-	engine string
-	node   *ringfence // nil for workerd
-	counts []int64    // of each caller's counter
+	objects *workerd // the same server without the Worker's host
+	env     env
+	engine  string
+	node    *ringfence         // nil for workerd
+	counts  map[string][]int64 // of each caller's counter, by row
+	starts  int                // the number of Workers that measureStart has made
 
 	isRelease bool
+}
+
+func (s *engineServer) String() string {
+	if s.isRelease {
+		return "the last release's " + s.engine
+	}
+	return s.engine
 }
 
 func installLibraries(ctx context.Context, e env) (dir string, err error) {
@@ -44,6 +54,19 @@ func (p project) bundle(ctx context.Context, e env) (*deploy.Upload, error) {
 	if err != nil {
 		return nil, err
 	}
+	dir = filepath.Join(dir, p.name)
+	if err := p.write(dir); err != nil {
+		return nil, err
+	}
+	read, err := wrangler.Read(wrangler.Options{Dir: dir})
+	if err != nil {
+		return nil, err
+	}
+	return read.Bundle()
+}
+
+// write saves the code and the Wrangler file.
+func (p project) write(dir string) error {
 	type object = map[string]any
 	config := object{"name": p.name, "main": "worker.js", "compatibility_date": "2026-01-01",
 		"limits": object{"cpu_ms": 300_000},
@@ -57,18 +80,14 @@ func (p project) bundle(ctx context.Context, e env) (*deploy.Upload, error) {
 		config["migrations"] = []object{
 			{"tag": "v1", "new_sqlite_classes": slices.Sorted(maps.Values(p.classes))}}
 	}
+	if err := json.Unmarshal([]byte("{"+p.stores+"}"), &config); err != nil {
+		return err
+	}
+
 	text, err := json.Marshal(config)
-	dir = filepath.Join(dir, p.name)
-	if err := errors.Join(err, os.MkdirAll(dir, 0o755),
+	return errors.Join(err, os.MkdirAll(dir, 0o755),
 		os.WriteFile(filepath.Join(dir, "worker.js"), p.code, 0o644),
-		os.WriteFile(filepath.Join(dir, "wrangler.json"), text, 0o644)); err != nil {
-		return nil, err
-	}
-	read, err := wrangler.Read(wrangler.Options{Dir: dir})
-	if err != nil {
-		return nil, err
-	}
-	return read.Bundle()
+		os.WriteFile(filepath.Join(dir, "wrangler.json"), text, 0o644))
 }
 
 // serve starts workerd or one node with a bundle of p.
@@ -77,9 +96,10 @@ func (p project) serve(ctx context.Context, e env, engine string, u deploy.Uploa
 	if e.dir, err = os.MkdirTemp(e.dir, engine); err != nil {
 		return nil, err
 	}
-	s := &engineServer{engine: engine}
+	s := &engineServer{env: e, engine: engine, counts: map[string][]int64{}}
 	if engine == onWorkerd {
 		s.workerd, err = p.serveInWorkerd(ctx, e, &u)
+		s.objects = s.workerd
 		return s, err
 	}
 	e.shards = 2 // an idle node uses CPU time for each shard
@@ -87,6 +107,7 @@ func (p project) serve(ctx context.Context, e env, engine string, u deploy.Uploa
 		return nil, err
 	}
 	s.workerd = newWorkerd(s.node.web[0])
+	s.objects = &workerd{addrs: s.addrs, client: s.client}
 	s.processes, s.node.worker = s.node.processes, s.workerd
 	if err := s.deploy(ctx, u); err != nil {
 		return nil, errors.Join(err, s.close())
@@ -95,6 +116,13 @@ func (p project) serve(ctx context.Context, e env, engine string, u deploy.Uploa
 }
 
 func (p project) serveInWorkerd(ctx context.Context, e env, u *deploy.Upload) (*workerd, error) {
+	if p.stores != "" {
+		if err := p.write(e.dir); err != nil {
+			return nil, err
+		}
+		return startWrangler(ctx, e)
+	}
+
 	var modules, classes, bindings []string
 	for name, code := range u.Wasm {
 		file := fmt.Sprint(len(modules), ".wasm")

@@ -2,6 +2,7 @@ package main
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 )
 
@@ -28,20 +29,29 @@ const (
 
 var computeEngines = []string{onQuickJS, onV8, onWorkerd}
 
-// project is a Worker of --compute. Each gets new servers.
+// project is a Worker of --compute, --parts or --operations. Each gets new servers.
 type project struct {
 	name    string
 	code    []byte
 	classes map[string]string // by the name in env
 	wasm    bool
-	rows    []computation
+	// stores has more fields for its Wrangler file. workerd alone has no stores, so such a project
+	// runs under Wrangler.
+	stores string
+	// lacksPeer leaves workerd out.
+	lacksPeer bool
+	rows      []computation
 }
 
-// computation is a row of --compute, and a path of its Worker.
+// computation is a row of a project, and a path of its Worker.
 type computation struct {
 	name, what string
-	batch      int // repetitions in one request, so that HTTP does not count
-	body       string
+	// batch is the number of repetitions in one request, so that HTTP does not count. With zero,
+	// the warm-up finds a number for each server.
+	batch int
+	body  string
+	// object and method, if set, are called below /v1/objects/, where a node runs no Worker.
+	object, method string
 	// warmups multiplies --warmup. V8 compiles a function only after many calls, so a row needs
 	// longer if it calls each function once per request. Zero means one.
 	warmups int
@@ -49,8 +59,10 @@ type computation struct {
 	slow bool
 	// callers, unless it is zero, is the number of concurrent callers.
 	callers int
-	// counts gives each caller a counter of its own.
+	// counts says that the answers count a caller's requests. Each caller has an object of its own.
 	counts bool
+	// bundle, unless it is zero, has the row start a new Worker with so many bytes of code.
+	bundle int
 }
 
 var counterProject = project{name: "counter", code: workerJS,
@@ -98,6 +110,13 @@ func (p project) rowNames() (names []string) {
 		names = append(names, c.name)
 	}
 	return names
+}
+
+// only returns p with the named rows.
+func (p project) only(names []string) project {
+	p.rows = slices.DeleteFunc(slices.Clone(p.rows),
+		func(c computation) bool { return !slices.Contains(names, c.name) })
+	return p
 }
 
 func listComputeRows() (names []string) {

@@ -64,6 +64,8 @@ type options struct {
 	stores    bool
 	workflows bool
 
+	operations bool
+
 	binary, release string // prebuilt binaries; empty: built here
 	blocks          []string
 	from            string // a saved report
@@ -71,7 +73,8 @@ type options struct {
 	kills           int
 	minute          time.Duration
 
-	engines, rows []string // of --compute and --parts
+	engines, rows []string // of --compute, --parts and --operations
+	hasEngines    bool     // --systems has named them
 	nodeJS        string
 
 	installOnly bool
@@ -89,11 +92,13 @@ func parse(args []string) (*options, error) {
 	f := pflag.NewFlagSet("peers", pflag.ContinueOnError)
 	f.StringSliceVar(&names, "systems", nil,
 		"only these: "+strings.Join(namesOf(systems()), ", ")+
-			"; with --compute or --parts: "+strings.Join(computeEngines, ", "))
+			"; with --compute, --parts or --operations: "+strings.Join(computeEngines, ", "))
 	f.StringSliceVar(&loads, "workloads", nil,
 		"only these: "+strings.Join(namesOfWorkloads(workloads()), ", ")+
 			"; with --compute: "+strings.Join(listComputeRows(), ", ")+
-			"; with --parts: "+strings.Join(partsProject.rowNames(), ", "))
+			"; with --parts: "+strings.Join(partsProject.rowNames(), ", ")+
+			"; with --operations, where a name alone means its usual sizes: "+
+			strings.Join(listOperationRows(), ", "))
 	f.IntVar(&o.runs, "runs", 3,
 		"number of rounds; each restarts every system and runs every workload")
 	f.DurationVar(&duration, "duration", 3*time.Second, "how long to measure each workload")
@@ -120,6 +125,8 @@ func parse(args []string) (*options, error) {
 		"measure the CPU time of JavaScript instead, on QuickJS, on V8 and in workerd")
 	f.BoolVar(&o.parts, "parts", false,
 		"measure the CPU time of a request's parts instead, also beside the last release")
+	f.BoolVar(&o.operations, "operations", false,
+		"measure the CPU time of the API's operations instead, ranked by the ratio to workerd")
 	f.StringVar(&o.nodeJS, "nodejs", "",
 		"the `path` of Node.js, for V8 (default: node on the PATH)")
 	f.BoolVar(&o.stores, "stores", false,
@@ -148,15 +155,16 @@ func parse(args []string) (*options, error) {
 	}
 	o.duration, o.warmup = duration, warmup
 	o.hasDuration, o.hasWarmup = f.Changed("duration"), f.Changed("warmup")
-	onEngines := o.compute || o.parts
+	onEngines := o.compute || o.parts || o.operations
 	switch {
 	case onEngines && f.Changed("shards"):
-		return nil, usageError{errors.New("--compute and --parts take no --shards")}
+		return nil, usageError{errors.New("--compute, --parts and --operations take no --shards")}
 	case onEngines && o.results != "" && len(names)+len(loads) > 0:
-		return nil, usageError{
-			errors.New("with --write, --compute and --parts take no --systems or --workloads")}
+		return nil, usageError{errors.New(
+			"with --write, --compute, --parts and --operations take no --systems or --workloads")}
 	case !onEngines && !o.workflows && o.nodeJS != "":
-		return nil, usageError{errors.New("--nodejs needs --compute, --parts or --workflows")}
+		return nil, usageError{
+			errors.New("--nodejs needs --compute, --parts, --operations or --workflows")}
 	case (o.stores || o.workflows) && len(names)+len(loads) > 0:
 		return nil, usageError{
 			errors.New("--stores and --workflows take no --systems or --workloads")}
@@ -188,8 +196,13 @@ func parse(args []string) (*options, error) {
 		if o.parts {
 			rows = append(rows, partsProject.rowNames()...)
 		}
+		if o.operations {
+			rows = append(rows, listOperationRows()...)
+			loads = expandSizes(loads, rows)
+		}
 
 		var noEngine, noRow error
+		o.hasEngines = len(names) > 0
 		o.engines, noEngine = chooseNames("system", names, computeEngines)
 		o.rows, noRow = chooseNames("workload", loads, rows)
 		return o, errors.Join(noEngine, noRow, o.place())
@@ -219,7 +232,8 @@ func (o *options) addReportFlags(f *pflag.FlagSet) {
 func (o *options) checkReportFlags(f *pflag.FlagSet) (err error) {
 	for _, name := range []string{"release", "blocks", "from", "workerd-processes", "kills",
 		"minute"} {
-		isUsed := len(o.pairs()) == 0 || name == "release" && o.parts
+		isUsed := len(o.pairs()) == 0 ||
+			name == "release" && slices.ContainsFunc(o.pairs(), pair.hasRelease)
 		if f.Changed(name) && !isUsed {
 			return usageError{fmt.Errorf("--%s takes no --%s", o.pairs()[0].name, name)}
 		}

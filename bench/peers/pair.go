@@ -30,6 +30,9 @@ func newPair[Row any](name string, duration, warmup time.Duration,
 		}}
 }
 
+// hasRelease reports whether the last release is measured too.
+func (p pair) hasRelease() bool { return p.name == "parts" || p.name == "operations" }
+
 // pairs returns the chosen comparisons.
 func (o *options) pairs() (pairs []pair) {
 	if o.compute {
@@ -39,6 +42,10 @@ func (o *options) pairs() (pairs []pair) {
 	if o.parts {
 		pairs = append(pairs,
 			newPair("parts", 400*time.Millisecond, time.Second, measureParts, partsBlock))
+	}
+	if o.operations {
+		pairs = append(pairs, newPair("operations", 140*time.Millisecond, 300*time.Millisecond,
+			measureOperations, operationsBlock))
 	}
 	if o.stores {
 		pairs = append(pairs,
@@ -74,7 +81,7 @@ func comparePairs(ctx context.Context, o *options, pairs []pair) (err error) {
 	if r.Build, r.Machine, err = o.prepareCurrent(ctx, dir); err != nil {
 		return err
 	}
-	if o.parts {
+	if slices.ContainsFunc(pairs, pair.hasRelease) {
 		if r.Release, err = o.prepareRelease(ctx, dir); err != nil {
 			return err
 		}
@@ -109,7 +116,7 @@ func (p pair) run(ctx context.Context, o options, e env, r *report) error {
 
 	b.name = p.name
 	b.flags = "--" + p.name
-	b.notes = r.originNotes(p.name == "parts") + roundsNote(o.runs, o.duration, o.warmup) +
+	b.notes = r.originNotes(p.hasRelease()) + roundsNote(o.runs, o.duration, o.warmup) +
 		o.nodeJSNote(ctx) + b.notes
 	if o.asJSON {
 		err = json.NewEncoder(os.Stdout).Encode(map[string]any{"machine": r.Machine, "rows": rows})

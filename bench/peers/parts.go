@@ -4,7 +4,6 @@ import (
 	"context"
 	_ "embed"
 	"fmt"
-	"slices"
 )
 
 //go:embed workerd/parts.js
@@ -39,14 +38,8 @@ func partsBlock(rows []part) block {
 	g := grid{{"CPU time in µs", "QuickJS", "V8", "workerd", "QuickJS / last release",
 		"V8 / last release", "QuickJS / workerd"}}
 	for _, r := range rows {
-		median := func(engine string) string {
-			if len(r.Current[engine]) == 0 {
-				return "-"
-			}
-			return number(1000 * findMedian(r.Current[engine]))
-		}
 		quickJS, v8 := r.Current[onQuickJS], r.Current[onV8]
-		g.add(r.What, median(onQuickJS), median(onV8), median(onWorkerd),
+		g.add(r.What, medianMicros(quickJS), medianMicros(v8), medianMicros(r.Current[onWorkerd]),
 			divideRounds(quickJS, r.Release[onQuickJS]).String(),
 			divideRounds(v8, r.Release[onV8]).String(),
 			divideRounds(quickJS, r.Current[onWorkerd]).String())
@@ -56,11 +49,45 @@ func partsBlock(rows []part) block {
 	return block{notes: notes + partsMethod + ratiosLegend, table: g, textColumns: 1}
 }
 
+// medianMicros takes milliseconds.
+func medianMicros(ms []float64) string {
+	if len(ms) == 0 {
+		return "-"
+	}
+	return number(1000 * findMedian(ms))
+}
+
 // measureParts runs the chosen rows on the chosen engines of both builds.
-func measureParts(ctx context.Context, o *options, e env) (rows []part, _ error) {
+func measureParts(ctx context.Context, o *options, e env) ([]part, error) {
+	return measureBuilds(ctx, o, e, partsProject,
+		func(c computation, servers []*engineServer) (part, error) {
+			figures, err := c.measureRounds(ctx, o, servers)
+			return newPart(c.what, servers, figures), err
+		})
+}
+
+// newPart sorts each server's figures by build and engine.
+func newPart(what string, servers []*engineServer, figures [][]float64) part {
+	row := part{what, map[string][]float64{}, map[string][]float64{}}
+	for i, rounds := range figures {
+		if s := servers[i]; s.isRelease {
+			row.Release[s.engine] = rounds
+		} else {
+			row.Current[s.engine] = rounds
+		}
+	}
+	return row
+}
+
+// measureBuilds starts p on the chosen engines of both builds, and measures each chosen row.
+func measureBuilds[Row any](ctx context.Context, o *options, e env, p project,
+	measure func(computation, []*engineServer) (Row, error)) (rows []Row, _ error) {
+	if p = p.only(o.rows); len(p.rows) == 0 {
+		return nil, nil
+	}
 	starting, cancel := context.WithTimeout(ctx, startTime+2*installTime)
 	defer cancel()
-	u, err := partsProject.bundle(starting, e)
+	u, err := p.bundle(starting, e)
 	if err != nil {
 		return nil, err
 	}
@@ -71,13 +98,15 @@ func measureParts(ctx context.Context, o *options, e env) (rows []part, _ error)
 		binaries := []string{e.binary}
 		if engine != onWorkerd {
 			binaries = append(binaries, e.release)
+		} else if p.lacksPeer {
+			continue
 		}
 		for i, binary := range binaries {
 			e := e
 			e.binary = binary
-			s, err := partsProject.serve(starting, e, engine, *u)
+			s, err := p.serve(starting, e, engine, *u)
 			if err != nil {
-				return nil, fmt.Errorf("cannot run the parts on %s: %w", engine, err)
+				return nil, fmt.Errorf("cannot run the %s on %s: %w", p.name, engine, err)
 			}
 			defer s.close()
 			s.isRelease = i > 0
@@ -85,22 +114,10 @@ func measureParts(ctx context.Context, o *options, e env) (rows []part, _ error)
 		}
 	}
 
-	for _, c := range partsProject.rows {
-		if !slices.Contains(o.rows, c.name) {
-			continue
-		}
-		figures, err := c.measureRounds(ctx, o, servers)
+	for _, c := range p.rows {
+		row, err := measure(c, servers)
 		if err != nil {
 			return nil, fmt.Errorf("cannot measure %s: %w", c.name, err)
-		}
-
-		row := part{c.what, map[string][]float64{}, map[string][]float64{}}
-		for i, s := range servers {
-			if s.isRelease {
-				row.Release[s.engine] = figures[i]
-			} else {
-				row.Current[s.engine] = figures[i]
-			}
 		}
 		rows = append(rows, row)
 	}

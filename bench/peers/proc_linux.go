@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // boundToParent makes a child end with this process, however this process ends. Ctrl-C reaches only
@@ -15,8 +17,8 @@ func boundToParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 }
 
-// userHZ is the unit of /proc/PID/stat on every platform of Linux that Go runs on.
-const userHZ = 100
+// tick is the unit of /proc/PID/stat on every platform of Linux that Go runs on.
+const tick = 10 * time.Millisecond
 
 // cpuOf returns the processor time of a process and all its descendants, user and system. It
 // includes descendants that have ended.
@@ -35,20 +37,35 @@ func cpuOf(pid int) (time.Duration, error) {
 		if root.reaped != tree[0].reaped {
 			continue
 		}
-		var ticks int
+		var sum time.Duration
 		for _, p := range tree {
-			ticks += p.own + p.reaped
+			sum += p.readOwnTime() + time.Duration(p.reaped)*tick
 		}
-		return time.Duration(ticks) * time.Second / userHZ, nil
+		return sum, nil
 	}
 }
 
+// readOwnTime prefers the process's CPU clock, because a tick is too coarse for short turns.
+func (p stat) readOwnTime() time.Duration {
+	var t unix.Timespec
+	clock := int32(^p.pid<<3 | 2)            // as clock_getcpuclockid makes it
+	if unix.ClockGettime(clock, &t) != nil { // the process has ended
+		return time.Duration(p.own) * tick
+	}
+	return time.Duration(t.Nano())
+}
+
 // readPrivateMemory returns the resident bytes of a process and its descendants that no file backs.
-func readPrivateMemory(pid int) (sum int, _ error) {
+func readPrivateMemory(pid int) (int, error) { return sumMemory(pid, "RssAnon:") }
+
+// readPeakMemory adds up the most bytes that a process and each descendant have had resident.
+func readPeakMemory(pid int) (int, error) { return sumMemory(pid, "VmHWM:") }
+
+func sumMemory(pid int, field string) (sum int, _ error) {
 	tree, err := listTree(pid)
 	for _, p := range tree {
 		status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.pid))
-		_, rest, _ := bytes.Cut(status, []byte("RssAnon:"))
+		_, rest, _ := bytes.Cut(status, []byte(field))
 		var kib int
 		_, _ = fmt.Sscan(string(rest), &kib) // a process that has ended has none
 		sum += kib << 10

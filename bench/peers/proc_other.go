@@ -16,3 +16,6 @@ func cpuOf(int) (time.Duration, error) { return 0, nil }
 
 // readPrivateMemory is not known here.
 func readPrivateMemory(int) (int, error) { return 0, nil }
+
+// readPeakMemory is not known here.
+func readPeakMemory(int) (int, error) { return 0, nil }
