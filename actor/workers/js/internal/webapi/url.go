@@ -39,6 +39,9 @@ func parseURL(a engine.Args) (any, error) {
 	}
 	parse := parser.Parse
 	if base, ok := a.Any(1).(string); ok {
+		if parts := plainReference(a.Text(0), base); parts != nil {
+			return parts, nil
+		}
 		u, err := parser.Parse(wellFormed(base))
 		if err != nil {
 			return nil, nil
@@ -84,8 +87,9 @@ func changeURL(a engine.Args) (any, error) {
 	return partsOf(u), nil
 }
 
-// plainURL returns the parts of an HTTP URL that the parser would leave as it is, or nil if it is
-// not sure. Nearly every request parses such a URL, and the parser takes many times as long.
+// plainURL returns the parts of an HTTP URL that the parser would change by at most a final slash,
+// or nil if it is not sure. Nearly every request parses such a URL, and the parser takes many times
+// as long.
 func plainURL(s string) []any {
 	protocol, usualPort := "https:", "443"
 	rest, ok := strings.CutPrefix(s, "https://")
@@ -93,9 +97,12 @@ func plainURL(s string) []any {
 		protocol, usualPort = "http:", "80"
 		rest, ok = strings.CutPrefix(s, "http://")
 	}
-	slash := strings.IndexByte(rest, '/')
-	if !ok || slash < 0 {
+	if !ok {
 		return nil
+	}
+	slash := strings.IndexByte(rest, '/')
+	if slash < 0 {
+		s, rest, slash = s+"/", rest+"/", len(rest)
 	}
 	host, port, hasPort := strings.Cut(rest[:slash], ":")
 	if !plainHost(host) || hasPort && (port == usualPort || !plainPort(port)) {
@@ -112,6 +119,19 @@ func plainURL(s string) []any {
 		return nil // the last two may begin a segment of dots
 	}
 	return []any{s, protocol, "", "", host, port, path, search, ""}
+}
+
+// plainReference is plainURL for a whole URL or an absolute path, with a base.
+func plainReference(s, base string) []any {
+	parts := plainURL(base)
+	if parts == nil {
+		return nil
+	}
+	if strings.HasPrefix(s, "/") && !strings.HasPrefix(s, "//") {
+		href, path, search := parts[0].(string), parts[6].(string), parts[7].(string)
+		s = href[:len(href)-len(path)-len(search)] + s
+	}
+	return plainURL(s)
 }
 
 func plainHost(host string) bool {

@@ -17,8 +17,10 @@ func FuzzURL(f *testing.F) {
 		http://a:/ http://a:65536/ http://1.2.3/ http://01.2.3.4/ http://a.0x/ http://a./
 		http://A/ http://xn--a/ http://a/b/../c http://a/%2E/ http://a/? http://a/?' http://a
 		http://a/#b http://a/b\c http://a/%zz|[] http://u@a/ http://-a..b--c/ http:///a
-		file:///c|/ a:b`) {
-		f.Add(s, s)
+		file:///c|/ a:b http://a?b https://a:1 https://a/b?c=/d`) {
+		for _, value := range []string{s, "", "b", "/", "/b?c", "//b/", `/\b`, "/..", "?b"} {
+			f.Add(s, value)
+		}
 	}
 	f.Fuzz(func(t *testing.T, s, value string) {
 		if !utf8.ValidString(s) || !utf8.ValidString(value) {
@@ -29,6 +31,12 @@ func FuzzURL(f *testing.F) {
 			t.Errorf("got %q, the parser has %q", short, parts)
 		}
 		_, _ = parseURL(engine.Args{value, s})
+		if short := plainReference(value, s); short != nil {
+			u, err := parser.ParseRef(s, value)
+			if err != nil || !reflect.DeepEqual(short, partsOf(u)) {
+				t.Errorf("got %q, the parser has %v, %v", short, u, err)
+			}
+		}
 		for part := range setters {
 			_, _ = changeURL(engine.Args{s, part, value})
 		}
@@ -36,8 +44,9 @@ func FuzzURL(f *testing.F) {
 }
 
 func TestUsualURLsTakeTheShortCut(t *testing.T) {
-	for _, s := range []string{"http://127.0.0.1:8787/", "https://a.example/b/c.js?d=e%20f&g"} {
-		if plainURL(s) == nil {
+	for _, s := range []string{"http://127.0.0.1:8787/", "https://a.example/b/c.js?d=e%20f&g",
+		"https://a.example"} {
+		if plainURL(s) == nil || plainReference("/a?b", s) == nil {
 			t.Errorf("%s goes to the parser", s)
 		}
 	}
