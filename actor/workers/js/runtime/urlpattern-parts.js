@@ -51,9 +51,13 @@ export const encoders = {
     if (!(port < 65536)) throw new TypeError(`${text} is not a port`)
     return `${port}`
   },
-  /** @param {string} text the dash keeps the parser from taking a leading dot as a segment */
-  pathname: (text) =>
-    text[0] === "/" ? setAndGet("pathname", text) : setAndGet("pathname", `/-${text}`).slice(2),
+  /** @param {string} text */
+  pathname(text) {
+    if (/^[\w/-]*$/.test(text)) return text // the parser would change nothing
+    if (text[0] === "/") return setAndGet("pathname", text)
+    // The dash keeps the parser from taking a leading dot as a segment.
+    return setAndGet("pathname", `/-${text}`).slice(2)
+  },
 }
 
 /**
@@ -98,12 +102,16 @@ export function resolveParts({ baseURL, ...parts }, isPattern) {
  * @param {Parts} given
  */
 export function encodeParts(given) {
-  const parts = resolveParts(given, false)
+  const resolved = resolveParts(given, false)
+  /** @type {Parts} */
+  const parts = { protocol: "", username: "", password: "", hostname: "", port: "", pathname: "",
+    search: "", hash: "" }
   for (const name of NAMES) {
+    if (!resolved[name]) continue
     const opaque =
       name === "pathname" && parts.protocol && !Object.hasOwn(USUAL_PORTS, parts.protocol)
     const encode = encoders[/** @type {keyof encoders} */ (opaque ? "opaquePath" : name)]
-    parts[name] = parts[name] ? encode(parts[name]) : ""
+    parts[name] = encode(resolved[name])
   }
   if (parts.port === USUAL_PORTS[parts.protocol]) parts.port = ""
   return parts

@@ -125,7 +125,8 @@ export class Component {
   exec(input) {
     const found = this.#regexp.exec(input)
     if (!found) return null
-    const groups = this.#parts.filter((p) => p.name).map((p, i) => [p.name, found[i + 1]])
+    const groups = []
+    for (const { name } of this.#parts) if (name) groups.push([name, found[groups.length + 1]])
     return { input, groups: Object.fromEntries(groups) }
   }
 

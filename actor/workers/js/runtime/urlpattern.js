@@ -9,8 +9,17 @@ import { expose, isObject, wellFormed } from "./webidl.js"
 
 /** @typedef {import("./urlpattern-parts.js").Parts} Parts */
 
-/** Most components are this one, and routers build their patterns anew for each request. */
+/**
+ * Most components are this one, and routers build their patterns anew for each request. It matches
+ * every part of a URL, because none can contain a line break.
+ */
 const wildcard = new Component("*", (text) => text)
+
+/** The properties of an input that is an object. */
+const FIELDS = [...NAMES, "baseURL"]
+
+/** The order in which components are matched. Routes mostly differ in their paths. */
+const PATH_FIRST = ["pathname", ...NAMES.filter((name) => name !== "pathname")]
 
 /**
  * Converts the first argument of the constructor or a method, and checks it against the base URL.
@@ -24,9 +33,9 @@ function readInput(input, base) {
   }
   /** @type {Parts} */
   const parts = {}
-  for (const name of [...NAMES, "baseURL"]) {
-    const value = input?.[name]
-    if (value !== undefined) parts[name] = wellFormed(value)
+  for (let i = 0; i < FIELDS.length; i++) {
+    const value = input?.[FIELDS[i]]
+    if (value !== undefined) parts[FIELDS[i]] = wellFormed(value)
   }
   return parts
 }
@@ -65,13 +74,35 @@ function compileParts(parts, ignoreCase) {
 }
 
 /**
+ * The last input and its parts, because a router tries one URL on each of its routes. User code
+ * must get neither object: a change to one would give later calls a wrong result.
+ * @type {{ input: string | Parts, base?: string, parts: Parts | null }}
+ */
+let last = { input: "", base: undefined, parts: null }
+
+/**
+ * @param {string | Parts} a
+ * @param {string | Parts} b
+ */
+function isSameInput(a, b) {
+  if (typeof a === "string" || typeof b === "string") return a === b
+  for (const name in a) if (a[name] !== b[name]) return false
+  for (const name in b) if (a[name] === undefined) return false
+  return true
+}
+
+/**
  * Returns the parts of the URL to match, or null if it is no URL.
  * @param {string | Parts} input
  * @param {string} [base]
  */
 function splitInput(input, base) {
   try {
-    return typeof input === "string" ? splitURL(new URL(input, base)) : encodeParts(input)
+    if (base !== undefined) base = `${base}` // it may be a URL, which can change
+    if (base === last.base && isSameInput(input, last.input)) return last.parts
+    last = typeof input === "string" ? { input, base, parts: splitURL(new URL(input, base)) }
+      : { input: { ...input }, base, parts: encodeParts(input) }
+    return last.parts
   } catch {
     return null
   }
@@ -79,6 +110,8 @@ function splitInput(input, base) {
 
 export class URLPattern {
   #components
+  /** The names of the components that can fail to match. */
+  #selective
 
   /**
    * @param {unknown} [input] a string, or an object with the patterns of components
@@ -99,6 +132,7 @@ export class URLPattern {
       }
     }
     this.#components = compileParts(resolveParts(parts, true), Boolean(options?.ignoreCase))
+    this.#selective = PATH_FIRST.filter((name) => this.#components[name] !== wildcard)
   }
 
   /**
@@ -107,7 +141,12 @@ export class URLPattern {
    */
   test(input = undefined, base = undefined) {
     const parts = splitInput(readInput(input, base), base)
-    return parts !== null && NAMES.every((name) => this.#components[name].test(parts[name]))
+    if (parts === null) return false
+    for (let i = 0; i < this.#selective.length; i++) {
+      const name = this.#selective[i]
+      if (!this.#components[name].test(parts[name])) return false
+    }
+    return true
   }
 
   /**
@@ -118,9 +157,16 @@ export class URLPattern {
     const given = readInput(input, base), parts = splitInput(given, base)
     if (parts === null) return null
     /** @type {Record<string, unknown>} */
+    const found = { __proto__: null }
+    for (let i = 0; i < this.#selective.length; i++) {
+      const name = this.#selective[i]
+      if (!(found[name] = this.#components[name].exec(parts[name]))) return null
+    }
+
+    /** @type {Record<string, unknown>} */
     const result = { inputs: base === undefined ? [given] : [given, `${base}`] }
     for (const name of NAMES) {
-      if (!(result[name] = this.#components[name].exec(parts[name]))) return null
+      result[name] = found[name] ?? { input: parts[name], groups: { 0: parts[name] } }
     }
     return result
   }

@@ -36,6 +36,35 @@ test("inputs and options", () => {
   is([pattern.hasRegExpGroups, new URLPattern({ port: "(80|81)" }).hasRegExpGroups], [false, true])
 })
 
+test("an input that has changed is read anew", () => {
+  const pattern = new URLPattern({ pathname: "/a/:id" })
+  const id = (...args) => pattern.exec(...args)?.pathname.groups.id ?? null
+  const input = { pathname: "/a/1" }, base = new URL("https://a.test/a/")
+  is([id(input), id(Object.assign(input, { pathname: "/a/2" }))], ["1", "2"])
+  is([id({ pathname: "3" }), id({ pathname: "3", baseURL: base }), id({ pathname: "3" })],
+    [null, "3", null])
+  is([id("4", base), id("4", Object.assign(base, { pathname: "/b/" })), id("4")], ["4", null, null])
+  is([id("/a/5", base), id("/a/5"), id("/a/5", base)], ["5", null, "5"])
+})
+
+test("a change to a result reaches no later call", () => {
+  const pattern = new URLPattern({ pathname: "/:id" }), first = pattern.exec({ pathname: "/1" })
+  first.inputs[0].pathname = "/2"
+  first.hash.groups[0] = first.hash.input = "changed"
+  is(pattern.exec({ pathname: "/1" }).hash, { input: "", groups: { 0: "" } })
+  pattern.exec({ pathname: "/3" }).inputs[0].pathname = "/4"
+  is(pattern.exec({ pathname: "/4" }).pathname.groups, { id: "4" })
+})
+
+test("wildcards", () => {
+  const found = new URLPattern({ pathname: "/a" }).exec("https://a.test/a?b\u2028")
+  is(Object.keys(found).join(" "),
+    "inputs protocol username password hostname port pathname search hash")
+  is(found.search, { input: "b%E2%80%A8", groups: { 0: "b%E2%80%A8" } })
+  is([new URLPattern().test("a:b"), new URLPattern().test("no URL")], [true, false])
+  is(new URLPattern().exec({ pathname: "/a/../b c" }).pathname.input, "/b%20c")
+})
+
 test("what is no pattern", async () => {
   is(await thrown(() => new URLPattern({ pathname: "/:a/:a" })),
     "TypeError: URLPattern: invalid pattern '/:a/:a': two groups are named a")
