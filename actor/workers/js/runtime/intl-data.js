@@ -52,8 +52,13 @@ export function chooseSystem({ name, keys }, options) {
 }
 
 /** @param {string} text has Latin digits @param {string} system of chooseSystem */
-export const writeDigits = (text, system) => system === "latn" ? text
-  : text.replace(/\d/g, (digit) => String.fromCharCode(ZEROS[system].charCodeAt(0) + +digit))
+export function writeDigits(text, system) {
+  if (system === "latn") return text
+  const zero = ZEROS[system].charCodeAt(0)
+  let written = ""
+  for (const c of text) written += c >= "0" && c <= "9" ? String.fromCharCode(zero + +c) : c
+  return written
+}
 
 /**
  * Returns the pattern for a number's plural category.

@@ -6,17 +6,23 @@ import { readChoice, readInteger } from "./intl-options.js"
 /**
  * A finite number: 0.digits times ten to the power of point. digits has no leading zero.
  * @typedef {{ negative: boolean, digits: string, point: number }} Decimal
+ * @typedef {{ whole: string, fraction: string, rounded: Decimal }} Rounded
  */
 
 /** @param {any} value a number, a BigInt or a text; it must be finite @returns {Decimal} */
 export function toDecimal(value) {
   const exact = typeof value === "bigint" ||
     typeof value === "string" && /^-?\d+(\.\d+)?$/.test(value)
-  const text = exact ? `${value}` : Object.is(+value, -0) ? "-0" : `${+value}`
-  const negative = text[0] === "-", [mantissa, exponent = 0] = text.slice(+negative).split("e")
-  const [whole, fraction = ""] = mantissa.split(".")
-  const digits = (whole + fraction).replace(/^0+/, "")
-  return { negative, digits, point: digits ? digits.length - fraction.length + +exponent : 1 }
+  const given = exact ? value : +value, text = `${given}`
+  const negative = text[0] === "-" || Object.is(given, -0), e = text.indexOf("e")
+  const mantissa = text.slice(text[0] === "-" ? 1 : 0, e < 0 ? text.length : e)
+  const dot = mantissa.indexOf("."), all = dot < 0 ? mantissa : mantissa.replace(".", "")
+
+  let zeros = 0
+  while (all[zeros] === "0") zeros++
+  const digits = all.slice(zeros)
+  const point = (dot < 0 ? all.length : dot) - zeros + (e < 0 ? 0 : +text.slice(e + 1))
+  return { negative, digits, point: digits ? point : 1 }
 }
 
 /**
@@ -52,27 +58,40 @@ export function readDigitOptions(options, least, most, compact = false) {
 }
 
 /**
+ * Reports whether a mode rounds away from zero. A mode that begins with "half" is asked only about
+ * a tie.
+ * @param {string} mode @param {boolean} negative @param {bigint} steps the result towards zero
+ */
+function roundsAway(mode, negative, steps) {
+  switch (mode) {
+    case "expand": case "halfExpand": return true
+    case "ceil": case "halfCeil": return !negative
+    case "floor": case "halfFloor": return negative
+    default: return mode === "halfEven" && steps % 2n === 1n
+  }
+}
+
+/**
  * Rounds to a number of places after the point, which may be negative.
  * @param {Decimal} number @param {number} places @param {Options} options @returns {Decimal}
  */
 function round(number, places, { roundingMode, roundingIncrement }) {
   const { negative } = number, excess = number.digits.length - number.point - places
   if (excess <= 0 && roundingIncrement === 1) return number
-  const all = BigInt(number.digits + "0".repeat(Math.max(-excess, 0)))
-  const step = BigInt(roundingIncrement + "0".repeat(Math.max(excess, 0)))
+  const all = BigInt(excess < 0 ? number.digits + "0".repeat(-excess) : number.digits)
+  const increment = BigInt(roundingIncrement)
+  const step = excess > 0 ? increment * 10n ** BigInt(excess) : increment
   const steps = all / step, twice = all % step * 2n
-  const direction = roundingMode.replace("half", "").toLowerCase()
   const away = roundingMode.startsWith("half") && twice !== step ? twice > step
-    : twice > 0n && (direction === "even" ? steps % 2n === 1n
-      : direction === "expand" || direction === (negative ? "floor" : "ceil"))
-  const digits = `${(steps + BigInt(away)) * BigInt(roundingIncrement) || ""}`
+    : twice > 0n && roundsAway(roundingMode, negative, steps)
+  const digits = `${(away ? steps + 1n : steps) * increment || ""}`
   return { negative, digits, point: digits ? digits.length - places : 1 }
 }
 
 /**
  * Returns the digits before and after the point, and the rounded number.
  * @param {Decimal} number @param {Options} o of readDigitOptions
- * @returns {[string, string, Decimal]}
+ * @returns {Rounded}
  */
 export function roundDigits(number, o) {
   const places = o.maximumSignificantDigits - number.point
@@ -81,10 +100,12 @@ export function roundDigits(number, o) {
   const rounded = round(number, bySignificance ? places : o.maximumFractionDigits, o)
   const { digits, point } = rounded
   const whole = point > 0 ? digits.slice(0, point).padEnd(point, "0") : "0"
-  let fraction = (point > 0 ? digits.slice(point) : "0".repeat(-point) + digits).replace(/0+$/, "")
+  let end = digits.length
+  while (end > point && digits[end - 1] === "0") end--
+  let fraction = point < 0 ? "0".repeat(-point) + digits.slice(0, end) : digits.slice(point, end)
   if (fraction || o.trailingZeroDisplay === "auto") {
     fraction = fraction.padEnd(
       bySignificance ? o.minimumSignificantDigits - point : o.minimumFractionDigits, "0")
   }
-  return [whole.padStart(o.minimumIntegerDigits, "0"), fraction, rounded]
+  return { whole: whole.padStart(o.minimumIntegerDigits, "0"), fraction, rounded }
 }

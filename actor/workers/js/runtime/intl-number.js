@@ -2,12 +2,14 @@
 import { host, unsupported, warnOnce } from "./host.js"
 import { choosePlural, chooseSystem, readSection, resolveLocale, writeDigits } from "./intl-data.js"
 import { readDigitOptions, roundDigits, toDecimal } from "./intl-digits.js"
-import { dropUnset, joinParts, readChoice, warnUnless } from "./intl-options.js"
+import { dropUnset, readChoice, warnUnless } from "./intl-options.js"
 import { nameUnit } from "./intl-units.js"
 
 /** @typedef {import("./intl-options.js").Options} Options */
 /** @typedef {import("./intl-options.js").Part} Part */
 /** @typedef {import("./intl-digits.js").Decimal} Decimal */
+/** @typedef {import("./intl-digits.js").Rounded & { exponent: number }} Scaled */
+/** @typedef {(type: string, value: string) => void} Add appends a part to the result */
 
 /** Fraction digits that have changed since the data of x/text. @type {Options} */
 const NEWER_DIGITS = { AMD: 2, GYD: 2, HUF: 0, MNT: 2, MUR: 2, TZS: 2, UZS: 2 }
@@ -68,6 +70,8 @@ export class NumberFormat {
   #symbols
   /** For a number without a sign, with a minus, and with a plus. @type {string[]} */
   #patterns
+  /** The parts of each pattern that has been used. @type {Part[][]} */
+  #layouts = []
   /** The currency's symbol, or the unit. */
   #label = ""
   /** The unit after the number 1. @type {string | undefined} */
@@ -138,35 +142,78 @@ export class NumberFormat {
   }
 
   get format() {
-    return (/** @type {any} */ value) => joinParts(this.formatToParts(value))
+    return (/** @type {any} */ value) => this.#write(value)
   }
 
   /** @param {any} value */
   formatToParts(value) {
-    const { signDisplay, style } = this.#options, number = Number(value)
-    const [digits, zero] = typeof value === "bigint" || Number.isFinite(number)
-      ? this.#formatFinite(toDecimal(value))
-      : number ? [[{ type: "infinity", value: "∞" }], false]
-        : [[{ type: "nan", value: "NaN" }], true]
+    /** @type {Part[]} */
+    const parts = []
+    this.#write(value, parts)
+    return parts
+  }
+
+  /** Returns the text of a value. @param {any} value @param {Part[]} [parts] gets its parts */
+  #write(value, parts) {
+    const { signDisplay } = this.#options, number = Number(value)
+    const scaled = typeof value === "bigint" || Number.isFinite(number)
+      ? this.#scale(toDecimal(value)) : undefined
+    const zero = scaled ? scaled.rounded.digits === "" : !number
     const negative = number < 0 || Object.is(number, -0)
     const signed = signDisplay === "always" || signDisplay === "auto" && negative ||
       !zero && (signDisplay === "exceptZero" || signDisplay === "negative" && negative)
-    const pattern = this.#patterns[!signed ? 0 : negative ? 1 : 2]
-    const label = this.#singular && joinParts(digits) === "1" ? this.#singular : this.#label
-    return (pattern.match(/[#¤%٪+-]|[^#¤%٪+-]+/g) ?? []).flatMap((piece) => {
-      if (piece === "#") return digits
-      if (piece === "¤") return { type: style, value: label }
+    const sign = !signed ? 0 : negative ? 1 : 2
+
+    let text = "", isOne = false
+    /** @type {Add} */
+    const add = (type, value) => {
+      text += value
+      parts?.push({ type, value })
+    }
+    for (const { type, value } of this.#layouts[sign] ??= this.#layOut(this.#patterns[sign])) {
+      if (type !== "number") {
+        add(type, isOne && type === "unit" && this.#singular || value)
+      } else if (scaled) {
+        const start = text.length
+        this.#addFinite(add, scaled)
+        isOne = text.length === start + 1 && text[start] === "1"
+      } else {
+        add(number ? "infinity" : "nan", number ? "∞" : "NaN")
+      }
+    }
+    return text
+  }
+
+  /** The type "number" marks the place of the digits. @param {string} pattern @returns {Part[]} */
+  #layOut(pattern) {
+    return (pattern.match(/[#¤%٪+-]|[^#¤%٪+-]+/g) ?? []).map((piece) => {
+      if (piece === "#") return { type: "number", value: "" }
+      if (piece === "¤") return { type: this.#options.style, value: this.#label }
       if (piece === "-") return { type: "minusSign", value: this.#symbols.minus }
       return { type: SIGNS[piece] ?? "literal", value: piece }
     })
   }
 
+  /** Takes out the notation's exponent, and rounds. @param {Decimal} number @returns {Scaled} */
+  #scale(number) {
+    const o = this.#options, { negative, digits } = number
+    const point = o.style === "percent" && digits ? number.point + 2 : number.point
+    let exponent = 0
+    if (o.notation !== "standard") {
+      // Rounding can reach the next power: 999,999 is 1M.
+      const first = this.#chooseExponent(point)
+      const { rounded } = roundDigits({ negative, digits, point: point - first }, o)
+      exponent = this.#chooseExponent(rounded.point + first)
+    }
+    const { whole, fraction, rounded } =
+      roundDigits({ negative, digits, point: point - exponent }, o)
+    return { whole, fraction, rounded, exponent }
+  }
+
   /** Returns the power of ten that the notation takes out. @param {number} point */
   #chooseExponent(point) {
     if (this.#compact) return this.#findCompact(point)[0]
-    const { notation } = this.#options
-    return notation === "standard" ? 0 : notation === "scientific" ? point - 1
-      : Math.floor((point - 1) / 3) * 3
+    return this.#options.notation === "scientific" ? point - 1 : Math.floor((point - 1) / 3) * 3
   }
 
   /** @param {number} point */
@@ -175,50 +222,46 @@ export class NumberFormat {
     return all[Math.min(Math.max(point - 1, 0), all.length - 1)]
   }
 
-  /** @param {Part[]} parts @param {string} whole @param {string} fraction @param {number} point */
-  #addCompactName(parts, whole, fraction, point) {
-    const [, forms] = this.#findCompact(point)
+  /** Adds the digits, with their compact name. @param {Add} add @param {Scaled} scaled */
+  #addFinite(add, scaled) {
+    const { whole, fraction, rounded, exponent } = scaled
+    if (!this.#compact || exponent <= 0) return this.#addDigits(add, scaled)
+
+    const forms = this.#findCompact(rounded.point + exponent)[1]
     const pattern = whole === "1" && !fraction && forms[1] ||
       choosePlural(forms, this.#options.locale, whole, fraction)
-    /** @type {string[]} */
-    const pieces = pattern.match(/#|\s+|[^#\s]([^#]*[^#\s])?/g) ?? []
-    return pieces.flatMap((value) =>
-      value === "#" ? parts : { type: value.trim() ? "compact" : "literal", value })
+    for (const piece of pattern.match(/#|\s+|[^#\s]([^#]*[^#\s])?/g) ?? []) {
+      if (piece === "#") this.#addDigits(add, scaled)
+      else add(piece.trim() ? "compact" : "literal", piece)
+    }
   }
 
-  /** @param {Decimal} number @returns {[parts: Part[], roundsToZero: boolean]} */
-  #formatFinite(number) {
-    const o = this.#options, { sizes, group, decimal, minus } = this.#symbols
-    if (o.style === "percent" && number.digits) number.point += 2
-    let exponent = this.#chooseExponent(number.point)
-    const round = () => roundDigits({ ...number, point: number.point - exponent }, o)
-    // Rounding can reach the next power: 999,999 is 1M.
-    if (o.notation !== "standard") exponent = this.#chooseExponent(round()[2].point + exponent)
-    const [whole, fraction, rounded] = round()
-    /** @type {Part[]} */
-    const parts = []
-    const add = (/** @type {string} */ type, text = "") =>
-      parts.push({ type, value: writeDigits(text, o.numberingSystem) })
-    let end = whole.length
-    for (let size = sizes[0]; whole.length >= this.#groupsFrom && end > size; size = sizes[1]) {
-      add("integer", whole.slice(end - size, end))
-      add("group", group)
-      end -= size
+  /** @param {Add} add @param {Scaled} scaled */
+  #addDigits(add, { whole, fraction, exponent }) {
+    const { notation, numberingSystem } = this.#options
+    const { sizes, group, decimal, minus } = this.#symbols
+    const integer = writeDigits(whole, numberingSystem)
+    let start = 0
+    if (integer.length >= this.#groupsFrom) {
+      // The last group has the first size, and those before it have the second.
+      const last = integer.length - sizes[0]
+      for (let end = last % sizes[1] || sizes[1]; end <= last; end += sizes[1]) {
+        add("integer", integer.slice(start, end))
+        add("group", group)
+        start = end
+      }
     }
-    add("integer", whole.slice(0, end))
-    parts.reverse()
+    add("integer", integer.slice(start))
+
     if (fraction) {
       add("decimal", decimal)
-      add("fraction", fraction)
+      add("fraction", writeDigits(fraction, numberingSystem))
     }
-    if (o.notation === "scientific" || o.notation === "engineering") {
+    if (notation === "scientific" || notation === "engineering") {
       add("exponentSeparator", "E")
       if (exponent < 0) add("exponentMinusSign", minus)
-      add("exponentInteger", `${Math.abs(exponent)}`)
+      add("exponentInteger", writeDigits(`${Math.abs(exponent)}`, numberingSystem))
     }
-    return [exponent > 0 && this.#compact
-      ? this.#addCompactName(parts, whole, fraction, rounded.point + exponent) : parts,
-    rounded.digits === ""]
   }
 
   formatRange() {

@@ -43,7 +43,7 @@ export class RelativeTimeFormat {
 
     const { named, past, future } = all[unit]
     if (numeric === "auto" && named[count]) return [{ type: "literal", value: named[count] }]
-    const [whole, fraction] = roundDigits(toDecimal(count), this.#numbers.resolvedOptions())
+    const { whole, fraction } = roundDigits(toDecimal(count), this.#numbers.resolvedOptions())
     return fillPattern(choosePlural(1 / count < 0 ? past : future, locale, whole, fraction),
       () => this.#numbers.formatToParts(Math.abs(count)).map((part) => ({ ...part, unit })))
   }

@@ -30,17 +30,20 @@ class Collator {
         "upper lower false") ?? (language === "da" ? "upper" : "false"),
     }
     const upperFirst = this.#options.caseFirst === "upper"
-    const prepare = (/** @type {string} */ text) => {
-      if (ignorePunctuation) text = text.replace(/[\p{P}\s]/gu, "")
-      return upperFirst ? text.replace(/\p{LC}/gu, swapCase) : text
-    }
-    /** @type {(a: string, b: string, level: string) => number} */
-    const collate = (a, b, level) => host.collate(a, b, collation, numeric, level)
     this.#compare = (/** @type {any} */ a, /** @type {any} */ b) => {
-      a = prepare(`${a}`)
-      b = prepare(`${b}`)
-      return sensitivity !== "case" ? collate(a, b, sensitivity)
-        : collate(a, b, "base") || collate(dropAccents(a), dropAccents(b), "variant")
+      a = `${a}`
+      b = `${b}`
+      if (ignorePunctuation) {
+        a = dropPunctuation(a)
+        b = dropPunctuation(b)
+      }
+      if (upperFirst) {
+        a = swapCases(a)
+        b = swapCases(b)
+      }
+      if (sensitivity !== "case") return host.collate(a, b, collation, numeric, sensitivity)
+      return host.collate(a, b, collation, numeric, "base") ||
+        host.collate(dropAccents(a), dropAccents(b), collation, numeric, "variant")
     }
     if (collation === host.findCollation(name, "")) {
       warnUnless("Collator", "collation", kind, "default", "pinyin")
@@ -57,8 +60,12 @@ class Collator {
   }
 }
 
-/** @param {string} c */
-const swapCase = (c) => c === c.toLowerCase() ? c.toUpperCase() : c.toLowerCase()
+/** @param {string} text */
+const swapCases = (text) =>
+  text.replace(/\p{LC}/gu, (c) => c === c.toLowerCase() ? c.toUpperCase() : c.toLowerCase())
+
+/** @param {string} text */
+const dropPunctuation = (text) => text.replace(/[\p{P}\s]/gu, "")
 
 /** @param {string} text */
 const dropAccents = (text) => text.normalize("NFD").replace(/\p{M}/gu, "")
@@ -76,7 +83,7 @@ class PluralRules {
   /** @param {number} value */
   select(value) {
     if (!Number.isFinite(+value)) return "other"
-    const o = this.#options, [whole, fraction] = roundDigits(toDecimal(+value), o)
+    const o = this.#options, { whole, fraction } = roundDigits(toDecimal(+value), o)
     return host.selectPlural(o.locale, o.type === "ordinal", whole, fraction)
   }
 

@@ -1,8 +1,6 @@
 package intl
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -37,42 +35,33 @@ func findCollation(a engine.Args) (any, error) {
 	return 0, nil
 }
 
-type collatorKey struct {
-	collation                   int
-	ignoresCase, ignoresAccents bool
-}
+// levels are the options for each sensitivity of Intl.Collator that the library has.
+var levels = [...][]collate.Option{nil, {collate.IgnoreCase}, {collate.Loose}}
 
-// collators has a *sync.Pool for each collatorKey. A Collator is not safe for concurrent use, and
+// collators has a pool for each collation and level. A Collator is not safe for concurrent use, and
 // too expensive to make for each comparison of a sort.
-var collators sync.Map
-
-func newCollator(k collatorKey) *collate.Collator {
-	var options []collate.Option
-	if k.ignoresAccents {
-		options = append(options, collate.Loose)
-	} else if k.ignoresCase {
-		options = append(options, collate.IgnoreCase)
-	}
-	return collate.New(collations()[k.collation], options...)
-}
+var collators = sync.OnceValue(func() [][len(levels)]sync.Pool {
+	return make([][len(levels)]sync.Pool, len(collations()))
+})
 
 // compare returns -1, 0 or 1, by the Unicode Collation Algorithm.
 func compare(a engine.Args) (any, error) {
-	key := collatorKey{a.Int(2), a.Text(4) == "accent", a.Text(4) == "base"}
-	found, ok := collators.Load(key)
-	if !ok {
-		found, _ = collators.LoadOrStore(key, new(sync.Pool))
+	collation, numeric, level := a.Int(2), a.Bool(3), 0
+	switch a.Text(4) {
+	case "accent":
+		level = 1
+	case "base":
+		level = 2
 	}
-	pool := found.(*sync.Pool)
+
+	pool := &collators()[collation][level]
 	c, ok := pool.Get().(*collate.Collator)
 	if !ok {
-		c = newCollator(key)
+		c = collate.New(collations()[collation], levels[level]...)
 	}
 	defer pool.Put(c)
-	return c.CompareString(prepareText(a.Text(0), a.Bool(3)), prepareText(a.Text(1), a.Bool(3))), nil
+	return c.CompareString(prepareText(a.Text(0), numeric), prepareText(a.Text(1), numeric)), nil
 }
-
-var digitRun = regexp.MustCompile(`[0-9]+`)
 
 // prepareText makes a text valid. If numeric is set, each number gets its length in front, and so
 // sorts by value. The library's own option mishandles zeros: it puts 1.0.5 after 1.1.0.
@@ -81,8 +70,20 @@ func prepareText(text string, numeric bool) string {
 	if !numeric {
 		return text
 	}
-	return digitRun.ReplaceAllStringFunc(text, func(digits string) string {
-		digits = strings.TrimLeft(digits, "0")
-		return fmt.Sprintf("%03d%s", min(len(digits), 999), digits)
-	})
+
+	const digits = "0123456789"
+	b := make([]byte, 0, 64)
+	for {
+		start := strings.IndexAny(text, digits)
+		if start < 0 {
+			return string(append(b, text...))
+		}
+		b = append(b, text[:start]...)
+		number := strings.TrimLeft(text[start:], "0")
+		text = strings.TrimLeft(number, digits)
+		number = number[:len(number)-len(text)]
+		n := min(len(number), 999)
+		b = append(b, digits[n/100], digits[n/10%10], digits[n%10])
+		b = append(b, number...)
+	}
 }

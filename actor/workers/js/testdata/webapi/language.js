@@ -80,6 +80,38 @@ test("numbers, plurals and order in locales", () => {
   is(["de", "sv-SE"].map((locale) => "ä".localeCompare("z", locale)), [-1, 1])
 })
 
+test("a formatter keeps nothing of one number for the next", () => {
+  const money = new Intl.NumberFormat("en",
+    { style: "currency", currency: "USD", currencySign: "accounting", signDisplay: "always" })
+  for (const part of money.formatToParts(-1)) part.value = "changed"
+  is([-1, 1, -0].map(money.format), ["($1.00)", "+$1.00", "($0.00)"])
+  const days = new Intl.NumberFormat("en", { style: "unit", unit: "day" })
+  is([1, 2, -1, 1.5, 11, NaN].map(days.format),
+    ["1 day", "2 days", "-1 day", "1.5 days", "11 days", "NaN days"])
+})
+
+test("groups and rounding", () => {
+  is([100, 1000, 12345, 123456, 1234567].map(new Intl.NumberFormat("en-IN").format),
+    ["100", "1,000", "12,345", "1,23,456", "12,34,567"])
+  is([1e21, 1.5e-7, "0012.3400"].map(new Intl.NumberFormat("en",
+    { useGrouping: false, maximumFractionDigits: 9 }).format),
+  ["1000000000000000000000", "0.00000015", "12.34"])
+  for (const [roundingMode, want] of Object.entries({
+    ceil: "3 4 -2 3", floor: "2 3 -3 2", expand: "3 4 -3 3", trunc: "2 3 -2 2",
+    halfCeil: "3 4 -2 2", halfFloor: "2 3 -3 2", halfExpand: "3 4 -3 2", halfTrunc: "2 3 -2 2",
+    halfEven: "2 4 -2 2",
+  })) {
+    const { format } = new Intl.NumberFormat("en", { roundingMode, maximumFractionDigits: 0 })
+    is([2.5, 3.5, -2.5, 2.1].map(format).join(" "), want)
+  }
+})
+
+test("numbers in texts sort by value", () => {
+  const { compare } = new Intl.Collator("en", { numeric: true })
+  is([["a007b", "a7b"], ["0a", "00b"], ["9".repeat(9), "1".repeat(10)], ["a2b10", "a2b9"],
+    ["9".repeat(99), "1".repeat(100)]].map(([a, b]) => compare(a, b)), [0, -1, -1, 1, -1])
+})
+
 test("the classes that code expects once it has found Intl", () => {
   const relative = new Intl.RelativeTimeFormat("en", { numeric: "auto" })
   is([-1, -2, 1000].map((n) => relative.format(n, "days")),
