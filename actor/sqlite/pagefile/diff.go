@@ -26,9 +26,12 @@ func difference(base, next []byte, limit int) (d []byte, ok bool) {
 			return d, true
 		}
 		start, last := at, at
-		for ; at < len(next) && at-last <= maxGap; at++ {
-			if base[at] != next[at] {
-				last = at
+		for room := limit - len(d); at < len(next) && at-last <= maxGap; at++ {
+			if base[at] == next[at] {
+				continue
+			}
+			if last = at; last-start >= room {
+				return nil, false
 			}
 		}
 		d = binary.AppendUvarint(d, uint64(start-end))
