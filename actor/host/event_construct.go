@@ -29,6 +29,9 @@ func (r *run) construct(version int) *actor.Error {
 		what = "the constructor of "
 		object, err = r.class.New(construction{r}, &b.state)
 	}
+	if err == nil {
+		err = r.commitPostponed()
+	}
 	if e := b.broken.Load(); err == nil && e != nil {
 		err = e
 	}

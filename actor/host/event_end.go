@@ -12,6 +12,7 @@ import (
 // end commits what r has written, and tells the Tenure how its code has ended. It returns the next
 // event for the calling goroutine to run.
 func (s *ownedShard) end(r *run, e ending) (*tenure.Activation, *run) {
+	r.endPostponing()
 	r.leaveInquiry(e)
 	if e == retired {
 		return s.retire(r)

@@ -25,6 +25,7 @@ const (
 // may be nil. again says that the host will retry it. Call settle before the host adds its own
 // records: a receipt or the end of a schedule must be stored even if the method's writes are not.
 func (r *run) settle(err error, again bool) (dropped bool) {
+	_ = r.commitPostponed() // beforeCommit finds the object broken
 	if err == nil && r.class.limited.Load() {
 		r.s.recovers(limiting{r}.failingKey())
 	}

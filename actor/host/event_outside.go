@@ -19,9 +19,18 @@ import (
 // maxSections is how deep critical sections may be nested.
 const maxSections = 64
 
-// inside finds the running event of ctx. If the event is outside, inside first waits for its turn:
-// only the event that has the turn uses storage.
+// inside is findEvent for an operation that needs all of the event's writes in its batch.
 func (b *instance) inside(ctx context.Context) (*run, error) {
+	r, err := b.findEvent(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return r, r.commitPostponed()
+}
+
+// findEvent finds the running event of ctx. If the event is outside, it first waits for its turn:
+// only the event that has the turn uses storage.
+func (b *instance) findEvent(ctx context.Context) (*run, error) {
 	var r *run
 	if ctx != nil {
 		r, _ = ctx.Value(runKey{}).(*run)
@@ -157,6 +166,9 @@ func (b *instance) submit(r *run, staged *staging, small *smallRanges, waiter an
 // publish submits what r has written, if another event may run while r is outside. That event must
 // see the writes.
 func (b *instance) publish(ctx context.Context, r *run) error {
+	if err := r.commitPostponed(); err != nil {
+		return err
+	}
 	r.lockBatch()
 	needless := r.pending.IsEmpty() && r.pending.Top == nil || r.isOutside() ||
 		!r.class.policy.Interleaved && !r.class.policy.Reentrant

@@ -135,7 +135,7 @@ func (l limiting) sync() error {
 	if first {
 		r.markSync()
 	}
-	if err := r.b.Sync(context.WithoutCancel(r)); err != nil {
+	if err := r.b.syncAsIs(context.WithoutCancel(r)); err != nil { // a database may be committing
 		return err
 	}
 	r.mu.Lock()

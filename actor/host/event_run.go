@@ -73,6 +73,8 @@ const (
 	wentOutside                     // and has released the turn; cleared when it is back
 	isLarge                         // run.large is set
 	runsCode                        // the host's own reads are over: see instance.cut
+	postpones                       // see instance.Postpone
+	isEnding                        // see endPostponing
 	foundedUnit                     // the bits from here on: see spacing.noteConstructed
 )
 

@@ -124,7 +124,15 @@ func (f fatal) of(o actor.Outcome) *actor.Error {
 // enter begins every access to storage. It checks that ctx belongs to a running event of this
 // activation, and that the lease is valid.
 func (b *instance) enter(ctx context.Context) (*run, error) {
-	r, err := b.inside(ctx)
+	if _, err := b.inside(ctx); err != nil {
+		return nil, err
+	}
+	return b.enterAsIs(ctx)
+}
+
+// enterAsIs is enter, but leaves a database's changes postponed.
+func (b *instance) enterAsIs(ctx context.Context) (*run, error) {
+	r, err := b.findEvent(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -184,6 +192,14 @@ func (b *instance) ended() error {
 
 // Sync implements hosting.Backend.
 func (b *instance) Sync(ctx context.Context) error {
+	if _, err := b.inside(ctx); err != nil {
+		return err
+	}
+	return b.syncAsIs(ctx)
+}
+
+// syncAsIs is Sync, but leaves a database's changes postponed.
+func (b *instance) syncAsIs(ctx context.Context) error {
 	r, wait, err := b.pushAll(ctx)
 	if err != nil {
 		return err
@@ -191,9 +207,9 @@ func (b *instance) Sync(ctx context.Context) error {
 	return b.settled(ctx, r, wait)
 }
 
-// pushAll submits the writes of the event of ctx. wait says when all writes are durable.
+// pushAll submits the batch of the event of ctx. wait says when all writes are durable.
 func (b *instance) pushAll(ctx context.Context) (r *run, wait chan tenure.Why, err error) {
-	if r, err = b.enter(ctx); err != nil {
+	if r, err = b.enterAsIs(ctx); err != nil {
 		return nil, nil, err
 	}
 	if r.isLarge() {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/store/shard"
 )
 
@@ -51,11 +52,12 @@ type ownedShard struct {
 	opened      time.Duration               // by Host.clock
 	clockEnd    time.Duration               // of the pause for an unsafe clock; 0 while the clock is right
 	drained     Drained
-	slow        *slowCalls             // nil unless a hand-over watches them
-	moving      chan struct{}          // closed when a drain begins; nil if not needed
-	leaving     atomic.Int64           // 1 + when a drain was asked for, by Host.clock; 0: none was
-	onDrop      map[*instance][]func() // see hosting.PageBackend; nil until one is needed
-	lifetimes   map[*instance]lifetime // see construction; nil until one is needed
+	slow        *slowCalls              // nil unless a hand-over watches them
+	moving      chan struct{}           // closed when a drain begins; nil if not needed
+	leaving     atomic.Int64            // 1 + when a drain was asked for, by Host.clock; 0: none was
+	onDrop      map[*instance][]func()  // see hosting.PageBackend; nil until one is needed
+	postponed   map[*run]seam.Postponed // see instance.Postpone; nil until one is needed
+	lifetimes   map[*instance]lifetime  // see construction; nil until one is needed
 	// changed has capacity 1. It signals that drained has changed or the Tenure is lost.
 	changed chan struct{}
 }

@@ -16,7 +16,7 @@ import (
 
 // Get implements hosting.Backend.
 func (b *instance) Get(ctx context.Context, key string) ([]byte, bool, error) {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -72,7 +72,7 @@ func (b *instance) recall(k []byte) ([]byte, bool, error) {
 
 // GetMany implements hosting.Backend.
 func (b *instance) GetMany(ctx context.Context, keys []string) ([]actor.Entry, error) {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -255,7 +255,7 @@ func (r *run) lookUp(key []byte) (value []byte, present, found bool, _ error) {
 // WriteWhole calls write, which adds pages of about so many bytes in many calls. If it fails, none
 // of them stays. The event's bound grows to extra bytes beyond the usual one.
 func (b *instance) WriteWhole(ctx context.Context, bytes, extra int, write func() error) error {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return err
 	}
@@ -282,7 +282,7 @@ func (b *instance) WriteWhole(ctx context.Context, bytes, extra int, write func(
 		return err
 	}
 
-	defer whole.Rollback(true)
+	defer whole.undo(true)
 	if err := write(); err != nil {
 		return err
 	}

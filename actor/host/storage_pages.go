@@ -20,7 +20,7 @@ func (b *instance) pageKey(name string) []byte {
 
 // Page implements hosting.PageBackend.
 func (b *instance) Page(ctx context.Context, key string) ([]byte, bool, error) {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return nil, false, err
 	}
@@ -32,7 +32,7 @@ func (b *instance) Page(ctx context.Context, key string) ([]byte, bool, error) {
 
 // WritePages implements hosting.PageBackend.
 func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,7 +42,7 @@ func (b *instance) WritePages(ctx context.Context, entries []actor.Entry) error 
 // TryPages is WritePages, but fails where the host would sync to make room. The database can then
 // keep its event whole, by asking WriteWhole for a larger bound.
 func (b *instance) TryPages(ctx context.Context, entries []actor.Entry) error {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func (b *instance) pageWrites(entries []actor.Entry) []shard.Write {
 // WritePagesOver is WritePages, but may exceed the class's storage limit: by a quarter, or by any
 // amount if always is set. A file that frees room often needs some first.
 func (b *instance) WritePagesOver(ctx context.Context, entries []actor.Entry, always bool) error {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (b *instance) DropScratch(ctx context.Context) error {
 		return err
 	}
 
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func (b *instance) Begin(ctx context.Context) (private.Savepoint, error) {
 
 // MaySync reports whether a Sync now would split neither the event's writes nor a transaction.
 func (b *instance) MaySync(ctx context.Context) bool {
-	r, err := b.enter(ctx)
+	r, err := b.enterAsIs(ctx)
 	if err != nil {
 		return false
 	}

@@ -113,6 +113,14 @@ func (s *savepoint) Commit() bool {
 
 // Rollback implements private.Savepoint.
 func (s *savepoint) Rollback(inner bool) bool {
+	if s.Open() {
+		_ = s.r.commitPostponed() // if that fails, the object is reset
+	}
+	return s.undo(inner)
+}
+
+// undo is Rollback for what is in the batch.
+func (s *savepoint) undo(inner bool) bool {
 	s.r.b.quota.mu.Lock() // no size may be read before the rollback and written after it
 	defer s.r.b.quota.mu.Unlock()
 	s.r.mu.Lock()

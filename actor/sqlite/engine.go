@@ -54,6 +54,9 @@ type engine struct {
 	prepared    map[string]*statement // those not in use, by their text
 	rules       rules
 	streak      streak
+	postponed   postponed
+	controls    controls
+	schemaKind  schemaKind
 	tx          transaction
 	session     *session
 	implicit    *sqlcursor.Implicit // nil unless a statement of a JavaScript object begins
@@ -136,7 +139,7 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 	e.file.Context, e.interrupt.ctx = ctx, ctx
 	e.file.failure = nil
 	e.file.committed = false
-	e.interrupt.byCaller = nil
+	e.interrupt.byCaller, e.interrupt.isPatient = nil, false
 	e.rules.denied = nil
 	e.running, e.file.writes = true, false
 	defer func() {
@@ -152,7 +155,8 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 	if err == nil && !e.file.committed {
 		err = e.explain(e.file.failure) // integrity_check, for one, goes on after a failed read
 	}
-	if err != nil || e.file.lock > vfs.LOCK_SHARED { // a function of a query may have written
+	// A function of a query may have written.
+	if err != nil || (e.file.lock > vfs.LOCK_SHARED || e.isPostponing()) && !e.keepsPostponing() {
 		if failed := e.endStreak(); failed != nil {
 			return cmp.Or(err, e.explain(failed)) // close the engine
 		}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 )
 
@@ -44,6 +45,22 @@ func (h readHook) Page(ctx context.Context, key string) ([]byte, bool, error) {
 		return nil, false, err
 	}
 	return h.SQL.Page(ctx, key)
+}
+
+// CountCommits counts how often statements add pages to the event's batch, until stop.
+func (db *DB) CountCommits(n *int) (stop func()) {
+	db.store.host = commitCounter{db.host, n}
+	return func() { db.store.host = db.host }
+}
+
+type commitCounter struct {
+	seam.SQL
+	n *int
+}
+
+func (c commitCounter) WritePages(ctx context.Context, entries []actor.Entry) error {
+	*c.n++
+	return c.SQL.WritePages(ctx, entries)
 }
 
 // OpenTempFilesWith makes temporary files with the flags of os.OpenFile, until the test ends.

@@ -22,7 +22,10 @@ type interrupt struct {
 	effort   effort          // of the statement, up to began
 	began    int64           // by ticks; 0: its clock has not started
 	asked    uint
-	byCaller error // the error of a statement that the caller's deadline has ended
+	// isPatient lets a short statement finish although its context has ended, because an
+	// interruption would also undo earlier statements. See postpone.go.
+	isPatient bool
+	byCaller  error // the error of a statement that the caller's deadline has ended
 }
 
 // effort is how much a statement has run.
@@ -36,6 +39,8 @@ const (
 	// longAsked bounds a statement where time stands still, as in testing/synctest. SQLite asks for
 	// each row, and after every 1,000 instructions.
 	longAsked = 1 << 20
+	// patientAsked is what isPatient allows: at most some tens of milliseconds.
+	patientAsked = 4 * briefAsked
 	// shortAsked is how often SQLite asks for a statement of one row. Such a one reads no clock.
 	shortAsked = 2
 	// leaseEvery is after how many questions the interrupt also looks whether the object has moved.
@@ -79,8 +84,9 @@ func (i *interrupt) Err() error {
 		i.began = ticks()
 	}
 	if err := i.ctx.Err(); err != nil && !i.inOvertime(err) {
-		callers := i.callers(err)
-		if spent := i.spent(); !callers || spent.time >= longStatement || spent.asked >= longAsked {
+		callers, spent := i.callers(err), i.spent()
+		isDue := !callers && (!i.isPatient || spent.asked > patientAsked)
+		if isDue || spent.time >= longStatement || spent.asked >= longAsked {
 			f.failure = newInterruptedError(err)
 			if callers {
 				i.byCaller = f.failure

@@ -5,7 +5,6 @@ import (
 
 	"github.com/ringfence/ringfence/actor/internal/private"
 	"github.com/ringfence/ringfence/actor/internal/sqlmode"
-	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 )
 
 // These types implement the interfaces of package sqlmode, which describes their methods.
@@ -40,7 +39,7 @@ func (m *mode) ActAsConnection() {
 func (m *mode) Checkpoint(ctx context.Context) error {
 	db := (*DB)(m)
 	ctx = context.WithoutCancel(ctx)
-	if _, _, err := db.host.Page(ctx, pagefile.HeadKey); err != nil { // see DB.run
+	if _, err := db.readHead(ctx); err != nil {
 		return err
 	}
 	db.mu.Lock()

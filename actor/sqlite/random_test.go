@@ -137,7 +137,9 @@ func (p *program) plain(query string) {
 func (p *program) statements(ctx context.Context, b *box, depth int) error {
 	for range 1 + p.rnd.IntN(5) {
 		var err error
-		switch p.rnd.IntN(28) {
+		switch p.rnd.IntN(36) {
+		case 28, 29, 30, 31, 32, 33, 34, 35:
+			err = p.burst(ctx, b)
 		case 20, 21:
 			if p.deadline && depth == 0 { // a transaction has a time limit
 				time.Sleep(time.Second)
@@ -184,6 +186,26 @@ func (p *program) statements(ctx context.Context, b *box, depth int) error {
 			err = p.compare(ctx, b)
 		}
 		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// burst repeats short statements, which come to share a transaction. Some of them fail.
+func (p *program) burst(ctx context.Context, b *box) error {
+	queries := []string{
+		`INSERT INTO t (k, n) VALUES (?, 1), (?, 2)`,
+		`INSERT OR FAIL INTO t (k, n) VALUES (?, 3), (?, 4)`,
+		`UPDATE t SET n = ? WHERE k = ?`,
+		`DELETE FROM t WHERE k IN (?, ?)`,
+		`SELECT n FROM t WHERE k IN (?, ?)`,
+	}
+	for range p.rnd.IntN(20) {
+		query, x, y := queries[p.rnd.IntN(len(queries))], p.rnd.IntN(200), p.rnd.IntN(200)
+		_, err := b.db.Exec(ctx, query, x, y)
+		wanted := p.ref.Exec(fmt.Sprintf(strings.ReplaceAll(query, "?", "%d"), x, y))
+		if err := p.both(wanted, err, query); err != nil {
 			return err
 		}
 	}

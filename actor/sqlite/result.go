@@ -67,7 +67,7 @@ func (r *result) query(text string, args []any) error {
 // start is query within a use of the engine.
 func (r *result) start(e *engine, text string, args []any) error {
 	e.implicit = r.implicit
-	st, err := e.last(text)
+	st, err := r.findStatement(e, text, args)
 	if err != nil {
 		return err
 	}
@@ -86,6 +86,7 @@ func (r *result) start(e *engine, text string, args []any) error {
 	}
 
 	e.begin(st)
+	st.wasBrief = false // until it has ended
 	if r.all {
 		err := r.read(e, cmp.Or(r.most, -1))
 		if r.st != nil {
@@ -99,6 +100,17 @@ func (r *result) start(e *engine, text string, args []any) error {
 		return r.read(e, cursorBatch)
 	}
 	return r.read(e, chunkBytes)
+}
+
+// findStatement returns the last statement of a text. A write whose rows may not fit needs a commit
+// of its own, which result.write can refuse.
+func (r *result) findStatement(e *engine, text string, args []any) (*statement, error) {
+	if r.fits != nil || r.one || r.most > 0 {
+		if st := e.prepared[text]; st == nil || st.writes && len(st.columns) > 0 {
+			return e.last(text)
+		}
+	}
+	return e.lastOrJoin(text, args)
 }
 
 // change is start for a statement that writes.
@@ -164,6 +176,7 @@ func (r *result) read(e *engine, limit int) error {
 			continue
 		}
 		err := r.st.Err()
+		r.st.wasBrief = err == nil && e.isBrief(r.st)
 		r.end(nil)
 		return err
 	}

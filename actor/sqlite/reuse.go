@@ -68,7 +68,7 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	*e = engine{
 		conn: e.conn, memory: e.memory, purpose: e.purpose, cache: e.cache, file: e.file,
 		dialect: e.dialect, patched: e.patched, keysOff: e.keysOff,
-		prepared: e.prepared, probes: e.probes, parsed: e.parsed,
+		prepared: e.prepared, probes: e.probes, controls: e.controls, parsed: e.parsed,
 
 		interrupt: interrupt{Context: context.Background(), file: e.file},
 		rules:     rules{purpose: e.purpose, mayDefer: e.dialect.mayDefer, settings: db.settings},

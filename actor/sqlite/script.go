@@ -43,7 +43,7 @@ func (db *DB) BeginScript(ctx context.Context) (*Script, error) {
 		return nil, errors.New("sqlite: cannot run a script on a database with schema steps; " +
 			"add a step instead")
 	}
-	head, _, err := db.host.Page(ctx, pagefile.HeadKey) // before the lock: see DB.run
+	head, err := db.readHead(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +105,7 @@ func (s *Script) Discard() {
 // two states, and its commit would corrupt the database. So each use compares the heads.
 func (s *Script) run(ctx context.Context, fn func(*engine) error) error {
 	ended := s.db.ended.Load()
-	head, _, err := s.db.host.Page(ctx, pagefile.HeadKey) // before the lock: see DB.run
+	head, err := s.db.readHead(ctx)
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	if err == nil && s.db.ended.Load() != ended {

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -22,6 +23,7 @@ type statement struct {
 	deletes     bool // it or one of its triggers deletes rows, or it drops something
 	readsRowID  bool // it or one of its triggers calls last_insert_rowid
 	inserted    bool // with readsRowID: it has inserted a row with the session's last rowid
+	wasBrief    bool // in its last run: see engine.isBrief
 	parameters  []parameter
 	inOrder     bool     // no parameter has a number other than its place
 	columns     []string // shared by all its results
@@ -63,11 +65,12 @@ func (e *engine) forgetPrepared() {
 	}
 	clear(e.probes)
 	e.forgetBlobs()
+	e.schemaKind = unknownSchema
 }
 
 // exec runs all statements of a text, and returns what the last one has changed.
 func (e *engine) exec(text string, args []any) (Result, error) {
-	st, err := e.last(text)
+	st, err := e.lastOrJoin(text, args)
 	if err != nil {
 		return Result{}, err
 	}
@@ -215,6 +218,7 @@ func (e *engine) runWrite(st *statement, run func() error) (Result, error) {
 	e.begin(st)
 	err := e.retryDeferred(st, run(), run)
 	changed := e.finish(st, err == nil)
+	st.wasBrief = (err == nil || errors.Is(err, sqlite3.CONSTRAINT)) && e.isBrief(st)
 	if hasEarlierWrites {
 		err = e.retryRollback(st, err, run)
 	}

@@ -101,6 +101,7 @@ func (tx *stdTx) undo(i int) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if i < len(tx.marks) {
+		db.commitPostponed() // or the host would ask for that, and wait for the lock
 		tx.marks[i].Rollback(true)
 		tx.marks = tx.marks[:i]
 	}

@@ -1,9 +1,6 @@
 package sqlite
 
-import (
-	"bytes"
-	"context"
-)
+import "bytes"
 
 // streak is a row of queries between which the database has not changed. They share one read
 // transaction, because a short query spends half of its time in SQLite on beginning one.
@@ -22,24 +19,26 @@ const streakMin = 4
 // extendStreak comes before each statement. st is nil if that is not prepared yet.
 func (e *engine) extendStreak(st *statement) error {
 	s, head := &e.streak, e.file.head
-	if st == nil || !st.selects || head == nil || !bytes.Equal(head, s.head) {
+	if st == nil || e.isPostponing() || !st.selects || head == nil || !bytes.Equal(head, s.head) {
 		s.head = append(s.head[:0], head...)
 		return e.endStreak()
 	}
 	if s.queries++; s.queries == streakMin {
-		return e.internal("BEGIN")
+		return e.control(begin)
 	}
 	return nil
 }
 
+// endStreak ends the transaction of a streak, or of postponed writes.
 func (e *engine) endStreak() error {
+	if e.isPostponing() {
+		return e.commitPostponed()
+	}
+
 	began := e.streak.queries >= streakMin
 	e.streak.queries = 0
 	if !began || e.conn.GetAutocommit() { // some errors end a transaction
 		return nil
 	}
-	// The event may have run out of time, and the transaction must end all the same.
-	old := e.conn.SetInterrupt(context.Background())
-	defer e.conn.SetInterrupt(old)
-	return e.internal("COMMIT")
+	return e.control(commit)
 }

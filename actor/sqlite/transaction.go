@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 
 	"github.com/ncruces/go-sqlite3"
 )
@@ -20,7 +19,10 @@ type transaction struct {
 
 func (e *engine) beginTransaction() error {
 	e.interrupt.resume(effort{})
-	err := e.internal("BEGIN")
+	if err := e.commitPostponed(); err != nil {
+		return err
+	}
+	err := e.control(begin)
 	e.tx.open = !e.conn.GetAutocommit()
 	return err
 }
@@ -31,7 +33,7 @@ func (e *engine) endTransaction(err error) error {
 	old := e.conn.SetInterrupt(context.Background())
 	defer e.conn.SetInterrupt(old)
 	if err == nil {
-		err = e.internal("COMMIT")
+		err = e.control(commit)
 	}
 	if err != nil && e.file.draft { // it has no journal, and is dropped
 		return err
@@ -86,7 +88,7 @@ func (e *engine) retryRollback(st *statement, err error, run func() error) error
 	}
 	_ = st.Reset() // it returns err again
 	if n, failed := e.number(rollbackQuery); failed != nil ||
-		n == 0 && !strings.Contains(strings.ToUpper(e.text), "ROLLBACK") {
+		n == 0 && !mentionsRollback(e.text) {
 		return cmp.Or(failed, err)
 	}
 

@@ -36,6 +36,14 @@ type SQL interface {
 	Moving() <-chan struct{}
 
 	Notice(text string)
+	Postpone(ctx context.Context, p Postponed) (event context.Context)
+	CommitPostponed(ctx context.Context) error
+}
+
+// Postponed are an event's latest changes to a database, which are not yet in its batch.
+type Postponed interface {
+	// Commit adds them to the batch, if there are any. An error says that they are lost.
+	Commit() error
 }
 
 // ErrDamaged is in the cause of a failure that a later try will meet again. Callers see its text.
