@@ -22,8 +22,14 @@ func Marshal(v any) ([]byte, error) {
 	if s, ok := scalarOf(v); ok {
 		return s.Append(nil), nil
 	}
+	if b, ok := v.(SharedRaw); ok && anyValue.Validate(b) == nil {
+		return b, nil
+	}
 	return marshal(v)
 }
+
+// maxPooled is the capacity of the largest buffer that an encoder keeps for the next value.
+const maxPooled = 64 << 10
 
 func marshal(v any) (b []byte, err error) {
 	e := encoders.Get().(*encoder)
@@ -32,13 +38,16 @@ func marshal(v any) (b []byte, err error) {
 			b, err = nil, fmt.Errorf("encoding a %T panicked: %v", v, r)
 			return // do not reuse e: it is in the middle of a value
 		}
-		if cap(e.b) <= 64<<10 {
+		if cap(e.b) <= maxPooled {
 			encoders.Put(e)
 		}
 	}()
 	*e = encoder{b: e.b[:0]}
 	if err := e.value(v); err != nil {
 		return nil, err
+	}
+	if cap(e.b) > maxPooled {
+		return Trim(e.b), nil
 	}
 	return bytes.Clone(e.b), nil
 }

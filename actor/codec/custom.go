@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+	"slices"
 	"strconv"
 	"time"
 
@@ -94,12 +95,14 @@ func hasOwn(t reflect.Type) bool {
 }
 
 var (
-	errorType      = reflect.TypeFor[error]()
-	timeType       = reflect.TypeFor[time.Time]()
-	rawType        = reflect.TypeFor[Raw]()
-	rawMessageType = reflect.TypeFor[vmsgpack.RawMessage]()
-	jsonRawType    = reflect.TypeFor[json.RawMessage]()
-	jsonNumberType = reflect.TypeFor[json.Number]()
+	errorType       = reflect.TypeFor[error]()
+	timeType        = reflect.TypeFor[time.Time]()
+	rawType         = reflect.TypeFor[Raw]()
+	sharedRawType   = reflect.TypeFor[SharedRaw]()
+	sharedBytesType = reflect.TypeFor[SharedBytes]()
+	rawMessageType  = reflect.TypeFor[vmsgpack.RawMessage]()
+	jsonRawType     = reflect.TypeFor[json.RawMessage]()
+	jsonNumberType  = reflect.TypeFor[json.Number]()
 )
 
 // special makes the codec of a type that is not encoded by its kind. It returns false for other
@@ -112,7 +115,7 @@ func (b *builder) special(c *codec, t reflect.Type) bool {
 		}
 		c.decode = decodeTime
 		return true
-	case rawType, rawMessageType:
+	case rawType, rawMessageType, sharedRawType:
 		c.encode, c.decode = encodeRaw, decodeRaw
 		return true
 	case jsonRawType:
@@ -316,7 +319,10 @@ func decodeRaw(d *decoder, v reflect.Value) error {
 	if len(b) == 1 && b[0] == 0xc0 && v.Type() == rawType {
 		b = nil
 	}
-	v.SetBytes(bytes.Clone(b))
+	if v.Type() != sharedRawType {
+		b = bytes.Clone(b)
+	}
+	v.SetBytes(slices.Clip(b))
 	return nil
 }
 

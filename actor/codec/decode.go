@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/codec/msgpack"
@@ -283,8 +284,10 @@ func decodeBytes(d *decoder, v reflect.Value) error {
 		return wrongKind(c, v.Type(), nil)
 	}
 	b, err := d.blob()
-	// Never reuse the old array: it may be shared.
-	v.SetBytes(append(make([]byte, 0, len(b)), b...))
+	if v.Type() != sharedBytesType {
+		b = append(make([]byte, 0, len(b)), b...) // never reuse the old array: it may be shared
+	}
+	v.SetBytes(slices.Clip(b))
 	return err
 }
 
