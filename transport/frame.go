@@ -64,16 +64,16 @@ func AppendFrame(dst []byte, h Header, body []byte) []byte {
 // FrameSize returns the length of the whole frame that has this header.
 func FrameSize(header []byte) int { return HeaderSize + int(binary.LittleEndian.Uint32(header)) }
 
+// FrameKind returns the kind of the frame that has this header.
+func FrameKind(header []byte) Kind { return Kind(header[9]) }
+
 // FlagIdle marks a KindGoAway that closes one idle connection while the node keeps running.
 const FlagIdle uint16 = 1
 
-// growStep limits how much is allocated before the bytes have arrived.
-const growStep = 64 << 10
-
 // ReadFrame reads one frame. limit returns the longest body allowed for a kind, or 0 to refuse the
 // kind. The body is read into buf if that is large enough. Otherwise it goes into new memory, which
-// grows as bytes arrive, because the length in the header cannot be trusted. ReadFrame returns
-// io.EOF only between frames.
+// is allocated only when half of the body has arrived, because the length in the header cannot be
+// trusted. ReadFrame returns io.EOF only between frames.
 func ReadFrame(br *bufio.Reader, limit func(Kind) int, buf []byte) (Header, []byte, error) {
 	return ReadPacedFrame(br, limit, buf, func() {})
 }
@@ -119,7 +119,7 @@ func peekHeader(br *bufio.Reader, limit func(Kind) int) (h Header, _ []byte, _ e
 	}
 
 	h = Header{
-		Kind:  Kind(b[9]),
+		Kind:  FrameKind(b),
 		Flags: binary.LittleEndian.Uint16(b[10:]),
 		ID:    binary.LittleEndian.Uint64(b[12:]),
 		Epoch: ring.Epoch(binary.LittleEndian.Uint64(b[20:])),
@@ -130,25 +130,6 @@ func peekHeader(br *bufio.Reader, limit func(Kind) int) (h Header, _ []byte, _ e
 			ErrFrameTooLong, h.Kind, length, l)
 	}
 	return h, b, nil
-}
-
-func readBody(br *bufio.Reader, n int, buf []byte, progress func()) ([]byte, error) {
-	for buf = buf[:0]; len(buf) < n; {
-		have := len(buf)
-		if cap(buf) == have || have == 0 && cap(buf) < n {
-			size := min(n, max(2*have, growStep)) // at most doubles what has arrived
-			buf = append(make([]byte, 0, size), buf...)
-		}
-
-		buf = buf[:min(n, cap(buf), have+FramePiece)]
-		if _, err := io.ReadFull(br, buf[have:]); err != nil {
-			return nil, unexpected(err)
-		}
-		if len(buf)%FramePiece == 0 {
-			progress()
-		}
-	}
-	return buf, nil
 }
 
 func unexpected(err error) error {

@@ -30,7 +30,7 @@ type Payload struct{ start, size int }
 // its payload. It consumes nothing. The frame must be longer than 64 KiB.
 func FindPayload(br *bufio.Reader) (p Payload, ok bool) {
 	b, err := br.Peek(HeaderSize + maxBeforePayload)
-	if err != nil || Kind(b[9]) != KindCall && Kind(b[9]) != KindRequest {
+	if err != nil || FrameKind(b) != KindCall && FrameKind(b) != KindRequest {
 		return p, false
 	}
 

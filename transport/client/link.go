@@ -81,8 +81,12 @@ type link struct {
 func newLink(c *Client, node ring.NodeID, addr string) *link {
 	l := &link{client: c, node: node, addr: addr, id: ring.BootID(rand.Uint64() | 1),
 		began: time.Now(), slow: c.health.hung(node), pending: make(map[uint64]*call)}
-	l.encode = func(b []byte) []byte { return transport.AppendCall(b, &l.wire) }
+	l.encode = func(b []byte) []byte { return appendCall(b, &l.wire) }
 	return l
+}
+
+func appendCall(b []byte, c *transport.Call) []byte {
+	return transport.AppendCall(tcp.Grow(b, len(c.Arg)), c)
 }
 
 // succeed makes l the successor of another link to the same node. If that one is dead, l takes over
@@ -176,10 +180,7 @@ func (l *link) drain(ctx context.Context) {
 		id, w := l.conn.NextID(), l.stamp(c)
 		l.addPending(id, c)
 		l.mu.Unlock()
-		err := l.conn.Send(
-			ctx, callHeader(id),
-			func(b []byte) []byte { return transport.AppendCall(b, &w) },
-		)
+		err := l.conn.Send(ctx, callHeader(id), func(b []byte) []byte { return appendCall(b, &w) })
 		if err == nil {
 			continue
 		}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"sync/atomic"
 	"time"
 
@@ -18,7 +19,12 @@ func (s localSender) send(c *call) (answer, bool) {
 	const returned, answered = 1, 2
 	var state atomic.Uint32
 	var a answer
-	s.local.Call(c.wire(time.Until(c.deadline)), func(r transport.Reply) {
+	w := c.wire(time.Until(c.deadline))
+	if w.Encoding == transport.EncodingJSON {
+		// This is the caller's own slice, and the node may read it after the caller has given up.
+		w.Arg = bytes.Clone(w.Arg)
+	}
+	s.local.Call(w, func(r transport.Reply) {
 		ans := classify(&reply{r})
 		a = ans
 		if state.Swap(answered) == returned {

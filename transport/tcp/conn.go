@@ -52,10 +52,10 @@ var errFull = errors.New("tcp: send buffer is full")
 // Handler handles the frames of a connection. The reading goroutine calls it. A client that ends a
 // detour also passes a KindGoAway to the handler of a connection for calls, at any time.
 type Handler interface {
-	// Frame handles one frame. On a connection for calls, the body belongs to the handler.
-	// Otherwise it is valid only during the call. Frames sent during the call are held until all
-	// frames that have arrived are handled. A handler that blocks or runs long must call Conn.Yield
-	// first.
+	// Frame handles one frame. On a connection for calls, the body belongs to the handler, unless
+	// it is a KindReplyPart. Otherwise it is valid only during the call. Frames sent during the
+	// call are held until all frames that have arrived are handled. A handler that blocks or runs
+	// long must call Conn.Yield first.
 	Frame(c *Conn, h transport.Header, body []byte)
 	// Closed is called exactly once, after the last Frame has returned. Only Frames that have
 	// yielded may still run.

@@ -18,6 +18,7 @@ type reading struct {
 	reuse []byte // memory for the next body, if bodies are valid only during Frame
 	slab  []byte // memory for small bodies, if bodies belong to the handler
 	next  int    // length of the next body
+	lent  bool   // the next body is valid only during Frame
 	taken int    // frames handled since the last flush
 }
 
@@ -163,7 +164,7 @@ func (c *Conn) extendRead() {
 // memory returns memory for the next body. If it is too small, ReadFrame allocates more.
 func (c *Conn) memory() []byte {
 	switch {
-	case c.purpose != transport.PurposeCalls:
+	case c.lent:
 		return c.reuse
 	case c.next > slabShare:
 		return nil
@@ -176,7 +177,7 @@ func (c *Conn) memory() []byte {
 // keep records how much memory the body has used.
 func (c *Conn) keep(body []byte) []byte {
 	switch {
-	case c.purpose != transport.PurposeCalls:
+	case c.lent:
 		if cap(body) <= keepBuffer {
 			c.reuse = body[:0]
 		}
@@ -228,10 +229,11 @@ func (c *Conn) awaitFrame() error {
 	return c.nc.SetReadDeadline(time.Now().Add(c.times.frame))
 }
 
-// whole reports whether the next frame is completely in the buffer, and records the length of its
-// body. Without a complete header the length is unknown, and counts as large.
+// whole reports whether the next frame is completely in the buffer, and records what memory
+// its body needs. Without a complete header the length is unknown, and counts as large.
 func (c *Conn) whole() bool {
 	c.next = slabShare + 1
+	c.lent = c.purpose != transport.PurposeCalls
 	n := c.br.Buffered()
 	if n < transport.HeaderSize {
 		return false
@@ -239,6 +241,7 @@ func (c *Conn) whole() bool {
 	b, _ := c.br.Peek(transport.HeaderSize)
 	size := transport.FrameSize(b)
 	c.next = size - transport.HeaderSize
+	c.lent = c.lent || transport.FrameKind(b) == transport.KindReplyPart
 	return n >= size
 }
 

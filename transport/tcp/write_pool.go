@@ -18,6 +18,15 @@ func releaseLarge(b []byte) {
 	}
 }
 
+// Grow prepares the buffer that an encode function of [Conn.Send] has got for a payload of n bytes.
+// Without it, each large frame allocates a buffer of its own.
+func Grow(b []byte, n int) []byte {
+	if len(b)+n > keepBuffer && cap(b) <= keepBuffer {
+		return moveToLarge(b)
+	}
+	return b
+}
+
 // moveToLarge returns the bytes of b in a shared buffer, if there is one.
 func moveToLarge(b []byte) []byte {
 	if large, ok := largeBuffers.Get().(*[]byte); ok {

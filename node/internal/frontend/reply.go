@@ -100,8 +100,11 @@ func (f lateFrame) send(c *tcp.Conn) error {
 
 	last := f.reply
 	last.Result = last.Result[f.start:]
-	return c.Send(ctx, replyHeader(f.id),
-		func(b []byte) []byte { return transport.AppendReply(b, &last) })
+	return c.Send(ctx, replyHeader(f.id), func(b []byte) []byte { return appendReply(b, &last) })
+}
+
+func appendReply(b []byte, p *transport.Reply) []byte {
+	return transport.AppendReply(tcp.Grow(b, len(p.Result)), p)
 }
 
 func sendResponse(c *tcp.Conn, id uint64, r *transport.Response) error {
@@ -130,7 +133,7 @@ func (s *session) respond(id uint64, body []byte, err error) {
 func (s *session) reply(id uint64, p *transport.Reply) {
 	inParts := len(p.Result) > maxWhole && s.inParts.Load()
 	isSent := !inParts &&
-		s.c.TrySend(replyHeader(id), func(b []byte) []byte { return transport.AppendReply(b, p) })
+		s.c.TrySend(replyHeader(id), func(b []byte) []byte { return appendReply(b, p) })
 	if !isSent && s.c.Err() == nil {
 		s.sendLater(&lateReply{id: id, reply: *p, inParts: inParts})
 	}

@@ -26,7 +26,7 @@ type Local interface {
 	// Node returns the node's ID, or 0 if it does not have one yet.
 	Node() ring.NodeID
 	// Call accepts a call without blocking. It calls done exactly once, from any goroutine, perhaps
-	// before Call returns. It must not change c.Arg. The reply's Result belongs to the client.
+	// before Call returns. Nobody changes c.Arg or the reply's Result: see codec.SharedRaw.
 	Call(c transport.Call, done func(transport.Reply))
 	// Request answers a named request, as a node answers a KindRequest frame.
 	Request(ctx context.Context, q transport.Request) (transport.Response, error)
