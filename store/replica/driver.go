@@ -87,6 +87,7 @@ type Driver struct {
 	free     []*member
 	due      []*member // groups whose tasks must be stored now
 	out      []*outgoing
+	scratch  []byte // see group.Config.Scratch
 	epoch    ring.Epoch
 	at       time.Duration // when this round began
 	aged     time.Duration // when the logs last aged: see logAge

@@ -274,6 +274,7 @@ func (d *Driver) add(r *opened, spec *GroupSpec) error {
 		Applied:     r.applied,
 		Fence:       r.fence,
 		MergeWrites: true,
+		Scratch:     &d.scratch,
 		Epoch:       d.epoch,
 		Timing:      d.cfg.Timing,
 		Limits:      d.cfg.Limits,

@@ -54,6 +54,9 @@ type Config struct {
 	Fresh bool
 	// MergeWrites lets an entry omit writes that are overwritten within the same entry.
 	MergeWrites bool
+	// Scratch is the buffer in which entries are encoded, and may be nil. Groups that run on one
+	// goroutine should share it, because it keeps the size of the largest entry.
+	Scratch *[]byte
 	// Regressed is true if the log ends before the replica's own watermark, meaning that it lost
 	// data. Such a replica starts halted. Merely withholding its vote would not be enough: it may
 	// have forgotten a term, and its promises and acknowledgements would then bring back a deposed
@@ -143,6 +146,9 @@ type Group struct {
 // New starts a replica from its storage.
 func New(cfg Config) (*Group, error) {
 	cfg.Limits.SetDefaults()
+	if cfg.Scratch == nil {
+		cfg.Scratch = new([]byte)
+	}
 	hs, conf, err := cfg.Storage.InitialState()
 	if err != nil {
 		return nil, fmt.Errorf("%s: reading the log's state: %w", cfg.Group, err)

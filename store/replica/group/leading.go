@@ -245,12 +245,11 @@ func (g *Group) proposeEntry() {
 		size += l.queue[n].bytes
 		n++
 	}
-	buf := make([]byte, 0, size+32)
+	// Raft copies what is proposed, so one buffer serves all entries.
+	buf := slices.Grow((*g.cfg.Scratch)[:0], size+32)
+	*g.cfg.Scratch = buf
 	buf = shard.AppendBatchHead(buf, l.token, l.next, uint32(n))
 	buf = appendWrites(buf, l.queue[:n], g.cfg.MergeWrites)
-	if len(buf) < size/2 {
-		buf = slices.Clone(buf) // caches count an entry's length, not its capacity
-	}
 	l.queue = slices.Delete(l.queue, 0, n)
 	l.queued -= size
 	l.next += uint64(n)
