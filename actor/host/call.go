@@ -50,7 +50,7 @@ type Call struct {
 	Visit func(ctx context.Context, object any) error
 	// Order is nil if the call has no order among others.
 	Order Order
-	// Respond is called exactly once, on any goroutine. It must not block. It owns the result.
+	// Respond is called exactly once, on any goroutine. It must not block, or change Value.
 	Respond func(*Result)
 }
 

@@ -6,9 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/list"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/hosting"
@@ -99,7 +98,7 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 			return c.fail(e.WithCause(err))
 		}
 		if encoded != nil {
-			c.arg = msgpack.RawMessage(encoded)
+			c.arg = codec.SharedRaw(encoded)
 		}
 	}
 	o.mu.Lock()
@@ -158,7 +157,7 @@ type outCall struct {
 	from   *run // the event whose writes the call has submitted; nil: none
 	to     tenure.Outgoing
 	method string
-	arg    any // nil, a msgpack.RawMessage or a seam.Sender
+	arg    any // nil, a codec.SharedRaw or a seam.Sender
 	opts   []actor.CallOption
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -248,7 +247,7 @@ func (c *outCall) awaitResult(ctx context.Context, into any) error {
 	}
 	// Decode the answer only when the event has the turn again: into may point to the class's
 	// memory, which another event may use until then.
-	var raw msgpack.RawMessage
+	var raw codec.SharedRaw
 	err := c.awaitReply(ctx, &raw)
 	if c.cancel != nil && ctx.Err() == nil {
 		c.cancel() // release the context: the call is over
@@ -270,7 +269,7 @@ func (c *outCall) awaitResult(ctx context.Context, into any) error {
 	return nil
 }
 
-func (c *outCall) awaitReply(ctx context.Context, raw *msgpack.RawMessage) error {
+func (c *outCall) awaitReply(ctx context.Context, raw *codec.SharedRaw) error {
 	select {
 	case <-c.left:
 	case <-doneInEvent(ctx):

@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync"
 
-	"github.com/vmihailenco/msgpack/v5"
-
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/hosting"
@@ -27,7 +25,7 @@ type loopRef struct {
 
 type loopCall struct {
 	method string
-	arg    msgpack.RawMessage
+	arg    codec.SharedRaw
 	chain  []string
 	ctx    context.Context
 	key    string // idempotency key
@@ -49,7 +47,7 @@ func (r *loopRef) Start(ctx context.Context, method string, arg any,
 	c := &loopCall{method: method, chain: Chain(ctx), ctx: ctx,
 		key: hosting.ApplyCallOptions(opts).Idempotent, done: make(chan struct{})}
 	if arg != nil {
-		c.arg = arg.(msgpack.RawMessage)
+		c.arg = arg.(codec.SharedRaw)
 	}
 	if r.id.Key == "outside" {
 		r.l.mu.Lock()
@@ -93,7 +91,7 @@ func (c *loopCall) Wait(ctx context.Context, into any) error {
 	if into == nil || c.res.Value == nil {
 		return nil
 	}
-	return msgpack.Unmarshal(c.res.Value, into)
+	return actor.Unmarshal(c.res.Value, into)
 }
 
 // sent returns the calls that have left to "outside".

@@ -21,7 +21,8 @@ type Arg struct {
 }
 
 // Decode decodes the method's argument. skim, if not nil, first rejects input that is unsafe to
-// decode. The argument shares nothing with b. After an error the method has not run.
+// decode. The argument shares nothing with b, except in a [Handler] or in codec's shared types.
+// After an error the method has not run.
 func (m *Method) Decode(e codec.Encoding, b []byte,
 	skim func(codec.Encoding, reflect.Type, []byte) error) (arg Arg, err *actor.Error) {
 	given := e != codec.EncodingNone && len(b) > 0

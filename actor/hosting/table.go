@@ -1,7 +1,6 @@
 package hosting
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -18,7 +17,7 @@ import (
 type Handler[T any] struct {
 	// Call runs the method on an object. arg is one well-formed value in the encoding e, which is
 	// msgpack or JSON, or nil if the caller sent none. The result must have the same encoding. nil
-	// stands for that encoding's null.
+	// stands for that encoding's null. Neither is copied, so neither may ever change.
 	Call func(ctx context.Context, object T, method string, e codec.Encoding,
 		arg []byte) ([]byte, error)
 	// Argument and Result are JSON Schemas for OpenAPI and the console. Calls are not checked
@@ -104,7 +103,7 @@ func (m *Method) keepEncoded(e codec.Encoding, b []byte,
 			return arg, m.bad(fmt.Sprintf("cannot read its argument: %v", err))
 		}
 	}
-	arg.scalar.Bytes = bytes.Clone(b)
+	arg.scalar.Bytes = b
 	return arg, nil
 }
 
@@ -112,7 +111,7 @@ func checkEncoded(e codec.Encoding, b []byte) error {
 	if e == codec.EncodingJSON {
 		return e.Decode(b, new(json.RawMessage))
 	}
-	return e.Decode(b, new(actor.Raw))
+	return e.Decode(b, new(codec.SharedRaw))
 }
 
 func (m *Method) callHandler(ctx context.Context, in Instance, arg Arg,

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
@@ -157,7 +158,7 @@ func (c *outCall) start(ctx context.Context) {
 		if c.startStore == nil {
 			defer c.in.watchCall()()
 		}
-		var raw actor.Raw
+		var raw codec.SharedRaw
 		// Not the event's context: that would give up its turn. Nor the instance's: a call that
 		// was made must arrive, also if its request has ended.
 		err := pending.Wait(context.Background(), &raw)
@@ -192,8 +193,8 @@ func (l *callList) drop() {
 func encodeArgument(kind string, content any) (b []byte, err error) {
 	if kind == plainCall {
 		b, err = value.Encode(content)
-	} else if b, err = encodeContent(kind[0], content); err == nil {
-		b = wrap(mark+kind, b)
+	} else {
+		b, err = wrapContent(mark+kind, kind[0], content)
 	}
 	if len(b) > maxCall {
 		return nil, errCallSize

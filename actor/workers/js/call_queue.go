@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 )
@@ -116,7 +117,7 @@ func (c *outCall) admit() bool {
 func (c *outCall) leave(ctx context.Context, to actor.Ref) *actor.Pending {
 	var arg any
 	if c.arg != nil {
-		arg, c.arg = actor.Raw(c.arg), nil
+		arg, c.arg = codec.SharedRaw(c.arg), nil
 	}
 	if c.fetch != nil {
 		defer c.fetch.noteLeft(ctx, to)

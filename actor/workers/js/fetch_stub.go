@@ -9,6 +9,7 @@ import (
 	"io"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/body"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
@@ -111,8 +112,8 @@ func (f *stubFetch) send(life context.Context, method string, arg []byte) ([]byt
 
 	in := f.op.sc.in
 	to := cmp.Or(in.findStore(f.to.ID()), f.to)
-	var raw actor.Raw
-	err := to.Start(ctx, method, actor.Raw(arg)).Wait(life, &raw)
+	var raw codec.SharedRaw
+	err := to.Start(ctx, method, codec.SharedRaw(arg)).Wait(life, &raw)
 	return in.screenObjectReply(f.to.ID(), raw), err
 }
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/pending"
 )
 
@@ -152,7 +152,8 @@ func (p *pipe) askHolder(deadline time.Time) {
 	defer cancel()
 	left := max(time.Until(deadline).Milliseconds(), 0)
 	arg := encodePush(pushReview, int(left), formatSecret(p.pulls.secret), nil)
-	_ = find(p.pulls.holder).Call(ctx, pushMethod, actor.Raw(arg), nil) // the next review retries
+	// The next review retries.
+	_ = find(p.pulls.holder).Call(ctx, pushMethod, codec.SharedRaw(arg), nil)
 }
 
 // serveReview answers askHolder.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/jstest"
 	"github.com/ringfence/ringfence/node/nodetest"
@@ -213,7 +214,8 @@ type forwarder struct{ actor.Ref }
 
 func (o forwarder) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
-	arg = actor.Raw(bytes.Replace(arg.(actor.Raw), []byte("\xc1jsu"), []byte("\xc1js?"), 1))
+	b := bytes.Replace(arg.(codec.SharedRaw), []byte("\xc1jsu"), []byte("\xc1js?"), 1)
+	arg = codec.SharedRaw(b)
 	return o.Ref.Start(ctx, strings.Replace(method, "push", "unknown", 1), arg, opts...)
 }
 

@@ -116,11 +116,11 @@ func (o *object) forward(ctx context.Context, method string, e codec.Encoding,
 		if err != nil {
 			return nil, badCall("cannot read the argument of %s: %v", method, err)
 		}
-		passed = actor.Raw(b)
+		passed = codec.SharedRaw(b)
 	} else if arg != nil {
-		passed = actor.Raw(arg)
+		passed = codec.SharedRaw(arg)
 	}
-	var reply actor.Raw
+	var reply codec.SharedRaw
 	if err := o.aliasOf.Call(ctx, method, passed, &reply); err != nil || e != codec.EncodingJSON {
 		return reply, err
 	}

@@ -83,11 +83,7 @@ func (p *payload) list() []any {
 
 // encode returns the payload as the argument or the reply of a call, which begins with head.
 func (p *payload) encode(head string) ([]byte, error) {
-	b, err := encodeContent(callPayload, p.list())
-	if len(b) > maxCall {
-		return nil, errCallSize
-	}
-	return wrap(head, b), err
+	return wrapContent(head, callPayload, p.list())
 }
 
 // parsePayload returns the payload in the content of a call or a reply. The caller must check the

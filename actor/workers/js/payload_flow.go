@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/body"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 )
@@ -127,7 +128,7 @@ func (q *queuedCall) awaitFlowing(ctx context.Context, pending *actor.Pending,
 		u := &upload{from: s.from, next: s.next, secret: s.secret, answered: answered}
 		q.in.goDeliver(func() { pusher.push(u) })
 	}
-	var raw actor.Raw
+	var raw codec.SharedRaw
 	err := pending.Wait(ctx, &raw)
 	if isKindRefused(err) {
 		return q.resendWhole(ctx, reply)
@@ -182,7 +183,7 @@ func (q *queuedCall) resendWhole(ctx context.Context, reply any) error {
 	if err := q.in.awaitLease(); err != nil {
 		return err
 	}
-	return q.to.Start(q.ctx, q.method, actor.Raw(arg)).Wait(ctx, reply)
+	return q.to.Start(q.ctx, q.method, codec.SharedRaw(arg)).Wait(ctx, reply)
 }
 
 // openFlowing returns a service's inlet for a stream of its caller.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/node/nodetest"
@@ -141,7 +142,8 @@ type gatheringOwner struct{ actor.Ref }
 
 func (o gatheringOwner) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
-	arg = actor.Raw(bytes.Replace(arg.(actor.Raw), []byte("\xc1jsw"), []byte("\xc1js?"), 1))
+	b := bytes.Replace(arg.(codec.SharedRaw), []byte("\xc1jsw"), []byte("\xc1js?"), 1)
+	arg = codec.SharedRaw(b)
 	return o.Ref.Start(ctx, method, arg, opts...)
 }
 

@@ -80,21 +80,18 @@ func (o *object) encodeOutcome(ctx context.Context, kind byte, method string, co
 		if piece, ok := content.(pulledPiece); ok {
 			return piece.encode(), nil
 		}
-		if b, err = encodeContent(kind, content); err == nil && len(b) <= maxCall {
-			return wrap(string(returned), b), nil
+		if b, err = wrapContent(string(returned), kind, content); err != nil {
+			return nil, refuseResult(method, err)
 		}
-		if err == nil {
-			err = errCallSize
-		}
-		return nil, refuseResult(method, err)
+		return b, nil
 	}
 	t, ok := errors.AsType[*thrown](err)
 	if !ok {
 		return nil, err
 	}
 	failure := t.failure()
-	if b, err := value.Encode(t.tree); err == nil && len(b) <= maxCall {
-		failure = failure.WithCause(&family.Answer{Value: wrap(string(threw), b)})
+	if b, err := wrapContent(string(threw), callMethod, t.tree); err == nil {
+		failure = failure.WithCause(&family.Answer{Value: b})
 	}
 	return nil, failure
 }

@@ -245,11 +245,11 @@ func (u *serviceUse) noteResponse(path string, status int, header http.Header, e
 // encodeFailure returns the reply for an exception of the other Worker, or else the caller's error.
 func (u *serviceUse) encodeFailure(err error) ([]byte, error) {
 	if t, ok := errors.AsType[*thrown](err); ok {
-		b, err := encodeContent(callMethod, t.tree)
-		if err != nil || len(b) > maxCall || t.tree == nil {
+		b, err := wrapContent(string(threw), callMethod, t.tree)
+		if err != nil || t.tree == nil {
 			return nil, t.failure()
 		}
-		return u.caller.screenReply(u.target, wrap(string(threw), b)), nil
+		return u.caller.screenReply(u.target, b), nil
 	}
 	if _, ok := errors.AsType[*actor.Error](err); ok {
 		return nil, err

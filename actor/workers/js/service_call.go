@@ -89,13 +89,10 @@ func (u *serviceUse) serveCall(ctx context.Context, req *Request, arg []byte,
 	if isPayload(content) {
 		return u.replyPayload(r, content)
 	}
-	if b, err = encodeContent(callMethod, content); len(b) > maxCall {
-		err = errCallSize
-	}
-	if err != nil {
+	if b, err = wrapContent(string(returned), callMethod, content); err != nil {
 		return nil, refuseResult(req.Method, err)
 	}
-	return wrap(string(returned), b), nil
+	return b, nil
 }
 
 // serveKind is object.serveKind for an entrypoint.

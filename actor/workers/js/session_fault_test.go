@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/jstest"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
@@ -23,10 +24,10 @@ type pushPath struct {
 	inFlight atomic.Int64
 	calls    atomic.Int64 // all that the request has made, pushes or not
 	// fault replaces each push, which send makes. Its argument begins with 'p' in a poll.
-	fault atomic.Pointer[func(arg []byte, reply *actor.Raw, send func() error) error]
+	fault atomic.Pointer[func(arg []byte, reply *codec.SharedRaw, send func() error) error]
 }
 
-func (p *pushPath) setFault(f func(arg []byte, reply *actor.Raw, send func() error) error) {
+func (p *pushPath) setFault(f func(arg []byte, reply *codec.SharedRaw, send func() error) error) {
 	p.fault.Store(&f)
 }
 
@@ -51,7 +52,7 @@ func (r pushRef) Call(ctx context.Context, method string, arg, reply any,
 	r.path.inFlight.Add(1)
 	defer r.path.inFlight.Add(-1)
 	if f := r.path.fault.Load(); f != nil {
-		return (*f)(arg.(actor.Raw)[5:], reply.(*actor.Raw), send)
+		return (*f)(arg.(codec.SharedRaw)[5:], reply.(*codec.SharedRaw), send)
 	}
 	return send()
 }
@@ -84,7 +85,7 @@ func (s site) goIs(requests *sync.WaitGroup, body, want string) {
 func TestLostPushesNeitherLoseNorRepeatCallbacks(t *testing.T) {
 	withPushPath(t, 0, func(s site, path *pushPath) {
 		var pushes atomic.Int64
-		path.setFault(func(_ []byte, _ *actor.Raw, send func() error) error {
+		path.setFault(func(_ []byte, _ *codec.SharedRaw, send func() error) error {
 			switch pushes.Add(1) % 5 {
 			case 1:
 				return errCut
@@ -105,7 +106,7 @@ func TestLostPushesNeitherLoseNorRepeatCallbacks(t *testing.T) {
 func TestAnOldMailboxRepeatsNoCallback(t *testing.T) {
 	withPushPath(t, 0, func(s site, path *pushPath) {
 		var polls atomic.Int64
-		path.setFault(func(arg []byte, reply *actor.Raw, send func() error) (err error) {
+		path.setFault(func(arg []byte, reply *codec.SharedRaw, send func() error) (err error) {
 			if arg[0] == 'p' && polls.Add(1) == 2 {
 				*reply, err = actor.Marshal([]any{7.0, 1.0, []any{}, []any{}, false})
 				return err
@@ -125,7 +126,7 @@ func TestADeadCallerIsGivenUpInTime(t *testing.T) {
 			1)
 			await scheduler.wait(100_000); return 1`, "1")
 		time.Sleep(2 * time.Second) // virtual
-		path.setFault(func([]byte, *actor.Raw, func() error) error { return errCut })
+		path.setFault(func([]byte, *codec.SharedRaw, func() error) error { return errCut })
 		time.Sleep(50 * time.Second)
 		got := s.world.Call("Room/a", "run", `return [await this.kept().catch((e) => e.message),
 			shared.log]`)
@@ -141,7 +142,7 @@ func TestAnOwnerWithoutSessionsHoldsNoTargets(t *testing.T) {
 		var request sync.WaitGroup
 		s.goIs(&request, `await `+room+`.run("this.kept = a.dup()", new Counter("mine"))
 			await scheduler.wait(25_000); return settle()`, `["mine"]`)
-		path.setFault(func(_ []byte, reply *actor.Raw, _ func() error) (err error) {
+		path.setFault(func(_ []byte, reply *codec.SharedRaw, _ func() error) (err error) {
 			*reply, err = actor.Marshal(false)
 			return err
 		})
@@ -167,7 +168,7 @@ func TestAStuckSubscriberLeavesRoomForTheOthers(t *testing.T) {
 		var requests sync.WaitGroup
 		s.goIs(&requests, fmt.Sprintf(subscribe, "stuck"), "1")
 		s.goIs(&requests, fmt.Sprintf(subscribe, "well"), "1")
-		path.setFault(func(_ []byte, reply *actor.Raw, send func() error) error {
+		path.setFault(func(_ []byte, reply *codec.SharedRaw, send func() error) error {
 			if err := send(); err != nil || !bytes.Contains(*reply, []byte("stuck")) {
 				return err
 			}

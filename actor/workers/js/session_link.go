@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/session"
 )
@@ -205,7 +206,7 @@ func (l *objectLink) breakOff() {
 }
 
 func (l *objectLink) push(ctx context.Context, kind byte, mailbox string, content []any,
-	limit time.Duration) (actor.Raw, error) {
+	limit time.Duration) (codec.SharedRaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	in := l.party.in
@@ -224,8 +225,8 @@ func (l *objectLink) push(ctx context.Context, kind byte, mailbox string, conten
 		to = find(id)
 	}
 	b, _ := encodeContent(callPayload, content) // these types cannot fail
-	var raw actor.Raw
-	err := to.Call(ctx, pushMethod, actor.Raw(encodePush(kind, 0, mailbox, b)), &raw)
+	var raw codec.SharedRaw
+	err := to.Call(ctx, pushMethod, codec.SharedRaw(encodePush(kind, 0, mailbox, b)), &raw)
 	return raw, err
 }
 

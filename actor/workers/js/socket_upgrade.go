@@ -13,7 +13,6 @@ import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/internal/event"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
-	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
 )
 
 // upgrades numbers the upgrade requests of an object. Nothing tells which of them has made a
@@ -70,8 +69,8 @@ func (o *object) Accept(ctx context.Context, s *actor.Socket, r *actor.SocketReq
 	}
 	a, k, err := o.upgrade(ctx, s, request)
 	if t, ok := errors.AsType[*thrown](err); ok && h.Request != nil {
-		if b, err := value.Encode(t.tree); err == nil && len(b) <= maxCall {
-			h.Response = wrap(string(threw), b)
+		if b, err := wrapContent(string(threw), callMethod, t.tree); err == nil {
+			h.Response = b
 			return actor.Refuse(http.StatusInternalServerError, "")
 		}
 	} else if ok {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/limit"
 	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/internal/private"
@@ -80,9 +81,9 @@ func (s *step) put(a engine.Args) (any, error) {
 }
 
 func (s *step) newEntry(key string, tree any) (actor.Entry, error) {
-	b, err := value.Encode(tree)
+	b, err := value.Append(make([]byte, 0, usualContent), tree)
 	if err == nil {
-		b, err = actor.Marshal(actor.Raw(b)) // a checked copy
+		b, err = actor.Marshal(codec.SharedRaw(codec.Trim(b))) // checks it
 	}
 	if err != nil {
 		return actor.Entry{}, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/stores"
@@ -81,7 +82,8 @@ func (s *step) callStoreAtEnd(a engine.Args) (any, error) {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTime)
 		defer cancel()
 		if store := in.findStore(to); store != nil {
-			_ = stores.Read(ctx, store, method, actor.Raw(arg), nil) // or it cleans up after a day
+			// If this fails, the store cleans up after a day.
+			_ = stores.Read(ctx, store, method, codec.SharedRaw(arg), nil)
 		}
 	})
 	return nil, nil

@@ -2,11 +2,13 @@ package js
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
 )
 
@@ -56,10 +58,21 @@ const maxCall = 30 << 20
 // encodeContent encodes what crosses for a kind of call. Kinds other than those of methods have
 // plain lists.
 func encodeContent(kind byte, content any) ([]byte, error) {
+	return appendContent(nil, kind, content)
+}
+
+func appendContent(b []byte, kind byte, content any) ([]byte, error) {
 	if kind == callMethod || kind == callNamed {
-		return value.Encode(content)
+		return value.Append(b, content)
 	}
-	return msgpack.Marshal(content)
+
+	buf, e := bytes.NewBuffer(b), msgpack.GetEncoder()
+	defer msgpack.PutEncoder(e)
+	e.Reset(buf)
+	if err := e.Encode(content); err != nil {
+		return nil, err
+	}
+	return buf.Bytes(), nil
 }
 
 func decodeContent(kind byte, b []byte) (content any, _ error) {
@@ -67,7 +80,7 @@ func decodeContent(kind byte, b []byte) (content any, _ error) {
 		return value.Decode(b)
 	}
 	// The library trusts the lengths and depths in its input.
-	if err := actor.Unmarshal(b, new(actor.Raw)); err != nil {
+	if err := actor.Unmarshal(b, new(codec.SharedRaw)); err != nil {
 		return nil, err
 	}
 	err := msgpack.Unmarshal(b, &content)
@@ -76,17 +89,43 @@ func decodeContent(kind byte, b []byte) (content any, _ error) {
 
 // wrap returns head, content and tail as one byte string in msgpack.
 func wrap(head string, content []byte, tail ...byte) []byte {
-	n := len(head) + len(content) + len(tail)
-	b := append(make([]byte, 0, 5+n), 0xc6, byte(n>>24), byte(n>>16), byte(n>>8), byte(n))
-	return append(append(append(b, head...), content...), tail...)
+	b := beginWrap(head, len(content)+len(tail))
+	return endWrap(append(append(b, content...), tail...))
+}
+
+// wrapContent is wrap for content that it encodes in place. It refuses more than maxCall bytes.
+func wrapContent(head string, kind byte, content any) ([]byte, error) {
+	b, err := appendContent(beginWrap(head, usualContent), kind, content)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(b)-wrapSize-len(head) > maxCall:
+		return nil, errCallSize
+	}
+	return endWrap(b), nil
+}
+
+const (
+	wrapSize     = 5  // of a byte string's header: its code, and four bytes of length
+	usualContent = 48 // most arguments and results are smaller
+)
+
+func beginWrap(head string, room int) []byte {
+	b := append(make([]byte, 0, wrapSize+len(head)+room), 0xc6, 0, 0, 0, 0)
+	return append(b, head...)
+}
+
+func endWrap(b []byte) []byte {
+	binary.BigEndian.PutUint32(b[1:], uint32(len(b)-wrapSize))
+	return b
 }
 
 // unwrap undoes wrap for a head of prefix and one more byte, which it returns. b must be one value.
 func unwrap(b []byte, prefix string) (last byte, content []byte, ok bool) {
-	if len(b) < 5 || b[0] != 0xc6 {
+	if len(b) < wrapSize || b[0] != 0xc6 {
 		return 0, nil, false
 	}
-	rest, ok := bytes.CutPrefix(b[5:], []byte(prefix))
+	rest, ok := bytes.CutPrefix(b[wrapSize:], []byte(prefix))
 	if !ok || len(rest) == 0 {
 		return 0, nil, false
 	}

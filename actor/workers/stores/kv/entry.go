@@ -6,6 +6,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // Cloudflare's limits.
@@ -31,11 +32,11 @@ const (
 
 // Entry is a key with its value. Get leaves Key and TTL empty.
 type Entry struct {
-	Key        string `json:"key,omitempty"`
-	Value      []byte `json:"value,omitempty"`
-	Metadata   string `json:"metadata,omitempty"`   // JSON
-	Expiration int64  `json:"expiration,omitempty"` // Unix seconds; 0: never
-	TTL        int64  `json:"ttl,omitempty"`        // seconds; overrides Expiration
+	Key        string            `json:"key,omitempty"`
+	Value      codec.SharedBytes `json:"value,omitempty"`
+	Metadata   string            `json:"metadata,omitempty"`   // JSON
+	Expiration int64             `json:"expiration,omitempty"` // Unix seconds; 0: never
+	TTL        int64             `json:"ttl,omitempty"`        // seconds; overrides Expiration
 }
 
 // Check returns the error with which Put would refuse the entry. It ignores the clock: otherwise

@@ -1,12 +1,14 @@
 package kv
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"fmt"
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 )
 
 // Get returns the entry of each key, or nil if it has none.
@@ -46,9 +48,9 @@ func (n *namespace) readValue(ctx context.Context, key string, h head) ([]byte, 
 	if h.Parts == "" {
 		return h.Value, nil
 	}
-	value := make([]byte, 0, h.Size)
+	var parts [][]byte
 	for _, name := range nameParts(h.Parts, h.Size) {
-		part, found, err := actor.Get[[]byte](ctx, n.storage, name)
+		part, found, err := actor.Get[codec.SharedBytes](ctx, n.storage, name)
 		if err != nil {
 			return nil, err
 		}
@@ -56,9 +58,12 @@ func (n *namespace) readValue(ctx context.Context, key string, h head) ([]byte, 
 			return nil, fmt.Errorf("cannot read the key %q: the record %s is missing; "+
 				"write the key again", key, name)
 		}
-		value = append(value, part...)
+		parts = append(parts, part)
 	}
-	return value, nil
+	if len(parts) == 1 {
+		return parts[0], nil
+	}
+	return bytes.Join(parts, nil), nil
 }
 
 // Query selects a page of keys.

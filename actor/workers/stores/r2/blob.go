@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 )
 
@@ -30,8 +31,8 @@ func nameBlob(bucket, id string) actor.ID {
 func formatPieceKey(offset int64) string { return fmt.Sprintf("piece/%04d", offset/pieceSize) }
 
 type piece struct {
-	Offset int64  `json:"offset"`
-	Data   []byte `json:"data"`
+	Offset int64             `json:"offset"`
+	Data   codec.SharedBytes `json:"data"`
 }
 
 // Append adds the next piece, and ignores a repeated one. It refuses a gap: a slow upload would
@@ -55,20 +56,30 @@ type span struct {
 	Length int64 `json:"length"`
 }
 
-// Read returns the start of a span: at least one byte, and at most the rest of that piece.
-func (b *blob) Read(ctx context.Context, s span) ([]byte, error) {
+// Read returns the start of a span: at least one byte, and at most the rest of that piece. The
+// result is a byte string, encoded already, so that a whole piece leaves without a copy.
+func (b *blob) Read(ctx context.Context, s span) (codec.SharedRaw, error) {
 	if s.Offset < 0 || s.Length < 1 {
 		return nil, errInternal
 	}
-	data, _, err := actor.Get[[]byte](ctx, b.storage, formatPieceKey(s.Offset))
+
+	stored, _, err := actor.Get[codec.SharedRaw](ctx, b.storage, formatPieceKey(s.Offset))
 	if err != nil {
 		return nil, err
 	}
-	from := s.Offset % pieceSize
-	if from >= int64(len(data)) {
-		return nil, errNoBlob
+	var data codec.SharedBytes
+	if err := actor.Unmarshal(stored, &data); err != nil {
+		return nil, err
 	}
-	return data[from : from+min(s.Length, int64(len(data))-from)], nil
+
+	from, size := s.Offset%pieceSize, int64(len(data))
+	switch {
+	case from >= size:
+		return nil, errNoBlob
+	case from == 0 && s.Length >= size:
+		return stored, nil
+	}
+	return actor.Marshal([]byte(data[from : from+min(s.Length, size-from)]))
 }
 
 // Drop deletes the blob. DeleteAll alone would keep the receipt of this message forever.
