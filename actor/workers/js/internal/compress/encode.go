@@ -7,6 +7,7 @@ import (
 	"hash/adler32"
 	"hash/crc32"
 	"io"
+	"sync"
 
 	"github.com/andybalholm/brotli"
 	"github.com/klauspost/compress/flate"
@@ -29,8 +30,9 @@ type writer interface {
 // flush, no smaller window and no change of level.
 type encoder struct {
 	options
-	w       writer // nil at the beginning, and after a full flush
-	held    []byte // see canHold
+	w       writer     // nil at the beginning, and after a full flush
+	pool    *sync.Pool // where w goes afterwards; nil: nowhere
+	held    []byte     // see canHold
 	out     bytes.Buffer
 	sum     hash.Hash32 // nil if the format needs none from us
 	total   int
@@ -104,11 +106,12 @@ func (e *encoder) write(input []byte, f flush) (err error) {
 	if f == finish {
 		err = e.w.Close()
 		e.writeTrailer()
+		e.dropWriter()
 		return err
 	}
 	err = e.w.Flush()
 	if _, deflates := e.w.(*flate.Writer); deflates && f == fullFlush {
-		e.w, e.dictionary = nil, nil
+		e.dropWriter()
 	}
 	return err
 }
@@ -126,9 +129,34 @@ func (e *encoder) newWriter() (writer, error) {
 	case window < deflateWindow && e.level > 0:
 		return flate.NewWriterWindow(&e.out, 1<<window)
 	case e.level == 6: // zlib's default. Below 7, the library finds no repeats in short texts
-		return flate.NewWriterDict(&e.out, 7, e.dictionary)
+		return e.newDeflater(7)
 	}
-	return flate.NewWriterDict(&e.out, e.level, e.dictionary)
+	return e.newDeflater(e.level)
+}
+
+// deflaters has finished writers by their level. Making one costs several times as much as
+// compressing a small value.
+var deflaters [flate.BestCompression + 1]sync.Pool
+
+func (e *encoder) newDeflater(level int) (writer, error) {
+	if level < 0 || level >= len(deflaters) || len(e.dictionary) > 0 {
+		return flate.NewWriterDict(&e.out, level, e.dictionary)
+	}
+
+	e.pool = &deflaters[level]
+	if w, ok := e.pool.Get().(*flate.Writer); ok {
+		w.Reset(&e.out)
+		return w, nil
+	}
+	return flate.NewWriter(&e.out, level)
+}
+
+// dropWriter is called when the writer has nothing more to write.
+func (e *encoder) dropWriter() {
+	if e.pool != nil {
+		e.pool.Put(e.w)
+	}
+	e.w, e.pool, e.dictionary = nil, nil, nil
 }
 
 // writeHeader follows RFC 1952 and RFC 1950.
