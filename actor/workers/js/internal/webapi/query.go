@@ -2,8 +2,8 @@ package webapi
 
 import (
 	"encoding/hex"
-	"net/url"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
@@ -16,6 +16,14 @@ func parseQuery(a engine.Args) (any, error) {
 		query = string(b)
 	}
 	entries := []any{}
+	var scratch []byte
+	unescape := func(s string) string {
+		if !strings.ContainsAny(s, "+%") && utf8.ValidString(s) {
+			return s
+		}
+		scratch = appendUnescaped(scratch[:0], s)
+		return textOf(scratch)
+	}
 	for entry := range strings.SplitSeq(query, "&") {
 		if entry != "" {
 			name, value, _ := strings.Cut(entry, "=")
@@ -25,30 +33,49 @@ func parseQuery(a engine.Args) (any, error) {
 	return entries, nil
 }
 
-func unescape(s string) string {
-	b := []byte(strings.ReplaceAll(s, "+", " "))
-	out := b[:0]
-	for i := 0; i < len(b); i++ {
-		c := [1]byte{b[i]}
-		if b[i] == '%' && i+2 < len(b) {
-			if n, _ := hex.Decode(c[:], b[i+1:i+3]); n == 1 {
+func appendUnescaped(b []byte, s string) []byte {
+	for i := 0; i < len(s); i++ {
+		c := [1]byte{s[i]}
+		switch {
+		case s[i] == '+':
+			c[0] = ' '
+		case s[i] == '%' && i+2 < len(s):
+			if n, _ := hex.Decode(c[:], []byte(s[i+1:i+3])); n == 1 {
 				i += 2
 			}
 		}
-		out = append(out, c[0])
+		b = append(b, c[0])
 	}
-	return textOf(out)
+	return b
 }
 
-// The URL Standard and url.QueryEscape differ in these two characters.
-var asStandard = strings.NewReplacer("%2A", "*", "~", "%7E")
-
 func formatQuery(a engine.Args) (any, error) {
+	var query []byte
 	entries := a.List(0)
-	pairs := make([]string, len(entries))
 	for i := range entries {
+		if i > 0 {
+			query = append(query, '&')
+		}
 		entry := entries.List(i)
-		pairs[i] = url.QueryEscape(entry.Text(0)) + "=" + url.QueryEscape(entry.Text(1))
+		query = append(appendEscaped(query, entry.Text(0)), '=')
+		query = appendEscaped(query, entry.Text(1))
 	}
-	return asStandard.Replace(strings.Join(pairs, "&")), nil
+	return string(query), nil
+}
+
+// appendEscaped follows the URL Standard, which differs from url.QueryEscape in * and ~.
+func appendEscaped(b []byte, s string) []byte {
+	const digits = "0123456789ABCDEF"
+	for _, c := range []byte(s) {
+		switch {
+		case 'a' <= c && c <= 'z', 'A' <= c && c <= 'Z', '0' <= c && c <= '9',
+			c == '*', c == '-', c == '.', c == '_':
+			b = append(b, c)
+		case c == ' ':
+			b = append(b, '+')
+		default:
+			b = append(b, '%', digits[c>>4], digits[c&15])
+		}
+	}
+	return b
 }
