@@ -15,6 +15,8 @@ var Funcs = map[string]engine.BorrowFunc{
 	"encodeInto":   encodeInto,
 	"readText":     readText,
 	"isEncoded":    isEncoded,
+	"atob":         atob,
+	"btoa":         btoa,
 	"compareBytes": func(a engine.Args) any { return bytes.Compare(a.Bytes(0), a.Bytes(1)) },
 	"findBytes":    findBytes,
 	"swapBytes":    swapBytes,

@@ -10,8 +10,6 @@ var Funcs = map[string]engine.Func{
 	"encodeText":    encodeText,
 	"decodeText":    decodeText,
 	"openCharacter": openCharacter,
-	"atob":          atob,
-	"btoa":          btoa,
 	"parseURL":      parseURL,
 	"changeURL":     changeURL,
 	"parseQuery":    parseQuery,

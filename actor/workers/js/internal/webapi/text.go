@@ -2,7 +2,6 @@ package webapi
 
 import (
 	"bytes"
-	"encoding/base64"
 	"strings"
 	"unicode/utf8"
 
@@ -56,34 +55,4 @@ func openCharacter(a engine.Args) (any, error) {
 		}
 	}
 	return 0, nil
-}
-
-func btoa(a engine.Args) (any, error) {
-	b := make([]byte, 0, len(a.Text(0)))
-	for _, r := range a.Text(0) {
-		if r > 0xff {
-			return nil, nil
-		}
-		b = append(b, byte(r))
-	}
-	return base64.StdEncoding.EncodeToString(b), nil
-}
-
-var withoutSpace = strings.NewReplacer(" ", "", "\t", "", "\n", "", "\f", "", "\r", "")
-
-// atob is the "forgiving-base64 decode" of the Infra Standard.
-func atob(a engine.Args) (any, error) {
-	s := withoutSpace.Replace(a.Text(0))
-	if len(s)%4 == 0 {
-		s = strings.TrimSuffix(strings.TrimSuffix(s, "="), "=")
-	}
-	b, err := base64.RawStdEncoding.DecodeString(s)
-	if err != nil {
-		return nil, nil
-	}
-	text := make([]byte, 0, len(b))
-	for _, c := range b {
-		text = utf8.AppendRune(text, rune(c))
-	}
-	return string(text), nil
 }
