@@ -27,15 +27,22 @@ export function trimResult(result) {
   return result
 }
 
+/** @param {string | undefined} text */
+const bytesOfHex = (text) => text && host.bytesFromText(text, "hex")
+
+// A listing makes a thousand results, so their constructors have no loops over fields.
+
 class Checksums {
   #texts
 
   /** @param {Record<string, string>} texts */
   constructor(texts = {}) {
     this.#texts = texts
-    for (const [field] of [...HASHES].reverse()) {
-      Reflect.set(this, field, texts[field] && host.bytesFromText(texts[field], "hex"))
-    }
+    this.sha512 = bytesOfHex(texts.sha512)
+    this.sha384 = bytesOfHex(texts.sha384)
+    this.sha256 = bytesOfHex(texts.sha256)
+    this.sha1 = bytesOfHex(texts.sha1)
+    this.md5 = bytesOfHex(texts.md5)
   }
 
   /** @returns {Description} */
@@ -59,12 +66,15 @@ export class HeadResult {
     this.ssecKeyMd5 = undefined
     this.storageClass = file.storageClass ?? "Standard"
     this.range = range && trimResult(range)
-    this.customMetadata = Object.fromEntries(file.custom ?? [])
+    this.customMetadata = file.custom ? Object.fromEntries(file.custom) : {}
+    const { http, expires } = file
     /** @type {Record<string, any>} */
-    this.httpMetadata = {}
-    for (const [field] of HTTP_FIELDS) this.httpMetadata[field] = file.http?.[field]
-    this.httpMetadata.cacheExpiry = file.expires === undefined ? undefined : new Date(file.expires)
-    trimResult(this.httpMetadata)
+    this.httpMetadata = trimResult({
+      contentType: http?.contentType, contentLanguage: http?.contentLanguage,
+      contentDisposition: http?.contentDisposition, contentEncoding: http?.contentEncoding,
+      cacheControl: http?.cacheControl,
+      cacheExpiry: expires === undefined ? undefined : new Date(expires),
+    })
     this.uploaded = new Date(file.uploaded)
     this.checksums = new Checksums(file.checksums)
     this.httpEtag = `"${file.etag}"`
