@@ -67,6 +67,9 @@ function listOf(init) {
   return list
 }
 
+/** @param {string[]} list names and values in turn */
+const cookiesIn = (list) => list.filter((_, i) => i % 2 === 1 && list[i - 1] === "set-cookie")
+
 /** @type {(init: any) => string} returns the lines of all that the constructor takes */
 export let linesOf
 
@@ -115,7 +118,7 @@ export class Headers {
   }
 
   getSetCookie() {
-    return this.#list.filter((_, i, list) => i % 2 === 1 && list[i - 1] === "set-cookie")
+    return cookiesIn(this.#list)
   }
 
   /** @param {string} name */
@@ -193,17 +196,20 @@ export class Headers {
   /** Returns a copy in pairs, by name. Values of one name are joined, except for cookies. */
   #sorted() {
     const list = this.#list
-    /** @type {Map<string, string[]>} */
+    /** @type {Map<string, string>} */
     const values = new Map()
     for (let i = 0; i < list.length; i += 2) {
-      if (!values.get(list[i])?.push(list[i + 1])) values.set(list[i], [list[i + 1]])
+      const earlier = values.get(list[i])
+      values.set(list[i], earlier === undefined ? list[i + 1] : `${earlier}, ${list[i + 1]}`)
     }
     /** @type {[string, string][]} */
     const pairs = []
     for (const name of [...values.keys()].sort()) {
-      const all = values.get(name) ?? []
-      const separate = name === "set-cookie" && flags.http_headers_getsetcookie
-      for (const value of separate ? all : [all.join(", ")]) pairs.push([name, value])
+      if (name === "set-cookie" && flags.http_headers_getsetcookie) {
+        for (const cookie of cookiesIn(list)) pairs.push([name, cookie])
+      } else {
+        pairs.push([name, /** @type {string} */ (values.get(name))])
+      }
     }
     return pairs
   }
