@@ -145,6 +145,11 @@ func (c *Client) CallJSON(
 	return r.callJSON(ctx, method, jsonArg, opts)
 }
 
+func (c innerClient) CallValidJSON(ctx context.Context, id actor.ID, method string, arg []byte,
+	opts []actor.CallOption) ([]byte, error) {
+	return c.object(id.Class, id.Key).callJSON(ctx, method, arg, opts)
+}
+
 // readJSON returns valid JSON as it is, with its spaces: a call that is repeated with an
 // idempotency key must have the same bytes, also if an earlier version sent it first.
 func readJSON(b []byte) ([]byte, error) {

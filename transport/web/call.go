@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/tracing"
+	"github.com/ringfence/ringfence/transport/client/inner"
 	"github.com/ringfence/ringfence/transport/saved"
 )
 
@@ -51,7 +52,7 @@ func (h *handler) call(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	ctx, span := beginSpan(ctx, t)
-	result, err := h.Client.CallJSON(ctx, t.class, t.key, t.method, arg, opts...)
+	result, err := inner.Of(h.Client).CallValidJSON(ctx, id, t.method, arg, opts)
 	if err != nil {
 		e := asError(err)
 		span.Finish(e.Code.String())

@@ -17,6 +17,11 @@ type Client interface {
 	// at that member's address then says nothing about the cluster's network.
 	Relayed() bool
 
+	// CallValidJSON is Client.CallJSON for an argument that saved.ReadJSON has returned. Checking
+	// that again would take a sixth of the time of a large call.
+	CallValidJSON(ctx context.Context, id actor.ID, method string, arg []byte,
+		opts []actor.CallOption) ([]byte, error)
+
 	// Owner returns the probable owner of an object for turn 0, and the other candidates for higher
 	// turns. It returns 0 if the client knows no node.
 	Owner(id actor.ID, turn int) ring.NodeID
