@@ -3,7 +3,6 @@ package js
 import (
 	"cmp"
 	"context"
-	"math"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/internal/cpu/limit"
@@ -55,8 +54,7 @@ func (s *step) sql(a engine.Args) (any, error) {
 	}
 
 	s.implicit.advance(a.Int(2), s.sc.inTx)
-	args := replaceNaNs(a.List(1))
-	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit.Implicit, a.Text(0), args)
+	r, err := sqlcursor.Query(statementContext{s}, o.db, &s.implicit.Implicit, a.Text(0), a.List(1))
 	if err != nil {
 		return nil, sqlFailure(err)
 	}
@@ -68,16 +66,6 @@ func (s *step) sql(a engine.Args) (any, error) {
 	}
 	s.in.iso.vm.NoteGrowth(measureRows(r.First))
 	return describeQuery(r), nil
-}
-
-// replaceNaNs makes them NULL in place, as SQLite would.
-func replaceNaNs(args []any) []any {
-	for i, arg := range args {
-		if f, ok := arg.(float64); ok && math.IsNaN(f) {
-			args[i] = nil
-		}
-	}
-	return args
 }
 
 // describeQuery returns the result of sql, as runtime/border.d.ts declares it.

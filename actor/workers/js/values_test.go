@@ -187,8 +187,8 @@ func TestCloningLeavesNoMemory(t *testing.T) {
 				for (let i = 0; i < 300; i++) {
 					const text = String(i).repeat(40000)
 					structuredClone([{ [text]: [text] }])
-					structuredClone([{ a: text }, { a: new Uint8Array(100000) }])
-					for (let n = 0; n < 8; n++) structuredClone({ ["k" + n + text.slice(-9e3)]: 1 })
+					this.ctx.storage.kv.put("k", [text])
+					for (let n = 0; n < 60; n++) structuredClone({ ["k" + n + text.slice(-9e3)]: 1 })
 					structuredClone([{ [text]: text, get a() { return text }, set a(v) { text } }])
 				}
 			}

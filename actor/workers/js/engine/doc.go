@@ -12,8 +12,9 @@
 // and never enters it again. Close then unmaps all its memory at once, or kills the child. Only the
 // matcher of regular expressions is refused memory: see patch_matcher.go.
 //
-// The files patch_*.go make QuickJS behave like V8. They depend on its private structures, so check
-// them after each update of the engine. Answer a new difference with --engine v8, not with a patch.
+// The files patch_*.go make QuickJS behave like V8. Answer a new difference with --engine v8, not
+// with a patch. They and the code that converts values, such as shapes.go, depend on the engine's
+// private structures, so check them after each update of it.
 //
 // Not for applications.
 package engine

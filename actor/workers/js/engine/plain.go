@@ -63,8 +63,14 @@ func (vm *VM) plain(v value) (any, bool) {
 
 func (r *plainReader) value(v value, depth int) (any, bool) {
 	switch v.Ftag {
+	case lib.EJS_TAG_STRING:
+		if u := unitsAt(address(v)); !u.Wide && isASCII(u.Data) {
+			r.vm.count(len(u.Data))
+			return SharedText(u.Data), true
+		}
+		fallthrough
 	case lib.EJS_TAG_NULL, lib.EJS_TAG_BOOL, lib.EJS_TAG_INT, lib.EJS_TAG_FLOAT64,
-		lib.EJS_TAG_STRING, lib.EJS_TAG_STRING_ROPE:
+		lib.EJS_TAG_STRING_ROPE:
 		return r.vm.toGo(v, 1), true
 	case lib.EJS_TAG_UNDEFINED:
 		return Undefined{}, true

@@ -9,8 +9,7 @@ import (
 	lib "modernc.org/libquickjs"
 )
 
-// SharedText returns bytes that never change as a string, for a value on its way into JavaScript.
-// The engine copies it there in any case.
+// SharedText returns bytes as a string, without a copy. They must not change while it is in use.
 func SharedText(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) }

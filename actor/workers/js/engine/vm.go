@@ -24,7 +24,8 @@ type Config struct {
 	// PlainFuncs are Funcs whose arguments are plain data: null, [Undefined], booleans, numbers,
 	// text, a [Date], and an [Array] without holes or an [Object] of these, none of which occurs
 	// twice. For any other argument they are not called, and give undefined. Plain data crosses
-	// into JavaScript anywhere.
+	// into JavaScript anywhere. As a BorrowFunc, they must not keep their arguments or enter the
+	// VM, because the text may be in the engine's memory.
 	PlainFuncs map[string]Func
 	// BorrowFuncs become properties of __host too.
 	BorrowFuncs map[string]BorrowFunc

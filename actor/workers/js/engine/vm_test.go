@@ -53,6 +53,7 @@ func newVM(t *testing.T) (vm *VM, notes *[]string) {
 		Module: func(_, name string) *Module {
 			return map[string]*Module{"library.js": testLibrary}[name]
 		},
+		PlainFuncs: map[string]Func{"read": func(Args) (any, error) { return true, nil }},
 		Funcs: map[string]Func{
 			"echo": func(a Args) (any, error) { return a.Any(0), nil },
 			"fail": func(a Args) (any, error) { return nil, errors.New(a.Text(0)) },
@@ -90,6 +91,19 @@ func TestValuesCross(t *testing.T) {
 	} {
 		if got, err := vm.Call("run", code); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %#v, %v", code, got, err)
+		}
+	}
+}
+
+// The heap has each of these texts once, but whoever encodes the value would repeat it.
+func TestRepeatedTextInPlainDataCounts(t *testing.T) {
+	needQuickJS(t)
+	for _, item := range []string{"text", "({ [text]: 1 })"} {
+		vm, _ := newVM(t)
+		_, err := vm.Call("run", `const text = "n".repeat(8000)
+			__host.read(Array.from({ length: 10000 }, () => `+item+`))`)
+		if !errors.Is(err, ErrMemory) {
+			t.Errorf("%s: got %v", item, err)
 		}
 	}
 }

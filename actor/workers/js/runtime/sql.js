@@ -25,10 +25,8 @@ export class SqlStorage {
    */
   exec(query, ...args) {
     query = `${query}`
-    for (let i = 0, n = args.length; i < n; i++) {
-      const type = typeof args[i]
-      if (type !== "string" && type !== "number") args[i] = argument(args[i])
-    }
+    // Most arguments need no conversion, and the engine sees that faster than a loop here.
+    if (args.length > 0 && !host.fitJSON([args])) args = args.map(argument)
     return new SqlStorageCursor(this.#n, host.sql(this.#n, query, args, turn))
   }
 
@@ -45,9 +43,10 @@ export class SqlStorage {
  * @param {any} value
  */
 function argument(value) {
-  if (value == null) return null
+  if (typeof value === "string") return value
+  if (value == null || value !== value) return null // SQLite has no NaN
   if (typeof value === "bigint") throw new TypeError("Cannot convert a BigInt value to a number")
-  if (value instanceof ArrayBuffer) return value
+  if (typeof value === "number" || value instanceof ArrayBuffer) return value
   if (ArrayBuffer.isView(value)) {
     return new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
   }
