@@ -10,7 +10,7 @@ import (
 // BorrowFunc is a Go function that works on the engine's own memory, so that a search costs no copy
 // of the buffer. Its arguments are numbers, booleans, bytes, which it may change, and strings as
 // Units. It must not keep them or enter the VM: JavaScript could free them. Besides the results of
-// a Func, it may return a NewString.
+// a Func, it may return a NewString or NewBytes.
 type BorrowFunc func(Args) any
 
 // Units are the code units of a string. They must not be changed.
@@ -43,6 +43,12 @@ type NewString struct {
 	Len  int
 	Wide bool
 	Fill func(data []byte) // it must write all of Units.Data
+}
+
+// NewBytes is an ArrayBuffer that is written straight into the engine's heap, within its limit.
+type NewBytes struct {
+	Len  int
+	Fill func(data []byte) // it must write all of data, which is not cleared
 }
 
 // The engine exports no access to the units of a string. They follow its header, whose first word
@@ -78,6 +84,14 @@ func (vm *VM) makeString(s NewString) value {
 	return scalar(lib.EJS_TAG_STRING, uint64(p))
 }
 
+func (vm *VM) makeBytes(b NewBytes) value {
+	p := lib.Xjs_malloc(vm.tls, vm.cx, lib.Tsize_t(max(b.Len, 1))) // it panics without memory
+	b.Fill(bytesAt(p, b.Len))
+	return lib.XJS_NewArrayBuffer(vm.tls, vm.cx, p, lib.Tsize_t(b.Len), pointer(freeBytes), 0, 0)
+}
+
+func freeBytes(tls *libc.TLS, rt, _, p uintptr) { lib.Xjs_free_rt(tls, rt, p) }
+
 func (vm *VM) installBorrowFuncs(host value) {
 	for name, f := range vm.cfg.BorrowFuncs {
 		vm.withText(name, func(p uintptr) {
@@ -111,6 +125,8 @@ func callBorrowFunc(tls *libc.TLS, cx uintptr, _ value, argc int32, argv uintptr
 	switch result := vm.borrows[n](args).(type) {
 	case NewString:
 		out = vm.makeString(result)
+	case NewBytes:
+		out = vm.makeBytes(result)
 	default:
 		out = vm.toJS(result)
 	}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"unsafe"
 
-	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
 )
 
@@ -133,7 +132,7 @@ func (vm *VM) toJS(v any) value {
 	case string:
 		return vm.textToJS(v)
 	case []byte:
-		return vm.bytesToJS(v)
+		return vm.makeBytes(NewBytes{len(v), func(data []byte) { copy(data, v) }})
 	case *Native:
 		return vm.nativeToJS(v)
 	case Undefined:
@@ -159,14 +158,6 @@ func (vm *VM) listToJS(list []any) value {
 	}
 	return out
 }
-
-func (vm *VM) bytesToJS(b []byte) value {
-	p := lib.Xjs_malloc(vm.tls, vm.cx, lib.Tsize_t(max(len(b), 1))) // it panics without memory
-	copy(bytesAt(p, len(b)), b)
-	return lib.XJS_NewArrayBuffer(vm.tls, vm.cx, p, lib.Tsize_t(len(b)), pointer(freeBytes), 0, 0)
-}
-
-func freeBytes(tls *libc.TLS, rt, _, p uintptr) { lib.Xjs_free_rt(tls, rt, p) }
 
 // newArray returns an array of n zeros. Fill its elements before JavaScript gets it. The engine's
 // own functions would define each element as a property, and grow the array many times.
