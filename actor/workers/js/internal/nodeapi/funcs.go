@@ -12,6 +12,7 @@ import (
 var Funcs = map[string]engine.BorrowFunc{
 	"measureText":  measureText,
 	"writeText":    writeText,
+	"encodeText":   encodeText,
 	"encodeInto":   encodeInto,
 	"readText":     readText,
 	"isEncoded":    isEncoded,

@@ -99,15 +99,7 @@ func measureText(a engine.Args) any {
 	n := text.Len()
 	switch string(a.Units(1).Data) {
 	case "utf8":
-		if !text.Wide && isASCII(text.Data) {
-			return n
-		}
-		size := 0
-		for i := 0; i < n; {
-			r := runeAt(text, i)
-			size, i = size+utf8.RuneLen(r), i+utf16.RuneLen(r)
-		}
-		return size
+		return measureUTF8(text)
 	case "utf16le":
 		return 2 * n
 	case "hex":
@@ -119,6 +111,32 @@ func measureText(a engine.Args) any {
 		return n * 3 / 4
 	}
 	return n
+}
+
+func measureUTF8(text engine.Units) int {
+	size := text.Len()
+	if !text.Wide {
+		if !isASCII(text.Data) {
+			for _, c := range text.Data {
+				size += int(c >> 7)
+			}
+		}
+		return size
+	}
+
+	for b := text.Data; len(b) >= 2; b = b[2:] {
+		switch unit := binary.LittleEndian.Uint16(b); {
+		case unit < utf8.RuneSelf:
+		case unit < 0x800:
+			size++
+		case unit>>10 == 0xd800>>10 && len(b) >= 4 && b[3]>>2 == 0xdc>>2: // a surrogate pair
+			size += 2
+			b = b[2:]
+		default:
+			size += 2
+		}
+	}
+	return size
 }
 
 // runeAt returns U+FFFD for half of a surrogate pair.
@@ -160,6 +178,11 @@ func writeText(a engine.Args) any {
 	return n
 }
 
+func encodeText(a engine.Args) any {
+	text := a.Units(0)
+	return engine.NewBytes{Len: measureUTF8(text), Fill: func(to []byte) { writeUTF8(to, text) }}
+}
+
 func encodeInto(a engine.Args) any {
 	read, written := writeUTF8(a.Bytes(1), a.Units(0))
 	return []any{read, written}
@@ -171,12 +194,26 @@ func writeUTF8(to []byte, text engine.Units) (read, n int) {
 		n = copy(to, text.Data)
 		return n, n
 	}
-	for read < text.Len() {
-		r := runeAt(text, read)
-		if n+utf8.RuneLen(r) > len(to) {
-			break
+	for end := text.Len(); read < end && n < len(to); read++ {
+		// The library's functions are not inlined, and would take twice as long.
+		switch r, room := text.At(read), len(to)-n; {
+		case r < utf8.RuneSelf:
+			to[n] = byte(r)
+			n++
+		case r < 0x800 && room >= 2:
+			to[n], to[n+1] = 0xc0|byte(r>>6), 0x80|byte(r)&0x3f
+			n += 2
+		case !utf16.IsSurrogate(r) && room >= 3:
+			to[n], to[n+1], to[n+2] = 0xe0|byte(r>>12), 0x80|byte(r>>6)&0x3f, 0x80|byte(r)&0x3f
+			n += 3
+		default:
+			r = runeAt(text, read)
+			if utf8.RuneLen(r) > room {
+				return read, n
+			}
+			n += utf8.EncodeRune(to[n:], r)
+			read += utf16.RuneLen(r) - 1
 		}
-		n, read = n+utf8.EncodeRune(to[n:], r), read+utf16.RuneLen(r)
 	}
 	return read, n
 }

@@ -7,7 +7,6 @@ import "github.com/ringfence/ringfence/actor/workers/js/engine"
 
 // Funcs are the functions that JavaScript calls. runtime/border.d.ts has their signatures.
 var Funcs = map[string]engine.Func{
-	"encodeText":    encodeText,
 	"decodeText":    decodeText,
 	"openCharacter": openCharacter,
 	"parseURL":      parseURL,

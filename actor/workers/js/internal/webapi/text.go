@@ -33,8 +33,6 @@ func textOf(b []byte) string {
 	return string(b)
 }
 
-func encodeText(a engine.Args) (any, error) { return []byte(wellFormed(a.Text(0))), nil }
-
 func decodeText(a engine.Args) (any, error) {
 	b := a.Bytes(0)
 	if !a.Bool(1) {

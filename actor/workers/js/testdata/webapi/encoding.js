@@ -5,6 +5,8 @@ test("encode", () => {
   is(encoder.encode("\0ü\ud800\ud7ff😀"),
     [0, 195, 188, 239, 191, 189, 237, 159, 191, 240, 159, 152, 128])
   is(encoder.encode(), [])
+  is(["aÿ\x80b", "\udc00\ud800", "€a"].map((text) => encoder.encode(text)),
+    [[97, 195, 191, 194, 128, 98], [239, 191, 189, 239, 191, 189], [226, 130, 172, 97]])
   is(encoder.encodeInto("a😀b", target), { read: 3, written: 5 })
   is(encoder.encodeInto("abc😀", target.subarray(1)), { read: 3, written: 3 })
   is(target, [97, 97, 98, 99, 128])

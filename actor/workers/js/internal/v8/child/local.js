@@ -56,6 +56,12 @@ export const borrowing = {
   writeText: (text, encoding, target) => view(target).write(text, encoding),
   /** @param {Uint8Array} bytes @param {BufferEncoding} encoding */
   readText: (bytes, encoding) => view(bytes).toString(encoding),
+  /** @param {string} text */
+  encodeText(text) {
+    const bytes = new ArrayBuffer(node.measureText(text, "utf8"))
+    node.encodeInto(text, new Uint8Array(bytes))
+    return bytes
+  },
   /** @param {string} text @param {Uint8Array} target */
   encodeInto(text, target) {
     if (writeShort(text, target)) return [text.length, text.length]
@@ -86,12 +92,6 @@ const hashes = { "MD5": "md5", "SHA-1": "sha1", "SHA-256": "sha256", "SHA-512": 
  * @param {Record<string, Function>} go
  */
 export const makePure = (go) => ({
-  /** @param {string} text */
-  encodeText(text) {
-    const bytes = new ArrayBuffer(node.measureText(text, "utf8"))
-    node.encodeInto(text, new Uint8Array(bytes))
-    return bytes
-  },
   /** @param {Uint8Array} bytes @param {boolean} keepBOM @param {boolean} fatal */
   decodeText(bytes, keepBOM, fatal) {
     const short = readShort(toBytes(bytes))
