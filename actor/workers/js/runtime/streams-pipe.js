@@ -1,5 +1,5 @@
 import { onAbort } from "./abort.js"
-import { defer, ignore } from "./streams-promise.js"
+import { RESOLVED, defer, ignore } from "./streams-promise.js"
 import { CLOSED, LOCKED as SINK_LOCKED, Writer } from "./streams-sink.js"
 import { LOCKED as SOURCE_LOCKED, Reader } from "./streams-source.js"
 
@@ -26,7 +26,7 @@ export function pipe(source, sink, { preventAbort, preventCancel, preventClose, 
   source.disturbed = true
   let stopping = false, forgetSignal = ignore
   /** @type {Promise<unknown>} the newest write; it never rejects */
-  let writing = Promise.resolve()
+  let writing = RESOLVED
   /** @type {Promise<unknown>} resolves when the newest chunk has been given to sink */
   let handing = writing
 
@@ -37,7 +37,7 @@ export function pipe(source, sink, { preventAbort, preventCancel, preventClose, 
   const read = {
     // The write waits for a job, or the consumer would run within the producer's enqueue.
     chunk(chunk) {
-      handing = Promise.resolve().then(() => {
+      handing = RESOLVED.then(() => {
         if (writer.sink && !isCut()) writing = sink.write(writer, chunk).then(undefined, ignore)
         next()
       })

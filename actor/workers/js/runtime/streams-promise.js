@@ -3,7 +3,14 @@
 export const ignore = () => {}
 
 /**
- * Calls a function of the user, if there is one, and returns the outcome as a promise.
+ * Stands for Promise.resolve(), which a pipe would call several times for each chunk. User code
+ * must not get it: a change to its properties would reach every stream.
+ */
+export const RESOLVED = Promise.resolve()
+
+/**
+ * Calls a function of the user, if there is one, and returns the outcome as a promise. That may
+ * be RESOLVED.
  * @param {Function | undefined} fn
  * @param {unknown} self
  * @param {...unknown} args
@@ -11,7 +18,8 @@ export const ignore = () => {}
  */
 export function attempt(fn, self, ...args) {
   try {
-    return Promise.resolve(fn && Reflect.apply(fn, self, args))
+    const result = fn && Reflect.apply(fn, self, args)
+    return result === undefined ? RESOLVED : Promise.resolve(result)
   } catch (error) {
     return Promise.reject(error)
   }

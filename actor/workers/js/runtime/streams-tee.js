@@ -1,3 +1,4 @@
+import { RESOLVED } from "./streams-promise.js"
 import { Reader, Source } from "./streams-source.js"
 
 /** The results of tee. @type {WeakSet<object>} */
@@ -18,7 +19,7 @@ export function tee(source) {
   /** @type {import("./streams-source.js").Read} */
   const read = {
     // An error of source takes one job to reach the branches. The chunk must not overtake it.
-    chunk: (chunk) => void Promise.resolve().then(() => {
+    chunk: (chunk) => void RESOLVED.then(() => {
       readAgain = false
       const copy = source.bytes && left === 2 ? new Uint8Array(chunk) : chunk
       branches[0].enqueue(chunk)
@@ -44,7 +45,7 @@ export function tee(source) {
       read.branch = branch
       reader.read(read)
     }
-    return Promise.resolve()
+    return RESOLVED
   }
 
   const branches = reasons.map((_, i) => {

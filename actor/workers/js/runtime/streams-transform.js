@@ -1,4 +1,4 @@
-import { Latch, attempt, defer, method } from "./streams-promise.js"
+import { Latch, RESOLVED, attempt, defer, method } from "./streams-promise.js"
 import { readableOf } from "./streams-readable.js"
 import { Sink } from "./streams-sink.js"
 import { Source } from "./streams-source.js"
@@ -87,7 +87,7 @@ class Link {
 
   pull() {
     this.#wanted.resolve()
-    return Promise.resolve()
+    return RESOLVED
   }
 
   /** @param {unknown} reason */
