@@ -22,11 +22,10 @@ export class CryptoKey {
   constructor(internal, key, shown) {
     internalOnly(internal)
     this.#key = key
-    const { type, extractable } = key
-    const all = { usages: [...key.usages], algorithm: shown, extractable, type }
-    for (const [name, value] of Object.entries(all)) {
-      Object.defineProperty(this, name, { value, enumerable: true })
-    }
+    Object.defineProperty(this, "usages", { value: key.usages.slice(), enumerable: true })
+    Object.defineProperty(this, "algorithm", { value: shown, enumerable: true })
+    Object.defineProperty(this, "extractable", { value: key.extractable, enumerable: true })
+    Object.defineProperty(this, "type", { value: key.type, enumerable: true })
   }
 
   static {

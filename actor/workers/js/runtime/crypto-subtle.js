@@ -28,7 +28,7 @@ function keyArgument(value, method, position) {
 /**
  * Checks that a key is for the algorithm and the method. Then the algorithm has that operation.
  * @param {string} usage @param {Identifier} identifier @param {unknown} value
- * @returns {[Able, Record<string, any>, Key]}
+ * @returns {{ algorithm: Able, params: Record<string, any>, key: Key }}
  */
 function use(usage, identifier, value, position = 2) {
   const params = paramsOf(identifier), algorithm = algorithmOf(params)
@@ -41,11 +41,11 @@ function use(usage, identifier, value, position = 2) {
     fail("InvalidAccessError",
       `Requested key usage "${usage}" does not match any usage listed in this CryptoKey.`)
   }
-  return [/** @type {Able} */ (algorithm), params, key]
+  return { algorithm: /** @type {Able} */ (algorithm), params, key }
 }
 
 /** @param {ReturnType<use>} used @param {number | null} bits */
-function derive([algorithm, params, key], bits) {
+function derive({ algorithm, params, key }, bits) {
   if (algorithm.kind === "KDF") return algorithm.derive(params, key, bits)
   const theirs = keyArgument(required(params, "public"), "deriveBits", 1)
   if (theirs.algorithm !== algorithm) {
@@ -77,7 +77,7 @@ export class SubtleCrypto {
 
   /** @param {Identifier} identifier @param {CryptoKey} cryptoKey @param {BufferSource} data */
   async sign(identifier, cryptoKey, data) {
-    const [algorithm, params, key] = use("sign", identifier, cryptoKey)
+    const { algorithm, params, key } = use("sign", identifier, cryptoKey)
     return algorithm.sign(params, key, bytes(data, "sign", 3))
   }
 
@@ -86,19 +86,19 @@ export class SubtleCrypto {
    * @param {BufferSource} signature @param {BufferSource} data
    */
   async verify(identifier, cryptoKey, signature, data) {
-    const [algorithm, params, key] = use("verify", identifier, cryptoKey)
+    const { algorithm, params, key } = use("verify", identifier, cryptoKey)
     return algorithm.verify(params, key, bytes(data, "verify", 4), bytes(signature, "verify", 3))
   }
 
   /** @param {Identifier} identifier @param {CryptoKey} cryptoKey @param {BufferSource} data */
   async encrypt(identifier, cryptoKey, data) {
-    const [algorithm, params, key] = use("encrypt", identifier, cryptoKey)
+    const { algorithm, params, key } = use("encrypt", identifier, cryptoKey)
     return algorithm.crypt(params, key, bytes(data, "encrypt", 3), true)
   }
 
   /** @param {Identifier} identifier @param {CryptoKey} cryptoKey @param {BufferSource} data */
   async decrypt(identifier, cryptoKey, data) {
-    const [algorithm, params, key] = use("decrypt", identifier, cryptoKey)
+    const { algorithm, params, key } = use("decrypt", identifier, cryptoKey)
     return algorithm.crypt(params, key, bytes(data, "decrypt", 3), false)
   }
 
@@ -141,7 +141,7 @@ export class SubtleCrypto {
    * @param {Identifier} identifier
    */
   async wrapKey(format, wrapped, cryptoKey, identifier) {
-    const [algorithm, params, key] = use("wrapKey", identifier, cryptoKey, 3)
+    const { algorithm, params, key } = use("wrapKey", identifier, cryptoKey, 3)
     const data = exportKey(`${format}`, keyArgument(wrapped, "wrapKey", 2))
     const plain = format === "jwk" ? encode(JSON.stringify(data)) : bytesOf(data)
     return algorithm.crypt(params, key, plain, true)
@@ -153,7 +153,7 @@ export class SubtleCrypto {
    * @param {boolean} extractable @param {string[]} usages
    */
   async unwrapKey(format, wrapped, cryptoKey, identifier, result, extractable, usages) {
-    const [algorithm, params, key] = use("unwrapKey", identifier, cryptoKey, 3)
+    const { algorithm, params, key } = use("unwrapKey", identifier, cryptoKey, 3)
     let data = algorithm.crypt(params, key, bytes(wrapped, "unwrapKey", 2), false)
     if (format === "jwk") data = JSON.parse(decode(data))
     return importAs(format, data, result, extractable, usages)

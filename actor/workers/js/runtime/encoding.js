@@ -26,10 +26,10 @@ export const isBufferSource = (value) =>
  * @returns {Uint8Array<any>}
  */
 export function bytesOf(source) {
-  if (!isBufferSource(source)) {
+  const view = ArrayBuffer.isView(source)
+  if (!view && !isBufferSource(source)) {
     throw new TypeError("The value is not of type 'ArrayBuffer or ArrayBufferView'.")
   }
-  const view = ArrayBuffer.isView(source)
   const buffer = /** @type {any} */ (view ? source.buffer : source)
   if (buffer.detached) return new Uint8Array(0)
   return new Uint8Array(buffer, view ? source.byteOffset : 0, source.byteLength)

@@ -1,7 +1,7 @@
 // Uses each function that a child answers itself. Both engines must give the same lines.
 import { DurableObject } from "cloudflare:workers"
 import { Buffer, isAscii, isUtf8 } from "node:buffer"
-import { hash } from "node:crypto"
+import { createHmac, hash } from "node:crypto"
 import { inspect, types } from "node:util"
 
 let seed = 1
@@ -15,6 +15,7 @@ const QUERY = ["a", "=", "&", "+", "%", "%20", "%C3", "%A9", "%ff", "%zz", "?", 
 const URLS = ["http://", "https://", "a.test", "A.test", ":80", ":8", "/", "//", "\\", ".", "..",
   "%2e", "?", "#", "@", "u:p", " ", "é", "^", "|", "[::1]", "127.1", "x", "~", "`", "{"]
 const BYTES = [0, 0x41, 0x7f, 0x80, 0xa9, 0xbb, 0xbf, 0xc3, 0xe2, 0xed, 0xef, 0xf0, 0x9f, 0xff]
+const HASHES = ["md5", "sha1", "sha224", "sha256", "sha384", "sha512"]
 const ENCODINGS = ["utf8", "utf16le", "latin1", "ascii", "hex", "base64", "base64url"]
 
 export class Test extends DurableObject {
@@ -58,7 +59,13 @@ export class Test extends DurableObject {
         note("url", url, () => new URL(url).href)
         note("relative", url, () => new URL(url.slice(7), "https://b.test/c/d").href)
       }
-      note("hash", text, () => ["md5", "sha1", "sha256", "sha512"].map((name) => hash(name, text)))
+      note("hash", text, () => HASHES.map((name) => hash(name, text)))
+      note("hmac", [list, text], () =>
+        HASHES.map((name) => createHmac(name, bytes).update(text).digest("hex")))
+      note("hmac of parts", [list, text], () =>
+        createHmac("sha1", bytes).update(text).update(query).digest("hex"))
+      note("equal", list, () =>
+        [bytes, bytes.toReversed()].map((other) => crypto.subtle.timingSafeEqual(bytes, other)))
       note("id", text, () => `${this.env.Test.idFromName(text)}`)
     }
     const { proxy, revoke } = Proxy.revocable({}, {})

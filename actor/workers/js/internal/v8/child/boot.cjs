@@ -172,6 +172,8 @@ const node = {
   fillRandom(bytes) { loadCrypto().randomFillSync(bytes) },
   makeUUID: () => loadCrypto().randomUUID(),
   hash: (name, data) => loadCrypto().hash(name, data, "buffer"),
+  hmac: (name, key, data) => loadCrypto().createHmac(name, key).update(data).digest(),
+  equalBytes: (a, b) => a.length === b.length && loadCrypto().timingSafeEqual(a, b),
 
   isConfined() {
     const scopes = ["fs.read", "fs.write", "child", "worker", "wasi", "inspector", "addon", "net"]

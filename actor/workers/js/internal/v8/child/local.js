@@ -85,7 +85,8 @@ export const borrowing = {
 const LONG_URL = 8000
 
 /** @type {Record<string, string>} */
-const hashes = { "MD5": "md5", "SHA-1": "sha1", "SHA-256": "sha256", "SHA-512": "sha512" }
+const hashes = { "MD5": "md5", "SHA-1": "sha1", "SHA-256": "sha256", "SHA-384": "sha384",
+  "SHA-512": "sha512" }
 
 /**
  * Returns the functions that are the same in any step. They leave unusual arguments to Go.
@@ -123,6 +124,11 @@ export const makePure = (go) => ({
   /** @param {string} name @param {unknown} state @param {Uint8Array} [data] */
   hashSum: (name, state, data) => state === null && data && Object.hasOwn(hashes, name)
     ? copyBytes(node.hash(hashes[name], view(data))) : go.hashSum(name, state, data),
+  /** @param {string} name @param {Uint8Array} key @param {Uint8Array[]} parts */
+  hmac: (name, key, parts) => parts.length === 1 && Object.hasOwn(hashes, name)
+    ? copyBytes(node.hmac(hashes[name], view(key), view(parts[0]))) : go.hmac(name, key, parts),
+  /** @param {Uint8Array} a @param {Uint8Array} b */
+  equalBytes: (a, b) => node.equalBytes(view(a), view(b)),
   /** @param {string} cls @param {string} name */
   keyOfName: (cls, name) => /^[\w.:@-]{1,100}$/.test(name) ? name : go.keyOfName(cls, name),
 })

@@ -59,6 +59,9 @@ export function formatQuery(names: string[], values: string[]): string
 export function fillRandom(bytes: Uint8Array): void
 export function makeUUID(): string
 export function hash(name: string, data: Uint8Array): Uint8Array
+export function hmac(name: string, key: Uint8Array, data: Uint8Array): Uint8Array
+/** Its time depends only on the lengths. */
+export function equalBytes(a: Uint8Array, b: Uint8Array): boolean
 
 /** Reports whether Node has applied the flags that confine this process. */
 export function isConfined(): boolean
