@@ -170,7 +170,9 @@ export class NumberFormat {
       text += value
       parts?.push({ type, value })
     }
-    for (const { type, value } of this.#layouts[sign] ??= this.#layOut(this.#patterns[sign])) {
+    const layout = this.#layouts[sign] ??= this.#layOut(this.#patterns[sign])
+    for (let i = 0; i < layout.length; i++) {
+      const { type, value } = layout[i]
       if (type !== "number") {
         add(type, isOne && type === "unit" && this.#singular || value)
       } else if (scaled) {
