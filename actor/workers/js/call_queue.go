@@ -101,7 +101,7 @@ func (c *outCall) Send(ctx context.Context, to actor.Ref) *actor.Pending {
 // admit counts the call as in flight if its argument has room. Call it with instance.mu held.
 func (c *outCall) admit() bool {
 	if a, w := c.large, c.in.window; a != nil {
-		// The client copies the argument. The copy of the last call takes the original's charge.
+		// Each call's frame copies the argument. That of the last takes the original's charge.
 		if w.inFlight > 0 && w.inFlight+c.size > w.size+w.extra ||
 			a.calls > 1 && !c.in.calls.TryTake(c.size) {
 			return false

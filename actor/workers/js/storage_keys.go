@@ -81,7 +81,7 @@ func (s *step) put(a engine.Args) (any, error) {
 }
 
 func (s *step) newEntry(key string, tree any) (actor.Entry, error) {
-	b, err := value.Append(make([]byte, 0, usualContent), tree)
+	b, err := value.Append(nil, tree)
 	if err == nil {
 		b, err = actor.Marshal(codec.SharedRaw(codec.Trim(b))) // checks it
 	}
