@@ -64,6 +64,7 @@ func (db *DB) openEngine(ctx context.Context, s pagefile.Store, p purpose) (*eng
 // close closes SQLite. The next statement opens it again. Call it with the lock held.
 func (db *DB) close() {
 	db.commitPostponed()
+	db.lastSeen = seenFile{}
 	if db.engine != nil {
 		if r := db.reading; r != nil {
 			r.st = nil // it ends with the engine

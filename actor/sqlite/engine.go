@@ -61,16 +61,16 @@ type engine struct {
 	session     *session
 	implicit    *sqlcursor.Implicit // nil unless a statement of a JavaScript object begins
 	counting    counting
-	text        string // of the statement that runs
-	vacuums     bool   // the transaction has met a VACUUM
-	inBatch     bool   // see DB.Batch
-	hasModules  bool   // see loadModules
-	keysOff     bool   // in the connection
-	keysWereOff bool   // at any time
-	plain       bool   // see sqlmode.DB.ActAsConnection
-	shortTimes  bool   // the form in which times are bound
-	schema      uint32 // number of the schema that SQLite knows
-	parsed      []byte // that schema, from readSchema; nil if it may have changed since
+	text        string    // of the statement that runs
+	vacuums     bool      // the transaction has met a VACUUM
+	inBatch     bool      // see DB.Batch
+	hasModules  bool      // see loadModules
+	keysOff     bool      // in the connection
+	keysWereOff bool      // at any time
+	plain       bool      // see sqlmode.DB.ActAsConnection
+	shortTimes  bool      // the form in which times are bound
+	schema      uint32    // number of the schema that SQLite knows
+	parsed      schemaSum // of that schema; zero if it may have changed since
 	dialect     dialect
 
 	patched      *patch.Conn              // nil unless the engine acts as workerd's
@@ -122,7 +122,7 @@ func openEngineWith(ctx context.Context, s pagefile.Store, p purpose,
 			}
 		}
 		e.schema = e.file.Schema()
-		e.noteParsed(schema)
+		e.parsed = sumSchema(schema)
 		if err := cmp.Or(e.loadModulesForSchema(schema), e.sessionFunctions()); err != nil {
 			return err
 		}
@@ -160,6 +160,9 @@ func (e *engine) use(ctx context.Context, fn func() error) (err error) {
 		if failed := e.endStreak(); failed != nil {
 			return cmp.Or(err, e.explain(failed)) // close the engine
 		}
+	}
+	if err != nil {
+		e.parsed = schemaSum{} // SQLite may have dropped the schema, to parse it again later
 	}
 	if schema := e.file.Schema(); schema != e.schema {
 		e.schema = schema

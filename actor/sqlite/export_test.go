@@ -79,13 +79,11 @@ func (db *DB) Engine() any { return db.engine }
 // IsOpen reports whether there is one.
 func (db *DB) IsOpen() bool { return db.open.Load() }
 
-// ForbidReuse makes the pool close the open engine instead of passing it on.
-func (db *DB) ForbidReuse() {
+// CloseEngine closes it.
+func (db *DB) CloseEngine() {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	if db.engine != nil {
-		db.engine.rules.hasDeferred = true
-	}
+	db.close()
 }
 
 // Prepared identifies the statement that the open engine keeps for a text.

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -52,15 +53,20 @@ func (db *DB) mayPassTo(next *DB) bool {
 func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	c := &change{db: db}
 	f := pagefile.New(ctx, c)
-	if f.Begin() != nil {
-		return false
+	head, _, err := c.Page(ctx, pagefile.HeadKey)
+	if err != nil || f.BeginAt(head) != nil {
+		return false // a new engine will meet the error again, and report it
 	}
-	schema, _ := readSchema(f) // a new engine will meet the error again, and report it
-	if schema == nil {
-		return false
+
+	var schema []byte
+	sum := db.lastSeen.sum
+	if !e.parsed.matches(sum) || head == nil || !bytes.Equal(head, db.lastSeen.head) {
+		if schema, _ = readSchema(f); schema == nil {
+			return false
+		}
+		sum = sumSchema(schema)
 	}
-	// The parsed schema and the statements depend only on these bytes, the dialect and statistics.
-	isTwin := e.parsed != nil && bytes.Equal(schema, e.parsed)
+	isTwin := e.parsed.matches(sum)
 
 	e.forgetBlobs()
 	// Only the fields named here survive, so one that is added later cannot leak by oversight.
@@ -68,7 +74,7 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	*e = engine{
 		conn: e.conn, memory: e.memory, purpose: e.purpose, cache: e.cache, file: e.file,
 		dialect: e.dialect, patched: e.patched, keysOff: e.keysOff,
-		prepared: e.prepared, probes: e.probes, controls: e.controls, parsed: e.parsed,
+		prepared: e.prepared, probes: e.probes, controls: e.controls,
 
 		interrupt: interrupt{Context: context.Background(), file: e.file},
 		rules:     rules{purpose: e.purpose, mayDefer: e.dialect.mayDefer, settings: db.settings},
@@ -78,7 +84,7 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	}
 
 	isReset := false
-	err := e.use(context.WithoutCancel(ctx), func() error {
+	err = e.use(context.WithoutCancel(ctx), func() error {
 		e.conn.UpdateHook(nil)
 		e.conn.SetLastInsertRowID(0)
 		isReset = patch.ResetCounters(e.conn, f.Size() == 0)
@@ -91,16 +97,42 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 		if err := e.loadModulesForSchema(schema); err != nil {
 			return err
 		}
-		e.noteParsed(schema)
-		return e.internal("PRAGMA writable_schema = RESET")
+		// The query parses the schema at once, while the file is certainly the one of the sum.
+		return e.internal("PRAGMA writable_schema = RESET; SELECT 1 FROM sqlite_schema LIMIT 0")
 	})
+	e.parsed = sum
 	return err == nil && isReset
 }
 
-// noteParsed records the result of readSchema for the file whose schema SQLite parses next.
-// Statistics are parsed with it, but are the rows of other tables, so such a schema has no twin.
-func (e *engine) noteParsed(schema []byte) {
-	if !bytes.Contains(bytes.ToLower(schema), []byte("sqlite_stat")) {
-		e.parsed = schema
+// schemaSum is the hash of a result of readSchema. SQLite's parsed schema and its statements depend
+// only on that and on the dialect, so databases with the same sum can share them. The zero value
+// matches nothing.
+type schemaSum [sha256.Size]byte
+
+// sumSchema returns zero if there are statistics, which SQLite parses from other tables.
+func sumSchema(schema []byte) schemaSum {
+	if schema == nil || bytes.Contains(bytes.ToLower(schema), []byte("sqlite_stat")) {
+		return schemaSum{}
 	}
+	return sha256.Sum256(schema)
+}
+
+func (s schemaSum) matches(other schemaSum) bool { return s == other && s != schemaSum{} }
+
+// seenFile is what a database remembers when it passes its engine on. While the head stays the
+// same, it need not read its schema to find a twin.
+type seenFile struct {
+	head []byte
+	sum  schemaSum
+}
+
+// giveEngine takes the engine from the database, after mayPassTo.
+func (db *DB) giveEngine() *engine {
+	e := db.engine
+	if e.file.Reloads() > 1 { // a rollback may bring another schema with the same number
+		e.parsed = schemaSum{}
+	}
+	db.engine, db.lastSeen = nil, seenFile{e.file.head, e.parsed}
+	db.open.Store(false)
+	return e
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -22,6 +23,7 @@ import (
 // turn is an event of one of several objects. Each line of its script is a query, or has a prefix:
 //
 //	unchecked:  a statement that objects may not run
+//	anew:       a query after DeleteAll
 //	undone:     a query in a transaction of the storage that is rolled back
 type turn struct {
 	object int
@@ -48,11 +50,20 @@ type pooled struct {
 	turns   []turn
 }
 
-// play returns all that the turns have seen and stored, and how many began with another's engine.
-func (p pooled) play(t *testing.T, reuse bool) (seen []string, moves int) {
+// played is the outcome of all turns.
+type played struct {
+	seen   []string // results, and what was stored
+	opened []bool   // by turn: it began without an engine
+	moves  int      // turns that have had another object's engine
+}
+
+// play runs the turns. With a model, it reuses no engine, and opens one wherever the model has.
+func (p pooled) play(t *testing.T, model *played) (out played) {
 	awaitClosed(t)
-	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
-	sqlite.SetMaxOpen(p.engines)
+	if model == nil {
+		defer sqlite.SetMaxOpen(sqlite.MaxOpen)
+		sqlite.SetMaxOpen(p.engines)
+	}
 
 	synctest.Test(t, func(t *testing.T) {
 		var objects []*object
@@ -70,37 +81,45 @@ func (p pooled) play(t *testing.T, reuse bool) (seen []string, moves int) {
 		}
 
 		owners := map[any]int{}
-		for _, turn := range p.turns {
+		for i, turn := range p.turns {
 			o := objects[turn.object]
-			o.Advance(time.Millisecond) // so that both runs find the same database the oldest
+			o.Advance(time.Millisecond) // or all databases would be equally idle
 			do(t, o, func(ctx context.Context, b *box) error {
+				if model != nil && model.opened[i] {
+					b.db.CloseEngine()
+				}
+				out.opened = append(out.opened, !b.db.IsOpen())
+
 				for line := range strings.Lines(turn.script) {
 					rows, err := runLine(ctx, b, deferred[turn.object], strings.TrimSpace(line))
-					seen = append(seen, fmt.Sprintf("%d: %s: %s, %v", turn.object, line, rows, err))
-					if !reuse {
-						b.db.ForbidReuse()
-					}
+					out.seen = append(out.seen, fmt.Sprintln(turn.object, line, rows, err))
 				}
 				if owner, ok := owners[b.db.Engine()]; ok && owner != turn.object && b.db.IsOpen() {
-					moves++
+					out.moves++
 				}
 				owners[b.db.Engine()] = turn.object
 				return nil
 			})
-			seen = append(seen, fmt.Sprintf("%d has the head %x", turn.object, headOf(t, o)))
+			out.seen = append(out.seen, fmt.Sprintf("%d has the head %x", turn.object, headOf(t, o)))
 		}
 	})
 
 	if u := resources.Now(); u.Bytes != 0 || u.Open != 0 {
 		t.Errorf("after all objects have gone: %+v", u)
 	}
-	return seen, moves
+	return out
 }
 
 func runLine(ctx context.Context, b *box, d deferral.Transaction, line string) (rows string,
 	err error) {
 	if query, ok := strings.CutPrefix(line, "unchecked:"); ok {
 		return "", b.db.ExecUnchecked(ctx, query)
+	}
+	if query, ok := strings.CutPrefix(line, "anew:"); ok {
+		if err := b.s.Storage().DeleteAll(ctx); err != nil {
+			return "", err
+		}
+		line = query
 	}
 	if query, ok := strings.CutPrefix(line, "undone:"); ok {
 		err = b.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
@@ -119,17 +138,17 @@ func runLine(ctx context.Context, b *box, d deferral.Transaction, line string) (
 
 // compare fails if the turns can tell reused engines from new ones. It returns the moves.
 func (p pooled) compare(t *testing.T) int {
-	want, moves := p.play(t, false)
-	if moves != 0 {
-		t.Fatalf("%d engines have moved although that is forbidden", moves)
+	got := p.play(t, nil)
+	want := p.play(t, &got)
+	if want.moves != 0 {
+		t.Fatalf("%d engines have moved in a pool with room", want.moves)
 	}
-	got, moves := p.play(t, true)
-	for i := range want {
-		if got[i] != want[i] {
-			t.Fatalf("result %d\nwith reuse: %s\nwithout:    %s", i, got[i], want[i])
+	for i := range want.seen {
+		if got.seen[i] != want.seen[i] {
+			t.Fatalf("result %d\nwith reuse: %s\nwithout: %s", i, got.seen[i], want.seen[i])
 		}
 	}
-	return moves
+	return got.moves
 }
 
 // manyTables makes a schema of several pages.
@@ -212,7 +231,7 @@ func TestAReusedEngineShowsNothingOfTheLastDatabase(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := pooled{c.objects, 1, []turn{{0, c.first}, {1, c.second}, {0, c.use}}}
-			_, before := p.play(t, true)
+			before := p.play(t, nil).moves
 			p.turns = append(p.turns, turn{1, c.look})
 			if closed := p.compare(t) == before; closed != c.closes {
 				t.Errorf("the engine was closed: %t", closed)
@@ -225,6 +244,28 @@ func TestAReusedEngineLoadsTheModulesOfTheNextSchema(t *testing.T) {
 	p := pooled{"gg", 1, []turn{{1, searchIndex}, {0, itemTable}, {1, shadowType}}}
 	if moves := p.compare(t); moves != 1 {
 		t.Errorf("%d engines have moved", moves)
+	}
+}
+
+// Object 0 loses the engine, and then its file changes. It must not trust what it has seen last.
+func TestADatabaseChangesWithoutAnEngine(t *testing.T) {
+	const all = "SELECT * FROM item"
+	pooled{"gg", 1, []turn{{0, itemTable}, {1, itemTable}, {0, all}, {1, all},
+		{0, "anew:" + all}}}.compare(t)
+}
+
+func TestAFullPoolKeepsBusyDatabasesOpen(t *testing.T) {
+	const residents, busy, rounds = 6, 3, 200
+	p := pooled{objects: strings.Repeat("g", residents+busy), engines: residents}
+	for i := range residents {
+		p.turns = append(p.turns, turn{i, itemTable})
+	}
+	for i := range busy * rounds {
+		p.turns = append(p.turns, turn{residents + i%busy, "SELECT 1"})
+	}
+
+	if opened := p.play(t, nil).opened; slices.Contains(opened[len(opened)-busy:], true) {
+		t.Errorf("after %d rounds, %d databases still share engines", rounds, busy)
 	}
 }
 

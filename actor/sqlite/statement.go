@@ -55,7 +55,7 @@ func (e *engine) refresh() error {
 }
 
 func (e *engine) forgetPrepared() {
-	e.parsed = nil
+	e.parsed = schemaSum{}
 	for _, st := range e.prepared {
 		_ = st.Close() // it does not run
 	}
