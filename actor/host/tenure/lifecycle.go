@@ -1,6 +1,10 @@
 package tenure
 
-import "github.com/ringfence/ringfence/actor"
+import (
+	"math"
+
+	"github.com/ringfence/ringfence/actor"
+)
 
 // Reset ends ev, which panicked or aborted, and drops its activation. Whatever ev wrote since its
 // last Submit is discarded. Earlier batches are kept, because they belong to earlier events or to a
@@ -189,12 +193,22 @@ func (t *Tenure) evictable(a *Activation) bool {
 	return a.o.unanswered == 0 && a.o.dirty.First == nil
 }
 
+// reviewTicks is how often Tick raises minIdleTicks, after short-lived activations have gone.
+const reviewTicks = 64
+
 // Tick advances the clock by one tick. It drops activations that have been idle for longer than
 // their policy's IdleTicks.
 func (t *Tenure) Tick(out []Action) []Action {
 	t.tick++
 	t.dropRestingMeters()
-	for n := t.idle.First; n != nil; {
+	if t.tick%reviewTicks == 0 {
+		t.minIdleTicks = math.MaxUint64
+		for n := t.idle.First; n != nil; n = n.Next {
+			t.minIdleTicks = min(t.minIdleTicks, n.Value.o.policy.IdleTicks)
+		}
+	}
+
+	for n := t.idle.First; n != nil && t.tick-n.Value.since > t.minIdleTicks; {
 		a := n.Value
 		n = n.Next
 		if t.tick-a.since > a.o.policy.IdleTicks && t.evictable(a) {

@@ -69,7 +69,12 @@ func (s *player) command(f []string) []string {
 			ev.Bytes += k
 		}
 		s.events[arg(1)] = ev
-		acts = s.t.Deliver(nil, ev, &s.policy)
+		policy := &s.policy
+		if arg(3) == "lasting" {
+			policy = new(s.policy)
+			policy.IdleTicks *= 2
+		}
+		acts = s.t.Deliver(nil, ev, policy)
 	case "ended", "reset", "failed":
 		e := s.end(f[1:])
 		ev := s.events[arg(1)]
@@ -249,4 +254,14 @@ func (s *player) show(acts []Action) []string {
 		out = append(out, line)
 	}
 	return out
+}
+
+func TestAReviewKeepsTheShortestIdleTime(t *testing.T) {
+	script := strings.Repeat("tick\n", reviewTicks-1) +
+		"deliver e1 a\nended e1 n=1\napplied 1\n" +
+		"deliver e2 b lasting\nended e2 n=1\napplied 2\ntick\ntick\ntick\n"
+	_, got, _ := strings.Cut(play(t, script), "reply to e2\n")
+	if got != "tick\ntick\ntick\n  drop a.1\n" {
+		t.Errorf("got %q", got)
+	}
 }

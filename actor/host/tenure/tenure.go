@@ -66,6 +66,9 @@ type Tenure struct {
 	tasks       int             // tasks waiting to start
 	activations int
 	tick        uint64
+	// minIdleTicks is at most the IdleTicks of any activation in idle. Tick stops at the first one
+	// that is younger, so it does not visit every object in memory.
+	minIdleTicks uint64
 	timing
 }
 

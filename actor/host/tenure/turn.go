@@ -316,6 +316,9 @@ func (t *Tenure) proceed(out []Action, a *Activation) []Action {
 	out = t.advance(out, a)
 	if a.busy == 0 && !a.gone && !t.lost {
 		a.since = t.tick
+		if ticks := a.o.policy.IdleTicks; t.idle.First == nil || ticks < t.minIdleTicks {
+			t.minIdleTicks = ticks
+		}
 		t.idle.PushBack(&a.Node)
 	}
 	t.freeTurns(a)
