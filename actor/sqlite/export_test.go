@@ -89,6 +89,9 @@ func (db *DB) CloseEngine() {
 // Prepared identifies the statement that the open engine keeps for a text.
 func (db *DB) Prepared(text string) any { return db.engine.prepared[text] }
 
+// WasBrief reports whether the open engine takes that statement for a short one.
+func (db *DB) WasBrief(text string) bool { return db.engine.prepared[text].wasBrief }
+
 // ExecUnchecked runs statements that objects may not run.
 func (db *DB) ExecUnchecked(ctx context.Context, text string) error {
 	return db.run(ctx, func(e *engine) error { return e.internal(text) })

@@ -69,6 +69,9 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	isTwin := e.parsed.matches(sum)
 
 	e.forgetBlobs()
+	for _, st := range e.prepared {
+		st.wasBrief = false // that depends on the rows
+	}
 	// Only the fields named here survive, so one that is added later cannot leak by oversight.
 	*e.file = file{File: f, change: c, name: e.file.name}
 	*e = engine{
@@ -129,9 +132,6 @@ type seenFile struct {
 // giveEngine takes the engine from the database, after mayPassTo.
 func (db *DB) giveEngine() *engine {
 	e := db.engine
-	if e.file.Reloads() > 1 { // a rollback may bring another schema with the same number
-		e.parsed = schemaSum{}
-	}
 	db.engine, db.lastSeen = nil, seenFile{e.file.head, e.parsed}
 	db.open.Store(false)
 	return e

@@ -1,6 +1,7 @@
 package sqlite_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -23,7 +24,6 @@ import (
 // turn is an event of one of several objects. Each line of its script is a query, or has a prefix:
 //
 //	unchecked:  a statement that objects may not run
-//	anew:       a query after DeleteAll
 //	undone:     a query in a transaction of the storage that is rolled back
 type turn struct {
 	object int
@@ -114,12 +114,6 @@ func runLine(ctx context.Context, b *box, d deferral.Transaction, line string) (
 	err error) {
 	if query, ok := strings.CutPrefix(line, "unchecked:"); ok {
 		return "", b.db.ExecUnchecked(ctx, query)
-	}
-	if query, ok := strings.CutPrefix(line, "anew:"); ok {
-		if err := b.s.Storage().DeleteAll(ctx); err != nil {
-			return "", err
-		}
-		line = query
 	}
 	if query, ok := strings.CutPrefix(line, "undone:"); ok {
 		err = b.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
@@ -247,11 +241,34 @@ func TestAReusedEngineLoadsTheModulesOfTheNextSchema(t *testing.T) {
 	}
 }
 
-// Object 0 loses the engine, and then its file changes. It must not trust what it has seen last.
+// A rollback brings back the earlier schema while a twin has the engine.
 func TestADatabaseChangesWithoutAnEngine(t *testing.T) {
-	const all = "SELECT * FROM item"
-	pooled{"gg", 1, []turn{{0, itemTable}, {1, itemTable}, {0, all}, {1, all},
-		{0, "anew:" + all}}}.compare(t)
+	awaitClosed(t)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
+	sqlite.SetMaxOpen(1)
+
+	in(t, boxes(), func(t *testing.T, o *object) {
+		const other, all = `DROP TABLE t; CREATE TABLE t (b)`, `SELECT * FROM t`
+		twin := actortest.New[*box](t, boxes(), "k")
+		exec(t, twin, `CREATE TABLE t (a);`+other)
+		exec(t, o, `CREATE TABLE t (a); INSERT INTO t VALUES (1)`)
+
+		err := o.Inside(t.Context(), func(ctx context.Context, b *box) error {
+			return b.s.Storage().Transaction(ctx, func(ctx context.Context, _ *actor.Tx) error {
+				if _, err := b.db.Exec(ctx, other); err != nil {
+					return err
+				}
+				b.db.CloseEngine() // one that has changed the schema has no twin
+				_, err := text(ctx, b.db, all)
+				exec(t, twin, all)
+				return cmp.Or(err, errWanted)
+			})
+		})
+		if err == nil || !strings.Contains(err.Error(), errWanted.Error()) {
+			t.Fatal(err)
+		}
+		want(t, o, all, "map[a:1]")
+	})
 }
 
 func TestAFullPoolKeepsBusyDatabasesOpen(t *testing.T) {
@@ -298,6 +315,26 @@ func TestTwinsShareTheirStatementsWithinTheBudget(t *testing.T) {
 		if u := resources.Now(); len(statements) > int(u.Open) || u.Bytes > budget {
 			t.Errorf("the query was prepared %d times: %+v", len(statements), u)
 		}
+	})
+}
+
+// A statement that joins a transaction and then runs out of memory would reset the object.
+func TestAStatementIsNotShortBecauseItWasOnATwin(t *testing.T) {
+	awaitClosed(t)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
+	sqlite.SetMaxOpen(1)
+
+	in(t, boxes(itemTable), func(t *testing.T, o *object) {
+		const update = `UPDATE item SET n = 2`
+		twin := actortest.New[*box](t, boxes(itemTable), "k")
+		exec(t, twin, update)
+		exec(t, o, `SELECT 1`)
+		do(t, o, func(_ context.Context, b *box) error {
+			if b.db.WasBrief(update) {
+				t.Error("the statement counts as short")
+			}
+			return nil
+		})
 	})
 }
 
