@@ -100,7 +100,7 @@ func (p pooled) play(t *testing.T, model *played) (out played) {
 				owners[b.db.Engine()] = turn.object
 				return nil
 			})
-			out.seen = append(out.seen, fmt.Sprintf("%d has the head %x", turn.object, headOf(t, o)))
+			out.seen = append(out.seen, fmt.Sprintf("head of %d: %x", turn.object, headOf(t, o)))
 		}
 	})
 
@@ -216,11 +216,11 @@ func TestAReusedEngineShowsNothingOfTheLastDatabase(t *testing.T) {
 			"SELECT f, a FROM f", "SELECT f, a FROM f", true},
 		"an R-tree": {"gg", rtree + "(1, 2, 3)", rtree + "(4, 5, 6)", "SELECT * FROM r",
 			"SELECT * FROM r", true},
-		"temporary tables": {"gg", table, table + yours, "unchecked: CREATE TEMP TABLE t (secret);" +
+		"temporary tables": {"gg", table, table + yours, "unchecked: CREATE TEMP TABLE t (x);" +
 			"CREATE TEMP VIEW v AS SELECT 1; CREATE TEMP TRIGGER x AFTER INSERT ON main.t " +
 			"BEGIN SELECT RAISE(ABORT, 'mine'); END", all + yours + "\nSELECT * FROM v", true},
-		"an attached database": {"gg", table, table, "unchecked: ATTACH '' AS x; CREATE TABLE x.u (a)",
-			"SELECT * FROM u", true},
+		"an attached database": {"gg", table, table,
+			"unchecked: ATTACH '' AS x; CREATE TABLE x.u (a)", "SELECT * FROM u", true},
 		"an open transaction": {"gg", table + mine, table, "unchecked: BEGIN", yours + all, true},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -63,7 +63,7 @@ func TestReadSchemaRefusesUnusualFiles(t *testing.T) {
 }
 
 func FuzzReadSchema(f *testing.F) {
-	f.Add(fileWith(f, "CREATE TABLE t (a); CREATE VIEW v AS SELECT '"+strings.Repeat(" ", 5000)+"'"))
+	f.Add(fileWith(f, "CREATE VIEW v AS SELECT '"+strings.Repeat(" ", 5000)+"'"))
 	circle := fileWith(f, "CREATE TABLE t (a)")
 	copy(circle[headerSize:], []byte{0: interiorPage, lastChildAt + 3: 2})
 	copy(circle[pagefile.PageSize:], []byte{0: interiorPage, lastChildAt + 3: 2})
