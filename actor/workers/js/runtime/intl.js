@@ -31,8 +31,8 @@ class Collator {
     }
     const upperFirst = this.#options.caseFirst === "upper"
     this.#compare = (/** @type {any} */ a, /** @type {any} */ b) => {
-      a = `${a}`
-      b = `${b}`
+      if (typeof a !== "string") a = `${a}`
+      if (typeof b !== "string") b = `${b}`
       if (ignorePunctuation) {
         a = dropPunctuation(a)
         b = dropPunctuation(b)

@@ -102,8 +102,11 @@ const loadIntl = () => load("./intl.js")
 add(String.prototype, {
   /** @param {unknown} other */
   localeCompare(other, locales = undefined, options = undefined) {
-    return locales === undefined && options === undefined ? host.collate(`${this}`, `${other}`)
-      : loadIntl().compareTexts(`${this}`, `${other}`, locales, options)
+    // A template calls concat and copies the text, which would take a quarter of a sort's time.
+    const a = typeof this === "string" ? this : `${this}`
+    const b = typeof other === "string" ? other : `${other}`
+    return locales === undefined && options === undefined ? host.collate(a, b)
+      : loadIntl().compareTexts(a, b, locales, options)
   },
 })
 

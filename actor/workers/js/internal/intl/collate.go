@@ -1,6 +1,7 @@
 package intl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -54,6 +55,12 @@ func compare(a engine.Args) (any, error) {
 		level = 2
 	}
 
+	if isRoot := collation == 0 || collations()[collation] == language.English; isRoot && !numeric {
+		if order := compareStarts(a.Text(0), a.Text(1)); order != 0 {
+			return order, nil
+		}
+	}
+
 	pool := &collators()[collation][level]
 	c, ok := pool.Get().(*collate.Collator)
 	if !ok {
@@ -61,6 +68,36 @@ func compare(a engine.Args) (any, error) {
 	}
 	defer pool.Put(c)
 	return c.CompareString(prepareText(a.Text(0), numeric), prepareText(a.Text(1), numeric)), nil
+}
+
+// rootRanks has the place of each printable character of ASCII in the root's order, without regard
+// to case. It has 0 for other bytes.
+var rootRanks = sync.OnceValue(func() *[256]byte {
+	var ranks [256]byte
+	c := collate.New(collations()[0], collate.Loose)
+	for a := ' '; a <= '~'; a++ {
+		ranks[a] = 1
+		for b := ' '; b <= '~'; b++ {
+			if c.CompareString(string(b), string(a)) < 0 {
+				ranks[a]++
+			}
+		}
+	}
+	return &ranks
+})
+
+// compareStarts orders two texts as the root does, if they differ in more than case within their
+// leading printable ASCII. Nothing that follows can outweigh that. Otherwise it returns 0.
+func compareStarts(a, b string) int {
+	ranks := rootRanks()
+	for i := range min(len(a), len(b)) {
+		if x, y := ranks[a[i]], ranks[b[i]]; x == 0 || y == 0 {
+			break
+		} else if x != y {
+			return cmp.Compare(x, y)
+		}
+	}
+	return 0
 }
 
 // prepareText makes a text valid. If numeric is set, each number gets its length in front, and so
