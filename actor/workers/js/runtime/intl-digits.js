@@ -13,14 +13,15 @@ import { readChoice, readInteger } from "./intl-options.js"
 export function toDecimal(value) {
   const exact = typeof value === "bigint" ||
     typeof value === "string" && /^-?\d+(\.\d+)?$/.test(value)
-  const given = exact ? value : +value, text = `${given}`
-  const negative = text[0] === "-" || Object.is(given, -0), e = text.indexOf("e")
-  const mantissa = text.slice(text[0] === "-" ? 1 : 0, e < 0 ? text.length : e)
+  const given = exact ? value : +value, text = "" + given
+  const hasMinus = text[0] === "-", negative = hasMinus || given === 0 && 1 / given < 0
+  const e = text.indexOf("e")
+  const mantissa = hasMinus || e >= 0 ? text.slice(+hasMinus, e < 0 ? text.length : e) : text
   const dot = mantissa.indexOf("."), all = dot < 0 ? mantissa : mantissa.replace(".", "")
 
   let zeros = 0
   while (all[zeros] === "0") zeros++
-  const digits = all.slice(zeros)
+  const digits = zeros ? all.slice(zeros) : all
   const point = (dot < 0 ? all.length : dot) - zeros + (e < 0 ? 0 : +text.slice(e + 1))
   return { negative, digits, point: digits ? point : 1 }
 }
@@ -75,9 +76,11 @@ function roundsAway(mode, negative, steps) {
  * Rounds to a number of places after the point, which may be negative.
  * @param {Decimal} number @param {number} places @param {Options} options @returns {Decimal}
  */
-function round(number, places, { roundingMode, roundingIncrement }) {
-  const { negative } = number, excess = number.digits.length - number.point - places
-  if (excess <= 0 && roundingIncrement === 1) return number
+function round(number, places, options) {
+  const excess = number.digits.length - number.point - places
+  if (excess <= 0 && options.roundingIncrement === 1) return number
+
+  const { negative } = number, { roundingMode, roundingIncrement } = options
   const all = BigInt(excess < 0 ? number.digits + "0".repeat(-excess) : number.digits)
   const increment = BigInt(roundingIncrement)
   const step = excess > 0 ? increment * 10n ** BigInt(excess) : increment
@@ -99,7 +102,9 @@ export function roundDigits(number, o) {
     : places >= o.maximumFractionDigits === (o.roundingPriority === "morePrecision")
   const rounded = round(number, bySignificance ? places : o.maximumFractionDigits, o)
   const { digits, point } = rounded
-  const whole = point > 0 ? digits.slice(0, point).padEnd(point, "0") : "0"
+  let whole = point <= 0 ? "0"
+    : point < digits.length ? digits.slice(0, point) : digits.padEnd(point, "0")
+  if (o.minimumIntegerDigits > 1) whole = whole.padStart(o.minimumIntegerDigits, "0")
   let end = digits.length
   while (end > point && digits[end - 1] === "0") end--
   let fraction = point < 0 ? "0".repeat(-point) + digits.slice(0, end) : digits.slice(point, end)
@@ -107,5 +112,5 @@ export function roundDigits(number, o) {
     fraction = fraction.padEnd(
       bySignificance ? o.minimumSignificantDigits - point : o.minimumFractionDigits, "0")
   }
-  return { whole: whole.padStart(o.minimumIntegerDigits, "0"), fraction, rounded }
+  return { whole, fraction, rounded }
 }

@@ -8,8 +8,7 @@ import { nameUnit } from "./intl-units.js"
 /** @typedef {import("./intl-options.js").Options} Options */
 /** @typedef {import("./intl-options.js").Part} Part */
 /** @typedef {import("./intl-digits.js").Decimal} Decimal */
-/** @typedef {import("./intl-digits.js").Rounded & { exponent: number }} Scaled */
-/** @typedef {(type: string, value: string) => void} Add appends a part to the result */
+/** @typedef {import("./intl-digits.js").Rounded & { exponent?: number }} Scaled */
 
 /** Fraction digits that have changed since the data of x/text. @type {Options} */
 const NEWER_DIGITS = { AMD: 2, GYD: 2, HUF: 0, MNT: 2, MUR: 2, TZS: 2, UZS: 2 }
@@ -80,6 +79,8 @@ export class NumberFormat {
   #groupsFrom
   /** The exponent and patterns for each magnitude. @type {[number, Options][] | undefined} */
   #compact
+  /** @type {((value: any) => string) | undefined} */
+  #format
 
   /** @param {any} [locales] @param {Options} options */
   constructor(locales, options = {}) {
@@ -142,6 +143,11 @@ export class NumberFormat {
   }
 
   get format() {
+    return this.#format ??= this.#bind()
+  }
+
+  /** An assignment would give the function a name. */
+  #bind() {
     return (/** @type {any} */ value) => this.#write(value)
   }
 
@@ -159,29 +165,28 @@ export class NumberFormat {
     const scaled = typeof value === "bigint" || Number.isFinite(number)
       ? this.#scale(toDecimal(value)) : undefined
     const zero = scaled ? scaled.rounded.digits === "" : !number
-    const negative = number < 0 || Object.is(number, -0)
+    const negative = number < 0 || 1 / number < 0
     const signed = signDisplay === "always" || signDisplay === "auto" && negative ||
       !zero && (signDisplay === "exceptZero" || signDisplay === "negative" && negative)
     const sign = !signed ? 0 : negative ? 1 : 2
 
     let text = "", isOne = false
-    /** @type {Add} */
-    const add = (type, value) => {
-      text += value
-      parts?.push({ type, value })
-    }
     const layout = this.#layouts[sign] ??= this.#layOut(this.#patterns[sign])
     for (let i = 0; i < layout.length; i++) {
-      const { type, value } = layout[i]
+      let { type, value } = layout[i]
       if (type !== "number") {
-        add(type, isOne && type === "unit" && this.#singular || value)
+        if (isOne && type === "unit") value = this.#singular || value
       } else if (scaled) {
-        const start = text.length
-        this.#addFinite(add, scaled)
-        isOne = text.length === start + 1 && text[start] === "1"
+        value = this.#compact ? this.#writeCompact(scaled, parts) : this.#writeDigits(scaled, parts)
+        isOne = value === "1"
+        text += value
+        continue
       } else {
-        add(number ? "infinity" : "nan", number ? "∞" : "NaN")
+        type = number ? "infinity" : "nan"
+        value = number ? "∞" : "NaN"
       }
+      text += value
+      parts?.push({ type, value })
     }
     return text
   }
@@ -196,20 +201,20 @@ export class NumberFormat {
     })
   }
 
-  /** Takes out the notation's exponent, and rounds. @param {Decimal} number @returns {Scaled} */
+  /**
+   * Takes out the notation's exponent, if it has one, and rounds.
+   * @param {Decimal} number which may be changed @returns {Scaled}
+   */
   #scale(number) {
-    const o = this.#options, { negative, digits } = number
-    const point = o.style === "percent" && digits ? number.point + 2 : number.point
-    let exponent = 0
-    if (o.notation !== "standard") {
-      // Rounding can reach the next power: 999,999 is 1M.
-      const first = this.#chooseExponent(point)
-      const { rounded } = roundDigits({ negative, digits, point: point - first }, o)
-      exponent = this.#chooseExponent(rounded.point + first)
-    }
-    const { whole, fraction, rounded } =
-      roundDigits({ negative, digits, point: point - exponent }, o)
-    return { whole, fraction, rounded, exponent }
+    const o = this.#options
+    if (o.style === "percent" && number.digits) number.point += 2
+    if (o.notation === "standard") return roundDigits(number, o)
+
+    // Rounding can reach the next power: 999,999 is 1M.
+    const { point } = number, first = this.#chooseExponent(point)
+    const { rounded } = roundDigits({ ...number, point: point - first }, o)
+    const exponent = this.#chooseExponent(rounded.point + first)
+    return { ...roundDigits({ ...number, point: point - exponent }, o), exponent }
   }
 
   /** Returns the power of ten that the notation takes out. @param {number} point */
@@ -224,46 +229,58 @@ export class NumberFormat {
     return all[Math.min(Math.max(point - 1, 0), all.length - 1)]
   }
 
-  /** Adds the digits, with their compact name. @param {Add} add @param {Scaled} scaled */
-  #addFinite(add, scaled) {
-    const { whole, fraction, rounded, exponent } = scaled
-    if (!this.#compact || exponent <= 0) return this.#addDigits(add, scaled)
+  /** Returns the digits with their compact name. @param {Scaled} scaled @param {Part[]} [parts] */
+  #writeCompact(scaled, parts) {
+    const { whole, fraction, rounded, exponent = 0 } = scaled
+    if (exponent <= 0) return this.#writeDigits(scaled, parts)
 
     const forms = this.#findCompact(rounded.point + exponent)[1]
     const pattern = whole === "1" && !fraction && forms[1] ||
       choosePlural(forms, this.#options.locale, whole, fraction)
-    for (const piece of pattern.match(/#|\s+|[^#\s]([^#]*[^#\s])?/g) ?? []) {
-      if (piece === "#") this.#addDigits(add, scaled)
-      else add(piece.trim() ? "compact" : "literal", piece)
+    let text = ""
+    for (const value of pattern.match(/#|\s+|[^#\s]([^#]*[^#\s])?/g) ?? []) {
+      if (value === "#") {
+        text += this.#writeDigits(scaled, parts)
+      } else {
+        text += value
+        parts?.push({ type: value.trim() ? "compact" : "literal", value })
+      }
     }
+    return text
   }
 
-  /** @param {Add} add @param {Scaled} scaled */
-  #addDigits(add, { whole, fraction, exponent }) {
-    const { notation, numberingSystem } = this.#options
-    const { sizes, group, decimal, minus } = this.#symbols
-    const integer = writeDigits(whole, numberingSystem)
-    let start = 0
+  /** @param {Scaled} scaled @param {Part[]} [parts] */
+  #writeDigits(scaled, parts) {
+    const { numberingSystem } = this.#options, { sizes, group, decimal, minus } = this.#symbols
+    const integer = writeDigits(scaled.whole, numberingSystem)
+    let text = "", start = 0
     if (integer.length >= this.#groupsFrom) {
       // The last group has the first size, and those before it have the second.
       const last = integer.length - sizes[0]
       for (let end = last % sizes[1] || sizes[1]; end <= last; end += sizes[1]) {
-        add("integer", integer.slice(start, end))
-        add("group", group)
+        const value = integer.slice(start, end)
+        text += value + group
+        parts?.push({ type: "integer", value }, { type: "group", value: group })
         start = end
       }
     }
-    add("integer", integer.slice(start))
+    const rest = start ? integer.slice(start) : integer
+    text += rest
+    parts?.push({ type: "integer", value: rest })
 
-    if (fraction) {
-      add("decimal", decimal)
-      add("fraction", writeDigits(fraction, numberingSystem))
+    if (scaled.fraction) {
+      const value = writeDigits(scaled.fraction, numberingSystem)
+      text += decimal + value
+      parts?.push({ type: "decimal", value: decimal }, { type: "fraction", value })
     }
-    if (notation === "scientific" || notation === "engineering") {
-      add("exponentSeparator", "E")
-      if (exponent < 0) add("exponentMinusSign", minus)
-      add("exponentInteger", writeDigits(`${Math.abs(exponent)}`, numberingSystem))
-    }
+    if (scaled.exponent === undefined || this.#compact) return text
+
+    const sign = scaled.exponent < 0 ? minus : ""
+    const value = writeDigits(`${Math.abs(scaled.exponent)}`, numberingSystem)
+    parts?.push({ type: "exponentSeparator", value: "E" })
+    if (sign) parts?.push({ type: "exponentMinusSign", value: sign })
+    parts?.push({ type: "exponentInteger", value })
+    return `${text}E${sign}${value}`
   }
 
   formatRange() {
