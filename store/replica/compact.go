@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func (d *Driver) compactAll(now time.Duration) {
 	}
 	d.keep()
 	for _, m := range d.order {
-		d.compact(m)
+		d.compact(m, math.MaxUint64)
 	}
 	d.disk.submit()
 }
@@ -59,12 +60,21 @@ func (d *Driver) logBytes() int {
 	return min(max(share, d.cfg.LogBytes/8), d.cfg.LogBytes)
 }
 
-// compact truncates a log that is too long, or has expired entries, as far as a backup and the
-// receivers of snapshots let it.
+// compactEarly truncates an owner's log as soon as it is too long. Large writes fill it many times
+// between two checks, and the engine would flush all those entries only to delete them. It spares
+// what a replica lacks, and a backup's needs are known only at the checks.
+func (d *Driver) compactEarly(m *member) {
+	if m.lease != nil && !d.cfg.KeepLogs && int(m.log.Bytes()) > d.logBytes() {
+		d.compact(m, m.g.LogSpread())
+	}
+}
+
+// compact truncates a log that is too long, or has expired entries, as far as the index most, a
+// backup and the receivers of snapshots let it.
 //
 // The log is still needed to rebuild state and history after a crash. So both must be handed to the
 // appender first, and the truncation covers only what they include.
-func (d *Driver) compact(m *member) {
+func (d *Driver) compact(m *member, most uint64) {
 	if m.compacting || m.installing || m.halted {
 		return
 	}
@@ -74,7 +84,7 @@ func (d *Driver) compact(m *member) {
 	}
 	size := int(m.log.Bytes())
 	upTo, _ := m.g.LogKeep(first, size, d.logBytes())
-	if upTo = min(max(upTo, m.expired), m.keepAfter, m.keepForReceivers()); upTo < first {
+	if upTo = min(max(upTo, m.expired), most, m.keepAfter, m.keepForReceivers()); upTo < first {
 		return
 	}
 	hasHistory := m.g.History() != nil
