@@ -7,8 +7,24 @@ import { INTERNAL, badArgument, expose, isObject, wellFormed } from "./webidl.js
 const HREF = 0, PROTOCOL = 1, USERNAME = 2, PASSWORD = 3, HOSTNAME = 4, PORT = 5, PATHNAME = 6
 const SEARCH = 7, HASH = 8
 
+const INVALID = "Invalid URL string."
+
 /** @param {unknown} url @param {unknown} base */
-const parse = (url, base) => host.parseURL(`${url}`, base === undefined ? null : `${base}`)
+const parse = (url, base) =>
+  host.parseURL(typeof url === "string" ? url : `${url}`, base === undefined ? null : `${base}`)
+
+/**
+ * Returns the components of a URL without their delimiters, as URLPattern matches them.
+ * @param {string} url @param {string} [base] @returns {Record<string, string>}
+ */
+export function splitURL(url, base) {
+  const parts = parse(url, base)
+  if (parts === null) throw new TypeError(INVALID)
+  return { protocol: parts[PROTOCOL].slice(0, -1), username: parts[USERNAME],
+    password: parts[PASSWORD], hostname: parts[HOSTNAME], port: parts[PORT],
+    pathname: parts[PATHNAME], search: parts[SEARCH] && parts[SEARCH].slice(1),
+    hash: parts[HASH] && parts[HASH].slice(1) }
+}
 
 /**
  * Gives params the entries of a URL's query, and the function that hears of their changes.
@@ -28,7 +44,7 @@ export class URL {
    */
   constructor(url, base = undefined) {
     const parts = url === INTERNAL ? base : parse(url, base)
-    if (parts === null) throw new TypeError("Invalid URL string.")
+    if (parts === null) throw new TypeError(INVALID)
     this.#parts = parts
   }
 

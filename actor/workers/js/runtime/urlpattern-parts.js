@@ -1,6 +1,6 @@
 // The components of a URLPattern: how a string splits into them, what they take from a base URL,
 // and how their text is encoded.
-import { URL } from "./url.js"
+import { splitURL, URL } from "./url.js"
 import { Component, escapePattern, tokenize } from "./urlpattern-syntax.js"
 
 /** @typedef {Record<string, string>} Parts the text of components by name, and baseURL */
@@ -61,16 +61,6 @@ export const encoders = {
 }
 
 /**
- * @param {URL} url
- * @returns {Parts}
- */
-export const splitURL = (url) => ({
-  protocol: url.protocol.slice(0, -1), username: url.username, password: url.password,
-  hostname: url.hostname, port: url.port, pathname: url.pathname,
-  search: url.search.slice(1), hash: url.hash.slice(1),
-})
-
-/**
  * Resolves parts against their baseURL, which gives what comes before the first part that is set.
  * @param {Parts} given
  * @param {boolean} isPattern a pattern takes no user from its base, and escapes what it takes
@@ -80,7 +70,7 @@ export function resolveParts({ baseURL, ...parts }, isPattern) {
   parts.search &&= parts.search.replace(/^\?/, "")
   parts.hash &&= parts.hash.replace(/^#/, "")
   if (baseURL === undefined) return parts
-  const base = splitURL(new URL(baseURL))
+  const base = splitURL(baseURL)
   if (isPattern) for (const name of NAMES) base[name] = escapePattern(base[name])
   const absolute = isPattern ? /^[\\{]?\// : /^\//
   if (parts.pathname !== undefined && base.pathname[0] === "/" && !absolute.test(parts.pathname)) {

@@ -1,8 +1,7 @@
 // URLPattern, which loads at its first use.
-import { URL } from "./url.js"
+import { splitURL, URL } from "./url.js"
 import {
-  allowsSpecialScheme, encodeParts, encoders, NAMES, resolveParts, splitPattern, splitURL,
-  USUAL_PORTS,
+  allowsSpecialScheme, encodeParts, encoders, NAMES, resolveParts, splitPattern, USUAL_PORTS,
 } from "./urlpattern-parts.js"
 import { Component } from "./urlpattern-syntax.js"
 import { expose, isObject, wellFormed } from "./webidl.js"
@@ -100,7 +99,7 @@ function splitInput(input, base) {
   try {
     if (base !== undefined) base = `${base}` // it may be a URL, which can change
     if (base === last.base && isSameInput(input, last.input)) return last.parts
-    last = typeof input === "string" ? { input, base, parts: splitURL(new URL(input, base)) }
+    last = typeof input === "string" ? { input, base, parts: splitURL(input, base) }
       : { input: { ...input }, base, parts: encodeParts(input) }
     return last.parts
   } catch {
@@ -140,10 +139,11 @@ export class URLPattern {
    * @param {string} [base]
    */
   test(input = undefined, base = undefined) {
-    const parts = splitInput(readInput(input, base), base)
+    const parts = input === last.input && base === last.base ? last.parts
+      : splitInput(readInput(input, base), base)
     if (parts === null) return false
-    for (let i = 0; i < this.#selective.length; i++) {
-      const name = this.#selective[i]
+    for (let i = 0, names = this.#selective; i < names.length; i++) {
+      const name = names[i]
       if (!this.#components[name].test(parts[name])) return false
     }
     return true
@@ -154,7 +154,9 @@ export class URLPattern {
    * @param {string} [base]
    */
   exec(input = undefined, base = undefined) {
-    const given = readInput(input, base), parts = splitInput(given, base)
+    const isLast = input === last.input && base === last.base
+    const given = isLast ? last.input : readInput(input, base)
+    const parts = isLast ? last.parts : splitInput(given, base)
     if (parts === null) return null
     /** @type {Record<string, unknown>} */
     const found = { __proto__: null }

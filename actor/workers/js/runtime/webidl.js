@@ -53,7 +53,8 @@ export function badArgument(owner, method, position, type) {
  * @param {unknown} value
  * @returns {string}
  */
-export const wellFormed = (value) => /** @type {any} */ (`${value}`).toWellFormed()
+export const wellFormed = (value) =>
+  /** @type {any} */ (typeof value === "string" ? value : `${value}`).toWellFormed()
 
 /**
  * @param {unknown} value
