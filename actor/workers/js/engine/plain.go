@@ -64,7 +64,7 @@ func (vm *VM) plain(v value) (any, bool) {
 func (r *plainReader) value(v value, depth int) (any, bool) {
 	switch v.Ftag {
 	case lib.EJS_TAG_STRING:
-		if u := unitsAt(address(v)); !u.Wide && isASCII(u.Data) {
+		if u := unitsAt(address(v)); !u.Wide && IsASCII(u.Data) {
 			r.vm.count(len(u.Data))
 			return SharedText(u.Data), true
 		}

@@ -45,7 +45,7 @@ func swapBytes(a engine.Args) any {
 
 func findIPVersion(a engine.Args) any {
 	var text [256]byte // more than an address and the name of a zone need
-	_, n := writeUTF8(text[:], a.Units(0))
+	_, n := a.Units(0).WriteUTF8(text[:])
 	switch addr, err := netip.ParseAddr(string(text[:n])); {
 	case err != nil || n != a.Units(0).Len():
 		return 0

@@ -4,28 +4,14 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
 
-func isASCII(b []byte) bool {
-	for ; len(b) >= 8; b = b[8:] {
-		if binary.LittleEndian.Uint64(b)&0x8080808080808080 != 0 {
-			return false
-		}
-	}
-	var all byte
-	for _, c := range b {
-		all |= c
-	}
-	return all < utf8.RuneSelf
-}
-
 func isEncoded(a engine.Args) any {
 	if string(a.Units(1).Data) == "ascii" {
-		return isASCII(a.Bytes(0))
+		return engine.IsASCII(a.Bytes(0))
 	}
 	return utf8.Valid(a.Bytes(0))
 }
@@ -36,9 +22,12 @@ func readText(a engine.Args) any {
 	s := engine.NewString{Len: len(b), Fill: func(to []byte) { copy(to, b) }}
 	switch encoding := string(a.Units(1).Data); encoding {
 	case "utf8":
-		if !isASCII(b) {
-			return readUTF8(b)
+		if engine.IsASCII(b) {
+			break
+		} else if !utf8.Valid(b) {
+			return nil
 		}
+		return engine.DecodeUTF8(engine.SharedText(b))
 	case "utf16le":
 		s.Len, s.Wide = len(b)/2, true
 	case "ascii":
@@ -59,47 +48,13 @@ func readText(a engine.Args) any {
 	return s
 }
 
-func readUTF8(b []byte) any {
-	if !utf8.Valid(b) {
-		return nil
-	}
-	var s engine.NewString
-	for _, c := range b {
-		if utf8.RuneStart(c) {
-			s.Len++
-		}
-		if c > 0xc3 { // it begins a character beyond Latin-1
-			s.Wide = true
-			if c >= 0xf0 { // a surrogate pair
-				s.Len++
-			}
-		}
-	}
-	s.Fill = func(to []byte) {
-		for rest, to := b, to[:0]; len(rest) > 0; {
-			r, size := utf8.DecodeRune(rest)
-			rest = rest[size:]
-			switch {
-			case !s.Wide:
-				to = append(to, byte(r))
-			case size < utf8.UTFMax:
-				to = append(to, byte(r), byte(r>>8))
-			default:
-				lead, trail := utf16.EncodeRune(r)
-				to = append(to, byte(lead), byte(lead>>8), byte(trail), byte(trail>>8))
-			}
-		}
-	}
-	return s
-}
-
 // measureText is Buffer.byteLength. It takes hex and base64 for valid, and so may count too much.
 func measureText(a engine.Args) any {
 	text := a.Units(0)
 	n := text.Len()
 	switch string(a.Units(1).Data) {
 	case "utf8":
-		return measureUTF8(text)
+		return text.MeasureUTF8()
 	case "utf16le":
 		return 2 * n
 	case "hex":
@@ -113,49 +68,12 @@ func measureText(a engine.Args) any {
 	return n
 }
 
-func measureUTF8(text engine.Units) int {
-	size := text.Len()
-	if !text.Wide {
-		if !isASCII(text.Data) {
-			for _, c := range text.Data {
-				size += int(c >> 7)
-			}
-		}
-		return size
-	}
-
-	for b := text.Data; len(b) >= 2; b = b[2:] {
-		switch unit := binary.LittleEndian.Uint16(b); {
-		case unit < utf8.RuneSelf:
-		case unit < 0x800:
-			size++
-		case unit>>10 == 0xd800>>10 && len(b) >= 4 && b[3]>>2 == 0xdc>>2: // a surrogate pair
-			size += 2
-			b = b[2:]
-		default:
-			size += 2
-		}
-	}
-	return size
-}
-
-// runeAt returns U+FFFD for half of a surrogate pair.
-func runeAt(text engine.Units, i int) rune {
-	switch r := text.At(i); {
-	case !utf16.IsSurrogate(r):
-		return r
-	case i+1 < text.Len():
-		return utf16.DecodeRune(r, text.At(i+1))
-	}
-	return utf8.RuneError
-}
-
 // writeText writes as much as fits, and returns its size. Like Node's Buffer, it never fails.
 func writeText(a engine.Args) any {
 	text, to := a.Units(0), a.Bytes(2)
 	switch string(a.Units(1).Data) {
 	case "utf8":
-		_, n := writeUTF8(to, text)
+		_, n := text.WriteUTF8(to)
 		return n
 	case "hex":
 		return writeHex(to, text)
@@ -180,42 +98,12 @@ func writeText(a engine.Args) any {
 
 func encodeText(a engine.Args) any {
 	text := a.Units(0)
-	return engine.NewBytes{Len: measureUTF8(text), Fill: func(to []byte) { writeUTF8(to, text) }}
+	return engine.NewBytes{Len: text.MeasureUTF8(), Fill: func(to []byte) { text.WriteUTF8(to) }}
 }
 
 func encodeInto(a engine.Args) any {
-	read, written := writeUTF8(a.Bytes(1), a.Units(0))
+	read, written := a.Units(0).WriteUTF8(a.Bytes(1))
 	return []any{read, written}
-}
-
-// writeUTF8 writes the whole characters that fit, and counts their units and bytes.
-func writeUTF8(to []byte, text engine.Units) (read, n int) {
-	if !text.Wide && isASCII(text.Data[:min(len(text.Data), len(to))]) {
-		n = copy(to, text.Data)
-		return n, n
-	}
-	for end := text.Len(); read < end && n < len(to); read++ {
-		// The library's functions are not inlined, and would take twice as long.
-		switch r, room := text.At(read), len(to)-n; {
-		case r < utf8.RuneSelf:
-			to[n] = byte(r)
-			n++
-		case r < 0x800 && room >= 2:
-			to[n], to[n+1] = 0xc0|byte(r>>6), 0x80|byte(r)&0x3f
-			n += 2
-		case !utf16.IsSurrogate(r) && room >= 3:
-			to[n], to[n+1], to[n+2] = 0xe0|byte(r>>12), 0x80|byte(r>>6)&0x3f, 0x80|byte(r)&0x3f
-			n += 3
-		default:
-			r = runeAt(text, read)
-			if utf8.RuneLen(r) > room {
-				return read, n
-			}
-			n += utf8.EncodeRune(to[n:], r)
-			read += utf16.RuneLen(r) - 1
-		}
-	}
-	return read, n
 }
 
 const (
