@@ -52,6 +52,7 @@ type engine struct {
 	file        *file
 	interrupt   interrupt
 	prepared    map[string]*statement // those not in use, by their text
+	satisfied   satisfiedTexts
 	rules       rules
 	streak      streak
 	postponed   postponed
@@ -72,6 +73,7 @@ type engine struct {
 	schema      uint32    // number of the schema that SQLite knows
 	parsed      schemaSum // of that schema; zero if it may have changed since
 	dialect     dialect
+	commonBase  []byte // of an earlier database; only giveEngine uses it
 
 	patched      *patch.Conn              // nil unless the engine acts as workerd's
 	probes       map[string]*sqlite3.Stmt // see hasRow

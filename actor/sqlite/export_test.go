@@ -47,6 +47,24 @@ func (h readHook) Page(ctx context.Context, key string) ([]byte, bool, error) {
 	return h.SQL.Page(ctx, key)
 }
 
+// RefusePage fails the reads of page n by statements, until stop.
+func (db *DB) RefusePage(n byte) (stop func()) {
+	db.store.host = pageRefusal{db.host, string([]byte{0, 0, 0, n, 0})}
+	return func() { db.store.host = db.host }
+}
+
+type pageRefusal struct {
+	seam.SQL
+	key string
+}
+
+func (r pageRefusal) Page(ctx context.Context, key string) ([]byte, bool, error) {
+	if key == r.key {
+		return nil, false, os.ErrPermission
+	}
+	return r.SQL.Page(ctx, key)
+}
+
 // CountCommits counts how often statements add pages to the event's batch, until stop.
 func (db *DB) CountCommits(n *int) (stop func()) {
 	db.store.host = commitCounter{db.host, n}

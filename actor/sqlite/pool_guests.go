@@ -14,7 +14,7 @@ const (
 	maxGuests = 16
 	// One database in stayEvery replaces the oldest one instead, and stays. So one that is used
 	// often soon has an engine of its own.
-	stayEvery = 8
+	stayEvery = 32
 )
 
 // takeEngine makes room for next, if the pool is full. If that frees an engine that next may use,

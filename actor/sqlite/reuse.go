@@ -59,8 +59,12 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 	}
 
 	var schema []byte
-	sum := db.lastSeen.sum
-	if !e.parsed.matches(sum) || head == nil || !bytes.Equal(head, db.lastSeen.head) {
+	var sum schemaSum
+	if seen := db.lastSeen; head != nil && bytes.Equal(head, seen.head) {
+		sum = seen.sum
+		f.SetFirstBase(seen.firstBase)
+	}
+	if !e.parsed.matches(sum) {
 		if schema, _ = readSchema(f); schema == nil {
 			return false
 		}
@@ -78,6 +82,7 @@ func (e *engine) moveTo(ctx context.Context, db *DB) bool {
 		conn: e.conn, memory: e.memory, purpose: e.purpose, cache: e.cache, file: e.file,
 		dialect: e.dialect, patched: e.patched, keysOff: e.keysOff,
 		prepared: e.prepared, probes: e.probes, controls: e.controls,
+		satisfied: e.satisfied, commonBase: e.commonBase,
 
 		interrupt: interrupt{Context: context.Background(), file: e.file},
 		rules:     rules{purpose: e.purpose, mayDefer: e.dialect.mayDefer, settings: db.settings},
@@ -123,16 +128,22 @@ func sumSchema(schema []byte) schemaSum {
 func (s schemaSum) matches(other schemaSum) bool { return s == other && s != schemaSum{} }
 
 // seenFile is what a database remembers when it passes its engine on. While the head stays the
-// same, it need not read its schema to find a twin.
+// same, it need not read its schema to find a twin, nor its first page.
 type seenFile struct {
-	head []byte
-	sum  schemaSum
+	head      []byte
+	sum       schemaSum
+	firstBase []byte // nil unless another database has the same, so that it takes little memory
 }
 
 // giveEngine takes the engine from the database, after mayPassTo.
 func (db *DB) giveEngine() *engine {
 	e := db.engine
-	db.engine, db.lastSeen = nil, seenFile{e.file.head, e.parsed}
+	db.engine, db.lastSeen = nil, seenFile{head: e.file.Head(), sum: e.parsed}
+	if base := e.file.FirstBase(); bytes.Equal(base, e.commonBase) {
+		db.lastSeen.firstBase = e.commonBase
+	} else if base != nil {
+		e.commonBase = base
+	}
 	db.open.Store(false)
 	return e
 }

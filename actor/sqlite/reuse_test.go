@@ -181,6 +181,9 @@ func TestAReusedEngineShowsNothingOfTheLastDatabase(t *testing.T) {
 		"rows":     {"gg", table + mine, table + yours, all, all, false},
 		"a streak": {"gg", table + mine, table + yours, strings.Repeat(all, 9), all + yours, false},
 		"columns":  {"gg", table + mine, "CREATE TABLE t (b);" + yours, all, all, false},
+		"a whole first page": {"gg", table + manyTables(12) + mine,
+			"CREATE TABLE t (b);" + manyTables(12) + yours, all,
+			all + "SELECT sql FROM sqlite_schema", false},
 		"a large schema": {"dd", manyTables(60) + table + mine,
 			manyTables(60) + "CREATE TABLE t (b);" + yours, all, all, false},
 		"a long row": {"gg", long + "a);" + mine, long + "b);" + yours, all, all, false},
@@ -272,7 +275,7 @@ func TestADatabaseChangesWithoutAnEngine(t *testing.T) {
 }
 
 func TestAFullPoolKeepsBusyDatabasesOpen(t *testing.T) {
-	const residents, busy, rounds = 6, 3, 200
+	const residents, busy, rounds = 6, 3, 800
 	p := pooled{objects: strings.Repeat("g", residents+busy), engines: residents}
 	for i := range residents {
 		p.turns = append(p.turns, turn{i, itemTable})
@@ -315,6 +318,27 @@ func TestTwinsShareTheirStatementsWithinTheBudget(t *testing.T) {
 		if u := resources.Now(); len(statements) > int(u.Open) || u.Bytes > budget {
 			t.Errorf("the query was prepared %d times: %+v", len(statements), u)
 		}
+	})
+}
+
+func TestTwinsReadNoFirstPage(t *testing.T) {
+	awaitClosed(t)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
+	sqlite.SetMaxOpen(1)
+
+	in(t, boxes(), func(t *testing.T, o *object) {
+		const query = `SELECT 1 FROM sqlite_schema LIMIT 0`
+		twin := actortest.New[*box](t, boxes(), "k")
+		for _, text := range []string{manyTables(12), query, query} {
+			exec(t, o, text)
+			exec(t, twin, text)
+		}
+
+		do(t, o, func(ctx context.Context, b *box) error {
+			defer b.db.RefusePage(1)()
+			_, err := b.db.Exec(ctx, query)
+			return err
+		})
 	})
 }
 

@@ -64,6 +64,7 @@ func (e *engine) forgetPrepared() {
 		_ = st.Close() // it was reset
 	}
 	clear(e.probes)
+	e.satisfied = nil
 	e.forgetBlobs()
 	e.schemaKind = unknownSchema
 }
@@ -109,6 +110,7 @@ func (e *engine) last(text string) (*statement, error) {
 		if err := e.resumeDeferral(); err != nil {
 			return nil, err
 		}
+		text = e.skipSatisfied(text)
 	}
 	if st := e.prepared[text]; st != nil {
 		delete(e.prepared, text)
@@ -118,6 +120,7 @@ func (e *engine) last(text string) (*statement, error) {
 		return nil, err
 	}
 	for rest := text; ; {
+		schema := e.file.Schema()
 		st, tail, err := e.prepare(rest)
 		if err != nil {
 			return nil, err
@@ -141,6 +144,7 @@ func (e *engine) last(text string) (*statement, error) {
 		if err != nil {
 			return nil, err
 		}
+		e.noteSatisfied(text, rest, tail, st, schema)
 		rest = tail
 		e.interrupt.resume(effort{})
 	}

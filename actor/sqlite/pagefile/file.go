@@ -26,8 +26,8 @@ type Store interface {
 	WritePages(ctx context.Context, entries []actor.Entry) error
 }
 
-// File is a file in a Store. It remembers no page, because SQLite does. What is written stays in
-// memory until Flush. A File is not safe for concurrent use.
+// File is a file in a Store. It remembers few pages, because SQLite has a cache. What is written
+// stays in memory until Flush. A File is not safe for concurrent use.
 type File struct {
 	// Context is what the Store is given. Set it before each use by another event: files of SQLite
 	// have no way for it.
@@ -41,6 +41,7 @@ type File struct {
 	// writes the same pages. They hold only for that Flush's head: a rollback may bring older ones
 	// back.
 	bases   map[uint32][]byte
+	first   []byte // see FirstBase; it too holds only for the head
 	reloads uint64
 }
 
@@ -72,12 +73,22 @@ func (f *File) BeginAt(head []byte) error {
 		return err
 	}
 	if !bytes.Equal(head, f.head.raw) {
-		f.bases = nil
+		f.bases, f.first = nil, nil
 		f.reloads++
 	}
 	f.head, f.pages, f.dirty = h, h.pages, nil
 	return nil
 }
+
+// Head returns the value under HeadKey that was last seen or flushed.
+func (f *File) Head() []byte { return f.head.raw }
+
+// FirstBase returns page 1 as it was last written whole, or nil if that is not known. Every use of
+// a file reads it, and files with the same schema usually have the same one. Do not change it.
+func (f *File) FirstBase() []byte { return f.first }
+
+// SetFirstBase saves a read. Call it after Begin, with a result of FirstBase for the same head.
+func (f *File) SetFirstBase(base []byte) { f.first = base }
 
 // Reloads counts how often Begin has found another file than the one that was last seen or flushed,
 // for example after a rollback.
@@ -188,9 +199,16 @@ func (f *File) page(key string) ([]byte, bool, error) {
 
 // base returns the page as it was last written whole. It must not be changed.
 func (f *File) base(n uint32) ([]byte, error) {
+	if n == 1 && f.first != nil {
+		return f.first, nil
+	}
+
 	base, ok, err := f.page(pageKey(n))
 	if !ok {
 		base = zeros
+	}
+	if n == 1 && err == nil {
+		f.first = base
 	}
 	return base, err
 }
@@ -311,7 +329,7 @@ func (f *File) flush(s stage, out []actor.Entry) (size int, err error) {
 	if err := f.store.WritePages(f.Context, out); err != nil {
 		return 0, err
 	}
-	f.head, f.dirty, f.bases = next, nil, bases
+	f.head, f.dirty, f.bases, f.first = next, nil, bases, bases[1]
 	for _, e := range out {
 		size += len(e.Key) + len(hosting.SharedBytes(e.Value))
 	}
