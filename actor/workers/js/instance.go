@@ -47,7 +47,8 @@ type instance struct {
 	keeping bool        // keepAlive has set a timer
 	refs    refTable
 	calls   budget.Account
-	window  *window // nil until a call has a large argument
+	window  *window     // nil until a call has a large argument
+	unwatch func() bool // see object.own; nil for a request
 }
 
 // callback is what a step begins with: an export of runtime/main.js.
@@ -86,7 +87,13 @@ func (in *instance) end(why error) {
 		if in.timer != nil {
 			in.timer.Stop()
 		}
+		if in.unwatch != nil {
+			in.unwatch()
+		}
 		in.mu.Unlock()
+		if o := in.object; o != nil {
+			o.living.CompareAndSwap(in, nil)
+		}
 		in.cutWork(in.findCause())
 		in.iso.leave(in)
 		in.iso.owners.remove(in)

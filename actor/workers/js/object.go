@@ -78,7 +78,9 @@ type object struct {
 	upgrades upgrades
 	closing  map[*actor.Socket]bool // those whose Closed waits for an instance
 
-	life context.Context // ends with the activation
+	// These let drop end the instance without the turn.
+	living    atomic.Pointer[instance] // nil once it has ended
+	isDropped atomic.Bool
 }
 
 // tableTime is how long the first event under a token waits for the table of deployments.
@@ -104,10 +106,30 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 	if err := o.loadAlarmChain(ctx); err != nil {
 		return nil, err
 	}
-	var end context.CancelFunc
-	o.life, end = context.WithCancel(context.Background())
-	h.OnDrop(end)
+	h.OnDrop(o.drop)
 	return o, nil
+}
+
+// drop ends the instance, because the activation is gone.
+func (o *object) drop() {
+	o.isDropped.Store(true)
+	if in := o.living.Load(); in != nil {
+		in.end(errDropped)
+	}
+}
+
+// own makes a new instance end with the activation and with its isolate. Contexts with a child each
+// would take a third of an idle object's memory.
+func (o *object) own(in *instance) {
+	life := in.iso.life
+	in.mu.Lock()
+	o.living.Store(in)
+	in.unwatch = context.AfterFunc(life, func() { in.end(context.Cause(life)) })
+	in.mu.Unlock()
+
+	if o.isDropped.Load() {
+		in.end(errDropped)
+	}
 }
 
 // readTable reads the table of deployments anew before the first event under a shard's token. Every
@@ -224,8 +246,7 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 	if err != nil {
 		return nil, err
 	}
-	stop := context.AfterFunc(o.life, func() { in.end(errDropped) })
-	context.AfterFunc(in.life, func() { stop(); in.end(nil) }) // also if the isolate ends it
+	o.own(in)
 	o.in, o.busy = in, 0
 	o.chain.isConstructing = true
 	defer func() { o.chain.isConstructing = false }()

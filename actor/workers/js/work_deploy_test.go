@@ -85,6 +85,26 @@ func TestADeferredUpdateWaitsForAllWork(t *testing.T) {
 	}
 }
 
+func TestProgressCountsObjectsOfAVersionThatIsKept(t *testing.T) {
+	withPad(t, func(p pad) {
+		p.update("1", time.Hour)
+		call := p.start(minuteOfWork["call"])
+		p.wantProgress(0, "")
+
+		old, next := p.Source.Program.Load(), jstest.NewProgram(scratchpad)
+		p.Source.Program.Store(next) // before Keep
+		p.wantProgress(1, "")
+
+		p.Source.Program.Store(old)
+		p.Source.Rollout.Store("a", next)
+		p.Runtime.Keep([]*program.Program{old, next})
+		p.wantProgress(1, "")
+		if err := call.Wait(p.t.Context(), nil); err != nil {
+			p.t.Error(err)
+		}
+	})
+}
+
 func TestCutOffWorkNamesItsRemedy(t *testing.T) {
 	for name, c := range map[string]struct {
 		delays []time.Duration // of deployments, 10 s apart

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/pending"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -148,6 +149,9 @@ func (rt *Runtime) Progress() map[string]program.Progress {
 	}
 	rt.work.mu.Unlock()
 	for _, iso := range rt.listIsolates() {
+		if rt.isOnlyVersion(iso.version.Program) {
+			continue
+		}
 		for _, in := range iso.listInstances() {
 			if in.object != nil && in.isOutdated() && in.isWorking() {
 				p := all[iso.version.Worker]
@@ -157,6 +161,25 @@ func (rt *Runtime) Progress() map[string]program.Progress {
 		}
 	}
 	return all
+}
+
+// isOnlyVersion reports whether no object of p can be outdated. That is nearly always so, and saves
+// each poll a look at all objects.
+func (rt *Runtime) isOnlyVersion(p *program.Program) bool {
+	for class := range p.Classes { // the Source hears of a deployment before Keep does
+		if rt.cfg.Source.ForObject(actor.ID{Class: class}) != p {
+			return false
+		}
+	}
+
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	for other := range rt.kept {
+		if other != p && other.Worker == p.Worker {
+			return false
+		}
+	}
+	return rt.kept[p]
 }
 
 // IsWorking reports whether an object of a class has unfinished work on a version of its Worker.

@@ -27,6 +27,7 @@ type Source struct {
 	Program atomic.Pointer[program.Program]
 	Files   map[string][]byte              // by their hashes
 	Update  atomic.Pointer[program.Update] // of all Workers; nil: the zero value
+	Rollout sync.Map                       // Programs by the keys of the objects that run another one than their class
 
 	others sync.Map // Programs by the names of their Workers
 }
@@ -73,6 +74,9 @@ func (s *Source) Refresh(context.Context) error { return nil }
 
 // ForObject implements program.Source.
 func (s *Source) ForObject(id actor.ID) *program.Program {
+	if p, ok := s.Rollout.Load(id.Key); ok {
+		return p.(*program.Program)
+	}
 	return s.findProgram(func(p *program.Program) bool { return p.Classes[id.Class].Export != "" })
 }
 
