@@ -140,6 +140,12 @@ func (c computation) measureRounds(ctx context.Context, o *options,
 			case round == 0:
 				least = o.warmup * time.Duration(max(1, c.warmups))
 			}
+			if c.wakes {
+				if _, err := s.call(ctx, c.name, "wake", nil); err != nil {
+					return nil, fmt.Errorf("cannot wake the objects on %v: %w", s, err)
+				}
+			}
+
 			measure := fitted[i].measure
 			if fitted[i].batch == 0 {
 				measure = fitted[i].fitBatch

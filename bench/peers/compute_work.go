@@ -55,6 +55,9 @@ type computation struct {
 	// warmups multiplies --warmup. V8 compiles a function only after many calls, so a row needs
 	// longer if it calls each function once per request. Zero means one.
 	warmups int
+	// wakes has each database read before each round. A server evicts its objects while the others
+	// take their turns, and the round would measure their activation.
+	wakes bool
 	// slow gives QuickJS a single repetition, because that takes seconds.
 	slow bool
 	// callers, unless it is zero, is the number of concurrent callers.

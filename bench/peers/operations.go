@@ -30,7 +30,8 @@ const operationsMethod = "" +
 	"peers: workerd has no stores, so those rows run under Wrangler, whose queues keep messages\n" +
 	"  only in memory, and drop them without a consumer, as in queueSend and queueBatch; over\n" +
 	"  HTTP, workerd has a Worker in front of its object\n" +
-	"databases: workerd closes one after ten idle seconds, so it may have to open some again\n" +
+	"databases: each is read once before a round, so its object is active; workerd closes one\n" +
+	"  after ten idle seconds, so it may have to open some again\n" +
 	"start: a node stores a deployment and serves a request; workerd starts a process, less\n" +
 	"  what it takes with an empty Worker\n"
 

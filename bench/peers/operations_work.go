@@ -111,7 +111,7 @@ func overHTTP(name, what, class, method string) (rows []computation) {
 // manyDatabases is a project of its own, so that its servers' peak memory belongs to it.
 func manyDatabases(n int) project {
 	p := newOperations("", inSizes("databases", "databases, of which one is read", n))
-	p.rows[0].warmups = 1 + n/1000
+	p.rows[0].wakes = true
 	p.lacksPeer = p.rows[0].name == slowOperation // workerd would need three files for each
 	return p
 }

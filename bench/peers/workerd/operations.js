@@ -124,6 +124,13 @@ const inObject = {
   },
 }
 
+/** @param {number} n @param {"create" | "read"} method */
+async function callDatabases(n, method) {
+  for (let i = 0; i < n; i += 50) {
+    await Promise.all(range(50).map((j) => stubOf(`database ${i + j}`)[method](i + j)))
+  }
+}
+
 /** @type {Record<string, Operation>} */
 const calls = {
   rpcBytes(n) {
@@ -139,9 +146,7 @@ const calls = {
     return async () => (await stubOf("echo").fetch("http://echo/", request)).arrayBuffer()
   },
   async databases(n) {
-    for (let i = 0; i < n; i += 50) {
-      await Promise.all(range(50).map((j) => stubOf(`database ${i + j}`).create(i + j)))
-    }
+    await callDatabases(n, "create")
     return async () => {
       const i = Math.floor(Math.random() * n)
       return await stubOf(`database ${i}`).read() - i
@@ -396,6 +401,7 @@ async function repeat(name, size, times) {
   const work = prepared[id] ??= name in inObject ? () => stubOf(id).run(name, size)
     : await inWorker[name](size)
   if (times === "check") return check(await work())
+  if (times === "wake") return callDatabases(size, "read")
 
   let first
   for (let left = Number(times); left > 0; left--) {
