@@ -55,7 +55,7 @@ export class TextEncoder {
   }
 
   encode(text = "") {
-    return encode(`${text}`)
+    return encode(typeof text === "string" ? text : `${text}`)
   }
 
   /**
@@ -143,14 +143,14 @@ expose(TextEncoder, TextDecoder)
 /** @param {string} text */
 export function btoa(text) {
   if (arguments.length < 1) throw badArgument("ServiceWorkerGlobalScope", "btoa", 1, "string")
-  return host.btoa(`${text}`) ??
+  return host.btoa(typeof text === "string" ? text : `${text}`) ??
     invalid("btoa() can only operate on characters in the Latin1 (ISO/IEC 8859-1) range.")
 }
 
 /** @param {string} text */
 export function atob(text) {
   if (arguments.length < 1) throw badArgument("ServiceWorkerGlobalScope", "atob", 1, "string")
-  return host.atob(`${text}`) ??
+  return host.atob(typeof text === "string" ? text : `${text}`) ??
     invalid("atob() called with invalid base64-encoded data. (Only whitespace, '+', '/', " +
       "alphanumeric ASCII, and up to two terminal '=' signs when the input data length is " +
       "divisible by 4 are allowed.)")

@@ -25,7 +25,7 @@ function nameOf(name) {
 
 /** @param {unknown} value */
 function valueOf(value) {
-  let text = `${value}`
+  let text = typeof value === "string" ? value : `${value}`
   if (text.trim() !== text) text = trimSpaces(text)
   if (notInValue.test(text)) throw new TypeError("Invalid header value.")
   return /** @type {any} */ (text).toWellFormed()

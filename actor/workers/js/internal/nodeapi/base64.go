@@ -39,8 +39,8 @@ var standardDigits = indexDigits(alphanumeric + "+/")
 func atob(a engine.Args) any {
 	text := a.Units(0)
 	digits, padding := 0, 0
-	for !text.Wide && digits < len(text.Data) && standardDigits[text.Data[digits]] != noDigit {
-		digits++
+	if !text.Wide {
+		digits = 4 * countGroups(text.Data)
 	}
 	for i := digits; i < text.Len(); i++ {
 		switch c := text.At(i); {
@@ -57,4 +57,15 @@ func atob(a engine.Args) any {
 		return nil
 	}
 	return engine.NewString{Len: digits * 3 / 4, Fill: func(to []byte) { writeBase64(to, text) }}
+}
+
+// countGroups counts the leading groups of four standard digits.
+func countGroups(text []byte) (n int) {
+	for d := &standardDigits; len(text) >= 4; text = text[4:] {
+		if d[text[0]]|d[text[1]]|d[text[2]]|d[text[3]] == noDigit {
+			break
+		}
+		n++
+	}
+	return n
 }
