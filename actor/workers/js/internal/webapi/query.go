@@ -15,20 +15,37 @@ func parseQuery(a engine.Args) (any, error) {
 	if b := a.Bytes(0); b != nil {
 		query = string(b)
 	}
-	entries := []any{}
-	var scratch []byte
+
+	// Allocations are most of the cost, so the entries share their memory. Both estimates are
+	// bounded, because a query can consist of nothing but &.
+	expected := min(strings.Count(query, "&")+1, 256)
+	entries := make([]any, 0, expected)
+	var pairs []any
+	var texts []byte // it only grows, so the strings within it stay unchanged
+	isValid := utf8.ValidString(query)
 	unescape := func(s string) string {
-		if !strings.ContainsAny(s, "+%") && utf8.ValidString(s) {
+		if isValid && strings.IndexByte(s, '%') < 0 && strings.IndexByte(s, '+') < 0 {
 			return s
 		}
-		scratch = appendUnescaped(scratch[:0], s)
-		return textOf(scratch)
+		if cap(texts)-len(texts) < len(s) {
+			texts = make([]byte, 0, max(len(s), min(len(query), 4<<10)))
+		}
+		start := len(texts)
+		texts = appendUnescaped(texts, s)
+		if text := texts[start:]; !utf8.Valid(text) {
+			return textOf(text)
+		}
+		return engine.SharedText(texts[start:])
 	}
 	for entry := range strings.SplitSeq(query, "&") {
-		if entry != "" {
-			name, value, _ := strings.Cut(entry, "=")
-			entries = append(entries, []any{unescape(name), unescape(value)})
+		if entry == "" {
+			continue
+		} else if len(pairs) == 0 {
+			pairs = make([]any, 2*expected)
 		}
+		name, value, _ := strings.Cut(entry, "=")
+		pairs[0], pairs[1] = unescape(name), unescape(value)
+		entries, pairs = append(entries, pairs[:2:2]), pairs[2:]
 	}
 	return entries, nil
 }
@@ -50,8 +67,8 @@ func appendUnescaped(b []byte, s string) []byte {
 }
 
 func formatQuery(a engine.Args) (any, error) {
-	var query []byte
 	entries := a.List(0)
+	query := make([]byte, 0, 32*len(entries))
 	for i := range entries {
 		if i > 0 {
 			query = append(query, '&')
@@ -60,7 +77,7 @@ func formatQuery(a engine.Args) (any, error) {
 		query = append(appendEscaped(query, entry.Text(0)), '=')
 		query = appendEscaped(query, entry.Text(1))
 	}
-	return string(query), nil
+	return engine.SharedText(query), nil
 }
 
 // appendEscaped follows the URL Standard, which differs from url.QueryEscape in * and ~.
