@@ -6,15 +6,19 @@ import (
 	"github.com/ncruces/go-sqlite3"
 )
 
-// control is a statement that begins or ends a transaction.
+// control is a statement that begins or ends a transaction, or the savepoint of one statement.
 type control uint8
 
 const (
 	begin control = iota
 	commit
+	savepoint
+	release
+	rollBackTo
 )
 
-var controlTexts = [...]string{begin: "BEGIN", commit: "COMMIT"}
+var controlTexts = [...]string{begin: "BEGIN", commit: "COMMIT",
+	savepoint: "SAVEPOINT one", release: "RELEASE one", rollBackTo: "ROLLBACK TO one"}
 
 // controls stay prepared, because preparing one takes longer than running it.
 type controls [len(controlTexts)]*sqlite3.Stmt

@@ -189,6 +189,51 @@ func TestViolationFailsOnlyItsOwnStatement(t *testing.T) {
 	}
 }
 
+// SQLite keeps no journal for these statements, because it does not expect them to fail.
+func TestFailedStatementLeavesNoRows(t *testing.T) {
+	for name, c := range map[string]struct {
+		query     string
+		good, bad any
+		kept      int
+	}{
+		"a strict type": {`INSERT INTO strict VALUES (1), (?)`, 1, "x", 0},
+		"malformed JSON": {`INSERT INTO strict SELECT 1 UNION ALL SELECT value FROM json_each(?)`,
+			"[1]", "[1", 0},
+		"OR FAIL": {`INSERT OR FAIL INTO checked VALUES (1), (?)`, 1, -1, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			class := boxes(`CREATE TABLE strict (n INT) STRICT; CREATE TABLE checked (n CHECK (n > 0))`)
+			in(t, class, func(t *testing.T, o *object) {
+				do(t, o, func(ctx context.Context, b *box) error {
+					_, first := b.db.Exec(ctx, c.query, c.good)
+					_, second := b.db.Exec(ctx, c.query, c.good)
+					if _, err := b.db.Exec(ctx, c.query, c.bad); err == nil {
+						t.Error("the statement has succeeded")
+					}
+					return cmp.Or(first, second)
+				})
+				want(t, o, `SELECT (SELECT count(*) FROM strict) + count(*) AS n FROM checked`,
+					fmt.Sprintf("map[n:%d]", 4+c.kept))
+			})
+		})
+	}
+}
+
+// Ending a savepoint makes the index write rows of its own.
+func TestPostponedWriteCountsOnlyItsOwnRows(t *testing.T) {
+	in(t, boxes(`CREATE VIRTUAL TABLE words USING fts5 (body)`), func(t *testing.T, o *object) {
+		do(t, o, func(ctx context.Context, b *box) error {
+			for n := range int64(5) {
+				r, err := b.db.Exec(ctx, `INSERT INTO words VALUES ('a b'), (?), ('e')`, "c d")
+				if want := (sqlite.Result{RowsAffected: 3, LastInsertID: 3*n + 3}); r != want {
+					return fmt.Errorf("got %v, want %v: %w", r, want, err)
+				}
+			}
+			return nil
+		})
+	})
+}
+
 // series has as many rows as its argument says, and never ends if that is negative.
 const series = `WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s LIMIT ?)
 	SELECT count(*) FROM s`

@@ -219,9 +219,12 @@ func (e *engine) runWrite(st *statement, run func() error) (Result, error) {
 	}
 
 	hasEarlierWrites := e.implicit != nil && e.implicit.Open
-	e.begin(st)
-	err := e.retryDeferred(st, run(), run)
-	changed := e.finish(st, err == nil)
+	before := *e.session
+	changed, err := e.runWhole(st, run)
+	if e.rules.mayDefer && !e.tx.open && errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
+		*e.session = before
+		changed, err = e.retryDeferred(st, run)
+	}
 	st.wasBrief = (err == nil || errors.Is(err, sqlite3.CONSTRAINT)) && e.isBrief(st)
 	if hasEarlierWrites {
 		err = e.retryRollback(st, err, run)

@@ -75,6 +75,38 @@ func (e *engine) runAtomically(fn func() error) error {
 	return err
 }
 
+// runWhole runs a statement that may write, so that a failure leaves none of its rows.
+//
+// Within a transaction, SQLite undoes a statement only if it has foreseen the failure. A wrong type
+// in a STRICT table, or malformed JSON, would leave the earlier rows. So the statement gets a
+// savepoint, unless its failure ends the transaction anyway.
+func (e *engine) runWhole(st *statement, run func() error) (Result, error) {
+	isSaved := st.changesRows && (e.isPostponing() || e.tx.open && e.implicit != nil)
+	if isSaved {
+		if err := e.control(savepoint); err != nil {
+			return Result{}, err
+		}
+	}
+
+	e.begin(st)
+	err := run()
+	changed := e.finish(st, err == nil) // before a search index writes at the savepoint's end
+	if !isSaved || e.file.failure != nil || e.conn.GetAutocommit() {
+		return changed, err
+	}
+
+	// Other constraints are foreseen, and their OR FAIL must keep the earlier rows.
+	var failed error
+	if err != nil && !errors.Is(err, sqlite3.CONSTRAINT) ||
+		errors.Is(err, sqlite3.CONSTRAINT_DATATYPE) {
+		_ = st.Reset() // it returns err again
+		failed = e.control(rollBackTo)
+		e.session.total, e.session.changes = e.session.total-e.session.changes, 0
+	}
+	failed = e.file.keep(cmp.Or(failed, e.control(release))) // which loses the transaction
+	return changed, cmp.Or(err, failed)
+}
+
 // rollbackQuery finds a table or trigger with ON CONFLICT ROLLBACK or RAISE(ROLLBACK).
 const rollbackQuery = `SELECT count(*) FROM sqlite_schema WHERE instr(upper(sql), 'ROLLBACK')`
 
@@ -103,21 +135,19 @@ func (e *engine) retryRollback(st *statement, err error, run func() error) error
 	return e.endTransaction(err)
 }
 
-// retryDeferred repeats a statement within a transaction, if it has failed with err for a foreign
-// key. If that key is DEFERRED, the statement now succeeds and the transaction stays open. So
-// statements that violate nothing pay nothing.
-func (e *engine) retryDeferred(st *statement, err error, run func() error) error {
-	if !e.rules.mayDefer || e.tx.open || !errors.Is(err, sqlite3.CONSTRAINT_FOREIGNKEY) {
-		return err
-	}
-	_ = st.Reset() // it returns err again
+// retryDeferred repeats a statement within a transaction, after it has failed for a foreign key. If
+// that key is DEFERRED, the statement now succeeds and the transaction stays open. So statements
+// that violate nothing pay nothing.
+func (e *engine) retryDeferred(st *statement, run func() error) (changed Result, err error) {
+	_ = st.Reset() // it returns the failure again
 	if err = e.beginTransaction(); err == nil {
 		e.begin(st)
 		err = run()
+		changed = e.finish(st, err == nil)
 	}
 	if err != nil {
 		_ = st.Reset()
-		return e.endTransaction(err)
+		return changed, e.endTransaction(err)
 	}
-	return nil
+	return changed, nil
 }
