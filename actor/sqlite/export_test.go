@@ -17,6 +17,13 @@ func Opened() int {
 	return len(pool.all)
 }
 
+// HasGuests reports whether the pool has any.
+func HasGuests() bool {
+	pool.mu.Lock()
+	defer pool.mu.Unlock()
+	return len(pool.guests) > 0
+}
+
 // MaxOpen is the default of SetMaxOpen.
 const MaxOpen = maxOpen
 

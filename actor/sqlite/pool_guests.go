@@ -10,15 +10,18 @@ import (
 // Most databases that come to a full pool are guests: the next one of their class takes their
 // engine. So a few engines serve them all, and stay in the processor's cache, whereas the oldest
 // engine is the coldest. The other databases keep their pages meanwhile.
+//
+// Guests outlast the shortage. Otherwise each evicted object would make room for a new engine,
+// which costs several times as much as a move, and is rarely used again.
 const (
 	maxGuests = 16
-	// One database in stayEvery replaces the oldest one instead, and stays. So one that is used
-	// often soon has an engine of its own.
+	// One database in stayEvery stays instead, in the place of the oldest if need be. So one that is
+	// used often soon has an engine of its own.
 	stayEvery = 32
 )
 
-// takeEngine makes room for next, if the pool is full. If that frees an engine that next may use,
-// next takes the place of its database. Call it with the lock of next held.
+// takeEngine returns the engine of a guest, or else makes room if the pool is full. If next may use
+// the engine, it takes the place of its database. Call it with the lock of next held.
 func (p *openDatabases) takeEngine(next *DB) *engine {
 	var room [maxGuests]*DB
 	guests, stays := p.arrive(room[:0])
@@ -42,7 +45,7 @@ func (p *openDatabases) takeEngine(next *DB) *engine {
 func (p *openDatabases) arrive(guests []*DB) (_ []*DB, stays bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.hasRoom(1) || rand.N(stayEvery) == 0 {
+	if rand.N(stayEvery) == 0 {
 		return nil, true
 	}
 	return append(guests, p.guests...), false

@@ -289,6 +289,27 @@ func TestAFullPoolKeepsBusyDatabasesOpen(t *testing.T) {
 	}
 }
 
+func TestGuestsOutlastTheShortage(t *testing.T) {
+	awaitClosed(t)
+	defer sqlite.SetMaxOpen(sqlite.MaxOpen)
+	sqlite.SetMaxOpen(1)
+
+	synctest.Test(t, func(t *testing.T) {
+		arrive := func() { exec(t, actortest.New[*box](t, boxes(), "k"), `SELECT 1`) }
+		for i := 0; i < 20 && !sqlite.HasGuests(); i++ {
+			arrive()
+		}
+
+		sqlite.SetMaxOpen(sqlite.MaxOpen)
+		for range 20 {
+			arrive()
+		}
+		if n := sqlite.Opened(); n > 12 {
+			t.Errorf("%d databases are open", n)
+		}
+	})
+}
+
 func TestTwinsShareTheirStatementsWithinTheBudget(t *testing.T) {
 	awaitClosed(t)
 	const budget, query = 2 << 20, `SELECT n, ? bound FROM item`
