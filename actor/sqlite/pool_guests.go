@@ -45,7 +45,8 @@ func (p *openDatabases) takeEngine(next *DB) *engine {
 func (p *openDatabases) arrive(guests []*DB) (_ []*DB, stays bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if rand.N(stayEvery) == 0 {
+	// Guests would let an idle database keep a larger cache, in the room of many engines.
+	if p.caches.Load() > 0 || rand.N(stayEvery) == 0 {
 		return nil, true
 	}
 	return append(guests, p.guests...), false
