@@ -135,7 +135,7 @@ func (l limiting) sync() error {
 	if first {
 		r.markSync()
 	}
-	if err := r.b.syncAsIs(context.WithoutCancel(r)); err != nil { // a database may be committing
+	if err := l.storeBatch(); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -148,6 +148,19 @@ func (l limiting) sync() error {
 			"object", r.Object, "method", r.calledName())
 	}
 	return nil
+}
+
+// storeBatch is Sync for the batch alone, because a database may be in the middle of its commit.
+func (l limiting) storeBatch() error {
+	b, ctx := l.r.b, context.WithoutCancel(l.r)
+	if _, err := b.enterAsIs(ctx); err != nil {
+		return err
+	}
+	wait, err := b.pushBatch(ctx, l.r)
+	if err != nil {
+		return err
+	}
+	return b.settled(ctx, l.r, wait)
 }
 
 // outboxWait is one operation's wait for messages to leave. The zero value is ready.

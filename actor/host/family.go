@@ -86,9 +86,6 @@ func (b *instance) Submit(ctx context.Context, passed func(error)) error {
 
 // BeginSync is Sync without the wait, which needs no event.
 func (b *instance) BeginSync(ctx context.Context) (wait func() error, _ error) {
-	if _, err := b.inside(ctx); err != nil {
-		return nil, err
-	}
 	_, done, err := b.pushAll(ctx)
 	return func() error {
 		if why := <-done; why != 0 {

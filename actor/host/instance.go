@@ -192,14 +192,6 @@ func (b *instance) ended() error {
 
 // Sync implements hosting.Backend.
 func (b *instance) Sync(ctx context.Context) error {
-	if _, err := b.inside(ctx); err != nil {
-		return err
-	}
-	return b.syncAsIs(ctx)
-}
-
-// syncAsIs is Sync, but leaves a database's changes postponed.
-func (b *instance) syncAsIs(ctx context.Context) error {
 	r, wait, err := b.pushAll(ctx)
 	if err != nil {
 		return err
@@ -207,16 +199,22 @@ func (b *instance) syncAsIs(ctx context.Context) error {
 	return b.settled(ctx, r, wait)
 }
 
-// pushAll submits the batch of the event of ctx. wait says when all writes are durable.
+// pushAll submits the writes of the event of ctx. wait says when all writes are durable.
 func (b *instance) pushAll(ctx context.Context) (r *run, wait chan tenure.Why, err error) {
-	if r, err = b.enterAsIs(ctx); err != nil {
+	if r, err = b.enter(ctx); err != nil {
 		return nil, nil, err
 	}
+	wait, err = b.pushBatch(ctx, r)
+	return r, wait, err
+}
+
+// pushBatch is pushAll without the changes that a database has postponed.
+func (b *instance) pushBatch(ctx context.Context, r *run) (wait chan tenure.Why, _ error) {
 	if r.isLarge() {
 		r.lockBatch()
 		r.forgive()
 		r.mu.Unlock()
 	}
 	wait = make(chan tenure.Why, 1)
-	return r, wait, b.push(ctx, r, wait, false)
+	return wait, b.push(ctx, r, wait, false)
 }
