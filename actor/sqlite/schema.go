@@ -138,7 +138,8 @@ func (r *schemaReader) readRow(cell []byte) bool {
 // cutVarint reads a number of up to 28 bits in SQLite's form. rest is nil if there is none.
 func cutVarint(b []byte) (n int, rest []byte) {
 	for i, c := range b[:min(len(b), 4)] {
-		if n = n<<7 | int(c&0x7f); c < 0x80 {
+		n = n<<7 | int(c&0x7f)
+		if c < 0x80 {
 			return n, b[i+1:]
 		}
 	}

@@ -27,7 +27,7 @@ type Source struct {
 	Program atomic.Pointer[program.Program]
 	Files   map[string][]byte              // by their hashes
 	Update  atomic.Pointer[program.Update] // of all Workers; nil: the zero value
-	Rollout sync.Map                       // Programs by the keys of the objects that run another one than their class
+	Rollout sync.Map                       // Programs by key, for objects that differ from their class
 
 	others sync.Map // Programs by the names of their Workers
 }

@@ -16,7 +16,8 @@ func TestCompareAgreesWithTheLibrary(t *testing.T) {
 	makeText := func() string {
 		text := make([]rune, random.IntN(4))
 		for i := range text {
-			if text[i] = frequent[random.IntN(len(frequent))]; random.IntN(3) == 0 {
+			text[i] = frequent[random.IntN(len(frequent))]
+			if random.IntN(3) == 0 {
 				text[i] = random.Int32N(128)
 			}
 		}
