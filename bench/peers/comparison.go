@@ -5,6 +5,9 @@ import "slices"
 // workerWorkloads are the common requests of a Worker that calls objects.
 var workerWorkloads = []string{"js", "sql", "sql-read", "sql-many"}
 
+// oneNodeWorkloads add the lone caller, who on three nodes mostly waits for the other copies.
+var oneNodeWorkloads = append([]string{"js-lone"}, workerWorkloads...)
+
 // comparisons are the blocks that set Ringfence beside other systems. Each can be measured alone,
 // so a change to Ringfence does not require running every peer again.
 var comparisons = []string{"peers", "release", "workers", "one-node", "minute"}
@@ -22,7 +25,8 @@ func compares(block, system, workload string) bool {
 	case "workers":
 		return isWorker && system != oneNodeName
 	case "one-node":
-		return isWorker && (system == oneNodeName || system == workerdName)
+		return slices.Contains(oneNodeWorkloads, workload) &&
+			(system == oneNodeName || system == workerdName)
 	case "minute":
 		return workload == minuteWorkload
 	}

@@ -66,7 +66,7 @@ func oneNodeSystem() *system {
 		does: map[string][]string{}}
 	s.settings = fmt.Sprintf("1 node, 1 copy, %d shards and --tls, as after setup, but plain "+
 		"HTTP on the web port", ring.DefaultShards)
-	for _, name := range workerWorkloads {
+	for _, name := range oneNodeWorkloads {
 		s.does[name] = []string{""}
 	}
 	s.start = func(ctx context.Context, e env) (cluster, error) {
