@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -446,7 +445,7 @@ func TestEarlyApplySurvivesACrash(t *testing.T) {
 		for i := range 100 { // so that a truncation is due
 			r.commit(set("d", uint64(i)), shard.Write{Key: []byte("z"), Value: make([]byte, 100)})
 		}
-		r.d.compact(r.m, math.MaxUint64)
+		r.d.compact(r.m)
 		r.d.disk.submit()
 		first, _ := r.m.log.FirstIndex()
 		r.run()

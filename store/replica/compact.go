@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"math"
 	"slices"
 	"time"
 
@@ -49,7 +48,7 @@ func (d *Driver) compactAll(now time.Duration) {
 	}
 	d.keep()
 	for _, m := range d.order {
-		d.compact(m, math.MaxUint64)
+		d.compact(m)
 	}
 	d.disk.submit()
 }
@@ -60,21 +59,31 @@ func (d *Driver) logBytes() int {
 	return min(max(share, d.cfg.LogBytes/8), d.cfg.LogBytes)
 }
 
-// compactEarly truncates an owner's log as soon as it is too long. Large writes fill it many times
-// between two checks, and the engine would flush all those entries only to delete them. It spares
-// what a replica lacks, and a backup's needs are known only at the checks.
+// compactEarly drops what all replicas have as soon as an owner's log is too long. Large writes
+// fill it many times between two checks, and the engine would flush those entries only to delete
+// them. A backup's needs are known only at the checks, so a log that it keeps must wait.
 func (d *Driver) compactEarly(m *member) {
 	if m.lease != nil && !d.cfg.KeepLogs && int(m.log.Bytes()) > d.logBytes() {
-		d.compact(m, m.g.LogSpread())
+		d.truncate(m, m.g.LogSpread())
 	}
 }
 
-// compact truncates a log that is too long, or has expired entries, as far as the index most, a
-// backup and the receivers of snapshots let it.
+// compact truncates a log that is too long, or has expired entries.
+func (d *Driver) compact(m *member) {
+	first, err := m.log.FirstIndex()
+	if err != nil || m.halted {
+		return
+	}
+	upTo, _ := m.g.LogKeep(first, int(m.log.Bytes()), d.logBytes())
+	d.truncate(m, max(upTo, m.expired))
+}
+
+// truncate drops the entries up to an index, as far as a backup and the receivers of snapshots let
+// it.
 //
 // The log is still needed to rebuild state and history after a crash. So both must be handed to the
 // appender first, and the truncation covers only what they include.
-func (d *Driver) compact(m *member, most uint64) {
+func (d *Driver) truncate(m *member, upTo uint64) {
 	if m.compacting || m.installing || m.halted {
 		return
 	}
@@ -82,9 +91,7 @@ func (d *Driver) compact(m *member, most uint64) {
 	if err != nil {
 		return
 	}
-	size := int(m.log.Bytes())
-	upTo, _ := m.g.LogKeep(first, size, d.logBytes())
-	if upTo = min(max(upTo, m.expired), most, m.keepAfter, m.keepForReceivers()); upTo < first {
+	if upTo = min(upTo, m.keepAfter, m.keepForReceivers()); upTo < first {
 		return
 	}
 	hasHistory := m.g.History() != nil

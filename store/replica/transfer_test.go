@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"testing"
 	"time"
 
@@ -95,7 +94,7 @@ func truncated(t *testing.T, n *driverNode, group ring.GroupID) (first uint64, s
 		if err := n.d.on(t.Context(), func() (err error) {
 			m := n.d.groups[group]
 			if !asked {
-				n.d.compact(m, math.MaxUint64)
+				n.d.compact(m)
 			}
 			done = !m.compacting
 			first, err = m.log.FirstIndex()

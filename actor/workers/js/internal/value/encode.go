@@ -25,7 +25,10 @@ func Append(b []byte, tree any) ([]byte, error) {
 	if encoded, ok := tree.([]byte); ok {
 		return append(b, encoded...), nil
 	}
-	e := encoder{out: slices.Grow(b, estimate(tree))}
+	e := encoder{out: b}
+	if kind, _, _ := split(tree); kind != kindBytes { // for which append need not clear the room
+		e.out = slices.Grow(b, estimate(tree))
+	}
 	if err := e.value(tree, 0); err != nil {
 		return nil, err
 	}
