@@ -77,8 +77,7 @@ func describeQuery(r sqlcursor.Result) any {
 	for i, name := range r.Columns {
 		columns[i] = name
 	}
-	return engine.Object{"columns", columns, "rows", listRows(r.First), "written", r.Written,
-		"hasMore", r.Rest != nil, "at", 0, "earlier", 0, "named", nil}
+	return []any{columns, listRows(r.First), r.Written, r.Rest != nil}
 }
 
 // reconnect forgets SQLite's pragmas and counters. As in workerd, they last until the instance ends

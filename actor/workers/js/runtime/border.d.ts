@@ -17,12 +17,13 @@ type Result<T = any> = [returned: true, content: T] | [returned: false, thrown: 
 type Data = string | ArrayBuffer
 export type Row = (Data | number | null)[]
 
-/** The state of an SQL cursor. Go makes it, which is several times faster. */
+export type QueryResult = [columns: string[], rows: Row[], written: number, hasMore: boolean]
+
+/** The state of an SQL cursor. */
 export interface Query {
   columns: string[]
   /** The current batch. */
   rows: Row[]
-  written: number
   /** There may be later batches. */
   hasMore: boolean
   /** The index of the next row in the batch. */
@@ -152,7 +153,7 @@ export interface Host {
   deleteAlarm(context: number): void
   /** For a statement without columns, it returns only the number of rows written. */
   sql(context: number, query: string, args: (string | number | Bytes | null)[], turn?: number):
-    Query | number
+    QueryResult | number
   takeRows(context: number): Native
   /** No rows say that the cursor has ended. */
   readRows(context: number, rest: Native): Row[]

@@ -5,6 +5,7 @@ import { host } from "./host.js"
 import { dispose } from "./language.js"
 
 /** @typedef {import("./border.js").Query} Query */
+/** @typedef {import("./border.js").QueryResult} QueryResult */
 
 /** Counts the waits that end a callback in workerd, and commit its writes, but end no step here. */
 let turn = 1
@@ -32,7 +33,7 @@ export class SqlStorage {
 
   get databaseSize() {
     const read = (/** @type {string} */ name) =>
-      Number(/** @type {Query} */ (host.sql(this.#n, `PRAGMA ${name}`, [])).rows[0][0])
+      Number(/** @type {QueryResult} */ (host.sql(this.#n, `PRAGMA ${name}`, []))[1][0][0])
     return (read("page_count") - read("freelist_count")) * read("page_size") +
       host.keyBytes(this.#n)
   }
@@ -54,8 +55,7 @@ function argument(value) {
 }
 
 /** Stands for all statements without columns. Nothing changes it. @type {Query} */
-const NO_ROWS =
-  { columns: [], rows: [], written: 0, hasMore: false, at: 0, earlier: 0, named: null }
+const NO_ROWS = { columns: [], rows: [], hasMore: false, at: 0, earlier: 0, named: null }
 
 /** Reports whether a row follows, and reads the next batch if necessary. @param {Query} query */
 function hasRow(query) {
@@ -110,9 +110,10 @@ class SqlStorageCursor {
       this.#query = NO_ROWS
       this.#written = result
     } else {
-      this.#query = result
-      this.#written = result.written
-      if (result.hasMore) Object.assign(result, { context, rest: host.takeRows(context) })
+      const hasMore = result[3]
+      this.#query = { columns: result[0], rows: result[1], hasMore, at: 0, earlier: 0, named: null }
+      this.#written = result[2]
+      if (hasMore) Object.assign(this.#query, { context, rest: host.takeRows(context) })
     }
   }
 

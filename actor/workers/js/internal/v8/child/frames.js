@@ -167,15 +167,17 @@ function take() {
 function takeObject(size) {
   /** @type {Record<string, unknown>} */
   const object = {}
-  for (let i = 0; i < size; i += 2) {
-    const name = take(), value = take()
-    if (name in object) { // such as __proto__, whose setter must not run
-      defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
-    } else {
-      object[name] = value
-    }
-  }
+  for (let i = 0; i < size; i += 2) setOwn(object, take(), take())
   return object
+}
+
+/** @param {Record<string, unknown>} object @param {string} name @param {unknown} value */
+export function setOwn(object, name, value) {
+  if (name in object) { // such as __proto__, whose setter must not run
+    defineProperty(object, name, { value, writable: true, enumerable: true, configurable: true })
+  } else {
+    object[name] = value
+  }
 }
 
 /** @param {number} size */
