@@ -194,6 +194,7 @@ func TestBenchmarkPageQuotesThePeers(t *testing.T) {
 		quote("%s", r.comparison("workers", workload, "ringfence"))
 		quote("%s", r.comparison("one-node", workload, "ringfence-1-node"))
 	}
+	quote("%s", r.comparison("one-node", "js-lone", "ringfence-1-node"))
 	quote("sustains %s writes", r.cell("minute", "ops/s", "ringfence"))
 }
 
@@ -210,7 +211,7 @@ func TestBenchmarkPageQuotesTheWorkloads(t *testing.T) {
 
 	for change, args := range map[string]string{
 		"one node without replication":          "single",
-		"16 shards instead of 64":               "spread --shards 16",
+		"256 shards instead of 24":              "spread --shards 256",
 		"1,024 shards":                          "spread --shards 1024",
 		"tracing every call":                    "spread --traces 1",
 		"a message, including the sending call": "messages",
@@ -288,11 +289,16 @@ func TestBenchmarkPageQuotesTheOperations(t *testing.T) {
 func TestSpeedPageQuotesTheResults(t *testing.T) {
 	r := readResults(t)
 	quote := r.quoter("cmd/workers/speed.md")
-	r.quoteOrigins(quote, "compute", "parts", "stores", "workflows")
+	r.quoteOrigins(quote, "compute", "parts", "operations", "stores", "workflows")
 
 	for _, part := range []string{"an empty method", "stub.fetch"} {
 		on := func(engine string) string { return r.cell("parts", engine, part) }
 		quote("| %s | %s | %s |", on("QuickJS"), on("V8"), on("workerd"))
+	}
+
+	for _, name := range []string{"insert/1000", "select/10000", "rpcBytes/1000000"} {
+		of := func(column string) string { return r.cell("operations", column, name) }
+		quote("| %s | | %s |", of("CPU time in µs"), of("the peer's"))
 	}
 
 	for _, work := range []struct{ quoted, measured string }{
