@@ -137,6 +137,21 @@ func TestIsolatesComeAndGoWithTheirObjects(t *testing.T) {
 	})
 }
 
+func TestAnIdleInstanceEndsWithItsActivation(t *testing.T) {
+	withTenants(t, 256, func(w tenants) {
+		w.call("idle", "keep", 1)
+		if s := w.Runtime.Isolates(); s.Instances != 1 {
+			t.Errorf("with an activation: %+v", s)
+		}
+
+		w.Move()
+		synctest.Wait()
+		if s := w.Runtime.Isolates(); s.Instances != 0 {
+			t.Errorf("without an activation: %+v", s)
+		}
+	})
+}
+
 func TestIdleInstancesLeaveFirst(t *testing.T) {
 	withTenants(t, 16, func(w tenants) {
 		defer w.startBystander()()

@@ -58,6 +58,17 @@ func TestDeferredKeysAreCheckedWhereWorkerdCommits(t *testing.T) {
 	})
 }
 
+// SQLite undoes such a statement only if it ends the transaction, which deferred keys keep open.
+func TestFailedStatementLeavesNoRowsWhileKeysAreDeferred(t *testing.T) {
+	runScripts(t, jstest.New(t, scripted), [][2]string{
+		{`sql("CREATE TABLE a (id INTEGER PRIMARY KEY); CREATE TABLE b (a REFERENCES a);" +
+			"CREATE TABLE strict (n INT) STRICT")`, "null"},
+		{`defer(); add("b", 1); const failure = fails(() => add("strict", "1), ('x'")); add("a", 1)
+			return failure`, "cannot store TEXT value"},
+		{`return sql("SELECT count(*), (SELECT count(*) FROM strict) FROM b")`, `"1,0"`},
+	})
+}
+
 func TestPragmasOutliveTheConnectionButNotTheInstance(t *testing.T) {
 	sqlite.SetMaxMemory(1) // closes every database that may be closed
 	defer sqlite.SetMaxMemory(0)
