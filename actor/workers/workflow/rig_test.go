@@ -31,7 +31,7 @@ const class = "Workflow_my_job"
 // rig runs a Worker with the workflow my-job in virtual time.
 type rig struct {
 	*jstest.World
-	t     *testing.T
+	t     testing.TB
 	props string // of the next deployment's binding
 	read  int    // bytes of the log
 
@@ -52,15 +52,17 @@ func runRigWith(t *testing.T, replays bool, test func(*rig)) {
 }
 
 func runRigIn(t *testing.T, cfg js.Config, replays bool, test func(*rig)) {
-	synctest.Test(t, func(t *testing.T) {
-		r := &rig{t: t}
-		r.triggers = &trigger.Process{Table: r, Run: r.runPass}
-		p := &workflow.Process{Triggers: r.triggers, Table: r, Replays: replays,
-			IsShortOfMemory: func(name string) bool { return r.Runtime.IsShortOfMemory(name) }}
-		r.World = jstest.NewWith(t, cfg, jstest.NewProgram(""), workflow.NewClass(p),
-			actor.Define("Probe", newProbe))
-		test(r)
-	})
+	synctest.Test(t, func(t *testing.T) { test(newRig(t, cfg, replays)) })
+}
+
+func newRig(t testing.TB, cfg js.Config, replays bool) *rig {
+	r := &rig{t: t}
+	r.triggers = &trigger.Process{Table: r, Run: r.runPass}
+	p := &workflow.Process{Triggers: r.triggers, Table: r, Replays: replays,
+		IsShortOfMemory: func(name string) bool { return r.Runtime.IsShortOfMemory(name) }}
+	r.World = jstest.NewWith(t, cfg, jstest.NewProgram(""), workflow.NewClass(p),
+		actor.Define("Probe", newProbe))
+	return r
 }
 
 func (r *rig) runPass(ctx context.Context, p *program.Program,

@@ -282,7 +282,7 @@ func TestBenchmarkPageQuotesTheOperations(t *testing.T) {
 	quote("at most %s times the CPU time of a direct one, or %s times",
 		r.cell("streams", "highest ratio", "ReadableStream"),
 		r.cell("streams", "highest ratio", "ReadableStream, single chunks paced by a timer"))
-	quote("about %s of CPU time per step", r.cell("replays", "CPU time"))
+	quote("about %s per step", r.cell("replays", "time"))
 	quote("visitors wait about %s", r.cell("moves", "the commands take", "10,000"))
 }
 
