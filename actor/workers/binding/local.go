@@ -8,6 +8,7 @@ const (
 	RateLimit       Kind = "ratelimits"
 	AI              Kind = "ai"
 	SendEmail       Kind = "send_email"
+	Loader          Kind = "worker_loaders"
 )
 
 // Images is a kind that Ringfence lacks. It stops no deployment, because frameworks add it to

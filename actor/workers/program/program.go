@@ -50,6 +50,8 @@ type Engine string
 const (
 	QuickJS Engine = "quickjs" // within the process
 	V8      Engine = "v8"      // in child processes of Node.js
+	// Sandbox is QuickJS in a confined child process. Only loaded code runs there.
+	Sandbox Engine = "sandbox"
 )
 
 // Class is a class of objects.
