@@ -138,6 +138,7 @@ type version struct {
 	stacks *stacks
 	faults faults
 	long   longSteps
+	grants *grants // nil for deployed code
 
 	keepsLastMatch func() bool
 
