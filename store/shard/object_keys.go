@@ -171,10 +171,16 @@ func DescribeKey(key []byte) string {
 		case kindObject:
 			return fmt.Sprintf("key %q of %s/%s", item, class, object)
 		case kindMeta:
-			if name, ok := PageName(key); ok {
-				return fmt.Sprintf("page %x of %s/%s", name, class, object)
+			n := NestingLen(item)
+			owner := fmt.Sprintf("%s/%s", class, object)
+			_, path := SplitNested("\x00" + string(item[:max(n-1, 0)]))
+			for _, name := range path {
+				owner = fmt.Sprintf("facet %q of %s", name, owner)
 			}
-			return fmt.Sprintf("record %x of %s/%s", item, class, object)
+			if name, ok := PageName(key); ok {
+				return fmt.Sprintf("page %x of %s", name, owner)
+			}
+			return fmt.Sprintf("record %x of %s", item[n:], owner)
 		}
 	}
 	return fmt.Sprintf("key %x", key)

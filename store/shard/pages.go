@@ -1,8 +1,8 @@
 package shard
 
 // Besides its storage, each object has a second key space for file pages. A page's key is kind ‖
-// class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. Pages sort last among the host's records for the object,
-// so code that removes or lists an object also finds its pages.
+// class ‖ 0 ‖ key ‖ 0 ‖ MetaPages ‖ name. Pages sort after the host's records for the object, so
+// code that removes or lists an object also finds its pages.
 
 // PagePrefix returns the prefix shared by an object's page keys. The prefix alone is never a page's
 // key. Neither class nor key may contain NUL.
@@ -13,13 +13,15 @@ func AppendPageKey(b []byte, class, key, name string) []byte {
 	return append(append(appendObject(b, kindMeta, class, key), MetaPages), name...)
 }
 
-// PageName extracts the name from a page key. ok is false for any other key.
+// PageName extracts the name from a page key, which may be a nested activation's. ok is false for
+// any other key.
 func PageName[T string | []byte](key T) (name T, ok bool) {
 	record, name, ok := splitRecord(key)
 	return name, ok && record == MetaPages
 }
 
-// splitRecord splits a key beginning with a MetaKey into its record number and the remainder.
+// splitRecord splits a key beginning with a MetaKey into its record number and the remainder. The
+// record is that of the innermost activation. It is MetaNested only for the bounds of ranges.
 func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 	if len(key) == 0 || key[0] != kindMeta {
 		return 0, rest, false
@@ -29,7 +31,13 @@ func splitRecord[T string | []byte](key T) (record byte, rest T, ok bool) {
 			continue
 		}
 		if nuls++; nuls == 2 {
-			return key[i+1], key[i+2:], true
+			name := key[i+1:]
+			if name[0] == MetaNested {
+				if n := NestingLen(name); n < len(name) {
+					name = name[n:]
+				}
+			}
+			return name[0], name[1:], true
 		}
 	}
 	return 0, rest, false

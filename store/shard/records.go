@@ -60,6 +60,8 @@ var records = []Record{
 	{MetaWriter, "last writer", Small | Expires | Rewound | Restored},
 	{MetaUndos, "undo points", Small}, // they refer to this cluster's backup
 	{MetaPages, "pages", userData | Versioned | Cleared | CopiedAs},
+	// Each key in it has the traits of the nested activation's own record.
+	{MetaNested, "facets", userData | Versioned | Cleared | CopiedAs},
 }
 
 // ErrUnknownRecord is returned by every data tool that meets a record it cannot read. Other keys
@@ -69,7 +71,8 @@ var ErrUnknownRecord = errors.New("the record is of an unknown kind or form, and
 	"a newer version; run the version that wrote it")
 
 // RecordOf returns the kind of record stored under key, which must begin with a [MetaKey]. It
-// returns [ErrUnknownRecord] for an unknown kind.
+// returns [ErrUnknownRecord] for an unknown kind. For a nested activation's key, it returns that
+// activation's record; see [IsNestedRecord].
 func RecordOf(key []byte) (Record, error) {
 	if i := recordIndex(key); i >= 0 {
 		return records[i], nil
@@ -105,16 +108,20 @@ func RecordRanges(class, key string, with Trait) (ranges []ObjectRange) {
 // HasRecords reports whether an object has any record with the given traits, reading one key of
 // each kind. It returns [ErrUnknownRecord] if any of the object's records is unknown.
 func HasRecords(r Reader, class, key string, with Trait) (has bool, err error) {
-	in := PrefixRange(appendObject(nil, kindMeta, class, key))
+	prefix := RecordPrefix(class, key)
+	in := PrefixRange(prefix)
 	for more := true; more && err == nil; {
-		var rec Record
+		var number byte
 		more = false
 		failed := r.Scan(in.Start, in.End, false, func(k, _ []byte) bool {
-			rec, err = RecordOf(k)
-			has, more = has || IsRecord(k, with), true
+			if _, err = RecordOf(k); err == nil && len(k) > len(prefix) {
+				number = k[len(prefix)]
+				has = has || IsRecord(k[:len(prefix)+1], with)
+				more = number != MetaNested
+			}
 			return false
 		})
-		in.Start, err = PrefixEnd(MetaKey(class, key, rec.Number)), cmp.Or(failed, err)
+		in.Start, err = PrefixEnd(MetaKey(class, key, number)), cmp.Or(failed, err)
 	}
 	return has, err
 }

@@ -10,8 +10,11 @@ func TestRangesHoldExactlyTheRecordsWithTheTraits(t *testing.T) {
 	for with := range Post << 1 {
 		var got, want []byte
 		for _, in := range RecordRanges("C", "k", with) {
-			for n := in.Start[len(in.Start)-1]; n < in.End[len(in.End)-1]; n++ {
-				got = append(got, n)
+			for n := range 256 {
+				if w := (Write{Key: in.Start, End: in.End, Delete: true}); w.Removes(
+					MetaKey("C", "k", byte(n))) {
+					got = append(got, byte(n))
+				}
 			}
 		}
 		for _, r := range records {
@@ -29,7 +32,7 @@ func TestRangesHoldExactlyTheRecordsWithTheTraits(t *testing.T) {
 // without a handler.
 func TestEveryRecordHasOneHandler(t *testing.T) {
 	for _, r := range records {
-		if by := r.Traits & (Small | Work); by != Small && by != Work && r.Number != MetaPages {
+		if by := r.Traits & (Small | Work); by != Small && by != Work && r.Number < MetaPages {
 			t.Errorf("%s must be either Small or Work", r.Name)
 		}
 	}

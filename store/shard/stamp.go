@@ -1,6 +1,9 @@
 package shard
 
-import "strings"
+import (
+	"bytes"
+	"strings"
+)
 
 // A stamp is a special write identifying the author of the subsequent writes to a Worker's object.
 // The backup's log keeps stamps in order with those writes, so a rewind can select the objects that
@@ -28,8 +31,9 @@ const (
 	byDeletion = "d"
 )
 
-// WriterKey returns the key recording which version last wrote an object.
-func WriterKey(class, key string) []byte { return MetaKey(class, key, MetaWriter) }
+// WriterKey returns the key recording which version last wrote an object. A nested
+// activation's writes count as its root's.
+func WriterKey(class, key string) []byte { return MetaKey(class, RootKey(key), MetaWriter) }
 
 func removeWriter(class, key, suffix string) Write {
 	return Write{Key: append(WriterKey(class, key), suffix...), Delete: true}
@@ -54,7 +58,7 @@ func StampDeletion(class, key string) Write { return removeWriter(class, key, by
 func ParseStamp(w *Write) (_ Stamp, ok bool) {
 	record, rest, ok := splitRecord(w.Key)
 	switch {
-	case !ok || record != MetaWriter || w.IsRange():
+	case !ok || record != MetaWriter || w.IsRange() || IsNestedRecord(w.Key):
 		return Stamp{}, false
 	case len(rest) == 0:
 		return Stamp{Version: string(w.Value)}, !w.Delete
@@ -75,7 +79,8 @@ func ChangesData(w *Write) bool {
 }
 
 // A Stamper remembers an activation's last stamp. The zero value remembers none, so an activation
-// stamps its first write without reading the record.
+// stamps its first write without reading the record. Nested activations share their root's record,
+// so they must also share its Stamper.
 type Stamper uint8
 
 const (
@@ -98,7 +103,7 @@ func (s Stamper) Stamp(class, key, version string, batch []Write) ([]Write, Stam
 		record, _, _ := splitRecord(w.Key)
 		isData := ChangesData(w) || record == MetaFolding && !w.Delete // parts follow unstamped
 		changes = changes || isData
-		clears = clears || w.IsRange() && w.Key[0] == kindObject
+		clears = clears || w.IsRange() && w.Key[0] == kindObject && !isNestedStorage(w.Key)
 		stores = stores || isData && !w.Delete
 		fills = fills || IsObjectKey(w.Key) && !w.Delete
 	}
@@ -117,4 +122,11 @@ func (s Stamper) Stamp(class, key, version string, batch []Write) ([]Write, Stam
 		return nil, s
 	}
 	return []Write{{Key: WriterKey(class, key), Value: []byte(version)}}, stamped
+}
+
+// isNestedStorage reports whether key is in the storage of a Worker's nested activation. Emptying
+// that storage leaves the rest of the object.
+func isNestedStorage(key []byte) bool {
+	_, _, rest, _ := ParseObject(key)
+	return bytes.HasPrefix(rest, []byte(NestedPrefix))
 }
