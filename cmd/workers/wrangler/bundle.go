@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"unicode"
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/transport/saved"
@@ -126,24 +126,10 @@ func (b *bundler) bundle(entry string) (*output, error) {
 }
 
 func preludeFor(out *output) string {
-	if hasWord(out.code, "Buffer") {
+	if bundling.HasWord(out.code, "Buffer") {
 		return bufferShim
 	}
 	return ""
-}
-
-// hasWord is far quicker than a regular expression, on megabytes.
-func hasWord(code []byte, word string) bool {
-	inWord := func(i int) bool {
-		return i >= 0 && i < len(code) && (code[i] == '_' || code[i] == '$' ||
-			unicode.IsLetter(rune(code[i])) || unicode.IsDigit(rune(code[i])))
-	}
-	for at := 0; ; at += len(word) {
-		i := bytes.Index(code[at:], []byte(word))
-		if at += i; i < 0 || !inWord(at-1) && !inWord(at+len(word)) {
-			return i >= 0
-		}
-	}
 }
 
 func (b *bundler) warnOfPipelines(out *output) {
@@ -183,7 +169,7 @@ func (b *bundler) resolve(build api.PluginBuild, a api.OnResolveArgs) (api.OnRes
 	if b.isInstalled(build, a) {
 		return api.OnResolveResult{}, nil
 	}
-	module := platformModule(a.Path)
+	module := bundling.PlatformModule(a.Path)
 	if !b.prefersUnenv(module) {
 		if r, ok, err := b.c.resolveOwn(a); ok {
 			return r, err
@@ -318,7 +304,7 @@ func (b *bundler) advise(messages []api.Message) []api.Message {
 		}
 		var why string
 		switch {
-		case platformModule(path) != "":
+		case bundling.PlatformModule(path) != "":
 			why = "it is not supported by Ringfence"
 		case path[0] == '.' || path[0] == '/':
 			why = "there is no such file"

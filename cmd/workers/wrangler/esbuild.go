@@ -2,7 +2,6 @@ package wrangler
 
 import (
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"path"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -60,18 +60,19 @@ func standardDefines(dev bool, nodeEnv string) map[string]string {
 		"globalThis.process.env.NODE_ENV": mode}
 }
 
-// buildOptions returns what a first bundle and a later one share. The target is Wrangler's, and
-// QuickJS has all of it: `using` and decorators are newer, and so are lowered.
+// buildOptions returns what a first bundle and a later one share.
 func (c *codeOptions) buildOptions(dir, entry string,
 	plugin func(api.PluginBuild)) api.BuildOptions {
-	o := api.BuildOptions{AbsWorkingDir: dir, EntryPoints: []string{entry}, Outfile: "worker.js",
-		Bundle: true, Format: api.FormatESModule, Target: api.ES2024, Metafile: true,
-		Supported:  withoutForAwait,
-		KeepNames:  !c.DropsNames, // libraries read constructor.name
-		Conditions: []string{"workerd", "worker", "browser"},
-		Sourcemap:  api.SourceMapExternal, SourcesContent: api.SourcesContentExclude,
-		Define: c.Define, JSXFactory: c.JSXFactory, JSXFragment: c.JSXFragment,
-		Plugins: []api.Plugin{{Name: "ringfence", Setup: plugin}}}
+	o := bundling.Options()
+	o.AbsWorkingDir = dir
+	o.EntryPoints = []string{entry}
+	o.Metafile = true
+	o.KeepNames = !c.DropsNames
+	o.Conditions = []string{"workerd", "worker", "browser"}
+	o.Define = c.Define
+	o.JSXFactory, o.JSXFragment = c.JSXFactory, c.JSXFragment
+	o.Plugins = []api.Plugin{{Name: "ringfence", Setup: plugin}}
+
 	if c.Prelude != "" {
 		o.Inject = []string{c.Prelude}
 	}
@@ -123,7 +124,7 @@ func newOutput(r api.BuildResult) (*output, error) {
 	for _, f := range r.OutputFiles {
 		switch filepath.Base(f.Path) {
 		case "worker.js":
-			out.code = repairLoops(f.Contents)
+			out.code = bundling.RepairLoops(f.Contents)
 		case "worker.js.map":
 			out.sourceMap = f.Contents
 		}
@@ -205,11 +206,6 @@ func (c *codeOptions) loaderOf(name string) string {
 	return extensionLoaders[path.Ext(name)]
 }
 
-// dataModule exports an ArrayBuffer. The bundler's own loader exports a Uint8Array.
-const dataModule = `const text = atob("%s"), bytes = new Uint8Array(text.length)
-for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
-export default bytes.buffer`
-
 const bom = "\ufeff"
 
 // loaded returns an input as the bundler takes it.
@@ -217,7 +213,7 @@ func (c *codeOptions) loaded(name, loader string, content []byte) (api.OnLoadRes
 	text := strings.TrimPrefix(string(content), bom)
 	switch loader {
 	case "data":
-		text, loader = fmt.Sprintf(dataModule, base64.StdEncoding.EncodeToString(content)), "js"
+		text, loader = bundling.DataModule(content), "js"
 	case "wasm":
 		switch {
 		case c.Wasm:

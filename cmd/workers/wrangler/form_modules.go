@@ -3,7 +3,6 @@ package wrangler
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"path"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -67,7 +67,7 @@ func bundleFormCode(f formCode) (bundled, error) {
 		b.modules[name] = m
 		if loader := formLoaders[m.Type]; loader != "" {
 			b.inputs[name] = deploy.Input{Content: m.Content, Loader: loader}
-			if loader == "js" && hasWord(m.Content, "Buffer") {
+			if loader == "js" && bundling.HasWord(m.Content, "Buffer") {
 				b.c.Prelude = bufferShim
 			}
 		}
@@ -145,7 +145,7 @@ func (b *formBundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) 
 			}
 		}
 	}
-	if module := platformModule(a.Path); module != "" {
+	if module := bundling.PlatformModule(a.Path); module != "" {
 		return resolveUnknown(module), nil
 	}
 	if a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall {
@@ -172,13 +172,11 @@ func (b *formBundler) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 	name := inputName(a.Path)
 	in := b.inputs[name]
 	if in.Loader == "js" {
-		// The last such comment counts. Without ours, the module's own could name a file.
-		sourceMap := []byte(`{"version":3,"sources":[],"mappings":""}`)
+		var sourceMap []byte
 		if m := b.modules[name+".map"]; m.Type == typeSourceMap {
 			sourceMap = m.Content
 		}
-		in.Content = base64.StdEncoding.AppendEncode(slices.Concat(in.Content,
-			[]byte("\n//# sourceMappingURL=data:application/json;base64,")), sourceMap)
+		in.Content = bundling.WithSourceMap(in.Content, sourceMap)
 	}
 	return b.c.loaded(name, in.Loader, in.Content)
 }

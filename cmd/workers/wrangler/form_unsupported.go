@@ -11,6 +11,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/cmd/internal/workers/subprocess"
 	"github.com/ringfence/ringfence/node/deploy"
 )
@@ -136,7 +137,7 @@ func (b *formBundler) markPlatform() (*output, error) {
 	o := b.c.buildOptions("/", storedSpace, func(build api.PluginBuild) {
 		build.OnResolve(api.OnResolveOptions{Filter: ".*"},
 			func(a api.OnResolveArgs) (api.OnResolveResult, error) {
-				if module := platformModule(a.Path); module != "" {
+				if module := bundling.PlatformModule(a.Path); module != "" {
 					return api.OnResolveResult{Namespace: shimSpace,
 						Path: importMark + hex.EncodeToString([]byte(module))}, nil
 				}

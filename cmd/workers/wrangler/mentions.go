@@ -10,6 +10,8 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/go-sourcemap/sourcemap"
+
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 )
 
 // A mention is a place where the project's own code names a part of the platform.
@@ -68,7 +70,7 @@ func (b *bundler) markPlatform(entry string) (*output, error) {
 				if a.Path == anyExports {
 					return api.OnResolveResult{Namespace: shimSpace, Path: anyExports}, nil
 				}
-				module := platformModule(a.Path)
+				module := bundling.PlatformModule(a.Path)
 				if module == "" || b.c.Alias[a.Path] != "" || a.PluginData != nil {
 					return none, nil
 				}

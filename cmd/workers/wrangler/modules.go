@@ -8,30 +8,9 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
-
-// nodeModules are the modules of Node that can be named without "node:".
-var nodeModules = strings.Fields(`_http_agent _http_client _http_common _http_incoming
-	_http_outgoing _http_server _stream_duplex _stream_passthrough _stream_readable
-	_stream_transform _stream_wrap _stream_writable _tls_common _tls_wrap
-	assert assert/strict async_hooks buffer child_process cluster
-	console constants crypto dgram diagnostics_channel dns dns/promises domain events fs fs/promises
-	http http2 https inspector inspector/promises module net os path path/posix path/win32
-	perf_hooks process punycode querystring readline readline/promises repl stream stream/consumers
-	stream/promises stream/web string_decoder sys timers timers/promises tls trace_events tty url
-	util util/types v8 vm wasi worker_threads zlib`)
-
-// platformModule returns the full name of a module of Node or Cloudflare, or "" for any other.
-func platformModule(path string) string {
-	switch {
-	case strings.HasPrefix(path, "node:") || strings.HasPrefix(path, "cloudflare:"):
-		return path
-	case slices.Contains(nodeModules, path):
-		return "node:" + path
-	}
-	return ""
-}
 
 // A shim is a module that the bundler makes up. Its name is "ringfence:KIND/MODULE".
 const (
@@ -67,7 +46,7 @@ func shimText(path string) string {
 		}
 		return "export * from " + name
 	case "builtin":
-		return "import { Buffer } from " + name + "\nglobalThis.Buffer = Buffer"
+		return bundling.GlobalBuffer
 	}
 	return "throw new Error(" + quote(module+" is not supported by Ringfence") + ")"
 }
@@ -75,7 +54,7 @@ func shimText(path string) string {
 // resolveOwn resolves the modules that the runtime has, and those that it refuses. Libraries try
 // import() and require() to learn what there is, so these fail only when they run.
 func (c *codeOptions) resolveOwn(a api.OnResolveArgs) (r api.OnResolveResult, ok bool, err error) {
-	module := platformModule(a.Path)
+	module := bundling.PlatformModule(a.Path)
 	late := a.Kind == api.ResolveJSDynamicImport || a.Kind == api.ResolveJSRequireCall
 	switch builtin := slices.Contains(program.Builtin, module); {
 	case builtin && late && loadsLazily(module):

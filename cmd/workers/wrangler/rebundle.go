@@ -13,6 +13,7 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/node/deploy"
 )
 
@@ -137,7 +138,7 @@ func (b *rebundler) resolve(a api.OnResolveArgs) (api.OnResolveResult, error) {
 	}
 	// One text may stand in import(), and also in an import of another kind.
 	if !b.has(name) || strings.HasPrefix(name, shimPrefix+"import/") {
-		if to := b.c.Alias[a.Path]; platformModule(to) != "" {
+		if to := b.c.Alias[a.Path]; bundling.PlatformModule(to) != "" {
 			a.Path = to
 		}
 		r, ok, err := b.c.resolveOwn(a)

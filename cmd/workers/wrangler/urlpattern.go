@@ -5,6 +5,8 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 )
 
 // A project that has this package keeps it as its URLPattern, in place of the runtime's. Versions
@@ -25,7 +27,7 @@ Object.defineProperty(globalThis, "URLPattern", { configurable: true, set,
 
 // addsURLPattern reports whether a bundle names URLPattern, and the package is installed.
 func (b *bundler) addsURLPattern(out *output) bool {
-	if !hasWord(out.code, "URLPattern") {
+	if !bundling.HasWord(out.code, "URLPattern") {
 		return false
 	}
 	var manifest struct{ Version string }

@@ -3,6 +3,7 @@ package wrangler
 import (
 	"testing"
 
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
@@ -39,5 +40,5 @@ func TestURLPatternComesFromTheProject(t *testing.T) {
 	}
 	write(t, files{"src/index.ts": "export default {}"})
 	_, u := build(t, Options{})
-	same(t, hasWord(u.Code, "URLPattern"), false)
+	same(t, bundling.HasWord(u.Code, "URLPattern"), false)
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+
+	"github.com/ringfence/ringfence/actor/workers/bundling"
 )
 
 // Some packages begin to compile WebAssembly while they load, and never need the result. In workerd
@@ -70,7 +72,7 @@ func (c *codeOptions) chooseWasmShim(out *output) string {
 
 	// The patterns are slow on megabytes, so they see only the lines that matter.
 	var lines []byte
-	if hasWord(out.code, "WebAssembly") {
+	if bundling.HasWord(out.code, "WebAssembly") {
 		for line := range strings.Lines(string(out.code)) {
 			if strings.Contains(line, "WebAssembly") {
 				lines = append(lines, line...)

@@ -1,4 +1,4 @@
-package wrangler
+package bundling
 
 import (
 	"fmt"
@@ -32,14 +32,14 @@ var syncAdapter = regexp.MustCompile(`(?m)^(var __forAwait\d* = \((obj\d*),.* = 
 const closingAdapter = `$1(e) => { try { if ($3 === "next" && !$4) $2.return?.() } catch {} ` +
 	`$5(e) })`
 
-// repairLoops corrects two mistakes in the bundler's lowered loops. They never clear their
+// RepairLoops corrects two mistakes in the bundler's lowered loops. They never clear their
 // variables, so a loop that is tried again throws its earlier error even if it succeeds. And at the
 // top level, those variables clash with others of the same name. No line moves, so the source map
 // still fits.
-func repairLoops(code []byte) []byte {
+func RepairLoops(code []byte) []byte {
 	heads := loopParts[0].FindAllIndex(code, -1)
 	if heads != nil {
-		// This makes a copy, as it must: a Cache's bundler may keep its output.
+		// This makes a copy, as it must: the bundler may keep its output.
 		code = syncAdapter.ReplaceAll(code, []byte(closingAdapter))
 		heads = loopParts[0].FindAllIndex(code, -1)
 	}
