@@ -1,5 +1,7 @@
 package binding
 
+import "slices"
+
 // The kinds of local bindings. Each process provides those by itself, so they reach no other Worker
 // and no stored data, and the table of deployments does not have them. Props has their settings.
 const (
@@ -10,6 +12,11 @@ const (
 	SendEmail       Kind = "send_email"
 	Loader          Kind = "worker_loaders"
 )
+
+// HasLoader reports whether one of the bindings is a Loader.
+func HasLoader(local []Binding) bool {
+	return slices.ContainsFunc(local, func(b Binding) bool { return b.Kind == Loader })
+}
 
 // Images is a kind that Ringfence lacks. It stops no deployment, because frameworks add it to
 // projects that never use it.

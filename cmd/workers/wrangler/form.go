@@ -97,6 +97,7 @@ var formBindings = map[string]struct{ key, renames string }{
 	"send_email":   {"send_email", ""},
 
 	"ai":               {"ai", "name:binding"},
+	"worker_loader":    {"worker_loaders", "name:binding"},
 	"version_metadata": {"version_metadata", "name:binding"},
 }
 

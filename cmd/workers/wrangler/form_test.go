@@ -55,6 +55,7 @@ const (
 		"ratelimits": [{"name": "RL", "namespace_id": "1", "simple": {"limit": 2, "period": 10}}],
 		"send_email": [{"name": "MAIL", "allowed_sender_addresses": ["a@b"]}],
 		"version_metadata": {"binding": "V"}, "images": {"binding": "IMG"},
+		"worker_loaders": [{"binding": "LOADER"}],
 		"assets": {"directory": "public", "binding": "A", "html_handling": "none",
 			"run_worker_first": ["/api/*"]}`
 	allInForm = sharedKeys + `"code_update_strategy": {"mode": "deferred", "max_delay": 7},
@@ -76,6 +77,7 @@ const (
 		{"type": "queue", "name": "Q", "queue_name": "jobs", "delivery_delay": 3},
 		{"type": "workflow", "name": "W", "workflow_name": "flow", "class_name": "Flow"},
 		{"type": "ai", "name": "AI"}, {"type": "hyperdrive", "name": "PG", "id": "x"},
+		{"type": "worker_loader", "name": "LOADER"},
 		{"type": "ratelimit", "name": "RL", "namespace_id": "1", "simple": {"limit": 2, "period": 10}},
 		{"type": "send_email", "name": "MAIL", "allowed_sender_addresses": ["a@b"]},
 		{"type": "version_metadata", "name": "V"}, {"type": "images", "name": "IMG"},

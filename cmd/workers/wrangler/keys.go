@@ -27,7 +27,7 @@ var (
 	generated = strings.Fields(`configPath userConfigPath topLevelName definedEnvironments
 		targetEnvironment legacy_env python_modules`)
 	// unsupported are the keys of bindings and events that Ringfence lacks.
-	unsupported = strings.Fields(`containers worker_loaders vectorize
+	unsupported = strings.Fields(`containers vectorize
 		ai_search ai_search_namespaces analytics_engine_datasets browser images media stream
 		unsafe mtls_certificates tail_consumers streaming_tail_consumers
 		dispatch_namespaces pipelines secrets_store_secrets artifacts flagship

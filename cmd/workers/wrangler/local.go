@@ -11,6 +11,7 @@ import (
 var localReaders = map[binding.Kind]func(*Project, *value, bindingNames){
 	binding.AI:         (*Project).readAI,
 	binding.Hyperdrive: (*Project).readHyperdrive,
+	binding.Loader:     (*Project).readLoaders,
 	binding.RateLimit:  (*Project).readRateLimits,
 	binding.SendEmail:  (*Project).readSendEmail,
 
