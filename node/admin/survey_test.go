@@ -181,6 +181,9 @@ func TestEachCauseChangesAMetric(t *testing.T) {
 		"workers-nodejs": func(f facts) {
 			f.Checkups[0].Workers = &ops.WorkersStatus{NoV8: "cannot run V8"}
 		},
+		"workers-sandbox": func(f facts) {
+			f.Checkups[0].Workers = &ops.WorkersStatus{NoSandbox: "cannot confine"}
+		},
 		"damaged": func(f facts) { f.Checkups[0].Files.Damage = &ops.Damage{Node: "a"} },
 		"rebuilt": func(f facts) { f.Checkups[0].Files.Rebuilds = []ops.Rebuild{{}} },
 		"scrub-late": func(f facts) {

@@ -294,6 +294,7 @@ func (d *deployment) upload(ctx context.Context, u *Upload, o *Options) error {
 // describeCode packs u as it was decided, and sets the Code of the change. It asks no cluster.
 func (d *deployment) describeCode(u Upload, o *Options, decision *fit.Decision) error {
 	u.Engine, u.External, u.Missing = decision.Engine, decision.External, decision.Missing
+	u.Local = decision.Local
 	d.result.Warnings = append(d.result.Warnings, decision.Warnings...)
 
 	p, err := u.pack()

@@ -7,16 +7,22 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
-// describeSelf returns what this node can do. It looks for Node.js only if the request asks for
-// that, because the search starts a process.
+// describeSelf returns what this node can do. It looks for Node.js and checks the sandbox only if
+// the request asks for that, because each starts a process.
 func (s *Service) describeSelf(q *request) member {
 	self := s.self
 	if q.WithV8 && s.follower != nil {
 		self.NoV8 = s.follower.findV8().problem
+	}
+	if q.WithLoaders && s.follower != nil {
+		if err := s.follower.checkLoaders(); err != nil {
+			self.NoLoaders = err.Error()
+		}
 	}
 	return self
 }
@@ -79,6 +85,12 @@ func (s *Service) LacksEngine() bool {
 // loadProgram loads one program of an announcement, unless the process runs it already.
 func (f *Follower) loadProgram(ctx context.Context, p *plan.Pending, code *program.Program,
 	isRunning bool) error {
+	// Other changes must pass, such as that of a secret, or the way to a version without a loader.
+	if binding.HasLoader(code.Local) && code.Version == p.Chosen() && !isRunning {
+		if err := f.checkLoaders(); err != nil {
+			return err
+		}
+	}
 	if code.Engine == program.V8 {
 		switch problem := f.findV8().problem; {
 		case problem != "" && p.ChoosesV8():

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/internal/fit"
 	"github.com/ringfence/ringfence/node/deploy/plan"
@@ -28,8 +29,10 @@ func (d *deployment) fit(ctx context.Context, u *Upload,
 
 	q := newFitRequest(u, o)
 	c := &fit.Cluster{Table: cmp.Or(r.Table, new(plan.Table)), Members: fitMembers(d.members)}
-	if fit.ChooseEngine(c.Table, q) == program.V8 {
-		if c.Members, err = d.askForV8(ctx); err != nil {
+	needs := &request{WithV8: fit.ChooseEngine(c.Table, q) == program.V8,
+		WithLoaders: binding.HasLoader(u.Local)}
+	if needs.WithV8 || needs.WithLoaders {
+		if c.Members, err = d.examineMembers(ctx, needs); err != nil {
 			return fit.Decision{}, nil, err
 		}
 	}
@@ -45,16 +48,17 @@ func (d *deployment) checkRollback(ctx context.Context, p *plan.Pending) error {
 		return nil
 	}
 
-	members, err := d.askForV8(ctx)
+	members, err := d.examineMembers(ctx, &request{WithV8: true})
 	if err != nil {
 		return err
 	}
 	return (&fit.Cluster{Members: members}).CheckV8()
 }
 
-// askForV8 makes the members look for Node.js. That starts a process, so d.members do not say it.
-func (d *deployment) askForV8(ctx context.Context) ([]fit.Member, error) {
-	r, err := d.ask(ctx, requestMembers, &request{WithV8: true})
+// examineMembers makes the members look for Node.js, or check their sandboxes. That starts
+// processes, so d.members do not say it.
+func (d *deployment) examineMembers(ctx context.Context, q *request) ([]fit.Member, error) {
+	r, err := d.ask(ctx, requestMembers, q)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +68,8 @@ func (d *deployment) askForV8(ctx context.Context) ([]fit.Member, error) {
 func fitMembers(members []member) (all []fit.Member) {
 	for _, m := range members {
 		all = append(all, fit.Member{Name: m.name(), Addr: m.Addr, HasRelay: m.Relay,
-			Silent: m.Silent, HasAI: m.AI, NoV8: m.NoV8, Classes: m.Classes})
+			Silent: m.Silent, HasAI: m.AI, NoV8: m.NoV8, Classes: m.Classes,
+			KnowsLoaders: m.Loaders, NoLoaders: m.NoLoaders})
 	}
 	return all
 }

@@ -69,6 +69,7 @@ type Follower struct {
 
 	nodeJS    atomic.Pointer[nodeJS] // see watchV8
 	searching atomic.Bool
+	sandbox   atomic.Pointer[sandboxCheck] // see watchSandbox
 
 	refreshing chan struct{} // holds a value while a goroutine reads the table for Refresh
 	refreshes  atomic.Uint64 // that have begun
@@ -151,6 +152,7 @@ func (f *Follower) run(ctx context.Context, s Sender, process string) {
 			continue
 		}
 		f.watchV8(v, loading.Go)
+		f.watchSandbox(v, loading.Go)
 		f.watchVersions(ctx, v, loading.Go)
 		maps.DeleteFunc(begun, func(id string, _ time.Time) bool {
 			return v.table.Announced(id) == nil
@@ -197,6 +199,7 @@ func (f *Follower) poll(ctx context.Context, process string, failing time.Durati
 	if q.Traffic != nil && strings.HasPrefix(process, gatewayPrefix) {
 		q.Traffic.Outcomes = f.outcomes()
 		q.Traffic.Outcomes.RelayProblem = f.describeEmail().RelayProblem
+		q.Traffic.Outcomes.NoSandbox = f.readSandboxProblem()
 	}
 	f.mu.Lock()
 	v := f.view.Load()

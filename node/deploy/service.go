@@ -75,6 +75,7 @@ func NewService(n Node, f *Follower, classes, reserved []string) *Service {
 	if records, ok := n.(recordKeeper); ok && f != nil {
 		f.trials = newTrials(records)
 	}
+	s.self.Loaders = true
 	s.self.AI = f.hasAI()
 	s.self.Relay = f.hasRelay()
 	s.local, s.day = &asker{sender: s}, day.NewKeeper()
@@ -161,7 +162,7 @@ func (s *Service) answer(ctx context.Context, name string, body []byte) ([]byte,
 	case s.node.Ring() == nil:
 		return nil, transport.Refuse(transport.CodeBusy, "the cluster is forming")
 	case name == requestMembers:
-		r.Members = s.askMembers(ctx, &request{WithV8: q.WithV8})
+		r.Members = s.askMembers(ctx, &request{WithV8: q.WithV8, WithLoaders: q.WithLoaders})
 		return actor.Marshal(&r)
 	}
 	// The sender's rights were checked for name. A Name in its body must not count.

@@ -60,6 +60,7 @@ func (f *Follower) describe(owned []shard.Reader) *ops.WorkersStatus {
 	s.IsolatesBroken = f.engine.Broken()
 	found := f.readNodeJS()
 	s.NodeJS, s.NoV8 = found.version, found.problem
+	s.NoSandbox = f.readSandboxProblem()
 	for _, p := range v.programs {
 		if e, ok := f.engine.(loadJudge); ok && v.table.FindEngine(p.Worker) != program.V8 &&
 			p.Engine != program.V8 && e.IsHeavy(p) {

@@ -16,24 +16,26 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/program"
 	"github.com/ringfence/ringfence/node/deploy/plan"
 )
 
 // view is a table with its programs. It never changes.
 type view struct {
-	table    *plan.Table
-	programs map[programKey]*program.Program // that run
-	keys     map[programKey]bool             // of those, and of the announced ones
-	classes  map[string]*route
-	workers  map[string]*route
-	stable   []*program.Program          // see ListStable
-	declared map[string]program.Declared // workflows, by their classes
-	router   *plan.Router                // finds a key of workers
-	coming   map[string]bool             // classes of announcements
-	updates  map[string]program.Update   // by Worker; see findUpdates
-	sites    func() *plan.Sites          // computed at the first call
-	usesV8   bool                        // one of programs does
+	table       *plan.Table
+	programs    map[programKey]*program.Program // that run
+	keys        map[programKey]bool             // of those, and of the announced ones
+	classes     map[string]*route
+	workers     map[string]*route
+	stable      []*program.Program          // see ListStable
+	declared    map[string]program.Declared // workflows, by their classes
+	router      *plan.Router                // finds a key of workers
+	coming      map[string]bool             // classes of announcements
+	updates     map[string]program.Update   // by Worker; see findUpdates
+	sites       func() *plan.Sites          // computed at the first call
+	usesV8      bool                        // one of programs does
+	usesLoaders bool                        // one of programs binds one
 
 	recipients plan.EmailRouter // finds a key of workers
 }
@@ -189,6 +191,7 @@ func newView(t *plan.Table, programs map[programKey]*program.Program) *view {
 	}
 	for _, p := range programs {
 		out.usesV8 = out.usesV8 || p.Engine == program.V8
+		out.usesLoaders = out.usesLoaders || binding.HasLoader(p.Local)
 	}
 	for _, name := range slices.Sorted(maps.Keys(out.workers)) {
 		if p := out.workers[name].stable; p != nil {

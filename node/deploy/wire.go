@@ -16,7 +16,7 @@ const (
 	requestFile  = "workers.file"  // Hash, Part → Data, Size
 	// For operators. Each may be repeated, and may arrive late.
 	requestList     = "workers.list"     // → Table without secrets, Reports without errors
-	requestMembers  = "workers.members"  // WithV8 → Members
+	requestMembers  = "workers.members"  // WithV8, WithLoaders → Members
 	requestPut      = "workers.put"      // Hash, Size, Part, Data, Long → Complete
 	requestAnnounce = "workers.announce" // Change → Pending without secrets
 	requestProgress = "workers.progress" // ID → Reports, Announced
@@ -54,6 +54,8 @@ type request struct {
 	Progress    *progress `json:"progress,omitempty"` // comes with a Report
 	// WithV8 makes the members look for Node.js.
 	WithV8 bool `json:"with_v8,omitempty"`
+	// WithLoaders makes them check whether they can run loaded code.
+	WithLoaders bool `json:"with_loaders,omitempty"`
 
 	Hash string `json:"hash,omitempty"`
 	Size int    `json:"size,omitempty"`
@@ -137,6 +139,9 @@ type member struct {
 	Web      string   `json:"web,omitempty"`      // a URL of its web port
 	Classes  []string `json:"classes,omitempty"`  // in Go
 	Reserved []string `json:"reserved,omitempty"` // other names of classes that it uses
+
+	Loaders   bool   `json:"loaders,omitempty"`    // its release has Worker loaders
+	NoLoaders string `json:"no_loaders,omitempty"` // why it refuses them, if it was asked
 
 	previousMember
 }

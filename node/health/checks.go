@@ -117,6 +117,10 @@ var checks = []check{
 		meaning: "a Worker runs on V8, and a node lacks Node.js",
 		advice: "once the node has Node.js, its shards return by themselves; or deploy with " +
 			"--engine quickjs"},
+	{cause: "workers-sandbox", find: findMissingSandboxes,
+		meaning: "a Worker binds a loader, and a node or gateway cannot confine loaded code, so " +
+			"each load fails there",
+		advice: "run that process on Linux with seccomp, or deploy without worker_loaders"},
 	{cause: "workers-secrets", find: findMissingSecrets, // the advice names the Worker
 		meaning: "an import has left secrets of a Worker without their values"},
 	{cause: "workers-broken", find: workersBroken,

@@ -1,6 +1,11 @@
 package health
 
-import "github.com/ringfence/ringfence/node/ops"
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringfence/ringfence/node/ops"
+)
 
 func findMissingNodeJS(f *Facts) []ops.Finding {
 	var g groups
@@ -10,6 +15,24 @@ func findMissingNodeJS(f *Facts) []ops.Finding {
 		}
 	}
 	return g.byNodes()
+}
+
+func findMissingSandboxes(f *Facts) []ops.Finding {
+	var nodes groups
+	for _, c := range f.Checkups {
+		if w := c.Workers; w != nil && w.NoSandbox != "" {
+			nodes.add(w.NoSandbox, c.Node)
+		}
+	}
+	found := nodes.byNodes()
+
+	reports := processOutcomes(f)
+	for _, p := range slices.SortedFunc(maps.Keys(reports), process.compare) {
+		if problem := reports[p].NoSandbox; problem != "" {
+			found = append(found, ops.Finding{Problem: p.String() + ": " + problem})
+		}
+	}
+	return found
 }
 
 func findNodeJSVersions(f *Facts) []ops.Finding {

@@ -29,6 +29,8 @@ type WorkersStatus struct {
 	// lacks.
 	NodeJS string `json:"nodejs,omitempty"`
 	NoV8   string `json:"no_v8,omitempty"`
+	// NoSandbox says why loaded code cannot be confined, while a running version binds a loader.
+	NoSandbox string `json:"no_sandbox,omitempty"`
 	// Uploaded names the classes with objects from Cloudflare that await their Worker.
 	Uploaded []string `json:"uploaded,omitempty"`
 	// InterruptedRemovals names the Workers whose undeploy --delete-data must be repeated.

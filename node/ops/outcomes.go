@@ -11,6 +11,8 @@ type ProcessOutcomes struct {
 	Email []EmailOutcomes `json:"email,omitempty"`
 	// RelayProblem is that of a gateway's WorkersEmail.
 	RelayProblem string `json:"relay_problem,omitempty"`
+	// NoSandbox is that of a gateway's WorkersStatus.
+	NoSandbox string `json:"no_sandbox,omitempty"`
 }
 
 // The values of EmailOutcomes.Event. They equal those of package traffic, which describes them.

@@ -31,15 +31,22 @@ func (t *Table) FindEngine(worker string) program.Engine {
 	return t.Names.FindEngine(worker, cmp.Or(w.Split.Next, w.Split.Stable))
 }
 
-// ChoosesV8 reports whether p deploys a version on V8, or rolls back to one.
-func (p *Pending) ChoosesV8() bool {
+// Chosen returns the version that p deploys or rolls back to, or "" for any other change.
+func (p *Pending) Chosen() string {
 	w := p.Worker
 	if len(w.History) == 0 {
-		return false
+		return ""
 	}
-	kind := w.History[len(w.History)-1].Kind
-	return (kind == KindDeploy || kind == KindRollback) &&
-		p.Names.FindEngine(w.Name, cmp.Or(w.Split.Next, w.Split.Stable)) == program.V8
+	if kind := w.History[len(w.History)-1].Kind; kind != KindDeploy && kind != KindRollback {
+		return ""
+	}
+	return cmp.Or(w.Split.Next, w.Split.Stable)
+}
+
+// ChoosesV8 reports whether p deploys a version on V8, or rolls back to one.
+func (p *Pending) ChoosesV8() bool {
+	version := p.Chosen()
+	return version != "" && p.Names.FindEngine(p.Worker.Name, version) == program.V8
 }
 
 // CheckEngine returns an error unless e is an engine, or empty.

@@ -1,6 +1,7 @@
 package fit
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -67,6 +68,8 @@ func (d *draft) checkLocal() {
 			d.warnOfAI(b)
 		case binding.Hyperdrive:
 			d.warnOfHyperdrive(b)
+		case binding.Loader:
+			d.checkLoader(b)
 		case binding.SendEmail:
 			d.checkRelay(b)
 		}
@@ -88,6 +91,32 @@ func (d *draft) checkRelay(b binding.Binding) {
 	} else {
 		d.fail(fmt.Errorf("%s, or pass --allow-missing to deploy without it", why))
 	}
+}
+
+// checkLoader refuses a Worker loader unless each member that answers can confine loaded code.
+// With --allow-missing, the version lacks the binding instead.
+func (d *draft) checkLoader(b binding.Binding) {
+	i := slices.IndexFunc(d.c.Members, func(m Member) bool {
+		return !m.Silent && (!m.KnowsLoaders || m.NoLoaders != "")
+	})
+	if i < 0 {
+		return
+	}
+
+	m := d.c.Members[i]
+	why := fmt.Sprintf("cannot provide %s: %s %s", b.Describe(), m.Name,
+		cmp.Or(m.NoLoaders, "runs the previous version; upgrade all members"))
+	if !d.q.AllowMissing {
+		d.fail(fmt.Errorf("%s, or pass --allow-missing to deploy without the binding", why))
+		return
+	}
+
+	d.warn("%s", why)
+	d.Local = slices.DeleteFunc(slices.Clone(d.Local), func(x binding.Binding) bool { return x == b })
+	if d.Missing == nil {
+		d.Missing = map[string]string{}
+	}
+	d.Missing[b.Name] = string(b.Kind)
 }
 
 // warnOfAI only warns, since many projects have the binding for one feature among others.

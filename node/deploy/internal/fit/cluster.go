@@ -23,6 +23,9 @@ type Member struct {
 	HasRelay bool     // for email
 	NoV8     string   // why it cannot run V8, if it was asked
 	Classes  []string // in Go
+
+	KnowsLoaders bool
+	NoLoaders    string // why it refuses a Worker loader, if it was asked
 }
 
 // CheckV8 refuses unless every member that answers can run V8. Gateways have their say when they

@@ -30,6 +30,7 @@ type Request struct {
 type Decision struct {
 	Engine     program.Engine
 	External   []binding.Binding
+	Local      []binding.Binding
 	Missing    map[string]string
 	Hosts      []string
 	OnlyRoutes bool
@@ -73,7 +74,7 @@ func ChooseEngine(t *plan.Table, q *Request) program.Engine {
 func Decide(c *Cluster, q *Request) (Decision, error) {
 	d := draft{c: c, q: q, w: cmp.Or(c.Table.Workers[q.Worker], new(plan.Worker))}
 	d.Decision = Decision{Engine: ChooseEngine(c.Table, q), External: q.External,
-		Missing: maps.Clone(q.Missing), Hosts: q.Hosts, OnlyRoutes: q.OnlyRoutes}
+		Local: q.Local, Missing: maps.Clone(q.Missing), Hosts: q.Hosts, OnlyRoutes: q.OnlyRoutes}
 
 	if d.Engine == program.V8 {
 		d.fail(c.CheckV8())

@@ -16,7 +16,8 @@ func TestScripts(t *testing.T) {
 
 // play runs the commands of a script. Lines that begin with a space are their output.
 //
-//	cluster MEMBER…: a new one; each member is node, silent, or bare, which lacks Node.js
+//	cluster MEMBER…: a new one; each member is node, silent, old, or bare, which lacks Node.js
+//		and a sandbox
 //	has WORKER OPTION…: it is deployed
 //	deploy WORKER OPTION…
 func play(text string) string {
@@ -55,6 +56,9 @@ func do(c *Cluster, command string, q *Request) (said []string) {
 	}
 	said = []string{fmt.Sprintf("%s, %d bindings, missing %v, hosts %v, routes %v", d.Engine,
 		len(d.External), len(d.Missing), d.Hosts, d.Routes)}
+	if omitted := len(q.Local) - len(d.Local); omitted > 0 {
+		said = append(said, fmt.Sprint("local bindings omitted: ", omitted))
+	}
 	for _, warning := range d.Warnings {
 		said = append(said, "warning: "+warning)
 	}
@@ -65,9 +69,11 @@ func parseCluster(words []string) *Cluster {
 	c := &Cluster{Table: &plan.Table{Workers: map[string]*plan.Worker{}}}
 	for i, kind := range words {
 		name := string(rune('a' + i))
-		m := Member{Name: "node " + name, Addr: name, Silent: kind == "silent"}
+		m := Member{Name: "node " + name, Addr: name, Silent: kind == "silent",
+			KnowsLoaders: kind == "node" || kind == "bare"}
 		if kind == "bare" {
 			m.NoV8 = "lacks Node.js"
+			m.NoLoaders = "lacks a sandbox"
 		}
 		c.Members = append(c.Members, m)
 	}
