@@ -23,8 +23,11 @@ func (rt *Runtime) DialWith(dial func(ctx context.Context, network, address stri
 // OnV8 says that the tests run on V8: see jstest.NewProgram.
 var OnV8 = os.Getenv("RINGFENCE_TEST_ENGINE") == string(program.V8)
 
+// InSandbox says that they run in the sandbox.
+var InSandbox = os.Getenv("RINGFENCE_TEST_ENGINE") == string(program.Sandbox)
+
 func init() {
-	if OnV8 {
+	if OnV8 || InSandbox {
 		childSize = 0
 	}
 }

@@ -25,6 +25,21 @@ var pureFuncs = []map[string]engine.Func{
 	value.Funcs,
 }
 
+// ownFuncs returns pureFuncs and the functions that need only the VM. All run where the VM does.
+func ownFuncs(findVM func() *engine.VM) map[string]engine.Func {
+	check := func() error { return findVM().Check() }
+	all := map[string]engine.Func{}
+	for _, funcs := range pureFuncs {
+		maps.Copy(all, funcs)
+	}
+	maps.Copy(all, compress.Funcs(findVM))
+	maps.Copy(all, crypto.CostlyFuncs(findVM))
+	maps.Copy(all, charset.Funcs(check))
+	maps.Copy(all, rewrite.Funcs(check))
+	all["pbkdf2"] = crypto.InterruptiblePBKDF2(check)
+	return all
+}
+
 // stepFunc is a function for JavaScript that works only within a step, and so not while the version
 // loads. It runs under the isolate's lock, and must not wait for the network. One that has an
 // effect outside of the isolate belongs in sendingFuncs, and needs step.leave or awaitLease.
@@ -79,15 +94,7 @@ func (iso *isolate) funcs() map[string]engine.Func {
 	all["listClasses"] = iso.version.listClasses
 	all["describeHyperdrive"] = iso.describeHyperdrive
 	all["listFlags"] = iso.version.listFlags
-	for _, funcs := range pureFuncs {
-		maps.Copy(all, funcs)
-	}
-	findVM := func() *engine.VM { return iso.vm }
-	maps.Copy(all, compress.Funcs(findVM))
-	maps.Copy(all, crypto.CostlyFuncs(findVM))
-	maps.Copy(all, charset.Funcs(func() error { return iso.vm.Check() }))
-	maps.Copy(all, rewrite.Funcs(func() error { return iso.vm.Check() }))
-	all["pbkdf2"] = crypto.InterruptiblePBKDF2(func() error { return iso.vm.Check() })
+	maps.Copy(all, ownFuncs(func() *engine.VM { return iso.vm }))
 	for _, funcs := range stepFuncs() {
 		for name, f := range funcs {
 			if slices.Contains(sendingFuncs, name) {

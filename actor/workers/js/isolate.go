@@ -114,7 +114,7 @@ func (iso *isolate) load() error {
 		iso.breakOff(err)
 		return err
 	}
-	lists := engine.Args(exports.([]any))
+	lists := engine.Args{exports}.List(0)
 	iso.exports = program.Exports{Classes: texts(lists.List(0)),
 		Handlers: append([]string{}, texts(lists.List(1))...)}
 	iso.memory.base.Store(int64(iso.noteSize()))

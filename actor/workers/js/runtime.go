@@ -82,6 +82,8 @@ type Config struct {
 	EmailDomains email.Domains
 	// CheckUpgraded, if not nil, fails while a member of the cluster may run the previous release.
 	CheckUpgraded func() error
+	// Unconfined lets loaded code run where CheckSandbox fails. It is for dev and for tests.
+	Unconfined bool
 }
 
 // Runtime has the isolates of one process. It is safe for concurrent use.
@@ -117,6 +119,8 @@ type Runtime struct {
 	evicted    atomic.Uint64
 	timerBytes atomic.Int64 // of the instances that only timers kept, at the last search
 	waited     atomic.Int64 // nanoseconds, for the locks of isolates
+
+	sandboxes sandboxes
 
 	mu       sync.Mutex
 	suspects suspects
@@ -227,6 +231,7 @@ func (rt *Runtime) Keep(programs []*program.Program) {
 	rt.traffic.Keep(programs)
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
+	rt.noteLoaders(programs)
 	affected := rt.affectedWorkers(programs)
 	rt.kept = make(map[*program.Program]bool, len(programs))
 	for _, p := range programs {

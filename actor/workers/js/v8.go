@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/process"
 	v8 "github.com/ringfence/ringfence/actor/workers/js/internal/v8"
 	"github.com/ringfence/ringfence/actor/workers/program"
 )
@@ -38,11 +39,16 @@ func (rt *Runtime) FindV8() (version string, _ error) {
 
 func (v *version) isOnV8() bool { return v.Engine == program.V8 }
 
+func (v *version) isInChild() bool { return v.isOnV8() || v.Engine == program.Sandbox }
+
 // chooseEngine never falls back to QuickJS: the Worker may rely on V8.
 func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 	v := iso.version
 	switch v.Engine {
 	case "", program.QuickJS:
+		return nil
+	case program.Sandbox:
+		iso.useSandbox(cfg)
 		return nil
 	case program.V8:
 	default:
@@ -60,7 +66,7 @@ func (iso *isolate) chooseEngine(cfg *engine.Config) (err error) {
 	cfg.Young = iso.rt.findYoung()
 	cfg.Crowded = iso.isCrowded
 	if cfg.V8, err = v8.Find(iso.rt.cfg.NodeJS); err == nil {
-		cfg.Spare = func() *v8.Process { return iso.rt.takeSpare(cfg.V8) }
+		cfg.Spare = func() *process.Child { return iso.rt.takeSpare(cfg.V8) }
 	}
 	return err
 }
@@ -110,7 +116,7 @@ func (iso *isolate) isBusy() bool {
 
 // isLost reports whether the isolate's child has ended, and nothing has noticed that yet.
 func (iso *isolate) isLost() bool {
-	return iso.version.isOnV8() && iso.loaded.Load() && iso.vm.IsLost() &&
+	return iso.version.isInChild() && iso.loaded.Load() && iso.vm.IsLost() &&
 		iso.stepping.Load() == nil && iso.life.Err() == nil
 }
 

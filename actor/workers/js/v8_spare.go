@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/process"
 	v8 "github.com/ringfence/ringfence/actor/workers/js/internal/v8"
 )
 
@@ -15,9 +16,9 @@ const spareDelay = time.Second
 
 // spareChild is guarded by Runtime.mu.
 type spareChild struct {
-	process *v8.Process // nil: there is none
-	node    *v8.Node    // that runs it
-	timer   *time.Timer // not nil until the next one has started
+	process *process.Child // nil: there is none
+	node    *v8.Node       // that runs it
+	timer   *time.Timer    // not nil until the next one has started
 }
 
 // findYoung returns engine.Config.Young. No eviction frees that space, so in a small budget a few
@@ -25,7 +26,7 @@ type spareChild struct {
 func (rt *Runtime) findYoung() int { return min(rt.cfg.Memory/4, rt.budget.Limit()/32) }
 
 // takeSpare returns the spare or nil, and orders the next.
-func (rt *Runtime) takeSpare(n *v8.Node) *v8.Process {
+func (rt *Runtime) takeSpare(n *v8.Node) *process.Child {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	s := &rt.spare
@@ -49,7 +50,7 @@ func (rt *Runtime) startSpare(n *v8.Node) {
 	isWanted := rt.hasRoomForSpare()
 	rt.mu.Unlock()
 
-	var p *v8.Process
+	var p *process.Child
 	if isWanted {
 		p, _ = n.Start(rt.cfg.Memory, rt.findYoung()) // the next isolate reports such an error
 	}
@@ -72,7 +73,9 @@ func (rt *Runtime) hasRoomForSpare() bool {
 		rt.budget.Room() > max(rt.budget.Limit()/4, 4*childSize)
 }
 
+// reviewSpare also covers the ready children of the sandbox.
 func (rt *Runtime) reviewSpare() {
+	rt.reviewReady()
 	if rt.spare.process != nil && !rt.hasRoomForSpare() {
 		rt.dropSpare()
 	}

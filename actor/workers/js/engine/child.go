@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	v8 "github.com/ringfence/ringfence/actor/workers/js/internal/v8"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/process"
 )
 
 // The kinds of frames; internal/v8/child/serve.js has the same list. Either side may call the
@@ -24,12 +24,13 @@ const (
 	opResume
 	opAbandon
 	opEnd
+	opRun // only in the sandbox
 )
 
-// child is the process that has the heap of a VM on V8. It waits for each Func whose result it
-// needs, so storage answers within a step, as it does on QuickJS.
+// child is the process that has the heap of a VM, on V8 or in the sandbox. It waits for each Func
+// whose result it needs, so storage answers within a step, as it does within the node.
 type child struct {
-	*v8.Process
+	*process.Child
 	funcs []Func
 	out   []byte // frames that are not sent yet
 	in    []byte
@@ -39,6 +40,7 @@ type child struct {
 	isUnanswered bool // of the Func that runs
 
 	childMemory
+	distrust
 	idleTicks int           // in a row, in which the child has used no CPU time
 	waitTicks int           // in a row
 	lastCPU   time.Duration // at the last tick
@@ -60,24 +62,23 @@ var (
 )
 
 func (vm *VM) startChild(main *Module) (err error) {
-	var p *v8.Process
-	if vm.cfg.Spare != nil {
-		p = vm.cfg.Spare()
-	}
-	if p == nil {
-		if p, err = vm.cfg.V8.Start(vm.cfg.Memory, vm.cfg.Young); err != nil {
-			return err
-		}
+	p, err := vm.takeProcess()
+	if err != nil {
+		return err
 	}
 
-	funcs := vm.listChildFuncs()
-	c := &child{Process: p, in: make([]byte, 0, smallBuffer),
+	c := &child{Child: p, in: make([]byte, 0, smallBuffer),
 		childMemory: childMemory{limit: vm.cfg.Memory}}
 	vm.child, vm.natives.open, vm.modules[main.Name] = c, map[uintptr]*Native{}, main
+	funcs := vm.listChildFuncs()
 	var names []any
 	for _, name := range slices.Sorted(maps.Keys(funcs)) {
 		names, c.funcs = append(names, name), append(c.funcs, funcs[name])
 	}
+	if vm.isSandbox() {
+		return vm.startSandbox(names, main)
+	}
+
 	if _, err = vm.ask(opStart, names, main.Name, c.findMaxData()); err == nil {
 		c.limitData()
 		err = vm.settleHeap()
@@ -85,8 +86,23 @@ func (vm *VM) startChild(main *Module) (err error) {
 	return err
 }
 
+func (vm *VM) takeProcess() (*process.Child, error) {
+	if vm.isSandbox() {
+		return vm.cfg.Sandbox()
+	}
+	if vm.cfg.Spare != nil {
+		if p := vm.cfg.Spare(); p != nil {
+			return p, nil
+		}
+	}
+	return vm.cfg.V8.Start(vm.cfg.Memory, vm.cfg.Young)
+}
+
 // listChildFuncs returns what the child may call. A name with $ is not a property of __host.
 func (vm *VM) listChildFuncs() map[string]Func {
+	if vm.isSandbox() {
+		return vm.listSandboxFuncs()
+	}
 	all := map[string]Func{
 		"$resolve": vm.resolveForChild,
 		"$read": func(a Args) (any, error) {
@@ -100,12 +116,7 @@ func (vm *VM) listChildFuncs() map[string]Func {
 			vm.noteHeap(a.Int(0), a.Int(1))
 			return nil, nil
 		},
-		"$free": func(a Args) (any, error) {
-			for keys, i := a.List(0), 0; i < len(keys); i++ {
-				vm.natives.open[uintptr(keys.Int(i))].Close()
-			}
-			return nil, nil
-		},
+		"$free": vm.freeForChild,
 		"$route": func(a Args) (any, error) {
 			return int(vm.route(Owner{a.Int(0), a.Int(1)})), nil
 		},
@@ -118,6 +129,13 @@ func (vm *VM) listChildFuncs() map[string]Func {
 		all[name] = func(a Args) (any, error) { return callOnCopies(f, a), nil }
 	}
 	return all
+}
+
+func (vm *VM) freeForChild(a Args) (any, error) {
+	for keys, i := a.List(0), 0; i < len(keys); i++ {
+		vm.natives.open[uintptr(keys.Int(i))].Close()
+	}
+	return nil, nil
 }
 
 // resolveForChild returns the full name of each import of a module, or nil for a missing one.
@@ -156,6 +174,9 @@ func (vm *VM) runInChild(limit time.Duration, op int, values ...any) (result any
 // ask sends a frame, and serves the child's calls until it has answered.
 func (vm *VM) ask(op int, values ...any) (result any, err error) {
 	err = vm.guard(func() error {
+		if vm.isSandbox() {
+			defer vm.endOrder(vm.beginOrder(op))
+		}
 		if op == opStep && vm.child.ahead > 0 {
 			vm.child.ahead--
 		} else {
@@ -183,7 +204,7 @@ func (vm *VM) ask(op int, values ...any) (result any, err error) {
 // orphaned, its label, and the arguments.
 func (vm *VM) serveChild(op int, a Args) {
 	funcs, index := vm.child.funcs, a.Int(1)
-	if index < 0 || index >= len(funcs) {
+	if index < 0 || index >= len(funcs) || vm.isSandbox() && !vm.child.mayCall(op, index, a) {
 		panic(errMalformed)
 	}
 	vm.now.Owner, vm.now.label = vm.owner, a.Text(3)
@@ -202,17 +223,19 @@ func (vm *VM) serveChild(op int, a Args) {
 	switch {
 	case op == opPost:
 	case err != nil:
-		vm.queue(opThrow, a[0], vm.cfg.Failure(err))
+		vm.queue(opThrow, a.Number(0), vm.cfg.Failure(err), vm.isHalted)
 	default:
-		vm.queue(opReturn, a[0], v)
+		vm.queue(opReturn, a.Number(0), v)
 	}
 }
 
-func (vm *VM) queue(op int, values ...any) {
-	c := vm.child
-	start := len(c.out)
-	c.out = vm.appendList(append(c.out, 0, 0, 0, 0, byte(op)), tagList, values)
-	little.PutUint32(c.out[start:], uint32(len(c.out)-start))
+func (vm *VM) queue(op int, values ...any) { vm.child.out = vm.appendFrame(vm.child.out, op, values) }
+
+func (vm *VM) appendFrame(b []byte, op int, values []any) []byte {
+	start := len(b)
+	b = vm.appendList(append(b, 0, 0, 0, 0, byte(op)), tagList, values)
+	little.PutUint32(b[start:], uint32(len(b)-start))
+	return b
 }
 
 // receive sends the queued frames, and returns the child's next one.
@@ -224,18 +247,23 @@ func (vm *VM) receive() (op int, values Args) {
 	if c.out = c.out[:0]; cap(c.out) > largeBuffer {
 		c.out = nil
 	}
-	for {
+	for charged := false; ; {
 		have, size := c.in[c.taken:], headSize
 		if len(have) >= headSize {
-			if size = max(int(little.Uint32(have)), headSize); size > c.findMaxData() {
+			if size = max(int(little.Uint32(have)), headSize); size > vm.findMaxFrame() {
 				panic(ErrMemory)
 			}
+		}
+		if size > largeBuffer && vm.isSandbox() && !charged {
+			charged = true
+			defer vm.Unreserve(size)
+			vm.countOutside(size) // the budget may refuse it
 		}
 		if len(have) >= size {
 			if c.taken += size; c.taken == len(c.in) && cap(c.in) > largeBuffer {
 				c.in, c.taken = make([]byte, 0, smallBuffer), 0
 			}
-			d := decoder{vm.natives.open, have[headSize:size], c.findMaxData()}
+			d := decoder{natives: vm.natives.open, rest: have[headSize:size], room: vm.findMaxFrame()}
 			list, _ := d.readValue(0).([]any)
 			return int(have[headSize-1]), list
 		}
@@ -251,14 +279,15 @@ func (vm *VM) receive() (op int, values Args) {
 func (vm *VM) noteMoved(n int, err error) int {
 	c := vm.child
 	switch {
-	case errors.Is(err, v8.ErrMemory):
+	case errors.Is(err, process.ErrMemory):
 		panic(ErrMemory)
-	case errors.Is(err, v8.ErrKilled):
+	case errors.Is(err, process.ErrKilled):
 		panic(ErrLost)
 	case err != nil:
 		panic(fmt.Errorf("%w: %w", ErrBroken, err))
 	case n > 0:
 		c.idleTicks, c.waitTicks = 0, 0
+		vm.poll() // a child that sends a frame byte by byte reaches no Func
 		return n
 	}
 	if now := c.ReadCPU(); now != c.lastCPU {
@@ -266,12 +295,15 @@ func (vm *VM) noteMoved(n int, err error) int {
 	}
 	c.idleTicks++
 	c.waitTicks++
-	if c.idleTicks > int(stallTime/v8.Tick) ||
-		!vm.watch.isStepping() && c.waitTicks > int(orderTime/v8.Tick) {
+	if c.idleTicks > int(stallTime/process.Tick) ||
+		!vm.watch.isStepping() && c.waitTicks > int(orderTime/process.Tick) {
 		panic(errStalled)
 	}
 	vm.checkLimits()
 	vm.poll()
+	if vm.isSandbox() {
+		vm.reportChange()
+	}
 	return 0
 }
 

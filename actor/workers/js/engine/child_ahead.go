@@ -31,6 +31,9 @@ func (vm *VM) Announce(export string, args ...any) bool {
 }
 
 func (vm *VM) listStep(export string, args []any) []any {
+	if vm.isSandbox() {
+		return []any{vm.owner.Instance, vm.owner.Scope, vm.label, export, args, vm.findChildLimit()}
+	}
 	return []any{vm.owner.Instance, vm.owner.Scope, vm.label, export, args, vm.hints}
 }
 

@@ -36,12 +36,13 @@ func (c *child) limitData() {
 }
 
 func (c *child) isTooLarge() bool {
-	c.unchecked = 0
+	c.unchecked = 0 // the process of a sandbox has a guard instead, and no baseData
 	return c.baseData > 0 && c.ReadDataSize()-c.baseData > c.findMaxData()
 }
 
 func (vm *VM) noteHeap(heap, young int) {
 	c := vm.child
+	heap = min(max(heap, 0), c.findMaxData()) // a negative size would make room in the budget
 	vm.mem.used += heap - c.heap
 	c.unreported = 0
 	c.heap, c.young, c.live = heap, young, min(c.live, vm.mem.used)
@@ -50,6 +51,9 @@ func (vm *VM) noteHeap(heap, young int) {
 // settleHeap follows each step. It returns the error of a broken VM.
 func (vm *VM) settleHeap() error {
 	return vm.guard(func() error {
+		if vm.isSandbox() {
+			return vm.settleSandbox()
+		}
 		c, used := vm.child, vm.mem.used
 		// V8 by itself would let garbage fill half of its limit.
 		due := used > c.live+max(c.live/2, c.limit/4) || used > vm.cfg.Memory ||
@@ -88,6 +92,11 @@ func (vm *VM) Collected() int {
 // garbage would break the VM.
 func (vm *VM) collectChild() error {
 	c := vm.child
+	if vm.isSandbox() {
+		_, err := vm.ask(opCollect)
+		c.Measure()
+		return err
+	}
 	plausible := min(c.live+c.limit/16, vm.cfg.Memory)
 	if err := vm.collectOnce(); err != nil || vm.mem.used <= plausible {
 		return err
@@ -120,6 +129,9 @@ func (vm *VM) collectOnce() error {
 func (vm *VM) findOverhead() int {
 	if vm.child == nil || vm.closed {
 		return 0
+	}
+	if vm.isSandbox() {
+		return vm.child.findHidden()
 	}
 	return childOverhead + vm.child.young
 }

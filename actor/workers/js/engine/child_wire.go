@@ -81,6 +81,9 @@ func (vm *VM) appendValue(b []byte, v any) []byte {
 	case Object:
 		return vm.appendList(b, tagObject, v)
 	case *Native:
+		if vm.served {
+			return appendProxy(b, v)
+		}
 		return appendHead(b, tagNative, int(v.key))
 	}
 	panic("a " + reflect.TypeOf(v).String() + " cannot cross into JavaScript")
@@ -109,6 +112,9 @@ type decoder struct {
 	natives map[uintptr]*Native
 	rest    []byte
 	room    int // for the elements of lists, which take more bytes in Go than in the frame
+
+	// fromNode allows plain data, which no Func expects, and makes a proxy for each native.
+	fromNode *server
 }
 
 func (d *decoder) take(n int) (b []byte) {
@@ -129,24 +135,45 @@ func (d *decoder) readValue(depth int) any {
 	case tagNumber:
 		return math.Float64frombits(little.Uint64(d.take(8)))
 	}
+	switch {
+	case d.fromNode == nil:
+	case tag == tagUndefined:
+		return Undefined{}
+	case tag == tagDate:
+		return Date(d.readValue(depth).(float64))
+	case tag == tagObject:
+		return Object(d.readList(int(little.Uint32(d.take(4))), depth))
+	case tag == tagNative:
+		return d.fromNode.newProxy(little.Uint32(d.take(4)))
+	}
+
 	switch n := int(little.Uint32(d.take(4))); {
 	case tag == tagText:
-		return string(d.take(n))
-	case tag == tagUnits:
+		if text := d.take(n); utf8.Valid(text) {
+			return string(text)
+		}
+	case tag == tagUnits && n%2 == 0:
 		return Units{d.take(n), true}.toWTF8()
 	case tag == tagBytes:
 		return append([]byte{}, d.take(n)...)
 	case tag == tagNative:
 		return d.natives[uintptr(n)]
-	case tag == tagList && n <= len(d.rest) && depth < deepest:
-		if d.room -= n * valueSize; d.room < 0 {
-			panic(ErrMemory)
-		}
-		list := make([]any, n)
-		for i := range list {
-			list[i] = d.readValue(depth + 1)
-		}
-		return list
+	case tag == tagList && n <= len(d.rest) && depth < deepest+frameLevels:
+		return d.readList(n, depth)
 	}
 	panic(errMalformed)
+}
+
+// frameLevels is how many lists of a frame surround an argument.
+const frameLevels = 2
+
+func (d *decoder) readList(n, depth int) []any {
+	if d.room -= n * valueSize; d.room < 0 {
+		panic(ErrMemory)
+	}
+	list := make([]any, n)
+	for i := range list {
+		list[i] = d.readValue(depth + 1)
+	}
+	return list
 }

@@ -27,6 +27,9 @@ type Module struct {
 // takes more CPU time than limit, the VM breaks.
 func (vm *VM) Import(limit time.Duration, m *Module, export string) (result any, err error) {
 	if vm.child != nil {
+		if vm.isSandbox() {
+			return vm.runInChild(limit, opImport, m.Name, export, m.Source)
+		}
 		vm.modules[m.Name] = m
 		return vm.runInChild(limit, opImport, m.Name, export)
 	}

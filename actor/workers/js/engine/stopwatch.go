@@ -50,7 +50,9 @@ func (vm *VM) beginStep(limit time.Duration) {
 	w.polled = false
 	w.excused = false
 	w.steps.Add(1)
-	wakeWatchdog()
+	if !vm.served {
+		wakeWatchdog()
+	}
 	if w.eager.Load() > 0 {
 		w.eager.Add(-1)
 		vm.Measure()
@@ -139,6 +141,8 @@ func (vm *VM) checkLimits() {
 		vm.broken = errClosed
 	case vm.child != nil && vm.child.isTooLarge():
 		vm.broken = ErrMemory
+	case vm.isSandbox() && vm.child.isTrickling():
+		vm.broken = errStalled
 	case !w.measuring:
 		vm.Measure()
 	default:

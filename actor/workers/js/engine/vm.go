@@ -10,6 +10,7 @@ import (
 	"modernc.org/libc"
 	lib "modernc.org/libquickjs"
 
+	"github.com/ringfence/ringfence/actor/workers/js/internal/process"
 	v8 "github.com/ringfence/ringfence/actor/workers/js/internal/v8"
 )
 
@@ -54,10 +55,14 @@ type Config struct {
 	// of modules whose names begin as that of the main module does, up to its colon.
 	LastMatch bool
 
+	// Sandbox, unless it is nil, returns the child process that runs the VM on QuickJS: see Serve.
+	// Its PlainFuncs and BorrowFuncs are its own. Occupied applies too.
+	Sandbox func() (*process.Child, error)
+
 	// V8, unless it is nil, runs the VM in a child process. The rest applies only to that.
 	V8 *v8.Node
 	// Spare, unless it is nil, may return a child that was started with the same Memory and Young.
-	Spare func() *v8.Process
+	Spare func() *process.Child
 	// Young is how many bytes the child may keep for its youngest objects, besides its heap.
 	Young int
 	// Occupied, unless it is nil, gets the bytes that the child needs besides its heap whenever
@@ -84,12 +89,13 @@ func (e *Exception) Error() string { return e.Text }
 // VM is one engine with its heap. It is not safe for concurrent use, but may change goroutines.
 type VM struct {
 	cfg    Config
-	child  *child    // nil for QuickJS
-	tls    *libc.TLS // nil for V8
+	child  *child    // nil if the engine is in this process
+	tls    *libc.TLS // nil if it is in a child
 	rt, cx uintptr
 	id     uintptr // its place in vms
 	broken error
 	closed bool
+	served bool  // the node enforces its limit of time: see Serve
 	deep   bool  // see TakeDeep
 	hints  []any // see SetHints
 
@@ -137,26 +143,36 @@ var vms struct {
 // failure (see Config.Failure); unhandled, which gets a rejected promise and its reason; and
 // handledLate, which gets that promise again if a handler is added later.
 func New(cfg Config, main *Module) (*VM, error) {
-	vm := &VM{cfg: cfg, mainName: main.Name, exports: map[string]value{},
-		modules: map[string]*Module{}}
-	if !vm.register() {
-		return nil, fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
-	}
-	err := vm.guard(func() (err error) {
-		if cfg.V8 != nil {
+	vm := new(VM)
+	err := vm.open(cfg, main.Name, func() (err error) {
+		if vm.cfg.V8 != nil || vm.cfg.Sandbox != nil {
 			return vm.startChild(main)
 		}
-		useUTC()
-		vm.tls = libc.NewTLS()
 		vm.start()
 		vm.main, err = vm.evaluate(main)
 		return err
 	})
 	if err != nil {
-		vm.Close()
 		return nil, err
 	}
 	return vm, nil
+}
+
+// open makes a zero VM usable, and calls begin. After an error the VM is closed.
+func (vm *VM) open(cfg Config, mainName string, begin func() error) error {
+	vm.cfg = cfg
+	vm.mainName = mainName
+	vm.exports = map[string]value{}
+	vm.modules = map[string]*Module{}
+	if !vm.register() {
+		return fmt.Errorf("cannot make an isolate: this process has %d already", len(vms.all))
+	}
+
+	err := vm.guard(begin)
+	if err != nil {
+		vm.Close()
+	}
+	return err
 }
 
 func (vm *VM) register() bool {
@@ -172,6 +188,8 @@ func (vm *VM) register() bool {
 }
 
 func (vm *VM) start() {
+	useUTC()
+	vm.tls = libc.NewTLS()
 	tls := vm.tls
 	vm.rt = vm.newRuntime()
 	lib.XJS_SetInterruptHandler(tls, vm.rt, pointer(interrupt), vm.id)
@@ -245,6 +263,7 @@ func (vm *VM) Call(export string, args ...any) (result any, err error) {
 // Step is Call, followed by all promise jobs. If their CPU time exceeds limit, the VM breaks.
 func (vm *VM) Step(limit time.Duration, export string, args ...any) error {
 	if vm.child != nil {
+		defer func() { vm.isHalted = false }()
 		_, err := vm.runInChild(limit, opStep, vm.listStep(export, args)...)
 		return err
 	}

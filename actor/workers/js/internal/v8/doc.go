@@ -1,5 +1,5 @@
 // Package v8 runs Node.js child processes, each of which holds one isolate. It finds and checks the
-// program, starts and ends the children, and moves frames between them and Go.
+// program, and starts the children.
 //
 // The scripts of this directory are the child's end. Package engine gives the frames their meaning.
 package v8

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/ringfence/ringfence/actor/workers/js/internal/process"
 )
 
 // The oldest Node.js that has all that the scripts need.
@@ -48,8 +50,8 @@ func Find(path string) (*Node, error) {
 }
 
 func findCached(name string) (*Node, error) {
-	if errPlatform != nil {
-		return nil, errPlatform
+	if process.ErrPlatform != nil {
+		return nil, process.ErrPlatform
 	}
 	path, err := exec.LookPath(name)
 	if errors.Is(err, exec.ErrNotFound) {
@@ -123,7 +125,7 @@ func (n *Node) probe() error {
 		return err
 	}
 	defer p.Close()
-	for range startTime / Tick {
+	for range startTime / process.Tick {
 		if count, err := p.Read(make([]byte, 64)); count > 0 || err != nil {
 			return err
 		}

@@ -1,9 +1,12 @@
-package v8
+package process
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -25,7 +28,7 @@ func startBound(c *exec.Cmd) error {
 }
 
 // ReadCPU returns the CPU time of all threads of the child, or 0 if that has ended.
-func (p *Process) ReadCPU() time.Duration {
+func (p *Child) ReadCPU() time.Duration {
 	var t unix.Timespec
 	_ = unix.ClockGettime(^int32(p.cmd.Process.Pid)<<3|2, &t) // see clock_getcpuclockid(3)
 	return time.Duration(t.Nano())
@@ -33,7 +36,7 @@ func (p *Process) ReadCPU() time.Duration {
 
 // ReadDataSize returns the child's writable memory, or 0 if that has ended. Unlike the resident
 // size, it includes the buffers that are not touched yet.
-func (p *Process) ReadDataSize() int {
+func (p *Child) ReadDataSize() int {
 	var skipped, pages int
 	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
 	_, _ = fmt.Sscan(string(text), &skipped, &skipped, &skipped, &skipped, &skipped, &pages)
@@ -41,7 +44,42 @@ func (p *Process) ReadDataSize() int {
 }
 
 // LimitDataSize lets the kernel refuse the child more writable memory, as far as it can.
-func (p *Process) LimitDataSize(bytes int) {
+func (p *Child) LimitDataSize(bytes int) {
 	most := uint64(bytes)
 	_ = unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}, nil)
+}
+
+func (p *Child) limitAddresses(bytes int) error {
+	var old unix.Rlimit
+	err := unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_AS, nil, &old)
+	if most := min(uint64(bytes), old.Cur); err == nil {
+		err = unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_AS, &unix.Rlimit{Cur: most, Max: most}, nil)
+	}
+	return os.NewSyscallError("prlimit", err)
+}
+
+func (p *Child) openStatus() (*os.File, error) {
+	return os.Open(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+}
+
+// readUsage returns false if the process has no memory any more.
+func readUsage(status *os.File) (u Usage, ok bool) {
+	text, _ := io.ReadAll(io.NewSectionReader(status, 0, 1<<20))
+	for line := range strings.Lines(string(text)) {
+		name, value, _ := strings.Cut(line, ":")
+		switch name {
+		case "RssAnon", "RssShmem", "VmSwap", "VmPTE":
+			u.Private += parseNumber(value) << 10
+		case "VmSize":
+			u.Mapped = parseNumber(value) << 10
+		case "Threads":
+			u.Threads = parseNumber(value)
+		}
+	}
+	return u, u.Mapped > 0
+}
+
+func parseNumber(value string) int {
+	n, _ := strconv.Atoi(strings.Trim(value, " \tkB\n")) // the kernel has written it
+	return n
 }

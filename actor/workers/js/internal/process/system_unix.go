@@ -1,6 +1,6 @@
 //go:build unix && !linux
 
-package v8
+package process
 
 import (
 	"os"
@@ -37,10 +37,16 @@ func startBound(c *exec.Cmd) error {
 
 // ReadCPU returns the time that Go has waited for the child: without cgo, this system does not tell
 // the CPU time of another process.
-func (p *Process) ReadCPU() time.Duration { return time.Duration(p.ticks) * Tick }
+func (p *Child) ReadCPU() time.Duration { return time.Duration(p.ticks) * Tick }
 
 // ReadDataSize returns 0, since this system does not tell it either.
-func (p *Process) ReadDataSize() int { return 0 }
+func (p *Child) ReadDataSize() int { return 0 }
 
 // LimitDataSize does nothing on this system.
-func (p *Process) LimitDataSize(int) {}
+func (p *Child) LimitDataSize(int) {}
+
+// This system does not tell the usage of a process, so a guard does nothing.
+
+func (*Child) limitAddresses(int) error      { return nil }
+func (*Child) openStatus() (*os.File, error) { return nil, nil }
+func readUsage(*os.File) (u Usage, ok bool)  { return u, false }

@@ -1,16 +1,18 @@
 //go:build unix
 
-package v8
+package process
 
 import (
 	"errors"
 	"os"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
 
-var errPlatform error
+// ErrPlatform is not nil on a system that cannot run children.
+var ErrPlatform error
 
 // socket is a descriptor that Go's poller does not know.
 type socket int
@@ -18,7 +20,7 @@ type socket int
 const none socket = -1
 
 // connect gives the command its standard input, its standard error and the channel for frames.
-func (p *Process) connect() (stdin socket, err error) {
+func (p *Child) connect() (stdin socket, err error) {
 	var in, log, frames *os.File
 	stdin, in, err = makePair(true)
 	p.cmd.Stdin = in
@@ -33,7 +35,7 @@ func (p *Process) connect() (stdin socket, err error) {
 	return stdin, err
 }
 
-func (p *Process) closeChildEnds() {
+func (p *Child) closeChildEnds() {
 	in, _ := p.cmd.Stdin.(*os.File)
 	log, _ := p.cmd.Stderr.(*os.File)
 	for _, f := range append(p.cmd.ExtraFiles, in, log) {
@@ -83,4 +85,11 @@ func wasKilled(s *os.ProcessState) bool {
 		return true
 	}
 	return false
+}
+
+// readClock asks the kernel, because Go's clock stands still in a test with virtual time.
+func readClock() time.Duration {
+	var t unix.Timespec
+	_ = unix.ClockGettime(unix.CLOCK_MONOTONIC, &t) // it fails only for an unknown clock
+	return time.Duration(t.Nano())
 }
