@@ -29,6 +29,9 @@ func (b *instance) SetAlarm(ctx context.Context, at int64) error {
 	if err != nil {
 		return err
 	}
+	if err := b.refuseNested("set an alarm"); err != nil {
+		return err
+	}
 	if !r.class.HasAlarm() {
 		return &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Remote: true,
 			Object: b.id(),

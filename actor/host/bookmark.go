@@ -96,13 +96,16 @@ func (b *instance) CurrentBookmark(ctx context.Context) (string, error) {
 func (b *instance) BookmarkForTime(ctx context.Context, t time.Time) (string, error) {
 	return b.askBackup(ctx, "get a bookmark for that time",
 		func(ctx context.Context, backup Bookmarks) (string, error) {
-			return backup.ForTime(ctx, b.id(), t)
+			return backup.ForTime(ctx, b.root(), t)
 		})
 }
 
 // RestoreNextSession arranges that the object is rewound when this session ends. It returns a
 // bookmark for the state at that end. A later call in the same session replaces the earlier one.
 func (b *instance) RestoreNextSession(ctx context.Context, bookmark string) (string, error) {
+	if err := b.refuseNested("restore a bookmark"); err != nil {
+		return "", err
+	}
 	return b.askBackup(ctx, "restore the bookmark",
 		func(ctx context.Context, backup Bookmarks) (string, error) {
 			rec, err := backup.Plan(ctx, b.id(), bookmark)

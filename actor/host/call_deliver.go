@@ -5,6 +5,7 @@ import (
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/ring"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // Deliver gives a call to its object's mailbox, or refuses it at once. It does not block. It may
@@ -24,6 +25,11 @@ func (h *Host) accept(s ring.ShardID, c *Call) (*tenure.Activation, *run) {
 	}
 	if sh == nil {
 		h.refuse(c, h.elsewhere(c.Object, "this node does not own the object"))
+		return nil, nil
+	}
+	if shard.IsNested(c.Object.Key) { // only a nestedRef reaches those
+		c.Respond(&Result{Err: refused(actor.CodeBadArgument, rootOf(c.Object),
+			"cannot call the object: its key contains NUL")})
 		return nil, nil
 	}
 	r, err := h.newRun(sh, c)

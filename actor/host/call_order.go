@@ -110,10 +110,12 @@ func (b *instance) EnterScript(ctx context.Context) error {
 }
 
 // ReplaceScript notes that the events which have entered the script will fail, although the
-// activation stays. They learn that only when they have the turn, perhaps after later calls.
+// activation stays. They learn that only when they have the turn, perhaps after later calls. It
+// ends the nested activations, which belong to the old script.
 func (b *instance) ReplaceScript() {
 	b.s.mu.Lock()
-	defer b.s.mu.Unlock()
+	defer b.s.do(nil)
+	b.s.endDescendants(b, "the facet's parent has restarted")
 	b.stamper = 0 // the next script may be of another version
 	b.act.EachInProgress(func(ev *tenure.Event) {
 		if o := ev.Data.(*run).findSeries(); o != nil && o.HasEntered() {

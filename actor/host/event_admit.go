@@ -25,7 +25,9 @@ func (f *findings) readAtStart(r *run) {
 	if f.Facts = admission.Late.If(r.expired()) | admission.Moved.If(s.over.Load()); f.Facts != 0 {
 		return
 	}
-	f.err = r.awaitLease()
+	if f.err = r.awaitLease(); f.err == nil {
+		f.err = r.awaitTree()
+	}
 	if f.err != nil || s.closed.empty() && s.work.using.empty() && s.unfinished.empty() {
 		return
 	}
@@ -55,9 +57,9 @@ func (r *run) admitCode(repeated bool) ending {
 	s, f := r.s, findings{Facts: admission.Repeated.If(repeated)}
 	if !s.probation.none.Load() {
 		f.err = instanceOf(r.a).workFailed(s.loadCrashes())
-		s.reviewVersion(r.Object)
+		s.reviewVersion(r.root())
 		s.mu.Lock()
-		if x := s.probation.records[r.Object]; x != nil {
+		if x := s.probation.records[r.root()]; x != nil {
 			f.crash = new(x.Record)
 			f.Facts |= admission.Suspect.If(!x.RunsAlone(nowMilli())) |
 				admission.Quarantined.If(x.Quarantined(nowMilli()))
@@ -125,7 +127,7 @@ func (r *run) admit(f *findings) ending {
 			due.await(f.crash.Until - nowMilli())
 		}
 		err = refused(actor.CodeQuarantined, r.Object, "%s",
-			r.s.h.quarantineText(r.Object, f.crash))
+			r.s.h.quarantineText(r.root(), f.crash))
 	case admission.RefuseImporting:
 		err = overloaded(r.Object, "an import has stored only a part of the object; "+
 			"if the import has ended, repeat it or delete the object")

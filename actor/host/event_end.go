@@ -153,19 +153,19 @@ func (s *ownedShard) ended(out []tenure.Action, r *run, e ending,
 				queued = &Result{Err: f.of(actor.DidNotRun)}
 			}
 		}
-		s.cancelOthers(r)
+		s.cancelEvents(r.a, r)
 		noteResets(r.a, queued != nil)
 		out = s.alarmReset(out, r.a, cause)
 		return s.t.Reset(out, &r.Event, end, others, queued)
 	}
 }
 
-// cancelOthers ends the contexts of the other events in progress on the activation of r, which is
-// about to be reset. Called with the lock held.
-func (s *ownedShard) cancelOthers(r *run) {
+// cancelEvents ends the contexts of the events in progress on a, which is about to be reset. except
+// may be nil. Called with the lock held.
+func (s *ownedShard) cancelEvents(a *tenure.Activation, except *run) {
 	var others []*run
-	r.a.EachInProgress(func(ev *tenure.Event) {
-		if o := ev.Data.(*run); o != r {
+	a.EachInProgress(func(ev *tenure.Event) {
+		if o := ev.Data.(*run); o != except {
 			others = append(others, o)
 		}
 	})

@@ -60,7 +60,7 @@ func (t task) execute(r *run) ending {
 	}
 	if err := t.fn(r); err != nil {
 		r.settle(err, false)
-		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.Object, "error", err)
+		r.s.h.log.Warn("a task of WaitUntil failed", "object", r.root(), "error", err)
 		r.res.Err = hosting.Returned(err) // for the tail record
 	}
 	return returned
@@ -72,5 +72,5 @@ func (task) respond(*run, *Result)                                {}
 
 func (task) refuse(r *run, why tenure.Why, _ actor.Outcome, _ *shard.MovedError) {
 	r.s.h.log.Warn("a task of WaitUntil was dropped with its activation",
-		"object", r.Object, "reason", why.String())
+		"object", r.root(), "reason", why.String())
 }

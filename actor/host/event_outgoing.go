@@ -85,15 +85,18 @@ func (o *outRef) start(ctx context.Context, method string, arg any, opts []actor
 		return c.fail(&actor.Error{Code: actor.CodeUnreachable, Outcome: actor.DidNotRun,
 			Object: o.id, Message: "this host cannot call other objects"})
 	}
-	if err := o.id.Validate(); err != nil {
-		return c.fail(err) // its message shows only the printable part of the key
+	if _, isNested := o.to.(nestedRef); !isNested {
+		if err := o.id.Validate(); err != nil {
+			return c.fail(err) // its message shows only the printable part of the key
+		}
 	}
 	if sender, ok := arg.(seam.Sender); ok {
 		c.arg = sender
 	} else if arg != nil {
 		encoded, err := actor.Marshal(arg)
 		if err != nil {
-			e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.DidNotRun, Object: o.id,
+			e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.DidNotRun,
+				Object:  rootOf(o.id),
 				Message: "the argument of " + method + " cannot be encoded: " + err.Error()}
 			return c.fail(e.WithCause(err))
 		}
@@ -179,7 +182,7 @@ func (c *outCall) fail(err error) *actor.Pending {
 func (c *outCall) opened(why tenure.Why) {
 	if why != 0 && c.err == nil {
 		e := c.ref.b.unsent(why)
-		e.Outcome, e.Object = actor.DidNotRun, c.ref.id
+		e.Outcome, e.Object = actor.DidNotRun, rootOf(c.ref.id)
 		c.err = e
 	}
 	o := c.ref
@@ -262,7 +265,8 @@ func (c *outCall) awaitResult(ctx context.Context, into any) error {
 		return err
 	}
 	if err := actor.Unmarshal(raw, into); err != nil {
-		e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran, Object: c.ref.id,
+		e := &actor.Error{Code: actor.CodeBadArgument, Outcome: actor.Ran,
+			Object:  rootOf(c.ref.id),
 			Message: c.method + " ran, but its result cannot be stored: " + err.Error()}
 		return e.WithCause(err)
 	}
@@ -273,7 +277,7 @@ func (c *outCall) awaitReply(ctx context.Context, raw *codec.SharedRaw) error {
 	select {
 	case <-c.left:
 	case <-doneInEvent(ctx):
-		return waited(c.ref.id, context.Cause(ctx), actor.MayHaveRun,
+		return waited(rootOf(c.ref.id), context.Cause(ctx), actor.MayHaveRun,
 			"waiting for the writes before the call")
 	}
 	if c.err != nil {
@@ -294,7 +298,11 @@ func Chain(ctx context.Context) []string {
 		return nil
 	}
 	chain := r.call.waitingChain()
-	return append(append(make([]string, 0, len(chain)+1), chain...), r.Object.String())
+	chain = append(make([]string, 0, len(chain)+1), chain...)
+	if r.isNested() { // it calls as its root does
+		return endChainWith(chain, r.root())
+	}
+	return append(chain, r.Object.String())
 }
 
 // awaitedCall is the context of a call whose answer an event is certain to wait for.
@@ -312,7 +320,8 @@ func (w awaitedCall) Value(key any) any {
 // Waiting returns how many objects at the end of Chain are certain to wait until the call made with
 // ctx is answered.
 func Waiting(ctx context.Context) int {
-	if r, ok := ctx.Value(runKey{}).(*run); ok && ctx.Value(awaitedCallKey{}) != nil {
+	if r, ok := ctx.Value(runKey{}).(*run); ok && ctx.Value(awaitedCallKey{}) != nil &&
+		!r.isNested() {
 		return len(r.Callers) + 1
 	}
 	return 0

@@ -160,7 +160,7 @@ func (r *run) exec() (e ending) {
 func (r *run) panicked(p any) *actor.Error {
 	stack := debug.Stack()
 	r.notePanic(stack)
-	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.Object,
+	r.s.h.log.Error("the class's code panicked; the object is reset", "object", r.root(),
 		"method", r.calledName(), "panic", p, "stack", string(stack), traceAttr(r.findContext()))
 	return &actor.Error{Code: actor.CodePanic, Outcome: actor.Ran, Remote: true, Reset: true,
 		Message: fmt.Sprintf("the object's code panicked: %v", p)}

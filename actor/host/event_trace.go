@@ -50,7 +50,7 @@ func (r *run) watch() {
 		return
 	}
 	_, method := r.names()
-	r.interest = hub.Interest(r.Object.Class, r.Object.Key, method)
+	r.interest = hub.Interest(r.Object.Class, r.root().Key, method)
 	if _, late := r.kind.(*scheduleEvent); late { // its method is not known yet
 		r.interest = tail.Recorded
 	}
@@ -154,7 +154,7 @@ func (r *run) report(err *actor.Error) {
 		rec.At, rec.Run = time.Now().Add(-took).UTC(), took.Microseconds()
 	case r.interest == tail.Counted && !r.isScriptTask():
 		_, method := r.names()
-		r.s.h.tail.Skip(r.Object.Class, r.Object.Key, method)
+		r.s.h.tail.Skip(r.Object.Class, r.root().Key, method)
 		return
 	default:
 		return
@@ -221,7 +221,7 @@ func (r *run) described() *tail.Record {
 	if e, ok := r.kind.(*messageEvent); ok {
 		chain = append(chain, e.env.From.String())
 	}
-	return &tail.Record{Class: r.Object.Class, Key: r.Object.Key, Kind: kind, Method: method,
+	return &tail.Record{Class: r.Object.Class, Key: r.root().Key, Kind: kind, Method: method,
 		Token: uint64(r.s.lease.Token()), Chain: chain, Caller: nameOf(r.call.Caller),
 		Trace: r.findContext().ID(), Logs: []tail.Log{}}
 }

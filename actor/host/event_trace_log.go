@@ -88,7 +88,7 @@ func (t *traceHandler) recordApart(ctx context.Context, line *slog.Record) *tail
 	var lines tail.Lines
 	lines.Add(t.convertLine(ctx, line), tail.EventBytes)
 
-	id := t.b.id()
+	id := t.b.root()
 	return &tail.Record{At: line.Time.UTC(), Class: id.Class, Key: id.Key, Kind: "task",
 		Method: "WaitUntil", Outcome: tail.OK, Token: uint64(t.b.s.lease.Token()),
 		Chain: []string{}, Logs: lines.Logs(), Trace: t.findContext(ctx).ID()}

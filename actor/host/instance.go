@@ -86,8 +86,11 @@ func (b *instance) prefix(more int) []byte {
 
 // Logger implements State.Logger.
 func (b *instance) Logger() *slog.Logger {
-	return slog.New(&traceHandler{Handler: b.s.h.log.With("object", b.id()).Handler(),
-		b: b})
+	log := b.s.h.log.With("object", b.root())
+	if b.isNested() {
+		log = log.With("facet", b.facetPath())
+	}
+	return slog.New(&traceHandler{Handler: log.Handler(), b: b})
 }
 
 var (

@@ -101,6 +101,7 @@ func (h *Host) Mailboxes() MailboxStats {
 		s.t.EachCrowd(func(c Crowded) {
 			m.Waiting, m.Delay = m.Waiting+c.Calls+c.Messages, max(m.Delay, c.Delay)
 			if c.Refused > 0 || max(c.Delay, c.MessageDelay) >= 100*time.Millisecond {
+				c.Object = rootOf(c.Object)
 				m.Crowded = append(m.Crowded, c)
 			}
 		})

@@ -22,6 +22,9 @@ func (b *instance) SendMessage(ctx context.Context, to actor.ID, method string, 
 	if err != nil {
 		return err
 	}
+	if err := b.refuseNested("send a message"); err != nil {
+		return err
+	}
 	m := post.Message{To: to, Method: method, ReplyTo: replyTo, Tag: tag, Arg: arg,
 		Cause: r.ensureCause(ctx), Trace: encodeContext(ctx)}
 	if err := r.class.checkMessage(&m); err != nil {

@@ -33,7 +33,7 @@ func (n *notices) add(id actor.ID, text string) bool {
 
 // Notice reports a mistake in the object's class. Each text is logged once, and kept for Notices.
 func (b *instance) Notice(text string) {
-	if b.s.h.notices.add(b.id(), text) {
+	if b.s.h.notices.add(b.root(), text) {
 		b.Logger().Warn(text)
 	}
 }

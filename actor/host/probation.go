@@ -38,7 +38,7 @@ func (x *crashRecord) join(r *run) bool {
 	joins := x.kept > 0 && x.applied && x.Deaths == 0
 	if joins {
 		x.running[r], r.onProbation = false, true
-		out, _ = s.noteOutside(out, r.Object, nil) // for the name of the method
+		out, _ = s.noteOutside(out, r.root(), nil) // for the name of the method
 	}
 	s.applyLocked(out)
 	s.do(out)
@@ -49,30 +49,30 @@ func (x *crashRecord) join(r *run) bool {
 func (s *ownedShard) beginProbation(r *run) error {
 	r.waits()
 	s.mu.Lock()
-	known := s.probation.records[r.Object]
+	known := s.probation.records[r.root()]
 	alone := known != nil && known.RunsAlone(nowMilli())
 	s.mu.Unlock()
 	if r.slot = s.h.limiter.acquire(r, alone); r.slot == nil {
-		return lateError(r.Object)
+		return lateError(r.root())
 	}
 	if known != nil && known.join(r) {
 		return nil
 	}
 	submit := func(waiter any) ([]tenure.Action, error) {
-		x := s.probation.records[r.Object]
+		x := s.probation.records[r.root()]
 		if x == nil {
 			x = new(crashRecord)
-			s.probation.records[r.Object] = x
+			s.probation.records[r.root()] = x
 			s.probation.none.Store(false)
 		}
 		rec := x.Begin(s.lease.Token(), r.calledName())
 		rec.Crowded = r.slot.crowded
-		rec.Version = s.h.codeOf(r.Object).Version
+		rec.Version = s.h.codeOf(r.root()).Version
 		rec.Process = (quarantine.Process{})
 		if s.h.opts.Processes != nil {
 			rec.Process = s.h.opts.Processes.Self()
 		}
-		out, err := s.note(nil, waiter, crashWrite(r.Object, &rec))
+		out, err := s.note(nil, waiter, crashWrite(r.root(), &rec))
 		if err == nil {
 			x.Record = rec
 			if x.running == nil {
@@ -83,13 +83,13 @@ func (s *ownedShard) beginProbation(r *run) error {
 		}
 		return out, err
 	}
-	if err := s.submitDurably(r.Object, r.Done(), r.remaining(), submit); err != nil {
+	if err := s.submitDurably(r.root(), r.Done(), r.remaining(), submit); err != nil {
 		refusal := notRun(err)
 		refusal.Reset = false
 		return refusal
 	}
 	s.mu.Lock()
-	s.probation.records[r.Object].applied = true
+	s.probation.records[r.root()].applied = true
 	s.mu.Unlock()
 	return nil
 }
@@ -104,9 +104,9 @@ func (s *ownedShard) endProbation(out []tenure.Action, r *run) []tenure.Action {
 	if !r.onProbation {
 		return out
 	}
-	x := s.probation.records[r.Object]
+	x := s.probation.records[r.root()]
 	delete(x.running, r)
-	return x.noteEnd(out, s, r.Object)
+	return x.noteEnd(out, s, r.root())
 }
 
 // noteEnd updates the record after an event or a bundle has ended. Call it with the lock held.
@@ -144,10 +144,10 @@ func (r *run) movesOnProbation(outside bool) {
 	s, wait := r.s, make(chan tenure.Why, 1)
 	s.mu.Lock()
 	out, noted := buf[:0], false
-	if x := s.probation.records[r.Object]; x != nil {
+	if x := s.probation.records[r.root()]; x != nil {
 		if _, runs := x.running[r]; runs {
 			x.running[r] = outside
-			out, noted = s.noteOutside(out, r.Object, wait)
+			out, noted = s.noteOutside(out, r.root(), wait)
 		}
 	}
 	s.applyLocked(out)

@@ -51,14 +51,14 @@ func (r *run) joinInquiry() ending {
 	}
 	r.recordCall()
 	if r.s.over.Load() { // the next owner can run it
-		return r.fail(skipped, r.s.h.elsewhere(r.Object, moving))
+		return r.fail(skipped, r.s.h.elsewhere(r.root(), moving))
 	}
 	return notEnded
 }
 
 func (r *run) recordCall() {
 	s, t, q := r.s, &r.s.h.trials, &r.s.inquiry
-	name, began := callName{r.Object, r.calledName(), r.sumArgument()}, nowMilli()
+	name, began := callName{r.root(), r.calledName(), r.sumArgument()}, nowMilli()
 	t.mu.Lock()
 	s.endInquiry(began)
 	c := q.chooseCall(name, r.onProbation, began)
@@ -73,7 +73,7 @@ func (r *run) recordCall() {
 		}
 		return
 	}
-	if c.IsOnTrial() && began >= q.rests[r.Object] {
+	if c.IsOnTrial() && began >= q.rests[r.root()] {
 		t.awaitTurn(r, name)
 	}
 	c.Interleaved = r.class.policy.Interleaved
@@ -84,7 +84,7 @@ func (r *run) recordCall() {
 	t.mu.Unlock()
 	r.awaitRecords(stored...)
 	t.mu.Lock()
-	putBounded(&q.rests, r.Object, blame.Rest(q.rests[r.Object], began, nowMilli()), clearedMost)
+	putBounded(&q.rests, r.root(), blame.Rest(q.rests[r.root()], began, nowMilli()), clearedMost)
 	t.mu.Unlock()
 }
 
@@ -209,7 +209,7 @@ func (r *run) notePhase(phase blame.Phase) {
 	before := x.Stake
 	x.Phase, x.Since = phase, nowMilli()
 	if phase == blame.Returned {
-		x.s.inquiry.files[r.Object].NoteReturn(x.Method)
+		x.s.inquiry.files[r.root()].NoteReturn(x.Method)
 	}
 	stored := t.review(x)
 	raised := phase == blame.Inside && x.Stake > before

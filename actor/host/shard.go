@@ -46,6 +46,7 @@ type ownedShard struct {
 	book        atomic.Pointer[ticket.Book] // nil until loaded; its methods need the lock
 	unfinished  mirror[actor.ID, string]    // the name of each unfinished import
 	closed      closedSet                   // see rewind_closed.go
+	nests       nesting                     // see nested.go
 	restores    restores                    // see bookmark.go
 	sockets     map[actor.ID]*sockets       // WebSockets by object; nil until used
 	revocations uint64                      // see needSockets
@@ -92,6 +93,7 @@ func (s *ownedShard) applied(pos uint64) {
 	out := s.t.Applied(*buf, pos)
 	s.indexApplied(pos)
 	s.postApplied(pos)
+	s.nests.noteApplied(pos)
 	s.wakeSpace()
 	s.applyLocked(out)
 	s.do(out)
@@ -215,6 +217,10 @@ func (s *ownedShard) do(out []tenure.Action) {
 // them for the caller's goroutine, and starts goroutines for the others.
 func (s *ownedShard) perform(out []tenure.Action) (next *tenure.Activation, nextRun *run) {
 	why := s.why
+	if s.nests.actions != nil {
+		out = append(out[:len(out):len(out)], s.nests.actions...)
+		s.nests.actions = nil
+	}
 	s.mu.Unlock()
 	for i := range out {
 		a := &out[i]
@@ -332,6 +338,7 @@ func (s *ownedShard) dropped(a *tenure.Activation) {
 	}
 	s.endLifetime(instanceOf(a))
 	instanceOf(a).endSession()
+	s.dropNest(instanceOf(a))
 	if len(s.onDrop) > 0 {
 		s.callOnDrop(instanceOf(a))
 	}

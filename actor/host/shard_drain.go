@@ -49,7 +49,7 @@ func (h *Host) OldestEvent(s ring.ShardID) (id actor.ID, method string) {
 		defer sh.mu.Unlock()
 		if ev := sh.t.Oldest(); ev != nil {
 			r := ev.Data.(*run)
-			return ev.Object, cmp.Or(r.origin(), r.calledName())
+			return r.root(), cmp.Or(r.origin(), r.calledName())
 		}
 	}
 	return id, ""

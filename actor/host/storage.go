@@ -129,7 +129,8 @@ func (b *instance) Delete(ctx context.Context, keys []string) (int, error) {
 	return len(ws), b.change(r, ws, gated)
 }
 
-// DeleteAll implements hosting.Backend. It removes the storage and what is shard.Cleared.
+// DeleteAll implements hosting.Backend. It removes the storage, what is shard.Cleared, and all
+// nested activations.
 func (b *instance) DeleteAll(ctx context.Context) error {
 	r, err := b.enter(ctx)
 	if err != nil {
@@ -164,6 +165,13 @@ func (b *instance) DeleteAll(ctx context.Context) error {
 	}
 	if len(records) > 0 && records[0].IsRange() {
 		ranges, records = append(ranges, records[0]), records[1:]
+	}
+	if r.class == b.s.h.family && !r.inTransaction() {
+		nested, err := b.clearNested()
+		if err != nil {
+			return err
+		}
+		ranges = append(ranges, nested...)
 	}
 	r.lockBatch()
 	defer r.mu.Unlock()

@@ -20,7 +20,8 @@ func (b *instance) Fail(operation string, cause error) error {
 		return moved(b.id(), b.s.lease, why)
 	}
 
-	b.s.h.logFailedRead("storage failed", "object", b.id(), "operation", operation, "error", cause)
+	b.s.h.logFailedRead("storage failed", "object", b.root(), "operation", operation,
+		"error", cause)
 	err := storageError(b.id(), cause)
 	if errors.Is(cause, shard.ErrUnknownRecord) { // a refusal, which each try meets at this place
 		return err

@@ -17,7 +17,7 @@ type Fetch func(ctx context.Context, id actor.ID, store func(*Content) error) er
 // copy as complete. No deletion by the object or an operator removes that record: otherwise the
 // next activation would fetch the deleted data again.
 func (r *run) fetch() error {
-	if r.s.h.opts.Fetch == nil {
+	if r.s.h.opts.Fetch == nil || r.isNested() { // the root's copy includes it
 		return nil
 	}
 	fetched := shard.FetchedKey(r.Object.Class, r.Object.Key)

@@ -72,8 +72,11 @@ func (r *run) awaitParts() {
 }
 
 // mayOverflow reports whether the event may write more than a batch. The node's own classes keep to
-// a batch, because the node reads their storage without parts.View.
-func (r *run) mayOverflow() bool { return !r.s.h.classOf(instanceOf(r.a)).reserved }
+// a batch, because the node reads their storage without parts.View. So do nested activations: the
+// keys of parts cannot name them, and their root may be storing parts of its own.
+func (r *run) mayOverflow() bool {
+	return !r.s.h.classOf(instanceOf(r.a)).reserved && !r.isNested()
+}
 
 // bound returns the weight that the event's keys and pages may reach. Call it with the run's lock
 // held.

@@ -53,7 +53,11 @@ func (b *instance) listSmallRanges(ranges []shard.Write) *smallRanges {
 	}
 	b.s.mu.Lock()
 	small := &smallRanges{b: b, pos: b.s.t.Pos(&b.act)}
+	isIncomplete := b.hasUnappliedNested()
 	b.s.mu.Unlock()
+	if isIncomplete {
+		return nil
+	}
 	for _, w := range ranges {
 		if keys, ok := b.listRemovals(w); ok {
 			small.ranges, small.keys = append(small.ranges, w), append(small.keys, keys...)

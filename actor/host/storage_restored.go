@@ -14,7 +14,7 @@ func (b *instance) Restored(ctx context.Context) (time.Time, error) {
 	if _, err := b.enter(ctx); err != nil {
 		return time.Time{}, err
 	}
-	id := b.id()
+	id := b.root()
 	var last time.Time
 	for _, key := range [...][]byte{shard.RestoredKey(),
 		shard.MetaKey(id.Class, id.Key, shard.MetaRestored)} {

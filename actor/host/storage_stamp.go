@@ -12,6 +12,9 @@ import (
 // same batch or an earlier one. Otherwise a rewind would miss objects that a bad version wrote.
 func (s *ownedShard) commitFor(b *instance, byCode bool, out []tenure.Action, ws []shard.Write,
 	small *smallRanges) ([]tenure.Action, error) {
+	if b.isNested() {
+		return s.commitNested(b, out, ws, small)
+	}
 	if byCode && b.stamper.Covers(ws) || !s.needsStamps(b) {
 		return s.commit(out, nil, ws, small)
 	}

@@ -23,6 +23,10 @@ const constructorTries = 3
 
 // noteConstructor notes how a constructor has ended. Call it without any lock.
 func (r *run) noteConstructor(err *actor.Error) {
+	if r.isNested() { // its parent gets the error, and may have expected it
+		return
+	}
+
 	key, counts := failingKey{id: r.Object, kind: KindConstructor}, &r.class.constructors
 	if err == nil {
 		if counts.hasFailed.Load() {

@@ -64,6 +64,9 @@ func (b *instance) changeWork(ctx context.Context,
 	if err != nil || len(ws) == 0 {
 		return b.workFailed(err)
 	}
+	if err := b.refuseNested("set a schedule, an index entry or an expiry"); err != nil {
+		return err
+	}
 	if !r.usesWork() {
 		ws = append(ws, shard.Write{Key: shard.UsesKey(r.Object.Class), Value: []byte{}})
 	}

@@ -211,10 +211,12 @@ func (t *Tenure) Lost(out []Action) []Action {
 			}
 		}
 	}
-	for t.idle.First != nil {
-		a := t.idle.First.Value
-		a.o.overlay = noOverlay
-		out = t.drop(out, a)
+	for _, idle := range [...]*list.List[Activation]{&t.idle, &t.idleNested} {
+		for idle.First != nil {
+			a := idle.First.Value
+			a.o.overlay = noOverlay
+			out = t.drop(out, a)
+		}
 	}
 	t.busy = list.List[mailbox]{}
 	return out

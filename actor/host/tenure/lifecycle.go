@@ -113,7 +113,9 @@ func (t *Tenure) failQueued(out []Action, o *object, e *End, round, after uint64
 // queued events start on a new activation.
 func (t *Tenure) renew(out []Action, a *Activation) []Action {
 	out = t.advance(out, a)
-	out = t.start(out, a.o)
+	if !a.nested {
+		out = t.start(out, a.o)
+	}
 	t.forget(a.o)
 	return out
 }
@@ -189,8 +191,10 @@ func (t *Tenure) forget(o *object) {
 	}
 }
 
-func (t *Tenure) evictable(a *Activation) bool {
-	return a.o.unanswered == 0 && a.o.dirty.First == nil
+// evictable reports whether a may be dropped once it has been idle for so many ticks.
+func (t *Tenure) evictable(a *Activation, ticks uint64) bool {
+	return a.o.unanswered == 0 && a.o.dirty.First == nil && !a.nested &&
+		(t.keeps == nil || !t.keeps(a, ticks))
 }
 
 // reviewTicks is how often Tick raises minIdleTicks, after short-lived activations have gone.
@@ -211,7 +215,7 @@ func (t *Tenure) Tick(out []Action) []Action {
 	for n := t.idle.First; n != nil && t.tick-n.Value.since > t.minIdleTicks; {
 		a := n.Value
 		n = n.Next
-		if t.tick-a.since > a.o.policy.IdleTicks && t.evictable(a) {
+		if ticks := a.o.policy.IdleTicks; t.tick-a.since > ticks && t.evictable(a, ticks) {
 			out, _ = t.Discard(out, a)
 		}
 	}
@@ -222,7 +226,7 @@ func (t *Tenure) Tick(out []Action) []Action {
 // false if there is none.
 func (t *Tenure) Evict(out []Action) (_ []Action, ok bool) {
 	for n := t.idle.First; n != nil; n = n.Next {
-		if t.evictable(n.Value) {
+		if t.evictable(n.Value, 0) {
 			return t.Discard(out, n.Value)
 		}
 	}
@@ -232,7 +236,7 @@ func (t *Tenure) Evict(out []Action) (_ []Action, ok bool) {
 // EvictObject is like Evict, but considers only the given object.
 func (t *Tenure) EvictObject(out []Action, id actor.ID) (_ []Action, ok bool) {
 	o := t.objects.find(id)
-	if o == nil || o.act == nil || !t.evictable(o.act) {
+	if o == nil || o.act == nil || !t.evictable(o.act, 0) {
 		return out, false
 	}
 	return t.Discard(out, o.act)

@@ -35,7 +35,8 @@ type Tenure struct {
 	draining  bool // only awaited events may start
 	drainSoon bool // start draining when long reaches 0
 
-	waits func(*Event) bool // see PauseSome
+	waits func(*Event) bool              // see PauseSome
+	keeps func(*Activation, uint64) bool // see KeepIf
 
 	next    uint64 // newest batch submitted
 	applied uint64
@@ -53,6 +54,7 @@ type Tenure struct {
 	// output must not depend on map order.
 	busy        list.List[mailbox]
 	idle        list.List[Activation] // nothing in progress; longest idle first
+	idleNested  list.List[Activation] // the same for nested activations, which are not evicted
 	mailboxes   freeList[mailbox]
 	turns       freeList[turns]
 	held        list.List[held] // replies and waiters, in the order their events ended
@@ -113,7 +115,8 @@ type Activation struct {
 	since uint64 // tick at which it became idle
 	*turns
 	list.Node[Activation]
-	gone bool // dropped; its events in progress continue, but can neither write nor reply
+	gone   bool // dropped; its events in progress continue, but can neither write nor reply
+	nested bool // see nested.go
 }
 
 // Object returns the object's ID.

@@ -3,6 +3,7 @@ package tenure
 import (
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/list"
+	"github.com/ringfence/ringfence/store/shard"
 )
 
 // turns tracks which event may run on an activation. Only one event holds the turn at a time. An
@@ -91,10 +92,11 @@ func (t *Tenure) start(out []Action, o *object) []Action {
 	if a = o.act; a == nil {
 		a = t.newActivation()
 		a.o, a.turns, a.Node.Value = o, noTurns, a
+		a.nested = shard.IsNested(o.id.Key)
 		o.act = a
 		t.activations++
 	}
-	t.idle.Remove(&a.Node)
+	t.idleList(a).Remove(&a.Node)
 	t.needTurns(a)
 	ev.held.round, ev.held.after = t.round, t.next
 	ev.a, a.turn = a, ev
@@ -319,7 +321,7 @@ func (t *Tenure) proceed(out []Action, a *Activation) []Action {
 		if ticks := a.o.policy.IdleTicks; t.idle.First == nil || ticks < t.minIdleTicks {
 			t.minIdleTicks = ticks
 		}
-		t.idle.PushBack(&a.Node)
+		t.idleList(a).PushBack(&a.Node)
 	}
 	t.freeTurns(a)
 	return out
@@ -334,7 +336,7 @@ func (t *Tenure) drop(out []Action, a *Activation) []Action {
 		t.shorten(n.Value)
 		t.endTicket(a.o, n.Value, false) // the event may outlive the meter
 	}
-	t.idle.Remove(&a.Node)
+	t.idleList(a).Remove(&a.Node)
 	if a.o.act == a {
 		a.o.act = nil
 		t.activations--

@@ -108,6 +108,7 @@ type ConstructorKey struct{}
 // Script is what an object in JavaScript asks its host.
 type Script interface {
 	hosting.Backend
+	Nester
 	Caller(context.Context) actor.ID
 	BeginAlarm(ctx, life context.Context) (isDue bool, _ error)
 	Tenure() (shard int, token uint64)
