@@ -216,6 +216,9 @@ func (h *Host) classOrNone(name string) *class {
 	return &class{policy: h.policy(hosting.ClassOptions{})}
 }
 
+// IsFamily reports whether the family serves a class. Only such objects can have facets.
+func (h *Host) IsFamily(class string) bool { return h.family != nil && h.class(class) == h.family }
+
 // judge returns the state of the edit's ticket, and how long it stays valid.
 func (e *edit) judge(s *ownedShard, id actor.ID) (ticket.Verdict, time.Duration) {
 	s.mu.Lock()

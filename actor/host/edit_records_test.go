@@ -64,7 +64,7 @@ func TestDeleteAllRemovesWhatTheTableSays(t *testing.T) {
 }
 
 func TestObjectWithAnUnknownRecordStaysAsItIs(t *testing.T) {
-	for _, number := range []byte{0, 3, 100, 127, 129, 255} {
+	for _, number := range []byte{0, 3, 100, 127, 129, 254} {
 		inAlarms(t, Options{}, func(w *alarmTest) {
 			wantRefusal := func(tool string, err error) {
 				if err == (*actor.Error)(nil) || !errors.Is(err, shard.ErrUnknownRecord) ||

@@ -37,15 +37,16 @@ func LastWriter(r shard.Reader, id actor.ID) (string, error) {
 	return string(version), err
 }
 
-// IsEmpty reports whether an object has no storage, pages, alarm, idempotency keys, schedules,
-// expiry or index entries. Waiting messages do not count: a rewind leaves them alone.
+// IsEmpty reports whether an object has no storage, pages, facets, alarm, idempotency keys,
+// schedules, expiry or index entries. Waiting messages do not count: a rewind leaves them.
 func IsEmpty(r shard.Reader, id actor.ID) (bool, error) {
 	records, err := ReadRecords(r, id)
 	empty := records.Alarm == nil && len(records.Replies) == 0
 	work := shard.RecordRanges(id.Class, id.Key, shard.Work|shard.Rewound|shard.Listed)
+	_, nested := shard.NestedRanges(id.Class, id.Key)
 	for _, in := range append(work,
 		shard.PrefixRange(shard.ObjectPrefix(id.Class, id.Key)),
-		shard.PrefixRange(shard.PagePrefix(id.Class, id.Key))) {
+		shard.PrefixRange(shard.PagePrefix(id.Class, id.Key)), nested) {
 		if err == nil && empty {
 			err = r.Scan(in.Start, in.End, false, func(_, _ []byte) bool {
 				empty = false

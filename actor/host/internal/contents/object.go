@@ -115,6 +115,7 @@ func (o *Object) removeData(with shard.Trait) *batch {
 	b := new(batch)
 	b.add(o.removePrefix(o.itemKey(""), fewKeys))
 	b.add(o.removePrefix(o.pageKey(""), fewKeys))
+	b.add(o.removePrefix(o.nestedKey(shard.NestedPrefix), fewKeys))
 	if o.Closed {
 		b.add(o.removeHalfSchedules())
 	}

@@ -39,10 +39,16 @@ type Content struct {
 	Pages []actor.Entry // see hosting.PageBackend
 	// NewPages: Pages replace the existing pages.
 	NewPages bool
-	Alarm    *alarm.Record // nil: none
-	Version  int           // state version
-	Replies  []actor.Entry // stored replies, by idempotency key
-	Work     work.Contents // schedules, messages, expiry and index entries
+	// NestedPages are the pages of facets, in order and named as by stored.NestedPages. They follow
+	// all of Pages. Earlier parts had those before NestedFrom. The facets' keys are among Items.
+	NestedPages []actor.Entry
+	NestedFrom  string
+	HasFacets   bool // Items or NestedPages belong to facets
+
+	Alarm   *alarm.Record // nil: none
+	Version int           // state version
+	Replies []actor.Entry // stored replies, by idempotency key
+	Work    work.Contents // schedules, messages, expiry and index entries
 	// CopySince, if positive, makes the object a held copy: see shard.Hold.Copy.
 	CopySince int64
 	// An object may come in parts: its storage in the order of the keys, then its pages, then its
@@ -69,7 +75,7 @@ func (c *Content) continues() bool { return c.Next != "" || c.MorePages || c.Wor
 
 func (c *Content) onlyAlarm() bool {
 	return c.Follows && c.Alarm != nil && !c.Hold && !c.NewPages &&
-		len(c.Items)+len(c.Pages) == 0 &&
+		len(c.Items)+len(c.Pages)+len(c.NestedPages) == 0 &&
 		!c.Work.Any()
 }
 
@@ -224,7 +230,11 @@ func (o *Object) compare(c *Content) (match, error) {
 		if small {
 			limit = 0 // many of them do not count
 		}
-		entries, err := o.Work.List(in.Start, in.End, limit)
+		list := o.Work.List
+		if shard.IsNestedRecord(in.Start) {
+			list = o.listNestedPages
+		}
+		entries, err := list(in.Start, in.End, limit)
 		if err != nil {
 			return 0, err
 		}
@@ -298,7 +308,7 @@ func (o *Object) rangesOf(c *Content) (ranges []shard.ObjectRange, _ error) {
 	if len(c.Pages) > 0 || c.NewPages || !c.Follows && !c.MorePages {
 		ranges = append(ranges, shard.ObjectRange{Start: start, End: end})
 	}
-	return ranges, nil
+	return append(ranges, o.nestedRangesOf(c)...), nil
 }
 
 // sameWork reports whether the object has the work that c says. It compares schedules, waiting
@@ -322,7 +332,7 @@ func (o *Object) sameWork(c *work.Contents, first bool) (same bool, err error) {
 
 // hasData reports whether the object has any storage, pages or work.
 func (o *Object) hasData() (bool, error) {
-	for _, prefix := range [][]byte{o.itemKey(""), o.pageKey("")} {
+	for _, prefix := range [][]byte{o.itemKey(""), o.pageKey(""), o.nestedKey(shard.NestedPrefix)} {
 		found, err := o.Work.List(prefix, shard.PrefixEnd(prefix), 1)
 		if err != nil || len(found) > 0 {
 			return true, err
@@ -339,6 +349,9 @@ func (o *Object) dataWrites(c *Content) (ws []shard.Write) {
 	}
 	for _, e := range c.Pages {
 		ws = append(ws, shard.Write{Key: o.pageKey(e.Key), Value: hosting.SharedBytes(e.Value)})
+	}
+	for _, e := range c.NestedPages {
+		ws = append(ws, shard.Write{Key: o.nestedKey(e.Key), Value: hosting.SharedBytes(e.Value)})
 	}
 	for _, e := range c.Replies {
 		if !shard.IsAutomaticKey(e.Key) { // stored exports may have them
