@@ -3,6 +3,7 @@ package plan
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -117,18 +118,33 @@ func (c *compaction) sift(i int, batch []shard.Write, later *laterWrites, isFull
 
 // laterWrites is what a pass has collected.
 type laterWrites struct {
-	ranges []shard.Write // at most one for each space of a Copy
+	ranges []shard.ObjectRange // sorted and disjoint; each deleted facet may add some
 	keys   map[string]struct{}
 	span   span // of keys
 	size   int  // of keys
 }
 
 func (l *laterWrites) addRange(w *shard.Write) {
-	isSame := func(r shard.Write) bool { return bytes.Equal(r.Key, w.Key) }
-	if !slices.ContainsFunc(l.ranges, isSame) {
-		l.ranges = append(l.ranges,
-			shard.Write{Key: bytes.Clone(w.Key), End: bytes.Clone(w.End), Delete: true})
+	in := shard.ObjectRange{Start: bytes.Clone(w.Key), End: bytes.Clone(w.End)}
+	first := l.findRange(in.Start)
+	last := first
+	for ; last < len(l.ranges) && bytes.Compare(l.ranges[last].Start, in.End) < 0; last++ {
+		old := l.ranges[last]
+		if bytes.Compare(old.Start, in.Start) < 0 {
+			in.Start = old.Start
+		}
+		if bytes.Compare(old.End, in.End) > 0 {
+			in.End = old.End
+		}
 	}
+	l.ranges = slices.Replace(l.ranges, first, last, in)
+}
+
+// findRange returns the index of the first range that ends after key.
+func (l *laterWrites) findRange(key []byte) int {
+	return sort.Search(len(l.ranges), func(i int) bool {
+		return bytes.Compare(key, l.ranges[i].End) < 0
+	})
 }
 
 func (l *laterWrites) addKey(key []byte) {
@@ -139,8 +155,8 @@ func (l *laterWrites) addKey(key []byte) {
 
 func (l *laterWrites) supersedes(key []byte) bool {
 	_, isWritten := l.keys[string(key)]
-	return isWritten ||
-		slices.ContainsFunc(l.ranges, func(r shard.Write) bool { return r.Removes(key) })
+	i := l.findRange(key)
+	return isWritten || i < len(l.ranges) && bytes.Compare(l.ranges[i].Start, key) <= 0
 }
 
 // span has the least and the greatest of some keys. Both are nil if there are none.

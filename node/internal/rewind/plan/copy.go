@@ -20,21 +20,22 @@ const (
 )
 
 // Copy turns the writes that a backup has of one object into batches for that or another object.
-// Storage, pages, schedules and hashed idempotency keys pass through, so its memory does not grow
-// with them. Other records wait for the end: the host bounds their number, and only their last
-// values count.
+// Storage, pages, facets, schedules and hashed idempotency keys pass through, so its memory does
+// not grow with them. Other records wait for the end: the host bounds their number, and only their
+// last values count.
 type Copy struct {
 	from, to actor.ID
 	emit     func([]shard.Write) error
 	// spaces are the prefixes of the source that the host removes as a whole: storage, pages,
-	// scratch pages, schedules and hashes.
-	spaces  [5][]byte
+	// scratch pages, schedules, hashes and the records of facets.
+	spaces  [6][]byte
 	head    []byte            // the key of the schedules' head, which waits with the records
 	posted  bool              // the source had messages or receipts
 	records map[string][]byte // by their keys in the source
 	parts   map[string]bool   // the keys of the parts of large events that are stored
 
-	removed [5]bool                // the batch begins by removing these spaces
+	removed [6]bool                // the batch begins by removing these spaces
+	nested  []shard.Write          // and then these ranges of facets
 	writes  map[string]shard.Write // of the batch, by their keys in the source
 	size    int
 }
@@ -42,14 +43,15 @@ type Copy struct {
 // NewCopy returns a copy that passes each batch to emit. A batch has its ranges first, and then one
 // write for each key.
 func NewCopy(from, to actor.ID, emit func([]shard.Write) error) *Copy {
+	_, nested := shard.NestedRanges(from.Class, from.Key)
 	return &Copy{from: from, to: to, emit: emit, records: map[string][]byte{},
 		writes: map[string]shard.Write{}, parts: map[string]bool{},
 		head: work.Object{ID: from}.SchedulesKey(),
-		spaces: [5][]byte{shard.ObjectPrefix(from.Class, from.Key),
+		spaces: [6][]byte{shard.ObjectPrefix(from.Class, from.Key),
 			shard.PagePrefix(from.Class, from.Key),
 			shard.AppendPageKey(nil, from.Class, from.Key, shard.Scratch),
 			shard.MetaKey(from.Class, from.Key, shard.MetaSchedules),
-			work.Object{ID: from}.HashesPrefix()}}
+			work.Object{ID: from}.HashesPrefix(), nested.Start}}
 }
 
 // Keys returns the ranges of the keys whose writes Add needs, in order.
@@ -86,6 +88,10 @@ func (c *Copy) Add(ws []shard.Write) error {
 			if c.takesRecord(w.Key) {
 				err = c.put(w)
 			}
+		case bytes.HasPrefix(w.Key, c.spaces[5]):
+			if _, err = shard.RecordOf(w.Key); c.takesRecord(w.Key) {
+				err = c.put(w)
+			}
 		case bytes.HasPrefix(w.Key, c.partPrefix()):
 			c.notePart(w)
 		case shard.IsRecord(w.Key, shard.Post):
@@ -107,13 +113,21 @@ func (c *Copy) put(w *shard.Write) error {
 		c.drop(string(w.Key), &old)
 	}
 	next := shard.Write{Key: c.rename(w.Key), Value: bytes.Clone(w.Value), Delete: w.Delete}
-	size := shard.WriteSize(&next)
-	if len(c.writes) == batchWrites || c.size > 0 && c.size+size > batchBytes {
+	if err := c.reserve(&next); err != nil {
+		return err
+	}
+	c.writes[string(w.Key)] = next
+	return nil
+}
+
+// reserve counts a write that is about to join the batch, and first emits the batch if it is full.
+func (c *Copy) reserve(w *shard.Write) error {
+	size := shard.WriteSize(w)
+	if len(c.writes)+len(c.nested) == batchWrites || c.size > 0 && c.size+size > batchBytes {
 		if err := c.flush(); err != nil {
 			return err
 		}
 	}
-	c.writes[string(w.Key)] = next
 	c.size += size
 	return nil
 }
@@ -123,9 +137,45 @@ func (c *Copy) drop(key string, w *shard.Write) {
 	delete(c.writes, key)
 }
 
-// remove takes the removal of a range. It must cover each space as a whole or not at all, because
-// the host can remove no other ranges.
+// remove takes the removal of a range.
 func (c *Copy) remove(w *shard.Write) error {
+	remove := c.removeSpaces
+	if c.isWithinFacets(w) {
+		remove = c.removeNested
+	}
+	if err := remove(w); err != nil {
+		return err
+	}
+
+	for key, old := range c.writes {
+		if w.Removes([]byte(key)) {
+			c.drop(key, &old)
+		}
+	}
+	maps.DeleteFunc(c.records, func(key string, _ []byte) bool { return w.Removes([]byte(key)) })
+	maps.DeleteFunc(c.parts, func(key string, _ bool) bool { return w.Removes([]byte(key)) })
+	return nil
+}
+
+// isWithinFacets reports whether a range has only keys or only records of the source's facets.
+func (c *Copy) isWithinFacets(w *shard.Write) bool {
+	storage, records := shard.NestedRanges(c.from.Class, c.from.Key)
+	return slices.ContainsFunc([]shard.ObjectRange{storage, records}, func(in shard.ObjectRange) bool {
+		return bytes.Compare(in.Start, w.Key) <= 0 && bytes.Compare(w.Key, w.End) < 0 &&
+			bytes.Compare(w.End, in.End) <= 0
+	})
+}
+
+func (c *Copy) removeNested(w *shard.Write) error {
+	next := shard.Write{Key: c.rename(w.Key), End: c.rename(w.End), Delete: true}
+	err := c.reserve(&next)
+	c.nested = append(c.nested, next)
+	return err
+}
+
+// removeSpaces takes a range that must cover each space as a whole or not at all, because the host
+// removes no other ranges.
+func (c *Copy) removeSpaces(w *shard.Write) error {
 	scratch := bytes.Equal(w.Key, c.spaces[2])
 	for i, start := range c.spaces {
 		end := shard.PrefixEnd(start)
@@ -138,13 +188,6 @@ func (c *Copy) remove(w *shard.Write) error {
 				shard.DescribeKey(w.Key))
 		}
 	}
-	for key, old := range c.writes {
-		if w.Removes([]byte(key)) {
-			c.drop(key, &old)
-		}
-	}
-	maps.DeleteFunc(c.records, func(key string, _ []byte) bool { return w.Removes([]byte(key)) })
-	maps.DeleteFunc(c.parts, func(key string, _ bool) bool { return w.Removes([]byte(key)) })
 	return nil
 }
 
@@ -163,11 +206,12 @@ func (c *Copy) flush() error {
 				shard.Write{Key: start, End: shard.PrefixEnd(start), Delete: true})
 		}
 	}
+	batch = append(batch, c.nested...)
 	for _, key := range slices.Sorted(maps.Keys(c.writes)) {
 		batch = append(batch, c.writes[key])
 	}
 	clear(c.writes)
-	c.removed, c.size = [5]bool{}, 0
+	c.removed, c.nested, c.size = [6]bool{}, nil, 0
 	if len(batch) == 0 {
 		return nil
 	}

@@ -33,15 +33,24 @@ func randomWrites(seed uint64, id actor.ID) (ws []shard.Write) {
 	rng, large := rand.New(rand.NewPCG(seed, 1)), make([]byte, batchBytes+1)
 	spaces := [][]byte{shard.ObjectPrefix(id.Class, id.Key), shard.PagePrefix(id.Class, id.Key),
 		shard.AppendPageKey(nil, id.Class, id.Key, shard.Scratch),
-		shard.MetaKey(id.Class, id.Key, shard.MetaReply)}
+	}
+	a := shard.NestedKey(id.Key, "a")
+	for _, key := range []string{a, shard.NestedKey(a, "b\x00"), shard.NestedKey(id.Key, "ab")} {
+		spaces = append(spaces, shard.ObjectPrefix(id.Class, key), shard.PagePrefix(id.Class, key))
+	}
+	storage, records := shard.NestedRanges(id.Class, id.Key)
+	removable := append(slices.Clone(spaces), storage.Start, records.Start,
+		shard.RecordPrefix(id.Class, a))
+	spaces = append(spaces, shard.MetaKey(id.Class, id.Key, shard.MetaReply))
 	keys := []int{10, 3 * batchWrites}[seed%2]
 	for i := range 12_000 {
 		space := rng.IntN(len(spaces))
 		w := shard.Write{Key: fmt.Append(bytes.Clone(spaces[space]), rng.IntN(keys))}
 		switch n := rng.IntN(4000); {
-		case n < 2 && space < 3:
-			w = shard.Write{Key: spaces[space], End: shard.PrefixEnd(spaces[space]), Delete: true}
-		case n == 2:
+		case n < 6:
+			in := shard.PrefixRange(removable[rng.IntN(len(removable))])
+			w = shard.Write{Key: in.Start, End: in.End, Delete: true}
+		case n == 6:
 			w.Value = large[:rng.IntN(2)*batchBytes/2+batchBytes/2+1]
 		case n < 800:
 			w.Delete = true
@@ -110,7 +119,8 @@ func TestCopyOfRecords(t *testing.T) {
 	due := alarm.NewRecord(5)
 	all := []shard.Write{record(shard.MetaAlarm, due.Encode()), record(shard.MetaSize, []byte{9}),
 		record(shard.MetaState, shard.AppendVersion(nil, 3)), record(shard.MetaSockets, nil),
-		record(shard.MetaRestored, []byte{1}), closed("")}
+		record(shard.MetaRestored, []byte{1}), closed(""),
+		{Key: shard.MetaKey(ann.Class, shard.NestedKey(ann.Key, "a"), shard.MetaSize)}}
 	if last, err := end(ann, all...); err != nil || last.Version != 3 || *last.Alarm != due {
 		t.Errorf("got %+v, %v", last, err)
 	}
@@ -128,6 +138,7 @@ func TestCopyOfRecords(t *testing.T) {
 	prefix := shard.ObjectPrefix(ann.Class, ann.Key)
 	for _, w := range []shard.Write{record(99, nil), record(shard.MetaAlarm, nil),
 		record(shard.MetaState, nil),
+		{Key: shard.MetaKey(ann.Class, shard.NestedKey(ann.Key, "a"), 99)},
 		{Key: append(prefix, 'a'), End: shard.PrefixEnd(prefix), Delete: true}} {
 		if _, err := end(ann, w); err == nil {
 			t.Errorf("%s is taken", shard.DescribeKey(w.Key))
