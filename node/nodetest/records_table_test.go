@@ -21,6 +21,8 @@ func TestManualHasEveryRecordWithItsTraits(t *testing.T) {
 		switch byte(number) {
 		case shard.MetaFolding: // no tool meets it: see whole_test.go
 			continue
+		case shard.MetaNested: // see records_facets_test.go
+			continue
 		case shard.MetaUndos: // see bookmarks_test.go
 			continue
 		case shard.MetaHashes, shard.MetaSweep: // see keys_older_test.go
@@ -63,7 +65,7 @@ func TestToolsRefuseAnUnknownRecord(t *testing.T) {
 	t.Parallel()
 	want := readMatrix(t)[rowUnknown]
 	// The numbers are below, between and above the known ones.
-	for _, number := range slowtest.Pick([]byte{100}, []byte{0, 3, 100, 255}) {
+	for _, number := range slowtest.Pick([]byte{100}, []byte{0, 3, 100, 254}) {
 		w := shard.Write{Key: shard.MetaKey(hoarderID.Class, hoarderID.Key, number),
 			Value: []byte("new")}
 		for tool := range dataTools {

@@ -14,6 +14,7 @@ import (
 	"github.com/ringfence/ringfence/actor/hosting"
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
+	"github.com/ringfence/ringfence/store/shard"
 	"github.com/ringfence/ringfence/transport"
 )
 
@@ -31,6 +32,12 @@ type Exported struct {
 	// the database. Exports of 0.1.0 have such lines if it changed meanwhile.
 	Pages     []Page `json:"pages,omitempty"`
 	MorePages bool   `json:"more_pages,omitempty"` // a later line has pages of this object
+	// Facets has keys and pages of facets. Next and MorePages cover them too: their keys sort among
+	// the object's as they are stored, and their pages follow the object's. Releases that have no
+	// facets refuse this field.
+	Facets []ExportedFacet `json:"facets,omitempty"`
+	// FacetPagesFrom is the position after the last page of a facet in the lines before.
+	FacetPagesFrom []byte `json:"facet_pages_from,omitempty"`
 	ExportedWork
 }
 
@@ -40,13 +47,21 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 	if e.Next != nil {
 		c.Next = string(*e.Next)
 	}
-	if c.Items, err = entriesOf(e.Storage, limit.MaxKey); err != nil {
+	nested, err := e.facetStorage()
+	if err != nil {
+		return nil, err
+	}
+	if c.Items, err = entriesOf(append(nested, e.Storage...), limit.MaxKey, true); err != nil {
+		return nil, err
+	}
+	c.HasFacets = len(e.Facets) > 0
+	if err := e.addFacetPages(&c); err != nil {
 		return nil, err
 	}
 	if err := pagesOf(e.Pages, &c); err != nil {
 		return nil, err
 	}
-	if c.Replies, err = entriesOf(e.Idempotent, actor.MaxIdempotencyKey); err != nil {
+	if c.Replies, err = entriesOf(e.Idempotent, actor.MaxIdempotencyKey, false); err != nil {
 		return nil, err
 	}
 	if c.Alarm, err = e.Alarm.record(); err != nil {
@@ -65,7 +80,7 @@ func (e *Exported) Content() (_ *host.Content, err error) {
 	return &c, nil
 }
 
-func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
+func entriesOf(in []Entry, maxKey int, mayNest bool) (out []actor.Entry, err error) {
 	seen := make(map[value.Text]bool, len(in))
 	for _, e := range in {
 		if seen[e.Key] {
@@ -73,9 +88,13 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 				string(e.Key))
 		}
 		seen[e.Key] = true
-		if len(e.Key) == 0 || len(e.Key) > maxKey {
+		size := len(e.Key)
+		if mayNest { // a facet's path does not count
+			size -= min(shard.NestingLen(string(e.Key)), maxNesting)
+		}
+		if len(e.Key) == 0 || size > maxKey {
 			return nil, transport.Refuse(transport.CodeOther,
-				"the key %.40q has %d bytes: want 1 to %d", string(e.Key), len(e.Key), maxKey)
+				"the key %.40q has %d bytes: want 1 to %d", string(e.Key), size, maxKey)
 		}
 		if len(e.Value) == 0 || len(e.Value) > limit.MaxValue {
 			return nil, transport.Refuse(transport.CodeOther,
@@ -90,10 +109,8 @@ func entriesOf(in []Entry, maxKey int) (out []actor.Entry, err error) {
 // pagesOf adds the pages of a line to c.
 func pagesOf(pages []Page, c *host.Content) error {
 	for i, p := range pages {
-		if len(p.Name) == 0 || len(p.Name) > 8 || len(p.Value) > pagefile.PageSize {
-			return transport.Refuse(transport.CodeOther,
-				"page %.20x of a database has %d bytes: this is not a valid export",
-				p.Name, len(p.Value))
+		if err := checkExportedPage(p); err != nil {
+			return err
 		}
 		if i == 0 && string(p.Name) == pagefile.HeadKey {
 			c.NewPages = true
@@ -102,6 +119,14 @@ func pagesOf(pages []Page, c *host.Content) error {
 			}
 		}
 		c.Pages = append(c.Pages, actor.Entry{Key: string(p.Name), Value: hosting.NewValue(p.Value)})
+	}
+	return nil
+}
+
+func checkExportedPage(p Page) error {
+	if len(p.Name) == 0 || len(p.Name) > 8 || len(p.Value) > pagefile.PageSize {
+		return transport.Refuse(transport.CodeOther,
+			"page %.20x of a database has %d bytes: this is not a valid export", p.Name, len(p.Value))
 	}
 	return nil
 }

@@ -69,6 +69,11 @@ type Inspection struct {
 	Active  bool       `json:"active"`  // it is in memory
 	Running []string   `json:"running"` // methods that run now
 
+	// Facets lists those that store data, with their sizes. The other sizes exclude them.
+	Facets []Facet `json:"facets,omitempty"`
+	// FacetCursor is set if there are more: see InspectRequest.
+	FacetCursor string `json:"facet_cursor,omitempty"`
+
 	Keys  int   `json:"keys"`
 	Bytes int64 `json:"bytes"` // of keys and values
 	// Database is the size of its SQL database in bytes, 0 without one.
@@ -120,6 +125,7 @@ func (a *Alarm) IsFailed() bool { return !a.FailedAt.IsZero() }
 // StorageRequest asks for what an object has stored, in the order of its keys.
 type StorageRequest struct {
 	Object string     `json:"object"`
+	Facet  FacetPath  `json:"facet,omitempty"`
 	Prefix value.Text `json:"prefix,omitempty"`
 	From   value.Text `json:"from,omitempty"`  // the first key; see Storage.Next
 	Limit  int        `json:"limit,omitempty"` // 0: as many as fit into an answer
@@ -144,9 +150,10 @@ type Entry struct {
 // PagesRequest asks for the pages of an object's database, starting at From. See package pagefile
 // for the names.
 type PagesRequest struct {
-	Object string `json:"object"`
-	From   []byte `json:"from,omitempty"`
-	Bytes  int    `json:"bytes,omitempty"` // soft size limit; 0: as many as fit
+	Object string    `json:"object"`
+	Facet  FacetPath `json:"facet,omitempty"`
+	From   []byte    `json:"from,omitempty"`
+	Bytes  int       `json:"bytes,omitempty"` // soft size limit; 0: as many as fit
 	// Hold asks for a view if there are more pages. View is that of an earlier response: the pages
 	// are read as they were then. If it has ended, the request fails with transport.CodeGone.
 	Hold bool   `json:"hold,omitempty"`
@@ -162,6 +169,8 @@ type Pages struct {
 	Next   []byte `json:"next,omitempty"`   // the first unread page; nil if there is none
 	View   string `json:"view,omitempty"`   // see PagesRequest
 	Copied bool   `json:"copied,omitempty"` // the shard has no owner: a copy was read
+	// FacetDatabases says that facets below have databases too. Only the first response sets it.
+	FacetDatabases bool `json:"facet_databases,omitempty"`
 }
 
 // Page is a page of a database as it is stored.
@@ -172,10 +181,11 @@ type Page struct {
 
 // TablesRequest asks for the tables of an object's database, and for rows of one of them.
 type TablesRequest struct {
-	Object string `json:"object"`
-	Table  string `json:"table,omitempty"`  // empty: the first one
-	Offset int    `json:"offset,omitempty"` // rows to skip
-	Limit  int    `json:"limit,omitempty"`  // 0: as many as allowed
+	Object string    `json:"object"`
+	Facet  FacetPath `json:"facet,omitempty"`
+	Table  string    `json:"table,omitempty"`  // empty: the first one
+	Offset int       `json:"offset,omitempty"` // rows to skip
+	Limit  int       `json:"limit,omitempty"`  // 0: as many as allowed
 	MayCopy
 }
 

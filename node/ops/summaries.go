@@ -26,7 +26,7 @@ type Summary struct {
 	Keys      int          `json:"keys"`
 	Bytes     int64        `json:"bytes"`              // of keys and values
 	Partial   bool         `json:"partial,omitempty"`  // it has more: Keys and Bytes are too low
-	Database  int64        `json:"database,omitempty"` // bytes of its SQL database
+	Database  int64        `json:"database,omitempty"` // bytes of its and its facets' SQL databases
 	Alarm     *Alarm       `json:"alarm,omitempty"`
 	AlarmHeld bool         `json:"alarm_held,omitempty"` // it does not fire until its import ends
 	LastError *FailedEvent `json:"last_error,omitempty"`
@@ -68,8 +68,9 @@ type FailingObject struct {
 
 // SQLRequest asks to read the database of an object with a query.
 type SQLRequest struct {
-	Object string `json:"object"`
-	Query  string `json:"query"`
+	Object string    `json:"object"`
+	Facet  FacetPath `json:"facet,omitempty"`
+	Query  string    `json:"query"`
 	MayCopy
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/ringfence/ringfence/transport"
 )
 
-// Bounds of the schedules, and of the messages, that one inspection lists.
+// Bounds of the schedules, of the messages and of the facets that one inspection lists.
 const (
 	InspectDefault = 20
 	InspectMax     = 1000
@@ -20,6 +20,10 @@ const (
 type InspectRequest struct {
 	Object string `json:"object"`          // Class/Key
 	Limit  int    `json:"limit,omitempty"` // 0: InspectDefault
+	// Facet selects the facet whose sizes and facets the response has instead of the object's.
+	Facet FacetPath `json:"facet,omitempty"`
+	// FacetCursor continues the list of facets after an earlier response.
+	FacetCursor string `json:"facet_cursor,omitempty"`
 	MayCopy
 }
 

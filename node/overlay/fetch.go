@@ -121,7 +121,7 @@ type objectCopy struct {
 
 func (o *objectCopy) add(c *host.Content) {
 	o.parts = append(o.parts, c)
-	o.size += sizeOf(c.Items) + sizeOf(c.Pages)
+	o.size += sizeOf(c.Items) + sizeOf(c.Pages) + sizeOf(c.NestedPages)
 	for _, s := range c.Work.Schedules {
 		o.size += len(s.Name) + len(s.Arg)
 	}

@@ -47,10 +47,10 @@ If an object or shard cannot be read, the command reports it, exports the rest,
 and exits with code 1. With --out, the result is then in FILE.incomplete: only a
 complete export replaces FILE.
 
-An export includes each object's storage, database, state version, idempotency
-keys, alarm, schedules, pending messages, expiry and index entries. A large
-object spans several lines. Without --secrets, it has only the names of the
-Workers' secrets.
+An export includes each object's storage, database, facets, state version,
+idempotency keys, alarm, schedules, pending messages, expiry and index entries.
+A large object spans several lines. Without --secrets, it has only the names of
+the Workers' secrets.
 
 An R2 bucket is exported with the blobs of its files, and may be written to
 meanwhile. A file whose blob is gone counts as an object that cannot be read.
@@ -68,6 +68,7 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 	c.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	c.Flags().StringVar(&db, "db", "",
 		"write the database of CLASS/KEY to a new SQLite `file`")
+	facet := objectcmd.AddFacetFlag(c)
 	c.Flags().StringVar(&out, "out", "",
 		"write the export and a checksum to this `file`; compressed if the name ends in .gz")
 	c.Flags().BoolVar(&o.FromCopies, "from-copies", false,
@@ -89,6 +90,9 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 			return shell.Usagef(c, "--db %s: want one object, and a file that does not exist yet",
 				db)
 		}
+		if c.Flags().Changed("facet") && !c.Flags().Changed("db") {
+			return shell.Usagef(c, "--facet needs --db: an export has all facets of its objects")
+		}
 		if c.Flags().Changed("out") && (out == "" || c.Flags().Changed("db")) {
 			return shell.Usagef(c, "--out %s: want a file name, and no --db", out)
 		}
@@ -98,7 +102,8 @@ that the codec has marked, and {"$raw":…} for other msgpack.`,
 		}
 		defer cl.Close()
 		if c.Flags().Changed("db") {
-			return objectcmd.ExportDatabase(c.Context(), a, cl, o.Class+"/"+o.Key, db, o.FromCopies)
+			return objectcmd.ExportDatabase(c.Context(), a, cl, o.Class+"/"+o.Key, facet(), db,
+				o.FromCopies)
 		}
 		return runExport(c.Context(), a, cl, o, out)
 	}

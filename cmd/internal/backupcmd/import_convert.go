@@ -74,6 +74,10 @@ func convertDatabase(ctx context.Context, cl *shell.Asker, in *importSource,
 		return errors.New("the object has schedules, messages, index entries or an expiry, " +
 			"which would be lost; delete it first, or use another key")
 	}
+	if len(now.Facets) > 0 {
+		return errors.New("the object has facets, which would be lost; delete it first, or use " +
+			"another key")
+	}
 	o := in.converted.BeginObject(0, ops.Exported{Object: id.String(), Alarm: now.Alarm,
 		StateVersion: now.StateVersion})
 	defer o.Discard()

@@ -19,14 +19,16 @@ import (
 // are as of one moment. If the node loses its view of that moment, reading fails with
 // pagefile.ErrChanged.
 type database struct {
-	cl       *shell.Asker
-	object   string
-	head     []byte
-	view     string
-	parts    []databasePart // cache, oldest first
-	maxParts int
-	copied   bool
-	mayCopy  bool // without first waiting long for an owner
+	cl        *shell.Asker
+	object    string
+	facet     ops.FacetPath
+	head      []byte
+	view      string
+	parts     []databasePart // cache, oldest first
+	maxParts  int
+	copied    bool
+	hasFacets bool // with databases of their own
+	mayCopy   bool // without first waiting long for an owner
 }
 
 // databasePart has all pages whose names are in a range.
@@ -50,6 +52,7 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 		}
 	}
 	q := ops.PagesRequest{Object: d.object, From: []byte(name), Hold: true, View: d.view}
+	q.Facet = d.facet
 	q.Copy = d.mayCopy
 	if len(d.parts) > 0 {
 		q.Bytes = databaseMore
@@ -62,6 +65,7 @@ func (d *database) Page(ctx context.Context, name string) ([]byte, bool, error) 
 		return nil, false, err
 	}
 	d.head, d.view, d.copied = a.Head, a.View, d.copied || a.Copied
+	d.hasFacets = d.hasFacets || a.FacetDatabases
 	p := databasePart{name, string(a.Next), make(map[string][]byte, len(a.Pages))}
 	for _, page := range a.Pages {
 		p.pages[string(page.Name)] = page.Value
@@ -86,8 +90,8 @@ const (
 
 // readDatabase runs fn with an object's database, and starts over if its moment is lost.
 func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object string,
-	fn func(*database) error) error {
-	copied, err := readSnapshot(ctx, cl, object, fn)
+	facet ops.FacetPath, fn func(*database) error) error {
+	copied, err := readSnapshot(ctx, cl, object, facet, fn)
 	if copied {
 		sayCopied(a)
 	}
@@ -95,10 +99,10 @@ func readDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object str
 }
 
 // readSnapshot is readDatabase, but only reports whether it has read a replica.
-func readSnapshot(ctx context.Context, cl *shell.Asker, object string,
+func readSnapshot(ctx context.Context, cl *shell.Asker, object string, facet ops.FacetPath,
 	fn func(*database) error) (copied bool, _ error) {
 	for try := 1; ; try++ {
-		d := &database{cl: cl, object: object, maxParts: databaseParts}
+		d := &database{cl: cl, object: object, facet: facet, maxParts: databaseParts}
 		if err := fn(d); !errors.Is(err, pagefile.ErrChanged) {
 			return err == nil && d.copied, err
 		}

@@ -11,14 +11,15 @@ import (
 
 	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/cmd/internal/shell"
+	"github.com/ringfence/ringfence/node/ops"
 )
 
 // ErrNoDatabase says that an object has never stored a table.
 var ErrNoDatabase = errors.New("no database")
 
-// ExportDatabase writes the database of an object to a new file, without its deleted rows.
-func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, path string,
-	fromCopies bool) (err error) {
+// ExportDatabase writes the database of an object or a facet to a new file, without deleted rows.
+func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object string,
+	facet ops.FacetPath, path string, fromCopies bool) (err error) {
 	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -28,12 +29,15 @@ func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, 
 			_ = os.Remove(path) // it is not complete
 		}
 	}()
+	hasFacets := false
 	download := func(to *os.File) error {
-		return readDatabase(ctx, a, cl, object, func(d *database) error {
+		return readDatabase(ctx, a, cl, object, facet, func(d *database) error {
 			d.mayCopy = fromCopies
 			p := a.NewProgress()
 			defer p.Clear()
-			return copyPages(ctx, d, to, p.Show)
+			err := copyPages(ctx, d, to, p.Show)
+			hasFacets = d.hasFacets
+			return err
 		})
 	}
 	// It has the deleted rows. If the process is killed, whoever cleans up path must find it too.
@@ -42,7 +46,12 @@ func ExportDatabase(ctx context.Context, a *shell.App, cl *shell.Asker, object, 
 		return err
 	}
 	defer os.Remove(raw.Name())
-	if err := cmp.Or(download(raw), raw.Close()); err != nil {
+	err = cmp.Or(download(raw), raw.Close())
+	if hasFacets {
+		fmt.Fprintln(a.Err, "note: its facets have databases of their own; inspect lists them, and "+
+			"--facet selects one")
+	}
+	if err != nil {
 		return err
 	}
 	if err = scrub(ctx, raw.Name(), path); err == nil || ctx.Err() != nil {
@@ -62,7 +71,7 @@ func CopyDatabase(ctx context.Context, cl *shell.Asker, object, path string) err
 	if err != nil {
 		return err
 	}
-	copied, err := readSnapshot(ctx, cl, object, func(d *database) error {
+	copied, err := readSnapshot(ctx, cl, object, nil, func(d *database) error {
 		return copyPages(ctx, d, out, func(string, ...any) {})
 	})
 	if copied {
@@ -80,7 +89,7 @@ func copyPages(ctx context.Context, d *database, out *os.File, show func(string,
 	}
 	size := f.Size()
 	if size == 0 {
-		return fmt.Errorf("object %s has %w", d.object, ErrNoDatabase)
+		return fmt.Errorf("%s has %w", d.facet.Describe(d.object), ErrNoDatabase)
 	}
 	if _, err := out.Seek(0, io.SeekStart); err != nil {
 		return err

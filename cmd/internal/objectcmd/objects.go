@@ -113,17 +113,20 @@ func NewInspect(a *shell.App) *cobra.Command {
 		Short: "Show an object's owner, size and pending work",
 		Long: `Show an object's owner, size, alarm, expiry, index entries, schedules and
 pending outgoing messages, without waking it. Failing schedules and messages
-come first, with their number of attempts and last error. For a run of a flow
-or a workflow, it also shows the state and the steps. CLASS may be the name or
-the class_name of a workflow.`,
+come first, with their number of attempts and last error. Each facet that stores
+data is listed with its own size. For a run of a flow or a workflow, it also
+shows the state and the steps. CLASS may be the name or the class_name of a
+workflow.`,
 		Example: fmt.Sprintf("  %s inspect Counter/hello", a.Name),
 		Args:    shell.Exactly(1),
 	}
 	f.Add(c)
 	f.AddPlace(c)
 	c.Flags().IntVar(&q.Limit, "limit", ops.InspectDefault,
-		fmt.Sprintf("how many schedules, and how many messages, to list; at most %d",
+		fmt.Sprintf("how many schedules, messages and facets to list; at most %d of each",
 			ops.InspectMax))
+	c.Flags().StringVar(&q.FacetCursor, "cursor", "",
+		"continue the list of facets from this `cursor`")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
 		id, err := parseInspected(args[0])
@@ -174,6 +177,7 @@ func writeInspection(w io.Writer, i *ops.Inspection) error {
 	if i.Database > 0 {
 		row("database", "%d bytes", i.Database)
 	}
+	writeFacets(row, i)
 	if i.StateVersion > 0 {
 		row("state version", "%d", i.StateVersion)
 	}
@@ -252,13 +256,14 @@ func NewStorage(a *shell.App) *cobra.Command {
 Each line has a key, a tab and a JSON value. Values that JSON cannot represent
 are tagged as in an export, for example {"$bytes":"aGk="}. The data is read in
 consistent snapshots of 4 MiB; use "export" for a single snapshot of a larger
-object.`,
+object. Each facet has keys of its own, which only --facet shows.`,
 		Example: fmt.Sprintf("  %s storage Map/settings --prefix user/", a.Name),
 		Args:    shell.Exactly(1),
 	}
 	f.AddForEach(c)
 	f.AddPlace(c)
 	c.Flags().StringVar(&prefix, "prefix", "", "only keys that begin with this `text`")
+	facet := AddFacetFlag(c)
 	c.Flags().BoolVar(&isPlain, "plain", false,
 		"print values such as a Map, a Set or an error as plain JSON, without their types")
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON")
@@ -273,7 +278,7 @@ object.`,
 		}
 		defer cl.Close()
 		out := storageWriter{w: a.Out, asJSON: asJSON, isPlain: isPlain}
-		q := ops.StorageRequest{Object: object, Prefix: value.Text(prefix)}
+		q := ops.StorageRequest{Object: object, Facet: facet(), Prefix: value.Text(prefix)}
 		for {
 			page, err := cl.Storage(c.Context(), q)
 			if err != nil {

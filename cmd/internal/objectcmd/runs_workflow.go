@@ -91,7 +91,7 @@ func inspectByName(ctx context.Context, cl *shell.Asker, id actor.ID,
 		q.Object = id.String()
 		i, err = cl.InspectWith(ctx, q)
 		isRefused = transport.CodeOf(err) == transport.CodeForbidden
-		if !isRefused && (err != nil || i.Keys > 0 || i.Database > 0) {
+		if !isRefused && (err != nil || i.Keys > 0 || i.Database > 0 || len(i.Facets) > 0) {
 			return i, err
 		}
 	}

@@ -28,13 +28,14 @@ func NewSQL(a *shell.App) *cobra.Command {
 without waking the object.
 
 SQLite runs locally, and fetches only the parts of the database that the query
-needs.`,
+needs. Each facet has a database of its own, which --facet selects.`,
 		Example: fmt.Sprintf("  %s sql Notes/ada 'SELECT title FROM note LIMIT 10'\n"+
 			"  %s sql Notes/ada 'SELECT name, sql FROM sqlite_schema'", a.Name, a.Name),
 		Args: shell.Exactly(2),
 	}
 	f.AddForEach(c)
 	f.AddPlace(c)
+	facet := AddFacetFlag(c)
 	c.Flags().BoolVar(&asJSON, "json", false, "print a JSON array with one object per row")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		object, err := shell.ObjectArgument(c, args)
@@ -47,12 +48,12 @@ needs.`,
 		}
 		defer cl.Close()
 		var out bytes.Buffer
-		err = readDatabase(c.Context(), a, cl, object, func(d *database) error {
+		err = readDatabase(c.Context(), a, cl, object, facet(), func(d *database) error {
 			out.Reset()
 			if _, ok, err := d.Page(c.Context(), pagefile.HeadKey); err != nil {
 				return err
 			} else if !ok {
-				return fmt.Errorf("object %s has no database", object)
+				return fmt.Errorf("%s has no database", d.facet.Describe(object))
 			}
 			w := rowWriter{out: &out, asJSON: asJSON}
 			w.table = tabwriter.NewWriter(&out, 0, 0, 2, ' ', 0)

@@ -110,7 +110,7 @@ func (x *d1Export) writeSQL(ctx context.Context, out io.Writer, dir string) (err
 	// With this name, a later export removes the copy that a killed one has left.
 	path := filepath.Join(dir, "."+filepath.Base(x.output)+".export-"+rand.Text())
 	defer os.Remove(path)
-	err = objectcmd.ExportDatabase(ctx, x.a, x.cluster, x.object, path, false)
+	err = objectcmd.ExportDatabase(ctx, x.a, x.cluster, x.object, nil, path, false)
 	if err != nil && !errors.Is(err, objectcmd.ErrNoDatabase) {
 		return cmp.Or(context.Cause(ctx), err)
 	}

@@ -79,6 +79,11 @@ func (s *Service) change(ctx context.Context, at place, body []byte) ([]byte, er
 				"cannot import a failed alarm: %v", err)
 		}
 	}
+	if c := change.Content; c != nil && c.HasFacets {
+		if err := s.checkUpgraded(); err != nil {
+			return nil, transport.Refuse(transport.CodeOther, "cannot import facets: %v", err)
+		}
+	}
 	if err := s.keepSecrets(at, change); err != nil {
 		return nil, err
 	}

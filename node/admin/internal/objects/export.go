@@ -127,7 +127,8 @@ func (x *exporter) add(from *ops.ExportCursor) error {
 	}
 	x.s.keepBlobs(at)
 
-	lines, next, err := exportLines(at, from, x.s.readExpiryClock(), exportBytes)
+	lines, next, err := exportLines(at, from, !x.s.isGoClass(from.Class), x.s.readExpiryClock(),
+		exportBytes)
 	if err == nil && at.object == deploy.TableID && !x.q.Secrets {
 		err = omitSecrets(lines)
 	}

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"encoding/json"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/stored"
@@ -23,6 +24,9 @@ type exportedJSON struct {
 	Storage      []entryJSON `json:"storage"`
 	Pages        []ops.Page  `json:"pages,omitempty"`
 	MorePages    bool        `json:"more_pages,omitempty"`
+
+	Facets         []facetJSON `json:"facets,omitempty"`
+	FacetPagesFrom []byte      `json:"facet_pages_from,omitempty"`
 	ops.ExportedWork
 }
 
@@ -38,10 +42,10 @@ const (
 	partBytes = 2 << 20 // not counting its last value
 )
 
-// exportLines returns the next lines of the cursor's object: first its storage, then its database,
-// then its schedules and messages. They have about room bytes. next is nil after the last line. r
-// must not change meanwhile.
-func exportLines(r shard.Reader, from *ops.ExportCursor, now int64,
+// exportLines returns the next lines of the cursor's object: first its storage, then its database
+// and those of its facets, then its schedules and messages. They have about room bytes. next is nil
+// after the last line. r must not change meanwhile. For nests, see keySpace.
+func exportLines(r shard.Reader, from *ops.ExportCursor, nests bool, now int64,
 	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
 	id := actor.ID{Class: from.Class, Key: from.Key}
 	if err := checkFinished(r, id); err != nil {
@@ -70,7 +74,8 @@ func exportLines(r shard.Reader, from *ops.ExportCursor, now int64,
 	switch {
 	case err != nil:
 	case !expired:
-		lines, next, err = dataLines(r, from, &records, w, room)
+		lines, next, err = dataLines(keySpace{Reader: r, id: id, nests: nests}, from, &records, w,
+			room)
 	case w.MoreWork || len(w.Messages) > 0:
 		lines = make([]json.RawMessage, 1)
 		lines[0], err = encodeJSON(&exportedJSON{Object: id.String(), Storage: []entryJSON{},
@@ -86,48 +91,75 @@ func exportLines(r shard.Reader, from *ops.ExportCursor, now int64,
 	return append(lines, more...), next, err
 }
 
-// dataLines is exportLines for the storage and the database. w goes into the object's first line.
-func dataLines(r shard.Reader, from *ops.ExportCursor, records *stored.Records, w ops.ExportedWork,
+// dataLines is exportLines for the storage and the databases. w goes into the object's first line.
+func dataLines(k keySpace, from *ops.ExportCursor, records *stored.Records, w ops.ExportedWork,
 	room int) (lines []json.RawMessage, next *ops.ExportCursor, err error) {
-	id := actor.ID{Class: from.Class, Key: from.Key}
-	head, err := stored.Page(r, id, pagefile.HeadKey)
+	head, err := stored.Page(k, k.id, pagefile.HeadKey)
 	if err != nil {
 		return nil, nil, err
 	}
+	hasNested, err := stored.HasNestedPages(k, k.id)
+	if err != nil {
+		return nil, nil, err
+	}
+	add := func(more []json.RawMessage) {
+		for _, line := range more {
+			lines, room = append(lines, line), room-len(line)
+		}
+	}
+
 	var at ops.DatabaseCursor
 	if from.Database == nil {
-		var key *value.Text
-		lines, key, err = storageLines(r, id, string(from.From), records, w, head != nil, room)
+		hasPages := head != nil || hasNested
+		first, key, err := storageLines(k, string(from.From), records, w, hasPages, room)
 		if key != nil {
-			next = &ops.ExportCursor{Class: id.Class, Key: id.Key, From: *key}
+			next = &ops.ExportCursor{Class: k.id.Class, Key: k.id.Key, From: *key}
 		}
-		if err != nil || next != nil || head == nil {
-			return lines, next, err
+		if err != nil || next != nil || !hasPages {
+			return first, next, err
 		}
-		for _, line := range lines {
-			room -= len(line)
-		}
+		add(first)
 	} else {
 		at = *from.Database
 	}
-	p, err := readPages(r, id, string(at.From), max(room, partBytes))
-	if err != nil {
-		return nil, nil, err
+
+	nestedFrom, isNested := strings.CutPrefix(string(at.From), nestedCursor)
+	if !isNested {
+		p, err := readPages(k, k.id, string(at.From), max(room, partBytes))
+		if err != nil {
+			return nil, nil, err
+		}
+		if head == nil { // an empty head says that the object itself has no database
+			p = &ops.Pages{Pages: []ops.Page{{Name: []byte(pagefile.HeadKey)}}}
+		}
+		own, err := pageLines(k.id, p.Pages, p.Next != nil || hasNested, w.MoreWork)
+		if err != nil {
+			return nil, nil, err
+		}
+		add(own)
+		at.From = p.Next
 	}
-	more, err := pageLines(id, p.Pages, p.Next != nil, w.MoreWork)
-	at.From = p.Next
-	if p.Next != nil {
-		next = &ops.ExportCursor{Class: id.Class, Key: id.Key, Database: &at}
+	if hasNested && (isNested || at.From == nil) {
+		var nested []json.RawMessage
+		if nested, at.From, err = facetPageLines(k, nestedFrom, w.MoreWork, room); err != nil {
+			return nil, nil, err
+		}
+		add(nested)
+	} else if isNested {
+		at.From = nil
 	}
-	return append(lines, more...), next, err
+	if at.From != nil {
+		next = &ops.ExportCursor{Class: k.id.Class, Key: k.id.Key, Database: &at}
+	}
+	return lines, next, nil
 }
 
 // storageLines returns the lines with an object's records and storage, from the key from on. next
 // is the first key that they lack. database says that lines with pages follow.
-func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Records,
-	w ops.ExportedWork, database bool,
-	room int) (lines []json.RawMessage, next *value.Text, err error) {
-	entries, next, err := readEntries(r, id, "", from, 0, room)
+func storageLines(k keySpace, from string, records *stored.Records, w ops.ExportedWork,
+	database bool, room int) (lines []json.RawMessage, next *value.Text, err error) {
+	id := k.id
+	entries, next, err := readEntries(keySpace{Reader: k, id: id}, "", from, 0, room)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -155,6 +187,9 @@ func storageLines(r shard.Reader, id actor.ID, from string, records *stored.Reco
 			n++
 		}
 		line.Storage, entries = entries[:n:n], entries[n:]
+		if k.nests {
+			line.Storage, line.Facets = splitFacets(line.Storage)
+		}
 		line.Next = next
 		if len(entries) > 0 {
 			line.Next = &entries[0].Key

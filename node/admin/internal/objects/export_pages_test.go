@@ -102,7 +102,7 @@ func TestDatabaseThatComesInPartsIsImportedWhole(t *testing.T) {
 	answers := 0
 	after := &ops.ExportCursor{Class: pageOwner.Class, Key: pageOwner.Key}
 	for ; after != nil; answers++ {
-		lines, next, err := exportLines(from, after, 0, partBytes)
+		lines, next, err := exportLines(from, after, false, 0, partBytes)
 		if err != nil {
 			t.Fatal(err)
 		}

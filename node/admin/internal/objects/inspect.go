@@ -4,16 +4,13 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringfence/ringfence/actor"
 	"github.com/ringfence/ringfence/actor/host/alarm"
 	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/host/work"
-	"github.com/ringfence/ringfence/actor/sqlite/pagefile"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/node/deploy"
 	"github.com/ringfence/ringfence/node/ops"
 	"github.com/ringfence/ringfence/ring"
-	"github.com/ringfence/ringfence/store/shard"
 )
 
 func alarmOf(r *alarm.Record) *ops.Alarm {
@@ -77,22 +74,19 @@ func (s *Service) inspect(_ context.Context, at place, body []byte) ([]byte, err
 		}
 	}
 	out.Idempotent = len(records.Replies)
-	head, err := stored.Page(at, id, pagefile.HeadKey)
+	space, err := s.openKeySpace(at, q.Facet)
 	if err != nil {
 		return nil, err
 	}
-	out.Database = pagefile.SizeOf(head)
+	own, err := space.measure(time.Now().Add(countTime))
+	if err != nil {
+		return nil, err
+	}
+	out.Keys, out.Bytes, out.Partial, out.Database = own.Keys, own.Bytes, own.Partial, own.Database
+	if err := space.listFacets(&q, &out); err != nil {
+		return nil, err
+	}
 	began := time.Now()
-	err = stored.Items(at, id, "", "", func(key string, v []byte) bool {
-		out.Keys++
-		out.Bytes += int64(len(key) + len(v))
-		out.Partial = out.Keys%256 == 0 && time.Since(began) > countTime
-		return !out.Partial
-	})
-	if err != nil {
-		return nil, err
-	}
-	began = time.Now()
 	err = work.EachHashed(at, id, nil, func(work.Hashed) bool {
 		out.Idempotent++
 		out.MoreIdempotent = out.Idempotent%256 == 0 && time.Since(began) > countTime
@@ -104,6 +98,7 @@ func (s *Service) inspect(_ context.Context, at place, body []byte) ([]byte, err
 	shown := hideSecrets(s, out)
 	// The sender has named the object, and may go on to call its nodes.
 	shown.Object, shown.Owner, shown.Copies = out.Object, out.Owner, out.Copies
+	shown.FacetCursor = out.FacetCursor
 	return encodeJSON(&shown)
 }
 
@@ -119,9 +114,12 @@ func (s *Service) storage(_ context.Context, at place, body []byte) ([]byte, err
 	if err := checkOpen(at, id); err != nil {
 		return nil, err
 	}
+	space, err := s.openKeySpace(at, q.Facet)
+	if err != nil {
+		return nil, err
+	}
 	s.keepBlobs(at) // the role reader downloads files this way
-	entries, next, err := readEntries(at, id, string(q.Prefix), string(q.From), q.Limit,
-		storageBytes)
+	entries, next, err := readEntries(space, string(q.Prefix), string(q.From), q.Limit, storageBytes)
 	if err == nil && id == deploy.TableID {
 		err = hideInTable(entries)
 	}
@@ -142,10 +140,10 @@ func (s *Service) storage(_ context.Context, at place, body []byte) ([]byte, err
 
 // readEntries reads entries until their JSON reaches size bytes or there are
 // limit of them. next is the first unread key, or nil.
-func readEntries(r shard.Reader, id actor.ID, prefix, from string,
+func readEntries(k keySpace, prefix, from string,
 	limit, size int) (out []entryJSON, next *value.Text, err error) {
 	out = []entryJSON{}
-	err = stored.Items(r, id, prefix, from, func(key string, v []byte) bool {
+	err = k.items(prefix, from, func(key string, v []byte) bool {
 		if size <= 0 || limit > 0 && len(out) == limit {
 			next = (*value.Text)(&key)
 			return false

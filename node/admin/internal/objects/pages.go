@@ -27,7 +27,14 @@ func (s *Service) pages(_ context.Context, at place, body []byte) ([]byte, error
 	if err := checkFinished(at, id); err != nil {
 		return nil, err
 	}
-	out, err := readPages(at, id, string(q.From), q.Bytes)
+	space, err := s.openKeySpace(at, q.Facet)
+	if err != nil {
+		return nil, err
+	}
+	out, err := readPages(at, space.id, string(q.From), q.Bytes)
+	if err == nil && q.View == "" {
+		out.FacetDatabases, err = stored.HasNestedPages(at, space.id)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ import (
 var dataFields = map[string][]string{
 	"call":       {"result", "error", "app"},
 	callAs:       {"result", "error", "app"},
-	"inspect":    {"schedules", "messages", "indexes"},
+	"inspect":    {"schedules", "messages", "indexes", "facets"},
 	"objects":    {"objects"},
 	listRuns:     {"runs"},
 	"sql":        {"columns", "rows"},

@@ -21,6 +21,7 @@ import (
 // Host gives access to the objects of the shards that this node owns.
 type Host interface {
 	HasClass(string) bool
+	IsFamily(class string) bool
 	Tail() *tail.Hub
 	Stored(ring.ShardID) (r shard.Reader, t shard.Token, ok bool)
 	Look(ring.ShardID, actor.ID) (active bool, running []string)

@@ -41,10 +41,14 @@ func (s *Service) sql(ctx context.Context, at place, body []byte) ([]byte, error
 	if err := checkFinished(at, at.object); err != nil {
 		return nil, err
 	}
-	if head, err := stored.Page(at, at.object, pagefile.HeadKey); err != nil {
+	space, err := s.openKeySpace(at, q.Facet)
+	if err != nil {
+		return nil, err
+	}
+	if head, err := stored.Page(at, space.id, pagefile.HeadKey); err != nil {
 		return nil, err
 	} else if head == nil {
-		return nil, fmt.Errorf("cannot run the query: object %v has no database", at.object)
+		return nil, fmt.Errorf("cannot run the query: %v has no database", space)
 	}
 	select {
 	case s.querying <- struct{}{}:
@@ -52,7 +56,7 @@ func (s *Service) sql(ctx context.Context, at place, body []byte) ([]byte, error
 		return nil, transport.Refuse(transport.CodeBusy,
 			"cannot run the query: the object's node is running another one; try again")
 	}
-	rows, err := s.query(ctx, at, q.Query)
+	rows, err := s.query(ctx, at, space.id, q.Query)
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, fmt.Errorf("cannot run the query: it takes longer than %v; narrow it, or use "+
 			"the sql command", queryTime)
@@ -67,7 +71,8 @@ func (s *Service) sql(ctx context.Context, at place, body []byte) ([]byte, error
 //
 // SQLite cannot interrupt one call of a function, such as instr on huge texts. The response does
 // not wait for that, but the next query does: otherwise each retry would take one more core.
-func (s *Service) query(ctx context.Context, at place, text string) (*ops.Rows, error) {
+func (s *Service) query(ctx context.Context, at place, id actor.ID,
+	text string) (*ops.Rows, error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTime)
 	defer cancel()
 	var rows *ops.Rows
@@ -75,7 +80,7 @@ func (s *Service) query(ctx context.Context, at place, text string) (*ops.Rows, 
 	at.retain()
 	go func() {
 		var err error
-		rows, err = readRows(ctx, &databaseReader{at, at.object}, text, queryRows)
+		rows, err = readRows(ctx, &databaseReader{at, id}, text, queryRows)
 		at.release()
 		<-s.querying
 		ended <- err

@@ -113,7 +113,7 @@ func (s *Service) answerSummariesHere(ctx context.Context, body []byte) ([]byte,
 	return encodeJSON(&out)
 }
 
-// summaryOf reads the stored part of a summary.
+// summaryOf reads the stored part of a summary. Its sizes include the facets.
 func summaryOf(r shard.Reader, id actor.ID) (*ops.Summary, error) {
 	hold, err := shard.FindHold(r.Get, id.Class, id.Key)
 	if err != nil {
@@ -132,11 +132,15 @@ func summaryOf(r shard.Reader, id actor.ID) (*ops.Summary, error) {
 		return nil, err
 	}
 	out.Database = pagefile.SizeOf(head)
-	return out, stored.Items(r, id, "", "", func(key string, v []byte) bool {
+	err = stored.Items(r, id, "", "", func(key string, v []byte) bool {
 		if out.Partial = out.Keys == summaryKeys || out.Bytes >= summaryBytes; !out.Partial {
 			out.Keys++
 			out.Bytes += int64(len(key) + len(v))
 		}
 		return !out.Partial
 	})
+	if err != nil {
+		return nil, err
+	}
+	return out, addFacetDatabases(r, id, out)
 }

@@ -47,7 +47,11 @@ func (s *Service) tables(ctx context.Context, at place, body []byte) ([]byte, er
 	if err := checkFinished(at, id); err != nil {
 		return nil, err
 	}
-	out, err := readTables(ctx, at, id, &q)
+	space, err := s.openKeySpace(at, q.Facet)
+	if err != nil {
+		return nil, err
+	}
+	out, err := readTables(ctx, space, &q)
 	if err != nil {
 		return nil, err
 	}
@@ -57,14 +61,13 @@ func (s *Service) tables(ctx context.Context, at place, body []byte) ([]byte, er
 
 // readTables lists the tables and reads rows of one. It omits SQLite's internal and shadow tables,
 // such as those of a full-text index.
-func readTables(ctx context.Context, r shard.Reader, id actor.ID,
-	q *ops.TablesRequest) (*ops.Tables, error) {
+func readTables(ctx context.Context, k keySpace, q *ops.TablesRequest) (*ops.Tables, error) {
 	out := &ops.Tables{Tables: []string{}, Columns: []string{}, Rows: [][]json.RawMessage{}}
-	head, err := stored.Page(r, id, pagefile.HeadKey)
+	head, err := stored.Page(k, k.id, pagefile.HeadKey)
 	if err != nil || head == nil {
 		return out, err
 	}
-	db := &databaseReader{r, id}
+	db := &databaseReader{k, k.id}
 	err = pagefile.Read(ctx, db, `SELECT name FROM pragma_table_list AS t WHERE schema = 'main' AND
 		NOT `+pagefile.IsShadow+` AND name NOT LIKE 'sqlite\_%' ESCAPE '\' ORDER BY name`,
 		func(_ []string, row []any) error {
@@ -81,7 +84,7 @@ func readTables(ctx context.Context, r shard.Reader, id actor.ID,
 	}
 	if !slices.Contains(out.Tables, out.Table) {
 		return nil, transport.Refuse(transport.CodeOther,
-			"the database of object %v has no table %q", id, out.Table)
+			"the database of %v has no table %q", k, out.Table)
 	}
 	query := fmt.Sprintf(`SELECT * FROM "%s" LIMIT %d OFFSET %d`,
 		strings.ReplaceAll(out.Table, `"`, `""`), q.Limit+1, max(q.Offset, 0))
