@@ -118,6 +118,9 @@ each under "Repairing a database" in cmd/docs/troubleshooting.md.
 
 func writeSQLFinding(w io.Writer, f sqlcheck.Finding) {
 	name := f.Object
+	if len(f.Facet) > 0 {
+		name += " " + f.Facet.Flags()
+	}
 	if f.Name != "" {
 		name += " (the D1 database " + f.Name + ")"
 	}

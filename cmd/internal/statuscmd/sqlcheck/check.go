@@ -32,16 +32,18 @@ type Report struct {
 
 // Finding is an object whose database is damaged, or could not be checked.
 type Finding struct {
-	Object   string   `json:"object"`             // Class/Key
-	Name     string   `json:"name,omitempty"`     // of a D1 database; the command adds it
-	Problems []string `json:"problems,omitempty"` // in SQLite's words, at most about 100
-	Error    string   `json:"error,omitempty"`    // why it could not be checked
+	Object   string        `json:"object"` // Class/Key
+	Facet    ops.FacetPath `json:"facet,omitempty"`
+	Name     string        `json:"name,omitempty"`     // of a D1 database; the command adds it
+	Problems []string      `json:"problems,omitempty"` // in SQLite's words, at most about 100
+	Error    string        `json:"error,omitempty"`    // why it could not be checked
 }
 
 // Cluster is the part of [ops.Client] that a check uses.
 type Cluster interface {
 	Objects(context.Context, ops.ObjectsRequest) (*ops.Objects, error)
 	Pages(context.Context, ops.PagesRequest) (*ops.Pages, error)
+	InspectWith(context.Context, ops.InspectRequest) (*ops.Inspection, error)
 }
 
 const (
@@ -75,8 +77,8 @@ func Check(ctx context.Context, cluster Cluster, driver pagefile.Driver,
 	}
 
 	byObject := func(a, b Finding) int { return cmp.Compare(a.Object, b.Object) }
-	slices.SortFunc(r.Damaged, byObject)
-	slices.SortFunc(r.Unchecked, byObject)
+	slices.SortStableFunc(r.Damaged, byObject)
+	slices.SortStableFunc(r.Unchecked, byObject)
 	r.OK = r.Incomplete == "" && len(r.Damaged) == 0 && len(r.Unchecked) == 0
 	return r
 }
@@ -113,52 +115,80 @@ func (c *checker) checkPage(ctx context.Context, objects []ops.Object) error {
 			if running.Err() != nil {
 				return nil
 			}
-			size, problems, err := c.checkObject(running, o.Object)
-			if err != nil && running.Err() != nil { // the report says that it is incomplete
-				return nil
-			}
-			return c.record(o.Object, size, problems, err)
+			return c.checkObject(running, o.Object)
 		})
 	}
 	return cmp.Or(group.Wait(), context.Cause(ctx))
 }
 
-// checkObject checks the database of an object. size is 0 if there is none.
-func (c *checker) checkObject(ctx context.Context,
-	object string) (size int64, problems []string, _ error) {
-	s, err := download(ctx, c.cluster, object, memoryBytes)
+// checkObject checks the databases of an object and of its facets. It returns an error if the whole
+// check must end.
+func (c *checker) checkObject(ctx context.Context, object string) error {
+	hasFacets, err := c.checkDatabase(ctx, Finding{Object: object})
+	for q := (ops.InspectRequest{Object: object, Limit: ops.InspectMax}); hasFacets && err == nil; {
+		i, failed := c.cluster.InspectWith(ctx, q)
+		if failed == nil && i.Owner == nil {
+			failed = errUnanswered
+		}
+		if failed != nil {
+			return c.record(ctx, Finding{Object: object}, false, 0,
+				fmt.Errorf("cannot list its facets: %w", failed))
+		}
+
+		for _, f := range i.Facets {
+			if f.Database > 0 && err == nil {
+				_, err = c.checkDatabase(ctx, Finding{Object: object, Facet: f.Path})
+			}
+		}
+		q.FacetCursor = i.FacetCursor
+		hasFacets = q.FacetCursor != ""
+	}
+	return err
+}
+
+// checkDatabase checks the database that f names, if there is one, and records the result.
+// hasFacets says that facets below it have databases.
+func (c *checker) checkDatabase(ctx context.Context, f Finding) (hasFacets bool, _ error) {
+	q := ops.PagesRequest{Object: f.Object, Facet: f.Facet}
+	s, err := download(ctx, c.cluster, q, memoryBytes)
 	if errors.Is(err, errLarge) {
 		c.large.Lock()
 		defer c.large.Unlock()
-		s, err = download(ctx, c.cluster, object, anySize) // anew: the wait may outlast a view
+		s, err = download(ctx, c.cluster, q, anySize) // anew: the wait may outlast a view
 	}
 	if err != nil {
-		return 0, nil, err
+		return false, c.record(ctx, f, len(f.Facet) == 0, 0, err)
 	}
 	defer s.close()
-	if s.head == nil {
-		return 0, nil, nil
-	}
 
-	problems, err = c.driver.Check(ctx, s)
-	return pagefile.SizeOf(s.head), problems, err
+	if s.head != nil {
+		f.Problems, err = c.driver.Check(ctx, s)
+	}
+	return s.hasFacets, c.record(ctx, f, len(f.Facet) == 0, pagefile.SizeOf(s.head), err)
 }
 
-// record adds an object's result to the report. It returns an error if the check must end.
-func (c *checker) record(object string, size int64, problems []string, err error) error {
+// record adds a result to the report. isFirst says that it is the object's first, and size is 0 if
+// there is no database. It returns an error if the check must end.
+func (c *checker) record(ctx context.Context, f Finding, isFirst bool, size int64, err error) error {
+	if err != nil && ctx.Err() != nil { // the report says that it is incomplete
+		return context.Cause(ctx)
+	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	r := &c.report
-	r.Objects++
+	if isFirst {
+		r.Objects++
+	}
 	switch {
 	case err != nil:
-		r.Unchecked = append(r.Unchecked, Finding{Object: object, Error: err.Error()})
+		r.Unchecked = append(r.Unchecked, Finding{Object: f.Object, Facet: f.Facet, Error: err.Error()})
 	case size > 0:
 		r.Checked++
 		r.Bytes += size
 	}
-	if len(problems) > 0 {
-		r.Damaged = append(r.Damaged, Finding{Object: object, Problems: problems})
+	if len(f.Problems) > 0 {
+		r.Damaged = append(r.Damaged, f)
 	}
 	c.progress(r.Objects, r.Checked)
 

@@ -2,6 +2,7 @@ package sqlcheck
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -84,6 +85,12 @@ func (r *rig) Pages(ctx context.Context, q ops.PagesRequest) (*ops.Pages, error)
 	return r.operator.Pages(ctx, q)
 }
 
+// InspectWith has short pages too.
+func (r *rig) InspectWith(ctx context.Context, q ops.InspectRequest) (*ops.Inspection, error) {
+	q.Limit = 1
+	return r.operator.InspectWith(ctx, q)
+}
+
 func (r *rig) call(object, method string, argument any) {
 	r.t.Helper()
 	class, key, _ := strings.Cut(object, "/")
@@ -98,7 +105,7 @@ func (r *rig) want(summary string) *Report {
 	report := checkCluster(r.t.Context(), r)
 	got := fmt.Sprintf("%d of %d", report.Checked, report.Objects)
 	for _, f := range report.Damaged {
-		got += ", damaged " + f.Object
+		got += ", damaged " + f.Object + strings.Join(append([]string{""}, f.Facet.Names()...), " ")
 	}
 	for _, f := range report.Unchecked {
 		got += ", unchecked " + f.Object
@@ -142,6 +149,29 @@ func TestDamagedDatabasesAreNamed(t *testing.T) {
 
 		r.Update(0, stock.Counter()) // the classes are gone, and their data stays
 		r.want("4 of 5, damaged Bank/b/c, damaged Till/a")
+	})
+}
+
+func TestDatabasesOfFacetsAreChecked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := startRig(t, 1)
+		r.call("Bank/good", "Fill", 20)
+		r.call("Bank/bad", "Fill", 20)
+		r.call("Bank/bad", "Harm", nil)
+		facet := func(from string, path ...string) ops.ExportedFacet {
+			p, err := r.operator.Pages(t.Context(), ops.PagesRequest{Object: from})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return ops.ExportedFacet{Path: ops.NewFacetPath(path), Pages: p.Pages}
+		}
+		line, _ := json.Marshal(ops.Exported{Object: "Room/a", Facets: []ops.ExportedFacet{
+			facet("Bank/good", "a"), facet("Bank/bad", "b", "c"), facet("Bank/good", "d")}})
+		err := r.operator.Change(t.Context(), ops.ChangeRequest{Object: "Room/a", Line: line})
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.want("5 of 3, damaged Bank/bad, damaged Room/a b c")
 	})
 }
 
@@ -217,7 +247,7 @@ func TestLargeDatabaseIsCheckedAsOfOneMoment(t *testing.T) {
 }
 
 // silentCluster lists many objects, and then answers no more.
-type silentCluster struct{}
+type silentCluster struct{ Cluster }
 
 func (silentCluster) Objects(context.Context, ops.ObjectsRequest) (*ops.Objects, error) {
 	page := new(ops.Objects)

@@ -31,7 +31,8 @@ var (
 // The check reads pages in any order and many times. If it fetched them on demand, as `sql` does, a
 // large table with an index would take a request for almost every row.
 type snapshot struct {
-	head []byte // nil: the object has no database
+	head      []byte // nil: the object has no database
+	hasFacets bool   // with databases of their own
 
 	inMemory  map[string][]byte
 	memoryLen int
@@ -47,11 +48,11 @@ type extent struct {
 }
 
 // download reads a database from its owner. It returns errLarge for one of more than maxBytes.
-func download(ctx context.Context, cluster Cluster, object string,
+func download(ctx context.Context, cluster Cluster, q ops.PagesRequest,
 	maxBytes int64) (*snapshot, error) {
 	for try := 1; ; try++ {
 		s := &snapshot{inMemory: map[string][]byte{}, inFile: map[string]extent{}}
-		err := s.fill(ctx, cluster, object, maxBytes)
+		err := s.fill(ctx, cluster, q, maxBytes)
 		if err == nil {
 			return s, nil
 		}
@@ -63,8 +64,9 @@ func download(ctx context.Context, cluster Cluster, object string,
 	}
 }
 
-func (s *snapshot) fill(ctx context.Context, cluster Cluster, object string, maxBytes int64) error {
-	for q := (ops.PagesRequest{Object: object, Hold: true}); ; {
+func (s *snapshot) fill(ctx context.Context, cluster Cluster, q ops.PagesRequest,
+	maxBytes int64) error {
+	for q.Hold = true; ; {
 		part, err := cluster.Pages(ctx, q)
 		switch {
 		case err != nil && transport.Transient(err):
@@ -75,10 +77,12 @@ func (s *snapshot) fill(ctx context.Context, cluster Cluster, object string, max
 			return errUnanswered
 		case pagefile.SizeOf(part.Head) > maxBytes:
 			return errLarge
-		case part.Head == nil:
-			return nil
 		}
 
+		s.hasFacets = s.hasFacets || part.FacetDatabases
+		if part.Head == nil {
+			return nil
+		}
 		s.head = part.Head
 		if err := s.add(part.Pages); err != nil {
 			return fmt.Errorf("cannot write a temporary file: %w; set TMPDIR to a directory with "+
