@@ -22,8 +22,9 @@ const listTables = `SELECT name, type = 'virtual',
 // database is the copying of one object's database. It implements pagefile.Store.
 type database struct {
 	*round
-	id   actor.ID
-	head []byte // SQLite reads it before each page
+	id    actor.ID
+	shown actor.ID // see fileID
+	head  []byte   // SQLite reads it before each page
 
 	isStaged bool         // staged pages hide others, and fingerprints do not cover them
 	reading  *fingerprint // of the table that is being read, if any
@@ -41,7 +42,7 @@ func (r *round) copyDatabase(id actor.ID, head []byte, row *objectRow) error {
 		return err
 	}
 
-	d := &database{round: r, id: id, head: head}
+	d := &database{round: r, id: id, shown: fileID(id), head: head}
 	tables, problem := d.copyTables()
 	if err := errors.Join(d.failure, context.Cause(r.ctx)); err != nil {
 		return err
@@ -82,7 +83,7 @@ func (d *database) copyTables() (filled []string, _ error) {
 			names = append(names, name)
 			definitions = append(definitions, asText(row[2]))
 		} else {
-			d.note("the virtual table %q of class %s is left out", name, d.id.Class)
+			d.note("the virtual table %q of class %s is left out", name, d.shown.Class)
 		}
 		return nil
 	})
@@ -109,7 +110,7 @@ func (d *database) copyTable(conn pagefile.Conn, name, definition string) (*tabl
 	if err != nil {
 		return nil, err
 	}
-	t, err := d.findTable(d.id.Class, name, columns, false)
+	t, err := d.findTable(d.shown.Class, name, columns, false)
 	if err != nil {
 		return nil, d.fail(err)
 	}
@@ -123,7 +124,7 @@ func (d *database) copyTable(conn pagefile.Conn, name, definition string) (*tabl
 
 	var hasRows bool
 	var unreadable error
-	inserted, err := d.replaceRows(t, d.id.Key, columns, func(yield func([]any) error) error {
+	inserted, err := d.replaceRows(t, d.shown.Key, columns, func(yield func([]any) error) error {
 		_, unreadable = conn.Query(query, nil, func(_ []string, row []any) error {
 			hasRows = true
 			return d.fail(yield(row))

@@ -41,6 +41,8 @@ var schema = []string{
 	`CREATE INDEX _mirror_senders ON _mirror_lines (sender)`,
 	`CREATE TABLE _tables (name TEXT PRIMARY KEY, class TEXT, source TEXT)`,
 	`CREATE TABLE _columns (table_name TEXT, name TEXT, source TEXT, PRIMARY KEY (table_name, name))`,
+	createFacets,
+	createFacetErrors,
 }
 
 // settings are those of each connection. Without secure_delete, deleted rows stay readable in the

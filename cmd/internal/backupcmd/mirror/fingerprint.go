@@ -59,7 +59,7 @@ func (f *fingerprint) add(name, value []byte, isStored bool) {
 // isUnchanged reports whether the file has the rows of a table. If not, it removes the fingerprint.
 func (d *database) isUnchanged(t *table, definition string) (bool, error) {
 	v, err := d.file.queryRow(`SELECT slots, sum FROM _mirror_fingerprints
-		WHERE table_name = ? AND object = ?`, t.name, d.id.Key)
+		WHERE table_name = ? AND object = ?`, t.name, d.shown.Key)
 	if v == nil {
 		return false, err
 	}
@@ -72,7 +72,7 @@ func (d *database) isUnchanged(t *table, definition string) (bool, error) {
 	if !d.isStaged && int64(now.sum) == asInt(v[1]) {
 		return true, nil
 	}
-	return false, d.removeFingerprint(t.name, d.id.Key)
+	return false, d.removeFingerprint(t.name, d.shown.Key)
 }
 
 // readSlots adds the slots to f, with one scan for each run of them.
@@ -103,7 +103,7 @@ func (d *database) storeFingerprint(t *table, f *fingerprint) error {
 		return nil
 	}
 	return d.file.exec(`INSERT INTO _mirror_fingerprints VALUES (?, ?, ?, ?)`,
-		t.name, d.id.Key, []byte(f.slots), int64(f.sum))
+		t.name, d.shown.Key, []byte(f.slots), int64(f.sum))
 }
 
 func (r *round) removeFingerprint(table, object string) error {

@@ -296,8 +296,10 @@ func (m *Mirror) createFile(r *round) (err error) {
 const damagedShown = 20
 
 func (m *Mirror) listDamaged(r *Result) error {
-	rows, err := m.file.queryRows(`SELECT class || '/' || key, error, count(*) OVER ()
-		FROM _objects WHERE error IS NOT NULL ORDER BY class, key LIMIT ?`, int64(damagedShown))
+	rows, err := m.file.queryRows(`SELECT class || '/' || key, error, count(*) OVER () FROM (
+		SELECT class, key, error FROM _objects WHERE error IS NOT NULL UNION ALL
+		SELECT class, key, 'facet ' || facet || ': ' || error FROM _facets WHERE error IS NOT NULL)
+		ORDER BY class, key LIMIT ?`, int64(damagedShown))
 	for _, row := range rows {
 		r.Damaged = append(r.Damaged, Damage{asText(row[0]), asText(row[1])})
 		r.DamagedCount = asInt(row[2])

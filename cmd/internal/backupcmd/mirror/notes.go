@@ -65,7 +65,7 @@ func (s *state) eachTouched(fn func(actor.ID, touch) error) error {
 				return false
 			}
 			id, all = next, all|touch(rest[0])
-			return all&touchKeys == 0
+			return all < touchKeys
 		})
 		if err != nil || all == 0 {
 			return err
@@ -78,9 +78,9 @@ func (s *state) eachTouched(fn func(actor.ID, touch) error) error {
 	}
 }
 
-// eachTouchedKey calls fn for the keys of an object's storage that have notes.
-func (s *state) eachTouchedKey(id actor.ID, fn func(name string) error) error {
-	prefix := append(s.makeNoteKey(id), byte(touchKeys))
+// eachNote calls fn for the names in an object's notes of touchKeys or of touchFacet.
+func (s *state) eachNote(id actor.ID, t touch, fn func(name string) error) error {
+	prefix := append(s.makeNoteKey(id), byte(t))
 	return scan(s, shard.PrefixRange(prefix), func(key, _ []byte) error {
 		return fn(string(key[len(prefix):]))
 	})

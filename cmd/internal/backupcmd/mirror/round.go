@@ -32,6 +32,7 @@ type round struct {
 	result *Result
 
 	senders map[actor.ID]struct{} // whose messages may have run, or may run again
+	scripts map[string]bool       // see hasFacetKeys; nil until needed
 }
 
 // run changes the file as a whole or not at all. With all, it does not rely on the notes.
@@ -72,7 +73,7 @@ func (r *round) copyTouched() error {
 			return err
 		}
 		if id == deploy.TableID {
-			return r.copyWorkerClasses()
+			return r.updateWorkerClasses()
 		}
 		return r.copyObject(id, t)
 	})
@@ -182,7 +183,7 @@ func (r *round) copyObject(id actor.ID, t touch) error {
 		return err
 	}
 
-	hasNewData := t&(touchDatabase|touchStorage|touchKeys) != 0
+	hasNewData := t&(touchDatabase|touchStorage|touchKeys|touchFacet) != 0
 	switch {
 	case !row.exists && !old.exists && !mayBeAlias(id):
 		return nil
@@ -191,10 +192,10 @@ func (r *round) copyObject(id actor.ID, t touch) error {
 			return err
 		}
 	case !old.exists: // it may have been left out as expired, and be held now
-		err = r.copyData(id, touchWhole, &row)
+		err = r.copyTree(id, touchWhole, &row)
 	case hasNewData || row.version != old.version || row.alarm != old.alarm:
 		row.problem, row.tables = old.problem, old.tables
-		err = r.copyData(id, t, &row)
+		err = r.copyTree(id, t, &row)
 	default:
 		return nil
 	}
@@ -215,6 +216,15 @@ func (r *round) isClosed(id actor.ID) (bool, error) {
 	return rewind != nil, err
 }
 
+// copyTree copies the data of an object and of its facets.
+func (r *round) copyTree(id actor.ID, t touch, row *objectRow) error {
+	if err := r.copyData(id, t, row); err != nil {
+		return err
+	}
+	return r.copyFacets(id, t)
+}
+
+// copyData copies the keys and the database of an object or of a facet.
 func (r *round) copyData(id actor.ID, t touch, row *objectRow) error {
 	if err := r.copyStorage(id, t); err != nil || t&touchDatabase == 0 {
 		return err
@@ -237,6 +247,14 @@ func (r *round) removeData(id actor.ID, isAlias bool, tables []string) error {
 	if err := r.removeRows(id, tables); err != nil {
 		return err
 	}
+	facets, err := r.listFacets(id)
+	if err == nil {
+		err = r.removeFacets(id, facets)
+	}
+	if err != nil {
+		return err
+	}
+
 	if isAlias {
 		return r.copyStorage(id, touchStorage)
 	}
@@ -315,8 +333,9 @@ func (r *round) writeFileRow(id actor.ID, row objectRow) error {
 		formatTime(r.next.time), orNull(row.problem), string(tables))
 }
 
-// removeRows removes the rows of an object from tables of the file.
+// removeRows removes the rows of an object or a facet from tables of the file.
 func (r *round) removeRows(id actor.ID, tables []string) error {
+	id = fileID(id)
 	for _, name := range tables {
 		if err := r.removeFingerprint(name, id.Key); err != nil {
 			return err

@@ -1,11 +1,13 @@
 package mirror
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/ringfence/ringfence/actor"
+	"github.com/ringfence/ringfence/actor/host/stored"
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/node/admin/value"
 	"github.com/ringfence/ringfence/store/shard"
@@ -13,11 +15,12 @@ import (
 
 var storageColumns = []string{"key", "value"}
 
-// storage is the copying of one object's keys.
+// storage is the copying of the keys of one object or facet.
 type storage struct {
 	*round
 	id      actor.ID
 	prefix  []byte // of its keys in the state
+	nests   bool   // keys that look like a facet's are not its own
 	targets []target
 }
 
@@ -33,10 +36,16 @@ type target struct {
 
 func (r *round) openStorage(id actor.ID) (*storage, error) {
 	s := &storage{round: r, id: id, prefix: shard.ObjectPrefix(id.Class, id.Key)}
-	t, err := r.findTable(id.Class, storageTable, storageColumns, true)
+	var err error
+	if s.nests, err = r.hasFacetKeys(id.Class); err != nil {
+		return nil, err
+	}
+
+	shown := fileID(id)
+	t, err := r.findTable(shown.Class, storageTable, storageColumns, true)
 	s.targets = []target{
-		{t, id.Key, storageColumns, "", exportedValue},
-		{plainValues, id.String(), storageColumns, "", s.plainValue},
+		{t, shown.Key, storageColumns, "", exportedValue},
+		{plainValues, shown.String(), storageColumns, "", s.plainValue},
 	}
 	if err == nil && id.Class == binding.ClassKV {
 		t, err = r.findTable(id.Class, kvTable, kvColumns, true)
@@ -70,7 +79,7 @@ func (r *round) copyStorage(id actor.ID, t touch) error {
 	case t&touchStorage != 0:
 		return s.copyAll()
 	case t&touchKeys != 0:
-		return r.state.eachTouchedKey(id, s.copyKey)
+		return s.copyTouchedKeys()
 	}
 	return nil
 }
@@ -88,8 +97,7 @@ func (s *storage) copyAll() error {
 
 func (s *storage) rows(t target) rowSource {
 	return func(yield func([]any) error) error {
-		return scan(s.reader, shard.PrefixRange(s.prefix), func(key, stored []byte) error {
-			name := string(key[len(s.prefix):])
+		return s.scanKeys(func(name string, stored []byte) error {
 			if !s.isMirrored(name) {
 				return nil
 			}
@@ -102,6 +110,23 @@ func (s *storage) rows(t target) rowSource {
 			return yield(append([]any{textOrBlob(name)}, values...))
 		})
 	}
+}
+
+// scanKeys calls fn for its own keys, until fn fails. Each key is copied once: if a facet's keys do
+// not count as such, they are the object's.
+func (s *storage) scanKeys(fn func(name string, value []byte) error) (err error) {
+	items := stored.Items
+	if s.nests {
+		items = stored.OwnItems
+	} else if shard.IsNested(s.id.Key) {
+		return nil
+	}
+
+	failed := items(s.reader, s.id, "", "", func(name string, value []byte) bool {
+		err = fn(name, value)
+		return err == nil
+	})
+	return errors.Join(failed, err)
 }
 
 func (s *storage) copyKey(name string) error {
@@ -161,7 +186,7 @@ func (s *storage) plainValue(_ string, stored []byte) ([]any, error) {
 	if !strings.Contains(formatJSON(stored), specialMark) {
 		return nil, nil
 	}
-	return []any{s.plainJSON(s.id, stored)}, nil
+	return []any{s.plainJSON(fileID(s.id), stored)}, nil
 }
 
 func formatJSON(stored []byte) string {

@@ -19,8 +19,10 @@ const (
 	touchReceipts                   // the messages to it
 	touchMessages                   // the messages from it
 	touchDatabase
-	touchStorage
-	touchKeys // single keys of its storage. It is the highest, so that their notes come last
+	touchStorage // all of its keys, and all of its facets
+	// The notes of these have names. They are the highest, so that those many notes come last.
+	touchKeys  // single keys of its storage, or of a facet's
+	touchFacet // the database of a facet
 
 	touchWhole = touchKeys - 1
 )
@@ -70,7 +72,8 @@ func (c classes) selectWrite(w shard.Write) (_ shard.Write, wanted bool, _ error
 	return w, !isIndex && !shard.IsPostKey(w.Key), nil
 }
 
-// findTouch returns what a selected write changes in the file. name is the key for touchKeys.
+// findTouch returns what a selected write changes in the file. name is the key for touchKeys, and
+// the path for touchFacet.
 func findTouch(w *shard.Write) (id actor.ID, t touch, name []byte) {
 	if class, key, ok := shard.ParseImportKey(w.Key); ok {
 		return actor.ID{Class: class, Key: key}, touchWhole, nil
@@ -89,12 +92,22 @@ func findTouch(w *shard.Write) (id actor.ID, t touch, name []byte) {
 	}
 	id = actor.ID{Class: string(class), Key: string(key)}
 	switch _, isPage := shard.PageName(w.Key); {
+	case w.IsRange() && coversFacets(id, w):
+		return id, findRecordTouch(id, w) | touchStorage, nil
+	case isPage && shard.IsNestedRecord(w.Key):
+		return id, touchFacet, name[:shard.NestingLen(name)]
 	case isPage || !shard.IsObjectKey(w.Key):
 		return id, findRecordTouch(id, w), nil
 	case w.IsRange():
 		return id, touchStorage, nil
 	}
 	return id, touchKeys, name
+}
+
+// coversFacets reports whether a range has records of an object's facets.
+func coversFacets(id actor.ID, w *shard.Write) bool {
+	_, in := shard.NestedRanges(id.Class, id.Key)
+	return bytes.Compare(w.Key, in.End) < 0 && bytes.Compare(in.Start, w.End) < 0
 }
 
 // findRecordTouch is findTouch for the host's records. An alarm or an idempotency key must not

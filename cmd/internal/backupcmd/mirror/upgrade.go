@@ -23,9 +23,12 @@ var resetDerived = []string{
 	`INSERT INTO _mirror_derived SELECT max(round) FROM _mirror`,
 }
 
-// upgrade completes a file whose last round was one of 0.5.0. It reads only the file, and marks no
-// object as changed, so loaders continue.
+// upgrade completes a file whose last round was one of an earlier release. It reads only the file,
+// and marks no object as changed, so loaders continue.
 func (r *round) upgrade() error {
+	if err := r.file.execAll(createFacets, createFacetErrors); err != nil {
+		return err
+	}
 	if current, err := r.file.isDerivedCurrent(); current || err != nil {
 		return err
 	}
