@@ -114,7 +114,7 @@ func (l limiting) warnOfRepeats() {
 }
 
 func (l limiting) failingKey() failingKey {
-	return failingKey{l.r.Object, KindLimit, l.r.calledName()}
+	return failingKey{l.r.root(), KindLimit, l.r.calledName()}
 }
 
 // limitShown is how long doctor names a limit that has not struck again, unless the method succeeds

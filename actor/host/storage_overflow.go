@@ -268,6 +268,10 @@ func (b *instance) WriteWhole(ctx context.Context, bytes, extra int, write func(
 		if r.over {
 			return limit.Refuse, b.ended()
 		}
+		if !r.mayOverflow() { // each write is judged by the batch's room instead
+			whole.m = r.pending.Mark()
+			return limit.Proceed, nil
+		}
 		if _, room := r.room(); bytes > room {
 			large := r.becomeLarge()
 			large.extra = max(large.extra, extra)
