@@ -39,7 +39,7 @@ func (p *process) LoadBounceKey(ctx context.Context, fresh []byte) ([]byte, erro
 }
 
 // IsUpgraded is always true in a gateway, which is upgraded after the nodes.
-func (p *process) IsUpgraded() bool { return p.checkUpgraded() == nil }
+func (p *process) IsUpgraded() bool { return p.CheckUpgraded() == nil }
 
 func (p *process) ListWorkers(ctx context.Context) (names []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupTime)

@@ -63,13 +63,15 @@ func (linked) Start(c hook.Config) hook.Process {
 	var parent *js.Runtime
 	if c.Parent != nil {
 		parent = c.Parent.(*process).Runtime
+		p.cfg.Unconfined = c.Parent.(*process).cfg.Unconfined
 	}
 	config := js.Config{Source: p.follower, Memory: c.Memory, Logger: c.Logger,
 		Budget: c.Budget, Parent: parent, NodeObjects: p.findNodeObject, Trace: p.trace,
 		Objects: p.object, ShowSecrets: c.ShowErrors, FetchAllow: c.FetchAllow, AI: c.AI,
 		LocalSockets: c.LocalSockets, IsOwnPort: p.isOwnPort, NodeJS: c.NodeJS, Dial: p.dial,
 		EmailDomains: c.EmailDomains, Offline: c.Offline, OnCacheDelete: p.follower.SpreadCacheDeletion,
-		CheckUpgraded: p.checkUpgraded, PreviewDatabases: c.PreviewDatabases}
+		CheckUpgraded: p.CheckUpgraded, PreviewDatabases: c.PreviewDatabases,
+		Unconfined: p.cfg.Unconfined}
 	p.bounces = &mail.Bounces{Address: c.EmailBounces, Domains: c.EmailDomains, Cluster: p}
 	if c.Dev { // even with a relay: copied objects have the addresses of real people
 		p.inbox = inbox.New(cmp.Or(c.Logger, slog.Default()))
@@ -104,6 +106,15 @@ func (p *process) Close() {
 	p.stop()
 	p.running.Wait()
 	p.Runtime.Close()
+}
+
+// CheckSandbox decides whether the process accepts a Worker with a loader. A replay of runs accepts
+// it anywhere, so that a machine without a sandbox can deploy. Its loads still fail there.
+func (p *process) CheckSandbox() error {
+	if p.cfg.Unconfined || p.cfg.NoTriggers {
+		return nil
+	}
+	return p.Runtime.CheckSandbox()
 }
 
 func (p *process) object(id actor.ID) actor.Ref { return p.client.Load().Object(id.Class, id.Key) }

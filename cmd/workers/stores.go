@@ -35,7 +35,8 @@ func (p *process) SetClockCheck(isFar func() bool) { p.clock.Store(&isFar) }
 
 func (p *process) SetUpgradeCheck(check func() error) { p.upgrade.Store(&check) }
 
-func (p *process) checkUpgraded() error {
+// CheckUpgraded fails while a member may run the previous release.
+func (p *process) CheckUpgraded() error {
 	if check := p.upgrade.Load(); check != nil {
 		return (*check)()
 	}

@@ -123,7 +123,8 @@ func (f *workersFlags) start(log *slog.Logger, from overlay.Config) hook.Process
 		EmailRelay: f.mail.sender(), EmailDomains: f.email.domains, EmailStatus: f.mail.status,
 		Locate: f.geoip.locator(log.With("component", "workers")),
 		Logger: log.With("component", "workers"), Secrets: f.secrets,
-		ProxyHeaders: f.proxies.headers, EmailBounces: f.email.bounces})
+		ProxyHeaders: f.proxies.headers, EmailBounces: f.email.bounces,
+		Unconfined: f.under == "dev"})
 }
 
 // UnderArgs returns the flag that tells a node that up or dev runs it.

@@ -152,6 +152,9 @@ type Config struct {
 	Offline Offline
 	// PreviewDatabases keeps Hyperdrive bindings from their real databases; for the editor.
 	PreviewDatabases bool
+	// Unconfined lets loaded code run where no sandbox is possible; for `dev`. With a Parent, the
+	// parent's setting counts.
+	Unconfined bool
 
 	EmailRelay   email.Relay // nil: none
 	EmailDomains email.Domains
