@@ -85,25 +85,24 @@ func adapt(name string, code []byte) string {
 	return string(code)
 }
 
-// tables returns the declarations that registry.js expects.
+// tables returns the code that fills the tables of registry.js.
 func (j *joiner) tables() string {
-	var head, names, imports, factories strings.Builder
+	var b strings.Builder
+	fmt.Fprintf(&b, "import required from %s\nfor (const pair of required) values.set(...pair)\n",
+		valuesModule)
 	for i, name := range slices.Sorted(maps.Keys(j.modules)) {
-		key, module := quote(name), quote(moduleSpace+":"+name)
-		fmt.Fprintf(&names, "%s,", key)
-		fmt.Fprintf(&imports, "[%s, () => import(%s)],", key, module)
+		key := quote(name)
+		fmt.Fprintf(&b, "imports.set(%s, () => import(%s))\n", key, quote(moduleSpace+":"+name))
 		if j.modules[name].Kind == "cjs" {
-			fmt.Fprintf(&head, "import factory%d from %s\n", i, quote(factorySpace+":"+name))
-			fmt.Fprintf(&factories, "[%s, factory%d],", key, i)
+			fmt.Fprintf(&b, "import factory%d from %s\n", i, quote(factorySpace+":"+name))
+			fmt.Fprintf(&b, "factories.set(%s, factory%d)\n", key, i)
 		}
 	}
-	return fmt.Sprintf("%simport values from %s\nconst names = new Set([%s]), "+
-		"imports = new Map([%s]), factories = new Map([%s])",
-		&head, valuesModule, &names, &imports, &factories)
+	return b.String()
 }
 
-// values returns the table of that name. It is CommonJS, because only there does the bundler link
-// module.require, which the Define of require spares.
+// values returns a module with the entries of that table. It is CommonJS, because only there does
+// the bundler link module.require, which the Define of require spares.
 func (j *joiner) values() string {
 	var b strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(j.modules)) {
@@ -112,7 +111,7 @@ func (j *joiner) values() string {
 				quote(moduleSpace+":"+name))
 		}
 	}
-	return "module.exports = new Map([" + b.String() + "])"
+	return "module.exports = [" + b.String() + "]"
 }
 
 // mayBeRequired reports whether require() can reach a module that is not CommonJS. The bundler

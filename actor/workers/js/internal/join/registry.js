@@ -1,7 +1,12 @@
-// Finds modules by computed names. The joiner appends the Set `names`, and three Maps with those as
-// keys. `imports` has functions that import a module, `values` has functions that require one, and
-// `factories` has the function of each CommonJS module.
+// Finds modules by computed names. The joiner appends the code that fills the tables.
 import process from "node:process"
+
+/** @type {Map<string, () => Promise<any>>} imports each module, by its clean name */
+const imports = new Map()
+/** @type {Map<string, () => any>} requires a module that is not CommonJS */
+const values = new Map()
+/** @type {Map<string, Function>} runs a CommonJS module */
+const factories = new Map()
 
 /**
  * The twin of `find` in resolve.go.
@@ -26,7 +31,7 @@ function resolve(importer, name) {
  * @param {string} path
  */
 const isBuiltin = (name, path) =>
-  !(name.includes(":") && names.has(path)) && process.getBuiltinModule(name) !== undefined
+  !(name.includes(":") && imports.has(path)) && process.getBuiltinModule(name) !== undefined
 
 /** @param {string} path */
 const missing = (path) => new Error(`No such module "${path}".`)
@@ -38,8 +43,9 @@ const missing = (path) => new Error(`No such module "${path}".`)
 export async function importFrom(importer, name) {
   const path = resolve(importer, name = `${name}`)
   if (isBuiltin(name, path)) return import(name)
-  if (!imports.has(path)) throw missing(path)
-  return imports.get(path)()
+  const load = imports.get(path)
+  if (!load) throw missing(path)
+  return load()
 }
 
 /** The CommonJS modules that have started, so that a cycle sees the exports so far. */
@@ -53,17 +59,16 @@ export function requireFrom(importer, name) {
   const path = resolve(importer, name = `${name}`)
   if (isBuiltin(name, path)) return process.getBuiltinModule(name)
   if (started.has(path)) return started.get(path).exports
-  if (values.has(path)) {
-    const all = values.get(path)()
-    return "default" in all ? all.default : all
-  }
-  if (!factories.has(path)) throw missing(path)
+  const all = values.get(path)?.()
+  if (all) return "default" in all ? all.default : all
+  const factory = factories.get(path)
+  if (!factory) throw missing(path)
 
   const module = { exports: {} }
   const file = `/${path}`
   started.set(path, module)
   try {
-    factories.get(path).call(module.exports, module, module.exports,
+    factory.call(module.exports, module, module.exports,
       (/** @type {string} */ next) => requireFrom(path, next),
       file, file.slice(0, file.lastIndexOf("/") || 1))
   } catch (error) {
