@@ -65,6 +65,12 @@ type WorkersIsolates struct {
 	// Unsupported has the missing features and ignored options that running versions have used,
 	// each with its position in the source. Secrets and quoted values are left out.
 	Unsupported []string `json:"unsupported,omitempty"`
+
+	// The other fields leave out the code that Workers have loaded.
+	Loaded       int    `json:"loaded,omitempty"` // its child processes
+	Loads        uint64 `json:"loads,omitempty"`
+	LoadsFailed  uint64 `json:"loads_failed,omitempty"`
+	LoadsRefused uint64 `json:"loads_refused,omitempty"`
 }
 
 // WorkersMemory is the state of the budget of --workers-budget.

@@ -71,6 +71,10 @@ func (iso *isolate) listSuspects(err error) (suspects []actor.ID) {
 // noteBreak records that a step of in has broken the isolate, and keeps the culprit apart from now
 // on. Call it with the isolate's lock held.
 func (iso *isolate) noteBreak(in *instance, err error) {
+	if iso.version.loaded != nil {
+		iso.noteLoadedBreak(in, err)
+		return
+	}
 	if errors.Is(err, engine.ErrLost) {
 		iso.rt.mu.Lock()
 		defer iso.rt.mu.Unlock()

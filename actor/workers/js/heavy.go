@@ -45,7 +45,7 @@ func (l *longSteps) isHeavy(now time.Duration) bool {
 // countLongStep suggests V8 once for a heavy version. Whoever only installs an application cannot
 // know that it computes, and watches the log, not doctor.
 func (rt *Runtime) countLongStep(v *version, spent time.Duration) {
-	if v.long.add(rt.readClock(), spent) && !v.isOnV8() {
+	if v.long.add(rt.readClock(), spent) && !v.isOnV8() && v.loaded == nil {
 		rt.cfg.Logger.Warn("a Worker spends much CPU time on QuickJS", "worker", v.Worker,
 			"advice", "if it computes, pass --engine v8 to dev or deploy; that needs Node.js")
 	}

@@ -62,6 +62,8 @@ type isolate struct {
 	vm    *engine.VM
 	step  *step // nil while the version loads
 	waits map[int]*wait
+
+	loadedWorkers map[int]*loadedWorker // by the numbers of their stubs; guarded by mu
 }
 
 func newIsolate(rt *Runtime, v *version, g group) *isolate {
@@ -99,11 +101,20 @@ func (iso *isolate) load() error {
 	if err == nil {
 		err = vm.Step(loadTime, "configure", v.configuration(&iso.rt.cfg)...)
 	}
+	var main *engine.Module
 	if err == nil {
-		exports, err = vm.Import(loadTime, v.module, "loaded")
+		main, err = iso.findMain()
+	}
+	if err == nil {
+		exports, err = vm.Import(loadTime, main, "loaded")
 	}
 	if err == nil && v.isOnV8() { // the base must not include garbage
 		err = vm.Collect()
+	}
+	if err != nil && v.loaded != nil {
+		err = iso.failStart(err)
+		iso.breakOff(err)
+		return err
 	}
 	iso.rt.noteLoad(v, err)
 	if err != nil {

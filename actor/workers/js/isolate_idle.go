@@ -34,6 +34,7 @@ func (rt *Runtime) sweepIdle() {
 		open += len(v.isolates)
 	}
 	rt.reviewSpare()
+	rt.sweepLoadedLocked(open == 0)
 
 	if open == 0 || rt.closed {
 		rt.sweeper = nil

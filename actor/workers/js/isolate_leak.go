@@ -13,6 +13,9 @@ const leakGrace = budget.MaxWait / 2
 // filled it, or keep growing through one object, and keeps such an object apart from now on. Call
 // it with the isolate's lock held.
 func (iso *isolate) replaceIfLeaked() {
+	if iso.version.loaded != nil { // it has only one isolate, which ends at its limit
+		return
+	}
 	rt, h := iso.rt, iso.readHeap()
 	leakers := iso.memory.leaks.Settle(h)
 	for _, id := range leakers {

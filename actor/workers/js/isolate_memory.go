@@ -67,12 +67,12 @@ func (iso *isolate) collectSoon(urgent bool) {
 
 // chargeBudget implements engine.Config.Resized.
 func (iso *isolate) chargeBudget(used int) {
-	m, b := &iso.memory, iso.rt.budget
+	m := &iso.memory
 	growth := used - m.charged
 	m.charged = used
 	iso.charge(growth)
 	if s := iso.step; s != nil && growth > 0 &&
-		iso.readHeap().Overdraws(int(s.in.share.Load())+used-m.before, b.Room()) {
+		iso.readHeap().Overdraws(int(s.in.share.Load())+used-m.before, iso.findRoom()) {
 		m.limit = used
 		panic(errOverdrawn)
 	}

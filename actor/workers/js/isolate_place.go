@@ -91,6 +91,10 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 // acquire returns an isolate of a Program, which may not have loaded it yet. It is for o, or else
 // for the Worker; req may be nil. The caller must call release.
 func (rt *Runtime) acquire(p *program.Program, o *object, req *Request) (*isolate, error) {
+	if w := loadedOf(p); w != nil {
+		return w.acquire(req)
+	}
+
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	if rt.closed {

@@ -26,7 +26,11 @@ func (rt *Runtime) Isolates() program.Isolates {
 		WaitSeconds: time.Duration(rt.waited.Load()).Seconds()}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
+	rt.countLoadedLocked(&s)
 	for _, v := range rt.versions {
+		if v.loaded != nil {
+			continue
+		}
 		if v.faults.isBreaking() && v.faults.culprit != "" && rt.isKept(v) {
 			s.Culprits = append(s.Culprits, v.faults.culprit)
 		}

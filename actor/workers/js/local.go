@@ -12,6 +12,7 @@ import (
 var localModules = map[binding.Kind]string{
 	binding.AI:         "./ai.js",
 	binding.Hyperdrive: "./hyperdrive.js",
+	binding.Loader:     "./loader.js",
 	binding.RateLimit:  "./ratelimit.js",
 	binding.SendEmail:  "./email.js",
 
@@ -29,6 +30,13 @@ func localFuncs() map[string]stepFunc {
 		"replyEmail":   (*step).replyEmail,
 
 		"explainFinalEmail": (*step).explainFinalEmail,
+
+		"openWorker": (*step).openWorker,
+		"needsCode":  (*step).needsCode,
+		"supplyCode": (*step).supplyCode,
+		"failCode":   (*step).failCode,
+
+		"allowsExperiments": (*step).allowsExperiments,
 	}
 }
 

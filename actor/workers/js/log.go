@@ -33,6 +33,7 @@ var levels = map[string]slog.Level{"debug": slog.LevelDebug, "warn": slog.LevelW
 	"error": slog.LevelError}
 
 func (iso *isolate) log(a engine.Args) (any, error) {
+	iso.step.findTrace().addLine(a)
 	iso.write(levels[a.Text(0)], a.Text(1))
 	return nil, nil
 }
@@ -40,9 +41,9 @@ func (iso *isolate) log(a engine.Args) (any, error) {
 func (iso *isolate) write(level slog.Level, text string) {
 	if s := iso.step; s != nil {
 		s.write(s.findContext(), level, text)
-	} else {
+	} else if text, ok := iso.admitLine(nil, text); ok {
 		iso.rt.cfg.Logger.Log(context.Background(), level, iso.version.cleanLine(text),
-			"worker", iso.version.Worker)
+			"worker", hostOf(iso.version.Program).Worker)
 	}
 }
 
@@ -52,6 +53,11 @@ func (v *version) cleanLine(text string) string {
 
 // write logs a line of the code. It bypasses Logger.Log, which would walk Go's stack for each one.
 func (s *step) write(ctx context.Context, level slog.Level, text string) {
+	text, ok := s.in.iso.admitLine(s, text)
+	if !ok {
+		return
+	}
+
 	text = s.in.iso.version.cleanLine(text)
 	if h := s.in.log().Handler(); h.Enabled(ctx, level) {
 		_ = h.Handle(ctx, slog.NewRecord(time.Now(), level, text, 0)) // as Logger.Log does
@@ -75,6 +81,7 @@ func (iso *isolate) uncaught(a engine.Args) (any, error) {
 
 // uncaught logs an exception that no caller gets.
 func (s *step) uncaught(text, stack string) {
+	s.findTrace().addUncaught(s.in.iso.version, text, stack)
 	s.write(tail.WithUncaught(s.findContext()), slog.LevelError,
 		s.in.iso.version.stacks.after(text, stack))
 }

@@ -18,6 +18,9 @@ import (
 
 // addressService returns the address of a binding.
 func (v *version) addressService(a engine.Args) (any, error) {
+	if strings.HasPrefix(a.Text(0), loadedMark) {
+		return nil, errLoadedTransfer
+	}
 	b, isLoopback, _ := findService(v.Program, a.Text(0))
 	kind := "\ts"
 	if isLoopback {

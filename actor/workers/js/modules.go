@@ -108,6 +108,7 @@ func (v *version) configuration(cfg *Config) []any {
 		assets = v.Assets.Binding
 	}
 	external := append(v.listExternal(), v.listLocal(cfg.EmailRelay != nil)...)
+	external = append(external, v.listLoaded()...)
 	for _, name := range v.Omitted {
 		external = append(external, []any{name, "omitted", v.Worker})
 	}

@@ -87,7 +87,7 @@ func (rt *Runtime) addNotice(v *version, text, place string) bool {
 // listNotices describes the notices of the running versions. Call it with the lock held.
 func (rt *Runtime) listNotices() (all []string) {
 	for _, v := range rt.versions {
-		if !rt.isKept(v) {
+		if v.loaded != nil || !rt.isKept(v) {
 			continue
 		}
 		for _, n := range v.notices {

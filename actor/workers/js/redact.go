@@ -24,7 +24,7 @@ func (r *redactor) replaceLong(text string) string { return r.secrets.Text("", t
 // updateRedactor must be called with the lock held.
 func (rt *Runtime) updateRedactor(v *version) {
 	if !rt.cfg.ShowSecrets {
-		secrets := gatherSecrets(v.Program, slices.Collect(maps.Keys(rt.kept)))
+		secrets := gatherSecrets(hostOf(v.Program), slices.Collect(maps.Keys(rt.kept)))
 		v.redactor.secrets.Update([]redact.Worker{{Name: redact.Anyone, Secrets: secrets}})
 	}
 }

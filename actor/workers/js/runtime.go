@@ -22,6 +22,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js/internal/budget"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/cache"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/ids"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/loader"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/place"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/ratelimit"
 	"github.com/ringfence/ringfence/actor/workers/program"
@@ -130,6 +131,7 @@ type Runtime struct {
 	closed   bool
 	sweeper  *time.Timer // see sweepIdle; nil while there is no isolate
 	spare    spareChild
+	loaders  loaders
 	broken   uint64
 	fresh    map[int]uint64 // for each shard, the token under which the table was last read
 }
@@ -142,7 +144,8 @@ type version struct {
 	stacks *stacks
 	faults faults
 	long   longSteps
-	grants *grants // nil for deployed code
+	grants *grants       // nil for deployed code
+	loaded *loadedWorker // likewise
 
 	keepsLastMatch func() bool
 
@@ -173,6 +176,7 @@ func New(cfg Config) *Runtime {
 		ai: newAITransport(cfg.AI, b), budget: b, born: time.Now(), suspects: newSuspects(),
 		versions: map[*program.Program]*version{}, fresh: map[int]uint64{},
 		cachePool: newCachePool(cfg, b), caches: map[string]*cache.Cache{}}
+	rt.loaders.places = loader.MaxChildren(b.Limit())
 	rt.outbox = b.Account(budget.Bodies)
 	rt.transport.offline = cfg.Offline
 	rt.stopRelief = b.OnPressure(rt.relievePressure)
@@ -186,8 +190,9 @@ func (rt *Runtime) version(p *program.Program) *version {
 	if v == nil {
 		v = &version{Program: p, module: &engine.Module{Name: bundleName, Source: p.Code},
 			ids: map[string]*ids.Class{}, stacks: newStacks(p.Map)}
+		v.adoptLoaded()
 		v.keepsLastMatch = sync.OnceValue(v.needsLastMatch)
-		v.hasCache = rt.isKept(v)
+		v.hasCache = rt.hasCache(v)
 		rt.updateRedactor(v)
 		for name, c := range p.Classes {
 			v.ids[name] = ids.New(c.Secret)
@@ -200,10 +205,20 @@ func (rt *Runtime) version(p *program.Program) *version {
 }
 
 // isKept must be called with the lock held.
-func (rt *Runtime) isKept(v *version) bool { return rt.kept == nil || rt.kept[v.Program] }
+func (rt *Runtime) isKept(v *version) bool {
+	if v.loaded != nil {
+		return v.loaded.isWantedLocked()
+	}
+	return rt.kept == nil || rt.kept[v.Program]
+}
+
+func (rt *Runtime) hasCache(v *version) bool { return v.loaded == nil && rt.isKept(v) }
 
 // sweep closes the unused isolates of a version that is not kept. Call it with the lock held.
 func (rt *Runtime) sweep(v *version) {
+	if v.loaded != nil {
+		rt.loaders.wakeLocked()
+	}
 	if !rt.closed && rt.isKept(v) {
 		return
 	}
@@ -222,6 +237,7 @@ func (rt *Runtime) forget(iso *isolate) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	iso.version.removeIsolate(iso)
+	rt.loaders.wakeLocked()
 }
 
 // Keep names the Programs that are in use. The isolates of all others close when their last object
@@ -237,9 +253,10 @@ func (rt *Runtime) Keep(programs []*program.Program) {
 	for _, p := range programs {
 		rt.kept[p] = true
 	}
+	rt.keepLoadedLocked()
 	for _, v := range rt.versions {
-		v.hasCache = v.hasCache || rt.isKept(v)
-		if affected[v.Worker] {
+		v.hasCache = v.hasCache || rt.hasCache(v)
+		if affected[hostOf(v.Program).Worker] {
 			rt.updateRedactor(v)
 		}
 		rt.sweep(v)
@@ -289,6 +306,7 @@ func (rt *Runtime) Close() {
 		rt.spare.timer.Stop()
 	}
 	rt.reviewSpare()
+	rt.keepLoadedLocked()
 	for _, c := range rt.caches {
 		c.Close()
 	}

@@ -64,16 +64,25 @@ type serviceUse struct {
 	account *budget.Account
 	charge  int
 	turn    *serviceTurn // nil if the use is not ordered
+	loaded  *loadedCall  // nil unless a loader gives the target, which is then known only in start
 }
 
-func (u *serviceUse) release() { u.account.Release(u.charge) }
+func (u *serviceUse) release() {
+	u.account.Release(u.charge)
+	if u.loaded != nil {
+		u.loaded.hold.release()
+	}
+}
 
 // openService resolves a binding, and charges size bytes. The caller must call start or release.
 // Without a versionKey it inherits one, so a visitor or an object stays on one side of a split.
 func (s *step) openService(name, versionKey string, size int) (*serviceUse, error) {
 	in, rt, own := s.in, s.in.iso.rt, s.in.iso.version.Program
 	b, isLoopback, ok := findService(own, name)
-	if !ok {
+	loaded := in.iso.findLoadedCall(name)
+	if loaded != nil {
+		b = loaded.binding
+	} else if !ok {
 		return nil, engine.Throw("TypeError", "%s is not a service binding", name)
 	}
 	u := &serviceUse{Binding: b, isLoopback: isLoopback, caller: in, depth: 1,
@@ -84,6 +93,9 @@ func (s *step) openService(name, versionKey string, size int) (*serviceUse, erro
 	}
 	if u.depth > maxServiceDepth {
 		return nil, errServiceDepth
+	}
+	if loaded != nil {
+		return u, u.openLoaded(loaded)
 	}
 	if u.Target == own.Worker {
 		u.target = own
@@ -177,6 +189,10 @@ func (u *serviceUse) start(life context.Context, s *step, run func(context.Conte
 		defer context.AfterFunc(life, cancel)()
 		defer u.caller.watchCall()()
 		u.turn.await(ctx)
+		if err := u.awaitLoaded(ctx); err != nil {
+			fail(err)
+			return
+		}
 		run(ctx)
 	})
 }
@@ -196,7 +212,7 @@ func (u *serviceUse) nameExport() string { return cmp.Or(u.Export, "default") }
 func (u *serviceUse) observe(ctx context.Context, req *Request,
 	e ServiceEvent) (context.Context, func(status int, header http.Header, err error)) {
 	rt, began := u.caller.iso.rt, time.Now()
-	e.Worker, e.Caller = u.Target, u.caller.iso.version.Worker
+	e.Worker, e.Caller = hostOf(u.target).Worker, u.caller.iso.version.Worker
 	if u.caller.object != nil {
 		e.Caller = u.caller.name()
 	}
@@ -205,15 +221,19 @@ func (u *serviceUse) observe(ctx context.Context, req *Request,
 	if rt.cfg.Trace != nil {
 		req.Logger, end = rt.cfg.Trace(e)
 	} else {
-		req.Logger = rt.cfg.Logger.With("worker", u.Target)
+		req.Logger = rt.cfg.Logger.With("worker", e.Worker)
 	}
 	begin := traffic.BeginRequest
 	if e.RPC {
 		begin = traffic.BeginCall
 	}
-	ctx, span := begin(ctx, u.target, u.caller.iso.version.redactor.Replace(e.Method))
+	ctx, span := begin(ctx, hostOf(u.target), u.caller.iso.version.redactor.Replace(e.Method))
 	return ctx, func(status int, header http.Header, err error) {
 		span.Finish(status, err)
+		if loadedOf(u.target) != nil {
+			end(ctx, status, u.endLoaded(req, e, status, err))
+			return
+		}
 		failed := status >= http.StatusInternalServerError || err != nil && ctx.Err() == nil
 		rt.traffic.Count(u.target, traffic.Request, time.Since(began), failed)
 		u.counted.Store(failed)
@@ -253,6 +273,9 @@ func (u *serviceUse) encodeFailure(err error) ([]byte, error) {
 	}
 	if _, ok := errors.AsType[*actor.Error](err); ok {
 		return nil, err
+	}
+	if blamed := u.blameLoaded(err); blamed != nil {
+		return nil, blamed
 	}
 	// A neighbour may have broken the isolate. Without a code, that would end a message for good.
 	return nil, &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun,

@@ -1,7 +1,6 @@
 package js
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -200,9 +199,12 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	iso.limitMemory(t.in)
 	t.address(iso.vm)
 	iso.step = t.step
-	err := iso.vm.Step(cmp.Or(iso.version.CPU, stepTime), t.callback.export, t.callback.args...)
+	err := iso.vm.Step(t.findCPULimit(), t.callback.export, t.callback.args...)
 	iso.step = nil
 	spent := iso.vm.Spent()
+	if iso.version.loaded != nil {
+		err = t.chargeLoaded(spent, err)
+	}
 	if spent >= place.LongStep { // also if the CPU limit has ended it
 		iso.rt.countLongStep(iso.version, spent)
 	}

@@ -10,7 +10,7 @@ func (rt *Runtime) StopWorker(name string) {
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
 	for _, v := range rt.versions {
-		if v.Worker != name {
+		if hostOf(v.Program).Worker != name {
 			continue
 		}
 		for _, iso := range slices.Clone(v.isolates) {

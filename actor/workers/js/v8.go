@@ -181,6 +181,10 @@ func (rt *Runtime) discardLost(v *version) {
 
 // noteLoss records that a child was killed. No object is to blame for that.
 func (iso *isolate) noteLoss() {
+	if iso.version.loaded != nil {
+		iso.rt.loaders.failed++
+		return
+	}
 	iso.rt.broken++
 	iso.rt.cfg.Logger.Error("the process of an isolate was killed",
 		"effect", "its objects are reset", "worker", iso.version.Worker,

@@ -26,7 +26,7 @@ func (in *instance) isOutdated() bool {
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()
-	return rt.kept != nil && !rt.kept[p]
+	return rt.kept != nil && !rt.kept[hostOf(p)]
 }
 
 // findUpdate returns the present settings of a Worker.
@@ -62,7 +62,7 @@ func (in *instance) reviewWork() (outdated bool) {
 		return false
 	}
 	in.planReview(firstReviewPause)
-	delay := in.iso.rt.findUpdate(in.iso.version.Worker).Delay
+	delay := in.iso.rt.findUpdate(hostOf(in.iso.version.Program).Worker).Delay
 	works, now := in.hasWork(pending.Lossy), time.Now()
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -84,6 +84,10 @@ func (in *instance) findRemedy(why error, lost []pending.Work, deferred bool) pr
 // reportLoss logs and counts work that will not finish. Nobody else may report the loss: the caller
 // of a method that saves in waitUntil has its reply already.
 func (in *instance) reportLoss(why error, lost []pending.Work) {
+	if in.iso.version.loaded != nil && in.object == nil { // its caller learns of the failure
+		return
+	}
+
 	n := map[pending.Kind]int{}
 	for _, w := range lost {
 		n[w.Kind]++

@@ -119,6 +119,7 @@ func (rt *Runtime) newRequest(ctx context.Context, p *program.Program, req *Requ
 	r.sc.news = make(chan struct{}, 1)
 	if u := req.service; u != nil {
 		r.lease = u.caller.leaseOfCaller()
+		u.loaded.noteServed(in)
 	}
 	in.logger, in.request = req.Logger, r
 	return r, nil

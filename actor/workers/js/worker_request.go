@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -204,6 +205,11 @@ func (r *request) reportDropped(why error) {
 	case why == errHung:
 		text += "nothing is left that could settle it"
 	default:
+		return
+	}
+
+	if r.in.iso.version.loaded != nil { // that is no fault of a deployed Worker
+		r.in.logLoaded(r.ctx, slog.LevelWarn, text)
 		return
 	}
 

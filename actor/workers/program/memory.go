@@ -23,4 +23,10 @@ type Isolates struct {
 	Holders      []string // their steps have run for seconds
 	Culprits     []string // objects, if isolates keep breaking
 	Unsupported  []string // missing features and ignored options that running versions have used
+
+	// The other fields leave out the isolates of loaded code. The counts are since the start.
+	Loaded       int    // its child processes
+	Loads        uint64 // children that were given code
+	LoadsFailed  uint64 // those whose code did not load or exceeded a limit, or that were killed
+	LoadsRefused uint64 // calls that found no place for a child
 }

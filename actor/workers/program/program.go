@@ -38,6 +38,10 @@ type Program struct {
 	// Wasm has the WebAssembly modules that Code imports, by the names in its imports. The default
 	// export of each is a WebAssembly.Module. Only V8 has them.
 	Wasm map[string][]byte
+
+	// Loaded is the runtime's record of code that a loader has got, and nil for deployed code. Code
+	// then has the sources of all modules, which only the sandbox may parse.
+	Loaded any `json:"-"`
 }
 
 // DefaultCPU is the limit of one step for a Program without one of its own.

@@ -72,6 +72,7 @@ var pure = []string{
 	"actor/workers/js/internal/cache/rules",
 	"actor/workers/js/internal/datetext",
 	"actor/workers/js/internal/ids",
+	"actor/workers/js/internal/loader",
 	"actor/workers/js/internal/mergesort",
 	"actor/workers/js/internal/order",
 	"actor/workers/js/internal/pending",

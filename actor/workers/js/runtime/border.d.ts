@@ -51,6 +51,8 @@ type Entrypoint = [exported: string, props: string]
 type External = [name: string, kind: "service"] | [name: string, kind: "absent", why: Failure] |
   [name: string, kind: "local", local: [module: string, props: string]] |
   [name: string, kind: "missing", what: string] | [name: string, kind: "omitted", worker: string] |
+  [name: "", kind: "loaded",
+    loaded: [env: ArrayBuffer, hasTails: boolean, mayEvalAtStartup: boolean]] |
   [name: string, kind: "store" | "export",
     store: [module: string, cls: string, key: string, props: string]]
 /** A number as content names an inlet. rest names a pipe for Go, and an inlet for JavaScript. */
@@ -71,6 +73,11 @@ export type TokenField = "name" | "namespace" | "text" | "last" | "removed" | "d
 type TCPResult<T> = [ok: true, value: T] | [ok: false, code: string, message: string] | false
 type Certificate = [commonName: string, altNames: string, der: ArrayBuffer]
 
+/** A bare string has no kind. outbound is the address of a service, or empty for the network. */
+export type LoadedCode = [date: string, flags: string[], main: string,
+  modules: [name: string, kind: string, source: string | Bytes][], env: Bytes,
+  outbound: string | null, tails: string[], limits: [cpuMs: number, subRequests: number]]
+
 // Workflows: see program/workflow.go.
 export type StepConfig = [retries: number, delay: number, backoff: string, timeout: number,
   given: string]
@@ -87,7 +94,7 @@ export type Delivery = [id: string, sent: number, attempts: number, type: string
 /** What JavaScript calls: see funcs.go. */
 export interface Host {
   done(wait: number, ...end: [ok: true, result: unknown] | [ok: false, ...Thrown]): void
-  log(level: "debug" | "info" | "log" | "warn" | "error", text: string): void
+  log(level: "debug" | "info" | "log" | "warn" | "error", text: string, args?: string): void
   uncaught(text: string, stack: string): void
   notice(text: string, stack: string): void
   noteSecret(name: string): void
@@ -124,6 +131,13 @@ export interface Host {
     cls: string, key: string, method: string, once: boolean, arg: Tree): void
   callStoreAtEnd(claim: number, cls: string, key: string, method: string, arg: Tree): void
   dropClaim(claim: number): void
+
+  // Worker loaders: see loader_funcs.go.
+  openWorker(stub: number, binding: string, id: string | null): Native
+  needsCode(worker: Native): boolean
+  supplyCode(worker: Native, code: LoadedCode): void
+  failCode(worker: Native, ...thrown: Thrown): void
+  allowsExperiments(): boolean
 
   // Stubs: see session.go.
   addressService(binding: string): string
@@ -400,6 +414,7 @@ export interface Handlers {
   entrypoint: (c: Context, entrypoint: Entrypoint) => void
   email: (c: Context, from: string, to: string, lines: string,
     raw: [inlet: number, length: number]) => Promise<string | null>
+  tail: (c: Context, eventsInJSON: string) => Pending
   scheduled: (c: Context, cron: string, time: number) => Promise<void>
   queue: (c: Context, queue: string, deliveries: Delivery[], count: number, bytes: number,
     oldest: number) => Promise<void>

@@ -46,6 +46,7 @@ export function configure(vars, secrets, bindings, missing, virtualTime, assets,
     if (kind === "missing") bindMissing(name, detail)
     if (kind === "store") env[name] = bindStore(detail)
     if (kind === "omitted" && !(name in env)) bindOmitted(name, detail)
+    if (kind === "loaded") load("./loader-inside.js").prepare(...detail)
     if (kind === "export") exportedStores.set(name, detail)
   }
   if (assets) env[assets] = new Fetcher()

@@ -84,7 +84,7 @@ export class Sending {
 }
 
 /** @param {any} stub of an object or a service @returns {[string, string, null]} */
-function addressStub(stub) {
+export function addressStub(stub) {
   const target = stub[TARGET]
   if (target === undefined) throw refusal(stub.constructor.name) // it is only a copy
   return target.cls === "" ? ["RpcService", HEAD + host.addressService(target.key), null]

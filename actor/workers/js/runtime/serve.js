@@ -181,6 +181,11 @@ handlers.entrypoint = (context, entrypoint) => {
   context.self = load("./entrypoint.js").openReceiver(entrypoint, new ExecutionContext(context))
 }
 
+handlers.tail = ({ self }, events) => {
+  if (typeof self.tail !== "function") throw new Error("Handler does not export a tail() function.")
+  return new Pending(self.tail(JSON.parse(events)), () => null)
+}
+
 handlers.scheduled = (context, cron, time) =>
   load("./triggers.js").runScheduled(context, new ExecutionContext(context), cron, time)
 

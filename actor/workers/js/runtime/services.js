@@ -46,8 +46,8 @@ class ServiceExchange {
   }
 }
 
-/** @type {WeakMap<object, Target>} */
-const targets = new WeakMap()
+/** A WeakMap would keep the target of a loaded Worker, and so its child, until a collection. */
+const services = new WeakSet()
 
 class Fetcher {
   /**
@@ -55,11 +55,10 @@ class Fetcher {
    * @param {any} [init]
    */
   fetch(input, init = undefined) {
-    const target = targets.get(this)
-    if (target === undefined) {
+    if (!services.has(this)) {
       throw new TypeError("Illegal invocation: function called with incorrect `this` reference.")
     }
-    return send(target, input, init)
+    return send(/** @type {any} */ (this)[TARGET], input, init)
   }
 
   connect() {
@@ -99,7 +98,7 @@ export function bindService(name, call) {
   const target = { cls: "", key: name, plain: false, Exchange: ServiceExchange }
   Object.defineProperty(fetcher, TARGET, { value: target })
   const service = addMembers(fetcher, (member) => bindMember(target, member))
-  targets.set(service, target)
+  services.add(service)
   return service
 }
 

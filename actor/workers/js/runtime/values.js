@@ -85,6 +85,21 @@ export const packForSession = (value, isResult) => packWith(value,
 export const packProps = (props) =>
   packWith(props, { plain: false, rpc: true, isProps: true, lossy: false, seen: new Map() })
 
+/**
+ * Packs a value that outlives its call, and whose stubs all have addresses.
+ * @param {unknown} value
+ * @param {(stub: any) => unknown[]} add returns the fields of a stub or a body, or throws
+ */
+export function packAddressed(value, add) {
+  /** @type {any} */
+  const collector = { add, send() {}, takeBodies() {} }
+  return packWith(value, { plain: false, rpc: true, lossy: false, seen: new Map(),
+    sending: collector, payload: collector })[1]
+}
+
+/** Undoes packAddressed and the encoding. @param {ArrayBuffer} encoded */
+export const unpackAddressed = (encoded) => unpack([PAYLOAD, encoded, [], [0, 0, false]])
+
 /** The disposer of a result without stubs. Programs declare any result with `using`. */
 export const disposeNothing = () => {}
 
