@@ -15,6 +15,9 @@ import (
 // The budget is the smallest that a node has by default.
 func TestLongDataURLsMatchAndResetNoObject(t *testing.T) {
 	slowtest.Only(t)
+	if js.InSandbox {
+		t.Skip("in the sandbox, the stack of a match may not exceed the memory limit")
+	}
 	p := jstest.NewProgram(`import { DurableObject } from "cloudflare:workers"
 		export class Photo extends DurableObject {
 			calls = 0

@@ -1,6 +1,8 @@
 package js
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -44,11 +46,8 @@ func (rt *Runtime) CheckSandbox() error {
 	return unconfined
 }
 
-var sandboxFuncNames = sync.OnceValue(func() (names []string) {
-	for name := range sandboxFuncs(nil) {
-		names = append(names, name)
-	}
-	return names
+var sandboxFuncNames = sync.OnceValue(func() []string {
+	return slices.Collect(maps.Keys(sandboxFuncs(nil)))
 })
 
 func (iso *isolate) useSandbox(cfg *engine.Config) {
@@ -103,6 +102,11 @@ func (rt *Runtime) startSandbox() (*process.Child, error) {
 			rt.cfg.Logger.Warn("loaded code runs without a sandbox", "error", unconfined,
 				"advice", "load only code that you trust")
 		})
+	}
+
+	if err := engine.Prepare(p, runtimeModule("main.js"), findModule); err != nil {
+		p.Close()
+		return nil, fmt.Errorf("cannot start a sandbox: %w", err)
 	}
 	return p, nil
 }

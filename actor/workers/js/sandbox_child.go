@@ -22,10 +22,14 @@ func init() { sandbox.Main(sandboxName, serveSandbox) }
 var sandboxTools = map[string]engine.Func{"join": join.Func}
 
 func serveSandbox(link io.ReadWriter) error {
+	// The first use of esbuild is slow, and most children have time now.
+	_, _, _ = join.Join("main.js", []join.Module{{Name: "main.js", Kind: "js"}})
+
 	vm := new(engine.VM)
 	err := vm.Serve(link, engine.Guest{
 		Config: engine.Config{Funcs: sandboxFuncs(vm), PlainFuncs: value.PlainFuncs,
 			BorrowFuncs: nodeapi.Funcs, Module: findModule, Failure: failureOf},
+		Main:  runtimeModule("main.js"),
 		Tools: sandboxTools,
 		Posted: []string{"done", "uncaught", "notice", "noteSecret", "clearTimer", "weakenTimer",
 			"endWork", "linger", "watchRequest", "notePath"},

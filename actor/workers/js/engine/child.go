@@ -24,7 +24,8 @@ const (
 	opResume
 	opAbandon
 	opEnd
-	opRun // only in the sandbox
+	opRun // this and the next exist only in the sandbox
+	opPrepare
 )
 
 // child is the process that has the heap of a VM, on V8 or in the sandbox. It waits for each Func
@@ -76,7 +77,7 @@ func (vm *VM) startChild(main *Module) (err error) {
 		names, c.funcs = append(names, name), append(c.funcs, funcs[name])
 	}
 	if vm.isSandbox() {
-		return vm.startSandbox(names, main)
+		return vm.startSandbox(names)
 	}
 
 	if _, err = vm.ask(opStart, names, main.Name, c.findMaxData()); err == nil {

@@ -21,6 +21,7 @@ type Module struct {
 	compiled       atomic.Pointer[[]byte]
 	hasLargeRegExp atomic.Bool // set before compiled
 	hasBigInt      atomic.Bool // likewise
+	preparation    []byte      // see makePreparation
 }
 
 // Import runs a module, and then calls an export of the main module with its namespace. If that
@@ -53,11 +54,24 @@ func (vm *VM) Import(limit time.Duration, m *Module, export string) (result any,
 
 // evaluate runs a module with all that it imports, and returns its namespace.
 func (vm *VM) evaluate(m *Module) (value, error) {
-	tls, cx := vm.tls, vm.cx
+	v, err := vm.link(m)
+	if err != nil {
+		return undefined, err
+	}
+	return vm.runLinked(v)
+}
+
+// link reads a module with all that it imports, and runs nothing.
+func (vm *VM) link(m *Module) (value, error) {
 	v := vm.compile(m)
-	if v.Ftag == lib.EJS_TAG_EXCEPTION || lib.XJS_ResolveModule(tls, cx, v) < 0 {
+	if v.Ftag == lib.EJS_TAG_EXCEPTION || lib.XJS_ResolveModule(vm.tls, vm.cx, v) < 0 {
 		return undefined, vm.exception()
 	}
+	return v, nil
+}
+
+func (vm *VM) runLinked(v value) (value, error) {
+	tls, cx := vm.tls, vm.cx
 	promise := lib.XJS_EvalFunction(tls, cx, v)
 	if promise.Ftag == lib.EJS_TAG_EXCEPTION {
 		return undefined, vm.exception()

@@ -34,9 +34,6 @@ func (vm *VM) installRegExps() {
 
 	r.construct.redirect(constructRegExp)
 	cx.Fcompile_regexp = pointer(compileLiteral)
-	if vm.cfg.LastMatch {
-		vm.installLastMatch()
-	}
 }
 
 // watchMatches makes all matches pass through this file. Only a VM that needs it pays for it.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 )
 
@@ -42,15 +41,14 @@ type distrust struct {
 
 func (vm *VM) isSandbox() bool { return vm.cfg.Sandbox != nil }
 
-func (vm *VM) startSandbox(names []any, main *Module) error {
+func (vm *VM) startSandbox(names []any) error {
 	c := vm.child
 	c.freeIndex = slices.Index(names, any("$free"))
 	c.heapIndex = slices.Index(names, any("$heap"))
 	if err := c.Limit(c.findMaxData()); err != nil {
 		return err
 	}
-	_, err := vm.runInChild(orderTime, opStart, names, main.Name, vm.describeCode(main),
-		vm.cfg.Memory, vm.cfg.LastMatch)
+	_, err := vm.runInChild(orderTime, opStart, names, vm.cfg.Memory, vm.cfg.LastMatch)
 	return err
 }
 
@@ -73,7 +71,12 @@ func (vm *VM) listSandboxFuncs() map[string]Func {
 			return nil, nil
 		},
 		"$code": func(a Args) (any, error) {
-			return vm.describeCode(vm.cfg.Module(a.Text(0), a.Text(1))), nil
+			m := vm.cfg.Module(a.Text(0), a.Text(1))
+			if m == nil || !vm.isRuntime([]byte(m.Name)) {
+				return nil, nil
+			}
+			defer vm.Pause()() // only the first child of the process would pay for parsing
+			return describeCode(m, vm.mainName, vm.cfg.Module), nil
 		},
 		"$route": func(a Args) (any, error) {
 			route := vm.route(Owner{a.Int(0), a.Int(1)})
@@ -87,42 +90,6 @@ func (vm *VM) listSandboxFuncs() map[string]Func {
 	}
 	maps.Copy(all, vm.cfg.Funcs)
 	return all
-}
-
-// compiling serializes describeCode, so a burst of children has each module parsed once.
-var compiling sync.Mutex
-
-// describeCode returns the bytecode of one of the runtime's modules, and whether that has a large
-// regular expression. For any other module it returns nil: the node must never parse loaded code,
-// and must never run bytecode from a child.
-func (vm *VM) describeCode(m *Module) []any {
-	if m == nil || !vm.isRuntime([]byte(m.Name)) {
-		return nil
-	}
-	if m.compiled.Load() == nil {
-		defer vm.Pause()() // only the first child of the process would pay
-		compiling.Lock()
-		defer compiling.Unlock()
-		vm.precompile(m)
-	}
-	if code := m.compiled.Load(); code != nil {
-		return []any{*code, m.hasLargeRegExp.Load()}
-	}
-	return nil
-}
-
-// precompile runs none of the module. If it fails, the child parses the source and reports that.
-func (vm *VM) precompile(m *Module) {
-	if m.compiled.Load() != nil {
-		return
-	}
-	scratch := new(VM)
-	defer scratch.Close()
-	_ = scratch.open(Config{Memory: 128 << 20, Module: vm.cfg.Module}, vm.mainName, func() error {
-		scratch.start()
-		scratch.compile(m)
-		return nil
-	})
 }
 
 // beginOrder precedes each order to a sandbox. It returns the argument of endOrder.

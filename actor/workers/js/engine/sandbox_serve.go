@@ -14,9 +14,12 @@ import (
 
 // Guest is what a child in the sandbox has of its own.
 type Guest struct {
-	// Config needs Module and Failure. Its functions run in the child, unless the node offers one
+	// Config needs Module, which must find what it finds in the node, and Failure.
+	// Its functions run in the child, unless the node offers one
 	// of the same name.
 	Config
+	// Main is the node's main module.
+	Main *Module
 	// Tools are what VM.Run calls.
 	Tools map[string]Func
 	// Posted names the node's functions whose results and errors do not matter. A call travels with
@@ -34,6 +37,7 @@ type server struct {
 	link io.Writer
 	out  []byte // frames that are not sent yet
 
+	main    value          // linked
 	indices map[string]int // of the node's functions
 	unused  []any          // the keys of proxies that were collected
 	told    int            // the size of the heap, as the node knows it
@@ -66,6 +70,9 @@ func (s *server) obey(op int, a Args) {
 	var result any
 	var err error
 	switch op {
+	case opPrepare:
+		s.prepare(a)
+		return
 	case opStart:
 		err = s.start(a)
 	case opStep:
@@ -103,19 +110,18 @@ func (s *server) obey(op int, a Args) {
 	s.queue(opEnd, append([]any{s.told, 0}, describeOutcome(result, err)...)...)
 }
 
-// start gets the names of the node's functions, the main module's name and code, the limit of
-// memory, and Config.LastMatch.
+// start gets the names of the node's functions, the limit of memory, and Config.LastMatch.
 func (s *server) start(a Args) error {
-	vm, cfg := s.vm, s.Config
-	cfg.Memory = a.Int(3)
-	cfg.LastMatch = a.Bool(4)
+	vm, cfg, limit := s.vm, s.Config, a.Int(1)
+	cfg.Memory = limit
+	cfg.LastMatch = a.Bool(2)
 	cfg.Module = s.findModule
 	cfg.Failure = s.describeFailure
 	cfg.Route = func(o Owner) Route {
 		route, _ := s.call(s.indices["$route"], o.Instance, o.Scope)
 		return Route(Args{route}.Int(0))
 	}
-	cfg.Matching = func(bytes int) bool { return bytes <= a.Int(3) }
+	cfg.Matching = func(bytes int) bool { return bytes <= limit }
 	cfg.Resized = func(used int) {
 		if used >= s.told+tellEvery {
 			s.postHeap()
@@ -134,11 +140,10 @@ func (s *server) start(a Args) error {
 		}
 	}
 
-	main := s.Module(a.Text(1), a.Text(1)[strings.IndexByte(a.Text(1), ':')+1:])
-	main.adopt(a.List(2))
-	return vm.open(cfg, main.Name, func() (err error) {
-		vm.start()
-		vm.main, err = vm.evaluate(main)
+	vm.cfg = cfg
+	return vm.guard(func() (err error) {
+		vm.applyConfig()
+		vm.main, err = vm.runLinked(s.main)
 		return err
 	})
 }
@@ -149,24 +154,6 @@ func (s *server) runTool(name string, args Args) (any, error) {
 		return nil, fmt.Errorf("the sandbox has no tool %q", name)
 	}
 	return tool(args)
-}
-
-// findModule asks the node for the bytecode, which loads many times faster than the source.
-func (s *server) findModule(from, name string) *Module {
-	m := s.Module(from, name)
-	if m != nil && m.compiled.Load() == nil {
-		code, _ := s.call(s.indices["$code"], from, name)
-		m.adopt(Args{code}.List(0))
-	}
-	return m
-}
-
-// adopt takes the result of VM.describeCode.
-func (m *Module) adopt(described Args) {
-	if code := described.Bytes(0); code != nil {
-		m.hasLargeRegExp.Store(described.Bool(1))
-		m.compiled.Store(&code)
-	}
 }
 
 // nodeFailure is the error of one of the node's functions, as its Config.Failure has described it.

@@ -56,6 +56,8 @@ func (vm *VM) beginStep(limit time.Duration) {
 	if w.eager.Load() > 0 {
 		w.eager.Add(-1)
 		vm.Measure()
+	} else if vm.isSandbox() { // its limits may be a few milliseconds, and the round trip costs more
+		vm.Measure()
 	}
 }
 
@@ -72,8 +74,8 @@ func (vm *VM) endStep() {
 	}
 }
 
-// Spent returns the CPU time of the last step, with that of its Funcs. It omits the beginning of
-// the step, usually less than 20 ms.
+// Spent returns the CPU time of the last step, with that of its Funcs. Except in the sandbox, it
+// omits the beginning of the step, usually less than 20 ms.
 func (vm *VM) Spent() time.Duration { return vm.watch.spent }
 
 // Measure starts to count the step's CPU time, unless that has begun. A slow Func that cannot call

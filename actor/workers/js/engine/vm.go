@@ -55,8 +55,8 @@ type Config struct {
 	// of modules whose names begin as that of the main module does, up to its colon.
 	LastMatch bool
 
-	// Sandbox, unless it is nil, returns the child process that runs the VM on QuickJS: see Serve.
-	// Its PlainFuncs and BorrowFuncs are its own. Occupied applies too.
+	// Sandbox, unless it is nil, returns the child process that runs the VM on QuickJS. It must
+	// have passed Prepare. Its PlainFuncs and BorrowFuncs are its own. Occupied applies too.
 	Sandbox func() (*process.Child, error)
 
 	// V8, unless it is nil, runs the VM in a child process. The rest applies only to that.
@@ -188,6 +188,12 @@ func (vm *VM) register() bool {
 }
 
 func (vm *VM) start() {
+	vm.startEngine()
+	vm.applyConfig()
+}
+
+// startEngine does the part of the start that is the same for all Workers.
+func (vm *VM) startEngine() {
 	useUTC()
 	vm.tls = libc.NewTLS()
 	tls := vm.tls
@@ -204,6 +210,15 @@ func (vm *VM) start() {
 	vm.installDateParser()
 	vm.installSorts()
 	vm.installComparisons()
+}
+
+// applyConfig must run before any code.
+func (vm *VM) applyConfig() {
+	tls := vm.tls
+	if vm.cfg.LastMatch {
+		vm.installLastMatch()
+	}
+
 	host := lib.XJS_NewObject(tls, vm.cx)
 	vm.installHooks(host)
 	vm.installBorrowFuncs(host)
