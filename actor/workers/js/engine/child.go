@@ -71,11 +71,7 @@ func (vm *VM) startChild(main *Module) (err error) {
 	c := &child{Child: p, in: make([]byte, 0, smallBuffer),
 		childMemory: childMemory{limit: vm.cfg.Memory}}
 	vm.child, vm.natives.open, vm.modules[main.Name] = c, map[uintptr]*Native{}, main
-	funcs := vm.listChildFuncs()
-	var names []any
-	for _, name := range slices.Sorted(maps.Keys(funcs)) {
-		names, c.funcs = append(names, name), append(c.funcs, funcs[name])
-	}
+	names := vm.nameChildFuncs()
 	if vm.isSandbox() {
 		return vm.startSandbox(names)
 	}
@@ -97,6 +93,17 @@ func (vm *VM) takeProcess() (*process.Child, error) {
 		}
 	}
 	return vm.cfg.V8.Start(vm.cfg.Memory, vm.cfg.Young)
+}
+
+// nameChildFuncs numbers the functions that the child may call, and returns their names in order.
+func (vm *VM) nameChildFuncs() (names []any) {
+	c, funcs := vm.child, vm.listChildFuncs()
+	for _, name := range slices.Sorted(maps.Keys(funcs)) {
+		names, c.funcs = append(names, name), append(c.funcs, funcs[name])
+	}
+	c.freeIndex = slices.Index(names, any("$free"))
+	c.heapIndex = slices.Index(names, any("$heap"))
+	return names
 }
 
 // listChildFuncs returns what the child may call. A name with $ is not a property of __host.
@@ -215,7 +222,9 @@ func (vm *VM) serveChild(op int, a Args) {
 	vm.child.isUnanswered = op == opPost
 	v, err := funcs[index](a.List(4))
 	vm.poll() // a Call or a Check within the function may have broken the VM
-	if n, ok := v.(*Native); ok {
+	if n, ok := v.(*Native); ok && n == nil {
+		v = nil
+	} else if ok {
 		vm.natives.count++
 		vm.child.arriving = n
 		vm.keepNative(n, uintptr(uint32(vm.natives.count)))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"time"
 )
 
@@ -43,8 +42,6 @@ func (vm *VM) isSandbox() bool { return vm.cfg.Sandbox != nil }
 
 func (vm *VM) startSandbox(names []any) error {
 	c := vm.child
-	c.freeIndex = slices.Index(names, any("$free"))
-	c.heapIndex = slices.Index(names, any("$heap"))
 	if err := c.Limit(c.findMaxData()); err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ var (
 	ErrMemory = errors.New("its process has run out of memory")
 )
 
-// Child is a child process. Only Exited is safe for concurrent use.
+// Child is a child process. Only Pid and Exited are safe for concurrent use.
 type Child struct {
 	cmd             *exec.Cmd
 	channel, stderr socket
@@ -108,6 +108,9 @@ func (p *Child) awaitExit() {
 	p.exited.Store(true)
 	p.running.Unlock()
 }
+
+// Pid returns the child's process ID.
+func (p *Child) Pid() int { return p.cmd.Process.Pid }
 
 // Exited reports whether the child has ended.
 func (p *Child) Exited() bool { return p.exited.Load() }

@@ -42,7 +42,7 @@ const (
 
 	// Between orders Go's runtime may finish a garbage collection, and return memory to the system.
 	maxIdleCPU    = time.Second
-	idleCPUShare  = 20 // each order and each pause earn this fraction of their time
+	idleCPUShare  = 50 // a child may always use this fraction of a CPU
 	maxIdleGrowth = 32 << 20
 )
 
@@ -156,10 +156,10 @@ type conduct struct {
 }
 
 // judge takes the next sample, and returns an error if the child must end. An honest child has one
-// busy thread, so it uses no more CPU time than its orders take.
+// busy thread, so it uses hardly more CPU time than its orders take.
 func (c *conduct) judge(now sample) error {
 	worked := now.worked - c.last.worked
-	earned := worked + (now.at-c.last.at)/idleCPUShare
+	earned := worked + worked/8 + (now.at-c.last.at)/idleCPUShare
 	c.debt = max(c.debt+now.cpu-c.last.cpu-earned, 0)
 	c.last = now
 	if worked > 0 || c.settled == 0 {

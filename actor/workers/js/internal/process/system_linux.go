@@ -30,7 +30,7 @@ func startBound(c *exec.Cmd) error {
 // ReadCPU returns the CPU time of all threads of the child, or 0 if that has ended.
 func (p *Child) ReadCPU() time.Duration {
 	var t unix.Timespec
-	_ = unix.ClockGettime(^int32(p.cmd.Process.Pid)<<3|2, &t) // see clock_getcpuclockid(3)
+	_ = unix.ClockGettime(^int32(p.Pid())<<3|2, &t) // see clock_getcpuclockid(3)
 	return time.Duration(t.Nano())
 }
 
@@ -38,7 +38,7 @@ func (p *Child) ReadCPU() time.Duration {
 // size, it includes the buffers that are not touched yet.
 func (p *Child) ReadDataSize() int {
 	var skipped, pages int
-	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.cmd.Process.Pid))
+	text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid()))
 	_, _ = fmt.Sscan(string(text), &skipped, &skipped, &skipped, &skipped, &skipped, &pages)
 	return pages * os.Getpagesize()
 }
@@ -46,20 +46,20 @@ func (p *Child) ReadDataSize() int {
 // LimitDataSize lets the kernel refuse the child more writable memory, as far as it can.
 func (p *Child) LimitDataSize(bytes int) {
 	most := uint64(bytes)
-	_ = unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}, nil)
+	_ = unix.Prlimit(p.Pid(), unix.RLIMIT_DATA, &unix.Rlimit{Cur: most, Max: most}, nil)
 }
 
 func (p *Child) limitAddresses(bytes int) error {
 	var old unix.Rlimit
-	err := unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_AS, nil, &old)
+	err := unix.Prlimit(p.Pid(), unix.RLIMIT_AS, nil, &old)
 	if most := min(uint64(bytes), old.Cur); err == nil {
-		err = unix.Prlimit(p.cmd.Process.Pid, unix.RLIMIT_AS, &unix.Rlimit{Cur: most, Max: most}, nil)
+		err = unix.Prlimit(p.Pid(), unix.RLIMIT_AS, &unix.Rlimit{Cur: most, Max: most}, nil)
 	}
 	return os.NewSyscallError("prlimit", err)
 }
 
 func (p *Child) openStatus() (*os.File, error) {
-	return os.Open(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
+	return os.Open(fmt.Sprintf("/proc/%d/status", p.Pid()))
 }
 
 // readUsage returns false if the process has no memory any more.

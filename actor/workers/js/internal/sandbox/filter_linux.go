@@ -73,11 +73,7 @@ const refused = unix.SECCOMP_RET_ERRNO | uint32(unix.ENOSYS)
 // assemble returns the filter. The calls of a foreign ABI have other numbers, so they kill the
 // process; those of x32 have a high bit set, and match no rule.
 func assemble(rules []rule) []unix.SockFilter {
-	arch := uint32(unix.AUDIT_ARCH_X86_64)
-	if runtime.GOARCH == "arm64" {
-		arch = unix.AUDIT_ARCH_AARCH64
-	}
-	filter := []unix.SockFilter{load(archOffset), skipIf(arch, 1, 0),
+	filter := []unix.SockFilter{load(archOffset), skipIf(nativeArch(), 1, 0),
 		answer(unix.SECCOMP_RET_KILL_PROCESS), load(callOffset)}
 
 	for _, r := range rules {
@@ -95,6 +91,13 @@ func assemble(rules []rule) []unix.SockFilter {
 		filter = append(append(filter, skipIf(r.call, 0, len(body))), body...)
 	}
 	return append(filter, answer(refused))
+}
+
+func nativeArch() uint32 {
+	if runtime.GOARCH == "arm64" {
+		return unix.AUDIT_ARCH_AARCH64
+	}
+	return unix.AUDIT_ARCH_X86_64
 }
 
 func load(offset uint32) unix.SockFilter {
