@@ -66,7 +66,17 @@ func countChildren(t *testing.T) (n int) {
 	return n
 }
 
+// needSandbox skips under an emulator. Package sandbox tests that a real kernel confines a child.
+func needSandbox(t *testing.T) {
+	rt := js.New(js.Config{})
+	defer rt.Close()
+	if err := rt.CheckSandbox(); err != nil {
+		t.Skip(err)
+	}
+}
+
 func needOwnChildren(t *testing.T) {
+	needSandbox(t)
 	if js.OnV8 || js.InSandbox {
 		t.Skip("children that are free of charge are never kept ready")
 	}
@@ -144,6 +154,7 @@ func TestBurstsOfLoadsLeaveNothingOver(t *testing.T) {
 }
 
 func TestSandboxFailsOnlyTheCallThatBreaksIt(t *testing.T) {
+	needSandbox(t)
 	rt := js.New(js.Config{Memory: 16 << 20, Budget: 1 << 30, Logger: slog.New(slog.DiscardHandler)})
 	defer rt.Close()
 	neighbour := newSandboxed(greeter)
@@ -200,6 +211,7 @@ func TestKilledReadyChildFailsNoLoad(t *testing.T) {
 }
 
 func TestSandboxJoinsModulesAndKeepsItsParsers(t *testing.T) {
+	needSandbox(t)
 	rt := js.New(js.Config{})
 	defer rt.Close()
 	vm, offered := rt.OpenSandbox(t)
@@ -213,7 +225,8 @@ func TestSandboxJoinsModulesAndKeepsItsParsers(t *testing.T) {
 		return vm.Run(time.Minute, "join", "main.js", []any{[]any{"main.js", "js", source},
 			[]any{"a.txt", "text", "hello"}})
 	}
-	if _, err := join("export default ;"); err == nil || !strings.Contains(err.Error(), "SyntaxError") {
+	_, err := join("export default ;")
+	if err == nil || !strings.Contains(err.Error(), "SyntaxError") {
 		t.Errorf("got %v", err)
 	}
 	result, err := join(`export { default } from "./a.txt"`)
@@ -230,10 +243,11 @@ func forbidSeccomp() error {
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ERRNO | uint32(unix.EPERM)},
 		{Code: unix.BPF_RET | unix.BPF_K, K: unix.SECCOMP_RET_ALLOW},
 	}
+	program := unix.SockFprog{Len: uint16(len(filter)), Filter: &filter[0]}
 	runtime.LockOSThread()
 	err := unix.Prctl(unix.PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0)
 	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER,
-		unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&unix.SockFprog{Len: 4, Filter: &filter[0]})))
+		unix.SECCOMP_FILTER_FLAG_TSYNC, uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
 		return errors.Join(err, errno)
 	}
@@ -241,6 +255,7 @@ func forbidSeccomp() error {
 }
 
 func TestLoadedCodeRunsUnconfinedOnlyIfAllowed(t *testing.T) {
+	needSandbox(t)
 	var log strings.Builder
 	strict := js.New(js.Config{Logger: slog.New(slog.DiscardHandler)})
 	defer strict.Close()
@@ -248,11 +263,8 @@ func TestLoadedCodeRunsUnconfinedOnlyIfAllowed(t *testing.T) {
 	defer lax.Close()
 
 	if os.Getenv("RINGFENCE_TEST_NO_SECCOMP") == "" { // a filter is for good, so it needs a process
-		if _, err := greet(lax, t, newSandboxed(greeter)); errors.Join(err, strict.CheckSandbox()) != nil {
-			t.Fatal(err, strict.CheckSandbox())
-		}
-		if log.Len() > 0 {
-			t.Errorf("confinement is possible, but the log has: %s", &log)
+		if _, err := greet(lax, t, newSandboxed(greeter)); err != nil || log.Len() > 0 {
+			t.Errorf("confinement is possible, but got %v and: %s", err, &log)
 		}
 		cmd := exec.Command("/proc/self/exe", "-test.run=^"+t.Name()+"$")
 		cmd.Env = append(os.Environ(), "RINGFENCE_TEST_NO_SECCOMP=1")
@@ -265,7 +277,8 @@ func TestLoadedCodeRunsUnconfinedOnlyIfAllowed(t *testing.T) {
 	if err := forbidSeccomp(); err != nil {
 		t.Fatal(err)
 	}
-	if err := strict.CheckSandbox(); err == nil || !strings.Contains(err.Error(), "SystemCallFilter") {
+	err := strict.CheckSandbox()
+	if err == nil || !strings.Contains(err.Error(), "SystemCallFilter") {
 		t.Errorf("CheckSandbox returns %v", err)
 	}
 	if _, err := greet(strict, t, newSandboxed(greeter)); err == nil {

@@ -239,7 +239,9 @@ func (vm *VM) serveChild(op int, a Args) {
 	}
 }
 
-func (vm *VM) queue(op int, values ...any) { vm.child.out = vm.appendFrame(vm.child.out, op, values) }
+func (vm *VM) queue(op int, values ...any) {
+	vm.child.out = vm.appendFrame(vm.child.out, op, values)
+}
 
 func (vm *VM) appendFrame(b []byte, op int, values []any) []byte {
 	start := len(b)

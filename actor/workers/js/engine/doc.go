@@ -1,6 +1,6 @@
-// Package engine runs JavaScript: in QuickJS, which it binds, or on V8 in a child process. Both
-// share the limits, the owners of steps and the values of Go. All use of unsafe for JavaScript is
-// here.
+// Package engine runs JavaScript: in QuickJS, which it binds, or in a child process, on V8 or on
+// QuickJS in the sandbox. All share the limits, the owners of steps and the values of Go. All use
+// of unsafe for JavaScript is here.
 //
 // Only these cross between Go and JavaScript, and each is copied: nil (null; undefined towards Go),
 // bool, float64 (int and int64 towards JavaScript), string, []byte (an ArrayBuffer; any typed array

@@ -49,8 +49,8 @@ func (vm *VM) startSandbox(names []any) error {
 	return err
 }
 
-// Run calls one of Guest.Tools in the VM's sandbox, under the limits of a step. An error of the tool
-// is an *Exception. The result is as untrusted as the code.
+// Run calls one of Guest.Tools in the VM's sandbox, under the limits of a step. An error of the
+// tool is an *Exception. The result is as untrusted as the code.
 func (vm *VM) Run(limit time.Duration, tool string, args ...any) (any, error) {
 	if !vm.isSandbox() {
 		return nil, fmt.Errorf("cannot run %s: the isolate is not in a sandbox", tool)

@@ -259,7 +259,8 @@ func TestNodeEndsAChildThatWorksBetweenSteps(t *testing.T) {
 	for !vm.IsLost() && vm.child.ReadCPU() < 10*time.Second {
 		<-tick
 	}
-	if err := vm.Step(time.Second, "nothing"); err == nil || !strings.Contains(err.Error(), "between") {
+	err := vm.Step(time.Second, "nothing")
+	if err == nil || !strings.Contains(err.Error(), "between") {
 		t.Errorf("got %v", err)
 	}
 }

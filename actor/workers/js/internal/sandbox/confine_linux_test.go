@@ -87,6 +87,7 @@ func startProber() {
 	<-started
 }
 
+// Go ignores the signal SIGURG.
 var probes = map[string]func(target) error{
 	"read a file":   func(t target) error { _, err := os.ReadFile(t.File); return err },
 	"create a file": func(t target) error { return os.WriteFile(t.File+".new", nil, 0o600) },
@@ -103,7 +104,7 @@ var probes = map[string]func(target) error{
 		_, err := syscall.ForkExec("/proc/self/exe", []string{"nothing"}, nil)
 		return err
 	},
-	"signal the test":   func(t target) error { return unix.Kill(t.Pid, unix.SIGURG) }, // Go ignores it
+	"signal the test":   func(t target) error { return unix.Kill(t.Pid, unix.SIGURG) },
 	"signal its thread": func(t target) error { return unix.Tgkill(t.Pid, t.Pid, unix.SIGURG) },
 	"outlive the test": func(target) error {
 		return unix.Prctl(unix.PR_SET_PDEATHSIG, 0, 0, 0, 0)
