@@ -417,6 +417,11 @@ step_js_v8() {
   run_own_tests
 }
 
+step_js_sandbox() {
+  RINGFENCE_TEST_ENGINE=sandbox slow_test ./actor/workers/{js,js/internal/generated} \
+    -skip "$(tests_of 'streams|generated|v8' | match_tests)"
+}
+
 step_rollout_v8() {
   need_node26
   run_own_tests
