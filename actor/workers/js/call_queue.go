@@ -42,7 +42,9 @@ func (in *instance) ref(to actor.ID) *sharedRef {
 	defer in.mu.Unlock()
 	ref := in.refs.find(to)
 	if ref == nil {
-		if in.object != nil {
+		if to.Class == facetClass {
+			ref = &sharedRef{Ref: in.findFacet(to)}
+		} else if in.object != nil {
 			ref = &sharedRef{Ref: in.object.state.Object(to.Class, to.Key)}
 		} else {
 			ref = &sharedRef{Ref: in.request.findObject(to)}

@@ -50,6 +50,7 @@ func (o *object) unpin() {
 	o.pins.mu.Lock()
 	defer o.pins.mu.Unlock()
 	o.pins.count--
+	o.tellParent()
 }
 
 // isIdle reports whether the end of an instance without events would lose only its variables.

@@ -62,7 +62,7 @@ func (iso *isolate) listSuspects(err error) (suspects []actor.ID) {
 	h := iso.readHeap()
 	for _, in := range iso.listInstances() {
 		if in.object != nil && h.IsSuspect(int(in.share.Load())) {
-			suspects = append(suspects, in.object.id)
+			suspects = append(suspects, in.object.placeID())
 		}
 	}
 	return suspects
@@ -99,7 +99,7 @@ func (iso *isolate) noteBreak(in *instance, err error) {
 	case culprit == nil:
 	case culprit.object != nil:
 		v.faults.culprit = name
-		rt.suspects.breakers.Add(culprit.object.id, now, breakerTime, maxBreakers)
+		rt.suspects.breakers.Add(culprit.object.placeID(), now, breakerTime, maxBreakers)
 	default:
 		rt.suspects.routes.Add(hashRoute(v, culprit.request.from), now, suspectTime, maxBreakers)
 	}

@@ -55,6 +55,7 @@ func stepFuncs() []map[string]stepFunc {
 		storageFuncs,
 		bookmarkFuncs,
 		callFuncs(),
+		facetFuncs(),
 		sessionFuncs(),
 		fetchFuncs(),
 		localFuncs(),

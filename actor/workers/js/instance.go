@@ -27,7 +27,8 @@ type instance struct {
 	sockets      socketTable
 	work         instanceWork
 	reviews      reviews
-	resumes      int // steps that postResume has posted and that have not run; guarded by owners.mu
+	facets       atomic.Pointer[facetTable] // nil until it uses one
+	resumes      int                        // steps that postResume has posted and that have not run; guarded by owners.mu
 
 	share        atomic.Int64 // of the heap: see place.Heap
 	moves, stays atomic.Bool  // see noteLongStep
@@ -95,6 +96,7 @@ func (in *instance) end(why error) {
 			o.living.CompareAndSwap(in, nil)
 		}
 		in.cutWork(in.findCause())
+		in.facets.Load().endAll(in.findCause())
 		in.iso.leave(in)
 		in.iso.owners.remove(in)
 		in.uncountAfterDeliveries()

@@ -69,8 +69,8 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 		return g
 	}
 	lane := int(maphash.Comparable(placeSeed, o.id)>>33) % rt.cfg.Isolates
-	now := rt.readClock()
-	if !s.slow.Has(o.id, now) && !s.breakers.Has(o.id, now) && !s.large.Has(o.id, now) {
+	id, now := o.placeID(), rt.readClock()
+	if !s.slow.Has(id, now) && !s.breakers.Has(id, now) && !s.large.Has(id, now) {
 		if v.needsOneLane() {
 			lane = 0
 		}
@@ -85,7 +85,7 @@ func (rt *Runtime) findGroup(v *version, o *object, req *Request) group {
 	if own >= maxOwn || v.isOnV8() && (own >= maxOwnChildren || rt.hasManyChildren()) {
 		return group{apart: true, lane: lane}
 	}
-	return group{apart: true, owner: o.id}
+	return group{apart: true, owner: id}
 }
 
 // acquire returns an isolate of a Program, which may not have loaded it yet. It is for o, or else
@@ -200,7 +200,7 @@ func (in *instance) noteLongStep(spent time.Duration) {
 	if in.object == nil || !in.object.pace.AddStep(now, spent) {
 		return
 	}
-	id := in.object.id
+	id := in.object.placeID()
 	rt.mu.Lock()
 	known := rt.suspects.slow.Has(id, now)
 	separates := rt.suspects.slow.Add(id, now, suspectTime, maxSlow) && !iso.group.apart

@@ -17,7 +17,7 @@ func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
 		class Back extends WorkerEntrypoint {}
 		export { Back }
 		export class Test extends DurableObject {
-			facet() { this.ctx.facets.get("a") }
+			facet() { this.ctx.facets.clone("a", "b") }
 			object() { this.ctx.storage.kv.put("k", { in: this.env.Test.getByName("b") }) }
 			service() { return this.ctx.storage.put("k", this.ctx.exports.Back({})) }
 			loopback() { return this.ctx.storage.put("k", this.ctx.exports.Back) }
@@ -25,15 +25,15 @@ func TestWhatProjectsTryIsRefusedByName(t *testing.T) {
 			pem() { createSecretKey("\n-----BEGIN PUBLIC KEY-----") }
 		}`)
 	const stored = "Storing or cloning a stub"
-	for method, want := range map[string]string{"facet": "ctx.facets", "object": stored,
+	for method, want := range map[string]string{"facet": "ctx.facets.clone", "object": stored,
 		"service": stored, "loopback": stored, "stub": stored, "pem": "A PEM key as a secret"} {
 		got := w.Call("Test/a", method, nil)
 		if !strings.Contains(got, want+" is not supported by Ringfence") {
 			t.Errorf("%s: got %s, want %s", method, got, want)
 		}
 	}
-	if got := w.Call("Test/a", "facet", nil); !strings.Contains(got, "use an ordinary object") {
-		t.Errorf("the refusal of facets has no remedy: %s", got)
+	if got := w.Call("Test/a", "facet", nil); !strings.Contains(got, "copy the data") {
+		t.Errorf("the refusal of clone has no remedy: %s", got)
 	}
 }
 

@@ -31,9 +31,6 @@ func TestLoopbacksEndAndNeedNoBinding(t *testing.T) {
 			"Error: Passing a DurableObject in props is not supported...")
 		s.is(`ctx.exports.default({ props: [new Response("a")] })`,
 			"Error: Passing a Response in props is not supported...")
-		s.want(`return ctx.exports.Room.getByName("a").fetch("http://r/",
-			{ headers: { run: "this.ctx.facets.get()" } })`,
-			"! Error: ctx.facets is not supported by Ringfence; use an ordinary object instead")
 	})
 }
 

@@ -45,7 +45,8 @@ func (rt *Runtime) Class() actor.Class {
 // event that has the turn uses the fields.
 type object struct {
 	rt    *Runtime
-	id    actor.ID
+	id    actor.ID // for a facet, that of its root
+	facet *facet   // nil for a root
 	state *actor.State
 	host  seam.Script
 	db    *sqlite.DB // nil until the first statement
@@ -81,6 +82,8 @@ type object struct {
 	// These let drop end the instance without the turn.
 	living    atomic.Pointer[instance] // nil once it has ended
 	isDropped atomic.Bool
+
+	isWatched atomic.Bool // see tellParent
 }
 
 // tableTime is how long the first event under a token waits for the table of deployments.
@@ -90,6 +93,9 @@ func (rt *Runtime) newObject(ctx context.Context, s *actor.State) (*object, erro
 	h, ok := hosting.Pages(s).(seam.Script)
 	if !ok {
 		return nil, errors.New("this host cannot run JavaScript")
+	}
+	if f, ok := h.Start().(*facet); ok {
+		return rt.newFacetObject(s, h, f), nil
 	}
 	o := &object{rt: rt, id: s.ID(), state: s, host: h}
 	// Without a Program, the caller may know a deployment that this process has not heard of yet.
@@ -184,7 +190,8 @@ func (o *object) alive() *instance {
 func (o *object) enter(ctx context.Context) (*instance, error) {
 	o.lastEvent = time.Now()
 	// A call that comes back stays with the version that waits for it.
-	if in := o.alive(); in != nil && (o.last == nil && !in.isOutdated() || o.host.Inner(ctx)) {
+	if in := o.alive(); in != nil &&
+		(o.last == nil && !in.isOutdated() || o.facet == nil && o.host.Inner(ctx)) {
 		return in, nil
 	}
 	before, mine := o.last, make(chan struct{})
@@ -217,11 +224,22 @@ func (o *object) enter(ctx context.Context) (*instance, error) {
 	if err := o.awaitRoom(ctx); err != nil {
 		return nil, err
 	}
-	p := o.rt.cfg.Source.ForObject(o.id)
-	if p == nil {
-		return nil, o.unknown()
+	p, err := o.findProgram(ctx)
+	if err != nil {
+		return nil, err
 	}
 	return o.construct(ctx, p)
+}
+
+// findProgram returns the Program for a new instance.
+func (o *object) findProgram(ctx context.Context) (*program.Program, error) {
+	if o.facet != nil {
+		return o.awaitStart(ctx)
+	}
+	if p := o.rt.cfg.Source.ForObject(o.id); p != nil {
+		return p, nil
+	}
+	return nil, o.unknown()
 }
 
 func (o *object) awaitClosed(ctx context.Context, c <-chan struct{}) error {
@@ -254,15 +272,7 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 	ctx = context.WithoutCancel(ctx)
 	return in, o.state.BlockConcurrency(context.WithValue(ctx, seam.ConstructorKey{}, true),
 		func(context.Context) error {
-			if err := o.restoreSockets(ctx, in); err != nil {
-				return err
-			}
-			var name any
-			if text, named := ids.Name(o.id.Key); named {
-				name = text
-			}
-			ttl, err := in.event(ctx, nil, "construct", p.Classes[o.id.Class].Export, o.id.Class,
-				o.id.Key, name)
+			ttl, err := o.runConstructor(ctx, in)
 			span.ok = err == nil
 			if t, ok := errors.AsType[*thrown](err); ok {
 				o.host.NoteConstructor(ctx, t.Error())
@@ -276,6 +286,23 @@ func (o *object) construct(ctx context.Context, p *program.Program) (*instance, 
 			}
 			return err
 		})
+}
+
+// runConstructor returns the class's idempotencyTtl.
+func (o *object) runConstructor(ctx context.Context, in *instance) (any, error) {
+	if o.facet != nil {
+		return in.constructFacet(ctx)
+	}
+	if err := o.restoreSockets(ctx, in); err != nil {
+		return nil, err
+	}
+
+	var name any
+	if text, named := ids.Name(o.id.Key); named {
+		name = text
+	}
+	return in.event(ctx, nil, "construct", in.iso.version.Classes[o.id.Class].Export, o.id.Class,
+		o.id.Key, name)
 }
 
 var errDropped = &actor.Error{Code: actor.CodeAborted, Outcome: actor.MayHaveRun, Retryable: true,
@@ -353,7 +380,7 @@ func (o *object) task(ctx context.Context, in *instance) error {
 	defer o.use(in)()
 	err := in.runTask(ctx)
 	if in.life.Err() == nil {
-		return cmp.Or(err, in.saveMarks(ctx, maxMarkPause))
+		return cmp.Or(err, in.saveMarks(ctx, maxMarkPause), o.submitTask(ctx))
 	}
 	return nil
 }

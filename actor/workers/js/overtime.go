@@ -54,6 +54,7 @@ func (in *instance) reviewVersion() (isPastGrace bool) {
 		return false
 	}
 
+	in = in.root()
 	rt, v := in.iso.rt, in.iso.version
 	current := rt.cfg.Source.ForObject(in.object.id)
 	delay := rt.findUpdate(v.Worker).Delay

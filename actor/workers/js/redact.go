@@ -142,5 +142,5 @@ func (in *instance) screenObjectReply(from actor.ID, reply []byte) []byte {
 	if how, _, _ := unwrap(reply, ""); how != threw {
 		return reply
 	}
-	return in.screenReply(in.iso.rt.cfg.Source.ForObject(from), reply)
+	return in.screenReply(in.findProgram(from), reply)
 }

@@ -125,7 +125,8 @@ func (sc *scope) leaveSections(ctx context.Context, queue []section) error {
 			return nil
 		}
 		defer o.use(in)()
-		return in.newScope(nil).drive(ctx, callback{}, nil, nil, nil)
+		err := in.newScope(nil).drive(ctx, callback{}, nil, nil, nil)
+		return cmp.Or(err, o.submitTask(ctx))
 	})
 	return nil
 }

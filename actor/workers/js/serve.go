@@ -30,6 +30,8 @@ func (o *object) serveKind(ctx context.Context, kind byte, method string, conten
 		return o.serveFetch(ctx, content)
 	case callPull:
 		return o.servePull(ctx, content)
+	case callSocket:
+		return o.serveSocket(ctx, content)
 	}
 	return nil, refuseKind(kind)
 }

@@ -119,6 +119,9 @@ func (l *objectLink) release(r *receipt, index int) {
 // object.
 func (l *objectLink) call(s *step, r *receipt, index int, args *payload,
 	done func([]byte, error)) error {
+	if l.id.Class == facetClass && s.in.findFacet(l.id).hasEnded() {
+		return errStubGone
+	}
 	if sent := l.party.sent[args.sending]; sent != nil {
 		l.attach(sent, args)
 	}
@@ -209,7 +212,12 @@ func (l *objectLink) push(ctx context.Context, kind byte, mailbox string, conten
 	limit time.Duration) (codec.SharedRaw, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	in := l.party.in
+	b, _ := encodeContent(callPayload, content) // these types cannot fail
+	in, arg := l.party.in, encodePush(kind, 0, mailbox, b)
+	if l.id.Class == facetClass {
+		return in.iso.rt.servePush(ctx, arg), ctx.Err()
+	}
+
 	find := in.iso.rt.cfg.Objects
 	if in.request != nil {
 		find = in.request.findObject
@@ -224,9 +232,8 @@ func (l *objectLink) push(ctx context.Context, kind byte, mailbox string, conten
 		}
 		to = find(id)
 	}
-	b, _ := encodeContent(callPayload, content) // these types cannot fail
 	var raw codec.SharedRaw
-	err := to.Call(ctx, pushMethod, codec.SharedRaw(encodePush(kind, 0, mailbox, b)), &raw)
+	err := to.Call(ctx, pushMethod, codec.SharedRaw(arg), &raw)
 	return raw, err
 }
 
@@ -340,7 +347,7 @@ func (l *objectLink) serve(call engine.Args, epoch, number float64) {
 			l.attach(s, v)
 		},
 		screen: func(raw []byte) []byte {
-			to := in.iso.rt.cfg.Source.ForObject(l.id)
+			to := in.findProgram(l.id)
 			if to == nil {
 				return nil
 			}

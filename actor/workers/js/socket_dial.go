@@ -145,6 +145,9 @@ func (s *step) openSocket(a engine.Args) (any, error) {
 // The request leaves only when the object's earlier writes are durable and its lease is valid.
 // Otherwise the other object could act on a write that is lost, or accept an owner that is gone.
 func (s *step) dialObject(a engine.Args) (any, error) {
+	if a.Text(1) == facetClass {
+		return s.dialFacet(a)
+	}
 	d, err := s.prepareDial(a)
 	if err != nil {
 		return nil, err

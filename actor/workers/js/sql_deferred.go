@@ -75,6 +75,7 @@ func (o *object) transact(ctx context.Context, checksKeys bool,
 
 func (s *step) deleteAll(engine.Args) (any, error) {
 	s.in.object.keepRows(s.ctx)
+	s.in.facets.Load().endAll(errFacetDeleted)
 	remove := func() error {
 		err := s.in.object.keepChain(s.ctx,
 			func() error { return s.storage().DeleteAll(s.deleteAllContext()) })

@@ -67,6 +67,10 @@ func (s *step) alarm(engine.Args) (any, error) {
 }
 
 func (s *step) setAlarm(a engine.Args) (any, error) {
+	if s.in.object.facet != nil {
+		return nil, errFacetAlarm
+	}
+
 	// As in workerd, a time in the past is stored as now.
 	at := max(int64(a.Int(0)), time.Now().UnixMilli())
 	if err := s.chainAlarm(at); err != nil {

@@ -104,6 +104,7 @@ func (in *instance) isCallingBlobs() bool {
 // findStore returns a Ref that needs no event, or nil.
 func (in *instance) findStore(id actor.ID) actor.Ref {
 	switch cfg := &in.iso.rt.cfg; {
+	case id.Class == facetClass:
 	case in.request != nil:
 		return in.request.findObject(id)
 	case cfg.NodeObjects != nil:

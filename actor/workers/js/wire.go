@@ -42,6 +42,8 @@ const (
 	// callWithStreams is callPayload or callWithStubs for arguments whose streams follow: see
 	// payload_flow.go.
 	callWithStreams = 'w'
+	// callSocket is the event of a facet's WebSocket, and stays in its process: see facet_socket.go.
+	callSocket = 'k'
 )
 
 // The first byte of a result.

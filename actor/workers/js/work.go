@@ -97,6 +97,9 @@ func (in *instance) eachWork(kinds pending.Kind, yield func(pending.Work) bool) 
 			return
 		}
 	}
+	if t := in.facets.Load(); t != nil && !t.eachWork(kinds, yield) {
+		return
+	}
 	if in.object == nil || kinds&^pending.Declared == 0 {
 		return
 	}
@@ -166,6 +169,9 @@ func (in *instance) noteChange() {
 	if in.work.changed != nil {
 		close(in.work.changed)
 		in.work.changed = nil
+	}
+	if in.object != nil {
+		in.object.tellParent()
 	}
 }
 
@@ -268,7 +274,7 @@ func (in *instance) beginWork(kind pending.Kind) *work {
 		return w
 	}
 	if first {
-		in.reviewWork()
+		in.root().reviewWork()
 	}
 	in.guardWork()
 	return w

@@ -22,7 +22,7 @@ var errOutdated = errors.New("the Worker's code was updated, and its old version
 func (in *instance) isOutdated() bool {
 	rt, p := in.iso.rt, in.iso.version.Program
 	if o := in.object; o != nil {
-		return p != rt.cfg.Source.ForObject(o.id)
+		return o.facet == nil && p != rt.cfg.Source.ForObject(o.id) // a facet follows its root
 	}
 	rt.mu.Lock()
 	defer rt.mu.Unlock()

@@ -133,6 +133,7 @@ func (in *instance) findDelay(d *departure, since time.Time) (until time.Time) {
 // guardWork lets a task wait for the work that may still delay the shard's hand-over. So the rules
 // for events hold for that work, too.
 func (in *instance) guardWork() {
+	in = in.root()
 	if d := in.iso.rt.work.findDeparture(in.shard()); d != nil {
 		in.mu.Lock()
 		if in.work.guarded {

@@ -35,7 +35,13 @@ func (in *instance) cutWork(why error) {
 	in.delist()
 	in.mu.Unlock()
 
-	if len(lost) > 0 && in.object != nil && in.closesSockets() {
+	if parent := in.parent(); parent != nil {
+		in.object.tellParent()
+		if why == errClosed || parent.life.Err() != nil { // the root reports for the tree
+			return
+		}
+	}
+	if len(lost) > 0 && in.object != nil && in.parent() == nil && in.closesSockets() {
 		in.object.host.DismissSockets()
 	}
 	if losesStubs {

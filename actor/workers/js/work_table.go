@@ -41,8 +41,11 @@ func (in *instance) countRequest(delta int64) {
 // It includes those that are still telling objects of their end.
 func (rt *Runtime) Requests() int { return int(rt.work.requests.Load()) }
 
-// enlist adds the instance to the table, until it ends.
+// enlist adds the instance to the table, until it ends. The root of a facet joins it there.
 func (in *instance) enlist() {
+	if root := in.root(); root != in {
+		root.enlist()
+	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	if in.work.listed || in.life.Err() != nil {

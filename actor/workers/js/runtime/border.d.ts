@@ -61,6 +61,7 @@ type Form<B> = (Pair | [name: string, content: B, filename: string, type: string
 type Key = [type: KeyType, data: ArrayBuffer, bits?: number, exponent?: ArrayBuffer]
 /** A value of Go: see engine/native.go. */
 export type Native = { native: never }
+export type FacetStart = [id: string, props: Bytes | null]
 /** The stubs of a value: see session_value.go. */
 export type Received = [receipt: number, count: number, inSession: boolean]
 /** The name is empty for caches.default. lines are the request's. */
@@ -173,6 +174,14 @@ export interface Host {
   readRows(context: number, rest: Native): Row[]
   closeRows(context: number, rest: Native): void
   abort(context: number, reason: string, retryAlarm: boolean): never
+
+  openFacet(context: number, name: string): Native
+  describeFacet(context: number, stub: Native): [key: string, mustStart: boolean]
+  startFacet(context: number, stub: Native, exported: string, props: Bytes | null, id: string,
+    worker: Native | null): void
+  failFacet(context: number, stub: Native, thrown: Tree): void
+  abortFacet(context: number, name: string, reason: Tree): void
+  deleteFacet(context: number, name: string): void
   transactionSync(context: number): void
   rollback(context: number, transaction: number): void
   transaction(op: Op<null>, context: number): void
@@ -398,7 +407,7 @@ export interface Exports {
 export interface Handlers {
   /** Returns the class's idempotencyTtl as a duration of Go, if it has one. */
   construct: (c: Context, exported: string, cls: string, key: string,
-    name: string | null) => string | null
+    name: string | null, facet?: FacetStart) => string | null
   method: (c: Context, name: string | null, args: Tree) => Tree | Pending
   methodWithStubs: (c: Context, name: string | null, args: Tree) => Promise<Tree>
   stubEvent: (c: Context, sending: number, index: number, pathAndArguments: Tree) => Promise<Tree>

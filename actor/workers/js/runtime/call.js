@@ -143,8 +143,8 @@ export function callMethod(target, name, args) {
   newest = undefined // it would keep the result alive
   reply.target = target
 
-  const { cls, key, stub = 0 } = target
   try {
+    const { cls, key, stub = 0 } = target // the key of a facet may throw
     const number = nextNumber()
     if (!target.plain) {
       if (host.namesCall(name)) host.call(number, cls, key, stub, name, "m", packArguments(args))

@@ -2,6 +2,7 @@
 import { bindStore, exported, exportedStores } from "./env.js"
 import { host } from "./host.js"
 import { DurableObjectNamespace } from "./namespace.js"
+import { makeClass, markClass } from "./object-class.js"
 import { WorkerEntrypoint } from "./objects.js"
 import { bindService } from "./services.js"
 import { packProps } from "./values.js"
@@ -33,20 +34,21 @@ function readProps(options) {
 const bindEntrypoint = (name) => bindService(nameLoopback(name),
   (/** @type {unknown} */ options) => bindService(nameLoopback(name, readProps(options))))
 
-/** Only ctx.facets could use it. */
-class DurableObjectClass {}
-
-/** @param {string | undefined} cls its name in the cluster, if it has storage */
-function bindClass(cls) {
+/**
+ * @param {string} name
+ * @param {string | undefined} cls its name in the cluster, if it has storage
+ */
+function bindClass(name, cls) {
   /** @type {any} */
-  const binding = () => new DurableObjectClass()
+  const binding =
+    markClass((/** @type {unknown} */ options) => makeClass(name, readProps(options)), name)
   if (cls === undefined) return binding
   /** @type {any} */
   const namespace = new DurableObjectNamespace(cls, false), { prototype } = DurableObjectNamespace
-  for (const name of Object.getOwnPropertyNames(prototype)) {
-    if (name === "constructor") continue
-    Object.defineProperty(binding, name,
-      { value: namespace[name].bind(namespace), writable: true, configurable: true })
+  for (const method of Object.getOwnPropertyNames(prototype)) {
+    if (method === "constructor") continue
+    Object.defineProperty(binding, method,
+      { value: namespace[method].bind(namespace), writable: true, configurable: true })
   }
   return Object.setPrototypeOf(binding, prototype)
 }
@@ -62,6 +64,6 @@ for (const [name, value] of Object.entries(exported)) {
     !(value.prototype instanceof WorkerEntrypoint)
   const workflow = exportedStores.get(name)
   if (workflow) loopbacks[name] = bindStore(workflow)
-  else if (isClass || stored.has(name)) loopbacks[name] = bindClass(stored.get(name))
+  else if (isClass || stored.has(name)) loopbacks[name] = bindClass(name, stored.get(name))
   else if (Object(value) === value) loopbacks[name] = bindEntrypoint(name)
 }

@@ -22,6 +22,7 @@ delete (/** @type {any} */ (globalThis)).__host
  * @property {Map<number, Settlers>} [operations] those that Go will settle
  * @property {Map<number, () => void>} [timers]
  * @property {any} [self] the object or RPC entrypoint, once its constructor has returned
+ * @property {boolean} [isFacet]
  * @property {(promise: any, isOfProgram?: boolean) => void} [waitUntil] set for a request
  * @property {Map<Promise<unknown>, boolean>} [waiting] the open promises of waitUntil, and whether
  *   the program has passed each

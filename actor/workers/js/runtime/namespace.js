@@ -160,9 +160,19 @@ export function describeStub(stub) {
   return [cls, key, plain, `${stub.id}`, stub.id.name]
 }
 
+/** Returns undefined for a value that is no ID. @param {any} id @returns {Address | undefined} */
+export function describeId(id) {
+  const target = targetOf(id)
+  return target && [target.cls, target.key, target.plain, `${id}`, id.name]
+}
+
 /** @param {Address} address */
-export function restoreStub([cls, key, plain, text, name]) {
-  const id = new DurableObjectId({ cls, key, plain, text }, name ?? undefined)
+export const restoreId = ([cls, key, plain, text, name]) =>
+  new DurableObjectId({ cls, key, plain, text }, name ?? undefined)
+
+/** @param {Address} address */
+export function restoreStub(address) {
+  const [cls, key, plain, text] = address, id = restoreId(address)
   return new Proxy(new DurableObjectStub(id),
     /** @type {StubHandler} */ ({ get: getMember, cls, key, plain, text, stub: nextNumber() }))
 }

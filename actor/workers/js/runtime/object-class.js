@@ -5,7 +5,7 @@ import { packProps } from "./values.js"
 /**
  * @typedef {object} ClassSpec
  * @property {string} name of the export
- * @property {Uint8Array | null} props encoded, so that later changes do not reach the facet
+ * @property {ArrayBuffer | null} props encoded, so that later changes do not reach the facet
  * @property {any} worker the handle of a loaded Worker, or null for the version itself
  */
 

@@ -1,6 +1,6 @@
 // Durable Objects: their state, their constructor, their methods and their alarm.
 import { refuseMissing } from "./call.js"
-import { env, exported, findExports, refused, waitUntil } from "./env.js"
+import { env, exported, findExports, waitUntil } from "./env.js"
 import { handlers, host, Pending } from "./host.js"
 import { load } from "./lazy.js"
 import { DurableObjectId } from "./namespace.js"
@@ -39,16 +39,19 @@ export let contextOf
 
 export class DurableObjectState {
   #context
+  /** @type {unknown} */
+  #facets
 
   /**
    * @param {Context} context
    * @param {DurableObjectId} id
+   * @param {unknown} props
    */
-  constructor(context, id) {
+  constructor(context, id, props) {
     this.#context = context
     this.id = id
     this.storage = new DurableObjectStorage(context)
-    this.props = {}
+    this.props = props
   }
 
   get exports() {
@@ -56,7 +59,8 @@ export class DurableObjectState {
   }
 
   get facets() {
-    return refused("ctx.facets", "use an ordinary object instead")
+    return this.#facets ??=
+      new (load("./facets.js").DurableObjectFacets)(this.#context.number, this.id)
   }
 
   /** @param {any} promise */
@@ -82,11 +86,12 @@ export class DurableObjectState {
   }
 }
 
-handlers.construct = (context, name, cls, key, idName) => {
+handlers.construct = (context, name, cls, key, idName, facet) => {
   const Class = exported[name]
   if (typeof Class !== "function") throw new TypeError(`The Worker exports no class ${name}.`)
-  const id = new DurableObjectId({ cls, key, plain: false }, idName ?? undefined)
-  context.self = new Class(new DurableObjectState(context, id), env)
+  const state = facet ? load("./facets.js").makeState(context, facet) : new DurableObjectState(
+    context, new DurableObjectId({ cls, key, plain: false }, idName ?? undefined), {})
+  context.self = new Class(state, env)
   const ttl = /** @type {any} */ (Class).idempotencyTtl
   return ttl === undefined ? null : `${ttl}s`
 }

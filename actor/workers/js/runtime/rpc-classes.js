@@ -48,3 +48,6 @@ export const isPromiseMethod = (name) => name === "then" || name === "catch" || 
 
 /** Names the property with which a ServiceStub gives its Target. */
 export const TARGET = Symbol("target")
+
+/** The class of a facet's Target: see facet_call.go. */
+export const FACET = "\tfacet"

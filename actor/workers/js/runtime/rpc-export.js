@@ -5,7 +5,7 @@ import { current, host, nextNumber, report } from "./host.js"
 import { dispose } from "./language.js"
 import { load } from "./lazy.js"
 import { describeStub } from "./namespace.js"
-import { RpcPromise, RpcProperty, RpcTarget, ServiceStub, TARGET } from "./rpc-classes.js"
+import { FACET, RpcPromise, RpcProperty, RpcTarget, ServiceStub, TARGET } from "./rpc-classes.js"
 import { runNested } from "./rpc-depth.js"
 import { followPath } from "./rpc-path.js"
 import { disposeArguments, findHandle, makeStub, Receipt } from "./rpc-stub.js"
@@ -87,6 +87,10 @@ export class Sending {
 export function addressStub(stub) {
   const target = stub[TARGET]
   if (target === undefined) throw refusal(stub.constructor.name) // it is only a copy
+  if (target.cls === FACET) {
+    throw new DOMException("Stubs pointing to Durable Object facets are not serializable.",
+      "DataCloneError")
+  }
   return target.cls === "" ? ["RpcService", HEAD + host.addressService(target.key), null]
     : ["RpcObject", HEAD + JSON.stringify(describeStub(stub)), null]
 }

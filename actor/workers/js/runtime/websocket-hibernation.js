@@ -1,6 +1,6 @@
 // The methods of DurableObjectState for WebSockets, and the events of all sockets.
 import { encode } from "./encoding.js"
-import { handlers, host, report } from "./host.js"
+import { handlers, host, report, unsupported } from "./host.js"
 import { contextOf, DurableObjectState } from "./objects.js"
 import { badArgument, expose, isObject, wellFormed } from "./webidl.js"
 import { ACCEPTED, FRESH, HIBERNATING, tableOf } from "./websocket-end.js"
@@ -102,6 +102,10 @@ Object.assign(DurableObjectState.prototype, {
    */
   acceptWebSocket(socket, tags = []) {
     const end = argument(socket, "acceptWebSocket")
+    if (contextOf(this).isFacet) {
+      throw unsupported("ctx.acceptWebSocket in a facet",
+        "call the socket's accept(), or let the root accept it")
+    }
     if (end.use === ACCEPTED || end.use === HIBERNATING) {
       throw new Error("Cannot call `acceptWebSocket()` if the WebSocket was already accepted via " +
         "`accept()`")
