@@ -3,7 +3,7 @@
 //
 // A program is a class and its caller. Its answer is everything that both have observed, and the
 // object's storage before and after a reset. statements_test.go says why each program has only one
-// right answer.
+// right answer. A third of the programs also run some of their methods in facets.
 //
 //	go test ./actor/workers/js/internal/generated   # the recorded programs; needs only Go
 //	.ci/run generated                       # new programs in a real workerd, on both engines

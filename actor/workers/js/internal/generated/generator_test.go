@@ -17,7 +17,13 @@ func generate(seed int) program {
 	for range 1 + g.IntN(3) {
 		rounds.statements = append(rounds.statements, g.round())
 	}
-	return program{blocks: []block{g.constructor(), g.handler(), rounds}}
+	constructor, handler := g.constructor(), g.handler()
+	if g.oneIn(3) {
+		for range 1 + g.IntN(3) {
+			rounds.statements = append(rounds.statements, g.facetRound())
+		}
+	}
+	return program{blocks: []block{constructor, handler, rounds}}
 }
 
 // unique returns a number that the program does not have yet.

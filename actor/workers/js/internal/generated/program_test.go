@@ -29,6 +29,7 @@ const programText = `export class Program extends Base {
     super(ctx, env)%s}
   async wake(isFirst) {%s}%s
 }
+classes.Program = Program
 callers.Program = async (caller) => {%s}
 `
 

@@ -32,6 +32,10 @@ type place struct {
 	mayReset    bool // nothing else is in progress
 	mayLeave    bool // no reset will come, so it may leave work behind
 	sparesAlarm bool // it must not change the alarm
+
+	usesFacets   bool
+	sharesFacets bool // no other code uses the facets "a" and "b" meanwhile
+	inFacet      bool
 }
 
 func (p place) store() string {
@@ -44,6 +48,7 @@ func (p place) store() string {
 // beside returns the place of code that runs while other code is in progress.
 func (p place) beside() place {
 	p.mayReset = false
+	p.sharesFacets = false
 	return p
 }
 
@@ -72,6 +77,10 @@ func (g *generator) block(p place) block {
 }
 
 func (g *generator) statement(p place) statement {
+	if p.usesFacets && g.oneIn(4) {
+		return g.facetStatement(p)
+	}
+
 	nests := p.depth < maxDepth
 	for {
 		switch n := g.IntN(20); {
@@ -169,7 +178,7 @@ func (g *generator) wait(p place) statement {
 		p.inQueue = true
 		return g.write(p, `await this.serially(async () => { const n = this.kv.get("jobs") ?? 0;`+
 			` {%s}; this.kv.put("jobs", n + 1) })`, g.block(p.beside()))
-	case !p.inSection && p.depth < maxDepth && g.oneIn(8):
+	case !p.inSection && !p.inFacet && p.depth < maxDepth && g.oneIn(8):
 		return g.write(p, `await this.peer.callBack("Program", "%s")`, g.method(p.beside()))
 	}
 	return g.write(p, g.pick(`await sleep($delay)`, `await scheduler.wait($delay)`,
@@ -263,6 +272,7 @@ func (g *generator) section(p place) (string, block) {
 // chain returns an expression that begins a critical section, and continues after it.
 func (g *generator) chain(p place) (string, []block) {
 	p = p.beside().closed()
+	p.sparesAlarm = p.sparesAlarm || p.usesFacets // deleteAll would race with the calls of facets
 	text, body := g.section(p)
 	return text + `.then(async () => {%s}).catch((error) => this.noteError($lane, error))`,
 		[]block{body, g.block(p)}

@@ -34,7 +34,8 @@ export class Base extends DurableObject {
   storage = this.ctx.storage
   kv = this.ctx.storage.kv
   sql = this.ctx.storage.sql
-  peer = this.env.Peer.getByName(this.constructor.name)
+  program = this.ctx.props.program ?? this.constructor.name
+  peer = this.env.Peer.getByName(this.program)
 
   createTables() {
     this.sql.exec(`
@@ -120,6 +121,22 @@ export class Base extends DurableObject {
     return [[...await this.storage.list()], ...tables, nameAlarm(await this.storage.getAlarm())]
   }
 
+  /** A reset breaks a stub, so each use gets a new one. @param {string} name */
+  facet(name) {
+    return /** @type {any} */ (this.ctx).facets.get(name, () =>
+      ({ class: /** @type {any} */ (this.ctx).exports.Facet({ props: { program: this.program } }) }))
+  }
+
+  /** @param {number} [levels] */
+  async dumpFacets(levels = 2) {
+    const dumps = []
+    for (const name of levels > 0 ? ["a", "b"] : []) {
+      const facet = this.facet(name)
+      dumps.push(await facet.dump(), await facet.dumpFacets(levels - 1))
+    }
+    return dumps
+  }
+
   async reset() {
     await this.storage.sync()
     this.ctx.abort("reset")
@@ -135,6 +152,29 @@ export class Base extends DurableObject {
   async alarm({ retryCount }) {
     await this.wake(retryCount === 0)
     await this.peer.noteAlarm(retryCount)
+  }
+}
+
+/** The class of each program. @type {Record<string, any>} */
+export const classes = {}
+
+/** It borrows the methods of a program's class, but not its constructor. */
+export class Facet extends Base {
+  /** @param {any} ctx @param {any} env */
+  constructor(ctx, env) {
+    super(ctx, env)
+    this.createTables()
+  }
+
+  /** @param {string} method */
+  async run(method) {
+    await classes[this.program].prototype[method].call(this)
+    return this.finish()
+  }
+
+  /** @param {Request} request its path names a method */
+  async fetch(request) {
+    return Response.json(await this.run(new URL(request.url).pathname.slice(1)))
   }
 }
 
