@@ -13,9 +13,10 @@ import (
 // The keys of a nested activation lie within the ranges of its ancestors, but each activation has
 // its own overlay, and sees only its own unapplied writes. Two rules keep their views right:
 //
-//   - A new activation begins when its tree's batches are applied, and with an empty cache.
-//     Otherwise a nested one would read what its parent has removed, and an operator's deletion of
-//     a root would miss the last writes of the descendants.
+//   - A new activation begins when its tree's batches for nested data are applied, and with an
+//     empty cache. Otherwise a nested one would read what its parent has removed, and an
+//     operator's deletion of a root would miss the last writes of the descendants. The root's own
+//     batches need no such wait, because the first call has passed its output gate.
 //   - While a tree has unapplied batches for nested data, its ranges are removed as ranges, because
 //     a list of their keys would be incomplete.
 
@@ -28,9 +29,6 @@ func (r *run) awaitTree() error {
 
 	s.mu.Lock()
 	pos := s.nests.written[r.root()]
-	if n := s.nests.live[r.Object]; n != nil && r.isNested() {
-		pos = max(pos, s.t.Pos(&n.root.owner.act))
-	}
 	s.mu.Unlock()
 	if pos > 0 {
 		r.waits()

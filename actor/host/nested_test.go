@@ -175,12 +175,18 @@ func TestANestedResetFailsItsQueuedCalls(t *testing.T) {
 			<-release
 			panic("a")
 		})
-		queued := w.start("a", putting("k", ""))
+		write := w.define(putting("k", ""))
+		queued := w.start("", func(ctx context.Context, p *probe) (string, error) {
+			_, err := callDo(ctx, w.child(p, "a"), write)
+			e, _ := errors.AsType[*actor.Error](err)
+			return e.Outcome.String(), nil
+		})
 		close(release)
 
-		if w.finish(failing).result.Err == nil || w.finish(queued).result.Err == nil {
-			t.Error("a call has succeeded")
+		if w.finish(failing).result.Err == nil {
+			t.Error("the call has succeeded")
 		}
+		w.finish(queued).want(actor.DidNotRun.String())
 		if made := w.hooks.made.Load(); made != 2 {
 			t.Errorf("%d constructors have run, want the root's and one more", made)
 		}
@@ -206,6 +212,40 @@ func TestANewNestedActivationSeesEarlierBatches(t *testing.T) {
 				return value, err
 			}))
 		w.finish(p).want("")
+	})
+}
+
+func TestANewRootSeesWhatItsNestedActivationsWrote(t *testing.T) {
+	read := func(ctx context.Context, p *probe) (string, error) {
+		_, ok, err := scriptOf(p).Get(ctx, shard.NestedPrefix+"a\x00k")
+		return fmt.Sprint(ok), err
+	}
+	inTree(t, Options{}, func(t *testing.T, w *tree) {
+		w.run("", read, "false")
+		w.run("a", putting("k", ""), "")
+		w.run("", putting("j", "", actor.Unconfirmed()), "") // it keeps the root's cache
+		w.finish(w.start("", func(context.Context, *probe) (string, error) { panic("root") }))
+		w.run("", read, "true")
+	})
+}
+
+func TestDeleteAllRemovesUnappliedNestedPages(t *testing.T) {
+	inTree(t, Options{}, func(t *testing.T, w *tree) {
+		release := make(chan struct{})
+		w.run("a", func(_ context.Context, p *probe) (string, error) {
+			p.s.WaitUntil(func(ctx context.Context) error {
+				_, err := inOrder(awaiting(release), puttingPage("v"))(ctx, p)
+				return err
+			})
+			return "", nil
+		}, "")
+		close(release)
+		if w.wait(); w.unapplied() != 1 {
+			t.Fatal("the page is not in flight")
+		}
+
+		w.run("", deletingAll, "")
+		w.wantStored("")
 	})
 }
 
