@@ -30,13 +30,16 @@ func callFuncs() map[string]stepFunc {
 		"callStore":      rejectIfUnanswered((*step).callStore),
 		"callStoreAtEnd": (*step).callStoreAtEnd,
 		"dropClaim":      (*step).dropClaim,
-		// namesCall reports whether a call can have the name of a method.
 		"namesCall": func(_ *step, a engine.Args) (any, error) {
-			name := a.Text(0)
-			return len(name) <= 100 && name != "Alarm" && !isQuiet(name) &&
-				(token.IsIdentifier(name) || token.IsKeyword(name)), nil
+			return namesCall(a.Text(0)), nil
 		},
 	}
+}
+
+// namesCall reports whether a call can have the name of a method.
+func namesCall(name string) bool {
+	return len(name) <= 100 && name != "Alarm" && !isQuiet(name) &&
+		(token.IsIdentifier(name) || token.IsKeyword(name))
 }
 
 // methodCall is the caller's side of RPC, with an object or an entrypoint.

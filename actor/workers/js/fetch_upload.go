@@ -179,7 +179,7 @@ func (o *object) serveUpload(ctx context.Context, r engine.Args, cf any) (any, e
 		v, err = o.reply(ctx, v)
 	}
 	if stream, ok := readAnswer(v).rest.([]any); ok {
-		if p := in.iso.pipe(engine.Args(stream).Int(0)); p != nil {
+		if p := in.iso.pipe(engine.Args(stream).Int(0)); p != nil && p.in == in {
 			p.pulls.upload.Store(l)
 			return v, nil
 		}

@@ -3,6 +3,7 @@ package js
 import (
 	"crypto/rand"
 	"fmt"
+	"strings"
 
 	"github.com/ringfence/ringfence/actor/workers/js/internal/grant"
 	"github.com/ringfence/ringfence/actor/workers/program"
@@ -15,10 +16,6 @@ type grants struct {
 	env      []byte           // the encoded env, as the loaded code may see it
 	outbound outbound
 	seal     *grant.Seal
-
-	// subRequests bounds the requests and calls of one request or event. 0 means no limit. Set it
-	// before the first use.
-	subRequests int
 }
 
 // outbound is the field globalOutbound. With the zero value, the owner's rules apply.
@@ -39,3 +36,18 @@ func newGrants(owner *program.Program, env []byte, out outbound) (*grants, error
 	}
 	return g, nil
 }
+
+// confine adjusts a use of a service by loaded code. name is that of openService.
+func (g *grants) confine(u *serviceUse, name string) {
+	if !isOwnEntrypoint(name) && u.Target == g.owner.Worker {
+		u.target = g.owner
+	}
+
+	// In the account of the Worker that waits for it, it could leave no room for that one's calls.
+	if outer := u.caller.findServiceUse(); outer != nil && outer.caller.iso != u.caller.iso {
+		u.account = &u.caller.calls
+	}
+}
+
+// isOwnEntrypoint reports whether a service's name is one of ctx.exports: see loopback.go.
+func isOwnEntrypoint(name string) bool { return strings.HasPrefix(name, "\n") }

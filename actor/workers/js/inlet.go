@@ -25,6 +25,7 @@ type inlet struct {
 	cancel context.CancelCauseFunc
 	detach func() bool // lets it outlive its instance
 	unread *time.Timer
+	isOpen atomic.Bool // it has its body or its connection
 	used   atomic.Bool // JavaScript has begun to read it, or has passed it on
 	// reading says that a read waits, or that the body is passed on and has no response yet.
 	reading atomic.Bool
@@ -38,6 +39,7 @@ type inlet struct {
 	socket *clientSocket  // set in place of Body after an upgrade
 	tcp    *tcpSocket     // set in place of Body by connect
 	whole  []byte         // set if it was complete from the start
+	pinned int            // the bytes of a complete response that it reads piece by piece
 
 	returned chan struct{} // closed when the method that has got it has returned: see awaitLeftover
 }
@@ -118,6 +120,15 @@ func (iso *isolate) inlet(number int) *inlet {
 	return nil
 }
 
+// body is inlet for one that has a body. Loaded code may name any other, and a read of that would
+// panic on a goroutine of its own.
+func (iso *isolate) body(number int) *inlet {
+	if l := iso.inlet(number); l != nil && l.isOpen.Load() && l.Body != nil {
+		return l
+	}
+	return nil
+}
+
 // takeInlet returns the inlet that JavaScript has given as a body, or nil for any other body. The
 // caller must close it.
 func (iso *isolate) takeInlet(content any) (*inlet, error) {
@@ -125,7 +136,7 @@ func (iso *isolate) takeInlet(content any) (*inlet, error) {
 	if !ok {
 		return nil, nil
 	}
-	l := iso.inlet(int(number))
+	l := iso.body(int(number))
 	if l == nil {
 		return nil, errBodyGone
 	}
@@ -140,6 +151,7 @@ func (l *inlet) open(source io.Reader, length int64) {
 	l.usedAt.Store(int64(time.Since(l.in.born)))
 	l.unread = time.AfterFunc(unreadTime, l.closeUnread)
 	l.onClose(func() { l.unread.Stop() })
+	l.isOpen.Store(true)
 }
 
 // closeUnread spares a body that has travelled in a call while its method runs. That body holds no
@@ -235,21 +247,24 @@ func (l *inlet) readWhole(limit int, tooLarge error) ([]byte, error) {
 // fill the isolate. It stays charged until JavaScript has it, and closes the inlet.
 func (s *step) readInlet(a engine.Args) (any, error) {
 	whole := a.Bool(3)
-	if l := s.in.iso.inlet(a.Int(1)); l != nil && whole {
+	if l := s.in.iso.body(a.Int(1)); l != nil && whole {
 		s.in.countBody(l)
 	}
 	return nil, s.startRead(a, func(l *inlet) ([]byte, error) {
-		if whole {
-			return l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)
+		if !whole {
+			return l.Next(context.Background())
 		}
-		return l.Next(context.Background())
+		if err := l.in.iso.gate.gather(l); err != nil {
+			return nil, err
+		}
+		return l.readWhole(l.in.iso.rt.maxWholeBody(), errBodySize)
 	})
 }
 
 // startRead runs read on a goroutine. The arguments begin with the operation, the inlet, and the
 // instance that owns it.
 func (s *step) startRead(a engine.Args, read func(*inlet) ([]byte, error)) error {
-	l := s.in.iso.inlet(a.Int(1))
+	l := s.in.iso.body(a.Int(1))
 	if l == nil && a.Int(2) != s.in.number {
 		return errOtherContext
 	} else if l == nil {
@@ -290,7 +305,7 @@ const peekBytes = 32 << 10
 // peekInlet returns a small body that is still unused, or else nil. So a response that nobody reads
 // frees its connection, and becomes the isolate's garbage. Without an inlet, it only ends the step.
 func (s *step) peekInlet(a engine.Args) (any, error) {
-	l := s.in.iso.inlet(a.Int(1))
+	l := s.in.iso.body(a.Int(1))
 	op, err := s.begin(a)
 	if err != nil {
 		return nil, err

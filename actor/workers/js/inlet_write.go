@@ -24,7 +24,7 @@ func (s *step) openInlet(a engine.Args) (any, error) {
 // The piece and the end leave only when the object's earlier writes are durable. Otherwise a
 // request that has begun could tell the world of a write that is lost.
 func (s *step) writeInlet(a engine.Args) (any, error) {
-	l, piece, last := s.in.iso.inlet(a.Int(1)), a.Bytes(2), a.Bool(3)
+	l, piece, last := s.in.iso.body(a.Int(1)), a.Bytes(2), a.Bool(3)
 	if l != nil && l.in != s.in { // the piece would pass the wrong output gate
 		return nil, errOtherContext
 	}
@@ -33,7 +33,7 @@ func (s *step) writeInlet(a engine.Args) (any, error) {
 		return nil, err
 	}
 	account := s.in.iso.rt.budget.Account(budget.Bodies)
-	if l == nil {
+	if l == nil || l.writer == nil {
 		op.complete(false, nil)
 		return nil, nil
 	}

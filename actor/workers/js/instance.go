@@ -21,6 +21,7 @@ type instance struct {
 	object  *object      // nil for a request
 	request *request     // nil for an object
 	logger  *slog.Logger // nil until an object logs
+	guest   *guest       // nil unless it runs loaded code; set by its first step
 
 	links        map[int]link            // see addLink
 	serviceTurns map[string]*serviceTurn // the newest, by Worker; only steps use it
@@ -196,5 +197,6 @@ func (op operation) endLocked() *lineage {
 	from := in.work.operations[op.number]
 	delete(in.work.operations, op.number)
 	in.loop.Complete()
+	in.guest.endOperationLocked(op.number)
 	return from
 }

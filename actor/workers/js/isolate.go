@@ -20,6 +20,7 @@ import (
 type isolate struct {
 	rt      *Runtime
 	version *version
+	gate    *gate // nil unless the version has grants; set before loaded
 
 	workflow string // that of its group; it never changes
 	passes   passesMemory
@@ -91,6 +92,7 @@ func (iso *isolate) load() error {
 		Resized: iso.chargeBudget, Matching: iso.chargeMatch, Overtime: iso.inOvertime,
 		Stopped: func() bool { return iso.life.Err() != nil }}
 	cfg.LastMatch = v.keepsLastMatch()
+	iso.restrict(&cfg)
 	var vm *engine.VM
 	err := iso.chooseEngine(&cfg)
 	if err == nil {

@@ -137,7 +137,6 @@ func (s *step) supplyCode(a engine.Args) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	g.subRequests = code.Limits.SubRequests
 
 	stub.endWait()
 	if w.id == (loadedID{}) {

@@ -124,7 +124,13 @@ func (s *stacks) mapped(stack string) string {
 	return strings.Join(lines, "\n")
 }
 
-func (s *stacks) place(inBundle string) string {
+func (s *stacks) place(inBundle string) (place string) {
+	defer func() {
+		if recover() != nil { // the library trusts the indexes in a map, and loaded code makes one
+			place = inBundle
+		}
+	}()
+
 	m := position.FindStringSubmatch(inBundle)
 	line, _ := strconv.Atoi(m[1])
 	column, _ := strconv.Atoi(m[2])
@@ -139,13 +145,16 @@ func (s *stacks) place(inBundle string) string {
 // causeMark is CAUSE of runtime/host.js.
 const causeMark = "\n  [cause]: "
 
+// maxCauses is more than runtime/host.js sends. Loaded code may send any number.
+const maxCauses = 16
+
 // after returns the text of an exception, followed by its mapped stack and its causes.
 func (s *stacks) after(text, stack string) string {
-	stack, causes, found := strings.Cut(stack, causeMark)
-	text = s.appendFrames(text, stack)
-	if found {
-		cause, rest, _ := strings.Cut(causes, "\n")
-		text += causeMark + s.after(cause, "\n"+rest)
+	parts := strings.SplitN(stack, causeMark, maxCauses+1)
+	text = s.appendFrames(text, parts[0])
+	for _, part := range parts[1:] {
+		cause, rest, _ := strings.Cut(part, "\n")
+		text += causeMark + s.appendFrames(cause, "\n"+rest)
 	}
 	return text
 }

@@ -109,6 +109,7 @@ type Runtime struct {
 	emailTurns sync.Map // by Worker: see awaitEmailTurn
 
 	largeMessages atomic.Int32 // events of sockets that chargeMessage has charged
+	guestBytes    atomic.Int64 // of the operations of all loaded code: see gate.take
 
 	passBytes     atomic.Int64 // of the isolates of workflows
 	passBodies    atomic.Int64 // bytes that their passes gather

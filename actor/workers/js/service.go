@@ -102,6 +102,9 @@ func (s *step) openService(name, versionKey string, size int) (*serviceUse, erro
 	} else if workers, ok := rt.cfg.Source.(program.Workers); ok {
 		u.target = workers.ForWorker(u.Target, u.versionKey)
 	}
+	if g := in.iso.version.grants; g != nil {
+		g.confine(u, name)
+	}
 	if u.target == nil {
 		return nil, explainAbsence(u.Binding)
 	}

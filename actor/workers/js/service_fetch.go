@@ -22,6 +22,8 @@ type serviceFetch struct {
 	upload      *inlet // nil if the request's body is complete
 	response    *inlet // JavaScript closes it to abort
 	keepEncoded bool
+	// isOutbound says that it replaces the global fetch of loaded code, and completes as that does.
+	isOutbound bool
 
 	link       *remoteLink // nil unless the request is an upgrade by a stateless Worker
 	linkNumber int
@@ -29,7 +31,7 @@ type serviceFetch struct {
 
 func (s *step) fetchService(a engine.Args) (_ any, err error) {
 	in, sent := s.in, a.List(3)
-	f := &serviceFetch{keepEncoded: a.Bool(4)}
+	f := &serviceFetch{keepEncoded: a.Bool(4), isOutbound: a.Any(5) == asOutbound{}}
 	if f.upload, err = in.iso.takeInlet(sent.Any(3)); err != nil {
 		return nil, err
 	}
@@ -44,7 +46,8 @@ func (s *step) fetchService(a engine.Args) (_ any, err error) {
 		return nil, err
 	}
 	f.req.service, f.response = f.serviceUse, in.newInlet(a.Int(1))
-	if in.object == nil && strings.EqualFold(f.req.Header.Get("Upgrade"), "websocket") {
+	if in.object == nil && !f.isOutbound &&
+		strings.EqualFold(f.req.Header.Get("Upgrade"), "websocket") {
 		f.link = newRemoteLink(in)
 		f.linkNumber = in.addLink(f.link)
 	}
@@ -86,7 +89,14 @@ func (f *serviceFetch) run(ctx context.Context) {
 	} else if f.upload != nil {
 		f.upload.reading.Store(false)
 	}
-	f.op.complete([]any{true, f.receive(resp).list()}, nil)
+	f.complete([]any{true, f.receive(resp).list()}, nil)
+}
+
+func (f *serviceFetch) complete(result any, err error) {
+	if f.isOutbound && err == nil {
+		result, err = unwrapOutbound(result.([]any))
+	}
+	f.op.complete(result, err)
 }
 
 // fail completes the fetch with an exception in a reply, or else with an error.
@@ -96,7 +106,7 @@ func (f *serviceFetch) fail(reply []byte, err error) {
 	if err != nil {
 		f.op.complete(nil, err)
 	} else {
-		f.op.complete(decodeResult(string(callFetch), reply))
+		f.complete(decodeResult(string(callFetch), reply))
 	}
 }
 
@@ -116,16 +126,19 @@ func (f *serviceFetch) receive(resp *Response) answer {
 	source, length := io.Reader(bytes.NewReader(resp.Body)), int64(len(resp.Body))
 	if resp.Stream != nil {
 		source, length = f.passStream(l, resp.Stream), resp.Stream.Length()
+		l.pinned = len(resp.Stream.whole)
 	}
 	switch coding := resp.Header.Get("Content-Encoding"); {
 	case a.encoded && !f.keepEncoded && length != 0 && l.in.iso.version.decodes(coding):
 		a.encoded = false
 		l.openZipped(source, length, coding)
-	case resp.Stream != nil || length > heldBody:
+	case resp.Stream != nil || length > heldBody || f.isOutbound && length > 0:
 		l.open(source, length)
 	default:
 		l.close()
-		a.body = resp.Body
+		if !f.isOutbound { // bytes would be the request's: see InletExchange
+			a.body = resp.Body
+		}
 		return a
 	}
 	return a.withInlet(l)

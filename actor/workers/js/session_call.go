@@ -184,6 +184,8 @@ type servedCall struct {
 	screen  func([]byte) []byte
 	reply   func([]byte, error)
 	running bool
+	// isAnswered is set only for loaded code, which could answer twice.
+	isAnswered bool
 }
 
 // serve posts a call. s is nil if the secret is unknown.

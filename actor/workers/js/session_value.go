@@ -87,6 +87,7 @@ type receipt struct {
 	route   route
 	uses    session.Uses
 	adopted bool // JavaScript has them
+	taken   int  // how many of them loaded code has adopted
 	keeps   bool // it counts in party.kept
 	isOwn   bool // it counts in party.own
 	backlog int  // bytes of its unanswered callbacks

@@ -66,7 +66,7 @@ type clientSocket struct {
 // findClientSocket returns nil if the socket has ended. It does not find the sockets of other
 // instances, whose messages would pass the wrong output gate.
 func (s *step) findClientSocket(number int) *clientSocket {
-	if l := s.in.iso.inlet(number); l != nil && l.in == s.in {
+	if l := s.in.iso.inlet(number); l != nil && l.in == s.in && l.isOpen.Load() {
 		return l.socket
 	}
 	return nil
@@ -117,6 +117,7 @@ func (l *inlet) openSocket(conn serverConn, frames *handshake.Writer) {
 		news: make(chan struct{}, 1), written: make(chan struct{}), stopWriter: cancel}
 	l.unread = time.AfterFunc(unreadTime, l.close)
 	l.onClose(func() { l.unread.Stop() })
+	l.isOpen.Store(true)
 	go l.socket.runReader()
 	go l.socket.runWriter(ctx)
 }

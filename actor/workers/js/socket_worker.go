@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
@@ -232,6 +233,10 @@ type remoteLink struct {
 	unused func() bool   // keeps the end of the request from closing the socket
 	attach sync.Once
 
+	// Loaded code may name a link early, or use it in two ways: see grants_sockets.go.
+	isConnected         atomic.Bool
+	isUsed, isHandedOut bool
+
 	outMu   sync.Mutex
 	out     actions
 	sending bool
@@ -248,6 +253,7 @@ func newRemoteLink(in *instance) *remoteLink {
 func (l *remoteLink) connect(in *instance, end handshake.End) {
 	l.end = end
 	l.unused = in.deliverAfter(in.life, func() { l.put(closeAction(codeLost, "")) })
+	l.isConnected.Store(true)
 }
 
 func (l *remoteLink) read(op operation) {

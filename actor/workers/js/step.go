@@ -50,6 +50,7 @@ type wait struct {
 
 	room    seam.ResultRoom // nil unless value is the result of an object's call
 	isFetch bool
+	awaited *awaited // nil unless loaded code settles it
 }
 
 func (w *wait) settled() bool {

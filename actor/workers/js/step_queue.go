@@ -158,7 +158,8 @@ func (t *queuedStep) needsRoom() bool { return t.room != nil && t.room.IsNeeded(
 // announce sends a child the first steps together, and returns how many. They can then no longer be
 // called off, and the child collects no garbage between them.
 func (iso *isolate) announce(steps []*queuedStep) (count int) {
-	if len(steps) == 1 || !iso.version.isOnV8() || iso.readHeap().IsNearLimit() {
+	if len(steps) == 1 || !iso.version.isOnV8() || iso.readHeap().IsNearLimit() ||
+		iso.gate != nil { // it must see each step first
 		return 0
 	}
 
@@ -199,7 +200,10 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	iso.limitMemory(t.in)
 	t.address(iso.vm)
 	iso.step = t.step
-	err := iso.vm.Step(t.findCPULimit(), t.callback.export, t.callback.args...)
+	err := iso.gate.beginStep(t)
+	if err == nil {
+		err = iso.vm.Step(t.findCPULimit(), t.callback.export, t.callback.args...)
+	}
 	iso.step = nil
 	spent := iso.vm.Spent()
 	if iso.version.loaded != nil {

@@ -34,8 +34,17 @@ func (s *step) read(key string) (found any, raw []byte, _ error) {
 	if !ok || err != nil {
 		return nil, nil, err
 	}
-	tree, err := value.Decode(raw)
+	tree, err := s.decodeStored(raw)
 	return []any{tree}, raw, err
+}
+
+// decodeStored returns the tree of a stored value. For loaded code that is the msgpack itself,
+// because a tree may be a hundred times as large, and must then count in that code's own heap.
+func (s *step) decodeStored(raw []byte) (any, error) {
+	if s.in.guest != nil {
+		return raw, nil
+	}
+	return value.Decode(raw)
 }
 
 // getManyBytes is the size after which getMany leaves the other keys to its next call.
@@ -172,7 +181,7 @@ func (s *step) list(a engine.Args) (any, error) {
 	page := append(make([]any, 0, 1+2*len(entries)), more)
 	for i := 0; i < len(entries) && err == nil; i++ {
 		var tree any
-		tree, err = value.Decode(hosting.SharedBytes(entries[i].Value))
+		tree, err = s.decodeStored(hosting.SharedBytes(entries[i].Value))
 		page = append(page, entries[i].Key, tree)
 	}
 	return page, err

@@ -40,7 +40,7 @@ var errTCPClosed = engine.Throw("TypeError", "This socket has been closed.")
 // would pass the wrong output gate.
 func (s *step) beginTCP(a engine.Args) (*inlet, operation, error) {
 	l := s.in.iso.inlet(a.Int(1))
-	if l == nil || l.tcp == nil {
+	if l == nil || l.tcp == nil || !l.isOpen.Load() {
 		return nil, operation{}, errTCPClosed
 	} else if l.in != s.in {
 		return nil, operation{}, errOtherContext
@@ -90,6 +90,7 @@ func (s *step) dialTCP(a engine.Args) (any, error) {
 		}
 		l.tcp.memory.Add(tcpPiece)
 		l.tcp.Conn, l.tcp.piece = c, make([]byte, tcpPiece)
+		l.isOpen.Store(true)
 		return []any{raw.RemoteAddr().String(), raw.LocalAddr().String()}, nil
 	})
 	return nil, nil
@@ -107,6 +108,7 @@ func (s *step) secureTCP(a engine.Args) (any, error) {
 		l.tcp.memory.Add(connectionBytes + len(o.Roots))
 		cert, err := l.tcp.Secure(l.life, o)
 		if err != nil {
+			l.tcp.memory.Release(connectionBytes + len(o.Roots))
 			return nil, fmt.Errorf("cannot secure the connection to %s: %v", o.Name, err)
 		}
 		var names []string

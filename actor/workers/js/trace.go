@@ -76,7 +76,12 @@ func (l traceLabel) applyTo(ctx context.Context) context.Context {
 }
 
 // findLabel returns the label of the running code. Call it with the isolate's lock held.
-func (s *step) findLabel() traceLabel { return traceLabel(s.in.iso.vm.Label()) }
+func (s *step) findLabel() traceLabel {
+	if g := s.in.iso.gate; g != nil { // loaded code could name any trace
+		return g.label
+	}
+	return traceLabel(s.in.iso.vm.Label())
+}
 
 // findContext returns the step's context with the trace of findLabel.
 func (s *step) findContext() context.Context { return s.findLabel().applyTo(s.ctx) }

@@ -35,7 +35,7 @@ const (
 )
 
 // ErrNotGranted is the error for an address that the Seal has not made.
-var ErrNotGranted = errors.New("it was not granted to this Worker")
+var ErrNotGranted = errors.New("it names a service or an object that this Worker was not given")
 
 // A Seal seals the addresses for one loaded Worker. It is safe for concurrent use.
 type Seal struct {
@@ -113,41 +113,43 @@ func (s *Seal) OpenObject(class, key string) (Object, error) {
 
 // SealValue grants the services and objects in an encoded value that trusted code has sent.
 func (s *Seal) SealValue(b []byte) ([]byte, error) {
-	return replaceAddresses(b, func(class, address string) (string, error) {
-		if class == serviceStub {
-			return s.SealService(address), nil
-		}
-		o, err := parseObject(address)
-		if err != nil {
-			return "", err
-		}
-		o.Class, o.Key = objectClass, s.close(objectStub, address)
-		sealed, err := json.Marshal(o.fields())
-		return string(sealed), err
-	})
-}
-
-// OpenValue returns an encoded value of loaded code as trusted code may receive it. It fails if
-// the value has an address that was not granted.
-func (s *Seal) OpenValue(b []byte) ([]byte, error) {
-	return replaceAddresses(b, func(class, address string) (string, error) {
-		if class == serviceStub {
-			return s.OpenService(address)
-		}
-		o, err := parseObject(address)
-		if err != nil {
-			return "", err
-		}
-		return s.open(objectStub, o.Key) // it has the ID's true text and name
-	})
-}
-
-func replaceAddresses(b []byte, f func(class, address string) (string, error)) ([]byte, error) {
 	return value.ReplaceHeads(b, func(class, head string) (string, error) {
-		if class != serviceStub && class != objectStub {
-			return head, nil
+		switch class {
+		case serviceStub:
+			return firstLine + s.SealService(addressIn(head)), nil
+		case objectStub:
+			o, err := parseObject(addressIn(head))
+			if err != nil {
+				return "", err
+			}
+			o.Class, o.Key = objectClass, s.close(objectStub, addressIn(head))
+			sealed, err := json.Marshal(o.fields())
+			return firstLine + string(sealed), err
 		}
-		address, err := f(class, head[strings.IndexByte(head, '\n')+1:])
+		return head, nil
+	})
+}
+
+// OpenValue returns an encoded value of loaded code as trusted code may receive it. It fails if the
+// value has an address that was not granted. visitor is that of Request.Clean.
+//
+// hasStubs says whether the value travels with a list of stubs. Without one it may arrive as plain
+// data, which nobody seals again, and so it must have no address.
+func (s *Seal) OpenValue(b []byte, hasStubs bool, visitor string) ([]byte, error) {
+	return value.ReplaceHeads(b, func(class, head string) (address string, err error) {
+		switch {
+		case class != serviceStub && class != objectStub:
+			return cleanHead(class, head, visitor)
+		case !hasStubs:
+			err = errStray
+		case class == serviceStub:
+			address, err = s.OpenService(addressIn(head))
+		default:
+			o, _ := parseObject(addressIn(head))     // an empty key does not open
+			address, err = s.open(objectStub, o.Key) // it has the ID's true text and name
+		}
 		return firstLine + address, err
 	})
 }
+
+func addressIn(head string) string { return head[strings.IndexByte(head, '\n')+1:] }
