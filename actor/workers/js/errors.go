@@ -82,7 +82,11 @@ func (in *instance) logThrown(ctx context.Context, level slog.Level, t *thrown) 
 	if level == slog.LevelInfo {
 		ctx = tail.WithThrown(ctx)
 	}
-	in.log().Log(ctx, level, text)
+	if in.object != nil && in.iso.version.loaded != nil {
+		in.logLoaded(ctx, level, text)
+	} else {
+		in.log().Log(ctx, level, text)
+	}
 }
 
 // resetBy logs an exception that resets the object, and returns the error for its callers.

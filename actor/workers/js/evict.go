@@ -96,7 +96,9 @@ func (iso *isolate) listIdle() (idle []idleInstance) {
 	rt.mu.Unlock()
 	for _, in := range iso.listInstances() {
 		o := in.object
-		if o == nil {
+		if o == nil && iso.version.loaded != nil { // only there do facets and requests mix
+			continue
+		} else if o == nil {
 			break
 		}
 		o.pins.mu.Lock()

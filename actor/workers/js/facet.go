@@ -19,6 +19,7 @@ import (
 //	facet_table.go   which facets an instance has, and how many of a tree run
 //	facet_call.go    how stubs reach them
 //	facet_socket.go  their WebSockets
+//	facet_loaded.go  classes from loaders
 //	facet_work.go    their work, which counts as the root's
 
 const (
@@ -152,9 +153,16 @@ func (s *step) startFacet(a engine.Args) (any, error) {
 		return nil, err
 	}
 
+	if handle := a.Any(4); handle != nil {
+		return nil, s.startLoaded(f, class, handle)
+	}
+	f.start(class)
+	return nil, nil
+}
+
+func (f *facet) start(class facetStart) {
 	f.class = class
 	close(f.started)
-	return nil, nil
 }
 
 // failFacet takes the exception of the start callback.

@@ -197,7 +197,7 @@ func (rt *Runtime) listIsolates() (all []*isolate) {
 func (in *instance) noteLongStep(spent time.Duration) {
 	iso, rt := in.iso, in.iso.rt
 	now := rt.readClock()
-	if in.object == nil || !in.object.pace.AddStep(now, spent) {
+	if in.object == nil || iso.version.loaded != nil || !in.object.pace.AddStep(now, spent) {
 		return
 	}
 	id := in.object.placeID()

@@ -19,6 +19,8 @@ import (
 const (
 	// childWait is how long a call waits for a place among the children.
 	childWait = 10 * time.Second
+	// facetPause is how often such a call looks for facets that have become idle.
+	facetPause = 100 * time.Millisecond
 	// maxLoadedMap bounds the source map that the node parses. Larger code has unmapped stacks.
 	maxLoadedMap = 2 << 20
 )
@@ -48,9 +50,13 @@ func (w *loadedWorker) acquire(req *Request) (*isolate, error) {
 		if iso != nil || err != nil {
 			return iso, err
 		}
+		if w.evictLoadedFacets() {
+			continue
+		}
 
 		select {
 		case <-freed:
+		case <-time.After(facetPause):
 		case <-life.Done():
 			return nil, context.Cause(life)
 		case <-late.C:

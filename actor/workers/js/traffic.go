@@ -28,6 +28,9 @@ type span struct {
 // beginSpan begins the span of a handler of runtime/host.js.
 func (rt *Runtime) beginSpan(p *program.Program, handler string) span {
 	s := span{meter: &rt.traffic, program: p, began: time.Now()}
+	if p.Loaded != nil { // the failures of such a facet are not those of a deployed version
+		return s
+	}
 	switch handler {
 	case "method", "plain", "fetch":
 		s.kind = traffic.Call

@@ -90,7 +90,7 @@ func (in *instance) findRemedy(why error, lost []pending.Work, deferred bool) pr
 // reportLoss logs and counts work that will not finish. Nobody else may report the loss: the caller
 // of a method that saves in waitUntil has its reply already.
 func (in *instance) reportLoss(why error, lost []pending.Work) {
-	if in.iso.version.loaded != nil && in.object == nil { // its caller learns of the failure
+	if in.iso.version.loaded != nil { // its caller learns of the failure, or its root reports it
 		return
 	}
 

@@ -1,0 +1,62 @@
+package js
+
+import (
+	"context"
+	"math"
+
+	"github.com/ringfence/ringfence/actor/workers/js/engine"
+)
+
+// The class of a facet may come from a loader. Its instance then runs in that code's child, and
+// finds its data, like any object, only through its own activation.
+
+var errForeignClass = engine.Throw("TypeError", "cannot start the facet: a dynamically loaded "+
+	"Worker can use only its own classes")
+
+// startLoaded starts a facet once the Worker of a handle has its code, and keeps that code loaded
+// until the facet ends.
+func (s *step) startLoaded(f *facet, class facetStart, handle any) error {
+	if s.in.iso.version.loaded != nil {
+		return errForeignClass
+	}
+	hold, err := s.holdLoaded(handle)
+	if err != nil {
+		return err
+	}
+
+	context.AfterFunc(f.life, hold.release)
+	go func() {
+		var err error
+		if class.program, err = hold.await(f.life); err != nil {
+			f.end(err)
+		} else {
+			f.start(class)
+		}
+	}()
+	return nil
+}
+
+// evictLoadedFacets frees one child that runs nothing but idle facets, and reports whether there was
+// any. Otherwise a parent that has used many Workers, one after another, would keep all places. It
+// prefers a child of the same owner, and then the one that was unused longest.
+func (w *loadedWorker) evictLoadedFacets() bool {
+	rt := w.rt
+	rt.mu.Lock()
+	all := rt.listLoadedLocked()
+	rt.mu.Unlock()
+
+	isOwn := func(iso *isolate) bool { return iso.version.loaded.host.Worker == w.host.Worker }
+	var best *isolate
+	var facets []idleInstance
+	for _, iso := range all {
+		idle := iso.listIdle()
+		if len(idle) == 0 || len(idle) < len(iso.listInstances()) {
+			continue
+		}
+		if best == nil || isOwn(iso) && !isOwn(best) ||
+			isOwn(iso) == isOwn(best) && iso.steppedAt.Load() < best.steppedAt.Load() {
+			best, facets = iso, idle
+		}
+	}
+	return evictOldest(facets, math.MaxInt) > 0
+}

@@ -1,0 +1,90 @@
+package js_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/ringfence/ringfence/actor/workers/binding"
+	"github.com/ringfence/ringfence/actor/workers/js"
+	"github.com/ringfence/ringfence/actor/workers/jstest"
+	"github.com/ringfence/ringfence/actor/workers/program"
+	"github.com/ringfence/ringfence/ring/util/slowtest"
+)
+
+// loadingPad adds app(ctx, env, name) to the scratchpad. It returns the stub of a facet with its own
+// loaded code.
+const loadingPad = scratchpad + `
+const source = 'import { DurableObject } from "cloudflare:workers"\n' +
+  'export class App extends DurableObject { calls = 0\n' +
+  'add() { const { kv } = this.ctx.storage, n = (kv.get("n") ?? 0) + 1; kv.put("n", n); return n }\n' +
+  'count() { return ++this.calls }\n' +
+  'async loop(begun) { await begun?.(); for (;;); }\n' +
+  'leak() { for (const all = []; ;) all.push(new Array(1 << 17).fill(1)) }\n' +
+  'fail() { throw new Error("no") }\n' +
+  'relay(callback) { return callback().catch((error) => error.message) } }'
+globalThis.app = (ctx, env, name, limits) => ctx.facets.get(name, () => ({
+  class: env.LOADER.load({ compatibilityDate: "2026-06-01", mainModule: "main.js",
+    modules: { "main.js": source }, limits }).getDurableObjectClass("App") }))`
+
+// newLoadingPad runs in real time, as children do.
+func newLoadingPad(t *testing.T, cfg js.Config) pad {
+	t.Parallel()
+	p := jstest.NewProgram(loadingPad)
+	p.Secrets = map[string]string{"KEY": "host-secret"}
+	p.Local = []binding.Binding{{Kind: binding.Loader, Name: "LOADER"}}
+	cfg.Unconfined = true
+	w := jstest.NewWith(t, cfg, p)
+	w.Runtime.Keep([]*program.Program{p})
+	return pad{w, t}
+}
+
+func TestALoadedFacetFailsAlone(t *testing.T) {
+	p := newLoadingPad(t, js.Config{Memory: 32 << 20})
+	p.want(`this.note(1); return app(ctx, env, "other").count()`, "1")
+
+	for i, c := range []struct{ method, limits, want string }{
+		{"loop", "{ cpuMs: 300 }", "CPU time limit"},
+		{"leak", "undefined", "memory limit"},
+		{"loop", "{ cpuMs: 300 }", "CPU time limit"},
+		{"loop", "{ cpuMs: 300 }", "CPU time limit"},
+	} {
+		p.want(fmt.Sprintf(`const stub = app(ctx, env, "f", %s), is = (e) => e.message.includes(%q)
+			const n = await stub.add()
+			return [n, await stub.%s().catch(is), await stub.add().catch(is)]`,
+			c.limits, c.want, c.method), fmt.Sprintf("[%d,true,true]", i+1))
+	}
+
+	p.want(`return [this.notes, await app(ctx, env, "other").count()]`, "[[1],2]")
+	if _, breaking := p.Runtime.Faults(p.Source.Program.Load()); breaking {
+		t.Error("the failures count against the deployed version")
+	}
+}
+
+func TestAbortEndsALoadedFacetWithinALoop(t *testing.T) {
+	p := newLoadingPad(t, js.Config{})
+	p.want(`const stub = app(ctx, env, "f")
+		await stub.add()
+		const begun = () => { setTimeout(() => ctx.facets.abort("f", new Error("enough")), 100) }
+		const error = await stub.loop(begun).catch((error) => error.message)
+		return [error, await app(ctx, env, "f").add()]`, `["enough",2]`)
+}
+
+func TestALoadedFacetSeesNoSecretAndItsLinesAreMarked(t *testing.T) {
+	p := newLoadingPad(t, js.Config{})
+	p.want(`const text = await app(ctx, env, "f").relay(() => { throw new Error("is " + env.KEY) })
+		return [text.startsWith("is "), text.includes(env.KEY)]`, "[true,false]")
+	p.want(`await app(ctx, env, "f").fail().catch(() => {})`, "null")
+	if log := p.Log(); !strings.Contains(log, "[loaded code] Uncaught Error: no") {
+		t.Errorf("the log lacks the exception: %s", log)
+	}
+}
+
+func TestIdleLoadedFacetsGiveUpTheirChildren(t *testing.T) {
+	slowtest.Only(t)
+	p := newLoadingPad(t, js.Config{Memory: 32 << 20, Budget: 256 << 20}) // it has 16 places
+	p.want(`const first = app(ctx, env, "first")
+		await first.add()
+		for (let i = 0; i < 40; i++) await app(ctx, env, "f" + i).add()
+		return first.add()`, "2")
+}
