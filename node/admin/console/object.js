@@ -1,5 +1,6 @@
 import {failedAlarmView} from './alarm.js'
 import {ask} from './api.js'
+import {facetList, facetPage, storedText} from './facets.js'
 import {flowView} from './flow.js'
 import {caller} from './form.js'
 import {Events} from './events.js'
@@ -16,7 +17,9 @@ import {workFacts, workView} from './work.js'
 import {clip, date, h, note, pause, plural, size, tell, text, visible} from './dom.js'
 
 // page shows one object. It asks again when the object has done something.
-export function page([cls, key], _, signal) {
+export function page([cls, key], query, signal) {
+  if (query.has('facet')) return facetPage(cls, key, query.getAll('facet'), signal)
+
   const object = `${cls}/${key}`
   const facts = h('dl', {class: 'facts'})
   const said = note()
@@ -34,17 +37,20 @@ export function page([cls, key], _, signal) {
   const hold = holdView(object, () => { news = true }, signal)
   const alarm = failedAlarmView(object, () => { news = true }, signal)
   const work = workView(object, () => { news = true }, signal)
+  const facets = facetList(cls, key, () => refresh())
 
   const refresh = async () => {
     try {
-      const [i, unread] = await Promise.all([ask('inspect', {object, copy: true}, signal),
+      const asked = facets.question()
+      const [i, unread] = await Promise.all([ask('inspect', {object, ...asked, copy: true}, signal),
         stored.load().catch(e => e)]) // a closed object can only be inspected
-      absent.hidden = exists(i)
+      absent.hidden = exists(i) || Boolean(asked.facet_cursor)
       patch(facts, factsOf(i).map(([k, v, bad]) =>
         [h('dt', {'data-key': k}, k), h('dd', {'data-key': k, class: bad ? 'bad' : ''}, v)]))
       if (i.run?.version === 0) call?.remove() // a workflow's run has no methods to offer
       alarm.show(i.alarm)
       work.show(i)
+      facets.show(asked, i)
       hold.show(Boolean(i.held_since))
       if (unread) throw unread
       sql.show(i)
@@ -93,13 +99,13 @@ export function page([cls, key], _, signal) {
       h('div', {}, isDatabase ?
         [state, h('details', {class: 'records', ...keptOpen('records')},
           h('summary', {}, 'Internal records'), stored.element)] :
-        [run.element, state, stored.element, sql.element, database.element]),
+        [run.element, state, facets.element, stored.element, sql.element, database.element]),
       h('div', {}, side)))
 }
 
 const exists = i => Boolean(i.active || i.keys || i.bytes || i.database || i.alarm || i.expiry ||
   i.schedule_count || i.message_count || i.indexes?.length || i.idempotent || i.closed ||
-  i.rewound || (i.sockets?.length ?? i.sockets))
+  i.rewound || i.facets?.length || (i.sockets?.length ?? i.sockets))
 
 const node = n => [text(n.addr || n.id), n.addr && [' ', h('small', {}, n.id)]].flat()
 
@@ -114,7 +120,7 @@ function factsOf(i) {
       others.map((c, n) => [n > 0 && h('br'), ...node(c)]).flat().filter(Boolean)],
     ['Shard', `${i.shard}, token ${i.token}`],
     ['Memory', running ? `running ${running}` : i.active ? 'in memory, idle' : 'not in memory'],
-    ['Stored', `${i.partial ? 'at least ' : ''}${plural(i.keys, 'key')}, ${size(i.bytes)}`],
+    ['Stored', storedText(i)],
     i.database > 0 && ['Database', size(i.database)],
     i.alarm && !i.alarm.failed_at && ['Alarm', date(i.alarm.at) + (i.alarm.failures ?
       `, failed ${plural(i.alarm.failures, 'time')}, again at ${date(i.alarm.due)}` : ''),

@@ -19,8 +19,9 @@ const cells = 20_000 // more would freeze the page for seconds
  * sqlBox returns the box. It is hidden until show says that the object has a database.
  * @param {string} object Class/key
  * @param {AbortSignal} signal
+ * @param {string[]} [facet] the path of one of its facets
  */
-export function sqlBox(object, signal) {
+export function sqlBox(object, signal, facet) {
   let copy = false
   const said = note()
   const result = h('div', {class: 'sheet', tabindex: 0, hidden: true})
@@ -57,7 +58,7 @@ export function sqlBox(object, signal) {
       const began = performance.now()
       /** @type {Rows} */
       const found = await ask('sql',
-        {object, query: query.value || query.placeholder, copy}, signal)
+        {object, facet, query: query.value || query.placeholder, copy}, signal)
       const rows = found.rows.slice(0, Math.ceil(cells / found.columns.length))
       const more = found.more || rows.length < found.rows.length
       const words = [

@@ -19,8 +19,9 @@ const spaced = value => JSON.stringify(value, null, 1).replace(/([[{])\n *|\n *(
 /**
  * @param {string} object Class/key
  * @param {AbortSignal} signal
+ * @param {string[]} [facet] the path of one of its facets
  */
-export function storage(object, signal) {
+export function storage(object, signal, facet) {
   // The first keys of the pages after the first, up to this one.
   const starts = kept('storage pages', /** @type {unknown[]} */ ([]))
   const open = kept('storage open', /** @type {string[]} */ ([]))
@@ -40,7 +41,7 @@ export function storage(object, signal) {
   async function load() {
     const pages = starts.value
     const now = await ask('storage-plain',
-      {object, prefix: prefix.value, from: pages.at(-1), limit: most, copy: true}, signal)
+      {object, facet, prefix: prefix.value, from: pages.at(-1), limit: most, copy: true}, signal)
     if (pages !== starts.value) return // the user has moved on
 
     next.hidden = !now.next

@@ -6,8 +6,8 @@ import {kept} from './state.js'
 const most = 50 // rows shown at once
 const long = 300 // characters of a value
 
-// tables shows the tables of an object's SQL database, a page of rows at a time.
-export function tables(object, signal) {
+// tables shows the tables of the SQL database of an object or a facet, a page of rows at a time.
+export function tables(object, signal, facet) {
   const table = kept('?table', '')
   const starts = kept('table pages', [0]) // of the pages before, and of this one
   const said = note()
@@ -28,7 +28,8 @@ export function tables(object, signal) {
     const pages = starts.value
     let now
     try {
-      const question = {object, table: table.value, offset: pages.at(-1), limit: most, copy: true}
+      const question =
+        {object, facet, table: table.value, offset: pages.at(-1), limit: most, copy: true}
       now = await ask('tables', question, signal)
     } catch (e) {
       if (e.status === 400 && pages === starts.value) { // the table may have been dropped
