@@ -61,6 +61,11 @@ func (f *flags) addOldHome(c *cobra.Command) {
 		"`number` of concurrent requests to the old deployment")
 }
 
+func addWithoutFacets(c *cobra.Command) *bool {
+	return c.Flags().Bool("without-facets", false,
+		"accept objects that may have facets, although the facets' data stays behind")
+}
+
 func (f *flags) addCluster(c *cobra.Command) {
 	f.cluster.AddServers(c)
 	c.Flags().DurationVar(&f.cluster.Timeout, "timeout", shell.WorkerTime,
@@ -133,6 +138,7 @@ changed since, so traffic needs to stop only for that last pass. Before it, run
 			"  %[1]s move download https://shop.example.workers.dev data --again", a.Name)}
 	f := addFlags(c)
 	f.addOldHome(c)
+	withoutFacets := addWithoutFacets(c)
 	again := c.Flags().Bool("again", false, "check every item again, and fetch what has changed")
 
 	c.RunE = func(c *cobra.Command, args []string) (err error) {
@@ -151,7 +157,7 @@ changed since, so traffic needs to stop only for that last pass. Before it, run
 		defer func() { err = cmp.Or(err, dir.Close()) }()
 
 		d := &download{report: newReport(a, "downloading"), project: p, route: route, dir: dir,
-			concurrency: f.concurrency}
+			concurrency: f.concurrency, withoutFacets: *withoutFacets}
 		err = d.run(c.Context(), *again)
 		d.stop()
 		if err != nil {
@@ -231,6 +237,7 @@ that download up to date instead, which transfers only what has changed.`,
 	f := addFlags(c)
 	f.addOldHome(c)
 	f.addCluster(c)
+	withoutFacets := addWithoutFacets(c)
 	accepts := c.Flags().Bool("accept-old-ids", false,
 		"only warn about keys and names that contain a named object's old ID")
 
@@ -269,7 +276,8 @@ that download up to date instead, which transfers only what has changed.`,
 		defer func() { err = cmp.Or(err, u.dir.Close()) }()
 
 		d := &download{report: newReport(a, "reading the old home"), project: u.project,
-			route: route, dir: u.dir, concurrency: f.concurrency, onlyDigests: len(args) == 1}
+			route: route, dir: u.dir, concurrency: f.concurrency, onlyDigests: len(args) == 1,
+			withoutFacets: *withoutFacets}
 		err = d.run(c.Context(), true)
 		d.stop()
 		if err == nil {

@@ -17,11 +17,12 @@ import (
 // download is one run of `move download`, or the first half of `move check`.
 type download struct {
 	*report
-	project     *project
-	route       *oldhome.Route
-	dir         *movedir.Dir
-	concurrency int
-	onlyDigests bool // the bodies of keys and files are not kept
+	project       *project
+	route         *oldhome.Route
+	dir           *movedir.Dir
+	concurrency   int
+	onlyDigests   bool // the bodies of keys and files are not kept
+	withoutFacets bool // objects that may have facets are copied too
 
 	pass int
 }

@@ -47,6 +47,10 @@ func (d *download) fetchClasses(ctx context.Context) error {
 	if len(f.classes) == 0 {
 		return nil
 	}
+	if d.route.OverlooksFacets() && !d.withoutFacets {
+		d.say("Warning: the data of facets is not copied, and this dump.js cannot tell which objects " +
+			"have any; if yours use facets, run `move init`, and deploy to the old home.")
+	}
 	if err := f.findObjects(ctx); err != nil {
 		return err
 	}

@@ -13,6 +13,9 @@ const maxSchemaChanges = 3
 
 var errNewSchema = errors.New("its schema keeps changing; stop the traffic, and try again")
 
+var errFacets = errors.New("it may have facets, whose data cannot be read from outside; let your " +
+	"code copy that data, and pass --without-facets to move the object's own")
+
 func (d *download) fetchDatabase(ctx context.Context, s store) error {
 	item, err := d.dir.Items(s.Store).Get("")
 	if err != nil {
@@ -93,6 +96,9 @@ func (d *download) fetchPage(ctx context.Context, s store, r record, q oldhome.P
 	if err != nil {
 		return err
 	}
+	if got.MayHaveFacets && !d.withoutFacets {
+		return errFacets
+	}
 	if got.Digest == "" {
 		return errNewSchema
 	}
@@ -157,7 +163,8 @@ func (d *download) confirmObjects(ctx context.Context, s store, all []record) ([
 	}
 	for i, r := range asked {
 		head := heads[i]
-		if head == nil || head.Digest != pages[i].Body.Digest || head.Next != "" {
+		if head == nil || head.Digest != pages[i].Body.Digest || head.Next != "" ||
+			head.MayHaveFacets && !d.withoutFacets {
 			rest = append(rest, r)
 			continue
 		}

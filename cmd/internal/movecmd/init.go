@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -51,9 +52,12 @@ Worker needs. With them it serves its data to "move download".`,
 	return c
 }
 
-// script050 is the SHA-256 of the dump.js of 0.5.0, without its last line break. Nobody's work is
-// in that file, so replacing it needs no --force.
-const script050 = "cf75b289a224691488dcd6b789edbea8699bf8d1cfffca2401683079f7c13d84"
+// earlierScripts has the SHA-256 of the dump.js of 0.5.0 and of 0.7.0, without its last line break.
+// Nobody's work is in those files, so replacing them needs no --force.
+var earlierScripts = []string{
+	"cf75b289a224691488dcd6b789edbea8699bf8d1cfffca2401683079f7c13d84",
+	"7c08559e75242d1877a974f3b75eadee82086ddb89033d0fec8d0543e1de1273",
+}
 
 func writeScript(path string, force bool) error {
 	old, err := os.ReadFile(path)
@@ -63,7 +67,8 @@ func writeScript(path string, force bool) error {
 		return err
 	case strings.TrimSpace(text) == strings.TrimSpace(oldhome.Script):
 		return nil
-	case fmt.Sprintf("%x", sha256.Sum256([]byte(strings.TrimSpace(text)))) == script050:
+	case slices.Contains(earlierScripts,
+		fmt.Sprintf("%x", sha256.Sum256([]byte(strings.TrimSpace(text))))):
 	case !force:
 		return errors.New("it exists and differs; pass --force to overwrite it")
 	}

@@ -5,8 +5,9 @@ import * as workers from "cloudflare:workers"
 // An object's notes are tables, or without SQLite keys.
 const NAME = "_ringfence_name"
 const PAUSE = "_ringfence_pause" // only a paused object has it: the time of its parked alarm, or 0
+const FACETS = "_ringfence_facets" // only an object that has used a facet has it
 const PARKED = 4_105_123_456_789 // in the year 2100; a parked alarm is set to this time
-const INTERNAL = /^(_?_cf_|__miniflare|sqlite_(?!sequence$)|_ringfence_(name|pause)$)/
+const INTERNAL = /^(_?_cf_|__miniflare|sqlite_(?!sequence$)|_ringfence_(name|pause|facets)$)/
 const JURISDICTIONS = ["eu", "us", "fedramp"]
 const CONNECTIONS = 6 // that a request may have open
 const SMALL_VALUE = 32 << 10 // bytes; a larger value of KV gets a request of its own
@@ -47,7 +48,7 @@ async function isAllowed(/** @type {Request} */ request, env) {
 
 /** @type {Record<string, (ask: any, env: any, headers: Headers) => any>} */
 const operations = {
-  hello: () => ({ revision: 1 }),
+  hello: () => ({ revision: 2 }),
 
   // It wakes no object. An ID of another class gives null.
   ids(ask, env) {
@@ -205,6 +206,35 @@ export function keepName(ctx, env, object) {
   })
   if (!alarms.has(ctx)) alarms.set(ctx, new Alarm(ctx)) // a base class may have the line too
   if (object) alarms.get(ctx)?.guard(object)
+  watchFacets(ctx, object)
+}
+
+/** @type {WeakMap<object, boolean>} by an object's ctx: its class's own code mentions facets */
+const facetUsers = new WeakMap()
+
+/**
+ * Nothing lists an object's facets or reads their data, so `move` can only learn that it may have
+ * some. This notes their first use.
+ * @param {any} ctx @param {any} [object]
+ */
+function watchFacets(ctx, object) {
+  const { storage } = ctx, isWatched = facetUsers.has(ctx)
+  const isMentioned = /\b(ctx|state)\.facets\b/.test(`${object?.constructor}`)
+  facetUsers.set(ctx, facetUsers.get(ctx) || isMentioned)
+  const facets = !isWatched && findSQL(storage) && attempt(() => Reflect.get(ctx, "facets"))
+  if (!facets) return
+
+  const get = facets.get.bind(facets)
+  facets.get = (/** @type {any[]} */ ...args) => {
+    readNote(storage, FACETS, (used) => used ?? writeNote(storage, FACETS, 1))
+    return get(...args)
+  }
+}
+
+/** The table is the list that the Agents SDK keeps. @param {any} ctx @param {any} sql */
+async function mayHaveFacets(ctx, sql) {
+  return Boolean(facetUsers.get(ctx) || await readNote(ctx.storage, FACETS) ||
+    attempt(() => sql.exec("SELECT count(*) AS n FROM cf_agents_sub_agents").one().n))
 }
 
 /** @param {any} id @param {string} value */
@@ -404,7 +434,8 @@ export async function dumpObject(ctx, ask) {
   const getAlarm = () => alarm?.time() ?? storage.getAlarm()
   const list = storage.list.bind(storage)
   const { head, body } = await readPage(ask, db, { getAlarm, list }, Infinity)
-  return { names, head: { ...head, alarm: state }, body }
+  const facets = sql && await mayHaveFacets(ctx, sql) || undefined
+  return { names, head: { ...head, alarm: state, facets }, body }
 }
 
 /**

@@ -96,6 +96,8 @@ type Page struct {
 
 	Scoped *ScopedName `json:"scoped"` // instead of Name
 	Alarm  AlarmState  `json:"alarm"`
+	// MayHaveFacets says that the object or its class uses facets, whose data no page has.
+	MayHaveFacets bool `json:"facets"`
 }
 
 // Content is the body of a page.

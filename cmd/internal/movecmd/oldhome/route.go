@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+	"sync/atomic"
 )
 
 const (
@@ -22,6 +23,8 @@ const (
 type Route struct {
 	*sender
 	URL *url.URL
+
+	overlooksFacets atomic.Bool
 }
 
 // NewRoute takes the URL of the Worker, or of its route.
@@ -64,11 +67,15 @@ func (r *Route) Greet(ctx context.Context) error {
 	if err == nil && hello.Revision == 0 {
 		err = errOutdated
 	}
+	r.overlooksFacets.Store(err == nil && hello.Revision < 2)
 	if err != nil && ctx.Err() == nil {
 		return stoppedError{fmt.Errorf("cannot use %s: %w", r.URL.Redacted(), err)}
 	}
 	return err
 }
+
+// OverlooksFacets reports whether Greet has met a dump.js that never sets Page.MayHaveFacets.
+func (r *Route) OverlooksFacets() bool { return r.overlooksFacets.Load() }
 
 // ask sends a request. If something other than dump.js has failed it, the item may have exceeded a
 // limit of the platform, or the Worker may be gone. A greeting tells which.

@@ -47,6 +47,9 @@ export class Box extends Counter {
 
   sql(query) { return JSON.stringify([...this.ctx.storage.sql.exec(query).raw()]) }
 
+  // It hides the name, as if the use were in a library.
+  useFacet() { Reflect.get(this.ctx, "facets").get("inner", () => ({})) }
+
   fillTables(seed) {
     const { sql } = this.ctx.storage
     for (const [text, params] of makeTables(newRandom(+seed))) sql.exec(text, ...params)
