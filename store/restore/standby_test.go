@@ -47,7 +47,7 @@ func (s *sites) change() {
 	for range 10 {
 		key := fmt.Sprint("o", s.rand.IntN(12))
 		var ws []shard.Write
-		switch s.rand.IntN(8) {
+		switch s.rand.IntN(10) {
 		case 0:
 			in := shard.PrefixRange(shard.ObjectPrefix("C", key))
 			ws = []shard.Write{{Key: in.Start, End: in.End, Delete: true}}
@@ -63,6 +63,13 @@ func (s *sites) change() {
 		case 4:
 			ws = []shard.Write{shard.Hold{Since: 5}.Write("", ""),
 				shard.Hold{Resumed: true}.Write("C", key)}[s.rand.IntN(2):]
+		case 5:
+			facet := shard.NestedKey(key, "f")
+			ws = []shard.Write{put(valueKey(facet, "k"), "v"),
+				put(shard.AppendPageKey(nil, "C", facet, "page"), "p")}
+		case 6:
+			_, in := shard.NestedRanges("C", key)
+			ws = []shard.Write{{Key: in.Start, End: in.End, Delete: true}}
 		default:
 			ws = []shard.Write{put(valueKey(key, fmt.Sprint(s.rand.IntN(3))), fmt.Sprint(s.rand.Int()))}
 		}

@@ -55,6 +55,22 @@ func TestUpgradeOfExports(t *testing.T) {
 	}
 }
 
+func TestUpgradeLastReleaseRefusesFacets(t *testing.T) {
+	slowtest.Step(t, "upgrade")
+	t.Parallel()
+	older := buildRevision(t, lastRelease)
+	server := cmdtest.StartNodesOf(t, older, 1, "--shards", "1", "--timing", "slow")[0].Listen
+	c := exec.CommandContext(t.Context(), older, "import", "-", "--server", server)
+	c.Stdin = strings.NewReader(`{"object":"Room/r","storage":[{"key":"a","value":1}],` +
+		`"facets":[{"path":["f"],"storage":[{"key":"b","value":2}]}]}` + "\n")
+	if out, err := c.CombinedOutput(); err == nil || !strings.Contains(string(out), `"facets"`) {
+		t.Errorf("got %v: %s", err, out)
+	}
+	if got := runBinary(t, older, "", "objects", "Room", "--server", server); got != "" {
+		t.Errorf("it has stored %q", got)
+	}
+}
+
 // TestUpgradeDropsLateRequests halts the node that an older command is talking to. The command goes
 // on with the next one, and ends. What the first node has received must not run when it wakes up.
 func TestUpgradeDropsLateRequests(t *testing.T) {
