@@ -29,6 +29,7 @@ type content struct {
 	// object.
 	isUnfinished bool
 	isHeld       bool
+	hasFacets    bool // which keys and writeDatabase lack
 }
 
 func readDownload(d movedata.Download) (*content, error) {
@@ -50,6 +51,12 @@ func (u *upload) readStored(ctx context.Context, id actor.ID) (*content, error) 
 	c.isHeld = !found.HeldSince.IsZero()
 	if found.Unfinished {
 		return c, nil
+	}
+
+	// No upload stores facets, so a Worker has written them, and they must not be overwritten.
+	if c.hasFacets = len(found.Facets) > 0; c.hasFacets {
+		c.Add("its facets")
+		c.HasData = true
 	}
 
 	// The keys and the alarm of a database only serve its store.

@@ -127,6 +127,11 @@ func (p *placer) beginRename(ctx context.Context, o *object) error {
 		return err
 	}
 
+	if source.hasFacets {
+		return fmt.Errorf("it keeps its old place, because its facets would be lost; "+
+			"idFromString(%q) reaches it", o.Key)
+	}
+
 	named, err := p.readStored(ctx, o.to)
 	if err != nil {
 		return err

@@ -46,11 +46,33 @@ func TestMoveRefusesAClassThatMentionsFacets(t *testing.T) {
 	m := startMove(t, func(t *testing.T, dir string) string {
 		code, err := os.ReadFile(filepath.Join(dir, "index.js"))
 		check(t, err)
-		save(t, dir, files{"index.js": strings.NewReplacer("keepName(ctx, env)", "keepName(ctx, env, this)",
+		save(t, dir, files{"index.js": strings.NewReplacer(
+			"keepName(ctx, env)", "keepName(ctx, env, this)",
 			`Reflect.get(this.ctx, "facets")`, "this.ctx.facets").Replace(string(code))})
 		return startOnDev(t, dir)
 	}, 1)
 	m.create("TIN", "plain", "put", "v", "1")
 	m.create("BOX", "idle", "put", "v", "1")
 	m.download(1).says("Box/idle: it may have facets", "1 item ")
+}
+
+func TestUploadSparesFacetsInTheCluster(t *testing.T) {
+	t.Parallel()
+	m := startMove(t, startOnDev, 1)
+	m.create("BOX", "named", "put", "v", "1")
+	id := m.createUnnamed("late", "1")
+	m.download(0)
+	m.upload(0)
+	for _, object := range []string{"Box/named", "Box/#" + id} {
+		line := strings.Replace(m.does("export", object).out, `"storage":`,
+			`"facets":[{"path":["f"],"storage":[{"key":"k","value":1}]}],"storage":`, 1)
+		m.run(0, line, "import", "-", "--replace")
+	}
+
+	m.old.do("name", "BOX", "named", "put", "v", "2")
+	save(t, m.project, files{"names.txt": "late"})
+	m.download(0, "--again")
+	m.upload(1).says("Box/named: ", "Box/late: it keeps its old place, because its facets", "2 items")
+	m.does("storage", "Box/named", "--facet", "f").says("k\t1")
+	m.does("storage", "Box/#"+id, "--facet", "f").says("k\t1")
 }
