@@ -46,8 +46,8 @@ func facetPages(id actor.ID, n int, path ...string) []shard.Write {
 	ws := []shard.Write{{Key: shard.AppendPageKey(nil, id.Class, key, pagefile.HeadKey),
 		Value: []byte("head")}}
 	for i := range n {
-		ws = append(ws, shard.Write{Key: shard.AppendPageKey(nil, id.Class, key, fmt.Sprintf("%05d", i)),
-			Value: bytes.Repeat([]byte{byte(i)}, pagefile.PageSize)})
+		page := shard.AppendPageKey(nil, id.Class, key, fmt.Sprintf("%05d", i))
+		ws = append(ws, shard.Write{Key: page, Value: bytes.Repeat([]byte{byte(i)}, pagefile.PageSize)})
 	}
 	return ws
 }
@@ -74,7 +74,8 @@ func readTree(c *nodetest.Cluster, id actor.ID) map[string]string {
 	return tree
 }
 
-func startWithFacets(t *testing.T, id actor.ID, ws []shard.Write) (*nodetest.Cluster, bucket.Bucket) {
+func startWithFacets(t *testing.T, id actor.ID,
+	ws []shard.Write) (*nodetest.Cluster, bucket.Bucket) {
 	c, b := nodetest.StartSmall(t, nil, memos(nil)), bucket.NewMemory()
 	c.EditShard(id, memos(nil), b, ws...)
 	if _, err := operator(c).FullMoment(t.Context()); err != nil {
@@ -211,7 +212,7 @@ func TestFacetsAreListedAndReadApart(t *testing.T) {
 		}
 		_, err := operator(c).Storage(t.Context(),
 			ops.StorageRequest{Object: roomID.String(), Facet: ops.FacetPath{"b"}})
-		if err == nil || !strings.Contains(err.Error(), `facet "b" of object Room/r: it stores nothing`) {
+		if !strings.Contains(fmt.Sprint(err), `facet "b" of object Room/r: it stores nothing`) {
 			t.Errorf("a wrong name: %v", err)
 		}
 	})

@@ -35,8 +35,8 @@ func TestFacetsInBrowser(t *testing.T) {
 		{Path: ops.FacetPath{hostile}, Storage: key("of the parent")},
 		{Path: ops.FacetPath{hostile, "books"}, Storage: key("of the child"), Pages: shelf.Pages}}}
 	for i := range ops.InspectDefault {
-		room.Facets = append(room.Facets,
-			ops.ExportedFacet{Path: ops.FacetPath{value.Text(fmt.Sprint("user", 10+i))}, Storage: key("k")})
+		path := ops.FacetPath{value.Text(fmt.Sprint("user", 10+i))}
+		room.Facets = append(room.Facets, ops.ExportedFacet{Path: path, Storage: key("k")})
 	}
 	err = operator.Change(t.Context(), ops.ChangeRequest{Object: room.Object, Line: encode(t, room)})
 	if err != nil {
@@ -59,7 +59,8 @@ func TestFacetsInBrowser(t *testing.T) {
 	b.await(".tables", "There are no rows")
 	b.choose("[aria-label=Table]", "book")
 	b.await(".tables tbody tr", "Emma")
-	b.do(chromedp.SendKeys(".sql textarea", "SELECT sum(pages) FROM book"), chromedp.Click(".sql button"))
+	b.do(chromedp.SendKeys(".sql textarea", "SELECT sum(pages) FROM book"),
+		chromedp.Click(".sql button"))
 	b.await(".sql .sheet", "1830")
 	b.picture("facet")
 	b.do(chromedp.Reload())

@@ -58,7 +58,8 @@ func TestFacetsFollowTheirWrites(t *testing.T) {
 	s.update()
 	s.wantFacets()
 
-	s.commit("Room/a", s.makePages(facetOf("z"), `CREATE TABLE t (n); INSERT INTO t VALUES (4)`)[1:]...)
+	s.commit("Room/a",
+		s.makePages(facetOf("z"), `CREATE TABLE t (n); INSERT INTO t VALUES (4)`)[1:]...)
 	if r := s.update(); r.Rows != 1 {
 		t.Errorf("one row of one facet: %+v", r)
 	}

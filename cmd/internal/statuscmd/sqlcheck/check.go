@@ -169,7 +169,8 @@ func (c *checker) checkDatabase(ctx context.Context, f Finding) (hasFacets bool,
 
 // record adds a result to the report. isFirst says that it is the object's first, and size is 0 if
 // there is no database. It returns an error if the check must end.
-func (c *checker) record(ctx context.Context, f Finding, isFirst bool, size int64, err error) error {
+func (c *checker) record(ctx context.Context, f Finding, isFirst bool, size int64,
+	err error) error {
 	if err != nil && ctx.Err() != nil { // the report says that it is incomplete
 		return context.Cause(ctx)
 	}

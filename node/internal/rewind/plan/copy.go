@@ -160,10 +160,11 @@ func (c *Copy) remove(w *shard.Write) error {
 // isWithinFacets reports whether a range has only keys or only records of the source's facets.
 func (c *Copy) isWithinFacets(w *shard.Write) bool {
 	storage, records := shard.NestedRanges(c.from.Class, c.from.Key)
-	return slices.ContainsFunc([]shard.ObjectRange{storage, records}, func(in shard.ObjectRange) bool {
+	isWithin := func(in shard.ObjectRange) bool {
 		return bytes.Compare(in.Start, w.Key) <= 0 && bytes.Compare(w.Key, w.End) < 0 &&
 			bytes.Compare(w.End, in.End) <= 0
-	})
+	}
+	return isWithin(storage) || isWithin(records)
 }
 
 func (c *Copy) removeNested(w *shard.Write) error {
