@@ -96,9 +96,6 @@ func (d *download) fetchPage(ctx context.Context, s store, r record, q oldhome.P
 	if err != nil {
 		return err
 	}
-	if got.MayHaveFacets && !d.withoutFacets {
-		return errFacets
-	}
 	if got.Digest == "" {
 		return errNewSchema
 	}
@@ -110,6 +107,9 @@ func (d *download) fetchPage(ctx context.Context, s store, r record, q oldhome.P
 		if err := d.dir.Items(s.Store).Set(r.Key, item); err != nil {
 			return err
 		}
+	}
+	if got.MayHaveFacets && !d.withoutFacets {
+		return errFacets
 	}
 
 	pages := d.dir.Pages(s.Store, r.Key)

@@ -57,8 +57,9 @@ func TestMoveRefusesAClassThatMentionsFacets(t *testing.T) {
 }
 
 func TestUploadSparesFacetsInTheCluster(t *testing.T) {
+	needWorkerd(t) // only there can an object lack its name
 	t.Parallel()
-	m := startMove(t, startOnDev, 1)
+	m := startMove(t, startOnWorkerd, 1)
 	m.create("BOX", "named", "put", "v", "1")
 	id := m.createUnnamed("late", "1")
 	m.download(0)
