@@ -20,7 +20,7 @@ type Nester interface {
 }
 
 // Nested is one nested activation. It ends with its own reset, and when its parent is dropped,
-// calls DeleteAll or replaces its script. Any goroutine may call the methods, and none of them waits.
+// calls DeleteAll or replaces its script. Any goroutine may call the methods, and none waits.
 type Nested interface {
 	// Ref is for the parent's events, and its calls pass the parent's output gate. The Ref that a
 	// Sender gets needs no event, and passes no gate.
