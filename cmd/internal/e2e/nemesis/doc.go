@@ -25,6 +25,7 @@
 //	Pause                          steps and objects wait on a node that is paused
 //	Memory, Files                  processes run out of memory, or may open no files
 //	Relay                          owners are killed while objects call objects
+//	Facets                         nodes are killed or restarted while facets count
 //	Deadly                         an object ends its process again and again
 //	Power, Full, Sync, SlowDisk    disks lose power, are full, fail or are slow
 //	Quota                          a disk has room, but its quota is used up
