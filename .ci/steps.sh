@@ -335,7 +335,8 @@ step_memory_cgo() { step=memory size=quick with_cgo step_memory; }
 
 files_systemd() {
   printf '%s\n' cmd/ringfence/deploy/ringfence.service \
-    cmd/internal/setupcmd/{unit.service.tmpl,{container,standby,systemd}_linux_test.go} \
+    cmd/internal/setupcmd/{unit.service.tmpl,{container,sandbox,standby,systemd}_linux_test.go} \
+    'actor/workers/js/internal/sandbox/*' \
     cmd/docs/{containers,going-live,setup,standby}.md
 }
 
