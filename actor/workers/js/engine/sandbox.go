@@ -132,7 +132,7 @@ func (d *distrust) mayCall(op, index int, a Args) bool {
 		(!d.isQuiet || index == d.freeIndex || index == d.heapIndex)
 }
 
-// isTrickling reports whether the child keeps the node waiting without working.
+// isTrickling reports whether the child keeps the node waiting, and wants no CPU either.
 func (c *child) isTrickling() bool {
 	waited := c.Waited() - c.waitedBefore
 	if c.nesting == 0 || waited < time.Second {
@@ -141,7 +141,7 @@ func (c *child) isTrickling() bool {
 	if c.slowFrom == 0 {
 		c.slowFrom = c.ReadCPU()
 	}
-	return waited > stallTime+leastCPUShare*(c.ReadCPU()-c.slowFrom)
+	return waited > stallTime+leastCPUShare*(c.ReadCPU()-c.slowFrom) && !c.IsReady()
 }
 
 // settleSandbox follows each step. The child's engine has enforced the limit already, if it is

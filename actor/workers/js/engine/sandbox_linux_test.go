@@ -265,6 +265,23 @@ func TestNodeEndsAChildThatWorksBetweenSteps(t *testing.T) {
 	}
 }
 
+func TestLongStepLowersAChildsPriority(t *testing.T) {
+	readNice := func(pid int) int {
+		priority, _ := unix.Getpriority(unix.PRIO_PROCESS, pid)
+		return 20 - priority
+	}
+	vm := newRogue(t, nil)
+	pid := vm.child.Pid()
+	if err := vm.Step(time.Hour, "nothing"); err != nil || readNice(pid) != readNice(0) {
+		t.Fatalf("after a short step its niceness is %d: %v", readNice(pid), err)
+	}
+
+	vm.cfg.Stopped = func() bool { return readNice(pid) >= 10 }
+	if err := vm.Step(time.Minute, "loop"); err != errClosed {
+		t.Errorf("its niceness is %d after: %v", readNice(pid), err)
+	}
+}
+
 // The input is what a child sends in one step. The VM recovers from all panics, but its error then
 // has a stack.
 func FuzzSandboxFrames(f *testing.F) {

@@ -13,6 +13,7 @@ type Usage struct {
 	Private int // bytes that are resident or swapped out, and that no file backs
 	Mapped  int // bytes of address space
 	Threads int
+	IsReady bool // its first thread runs, or waits for a CPU
 }
 
 // guard watches a child that may be hostile, by the kernel's figures alone. The node reads from a
@@ -44,6 +45,10 @@ const (
 	maxIdleCPU    = time.Second
 	idleCPUShare  = 50 // a child may always use this fraction of a CPU
 	maxIdleGrowth = 32 << 20
+
+	// An order that takes more lowers the child's priority for good. The kernel shares the CPUs
+	// among threads, so a few dozen endless loops would otherwise cost the node its leases.
+	greedyCPU = 200 * time.Millisecond
 )
 
 // StartGuarded is Start for a child that is not trusted. Once it has a Limit, it is killed if it
@@ -115,6 +120,12 @@ func (p *Child) Measure() error {
 	return g.findVerdict()
 }
 
+// IsReady returns Usage.IsReady of a guarded child, or false if the system does not tell.
+func (p *Child) IsReady() bool {
+	u, _ := readUsage(p.guard.status)
+	return u.IsReady
+}
+
 func (p *Child) condemn(why error) {
 	p.guard.verdict.CompareAndSwap(nil, &why)
 	_ = p.cmd.Process.Kill() // it may have ended
@@ -123,10 +134,12 @@ func (p *Child) condemn(why error) {
 // patrol runs until the child has ended. One that uses no CPU time costs one system call a round.
 func (p *Child) patrol() {
 	var c conduct
+	isDemoted := false
 	for !p.Exited() {
 		time.Sleep(patrolEvery)
 		now := sample{at: readClock(), cpu: p.ReadCPU(), worked: time.Duration(p.guard.worked.Load())}
 		if now.worked < 0 {
+			now.order = now.worked
 			now.worked += readClock() + clockOffset
 		}
 		if now.cpu != c.last.cpu {
@@ -138,6 +151,9 @@ func (p *Child) patrol() {
 			c = conduct{last: now}
 		} else if err := c.judge(now); err != nil {
 			p.condemn(err)
+		} else if c.orderCPU > greedyCPU && !isDemoted {
+			isDemoted = true
+			p.demote()
 		}
 	}
 }
@@ -146,13 +162,16 @@ func (p *Child) patrol() {
 type sample struct {
 	at, cpu, worked time.Duration
 	size            int
+	order           time.Duration // tells the running order from others; 0 between orders
 }
 
-// conduct is what a child has done between its orders.
+// conduct is what a child has done of late.
 type conduct struct {
 	last    sample
 	debt    time.Duration // CPU time that no order explains
 	settled int           // the size after the last order
+
+	orderCPU time.Duration // of the running order, since its first sample
 }
 
 // judge takes the next sample, and returns an error if the child must end. An honest child has one
@@ -161,6 +180,10 @@ func (c *conduct) judge(now sample) error {
 	worked := now.worked - c.last.worked
 	earned := worked + worked/8 + (now.at-c.last.at)/idleCPUShare
 	c.debt = max(c.debt+now.cpu-c.last.cpu-earned, 0)
+	c.orderCPU += now.cpu - c.last.cpu
+	if now.order == 0 || now.order != c.last.order {
+		c.orderCPU = 0
+	}
 	c.last = now
 	if worked > 0 || c.settled == 0 {
 		c.settled = now.size
@@ -183,7 +206,7 @@ func (g *guard) now() time.Duration {
 
 func (g *guard) addWait(since time.Duration) {
 	if g != nil {
-		g.waited += readClock() - since
+		g.waited += min(readClock()-since, 5*Tick) // beyond that, the node itself was stopped
 	}
 }
 

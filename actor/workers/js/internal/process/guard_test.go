@@ -31,7 +31,7 @@ func TestGuardJudgesWhatAChildDoesBetweenOrders(t *testing.T) {
 		var err error
 		for r, i := c.first, 0; i < 1000 && err == nil; r, i = c.later, i+1 {
 			now = sample{now.at + patrolEvery, now.cpu + r.cpu, now.worked + r.worked,
-				now.size + r.growth}
+				now.size + r.growth, 0}
 			err = judged.judge(now)
 		}
 		if err != c.want {

@@ -58,6 +58,10 @@ func (p *Child) limitAddresses(bytes int) error {
 	return os.NewSyscallError("prlimit", err)
 }
 
+// demote reaches all threads through the child's process group. If it fails, the child only stays
+// as important as the node.
+func (p *Child) demote() { _ = unix.Setpriority(unix.PRIO_PGRP, p.Pid(), 10) }
+
 func (p *Child) openStatus() (*os.File, error) {
 	return os.Open(fmt.Sprintf("/proc/%d/status", p.Pid()))
 }
@@ -72,6 +76,8 @@ func readUsage(status *os.File) (u Usage, ok bool) {
 			u.Private += parseNumber(value) << 10
 		case "VmSize":
 			u.Mapped = parseNumber(value) << 10
+		case "State":
+			u.IsReady = strings.Contains(value, "running")
 		case "Threads":
 			u.Threads = parseNumber(value)
 		}

@@ -48,5 +48,6 @@ func (p *Child) LimitDataSize(int) {}
 // This system does not tell the usage of a process, so a guard does nothing.
 
 func (*Child) limitAddresses(int) error      { return nil }
+func (*Child) demote()                       {}
 func (*Child) openStatus() (*os.File, error) { return nil, nil }
 func readUsage(*os.File) (u Usage, ok bool)  { return u, false }

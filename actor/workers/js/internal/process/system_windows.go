@@ -34,6 +34,7 @@ func (*Child) LimitDataSize(int) {}
 // This system does not tell the usage of a process, so a guard does nothing.
 
 func (*Child) limitAddresses(int) error      { return nil }
+func (*Child) demote()                       {}
 func (*Child) openStatus() (*os.File, error) { return nil, nil }
 func readUsage(*os.File) (u Usage, ok bool)  { return u, false }
 func readClock() time.Duration               { return 0 }

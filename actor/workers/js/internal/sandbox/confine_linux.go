@@ -20,7 +20,7 @@ import (
 func confine(name string) error {
 	runtime.LockOSThread()
 	title, _ := unix.BytePtrFromString(name) // for top, which would show "exe"
-	_ = unix.Prctl(unix.PR_SET_NAME, uintptr(unsafe.Pointer(title)), 0, 0, 0)
+	_, _, _ = unix.Syscall(unix.SYS_PRCTL, unix.PR_SET_NAME, uintptr(unsafe.Pointer(title)), 0)
 
 	err := errors.Join(
 		// The kernel forgets the node's request for this if the program's file has capabilities.
@@ -46,6 +46,10 @@ func confine(name string) error {
 		return fmt.Errorf("%w; allow the process to limit and list its descriptors", err)
 	}
 
+	// The kernel counts queued signals by user, so the child could use up the node's.
+	if err := unix.Setrlimit(unix.RLIMIT_SIGPENDING, &unix.Rlimit{}); err != nil {
+		return fmt.Errorf("setrlimit: %w; allow that system call", err)
+	}
 	if err := installFilter(); err != nil {
 		return fmt.Errorf("seccomp: %w; use a kernel with seccomp filters, and allow that system "+
 			"call: under systemd, add seccomp to the unit's SystemCallFilter", err)
