@@ -32,6 +32,7 @@ type loadedCall struct {
 	hold    *loadedHold
 	limits  loader.Limits
 
+	usage  loadedUsage
 	served *instance    // nil until the code runs
 	trace  *loadedTrace // nil without tails
 }
@@ -120,13 +121,16 @@ func (u *serviceUse) blameLoaded(err error) error {
 	return nil
 }
 
-// loadedUsage is what one request or event of loaded code has used. The isolate's lock guards it.
+// loadedUsage is what one call or event of loaded code has used. The isolate's lock guards it.
 type loadedUsage struct {
 	cpu    time.Duration
 	logged int // see loader.Throttle
 }
 
 func (s *step) findUsage() *loadedUsage {
+	if c := s.in.findLoadedCall(); c != nil {
+		return &c.usage
+	}
 	if s.sc.event.usage == nil {
 		s.sc.event.usage = new(loadedUsage)
 	}

@@ -46,8 +46,8 @@ export function readLimits(limits, owner = undefined) {
 /** @param {any} data */
 function readBytes(data) {
   if (data instanceof ArrayBuffer) return data
-  if (!ArrayBuffer.isView(data)) throw refuseType("data", "ArrayBuffer or ArrayBufferView", "Module")
-  return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
+  if (ArrayBuffer.isView(data)) return new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
+  throw refuseType("data", "ArrayBuffer or ArrayBufferView", "Module")
 }
 
 /** @param {[string, any]} entry @returns {LoadedCode[3][number]} */
