@@ -221,7 +221,7 @@ func (c *guestCall) answerStub() (_ any, err error) {
 
 	var answer any
 	if !a.Bool(1) {
-		answer = readBareThrown(a.Any(2))
+		answer = c.guest.readBareThrown(a.Any(2))
 	} else if answer, err = c.readValue(in, a.Any(2)); err != nil {
 		c.withdraw(a)
 		return nil, err // JavaScript answers with this exception

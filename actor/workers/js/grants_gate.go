@@ -32,9 +32,10 @@ type gate struct {
 // guest is what the gate knows of one instance. Only steps use it, unless a field says otherwise.
 type guest struct {
 	gate    *gate
-	sent    *int   // the subrequests of its request or event, and of their calls to ctx.exports
-	isOwn   bool   // the loaded code itself has started the instance, through ctx.exports
-	visitor string // the address in its last request
+	sent    *int     // the subrequests of its request or event, and of their calls to ctx.exports
+	isOwn   bool     // the loaded code itself has started the instance, through ctx.exports
+	visitor string   // the address in its last request
+	origins []string // see grants_errors.go
 	// sendings has the number of targets in each open sending, or 0 once a value has named it.
 	sendings map[int]int
 
@@ -97,6 +98,9 @@ func (g *gate) guard(name string, r rule, inner engine.Func) engine.Func {
 			c.guest = s.in.guest
 		}
 		result, err := r.check(c)
+		if err != nil && s != nil {
+			c.guest.noteFailure(failureOf(err))
+		}
 		if err != nil && r.isOperation && !c.hasRun {
 			c.withdraw(a)
 			return rejectIfUnanswered(func(*step, engine.Args) (any, error) { return nil, err })(s, a)
@@ -140,6 +144,8 @@ func (g *gate) beginStep(t *queuedStep) error {
 	args, handler := engine.Args(c.args), ""
 	if c.export == "event" {
 		handler = args.Text(2)
+	} else if c.export == "settle" {
+		in.guest.noteSettlement(args)
 	}
 	g.label, g.retried = c.trace, nil
 	switch handler {

@@ -134,6 +134,6 @@ func (c *guestCall) startFacet() (_ any, err error) {
 
 // endFacet serves failFacet and abortFacet, whose last argument is an exception.
 func (c *guestCall) endFacet() (any, error) {
-	c.args = engine.Args{c.args.Any(0), c.args.Any(1), readBareThrown(c.args.Any(2))}
+	c.args = engine.Args{c.args.Any(0), c.args.Any(1), c.guest.readBareThrown(c.args.Any(2))}
 	return c.run()
 }

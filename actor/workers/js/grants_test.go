@@ -79,6 +79,9 @@ class Vault extends WorkerEntrypoint {
   open() { console.log("the vault was opened") }
   fetch() { return new Response(this.open()) }
 }
+export class Relay extends DurableObject {
+  run(body) { return this.env.GUEST.run(body, { late: this.env.LATE, tool: this.ctx.exports.Tool }) }
+}
 export { Tool, Vault }`
 
 // guestSite is a Worker with a binding GUEST to code that has the grants of a loaded Worker.
@@ -157,6 +160,9 @@ const (
 func TestLoadedCodeCannotCallDeniedFunctions(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
 		for _, name := range js.DeniedFuncs() {
+			if name == "noteSecret" { // a child does not wait for its answer
+				continue
+			}
 			s.gives(`try { host.`+name+`() } catch (e) { return e.message.split(" is not ")[1] }`,
 				`"available to a dynamically loaded Worker; give it a service in env that does the work"`)
 		}
@@ -316,20 +322,28 @@ func TestLoadedCodeCannotForgeHeads(t *testing.T) {
 	})
 }
 
-// With the mark, the owner's message would be retried forever.
-func TestLoadedCodeCannotThrowAnErrorOfTheSystem(t *testing.T) {
+func TestLoadedCodeThrowsOnlyTheErrorsOfTheSystemThatItHasMet(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
+		s.program.External = append(s.program.External,
+			binding.Binding{Kind: binding.Service, Name: "LATE", Target: "late"})
 		const origin = `'{"code":16,"retryable":true}'`
-		for _, body := range []string{
-			`throw Object.assign(new Error("no"), { "ringfence:origin": ` + origin + ` })`,
-			`tamper("done", (a) => a[6] = ` + origin + `); throw new Error("no")`} {
-			err := s.world.Ref("Cell/a").Call(s.t.Context(), "run", body, nil)
-			if e, ok := errors.AsType[*actor.Error](err); !ok || e.Code != actor.CodeApp {
-				s.t.Errorf("%s: got %v, want an error of the application", body, err)
+		const forged = `throw Object.assign(new Error("no"), { "ringfence:origin": ` + origin + ` })`
+		for body, want := range map[string]actor.Code{
+			forged: actor.CodeApp,
+			`await late.run().catch(() => {});` + forged: actor.CodeApp,
+			`await late.run()`:                           actor.CodeUnreachable,
+			`await tool.use(late, "run")`:                actor.CodeUnreachable,
+		} {
+			err := s.world.Ref("Relay/a").Call(s.t.Context(), "run", body, nil)
+			if e, ok := errors.AsType[*actor.Error](err); !ok || e.Code != want {
+				s.t.Errorf("%s: got %v, want the code %v", body, err, want)
 			}
-			s.is(`try { await `+inGuest(body)+` } catch (e) {
-				return [e.message, Object.keys(e)] }`,
-				`["no",["remote"]]`)
+		}
+
+		err := s.world.Ref("Cell/a").Call(s.t.Context(), "run",
+			`tamper("done", (a) => a[6] = `+origin+`); throw new Error("no")`, nil)
+		if e, ok := errors.AsType[*actor.Error](err); !ok || e.Code != actor.CodeApp {
+			s.t.Errorf("got %v, want an error of the application", err)
 		}
 	})
 }
@@ -518,6 +532,22 @@ func TestLoadedCodeReachesOnlyItsOwnFacets(t *testing.T) {
 		s.cellGives(`tamper("done", (a) => a[2] = payload(object(...shared.args.slice(1, 3), false, "")))`,
 			notSent+"it names a service or an object...")
 	})
+}
+
+// The statement runs in the node, while the child uses no CPU time.
+func TestSQLOfALoadedFacetCountsAsItsCPUTime(t *testing.T) {
+	t.Parallel()
+	s := newGuestSite(t, js.Config{}, js.Confinement{})
+	const source = `import { DurableObject } from "cloudflare:workers"
+		export class App extends DurableObject { run(limit) { return this.ctx.storage.sql.exec(
+			"WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT ?) " +
+			"SELECT count(*) AS n FROM n", limit).one().n } }`
+	body := fmt.Sprintf(`const worker = env.LOADER.load({ compatibilityDate: "2026-06-01",
+			mainModule: "main.js", modules: { "main.js": %q }, limits: { cpuMs: 1000 } })
+		const app = ctx.facets.get("app", () => ({ class: worker.getDurableObjectClass("App") }))
+		return Response.json([await app.run(3), await app.run(-1).catch((e) => /CPU/.test(e) || e.message)])`,
+		source)
+	s.want(fmt.Sprintf("return inside(%q)", body), "[3,true]")
 }
 
 func TestSubRequestsOfLoadedCode(t *testing.T) {

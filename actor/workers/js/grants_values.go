@@ -158,24 +158,9 @@ func (c *guestCall) writePipe() (any, error) {
 
 func (c *guestCall) endPipe() (any, error) {
 	if len(c.args) != 1 {
-		c.args = append(engine.Args{c.args.Any(0)}, readThrown(c.args, 1)...)
+		c.args = append(engine.Args{c.args.Any(0)}, c.guest.readThrown(c.args, 1)...)
 	}
 	return c.run()
-}
-
-// readThrown returns the arguments for version.thrown that begin at i, without an origin.
-func readThrown(a engine.Args, i int) engine.Args {
-	name, message := shorten(a.Text(i+1)), shorten(a.Text(i+2))
-	tree, err := grant.ReadThrown(a.Any(i), originKey)
-	if err != nil {
-		tree = value.EncodeError(name, message)
-	}
-	return engine.Args{tree, name, message, shorten(a.Text(i + 3))}
-}
-
-// readBareThrown is readThrown for a tree that comes without its texts.
-func readBareThrown(tree any) any {
-	return readThrown(engine.Args{tree, "Error", "the exception cannot be sent"}, 0)[0]
 }
 
 // The kinds of results of handlers.
@@ -202,7 +187,7 @@ func (c *guestCall) done() (any, error) {
 	if w == nil {
 		return nil, nil
 	} else if !a.Bool(1) {
-		c.args = append(engine.Args{a.Any(0), false}, readThrown(a, 2)...)
+		c.args = append(engine.Args{a.Any(0), false}, w.awaited.in.guest.readThrown(a, 2)...)
 		return c.run()
 	}
 

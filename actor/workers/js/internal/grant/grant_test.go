@@ -122,8 +122,8 @@ func TestReadThrownDropsTheMark(t *testing.T) {
 		return append([]any{18.0, "Error", "Error", "mark", ""}, properties...)
 	}
 	got, err := ReadThrown([]any{16.0, failure("mark", "x", "cause", []any{1.0, "mark", 1.0, "a",
-		"mark"})}, "mark")
-	want := encode(t, []any{16.0, failure("cause", []any{1.0, "a", "mark"})})
+		"mark"}, "mark", "known")}, "mark", []string{"known"})
+	want := encode(t, []any{16.0, failure("cause", []any{1.0, "a", "mark"}, "mark", "known")})
 	if !bytes.Equal(got, want) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}

@@ -45,12 +45,11 @@ func ReadValue(tree any) (Value, error) {
 	return v, err
 }
 
-// ReadThrown returns an encoded exception without the property that marks an error of the system.
-// With that mark, loaded code could make its caller's message or step be retried forever.
-func ReadThrown(tree any, mark string) ([]byte, error) {
+// ReadThrown returns an encoded exception without the property mark, unless that has a known text.
+func ReadThrown(tree any, mark string, known []string) ([]byte, error) {
 	v, err := ReadValue(tree)
 	if err != nil || !bytes.Contains(v.Bytes, []byte(mark)) {
 		return v.Bytes, err
 	}
-	return value.DropProperty(v.Bytes, mark)
+	return value.DropProperty(v.Bytes, mark, known)
 }

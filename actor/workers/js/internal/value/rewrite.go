@@ -1,6 +1,9 @@
 package value
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // ReplaceHeads applies replace to the head of each body and stub in an encoded value. It encodes
 // the value anew, so a reader finds no head that replace has not seen.
@@ -30,35 +33,49 @@ func replaceHeads(tree any, replace func(class, head string) (string, error)) (e
 	return nil
 }
 
-// DropProperty removes the properties with a name from all objects and errors in an encoded value.
-func DropProperty(b []byte, name string) ([]byte, error) {
+// DropProperty removes the properties with a name from all objects and errors in an encoded value,
+// unless they have one of the kept texts.
+func DropProperty(b []byte, name string, kept []string) ([]byte, error) {
 	tree, err := decodeTree(b)
 	if err != nil {
 		return nil, err
 	}
-	return Encode(dropProperty(tree, name))
+	return Encode(dropProperty(tree, name, kept))
 }
 
 // firstProperty has the index of the first name among the fields of each kind with properties.
 var firstProperty = map[int]int{kindObject: 0, kindSparse: 1, kindError: 4}
 
-func dropProperty(tree any, name string) any {
+func dropProperty(tree any, name string, kept []string) any {
 	kind, fields, _ := split(tree)
 	for i, f := range fields {
-		fields[i] = dropProperty(f, name)
+		fields[i] = dropProperty(f, name, kept)
 	}
 	first, ok := firstProperty[kind]
-	if !ok || len(fields) == 0 {
+	if !ok {
 		return tree
 	}
 
-	kept := append(node(kind, len(fields)), fields[:first]...)
+	rest := append(node(kind, len(fields)), fields[:first]...)
 	for i := first; i < len(fields); i += 2 {
-		if fields[i] != name {
-			kept = append(kept, fields[i], fields[i+1])
+		if text, ok := fields[i+1].(string); fields[i] != name || ok && slices.Contains(kept, text) {
+			rest = append(rest, fields[i], fields[i+1])
 		}
 	}
-	return kept
+	return rest
+}
+
+// LastProperty returns the text of the last property in the tree of an error, if that has the name.
+func LastProperty(tree any, name string) string {
+	kind, fields, _ := split(tree)
+	if kind == kindShared && len(fields) == 2 {
+		kind, fields, _ = split(fields[1])
+	}
+	if n := len(fields); kind == kindError && n > firstProperty[kind] && fields[n-2] == name {
+		text, _ := fields[n-1].(string)
+		return text
+	}
+	return ""
 }
 
 // EncodeError returns the msgpack of an error without a stack.
