@@ -52,8 +52,8 @@ func (c *guestCall) findObject() (grant.Object, error) {
 }
 
 // callMethod lets through the kinds of calls that a stub makes. The others are the runtime's own,
-// and would let the code choose the secret of a stream or a stub. A call must also have its method's
-// true name, which Authorize sees.
+// and would let the code choose the secret of a stream or a stub. A call must also have its
+// method's true name, which Authorize sees.
 func (c *guestCall) callMethod() (_ any, err error) {
 	a := c.args
 	var to grant.Object

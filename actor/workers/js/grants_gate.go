@@ -103,7 +103,8 @@ func (g *gate) guard(name string, r rule, inner engine.Func) engine.Func {
 		}
 		if err != nil && r.isOperation && !c.hasRun {
 			c.withdraw(a)
-			return rejectIfUnanswered(func(*step, engine.Args) (any, error) { return nil, err })(s, a)
+			refuse := func(*step, engine.Args) (any, error) { return nil, err }
+			return rejectIfUnanswered(refuse)(s, a)
 		}
 		return result, err
 	}
@@ -158,7 +159,7 @@ func (g *gate) beginStep(t *queuedStep) error {
 		t.wait.awaited = &awaited{in, handler}
 	}
 	if in.object != nil && resultOf(handler) != noResult {
-		in.guest.sent = new(int)
+		in.guest.sent = g.findEventCounter(in.object)
 	}
 
 	c.args = g.sealAll(c.args)
@@ -175,6 +176,15 @@ func (g *gate) admit(in *instance) {
 		defer in.mu.Unlock()
 		in.guest.abandonOperationsLocked()
 	})
+}
+
+// findEventCounter returns the counter of subrequests for a new event. The code's own facets share
+// that of their parent, or each call to one would renew the limit.
+func (g *gate) findEventCounter(o *object) *int {
+	if f := o.facet; f != nil && f.table.parent.iso == g.iso {
+		return f.table.parent.guest.sent
+	}
+	return new(int)
 }
 
 // sealAll returns the arguments of a callback, or the result of a function, with sealed addresses.

@@ -7,7 +7,7 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
 )
 
-// This file applies globalOutbound. All of the runtime's network APIs rest on four functions: fetch,
+// This file applies globalOutbound. The runtime's network APIs all rest on four functions: fetch,
 // dialServer, dialTCP and lookUpHost. JavaScript follows redirects, so each passes here again.
 
 var (
@@ -16,7 +16,8 @@ var (
 		"global functions like fetch(). It must use capabilities (such as bindings in 'env') to "+
 		"talk to the outside world.")
 	errOnlyHTTP = engine.Throw("Error", "cannot open a TCP socket or look up a name: the "+
-		"globalOutbound of this Worker is a service, which takes only HTTP and WebSockets; use fetch")
+		"globalOutbound of this Worker is a service, which takes only HTTP and WebSockets; "+
+		"use fetch")
 )
 
 // asOutbound is a last argument of fetchService that JavaScript cannot pass: see serviceFetch.

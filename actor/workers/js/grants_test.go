@@ -563,6 +563,26 @@ func TestSubRequestsOfLoadedCode(t *testing.T) {
 		"Error: Too many subrequests.")
 }
 
+func TestSubRequestsOfLoadedFacets(t *testing.T) {
+	t.Parallel()
+	s := newGuestSite(t, js.Config{}, js.Confinement{})
+	const source = `import { DurableObject } from "cloudflare:workers"
+		export class App extends DurableObject {
+			async run(n) { while (n--) await this.env.tool.same(); return 1 }
+			pass(n) {
+				return this.ctx.facets.get("f", () => ({ class: this.ctx.exports.App })).run(n)
+			} }`
+	body := fmt.Sprintf(`const worker = env.LOADER.load({ compatibilityDate: "2026-06-01",
+			mainModule: "main.js", modules: { "main.js": %q }, env: { tool: ctx.exports.Tool },
+			limits: { subRequests: 2 } })
+		const app = ctx.facets.get("app", () => ({ class: worker.getDurableObjectClass("App") }))
+		const fails = (call) => call.catch(String)
+		return Response.json([await app.run(2), await app.run(2), await fails(app.run(3)),
+			await app.pass(1), await fails(app.pass(2))])`, source)
+	s.want(fmt.Sprintf("return inside(%q)", body),
+		`[1,1,"Error: Too many subrequests.",1,"Error: Too many subrequests."]`)
+}
+
 func TestLoadedCodeCannotFillTheNode(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -226,7 +226,8 @@ func (c *guestCall) readResponse(from *instance, a engine.Args) (any, error) {
 		err = errMalformed
 	}
 	if err != nil {
-		return nil, engine.Throw("TypeError", "cannot send the response of a loaded Worker: %v", err)
+		return nil, engine.Throw("TypeError", "cannot send the response of a loaded Worker: %v",
+			err)
 	}
 	return []any{float64(head.Status), head.StatusText, head.Lines, body, rest, a.Bool(5), socket,
 		float64(a.Int(7)), declaredLength(a.Any(8))}, nil

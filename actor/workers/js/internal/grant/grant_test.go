@@ -149,7 +149,8 @@ func TestHeadsKeepOnlyKnownFields(t *testing.T) {
 	if want := `{"status":200,"statusText":"","headers":"a\nb"}`; got != want {
 		t.Errorf("got %s, %v; want %s", got, err, want)
 	}
-	if _, err := cleanHead("Request", `{"method":"GET","url":"http://a/","headers":{}}`, ""); err == nil {
+	const request = `{"method":"GET","url":"http://a/","headers":{}}`
+	if _, err := cleanHead("Request", request, ""); err == nil {
 		t.Error("headers that are no text are accepted")
 	}
 }

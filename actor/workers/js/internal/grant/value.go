@@ -23,7 +23,7 @@ type Value struct {
 	value.Size
 }
 
-// ReadPayload returns the value of a tree that may have stubs and bodies. Pass it to Seal.OpenValue.
+// ReadPayload returns the value of a tree that may have stubs and bodies, for Seal.OpenValue.
 func ReadPayload(tree any) (Value, error) {
 	b, err := value.Encode(tree)
 	if err != nil {

@@ -58,14 +58,15 @@ func dropProperty(tree any, name string, kept []string) any {
 
 	rest := append(node(kind, len(fields)), fields[:first]...)
 	for i := first; i < len(fields); i += 2 {
-		if text, ok := fields[i+1].(string); fields[i] != name || ok && slices.Contains(kept, text) {
+		text, ok := fields[i+1].(string)
+		if fields[i] != name || ok && slices.Contains(kept, text) {
 			rest = append(rest, fields[i], fields[i+1])
 		}
 	}
 	return rest
 }
 
-// LastProperty returns the text of the last property in the tree of an error, if that has the name.
+// LastProperty returns the text of the last property in an error's tree, if that has the name.
 func LastProperty(tree any, name string) string {
 	kind, fields, _ := split(tree)
 	if kind == kindShared && len(fields) == 2 {
