@@ -136,6 +136,19 @@ func serveProbes(link io.ReadWriter) error {
 	earlyThread <- probe
 	earlyThread <- func() {}
 
+	// The runtime must still get threads, timers and memory, or it crashes here.
+	for range 8 {
+		started := make(chan []byte)
+		go func() {
+			runtime.LockOSThread()
+			<-time.After(time.Millisecond)
+			started <- make([]byte, 16<<20)
+			select {}
+		}()
+		<-started
+		runtime.GC()
+	}
+
 	if succeeded["environment"] = len(os.Environ()); os.Args[0] == "prober" {
 		defer io.Copy(io.Discard, link) // the test reads the kernel's view meanwhile
 	}
