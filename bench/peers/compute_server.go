@@ -80,6 +80,10 @@ func (p project) write(dir string) error {
 		config["migrations"] = []object{
 			{"tag": "v1", "new_sqlite_classes": slices.Sorted(maps.Values(p.classes))}}
 	}
+	if p.loads {
+		config["worker_loaders"] = []object{{"binding": "LOADER"}}
+		config["services"] = []object{{"binding": "SERVICE", "service": p.name, "entrypoint": "Echo"}}
+	}
 	if err := json.Unmarshal([]byte("{"+p.stores+"}"), &config); err != nil {
 		return err
 	}
@@ -123,7 +127,7 @@ func (p project) serveInWorkerd(ctx context.Context, e env, u *deploy.Upload) (*
 		return startWrangler(ctx, e)
 	}
 
-	var modules, classes, bindings []string
+	var modules, classes, bindings, flags []string
 	for name, code := range u.Wasm {
 		file := fmt.Sprint(len(modules), ".wasm")
 		if err := os.WriteFile(filepath.Join(e.dir, file), code, 0o644); err != nil {
@@ -138,10 +142,15 @@ func (p project) serveInWorkerd(ctx context.Context, e env, u *deploy.Upload) (*
 		bindings = append(bindings,
 			fmt.Sprintf("(name = %q, durableObjectNamespace = %q)", name, class))
 	}
+	if p.loads {
+		flags = []string{"--experimental"}
+		bindings = append(bindings, `(name = "LOADER", workerLoader = ())`,
+			`(name = "SERVICE", service = (name = "main", entrypoint = "Echo"))`)
+	}
 	config := strings.NewReplacer("MODULES", strings.Join(modules, ", "),
 		"CLASSES", strings.Join(classes, ", "),
 		"BINDINGS", strings.Join(bindings, ", ")).Replace(computeConfig)
-	return serveInWorkerd(ctx, e, config, u.Code)
+	return serveInWorkerd(ctx, e, config, u.Code, flags...)
 }
 
 // deploy gives the node a Worker on the server's engine, and sends it a first request.

@@ -40,7 +40,10 @@ type project struct {
 	stores string
 	// lacksPeer leaves workerd out.
 	lacksPeer bool
-	rows      []computation
+	// loads binds a Worker loader as LOADER, and the entrypoint Echo as SERVICE. The last release
+	// has no loaders, so it is left out.
+	loads bool
+	rows  []computation
 }
 
 // computation is a row of a project, and a path of its Worker.
@@ -66,6 +69,8 @@ type computation struct {
 	counts bool
 	// bundle, unless it is zero, has the row start a new Worker with so many bytes of code.
 	bundle int
+	// paced also has single requests timed, each on an idle server.
+	paced bool
 }
 
 var counterProject = project{name: "counter", code: workerJS,

@@ -15,6 +15,8 @@ type operation struct {
 	part
 	// Memory has each server's peak in MiB, if the servers ran nothing else.
 	Memory []peak `json:"memory,omitempty"`
+	// Paced has each server's figures for single requests, if the row asks for them.
+	Paced []paced `json:"paced,omitempty"`
 }
 
 type peak struct {
@@ -33,7 +35,8 @@ const operationsMethod = "" +
 	"databases: each is read once before a round, so its object is active; workerd closes one\n" +
 	"  after ten idle seconds, so it may have to open some again\n" +
 	"start: a node stores a deployment and serves a request; workerd starts a process, less\n" +
-	"  what it takes with an empty Worker\n"
+	"  what it takes with an empty Worker\n" +
+	"load: the CPU time includes starting the child that replaces the ready one\n"
 
 func operationsBlock(rows []operation) block {
 	type line struct {
@@ -49,7 +52,7 @@ func operationsBlock(rows []operation) block {
 				lines = append(lines, line{r, engine, divideRounds(ours, r.Current[onWorkerd])})
 			}
 		}
-		memory.WriteString(r.memoryNote())
+		memory.WriteString(r.memoryNote() + r.pacedNote())
 	}
 	slices.SortStableFunc(lines,
 		func(a, b line) int { return cmp.Compare(b.toPeer.Median, a.toPeer.Median) })
@@ -118,6 +121,11 @@ func (p project) measureOperation(ctx context.Context, o *options, c computation
 	row := operation{Name: c.name, Peer: "workerd", part: newPart(c.what, servers, figures)}
 	if p.stores != "" {
 		row.Peer = "Wrangler"
+	}
+	if c.paced {
+		if row.Paced, err = c.measurePaced(ctx, servers); err != nil {
+			return operation{}, err
+		}
 	}
 	if len(p.rows) > 1 {
 		return row, nil

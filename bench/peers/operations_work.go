@@ -77,12 +77,24 @@ var operationProjects = []project{
 		inSizes("queueDelivery", "messages sent and delivered", 1, 100),
 		inSizes("workflow", "steps in a run of a workflow", 1, 50),
 	),
+	loadersAndFacets(),
 	manyDatabases(50), manyDatabases(5000), manyDatabases(50_000),
 }
 
 func newOperations(stores string, rows ...[]computation) project {
 	return project{name: "operations", code: operationsJS, stores: stores,
 		classes: map[string]string{"BENCH": "Bench"}, rows: slices.Concat(rows...)}
+}
+
+func loadersAndFacets() project {
+	p := newOperations("",
+		[]computation{{name: "load/1", what: "new Workers loaded and called", batch: 1, paced: true}},
+		inSizes("loadedCall", "bytes echoed by a loaded Worker", 100),
+		inSizes("serviceCall", "bytes echoed by a service binding", 100),
+		inSizes("facetCall", "calls of a facet in one event", 1, 100),
+	)
+	p.loads = true
+	return p
 }
 
 func inSizes(name, what string, sizes ...int) (rows []computation) {

@@ -96,10 +96,11 @@ func measureBuilds[Row any](ctx context.Context, o *options, e env, p project,
 	var servers []*engineServer
 	for _, engine := range o.engines {
 		binaries := []string{e.binary}
-		if engine != onWorkerd {
-			binaries = append(binaries, e.release)
-		} else if p.lacksPeer {
+		switch {
+		case engine == onWorkerd && p.lacksPeer:
 			continue
+		case engine != onWorkerd && !p.loads:
+			binaries = append(binaries, e.release)
 		}
 		for i, binary := range binaries {
 			e := e

@@ -61,6 +61,20 @@ func readPrivateMemory(pid int) (int, error) { return sumMemory(pid, "RssAnon:")
 // readPeakMemory adds up the most bytes that a process and each descendant have had resident.
 func readPeakMemory(pid int) (int, error) { return sumMemory(pid, "VmHWM:") }
 
+// readSmallestChild returns the least private memory of a process's descendants, or 0 without any.
+func readSmallestChild(pid int) (least int, _ error) {
+	tree, err := listTree(pid)
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range tree[1:] {
+		if size, _ := readPrivateMemory(p.pid); size > 0 && (least == 0 || size < least) {
+			least = size
+		}
+	}
+	return least, nil
+}
+
 func sumMemory(pid int, field string) (sum int, _ error) {
 	tree, err := listTree(pid)
 	for _, p := range tree {

@@ -19,3 +19,6 @@ func readPrivateMemory(int) (int, error) { return 0, nil }
 
 // readPeakMemory is not known here.
 func readPeakMemory(int) (int, error) { return 0, nil }
+
+// readSmallestChild is not known here.
+func readSmallestChild(int) (int, error) { return 0, nil }

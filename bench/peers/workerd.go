@@ -83,7 +83,8 @@ func installWorkerd(ctx context.Context, e env) (binary string, err error) {
 	return binary, err
 }
 
-func serveInWorkerd(ctx context.Context, e env, template string, code []byte) (*workerd, error) {
+func serveInWorkerd(ctx context.Context, e env, template string, code []byte,
+	flags ...string) (*workerd, error) {
 	binary, err := installWorkerd(ctx, e)
 	if err != nil {
 		return nil, err
@@ -102,7 +103,8 @@ func serveInWorkerd(ctx context.Context, e env, template string, code []byte) (*
 		os.WriteFile(filepath.Join(e.dir, "worker.js"), code, 0o644)); err != nil {
 		return nil, err
 	}
-	p, err := e.family.start("workerd", "", e.log, binary, "serve", config)
+	p, err := e.family.start("workerd", "", e.log, binary,
+		append([]string{"serve", config}, flags...)...)
 	if err != nil {
 		return nil, err
 	}

@@ -2,12 +2,12 @@
 // times, and returns the length of its results. With "check" for TIMES, it runs the operation once,
 // and returns a digest of the whole result, which would cost too much to measure.
 /* global HTMLRewriter */
-import { DurableObject, WorkflowEntrypoint, env } from "cloudflare:workers"
+import { DurableObject, WorkerEntrypoint, WorkflowEntrypoint, env } from "cloudflare:workers"
 
 /**
  * An Operation takes a size, and returns the work to repeat. The work returns its result. If it
  * writes, it returns a function that reads the result back, which only a check calls.
- * @typedef {(size: number, storage?: any) => Work | Promise<Work>} Operation
+ * @typedef {(size: number, storage?: any, ctx?: any) => Work | Promise<Work>} Operation
  * @typedef {() => any} Work
  */
 
@@ -122,6 +122,14 @@ const inObject = {
     for (const row of makeRows(n)) storage.kv.put(keyOf(row.id), row)
     return async () => [...await storage.list()]
   },
+  facetCall(n, _, ctx) {
+    const facet = ctx.facets.get("echo", () => ({ class: ctx.exports.Facet }))
+    return async () => {
+      let sum = 0
+      for (let i = 0; i < n; i++) sum += await facet.echo(i)
+      return sum
+    }
+  },
 }
 
 /** @param {number} n @param {"create" | "read"} method */
@@ -131,8 +139,28 @@ async function callDatabases(n, method) {
   }
 }
 
+let loads = 0
+
+/** Returns the code of a Worker like Echo, which no cache has seen. */
+const makeCode = () => ({
+  compatibilityDate: "2026-01-01", mainModule: "main.js", globalOutbound: null,
+  modules: { "main.js": `import { WorkerEntrypoint } from "cloudflare:workers"
+    export default class Echo${loads++} extends WorkerEntrypoint {
+      echo(value) { return value }
+    }` },
+})
+
 /** @type {Record<string, Operation>} */
 const calls = {
+  load: (n) => () => env.LOADER.load(makeCode()).getEntrypoint().echo(n),
+  loadedCall(n) {
+    const bytes = makeBytes(n)
+    return () => env.LOADER.get("echo", makeCode).getEntrypoint().echo(bytes)
+  },
+  serviceCall(n) {
+    const bytes = makeBytes(n)
+    return () => env.SERVICE.echo(bytes)
+  },
   rpcBytes(n) {
     const bytes = makeBytes(n)
     return () => stubOf("echo").echo(bytes)
@@ -344,6 +372,16 @@ export class Steps extends WorkflowEntrypoint {
   }
 }
 
+export class Echo extends WorkerEntrypoint {
+  /** @param {unknown} value */
+  echo(value) { return value }
+}
+
+export class Facet extends DurableObject {
+  /** @param {unknown} value */
+  echo(value) { return value }
+}
+
 export class Bench extends DurableObject {
   /** @type {Work | undefined} */
   #work
@@ -353,7 +391,7 @@ export class Bench extends DurableObject {
 
   /** @param {string} name @param {number} size */
   async run(name, size, checks = false) {
-    this.#work ??= await inObject[name](size, this.ctx.storage)
+    this.#work ??= await inObject[name](size, this.ctx.storage, this.ctx)
     const result = await this.#work()
     return checks ? check(result) : lengthOf(result)
   }
