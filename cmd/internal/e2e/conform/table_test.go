@@ -22,6 +22,7 @@ var subjects = map[string]string{
 	"astro5":           "astro",
 	"next":             "next: OpenNext, with incremental regeneration",
 	"automerge":        "@automerge/automerge",
+	"codemode":         "@cloudflare/codemode",
 	"drizzle":          "drizzle-orm",
 	"oauth-provider":   "@cloudflare/workers-oauth-provider",
 	"sentry":           "@sentry/cloudflare",
