@@ -286,9 +286,6 @@ func FindUnsupported(ctx context.Context, built *hook.Built,
 
 // suggestRemedy returns the end of a warning about an unsupported API, or "".
 func suggestRemedy(engine program.Engine, name string) string {
-	if name == "ctx.facets" {
-		return "; use an ordinary object instead"
-	}
 	if engine != program.V8 &&
 		(strings.HasPrefix(name, "WebAssembly") || strings.HasPrefix(name, "Intl.")) {
 		return " on QuickJS; use --engine v8"

@@ -23,7 +23,6 @@ type formMention struct {
 	Path, File   string
 	Line, Column int // 0: unknown
 	Role         role
-	IsRefused    bool
 }
 
 var searchFormInChild = subprocess.Func[formCode, []formMention]{Name: "search", Run: searchForm,
@@ -46,7 +45,7 @@ func (f *Form) FindUnsupported(ctx context.Context, u *deploy.Upload,
 	var mentions []mention
 	for _, m := range all {
 		mentions = append(mentions, mention{path: m.Path, file: m.File, line: m.Line,
-			column: m.Column, role: m.Role, isRefused: m.IsRefused})
+			column: m.Column, role: m.Role})
 	}
 
 	probe := func(first string) (map[string]gap, error) {
@@ -65,7 +64,7 @@ func (f *Form) FindUnsupported(ctx context.Context, u *deploy.Upload,
 	gaps, err := probe("")
 	found := selectUnsupported(mentions, gaps)
 	// The project may bring a polyfill.
-	if slices.ContainsFunc(found, func(m mention) bool { return !m.isRefused && !m.isImport() }) {
+	if slices.ContainsFunc(found, func(m mention) bool { return !m.isImport() }) {
 		if gaps, err := probe("./" + cleanModuleName(f.Metadata.MainModule)); err == nil {
 			found = selectUnsupported(mentions, gaps)
 		}
@@ -110,7 +109,7 @@ func searchForm(f formCode) (all []formMention, _ error) {
 			}
 		}
 		if isOwn(m.file) {
-			all = append(all, formMention{m.path, m.file, m.line, m.column, m.role, m.isRefused})
+			all = append(all, formMention{m.path, m.file, m.line, m.column, m.role})
 		}
 	}
 	return all, err

@@ -18,7 +18,6 @@ import (
 type mention struct {
 	path         string // such as Intl.Segmenter or node:crypto.sign; or the name of a binding
 	isBinding    bool
-	isRefused    bool // a member of ctx, which no probe can reach
 	role         role
 	file         string
 	line, column int
@@ -185,10 +184,6 @@ func (s *scanner) scanName(start, end int) {
 		if s.bindings[name] != "" && strings.TrimRight(parts[i], "0123456789") == "env" &&
 			s.beginsToken(start) {
 			s.add(mention{path: name, isBinding: true}, start)
-		}
-		if name == "facets" && strings.TrimRight(parts[i], "0123456789") == "ctx" &&
-			!strings.HasSuffix(before, "typeof ") && s.beginsToken(start) {
-			s.add(mention{path: "ctx.facets", isRefused: true}, start)
 		}
 	}
 	generated := strings.HasPrefix(parts[0], "import_") || strings.HasPrefix(parts[0], "ringfence_")

@@ -44,7 +44,7 @@ func (p *Project) FindUnsupported(load func(code []byte) error) ([]Use, error) {
 	gaps, err := b.probe(mentions, "", load)
 	found := selectUnsupported(mentions, gaps)
 	// The project may bring a polyfill. Loading it takes time, so only a suspect one is loaded.
-	isGlobal := func(m mention) bool { return !m.isBinding && !m.isRefused && !m.isImport() }
+	isGlobal := func(m mention) bool { return !m.isBinding && !m.isImport() }
 	if slices.ContainsFunc(found, isGlobal) {
 		if gaps, err := b.probe(mentions, entry, load); err == nil {
 			found = selectUnsupported(mentions, gaps)
@@ -124,7 +124,7 @@ func selectUnsupported(mentions []mention, gaps map[string]gap) (found []mention
 		g, parts := gaps[m.path], strings.Split(m.path, ".")
 		name, last := strings.Join(parts[:g.Depth], "."), g.Depth == len(parts)
 		switch {
-		case m.isBinding, m.isRefused:
+		case m.isBinding:
 			found = append(found, m)
 		case g.Depth == 0, m.role == isTested:
 		case !g.Refused && tested[[2]string{m.file, name}]:

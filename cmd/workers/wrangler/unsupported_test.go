@@ -37,8 +37,7 @@ var unsupportedProject = files{
 			new Child() //: node:child_process.Child
 			env.AI.run() //: the binding AI (browser)
 			this.env.AI.run() //: the binding AI (browser)
-			this.ctx.facets.get("a") //: ctx.facets
-			request.wrap(typeof this.ctx.facets, request.facets, "ctx.facets")
+			this.ctx.facets.get("a")
 			const { secureHeapUsed: late } = await import("node:crypto")
 			late() //: node:crypto.secureHeapUsed
 			void (await import("crypto")).setFips() //: node:crypto.setFips
