@@ -52,7 +52,7 @@ func TestJoinedCodeRuns(t *testing.T) {
 			"Error: No such module \"b.js\".", nil},
 		"missing computed import": {"", `await import("b.js".trim())` + failure,
 			"Error: No such module \"b.js\".", nil},
-		"missing static import": {"", `await import("a/x.js")` + failure,
+		"missing static import": {"", `await import("a/x.js").catch(e => e + e.stack)`,
 			"Error: No such module \"q/no.js\".\n  imported from \"a/x.js\"",
 			[]string{`a/x.js js import { a } from "../q/no.js"; export default () => a`}},
 		"import above the root": {"", `await import("../main.js")` + failure,

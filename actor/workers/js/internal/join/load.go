@@ -34,8 +34,10 @@ func (j *joiner) load(a api.OnLoadArgs) (api.OnLoadResult, error) {
 func (j *joiner) text(a api.OnLoadArgs) (string, error) {
 	switch {
 	case a.Namespace == missingSpace:
-		// The bundler lets an import take any name from CommonJS.
-		return fmt.Sprintf("module.exports = {}\nthrow %s", a.PluginData), nil
+		// The bundler lets an import take any name from CommonJS. The stack would show only
+		// generated code, and would become part of the message that the loader throws.
+		return fmt.Sprintf("module.exports = {}\nthrow Object.assign(%s, { stack: \"\" })",
+			a.PluginData), nil
 	case a.Namespace == helperSpace && a.Path == "buffer":
 		return bundling.GlobalBuffer, nil
 	case a.Namespace == helperSpace && a.Path == "values":
