@@ -52,6 +52,7 @@ type facet struct {
 	started chan struct{} // closed when class is set
 	class   facetStart
 	object  atomic.Pointer[object] // of the latest activation
+	askedAt atomic.Int64           // the parent's last call of any kind, by Runtime.readClock
 	sockets sync.Map               // of *facetSocket, by number
 
 	// The lock of the tree guards the rest.

@@ -45,8 +45,13 @@ func (r facetRef) Start(ctx context.Context, method string, arg any,
 	_ ...actor.CallOption) *actor.Pending {
 	f := r.facet
 	call := &facetCall{facet: f}
+	if f == nil {
+		return hosting.NewPending(call)
+	}
+
+	rt := f.table.parent.iso.rt
+	f.askedAt.Store(int64(rt.readClock()))
 	switch {
-	case f == nil:
 	case r.local == nil:
 		call.isCounted = true
 		if to := f.beginCall(); to != nil {
@@ -54,7 +59,7 @@ func (r facetRef) Start(ctx context.Context, method string, arg any,
 		}
 	case method == pushMethod:
 		raw, _ := arg.(codec.SharedRaw)
-		return hosting.NewPending(localPush{f.table.parent.iso.rt, raw})
+		return hosting.NewPending(localPush{rt, raw})
 	case !r.hasEnded():
 		call.pending = r.local.Start(ctx, method, arg)
 	}

@@ -3,6 +3,7 @@ package js
 import (
 	"context"
 	"math"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 )
@@ -29,11 +30,34 @@ func (s *step) startLoaded(f *facet, class facetStart, handle any) error {
 		var err error
 		if class.program, err = hold.await(f.life); err != nil {
 			f.end(err)
-		} else {
-			f.start(class)
+			return
 		}
+		f.start(class)
+		f.suspendWhenUnasked()
 	}()
 	return nil
+}
+
+// suspendWhenUnasked suspends a loaded facet whenever its parent has not called it for keptFor,
+// whatever work it has. Otherwise loaded code and a facet of its own could call each other forever.
+// It returns when the facet has ended.
+func (f *facet) suspendWhenUnasked() {
+	rt, tree := f.table.parent.iso.rt, f.table.tree
+	for wait := keptFor; ; {
+		select {
+		case <-f.life.Done():
+			return
+		case <-time.After(wait):
+		}
+
+		tree.mu.Lock()
+		used := f.used
+		tree.mu.Unlock()
+		if wait = time.Duration(f.askedAt.Load()) + keptFor - rt.readClock(); wait <= 0 {
+			f.suspend(used)
+			wait = keptFor
+		}
+	}
 }
 
 // evictLoadedFacets frees one child that runs nothing but idle facets, and reports whether there was

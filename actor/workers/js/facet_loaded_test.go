@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/ringfence/ringfence/actor/workers/binding"
 	"github.com/ringfence/ringfence/actor/workers/js"
@@ -21,15 +23,16 @@ const source = 'import { DurableObject } from "cloudflare:workers"\n' +
   'count() { return ++this.calls }\n' +
   'async loop(begun) { await begun?.(); for (;;); }\n' +
   'leak() { for (const all = []; ;) all.push(new Array(1 << 17).fill(1)) }\n' +
+  'below() { return this.ctx.facets.get("b", () => ({ class: this.ctx.exports.App })) }\n' +
+  'async nap(callback) { await scheduler.wait(60_000); await callback() }\n' +
+  'spin() { (async () => { for (;; this.add()) await this.below().nap(() => {}) })() }\n' +
   'fail() { throw new Error("no") }\n' +
   'relay(callback) { return callback().catch((error) => error.message) } }'
 globalThis.app = (ctx, env, name, limits) => ctx.facets.get(name, () => ({
   class: env.LOADER.load({ compatibilityDate: "2026-06-01", mainModule: "main.js",
     modules: { "main.js": source }, limits }).getDurableObjectClass("App") }))`
 
-// newLoadingPad runs in real time, as children do.
 func newLoadingPad(t *testing.T, cfg js.Config) pad {
-	t.Parallel()
 	p := jstest.NewProgram(loadingPad)
 	p.Secrets = map[string]string{"KEY": "host-secret"}
 	p.Local = []binding.Binding{{Kind: binding.Loader, Name: "LOADER"}}
@@ -40,6 +43,7 @@ func newLoadingPad(t *testing.T, cfg js.Config) pad {
 }
 
 func TestALoadedFacetFailsAlone(t *testing.T) {
+	t.Parallel()
 	p := newLoadingPad(t, js.Config{Memory: 32 << 20})
 	p.want(`this.note(1); return app(ctx, env, "other").count()`, "1")
 
@@ -62,6 +66,7 @@ func TestALoadedFacetFailsAlone(t *testing.T) {
 }
 
 func TestAbortEndsALoadedFacetWithinALoop(t *testing.T) {
+	t.Parallel()
 	p := newLoadingPad(t, js.Config{})
 	p.want(`const stub = app(ctx, env, "f")
 		await stub.add()
@@ -71,6 +76,7 @@ func TestAbortEndsALoadedFacetWithinALoop(t *testing.T) {
 }
 
 func TestALoadedFacetSeesNoSecretAndItsLinesAreMarked(t *testing.T) {
+	t.Parallel()
 	p := newLoadingPad(t, js.Config{})
 	p.want(`const text = await app(ctx, env, "f").relay(() => { throw new Error("is " + env.KEY) })
 		return [text.startsWith("is "), text.includes(env.KEY)]`, "[true,false]")
@@ -82,9 +88,22 @@ func TestALoadedFacetSeesNoSecretAndItsLinesAreMarked(t *testing.T) {
 
 func TestIdleLoadedFacetsGiveUpTheirChildren(t *testing.T) {
 	slowtest.Only(t)
+	t.Parallel()
 	p := newLoadingPad(t, js.Config{Memory: 32 << 20, Budget: 256 << 20}) // it has 16 places
 	p.want(`const first = app(ctx, env, "first")
 		await first.add()
 		for (let i = 0; i < 40; i++) await app(ctx, env, "f" + i).add()
 		return first.add()`, "2")
+}
+
+func TestLoadedCodeCannotKeepItselfRunning(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		p := newLoadingPad(t, js.Config{})
+		p.want(`this.stub = app(ctx, env, "f"); await this.stub.spin()`, "null")
+		time.Sleep(10*time.Minute + time.Second)
+		p.want(`return this.stub.add()`, "11")
+		time.Sleep(40 * time.Minute)
+		p.want(`return app(ctx, env, "f").add()`, "27")
+	})
 }

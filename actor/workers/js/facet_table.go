@@ -307,8 +307,8 @@ func (tree *facetTree) suspendIdle(n int) {
 	}
 }
 
-// suspend ends the activation of a facet without work, unless it has had a call since usedAt. Only
-// a call can give it new work.
+// suspend ends the activation of a facet, unless it has had a call since usedAt. Only a call can give
+// an idle facet new work.
 func (f *facet) suspend(usedAt uint64) bool {
 	f.table.tree.mu.Lock()
 	if f.used != usedAt || f.nested == nil {
