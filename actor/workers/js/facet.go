@@ -202,6 +202,12 @@ type facetReason struct {
 
 func (*facetReason) Error() string { return "the facet was aborted" }
 
+// isAskedFor reports whether the parent's code has ended a facet.
+func isAskedFor(why error) bool {
+	_, isAborted := why.(*facetReason)
+	return isAborted || why == errFacetDeleted
+}
+
 // maxFacetReason bounds a reason, which lasts as long as any stub of its facet.
 const maxFacetReason = 64 << 10
 
@@ -223,7 +229,8 @@ func (o *object) depth() int {
 	return o.facet.table.parent.object.depth() + 1
 }
 
-// newFacetObject is newObject for a facet. It reads no table, since its root has chosen the version.
+// newFacetObject is newObject for a facet. It reads no table, since its root has chosen the
+// version.
 func (rt *Runtime) newFacetObject(s *actor.State, h seam.Script, f *facet) *object {
 	o := &object{rt: rt, id: f.table.parent.object.id, state: s, host: h, facet: f}
 	f.object.Store(o)
@@ -231,8 +238,8 @@ func (rt *Runtime) newFacetObject(s *actor.State, h seam.Script, f *facet) *obje
 	return o
 }
 
-// awaitStart waits for the start callback. The calls that arrive meanwhile keep their order, as they
-// do whenever an instance is being made.
+// awaitStart waits for the start callback. The calls that arrive meanwhile keep their order, as
+// they do whenever an instance is being made.
 func (o *object) awaitStart(ctx context.Context) (*program.Program, error) {
 	f := o.facet
 	if !closed(f.started) {

@@ -12,8 +12,8 @@ import (
 )
 
 // facetClass is the class in the ID under which an instance calls one of its facets. So calls,
-// streams and sessions treat a facet as they do any object. No class can have this name, and the key
-// means something only in that instance's table, so no code can name the facet of another.
+// streams and sessions treat a facet as they do any object. No class can have this name, and the
+// key means something only in that instance's table, so no code can name the facet of another.
 const facetClass = "\tfacet"
 
 // facetRef is an actor.Ref for a facet.

@@ -60,9 +60,9 @@ func (f *facet) suspendWhenUnasked() {
 	}
 }
 
-// evictLoadedFacets frees one child that runs nothing but idle facets, and reports whether there was
-// any. Otherwise a parent that has used many Workers, one after another, would keep all places. It
-// prefers a child of the same owner, and then the one that was unused longest.
+// evictLoadedFacets frees one child that runs nothing but idle facets, and reports whether there
+// was any. Otherwise a parent that has used many Workers, one after another, would keep all places.
+// It prefers a child of the same owner, and then the one that was unused longest.
 func (w *loadedWorker) evictLoadedFacets() bool {
 	rt := w.rt
 	rt.mu.Lock()

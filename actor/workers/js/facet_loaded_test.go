@@ -11,15 +11,15 @@ import (
 	"github.com/ringfence/ringfence/actor/workers/js"
 	"github.com/ringfence/ringfence/actor/workers/jstest"
 	"github.com/ringfence/ringfence/actor/workers/program"
-	"github.com/ringfence/ringfence/ring/util/slowtest"
 )
 
-// loadingPad adds app(ctx, env, name) to the scratchpad. It returns the stub of a facet with its own
-// loaded code.
+// loadingPad adds app(ctx, env, name) to the scratchpad. It returns the stub of a facet with its
+// own loaded code.
 const loadingPad = scratchpad + `
 const source = 'import { DurableObject } from "cloudflare:workers"\n' +
   'export class App extends DurableObject { calls = 0\n' +
-  'add() { const { kv } = this.ctx.storage, n = (kv.get("n") ?? 0) + 1; kv.put("n", n); return n }\n' +
+  'add() { const { kv } = this.ctx.storage, n = (kv.get("n") ?? 0) + 1\n' +
+  '  kv.put("n", n); return n }\n' +
   'count() { return ++this.calls }\n' +
   'async loop(begun) { await begun?.(); for (;;); }\n' +
   'leak() { for (const all = []; ;) all.push(new Array(1 << 17).fill(1)) }\n' +
@@ -87,12 +87,12 @@ func TestALoadedFacetSeesNoSecretAndItsLinesAreMarked(t *testing.T) {
 }
 
 func TestIdleLoadedFacetsGiveUpTheirChildren(t *testing.T) {
-	slowtest.Only(t)
 	t.Parallel()
-	p := newLoadingPad(t, js.Config{Memory: 32 << 20, Budget: 256 << 20}) // it has 16 places
+	p := newLoadingPad(t, js.Config{})
+	p.Runtime.LimitLoaded(4)
 	p.want(`const first = app(ctx, env, "first")
 		await first.add()
-		for (let i = 0; i < 40; i++) await app(ctx, env, "f" + i).add()
+		for (let i = 0; i < 5; i++) await app(ctx, env, "f" + i).add()
 		return first.add()`, "2")
 }
 

@@ -19,7 +19,8 @@ import (
 
 const socketMethod = quietPrefix + "socket"
 
-// The content of a callSocket is one of these, the socket's number, and the fields that follow here.
+// The content of a callSocket is one of these, the socket's number, and the fields that follow
+// here.
 const (
 	socketOpens   = "open"    // the request
 	socketMessage = "message" // text or bytes
@@ -71,7 +72,8 @@ func (s *step) dialFacet(a engine.Args) (any, error) {
 	return nil, nil
 }
 
-// finishDial takes the reply of the upgrade. l becomes the parent's socket if the facet has accepted.
+// finishDial takes the reply of the upgrade. l becomes the parent's socket if the facet has
+// accepted.
 func (k *facetSocket) finishDial(l *inlet, raw []byte, err error) {
 	var result any
 	if err == nil {

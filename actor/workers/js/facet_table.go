@@ -229,8 +229,9 @@ func (f *facet) noteReset() {
 	}
 }
 
-// beginCall counts a call, and returns the Ref of the facet's activation, which it makes if need be.
-// It returns nil if the facet has ended. Call it in an event of the parent, and then call endCall.
+// beginCall counts a call, and returns the Ref of the facet's activation, which it makes if need
+// be. It returns nil if the facet has ended. Call it in an event of the parent, and then call
+// endCall.
 func (f *facet) beginCall() actor.Ref {
 	tree := f.table.tree
 	tree.mu.Lock()
@@ -307,8 +308,8 @@ func (tree *facetTree) suspendIdle(n int) {
 	}
 }
 
-// suspend ends the activation of a facet, unless it has had a call since usedAt. Only a call can give
-// an idle facet new work.
+// suspend ends the activation of a facet, unless it has had a call since usedAt. Only a call can
+// give an idle facet new work.
 func (f *facet) suspend(usedAt uint64) bool {
 	f.table.tree.mu.Lock()
 	if f.used != usedAt || f.nested == nil {

@@ -134,6 +134,25 @@ func TestFacetsEndWithTheirParent(t *testing.T) {
 	}
 }
 
+func TestOnlyAnUnaskedEndOfAFacetIsLoggedAsALoss(t *testing.T) {
+	withPad(t, func(p pad) {
+		for _, c := range []struct {
+			end   string
+			lines int
+		}{
+			{`ctx.facets.abort("f", "why")`, 0},
+			{`ctx.facets.delete("f")`, 0},
+			{`await ` + facetF + `.run("ctx.abort()").catch(() => {})`, 1},
+		} {
+			p.want(inFacet(minuteOfWork["waitUntil"]), "null")
+			p.want(c.end, "null")
+			if got := strings.Count(p.Log(), "unfinished work"); got != c.lines {
+				p.t.Errorf("after %s, the log has %d losses, want %d", c.end, got, c.lines)
+			}
+		}
+	})
+}
+
 func TestAHandoverLetsTheWorkOfAFacetFinish(t *testing.T) {
 	withPadOnNodes(t, func(run func(string) string, c *nodetest.Cluster) {
 		run(inFacet(`ctx.waitUntil(scheduler.wait(2000).then(() => this.add(1)))

@@ -37,7 +37,8 @@ func (in *instance) cutWork(why error) {
 
 	if parent := in.parent(); parent != nil {
 		in.object.tellParent()
-		if why == errClosed || parent.life.Err() != nil { // the root reports for the tree
+		// The root reports for the tree, and a parent that ends its facet wants the loss.
+		if why == errClosed || parent.life.Err() != nil || isAskedFor(why) {
 			return
 		}
 	}

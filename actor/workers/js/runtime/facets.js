@@ -31,9 +31,10 @@ const packId = (id) => JSON.stringify(describeId(id) ?? `${id}`)
  * @param {import("./border.js").FacetStart} start
  */
 export function makeState(context, [packed, props]) {
-  const id = JSON.parse(packed)
+  const given = JSON.parse(packed)
+  const id = Array.isArray(given) ? restoreId(/** @type {any} */ (given)) : given
   context.isFacet = true
-  return new DurableObjectState(context, /** @type {any} */ (Array.isArray(id) ? restoreId(id) : id),
+  return new DurableObjectState(context, id,
     props === null ? {} : unpack(host.decodeMessage(props)))
 }
 

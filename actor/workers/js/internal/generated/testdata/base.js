@@ -123,8 +123,8 @@ export class Base extends DurableObject {
 
   /** A reset breaks a stub, so each use gets a new one. @param {string} name */
   facet(name) {
-    return /** @type {any} */ (this.ctx).facets.get(name, () =>
-      ({ class: /** @type {any} */ (this.ctx).exports.Facet({ props: { program: this.program } }) }))
+    const { facets, exports } = /** @type {any} */ (this.ctx)
+    return facets.get(name, () => ({ class: exports.Facet({ props: { program: this.program } }) }))
   }
 
   /** @param {number} [levels] */
