@@ -82,7 +82,8 @@ func (p project) write(dir string) error {
 	}
 	if p.loads {
 		config["worker_loaders"] = []object{{"binding": "LOADER"}}
-		config["services"] = []object{{"binding": "SERVICE", "service": p.name, "entrypoint": "Echo"}}
+		config["services"] = []object{
+			{"binding": "SERVICE", "service": p.name, "entrypoint": "Echo"}}
 	}
 	if err := json.Unmarshal([]byte("{"+p.stores+"}"), &config); err != nil {
 		return err

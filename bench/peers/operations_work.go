@@ -88,7 +88,8 @@ func newOperations(stores string, rows ...[]computation) project {
 
 func loadersAndFacets() project {
 	p := newOperations("",
-		[]computation{{name: "load/1", what: "new Workers loaded and called", batch: 1, paced: true}},
+		[]computation{{name: "load/1", what: "new Workers loaded and called", batch: 1,
+			paced: true}},
 		inSizes("loadedCall", "bytes echoed by a loaded Worker", 100),
 		inSizes("serviceCall", "bytes echoed by a service binding", 100),
 		inSizes("facetCall", "calls of a facet in one event", 1, 100),
