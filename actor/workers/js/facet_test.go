@@ -313,3 +313,29 @@ func TestTheEndOfAFacetClosesItsSocket(t *testing.T) {
 		}
 	})
 }
+
+func TestEndedFacetsLeaveNothingInTheBudget(t *testing.T) {
+	if js.OnV8 {
+		t.Skip("V8 frees stubs only when it collects")
+	}
+	withPad(t, func(p pad) {
+		p.want(`for (let i = 0; i < 50; i++) {
+			const props = { text: "x".repeat(10_000) }
+			await ctx.facets.get(i, () => ({ class: ctx.exports.Pad({ props }) })).add(1)
+			await ctx.facets.get("bad", () => { throw props.text }).add(1).catch(() => {})
+		}`, "null")
+		charged := func() int {
+			synctest.Wait()
+			p.Runtime.Used() // collects the garbage
+			return int(p.Runtime.Memory().Bytes["calls"])
+		}
+		if got := charged(); got < 500_000 {
+			p.t.Errorf("the running facets are charged with %d bytes", got)
+		}
+
+		p.want(`for (let i = 0; i < 50; i++) ctx.facets.abort(i, "why")`, "null")
+		if got := charged(); got != 0 {
+			p.t.Errorf("%d bytes are still charged", got)
+		}
+	})
+}
