@@ -82,7 +82,7 @@ func guestRules() map[string]rule {
 
 		// Bodies: see grants_values.go.
 		"openInlet":     inStep((*guestCall).openInlet),
-		"writeInlet":    operation(asIs),
+		"writeInlet":    operation((*guestCall).sendInTurn),
 		"readInlet":     operation((*guestCall).readInlet),
 		"peekInlet":     operation(asIs),
 		"awaitInlet":    operation(asIs),
@@ -96,9 +96,9 @@ func guestRules() map[string]rule {
 		"dialServer": subRequest((*guestCall).dialServer),
 		"lookUpHost": subRequest((*guestCall).lookUpHost),
 		"dialTCP":    subRequest((*guestCall).dialTCP),
-		"secureTCP":  operation((*guestCall).sendOnSocket),
-		"writeTCP":   operation((*guestCall).sendOnSocket),
-		"readTCP":    operation((*guestCall).readFromSocket),
+		"secureTCP":  operation((*guestCall).sendInTurn),
+		"writeTCP":   operation((*guestCall).sendInTurn),
+		"readTCP":    operation((*guestCall).readInTurn),
 
 		// WebSockets: see grants_sockets.go.
 		"openSocket":    subRequest((*guestCall).openSocket),
@@ -109,7 +109,7 @@ func guestRules() map[string]rule {
 		"socketSend":    inStep((*guestCall).useLink),
 		"socketRepeat":  inStep((*guestCall).useLink),
 		"socketClose":   inStep((*guestCall).closeLink),
-		"readServer":    operation((*guestCall).readFromSocket),
+		"readServer":    operation((*guestCall).readInTurn),
 		"sendToServer":  inStep(asIs),
 		"closeServer":   inStep((*guestCall).withShortTexts),
 		"retryServer":   inStep((*guestCall).retryServer),

@@ -19,7 +19,7 @@ type heldOperation struct {
 	outlivesInstance bool
 }
 
-// direction is one direction of a socket, in which only one operation may be in progress.
+// direction is one direction of an inlet, in which only one operation may be in progress.
 type direction struct {
 	inlet  int
 	sends  bool

@@ -112,13 +112,14 @@ func (c *guestCall) dialTCP() (any, error) {
 	return c.run()
 }
 
-func (c *guestCall) sendOnSocket() (any, error) {
+// sendInTurn allows one operation at a time that sends on a socket, or writes an inlet.
+func (c *guestCall) sendInTurn() (any, error) {
 	c.socket = direction{inlet: c.args.Int(1), sends: true, exists: true}
 	return c.run()
 }
 
-// readFromSocket allows one read at a time. A second read of a WebSocket would block the isolate.
-func (c *guestCall) readFromSocket() (any, error) {
+// readInTurn allows one read at a time. A second read of a WebSocket would block the isolate.
+func (c *guestCall) readInTurn() (any, error) {
 	c.socket = direction{inlet: c.args.Int(1), exists: true}
 	return c.run()
 }

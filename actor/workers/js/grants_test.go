@@ -461,6 +461,9 @@ func TestLoadedCodeKeepsToTheProtocolOfStubs(t *testing.T) {
 			target(tool).key, ["PUT", "http://t/", "", inlet]); put(); await put()`,
 			"TypeError: cannot send the request of a loaded Worker: it is malformed")
 
+		s.gives(`const inlet = host.openInlet(-1), piece = new Uint8Array(1)
+			await Promise.all([1, 2].map(() => begin(host.writeInlet, inlet, piece)))`, notValid)
+
 		// Links are numbered in turn, so the upgrade's is the next one.
 		s.gives(`const link = host.localSocket() + 1
 			const opened = begin(host.openSocket, target(room).cls, target(room).key,
@@ -591,8 +594,8 @@ func TestLoadedCodeCannotFillTheNode(t *testing.T) {
 		s.gives(`const calls = (n) => Promise.all(Array.from({ length: n }, () => callback()))
 			await calls(300); await calls(300); return 1`, "1")
 		s.gives(`await Promise.all(Array.from({ length: 600 }, () => callback()))`, busy)
-		s.gives(`const inlet = host.openInlet(-1), piece = new Uint8Array(1 << 20)
-			await Promise.all([1, 2, 3, 4, 5].map(() => begin(host.writeInlet, inlet, piece)))`, busy)
+		s.gives(`const write = () => begin(host.writeInlet, host.openInlet(-1), new Uint8Array(1e6))
+			await Promise.all([1, 2, 3, 4, 5].map(write))`, busy)
 		read := func(pieces int) string {
 			return fmt.Sprintf(`return (await (await %s).arrayBuffer()).byteLength`,
 				fetchOf("ctx.exports.default", fmt.Sprintf(`let n = %d; return new Response(new ReadableStream(
