@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringfence/ringfence/actor/workers/js/engine"
 	"github.com/ringfence/ringfence/actor/workers/js/internal/grant"
+	"github.com/ringfence/ringfence/actor/workers/js/internal/value"
 )
 
 // gate stands between Go and the isolate of loaded code. Each step passes beginStep on its way in,
@@ -164,6 +165,21 @@ func (g *gate) beginStep(t *queuedStep) error {
 
 	c.args = g.sealAll(c.args)
 	return g.countSometimes(0)
+}
+
+// endStep fails the wait for a handler that has not answered, although the runtime's own answers
+// at once. Go waits for those without a deadline, so the instance would live forever. g may be nil.
+func (g *gate) endStep(t *queuedStep) {
+	if g == nil || t.wait == nil || t.wait.settled() {
+		return
+	}
+	switch t.wait.awaited.handler {
+	case "abandon", "awaitsProgram", "disconnect", "pump", "socketGone", "socketUnwanted",
+		"socketUpgraded":
+		const text = "the loaded Worker has not answered"
+		_, _ = g.iso.done(engine.Args{float64(t.wait.number), false,
+			value.EncodeError("Error", text), "Error", text}) // it never fails
+	}
 }
 
 func (g *gate) admit(in *instance) {

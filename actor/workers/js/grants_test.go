@@ -474,6 +474,14 @@ func TestLoadedCodeKeepsToTheProtocolOfStubs(t *testing.T) {
 	})
 }
 
+func TestARequestOfLoadedCodeEndsAlthoughItNeverAnswers(t *testing.T) {
+	withGuest(t, js.Confinement{}, func(s guestSite) {
+		s.gives(`ctx.waitUntil(begin(host.awaitInlet, host.openInlet(1)))
+			setTimeout(() => {}, 1e9)
+			setTimeout(() => host.done = () => {}, 1); return 1`, "1")
+	})
+}
+
 func TestStorageOfLoadedCode(t *testing.T) {
 	withGuest(t, js.Confinement{}, func(s guestSite) {
 		s.cellGives(`await ctx.storage.put({ a: new Set([1]), b: 2 })

@@ -204,6 +204,7 @@ func (iso *isolate) runStep(t *queuedStep) error {
 	if err == nil {
 		err = iso.vm.Step(t.findCPULimit(), t.callback.export, t.callback.args...)
 	}
+	iso.gate.endStep(t)
 	iso.step = nil
 	spent := iso.vm.Spent()
 	if iso.version.loaded != nil {
