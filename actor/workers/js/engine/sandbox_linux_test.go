@@ -56,7 +56,8 @@ func (s *server) post(name string, args ...any) { s.queueCall(opPost, s.indices[
 
 func (s *server) repeat(name string, args ...any) {
 	for {
-		if s.post(name, args...); len(s.out) > smallBuffer {
+		s.post(name, args...)
+		if len(s.out) > smallBuffer {
 			s.flush()
 		}
 	}
@@ -227,7 +228,8 @@ func TestNodeChargesWhatAChildHides(t *testing.T) {
 	if err := vm.Step(time.Hour, "hidden"); err != nil || before == 0 || overhead < before+60<<20 {
 		t.Errorf("the charge went from %d to %d bytes: %v", before, overhead, err)
 	}
-	if vm.Close(); overhead != 0 {
+	vm.Close()
+	if overhead != 0 {
 		t.Errorf("%d bytes stay charged", overhead)
 	}
 }

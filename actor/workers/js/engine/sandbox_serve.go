@@ -135,7 +135,8 @@ func (s *server) start(a Args) error {
 	s.indices = map[string]int{}
 	for i, name := range a.List(0) {
 		name := name.(string)
-		if s.indices[name] = i; !strings.HasPrefix(name, "$") {
+		s.indices[name] = i
+		if !strings.HasPrefix(name, "$") {
 			cfg.Funcs[name] = s.bind(name, i)
 		}
 	}

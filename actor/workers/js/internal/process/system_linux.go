@@ -52,7 +52,8 @@ func (p *Child) LimitDataSize(bytes int) {
 func (p *Child) limitAddresses(bytes int) error {
 	var old unix.Rlimit
 	err := unix.Prlimit(p.Pid(), unix.RLIMIT_AS, nil, &old)
-	if most := min(uint64(bytes), old.Cur); err == nil {
+	if err == nil {
+		most := min(uint64(bytes), old.Cur)
 		err = unix.Prlimit(p.Pid(), unix.RLIMIT_AS, &unix.Rlimit{Cur: most, Max: most}, nil)
 	}
 	return os.NewSyscallError("prlimit", err)

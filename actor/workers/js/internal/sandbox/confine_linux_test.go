@@ -149,7 +149,8 @@ func serveProbes(link io.ReadWriter) error {
 		runtime.GC()
 	}
 
-	if succeeded["environment"] = len(os.Environ()); os.Args[0] == "prober" {
+	succeeded["environment"] = len(os.Environ())
+	if os.Args[0] == "prober" {
 		defer io.Copy(io.Discard, link) // the test reads the kernel's view meanwhile
 	}
 	return json.NewEncoder(link).Encode(succeeded)
