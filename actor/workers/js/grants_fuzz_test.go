@@ -50,7 +50,7 @@ for (const name of names) {
     note(args)
     const result = real[name](...below(25) ? args : change(args))
     note(result)
-    while (below(3) === 0) invent()
+    for (let n = 0; n < 8 && below(3) === 0; n++) invent()
     return result
   }
 }
