@@ -240,7 +240,8 @@ func TestDeleteAllRemovesUnappliedNestedPages(t *testing.T) {
 			return "", nil
 		}, "")
 		close(release)
-		if w.wait(); w.unapplied() != 1 {
+		w.wait()
+		if w.unapplied() != 1 {
 			t.Fatal("the page is not in flight")
 		}
 

@@ -73,7 +73,8 @@ func TestDeploymentAsksTheMembersAboutLoaders(t *testing.T) {
 
 	e := &confiner{unconfined: errors.New("no seccomp")}
 	s := &Service{follower: &Follower{engine: e}}
-	if s.describeSelf(&request{}); e.checks != 0 {
+	s.describeSelf(&request{})
+	if e.checks != 0 {
 		t.Error("a member has checked its sandbox unasked")
 	}
 	if got := s.describeSelf(&request{WithLoaders: true}).NoLoaders; got != "no seccomp" {

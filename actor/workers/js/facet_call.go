@@ -99,7 +99,8 @@ func (c *facetCall) Wait(ctx context.Context, reply any) error {
 		if err == nil {
 			return nil
 		}
-		if f.noteReset(); f.life.Err() == nil {
+		f.noteReset()
+		if f.life.Err() == nil {
 			return err
 		}
 	}

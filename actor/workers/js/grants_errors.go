@@ -26,7 +26,8 @@ func (g *guest) noteFailure(failure engine.Args) { g.noteOrigin(failure.List(2).
 
 // noteSettlement takes the arguments of the export settle, which may have an error or an exception.
 func (g *guest) noteSettlement(a engine.Args) {
-	if result := a.List(3); !a.Bool(2) {
+	result := a.List(3)
+	if !a.Bool(2) {
 		g.noteFailure(result)
 	} else if result.Any(0) == false {
 		g.noteOrigin(value.LastProperty(result.Any(1), originKey))

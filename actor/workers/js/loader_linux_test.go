@@ -42,7 +42,8 @@ func TestAKilledChildFailsOnlyItsCall(t *testing.T) {
 	before := listOwnChildren(t)
 	kill := func() {
 		for _, text := range listOwnChildren(t) {
-			if pid, _ := strconv.Atoi(text); !slices.Contains(before, text) {
+			pid, _ := strconv.Atoi(text)
+			if !slices.Contains(before, text) {
 				_ = syscall.Kill(pid, syscall.SIGKILL) // the one before may be gone
 			}
 		}

@@ -89,7 +89,8 @@ func (c *Copy) Add(ws []shard.Write) error {
 				err = c.put(w)
 			}
 		case bytes.HasPrefix(w.Key, c.spaces[5]):
-			if _, err = shard.RecordOf(w.Key); c.takesRecord(w.Key) {
+			_, err = shard.RecordOf(w.Key)
+			if c.takesRecord(w.Key) {
 				err = c.put(w)
 			}
 		case bytes.HasPrefix(w.Key, c.partPrefix()):
