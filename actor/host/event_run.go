@@ -335,6 +335,10 @@ func (r *run) Value(key any) any {
 		return resultRoom{r}
 	case seam.ExportKey{}:
 		return r.s.exported.Load()
+	case seam.PassedKey{}:
+		if c, ok := r.call.Order.(*nestedCall); ok {
+			return c.passed
+		}
 	case tracing.Key{}:
 		return r.findContext()
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringfence/ringfence/actor/codec"
 	"github.com/ringfence/ringfence/actor/host/tenure"
 	"github.com/ringfence/ringfence/actor/hosting"
+	"github.com/ringfence/ringfence/actor/internal/seam"
 	"github.com/ringfence/ringfence/actor/tracing"
 	"github.com/ringfence/ringfence/store/shard"
 )
@@ -33,7 +34,7 @@ func (n nestedRef) Call(ctx context.Context, method string, arg, reply any,
 // Start implements actor.Ref.
 func (n nestedRef) Start(ctx context.Context, method string, arg any,
 	opts ...actor.CallOption) *actor.Pending {
-	c := &nestedCall{to: n.nest, done: make(chan struct{})}
+	c := &nestedCall{to: n.nest, done: make(chan struct{}), passed: ctx.Value(seam.PassedKey{})}
 	c.Call = Call{Object: n.id, Method: method, Chain: endChainWith(Chain(ctx), rootOf(n.id)),
 		Cause: Cause(ctx), Caller: hosting.CallerOf(ctx), Trace: tracing.From(ctx), Order: c,
 		Respond: c.finish}
@@ -62,6 +63,8 @@ type nestedCall struct {
 	to   *nest
 	done chan struct{}
 	res  Result
+
+	passed any // see seam.PassedKey
 }
 
 func (*nestedCall) NoteRefusal()        {}

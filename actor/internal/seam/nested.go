@@ -19,6 +19,10 @@ type Nester interface {
 	DeleteNested(ctx context.Context, name string) error
 }
 
+// PassedKey is a key in the context of a call of a nested activation. The context of the event that
+// serves the call has the same value.
+type PassedKey struct{}
+
 // Nested is one nested activation. It ends with its own reset, and when its parent is dropped,
 // calls DeleteAll or replaces its script. Any goroutine may call the methods, and none waits.
 type Nested interface {
